@@ -46,14 +46,14 @@ func Backup(fs vfs.FS, dir, to string) (Saved, error) {
 	checkpoints := newSnapshotStore(fs, newDirs(fs, dir).checkpoints, slog.New(slog.DiscardHandler))
 	var failed error
 	for range backupAttempts {
-		metas, err := checkpoints.allMetas()
+		newest, err := checkpoints.newestMeta()
 		if err != nil {
 			return Saved{}, err
 		}
-		if len(metas) == 0 {
+		if newest.ID == "" {
 			return Saved{}, fmt.Errorf("%w in %s: the node has taken none yet", ErrNoBackup, checkpoints.dir)
 		}
-		if failed = copyTree(fs, fs.PathJoin(checkpoints.dir, metas[0].ID), to+tmpSuffix); failed == nil {
+		if failed = copyTree(fs, fs.PathJoin(checkpoints.dir, newest.ID), to+tmpSuffix); failed == nil {
 			if err = moveDir(fs, to+tmpSuffix, to); err != nil {
 				return Saved{}, err
 			}

@@ -83,17 +83,11 @@ func (b *batcher) refuseCommands(err error) {
 	if !errors.Is(b.refusal, consensus.ErrStopped) {
 		b.refusal = err
 	}
-	queue := b.queue
-	b.queue, b.queueBytes = nil, 0
-	var refused []*proposal
-	for _, p := range queue {
-		if p.state == proposalQueued {
-			p.state = proposalWithdrawn
-			refused = append(refused, p)
-			b.waitingBytes -= len(p.command)
-		}
+	refused := slices.DeleteFunc(b.queue, func(p *proposal) bool { return p.state != proposalQueued })
+	for _, p := range refused {
+		b.withdrawLocked(p)
 	}
-	b.waiting -= len(refused)
+	b.queue = nil
 	b.mu.Unlock()
 	for _, p := range refused {
 		p.done(nil, err)
@@ -139,14 +133,17 @@ func notify(c chan struct{}) {
 func (b *batcher) withdraw(p *proposal) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if p.state != proposalQueued {
-		return p.state == proposalWithdrawn
+	if p.state == proposalQueued {
+		b.withdrawLocked(p)
 	}
+	return p.state == proposalWithdrawn
+}
+
+func (b *batcher) withdrawLocked(p *proposal) {
 	p.state = proposalWithdrawn
 	b.queueBytes -= len(p.command)
 	b.waitingBytes -= len(p.command)
 	b.waiting--
-	return true
 }
 
 // run proposes packs until ctx ends.
@@ -191,10 +188,8 @@ func (b *batcher) gatherCommands(ctx context.Context) {
 	if full {
 		return
 	}
-	timer := time.NewTimer(b.linger)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(b.linger):
 	case <-b.packFull:
 	case <-b.noEntries:
 	case <-ctx.Done():
@@ -216,14 +211,13 @@ func clearSignal(c chan struct{}) {
 // given back when the entry is answered.
 func (b *batcher) proposePack() {
 	now, err := b.clock()
-	b.mu.Lock()
 	if err != nil {
-		b.mu.Unlock()
 		<-b.entrySlots
 		b.logger.Error("clock is not to be trusted", slog.Any("error", err))
 		b.refuseCommands(consensus.ErrNoLeader)
 		return
 	}
+	b.mu.Lock()
 	taken := b.takePackLocked()
 	first := max(b.lastStamp+1, now)
 	b.lastStamp = max(b.lastStamp, first+int64(len(taken))-1)
@@ -310,9 +304,11 @@ func awaitEntry(future raft.ApplyFuture, commands int) ([][]byte, error) {
 }
 
 // classifyRaftError turns raft's errors into those of package consensus: ErrNoLeader if raft refused
-// the entry before it took it, else ErrUnknown.
+// the entry before it took it, else ErrUnknown. Nil stays nil.
 func classifyRaftError(err error) error {
 	switch {
+	case err == nil:
+		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout),
 		errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return fmt.Errorf("%w: %w", consensus.ErrNoLeader, err)

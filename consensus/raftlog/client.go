@@ -37,10 +37,6 @@ type peerConn struct {
 	dead  chan struct{} // closed when the stream has ended
 }
 
-func newClient(connect func(ctx context.Context, addr string, kind byte) (net.Conn, error)) *client {
-	return &client{connect: connect, peers: make(map[string]*peerConn)}
-}
-
 // errUnsent marks a call that failed before any of it was sent.
 var errUnsent = errors.New("raftlog: nothing was sent")
 
@@ -149,11 +145,7 @@ func (c *client) run(p *peerConn, addr string) {
 	}
 	p.out = newFrameWriter(conn)
 	close(p.ready)
-	writer := make(chan struct{})
-	go func() {
-		defer close(writer)
-		p.out.run()
-	}()
+	c.work.Go(p.out.run)
 	r := bufio.NewReaderSize(conn, streamBuffer)
 	for {
 		f, err := readFrame(r)
@@ -174,7 +166,6 @@ func (c *client) run(p *peerConn, addr string) {
 	p.calls = nil
 	p.mu.Unlock()
 	close(p.dead)
-	<-writer
 }
 
 func (c *client) removePeer(addr string, p *peerConn) {
@@ -228,13 +219,4 @@ func errorCode(err error) byte {
 	default:
 		return codeUnknown
 	}
-}
-
-// classifyCallError classifies the error of a call that may change the state: ErrNoLeader if it was not
-// sent, else ErrUnknown.
-func classifyCallError(err error) error {
-	if errors.Is(err, errUnsent) {
-		return fmt.Errorf("%w: %w", consensus.ErrNoLeader, err)
-	}
-	return fmt.Errorf("%w: %w", consensus.ErrUnknown, err)
 }

@@ -27,8 +27,6 @@ type wallClock struct {
 	jumped bool
 }
 
-func newWallClock(now func() time.Time) *wallClock { return &wallClock{now: now} }
-
 // readMicros returns the time in microseconds, or errClockJump from the jump on until it is
 // acknowledged.
 func (c *wallClock) readMicros() (int64, error) {

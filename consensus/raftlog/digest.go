@@ -54,9 +54,7 @@ func (d *digestHistory) recordDigest(from, to mark) {
 func (d *digestHistory) forgetAfter(index uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for n := len(d.ring); n > 0 && d.ring[n-1].index > index; n-- {
-		d.ring = d.ring[:n-1]
-	}
+	d.ring = slices.DeleteFunc(d.ring, func(at digestAt) bool { return at.index > index })
 }
 
 func (d *digestHistory) all() []digestAt {
@@ -67,12 +65,11 @@ func (d *digestHistory) all() []digestAt {
 
 // findMajorityConflict returns the newest index at which at least quorum other members have the same digest
 // and this node has another one, and whether there is such an index.
-func (d *digestHistory) findMajorityConflict(others [][]digestAt, quorum int) (uint64, bool) {
-	mine := d.all()
-	for _, m := range slices.Backward(mine) {
+func (d *digestHistory) findMajorityConflict(others []peerStatus, quorum int) (uint64, bool) {
+	for _, m := range slices.Backward(d.all()) {
 		votes := make(map[[sha256.Size]byte]int, len(others))
 		for _, other := range others {
-			for _, o := range other {
+			for _, o := range other.digests {
 				if o.index == m.index {
 					votes[o.digest]++
 				}

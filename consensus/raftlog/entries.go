@@ -104,11 +104,7 @@ func (n *Node) findEntry(index uint64) entryAnswer {
 
 func (n *Node) findEntryInLog(p *nodeParts, index uint64, leads bool) entryAnswer {
 	a := entryAnswer{term: p.raft.CurrentTerm(), committed: index <= p.raft.CommitIndex()}
-	first, err := p.log.FirstIndex()
-	if err != nil {
-		return a
-	}
-	last, err := p.log.LastIndex()
+	first, last, err := p.log.indexRange()
 	if err != nil {
 		return a
 	}

@@ -51,3 +51,11 @@ var (
 	errLaterVersion = errors.New("raftlog: written by a later version")
 	errNoSuchMember = errors.New("raftlog: no such member")
 )
+
+// recoverAs is deferred around a library that panics on damaged input. It sets *err to the error of the format, with
+// the panic's value behind it.
+func recoverAs(err *error, format string, args ...any) {
+	if v := recover(); v != nil { //nolint:revive // this function is itself deferred
+		*err = fmt.Errorf("%w: %v", fmt.Errorf(format, args...), v)
+	}
+}

@@ -48,19 +48,19 @@ func (n *Node) sendState(conn net.Conn) error {
 		return err
 	}
 	reach := binary.BigEndian.Uint64(head[:])
-	metas, err := p.snapshots.allMetas()
-	if err == nil && (len(metas) == 0 || metas[0].Index < reach) {
+	newest, err := p.snapshots.newestMeta()
+	if err == nil && (newest.ID == "" || newest.Index < reach) {
 		if err = n.Snapshot(); err == nil {
-			metas, err = p.snapshots.allMetas()
+			newest, err = p.snapshots.newestMeta()
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if len(metas) == 0 || metas[0].Index < reach {
+	if newest.ID == "" || newest.Index < reach {
 		return fmt.Errorf("%w: none reaches %d", ErrSnapshot, reach)
 	}
-	r, err := p.snapshots.openReader(metas[0].ID)
+	r, err := p.snapshots.openReader(newest.ID)
 	if err != nil {
 		return err
 	}

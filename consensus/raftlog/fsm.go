@@ -10,7 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"runtime/debug"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -37,18 +37,15 @@ type fsm struct {
 
 	raftIndex uint64 // last index that raft has handed over; less than the state's while raft replays after a start
 	err       error  // first failure; nothing is applied after it
+	lastSnap  uint64 // index of the newest snapshot restored from another node
 
-	mu       sync.Mutex
-	commands uint64 // applied since start
-	entries  uint64
-	installs uint64 // snapshots restored from another node since start
-	lastSnap uint64 // index of the newest of those
+	// Counts since the start, which Status reads from any goroutine.
+	commands, entries, installs atomic.Uint64
 }
 
 var (
-	_ raft.BatchingFSM  = (*fsm)(nil)
-	_ raft.FSMSnapshot  = (*fsmSnapshot)(nil)
-	_ raft.SnapshotSink = (*snapshotSink)(nil)
+	_ raft.BatchingFSM = (*fsm)(nil)
+	_ raft.FSMSnapshot = (*fsmSnapshot)(nil)
 )
 
 // entryResult is raft's answer for an entry: one result for each command, or why the entry was
@@ -99,10 +96,8 @@ func (f *fsm) applyEntry(l *raft.Log) entryResult {
 		return f.failEntry(l.Index, err)
 	}
 	f.digests.recordDigest(m, next)
-	f.mu.Lock()
-	f.commands += uint64(len(p.commands))
-	f.entries++
-	f.mu.Unlock()
+	f.commands.Add(uint64(len(p.commands)))
+	f.entries.Add(1)
 	f.store.publishMark(next)
 	f.metrics.entries.Inc()
 	f.metrics.apply.Observe(time.Since(start).Seconds())
@@ -206,17 +201,14 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	m := f.store.currentMark()
 	f.raftIndex = m.index
 	f.digests.forgetAfter(m.index)
-	f.mu.Lock()
-	repeated := f.lastSnap == m.index
-	f.installs++
-	f.lastSnap = m.index
-	f.mu.Unlock()
+	f.installs.Add(1)
 	f.metrics.installs.Inc()
-	if repeated {
+	if f.lastSnap == m.index {
 		f.metrics.reinstalls.Inc()
 		f.logger.Error("the same snapshot came again: this node makes no progress; restart it, else wipe and rejoin",
 			slog.Uint64("index", m.index))
 	}
+	f.lastSnap = m.index
 	return nil
 }
 
@@ -227,13 +219,6 @@ func (f *fsm) resetMachine() error {
 		return fmt.Errorf("state machine does not take the state: %w", err)
 	}
 	return nil
-}
-
-//nolint:nonamedreturns // names tell the three numbers apart
-func (f *fsm) applyCounts() (commands, entries, installs uint64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.commands, f.entries, f.installs
 }
 
 // fsmSnapshot is a checkpoint of the state that raft is about to store as a snapshot.

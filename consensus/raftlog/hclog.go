@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -33,8 +34,9 @@ func (a *hclogAdapter) Accept(name string, level hclog.Level, msg string, args .
 		return
 	}
 	attrs := []slog.Attr{slog.String("part", name), slog.String("event", msg)}
+	snakeCase := strings.NewReplacer("-", "_", " ", "_")
 	for i := 0; i+1 < len(args); i += 2 {
-		attrs = append(attrs, slog.String(snakeCase(fmt.Sprint(args[i])), renderValue(args[i+1])))
+		attrs = append(attrs, slog.String(snakeCase.Replace(fmt.Sprint(args[i])), renderValue(args[i+1])))
 	}
 	a.logger.LogAttrs(context.Background(), to, "raft library", attrs...)
 }
@@ -45,14 +47,4 @@ func renderValue(v any) string {
 		return fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 	}
 	return fmt.Sprint(v)
-}
-
-func snakeCase(key string) string {
-	b := []byte(key)
-	for i, c := range b {
-		if c == '-' || c == ' ' {
-			b[i] = '_'
-		}
-	}
-	return string(b)
 }

@@ -33,36 +33,33 @@ const retryInterval = 200 * time.Millisecond
 
 // retryUntilDone calls do at every retryInterval until it is done or fails, or ctx ends.
 func retryUntilDone(ctx context.Context, do func() (bool, error)) error {
-	ticker := time.NewTicker(retryInterval)
-	defer ticker.Stop()
+	ticks := time.Tick(retryInterval)
 	for {
 		if done, err := do(); done || err != nil {
 			return err
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := awaitTick(ctx, ticks); err != nil {
+			return err
 		}
 	}
 }
 
 // sleep returns after d, or with ctx's error when that ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+func sleep(ctx context.Context, d time.Duration) error { return awaitTick(ctx, time.After(d)) }
+
+func awaitTick(ctx context.Context, ticks <-chan time.Time) error {
 	select {
-	case <-timer.C:
+	case <-ticks:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// watchElections receives raft's notices of elections won and lost. It must always receive,
-// since raft's main loop waits for it. Each notice stops serving at once; serveWhenElected
-// begins again after a won election.
-func (n *Node) watchElections(ctx context.Context, elections <-chan bool) {
+// watchElections receives raft's notices of elections won and lost, and that another node leads. It must always
+// receive, since raft's main loop waits for it. Each election stops serving at once; serveWhenElected
+// begins again after a won one.
+func (n *Node) watchElections(ctx context.Context, elections <-chan bool, observations <-chan raft.Observation) {
 	for {
 		select {
 		case elected := <-elections:
@@ -72,6 +69,10 @@ func (n *Node) watchElections(ctx context.Context, elections <-chan bool) {
 			n.stopServingLocked()
 			n.mu.Unlock()
 			notify(n.leadWake)
+		case <-observations:
+			n.mu.Lock()
+			n.publishLeadershipLocked()
+			n.mu.Unlock()
 		case <-ctx.Done():
 			return
 		}
@@ -82,12 +83,11 @@ func (n *Node) watchElections(ctx context.Context, elections <-chan bool) {
 // everything committed before is applied here, and there is no reason to refuse. If there is
 // a reason, it hands leadership over.
 func (n *Node) serveWhenElected(ctx context.Context) {
-	ticker := time.NewTicker(retryInterval)
-	defer ticker.Stop()
+	ticks := time.Tick(retryInterval)
 	for {
 		select {
 		case <-n.leadWake:
-		case <-ticker.C:
+		case <-ticks:
 		case <-ctx.Done():
 			return
 		}
@@ -111,8 +111,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	if err != nil {
 		return
 	}
-	if _, err := n.clock.readMicros(); err != nil {
-		n.setRefusal(refusedClockJump, true)
+	if _, err := n.readStampClock(); err != nil {
 		return
 	}
 	verdict, offset := compareClocks(n.askOthers(ctx, p), p.voterCount())
@@ -157,13 +156,11 @@ func (n *Node) stopServingLocked() {
 
 // publishLeadershipLocked updates what Leadership returns, and closes its channel if that has changed.
 func (n *Node) publishLeadershipLocked() {
-	now := consensus.Leadership{Leader: n.leads}
+	now := consensus.Leadership{Leader: n.leads, Term: n.leadership.Term}
 	if n.parts != nil && !n.stopped {
 		_, id := n.parts.raft.LeaderWithID()
 		now.LeaderID = string(id)
 		now.Term = n.parts.raft.CurrentTerm()
-	} else {
-		now.Term = n.leadership.Term
 	}
 	if now == n.leadership {
 		return
@@ -171,20 +168,6 @@ func (n *Node) publishLeadershipLocked() {
 	n.leadership = now
 	close(n.leadershipChanged)
 	n.leadershipChanged = make(chan struct{})
-}
-
-// watchLeader receives raft's notices that another node leads.
-func (n *Node) watchLeader(ctx context.Context, observations <-chan raft.Observation) {
-	for {
-		select {
-		case <-observations:
-			n.mu.Lock()
-			n.publishLeadershipLocked()
-			n.mu.Unlock()
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // refusalLocked returns the first reason not to lead, empty if there is none. n.mu is held.

@@ -121,26 +121,21 @@ func (m *logRepairer) run(ctx context.Context, p *nodeParts) error {
 func (m *logRepairer) entriesToFetch() []uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var missing []uint64
-	for _, index := range slices.Sorted(maps.Keys(m.survey.lost)) {
-		if m.fetched[index] == nil {
-			missing = append(missing, index)
-		}
-	}
-	return missing
+	lost := slices.Sorted(maps.Keys(m.survey.lost))
+	return slices.DeleteFunc(lost, func(index uint64) bool { return m.fetched[index] != nil })
 }
 
 // dropCoveredEntries drops lost entries that the newest snapshot covers, and all before them.
 func (m *logRepairer) dropCoveredEntries(p *nodeParts) error {
-	metas, err := p.snapshots.allMetas()
-	if err != nil || len(metas) == 0 {
+	newest, err := p.snapshots.newestMeta()
+	if err != nil {
 		return err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last := uint64(0)
 	for index := range m.survey.lost {
-		if index <= metas[0].Index {
+		if index <= newest.Index {
 			last = max(last, index)
 		}
 	}
@@ -216,8 +211,7 @@ func (m *logRepairer) acceptEntry(index uint64, a entryAnswer) bool {
 // doubtLocked has an entry fetched again, and taken only if it is committed: raft compares only the last entry of this
 // log with the leader's, and would never look at those before it.
 func (m *logRepairer) doubtLocked(index uint64) {
-	m.survey.found = slices.DeleteFunc(slices.Clone(m.survey.found), func(p entryPlace) bool { return p.index == index })
-	delete(m.fetched, index)
+	m.filterLocked(func(i uint64) bool { return i != index })
 	m.survey.lost[index] = nil
 }
 

@@ -4,6 +4,7 @@ package raftlog
 // disk that hangs.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -131,11 +132,15 @@ func (s *logStore) close() error {
 	}
 }
 
-func (s *logStore) carryOutWrite(w *logWrite) {
-	start := time.Now()
-	stuck := time.AfterFunc(diskLimitMultiple*s.diskLimit, func() {
+// watchWrite stops the node unless the timer is stopped in time.
+func (s *logStore) watchWrite() *time.Timer {
+	return time.AfterFunc(diskLimitMultiple*s.diskLimit, func() {
 		s.recordFailure(fmt.Errorf("%w: %w", ErrDisk, errDiskSlow))
 	})
+}
+
+func (s *logStore) carryOutWrite(w *logWrite) {
+	start, stuck := time.Now(), s.watchWrite()
 	err := w.do()
 	s.mu.Lock()
 	late := w.answered
@@ -289,6 +294,13 @@ func (s *logStore) FirstIndex() (uint64, error) { return s.wal.FirstIndex() }
 // LastIndex returns the index of the last entry, 0 if there is none.
 func (s *logStore) LastIndex() (uint64, error) { return s.wal.LastIndex() }
 
+// indexRange returns FirstIndex and LastIndex.
+func (s *logStore) indexRange() (uint64, uint64, error) {
+	first, err := s.FirstIndex()
+	last, failed := s.LastIndex()
+	return first, last, cmp.Or(err, failed)
+}
+
 // GetLog reads an entry for raft, to apply it or to send it. raft never gets a damaged entry:
 // the node ends raft instead, and repairs the log.
 func (s *logStore) GetLog(index uint64, l *raft.Log) error {
@@ -306,12 +318,8 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 }
 
 // readEntry reads an entry and checks it. If the log has it but cannot read it, that is errDamaged.
-func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) {
-	defer func() {
-		if v := recover(); v != nil { // raft-wal's decoder, on lengths that make no sense
-			err = fmt.Errorf("%w: entry %d: %v", errDamaged, index, v)
-		}
-	}()
+func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) { //nolint:nonamedreturns // recoverAs sets it
+	defer recoverAs(&err, "%w: entry %d", errDamaged, index) // raft-wal's decoder, on lengths that make no sense
 	err = s.wal.GetLog(index, l)
 	switch {
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, wal.ErrClosed):
@@ -331,15 +339,12 @@ func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) {
 // installs a snapshot.
 func (s *logStore) IsMonotonic() bool { return true }
 
-// Set keeps a value of raft's, durably.
-func (s *logStore) Set(key, value []byte) error { return s.setStable(key, value) }
-
 // Get returns a value of raft's.
 func (s *logStore) Get(key []byte) ([]byte, error) { return s.meta.GetStable(key) }
 
 // SetUint64 keeps a number of raft's, durably.
 func (s *logStore) SetUint64(key []byte, value uint64) error {
-	return s.setStable(key, binary.LittleEndian.AppendUint64(nil, value))
+	return s.Set(key, binary.LittleEndian.AppendUint64(nil, value))
 }
 
 // GetUint64 returns a number of raft's, 0 if there is none.
@@ -357,10 +362,9 @@ func (s *logStore) GetUint64(key []byte) (uint64, error) {
 // raftTermKey is raft's key for its term. raft panics if this value cannot be written.
 const raftTermKey = "CurrentTerm"
 
-func (s *logStore) setStable(key, value []byte) error {
-	stuck := time.AfterFunc(diskLimitMultiple*s.diskLimit, func() {
-		s.recordFailure(fmt.Errorf("%w: %w", ErrDisk, errDiskSlow))
-	})
+// Set keeps a value of raft's, durably.
+func (s *logStore) Set(key, value []byte) error {
+	stuck := s.watchWrite()
 	err := s.meta.SetStable(key, value)
 	stuck.Stop()
 	if err == nil {

@@ -27,25 +27,22 @@ func (n *Node) AddNode(ctx context.Context, peer Peer) error {
 	if peer.ID == "" || peer.Addr == "" {
 		return fmt.Errorf("%w: peer %q at %q", ErrConfig, peer.ID, peer.Addr)
 	}
-	p, leads, err := n.partsAndRole()
+	p, err := n.leaderParts()
 	if err != nil {
 		return err
-	}
-	if !leads {
-		return consensus.ErrNoLeader
 	}
 	if _, votes := p.voterAddr(peer.ID); votes {
 		return nil
 	}
 	id, addr := raft.ServerID(peer.ID), raft.ServerAddress(peer.Addr)
-	if err := awaitMemberChange(p.raft.AddNonvoter(id, addr, 0, n.cfg.Tuning.RPCTimeout)); err != nil {
-		return err
+	if err := p.raft.AddNonvoter(id, addr, 0, n.cfg.Tuning.RPCTimeout).Error(); err != nil {
+		return classifyRaftError(err)
 	}
 	return retryUntilDone(ctx, func() (bool, error) {
 		end := p.raft.LastIndex()
 		for _, s := range askStatuses(ctx, p.client, n.cfg.Clock, []Peer{peer}) {
 			if s.lastIndex+joinLag >= end && s.applied > 0 {
-				return true, awaitMemberChange(p.raft.AddVoter(id, addr, 0, n.cfg.Tuning.RPCTimeout))
+				return true, classifyRaftError(p.raft.AddVoter(id, addr, 0, n.cfg.Tuning.RPCTimeout).Error())
 			}
 		}
 		return false, nil
@@ -56,12 +53,9 @@ func (n *Node) AddNode(ctx context.Context, peer Peer) error {
 // leader that is asked to remove itself hands its leadership over and answers ErrNoLeader:
 // ask the next one. The id should not be used again.
 func (n *Node) RemoveNode(ctx context.Context, id string) error {
-	p, leads, err := n.partsAndRole()
+	p, err := n.leaderParts()
 	if err != nil {
 		return err
-	}
-	if !leads {
-		return consensus.ErrNoLeader
 	}
 	if id == n.cfg.NodeID {
 		n.transferLeadership(ctx)
@@ -70,12 +64,5 @@ func (n *Node) RemoveNode(ctx context.Context, id string) error {
 	if !slices.ContainsFunc(p.members(), func(s raft.Server) bool { return string(s.ID) == id }) {
 		return fmt.Errorf("%w: %q", errNoSuchMember, id)
 	}
-	return awaitMemberChange(p.raft.RemoveServer(raft.ServerID(id), 0, n.cfg.Tuning.RPCTimeout))
-}
-
-func awaitMemberChange(future raft.IndexFuture) error {
-	if err := future.Error(); err != nil {
-		return classifyRaftError(err)
-	}
-	return nil
+	return classifyRaftError(p.raft.RemoveServer(raft.ServerID(id), 0, n.cfg.Tuning.RPCTimeout).Error())
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	wal "github.com/hashicorp/raft-wal"
@@ -40,16 +39,13 @@ func (n *Node) forgetVote(p *nodeParts, meta *walMeta, why error) error {
 // storeForgotten makes the new metadata durable. Its term is the highest one that the log and the
 // snapshots show: raft does not start on entries of later terms than its own.
 func (s *logSurvey) storeForgotten(p *nodeParts, meta *walMeta) error {
-	term := uint64(0)
-	if n := len(s.found); n > 0 {
-		term = s.found[n-1].term
-	}
-	metas, err := p.snapshots.allMetas()
+	newest, err := p.snapshots.newestMeta()
 	if err != nil {
 		return err
 	}
-	if len(metas) > 0 {
-		term = max(term, metas[0].Term)
+	term := newest.Term
+	if n := len(s.found); n > 0 {
+		term = max(term, s.found[n-1].term)
 	}
 	// One write for both: after a crash the node has all of it, or begins again.
 	return meta.update(func(b *metaBody) {
@@ -63,9 +59,6 @@ func listSegments(names []string, segmentSize int) types.PersistentState {
 	var all []types.SegmentInfo
 	for _, name := range names {
 		info := types.SegmentInfo{Codec: wal.CodecBinaryV1, CreateTime: time.Now(), SizeLimit: uint32(segmentSize)}
-		if !strings.HasSuffix(name, ".wal") {
-			continue
-		}
 		if _, err := fmt.Sscanf(name, "%020d-%016x.wal", &info.BaseIndex, &info.ID); err != nil ||
 			segment.FileName(info) != name {
 			continue

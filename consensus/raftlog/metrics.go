@@ -74,31 +74,26 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	if reg == nil {
 		return m, nil
 	}
-	return m, m.registerAll(reg)
-}
-
-// registerAll registers every metric. If an earlier node has registered it with reg, this node
-// goes on counting in that one.
-func (m *metrics) registerAll(reg prometheus.Registerer) error {
-	return errors.Join(
-		registerOne(reg, &m.commands), registerOne(reg, &m.entries), registerOne(reg, &m.packSize),
-		registerOne(reg, &m.apply),
-		registerOne(reg, &m.logWrite), registerOne(reg, &m.checkpoint), registerOne(reg, &m.installs),
-		registerOne(reg, &m.reinstalls),
-		registerOne(reg, &m.waiting), registerOne(reg, &m.leader), registerOne(reg, &m.offset),
-		registerOne(reg, &m.lag), registerOne(reg, &m.stuck), registerOne(reg, &m.refused), registerOne(reg, &m.damage),
+	return m, errors.Join(
+		register(reg, &m.commands, &m.entries, &m.installs, &m.reinstalls), register(reg, &m.damage),
+		register(reg, &m.packSize, &m.apply, &m.logWrite, &m.checkpoint),
+		register(reg, &m.waiting, &m.leader, &m.offset), register(reg, &m.lag, &m.stuck, &m.refused),
 	)
 }
 
-func registerOne[C prometheus.Collector](reg prometheus.Registerer, c *C) error {
-	err := reg.Register(*c)
-	if again, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-		if old, ok := again.ExistingCollector.(C); ok {
-			*c = old
-			return nil
+// register registers metrics. If an earlier node has registered one with reg, this node goes on counting in that one.
+func register[C prometheus.Collector](reg prometheus.Registerer, all ...*C) error {
+	var failed error
+	for _, c := range all {
+		err := reg.Register(*c)
+		if again, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
+			if old, ok := again.ExistingCollector.(C); ok {
+				*c, err = old, nil
+			}
 		}
+		failed = errors.Join(failed, err)
 	}
-	return err
+	return failed
 }
 
 // gaugeOf is a gauge's value for something that is so or not.

@@ -58,7 +58,7 @@ func New(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("%w: metrics: %w", ErrConfig, err)
 	}
 	return &Node{
-		cfg: cfg, metrics: m, clock: newWallClock(cfg.Clock), fatal: make(chan error, 1),
+		cfg: cfg, metrics: m, clock: &wallClock{now: cfg.Clock}, fatal: make(chan error, 1),
 		askSlots: make(chan struct{}, askCallsMax), refused: make(map[string]bool), leadershipChanged: make(chan struct{}),
 		leadWake: make(chan struct{}, 1),
 	}, nil
@@ -75,6 +75,15 @@ func (n *Node) endRun(err error) {
 // activeParts returns the running parts, or why there are none.
 func (n *Node) activeParts() (*nodeParts, error) {
 	p, _, err := n.partsAndRole()
+	return p, err
+}
+
+// leaderParts is activeParts on a node that leads and serves, and ErrNoLeader on any other.
+func (n *Node) leaderParts() (*nodeParts, error) {
+	p, leads, err := n.partsAndRole()
+	if err == nil && !leads {
+		return nil, consensus.ErrNoLeader
+	}
 	return p, err
 }
 
@@ -112,11 +121,7 @@ func (n *Node) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	if leads {
 		return p.proposeHere(ctx, command)
 	}
-	addr, err := p.leaderAddr(n.cfg.NodeID)
-	if err != nil {
-		return nil, err
-	}
-	return p.forwardCall(ctx, addr, callPropose, command)
+	return n.forwardCall(ctx, p, callPropose, command)
 }
 
 type proposalResult struct {
@@ -146,11 +151,19 @@ func (p *nodeParts) proposeHere(ctx context.Context, command []byte) ([]byte, er
 	}
 }
 
-// forwardCall makes a call that may change something.
-func (p *nodeParts) forwardCall(ctx context.Context, addr string, kind byte, payload []byte) ([]byte, error) {
-	f, err := p.client.sendCall(ctx, addr, kind, payload)
+// forwardCall makes a call to the leader that may change something. If it fails, the error is ErrNoLeader when it was
+// not sent, else ErrUnknown.
+func (n *Node) forwardCall(ctx context.Context, p *nodeParts, kind byte, payload []byte) ([]byte, error) {
+	addr, err := p.leaderAddr(n.cfg.NodeID)
 	if err != nil {
-		return nil, classifyCallError(err)
+		return nil, err
+	}
+	f, err := p.client.sendCall(ctx, addr, kind, payload)
+	switch {
+	case errors.Is(err, errUnsent):
+		return nil, fmt.Errorf("%w: %w", consensus.ErrNoLeader, err)
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", consensus.ErrUnknown, err)
 	}
 	return callResult(f)
 }
@@ -189,12 +202,9 @@ func (n *Node) ReadStale(view func(consensus.Reader) error) error {
 // applied. It only answers while this node serves as leader: before that the log may end
 // with entries that never reach the state machine, and a reader would wait for ever.
 func (n *Node) readIndexAsLeader(context.Context) (uint64, error) {
-	p, leads, err := n.partsAndRole()
+	p, err := n.leaderParts()
 	if err != nil {
 		return 0, err
-	}
-	if !leads {
-		return 0, consensus.ErrNoLeader
 	}
 	index := p.raft.CommitIndex()
 	if err := p.raft.VerifyLeader().Error(); err != nil {
@@ -240,13 +250,9 @@ func (n *Node) Ask(ctx context.Context, request []byte) ([]byte, error) {
 	if leads {
 		return n.handleRequest(ctx, request)
 	}
-	addr, err := p.leaderAddr(n.cfg.NodeID)
-	if err != nil {
-		return nil, err
-	}
 	payload := make([]byte, 0, 4+len(request))
 	payload = binary.BigEndian.AppendUint32(payload, millisLeft(ctx))
-	return p.forwardCall(ctx, addr, callAsk, append(payload, request...))
+	return n.forwardCall(ctx, p, callAsk, append(payload, request...))
 }
 
 // millisLeft returns the time left until ctx's deadline, at least 1; 0 means no deadline.

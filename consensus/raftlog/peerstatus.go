@@ -69,9 +69,7 @@ func decodeStatus(b []byte) (peerStatus, error) {
 		return peerStatus{}, fmt.Errorf("%w: status of %d bytes with %d digests", errFrame, len(b), n)
 	}
 	for at := statusHead; at < len(b); at += statusDigest {
-		d := digestAt{index: binary.BigEndian.Uint64(b[at:])}
-		copy(d.digest[:], b[at+8:])
-		s.digests = append(s.digests, d)
+		s.digests = append(s.digests, digestAt{binary.BigEndian.Uint64(b[at:]), [sha256.Size]byte(b[at+8:])})
 	}
 	return s, nil
 }

@@ -3,6 +3,7 @@ package raftlog
 import (
 	"bufio"
 	"net"
+	"slices"
 	"sync"
 )
 
@@ -71,12 +72,9 @@ func (o *frameWriter) run() {
 			o.mu.Unlock()
 			return
 		}
-		batch := o.queue[:0]
-		for _, f := range o.queue {
-			if !f.dropped {
-				f.writing = true
-				batch = append(batch, f)
-			}
+		batch := slices.DeleteFunc(o.queue, func(f *outFrame) bool { return f.dropped })
+		for _, f := range batch {
+			f.writing = true
 		}
 		o.queue, o.bytes = nil, 0
 		o.mu.Unlock()
@@ -85,13 +83,11 @@ func (o *frameWriter) run() {
 				return
 			}
 		}
-		if len(batch) > 0 {
-			if err := w.Flush(); err != nil {
-				return
-			}
-			continue
+		if len(batch) == 0 {
+			<-o.wake
+		} else if w.Flush() != nil {
+			return
 		}
-		<-o.wake
 	}
 }
 

@@ -69,40 +69,20 @@ func peersToHear(n int) int {
 	return min(n-(n/2+1)+1, n-1)
 }
 
-// groupStatus says whether the group exists already, by the answers of other members.
-type groupStatus int
-
-const (
-	groupUnknown   groupStatus = iota
-	groupNotFormed             // enough members have answered, and none has state
-	groupExists
-)
-
-func judgeGroup(heard []peerStatus, members int) groupStatus {
-	for _, s := range heard {
-		if s.term > 1 || s.lastIndex > 1 {
-			return groupExists
-		}
-	}
-	if len(heard) >= peersToHear(members) {
-		return groupNotFormed
-	}
-	return groupUnknown
-}
-
 // decideFormation decides how a node without state starts: true means that it forms the group, false
 // that the group exists and it has to catch up. It waits until enough members answer.
 func (r *rejoinState) decideFormation(ctx context.Context, ask func() []peerStatus, members int) (bool, error) {
-	group := groupUnknown
+	exists := false
 	err := retryUntilDone(ctx, func() (bool, error) {
-		group = judgeGroup(ask(), members)
-		return group != groupUnknown, nil
+		heard := ask()
+		exists = slices.ContainsFunc(heard, func(s peerStatus) bool { return s.term > 1 || s.lastIndex > 1 })
+		return exists || len(heard) >= peersToHear(members), nil
 	})
-	if err == nil && group == groupExists {
+	if exists {
 		r.logger.Warn("no state here, but the group exists: catching up before voting")
-		err = r.startCatchUp()
+		return false, r.startCatchUp()
 	}
-	return group == groupNotFormed, err
+	return err == nil, err
 }
 
 // finishIfCaughtUp lets this node vote again when it has caught up.
@@ -189,9 +169,8 @@ func (p *nodeParts) lastEntry() (uint64, uint64) {
 	if err != nil {
 		return 0, 0
 	}
-	metas, err := p.snapshots.allMetas()
-	if err == nil && len(metas) > 0 && metas[0].Index > index {
-		return metas[0].Index, metas[0].Term
+	if newest, err := p.snapshots.newestMeta(); err == nil && newest.Index > index {
+		return newest.Index, newest.Term
 	}
 	return index, term
 }

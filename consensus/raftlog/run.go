@@ -133,7 +133,7 @@ func (n *Node) withPeerClient(ctx context.Context, do func(*mux, *client) error)
 	if err != nil {
 		return err
 	}
-	c := newClient(m.connect)
+	c := &client{connect: m.connect, peers: make(map[string]*peerConn)}
 	var listener sync.WaitGroup
 	listener.Go(m.run)
 	defer func() {
@@ -250,13 +250,9 @@ func (n *Node) reconcileState(ctx context.Context, p *nodeParts) error {
 	if err := p.store.openLive(); err != nil {
 		return err
 	}
-	metas, err := p.snapshots.allMetas()
+	newest, err := p.snapshots.newestMeta()
 	if err != nil {
 		return err
-	}
-	var newest snapMeta
-	if len(metas) > 0 {
-		newest = metas[0]
 	}
 	if err = n.emptyStaleLog(p, newest); err != nil {
 		return err
@@ -277,11 +273,7 @@ func (n *Node) reconcileState(ctx context.Context, p *nodeParts) error {
 
 // checkLogFits returns why the log cannot go on from the state and the newest snapshot, nil if it can.
 func (p *nodeParts) checkLogFits(newest snapMeta) error {
-	first, err := p.log.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := p.log.LastIndex()
+	first, last, err := p.log.indexRange()
 	if err != nil {
 		return err
 	}
@@ -318,11 +310,7 @@ func restoreSnapshot(ctx context.Context, p *nodeParts, meta snapMeta) error {
 // raft emptied it. The log takes no gaps, and entries of another leader's history up to the
 // snapshot's index would make the leader send the same snapshot for ever (raft issue 697).
 func (n *Node) emptyStaleLog(p *nodeParts, newest snapMeta) error {
-	first, err := p.log.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := p.log.LastIndex()
+	first, last, err := p.log.indexRange()
 	if err != nil || last == 0 || newest.Index == 0 {
 		return err
 	}

@@ -44,11 +44,7 @@ func (n *Node) scrubLog(ctx context.Context, p *nodeParts) error {
 	if err := p.log.meta.checkFiles(); err != nil {
 		return err
 	}
-	first, err := p.log.FirstIndex()
-	if err != nil {
-		return err
-	}
-	last, err := p.log.LastIndex()
+	first, last, err := p.log.indexRange()
 	if err != nil || last == 0 {
 		return err
 	}

@@ -39,15 +39,17 @@ func (n *Node) serveCalls(ctx context.Context, conn net.Conn) {
 			n.cfg.Logger.Debug("stream of calls ended", slog.Any("error", err))
 			break
 		}
-		c.handleCall(f)
+		if err = c.handleCall(f); err != nil {
+			c.sendAnswer(f.id, nil, err)
+		}
 	}
 	cancel()
 	c.out.close()
 	c.work.Wait()
 }
 
-// startCall runs a call in a goroutine of its own.
-func (c *callStream) startCall(run func()) {
+// startCall runs a call in a goroutine of its own, and sends its answer.
+func (c *callStream) startCall(id uint64, run func() ([]byte, error)) {
 	select {
 	case c.callSlots <- struct{}{}:
 	case <-c.ctx.Done():
@@ -55,7 +57,8 @@ func (c *callStream) startCall(run func()) {
 	}
 	c.work.Go(func() {
 		defer func() { <-c.callSlots }()
-		run()
+		payload, err := run()
+		c.sendAnswer(id, payload, err)
 	})
 }
 
@@ -63,92 +66,79 @@ func (c *callStream) sendAnswer(id uint64, payload []byte, err error) {
 	c.out.queueFrame(&outFrame{data: encodeFrame(frame{id: id, kind: errorCode(err), payload: payload})})
 }
 
-// handleCall starts one call and does not wait for its end.
-func (c *callStream) handleCall(f frame) {
+// handleCall starts one call and does not wait for its end. It returns why a call is refused at once.
+func (c *callStream) handleCall(f frame) error {
 	switch f.kind {
 	case callPropose:
-		c.handlePropose(f)
+		return c.handlePropose(f)
 	case callAsk:
-		c.handleAsk(f)
+		return c.handleAsk(f)
 	case callIndex:
-		c.handleIndex(f)
+		return c.handleIndex(f)
 	case callStatus:
 		c.sendAnswer(f.id, c.node.peerStatus().encode(), nil)
+		return nil
 	case callEntry:
-		c.handleEntry(f)
-	default:
-		c.sendAnswer(f.id, nil, errFrame)
+		return c.handleEntry(f)
 	}
+	return errFrame
 }
 
 // handlePropose takes a command that another node forwarded. It is not forwarded again: if this
 // node does not lead, the caller gets ErrNoLeader and tries the next leader.
-func (c *callStream) handlePropose(f frame) {
+func (c *callStream) handlePropose(f frame) error {
 	if len(f.payload) > consensus.CommandMax {
-		c.sendAnswer(f.id, nil, consensus.ErrTooLarge)
-		return
+		return consensus.ErrTooLarge
 	}
-	p, leads, err := c.node.partsAndRole()
-	if err == nil && !leads {
-		err = consensus.ErrNoLeader
-	}
-	if err == nil {
-		err = p.batcher.submit(&proposal{
-			command: f.payload, done: func(value []byte, err error) { c.sendAnswer(f.id, value, err) },
-		})
-	}
+	p, err := c.node.leaderParts()
 	if err != nil {
-		c.sendAnswer(f.id, nil, err)
+		return err
 	}
+	done := func(value []byte, err error) { c.sendAnswer(f.id, value, err) }
+	return p.batcher.submit(&proposal{command: f.payload, done: done})
 }
 
-func (c *callStream) handleAsk(f frame) {
+func (c *callStream) handleAsk(f frame) error {
 	const head = 4
 	if len(f.payload) < head {
-		c.sendAnswer(f.id, nil, errFrame)
-		return
+		return errFrame
 	}
 	millis, request := binary.BigEndian.Uint32(f.payload), f.payload[head:]
 	if len(request) > consensus.AskMax {
-		c.sendAnswer(f.id, nil, consensus.ErrTooLarge)
-		return
+		return consensus.ErrTooLarge
 	}
-	_, leads, err := c.node.partsAndRole()
-	if err != nil || !leads {
-		c.sendAnswer(f.id, nil, consensus.ErrNoLeader)
-		return
+	if _, err := c.node.leaderParts(); err != nil {
+		return consensus.ErrNoLeader
 	}
-	c.startCall(func() {
+	c.startCall(f.id, func() ([]byte, error) {
 		ctx := c.ctx
 		if millis > 0 {
 			limited, cancel := context.WithTimeout(ctx, time.Duration(millis)*time.Millisecond)
 			defer cancel()
 			ctx = limited
 		}
-		value, err := c.node.handleRequest(ctx, request)
-		c.sendAnswer(f.id, value, err)
+		return c.node.handleRequest(ctx, request)
 	})
+	return nil
 }
 
 // handleEntry reads the disk, so it runs in its own goroutine.
-func (c *callStream) handleEntry(f frame) {
+func (c *callStream) handleEntry(f frame) error {
 	if len(f.payload) != 8 {
-		c.sendAnswer(f.id, nil, errFrame)
-		return
+		return errFrame
 	}
-	c.startCall(func() {
-		c.sendAnswer(f.id, c.node.findEntry(binary.BigEndian.Uint64(f.payload)).encode(), nil)
-	})
+	c.startCall(f.id, func() ([]byte, error) { return c.node.findEntry(binary.BigEndian.Uint64(f.payload)).encode(), nil })
+	return nil
 }
 
-func (c *callStream) handleIndex(f frame) {
-	p, leads, err := c.node.partsAndRole()
-	if err != nil || !leads {
-		c.sendAnswer(f.id, nil, consensus.ErrNoLeader)
-		return
+func (c *callStream) handleIndex(f frame) error {
+	p, err := c.node.leaderParts()
+	if err != nil {
+		return consensus.ErrNoLeader
 	}
-	c.startCall(func() {
+	c.startCall(f.id, func() ([]byte, error) {
 		index, err := p.leaderReads.getIndex(c.ctx)
-		c.sendAnswer(f.id, binary.BigEndian.AppendUint64(nil, index), err)
+		return binary.BigEndian.AppendUint64(nil, index), err
 	})
+	return nil
 }

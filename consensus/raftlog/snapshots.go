@@ -115,10 +115,7 @@ func (s *snapshotStore) allMetas() ([]snapMeta, error) {
 		return nil, err
 	}
 	var metas []snapMeta
-	for _, name := range names {
-		if isUnfinished(name) {
-			continue
-		}
+	for _, name := range slices.DeleteFunc(names, isUnfinished) {
 		meta, err := s.readMeta(name)
 		if err != nil {
 			s.logger.Error("snapshot is not usable", slog.String("id", name), slog.Any("error", err))
@@ -130,6 +127,15 @@ func (s *snapshotStore) allMetas() ([]snapMeta, error) {
 		return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.Term, a.Term), cmp.Compare(b.ID, a.ID))
 	})
 	return metas, nil
+}
+
+// newestMeta returns the metadata of the newest snapshot, the zero value if there is none.
+func (s *snapshotStore) newestMeta() (snapMeta, error) {
+	metas, err := s.allMetas()
+	if len(metas) == 0 {
+		return snapMeta{}, err
+	}
+	return metas[0], nil
 }
 
 // isUnfinished says whether a folder is a snapshot that is still being made.
@@ -172,11 +178,7 @@ func snapMetaSum(text []byte) uint32 {
 }
 
 func decodeSnapMeta(data []byte) (meta snapMeta, err error) { //nolint:nonamedreturns // the deferred function sets it
-	defer func() {
-		if v := recover(); v != nil { // raft's decoder panics on bad members
-			err = fmt.Errorf("%w: %v", ErrSnapshot, v)
-		}
-	}()
+	defer recoverAs(&err, "%w", ErrSnapshot) // raft's decoder panics on bad members
 	if err = json.Unmarshal(data, &meta); err != nil {
 		return snapMeta{}, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}

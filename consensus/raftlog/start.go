@@ -74,11 +74,7 @@ func (n *Node) raftConfig(elections chan<- bool) *raft.Config {
 //
 //nolint:nonamedreturns // the deferred function sets them
 func newRaft(cfg *raft.Config, p *nodeParts, logs raft.LogStore) (r *raft.Raft, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("%w: %v", ErrDisk, v)
-		}
-	}()
+	defer recoverAs(&err, "%w", ErrDisk)
 	return raft.NewRaft(cfg, p.fsm, logs, p.log, p.snapshots, p.transport)
 }
 
@@ -119,7 +115,7 @@ func (n *Node) bootstrapGroup(p *nodeParts, cfg *raft.Config) error {
 	return nil
 }
 
-// readStampClock is the batcher's clock. If it has jumped, the node stops serving as leader
+// readStampClock reads the clock that stamps commands. If it has jumped, the node stops serving as leader
 // before any command is stamped.
 func (n *Node) readStampClock() (int64, error) {
 	now, err := n.clock.readMicros()
@@ -147,8 +143,7 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	callCtx, stopCallers := context.WithCancel(ctx)
 	defer stopReceivers()
 	defer stopCallers()
-	receivers.Go(func() { n.watchElections(receiveCtx, p.elections) })
-	receivers.Go(func() { n.watchLeader(receiveCtx, observations) })
+	receivers.Go(func() { n.watchElections(receiveCtx, p.elections, observations) })
 	receivers.Go(func() { p.transport.run(receiveCtx) })
 	n.mu.Lock()
 	n.parts = p

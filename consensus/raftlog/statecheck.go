@@ -27,12 +27,8 @@ func isDamageError(err error) bool {
 }
 
 // checkTable reads a table of Pebble's from the disk, each block with its checksum.
-func checkTable(fs vfs.FS, path string, o *pebble.Options) (err error) {
-	defer func() {
-		if v := recover(); v != nil { // Pebble's reader, on properties that make no sense
-			err = fmt.Errorf("%w: %s: %v", errDamaged, path, v)
-		}
-	}()
+func checkTable(fs vfs.FS, path string) (err error) { //nolint:nonamedreturns // recoverAs sets it
+	defer recoverAs(&err, "%w: %s", errDamaged, path) // Pebble's reader, on properties that make no sense
 	f, err := fs.Open(path)
 	if err != nil {
 		return fmt.Errorf("open a table: %w", err)
@@ -41,6 +37,8 @@ func checkTable(fs vfs.FS, path string, o *pebble.Options) (err error) {
 	if err != nil {
 		return errors.Join(fmt.Errorf("open a table: %w", err), f.Close())
 	}
+	o := &pebble.Options{}
+	o.EnsureDefaults()
 	r, err := sstable.NewReader(context.Background(), source, o.MakeReaderOptions())
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", errDamaged, path, err)
@@ -171,7 +169,6 @@ func checkTables(fs vfs.FS, dir string, pace func(size int64) error) error {
 	if err != nil {
 		return err
 	}
-	options := tableOptions()
 	for _, name := range names {
 		if !strings.HasSuffix(name, tableSuffix) {
 			continue
@@ -180,16 +177,9 @@ func checkTables(fs vfs.FS, dir string, pace func(size int64) error) error {
 		if err = paceFile(fs, path, pace); err != nil {
 			return err
 		}
-		if err = checkTable(fs, path, options); err != nil {
+		if err = checkTable(fs, path); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// tableOptions returns the options for reading a table.
-func tableOptions() *pebble.Options {
-	o := &pebble.Options{}
-	o.EnsureDefaults()
-	return o
 }

@@ -49,8 +49,6 @@ func (n *Node) recoverState(ctx context.Context, p *nodeParts) error {
 		if len(others) == 0 {
 			return errors.Join(errNoOtherMember, err)
 		}
-	}
-	if err != nil {
 		n.cfg.Logger.Error("this node's state cannot be used: it is built again", slog.Any("error", err))
 	}
 	return n.refuseWhile(RefusedState, func() error { return n.rebuildState(ctx, p, others) })
@@ -125,20 +123,19 @@ func (n *Node) takePeerState(ctx context.Context, p *nodeParts, others []Peer, w
 // removeDamaged checks state and snapshots and removes what is damaged. In a group of one it removes
 // only snapshots that it has replaced, since an operator may still recover a part of the rest.
 func (n *Node) removeDamaged(p *nodeParts, others bool) error {
-	err := p.store.openLive()
-	if err == nil {
-		err = p.store.checkLiveTables(noPause)
+	damage := p.store.openLive()
+	if damage == nil {
+		damage = p.store.checkLiveTables(noPause)
 	}
-	if err != nil && !errors.Is(err, errDamaged) {
-		return err
+	if damage != nil && !errors.Is(damage, errDamaged) {
+		return damage
 	}
-	damage := err
 	if damage != nil {
 		n.cfg.Logger.Error("the state on this disk is damaged", slog.Any("error", damage))
 		if !others {
 			return errors.Join(errNoOtherMember, damage)
 		}
-		if err = p.store.removeLive(); err != nil {
+		if err := p.store.removeLive(); err != nil {
 			return err
 		}
 	}
@@ -231,12 +228,11 @@ func (s *store) checkLiveTables(pace func(size int64) error) error {
 	if err != nil {
 		return err
 	}
-	options := tableOptions()
 	for _, path := range paths {
 		if err = paceFile(s.fs, path, pace); err != nil {
 			return err
 		}
-		damage := checkTable(s.fs, path, options)
+		damage := checkTable(s.fs, path)
 		if damage == nil {
 			continue
 		}
@@ -253,11 +249,11 @@ func (s *store) checkLiveTables(pace func(size int64) error) error {
 
 // removeNewest removes the newest snapshot.
 func (s *snapshotStore) removeNewest() error {
-	metas, err := s.allMetas()
-	if err != nil || len(metas) == 0 {
+	newest, err := s.newestMeta()
+	if err != nil || newest.ID == "" {
 		return err
 	}
-	return removeTree(s.fs, s.fs.PathJoin(s.dir, metas[0].ID))
+	return removeTree(s.fs, s.fs.PathJoin(s.dir, newest.ID))
 }
 
 // findDamaged returns the ids of damaged snapshots. Before each file it calls pace with the file's
@@ -268,10 +264,7 @@ func (s *snapshotStore) findDamaged(pace func(size int64) error) ([]string, erro
 		return nil, err
 	}
 	var bad []string
-	for _, id := range names {
-		if isUnfinished(id) {
-			continue
-		}
+	for _, id := range slices.DeleteFunc(names, isUnfinished) {
 		damage, err := s.checkStored(id, pace)
 		if err != nil {
 			return nil, err

@@ -172,11 +172,7 @@ func (s *store) openLive() error {
 
 //nolint:nonamedreturns // the deferred function sets them
 func (s *store) openDB(dir string) (d *database, m mark, err error) {
-	defer func() {
-		if v := recover(); v != nil { // Pebble, on files that make no sense
-			d, m, err = nil, mark{}, fmt.Errorf("%w: open state: %v", errDamaged, v)
-		}
-	}()
+	defer recoverAs(&err, "%w: open state", errDamaged) // Pebble, on files that make no sense
 	db, err := pebble.Open(dir, s.pebbleOptions())
 	if isDamageError(err) {
 		return nil, mark{}, fmt.Errorf("%w: open state: %w", errDamaged, err)

@@ -8,6 +8,7 @@ package raftlog
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -102,9 +103,7 @@ func (s *logSurvey) addSegment(scan *segmentScan) {
 		}
 	}
 	s.needsRewrite = s.needsRewrite || scan.needsRewrite
-	if scan.partial != nil {
-		s.partial = scan.partial
-	}
+	s.partial = cmp.Or(scan.partial, s.partial)
 }
 
 // readEntry reads an entry that was found.

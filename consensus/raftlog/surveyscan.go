@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
@@ -197,21 +198,9 @@ func (s *segmentScan) checkLastWrite() {
 
 // dropLastWrite drops the entries of the last write, as raft-wal does.
 func (s *segmentScan) dropLastWrite(begin, end int) {
-	n := len(s.found)
-	for n > 0 && s.found[n-1].at >= int64(begin) {
-		n--
-	}
-	s.found = s.found[:n]
-	holes := s.holes[:0]
-	for _, h := range s.holes {
-		if h.from < begin {
-			holes = append(holes, h)
-		}
-	}
-	s.holes = holes
-	for n := len(s.commits); n > 0 && s.commits[n-1] >= begin; n-- {
-		s.commits = s.commits[:n-1]
-	}
+	s.found = slices.DeleteFunc(s.found, func(p entryPlace) bool { return p.at >= int64(begin) })
+	s.holes = slices.DeleteFunc(s.holes, func(h hole) bool { return h.from >= begin })
+	s.commits = slices.DeleteFunc(s.commits, func(at int) bool { return at >= begin })
 	if end > begin {
 		s.partial = &partialWrite{file: s.file, from: begin, to: end}
 	}

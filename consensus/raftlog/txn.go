@@ -5,6 +5,7 @@ package raftlog
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -43,10 +44,7 @@ func newIterator(src pebble.Reader, lo, hi []byte) (*pebble.Iterator, error) {
 		o.UpperBound = dataKey(hi)
 	}
 	it, err := src.NewIter(o)
-	if err != nil {
-		return nil, fmt.Errorf("%w: scan the state: %w", errDamaged, err)
-	}
-	return it, nil
+	return it, wrapScanError(err)
 }
 
 // isEmptyRange says whether no key can be in [lo, hi).
@@ -133,11 +131,8 @@ func (t *txn) Get(key []byte) ([]byte, bool) {
 	return value, ok
 }
 
-func (t *txn) recordError(err error) {
-	if err != nil && t.err == nil {
-		t.err = err
-	}
-}
+// recordError keeps the first error.
+func (t *txn) recordError(err error) { t.err = cmp.Or(t.err, err) }
 
 func (t *txn) Set(key, value []byte) {
 	if t.hashWrite(opSet, key, value) {

@@ -3,6 +3,7 @@ package raftlog
 // This file keeps the metadata of the log: raft-wal's list of segments, and raft's term and vote.
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -181,11 +182,7 @@ func (m *walMeta) CommitState(s types.PersistentState) error {
 func (m *walMeta) GetStable(key []byte) ([]byte, error) {
 	<-m.lock
 	defer func() { m.lock <- struct{}{} }()
-	value, ok := m.body.Stable[string(key)]
-	if !ok {
-		return nil, nil
-	}
-	return append([]byte{}, value...), nil
+	return bytes.Clone(m.body.Stable[string(key)]), nil
 }
 
 // SetStable keeps a value for raft, durably. Nil removes it.

@@ -59,16 +59,15 @@ func (f *walFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 
 // Create makes a new tail.
 func (f *walFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
-	w, err := f.SegmentFiler.Create(info)
-	if err != nil {
-		return nil, err
-	}
-	return &walTail{SegmentWriter: w, filer: f}, nil
+	return f.wrapTail(f.SegmentFiler.Create(info))
 }
 
 // RecoverTail opens an unsealed segment for writing.
 func (f *walFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
-	w, err := f.SegmentFiler.RecoverTail(info)
+	return f.wrapTail(f.SegmentFiler.RecoverTail(info))
+}
+
+func (f *walFiler) wrapTail(w types.SegmentWriter, err error) (types.SegmentWriter, error) {
 	if err != nil {
 		return nil, err
 	}

@@ -96,18 +96,9 @@ func askPeers[T any](ctx context.Context, c *client, peers []Peer, kind byte, pa
 
 // watchGroup checks clocks, digests and lag every second.
 func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
-	ticker := time.NewTicker(watchInterval)
-	defer ticker.Stop()
-	behind := make(map[string]*followerProgress)
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
-		if _, err := n.clock.readMicros(); err != nil {
-			n.setRefusal(refusedClockJump, true)
-		}
+	behind := make(map[string]followerProgress)
+	for ticks := time.Tick(watchInterval); awaitTick(ctx, ticks) == nil; {
+		_, _ = n.readStampClock() // which refuses to lead after a jump
 		others := n.askOthers(ctx, p)
 		if ctx.Err() != nil {
 			return
@@ -127,21 +118,13 @@ func (n *Node) watchClock(others []peerStatus, voters int) {
 	n.clockOffset = offset
 	n.mu.Unlock()
 	n.metrics.offset.Set(offset.Seconds())
-	switch verdict {
-	case clockAgrees:
-		n.setRefusal(refusedClockOff, false)
-	case clockOff:
-		n.setRefusal(refusedClockOff, true)
-	case clockUnknown:
+	if verdict != clockUnknown {
+		n.setRefusal(refusedClockOff, verdict == clockOff)
 	}
 }
 
 func (n *Node) watchDigests(p *nodeParts, others []peerStatus) {
-	heard := make([][]digestAt, len(others))
-	for i, o := range others {
-		heard[i] = o.digests
-	}
-	if index, found := p.digests.findMajorityConflict(heard, p.voterCount()/2+1); found {
+	if index, found := p.digests.findMajorityConflict(others, p.voterCount()/2+1); found {
 		n.endRun(fmt.Errorf("%w: at index %d: %s", ErrDiverged, index, p.digests.describeAt(n.cfg.NodeID, others, index)))
 	}
 }
@@ -154,35 +137,27 @@ type followerProgress struct {
 
 // watchLag raises an alarm for a follower that answers calls but receives no entries: raft's
 // pipeline to it can get stuck while heartbeats still arrive.
-func (n *Node) watchLag(p *nodeParts, others []peerStatus, behind map[string]*followerProgress) {
-	lag := make(map[string]uint64)
-	leads := p.raft.State() == raft.Leader
-	if leads { //nolint:nestif // one look at each follower, in one place
-		end := p.raft.LastIndex()
-		for _, o := range others {
-			lag[o.id] = end - min(end, o.lastIndex)
-			at := behind[o.id]
-			if at == nil {
-				at = &followerProgress{}
-				behind[o.id] = at
-			}
-			if o.lastIndex > at.last || lag[o.id] <= n.cfg.Tuning.LagAlarm {
-				at.looks = 0
-			} else {
-				at.looks++
-			}
-			at.last = o.lastIndex
-			n.metrics.lag.WithLabelValues(o.id).Set(float64(lag[o.id]))
-			n.metrics.stuck.WithLabelValues(o.id).Set(gaugeOf(at.looks >= stuckLooks))
-			if at.looks == stuckLooks {
-				n.cfg.Logger.Error("a follower is far behind and receives no entries, though it answers calls",
-					slog.String("peer", o.id), slog.Uint64("lag", lag[o.id]))
-			}
-		}
-	} else {
+func (n *Node) watchLag(p *nodeParts, others []peerStatus, behind map[string]followerProgress) {
+	if p.raft.State() != raft.Leader {
+		others = nil // only a leader has followers
 		clear(behind)
 		n.metrics.lag.Reset()
 		n.metrics.stuck.Reset()
+	}
+	lag, end := make(map[string]uint64), p.raft.LastIndex()
+	for _, o := range others {
+		lag[o.id] = end - min(end, o.lastIndex)
+		at := followerProgress{last: o.lastIndex}
+		if before := behind[o.id]; o.lastIndex <= before.last && lag[o.id] > n.cfg.Tuning.LagAlarm {
+			at.looks = before.looks + 1
+		}
+		behind[o.id] = at
+		n.metrics.lag.WithLabelValues(o.id).Set(float64(lag[o.id]))
+		n.metrics.stuck.WithLabelValues(o.id).Set(gaugeOf(at.looks >= stuckLooks))
+		if at.looks == stuckLooks {
+			n.cfg.Logger.Error("a follower is far behind and receives no entries, though it answers calls",
+				slog.String("peer", o.id), slog.Uint64("lag", lag[o.id]))
+		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -209,11 +184,11 @@ func (n *Node) Status() consensus.Status {
 	s.LastIndex, s.CommitIndex = p.raft.LastIndex(), p.raft.CommitIndex()
 	m := p.store.currentMark()
 	s.AppliedIndex, s.LastStamp, s.Digest = m.index, m.stampTime(), hex.EncodeToString(m.digest[:])
-	s.Commands, s.Entries, s.Snapshots = p.fsm.applyCounts()
-	if metas, err := p.snapshots.allMetas(); err == nil && len(metas) > 0 {
-		s.Snapshot = metas[0].Index
+	s.Commands, s.Entries, s.Snapshots = p.fsm.commands.Load(), p.fsm.entries.Load(), p.fsm.installs.Load()
+	if newest, err := p.snapshots.newestMeta(); err == nil {
+		s.Snapshot = newest.Index
 	}
-	for _, server := range p.raft.GetConfiguration().Configuration().Servers {
+	for _, server := range p.members() {
 		s.Peers = append(s.Peers, string(server.ID))
 	}
 	return s
