@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -83,10 +84,7 @@ func New(o Options) (*Bus, error) {
 // Close ends every call under way with ErrClosed, and every connection.
 func (b *Bus) Close() error {
 	b.end()
-	b.mu.Lock()
-	g := b.gen
-	b.mu.Unlock()
-	g.transport.CloseIdleConnections()
+	b.currentGeneration().transport.CloseIdleConnections()
 	b.conns.closeAll()
 	return nil
 }
@@ -119,14 +117,14 @@ func (b *Bus) callError(ctx context.Context, err error) error {
 // handleFault prepares the next attempt after err: it makes a missing topic, or replaces the transport. It returns err
 // as a Trouble, marked permanent if no further attempt can succeed.
 func (b *Bus) handleFault(ctx context.Context, g *generation, topic string, err error) error {
-	switch kindOf(err) {
-	case faultRefused:
-		return backoff.Permanent(b.troubleOf(topic, err))
-	case faultMissing:
+	if isMissingTopic(err) {
 		return b.handleMissingTopic(ctx, g, topic, err)
-	case faultStale:
+	}
+	switch code, ok := errors.AsType[kafka.Error](err); { // an error without a Kafka code comes from the connection
+	case !ok, errors.Is(err, protocol.ErrNoLeader), slices.Contains(staleCodes, code):
 		b.replaceGeneration(g)
-	case faultOther:
+	case slices.Contains(refusalCodes, code):
+		return backoff.Permanent(b.troubleOf(topic, err))
 	}
 	return b.troubleOf(topic, err)
 }
@@ -145,7 +143,7 @@ func (b *Bus) handleMissingTopic(ctx context.Context, g *generation, topic strin
 	code := kafka.Error(layout.Topics[0].ErrorCode)
 	switch {
 	case code == kafka.UnknownTopicOrPartition && b.o.CreateTopics:
-		if failed = b.createTopics(ctx, g, []kafka.TopicConfig{topicConfig(topic, b.o.Replication)}); failed != nil {
+		if failed = b.createTopics(ctx, g, []string{topic}, b.o.Replication); failed != nil {
 			return b.troubleOf(topic, errors.Join(err, failed))
 		}
 	case code != 0:
@@ -159,7 +157,11 @@ func (b *Bus) handleMissingTopic(ctx context.Context, g *generation, topic strin
 var errLearnt = errors.New("kafkabus: the topic was not known until now")
 
 // createTopics makes topics; those that exist are left as they are.
-func (b *Bus) createTopics(ctx context.Context, g *generation, topics []kafka.TopicConfig) error {
+func (b *Bus) createTopics(ctx context.Context, g *generation, names []string, replication int) error {
+	var topics []kafka.TopicConfig
+	for _, name := range names {
+		topics = append(topics, topicConfig(name, replication))
+	}
 	res, err := g.client.CreateTopics(ctx, &kafka.CreateTopicsRequest{Topics: topics})
 	if err != nil {
 		b.replaceGeneration(g)
@@ -199,36 +201,14 @@ func topicConfig(topic string, replication int) kafka.TopicConfig {
 	}
 }
 
-// fault is what an error asks for.
-type fault uint8
+// refusalCodes are the errors of Kafka after which no attempt will help.
+var refusalCodes = []kafka.Error{
+	kafka.MessageSizeTooLarge, kafka.InvalidMessageSize, kafka.InvalidTopic, kafka.TopicAuthorizationFailed,
+	kafka.SASLAuthenticationFailed, kafka.UnsupportedSASLMechanism,
+}
 
-const (
-	faultOther   fault = iota // try again
-	faultStale                // try again on a new transport
-	faultMissing              // the topic, or all knowledge of topics, is missing
-	faultRefused              // no attempt will help
-)
-
-// kindOf sorts errors of kafka-go. An error without a Kafka code comes from the connection.
-func kindOf(err error) fault {
-	if isMissingTopic(err) {
-		return faultMissing
-	}
-	if errors.Is(err, protocol.ErrNoLeader) {
-		return faultStale
-	}
-	var code kafka.Error
-	if !errors.As(err, &code) {
-		return faultStale
-	}
-	switch code { //nolint:exhaustive // the others are tried again
-	case kafka.MessageSizeTooLarge, kafka.InvalidMessageSize, kafka.InvalidTopic, kafka.TopicAuthorizationFailed,
-		kafka.SASLAuthenticationFailed, kafka.UnsupportedSASLMechanism:
-		return faultRefused
-	case kafka.NotLeaderForPartition, kafka.LeaderNotAvailable, kafka.BrokerNotAvailable, kafka.NetworkException,
-		kafka.KafkaStorageError, kafka.ReplicaNotAvailable, kafka.FencedLeaderEpoch, kafka.UnknownLeaderEpoch:
-		return faultStale
-	default:
-		return faultOther
-	}
+// staleCodes are those that are tried again on a new transport; all others on the same one.
+var staleCodes = []kafka.Error{
+	kafka.NotLeaderForPartition, kafka.LeaderNotAvailable, kafka.BrokerNotAvailable, kafka.NetworkException,
+	kafka.KafkaStorageError, kafka.ReplicaNotAvailable, kafka.FencedLeaderEpoch, kafka.UnknownLeaderEpoch,
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -68,16 +69,10 @@ func (b *Bus) laneState(l federation.Lane) *lane {
 }
 
 // health logs when something begins to fail and when it works again.
-type health struct {
-	mu      sync.Mutex
-	failing bool
-}
+type health struct{ failing atomic.Bool }
 
 func (h *health) logChange(log *slog.Logger, l federation.Lane, act string, err error) {
-	h.mu.Lock()
-	changed := h.failing != (err != nil)
-	h.failing = err != nil
-	h.mu.Unlock()
+	changed := h.failing.Swap(err != nil) != (err != nil)
 	switch {
 	case !changed:
 	case err != nil:
@@ -120,10 +115,8 @@ func (b *Bus) Fetch(
 }
 
 func sleepContext(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 	case <-ctx.Done():
 	}
 }
@@ -153,10 +146,7 @@ func (s *lane) clearLastSeen() {
 func (s *lane) fetchStart(offset int64) (int64, lastRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.lastSeen.set || s.lastSeen.offset != offset-1 {
-		return offset, lastRecord{}
-	}
-	if s.suspect || time.Since(s.lastFetch) > suspectAfter {
+	if s.lastSeen.set && s.lastSeen.offset == offset-1 && (s.suspect || time.Since(s.lastFetch) > suspectAfter) {
 		return offset - 1, s.lastSeen
 	}
 	return offset, lastRecord{}

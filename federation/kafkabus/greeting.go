@@ -51,9 +51,7 @@ func (g *handshakeConn) Read(p []byte) (int, error) {
 	switch {
 	case n > 0:
 		g.hasAnswer = true
-		return n, err //nolint:wrapcheck // a connection's errors are looked at as they are
 	case err == nil, errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed), g.answers >= g.steps:
-		return n, err //nolint:wrapcheck // a connection's errors are looked at as they are
 	case g.answers > 0:
 		return n, &Trouble{Kind: TroublePassword, Names: []string{g.address}, Cause: closeCause(err)}
 	case g.tls, g.hasAnswer: // a certificate that is refused, or an alert where nobody here speaks TLS

@@ -97,11 +97,7 @@ func (b *Bus) findTroubles(
 	if !b.o.CreateTopics {
 		return append(out, &Trouble{Kind: TroubleTopic, Names: missing})
 	}
-	topics := make([]kafka.TopicConfig, len(missing))
-	for i, t := range missing {
-		topics[i] = topicConfig(t, b.o.Replication)
-	}
-	if err := b.createTopics(ctx, g, topics); err != nil {
+	if err := b.createTopics(ctx, g, missing, b.o.Replication); err != nil {
 		out = append(out, &Trouble{Kind: TroubleTopic, Names: missing, Cause: err})
 	}
 	return out

@@ -81,11 +81,7 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 	if _, err = g.fetchMetadata(inner); err != nil { // says at once why nobody can be reached
 		return b.callError(ctx, b.troubleOf("", err))
 	}
-	var topics []kafka.TopicConfig
-	for _, t := range n.Topics {
-		topics = append(topics, topicConfig(t, n.Replicas))
-	}
-	if err = b.createTopics(inner, g, topics); err != nil {
+	if err = b.createTopics(inner, g, n.Topics, n.Replicas); err != nil {
 		return b.callError(ctx, err)
 	}
 	if err = g.createACLs(inner, n); err != nil {

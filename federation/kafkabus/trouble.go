@@ -3,6 +3,7 @@ package kafkabus
 // This file turns the errors of Kafka into what an operator has to do.
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -47,42 +48,34 @@ type Troubles []*Trouble //nolint:errname // see Trouble
 // troubleText is a trouble in words; %s stands for the names.
 type troubleText struct{ english, chinese string }
 
-func textOf(k TroubleKind) troubleText {
-	switch k {
-	case TroublePassword:
-		return troubleText{
-			"Kafka at %s refuses the login: check kafka.sasl (mechanism, user) and the password file, which is read again " +
-				"when it changes, and the user at the brokers",
-			"Kafka（%s）拒绝登录：请检查 kafka.sasl 的机制、用户和口令文件（文件修改后自动重新读取），以及 Kafka 一侧的用户",
-		}
-	case TroubleCertificate:
-		return troubleText{
-			"TLS with Kafka at %s fails: check kafka.tls (ca_file, cert_file, key_file, server_name), the dates of both " +
-				"certificates, and whether this port speaks TLS; changed files are read again",
-			"与 Kafka（%s）的 TLS 连接失败：请检查 kafka.tls 的 ca_file、cert_file、key_file、server_name、双方证书的有效期，" +
-				"以及该端口是否启用 TLS；文件修改后自动重新读取",
-		}
-	case TroubleRight:
-		return troubleText{
-			"the Kafka user lacks a right on %s: have the brokers' operator add the ACLs that `gateway kafka needs` prints",
-			"Kafka 用户缺少对 %s 的权限：请 Kafka 管理员按 `gateway kafka needs` 的输出添加 ACL",
-		}
-	case TroubleTopic:
-		return troubleText{
-			"Kafka has no topic %s: have the brokers' operator make what `gateway kafka needs` prints",
-			"Kafka 上没有主题 %s：请 Kafka 管理员按 `gateway kafka needs` 的输出创建",
-		}
-	case TroubleQuota:
-		return troubleText{
-			"Kafka at %s holds this region back by a quota: have the brokers' operator raise it for this user or client",
-			"Kafka（%s）因配额限制了本统筹区的速率：请 Kafka 管理员提高该用户或客户端的配额",
-		}
-	case TroubleBroker:
-	}
-	return troubleText{
+var troubleTexts = map[TroubleKind]troubleText{
+	TroublePassword: {
+		"Kafka at %s refuses the login: check kafka.sasl (mechanism, user) and the password file, which is read again " +
+			"when it changes, and the user at the brokers",
+		"Kafka（%s）拒绝登录：请检查 kafka.sasl 的机制、用户和口令文件（文件修改后自动重新读取），以及 Kafka 一侧的用户",
+	},
+	TroubleCertificate: {
+		"TLS with Kafka at %s fails: check kafka.tls (ca_file, cert_file, key_file, server_name), the dates of both " +
+			"certificates, and whether this port speaks TLS; changed files are read again",
+		"与 Kafka（%s）的 TLS 连接失败：请检查 kafka.tls 的 ca_file、cert_file、key_file、server_name、双方证书的有效期，" +
+			"以及该端口是否启用 TLS；文件修改后自动重新读取",
+	},
+	TroubleRight: {
+		"the Kafka user lacks a right on %s: have the brokers' operator add the ACLs that `gateway kafka needs` prints",
+		"Kafka 用户缺少对 %s 的权限：请 Kafka 管理员按 `gateway kafka needs` 的输出添加 ACL",
+	},
+	TroubleTopic: {
+		"Kafka has no topic %s: have the brokers' operator make what `gateway kafka needs` prints",
+		"Kafka 上没有主题 %s：请 Kafka 管理员按 `gateway kafka needs` 的输出创建",
+	},
+	TroubleQuota: {
+		"Kafka at %s holds this region back by a quota: have the brokers' operator raise it for this user or client",
+		"Kafka（%s）因配额限制了本统筹区的速率：请 Kafka 管理员提高该用户或客户端的配额",
+	},
+	TroubleBroker: {
 		"no Kafka broker answers at %s: check kafka.brokers, the network between, and whether the brokers run",
 		"Kafka（%s）无应答：请检查 kafka.brokers、网络以及 Kafka 是否在运行",
-	}
+	},
 }
 
 // namesShown bounds how many topics a text names; hundreds may be missing at once.
@@ -95,7 +88,7 @@ func (t *Trouble) Error() string {
 	if more := len(t.Names) - namesShown; more > 0 {
 		english, chinese = fmt.Sprintf("%s and %d more", names, more), fmt.Sprintf("%s 等 %d 个", names, len(t.Names))
 	}
-	text := textOf(t.Kind)
+	text := cmp.Or(troubleTexts[t.Kind], troubleTexts[TroubleBroker])
 	out := fmt.Sprintf(text.english, english) + " / " + fmt.Sprintf(text.chinese, chinese)
 	if t.Cause != nil {
 		out += " (" + t.Cause.Error() + ")"
@@ -168,15 +161,8 @@ func troubleKindOf(err error) TroubleKind {
 
 // isCertificateError: TLS failed, on this side or, by an alert, on the other.
 func isCertificateError(err error) bool {
-	var (
-		verification *tls.CertificateVerificationError
-		alert        tls.AlertError
-		header       tls.RecordHeaderError
-		authority    x509.UnknownAuthorityError
-		name         x509.HostnameError
-		invalid      x509.CertificateInvalidError
-	)
-	return errors.As(err, &verification) || errors.As(err, &alert) || errors.As(err, &header) ||
-		errors.As(err, &authority) || errors.As(err, &name) || errors.As(err, &invalid) ||
+	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(tls.AlertError)) ||
+		errors.As(err, new(tls.RecordHeaderError)) || errors.As(err, new(x509.UnknownAuthorityError)) ||
+		errors.As(err, new(x509.HostnameError)) || errors.As(err, new(x509.CertificateInvalidError)) ||
 		strings.Contains(err.Error(), "remote error: tls: ") // crypto/tls has no type for an alert that it receives
 }

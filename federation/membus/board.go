@@ -50,15 +50,13 @@ func (b *Bus) Posted(ctx context.Context, offset int64) ([]federation.Record, in
 
 // Compact takes every record of the board away that a later one of its key has replaced.
 func (b *Bus) Compact() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.laneState(federation.Lane{})
-	newest := map[string]int64{}
-	for _, p := range s.board {
-		newest[p.key] = p.offset
-	}
-	s.board = slices.DeleteFunc(s.board, func(p boardRecord) bool { return newest[p.key] != p.offset })
-	s.notifyReaders()
+	b.changeLane(federation.Lane{}, func(s *lane) {
+		newest := map[string]int64{}
+		for _, p := range s.board {
+			newest[p.key] = p.offset
+		}
+		s.board = slices.DeleteFunc(s.board, func(p boardRecord) bool { return newest[p.key] != p.offset })
+	})
 }
 
 // boardEnd is the offset of the next record.

@@ -20,35 +20,28 @@ func (b *Bus) SetLaneFaults(l federation.Lane, f Faults) {
 }
 
 // Cut makes a lane unreachable for both of its ends, until Mend.
-func (b *Bus) Cut(l federation.Lane) { b.setCut(l, true) }
+func (b *Bus) Cut(l federation.Lane) { b.changeLane(l, func(s *lane) { s.cut = true }) }
 
 // Mend ends a Cut.
-func (b *Bus) Mend(l federation.Lane) { b.setCut(l, false) }
+func (b *Bus) Mend(l federation.Lane) { b.changeLane(l, func(s *lane) { s.cut = false }) }
 
-func (b *Bus) setCut(l federation.Lane, cut bool) {
+// changeLane changes a lane under the mutex, and wakes its readers.
+func (b *Bus) changeLane(l federation.Lane, change func(*lane)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.laneState(l)
-	s.cut = cut
+	change(s)
 	s.notifyReaders()
 }
 
 // LoseTail takes the last n records away, acknowledged as they were. New ones get their offsets.
 func (b *Bus) LoseTail(l federation.Lane, n int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.laneState(l)
-	s.records = s.records[:max(0, len(s.records)-n)]
-	s.notifyReaders()
+	b.changeLane(l, func(s *lane) { s.records = s.records[:max(0, len(s.records)-n)] })
 }
 
 // Trim takes the first n records away, as retention does: the lane's start moves on.
 func (b *Bus) Trim(l federation.Lane, n int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := b.laneState(l)
-	s.trimRecords(min(n, len(s.records)))
-	s.notifyReaders()
+	b.changeLane(l, func(s *lane) { s.trimRecords(min(n, len(s.records))) })
 }
 
 // Forget empties every lane; offsets begin again at 0. Records that are delayed still come.

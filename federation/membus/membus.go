@@ -214,10 +214,8 @@ func (b *Bus) runAfter(d time.Duration, act func()) *time.Timer {
 }
 
 func (b *Bus) waitUnreachable(ctx context.Context, l federation.Lane) error {
-	t := time.NewTimer(fetchWait)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(fetchWait):
 		return fmt.Errorf("%w: %s is cut", federation.ErrBus, l.Topic())
 	case <-ctx.Done():
 		return ctx.Err()
