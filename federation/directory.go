@@ -103,14 +103,14 @@ type Directory struct {
 	data    DirectoryData
 	digest  [HashSize]byte
 	signed  []byte
-	members map[Region]*memberIndex
+	members map[Region]memberIndex // the zero value for a region that is none
 	aliases map[string]Region
 	pairs   map[Lane]window
 }
 
 type memberIndex struct {
 	member *Member
-	keys   map[string]*Key
+	keys   map[string]Key
 	lanes  []Lane
 }
 
@@ -145,10 +145,7 @@ func (d *Directory) Members() []Member { return d.data.Members }
 // Member returns the member with that code.
 func (d *Directory) Member(r Region) (*Member, bool) {
 	m, ok := d.members[r]
-	if !ok {
-		return nil, false
-	}
-	return m.member, true
+	return m.member, ok
 }
 
 // Resolve returns the region that a code or an alias means.
@@ -162,15 +159,8 @@ func (d *Directory) Resolve(codeOrAlias string) (Region, bool) {
 
 // Key returns a member's key by its id, revoked and expired ones too.
 func (d *Directory) Key(r Region, id string) (Key, bool) {
-	m, ok := d.members[r]
-	if !ok {
-		return Key{}, false
-	}
-	k, ok := m.keys[id]
-	if !ok {
-		return Key{}, false
-	}
-	return *k, true
+	k, ok := d.members[r].keys[id]
+	return k, ok
 }
 
 // SealKey returns the key to encrypt to r with at a moment: of those valid and not revoked, the one
@@ -185,17 +175,8 @@ func (d *Directory) SignKey(r Region, at time.Time) (Key, bool) { return d.newes
 // key is being replaced there are two, and a peer whose clock is behind would refuse one that has only just become
 // valid.
 func (d *Directory) SignKeys(r Region, at time.Time, settled time.Duration) []Key {
-	m, ok := d.members[r]
-	if !ok {
-		return nil
-	}
 	since := at.Add(-settled)
-	var keys []Key
-	for _, k := range m.member.Keys { // at most keysMax
-		if k.Use == UseSign && !k.Revoked && k.ValidAt(at) {
-			keys = append(keys, k)
-		}
-	}
+	keys := d.validKeys(r, UseSign, at)
 	slices.SortStableFunc(keys, func(a, b Key) int {
 		freshA, freshB := a.NotBefore.After(since), b.NotBefore.After(since)
 		switch {
@@ -211,22 +192,25 @@ func (d *Directory) SignKeys(r Region, at time.Time, settled time.Duration) []Ke
 	return keys
 }
 
-func (d *Directory) newestKey(r Region, use KeyUse, at time.Time) (Key, bool) {
-	m, ok := d.members[r]
-	if !ok {
-		return Key{}, false
-	}
-	var best *Key
-	for i := range m.member.Keys { // at most keysMax
-		k := &m.member.Keys[i]
-		if k.Use == use && !k.Revoked && k.ValidAt(at) && (best == nil || k.NotBefore.After(best.NotBefore)) {
-			best = k
+// validKeys are r's keys of a use that are valid at a moment and not revoked, in the order of their ids.
+func (d *Directory) validKeys(r Region, use KeyUse, at time.Time) []Key {
+	var keys []Key
+	if m, ok := d.Member(r); ok {
+		for _, k := range m.Keys { // at most keysMax
+			if k.Use == use && !k.Revoked && k.ValidAt(at) {
+				keys = append(keys, k)
+			}
 		}
 	}
-	if best == nil {
+	return keys
+}
+
+func (d *Directory) newestKey(r Region, use KeyUse, at time.Time) (Key, bool) {
+	keys := d.validKeys(r, use, at)
+	if len(keys) == 0 {
 		return Key{}, false
 	}
-	return *best, true
+	return slices.MaxFunc(keys, func(a, b Key) int { return a.NotBefore.Compare(b.NotBefore) }), true
 }
 
 // PairOpen reports whether new business between a and b may begin at the moment day, judged by the
@@ -237,31 +221,15 @@ func (d *Directory) PairOpen(a, b Region, day time.Time) bool {
 		_, ok := d.members[a]
 		return ok
 	}
-	w, ok := d.pairs[pairLane(a, b)]
-	if !ok {
-		return false
-	}
+	w, ok := d.pairs[Lane{From: min(a, b), To: max(a, b)}]
 	n := dayNumber(day.Add(chinaOffset))
-	return n >= w.from && n <= w.until
+	return ok && n >= w.from && n <= w.until
 }
 
 // Lanes are the lanes of self with everyone it has a pair with, whatever the pair's dates: what has
 // begun must be able to end. For each peer the lane there comes first, then the lane back; peers in
 // the order of their codes.
-func (d *Directory) Lanes(self Region) []Lane {
-	m, ok := d.members[self]
-	if !ok {
-		return nil
-	}
-	return slices.Clone(m.lanes)
-}
-
-func pairLane(a, b Region) Lane {
-	if b < a {
-		a, b = b, a
-	}
-	return Lane{From: a, To: b}
-}
+func (d *Directory) Lanes(self Region) []Lane { return slices.Clone(d.members[self].lanes) }
 
 // dayNumber is the day of t in UTC, counted from 1970-01-01; t is not before that.
 func dayNumber(t time.Time) int { return int(t.Unix() / secondsADay) }
@@ -269,7 +237,7 @@ func dayNumber(t time.Time) int { return int(t.Unix() / secondsADay) }
 // buildIndex builds the look-up tables, and refuses duplicates and malformed content.
 func buildIndex(data DirectoryData) (*Directory, error) {
 	d := &Directory{
-		data: data, members: make(map[Region]*memberIndex, len(data.Members)),
+		data: data, members: make(map[Region]memberIndex, len(data.Members)),
 		aliases: map[string]Region{}, pairs: make(map[Lane]window, len(data.Pairs)),
 	}
 	if err := checkHead(&data); err != nil {
@@ -295,17 +263,7 @@ func buildIndex(data DirectoryData) (*Directory, error) {
 			return nil, err
 		}
 	}
-	for _, m := range d.members {
-		slices.SortStableFunc(m.lanes, func(x, y Lane) int { return cmp.Compare(peerOf(x, m), peerOf(y, m)) })
-	}
 	return d, nil
-}
-
-func peerOf(l Lane, of *memberIndex) Region {
-	if l.From == of.member.Code {
-		return l.To
-	}
-	return l.From
 }
 
 func comparePairs(x, y Pair) int { return cmp.Or(cmp.Compare(x.A, y.A), cmp.Compare(x.B, y.B)) }
@@ -355,16 +313,16 @@ func (d *Directory) addMember(m *Member, publics map[string]bool) error {
 		m.Keys == nil || len(m.Keys) > keysMax || m.Aliases == nil || len(m.Aliases) > aliasesMax {
 		return refuse(RefusedMalformed, "member "+code)
 	}
-	keys := make(map[string]*Key, len(m.Keys))
+	keys := make(map[string]Key, len(m.Keys))
 	for i := range m.Keys {
 		k := &m.Keys[i]
 		if !validKey(k) || (i > 0 && m.Keys[i-1].ID >= k.ID) || publics[string(k.Public)] {
 			return refuse(RefusedMalformed, "key of "+code)
 		}
 		publics[string(k.Public)] = true
-		keys[k.ID] = k
+		keys[k.ID] = *k
 	}
-	d.members[m.Code] = &memberIndex{member: m, keys: keys}
+	d.members[m.Code] = memberIndex{member: m, keys: keys}
 	return nil
 }
 
@@ -390,6 +348,7 @@ func (d *Directory) addAliases() error {
 	return nil
 }
 
+// addPair is called in the order of the pairs, so each member's lanes come in the order of its peers.
 func (d *Directory) addPair(p Pair) error {
 	a, okA := d.members[p.A]
 	b, okB := d.members[p.B]
@@ -401,6 +360,7 @@ func (d *Directory) addPair(p Pair) error {
 	there, back := Lane{From: p.A, To: p.B}, Lane{From: p.B, To: p.A}
 	a.lanes = append(a.lanes, there, back)
 	b.lanes = append(b.lanes, back, there)
+	d.members[p.A], d.members[p.B] = a, b
 	return nil
 }
 

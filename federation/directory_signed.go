@@ -198,9 +198,7 @@ func sortDirectory(data DirectoryData) DirectoryData {
 	}
 	data.Pairs = append([]Pair{}, data.Pairs...)
 	for i, p := range data.Pairs {
-		if p.B < p.A {
-			data.Pairs[i].A, data.Pairs[i].B = p.B, p.A
-		}
+		data.Pairs[i].A, data.Pairs[i].B = min(p.A, p.B), max(p.A, p.B)
 	}
 	slices.SortFunc(data.Pairs, comparePairs)
 	data.Authorities = append([][]byte{}, data.Authorities...)

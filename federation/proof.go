@@ -14,19 +14,17 @@ func (o *Opened) Proof(h Hash, i int) Proof { return o.Prover(h)(i) }
 // Prover is Proof for several messages of one parcel: it hashes the tree once, when the first is asked for.
 func (o *Opened) Prover(h Hash) func(i int) Proof {
 	levels := sync.OnceValue(func() tree { return hashTree(h, o.Leaves) })
-	return func(i int) Proof { return o.makeProof(levels(), i) }
-}
-
-func (o *Opened) makeProof(t tree, i int) Proof {
-	if i < 0 || i >= len(o.Messages) || len(o.Leaves) != len(o.Messages) {
-		return Proof{}
-	}
-	m := &o.Messages[i]
-	return Proof{
-		Header: slices.Clone(o.Raw), Signature: slices.Clone(o.Signature),
-		Index: uint32(i), Count: o.Header.Count, Path: t.pathOf(i),
-		Class: m.Class, Number: m.Number, Chain: m.Chain, ID: m.ID, Salt: m.Salt, Body: slices.Clone(m.Body),
-		PersonsSalt: m.PersonsSalt, PersonsDigest: m.PersonsDigest,
+	return func(i int) Proof {
+		if i < 0 || i >= len(o.Messages) || len(o.Leaves) != len(o.Messages) {
+			return Proof{}
+		}
+		m := &o.Messages[i]
+		return Proof{
+			Header: slices.Clone(o.Raw), Signature: slices.Clone(o.Signature),
+			Index: uint32(i), Count: o.Header.Count, Path: levels().pathOf(i),
+			Class: m.Class, Number: m.Number, Chain: m.Chain, ID: m.ID, Salt: m.Salt, Body: slices.Clone(m.Body),
+			PersonsSalt: m.PersonsSalt, PersonsDigest: m.PersonsDigest,
+		}
 	}
 }
 
@@ -131,9 +129,7 @@ func (c *RootCache) addVerified(key signedHeader) {
 	}
 	c.seen[key] = c.used.PushFront(key)
 	for c.used.Len() > c.limit {
-		last := c.used.Back()
-		c.used.Remove(last)
-		if k, ok := last.Value.(signedHeader); ok {
+		if k, ok := c.used.Remove(c.used.Back()).(signedHeader); ok {
 			delete(c.seen, k)
 		}
 	}

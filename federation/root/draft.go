@@ -109,9 +109,7 @@ func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 	if _, err := findMember(d, m.Code); err == nil {
 		return fmt.Errorf("%w: %s is a member already; rotate brings new keys", ErrDraft, m.Code)
 	}
-	if m.State == "" {
-		m.State = federation.MemberPilot
-	}
+	m.State = cmp.Or(m.State, federation.MemberPilot)
 	d.Members = append(d.Members, m)
 	slices.SortFunc(d.Members, func(a, b federation.Member) int { return cmp.Compare(a.Code, b.Code) })
 	return nil
@@ -165,9 +163,7 @@ func SetState(d *federation.DirectoryData, code federation.Region, state federat
 // OpenPair opens business between two members, on the Chinese days from the first to the last, both included; no last
 // day is no end. A pair that stands there already gets the new days.
 func OpenPair(d *federation.DirectoryData, p federation.Pair) error {
-	if p.B < p.A {
-		p.A, p.B = p.B, p.A
-	}
+	p.A, p.B = min(p.A, p.B), max(p.A, p.B)
 	for _, code := range []federation.Region{p.A, p.B} {
 		if _, err := findMember(d, code); err != nil {
 			return err
