@@ -59,16 +59,7 @@ func (r *Ring) Backup(kek *KEK) ([]byte, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var out []byte
-	err := r.runAct(ActBackup, "", r.order, func() error {
-		var err error
-		out, err = r.encodeBackup(kek)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return r.runCopy(ActBackup, "", func() ([]byte, error) { return r.encodeBackup(kek) })
 }
 
 func (r *Ring) encodeBackup(kek *KEK) ([]byte, error) {

@@ -23,21 +23,27 @@ func (r *Ring) runAct(act Act, id string, order crypto.Order, do func() error) e
 }
 
 func (r *Ring) runActLocked(act Act, id string, order crypto.Order, do func() error) error {
-	err := r.refreshTable(false) // what other processes did comes first: sequence numbers, destroyed ids
-	if err != nil {
+	if err := r.refreshTable(false); err != nil { // what other processes did comes first: sequence numbers, destroyed ids
 		return err
 	}
-	err = r.checkKEK()
-	if err != nil {
+	if err := r.checkKEK(); err != nil {
 		return err
 	}
-	j := &journal{suite: r.suite, dir: r.dir, now: r.now, order: order}
-	begun, err := j.beginAct(act, id)
+	return r.recordAct(act, id, order, do)
+}
+
+// runCopy is runAct for an act that copies keys out. The copy is returned only if the journal has the act.
+func (r *Ring) runCopy(act Act, id string, encode func() ([]byte, error)) ([]byte, error) {
+	var out []byte
+	err := r.runAct(act, id, r.order, func() error {
+		var err error
+		out, err = encode()
+		return err
+	})
 	if err != nil {
-		return err // an act that cannot be written down is not done
+		return nil, err
 	}
-	done := do()
-	return errors.Join(done, j.endAct(begun, done))
+	return out, nil
 }
 
 // checkKEK refuses when the folder has been wrapped under another key-encryption key since it was
@@ -98,21 +104,14 @@ func (r *Ring) Export(id string, kek *KEK) ([]byte, error) {
 	if _, ok := r.table.Load().keys[id]; !ok {
 		return nil, crypto.ErrNoKey
 	}
-	var file []byte
-	err := r.runAct(ActExport, id, r.order, func() error {
+	return r.runCopy(ActExport, id, func() ([]byte, error) {
 		k, ok := r.table.Load().keys[id]
 		if !ok || !k.startUse() {
-			return crypto.ErrNoKey
+			return nil, crypto.ErrNoKey
 		}
 		defer k.endUse()
-		var err error
-		file, err = r.exportKey(k, kek)
-		return err
+		return r.exportKey(k, kek)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return file, nil
 }
 
 func (r *Ring) exportKey(k *key, kek *KEK) ([]byte, error) {
@@ -131,13 +130,7 @@ func (r *Ring) Restore(file []byte, kek *KEK) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	err = r.runAct(ActRestore, h.id, r.order, func() error { return r.insertKey(h, secret) })
-	if err != nil {
-		return "", err
-	}
-	return h.id, nil
+	return r.recordKey(ActRestore, h, secret)
 }
 
 // hasSecret compares in constant time.

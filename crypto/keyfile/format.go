@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/cryptobyte"
@@ -129,15 +130,8 @@ func readDerivation(s *cryptobyte.String, d *derivation) bool {
 
 // validID reports 1 to idMax of a-z, 0-9 and -, which is a file name everywhere.
 func validID(id string) bool {
-	if id == "" || len(id) > idMax || id[0] == '-' {
-		return false
-	}
-	for _, c := range []byte(id) {
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' {
-			return false
-		}
-	}
-	return true
+	const characters = "abcdefghijklmnopqrstuvwxyz0123456789-"
+	return id != "" && len(id) <= idMax && id[0] != '-' && strings.Trim(id, characters) == ""
 }
 
 // wrapSecret makes the bytes of a key file.

@@ -4,7 +4,6 @@ package keyfile
 // that none can be taken out unnoticed.
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/subtle"
 	"encoding/hex"
@@ -97,43 +96,31 @@ func (e Entry) isCanonical(line []byte) bool {
 	return err == nil && bytes.Equal(line, append(want, '\n'))
 }
 
-// journal appends to the file. The caller holds the folder's lock.
-type journal struct {
-	suite crypto.Digester
-	dir   *directory
-	now   func() time.Time
-	order crypto.Order
-}
-
-// beginAct writes what is about to be done, after it has marked an act without an outcome as lost.
-func (j *journal) beginAct(act Act, id string) (Entry, error) {
-	last, err := j.lastEntry()
+// recordAct writes what is about to be done, after it has marked an act without an outcome as lost; then it runs do and
+// writes what came of it. The caller holds the folder's lock.
+func (r *Ring) recordAct(act Act, id string, order crypto.Order, do func() error) error {
+	last, err := r.dir.lastEntry()
+	if err == nil && last.Phase == PhaseBegun {
+		last, err = r.appendEntry(last, order, Entry{Act: last.Act, Phase: PhaseLost, Key: last.Key})
+	}
+	if err == nil {
+		last, err = r.appendEntry(last, order, Entry{Act: act, Phase: PhaseBegun, Key: id})
+	}
 	if err != nil {
-		return Entry{}, err
+		return err // an act that cannot be written down is not done
 	}
-	if last.Phase == PhaseBegun {
-		last, err = j.appendEntry(last, Entry{Act: last.Act, Phase: PhaseLost, Key: last.Key})
-		if err != nil {
-			return Entry{}, err
-		}
-	}
-	return j.appendEntry(last, Entry{Act: act, Phase: PhaseBegun, Key: id})
-}
-
-// endAct writes what came of it.
-func (j *journal) endAct(begun Entry, failed error) error {
-	phase := PhaseDone
+	phase, failed := PhaseDone, do()
 	if failed != nil {
 		phase = PhaseFailed
 	}
-	_, err := j.appendEntry(begun, Entry{Act: begun.Act, Phase: phase, Key: begun.Key})
-	return err
+	_, err = r.appendEntry(last, order, Entry{Act: act, Phase: phase, Key: id})
+	return errors.Join(failed, err)
 }
 
-func (j *journal) appendEntry(last, e Entry) (Entry, error) {
-	e.Seq, e.Prev, e.At = last.Seq+1, last.Hash, j.now().UTC().Truncate(time.Second)
-	e.Who, e.Reason = j.order.Who, j.order.Reason
-	hash, err := e.computeHash(j.suite)
+func (r *Ring) appendEntry(last Entry, order crypto.Order, e Entry) (Entry, error) {
+	e.Seq, e.Prev, e.At = last.Seq+1, last.Hash, r.now().UTC().Truncate(time.Second)
+	e.Who, e.Reason = order.Who, order.Reason
+	hash, err := e.computeHash(r.suite)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -142,13 +129,20 @@ func (j *journal) appendEntry(last, e Entry) (Entry, error) {
 	if err != nil {
 		return Entry{}, fmt.Errorf("keyfile: journal: %w", err)
 	}
-	return e, j.dir.appendLine(line)
+	return e, r.dir.appendLine(line)
 }
 
 // lastEntry is the newest whole line; the zero entry in an empty journal.
-func (j *journal) lastEntry() (Entry, error) {
-	line, err := j.dir.lastLine()
-	if err != nil || line == nil {
+func (d *directory) lastEntry() (Entry, error) {
+	file, err := d.root.Open(journalName)
+	if errors.Is(err, os.ErrNotExist) {
+		return Entry{}, nil
+	}
+	if err != nil {
+		return Entry{}, fmt.Errorf("keyfile: journal: %w", err)
+	}
+	_, line, err := findLastLine(file)
+	if err = errors.Join(err, file.Close()); err != nil || line == nil {
 		return Entry{}, err
 	}
 	var e Entry
@@ -169,15 +163,7 @@ func decodeEntry(line []byte, e *Entry) error {
 func readJournal(suite crypto.Digester, raw []byte) ([]Entry, error) {
 	var all []Entry
 	var last Entry
-	lines := bufio.NewReader(bytes.NewReader(raw))
-	for {
-		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			return all, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("keyfile: journal: %w", err)
-		}
+	for line := range bytes.Lines(raw[:bytes.LastIndexByte(raw, '\n')+1]) {
 		var e Entry
 		if len(line) > lineMax || decodeEntry(line, &e) != nil || !e.follows(suite, last) || !e.isCanonical(line) {
 			return all, fmt.Errorf("%w: line %d", ErrJournal, len(all)+1)
@@ -185,6 +171,7 @@ func readJournal(suite crypto.Digester, raw []byte) ([]Entry, error) {
 		all = append(all, e)
 		last = e
 	}
+	return all, nil
 }
 
 // appendLine adds a line durably. What an ended process left behind the last line end goes first.
@@ -215,19 +202,6 @@ func appendToJournal(file *os.File, line []byte) error {
 		return fmt.Errorf("keyfile: journal: %w", err)
 	}
 	return nil
-}
-
-// lastLine is nil in an empty journal.
-func (d *directory) lastLine() ([]byte, error) {
-	file, err := d.root.Open(journalName)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("keyfile: journal: %w", err)
-	}
-	_, line, err := findLastLine(file)
-	return line, errors.Join(err, file.Close())
 }
 
 // findLastLine finds where the last whole line ends, and that line without its end.

@@ -18,7 +18,7 @@ func Rewrap(dir string, from, to *KEK, suite crypto.Suite, options ...Option) er
 	if from == nil || to == nil {
 		return ErrKEK
 	}
-	r := newRing(suite, options)
+	r := NewMemory(suite, options...)
 	folder, err := openDirectory(dir)
 	if err != nil {
 		return err
@@ -52,13 +52,7 @@ func (r *Ring) rewrapKeys(to *KEK) error {
 			return failed
 		}
 	}
-	j := &journal{suite: r.suite, dir: r.dir, now: r.now, order: r.order}
-	begun, err := j.beginAct(ActRewrap, "")
-	if err != nil {
-		return err
-	}
-	failed := r.rewrapFiles(ids, destroyed, to)
-	return errors.Join(failed, j.endAct(begun, failed))
+	return r.recordAct(ActRewrap, "", r.order, func() error { return r.rewrapFiles(ids, destroyed, to) })
 }
 
 func (r *Ring) rewrapFiles(ids []string, destroyed map[string]struct{}, to *KEK) error {

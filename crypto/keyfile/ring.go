@@ -101,7 +101,15 @@ func (l *mutexReader) Read(p []byte) (int, error) {
 
 // NewMemory returns an empty ring that writes nothing: for tests and simulations.
 func NewMemory(suite crypto.Suite, options ...Option) *Ring {
-	return newRing(suite, options)
+	r := &Ring{
+		suite: suite, now: time.Now, random: rand.Reader, limit: KeysMax,
+		order: crypto.Order{Who: "program", Reason: "none given"},
+	}
+	r.table.Store(&table{keys: map[string]*key{}, destroyed: map[string]struct{}{}})
+	for _, option := range options {
+		option(r)
+	}
+	return r
 }
 
 // Open opens the ring in the folder dir, and makes the folder if it is not there. A key file that
@@ -111,7 +119,7 @@ func Open(dir string, kek *KEK, suite crypto.Suite, options ...Option) (*Ring, e
 	if kek == nil {
 		return nil, ErrKEK
 	}
-	r := newRing(suite, options)
+	r := NewMemory(suite, options...)
 	folder, err := openDirectory(dir)
 	if err != nil {
 		return nil, err
@@ -122,18 +130,6 @@ func Open(dir string, kek *KEK, suite crypto.Suite, options ...Option) (*Ring, e
 		return nil, errors.Join(err, folder.close())
 	}
 	return r, nil
-}
-
-func newRing(suite crypto.Suite, options []Option) *Ring {
-	r := &Ring{
-		suite: suite, now: time.Now, random: rand.Reader, limit: KeysMax,
-		order: crypto.Order{Who: "program", Reason: "none given"},
-	}
-	r.table.Store(&table{keys: map[string]*key{}, destroyed: map[string]struct{}{}})
-	for _, option := range options {
-		option(r)
-	}
-	return r
 }
 
 // Close closes the folder. The ring's keys still work.
@@ -171,10 +167,7 @@ func (r *Ring) refreshTable(all bool) error {
 	}
 	old := r.table.Load()
 	keys := make(map[string]*key, len(ids))
-	fresh := old.nextDerivation
-	if fresh == (derivation{}) {
-		fresh = r.kek.newDerivation
-	}
+	fresh := cmp.Or(old.nextDerivation, r.kek.newDerivation)
 	for _, id := range ids {
 		if _, gone := destroyed[id]; gone {
 			err = r.dir.removeKey(id) // a crash came between the mark and the removal
@@ -353,14 +346,17 @@ func (r *Ring) addKey(act Act, use crypto.Use, month time.Time, secret []byte) (
 		return "", wrapError(err)
 	}
 	id := idPrefix(use, month) + hex.EncodeToString(tail[:])
+	return r.recordKey(act, header{use: use, id: id, created: r.now().UTC().Truncate(time.Second)}, secret)
+}
+
+// recordKey inserts a key as an act of the journal, and returns its id.
+func (r *Ring) recordKey(act Act, h header, secret []byte) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h := header{use: use, id: id, created: r.now().UTC().Truncate(time.Second)}
-	err = r.runAct(act, id, r.order, func() error { return r.insertKey(h, secret) })
-	if err != nil {
+	if err := r.runAct(act, h.id, r.order, func() error { return r.insertKey(h, secret) }); err != nil {
 		return "", err
 	}
-	return id, nil
+	return h.id, nil
 }
 
 // insertKey writes a key and makes it known, with the next sequence number. The caller holds mu.
@@ -378,14 +374,8 @@ func (r *Ring) insertKey(h header, secret []byte) error {
 	if !validID(h.id) || h.created.Unix() < 0 || h.created.Unix() > timeMax {
 		return ErrFormat
 	}
-	fresh := old.nextDerivation
-	if r.kek != nil && fresh == (derivation{}) {
-		fresh = r.kek.newDerivation
-	}
-	h.derivation = fresh
-	if h.sequence == 0 {
-		h.sequence = old.sequence + 1
-	}
+	h.derivation = old.nextDerivation // which Open has set, if there is a folder
+	h.sequence = cmp.Or(h.sequence, old.sequence+1)
 	k, err := newKey(r.suite, h, secret, r.random)
 	if err != nil {
 		return err
@@ -401,6 +391,6 @@ func (r *Ring) insertKey(h header, secret []byte) error {
 	}
 	keys := maps.Clone(old.keys)
 	keys[h.id] = k
-	r.storeTable(keys, old.destroyed, fresh)
+	r.storeTable(keys, old.destroyed, old.nextDerivation)
 	return nil
 }

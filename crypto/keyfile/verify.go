@@ -85,10 +85,7 @@ func (r *Ring) checkKeys() (Report, error) {
 		}
 	}
 	raw, err := readPrivate(r.dir.root, journalName, journalMax)
-	if errors.Is(err, fs.ErrNotExist) {
-		raw, err = nil, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return report, err
 	}
 	report.Journal, err = readJournal(r.suite, raw)
