@@ -31,12 +31,11 @@ type openCount struct {
 
 // updateGauges counts the payments, holds, refunds and returns in every state that is not final, every gaugesEvery.
 func (t *term) updateGauges(ctx context.Context) error {
-	ticker := time.NewTicker(gaugesEvery)
-	defer ticker.Stop()
+	ticks := time.Tick(gaugesEvery)
 	defer func() { // the next leader counts anew
 		t.s.Metrics.setOpenItems(nil)
 		t.s.Metrics.setPeers(nil)
-		t.s.Metrics.setExpiry(time.Time{})
+		t.s.Metrics.expires.Set(0)
 	}()
 	for {
 		open, err := t.countOpenItems()
@@ -50,11 +49,9 @@ func (t *term) updateGauges(ctx context.Context) error {
 		t.s.Metrics.setOpenItems(open)
 		t.s.Metrics.setPeers(peers)
 		if dir := t.s.Ledger.InForce().Directory; dir != nil {
-			t.s.Metrics.setExpiry(dir.Expires())
+			t.s.Metrics.expires.Set(float64(dir.Expires().Unix()))
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !awaitTick(ctx, ticks) {
 			return nil
 		}
 	}
@@ -104,7 +101,7 @@ func (t *term) countOpenItems() (map[openKey]openCount, error) {
 // reportAlarms counts and audits what has ended otherwise than was decided.
 func (s *Exchange) reportAlarms(list []ledger.Alarm) {
 	for _, a := range list {
-		s.Metrics.countAlarm(a.What)
+		s.Metrics.alarms.WithLabelValues(a.What).Inc()
 		s.Audit("alarm", slog.String("what", a.What), slog.String("id", a.ID))
 	}
 }

@@ -87,7 +87,8 @@ func (t *term) waitForBudget(ctx context.Context, p *peer) {
 		if d == 0 {
 			return
 		}
-		t.s.Metrics.countDelay(p.region, d)
+		t.s.Metrics.delays.WithLabelValues(string(p.region)).Inc()
+		t.s.Metrics.delaySeconds.WithLabelValues(string(p.region)).Add(d.Seconds())
 		leader.Pause(ctx, d)
 	}
 }

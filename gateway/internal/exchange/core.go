@@ -10,6 +10,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/hold"
+	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/person"
@@ -24,24 +25,15 @@ func (t *term) queueCall(id string) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.queuedCalls[id] {
-		return
-	}
-	select {
-	case t.callQueue <- id:
+	if !t.queuedCalls[id] && trySend(t.callQueue, id) {
 		t.queuedCalls[id] = true
-	default:
 	}
 }
 
 // queueOpenCalls queues the calls that an earlier leader left unfinished. Any leader may repeat a call with the same
 // reference.
 func (t *term) queueOpenCalls(ctx context.Context) error {
-	var ids []string
-	err := t.s.readOwnState(func(v ledger.View) error {
-		ids = v.Calls()
-		return nil
-	})
+	ids, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]string, error) { return v.Calls(), nil })
 	for _, id := range ids {
 		if ctx.Err() != nil {
 			break
@@ -101,7 +93,7 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 	result, err := call(within)
 	done()
 	if err != nil {
-		t.s.Metrics.countUndecidedCall()
+		t.s.Metrics.undecidedCalls.Inc()
 		return true
 	}
 	_ = t.propose(ctx, result) // fails only when leadership ends; the next leader repeats the call

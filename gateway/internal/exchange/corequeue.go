@@ -3,6 +3,7 @@ package exchange
 import (
 	"context"
 
+	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 )
 
@@ -138,20 +139,18 @@ func (t *term) forgetCall(id string) {
 
 // accountOf is the account that a hold, or the hold of a return, is on; empty if there is none.
 func (t *term) accountOf(id string) (string, error) {
-	account := ""
-	err := t.s.readOwnState(func(v ledger.View) error {
+	return leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (string, error) {
 		back, err := v.Return(id)
 		if err != nil {
-			return err
+			return "", err
 		}
 		if back != nil {
 			id = back.HoldID
 		}
 		h, err := v.Hold(id)
-		if h != nil {
-			account = h.Account
+		if h == nil {
+			return "", err
 		}
-		return err
+		return h.Account, err
 	})
-	return account, err
 }

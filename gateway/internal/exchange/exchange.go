@@ -75,8 +75,7 @@ type Exchange struct {
 	Deps
 	waiters waitList
 
-	mu   sync.Mutex
-	term *term // nil on a node that does not lead
+	term atomic.Pointer[term] // nil on a node that does not lead
 }
 
 // term is the work of one leadership, and what it has to remember.
@@ -105,6 +104,7 @@ type peer struct {
 
 	budget     budget // for what it costs this region for nothing
 	queryLimit budget
+	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
 
 	mu           sync.Mutex
 	lastHeard    time.Time
@@ -112,7 +112,6 @@ type peer struct {
 	lastSent     uint64
 	lastParcel   time.Time // when the last one was published
 	outEpoch     uint64
-	inEpoch      uint64        // of the peer's link
 	unwrittenAck ledger.Parcel // the newest whose ack is not yet written to the log; without messages
 }
 
@@ -163,8 +162,11 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
 		slots: newAnswerSlots(answersMax),
 	}
-	s.setTerm(t)
-	defer s.setTerm(nil)
+	s.term.Store(t)
+	defer func() {
+		s.term.Store(nil)
+		s.waiters.wakeAll() // whoever waits here looks again, and is told to go to the new leader
+	}()
 	g.Go(func() error {
 		// Who leads stands in the log, for traces. A leader that cannot write it has nothing else to write either.
 		_ = t.propose(work, &ledger.LeaderNote{Node: s.Log.Status().ID})
@@ -182,38 +184,12 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	return g.Wait()
 }
 
-func (s *Exchange) setTerm(t *term) {
-	s.mu.Lock()
-	s.term = t
-	s.mu.Unlock()
-	if t == nil {
-		s.waiters.wakeAll() // whoever waits here looks again, and is told to go to the new leader
-	}
-}
-
-func (s *Exchange) currentTerm() (*term, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.term == nil {
-		return nil, ErrNotLeading
-	}
-	return s.term, nil
-}
-
 // joinEvery is how often the directory is looked at for new peers.
 const joinEvery = time.Second
 
 // joinPeers starts the work for every region that the directory gives this one a lane with.
 func (t *term) joinPeers(ctx context.Context) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return nil
-		}
-		timer.Reset(joinEvery)
+	for ; ctx.Err() == nil; leader.Pause(ctx, joinEvery) {
 		dir := t.s.Ledger.InForce().Directory
 		if dir == nil {
 			continue
@@ -224,6 +200,7 @@ func (t *term) joinPeers(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 func (t *term) joinPeer(ctx context.Context, region federation.Region) {
@@ -257,9 +234,7 @@ func (s *Exchange) Notify(e ledger.Effects) {
 	for _, r := range e.Acked {
 		s.waiters.wakeWaiters([]string{ackKey(r)})
 	}
-	s.mu.Lock()
-	t := s.term
-	s.mu.Unlock()
+	t := s.term.Load()
 	if len(e.Alarms)+len(e.Untrusted) > 0 && (t != nil || s.isLeader()) {
 		s.reportAlarms(e.Alarms)
 		s.reportUntrusted(e.Untrusted)
@@ -270,7 +245,7 @@ func (s *Exchange) Notify(e ledger.Effects) {
 	t.changes.Add(int64(len(e.Payments)))
 	for _, r := range e.Peers {
 		if p := t.peer(r); p != nil {
-			p.wakeSender()
+			trySend(p.wake, struct{}{})
 		}
 	}
 	for _, r := range e.AckDue {
@@ -296,21 +271,18 @@ func (s *Exchange) isLeader() bool {
 	return l.Leader
 }
 
-// wakeSender wakes the sender: the outbox has new messages.
-func (p *peer) wakeSender() {
+// trySend sends a value unless the channel is full, and reports whether it did.
+func trySend[T any](c chan<- T, value T) bool {
 	select {
-	case p.wake <- struct{}{}:
+	case c <- value:
+		return true
 	default:
+		return false
 	}
 }
 
 // scheduleAck has the sender send an ack soon.
-func (p *peer) scheduleAck() {
-	select {
-	case p.ackDue <- struct{}{}:
-	default:
-	}
-}
+func (p *peer) scheduleAck() { trySend(p.ackDue, struct{}{}) }
 
 // IsReachable reports whether a region has been heard of lately. A new leader has not listened for long enough yet, so
 // at first it counts every region as reachable.
@@ -318,8 +290,8 @@ func (s *Exchange) IsReachable(region federation.Region) bool {
 	if region == s.Self {
 		return true
 	}
-	t, err := s.currentTerm()
-	if err != nil {
+	t := s.term.Load()
+	if t == nil {
 		return false
 	}
 	p := t.peer(region)
@@ -327,12 +299,9 @@ func (s *Exchange) IsReachable(region federation.Region) bool {
 		return s.Now().Sub(t.began) < s.Timing.Unreachable
 	}
 	p.mu.Lock()
-	heard := p.lastHeard
-	p.mu.Unlock()
-	if heard.Before(t.began) {
-		heard = t.began
-	}
-	return s.Now().Sub(heard) < s.Timing.Unreachable
+	defer p.mu.Unlock()
+	now := s.Now()
+	return min(now.Sub(p.lastHeard), now.Sub(t.began)) < s.Timing.Unreachable
 }
 
 // readState reads the region's newest state.
@@ -366,7 +335,7 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 				Waiting: link.Out.Waiting(), Applied: link.In.Applied, Forked: link.In.Forked, NewEpoch: link.NewEpoch,
 				OutEpoch: link.Out.Epoch, InEpoch: link.In.Epoch, Stopped: stopReason(&link), Recovery: recoveryOf(&link),
 			}
-			if t, err := s.currentTerm(); err == nil {
+			if t := s.term.Load(); t != nil {
 				if p := t.peer(lane.To); p != nil {
 					p.mu.Lock()
 					st.Heard, st.Sent = p.lastHeard, p.lastSent

@@ -60,7 +60,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	now := t.s.Now()
 	r := federation.Receiver{
 		Directory: dir, Sealer: t.s.Sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
-		Epoch: p.epoch(), Seen: seen,
+		Epoch: p.inEpoch.Load(), Seen: seen,
 	}
 	done := t.s.Metrics.timeStage("crypto")
 	opened, err := r.Unpack(rec.Value)
@@ -86,7 +86,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	if len(opened.Messages) == 0 {
 		p.budget.spend(now, costRecord+costSignature)
 	}
-	t.s.Metrics.countReceived(p.region, len(opened.Messages))
+	t.s.Metrics.countParcel(p.region, "in", len(opened.Messages))
 	t.dispatch(ctx, p, opened, age, rec)
 }
 
@@ -226,22 +226,9 @@ func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Benefici
 		t.refuseMessage(p, refusedDisagree, h.GetHoldId())
 		return "", false
 	}
-	t.s.Metrics.countRefusedTicket(p.region)
+	t.s.Metrics.tickets.WithLabelValues(string(p.region)).Inc()
 	t.s.Audit("ticket_refused", slog.String("peer", string(p.region)), slog.String("hold", h.GetHoldId()),
 		slog.String("reason", err.Error()))
 	p.budget.spend(t.s.Now(), costSignature)
 	return policy.CodeNotFound, true
-}
-
-// setEpoch keeps the present epoch of the peer's link, by which parcels of older ones are refused.
-func (p *peer) setEpoch(link *ledger.LinkRecord) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.inEpoch = link.In.Epoch
-}
-
-func (p *peer) epoch() uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.inEpoch
 }

@@ -8,9 +8,10 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"time"
 
-	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/ledger"
@@ -43,14 +44,7 @@ func (s *Exchange) NewEpoch() uint64 { return uint64(max(s.Now().UnixMicro(), 1)
 
 // compareLinks goes on with the comparison of every link that begins anew.
 func (t *term) compareLinks(ctx context.Context) error {
-	ticker := time.NewTicker(compareEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for ticks := time.Tick(compareEvery); awaitTick(ctx, ticks); {
 		for _, p := range t.allPeers() {
 			link, err := t.s.readLink(p.region)
 			if err != nil {
@@ -65,16 +59,13 @@ func (t *term) compareLinks(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 func (t *term) allPeers() []*peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	out := make([]*peer, 0, len(t.peers))
-	for _, p := range t.peers { // their order does not matter: each is alone
-		out = append(out, p)
-	}
-	return out
+	return slices.Collect(maps.Values(t.peers)) // their order does not matter: each is alone
 }
 
 // errOldEpoch: the peer's operators have not begun a new epoch with this region yet.
@@ -179,9 +170,9 @@ func (t *term) recordDifferences(ctx context.Context, c *ledger.ReportDifference
 func (t *term) obligations(peer federation.Region, after string) ([]ledger.Obligation, string, error) {
 	var out []ledger.Obligation
 	var next string
-	err := t.s.Log.ReadStale(func(r consensus.Reader) error {
+	err := t.s.readOwnState(func(v ledger.View) error {
 		var err error
-		out, next, err = t.s.Ledger.View(r).Obligations(peer, after, t.s.Now())
+		out, next, err = v.Obligations(peer, after, t.s.Now())
 		return err
 	})
 	return out, next, err

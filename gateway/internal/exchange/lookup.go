@@ -141,17 +141,14 @@ func (t *term) lookUp(
 // reason.
 func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticket *wirepb.Ticket) error {
 	day := policy.Day(t.s.Now())
-	var ordered []ledger.IndexRecord
-	err := t.s.readState(ctx, func(v ledger.View) error {
-		var err error
-		if q.GetNamed() {
-			ordered, err = namedGrants(v, no, q.GetGrants(), ticket)
-			return err
+	ordered, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) ([]ledger.IndexRecord, error) {
+		switch {
+		case q.GetNamed():
+			return namedGrants(v, no, q.GetGrants(), ticket)
+		case no == "":
+			return nil, nil
 		}
-		if no != "" {
-			ordered, err = v.UsableGrants(no, day)
-		}
-		return err
+		return v.UsableGrants(no, day)
 	})
 	if err != nil {
 		return err

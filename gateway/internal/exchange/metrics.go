@@ -92,14 +92,9 @@ func (m *Metrics) timeStage(name string) func() {
 	}
 }
 
-func (m *Metrics) countSent(p federation.Region, messages int) {
-	m.parcels.WithLabelValues(string(p), "out").Inc()
-	m.messages.WithLabelValues(string(p), "out").Add(float64(messages))
-}
-
-func (m *Metrics) countReceived(p federation.Region, messages int) {
-	m.parcels.WithLabelValues(string(p), "in").Inc()
-	m.messages.WithLabelValues(string(p), "in").Add(float64(messages))
+func (m *Metrics) countParcel(p federation.Region, direction string, messages int) {
+	m.parcels.WithLabelValues(string(p), direction).Inc()
+	m.messages.WithLabelValues(string(p), direction).Add(float64(messages))
 }
 
 func (m *Metrics) countRefused(p federation.Region, why federation.Refusal) {
@@ -110,15 +105,9 @@ func (m *Metrics) countRefusedMessage(p federation.Region, reason string) {
 	m.messageRefusals.WithLabelValues(string(p), reason).Inc()
 }
 
-func (m *Metrics) countDelay(p federation.Region, d time.Duration) {
-	m.delays.WithLabelValues(string(p)).Inc()
-	m.delaySeconds.WithLabelValues(string(p)).Add(d.Seconds())
-}
-
 func (m *Metrics) countResent(p federation.Region, n uint64) {
 	m.resends.WithLabelValues(string(p)).Add(float64(n))
 }
-func (m *Metrics) countRewind(p federation.Region) { m.rewinds.WithLabelValues(string(p)).Inc() }
 
 // setStopped sets and clears the alarm of a link; no reason is none.
 func (m *Metrics) setStopped(p federation.Region, reason string, on float64) {
@@ -151,29 +140,7 @@ func (m *Metrics) setPeers(list []admin.Link) {
 	}
 }
 
-func (m *Metrics) setExpiry(at time.Time) {
-	if at.IsZero() {
-		m.expires.Set(0)
-		return
-	}
-	m.expires.Set(float64(at.Unix()))
-}
-
-func (m *Metrics) countAlarm(what string) { m.alarms.WithLabelValues(what).Inc() }
-
-func (m *Metrics) countRepeats(p federation.Region, n int) {
-	m.repeats.WithLabelValues(string(p)).Add(float64(n))
-}
-
-func (m *Metrics) countRefusedTicket(p federation.Region) { m.tickets.WithLabelValues(string(p)).Inc() }
-
 func (m *Metrics) countDroppedQuery(p federation.Region) { m.queries.WithLabelValues(string(p)).Inc() }
-func (m *Metrics) countUndecidedCall()                   { m.undecidedCalls.Inc() }
-
-func (m *Metrics) countSweep(seen, ends int) {
-	m.sweeps.WithLabelValues("seen").Add(float64(seen))
-	m.sweeps.WithLabelValues("ended").Add(float64(ends))
-}
 
 // setSweep shows where the sweep stands; nothing on a node that does not lead.
 func (m *Metrics) setSweep(at ledger.SweepRecord, late bool) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,9 +36,9 @@ const joinRetry = 10 * time.Millisecond
 func (s *Exchange) Ask(
 	ctx context.Context, to federation.Region, body *wirepb.Body, who person.Person,
 ) (Answer, error) {
-	t, err := s.currentTerm()
-	if err != nil {
-		return Answer{}, err
+	t := s.term.Load()
+	if t == nil {
+		return Answer{}, ErrNotLeading
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.Query)
 	defer cancel()
@@ -64,18 +65,12 @@ func (s *Exchange) Ask(
 	}
 	defer t.registerQuery(m.ID, pendingQuery{})
 	for {
-		select {
-		case p.queries <- m:
-		default: // the queue is full; it is tried again below
-		}
-		again := time.NewTimer(s.Timing.QueryAgain)
+		trySend(p.queries, m) // if the queue is full, it is tried again below
 		select {
 		case a := <-c:
-			again.Stop()
 			return a, nil
-		case <-again.C:
+		case <-time.After(s.Timing.QueryAgain):
 		case <-ctx.Done():
-			again.Stop()
 			return Answer{}, fmt.Errorf("%w: %s: %w", ErrUnreachable, to, ctx.Err())
 		}
 	}
@@ -126,14 +121,10 @@ func (t *term) receiveAnswer(p *peer, m *federation.Message, proof federation.Pr
 		// A query that was asked twice is answered twice, so this is counted and not audited.
 		t.s.Metrics.countRefusedMessage(p.region, refusedUnasked)
 		p.budget.spend(t.s.Now(), costMessage)
-		return
 	case a.region != p.region:
 		t.refuseMessage(p, refusedOtherRegion, "")
-		return
-	}
-	select {
-	case a.c <- Answer{body, federation.EncodeProof(proof)}:
 	default:
+		trySend(a.c, Answer{body, federation.EncodeProof(proof)})
 	}
 }
 
@@ -230,12 +221,9 @@ func (t *term) askSelf(ctx context.Context, body *wirepb.Body, who person.Person
 	if err != nil {
 		return Answer{}, err
 	}
-	ticket := reply.GetTicket()
-	if ticket == nil || !t.needsProof(ticket) {
-		return Answer{Body: reply}, nil
-	}
+	elsewhere := func(o *wirepb.Offer) bool { return o.GetRegion() != string(t.s.Self) }
 	dir := t.s.Ledger.InForce().Directory
-	if dir == nil {
+	if dir == nil || !slices.ContainsFunc(reply.GetTicket().GetOffers(), elsewhere) {
 		return Answer{Body: reply}, nil
 	}
 	a := federation.Message{Class: federation.Answer, Body: wire.Encode(reply)}
@@ -249,14 +237,4 @@ func (t *term) askSelf(ctx context.Context, body *wirepb.Body, who person.Person
 		return Answer{}, fmt.Errorf("exchange: a ticket could not be signed: %w", err)
 	}
 	return Answer{Body: reply, Proof: federation.EncodeProof(proof)}, nil
-}
-
-// needsProof reports whether a ticket of this region will be shown to another one.
-func (t *term) needsProof(ticket *wirepb.Ticket) bool {
-	for _, o := range ticket.GetOffers() {
-		if o.GetRegion() != string(t.s.Self) {
-			return true
-		}
-	}
-	return false
 }

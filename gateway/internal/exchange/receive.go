@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gongji/consensus"
@@ -38,7 +39,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 	if err != nil {
 		return err
 	}
-	p.setEpoch(&link)
+	p.inEpoch.Store(link.In.Epoch)
 	offset := link.NextOffset
 	var seen federation.Seen
 	failing := false
@@ -48,7 +49,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 		case errors.Is(err, federation.ErrRewound):
 			t.s.Logger.LogAttrs(ctx, slog.LevelError, "the bus has lost what it had; the lane is read from its start",
 				slog.String("peer", string(p.region)), slog.Int64("offset", offset))
-			t.s.Metrics.countRewind(p.region)
+			t.s.Metrics.rewinds.WithLabelValues(string(p.region)).Inc()
 			offset = 0
 			continue
 		case ctx.Err() != nil:
@@ -94,7 +95,7 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 			seen = batch[n-1].next
 		}
 		due := !ack.IsZero() && t.s.Now().Sub(ack) >= t.s.Timing.AckLinger
-		if !hasMessages(c) && !hasNewEpoch(&link, c) && !due && seen-kept < offsetEvery {
+		if !mustWrite(&link, c) && !due && seen-kept < offsetEvery {
 			if len(c.Parcels) > 0 && ack.IsZero() {
 				ack = t.s.Now()
 			}
@@ -120,7 +121,7 @@ func (t *term) refreshLink(p *peer, stopped string) (ledger.LinkRecord, string, 
 	if err != nil {
 		return link, stopped, err
 	}
-	p.setEpoch(&link)
+	p.inEpoch.Store(link.In.Epoch)
 	return link, t.reportStop(p, &link, stopped), nil
 }
 
@@ -143,26 +144,12 @@ func (t *term) nextBatch(ctx context.Context, p *peer, ack time.Time) []inboundP
 func fillBatch(p *peer, first inboundParcel) []inboundParcel {
 	batch := []inboundParcel{first}
 	size := first.size
-	for len(batch) < deliverParcels && size < deliverBytes {
-		select {
-		case b := <-p.inbound:
-			batch = append(batch, b)
-			size += b.size
-			continue
-		default:
-		}
-		break
+	for len(batch) < deliverParcels && size < deliverBytes && len(p.inbound) > 0 { // nobody else receives from it
+		b := <-p.inbound
+		batch = append(batch, b)
+		size += b.size
 	}
 	return batch
-}
-
-func hasMessages(c *ledger.Deliver) bool {
-	for i := range c.Parcels {
-		if len(c.Parcels[i].Messages) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // startsNewEpoch reports whether a parcel shows a new epoch: the peer has begun one, or it acks one of this region that
@@ -171,14 +158,11 @@ func startsNewEpoch(link *ledger.LinkRecord, q *ledger.Parcel) bool {
 	return q.Epoch > link.In.Epoch && q.Epoch > link.NewEpoch || q.AckEpoch > link.Out.Epoch && !link.Differs()
 }
 
-// hasNewEpoch reports whether a Deliver has such a parcel, and so has to be written even without messages.
-func hasNewEpoch(link *ledger.LinkRecord, c *ledger.Deliver) bool {
-	for i := range c.Parcels {
-		if startsNewEpoch(link, &c.Parcels[i]) {
-			return true
-		}
-	}
-	return false
+// mustWrite reports whether a Deliver has messages or such a parcel, and so has to be written at once.
+func mustWrite(link *ledger.LinkRecord, c *ledger.Deliver) bool {
+	return slices.ContainsFunc(c.Parcels, func(q ledger.Parcel) bool {
+		return len(q.Messages) > 0 || startsNewEpoch(link, &q)
+	})
 }
 
 func (s *Exchange) readLink(peer federation.Region) (ledger.LinkRecord, error) {
@@ -265,7 +249,7 @@ func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, q 
 	case last.Number == link.In.Applied && last.Chain != link.In.Chain:
 		return true // a fork, which the log is to see
 	case last.Number <= applied:
-		t.s.Metrics.countRepeats(p.region, n)
+		t.s.Metrics.repeats.WithLabelValues(string(p.region)).Add(float64(n))
 		p.budget.spend(t.s.Now(), costRepeat+time.Duration(n)*costMessage)
 	case first.Number <= applied+1:
 		return true
@@ -324,7 +308,7 @@ func (t *term) propose(ctx context.Context, c state.Command) error {
 		if err == nil || ctx.Err() != nil || errors.Is(err, consensus.ErrTooLarge) || errors.Is(err, consensus.ErrStopped) {
 			return err
 		}
-		if lead, _ := t.s.Log.Leadership(); !lead.Leader {
+		if !t.s.isLeader() {
 			return err
 		}
 		leader.Pause(ctx, proposeRetry)

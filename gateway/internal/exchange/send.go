@@ -134,7 +134,7 @@ func (t *term) sendParcel(ctx context.Context, p *peer, first *federation.Messag
 			p.lastSent = max(p.lastSent, messages[i].Number)
 		}
 	}
-	t.s.Metrics.countSent(p.region, len(messages))
+	t.s.Metrics.countParcel(p.region, "out", len(messages))
 	return more, nil
 }
 
@@ -145,14 +145,8 @@ func addQueries(p *peer, first *federation.Message, out []federation.Message) []
 	if first != nil {
 		messages = append(messages, *first)
 	}
-	for len(messages) < federation.ParcelMessagesMax/2 {
-		select {
-		case m := <-p.queries:
-			messages = append(messages, m)
-			continue
-		default:
-		}
-		break
+	for len(messages) < federation.ParcelMessagesMax/2 && len(p.queries) > 0 { // nobody else receives from it
+		messages = append(messages, <-p.queries)
 	}
 	return append(messages, out...)
 }
@@ -218,7 +212,7 @@ func (t *term) nextNumber(p *peer, out federation.Out, now time.Time, l *senderS
 	if out.Epoch != p.outEpoch {
 		p.outEpoch, p.lastSent, p.lastAcked = out.Epoch, 0, 0
 	}
-	if out.Acked > p.lastAcked || p.lastSent < out.Acked || p.lastSent == out.Acked {
+	if out.Acked > p.lastAcked || p.lastSent <= out.Acked {
 		l.progress = now
 	}
 	p.lastAcked = out.Acked

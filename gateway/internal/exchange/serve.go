@@ -20,14 +20,6 @@ func newAnswerSlots(most int) answerSlots {
 	return answerSlots{state: make(chan struct{}, most), core: make(chan struct{}, most)}
 }
 
-// channel is the room for queries that need the core, or for the others.
-func (a answerSlots) channel(core bool) chan struct{} {
-	if core {
-		return a.core
-	}
-	return a.state
-}
-
 // asksCore reports whether the answer to a query needs the core outside, where the region has one.
 func (t *term) asksCore(ask *wirepb.Body) bool {
 	switch ask.GetKind().(type) {
@@ -62,8 +54,10 @@ func (t *term) serveQueries(ctx context.Context, p *peer, queries []peerQuery) {
 // startAnswers answers queries of one kind in a goroutine of their own: at most answersMax of those run at the same
 // time, and answersPeerMax for one peer. Beyond that the queries are dropped, and the peer asks again.
 func (t *term) startAnswers(ctx context.Context, p *peer, queries ...peerQuery) {
-	core := t.asksCore(queries[0].ask)
-	of, all := p.slots.channel(core), t.slots.channel(core)
+	of, all := p.slots.state, t.slots.state
+	if t.asksCore(queries[0].ask) {
+		of, all = p.slots.core, t.slots.core
+	}
 	if !takeSlots(of, all) {
 		for range queries {
 			t.s.Metrics.countDroppedQuery(p.region)
@@ -85,18 +79,14 @@ func (t *term) startAnswers(ctx context.Context, p *peer, queries ...peerQuery) 
 
 // takeSlots takes a place in both channels or in none.
 func takeSlots(first, second chan struct{}) bool {
-	select {
-	case first <- struct{}{}:
-	default:
+	if !trySend(first, struct{}{}) {
 		return false
 	}
-	select {
-	case second <- struct{}{}:
-		return true
-	default:
+	if !trySend(second, struct{}{}) {
 		<-first
 		return false
 	}
+	return true
 }
 
 // sendAnswer makes the answer to a query and queues it for the next parcel. If that fails, nothing is sent: the peer
@@ -119,9 +109,7 @@ func (t *term) sendAnswer(ctx context.Context, p *peer, m *federation.Message, a
 	if who != nil {
 		t.s.addPerson(&a, *who)
 	}
-	select {
-	case p.queries <- a:
-	default:
+	if !trySend(p.queries, a) {
 		t.s.Metrics.countDroppedQuery(p.region)
 	}
 }

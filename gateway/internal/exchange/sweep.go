@@ -5,6 +5,7 @@ package exchange
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -28,18 +29,11 @@ const (
 // sweepGrants checks every day the insurance of all persons behind grants, and ends the grants of those who are insured
 // no more. An unfinished pass goes on where the log says, also on the next day.
 func (t *term) sweepGrants(ctx context.Context) error {
-	ticker := time.NewTicker(sweepCheckEvery)
-	defer ticker.Stop()
 	defer t.s.Metrics.setSweep(ledger.SweepRecord{}, false)
 	var told policy.Date // the day whose delay was audited
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for ticks := time.Tick(sweepCheckEvery); awaitTick(ctx, ticks); {
 		for ctx.Err() == nil {
-			at, err := t.readSweep()
+			at, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
 			if err != nil {
 				return err
 			}
@@ -54,6 +48,7 @@ func (t *term) sweepGrants(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 // reportLateSweep shows how far the sweep is, and reports to operators, once a day, that one was not finished in time.
@@ -66,10 +61,6 @@ func (t *term) reportLateSweep(at ledger.SweepRecord, told policy.Date) policy.D
 	}
 	t.s.Audit("sweep_late", slog.String("finished", at.Finished.String()))
 	return today
-}
-
-func (t *term) readSweep() (ledger.SweepRecord, error) {
-	return leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
 }
 
 // sweepPage checks one page and writes the result into the log, no faster than the rate. No grant ends because a core
@@ -98,7 +89,8 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 		}
 	}
 	if t.propose(ctx, c) == nil { // it fails only when leadership ends; the next leader reads the page again
-		t.s.Metrics.countSweep(len(page.Items), len(c.Ends))
+		t.s.Metrics.sweeps.WithLabelValues("seen").Add(float64(len(page.Items)))
+		t.s.Metrics.sweeps.WithLabelValues("ended").Add(float64(len(c.Ends)))
 	}
 	rate := time.Duration(max(t.s.Timing.SweepRate, 1))
 	leader.Pause(ctx, max(time.Duration(len(page.Items))*time.Second/rate-t.s.Now().Sub(began), pagePauseMin))
@@ -133,7 +125,7 @@ func (t *term) findEnded(
 	for wait := sweepRetryMin; err == nil && len(sealed) > 0 && ctx.Err() == nil; wait = min(2*wait, sweepRetryMax) {
 		t.askCoreForEnded(ctx, sealed, gone, over)
 		if len(sealed) > 0 {
-			t.s.Metrics.countUndecidedCall()
+			t.s.Metrics.undecidedCalls.Inc()
 			leader.Pause(ctx, wait)
 		}
 	}
@@ -162,24 +154,20 @@ func (t *term) askCoreForEnded(
 	ctx context.Context, sealed map[string][]byte, gone map[string]bool, over func(policy.Standing) bool,
 ) {
 	var mu sync.Mutex
-	var answered []string
 	var g errgroup.Group
 	g.SetLimit(sweepCallsMax)
-	for no, s := range sealed {
+	for no, s := range maps.Clone(sealed) {
 		g.Go(func() error {
 			if ended, err := t.askCoreIfEnded(ctx, s, over); err == nil { // else it is asked again
 				mu.Lock()
 				defer mu.Unlock()
-				answered = append(answered, no)
+				delete(sealed, no)
 				gone[no] = ended
 			}
 			return nil
 		})
 	}
 	_ = g.Wait() // none of them fails
-	for _, no := range answered {
-		delete(sealed, no)
-	}
 }
 
 // askCoreIfEnded asks a core whether one person's insurance has ended. Only a clear answer ends anything: an account

@@ -23,16 +23,9 @@ const tickChanges = 64
 // tickLedger has the ledger handle what is due, by a command without content. Any command does the same; this is for a
 // region where nothing else happens.
 func (t *term) tickLedger(ctx context.Context) error {
-	ticker := time.NewTicker(tickEvery)
-	defer ticker.Stop()
 	data := ledger.EncodeCommand(&ledger.Tick{})
 	var last time.Time
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for ticks := time.Tick(tickEvery); awaitTick(ctx, ticks); {
 		now := t.s.Now()
 		due := t.s.Ledger.NextDue()
 		if (due.IsZero() || due.After(now)) && now.Sub(last) < idleTickEvery && t.changes.Load() < tickChanges {
@@ -43,5 +36,16 @@ func (t *term) tickLedger(ctx context.Context) error {
 		if _, err := t.s.Log.Propose(ctx, data); err != nil {
 			leader.Pause(ctx, proposeRetry)
 		}
+	}
+	return nil
+}
+
+// awaitTick waits for the next tick; false if ctx ends first.
+func awaitTick(ctx context.Context, ticks <-chan time.Time) bool {
+	select {
+	case <-ticks:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }

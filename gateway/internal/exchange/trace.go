@@ -78,10 +78,10 @@ func (s *Exchange) OpenEvidence(v ledger.View, id string) (*archive.Reader, erro
 // firstMessageTime is when the first message about a thing can have been sent; zero where that is not known.
 func firstMessageTime(v ledger.View, id string) (time.Time, error) {
 	p, err := v.Payment(id)
-	if err != nil || p != nil {
-		if p == nil {
-			return time.Time{}, err
-		}
+	if err != nil {
+		return time.Time{}, err
+	}
+	if p != nil {
 		return p.Created, nil
 	}
 	holds, err := v.HoldsOf(id)
@@ -102,7 +102,8 @@ func (x *traceBuilder) addAllStateChanges() (bool, error) {
 		return false, err
 	}
 	part := false
-	if p != nil && (x.onlyPeer == "" || hasLeg(p, x.onlyPeer)) {
+	withPeer := func(l payment.Leg) bool { return l.Region == string(x.onlyPeer) }
+	if p != nil && (x.onlyPeer == "" || slices.ContainsFunc(p.Legs, withPeer)) {
 		part = true
 		x.addStateChanges("payment", p.StateChanges, func(n uint8) string { return payment.State(n).String() })
 		refunds, failed := x.v.RefundsOf(p)
@@ -136,15 +137,6 @@ func (x *traceBuilder) addAllStateChanges() (bool, error) {
 	return part, nil
 }
 
-func hasLeg(p *ledger.PaymentRecord, region federation.Region) bool {
-	for i := range p.Legs {
-		if p.Legs[i].Region == string(region) {
-			return true
-		}
-	}
-	return false
-}
-
 func (x *traceBuilder) addEvent(at time.Time, e *wirepb.TraceEvent) {
 	e.Time, e.Node = at.UnixMicro(), x.leaders.LeaderAt(at)
 	x.events = append(x.events, e)
@@ -167,13 +159,9 @@ func (x *traceBuilder) addMessages() error {
 		return err
 	}
 	for i := range messages {
-		s := &messages[i]
-		if s.Sent != nil {
-			err = x.addSent(s)
-		} else {
+		if s := &messages[i]; s.Sent == nil {
 			x.addReceived(s)
-		}
-		if err != nil {
+		} else if err = x.addSent(s); err != nil {
 			return err
 		}
 	}

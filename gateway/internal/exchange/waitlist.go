@@ -4,6 +4,7 @@ package exchange
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"gongji/consensus"
@@ -28,10 +29,7 @@ func (w *waitList) wakeWaiters(ids []string) {
 	defer w.mu.Unlock()
 	for _, id := range ids {
 		for _, c := range w.waiting[id] {
-			select {
-			case c <- struct{}{}:
-			default:
-			}
+			trySend(c, struct{}{})
 		}
 	}
 }
@@ -47,10 +45,7 @@ func (w *waitList) wakeAll() {
 	defer w.mu.Unlock()
 	for _, list := range w.waiting {
 		for _, c := range list {
-			select {
-			case c <- struct{}{}:
-			default:
-			}
+			trySend(c, struct{}{})
 		}
 	}
 }
@@ -70,19 +65,11 @@ func (w *waitList) addWaiter(id string) (chan struct{}, bool) {
 func (w *waitList) removeWaiter(id string, c chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	list := w.waiting[id]
-	for i := range list {
-		if list[i] == c {
-			list = append(list[:i:i], list[i+1:]...)
-			w.count--
-			break
-		}
-	}
-	if len(list) == 0 {
+	w.count--
+	w.waiting[id] = slices.DeleteFunc(w.waiting[id], func(other chan struct{}) bool { return other == c })
+	if len(w.waiting[id]) == 0 {
 		delete(w.waiting, id)
-		return
 	}
-	w.waiting[id] = list
 }
 
 // WaitForChange calls look now and whenever the thing changes on this node, until look says that it is enough, ctx
@@ -99,7 +86,7 @@ func (s *Exchange) WaitForChange(ctx context.Context, id string, look func() (en
 		if err != nil || enough || ctx.Err() != nil {
 			return err
 		}
-		if _, err := s.currentTerm(); err != nil {
+		if s.term.Load() == nil {
 			return consensus.ErrUnknown
 		}
 		select {
