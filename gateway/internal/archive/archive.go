@@ -232,12 +232,8 @@ func (a *Archivist) findFile(root *os.Root, f *file) (bool, error) {
 // confirmFiles writes into the log up to which file this node has them all, if that has changed. A new process writes
 // it again, since its disk may be another.
 func (a *Archivist) confirmFiles(ctx context.Context) error {
-	var said uint64
-	err := a.readState(func(v ledger.View) error {
-		all, err := a.series.confirmations(v)
-		said = all[a.Node]
-		return err
-	})
+	all, err := leader.ReadOwnState(a.Log, a.Ledger, a.series.confirmations)
+	said := all[a.Node]
 	if err != nil || said == a.written || said > a.written && a.confirmed {
 		return err
 	}
@@ -315,12 +311,6 @@ func writeFile(root *os.Root, name string, mode fs.FileMode, write func(out io.W
 		return fmt.Errorf("archive: %w", err)
 	}
 	return errors.Join(dir.Sync(), dir.Close()) // the name is on the disk too before anybody is told so
-}
-
-// jsonRow writes a value as one row of a file, in its one form.
-func jsonRow(v any) ([]byte, error) {
-	data, err := json.Marshal(v)
-	return append(data, '\n'), err
 }
 
 // parseRow reads JSON in the one form that json.Marshal gives it, and reports whether it was in that form. So a file

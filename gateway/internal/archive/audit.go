@@ -6,8 +6,10 @@ package archive
 // digests, and the first checkpoint behind signs them all.
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -123,8 +125,9 @@ func WriteAudit(out io.Writer, region string, v ledger.View, first, last uint64)
 	}); err != nil {
 		return err
 	}
-	w, err := newAuditWriter(out, h)
-	if err != nil {
+	buffer := bufio.NewWriter(out)
+	rows := json.NewEncoder(buffer)
+	if err = rows.Encode(headerRowOf(h)); err != nil {
 		return err
 	}
 	next := first
@@ -133,16 +136,16 @@ func WriteAudit(out io.Writer, region string, v ledger.View, first, last uint64)
 			return false
 		}
 		next++
-		err = w.writeEntry(e)
+		err = rows.Encode(entryRowOf(e))
 		if p := points[e.Number]; p != nil && err == nil {
-			err = w.writeCheckpoint(p)
+			err = rows.Encode(checkpointRowOf(p))
 		}
 		return err == nil
 	})
 	if err = errors.Join(failed, err); err == nil && next <= last {
 		err = errDropped
 	}
-	return errors.Join(err, w.out.Flush())
+	return errors.Join(err, buffer.Flush())
 }
 
 func (*auditSeries) confirmations(v ledger.View) (map[string]uint64, error) { return v.AuditNodes() }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -71,19 +72,17 @@ func (m *signedLog) writeFile(first, last int, checkpoints ...*auditlog.Checkpoi
 		h.Before = m.entries[first-2].Digest
 	}
 	var b bytes.Buffer
-	w, err := newAuditWriter(&b, h)
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	rows := json.NewEncoder(&b)
+	err := rows.Encode(headerRowOf(h))
 	for i := first; i <= last; i++ {
-		err = errors.Join(err, w.writeEntry(&m.entries[i-1]))
+		err = errors.Join(err, rows.Encode(entryRowOf(&m.entries[i-1])))
 		for _, p := range checkpoints {
 			if p.Number == uint64(i) || i == last && p.Number > uint64(last) {
-				err = errors.Join(err, w.writeCheckpoint(p))
+				err = errors.Join(err, rows.Encode(checkpointRowOf(p)))
 			}
 		}
 	}
-	if err = errors.Join(err, w.out.Flush()); err != nil {
+	if err != nil {
 		m.t.Fatal(err)
 	}
 	return b.String()

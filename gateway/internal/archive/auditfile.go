@@ -63,33 +63,16 @@ type checkpointRow struct {
 	Signature []byte    `json:"signature"`
 }
 
-// auditWriter writes a file. The caller flushes out at the end.
-type auditWriter struct{ out *bufio.Writer }
-
-// newAuditWriter writes the header.
-func newAuditWriter(out io.Writer, h AuditHeader) (*auditWriter, error) {
-	w := &auditWriter{bufio.NewWriter(out)}
-	return w, w.writeRow(headerRow{auditVersion, h.Region, h.First, hex.EncodeToString(h.Before[:])})
+func headerRowOf(h AuditHeader) headerRow {
+	return headerRow{auditVersion, h.Region, h.First, hex.EncodeToString(h.Before[:])}
 }
 
-func (w *auditWriter) writeEntry(e *auditlog.Entry) error {
+func entryRowOf(e *auditlog.Entry) auditRow {
 	l := &e.Line
-	return w.writeRow(auditRow{Entry: &entryRow{
+	return auditRow{Entry: &entryRow{
 		e.Number, l.At, l.SeenAt, l.Node, l.Event, l.Operator, l.Object, l.Result, l.Count, l.Attrs,
 		hex.EncodeToString(e.Digest[:]),
-	}})
-}
-
-func (w *auditWriter) writeCheckpoint(p *auditlog.Checkpoint) error {
-	return w.writeRow(checkpointRowOf(p))
-}
-
-func (w *auditWriter) writeRow(v any) error {
-	data, err := jsonRow(v)
-	if err == nil {
-		_, err = w.out.Write(data)
-	}
-	return err
+	}}
 }
 
 func checkpointRowOf(p *auditlog.Checkpoint) auditRow {
@@ -190,11 +173,11 @@ func (e *FormatError) Error() string {
 
 // EncodeCheckpoint writes a checkpoint that is kept alone, outside of any file of lines.
 func EncodeCheckpoint(p *auditlog.Checkpoint) []byte {
-	data, err := jsonRow(checkpointRowOf(p))
+	data, err := json.Marshal(checkpointRowOf(p))
 	if err != nil { // strings, numbers and a time of this century: cannot be
 		return nil
 	}
-	return data
+	return append(data, '\n')
 }
 
 // DecodeCheckpoint reads what EncodeCheckpoint wrote. Errors: FormatError.

@@ -6,6 +6,8 @@ package archive
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -191,11 +193,9 @@ func (s *evidenceSeries) writeIndexAndSeal(root *os.Root, a *ledger.ArchiveRecor
 		}
 	}
 	return writeFile(root, SealName(a.No), evidenceMode, func(out io.Writer) error {
-		data, err := encodeSeal(s.Region, a)
-		if err == nil {
-			_, err = out.Write(data)
-		}
-		return err
+		return json.NewEncoder(out).Encode(Seal{
+			string(s.Region), a.No, a.Entries, hex.EncodeToString(a.Digest[:]), a.Time, a.KeyID, a.Signature,
+		})
 	})
 }
 

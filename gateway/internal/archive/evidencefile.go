@@ -341,10 +341,6 @@ func sealMessage(region federation.Region, no, entries uint64, digest [federatio
 	return binary.BigEndian.AppendUint64(b, uint64(at.UnixMicro())) //nolint:gosec // after 1970
 }
 
-func encodeSeal(region federation.Region, a *ledger.ArchiveRecord) ([]byte, error) {
-	return jsonRow(&Seal{string(region), a.No, a.Entries, hex.EncodeToString(a.Digest[:]), a.Time, a.KeyID, a.Signature})
-}
-
 // DecodeSeal reads a seal in its one form. Error: ErrArchive.
 func DecodeSeal(data []byte) (*Seal, error) {
 	s := new(Seal)

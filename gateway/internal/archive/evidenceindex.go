@@ -33,25 +33,13 @@ var errIndex = errors.New("archive: index")
 
 // lineKey is what a line is found by: kind, peer, epoch and number. The index is sorted by it.
 func lineKey(kind string, peer federation.Region, epoch, number uint64) []byte {
-	b := append(make([]byte, 0, indexLine), kindLetter(kind))
+	b := append(make([]byte, 0, indexLine), kindLetters[kind])
 	b = append(b, (string(peer) + "      ")[:6]...)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, epoch), number)
 }
 
-// kindLetter stands for a kind of line; zero for those that are not looked up.
-func kindLetter(kind string) byte {
-	switch kind {
-	case lineReceived:
-		return 'e'
-	case lineSent:
-		return 'o'
-	case lineReceipt:
-		return 'v'
-	case lineRequest:
-		return 'w'
-	}
-	return 0
-}
+// kindLetters stand for the kinds of lines that are looked up.
+var kindLetters = map[string]byte{lineReceived: 'e', lineSent: 'o', lineReceipt: 'v', lineRequest: 'w'}
 
 // subjectKey is what a subject is found by: half of its digest.
 func subjectKey(h federation.Hash, subject string) []byte {
@@ -86,14 +74,13 @@ func makeIndex(in io.Reader, h federation.Hash) ([]byte, error) {
 func (x *indexBuilder) addLine(l *evidenceLine, length int) {
 	offset := x.size
 	x.size += uint64(length) //nolint:gosec // a length
-	if kindLetter(l.Kind) == 0 {
+	if kindLetters[l.Kind] == 0 {
 		return
 	}
 	x.lines = append(x.lines, binary.BigEndian.AppendUint64(lineKey(l.Kind, l.Peer, l.Epoch, l.Number), offset))
 	about := func(subject string, number uint64) {
 		if subject != "" {
-			b := append(subjectKey(x.h, subject), make([]byte, 4)...)
-			binary.BigEndian.PutUint32(b[16:], uint32(len(x.lines)-1)) //nolint:gosec // an archive has far fewer lines
+			b := binary.BigEndian.AppendUint32(subjectKey(x.h, subject), uint32(len(x.lines)-1)) //nolint:gosec // an archive has far fewer lines
 			x.subjects = append(x.subjects, binary.BigEndian.AppendUint64(b, number))
 		}
 	}
