@@ -132,11 +132,7 @@ func (r *recorder) beginCall(call string, q Request) func(err error, values Answ
 	began := r.clock()
 	return func(err error, values Answer) error {
 		took := r.clock().Sub(began)
-		a := r.answerOf(err)
-		if err == nil {
-			values.Outcome = a.Outcome
-			a = values
-		}
+		a := r.answerOf(err, values)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if a.Outcome == OutcomeDone || a.Outcome == OutcomeRefused {
@@ -155,12 +151,13 @@ func (r *recorder) beginCall(call string, q Request) func(err error, values Answ
 	}
 }
 
-// answerOf returns how a call ended, with persons masked.
-func (r *recorder) answerOf(err error) Answer {
+// answerOf returns how a call ended, with persons masked; with the values if it succeeded.
+func (r *recorder) answerOf(err error, values Answer) Answer {
 	refused, ok := errors.AsType[*adapters.RefusedError](err)
 	switch {
 	case err == nil:
-		return Answer{Outcome: OutcomeDone}
+		values.Outcome = OutcomeDone
+		return values
 	case ok:
 		a := Answer{Outcome: OutcomeRefused, Reason: r.mask.Replace(string(refused.Reason))}
 		if refused.Captured != 0 {

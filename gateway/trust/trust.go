@@ -106,7 +106,9 @@ func CheckDirectory(
 	for i := range data.Members {
 		m := &data.Members[i]
 		for j := range m.Keys {
-			c.checkKey(m.Code, &m.Keys[j])
+			if err = c.checkKey(m.Code, &m.Keys[j]); err != nil {
+				c.addError(m.Code, m.Keys[j].ID, err)
+			}
 		}
 	}
 	for _, l := range t.Lists() {
@@ -172,25 +174,21 @@ func (c *directoryCheck) checkNoAuthority(data federation.DirectoryData, previou
 
 // checkKey checks one key. A revoked key stays in the directory because older evidence names it; nobody signs with it,
 // so its certificate and that certificate's authority may be missing.
-func (c *directoryCheck) checkKey(region federation.Region, k *federation.Key) {
+func (c *directoryCheck) checkKey(region federation.Region, k *federation.Key) error {
 	if k.Revoked && len(k.Certificate) == 0 {
-		return
+		return nil
 	}
 	if len(k.Certificate) == 0 {
-		c.addError(region, k.ID, &cert.RefusedError{Reason: cert.ReasonMissing, Detail: "the key has no certificate"})
-		return
+		return &cert.RefusedError{Reason: cert.ReasonMissing, Detail: "the key has no certificate"}
 	}
 	certificate, err := cert.Parse(k.Certificate)
 	if err != nil {
-		c.addError(region, k.ID, err)
-		return
+		return err
 	}
-	if err = checkKeyCertificate(region, k, certificate); err == nil && !k.Revoked {
-		err = c.trust.Check(certificate, checkTime(k, c.now))
+	if err = checkKeyCertificate(region, k, certificate); err != nil || k.Revoked {
+		return err
 	}
-	if err != nil {
-		c.addError(region, k.ID, err)
-	}
+	return c.trust.Check(certificate, checkTime(k, c.now))
 }
 
 // checkKeyCertificate checks that a certificate is of the key, use and region of the entry, and covers its validity.

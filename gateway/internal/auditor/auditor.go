@@ -74,7 +74,7 @@ func New(d Deps) (*Auditor, error) {
 	}
 	set := metric.NewSet(d.Registerer)
 	a := &Auditor{
-		deps: d, events: newEventBatch(d.Node),
+		deps: d, events: &eventBatch{node: d.Node, index: map[string]int{}, wake: make(chan struct{}, 1)},
 		lines: set.CounterVec("gongji_audit_events_total", "Events for the audit log, by event.", "event"),
 		waits: set.Gauge("gongji_audit_waits", "1 while a batch of the audit log cannot be brought into the region's log."),
 	}

@@ -44,10 +44,6 @@ type eventBatch struct {
 	wake  chan struct{}  // has one item when there is something
 }
 
-func newEventBatch(node string) *eventBatch {
-	return &eventBatch{node: node, index: map[string]int{}, wake: make(chan struct{}, 1)}
-}
-
 // addEvent takes an event in, and reports whether it is the first of its kind in this batch.
 func (g *eventBatch) addEvent(now time.Time, event string, attrs []slog.Attr) bool {
 	l := lineOf(event, attrs)

@@ -46,11 +46,6 @@ func (m *Metrics) showRotation(k *ledger.KeysRecord) {
 	m.seen.Set(float64(under.Seen))
 }
 
-// countRecords counts the records that a page has made anew.
-func (m *Metrics) countRecords(p *ledger.RotatePage) {
-	m.records.WithLabelValues(p.Step.String()).Add(float64(len(p.Tokens) + len(p.Sealed)))
-}
-
 // setStalled sets the alarm of a rotation without progress.
 func (m *Metrics) setStalled(still bool) {
 	v := 0.0

@@ -17,10 +17,8 @@ func (r *Rotator) Progress(ctx context.Context) (admin.KeysAtRest, error) {
 	if err != nil {
 		return admin.KeysAtRest{}, err
 	}
-	p := admin.KeysAtRest{InForce: map[string]string{}, MissingKeys: r.MissingKeys(), Destroyable: []string{}}
-	if p.MissingKeys == nil {
-		p.MissingKeys = []string{}
-	}
+	p := admin.KeysAtRest{InForce: map[string]string{}, Destroyable: []string{}}
+	p.MissingKeys = append([]string{}, r.MissingKeys()...)
 	for _, use := range []ledger.KeyUse{ledger.KeyToken, ledger.KeyData, ledger.KeyEvidence} {
 		p.InForce[string(use)] = k.InForce(use)
 		ids, err := r.Ring.IDs(crypto.Use(use))

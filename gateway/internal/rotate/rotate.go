@@ -217,11 +217,8 @@ func (r *Rotator) purgeOldKey(ctx context.Context, done *ledger.RotationRecord) 
 
 // reportStalled reports a rotation without progress to operators, once.
 func (r *Rotator) reportStalled(under *ledger.RotationRecord, on bool) {
-	moved := under.Started
-	if under.Moved.After(moved) {
-		moved = under.Moved
-	}
-	late := on && r.Now().Sub(moved) > r.Timing.Stalled
+	now := r.Now()
+	late := on && min(now.Sub(under.Started), now.Sub(under.Moved)) > r.Timing.Stalled
 	r.Metrics.setStalled(late)
 	if !late || r.stalled == under.Number {
 		return

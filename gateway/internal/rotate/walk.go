@@ -28,7 +28,7 @@ func (r *Rotator) walkRecords(ctx context.Context) error {
 		if o.Code == policy.CodeWrongState {
 			return nil // another leader was faster: the next look sees where the walk stands
 		}
-		r.Metrics.countRecords(c)
+		r.Metrics.records.WithLabelValues(c.Step.String()).Add(float64(len(c.Tokens) + len(c.Sealed)))
 		left -= max(int(c.Seen), 1)
 	}
 	return nil
