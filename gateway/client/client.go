@@ -62,6 +62,8 @@ var (
 	ErrUnanswered = errors.New("client: no answer")
 	// ErrAnswer: the answer is not what a gateway answers.
 	ErrAnswer = errors.New("client: not an answer of a gateway")
+	// ErrCutOff: only a part of a file was written. Fetch it again, from its beginning.
+	ErrCutOff = errors.New("client: the file is cut off")
 )
 
 // Client asks the nodes of one region. It repeats the same request, with the same id, after a lost answer, an unknown
@@ -134,11 +136,17 @@ type Answer struct {
 	Replay bool   // the request had been done before: Idempotent-Replay
 	Leader string // as the answer named it
 	Body   []byte // JSON
+	Header http.Header
 }
 
 // Do sends a request until there is an answer, a problem that a repeat cannot mend (*ProblemError), or no time left
 // (ErrUnanswered, with the last failure). A write has to carry its request id.
 func (c *Client) Do(ctx context.Context, r Request) (Answer, error) {
+	return c.sendUntilAnswered(ctx, r, nil)
+}
+
+// sendUntilAnswered is Do. If to is not nil, the body of a 2xx is copied there instead of being returned.
+func (c *Client) sendUntilAnswered(ctx context.Context, r Request, to io.Writer) (Answer, error) {
 	var body []byte
 	if r.Body != nil {
 		var err error
@@ -154,7 +162,7 @@ func (c *Client) Do(ctx context.Context, r Request) (Answer, error) {
 	var last error
 	renewed := false
 	for n := range attemptsMax {
-		answer, err := c.sendOnce(ctx, r.Method, r.Path, body)
+		answer, err := c.sendOnce(ctx, r.Method, r.Path, body, to)
 		if err == nil {
 			return answer, nil
 		}
@@ -181,7 +189,7 @@ func isFinal(err error) bool {
 	if p, ok := errors.AsType[*ProblemError](err); ok {
 		return !p.Problem.Retryable && p.Problem.Outcome != OutcomeUnknown
 	}
-	return errors.Is(err, errSign)
+	return errors.Is(err, errSign) || errors.Is(err, ErrCutOff)
 }
 
 // isStale tells whether a request has only to be signed anew: it was not carried out.
@@ -196,7 +204,7 @@ const codeStale = "stale_request"
 var errSign = errors.New("client: cannot sign")
 
 // sendOnce sends the request once.
-func (c *Client) sendOnce(ctx context.Context, method, path string, body []byte) (Answer, error) {
+func (c *Client) sendOnce(ctx context.Context, method, path string, body []byte, to io.Writer) (Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.attempt)
 	defer cancel()
 	node := c.pickNode()
@@ -216,6 +224,12 @@ func (c *Client) sendOnce(ctx context.Context, method, path string, body []byte)
 		return Answer{}, fmt.Errorf("client: %w", err)
 	}
 	defer func() { _ = resp.Body.Close() }()
+	if to != nil && resp.StatusCode == http.StatusOK {
+		if _, err = io.Copy(to, resp.Body); err != nil {
+			err = errors.Join(ErrCutOff, err)
+		}
+		return Answer{}, err
+	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, answerMax+1))
 	if err != nil || len(data) > answerMax {
 		c.forgetLeader(node)
@@ -225,7 +239,7 @@ func (c *Client) sendOnce(ctx context.Context, method, path string, body []byte)
 	if resp.StatusCode >= http.StatusOK && resp.StatusCode < http.StatusMultipleChoices {
 		return Answer{
 			Status: resp.StatusCode, Replay: resp.Header.Get("Idempotent-Replay") == "true",
-			Leader: resp.Header.Get("Gongji-Leader"), Body: data,
+			Leader: resp.Header.Get("Gongji-Leader"), Body: data, Header: resp.Header,
 		}, nil
 	}
 	err = c.readProblem(node, resp.StatusCode, data)

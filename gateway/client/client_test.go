@@ -236,7 +236,7 @@ func TestSigned(t *testing.T) {
 	for i, h := range n.heads {
 		sum := suite.Sum([]byte(n.bodies[i]))
 		nonces[h.Get("Gongji-Nonce")] = true
-		message := fmt.Sprintf("POST\n/v1/payments/p%%201/confirm?wait=3\n2026-11-20T12:00:00+08:00\n%s\n%x\n",
+		message := fmt.Sprintf("POST\n/v1/payments/p%%201/confirm?wait=3\n2026-11-20T12:00:00.000+08:00\n%s\n%x\n",
 			h.Get("Gongji-Nonce"), sum)
 		sig, err := base64.StdEncoding.DecodeString(h.Get("Gongji-Signature"))
 		if err != nil || verifier.Verify([]byte(message), sig) != nil || h.Get("Gongji-Key") != "k1" {
@@ -310,10 +310,11 @@ func TestTypes(t *testing.T) {
 	if m := p.Masked(); m != (client.MaskedPerson{IDNumber: "110101********0011", Name: "张**", Region: "110000"}) {
 		t.Errorf("%v", m)
 	}
-	if s := client.FormatTime(time.Date(2026, 12, 31, 16, 0, 0, 1500, time.UTC)); s != "2027-01-01T00:00:00.000001+08:00" {
+	if s := client.FormatTime(time.Date(2026, 12, 31, 16, 0, 0, 1500, time.UTC)); s != "2027-01-01T00:00:00.000+08:00" {
 		t.Error(s)
 	}
-	if s := client.FormatTime(time.Unix(0, 0)); s != "1970-01-01T08:00:00+08:00" || client.FormatTime(time.Time{}) != "" {
+	if s := client.FormatTime(time.Unix(0, 0)); s != "1970-01-01T08:00:00.000+08:00" ||
+		client.FormatTime(time.Time{}) != "" {
 		t.Error(s)
 	}
 }

@@ -121,6 +121,14 @@ type Payment struct {
 	Declines  []Decline `json:"declines"`
 	// CompletableUntil is there on a declined emergency that can be completed before then (R-17); FormatTime.
 	CompletableUntil string `json:"completable_until,omitempty"`
+
+	RequestID   string      `json:"request_id,omitempty"` // that made it; a quote has none
+	VisitID     string      `json:"visit_id,omitempty"`
+	BillID      string      `json:"bill_id,omitempty"`
+	Institution Institution `json:"institution,omitzero"`
+	Purpose     string      `json:"purpose,omitempty"`
+	Created     string      `json:"created,omitempty"` // FormatTime
+	Decided     string      `json:"decided,omitempty"` // when it was confirmed, cancelled, declined or expired
 }
 
 // PaymentSearch is the body of POST /v1/payments/search. Exactly one of VisitID and BillID, or RequestID alone.
@@ -132,10 +140,11 @@ type PaymentSearch struct {
 	Cursor    string `json:"cursor,omitempty"`
 }
 
-// PaymentList is the answer to a search.
+// PaymentList is one page of a search, or of a day.
 type PaymentList struct {
 	Payments   []Payment `json:"payments"`
 	NextCursor string    `json:"next_cursor,omitempty"`
+	Totals     *Totals   `json:"totals,omitempty"` // on the first page of a day
 }
 
 // Confirmation is the body of POST /v1/payments/{payment_id}/confirm.
@@ -180,12 +189,15 @@ type Refund struct {
 	Reason    string      `json:"reason"`
 	Created   string      `json:"created"` // FormatTime
 	Legs      []RefundLeg `json:"legs"`
-	Code      string      `json:"code,omitempty"` // why it failed, or why it still waits
+	Code      string      `json:"code,omitempty"`       // why it failed, or why it still waits
+	RequestID string      `json:"request_id,omitempty"` // that made it
 }
 
-// RefundList are the refunds of one payment, oldest first.
+// RefundList are the refunds of one payment, or one page of a day, oldest first.
 type RefundList struct {
-	Refunds []Refund `json:"refunds"`
+	Refunds    []Refund `json:"refunds"`
+	NextCursor string   `json:"next_cursor,omitempty"`
+	Totals     *Totals  `json:"totals,omitempty"` // on the first page of a day
 }
 
 // Completion is the body of POST /v1/payments/{payment_id}/complete (R-17). What is left out is as the payment had it,
@@ -197,13 +209,14 @@ type Completion struct {
 	Grants              []string `json:"grants,omitempty"`
 }
 
-// timeForm is RFC 3339 with as many digits of a second as are needed, at most six.
-const timeForm = "2006-01-02T15:04:05.999999Z07:00"
+// timeForm is RFC 3339 with exactly three digits of a second: Java's SimpleDateFormat takes any number of digits
+// for milliseconds, and reads six of them up to 16 minutes late.
+const timeForm = "2006-01-02T15:04:05.000Z07:00"
 
 // beijingSeconds is how far Beijing time, which all of China uses, is ahead of UTC.
 const beijingSeconds = 8 * 60 * 60
 
-// FormatTime writes t as the API shows times: RFC 3339 with +08:00, to the microsecond. The zero time is "".
+// FormatTime writes t as the API shows times: RFC 3339 with +08:00, to the millisecond. The zero time is "".
 func FormatTime(t time.Time) string {
 	if t.IsZero() {
 		return ""

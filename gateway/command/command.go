@@ -15,6 +15,7 @@
 //	gateway rotation start USE --admin URL         replace a key at rest of a running region; also show, cancel
 //	gateway keyring list, destroy, destroyed --admin URL   a running region's keys, by two officers on every node
 //	gateway platforms list, register, revoke --admin URL   the keys of platforms
+//	gateway notices list, retry, allow, withdraw --admin URL   where platforms are told of changes
 //	gateway login, logout, whoami --admin URL      a session of an operator
 //	gateway operators, acts, holds --admin URL     operators, acts of two persons, holds in doubt
 //	gateway book post FILE, book export …          the book of a region without a core system
@@ -80,6 +81,7 @@ type commandLine struct {
 	Keyring keyring `cmd:"" help:"The keys of a running region: list, destroy on every node (two officers)."`
 
 	Platforms platforms `cmd:"" help:"Keys of platforms that may ask a running region: list, register, revoke."`
+	Notices   notices   `cmd:"" help:"Notices to platforms: list, retry, allow and withdraw addresses."`
 
 	Login     login       `cmd:"" help:"Begin a session at the operators' listener."`
 	Logout    logout      `cmd:"" help:"End it."`

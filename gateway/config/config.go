@@ -70,6 +70,8 @@ type Config struct {
 	// ListenAnywhere is how an operator says that the plain API and the admin listener are behind
 	// something that guards them. Without it both must stand on loopback.
 	ListenAnywhere bool `yaml:"listen_anywhere"`
+
+	Notices Notices `yaml:"notices"` // how platforms are called
 }
 
 // Listen is where a node listens, as host:port.
@@ -369,7 +371,7 @@ func makePathsAbsolute(c *Config, dir string) {
 		&c.Front.CertFile, &c.Front.KeyFile, &c.Front.ClientCAFile, &c.National.SecretsFile,
 		&c.Kafka.TLS.CAFile, &c.Kafka.TLS.CertFile, &c.Kafka.TLS.KeyFile, &c.Kafka.SASL.PasswordFile,
 		&c.Adapter.PeopleFile, &c.Adapter.Postgres.ConnectionFile, &c.Adapter.REST.CAFile, &c.Adapter.REST.CertFile,
-		&c.Adapter.REST.KeyFile, &c.Adapter.REST.Sign.SecretFile,
+		&c.Adapter.REST.KeyFile, &c.Adapter.REST.Sign.SecretFile, &c.Notices.CAFile,
 	} {
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(dir, *p)

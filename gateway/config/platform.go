@@ -62,6 +62,14 @@ type Front struct {
 	Pins []string `yaml:"pins"`
 }
 
+// Notices says how the node calls the addresses at which platforms take their notices.
+type Notices struct {
+	CAFile string `yaml:"ca_file"` // authorities of the platforms' certificates, in PEM; empty: the system's
+	// AllowLocal lets the node call loopback and link-local addresses, loopback also by plain HTTP. For a testnet, or a
+	// proxy on the node's machine.
+	AllowLocal bool `yaml:"allow_local"`
+}
+
 // National says where the secrets of apps stand that speak the national mobile-payment convention.
 type National struct {
 	// SecretsFile has a line "appId secret" for each app, and nobody but its owner may read it. Empty: the region does not

@@ -46,7 +46,9 @@ import (
 	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/exchange"
+	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/notice"
 	"gongji/gateway/internal/premium"
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
@@ -94,6 +96,7 @@ type Node struct {
 	archives         []*archive.Archivist // of evidence and of the audit log; none in a simulation
 	admin            *admin.Server
 	premiums         *premium.Collector
+	notices          *notice.Sender
 	expiries         *trust.Watch
 	auditedDirectory [federation.HashSize]byte // the directory whose certificates were audited last
 	directoryWatch   *directorywatch.Watch
@@ -125,7 +128,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
-		n.openExchange, n.openDirectoryWatch, n.openAPI, n.openAdmin,
+		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openAPI, n.openAdmin,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -243,6 +246,7 @@ func (n *Node) openLog() error {
 		Notify: func(e ledger.Effects) {
 			n.exchange.Notify(e)
 			n.premiums.Notify(e)
+			n.notices.Notify(e)
 		},
 	})
 	if err != nil {
@@ -372,6 +376,9 @@ func (n *Node) notReady(ctx context.Context) []string {
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
+	if n.ledger.InForce().Format < ledger.FormatNewest {
+		reasons = append(reasons, "the leader has not begun the newest data format yet")
+	}
 	reasons = append(reasons, n.admin.MissingImports(ctx)...)
 	if lacking := n.rotator.MissingKeys(); len(lacking) > 0 {
 		reasons = append(reasons, "keys in force are missing here: "+strings.Join(lacking, " "))
@@ -414,6 +421,8 @@ func (n *Node) Run(ctx context.Context) error {
 		g.Go(func() error { return a.Run(gctx) })
 	}
 	g.Go(func() error { return n.premiums.Run(gctx) })
+	g.Go(func() error { return n.notices.Run(gctx) })
+	g.Go(func() error { return leader.RunUpgrade(gctx, n.log, n.ledger) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.admin.RunImport(gctx) })

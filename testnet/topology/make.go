@@ -310,7 +310,7 @@ func (m *folderMaker) nodeConfig(n Node) config.Config {
 	c.Adapter = m.adapterConfig(n, region)
 	c.RulesFile = filepath.Join(region, rulesName)
 	c.TLS = config.TLS{CertFile: certName, KeyFile: keyName, CAFile: filepath.Join(region, caName)}
-	c.Unsigned, c.Operators.None = true, true
+	c.Unsigned, c.Operators.None, c.Notices.AllowLocal = true, true, true
 	c.Tuning.SegmentBytes = 8 << 20 // raft-wal allocates each file in full
 	// raft-wal also keeps the write buffer of each file until the log is cut, and small files are many.
 	c.Tuning.SnapshotEntries, c.Tuning.TrailingEntries = 4096, 1024

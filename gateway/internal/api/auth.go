@@ -3,9 +3,7 @@ package api
 // This file identifies the caller of a request: by signature, time, nonce, rate and client certificate.
 
 import (
-	"encoding/base64"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -74,9 +72,8 @@ func (p *Platform) isUsable(now time.Time) bool {
 
 // Bounds of the signing headers.
 const (
-	nonceMin     = 16
-	nonceMax     = 64
-	signatureMax = 128 // base64 of at most crypto.SigMax bytes
+	nonceMin = 16
+	nonceMax = 64
 )
 
 // keyState is what this node keeps in memory about one key: its rate and its nonces.
@@ -117,40 +114,42 @@ type claim struct {
 	request *office.SignedRequest // what of it is evidence
 }
 
-// claimRefusal is a refusal with a reason for the audit log, which the caller is not told.
+// claimRefusal is a refusal with a reason for the audit log. The caller is told the advice only.
 type claimRefusal struct {
 	code   policy.Code
 	reason string
 	key    string
+	advice advice
 }
 
-func (r *claimRefusal) apiError() *Error { return &Error{Code: r.code} }
+func (r *claimRefusal) apiError() *Error {
+	return &Error{Code: r.code, Detail: r.advice.en, DetailZH: r.advice.zh}
+}
 
 // identifyCaller returns the caller, or why there is none.
 func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Caller, *claimRefusal) {
 	h := r.Header
 	if h.Get(headerKey) == "" && h.Get(headerSignature) == "" && h.Get(headerTime) == "" && h.Get(headerNonce) == "" {
 		if !a.unsigned {
-			return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "unsigned", ""}
+			return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "unsigned", "", adviseMissing(headerKey)}
 		}
 		return Caller{Platform: UnsignedPlatform, Unsigned: true}, nil
 	}
-	c := claim{key: a.keys(h.Get(headerKey)), nonce: []byte(h.Get(headerNonce))}
-	var err error
-	c.at, err = time.Parse(time.RFC3339, h.Get(headerTime))
+	// Form and time are answered alike for every key, so that they do not tell which keys exist.
+	c, wrong := readClaim(h, a.clock())
+	c.key = a.keys(h.Get(headerKey))
 	switch {
+	case wrong != nil && c.key != nil:
+		wrong.key = c.key.KeyID
+		return Caller{}, wrong
+	case wrong != nil:
+		return Caller{}, wrong
 	case c.key == nil:
-		return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "unknown_key", ""}
-	case !validNonce(h.Get(headerNonce)) || err != nil:
-		return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "form", c.key.KeyID}
+		return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "unknown_key", "", adviseClaim("unknown_key", op)}
 	}
 	c.message = messageToSign(r, body, a.hash)
-	if c.sig, err = decodeSignature(h.Get(headerSignature)); err != nil {
-		return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "form", c.key.KeyID}
-	}
 	if op.Write {
-		sum := a.hash.Sum(body)
-		c.request = evidenceOf(r, sum, c.sig)
+		c.request = evidenceOf(r, a.hash.Sum(body), c.sig)
 	}
 	return a.checkClaim(c, peerOf(r), op)
 }
@@ -160,13 +159,13 @@ func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Calle
 func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal) {
 	now := a.clock()
 	wrong := func(code policy.Code, reason string) (Caller, *claimRefusal) {
-		return Caller{}, &claimRefusal{code, reason, c.key.KeyID}
+		return Caller{}, &claimRefusal{code, reason, c.key.KeyID, adviseClaim(reason, op)}
 	}
 	if !c.key.isUsable(now) {
 		return wrong(policy.CodeUnauthenticated, "key_not_in_force")
 	}
 	if off := now.Sub(c.at); off > nonceWindow || off < -nonceWindow {
-		return wrong(policy.CodeStaleRequest, "time")
+		return Caller{}, &claimRefusal{policy.CodeStaleRequest, "time", c.key.KeyID, adviseClock(c.at, now)}
 	}
 	if c.key.Verifier.Verify(c.message, c.sig) != nil {
 		return wrong(policy.CodeUnauthenticated, "signature")
@@ -218,16 +217,6 @@ func (a *auth) checkRateAndNonce(key *Platform, s *office.RequestAuth, now time.
 	case nonceNew:
 	}
 	return "", ""
-}
-
-// errUnsigned: the signature is not there in its form.
-var errUnsigned = errors.New("api: no signature")
-
-func decodeSignature(text string) ([]byte, error) {
-	if text == "" || len(text) > signatureMax {
-		return nil, errUnsigned
-	}
-	return base64.StdEncoding.Strict().DecodeString(text)
 }
 
 // messageToSign is what is signed.

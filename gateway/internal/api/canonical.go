@@ -123,7 +123,7 @@ func parseInteger(text string) (int, bool) {
 		}
 		zeros = e
 	}
-	if len(mantissa)+zeros > integerDigitsMax {
+	if mantissa == "" || len(mantissa)+zeros > integerDigitsMax {
 		return 0, false
 	}
 	v, err := strconv.Atoi(mantissa + strings.Repeat("0", zeros))

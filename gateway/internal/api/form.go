@@ -3,6 +3,7 @@ package api
 // This file reads the fields of a JSON body into domain types. It keeps the first errors instead of returning each one.
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,15 @@ func (f *form) setFormError(field, detail, detailZH string) {
 	if f.formError == nil {
 		f.formError = invalidRequest(field, detail, detailZH)
 	}
+}
+
+// refuseType keeps that a field has another JSON type than it needs.
+func (f *form) refuseType(field string, want kind) {
+	name := map[kind]advice{
+		kindBool: {"true or false", "true 或 false"}, kindNumber: {"a number without quotes", "不带引号的数字"},
+		kindString: {"one text in quotes", "一个字符串"}, kindArray: {"a list", "数组"}, kindObject: {"an object", "对象"},
+	}[want]
+	f.setFormError(field, "The field has the wrong type: it takes "+name.en+".", "字段类型不正确，应为"+name.zh+"。")
 }
 
 // refuseValue keeps the first refusal of a value; nil is none.
@@ -79,7 +89,7 @@ func (o *object) memberOfKind(key string, want kind, m presence) *node {
 	if n == nil || n.kind == want {
 		return n
 	}
-	o.form.setFormError(o.pointer(key), "The field has the wrong type.", "字段类型不正确。")
+	o.form.refuseType(o.pointer(key), want)
 	return nil
 }
 
@@ -87,10 +97,24 @@ func (o *object) memberOfKind(key string, want kind, m presence) *node {
 func (o *object) anyMember(key string, m presence) *node {
 	o.usedKeys = append(o.usedKeys, key)
 	n := o.node.member(key)
+	if n != nil && n.kind == kindString && isCode(key) {
+		n.text = strings.TrimSpace(n.text)
+	}
 	if n == nil && m == required {
 		o.form.setFormError(o.pointer(key), "The field is missing.", "缺少必填字段。")
 	}
 	return n
+}
+
+// isCode reports whether a field has a code, whose outer blanks are cut: columns of fixed width add them. The ids of
+// requests, visits and bills stay as they are, since what was paid is stored under them.
+func isCode(key string) bool {
+	switch key {
+	case "code", "institution", "region", "id_type", "id_number", "holder_id_number", "type", "kind", "purpose",
+		"relation", "channel", "funding", "confirm", "role", "status":
+		return true
+	}
+	return false
 }
 
 func (o *object) pointer(key string) string { return o.at + "/" + key }
@@ -103,7 +127,8 @@ func (o *object) refuseUnknown() {
 			if isPlainKey(key) {
 				field = o.pointer(key)
 			}
-			o.form.setFormError(field, "The field is unknown.", "存在未知字段。")
+			known := cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(o.usedKeys))), ", "), "-")
+			o.form.setFormError(field, "A field is unknown. Known here: "+known+".", "存在未知字段，此处可用："+known+"。")
 			return
 		}
 	}
@@ -150,13 +175,14 @@ func (o *object) integerOr(key string, standard, lo, hi int) int {
 	if !ok {
 		o.form.setFormError(o.pointer(key), "The field must be a whole number.", "字段必须是整数。")
 	} else if v < lo || v > hi {
-		o.form.refuseValue(errOutOfRange(o.pointer(key)))
+		o.form.refuseValue(errOutOfRange(o.pointer(key), lo, hi))
 	}
 	return v
 }
 
-func errOutOfRange(field string) error {
-	return policy.RefuseWith(policy.CodeInvalidRequest, field, "The number is out of range.", "数值超出范围。")
+func errOutOfRange(field string, lo, hi int) error {
+	a := advisef("Write a number from %d to %d.", "取值范围为 %d 至 %d。", lo, hi)
+	return policy.RefuseWith(policy.CodeInvalidRequest, field, a.en, a.zh)
 }
 
 // amount reads money; 0 if it is absent. Another JSON type is invalid_amount, not a failure of form: platforms tell the
@@ -190,10 +216,8 @@ func (o *object) date(key string, m presence) policy.Date {
 	if n == nil {
 		return 0
 	}
-	d, err := policy.ParseDate(n.text)
-	if err != nil {
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer(key), "This is not a date.", "日期格式不正确。"))
-	}
+	d, err := policy.ParseDay(n.text, o.pointer(key))
+	o.form.refuseValue(err)
 	return d
 }
 
@@ -201,53 +225,72 @@ func (o *object) date(key string, m presence) policy.Date {
 func (o *object) requestID() string {
 	id := o.text("request_id", required)
 	if o.has("request_id") && !validID(id) {
-		o.form.setFormError("/request_id", "request_id has 1 to 64 of A-Z a-z 0-9 . _ -", "request_id 格式不正确。")
+		o.form.setFormError("/request_id", "request_id has 1 to 64 of A-Z a-z 0-9 . _ -",
+			"request_id 须为 1 至 64 个 A-Z a-z 0-9 . _ - 字符。")
 	}
 	return id
 }
 
-// knownWord reads one of a few words.
-func (o *object) knownWord(key string, m presence, known func(string) bool) string {
-	n := o.memberOfKind(key, kindString, m)
-	if n == nil {
-		return ""
+// word reads one of a few words.
+func (o *object) word(key string, m presence, known ...string) string {
+	return readWord(o, key, m, known)
+}
+
+func readWord[T ~string](o *object, key string, m presence, known []T) T {
+	word := T(o.text(key, m))
+	if o.has(key) && !slices.Contains(known, word) {
+		a := adviseWords(wordsOf(known)...)
+		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer(key), a.en, a.zh))
 	}
-	if !known(n.text) {
-		o.form.refuseValue(policy.RefuseWith(
-			policy.CodeInvalidRequest, o.pointer(key), "The word is unknown.", "取值不在允许范围内。"))
-	}
-	return n.text
+	return word
 }
 
 // label reads a free word of a platform's: an id of a visit or bill, a code.
-func (o *object) label(key string, m presence) string {
-	return o.knownWord(key, m, func(s string) bool { return isPrintable(s, labelMax) })
+func (o *object) label(key string, m presence) string { return o.printable(key, m, labelMax) }
+
+// printable reads a text of one to most characters.
+func (o *object) printable(key string, m presence, most int) string {
+	text := o.text(key, m)
+	if o.has(key) && !isPrintable(text, most) {
+		a := advisef("Write 1 to %d printable characters: no tab, line break or full-width blank.",
+			"须为 1 至 %d 个可见字符，不得含制表符、换行或全角空格。", most)
+		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer(key), a.en, a.zh))
+	}
+	return text
 }
 
-// idList reads a list of grants, none of them twice; nil if it is absent.
-func (o *object) idList(key string, m presence) []string {
+// textList reads a list of texts, each of which check may refuse; nil if it is absent.
+func (o *object) textList(key string, m presence, check func(text, field string) error) []string {
 	n := o.memberOfKind(key, kindArray, m)
 	if n == nil {
 		return nil
 	}
-	list := make([]string, 0, len(n.items))
-	for i := range n.items {
+	list := make([]string, len(n.items))
+	for i, item := range n.items {
 		at := o.pointer(key) + "/" + strconv.Itoa(i)
-		switch item := &n.items[i]; {
-		case item.kind != kindString:
-			o.form.setFormError(at, "The field has the wrong type.", "字段类型不正确。")
-		case !validID(item.text):
-			o.form.refuseValue(errNoID(at))
-		default:
-			list = append(list, item.text)
+		if list[i] = item.text; item.kind != kindString {
+			o.form.refuseType(at, kindString)
 		}
+		o.form.refuseValue(check(item.text, at))
 	}
+	return list
+}
+
+// idList reads a list of grants, none of them twice; nil if it is absent.
+func (o *object) idList(key string, m presence) []string {
+	list := o.textList(key, m, func(id, field string) error {
+		if !validID(id) {
+			return errNoID(field)
+		}
+		return nil
+	})
 	o.form.refuseValue(grant.CheckIDs(list, o.pointer(key)))
 	return list
 }
 
 func errNoID(field string) error {
-	return policy.RefuseWith(policy.CodeInvalidRequest, field, "This is not an id.", "编号格式不正确。")
+	return policy.RefuseWith(policy.CodeInvalidRequest, field, "Write the id as the gateway has answered it.",
+		"请原样填写网关返回的编号。")
 }
 
 // person reads a person in the clear and checks all of it. An x of the number becomes X.
@@ -298,7 +341,7 @@ func isPrintable(s string, most int) bool {
 func (o *object) listItem(key string, index int, n *node) *object {
 	at := o.pointer(key) + "/" + strconv.Itoa(index)
 	if n.kind != kindObject {
-		o.form.setFormError(at, "The field has the wrong type.", "字段类型不正确。")
+		o.form.refuseType(at, kindObject)
 		return &object{form: &form{}, at: at, node: &node{kind: kindObject}}
 	}
 	return &object{form: o.form, at: at, node: n}

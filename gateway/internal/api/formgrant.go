@@ -81,8 +81,5 @@ const (
 // pageOptions reads the limit and the cursor that every list takes.
 func (o *object) pageOptions() (int, string) {
 	limit := o.integerOr("limit", limitStandard, 1, limitMax)
-	cursor := o.knownWord("cursor", optional, func(s string) bool {
-		return isPrintable(s, cursorMax)
-	})
-	return limit, cursor
+	return limit, o.printable("cursor", optional, cursorMax)
 }

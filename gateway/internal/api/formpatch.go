@@ -49,7 +49,7 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 		return
 	}
 	if named.kind != kindArray {
-		o.form.setFormError(o.pointer("remove"), "The field has the wrong type.", "字段类型不正确。")
+		o.form.refuseType(o.pointer("remove"), kindArray)
 		return
 	}
 	can := map[string]*grant.Change{

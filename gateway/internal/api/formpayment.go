@@ -24,13 +24,9 @@ func (o *object) paymentOrder() payment.Order {
 	o.childObject("credential", required).readCredential(&p)
 	i := o.childObject("institution", required)
 	p.Institution = i.label("code", required)
-	p.InstitutionKind = policy.InstitutionKind(i.knownWord("kind", required, func(s string) bool {
-		return policy.InstitutionKind(s).Valid()
-	}))
+	p.InstitutionKind = readWord(i, "kind", required, policy.InstitutionKinds())
 	i.refuseUnknown()
-	p.Purpose = policy.Purpose(o.knownWord("purpose", required, func(s string) bool {
-		return policy.Purpose(s).Openable() || policy.Purpose(s).Forbidden()
-	}))
+	p.Purpose = readWord(o, "purpose", required, append(policy.Purposes(), policy.ForbiddenPurposes()...))
 	p.VisitID = o.label("visit_id", required)
 	p.VisitDate = o.visitDate()
 	p.Bill = o.childObject("bill", required).bill()
@@ -43,9 +39,7 @@ func (o *object) paymentOrder() payment.Order {
 }
 
 func (o *object) confirmMode() string {
-	return o.knownWord("confirm", optional, func(s string) bool {
-		return s == client.ConfirmManual || s == client.ConfirmAuto
-	})
+	return o.word("confirm", optional, client.ConfirmManual, client.ConfirmAuto)
 }
 
 // decideWithin reads how long the platform may take to decide; 0 if it does not say.
@@ -74,14 +68,8 @@ func (o *object) completion() payment.OrderChange {
 }
 
 func (o *object) readCredential(p *payment.Order) {
-	p.Credential = o.knownWord("type", required, func(s string) bool {
-		switch s {
-		case client.CredentialECredential, client.CredentialSocialCard, client.CredentialIDCard,
-			client.CredentialKinAccount:
-			return true
-		}
-		return false
-	})
+	p.Credential = o.word("type", required, client.CredentialECredential, client.CredentialSocialCard,
+		client.CredentialIDCard, client.CredentialKinAccount)
 	p.RemoteUse = o.flagOr("remote_use", false)
 	if n := o.memberOfKind("holder_id_number", kindString, required); n != nil {
 		number, ok := anyNumber(n.text)
@@ -141,7 +129,8 @@ func (o *object) paymentSearch() client.PaymentSearch {
 	s.Limit, s.Cursor = o.pageOptions()
 	o.refuseUnknown()
 	if o.has("visit_id") && o.has("bill_id") {
-		o.form.setFormError("", "Search by request_id, visit_id or bill_id.", "只能按 request_id、visit_id 或 bill_id 之一查询。")
+		o.form.setFormError("/bill_id", "Search by one of request_id, visit_id and bill_id.",
+			"只能按 request_id、visit_id 或 bill_id 之一查询。")
 	}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 	"net/url"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/notice"
 	"gongji/gateway/internal/policy"
 )
 
@@ -27,6 +28,7 @@ const (
 const (
 	flagReplay     = 1
 	flagRetryAfter = 2
+	flagSigned     = 4 // key, time and signature stand behind the body
 )
 
 // Bounds of the texts in a frame.
@@ -186,10 +188,16 @@ func encodeAnswer(a answer) []byte {
 	if a.retryAfter {
 		flags |= flagRetryAfter
 	}
+	if a.signature.Value != "" {
+		flags |= flagSigned
+	}
 	dst = append(dst, flags)
 	dst = appendText(dst, string(a.code))
 	dst = appendText(dst, a.contentType)
-	return appendText(dst, a.body)
+	if dst = appendText(dst, a.body); flags&flagSigned != 0 {
+		dst = appendText(appendText(appendText(dst, a.signature.Key), a.signature.Time), a.signature.Value)
+	}
+	return dst
 }
 
 func decodeAnswer(data []byte) (answer, error) {
@@ -210,11 +218,19 @@ func decodeAnswer(data []byte) (answer, error) {
 		return answer{}, err
 	}
 	body, data, err := cutText(data, consensus.AskMax)
+	var signature notice.Signature
+	for _, field := range []*string{&signature.Key, &signature.Time, &signature.Value} {
+		if err == nil && flags&flagSigned != 0 {
+			var text []byte
+			text, data, err = cutText(data, headerMax)
+			*field = string(text)
+		}
+	}
 	if err != nil || len(data) != 0 {
 		return answer{}, errFrame
 	}
 	return answer{
 		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
-		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0,
+		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
 	}, nil
 }

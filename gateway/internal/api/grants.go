@@ -126,7 +126,7 @@ func searchGrants(ctx context.Context, s *Server, c *call) (answer, error) {
 		limit, cursor = o.pageOptions()
 		o.refuseUnknown()
 		if o.has("payer") == o.has("beneficiary") {
-			o.form.setFormError("", "Search by payer or by beneficiary.", "须且仅能按共济人或使用人查询。")
+			o.form.setFormError("/payer", "Search by payer or by beneficiary.", "须且仅能按共济人或使用人查询。")
 		}
 	})
 	if err != nil {

@@ -64,6 +64,8 @@ const (
 
 // fakeService answers everything with something that is well formed, and remembers what it was asked.
 type fakeService struct {
+	platformReports // nil: simtest/overapi tests these calls, on the real service
+
 	mu    sync.Mutex
 	calls []string
 	keys  map[string]usedRequest // by platform and id
@@ -100,6 +102,11 @@ func keysOf(platforms ...api.Platform) func(id string) *api.Platform {
 		known[p.KeyID] = &p
 	}
 	return func(id string) *api.Platform { return known[id] }
+}
+
+type platformReports interface {
+	api.DayLists
+	api.Notices
 }
 
 type usedRequest struct {

@@ -69,9 +69,10 @@ func parseJSON(data []byte, keepNulls bool) (node, error) {
 		return node{}, errTooLarge()
 	}
 	if !utf8.Valid(data) {
-		return node{}, invalidRequest("", "The body is not UTF-8.", "请求体不是有效的 UTF-8 编码。")
+		return node{}, refuseEncoding(data)
 	}
 	p := parser{data: data, keepNulls: keepNulls}
+	p.takeWord("\ufeff") // the byte-order mark that .NET writes
 	root, err := p.parseValue(0)
 	if err != nil {
 		return node{}, err
@@ -97,7 +98,8 @@ func errTooLarge() *Error {
 }
 
 func (p *parser) syntaxError() error {
-	return invalidRequest(jsonPointer(p.path), "This is not JSON.", "不是有效的 JSON。")
+	a := advisef("This is not JSON, from byte %d on.", "自第 %d 个字节起不是有效的 JSON。", p.at+1)
+	return invalidRequest(jsonPointer(p.path), a.en, a.zh)
 }
 
 func (p *parser) skipSpace() {
@@ -349,7 +351,7 @@ func (p *parser) takeDigits() string {
 // pointerKeyMax are the characters of a key that a pointer may show.
 const pointerKeyMax = 40
 
-// jsonPointer makes a JSON pointer (RFC 6901). It ends before the first key that is not a word of lower-case letters: a
+// jsonPointer makes a JSON pointer (RFC 6901). It ends before the first key that is not in snake_case or camelCase: a
 // wrong key may hold personal data, and problems carry none.
 func jsonPointer(path []string) string {
 	var b strings.Builder
@@ -371,7 +373,7 @@ func isPlainKey(key string) bool {
 		return false
 	}
 	for i := range len(key) {
-		if (key[i] < 'a' || key[i] > 'z') && key[i] != '_' {
+		if c := key[i]; (c < 'a' || c > 'z') && (c < 'A' || c > 'Z' || i == 0) && c != '_' {
 			return false
 		}
 	}

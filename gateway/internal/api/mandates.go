@@ -18,8 +18,7 @@ func createMandate(ctx context.Context, s *Server, c *call) (answer, error) {
 	var most money.Amount // 0: no limit
 	return s.answerWrite(ctx, c, writeSteps{
 		read: func(o *object) {
-			word := o.knownWord("purpose", optional, func(w string) bool { return policy.Purpose(w).Premium() })
-			purpose = cmp.Or(policy.Purpose(word), policy.PurposeResidentPremium)
+			purpose = cmp.Or(readWord(o, "purpose", optional, policy.PremiumPurposes()), policy.PurposeResidentPremium)
 			most = o.positiveAmount("max_amount", optional)
 		},
 		check: s.checkGrant,

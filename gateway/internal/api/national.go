@@ -20,6 +20,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/internal/national"
+	"gongji/gateway/internal/notice"
 	"gongji/gateway/internal/policy"
 )
 
@@ -61,13 +62,13 @@ func (s *Server) findOperation(r *http.Request, pattern string) (*operation, boo
 		return op, ok
 	}
 	op, ok := s.byID[strings.TrimPrefix(r.URL.Path, nationalPath)]
-	return op, ok && s.nationalKeys != nil
+	return op, ok && s.nationalKeys != nil && op.ID != dailyBillID // a file fits into no envelope
 }
 
 // nationalCall opens an envelope, identifies the caller and answers the call.
 func (s *Server) nationalCall(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
 	wrong := func(reason, key string) answer {
-		refused := &claimRefusal{policy.CodeUnauthenticated, reason, key}
+		refused := &claimRefusal{policy.CodeUnauthenticated, reason, key, adviseClaim(reason, op.Operation)}
 		s.auditClaim(op, refused)
 		return s.refusalAnswerFor(ctx, op, refused.apiError())
 	}
@@ -113,6 +114,9 @@ func pathMembers() []string { return []string{"grant_id", "payment_id", "refund_
 
 // isInQuery reports whether an ordinary call has a member of data in its query.
 func isInQuery(op *operation, name string) bool {
+	if slices.Contains([]string{"listPayments", "listRefundsOfDay", "listNotices"}, op.ID) {
+		return true
+	}
 	return name == "wait" || op.Method == http.MethodDelete && (name == "mandate_id" || name == "request_id")
 }
 
@@ -189,6 +193,7 @@ func (s *Server) sealAnswer(ctx context.Context, op *operation, a answer, w enve
 	if err != nil {
 		return s.refusalAnswerFor(ctx, op, apiError(err, op.Write))
 	}
+	a.signature = notice.Signature{} // the envelope has its own
 	a.body, a.contentType = append(bytes.TrimSpace(body), '\n'), documentType
 	return a
 }

@@ -13,7 +13,7 @@ import (
 type Operation struct {
 	ID     string // as in the OpenAPI document
 	Method string
-	Path   string // with {grant_id}, {payment_id}, {refund_id}
+	Path   string // with {grant_id}, {payment_id}, {refund_id}, {day}
 	Write  bool   // has an effect, and needs the role for it
 }
 
@@ -105,5 +105,12 @@ func operations() []operation {
 		read("getEvidence", get, payment+"/evidence", getEvidence),
 		read("quotas", post, "/v1/quotas", answerQuota),
 		read("statements", post, "/v1/statements", answerStatement),
+		read("listPayments", get, "/v1/payments", listPayments),
+		read("listRefundsOfDay", get, "/v1/refunds", listRefundsOfDay),
+		read(dailyBillID, get, "/v1/daily-bills/{day}", getDailyBill),
+		read("listNotices", get, "/v1/notices", listNotices),
+		read("getNoticeKeys", get, "/v1/notices/keys", getNoticeKeys),
+		read("getNoticeAddresses", get, "/v1/notices/addresses", getNoticeAddresses),
+		write("setNoticeAddresses", http.MethodPut, "/v1/notices/addresses", setNoticeAddresses),
 	}
 }

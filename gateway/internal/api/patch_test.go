@@ -42,7 +42,7 @@ func TestNullsInPatch(t *testing.T) {
 		members             string
 		until, once, yearly client.Change
 		status              string
-		refused             string // field of the problem; "-" for the whole body
+		refused             string // field of the problem; "/" for the whole body
 	}{
 		{members: `"status":"suspended","valid_from":null,` + others, status: "suspended"},
 		{members: `"valid_from":"2026-12-01",` + others},
@@ -53,9 +53,9 @@ func TestNullsInPatch(t *testing.T) {
 		{members: `"remove":["annual_limit"],"status":null,"valid_from":null,` + others, yearly: gone},
 		{members: `"remove":["valid_until"],"status":"active"`, until: gone, status: "active"},
 		{members: `"remove":null,"annual_limit":null`, yearly: gone},
-		{members: `"status":null,"valid_from":null,` + others, refused: "-"},
-		{members: `"remove":[]`, refused: "-"},
-		{members: `"remove":[],` + others, refused: "-"},
+		{members: `"status":null,"valid_from":null,` + others, refused: "/"},
+		{members: `"remove":[]`, refused: "/"},
+		{members: `"remove":[],` + others, refused: "/"},
 		{members: `"remove":["status"]`, refused: "/remove/0"},
 		{members: `"remove":["annual_limit","annual_limit"]`, refused: "/remove/1"},
 		{members: `"remove":["annual_limit"],"annual_limit":"5.00"`, refused: "/remove/0"},
@@ -66,7 +66,7 @@ func TestNullsInPatch(t *testing.T) {
 		r := e.sendRequest(t, e.leader, "PATCH", "/v1/grants/g1", fmt.Sprintf(`{"request_id":"r-%d",%s}`, i, c.members))
 		if c.refused != "" {
 			if field := r.problem.Field; r.status != 400 || r.problem.Code != string(policy.CodeInvalidRequest) ||
-				field != c.refused && field+"-" != c.refused || len(e.service.takeCalls()) > 0 {
+				field != c.refused || len(e.service.takeCalls()) > 0 {
 				t.Errorf("%s: %d %s", c.members, r.status, r.body)
 			}
 			continue

@@ -42,7 +42,7 @@ func (s *Server) checkDecideWithin(ctx context.Context, within time.Duration) er
 	}
 	rules, err := s.service.Rules(ctx)
 	if err == nil && within > time.Duration(rules.DecideWithinSecondsMax)*time.Second {
-		err = errOutOfRange("/decide_within_seconds")
+		err = errOutOfRange("/decide_within_seconds", decideSecondsMin, rules.DecideWithinSecondsMax)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/notice"
 	"gongji/gateway/internal/policy"
 )
 
@@ -68,6 +69,9 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 	if e.status != 0 {
 		p.Status = e.status
 	}
+	if e.Code.Status() == http.StatusBadRequest {
+		explainField(&p)
+	}
 	if p.Detail == "" {
 		p.Detail = p.Title
 	}
@@ -91,6 +95,7 @@ type answer struct {
 	retryAfter  bool
 	contentType string
 	body        []byte
+	signature   notice.Signature // of a list of notices
 }
 
 // document makes an answer with a value in JSON.
@@ -125,6 +130,9 @@ func (s *Server) sendAnswer(w http.ResponseWriter, a answer) {
 	h.Set("Content-Type", a.contentType)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
+	if a.signature.Value != "" {
+		a.signature.SetHeaders(h)
+	}
 	if a.replay {
 		h.Set(headerReplay, "true")
 	}

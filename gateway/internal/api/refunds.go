@@ -33,7 +33,7 @@ func createRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 	return s.answerWrite(ctx, c, writeSteps{
 		read: func(o *object) {
 			amount = o.positiveAmount("amount", required)
-			reason = o.knownWord("reason", required, func(w string) bool { return isPrintable(w, client.RefundReasonMax) })
+			reason = o.printable("reason", required, client.RefundReasonMax)
 			if namesNumber(reason) {
 				o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, "/reason",
 					"The reason must not hold an identity number.", "退费原因中不得包含公民身份号码。"))

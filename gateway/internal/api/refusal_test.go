@@ -52,7 +52,7 @@ func formCases(body func() document) []refusalCase {
 		{name: "two high surrogates", body: quoted(`\ud800\ud800`)},
 		{name: "bad escape", body: quoted(`\x`)},
 		{name: "control character", body: quoted("\n")},
-		{name: "byte order mark", body: "\xef\xbb\xbf" + whole},
+		{name: "two byte-order marks", body: "\ufeff\ufeff" + whole},
 		{name: "unknown field", body: body().set("/surplus", 1).String(), field: "/surplus"},
 		{name: "key twice", body: strings.Replace(whole, `{`, `{"request_id":"x",`, 1), field: "/request_id"},
 		{name: "key twice, escaped", body: strings.Replace(whole, `{`, `{"request\u005fid":"x",`, 1), field: "/request_id"},

@@ -29,17 +29,21 @@ func ValidRoles(roles []Role) bool {
 // roleOperations lists the operations of a role that is a list; every list has the public ones.
 func roleOperations(r Role) []string {
 	public := []string{"getCommitment", "getRules"}
+	notices := []string{"listNotices", "getNoticeKeys", "getNoticeAddresses"}
+	refunds := []string{
+		"getPayment", "searchPayments", "createRefund", "listRefunds", "getRefund", "getTrace", "getEvidence", "listPayments",
+		"listRefundsOfDay", dailyBillID,
+	}
 	switch r {
 	case RolePayments:
-		return append(public, "quote", "createPayment", "getPayment", "searchPayments", "confirmPayment", "cancelPayment",
-			"completePayment", "createRefund", "listRefunds", "getRefund", "getTrace", "getEvidence")
+		return append(slices.Concat(public, notices, refunds), "quote", "createPayment", "confirmPayment", "cancelPayment",
+			"completePayment", "setNoticeAddresses")
 	case RoleGrants:
-		return append(public, "createGrant", "getGrant", "searchGrants", "patchGrant", "revokeGrant", "suspendGrant",
-			"resumeGrant", "acceptGrant",
-			"renounceGrant", "setOrder", "createMandate", "listMandates", "deleteMandates", "quotas", "statements")
+		return append(slices.Concat(public, notices), "createGrant", "getGrant", "searchGrants", "patchGrant", "revokeGrant",
+			"suspendGrant", "resumeGrant", "acceptGrant", "renounceGrant", "setOrder", "createMandate", "listMandates",
+			"deleteMandates", "quotas", "statements", "setNoticeAddresses")
 	case RoleRefunds:
-		return append(public, "getPayment", "searchPayments", "createRefund", "listRefunds", "getRefund", "getTrace",
-			"getEvidence")
+		return slices.Concat(public, notices, refunds)
 	case RoleStatements:
 		return append(public, "quotas", "statements")
 	case RoleAll, RoleRead:

@@ -21,6 +21,8 @@ func TestRoles(t *testing.T) {
 		"cancelPayment": "ap", "completePayment": "ap", "getTrace": "arpb", "getEvidence": "arpb",
 		"createRefund": "apb", "listRefunds": "arpb", "getRefund": "arpb",
 		"quotas": "args", "statements": "args",
+		"listPayments": "arpb", "listRefundsOfDay": "arpb", "getDailyBill": "arpb",
+		"listNotices": "arpgb", "getNoticeKeys": "arpgb", "getNoticeAddresses": "arpgb", "setNoticeAddresses": "apg",
 	}
 	letters := map[string]api.Role{
 		"a": api.RoleAll, "r": api.RoleRead, "p": api.RolePayments, "g": api.RoleGrants, "b": api.RoleRefunds,

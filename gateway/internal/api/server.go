@@ -65,6 +65,7 @@ type Server struct {
 	logger     *slog.Logger
 	metrics    *metrics
 	slots      chan struct{}
+	bills      chan struct{} // one for each daily bill that is being written
 	mux        *http.ServeMux
 	byPattern  map[string]*operation
 	byID       map[string]*operation
@@ -98,7 +99,7 @@ func New(d Deps) (*Server, error) {
 		clock:  d.Clock,
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
-		nationalKeys: d.National,
+		nationalKeys: d.National, bills: make(chan struct{}, billsMax),
 	}
 	f.addRoutes(d.Gatherer)
 	l, _ := d.Log.Leadership()
@@ -111,7 +112,12 @@ func (s *Server) addRoutes(gatherer prometheus.Gatherer) {
 	for _, op := range operations() {
 		s.byPattern[op.pattern()], s.byID[op.ID] = &op, &op
 		s.mux.HandleFunc(op.pattern(), func(w http.ResponseWriter, r *http.Request) {
-			s.sendAnswer(w, s.serveOperation(r, &op))
+			a := s.serveOperation(r, &op)
+			if op.ID != dailyBillID || a.code != "" {
+				s.sendAnswer(w, a)
+			} else if err := s.sendBill(r.Context(), w, a.body); err != nil {
+				s.sendAnswer(w, s.refusalAnswer(apiError(err, false)))
+			}
 		})
 	}
 	s.mux.HandleFunc(nationalPattern, func(w http.ResponseWriter, r *http.Request) {

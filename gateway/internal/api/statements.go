@@ -20,9 +20,7 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 	role, allowMissing := "", false
 	err := s.readQuestion(c, func(o *object) {
 		who = o.person("person", required)
-		role = o.knownWord("role", required, func(w string) bool {
-			return w == client.RolePayer || w == client.RoleBeneficiary
-		})
+		role = o.word("role", required, client.RolePayer, client.RoleBeneficiary)
 		q.From, q.To = o.date("from", required), o.date("to", required)
 		q.Limit, q.After = o.pageOptions()
 		allowMissing = o.flagOr("allow_missing", false)

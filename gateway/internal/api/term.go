@@ -25,8 +25,8 @@ func (t *term) updateLeadership(l consensus.Leadership, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l.Leader && (!t.leads || l.Term != t.number) {
-		// As requests are dated, to the microsecond.
-		t.number, t.since = l.Term, now.Truncate(time.Microsecond)
+		// As requests are dated, to the millisecond.
+		t.number, t.since = l.Term, now.Truncate(time.Millisecond)
 	}
 	t.leads = l.Leader
 }

@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/grant"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
+	"gongji/gateway/internal/notice"
 	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/payment"
 	"gongji/gateway/internal/person"
@@ -44,9 +45,49 @@ type Service interface {
 	Refunds
 	Grants
 	Mandates
+	Reports
+	Notices
+	Info
+}
+
+// Reports are the calls that tell what has happened.
+type Reports interface {
 	Statements
 	Traces
-	Info
+	DayLists
+}
+
+// DayLists have what a platform has made on one business day, oldest first.
+type DayLists interface {
+	PaymentsOfDay(ctx context.Context, q ledger.DayQuery, limit int) (DayPage[client.Payment], error)
+	RefundsOfDay(ctx context.Context, q ledger.DayQuery, limit int) (DayPage[client.Refund], error)
+	// BillOfDay is asked on any node.
+	BillOfDay(ctx context.Context, q ledger.DayQuery, limit int) (DayPage[BillRow], error)
+}
+
+// DayPage is one page of a day.
+type DayPage[T any] struct {
+	Items  []T
+	Last   ledger.DayEntry // of the last item
+	More   bool
+	Totals *client.Totals // on the first page of payments or refunds
+}
+
+// BillRow is money that was paid or refunded.
+type BillRow struct {
+	Entry   *ledger.DayEntry
+	Payment *ledger.PaymentRecord
+	Refund  *ledger.RefundRecord // nil where it was paid
+}
+
+// Notices are the calls by which a platform learns of changes.
+type Notices interface {
+	Notices(ctx context.Context, platform string, after uint64, limit int) (client.NoticeList, error)
+	SignNotices(body []byte) (notice.Signature, error)
+	NoticeKeys(ctx context.Context) (client.RegionKeys, error)
+	Addresses(ctx context.Context, platform string) (client.AddressList, error)
+	// SetAddresses answers a repeat too.
+	SetAddresses(ctx context.Context, key ledger.Request, to []string) (client.AddressList, bool, error)
 }
 
 // Requests remembers request ids, and who made what with them.

@@ -9,6 +9,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/internal/bookentry"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/sheet"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/state"
 )
@@ -75,7 +76,7 @@ func TestReasons(t *testing.T) {
 func TestSheet(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	s, err := bookentry.NewSheet(&out, "事由")
+	s, err := sheet.New(&out, "事由")
 	if err != nil || s.Flush() != nil || out.String() != "\ufeff事由\r\n" {
 		t.Fatalf("%q, %v", out.String(), err)
 	}
@@ -84,7 +85,7 @@ func TestSheet(t *testing.T) {
 		"110101199003070011": "110101199003070011\t", "2026-11": "2026-11\t", "药店,购药": "药店,购药", "": "",
 	} {
 		out.Reset()
-		if err := s.Write(bookentry.CellText(text), "-12.30"); err != nil {
+		if err := s.Write(sheet.Text(text), "-12.30"); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Flush(); err != nil {

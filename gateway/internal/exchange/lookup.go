@@ -144,7 +144,7 @@ func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticke
 	ordered, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) ([]ledger.IndexRecord, error) {
 		switch {
 		case q.GetNamed():
-			return namedGrants(v, no, q.GetGrants(), ticket)
+			return namedGrants(v, no, q.GetGrants())
 		case no == "":
 			return nil, nil
 		}
@@ -155,35 +155,35 @@ func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticke
 	}
 	for i := range ordered {
 		e, home := ordered[i].Entry, ordered[i].PayerRegion
-		switch e.Disposition(day) {
-		case grant.Ask:
+		if e.Disposition(day) == grant.Ask {
 			if len(ticket.Offers) < offersMax {
 				ticket.Offers = append(ticket.Offers, &wirepb.Offer{GrantId: e.ID, Region: home})
 			}
-		case grant.Decline:
-			ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
-				GrantId: e.ID, Region: home, Code: string(policy.CodeGrantNotActive),
-			})
-		case grant.PassOver:
+			continue
 		}
+		code := policy.CodeGrantNotActive // grants that are passed over are in the list only if the payment names them
+		if home == "" {
+			code = policy.CodeNotFound
+		}
+		ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
+			GrantId: e.ID, Region: home, Code: string(code),
+			OffersBefore: int32(len(ticket.Offers)), //nolint:gosec // at most offersMax
+		})
 	}
 	return nil
 }
 
-// namedGrants returns the grants that a payment names, in that order, and declines as unknown those that are not this
-// person's.
-func namedGrants(v ledger.View, no string, ids []string, ticket *wirepb.Ticket) ([]ledger.IndexRecord, error) {
-	var out []ledger.IndexRecord
-	for _, id := range ids {
+// namedGrants returns the grants that a payment names, in that order. One that is not this person's has only its id.
+func namedGrants(v ledger.View, no string, ids []string) ([]ledger.IndexRecord, error) {
+	out := make([]ledger.IndexRecord, len(ids))
+	for i, id := range ids {
 		rec, err := v.IndexRecord(id)
 		if err != nil {
 			return nil, err
 		}
-		if rec != nil && rec.Beneficiary == no {
-			out = append(out, *rec)
-			continue
+		if out[i].Entry.ID = id; rec != nil && rec.Beneficiary == no {
+			out[i] = *rec
 		}
-		ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{GrantId: id, Code: string(policy.CodeNotFound)})
 	}
 	return out, nil
 }

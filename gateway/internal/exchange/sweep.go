@@ -82,7 +82,7 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 	}
 	for _, i := range page.Items {
 		switch {
-		case i.Over && at.Side == ledger.SweepBeneficiaries:
+		case i.Lapsed, i.Over && at.Side == ledger.SweepBeneficiaries:
 			c.Over = append(c.Over, i.GrantID)
 		case !i.Over && gone[i.Person]:
 			c.Ends = append(c.Ends, i.GrantID)

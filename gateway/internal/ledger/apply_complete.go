@@ -60,5 +60,6 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 	}
 	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
 	x.actOnPayment(p, effects)
+	p.keepGrantOrder(c.Offers)
 	return state.Outcome{ID: p.ID}
 }

@@ -58,6 +58,10 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	x.findOrAddPerson(&c.Payer) // only now: a refused grant registers nobody
 	x.findOrAddPerson(&c.Beneficiary)
 	rec := &GrantRecord{Grant: g, Persons: c.Persons, Request: c.Request.ID}
+	if x.Format >= FormatNotices {
+		rec.Platform = c.Request.Platform
+	}
+	x.publishGrant(rec)
 	x.createReserve(now, rec)
 	x.keepGrant(now, rec)
 	x.pairs.Put(pair, &pairRecord{GrantID: g.ID})
@@ -149,6 +153,7 @@ func (x *tx) transitionGrant(
 		x.rememberRequest(now, r, RequestResultGrant, id)
 	}
 	if changed {
+		x.publishGrant(g)
 		x.sendGrantNotice(g, nil)
 	}
 	return state.Outcome{ID: id}

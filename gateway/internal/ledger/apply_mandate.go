@@ -59,6 +59,7 @@ func (x *tx) makeMandate(now time.Time, c *MakeMandate) state.Outcome {
 	m := Mandate{ID: c.MandateID, Purpose: c.Purpose, MaxAmount: c.MaxAmount, Status: MandateActive, Made: now}
 	rec.List = append(rec.List, m)
 	x.forgetMandates(rec)
+	x.publishMandate(g, &m)
 	x.Set(mandateKey(m.ID), []byte(g.ID))
 	x.sendMandateNotice(g, rec, &rec.List[len(rec.List)-1])
 	x.mandates.Put(grantMandatesKey(g.ID), rec)
@@ -155,6 +156,7 @@ func (x *tx) endMandatesOf(now time.Time, g *GrantRecord, mandateID string) {
 			continue
 		}
 		m.Status, m.Ended, changed = MandateEnded, now, true
+		x.publishMandate(g, m)
 		x.sendMandateNotice(g, rec, m)
 	}
 	if changed {
@@ -206,7 +208,9 @@ func (x *tx) handleMandateResult(now time.Time, peer federation.Region, m *wirep
 	if i < 0 || !r.isPossible(now, peer) {
 		return
 	}
-	rec.List[i].keepResult(r)
+	if rec.List[i].keepResult(r); slices.Contains(rec.List[i].Results, r) {
+		x.publishPremium(g, m.GetMandateId(), r)
+	}
 	x.mandates.Put(grantMandatesKey(string(id)), rec)
 }
 

@@ -92,6 +92,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	x.Set(state.Key(state.KeyByBill, state.JoinKey(c.Bill.ID, idWithTime(now, c.PaymentID))), nil)
 	x.payments.Put(c.PaymentID, p)
 	x.actOnPayment(p, p.Start(now))
+	p.keepGrantOrder(c.Offers)
 	return state.Outcome{ID: c.PaymentID}
 }
 
@@ -176,7 +177,9 @@ func (x *tx) actOnPayment(p *PaymentRecord, effects []payment.Effect) {
 	}
 	wake := p.NextDeadline()
 	x.SetDeadline(state.DuePayment, p.ID, &p.Due, wake)
+	before := payment.State(lastState(p.StateChanges))
 	p.StateChanges = addStateChange(p.StateChanges, x.Now, uint8(p.State))
+	x.publishPayment(p, before)
 	x.payments.Put(p.ID, p)
 	x.effects.Payments = appendOnce(x.effects.Payments, p.ID)
 	if p.Premium != "" {

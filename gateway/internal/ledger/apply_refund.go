@@ -60,7 +60,9 @@ func (x *tx) actOnRefund(r *RefundRecord, tell []int) {
 	}
 	wake := r.NextDeadline()
 	x.SetDeadline(state.DueRefund, r.ID, &r.Due, wake)
+	before := refund.State(lastState(r.StateChanges))
 	r.StateChanges = addStateChange(r.StateChanges, x.Now, uint8(r.State()))
+	x.publishRefund(r, before)
 	x.refunds.Put(r.ID, r)
 	x.effects.Payments = appendOnce(x.effects.Payments, r.PaymentID)
 }

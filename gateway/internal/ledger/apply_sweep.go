@@ -57,10 +57,7 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 		}
 	}
 	for _, id := range c.Over[:min(len(c.Over), PageMax)] {
-		if rec := x.indexRecord(id); rec != nil && rec.Entry.EffectiveStatus(policy.Day(now)).Final() {
-			rec.Over = true
-			x.keepIndexRecord(rec)
-		}
+		x.markGrantOver(now, c.Side, id)
 	}
 	s.Seen += c.Seen
 	s.After = c.Next
@@ -73,6 +70,16 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 	}
 	x.Store(state.KeySweep, "", &s)
 	return state.Outcome{}
+}
+
+// markGrantOver records that a grant's last day has passed. At the payer's home that tells its platform.
+func (x *tx) markGrantOver(now time.Time, side SweepSide, id string) {
+	if side == SweepPayers {
+		x.transitionGrant(now, Request{}, id, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
+	} else if rec := x.indexRecord(id); rec != nil && rec.Entry.EffectiveStatus(policy.Day(now)).Final() {
+		rec.Over = true
+		x.keepIndexRecord(rec)
+	}
 }
 
 // endGrantOfSweep ends one grant, and reports whether there was something to end. With a Book the insurance is checked
@@ -107,6 +114,7 @@ type SweepItem struct {
 	GrantID string
 	Person  string // number of the payer, or of the beneficiary
 	Over    bool   // it takes no new hold any more, so nobody has to be asked
+	Lapsed  bool   // it is over by the calendar, and not stored so yet
 }
 
 // SweepPage is one page of a sweep.
@@ -140,6 +148,7 @@ func (v View) SweepPage(s SweepRecord, now time.Time) (SweepPage, error) {
 		}
 		page.Items = append(page.Items, SweepItem{
 			GrantID: parts[1], Person: parts[0], Over: e == nil || e.EffectiveStatus(day).Final(),
+			Lapsed: e != nil && e.EffectiveStatus(day).Final() && !e.Status.Final(),
 		})
 	}
 	return page, nil

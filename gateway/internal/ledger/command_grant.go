@@ -84,9 +84,10 @@ type SetOrder struct {
 // GrantRecord is a grant as the payer's home keeps it.
 type GrantRecord struct {
 	grant.Grant
-	Persons PersonBundle // the beneficiary, for notices to the beneficiary's home
-	Request string       // id of the request that made it
-	Reserve Reserve      // of a virtual limit
+	Persons  PersonBundle // the beneficiary, for notices to the beneficiary's home
+	Request  string       // id of the request that made it
+	Reserve  Reserve      // of a virtual limit
+	Platform string       // that made it, and gets its notices; empty where that is not known
 }
 
 // Walk implements record.Record.
@@ -105,6 +106,9 @@ func (g *GrantRecord) Walk(c *record.Coder) {
 	record.Str(c, &g.Request)
 	record.Str(c, &g.Cause)
 	c.Sub(&g.Reserve)
+	if g.Platform != "" || c.IsReading() {
+		record.Str(c, &g.Platform)
+	}
 }
 
 // IndexRecord is a grant as the beneficiary's home knows it, wherever it is kept.

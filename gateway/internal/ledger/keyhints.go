@@ -23,7 +23,7 @@ const seriesLanesMax = 16
 func (l *Ledger) SeriesEnd(key []byte) []byte {
 	length := 1
 	switch key[0] {
-	case state.KeyBook:
+	case state.KeyBook, state.KeyDayList, state.KeyNotice:
 		return state.PrefixEnd(key[:min(2, len(key))])
 	case state.KeyOut, state.KeyEvidence:
 		length += len("110000")

@@ -74,6 +74,12 @@ var commands = state.Registry[*tx]{
 	state.On(84, (*tx).ApplyOperatorCommand),
 	state.On(91, (*tx).ProposeChange),
 	state.On(92, (*tx).ApproveAct),
+
+	state.On(100, (*tx).upgradeFormat),
+	state.On(101, (*tx).allowAddress),
+	state.On(102, (*tx).setAddresses),
+	state.On(103, (*tx).recordDelivery),
+	state.On(104, (*tx).retryNotices),
 }
 
 // EncodeCommand writes a command as it stands in the log.
@@ -93,5 +99,6 @@ var deadlines = state.Deadlines[*tx]{
 	state.DueReturn:   (*tx).expireReturn,
 	state.DueGrant:    (*tx).expireGrant,
 	state.DueDoubt:    (*tx).expireDoubt,
+	state.DueNotices:  (*tx).forgetNotices,
 	state.DueOperator: (*tx).ExpireSessionOrAct,
 }

@@ -59,16 +59,18 @@ type Config struct {
 
 // Effects are what applied entries have changed, for those parts of a node that act on it.
 type Effects struct {
-	Index     uint64
-	Peers     []federation.Region // have new messages in their outbox
-	AckDue    []federation.Region // are to get an ack
-	Acked     []federation.Region // have acked
-	Calls     []string            // holds, and keys of returns, that wait for the core system
-	Payments  []string            // changed
-	Grants    []string            // changed in the index by a notice of their home
-	Premiums  []string            // keys of PremiumRecords that wait for the leader
-	Alarms    []Alarm
-	Untrusted []UntrustedParcel // parcels that were signed with a key that is not valid any more
+	Index      uint64
+	Peers      []federation.Region // have new messages in their outbox
+	AckDue     []federation.Region // are to get an ack
+	Acked      []federation.Region // have acked
+	Calls      []string            // holds, and keys of returns, that wait for the core system
+	Payments   []string            // changed
+	Grants     []string            // changed in the index by a notice of their home
+	Premiums   []string            // keys of PremiumRecords that wait for the leader
+	Notified   []string            // platforms that have new notices
+	Subscribed bool                // addresses for notices have changed, or are to be tried again
+	Alarms     []Alarm
+	Untrusted  []UntrustedParcel // parcels that were signed with a key that is not valid any more
 	// Violations are messages of peers that were refused.
 	Violations []Violation
 	// PeerCosts counts the messages of peers that had no effect.
@@ -89,6 +91,7 @@ type InForce struct {
 	Directory    *federation.Directory // nil before the first
 	Self         federation.Region
 	Platforms    map[string]*office.PlatformKey // by key id
+	Format       int                            // of the state, since the newest Upgrade; 0 before the first
 	Keys         KeysRecord
 	Destructions map[string]*KeyDestruction // by key id: what no node may have any more
 }

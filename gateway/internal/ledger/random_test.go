@@ -71,6 +71,9 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 // step is one random thing. Outcomes may be refusals: what counts is what holds afterwards.
 func (w *world) step() {
+	if w.random.IntN(100) == 0 {
+		w.upgrade()
+	}
 	switch n := w.rng.IntN(40); {
 	case n < 6:
 		w.create()
@@ -275,6 +278,7 @@ func TestRandomWorlds(t *testing.T) {
 			w.legsAgree()
 			w.booksAgree()
 			w.billsAgree()
+			w.listsAgree()
 			w.refundsAgree()
 			if len(w.payments) < 30 {
 				t.Errorf("only %d payments", len(w.payments))

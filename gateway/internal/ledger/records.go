@@ -35,6 +35,7 @@ type PaymentRecord struct {
 	// DecideWithin is how long the platform may think, by its request; a completion without its own has the same.
 	DecideWithin time.Duration
 	StateChanges []StateChange
+	Listing      *Listing `record:"rare"` // nil until the payment stands in its platform's lists
 }
 
 // HoldRecord is a hold as the payer's home keeps it.
@@ -125,6 +126,8 @@ const (
 	RequestResultMandate  = "mandate"  // one that was made
 	RequestResultMandates = "mandates" // of the grant whose mandates were ended
 	RequestResultRefund   = "refund"
+
+	RequestResultAddresses = "addresses" // for notices
 )
 
 // RequestRecord remembers a platform's request.

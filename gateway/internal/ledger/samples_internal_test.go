@@ -164,6 +164,11 @@ func sampleCommands() []state.Command {
 		&office.RevokePlatform{KeyID: "k-1", Reason: "lost"},
 		&office.SpendNonce{Auth: sampleSigned()},
 		sampleEntries(),
+		&Upgrade{FormatNotices},
+		&AllowAddress{"hospital", "https://a.example", true},
+		&SetAddresses{sampleRequest(), []string{"https://a.example/n"}},
+		&Delivery{"hospital", "https://a.example/n", sampleTime(1), 2, 3, "status 500"},
+		&RetryNotices{"hospital", "https://a.example/n", 2},
 	}...)
 }
 
@@ -225,6 +230,7 @@ func sampleRecords() []sample {
 			"visit", 20_001, sampleBill(), []byte("ticket"), 150, sampleTime(9), "premium", 3,
 			time.Minute,
 			[]StateChange{{sampleTime(1), 2}},
+			&Listing{140, []string{"g-1", "g-2"}},
 		}),
 		of("hold", HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,
@@ -259,6 +265,7 @@ func sampleRecords() []sample {
 			},
 			sampleBundle(), "request",
 			Reserve{70, 3, 2026, sampleTime(3)},
+			"app",
 		}),
 		of("index", IndexRecord{
 			grant.Entry{ID: "g-1", Status: "active", ValidFrom: 20_000, ValidUntil: 20_365, CreatedAt: sampleTime(1)},
@@ -288,7 +295,7 @@ func sampleRecords() []sample {
 	out = append(append(out, samplePremiums()...), sampleKeys(), sampleDestroyed())
 	out = append(out, operatorRecords()...)
 	out = append(out, sampleArchives()...)
-	out = append(out, sampleEntry())
+	out = append(append(out, sampleEntry()), sampleNotices()...)
 	for _, c := range sampleCommands() {
 		k := commands.Find(c)
 		out = append(out, sample{fmt.Sprintf("command %02d", k.Number), c, k.Empty})
@@ -315,4 +322,15 @@ func samplePremiums() []sample {
 
 func sampleDifference() Difference {
 	return Difference{ObligationLeg, "h-1", wordPlaced, wordCaptured, 5, 6}
+}
+
+func sampleNotices() []sample {
+	receiver := Receiver{"https://a.example/n", sampleTime(1), 2, 3, "status 500", sampleTime(2)}
+	return []sample{
+		of("format", FormatRecord{FormatNotices, "key", true}),
+		of("day entry", DayEntry{"p-1", sampleTime(1), "H1", "captured", 3, 2, 1}),
+		of("notice", PlatformNotice{1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027}),
+		of("feed", NoticeFeed{1, 2, sampleTime(1)}),
+		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}}),
+	}
 }

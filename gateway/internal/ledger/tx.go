@@ -25,6 +25,7 @@ const (
 	premiumsInMemory = 4096
 	refundsInMemory  = 4096
 	bookInMemory     = 8192
+	feedsInMemory    = 4096
 )
 
 // tx is the ledger with the command that is being applied to it.
@@ -51,6 +52,7 @@ type tx struct {
 	mandateNotices *state.Table[MandateNoticeRecord]
 	premiums       *state.Table[PremiumRecord]
 	seasons        *state.Table[SeasonRecord]
+	feeds          *state.Table[NoticeFeed]
 
 	// book remembers raw records of the Book, nil for a key that has none, so that a new hold costs no read.
 	book *state.Cache[[]byte]
@@ -85,6 +87,7 @@ func newTx(cfg Config) *tx {
 		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice, mandatesInMemory),
 		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, premiumsInMemory),
 		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium, 2*len(policy.PremiumPurposes())),
+		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, feedsInMemory),
 		book:           state.NewCache[[]byte](x, bookInMemory),
 	}
 	t.Office = office.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
@@ -106,6 +109,11 @@ func (x *tx) reset(r consensus.Reader) error {
 	if x.Keys, err = state.Value[KeysRecord](r, state.KeyKeysRecord, ""); err != nil {
 		return err
 	}
+	format, err := readFormat(r)
+	if err != nil {
+		return err
+	}
+	x.Format = format.Format
 	x.Destructions, err = state.ReadAll[KeyDestruction](r, state.KeyDestruction)
 	x.effects, x.local = Effects{}, nil
 	return err

@@ -590,6 +590,9 @@ func (r *PaymentRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunds)
 	record.Int(c, &r.DecideWithin)
 	record.List(c, &r.StateChanges)
+	if r.Listing != nil || c.IsReading() {
+		record.Opt(c, &r.Listing)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -667,6 +670,23 @@ func (r *Evidence) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *DayEntry) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	c.Time(&r.At)
+	record.Str(c, &r.Institution)
+	record.Str(c, &r.Status)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.Captured)
+	record.Int(c, &r.Refunded)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Listing) Walk(c *record.Coder) {
+	record.Int(c, &r.Billed)
+	record.Strs(c, &r.Grants)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *NodeDestruction) Walk(c *record.Coder) {
 	record.Str(c, &r.Node)
 	record.Str(c, &r.Result)
@@ -734,6 +754,75 @@ func (r *DoubtRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.After)
 	record.Int(c, &r.Found)
 	c.Time(&r.Due)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PlatformNotice) Walk(c *record.Coder) {
+	c.U64(&r.Number)
+	c.Time(&r.At)
+	record.Str(c, &r.Kind)
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Status)
+	record.Str(c, &r.Code)
+	record.Str(c, &r.PaymentID)
+	record.Str(c, &r.GrantID)
+	record.Str(c, &r.RequestID)
+	record.Str(c, &r.BillID)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.Year)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *NoticeFeed) Walk(c *record.Coder) {
+	c.U64(&r.Forgotten)
+	c.U64(&r.Last)
+	c.Time(&r.Due)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Subscription) Walk(c *record.Coder) {
+	record.Strs(c, &r.Allowed)
+	record.List(c, &r.Receivers)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Receiver) Walk(c *record.Coder) {
+	record.Str(c, &r.URL)
+	c.Time(&r.Begun)
+	c.U64(&r.Taken)
+	c.U64(&r.Missed)
+	record.Str(c, &r.Failure)
+	c.Time(&r.FailsSince)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AllowAddress) Walk(c *record.Coder) {
+	record.Str(c, &r.Platform)
+	record.Str(c, &r.URL)
+	c.Bool(&r.Withdraw)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SetAddresses) Walk(c *record.Coder) {
+	c.Sub(&r.Request)
+	record.Strs(c, &r.URLs)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Delivery) Walk(c *record.Coder) {
+	record.Str(c, &r.Platform)
+	record.Str(c, &r.URL)
+	c.Time(&r.Begun)
+	c.U64(&r.First)
+	c.U64(&r.Last)
+	record.Str(c, &r.Failure)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RetryNotices) Walk(c *record.Coder) {
+	record.Str(c, &r.Platform)
+	record.Str(c, &r.URL)
+	c.U64(&r.From)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -858,6 +947,18 @@ func (r *StateChange) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *LeaderNote) Walk(c *record.Coder) {
 	record.Str(c, &r.Node)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Upgrade) Walk(c *record.Coder) {
+	record.Int(c, &r.Format)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *FormatRecord) Walk(c *record.Coder) {
+	record.Int(c, &r.Format)
+	record.Str(c, &r.After)
+	c.Bool(&r.Done)
 }
 
 func walkPolicyStanding(c *record.Coder, r *policy.Standing) {

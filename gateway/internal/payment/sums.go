@@ -61,3 +61,12 @@ func (p *Payment) unexpectedCaptures() money.Amount {
 	}
 	return sum
 }
+
+// Status is the state as platforms see it. A payment for which too little was held is declined, also while that is
+// still being released.
+func (p *Payment) Status() State {
+	if p.isUnfunded() {
+		return Declined
+	}
+	return p.State
+}

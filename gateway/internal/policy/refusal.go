@@ -93,7 +93,8 @@ func ParsePositive(s, field string) (money.Amount, error) {
 func ParseDay(s, field string) (Date, error) {
 	d, err := ParseDate(s)
 	if err != nil {
-		return 0, Refuse(CodeInvalidRequest, field)
+		return 0, RefuseWith(CodeInvalidRequest, field, "Write a day of the calendar as YYYY-MM-DD, as 2026-11-20.",
+			"日期须真实存在，格式为 YYYY-MM-DD，如 2026-11-20。")
 	}
 	return d, nil
 }

@@ -4,32 +4,26 @@ package service
 
 import (
 	"cmp"
+	"slices"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/payment"
 )
 
-// isReleasingUnfunded reports whether too little was held for a payment and is being released. Such a payment is shown
-// as declined, and no answer or statement has what was held for it.
-func isReleasingUnfunded(p *payment.Payment) bool {
-	return p.State == payment.Releasing && p.Cause == payment.CauseShort
-}
-
-func clientStatus(p *payment.Payment) string {
-	if isReleasingUnfunded(p) {
-		return payment.Declined.String()
-	}
-	return p.State.String()
-}
-
 // clientPayment is a payment as the API shows it.
 func clientPayment(p *ledger.PaymentRecord) client.Payment {
+	var order []string
+	if p.Listing != nil {
+		order = p.Listing.Grants
+	}
 	out := client.Payment{
-		PaymentID: p.ID, Status: clientStatus(&p.Payment), Amount: p.Amount.String(), Held: p.Held.String(),
+		PaymentID: p.ID, Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: p.CapturedSum().String(), Refunded: p.RefundedSum().String(), CashDue: p.CashDue().String(),
-		DecideBy: client.FormatTime(p.DecideBy), Legs: clientLegs(&p.Payment), Declines: clientDeclines(&p.Payment),
-		CompletableUntil: client.FormatTime(p.CompletableUntil()),
+		DecideBy: client.FormatTime(p.DecideBy), Legs: clientLegs(&p.Payment), Declines: clientDeclines(&p.Payment, order),
+		CompletableUntil: client.FormatTime(p.CompletableUntil()), RequestID: p.Request.ID, VisitID: p.VisitID,
+		BillID: p.Bill.ID, Institution: client.Institution{Code: p.Institution, Kind: p.InstKind},
+		Purpose: string(p.Purpose), Created: client.FormatTime(p.Created), Decided: client.FormatTime(p.Decided()),
 	}
 	if s := p.Shortfall(); s > 0 {
 		out.Shortfall = s.String()
@@ -66,7 +60,8 @@ func clientLegs(p *payment.Payment) []client.Leg {
 	return out
 }
 
-func clientDeclines(p *payment.Payment) []client.Decline {
+// clientDeclines shows the grants that gave nothing, in the order of use.
+func clientDeclines(p *payment.Payment, order []string) []client.Decline {
 	out := []client.Decline{}
 	for _, x := range p.Declines {
 		out = append(out, client.Decline{
@@ -74,5 +69,8 @@ func clientDeclines(p *payment.Payment) []client.Decline {
 			Message: x.Code.Message(), MessageZH: x.Code.MessageZH(),
 		})
 	}
+	slices.SortStableFunc(out, func(a, b client.Decline) int {
+		return slices.Index(order, a.GrantID) - slices.Index(order, b.GrantID)
+	})
 	return out
 }

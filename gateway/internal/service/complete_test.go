@@ -36,7 +36,7 @@ func TestEmergencyCompletedAfterwards(t *testing.T) {
 		p := w.makePayment(w.sh, grandson, "100.00", makeEmergency)
 		until := client.FormatTime(policy.Day(time.Now()).AddDays(15).Start())
 		if p.Status != "declined" || p.CashDue != "100.00" || p.Held != "0.00" || p.CompletableUntil != until ||
-			!strings.HasSuffix(until, "T00:00:00+08:00") {
+			!strings.HasSuffix(until, "T00:00:00.000+08:00") {
 			t.Fatalf("%+v, want completable until %s", p, until)
 		}
 		if other := w.makePayment(w.sh, grandson, "1.00"); other.Status != "declined" || other.CompletableUntil != "" {

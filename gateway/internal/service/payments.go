@@ -4,11 +4,14 @@ package service
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/api"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
@@ -136,7 +139,7 @@ func hasAnswer(p *ledger.PaymentRecord) bool {
 		return false
 	case p.State == payment.Capturing:
 		return !p.AutoConfirm
-	case !isReleasingUnfunded(&p.Payment):
+	case p.Status() != payment.Declined:
 		return true
 	}
 	for i := range p.Legs {
@@ -207,22 +210,23 @@ func (s *Service) commitTicket(ticket []byte, who person.Person) ([]byte, ledger
 	return ticket, b, nil
 }
 
-// ledgerOffers are the grants of a ticket as the command has them; those that cannot be asked have the reason.
+// ledgerOffers are the grants of a ticket in the order of use; those that cannot be asked have the reason.
 func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
 	var offers []ledger.Offer
-	for _, x := range ticket.GetDeclines() {
-		code := policy.Code(x.GetCode())
-		if !code.MayDecline() {
-			code = policy.CodeGrantNotActive
-		}
-		offers = append(offers, ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: code})
-	}
 	for _, x := range ticket.GetOffers() {
 		o := ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion()}
 		if !s.Exchange.IsReachable(federation.Region(o.Region)) {
 			o.Code = policy.CodeRegionUnreachable
 		}
 		offers = append(offers, o)
+	}
+	for i, x := range ticket.GetDeclines() {
+		code := policy.Code(x.GetCode())
+		if !code.MayDecline() {
+			code = policy.CodeGrantNotActive
+		}
+		at := min(i+max(int(x.GetOffersBefore()), 0), len(offers))
+		offers = slices.Insert(offers, at, ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: code})
 	}
 	return offers
 }
@@ -270,7 +274,11 @@ func (s *Service) Confirm(
 	if amount != nil {
 		c.Amount = *amount
 	}
-	return s.decidePayment(ctx, c, id, wait)
+	p, replay, err := s.decidePayment(ctx, c, id, wait)
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == policy.CodeInvalidAmount {
+		e.Field, e.Detail, e.DetailZH = "/amount", "Confirm at most what is held.", "确认金额不得超过已冻结金额（held）。"
+	}
+	return p, replay, err
 }
 
 // Cancel releases everything that is held.

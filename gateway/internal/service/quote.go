@@ -36,11 +36,16 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 	for _, x := range ticket.GetOffers() {
 		p.Candidates = append(p.Candidates, payment.Candidate{GrantID: x.GetGrantId(), Region: x.GetRegion()})
 	}
+	var order []string
+	for _, x := range s.ledgerOffers(ticket) {
+		order = append(order, x.GrantID)
+	}
 	s.simulateHolds(ctx, &p, &o)
 	out := client.Payment{
-		Status: clientStatus(&p), Amount: p.Amount.String(), Held: p.Held.String(),
+		Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: money.Amount(0).String(), Refunded: money.Amount(0).String(), CashDue: p.CashDue().String(),
-		Legs: clientLegs(&p), Declines: clientDeclines(&p),
+		Legs: clientLegs(&p), Declines: clientDeclines(&p, order), VisitID: o.VisitID, BillID: o.Bill.ID,
+		Institution: client.Institution{Code: o.Institution, Kind: string(o.InstitutionKind)}, Purpose: string(o.Purpose),
 	}
 	for i := range out.Legs {
 		out.Legs[i].HoldID = ""

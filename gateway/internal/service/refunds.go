@@ -74,6 +74,7 @@ func clientRefund(r *ledger.RefundRecord) client.Refund {
 	out := client.Refund{
 		RefundID: r.ID, PaymentID: r.PaymentID, Status: r.State().String(), Amount: r.Amount.String(), Reason: r.Reason,
 		Created: client.FormatTime(r.Created), Legs: make([]client.RefundLeg, 0, len(r.Legs)), Code: string(r.Code()),
+		RequestID: r.Request.ID,
 	}
 	for i := range r.Legs {
 		l := &r.Legs[i]

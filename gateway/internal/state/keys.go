@@ -58,6 +58,11 @@ const (
 	KeyTokens      = 'T' // generation (from 1), token of a person → person number
 	KeyDestruction = 'D' // id of a key → KeyDestruction
 	KeyEntry       = 'S' // the office's number → EntryRecord
+	// KeyDayList: p, r or b for payments, refunds or the bill; platform; time and id → DayEntry.
+	KeyDayList = 'H'
+	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
+	KeyNotice       = 'X'
+	KeySubscription = 'Z' // platform → Subscription
 	// KeyBook is the prefix of the region's Book.
 	KeyBook = 'B'
 )
@@ -71,6 +76,7 @@ const (
 	DueReturn   byte = 'f'
 	DueGrant    byte = 'g'
 	DueDoubt    byte = 'L'
+	DueNotices  byte = 'X' // the oldest notices of a platform
 	DueOperator byte = 'O' // a session, or an act of two persons
 )
 

@@ -99,13 +99,14 @@ func (w *world) describeProblem(m map[string]any) string {
 var (
 	paymentFields = []string{
 		"payment_id", "status", "amount", "held", "captured", "refunded", "cash_due", "decide_by", "legs", "declines",
+		"request_id", "visit_id", "bill_id", "institution", "purpose", "created", "decided", // the script shows them
 	}
 	legFields = []string{
 		"hold_id", "grant_id", "payer", "region", "status", "amount", "captured", "refunded", "limited_by",
 	}
 	declineFields = []string{"grant_id", "region", "code", "message", "message_zh"}
 	refundFields  = []string{
-		"refund_id", "payment_id", "status", "amount", "reason", "code", "created", "legs",
+		"refund_id", "payment_id", "status", "amount", "reason", "code", "created", "legs", "request_id",
 	}
 	mandateFields = []string{"mandate_id", "status", "purpose", "grant_id", "max_amount", "results"}
 	resultFields  = []string{"year", "status", "amount", "payment_id", "code", "time"}

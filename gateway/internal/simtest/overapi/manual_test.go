@@ -195,6 +195,7 @@ func TestManual(t *testing.T) {
 	}
 	withFederation(t, regiontest.Config{}, func(w *world) {
 		w.openAccounts(manualPeople()...)
+		w.allowAddress(shanghai, "https://his.example/gongji")
 		today := policy.Day(time.Now())
 		day := strings.NewReplacer("2026-11-20", today.String(), "2027-11-19", today.AddDays(365).String(),
 			`"year": 2026`, `"year": `+today.String()[:4])
@@ -225,13 +226,8 @@ func (w *world) tryExample(r *pageComparer, x apiExample) {
 	for name := range x.answer.headers {
 		r.compareValue(name, x.answer.headers.Get(name), answer.Header().Get(name))
 	}
-	var want, got any
-	if err := json.Unmarshal([]byte(x.answer.body), &want); err != nil {
-		w.t.Errorf("%s: the page's answer is no JSON: %v", x.request.first, err)
-	}
-	if err := json.Unmarshal(answer.Body.Bytes(), &got); err != nil {
-		w.t.Errorf("%s: %v", x.request.first, err)
-	}
+	kind := answer.Header().Get("Content-Type")
+	want, got := parseBody(w.t, kind, x.answer.body), parseBody(w.t, kind, answer.Body.String())
 	if r.compareValue("", want, got); len(r.wrong) > 0 {
 		w.t.Errorf("%s:\n%s\n%s", x.request.first, strings.Join(r.wrong, "\n"), answer.Body)
 	}
@@ -400,4 +396,21 @@ func enumWords(schema any) []string {
 		}
 	}
 	return words
+}
+
+// parseBody reads JSON, or CSV as the list of all its cells.
+func parseBody(t *testing.T, kind, body string) any {
+	t.Helper()
+	if strings.HasPrefix(kind, "text/csv") {
+		var cells []any
+		for _, cell := range slices.Concat(parseCSV(t, body)...) {
+			cells = append(cells, cell)
+		}
+		return cells
+	}
+	var value any
+	if err := json.Unmarshal([]byte(body), &value); err != nil {
+		t.Errorf("%v: %s", err, body)
+	}
+	return value
 }

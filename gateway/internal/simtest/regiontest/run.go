@@ -102,7 +102,9 @@ func (f *Federation) InstallRules(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, c := range []state.Command{&ledger.SetRules{Rules: data}, &ledger.SetDirectory{Signed: f.signed}} {
+		for _, c := range []state.Command{
+			&ledger.Upgrade{Format: ledger.FormatNewest}, &ledger.SetRules{Rules: data}, &ledger.SetDirectory{Signed: f.signed},
+		} {
 			if _, err := r.Put(ctx, c); err != nil {
 				return err
 			}

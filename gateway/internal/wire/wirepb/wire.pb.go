@@ -1618,6 +1618,7 @@ type GrantDecline struct {
 	GrantId       string                 `protobuf:"bytes,1,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
 	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
 	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	OffersBefore  int32                  `protobuf:"varint,4,opt,name=offers_before,json=offersBefore,proto3" json:"offers_before,omitempty"` // how many of the ticket's offers stand before it in the order of use
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1671,6 +1672,13 @@ func (x *GrantDecline) GetCode() string {
 		return x.Code
 	}
 	return ""
+}
+
+func (x *GrantDecline) GetOffersBefore() int32 {
+	if x != nil {
+		return x.OffersBefore
+	}
+	return 0
 }
 
 // Quote asks a payer's home what it would hold. Persons: the beneficiary.
@@ -3331,11 +3339,12 @@ const file_wire_proto_rawDesc = "" +
 	"\bdeclines\x18\a \x03(\v2\x1c.gongji.wire.v1.GrantDeclineR\bdeclines\":\n" +
 	"\x05Offer\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
-	"\x06region\x18\x02 \x01(\tR\x06region\"U\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\"z\n" +
 	"\fGrantDecline\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
-	"\x04code\x18\x03 \x01(\tR\x04code\"\x91\x01\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\x12#\n" +
+	"\roffers_before\x18\x04 \x01(\x05R\foffersBefore\"\x91\x01\n" +
 	"\x05Quote\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\x03R\x06amount\x12\x18\n" +

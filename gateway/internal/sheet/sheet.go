@@ -1,11 +1,10 @@
-package bookentry
+// Package sheet writes CSV files for spreadsheets.
+package sheet
 
 import (
 	"encoding/csv"
 	"io"
 	"strings"
-
-	"gongji/adapters"
 )
 
 // Sheet writes a CSV file that spreadsheets open correctly in any language: with a byte-order mark, and with texts
@@ -15,8 +14,8 @@ type Sheet struct {
 	Rows int // without the header
 }
 
-// NewSheet begins a file with its header.
-func NewSheet(w io.Writer, header ...string) (*Sheet, error) {
+// New begins a file with its header.
+func New(w io.Writer, header ...string) (*Sheet, error) {
 	if _, err := io.WriteString(w, "\ufeff"); err != nil {
 		return nil, err
 	}
@@ -37,10 +36,10 @@ func (s *Sheet) Flush() error {
 	return s.out.Error()
 }
 
-// CellText is a cell that people have written, or an id. A spreadsheet would take =1+1 for a formula, and of an
+// Text is a cell that people have written, or an id. A spreadsheet would take =1+1 for a formula, and of an
 // identity number it would keep fifteen digits: the one gets an apostrophe before it, the other a tab behind it.
 // Reading the file back takes both away.
-func CellText(s string) string {
+func Text(s string) string {
 	if s == "" {
 		return s
 	}
@@ -51,16 +50,4 @@ func CellText(s string) string {
 		return s + "\t"
 	}
 	return s
-}
-
-// MovementWords say what a movement was.
-func MovementWords(k adapters.Kind, ref string) string {
-	if ref == adapters.RefOpening {
-		return "期初余额"
-	}
-	return map[adapters.Kind]string{
-		adapters.KindHold: "共济支付预扣", adapters.KindCapture: "共济支付扣款", adapters.KindRelease: "预扣释放",
-		adapters.KindRefund: "退款退回", adapters.KindCredit: "划入", adapters.KindSpend: "本人支出",
-		adapters.KindCorrectUp: "更正增加", adapters.KindCorrectDown: "更正减少", adapters.KindPayout: "销户清退",
-	}[k]
 }

@@ -1,0 +1,97 @@
+package command
+
+// This file has the commands about the addresses to which a region posts its platforms' notices.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strings"
+
+	"gongji/gateway/client/admin"
+)
+
+// notices are the commands about notices.
+type notices struct {
+	List     noticeList     `cmd:"" help:"Say how far each address has come, and why one fails."`
+	Retry    noticeRetry    `cmd:"" help:"Call a platform's addresses at once, or send older notices again."`
+	Allow    noticeAllow    `cmd:"" help:"Let a platform register an address, and those below it (two officers)."`
+	Withdraw noticeWithdraw `cmd:"" help:"Take that back: the addresses are not called any more."`
+}
+
+type noticeList struct {
+	remote
+
+	JSON bool `help:"Print what the node answered."`
+}
+
+// Run prints each platform with its addresses.
+func (l *noticeList) Run(ctx context.Context, p *Program) error {
+	all, err := fetchAnswer[admin.NoticeAddresses](ctx, p, l.remote, http.MethodGet, "/admin/v1/notices", nil)
+	switch {
+	case err != nil:
+		return err
+	case l.JSON:
+		return json.NewEncoder(p.Stdout).Encode(all)
+	case len(all.Platforms) == 0:
+		return p.print("No address is allowed yet: gateway notices allow / 尚未许可任何通知地址\n")
+	}
+	for _, list := range all.Platforms {
+		err = errors.Join(err, p.print("%q may register %s\n", list.Platform, strings.Join(list.Allowed, ", ")))
+		for _, a := range list.Addresses {
+			err = errors.Join(err, p.print("  %s: taken up to %d, %d waiting, %d missed\n", a.URL, a.Taken, a.Waiting, a.Missed))
+			if a.Failure != "" {
+				err = errors.Join(err, p.print("    fails since %s: %s\n", a.FailsSince, a.Failure))
+			}
+		}
+	}
+	return err
+}
+
+type noticeRetry struct {
+	remote
+
+	Platform string `arg:"" help:"Name of the platform."`
+	URL      string `arg:"" optional:"" help:"One of its addresses; left out: all."`
+	From     uint64 `placeholder:"N" help:"Send the notices from this number on again."`
+}
+
+// Run has the leader call the addresses.
+func (r *noticeRetry) Run(ctx context.Context, p *Program) error {
+	body := admin.NoticeRetry{Platform: r.Platform, URL: r.URL, From: r.From}
+	if _, err := r.doJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
+		return err
+	}
+	return p.print("%q is called now; gateway notices list shows the result\n", r.Platform)
+}
+
+// noticeAddress names an address of a platform.
+type noticeAddress struct {
+	remote
+
+	Platform string `arg:"" help:"Name of the platform."`
+	URL      string `arg:"" help:"As https://his.example/gongji."`
+}
+
+func (a *noticeAddress) changeAddress(ctx context.Context, p *Program, what, done string) error {
+	body := admin.NoticeAddress{Platform: a.Platform, URL: a.URL}
+	if _, err := a.doJSON(ctx, p, http.MethodPost, "/admin/v1/notices/"+what, body); err != nil {
+		return err // ErrWaits if a second person must approve
+	}
+	return p.print("%s: %s for %q\n", a.URL, done, a.Platform)
+}
+
+type noticeAllow struct{ noticeAddress }
+
+// Run allows the address.
+func (a *noticeAllow) Run(ctx context.Context, p *Program) error {
+	return a.changeAddress(ctx, p, "allow", "allowed")
+}
+
+type noticeWithdraw struct{ noticeAddress }
+
+// Run withdraws the address.
+func (a *noticeWithdraw) Run(ctx context.Context, p *Program) error {
+	return a.changeAddress(ctx, p, "withdraw", "withdrawn")
+}

@@ -1,0 +1,138 @@
+package api
+
+// This file answers a platform's daily bill as CSV. A bill can be far larger than what one node forwards to another. So
+// the leader checks the caller and answers with a billOrder, and the node that was asked writes the file, page by page.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/money"
+	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/sheet"
+)
+
+const (
+	dailyBillID   = "getDailyBill"
+	billPage      = 1000             // rows of one read
+	billsMax      = 16               // that one node writes at a time
+	billTimeLimit = 15 * time.Minute // for the whole file
+)
+
+// billOrder says which bill a caller may have.
+type billOrder struct {
+	Platform    string `json:"platform"`
+	Institution string `json:"institution"`
+	Day         string `json:"day"`
+	Chinese     bool   `json:"chinese"`
+}
+
+func getDailyBill(_ context.Context, s *Server, c *call) (answer, error) {
+	var q ledger.DayQuery
+	headings, day := "", path.Base(c.r.URL.Path)
+	err := s.readQuery(c, func(o *object) {
+		headings = o.word("headings", optional, client.HeadingsEnglish, client.HeadingsChinese)
+		s.readDayOwner(c, o, &q)
+	})
+	return answerWith(billOrder{q.Platform, q.Institution, day, headings == client.HeadingsChinese}, err)
+}
+
+// sendBill writes the bill that the leader has allowed. It returns an error only before the first byte.
+func (s *Server) sendBill(ctx context.Context, w http.ResponseWriter, allowed []byte) error {
+	select {
+	case s.bills <- struct{}{}:
+		defer func() { <-s.bills }()
+	default:
+		return &Error{Code: policy.CodeRateLimited}
+	}
+	var o billOrder
+	if err := json.Unmarshal(allowed, &o); err != nil {
+		return err
+	}
+	day, err := policy.ParseDay(o.Day, "/day")
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, billTimeLimit)
+	defer cancel()
+	q := ledger.DayQuery{List: ledger.ListBill, Platform: o.Platform, Institution: o.Institution, Day: day}
+	first, err := s.readBillPage(ctx, w, q)
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Disposition", `attachment; filename="gongji-`+s.region+"-"+day.String()+`.csv"`)
+	s.sendAnswer(w, answer{status: http.StatusOK, contentType: "text/csv; charset=utf-8"})
+	if err = s.writeBill(ctx, w, q, first, o.Chinese); err != nil {
+		s.logger.LogAttrs(ctx, slog.LevelWarn, "a daily bill was cut off", slog.Any("error", err))
+		panic(http.ErrAbortHandler) // net/http breaks the connection, so that no client takes a part for the whole
+	}
+	return nil
+}
+
+// readBillPage reads a page, and gives the client time to take it.
+func (s *Server) readBillPage(ctx context.Context, w http.ResponseWriter, q ledger.DayQuery) (DayPage[BillRow], error) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // fails only without a connection
+	ctx, cancel := context.WithTimeout(ctx, readTimeLimit)
+	defer cancel()
+	return s.service.BillOfDay(ctx, q, billPage)
+}
+
+// billWords are the headings of a bill, and the words of its first column.
+type billWords struct{ headings, payment, refund, total string }
+
+func billWordsIn(chinese bool) billWords {
+	if chinese {
+		return billWords{"类型,时间,支付金额,退费金额,支付编号,退费编号,请求号,机构编码,就诊编号,账单编号,就诊日期,用途,账单总额,个人负担,退费原因", "支付", "退费", "合计"}
+	}
+	return billWords{
+		"kind,time,paid,refunded,payment_id,refund_id,request_id,institution,visit_id,bill_id,visit_date,purpose," +
+			"bill_total,self_borne,reason", "payment", "refund", "total",
+	}
+}
+
+// writeBill writes the headings, all rows from the first page on, and the totals.
+func (s *Server) writeBill(
+	ctx context.Context, w http.ResponseWriter, q ledger.DayQuery, page DayPage[BillRow], chinese bool,
+) error {
+	words := billWordsIn(chinese)
+	headings := strings.Split(words.headings, ",")
+	out, err := sheet.New(w, headings...)
+	var paid, refunded money.Amount
+	for err == nil {
+		for _, row := range page.Items {
+			paid, refunded = paid+row.Entry.Captured, refunded+row.Entry.Refunded
+			if err = out.Write(row.cells(words)...); err != nil {
+				return err
+			}
+		}
+		if !page.More {
+			totals := make([]string, len(headings))
+			copy(totals, []string{words.total, "", paid.String(), refunded.String()})
+			return errors.Join(out.Write(totals...), out.Flush())
+		}
+		q.After = page.Last
+		page, err = s.readBillPage(ctx, w, q)
+	}
+	return err
+}
+
+func (r BillRow) cells(words billWords) []string {
+	p := r.Payment
+	kind, refundID, request, reason := words.payment, "", p.Request.ID, ""
+	if r.Refund != nil {
+		kind, refundID, request, reason = words.refund, r.Refund.ID, r.Refund.Request.ID, r.Refund.Reason
+	}
+	return []string{
+		kind, r.Entry.At.In(policy.Beijing()).Format(time.DateTime), r.Entry.Captured.String(), r.Entry.Refunded.String(),
+		p.ID, refundID, sheet.Text(request), sheet.Text(p.Institution), sheet.Text(p.VisitID), sheet.Text(p.Bill.ID),
+		p.VisitDate.String(), string(p.Purpose), p.Bill.Total.String(), p.Bill.SelfBorne.String(), sheet.Text(reason),
+	}
+}

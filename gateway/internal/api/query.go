@@ -1,0 +1,29 @@
+package api
+
+// This file reads the query of a GET by the rules of a body.
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+)
+
+// readQuery refuses unknown parameters: a filter with a misspelt name would give totals of everything.
+func (s *Server) readQuery(c *call, read func(o *object)) error {
+	values, err := url.ParseQuery(c.r.URL.RawQuery)
+	if err != nil {
+		return invalidRequest("", "The query cannot be read: percent-encode its values.", "无法解析查询参数，请对取值做百分号编码。")
+	}
+	body := c.queryBody(slices.Sorted(maps.Keys(values))...)
+	for _, name := range []string{"limit", "after"} {
+		if n := body.member(name); n != nil && n.kind == kindString {
+			n.kind = kindNumber
+		}
+	}
+	form := s.newForm()
+	o := form.rootObject(&body)
+	read(o)
+	o.refuseUnknown()
+	return cmp.Or(c.checkNoBody(), form.formError, form.valueError)
+}

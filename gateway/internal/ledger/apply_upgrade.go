@@ -1,0 +1,80 @@
+package ledger
+
+// This file brings a state to the newest data format, page by page, while payments go on.
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"gongji/consensus"
+	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/state"
+)
+
+const metaFormat = "format"
+
+// readFormat refuses a state that a newer program has upgraded.
+func readFormat(r consensus.Reader) (FormatRecord, error) {
+	f, err := state.Value[FormatRecord](r, state.KeyMeta, metaFormat)
+	return f, errors.Join(err, checkFormat(f.Format))
+}
+
+func checkFormat(format int) error {
+	if format <= FormatNewest {
+		return nil
+	}
+	return fmt.Errorf("ledger: the region has data format %d and this program knows %d at most: start the newer one "+
+		"(本统筹区的数据格式高于本程序所支持的版本，请使用新版程序)", format, FormatNewest)
+}
+
+// IsUpgraded reports whether all records have the newest format.
+func (v View) IsUpgraded() (bool, error) {
+	f, err := readFormat(v.State)
+	return f.Format == FormatNewest && f.Done, err
+}
+
+// upgradeFormat goes through the requests, since only they say which platform has made a grant.
+func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
+	f, err := readFormat(x.Txn)
+	if err = errors.Join(err, checkFormat(c.Format)); err != nil {
+		x.Fail(err)
+		return state.Outcome{}
+	}
+	if c.Format < FormatNotices {
+		return state.Refuse(policy.CodeInvalidRequest)
+	}
+	if !f.Done {
+		f.Format, x.Format, x.inForceChanged = c.Format, c.Format, true
+		keys := state.Keys(x.Txn, []byte{state.KeyRequest}, f.After, PageMax)
+		for _, key := range keys {
+			if r := x.requests.Get(key); r != nil {
+				x.convertResult(state.SplitKey([]byte(key))[0], r)
+			}
+			f.After = key
+		}
+		f.Done = len(keys) < PageMax
+		x.Store(state.KeyMeta, metaFormat, &f)
+	}
+	return state.Outcome{Replay: f.Done}
+}
+
+// convertResult converts what a request has made or changed. A second time it changes nothing.
+func (x *tx) convertResult(platform string, r *RequestRecord) {
+	switch r.Result {
+	case RequestResultPayment:
+		if p := x.payments.Get(r.ID); p != nil && p.Listing == nil {
+			x.listPayment(p)
+			x.payments.Put(p.ID, p)
+		}
+	case RequestResultRefund:
+		if made, p := x.refunds.Get(r.ID), x.payments.Get(paymentOfRefund(r.ID)); made != nil && p != nil {
+			x.listRefund(p, made)
+		}
+	case RequestResultGrant:
+		if g := x.grants.Get(r.ID); g != nil && g.CreatedAt.Equal(r.At) {
+			g.Platform = platform
+			x.grants.Put(g.ID, g)
+		}
+	}
+}

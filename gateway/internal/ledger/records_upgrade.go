@@ -1,0 +1,23 @@
+package ledger
+
+// This file has the command and the record by which a state comes to a newer data format.
+
+// Data formats that a state reaches by an Upgrade.
+const (
+	// FormatNotices adds the platforms' lists by day, and their notices.
+	FormatNotices = 3
+	// FormatNewest is the one that this program writes.
+	FormatNewest = FormatNotices
+)
+
+// Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay
+// when none is left. The change stands in the log because a node may apply old entries after its program was replaced,
+// and must then write what the old program wrote on the other nodes.
+type Upgrade struct{ Format int }
+
+// FormatRecord says which format the state has, and how far older records are converted.
+type FormatRecord struct {
+	Format int
+	After  string // key of the last request whose payment, refund or grant is converted
+	Done   bool
+}

@@ -1,0 +1,99 @@
+package service
+
+// This file reads a platform's payments, refunds and bill of one business day.
+
+import (
+	"cmp"
+	"context"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/api"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/policy"
+)
+
+// PaymentsOfDay returns one page.
+func (s *Service) PaymentsOfDay(
+	ctx context.Context, q ledger.DayQuery, limit int,
+) (api.DayPage[client.Payment], error) {
+	return readDayPage(ctx, s, q, limit, func(v ledger.View, e *ledger.DayEntry) (client.Payment, error) {
+		p, err := orNotFound(v.Payment(e.ID))
+		if err != nil {
+			return client.Payment{}, err
+		}
+		return clientPayment(p), nil
+	})
+}
+
+// RefundsOfDay returns one page.
+func (s *Service) RefundsOfDay(ctx context.Context, q ledger.DayQuery, limit int) (api.DayPage[client.Refund], error) {
+	return readDayPage(ctx, s, q, limit, func(v ledger.View, e *ledger.DayEntry) (client.Refund, error) {
+		r, err := orNotFound(v.Refund(e.ID))
+		if err != nil {
+			return client.Refund{}, err
+		}
+		return clientRefund(r), nil
+	})
+}
+
+// BillOfDay returns one page. It may be asked on any node.
+func (s *Service) BillOfDay(ctx context.Context, q ledger.DayQuery, limit int) (api.DayPage[api.BillRow], error) {
+	return readDayPage(ctx, s, q, limit, func(v ledger.View, e *ledger.DayEntry) (api.BillRow, error) {
+		row, id := api.BillRow{Entry: e}, e.ID
+		var err error
+		if e.Refunded > 0 {
+			if row.Refund, err = orNotFound(v.Refund(id)); err != nil {
+				return row, err
+			}
+			id = row.Refund.PaymentID
+		}
+		row.Payment, err = orNotFound(v.Payment(id))
+		return row, err
+	})
+}
+
+// readDayPage reads a page of a list. For the first one of payments or refunds it goes on through the day's entries, to
+// have the totals of the same moment.
+func readDayPage[T any](
+	ctx context.Context, s *Service, q ledger.DayQuery, limit int, show func(ledger.View, *ledger.DayEntry) (T, error),
+) (api.DayPage[T], error) {
+	page := api.DayPage[T]{Items: []T{}}
+	withTotals := q.After.ID == "" && q.List != ledger.ListBill
+	var sum ledger.DayEntry
+	count := 0
+	err := s.readState(ctx, func(v ledger.View) error {
+		failed := checkUpgraded(v)
+		if failed != nil {
+			return failed
+		}
+		err := v.DayEntries(q, func(e *ledger.DayEntry) bool {
+			sum.Amount, sum.Captured, sum.Refunded = sum.Amount+e.Amount, sum.Captured+e.Captured, sum.Refunded+e.Refunded
+			if count++; count > limit {
+				page.More, failed = true, ctx.Err()
+				return withTotals && failed == nil
+			}
+			var item T
+			item, failed = show(v, e)
+			page.Items, page.Last = append(page.Items, item), *e
+			return failed == nil
+		})
+		return cmp.Or(failed, err)
+	})
+	if withTotals {
+		page.Totals = &client.Totals{Count: count, Amount: sum.Amount.String(), Refunded: sum.Refunded.String()}
+		if q.List == ledger.ListPayments {
+			page.Totals.Captured = sum.Captured.String()
+		}
+	}
+	return page, err
+}
+
+// checkUpgraded refuses a list that may still lack payments of an older version.
+func checkUpgraded(v ledger.View) error {
+	done, err := v.IsUpgraded()
+	if err != nil || done {
+		return err
+	}
+	return policy.RefuseWith(policy.CodeTimeout, "",
+		"The region was upgraded and is still listing its older payments: ask again later.", "系统升级后正在整理历史支付记录，请稍后重试。")
+}
