@@ -84,7 +84,7 @@ func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
 	for i := range b.Runs {
 		_, err := fmt.Fprintf(b.Progress, "Run %d of %d.\n", i+1, b.Runs)
 		if err == nil {
-			skeleton[i], err = b.measureSkeleton(ctx, loads[:loadHot])
+			skeleton[i], err = b.retrySkeleton(ctx, loads[:loadHot])
 		}
 		if err == nil {
 			gateway[i], err = b.measureGateway(ctx, loads)

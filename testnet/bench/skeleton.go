@@ -28,6 +28,21 @@ func (b *benchmark) buildSkeleton(ctx context.Context) error {
 	return nil
 }
 
+// skeletonTries is how often a run of the skeleton is begun: it handles no error, and ends at the first one.
+const skeletonTries = 3
+
+func (b *benchmark) retrySkeleton(ctx context.Context, loads []load.Load) ([]load.Report, error) {
+	for try := 1; ; try++ {
+		reports, err := b.measureSkeleton(ctx, loads)
+		if err == nil || try == skeletonTries || ctx.Err() != nil {
+			return reports, err
+		}
+		if _, err = fmt.Fprintln(b.Progress, "The skeleton has failed, and is started again."); err != nil {
+			return nil, err
+		}
+	}
+}
+
 // measureSkeleton measures loads on a new skeleton, in its fastest form: the state is a map in memory.
 func (b *benchmark) measureSkeleton(ctx context.Context, loads []load.Load) ([]load.Report, error) {
 	port := strconv.Itoa(b.BasePort)
