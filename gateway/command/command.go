@@ -15,6 +15,7 @@
 //	gateway rotation start USE --admin URL         replace a key at rest of a running region; also show, cancel
 //	gateway keyring list, destroy, destroyed --admin URL   a running region's keys, by two officers on every node
 //	gateway platforms list, register, revoke --admin URL   the keys of platforms
+//	gateway platform check --url URL --key FILE    for integrators: what is wrong with key, address or signature
 //	gateway notices list, retry, allow, withdraw --admin URL   where platforms are told of changes
 //	gateway login, logout, whoami --admin URL      a session of an operator
 //	gateway operators, acts, holds --admin URL     operators, acts of two persons, holds in doubt
@@ -82,6 +83,8 @@ type commandLine struct {
 
 	Platforms platforms `cmd:"" help:"Keys of platforms that may ask a running region: list, register, revoke."`
 	Notices   notices   `cmd:"" help:"Notices to platforms: list, retry, allow and withdraw addresses."`
+
+	Platform platformCommands `cmd:"" help:"For integrators: check a key and the way to a region."`
 
 	Login     login       `cmd:"" help:"Begin a session at the operators' listener."`
 	Logout    logout      `cmd:"" help:"End it."`
