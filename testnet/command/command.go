@@ -25,7 +25,8 @@ var (
 const dataStandard = ".testnet"
 
 const description = "A whole federation of gateways on one machine. Without a command: testnet [--once] [--quiet] " +
-	"[--cores] [--base-port N] [--data DIR] [--kafka ADDR] [--processes] [--report FILE]; see testnet up --help."
+	"[--sandbox] [--cores] [--base-port N] [--data DIR] [--kafka ADDR] [--processes] [--report FILE]; " +
+	"see testnet up --help."
 
 // commandLine is the command line: its fields are the commands, and their fields the flags.
 type commandLine struct {

@@ -13,6 +13,7 @@ import (
 
 	"gongji/testnet/check"
 	"gongji/testnet/runner"
+	"gongji/testnet/sandbox"
 	"gongji/testnet/story"
 	"gongji/testnet/topology"
 )
@@ -21,6 +22,7 @@ import (
 type upCommand struct {
 	Once         bool   `help:"End after the story and the check of the books."`
 	Quiet        bool   `help:"No story."`
+	Sandbox      bool   `help:"Magic bills for each outcome (docs/sandbox.md). No story; begins anew, with --data too."`
 	BasePort     int    `help:"First port (default 18000)." placeholder:"N"`
 	Data         string `help:"Data folder that goes on (default: a new .testnet)." type:"path" placeholder:"DIR"`
 	Kafka        string `help:"Use the Kafka broker at this address instead of the embedded one." placeholder:"ADDR"`
@@ -54,7 +56,9 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 	}
 	federation := runner.New(runner.Options{
 		Dir: dir, Continue: u.Data != "", Processes: u.Processes, Progress: s.err, Self: self,
-		Plan:    topology.Plan{BasePort: u.BasePort, Kafka: u.Kafka, LoadAccounts: u.LoadAccounts, Cores: u.Cores},
+		Plan: topology.Plan{
+			BasePort: u.BasePort, Kafka: u.Kafka, LoadAccounts: u.LoadAccounts, Cores: u.Cores, Sandbox: u.Sandbox,
+		},
 		Gateway: runGateway,
 	})
 	running, stop := context.WithCancel(ctx)
@@ -112,16 +116,19 @@ func (u *upCommand) playAndReport(ctx context.Context, s outputStreams, dir stri
 		return failed
 	}
 	_, err = fmt.Fprintf(s.out, "\nsession: %s\n", topology.Layout{Dir: dir}.Session())
-	if err != nil || u.Once || u.Quiet {
+	if err != nil || u.Once || u.Quiet || u.Sandbox {
 		return err
 	}
 	return printNextSteps(s.out, session)
 }
 
-// playAndCheck plays the story, shows its evidence, and checks the books.
+// playAndCheck plays the story, shows its evidence, and checks the books. A sandbox prints its bills instead.
 func (u *upCommand) playAndCheck(
 	ctx context.Context, s outputStreams, session topology.Session, dir string, report *upReport,
 ) error {
+	if u.Sandbox {
+		return sandbox.Print(s.out, session)
+	}
 	if !u.Quiet {
 		regions := story.Regions{}
 		for code, c := range regionClients(session) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime/debug"
 
+	"gongji/adapters"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
 	"gongji/testnet/topology"
@@ -28,7 +29,7 @@ func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(runNode(ctx, layout.Config(n.ID), log), log.Close())
+	return errors.Join(runNode(ctx, layout.Config(n.ID), log, f.coreOf(n)), log.Close())
 }
 
 // shareMemory sets the memory limits of a process with all nodes. The returned function restores the old ones.
@@ -57,10 +58,10 @@ func RunNode(ctx context.Context, path string, log io.Writer) error {
 		return err
 	}
 	debug.SetGCPercent(c.Tuning.GCPercent)
-	return runNode(ctx, path, log)
+	return runNode(ctx, path, log, nil)
 }
 
-func runNode(ctx context.Context, path string, log io.Writer) error {
+func runNode(ctx context.Context, path string, log io.Writer, core adapters.Core) error {
 	c, err := config.Load(path)
 	if err != nil {
 		return err
@@ -70,7 +71,8 @@ func runNode(ctx context.Context, path string, log io.Writer) error {
 	if err != nil {
 		return err
 	}
-	n, err := node.New(c, node.Deps{Logger: slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))})
+	logger := slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
+	n, err := node.New(c, node.Deps{Logger: logger, Core: core})
 	if err != nil {
 		return err
 	}

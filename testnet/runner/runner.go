@@ -21,6 +21,7 @@ import (
 	"gongji/testnet/broker"
 	"gongji/testnet/cores"
 	"gongji/testnet/poll"
+	"gongji/testnet/sandbox"
 	"gongji/testnet/topology"
 )
 
@@ -48,7 +49,7 @@ type Options struct {
 	Dir       string
 	Continue  bool // continue the federation in Dir if there is one; else make a new one
 	Plan      topology.Plan
-	Processes bool          // each node its own process
+	Processes bool          // each node its own process; not for a sandbox
 	Progress  io.Writer     // messages about the start, for people
 	Self      string        // this program, for Processes
 	Gateway   cores.Gateway // the gateway's command line, for a plan with core systems
@@ -56,10 +57,11 @@ type Options struct {
 
 // Federation is a running federation.
 type Federation struct {
-	o     Options
-	plan  topology.Plan
-	cores *cores.Systems // nil without them
-	ready chan struct{}
+	o       Options
+	plan    topology.Plan
+	cores   *cores.Systems   // nil without them
+	sandbox *sandbox.Sandbox // nil without one
+	ready   chan struct{}
 
 	mu   sync.Mutex
 	pids map[string]int
@@ -77,6 +79,9 @@ func (f *Federation) Ready() <-chan struct{} { return f.ready }
 // called once. Errors: ErrRunning, ErrNotReady, those of topology, and in a shared process those of a node.
 func (f *Federation) Run(ctx context.Context) error {
 	if err := f.prepareFolder(ctx); err != nil {
+		return err
+	}
+	if err := f.openSandbox(); err != nil {
 		return err
 	}
 	undo := f.shareMemory()
@@ -113,7 +118,8 @@ func (f *Federation) prepareFolder(ctx context.Context) error {
 		return err
 	}
 	f.plan = f.o.Plan
-	if ok && f.o.Continue && topology.IsComplete(f.o.Dir) {
+	anew := plan.Sandbox && f.plan.Sandbox // its core system has forgotten what the logs remember
+	if ok && f.o.Continue && !anew && topology.IsComplete(f.o.Dir) {
 		if err := f.adoptPlan(plan); err != nil {
 			return err
 		}
@@ -127,6 +133,9 @@ func (f *Federation) prepareFolder(ctx context.Context) error {
 // topology.ErrOther if the options ask for another plan.
 func (f *Federation) adoptPlan(made topology.Plan) error {
 	asked := f.o.Plan
+	if asked.Sandbox != made.Sandbox {
+		return fmt.Errorf("%w: a sandbox and an ordinary testnet share no folder; name another --data", topology.ErrOther)
+	}
 	if asked.Cores != made.Cores {
 		return fmt.Errorf("%w: with --cores, or without", topology.ErrOther)
 	}
@@ -151,7 +160,7 @@ func (f *Federation) makeNew() error {
 	if err := topology.Clear(f.o.Dir); err != nil {
 		return err
 	}
-	return topology.Make(f.o.Dir, f.plan, time.Now())
+	return topology.Make(f.o.Dir, f.plan, time.Now(), f.morePeople()...)
 }
 
 // checkNotRunning returns ErrRunning if a node of the folder's federation answers, since a new start would empty its
@@ -269,7 +278,7 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 	if err := f.printProgress("All regions hear each other."); err != nil {
 		return err
 	}
-	if err := f.importPeople(ctx); err != nil {
+	if err := errors.Join(f.importPeople(ctx), f.prepareSandbox(ctx)); err != nil {
 		return err
 	}
 	if err := f.writeSession(); err != nil {

@@ -30,7 +30,8 @@ type Plan struct {
 	BasePort     int    `json:"base_port"`
 	Kafka        string `json:"kafka"` // a real broker's address; "" for the embedded one
 	LoadAccounts int    `json:"load_accounts"`
-	Cores        bool   `json:"cores,omitempty"` // the regions have their own core systems
+	Cores        bool   `json:"cores,omitempty"`   // the regions have their own core systems
+	Sandbox      bool   `json:"sandbox,omitempty"` // it has the magic bills of package sandbox
 }
 
 // Brokers are the addresses of the bus.
@@ -100,7 +101,8 @@ func Clear(dir string) error {
 }
 
 // Make makes a federation in an empty or missing folder. Keys, certificates and directory are valid from about now on.
-func Make(dir string, plan Plan, now time.Time) error {
+// The regions insure more beside the people of the session and of the load.
+func Make(dir string, plan Plan, now time.Time, more ...Person) error {
 	if err := plan.Validate(); err != nil {
 		return err
 	}
@@ -111,7 +113,7 @@ func Make(dir string, plan Plan, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("topology: %w", err)
 	}
-	m := &folderMaker{layout: Layout{absolute}, plan: plan, now: now}
+	m := &folderMaker{layout: Layout{absolute}, plan: plan, now: now, more: more}
 	// The file that marks the folder is written first, so that an interrupted Make can be cleared. Complete reports
 	// whether it was finished.
 	if err := writeJSON(m.layout.State(), plan); err != nil {
@@ -139,6 +141,7 @@ type folderMaker struct {
 	plan   Plan
 	now    time.Time
 	root   config.Root
+	more   []Person
 }
 
 func (m *folderMaker) makeSecrets() error {
@@ -200,7 +203,7 @@ func (m *folderMaker) writePeople() error {
 			Balance: p.Balance, YearOpening: p.YearOpening, Family: p.Family,
 		})
 	}
-	for _, p := range People() {
+	for _, p := range append(People(), m.more...) {
 		add(p)
 	}
 	pairs := LoadPairs(m.plan.LoadAccounts)

@@ -158,13 +158,18 @@ func (m *peopleMaker) drawBirthday(first, years int) string {
 // newIdentityNumber makes an identity number (GB 11643-1999) that nobody else has.
 func (m *peopleMaker) newIdentityNumber(prefix, birth string) string {
 	for sequence := 1 + m.random.IntN(899); ; sequence++ {
-		body := fmt.Sprintf("%s%s%03d", prefix, birth, sequence%1000)
-		number := body + checkDigit(body)
+		number := IdentityNumber(prefix, birth, sequence)
 		if !m.used[number] {
 			m.used[number] = true
 			return number
 		}
 	}
+}
+
+// IdentityNumber puts one together from a district, a day of birth (YYYYMMDD) and the last three digits of sequence.
+func IdentityNumber(district, birth string, sequence int) string {
+	body := fmt.Sprintf("%s%s%03d", district, birth, sequence%1000)
+	return body + checkDigit(body)
 }
 
 // checkDigit computes the last character of an identity number (GB 11643-1999): ISO 7064 MOD 11-2 over the first 17

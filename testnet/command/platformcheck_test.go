@@ -1,0 +1,57 @@
+package command_test
+
+import (
+	"encoding/base64"
+	"encoding/hex"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/crypto/sm/emm"
+	gateway "gongji/gateway/command"
+	"gongji/testnet/topology"
+)
+
+// checkPlatforms runs `gateway platform check` against a real node. It shares the federation of TestSandbox.
+func checkPlatforms(t *testing.T, node topology.Node) {
+	for _, c := range []struct {
+		id, register, flags string
+		clock               time.Duration
+		status              int
+		want                string
+	}{
+		{id: "hospital", register: "--role payments", want: "may pay, refund, read payments; may not make grants"},
+		{id: "app", register: "--role grants", want: "may make grants, read grants, read statements; may not pay"},
+		{id: "reader", register: "--role read", want: "may not pay, refund, make grants\n"},
+		{id: "counter", register: "--role statements", want: "none for this key's roles"},
+		{id: "slow", register: "--role all --rate 5", want: "this region: 310000"},
+		{id: "drifting", register: "--role all", clock: 2 * time.Minute, want: "your clock is ahead"},
+		{id: "zone", register: "--role all", clock: -8 * time.Hour, status: 1, want: "a signed read is accepted"},
+		{id: "foreign", register: "--role all --region 110000", status: 1, want: "another region than: 310000"},
+		{id: "unknown", status: 1, want: "under the id: unknown"},
+		{id: "other", flags: "--key-id hospital", status: 1, want: "under the id: hospital"},
+		{id: "port", flags: "--url " + node.AdminURL(), status: 1, want: "the operators' port"},
+		{id: "half", flags: "--tls-cert own.crt", status: 2},
+	} {
+		key, err := emm.New().Generate()
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(t.TempDir(), c.id+".key")
+		err = topology.WriteFile(file, hex.AppendEncode(nil, key.Bytes()))
+		var out strings.Builder
+		p := gateway.Program{Stdout: &out, Stderr: &out, Now: func() time.Time { return time.Now().Add(c.clock) }}
+		if err == nil && c.register != "" {
+			err = p.Run(t.Context(), strings.Fields("platforms register "+c.id+" --platform his --admin "+node.AdminURL()+
+				" --public "+base64.StdEncoding.EncodeToString(key.Public())+" "+c.register))
+		}
+		if err != nil {
+			t.Fatal(err, &out)
+		}
+		err = p.Run(t.Context(), append(strings.Fields("platform check --url "+node.APIURL()+" "+c.flags), "--key", file))
+		if gateway.Status(err) != c.status || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%s: %v, want status %d and %q in\n%s", c.id, err, c.status, c.want, &out)
+		}
+	}
+}
