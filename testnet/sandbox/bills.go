@@ -59,7 +59,7 @@ var outcomes = []bill{
 	{id: "patient_region_away", patientName: "沙离线", outcome: "报错 502, region_unreachable", fault: patientAway},
 	{id: "late_answer", patientName: "沙延迟", outcome: "延迟扣款 capturing, later captured", fault: lateCapture},
 	{id: "expiry", patientName: "沙过期", outcome: "不确认则过期 expires undecided", adds: `"decide_within_seconds":5`},
-	{id: "failed_refund", patientName: "沙退款", outcome: "退款失败 paid, and refunds fail", fault: refusedRefund},
+	{id: "failed_refund", patientName: "沙退款", outcome: "退费失败 paid, and refunds fail", fault: refusedRefund},
 	{id: "shortfall", patientName: "沙短款", outcome: "扣款失败 held, and nothing is taken", fault: refusedCapture},
 }
 

@@ -42,11 +42,11 @@ func (c *checker) checkKey() Finding {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // the path may be the key itself, pasted by mistake
 		}
-		return found(Failed, "无法读取密钥文件", "the key file cannot be read").seen(err).
+		return judge(Failed, "无法读取密钥文件", "the key file cannot be read").show(err).
 			cure("--key 后应为文件名，请核对路径和权限。", "--key takes the name of a file: check its path and rights.")
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return found(Failed, "密钥文件为空", "the key file is empty").cure("请生成："+makeKey, "Make a key: "+makeKey)
+		return judge(Failed, "密钥文件为空", "the key file is empty").cure("请生成："+makeKey, "Make a key: "+makeKey)
 	}
 	if decoded, failed := charset.DecodeText(data); failed == nil {
 		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
@@ -82,10 +82,10 @@ func (c *checker) readPEM(blocks [][]string) Finding {
 	}
 	switch label, body := blocks[0][1], blocks[0][2]; {
 	case len(private) > 1:
-		return found(Failed, "文件中有多个私钥", "the file has several private keys").
+		return judge(Failed, "文件中有多个私钥", "the file has several private keys").
 			cure("请只保留签名私钥。", "Keep only the one that signs.")
 	case strings.Contains(body, "4,ENCRYPTED"):
-		return encrypted()
+		return refuseEncrypted()
 	case strings.Contains(label, "CERTIFICATE"):
 		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
 	case strings.HasPrefix(label, "RSA"), strings.HasPrefix(label, "DSA"), strings.HasPrefix(label, "OPENSSH"):
@@ -180,12 +180,12 @@ func (c *checker) readDER(der []byte) Finding {
 		}
 		return c.takePublic(public.Point.Bytes)
 	case isDER(der, &locked):
-		return encrypted()
+		return refuseEncrypted()
 	case isDER(der, &certificate):
 		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
 	case isDER(der, &pkcs12):
 		const command = "openssl pkcs12 -in FILE -nocerts -noenc -out plain.pem"
-		return found(Failed, "这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
+		return judge(Failed, "这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
 			cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy afterwards: "+command)
 	}
 	return c.readSEC1(der)
@@ -215,11 +215,11 @@ func (c *checker) takePrivate(d, point []byte) Finding {
 		return noKey()
 	}
 	if len(point) == crypto.PublicSize && !bytes.Equal(point[1:], key.Public()[1:]) {
-		return found(Failed, "文件中的公钥与私钥不匹配", "the two halves of the key do not match").
+		return judge(Failed, "文件中的公钥与私钥不匹配", "the two halves of the key do not match").
 			cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is damaged, or not of SM2: export it again.")
 	}
 	c.private, c.public = key, key.Public()
-	return found(Good, "SM2 私钥，应登记的公钥", "SM2 private key; the office registers").seen(c.publicText())
+	return judge(Good, "SM2 私钥，应登记的公钥", "SM2 private key; the office registers").show(c.publicText())
 }
 
 func (c *checker) takePublic(point []byte) Finding {
@@ -228,27 +228,27 @@ func (c *checker) takePublic(point []byte) Finding {
 	}
 	c.public = point
 	if c.URL != "" {
-		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").seen(c.publicText())
+		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").show(c.publicText())
 	}
-	return found(Good, "仅有 SM2 公钥，应登记为", "SM2 public key only; the office registers").seen(c.publicText())
+	return judge(Good, "仅有 SM2 公钥，应登记为", "SM2 public key only; the office registers").show(c.publicText())
 }
 
 func noKey() Finding {
-	return found(Failed, "文件中没有完整的 SM2 密钥", "the file has no whole SM2 key").cure(
+	return judge(Failed, "文件中没有完整的 SM2 密钥", "the file has no whole SM2 key").cure(
 		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。",
 		"Give PKCS#8 or SEC1 (PEM, DER, Base64), or 64 hex digits with their leading zeros. Was it cut off in copying?")
 }
 
 func notSM2(name string) Finding {
-	return found(Failed, "不是 SM2 密钥", "the key is not SM2").seen(name).cure("请生成："+makeKey, "Make one: "+makeKey)
+	return judge(Failed, "不是 SM2 密钥", "the key is not SM2").show(name).cure("请生成："+makeKey, "Make one: "+makeKey)
 }
 
 func notPrivate(zh, en string) Finding {
-	return found(Failed, zh, en).cure("请用 --key 指定签名私钥的文件。", "Give --key the file of the private key that signs.")
+	return judge(Failed, zh, en).cure("请用 --key 指定签名私钥的文件。", "Give --key the file of the private key that signs.")
 }
 
-func encrypted() Finding {
+func refuseEncrypted() Finding {
 	const command = "openssl pkey -in FILE -out plain.pem"
-	return found(Failed, "私钥已用口令加密", "the key is encrypted").
+	return judge(Failed, "私钥已用口令加密", "the key is encrypted").
 		cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it afterwards: "+command)
 }

@@ -120,7 +120,7 @@ func findMistakes(s signing, among []mistake, most int, fits func(signing) bool)
 	for i := 0; i < len(among) && most > 0; i++ {
 		m, wrong := among[i], s
 		m.apply(&wrong)
-		f := found(Failed, m.zh, m.en).cure(m.rule[0], m.rule[1])
+		f := judge(Failed, m.zh, m.en).cure(m.rule[0], m.rule[1])
 		if fits(wrong) {
 			return []Finding{f}
 		}

@@ -34,9 +34,9 @@ type Finding struct {
 	CureZH, CureEN string
 }
 
-func found(v Verdict, zh, en string) Finding { return Finding{Verdict: v, ZH: zh, EN: en} }
+func judge(v Verdict, zh, en string) Finding { return Finding{Verdict: v, ZH: zh, EN: en} }
 
-func (f Finding) seen(what any) Finding {
+func (f Finding) show(what any) Finding {
 	f.Seen = fmt.Sprint(what)
 	return f
 }
