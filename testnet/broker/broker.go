@@ -53,6 +53,10 @@ func (e *Embedded) Run(ctx context.Context) error {
 	}
 	cluster, err := kfake.NewCluster(
 		kfake.NumBrokers(1), kfake.Ports(port), kfake.DataDir(e.config.Dir), kfake.SeedTopics(1, e.config.Topics...),
+		kfake.ListenFn(func(network, address string) (net.Listener, error) {
+			l, failed := new(net.ListenConfig).Listen(ctx, network, address)
+			return kafkaListener{l}, failed
+		}),
 		kfake.BrokerConfigs(map[string]string{
 			"log.retention.ms":    strconv.FormatInt(retention.Milliseconds(), 10),
 			"log.retention.bytes": strconv.Itoa(retentionBytes),

@@ -2,6 +2,10 @@ package broker_test
 
 import (
 	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -73,5 +77,27 @@ func TestCreateTopicsTellsAnUnreachableBroker(t *testing.T) {
 	defer cancel()
 	if err := broker.CreateTopics(ctx, freeport.Addr(t), []string{"x"}); err == nil {
 		t.Error("a broker that is not there made topics")
+	}
+}
+
+// TestHTTPIsTurnedAway: the broker does not wait for the gigabyte that "GET " announces.
+func TestHTTPIsTurnedAway(t *testing.T) {
+	addr := freeport.Addr(t)
+	b := broker.New(broker.Config{Dir: t.TempDir(), Addr: addr})
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = b.Run(t.Context()) })
+	<-b.Ready()
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_, err = io.WriteString(conn, "GET ")
+	if err = errors.Join(err, conn.SetReadDeadline(time.Now().Add(time.Minute))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err = conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("the connection is not closed: %v", err)
 	}
 }
