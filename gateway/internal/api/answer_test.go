@@ -335,7 +335,7 @@ func TestDocument(t *testing.T) {
 	for _, op := range api.Operations() {
 		served[strings.ToLower(op.Method)+" "+op.Path] = op.ID
 	}
-	for _, path := range []string{"healthz", "readyz", "metrics"} {
+	for _, path := range []string{"healthz", "readyz", "metrics", "docs"} {
 		served["get /"+path] = path
 	}
 	served["get /openapi.json"], served["post /national/v1/{operation}"] = "openapi", "national"
@@ -357,7 +357,7 @@ func TestDocument(t *testing.T) {
 			t.Errorf("%s is in the document only", op)
 		}
 	}
-	codes, _ := s.lookUp("components", "schemas", "Problem", "properties", "code")["enum"].([]any)
+	codes, _ := s.lookUp("components", "schemas", "ProblemCode")["enum"].([]any)
 	for _, code := range policy.Codes() {
 		if !slices.Contains(codes, any(string(code))) {
 			t.Errorf("the code %s is not in the document", code)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -144,6 +145,17 @@ func (d *fakeService) rememberRequest(key ledger.Request, kind, id string) {
 	d.caller = key.Platform
 }
 
+// isPlanted reports whether a test has made every call fail with this code, also those that never would.
+func (d *fakeService) isPlanted(code string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if e, ok := errors.AsType[*api.Error](d.fail); ok {
+		return string(e.Code) == code
+	}
+	r, ok := policy.AsRefusal(d.fail)
+	return ok && string(r.Code) == code
+}
+
 func (d *fakeService) takeCalls() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -234,7 +246,7 @@ func bundleOf(id string) string {
 
 func (d *fakeService) Trace(ctx context.Context, _, id string) (client.Trace, error) {
 	good := true
-	event := client.TraceEvent{What: id, SignedBy: "350100", Verified: &good}
+	event := client.TraceEvent{Time: client.FormatTime(noon()), What: id, SignedBy: "350100", Verified: &good}
 	return client.Trace{Events: []client.TraceEvent{event}}, d.recordCall(ctx, "Trace", id)
 }
 
@@ -596,6 +608,9 @@ func (e *env) sendRequest(t testing.TB, server *httptest.Server, method, target,
 		if r.problem.Status != r.status || r.problem.Origin != region {
 			t.Errorf("problem %+v with status %d", r.problem, r.status)
 		}
+		if !e.service.isPlanted(r.problem.Code) {
+			e.spec.checkRefusal(t, method, target, r)
+		}
 	}
 	return r
 }
@@ -625,6 +640,12 @@ func readSpec(t testing.TB) *spec {
 		t.Fatal(err)
 	}
 	s := &spec{doc: doc.(map[string]any), compiler: jsonschema.NewCompiler()}
+	s.compiler.AssertFormat()
+	// Narrower than RFC 3339. The document has no pattern for it: generated Python would apply that to a datetime.
+	s.compiler.RegisterFormat(&jsonschema.Format{Name: "date-time", Validate: func(v any) error {
+		_, wrong := time.Parse("2006-01-02T15:04:05.000+08:00", fmt.Sprint(v))
+		return wrong
+	}})
 	if err := s.compiler.AddResource("openapi.json", doc); err != nil {
 		t.Fatal(err)
 	}
@@ -639,12 +660,37 @@ func (s *spec) lookUp(keys ...string) map[string]any {
 		if !ok {
 			return nil
 		}
-		if ref, isRef := next["$ref"].(string); isRef && strings.HasPrefix(ref, "#/components/responses/") {
-			next = s.lookUp("components", "responses", strings.TrimPrefix(ref, "#/components/responses/"))
-		}
-		here = next
+		here = s.resolve(next)
 	}
 	return here
+}
+
+// resolve follows a reference. What stands beside it replaces what its target says.
+func (s *spec) resolve(o map[string]any) map[string]any {
+	ref, ok := o["$ref"].(string)
+	if !ok {
+		return o
+	}
+	target := maps.Clone(s.lookUp(strings.Split(ref, "/")[1:]...))
+	maps.Copy(target, o)
+	return target
+}
+
+// checkRefusal wants the code of a problem listed at its call, and Retry-After where the document has it.
+func (s *spec) checkRefusal(t testing.TB, method, target string, r reply) {
+	t.Helper()
+	call := []string{"paths", s.pathTemplate(target), strings.ToLower(method), "responses"}
+	if !strings.HasPrefix(target, "/v1/") || s.lookUp(call...) == nil {
+		return
+	}
+	listed := s.lookUp(append(call, fmt.Sprint(r.status))...)
+	if !strings.Contains(fmt.Sprint(listed["description"]), "`"+r.problem.Code+"`") {
+		t.Errorf("%s %s: the document does not list %d %s", method, target, r.status, r.problem.Code)
+	}
+	headers, _ := listed["headers"].(map[string]any)
+	if got := r.header.Get("Retry-After"); (headers["Retry-After"] != nil) != (got != "") {
+		t.Errorf("%s %s: %d with Retry-After %q is not as in the document", method, target, r.status, got)
+	}
 }
 
 // pathTemplate finds the path of the document that a request's path fits; one without parameters goes first.

@@ -1,7 +1,7 @@
 package api
 
-// This file has the paths that every node answers for itself (health, readiness, metrics, the OpenAPI document), and
-// the metrics of the API.
+// This file has the paths that every node answers for itself (health, readiness, metrics, the OpenAPI document and
+// its page), and the metrics of the API.
 
 import (
 	"context"
@@ -42,6 +42,7 @@ func (s *Server) addNodeRoutes(gatherer prometheus.Gatherer) {
 	s.mux.HandleFunc("GET /openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		s.sendAnswer(w, answer{status: http.StatusOK, contentType: documentType, body: openAPI})
 	})
+	s.mux.HandleFunc("GET /docs", s.docsHandler())
 	exposed := promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{})
 	s.mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
 		if leader := s.leaderAddress(); leader != "" {
