@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -31,8 +32,7 @@ func (m *docMembers[T]) UnmarshalJSON(data []byte) error {
 		if err != nil {
 			return err
 		}
-		var member docMember[T]
-		member.Name, _ = key.(string) // the decoder takes no other key
+		member := docMember[T]{Name: fmt.Sprint(key)}
 		if err := decoder.Decode(&member.Value); err != nil {
 			return err
 		}
