@@ -1,0 +1,105 @@
+import java.nio.file.Files;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.Predicate;
+import org.openapitools.client.ApiClient;
+import org.openapitools.client.ApiException;
+import org.openapitools.client.api.*;
+import org.openapitools.client.model.*;
+
+/** The life of a payment through the generated Java client: java -ea Life FUZHOU SHANGHAI. */
+public final class Life {
+  private static final LocalDate TODAY = LocalDate.now(ZoneOffset.ofHours(8));
+  private static final Person PAYER =
+      new Person().idType(IDType.RESIDENT).idNumber("350104199609288211").name("张浩然").region("350100");
+  private static final Person PATIENT =
+      new Person().idType(IDType.RESIDENT).idNumber("110105198410154248").name("张洋").region("110000");
+
+  private Life() {}
+
+  public static void main(String[] args) throws Exception {
+    ApiClient visit = connect(args[1]);
+    Payment payment = pay(visit, makeGrant(connect(args[0])));
+    reconcile(visit, payment, giveBack(visit, payment.getPaymentId()));
+  }
+
+  private static ApiClient connect(String address) {
+    ApiClient client = new ApiClient();
+    client.updateBaseUri(address);
+    return client;
+  }
+
+  /** Reads until the regions have heard from each other. */
+  private static <T> T waitFor(Callable<T> read, Predicate<T> isDone) throws Exception {
+    Instant deadline = Instant.now().plusSeconds(60);
+    T value = read.call();
+    while (!isDone.test(value)) {
+      assert Instant.now().isBefore(deadline) : value;
+      Thread.sleep(100);
+      value = read.call();
+    }
+    return value;
+  }
+
+  private static Grant makeGrant(ApiClient home) throws ApiException {
+    GrantsApi grants = new GrantsApi(home);
+    Commitment text = grants.getCommitment();
+    Grant made = grants.createGrant(new GrantRequest().requestId("java-grant").payer(PAYER).beneficiary(PATIENT)
+        .relation(Relation.SIBLING).channel(Channel.PORTAL).validFrom(TODAY).perPaymentLimit("120.00")
+        .consent(new Consent().version(text.getVersion()).digest(text.getDigest()).signature("c2lnbmVk")));
+    Grant grant = grants.patchGrant(made.getGrantId(), new GrantPatch().requestId("java-change").annualLimit("900.00"));
+    assert grant.getStatus() == GrantStatus.ACTIVE && "120.00".equals(grant.getPerPaymentLimit()) : grant;
+    return grant;
+  }
+
+  private static Payment pay(ApiClient visit, Grant grant) throws Exception {
+    PaymentsApi payments = new PaymentsApi(visit);
+    PaymentRequest request = new PaymentRequest().requestId("java-payment").beneficiary(PATIENT)
+        .credential(new Credential().type(CredentialType.E_CREDENTIAL).holderIdNumber(PATIENT.getIdNumber()))
+        .institution(new Institution().code("H31000000001").kind(InstitutionKind.HOSPITAL))
+        .purpose(Purpose.OUTPATIENT).visitId("java-visit").visitDate(TODAY)
+        .bill(new Bill().id("java-bill").total("500.00").fundPaid("300.00").selfBorne("200.00"))
+        .amount("200.00").confirm(ConfirmMode.MANUAL).grants(List.of(grant.getGrantId()));
+    QuoteRequest question = visit.getObjectMapper().convertValue(request, QuoteRequest.class);
+    Quote quote = waitFor(() -> payments.quote(question), q -> q.getStatus() == QuoteStatus.HELD);
+    assert quote.getLegs().get(0).getLimitedBy() == LimitCode.PAYMENT_LIMIT : quote;
+    String id = payments.createPayment(request).getPaymentId();
+    Payment repeated = payments.createPayment(request);
+    assert repeated.getPaymentId().equals(id) : repeated;
+    waitFor(() -> payments.getPayment(id), p -> p.getStatus() == PaymentStatus.HELD);
+    payments.confirmPayment(id, new Confirmation().requestId("java-confirm").amount("100.00"), 5);
+    return waitFor(() -> payments.getPayment(id), p -> p.getStatus() == PaymentStatus.CAPTURED);
+  }
+
+  private static Refund giveBack(ApiClient visit, String paymentId) throws Exception {
+    RefundsApi refunds = new RefundsApi(visit);
+    RefundRequest request = new RefundRequest().requestId("java-refund").reason("退药");
+    try {
+      refunds.createRefund(paymentId, request.amount("100.01"));
+      throw new AssertionError("more was refunded than captured");
+    } catch (ApiException refusal) {
+      Problem problem = visit.getObjectMapper().readValue(refusal.getResponseBody(), Problem.class);
+      assert problem.getCode() == ProblemCode.REFUND_EXCEEDS_CAPTURED : problem;
+    }
+    String id = refunds.createRefund(paymentId, request.amount("30.00")).getRefundId();
+    return waitFor(() -> refunds.getRefund(paymentId, id), r -> r.getStatus() == RefundStatus.DONE);
+  }
+
+  private static void reconcile(ApiClient visit, Payment payment, Refund refund) throws Exception {
+    ReconcilingApi lists = new ReconcilingApi(visit);
+    PaymentList page =
+        lists.listPayments(payment.getCreated().toLocalDate(), PaymentStatus.CAPTURED, null, null, null, null);
+    assert page.getPayments().stream().anyMatch(p -> p.getPaymentId().equals(payment.getPaymentId())
+        && p.getCaptured().equals("100.00") && p.getRefunded().equals("30.00")) : page;
+    RefundList refunds = lists.listRefundsOfDay(refund.getCreated().toLocalDate(), null, null, null, null, null);
+    assert refunds.getRefunds().contains(refund) : refunds;
+    Notice last = new NoticesApi(visit).listNotices(0L, null).getNotices().stream()
+        .filter(n -> payment.getPaymentId().equals(n.getPaymentId())).reduce((a, b) -> b).orElseThrow();
+    assert last.getKind() == NoticeKind.REFUND && last.getStatus().equals("done") : last;
+    String bill = Files.readString(lists.getDailyBill(last.getTime().toLocalDate(), Language.ZH, null, null).toPath());
+    assert bill.contains(refund.getRefundId()) : bill;
+  }
+}
