@@ -1,0 +1,19 @@
+"""Client of the Gongji Gateway's API for platforms. Requests and answers are in gongji_client.model."""
+
+from .client import Client, new_request_id
+from .errors import GatewayError, NoticeError, RefusedError, UnknownOutcomeError
+from .notices import NoticeCheck
+from .signing import BEIJING, Key, Signer
+
+__all__ = [
+    "BEIJING",
+    "Client",
+    "GatewayError",
+    "Key",
+    "NoticeCheck",
+    "NoticeError",
+    "RefusedError",
+    "Signer",
+    "UnknownOutcomeError",
+    "new_request_id",
+]

@@ -1,0 +1,387 @@
+"""One method for each call of the API."""
+
+import re
+import secrets
+import ssl
+from collections.abc import Sequence
+from datetime import date
+from decimal import Context, Decimal
+from typing import Any, Literal, Self, TypeVar
+from urllib.parse import urlencode
+
+import msgspec
+from msgspec.structs import asdict
+
+from . import model as m
+from ._transport import Request, Transport
+from .signing import Signer
+
+T = TypeVar("T")
+
+_BILL_MAX = 256 << 20  # about a million rows
+
+
+def new_request_id() -> str:
+    """Make an id that nobody else has made. Store it with the request before you send that."""
+    return secrets.token_hex(16)
+
+
+class Client:
+    """Asks the nodes of one region. Threads may share one.
+
+    A call is repeated for `patience` seconds, of which one try takes at most `attempt`; it returns an answer or raises
+    RefusedError or UnknownOutcomeError. `tls` has the client certificate. Only a testnet takes calls without a signer.
+    A call with `cursor` returns one page: ask again with its `next_cursor` while there is one.
+    """
+
+    def __init__(
+        self,
+        nodes: Sequence[str],
+        signer: Signer | None,
+        *,
+        tls: ssl.SSLContext | None = None,
+        attempt: float = 35,
+        patience: float = 60,
+    ) -> None:
+        self._transport = Transport(nodes, signer, tls, attempt, patience)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Let go of the connections."""
+        self._transport.close()
+
+    def commitment(self) -> m.Commitment:
+        """Read the text that a payer consents to."""
+        return self._ask(m.Commitment, "GET", "/v1/commitment")
+
+    def rules(self) -> m.Rules:
+        """Read what the region allows."""
+        return self._ask(m.Rules, "GET", "/v1/rules")
+
+    def create_grant(self, request: m.GrantRequest, *, request_id: str) -> m.Grant:
+        """Make a grant, at the payer's home."""
+        return self._ask(m.Grant, "POST", "/v1/grants", request_id=request_id, **asdict(request))
+
+    def grant(self, grant_id: str) -> m.Grant:
+        """Read a grant, at the payer's home."""
+        return self._ask(m.Grant, "GET", f"/v1/grants/{_id(grant_id)}")
+
+    def search_grants(
+        self,
+        *,
+        payer: m.Person | None = None,
+        beneficiary: m.Person | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+    ) -> m.GrantList:
+        """Find the grants of one of the two persons."""
+        return self._ask(
+            m.GrantList, "POST", "/v1/grants/search", payer=payer, beneficiary=beneficiary, limit=limit, cursor=cursor
+        )
+
+    def patch_grant(
+        self,
+        grant_id: str,
+        *,
+        request_id: str,
+        valid_from: date | None = None,
+        valid_until: date | None = None,
+        per_payment_limit: Decimal | None = None,
+        annual_limit: Decimal | None = None,
+        remove: list[Literal["valid_until", "per_payment_limit", "annual_limit"]] | None = None,
+    ) -> m.Grant:
+        """Change a grant. What is neither given nor removed stays."""
+        return self._ask(
+            m.Grant,
+            "PATCH",
+            f"/v1/grants/{_id(grant_id)}",
+            request_id=request_id,
+            valid_from=valid_from,
+            valid_until=valid_until,
+            per_payment_limit=per_payment_limit,
+            annual_limit=annual_limit,
+            remove=remove,
+        )
+
+    def suspend_grant(self, grant_id: str, *, request_id: str) -> m.Grant:
+        """Keep payments from using a grant until it is resumed."""
+        return self._ask(m.Grant, "POST", f"/v1/grants/{_id(grant_id)}/suspend", request_id=request_id)
+
+    def resume_grant(self, grant_id: str, *, request_id: str) -> m.Grant:
+        """Let payments use a suspended grant again."""
+        return self._ask(m.Grant, "POST", f"/v1/grants/{_id(grant_id)}/resume", request_id=request_id)
+
+    def revoke_grant(self, grant_id: str, *, request_id: str) -> m.Grant:
+        """End a grant for good. What is held is still settled."""
+        return self._ask(m.Grant, "DELETE", f"/v1/grants/{_id(grant_id)}", request_id=request_id)
+
+    def accept_grant(self, grant_id: str, *, request_id: str) -> m.Grant:
+        """Give the beneficiary's consent, at the beneficiary's home."""
+        return self._ask(m.Grant, "POST", f"/v1/grants/{_id(grant_id)}/accept", request_id=request_id)
+
+    def renounce_grant(self, grant_id: str, *, request_id: str) -> m.Grant:
+        """End a grant by the beneficiary's will, at the beneficiary's home."""
+        return self._ask(m.Grant, "POST", f"/v1/grants/{_id(grant_id)}/renounce", request_id=request_id)
+
+    def set_order(self, beneficiary: m.Person, grants: list[str], *, request_id: str) -> m.Order:
+        """Set the order in which grants are used. An empty list restores the default."""
+        return self._ask(
+            m.Order, "PUT", "/v1/beneficiaries/order", beneficiary=beneficiary, grants=grants, request_id=request_id
+        )
+
+    def create_mandate(
+        self, grant_id: str, *, request_id: str, purpose: str | None = None, max_amount: Decimal | None = None
+    ) -> m.Mandate:
+        """Let a grant pay the beneficiary's premium once a year."""
+        return self._ask(
+            m.Mandate,
+            "POST",
+            f"/v1/grants/{_id(grant_id)}/mandates",
+            request_id=request_id,
+            purpose=purpose,
+            max_amount=max_amount,
+        )
+
+    def mandates(self, grant_id: str) -> m.MandateList:
+        """List the mandates of a grant, with their results."""
+        return self._ask(m.MandateList, "GET", f"/v1/grants/{_id(grant_id)}/mandates")
+
+    def end_mandates(self, grant_id: str, *, request_id: str, mandate_id: str | None = None) -> m.MandateList:
+        """End one mandate, or all if none is named."""
+        return self._ask(
+            m.MandateList,
+            "DELETE",
+            f"/v1/grants/{_id(grant_id)}/mandates",
+            request_id=request_id,
+            mandate_id=mandate_id,
+        )
+
+    def quote(self, request: m.PaymentRequest) -> m.Quote:
+        """Tell what a payment would be answered, without any effect."""
+        return self._ask(m.Quote, "POST", "/v1/quotes", **asdict(request))
+
+    def create_payment(self, request: m.PaymentRequest, *, request_id: str) -> m.Payment:
+        """Hold the payers' money. A declined payment is an answer, not an exception."""
+        return self._ask(m.Payment, "POST", "/v1/payments", request_id=request_id, **asdict(request))
+
+    def payment(self, payment_id: str) -> m.Payment:
+        """Read a payment."""
+        return self._ask(m.Payment, "GET", f"/v1/payments/{_id(payment_id)}")
+
+    def search_payments(
+        self,
+        *,
+        request_id: str | None = None,
+        visit_id: str | None = None,
+        bill_id: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+    ) -> m.PaymentList:
+        """Find payments by one of the three ids."""
+        return self._ask(
+            m.PaymentList,
+            "POST",
+            "/v1/payments/search",
+            request_id=request_id,
+            visit_id=visit_id,
+            bill_id=bill_id,
+            limit=limit,
+            cursor=cursor,
+        )
+
+    def confirm(self, payment_id: str, *, request_id: str, amount: Decimal | None = None, wait: int = 5) -> m.Payment:
+        """Take the amount, or all that is held. After wait seconds (0 to 30) the payment may still be capturing."""
+        return self._ask(
+            m.Payment,
+            "POST",
+            f"/v1/payments/{_id(payment_id)}/confirm?wait={wait}",
+            request_id=request_id,
+            amount=amount,
+        )
+
+    def cancel(self, payment_id: str, *, request_id: str) -> m.Payment:
+        """Give back what is held."""
+        return self._ask(m.Payment, "POST", f"/v1/payments/{_id(payment_id)}/cancel", request_id=request_id)
+
+    def complete(
+        self,
+        payment_id: str,
+        *,
+        request_id: str,
+        confirm: str | None = None,
+        decide_within_seconds: int | None = None,
+        grants: list[str] | None = None,
+    ) -> m.Payment:
+        """Ask again for a declined emergency."""
+        return self._ask(
+            m.Payment,
+            "POST",
+            f"/v1/payments/{_id(payment_id)}/complete",
+            request_id=request_id,
+            confirm=confirm,
+            decide_within_seconds=decide_within_seconds,
+            grants=grants,
+        )
+
+    def create_refund(self, payment_id: str, amount: Decimal, reason: str, *, request_id: str) -> m.Refund:
+        """Give captured money back. The refund may still be requested, or have failed: see its status."""
+        return self._ask(
+            m.Refund,
+            "POST",
+            f"/v1/payments/{_id(payment_id)}/refunds",
+            amount=amount,
+            reason=reason,
+            request_id=request_id,
+        )
+
+    def refunds(self, payment_id: str) -> m.RefundList:
+        """List the refunds of a payment."""
+        return self._ask(m.RefundList, "GET", f"/v1/payments/{_id(payment_id)}/refunds")
+
+    def refund(self, payment_id: str, refund_id: str) -> m.Refund:
+        """Read a refund."""
+        return self._ask(m.Refund, "GET", f"/v1/payments/{_id(payment_id)}/refunds/{_id(refund_id)}")
+
+    def trace(self, payment_id: str) -> m.Trace:
+        """Read a payment's way through all regions."""
+        return self._ask(m.Trace, "GET", f"/v1/payments/{_id(payment_id)}/trace")
+
+    def quota(self, person: m.Person, *, limit: int | None = None, cursor: str | None = None) -> m.Quota:
+        """Tell what is left of an account and its grants, at the payer's home."""
+        return self._ask(m.Quota, "POST", "/v1/quotas", person=person, limit=limit, cursor=cursor)
+
+    def payments_of_day(
+        self,
+        day: date,
+        *,
+        status: str | None = None,
+        institution: str | None = None,
+        platform: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+    ) -> m.PaymentList:
+        """List the payments that were made on a day. The first page has the totals."""
+        return self._ask(
+            m.PaymentList,
+            "GET",
+            "/v1/payments",
+            day=day,
+            status=status,
+            institution=institution,
+            platform=platform,
+            limit=limit,
+            cursor=cursor,
+        )
+
+    def refunds_of_day(
+        self,
+        day: date,
+        *,
+        status: str | None = None,
+        institution: str | None = None,
+        platform: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+    ) -> m.RefundList:
+        """List the refunds that were made on a day. The first page has the totals."""
+        return self._ask(
+            m.RefundList,
+            "GET",
+            "/v1/refunds",
+            day=day,
+            status=status,
+            institution=institution,
+            platform=platform,
+            limit=limit,
+            cursor=cursor,
+        )
+
+    def notices(self, after: int = 0, *, limit: int | None = None) -> m.NoticeList:
+        """Fetch the notices behind a number."""
+        return self._ask(m.NoticeList, "GET", "/v1/notices", after=after, limit=limit)
+
+    def notice_keys(self) -> m.RegionKeys:
+        """Fetch the keys with which the region signs notices."""
+        return self._ask(m.RegionKeys, "GET", "/v1/notices/keys")
+
+    def notice_addresses(self) -> m.AddressList:
+        """Tell how far each address has come."""
+        return self._ask(m.AddressList, "GET", "/v1/notices/addresses")
+
+    def set_notice_addresses(self, addresses: list[str], *, request_id: str) -> m.AddressList:
+        """Replace the addresses to which notices are posted."""
+        return self._ask(m.AddressList, "PUT", "/v1/notices/addresses", addresses=addresses, request_id=request_id)
+
+    def statement(
+        self,
+        person: m.Person,
+        role: Literal["payer", "beneficiary"],
+        first: date,
+        last: date,
+        *,
+        allow_missing: bool | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+    ) -> m.Statement:
+        """List the movements of a person's money, at the person's home. Both days are included."""
+        fields: dict[str, Any] = {"role": role, "from": first, "to": last, "allow_missing": allow_missing}
+        return self._ask(m.Statement, "POST", "/v1/statements", person=person, limit=limit, cursor=cursor, **fields)
+
+    def evidence(self, payment_id: str) -> bytes:
+        """Fetch the bundle that `gateway evidence verify` checks. Keep the bytes as they are."""
+        return self._transport.send(Request("GET", f"/v1/payments/{_id(payment_id)}/evidence"), bytes)
+
+    def daily_bill(
+        self,
+        day: date,
+        *,
+        headings: Literal["en", "zh"] = "en",
+        institution: str | None = None,
+        platform: str | None = None,
+    ) -> bytes:
+        """Fetch the whole bill of a day, never a part: CSV in the encoding utf-8-sig, at most 256 MiB."""
+        query = _query({"headings": headings, "institution": institution, "platform": platform})
+        return self._transport.send(
+            Request("GET", f"/v1/daily-bills/{_id(str(day))}{query}", answer_max=_BILL_MAX), bytes
+        )
+
+    def _ask(self, answer: type[T], method: str, path: str, *, request_id: str | None = None, **fields: object) -> T:
+        fields["request_id"] = request_id
+        if method in ("GET", "DELETE"):
+            request = Request(method, path + _query(fields), b"", request_id)
+        else:
+            request = Request(method, path, msgspec.json.encode(_plain(fields)), request_id)
+        return self._transport.send(request, lambda body: msgspec.json.decode(body, type=answer))
+
+
+def _id(text: str) -> str:
+    if not re.fullmatch(r"[\w-][\w.-]*", text, re.ASCII):  # anything else could lead to another call
+        raise ValueError("not an id that a gateway has made")
+    return text
+
+
+def _query(fields: dict[str, object]) -> str:
+    query = urlencode({name: value for name, value in fields.items() if value is not None})
+    return query and "?" + query
+
+
+def _plain(value: object) -> object:
+    """Leave out what is None, and write money with two places. Nothing is ever rounded."""
+    match value:
+        case msgspec.Struct():
+            return _plain(asdict(value))
+        case dict():
+            return {name: _plain(item) for name, item in value.items() if item is not None}
+        case float():
+            raise TypeError('money is never a float: write Decimal("20.00")')
+        case Decimal():
+            fen = value.quantize(Decimal("0.01"), context=Context(traps=[]))
+            if fen.is_nan() or fen != value:
+                raise ValueError('money is a whole number of fen, as Decimal("20.00")')
+            return str(fen)
+    return value

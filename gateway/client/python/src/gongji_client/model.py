@@ -1,0 +1,486 @@
+"""The JSON of the API, under the names of docs/api.md. Words such as a status are plain text."""
+
+from datetime import date, datetime
+from decimal import Decimal
+
+from msgspec import Struct
+
+
+class _Private(Struct, frozen=True):
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}(***)"
+
+    def __rich_repr__(self) -> list[tuple[str, object]]:
+        return []
+
+
+class Person(_Private, frozen=True, kw_only=True):
+    """A person in the clear, who is never printed. The type of a resident identity card is "01"."""
+
+    id_type: str
+    id_number: str
+    name: str
+    region: str
+
+
+class MaskedPerson(Struct, frozen=True, kw_only=True):
+    """A person as answers show one."""
+
+    id_number: str
+    name: str
+    region: str
+
+
+class Credential(_Private, frozen=True, kw_only=True):
+    """What the patient presented. The holder is never printed."""
+
+    type: str
+    holder_id_number: str
+    remote_use: bool | None = None
+
+
+class Institution(Struct, frozen=True, kw_only=True):
+    """Where the bill arose."""
+
+    code: str
+    kind: str
+
+
+class Bill(Struct, frozen=True, kw_only=True):
+    """The bill to be paid: the fund's part and the self-borne part make the total."""
+
+    id: str
+    total: Decimal
+    fund_paid: Decimal
+    self_borne: Decimal
+    own_account_paid: Decimal | None = None
+
+
+class Consent(Struct, frozen=True, kw_only=True):
+    """The payer's consent to a commitment text."""
+
+    version: str
+    digest: str
+    signature: str
+
+
+class Proof(Struct, frozen=True, kw_only=True):
+    """A proof of kinship, by its digest."""
+
+    kind: str
+    digest: str
+
+
+class GrantRequest(Struct, frozen=True, kw_only=True):
+    """What a payer grants."""
+
+    payer: Person
+    beneficiary: Person
+    relation: str
+    channel: str
+    clerk_id: str | None = None
+    scan_digest: str | None = None
+    consent: Consent
+    proofs: list[Proof] = []
+    valid_from: date
+    valid_until: date | None = None
+    per_payment_limit: Decimal | None = None
+    annual_limit: Decimal | None = None
+    funding: str | None = None
+    limit: Decimal | None = None
+
+
+class PaymentRequest(Struct, frozen=True, kw_only=True):
+    """What a quote or a payment asks for."""
+
+    beneficiary: Person
+    credential: Credential
+    institution: Institution
+    purpose: str
+    visit_id: str
+    visit_date: date
+    bill: Bill
+    amount: Decimal
+    allow_partial: bool | None = None
+    confirm: str | None = None
+    decide_within_seconds: int | None = None
+    grants: list[str] | None = None
+
+
+class Commitment(Struct, frozen=True, kw_only=True):
+    """The text that a payer consents to."""
+
+    version: str
+    digest: str
+    text: str
+    text_zh: str
+
+
+class Rules(Struct, frozen=True, kw_only=True):
+    """What the region allows."""
+
+    annual_share: Decimal
+    retained_floor: Decimal
+    visit_limits: dict[str, Decimal]
+    decide_within_seconds_max: int
+    purposes: list[str]
+    relations: list[str]
+    hotline: str
+
+
+class Grant(Struct, frozen=True, kw_only=True):
+    """A payer lets a relative use the account."""
+
+    grant_id: str
+    status: str
+    end_cause: str | None = None
+    hotline: str
+    request_id: str | None = None
+    payer: MaskedPerson
+    beneficiary: MaskedPerson
+    relation: str
+    channel: str
+    clerk_id: str | None = None
+    scan_digest: str | None = None
+    consent: Consent
+    proofs: list[Proof]
+    valid_from: date
+    valid_until: date | None = None
+    per_payment_limit: Decimal | None = None
+    annual_limit: Decimal | None = None
+    funding: str
+    limit: Decimal | None = None
+    limit_left: Decimal | None = None
+
+
+class GrantList(Struct, frozen=True, kw_only=True):
+    """One page of grants."""
+
+    grants: list[Grant]
+    next_cursor: str | None = None
+
+
+class Order(Struct, frozen=True, kw_only=True):
+    """All usable grants, in the order of use."""
+
+    beneficiary: MaskedPerson
+    grants: list[str]
+
+
+class PremiumResult(Struct, frozen=True, kw_only=True):
+    """What became of one year's premium."""
+
+    year: int
+    status: str
+    amount: Decimal
+    code: str | None = None
+    payment_id: str | None = None
+    time: datetime
+
+
+class Mandate(Struct, frozen=True, kw_only=True):
+    """Lets a grant pay a premium once a year."""
+
+    mandate_id: str
+    grant_id: str
+    purpose: str
+    status: str
+    max_amount: Decimal | None = None
+    results: list[PremiumResult]
+
+
+class MandateList(Struct, frozen=True, kw_only=True):
+    """All mandates of a grant."""
+
+    mandates: list[Mandate]
+
+
+class Leg(Struct, frozen=True, kw_only=True):
+    """What one payer gives."""
+
+    hold_id: str | None = None
+    grant_id: str
+    payer: MaskedPerson
+    region: str
+    status: str
+    amount: Decimal
+    captured: Decimal
+    refunded: Decimal
+    limited_by: str | None = None
+    shortfall: Decimal | None = None
+    unsecured: bool = False
+
+
+class Decline(Struct, frozen=True, kw_only=True):
+    """A grant that was asked and gives nothing."""
+
+    grant_id: str
+    region: str | None = None
+    code: str
+    message: str
+    message_zh: str
+
+
+class Payment(Struct, frozen=True, kw_only=True):
+    """A payment as it is now."""
+
+    payment_id: str
+    status: str
+    amount: Decimal
+    held: Decimal
+    captured: Decimal
+    refunded: Decimal
+    cash_due: Decimal
+    shortfall: Decimal | None = None
+    decide_by: datetime | None = None
+    legs: list[Leg]
+    declines: list[Decline]
+    completable_until: datetime | None = None
+    request_id: str | None = None
+    visit_id: str | None = None
+    bill_id: str | None = None
+    institution: Institution | None = None
+    purpose: str | None = None
+    created: datetime | None = None
+    decided: datetime | None = None
+
+
+class Quote(Struct, frozen=True, kw_only=True):
+    """What a payment would be answered."""
+
+    status: str
+    amount: Decimal
+    held: Decimal
+    cash_due: Decimal
+    legs: list[Leg]
+    declines: list[Decline]
+
+
+class Totals(Struct, frozen=True, kw_only=True):
+    """The sums of all pages."""
+
+    count: int
+    amount: Decimal
+    captured: Decimal | None = None
+    refunded: Decimal
+
+
+class PaymentList(Struct, frozen=True, kw_only=True):
+    """One page of payments."""
+
+    payments: list[Payment]
+    next_cursor: str | None = None
+    totals: Totals | None = None
+
+
+class RefundLeg(Struct, frozen=True, kw_only=True):
+    """What one payer gets back."""
+
+    hold_id: str
+    grant_id: str
+    region: str
+    amount: Decimal
+    status: str
+    code: str | None = None
+
+
+class Refund(Struct, frozen=True, kw_only=True):
+    """A refund as it is now."""
+
+    refund_id: str
+    payment_id: str
+    status: str
+    amount: Decimal
+    reason: str
+    created: datetime
+    legs: list[RefundLeg]
+    code: str | None = None
+    request_id: str | None = None
+
+
+class RefundList(Struct, frozen=True, kw_only=True):
+    """The refunds of a payment, or one page of a day."""
+
+    refunds: list[Refund]
+    next_cursor: str | None = None
+    totals: Totals | None = None
+
+
+class TraceEvent(Struct, frozen=True, kw_only=True):
+    """One transition or message."""
+
+    time: datetime
+    region: str
+    node: str
+    what: str
+    from_state: str
+    to_state: str
+    message_id: str | None = None
+    signed_by: str | None = None
+    verified: bool | None = None
+
+
+class Trace(Struct, frozen=True, kw_only=True):
+    """A payment's way through all regions."""
+
+    events: list[TraceEvent]
+    missing: list[str] = []
+
+
+class StatementEntry(Struct, frozen=True, kw_only=True):
+    """One movement of one leg."""
+
+    time: datetime
+    payment_id: str
+    hold_id: str
+    counterparty: MaskedPerson
+    institution: str
+    purpose: str
+    kind: str
+    amount: Decimal
+    status: str
+
+
+class Statement(Struct, frozen=True, kw_only=True):
+    """One page of movements, oldest first."""
+
+    entries: list[StatementEntry]
+    next_cursor: str | None = None
+    missing: list[str] = []
+
+
+class QuotaLimit(Struct, frozen=True, kw_only=True):
+    """What one limit allows now."""
+
+    code: str
+    allows: Decimal
+
+
+class PurposeQuota(Struct, frozen=True, kw_only=True):
+    """What is left for a purpose that has limits of its own."""
+
+    purpose: str
+    share: Decimal
+    quota: Decimal
+    left: Decimal
+    visit_limit: Decimal | None = None
+    available: Decimal
+    decided_by: str
+
+
+class GrantQuota(Struct, frozen=True, kw_only=True):
+    """What one grant can still give."""
+
+    grant_id: str
+    beneficiary: MaskedPerson
+    relation: str
+    status: str
+    per_payment_limit: Decimal | None = None
+    annual_limit: Decimal | None = None
+    used: Decimal
+    left: Decimal | None = None
+    available: Decimal
+    limited_by: str
+
+
+class Quota(Struct, frozen=True, kw_only=True):
+    """What is left of an account this year, and why."""
+
+    person: MaskedPerson
+    year: int
+    opening: Decimal
+    provisional: bool
+    share: Decimal
+    quota: Decimal
+    used: Decimal
+    left: Decimal
+    retained_floor: Decimal
+    balance: Decimal
+    held: Decimal
+    limits: list[QuotaLimit]
+    available: Decimal
+    decided_by: str
+    purposes: list[PurposeQuota]
+    grants: list[GrantQuota]
+    next_cursor: str | None = None
+
+
+class Notice(Struct, frozen=True, kw_only=True):
+    """One change. It may come twice, with the same number and time."""
+
+    number: int
+    time: datetime
+    kind: str
+    status: str
+    code: str | None = None
+    payment_id: str | None = None
+    refund_id: str | None = None
+    grant_id: str | None = None
+    mandate_id: str | None = None
+    request_id: str | None = None
+    bill_id: str | None = None
+    amount: Decimal | None = None
+    year: int | None = None
+
+
+class NoticeList(Struct, frozen=True, kw_only=True):
+    """Notices, posted or fetched."""
+
+    region: str
+    platform: str
+    notices: list[Notice]
+    next_after: int
+    more: bool
+    missed: int = 0
+
+
+class NoticeAddress(Struct, frozen=True, kw_only=True):
+    """An address, and how far it has come."""
+
+    url: str
+    taken: int
+    waiting: int
+    missed: int
+    failure: str | None = None
+    fails_since: datetime | None = None
+
+
+class AddressList(Struct, frozen=True, kw_only=True):
+    """The addresses of a platform."""
+
+    platform: str
+    allowed: list[str]
+    addresses: list[NoticeAddress]
+
+
+class RegionKey(Struct, frozen=True, kw_only=True):
+    """A key with which the region signs notices."""
+
+    key_id: str
+    public: str
+    not_before: datetime
+    not_after: datetime
+
+
+class RegionKeys(Struct, frozen=True, kw_only=True):
+    """The keys that are neither revoked nor over."""
+
+    keys: list[RegionKey]
+
+
+class Problem(Struct, frozen=True, kw_only=True):
+    """An error answer, in both languages. Programs go by the code."""
+
+    type: str
+    title: str
+    title_zh: str
+    status: int
+    code: str
+    detail: str
+    detail_zh: str
+    origin: str
+    retryable: bool
+    outcome: str
+    field: str | None = None
+    region: str | None = None
+    hotline: str | None = None

@@ -1,0 +1,69 @@
+"""The calls that the example leaves out, against the testnet of .ci/clients."""
+
+import os
+from datetime import timedelta
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+from example import PATIENT, PAYER, TODAY, grant
+from gongji_client import Client, Key, RefusedError
+from gongji_client import new_request_id as new
+from gongji_client.model import Bill, Credential, Institution, PaymentRequest
+
+
+def emergency() -> PaymentRequest:
+    return PaymentRequest(
+        beneficiary=PATIENT,
+        credential=Credential(type="id_card", holder_id_number=PATIENT.id_number),
+        institution=Institution(code="H31000000001", kind="hospital"),
+        purpose="emergency",
+        visit_id=new(),
+        visit_date=TODAY,
+        bill=Bill(id=new(), total=Decimal(5), fund_paid=Decimal(0), self_borne=Decimal(5)),
+        amount=Decimal(5),
+    )
+
+
+def test_every_call() -> None:
+    c = Client(os.environ["GONGJI_NODES"].split(","), Key("example-1", Path(os.environ["GONGJI_KEY"]).read_bytes()))
+    assert c.rules().annual_share == Decimal("0.7")
+    g = grant(c)
+    assert g
+    assert c.patch_grant(g, request_id=new(), valid_until=TODAY + timedelta(9)).valid_until
+    assert not c.patch_grant(g, request_id=new(), annual_limit=Decimal(900), remove=["valid_until"]).valid_until
+    assert c.grant(g).annual_limit == 900
+    assert g in [found.grant_id for found in c.search_grants(beneficiary=PATIENT).grants]
+    assert c.set_order(PATIENT, [], request_id=new()).grants == [g]
+    assert c.quota(PAYER).grants
+
+    assert c.suspend_grant(g, request_id=new()).status == "suspended"
+    request, request_id = emergency(), new()
+    declined = c.create_payment(request, request_id=request_id)
+    assert declined.declines[0].code == "grant_not_active"
+    assert declined.created
+    p = declined.payment_id
+    assert c.create_payment(request, request_id=request_id).payment_id == p
+    assert c.resume_grant(g, request_id=new()).status == "active"
+    assert c.complete(p, request_id=new(), grants=[g]).status == "held"
+    assert c.confirm(p, request_id=new(), amount=Decimal(4), wait=30).captured == 4
+    refund = c.create_refund(p, Decimal(4), "退药", request_id=new())
+    assert c.refund(p, refund.refund_id).reason == c.refunds(p).refunds[0].reason == "退药"
+    assert c.search_payments(request_id=request_id).payments[0].payment_id == c.payment(p).payment_id
+    assert c.cancel(c.create_payment(emergency(), request_id=new()).payment_id, request_id=new()).decided
+    assert c.trace(p).events
+    assert b"gongji-evidence-v1" in c.evidence(p)
+
+    assert c.payments_of_day(declined.created.date(), status="captured", limit=1).payments
+    assert c.refunds_of_day(refund.created.date()).refunds
+    assert not c.refunds_of_day(TODAY, institution="医院 +&~*").refunds  # the query is signed as it is sent
+    assert c.daily_bill(TODAY, headings="zh").decode("utf-8-sig").splitlines()[-1].startswith("合计")
+    assert c.notices(1, limit=1).notices[0].number == 2
+
+    mandate = c.create_mandate(g, request_id=new(), max_amount=Decimal(1))
+    assert c.mandates(g).mandates[0].max_amount == 1
+    assert c.end_mandates(g, request_id=new(), mandate_id=mandate.mandate_id).mandates[0].status == "ended"
+    assert c.renounce_grant(g, request_id=new()).status == "revoked"
+    with pytest.raises(RefusedError, match="wrong_state"):
+        c.accept_grant(g, request_id=new())

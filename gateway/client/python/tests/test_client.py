@@ -1,0 +1,182 @@
+"""The client against nodes that answer from a script."""
+
+import json
+import ssl
+import subprocess
+from collections.abc import Callable, Iterator
+from datetime import date
+from decimal import Decimal
+from email.message import Message
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import pytest
+from test_signing import KEY
+
+from gongji_client import Client, RefusedError, UnknownOutcomeError
+from gongji_client.model import Credential, Person
+from gongji_client.signing import request_text, verify
+
+
+def answer(status: int, body: str, header: str = "Server: test") -> bytes:
+    return f"HTTP/1.0 {status} X\r\n{header}\r\nContent-Length: {len(body.encode())}\r\n\r\n{body}".encode()
+
+
+def problem(status: int, code: str, outcome: str = "none", header: str = "Server: test") -> bytes:
+    texts = dict(type="", title="", title_zh="", detail="No.", detail_zh="不行。", origin="310000")
+    fields = dict(status=status, code=code, outcome=outcome, retryable=status >= 429)
+    return answer(status, json.dumps(texts | fields), header)
+
+
+REFUND = """{"refund_id": "r-1", "payment_id": "p-1", "status": "done", "amount": "0.10", "reason": "",
+    "created": "2026-11-20T10:20:00.000+08:00", "legs": [], "of_a_later_version": 1}"""
+DONE, LOST, STALLED = answer(201, REFUND), b"", b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{"
+BUSY = problem(429, "rate_limited", header="Retry-After: 3600")
+STALE = problem(401, "stale_request", header="Date: Tue, 01 Jan 2002 00:00:00 GMT")
+
+
+class Node(ThreadingHTTPServer):
+    def __init__(self, script: list[bytes]) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.script = script
+        self.seen: list[tuple[Message, bytes]] = []
+
+
+class Handler(BaseHTTPRequestHandler):
+    server: Node
+
+    def do_POST(self) -> None:
+        self.server.seen.append((self.headers, self.rfile.read(int(self.headers.get("Content-Length", 0)))))
+        self.wfile.write(step := self.server.script.pop(0))
+        if step is STALLED:
+            self.rfile.read()
+
+    def do_GET(self) -> None:
+        self.do_POST()
+
+
+Start = Callable[..., Node]
+
+
+@pytest.fixture
+def start() -> Iterator[Start]:
+    nodes: list[Node] = []
+
+    def start_node(*script: bytes, tls: ssl.SSLContext | None = None) -> Node:
+        nodes.append(node := Node(list(script)))
+        if tls:
+            node.socket = tls.wrap_socket(node.socket, server_side=True)
+        Thread(target=node.serve_forever, args=(0.01,)).start()
+        return node
+
+    yield start_node
+    for node in nodes:
+        node.shutdown()
+        node.server_close()
+
+
+def refund(client: Client, amount: Any = Decimal("0.1")) -> Decimal:
+    return client.create_refund("p-1", amount, "退药", request_id="refund-1").amount
+
+
+@pytest.mark.parametrize(
+    "first",
+    [
+        LOST,
+        DONE[:-5],
+        answer(502, "<html>"),
+        answer(200, "{}"),
+        problem(504, "timeout", "unknown"),
+        answer(200, REFUND + " " * (16 << 20)),
+    ],
+    ids=["lost", "cut", "proxy", "empty", "unknown", "huge"],
+)
+def test_the_same_request_goes_to_the_next_node_signed_anew(start: Start, first: bytes) -> None:
+    one, two = start(first), start(DONE)
+    assert refund(Client([one.url, two.url], KEY)) == Decimal("0.10")
+    assert len({headers["Gongji-Nonce"] for headers, _ in one.seen + two.seen}) == 2
+    for headers, body in one.seen + two.seen:
+        assert json.loads(body) == {"request_id": "refund-1", "amount": "0.10", "reason": "退药"}
+        text = request_text("POST", "/v1/payments/p-1/refunds", headers["Gongji-Time"], headers["Gongji-Nonce"], body)
+        assert verify(KEY.public, text, headers["Gongji-Signature"])
+
+
+@pytest.mark.parametrize(
+    ("script", "raised"),
+    [
+        ([problem(401, "unauthenticated")], RefusedError),
+        ([BUSY], RefusedError),
+        ([STALE, STALE], RefusedError),
+        ([LOST, problem(422, "refund_exceeds_captured")], RefusedError),
+        ([LOST, problem(401, "unauthenticated")], UnknownOutcomeError),
+        ([LOST, BUSY], UnknownOutcomeError),
+        ([problem(504, "timeout", "unknown"), BUSY], UnknownOutcomeError),
+    ],
+)
+def test_refused_or_unknown(start: Start, script: list[bytes], raised: type[Exception]) -> None:
+    node = start(*script)
+    with pytest.raises(raised, match="No. 不行。"):
+        refund(Client([node.url], KEY))
+    assert len(node.seen) == len(script)
+
+
+def test_patience_ends(start: Start) -> None:
+    with pytest.raises(UnknownOutcomeError) as raised:
+        refund(Client([start(STALLED).url], KEY, patience=0.2))
+    assert raised.value.request_id == "refund-1"
+
+
+def test_follows_the_clock(start: Start) -> None:
+    node = start(STALE, DONE)
+    refund(Client([node.url], KEY))
+    assert node.seen[1][0]["Gongji-Time"].startswith("2002-01-01")
+
+
+def test_follows_a_leader_among_its_nodes(start: Start) -> None:
+    stranger = start(DONE)
+    leader = start(answer(201, REFUND, f"Gongji-Leader: {stranger.url}"), DONE)
+    follower = start(answer(201, REFUND, f"Gongji-Leader: {leader.url}"))
+    client = Client([follower.url, leader.url], KEY)
+    for _ in range(3):
+        refund(client)
+    assert [len(node.seen) for node in (follower, leader, stranger)] == [1, 2, 0]
+
+
+def test_a_bill_is_never_a_part(start: Start) -> None:
+    whole = answer(200, "kind\ntotal\n")
+    node = start(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nkind\n\r\n", whole[:-6], whole)
+    assert Client([node.url], KEY).daily_bill(date(2026, 11, 20)) == b"kind\ntotal\n"
+
+
+def test_client_certificate(start: Start, tmp_path: Path) -> None:
+    make = "openssl req -x509 -newkey ed25519 -nodes -keyout key -out cert -subj /CN=test -addext"
+    subprocess.run([*make.split(), "subjectAltName=IP:127.0.0.1"], cwd=tmp_path, check=True)
+    ours, theirs = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    for tls in (ours, theirs):
+        tls.verify_mode = ssl.CERT_REQUIRED
+        tls.load_verify_locations(tmp_path / "cert")
+        tls.load_cert_chain(tmp_path / "cert", tmp_path / "key")
+    assert refund(Client([start(DONE, tls=theirs).url.replace("http", "https")], KEY, tls=ours))
+
+
+def test_mistakes_are_not_sent(start: Start) -> None:
+    node = start()
+    client = Client([node.url], KEY)
+    for amount in (0.1, Decimal("1.005"), Decimal("NaN"), Decimal("Infinity")):
+        with pytest.raises((TypeError, ValueError), match="money"):
+            refund(client, amount)
+    for payment_id in ("", "..", "p-1/refunds"):
+        with pytest.raises(ValueError, match="not an id"):
+            client.payment(payment_id)
+    with pytest.raises(ValueError, match="list"):
+        Client(node.url, KEY)
+    assert not node.seen
+
+
+def test_persons_are_not_printed() -> None:
+    person = Person(id_type="01", id_number="310105195112103577", name="张海燕", region="310000")
+    credential = Credential(type="id_card", holder_id_number=person.id_number)
+    assert f"{person} {[credential]}" == "Person(***) [Credential(***)]"
