@@ -1,0 +1,115 @@
+import com.sun.net.httpserver.HttpServer;
+import gongji.client.Client;
+import gongji.client.GatewayException;
+import gongji.client.Key;
+import gongji.client.Model.*;
+import gongji.client.NoticeCheck;
+import gongji.client.Requests.GrantRequest;
+import gongji.client.Requests.Page;
+import gongji.client.Requests.PaymentRequest;
+import gongji.client.Requests.StatementRequest;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.LocalDate;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+
+/** The life of a payment, in Shanghai of the testnet, with two of its synthetic people. */
+final class Example {
+  static final Person PAYER = new Person("01", "310105196710056218", "张梓萱", "310000");
+  static final Person PATIENT = new Person("01", "310105195112103577", "张海燕", "310000");
+  static final LocalDate TODAY = LocalDate.now(Client.BEIJING);
+
+  public static void main(String[] args) throws IOException, InterruptedException {
+    if (args.length != 4) {
+      System.err.println("arguments: NODE[,NODE...] KEY_ID KEY_FILE NOTICE_PORT");
+      System.exit(2);
+    }
+    var client = new Client(List.of(args[0].split(",")), new Key(args[1], Files.readString(Path.of(args[2]))));
+    var inbox = new LinkedBlockingQueue<Notice>();
+    HttpServer receiver = listen(client, Integer.parseInt(args[3]), inbox);
+    try {
+      client.setNoticeAddresses(Client.newRequestId(), List.of("http://127.0.0.1:" + args[3] + "/notices"));
+      Optional<Grant> made = grant(client);
+      System.out.println("grant " + made.map(Grant::status).orElse("exists"));
+      pay(client, inbox);
+      made.ifPresent(grant -> client.revokeGrant(grant.grantId(), Client.newRequestId()));
+      client.setNoticeAddresses(Client.newRequestId(), List.of());
+    } finally {
+      receiver.stop(0);
+    }
+  }
+
+  /** Makes the grant, unless the two have one already. */
+  static Optional<Grant> grant(Client client) {
+    Commitment text = client.commitment();
+    var consent = new Consent(text.version(), text.digest(), "c2lnbmVk");
+    var request = new GrantRequest(PAYER, PATIENT, "parent", "portal", consent, TODAY);
+    try {
+      return Optional.of(client.createGrant(Client.newRequestId(), request));
+    } catch (GatewayException.Refused refusal) {
+      if (!refusal.problem().code().equals("duplicate_grant")) {
+        throw refusal;
+      }
+      return Optional.empty();
+    }
+  }
+
+  static void pay(Client client, BlockingQueue<Notice> inbox) throws InterruptedException {
+    String requestId = Client.newRequestId(); // a real platform stores each id with its request before it sends that
+    var amount = new BigDecimal("20.00");
+    var bill = new Bill("bill-" + requestId, new BigDecimal("50.00"), new BigDecimal("30.00"), amount, null);
+    var request = new PaymentRequest(PATIENT, new Credential("e_credential", PATIENT.idNumber(), null),
+        new Institution("H31000000001", "hospital"), "outpatient", "visit-" + requestId, TODAY, bill, amount);
+    System.out.println("quote " + client.quote(request).held());
+    Payment held = client.createPayment(requestId, request);
+    System.out.println("payment " + held.status() + " " + held.held());
+    Payment paid = client.confirm(held.paymentId(), Client.newRequestId(), held.held(), 30);
+    System.out.println("confirm " + paid.status() + " " + paid.captured());
+    Refund refund = client.createRefund(paid.paymentId(), Client.newRequestId(), paid.captured(), "drug returned");
+    System.out.println("refund " + refund.amount());
+
+    Notice notice;
+    do {
+      notice = Objects.requireNonNull(inbox.poll(60, TimeUnit.SECONDS), "no notice came");
+    } while (!refund.refundId().equals(notice.refundId()) || notice.status().equals("requested"));
+    System.out.println("notice " + notice.kind() + " " + notice.status() + " " + notice.amount());
+
+    var days = new StatementRequest(PAYER, "payer", TODAY, LocalDate.now(Client.BEIJING));
+    String cursor = null;
+    do {
+      Statement page = client.statement(days, new Page(100, cursor));
+      page.entries().stream().filter(entry -> entry.paymentId().equals(paid.paymentId()))
+          .forEach(entry -> System.out.println("statement " + entry.kind() + " " + entry.amount()));
+      cursor = page.nextCursor();
+    } while (cursor != null);
+  }
+
+  /** Takes notices at a port of this computer. */
+  static HttpServer listen(Client client, int port, BlockingQueue<Notice> inbox) throws IOException {
+    var check = new NoticeCheck(client.noticeAddresses().platform(), client::noticeKeys);
+    var server = HttpServer.create(new InetSocketAddress("127.0.0.1", port), 0);
+    server.createContext("/notices", call -> {
+      try {
+        byte[] body = call.getRequestBody().readNBytes(NoticeCheck.BODY_MAX);
+        // A real platform stores them, once for each number and time.
+        inbox.addAll(check.read(call.getRequestHeaders()::getFirst, body).notices());
+        call.sendResponseHeaders(204, -1);
+      } catch (GatewayException e) {
+        System.err.println(e.getMessage());
+        call.sendResponseHeaders(400, -1);
+      } finally {
+        call.close();
+      }
+    });
+    server.start();
+    return server;
+  }
+}

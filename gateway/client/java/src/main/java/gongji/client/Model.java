@@ -1,0 +1,196 @@
+package gongji.client;
+
+import com.fasterxml.jackson.annotation.JsonProperty;
+import java.io.Serializable;
+import java.lang.annotation.Documented;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.math.BigDecimal;
+import java.time.LocalDate;
+import java.time.OffsetDateTime;
+import java.util.List;
+import java.util.Map;
+
+/** The JSON of the API, under the names of docs/api.md. Words such as a status are plain text. */
+public final class Model {
+  private Model() {}
+
+  /** The field may be absent: it is null then, or 0 or false. An answer that lacks another field is not taken. */
+  @Documented
+  @Retention(RetentionPolicy.RUNTIME)
+  public @interface Nullable {}
+
+  /** A person in the clear, who is never printed. The type of a resident identity card is "01". */
+  public record Person(String idType, String idNumber, String name, String region) {
+    @Override
+    public String toString() {
+      return "Person[***]";
+    }
+  }
+
+  /** A person as answers show one. */
+  public record MaskedPerson(String idNumber, String name, String region) {}
+
+  /** What the patient presented. The holder is never printed. */
+  public record Credential(String type, String holderIdNumber, @Nullable Boolean remoteUse) {
+    @Override
+    public String toString() {
+      return "Credential[***]";
+    }
+  }
+
+  /** Where the bill arose. */
+  public record Institution(String code, String kind) {}
+
+  /** The bill to be paid: the fund's part and the self-borne part make the total. */
+  public record Bill(
+      String id, BigDecimal total, BigDecimal fundPaid, BigDecimal selfBorne, @Nullable BigDecimal ownAccountPaid) {}
+
+  /** The payer's consent to a commitment text. */
+  public record Consent(String version, String digest, String signature) {}
+
+  /** A proof of kinship, by its digest. */
+  public record Proof(String kind, String digest) {}
+
+  /** The text that a payer consents to. */
+  public record Commitment(String version, String digest, String text, String textZh) {}
+
+  /** What the region allows. */
+  public record Rules(
+      BigDecimal annualShare, BigDecimal retainedFloor, Map<String, BigDecimal> visitLimits, int decideWithinSecondsMax,
+      List<String> purposes, List<String> relations, String hotline) {}
+
+  /** A payer lets a relative use the account. */
+  public record Grant(
+      String grantId, String status, @Nullable String endCause, String hotline, @Nullable String requestId,
+      MaskedPerson payer, MaskedPerson beneficiary, String relation, String channel, @Nullable String clerkId,
+      @Nullable String scanDigest, Consent consent, List<Proof> proofs, LocalDate validFrom,
+      @Nullable LocalDate validUntil, @Nullable BigDecimal perPaymentLimit, @Nullable BigDecimal annualLimit,
+      String funding, @Nullable BigDecimal limit, @Nullable BigDecimal limitLeft) {}
+
+  /** One page of grants. */
+  public record GrantList(List<Grant> grants, @Nullable String nextCursor) {}
+
+  /** All usable grants, in the order of use. */
+  public record Order(MaskedPerson beneficiary, List<String> grants) {}
+
+  /** What became of one year's premium. */
+  public record PremiumResult(
+      int year, String status, BigDecimal amount, @Nullable String code, @Nullable String paymentId,
+      OffsetDateTime time) {}
+
+  /** Lets a grant pay a premium once a year. */
+  public record Mandate(
+      String mandateId, String grantId, String purpose, String status, @Nullable BigDecimal maxAmount,
+      List<PremiumResult> results) {}
+
+  /** All mandates of a grant. */
+  public record MandateList(List<Mandate> mandates) {}
+
+  /** What one payer gives. */
+  public record Leg(
+      @Nullable String holdId, String grantId, MaskedPerson payer, String region, String status, BigDecimal amount,
+      BigDecimal captured, BigDecimal refunded, @Nullable String limitedBy, @Nullable BigDecimal shortfall,
+      @Nullable boolean unsecured) {}
+
+  /** A grant that was asked and gives nothing. */
+  public record Decline(String grantId, @Nullable String region, String code, String message, String messageZh) {}
+
+  /** A payment as it is now. */
+  public record Payment(
+      String paymentId, String status, BigDecimal amount, BigDecimal held, BigDecimal captured, BigDecimal refunded,
+      BigDecimal cashDue, @Nullable BigDecimal shortfall, @Nullable OffsetDateTime decideBy, List<Leg> legs,
+      List<Decline> declines, @Nullable OffsetDateTime completableUntil, @Nullable String requestId,
+      @Nullable String visitId, @Nullable String billId, @Nullable Institution institution, @Nullable String purpose,
+      @Nullable OffsetDateTime created, @Nullable OffsetDateTime decided) {}
+
+  /** What a payment would be answered. */
+  public record Quote(
+      String status, BigDecimal amount, BigDecimal held, BigDecimal cashDue, List<Leg> legs, List<Decline> declines) {}
+
+  /** The sums of all pages. */
+  public record Totals(int count, BigDecimal amount, @Nullable BigDecimal captured, BigDecimal refunded) {}
+
+  /** One page of payments. */
+  public record PaymentList(List<Payment> payments, @Nullable String nextCursor, @Nullable Totals totals) {}
+
+  /** What one payer gets back. */
+  public record RefundLeg(
+      String holdId, String grantId, String region, BigDecimal amount, String status, @Nullable String code) {}
+
+  /** A refund as it is now. */
+  public record Refund(
+      String refundId, String paymentId, String status, BigDecimal amount, String reason, OffsetDateTime created,
+      List<RefundLeg> legs, @Nullable String code, @Nullable String requestId) {}
+
+  /** The refunds of a payment, or one page of a day. */
+  public record RefundList(List<Refund> refunds, @Nullable String nextCursor, @Nullable Totals totals) {}
+
+  /** One transition or message. */
+  public record TraceEvent(
+      OffsetDateTime time, String region, String node, String what, String fromState, String toState,
+      @Nullable String messageId, @Nullable String signedBy, @Nullable Boolean verified) {}
+
+  /** A payment's way through all regions. */
+  public record Trace(List<TraceEvent> events, @Nullable List<String> missing) {}
+
+  /** One movement of one leg. */
+  public record StatementEntry(
+      OffsetDateTime time, String paymentId, String holdId, MaskedPerson counterparty, String institution,
+      String purpose, String kind, BigDecimal amount, String status) {}
+
+  /** One page of movements, oldest first. */
+  public record Statement(List<StatementEntry> entries, @Nullable String nextCursor, @Nullable List<String> missing) {}
+
+  /** What one limit allows now. */
+  public record QuotaLimit(String code, BigDecimal allows) {}
+
+  /** What is left for a purpose that has limits of its own. */
+  public record PurposeQuota(
+      String purpose, BigDecimal share, BigDecimal quota, BigDecimal left, @Nullable BigDecimal visitLimit,
+      BigDecimal available, String decidedBy) {}
+
+  /** What one grant can still give. */
+  public record GrantQuota(
+      String grantId, MaskedPerson beneficiary, String relation, String status, @Nullable BigDecimal perPaymentLimit,
+      @Nullable BigDecimal annualLimit, BigDecimal used, @Nullable BigDecimal left, BigDecimal available,
+      String limitedBy) {}
+
+  /** What is left of an account this year, and why. */
+  public record Quota(
+      MaskedPerson person, int year, BigDecimal opening, boolean provisional, BigDecimal share, BigDecimal quota,
+      BigDecimal used, BigDecimal left, BigDecimal retainedFloor, BigDecimal balance, BigDecimal held,
+      List<QuotaLimit> limits, BigDecimal available, String decidedBy, List<PurposeQuota> purposes,
+      List<GrantQuota> grants, @Nullable String nextCursor) {}
+
+  /** One change. It may come twice, with the same number and time. */
+  public record Notice(
+      long number, OffsetDateTime time, String kind, String status, @Nullable String code, @Nullable String paymentId,
+      @Nullable String refundId, @Nullable String grantId, @Nullable String mandateId, @Nullable String requestId,
+      @Nullable String billId, @Nullable BigDecimal amount, @Nullable int year) {}
+
+  /** Notices, posted or fetched. */
+  public record NoticeList(
+      String region, String platform, List<Notice> notices, long nextAfter, boolean more, @Nullable long missed) {}
+
+  /** An address, and how far it has come. */
+  public record NoticeAddress(
+      String url, long taken, long waiting, long missed, @Nullable String failure,
+      @Nullable OffsetDateTime failsSince) {}
+
+  /** The addresses of a platform. */
+  public record AddressList(String platform, List<String> allowed, List<NoticeAddress> addresses) {}
+
+  /** A key with which the region signs notices. */
+  public record RegionKey(
+      String keyId, @JsonProperty("public") String publicKey, OffsetDateTime notBefore, OffsetDateTime notAfter) {}
+
+  /** The keys that are neither revoked nor over. */
+  public record RegionKeys(List<RegionKey> keys) {}
+
+  /** An error answer, in both languages. Programs go by the code. */
+  public record Problem(
+      String type, String title, String titleZh, int status, String code, String detail, String detailZh, String origin,
+      boolean retryable, String outcome, @Nullable String field, @Nullable String region, @Nullable String hotline)
+      implements Serializable {}
+}

@@ -1,0 +1,166 @@
+package gongji.client;
+
+import gongji.client.Model.Problem;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeParseException;
+import java.util.Base64;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** Sends a request to the nodes of a region until one answers: the same bytes each time, signed anew. */
+final class Transport {
+  private static final int TRIES_MAX = 64; // about 90 s of pauses
+  private static final long PAUSE_FIRST_MILLIS = 20;
+  private static final long PAUSE_MAX_MILLIS = 2000;
+  private static final Duration CONNECT_MAX = Duration.ofSeconds(5); // a dead node leaves time for the others
+  private static final long SKEW_IGNORED_SECONDS = 30; // Date has whole seconds, and answers take time
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSXXX").withZone(Client.BEIJING);
+
+  interface Reader<T> {
+    T read(byte[] body) throws IOException;
+  }
+
+  private final List<String> nodes;
+  private final Signer signer;
+  private final Client.Options options;
+  private final HttpClient http;
+  private volatile String preferred;
+  private volatile Duration skew = Duration.ZERO;
+
+  Transport(List<String> addresses, Signer signer, Client.Options options) {
+    nodes = addresses.stream().map(node -> node.replaceAll("/$", "")).distinct().toList();
+    if (nodes.isEmpty()
+        || !nodes.stream().allMatch(node -> node.matches("https?://[^/?#]+") && URI.create(node).getHost() != null)) {
+      throw new IllegalArgumentException("nodes are base addresses, as https://node-1.example:8443");
+    }
+    this.signer = signer;
+    this.options = options;
+    preferred = nodes.get(0);
+    var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(CONNECT_MAX);
+    http = (options.tls() == null ? builder : builder.sslContext(options.tls())).build();
+  }
+
+  <T> T send(Call call, int answerMax, Reader<T> reader) {
+    try {
+      return sendUntilAnswered(call, answerMax, reader);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new GatewayException.UnknownOutcome(call.requestId, null, e);
+    }
+  }
+
+  private <T> T sendUntilAnswered(Call call, int answerMax, Reader<T> reader) throws InterruptedException {
+    long deadline = System.nanoTime() + options.patience().toNanos();
+    Problem problem = null;
+    Exception cause = null;
+    boolean inDoubt = false;
+    boolean renewed = false;
+    String node = preferred;
+    for (int tries = 0; tries < TRIES_MAX; tries++) {
+      long pause = pauseMillis(tries);
+      try {
+        var answer = sendOnce(sign(node, call), answerMax, deadline);
+        if (answer.statusCode() / 100 == 2) {
+          return reader.read(answer.body());
+        }
+        problem = Json.read(answer.body(), Problem.class);
+        if (problem.code().equals("stale_request") && !renewed) {
+          renewed = true; // signed before the new leader's term, or by a clock that is wrong
+          followClock(answer);
+          continue;
+        }
+        if (!problem.outcome().equals("none")) {
+          inDoubt = true;
+        } else if (!problem.retryable()) {
+          // These two come before the gateway looks for the id: they say nothing of an earlier try.
+          inDoubt &= call.requestId != null && (problem.status() == 401 || problem.status() == 403);
+          break;
+        }
+        String seconds = answer.headers().firstValue("Retry-After").filter(s -> s.matches("\\d{1,9}")).orElse("0");
+        pause = Math.max(pause, Long.parseLong(seconds) * 1000);
+      } catch (IOException e) {
+        cause = e;
+        inDoubt |= !(e instanceof ConnectException || e instanceof HttpConnectTimeoutException);
+      } catch (RuntimeException e) { // of a device that signs: it must not hide that an earlier try may have arrived
+        throw inDoubt ? new GatewayException.UnknownOutcome(call.requestId, problem, e) : e;
+      }
+      node = nodes.get((nodes.indexOf(node) + 1) % nodes.size());
+      preferred = node;
+      if (TimeUnit.MILLISECONDS.toNanos(pause) >= deadline - System.nanoTime()) {
+        break;
+      }
+      Thread.sleep(pause);
+    }
+    if (problem != null && !inDoubt) {
+      throw new GatewayException.Refused(problem);
+    }
+    throw new GatewayException.UnknownOutcome(call.requestId, problem, cause);
+  }
+
+  private static long pauseMillis(int tries) {
+    long most = Math.min(PAUSE_FIRST_MILLIS << Math.min(tries, 16), PAUSE_MAX_MILLIS);
+    return ThreadLocalRandom.current().nextLong(most / 2, most);
+  }
+
+  private HttpResponse<byte[]> sendOnce(HttpRequest request, int answerMax, long deadline)
+      throws IOException, InterruptedException {
+    // A request's own timeout ends with the headers; this one covers the body too.
+    var pending = http.sendAsync(request, head -> new BoundedBody(answerMax));
+    try {
+      long nanos = Math.min(options.attempt().toNanos(), deadline - System.nanoTime());
+      var answer = pending.get(nanos, TimeUnit.NANOSECONDS);
+      // Only a node that the caller has named: persons go to no address that an answer chooses.
+      answer.headers().firstValue("Gongji-Leader").filter(nodes::contains).ifPresent(leader -> preferred = leader);
+      return answer;
+    } catch (ExecutionException | TimeoutException e) {
+      throw e.getCause() instanceof IOException io ? io : new IOException(e);
+    } finally {
+      pending.cancel(true);
+    }
+  }
+
+  private HttpRequest sign(String node, Call call) {
+    String path = call.pathWithQuery();
+    byte[] body = call.body();
+    var request = HttpRequest.newBuilder(URI.create(node + path))
+        .method(call.method, HttpRequest.BodyPublishers.ofByteArray(body));
+    if (body.length > 0) {
+      request.header("Content-Type", "application/json");
+    }
+    if (signer != null) {
+      String time = TIME.format(Instant.now().plus(skew));
+      String nonce = UUID.randomUUID().toString();
+      byte[] signature = signer.sign(Signing.requestText(call.method, path, time, nonce, body));
+      request.header("Gongji-Key", signer.keyId()).header("Gongji-Time", time).header("Gongji-Nonce", nonce)
+          .header("Gongji-Signature", Base64.getEncoder().encodeToString(signature));
+    }
+    return request.build();
+  }
+
+  private void followClock(HttpResponse<?> answer) {
+    if (answer.sslSession().isEmpty() && !List.of("localhost", "127.0.0.1", "[::1]").contains(answer.uri().getHost())) {
+      return; // Date could be forged
+    }
+    try {
+      String date = answer.headers().firstValue("Date").orElse("");
+      var off = Duration.between(Instant.now(), DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from));
+      skew = off.abs().toSeconds() < SKEW_IGNORED_SECONDS ? Duration.ZERO : off;
+    } catch (DateTimeParseException ignored) {
+      // The clock stays as it is.
+    }
+  }
+}

@@ -1,0 +1,100 @@
+package gongji.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import gongji.client.Model.*;
+import gongji.client.Requests.*;
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.LocalDate;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The calls that the example leaves out, against the testnet of .ci/clients. */
+class EveryCallIT {
+  static final Person PAYER = new Person("01", "310105196710056218", "张梓萱", "310000");
+  static final Person PATIENT = new Person("01", "310105195112103577", "张海燕", "310000");
+  static final LocalDate TODAY = LocalDate.now(Client.BEIJING);
+  static final BigDecimal ONE = new BigDecimal("1.00");
+  static final BigDecimal TEN = BigDecimal.TEN;
+
+  Client c;
+
+  static String id() {
+    return Client.newRequestId();
+  }
+
+  static PaymentRequest emergency() {
+    return new PaymentRequest(PATIENT, new Credential("id_card", PATIENT.idNumber(), null),
+        new Institution("H31000000001", "hospital"), "emergency", id(), TODAY,
+        new Bill(id(), TEN, BigDecimal.ZERO, TEN, null), TEN).allowPartial(false).decideWithinSeconds(600);
+  }
+
+  @Test
+  void everyCall() throws IOException {
+    var key = new Key("example-1", Files.readString(Path.of(System.getenv("GONGJI_KEY"))));
+    c = new Client(List.of(System.getenv("GONGJI_NODES").split(",")), key);
+    assertEquals(new BigDecimal("0.70"), c.rules().annualShare());
+    var consent = new Consent(c.commitment().version(), c.commitment().digest(), "c2lnbmVk");
+    var request = new GrantRequest(PAYER, PATIENT, "parent", "portal", consent, TODAY).annualLimit(ONE);
+    String g = c.createGrant(id(), request).grantId();
+    assertEquals(ONE, c.grant(g).annualLimit());
+    var patch = new GrantPatch().validUntil(TODAY.plusDays(9)).remove(List.of("annual_limit"));
+    assertNull(c.patchGrant(g, id(), patch).annualLimit());
+    assertTrue(c.grantsOfPayer(PAYER, Page.FIRST).grants().contains(c.grant(g)));
+    assertFalse(c.grantsOfBeneficiary(PATIENT, Page.FIRST).grants().isEmpty());
+    assertEquals(List.of(g), c.setOrder(id(), PATIENT, List.of()).grants());
+    assertFalse(c.quota(PAYER, Page.FIRST).grants().isEmpty());
+
+    reconcile(pay(g));
+
+    String mandate = c.createMandate(g, id(), "resident_premium", ONE).mandateId();
+    assertEquals(ONE, c.mandates(g).mandates().get(0).maxAmount());
+    assertEquals("ended", c.endMandates(g, id(), mandate).mandates().get(0).status());
+    assertEquals("revoked", c.renounceGrant(g, id()).status());
+    var refusal = assertThrows(GatewayException.Refused.class, () -> c.acceptGrant(g, id()));
+    assertEquals("wrong_state", refusal.problem().code());
+  }
+
+  Payment pay(String g) {
+    assertEquals("suspended", c.suspendGrant(g, id()).status());
+    PaymentRequest request = emergency();
+    Payment declined = c.createPayment(id(), request);
+    assertEquals("grant_not_active", declined.declines().get(0).code());
+    String p = declined.paymentId();
+    assertEquals(p, c.createPayment(declined.requestId(), request).paymentId());
+    assertEquals("active", c.resumeGrant(g, id()).status());
+    assertEquals("held", c.complete(p, id(), new Completion().grants(List.of(g))).status());
+    assertEquals(ONE, c.confirm(p, id(), ONE, 30).captured());
+    assertNotNull(c.cancel(c.createPayment(id(), emergency()).paymentId(), id()).decided());
+    return c.payment(p);
+  }
+
+  void reconcile(Payment paid) {
+    String p = paid.paymentId();
+    Refund refund = c.createRefund(p, id(), ONE, "退药");
+    assertEquals("退药", c.refund(p, refund.refundId()).reason());
+    assertEquals(1, c.refunds(p).refunds().size());
+    for (var found : List.of(c.paymentsOfRequest(paid.requestId()), c.paymentsOfVisit(paid.visitId(), Page.FIRST),
+        c.paymentsOfBill(paid.billId(), Page.FIRST))) {
+      assertEquals(p, found.payments().get(0).paymentId());
+    }
+    assertFalse(c.trace(p).events().isEmpty());
+    assertTrue(new String(c.evidence(p), UTF_8).contains("gongji-evidence-v1"));
+    assertEquals(1, c.paymentsOfDay(new DayQuery(paid.created().toLocalDate()), new Page(1, null)).payments().size());
+    var day = new DayQuery(refund.created().toLocalDate());
+    assertNotEquals(0, c.refundsOfDay(day, Page.FIRST).totals().count());
+    assertEquals(0, c.refundsOfDay(day.institution("医院 +&~*"), Page.FIRST).totals().count()); // signed as it is sent
+    assertTrue(new String(c.dailyBill(new BillQuery(TODAY).headings("zh")), UTF_8).contains("\n合计"));
+    assertEquals(2, c.notices(1, 1).notices().get(0).number());
+  }
+}
