@@ -1,0 +1,243 @@
+// Command example plays the life of a payment, in Shanghai of the testnet, with two of its synthetic people.
+package main
+
+import (
+	"context"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"gongji/crypto"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/client"
+)
+
+func main() {
+	if len(os.Args) != 5 {
+		fmt.Fprintln(os.Stderr, "arguments: NODE[,NODE...] KEY_ID KEY_FILE NOTICE_PORT")
+		os.Exit(2)
+	}
+	if err := run(strings.Split(os.Args[1], ","), os.Args[2], os.Args[3], "127.0.0.1:"+os.Args[4]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+type hospital struct {
+	gateway        *client.Client
+	suite          crypto.Suite
+	check          client.NoticeCheck
+	inbox          chan client.Notice
+	payer, patient client.Person
+	day            string
+}
+
+func run(nodes []string, keyID, keyFile, address string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	h := &hospital{
+		suite: emm.New(), inbox: make(chan client.Notice), day: today(),
+		payer:   client.Person{IDType: "01", IDNumber: "310105196710056218", Name: "张梓萱", Region: "310000"},
+		patient: client.Person{IDType: "01", IDNumber: "310105195112103577", Name: "张海燕", Region: "310000"},
+	}
+	key, err := readKey(h.suite, keyFile)
+	if err != nil {
+		return err
+	}
+	sign := func(message []byte) (string, []byte, error) {
+		signature, failure := key.Sign(message)
+		return keyID, signature, failure
+	}
+	if h.gateway, err = client.New(client.Options{Nodes: nodes, Sign: sign, Hash: h.hash}); err != nil {
+		return err
+	}
+	receiver, err := h.listen(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = receiver.Close() }()
+	grantID, err := h.grant(ctx)
+	if err != nil {
+		return err
+	}
+	if err = h.pay(ctx); err != nil {
+		return err
+	}
+	if grantID != "" {
+		if _, err = h.gateway.RevokeGrant(ctx, grantID, client.NewRequestID()); err != nil {
+			return err
+		}
+	}
+	_, err = h.gateway.SetNoticeAddresses(ctx, client.AddressRequest{RequestID: client.NewRequestID()})
+	return err
+}
+
+// grant makes the grant and returns its id, unless the two have one already.
+func (h *hospital) grant(ctx context.Context) (string, error) {
+	text, err := h.gateway.Commitment(ctx)
+	if err != nil {
+		return "", err
+	}
+	made, err := h.gateway.CreateGrant(ctx, client.GrantRequest{
+		RequestID: client.NewRequestID(), Payer: h.payer, Beneficiary: h.patient, Relation: "parent", Channel: "portal",
+		Consent: client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2lnbmVk"}, ValidFrom: h.day,
+	})
+	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == "duplicate_grant" {
+		fmt.Println("grant exists")
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	fmt.Println("grant", made.Status)
+	return made.GrantID, nil
+}
+
+func (h *hospital) pay(ctx context.Context) error {
+	id := client.NewRequestID() // a real platform stores each id with its request before it sends that
+	request := client.PaymentRequest{
+		RequestID: id, Beneficiary: h.patient, Purpose: "outpatient", VisitID: "visit-" + id, VisitDate: h.day,
+		Credential:  client.Credential{Type: client.CredentialECredential, HolderIDNumber: h.patient.IDNumber},
+		Institution: client.Institution{Code: "H31000000001", Kind: "hospital"},
+		Bill:        client.Bill{ID: "bill-" + id, Total: "50.00", FundPaid: "30.00", SelfBorne: "20.00"},
+		Amount:      "20.00",
+	}
+	quote, err := h.gateway.Quote(ctx, request)
+	if err != nil {
+		return err
+	}
+	fmt.Println("quote", quote.Held)
+	held, err := h.gateway.CreatePayment(ctx, request)
+	if err != nil {
+		return err
+	}
+	fmt.Println("payment", held.Status, held.Held)
+	all := client.Confirmation{RequestID: client.NewRequestID()}
+	paid, err := h.gateway.Confirm(ctx, held.PaymentID, all, 30*time.Second)
+	if err != nil {
+		return err
+	}
+	fmt.Println("confirm", paid.Status, paid.Captured)
+	refund, err := h.gateway.CreateRefund(ctx, paid.PaymentID, client.RefundRequest{
+		RequestID: client.NewRequestID(), Amount: paid.Captured, Reason: "drug returned",
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Println("refund", refund.Amount)
+
+	var notice client.Notice
+	for notice.RefundID != refund.RefundID || notice.Status == client.RefundRequested {
+		select {
+		case notice = <-h.inbox:
+		case <-ctx.Done():
+			return fmt.Errorf("no notice came: %w", ctx.Err())
+		}
+	}
+	fmt.Println("notice", notice.Kind, notice.Status, notice.Amount)
+	return h.printStatement(ctx, paid.PaymentID)
+}
+
+func (h *hospital) printStatement(ctx context.Context, paymentID string) error {
+	request := client.StatementRequest{Person: h.payer, Role: client.RolePayer, From: h.day, To: today()}
+	for {
+		page, err := h.gateway.Statement(ctx, request)
+		for _, entry := range page.Entries {
+			if entry.PaymentID == paymentID {
+				fmt.Println("statement", entry.Kind, entry.Amount)
+			}
+		}
+		if err != nil || page.NextCursor == "" {
+			return err
+		}
+		request.Cursor = page.NextCursor
+	}
+}
+
+// listen has notices posted to an address of this computer, until the server is closed.
+func (h *hospital) listen(ctx context.Context, address string) (*http.Server, error) {
+	keys, err := h.gateway.NoticeKeys(ctx) // a platform that runs for long fetches them again on client.ErrNoticeKey
+	if err != nil {
+		return nil, err
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	own, err := h.gateway.SetNoticeAddresses(ctx, client.AddressRequest{
+		RequestID: client.NewRequestID(), Addresses: []string{"http://" + address + "/notices"},
+	})
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	h.check = client.NoticeCheck{Platform: own.Platform, Keys: keys, Hash: h.hash, Verify: h.verify}
+	server := &http.Server{Handler: http.HandlerFunc(h.receive), ReadTimeout: 10 * time.Second}
+	go func() { _ = server.Serve(listener) }()
+	return server, nil
+}
+
+func (h *hospital) receive(w http.ResponseWriter, r *http.Request) {
+	body, errRead := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))
+	list, err := h.check.Read(r.Header, body, time.Now())
+	if errRead != nil || err != nil {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	for _, notice := range list.Notices {
+		select {
+		case h.inbox <- notice: // a real platform stores it, once for each number and time
+		case <-r.Context().Done():
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+	}
+}
+
+func (h *hospital) hash(data []byte) [32]byte { return h.suite.Sum(data) }
+
+func (h *hospital) verify(public, message, signature []byte) error {
+	verifier, err := h.suite.Verifier(public)
+	if err != nil {
+		return err
+	}
+	return verifier.Verify(message, signature)
+}
+
+// today is the business day, which is Beijing's.
+func today() string { return client.FormatTime(time.Now())[:len(time.DateOnly)] }
+
+// readKey reads a key as "openssl genpkey" writes it (RFC 5208, RFC 5915). crypto/x509 knows no SM2 curve.
+func readKey(suite crypto.Suite, file string) (crypto.Private, error) {
+	text, err := os.ReadFile(file) //nolint:gosec // the user names their own key
+	if err != nil {
+		return nil, err
+	}
+	var info struct {
+		Version   int
+		Algorithm pkix.AlgorithmIdentifier
+		Key       []byte
+	}
+	var key struct {
+		Version int
+		D       []byte
+	}
+	var curve asn1.ObjectIdentifier
+	parses := func(der []byte, into any) bool {
+		_, failure := asn1.Unmarshal(der, into)
+		return failure == nil
+	}
+	block, _ := pem.Decode(text)
+	if block == nil || !parses(block.Bytes, &info) || !parses(info.Key, &key) ||
+		!parses(info.Algorithm.Parameters.FullBytes, &curve) || curve.String() != "1.2.156.10197.1.301" {
+		return nil, fmt.Errorf("%s is no SM2 key in unencrypted PKCS#8: %w", file, crypto.ErrKey)
+	}
+	return suite.Private(key.D)
+}
