@@ -65,8 +65,6 @@ func explainField(p *client.Problem) {
 }
 
 // fieldAdvice says what fields take, by their names.
-//
-//nolint:gochecknoglobals // a table that nothing changes
 var fieldAdvice = map[string]advice{
 	"addresses":   {"Name at most 4 addresses, each once.", "最多 4 个地址，且不得重复。"},
 	"channel":     adviseWords("national_app", "portal", "wechat", "alipay", "counter"),

@@ -41,8 +41,8 @@ func listRefundsOfDay(ctx context.Context, s *Server, c *call) (answer, error) {
 func (s *Server) readDayQuery(c *call, list ledger.DayList, statuses []string) (ledger.DayQuery, int, error) {
 	q, limit := ledger.DayQuery{List: list}, 0
 	err := s.readQuery(c, func(o *object) {
-		q.Day, q.Status = o.date("day", required), o.word("status", optional, statuses...)
-		cursor := ""
+		q.Day, q.Status = o.date("day"), o.word("status", optional, statuses...)
+		var cursor string
 		if limit, cursor = o.pageOptions(); cursor != "" {
 			micros, id, _ := strings.Cut(cursor, ".")
 			at, err := strconv.ParseInt(micros, 10, 64)

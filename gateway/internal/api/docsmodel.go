@@ -72,7 +72,7 @@ type docCall struct {
 
 // docPart is a parameter, header, body, response or example, or a reference to one.
 type docPart struct {
-	Ref                   string `json:"$ref"` //nolint:tagliatelle // OpenAPI's word
+	Ref                   string `json:"$ref"`
 	Name, In, Description string
 	Required              bool
 	Schema                *docSchema
@@ -83,7 +83,7 @@ type docPart struct {
 
 // docSchema is a schema, or a reference to one.
 type docSchema struct {
-	Ref                                    string `json:"$ref"` //nolint:tagliatelle // OpenAPI's word
+	Ref                                    string `json:"$ref"`
 	Description, Format, Pattern           string
 	Type, Default                          json.RawMessage
 	Minimum, Maximum, MinLength, MaxLength json.Number

@@ -43,7 +43,7 @@ func (f *form) setFormError(field, detail, detailZH string) {
 
 // refuseType keeps that a field has another JSON type than it needs.
 func (f *form) refuseType(field string, want kind) {
-	name := map[kind]advice{
+	name := [...]advice{
 		kindBool: {"true or false", "true 或 false"}, kindNumber: {"a number without quotes", "不带引号的数字"},
 		kindString: {"one text in quotes", "一个字符串"}, kindArray: {"a list", "数组"}, kindObject: {"an object", "对象"},
 	}[want]
@@ -210,9 +210,9 @@ func (o *object) positiveAmount(key string, m presence) money.Amount {
 	return a
 }
 
-// date reads a date; no date if it is absent or none.
-func (o *object) date(key string, m presence) policy.Date {
-	n := o.memberOfKind(key, kindString, m)
+// date reads a required date; no date if it is absent or none.
+func (o *object) date(key string) policy.Date {
+	n := o.memberOfKind(key, kindString, required)
 	if n == nil {
 		return 0
 	}

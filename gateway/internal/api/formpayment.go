@@ -93,7 +93,7 @@ func anyNumber(text string) (person.Number, bool) {
 
 // visitDate reads a day that lies neither in the future nor further back than bill records are kept.
 func (o *object) visitDate() policy.Date {
-	day := o.date("visit_date", required)
+	day := o.date("visit_date")
 	if day.Valid() && (day > o.form.today || day < o.form.today.AddDays(-visitDaysMax)) {
 		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer("visit_date"),
 			"visit_date lies in the future or more than 400 days back.", "就诊日期不得晚于今日或早于400天前。"))

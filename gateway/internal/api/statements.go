@@ -21,7 +21,7 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 	err := s.readQuestion(c, func(o *object) {
 		who = o.person("person", required)
 		role = o.word("role", required, client.RolePayer, client.RoleBeneficiary)
-		q.From, q.To = o.date("from", required), o.date("to", required)
+		q.From, q.To = o.date("from"), o.date("to")
 		q.Limit, q.After = o.pageOptions()
 		allowMissing = o.flagOr("allow_missing", false)
 		if q.From.Valid() && q.To.Valid() && (q.To < q.From || q.To-q.From >= statementDaysMax) {
