@@ -160,7 +160,7 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, to io.Writer)
 		defer cancel()
 	}
 	var last error
-	renewed := false
+	renewed, inDoubt := false, false
 	for n := range attemptsMax {
 		answer, err := c.sendOnce(ctx, r.Method, r.Path, body, to)
 		if err == nil {
@@ -171,8 +171,9 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, to io.Writer)
 			continue
 		}
 		if isFinal(err) {
-			return Answer{}, err
+			return Answer{}, keepDoubt(err, inDoubt)
 		}
+		inDoubt = inDoubt || mayHaveEffect(err)
 		if last != nil && ctx.Err() != nil {
 			err = errors.Join(last, err) // time ran out during a try: the answer before it says more
 		}
