@@ -32,10 +32,13 @@
 // # Planted bugs
 //
 // A simulation that finds nothing may be unable to find anything. So testdata/mutants holds planted bugs, one to a
-// file, and TestMutants (with -mutants) builds the simulation with each of them by go test -overlay and expects it to
-// fail. Production code has no switches for this. Some bugs are repaired later by the protocol itself, since decisions
-// are sent again until they are answered; only a check while the run goes on finds those. One bug needs a region that
-// has lost its history, which no run of correct nodes brings about: impostor_test.go plays such a region.
+// file, and TestMutants (with -mutants) runs the simulation with each of them and expects it to fail. Production code
+// has no switches for this: they are generated into one build by go test -overlay. A patch's line "seeds" names the
+// seeds to try first (the test prints the one that found the bug), and its line "flags" another mix of faults.
+//
+// Some bugs are repaired later by the protocol itself, since decisions are sent again until they are answered; only a
+// check while the run goes on finds those. One bug needs a region that has lost its history, which no run of correct
+// nodes brings about: impostor_test.go plays such a region.
 //
 // # Limits
 //

@@ -1,14 +1,13 @@
 package simtest_test
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +19,8 @@ var (
 	mutantSeedsFlag = flag.Int("mutantseeds", 20, "so many seeds may look for a bug")
 )
 
-// mutantLimit bounds the build and the run for one planted bug.
-const mutantLimit = 12 * time.Minute
+// runLimit bounds one seed with a planted bug, or the tests of one removed check. Either takes seconds.
+const runLimit = 5 * time.Minute
 
 // sourceEdit is one change of one file: before, which must stand in the file exactly once, is replaced by after.
 type sourceEdit struct{ file, before, after string }
@@ -30,18 +29,22 @@ type sourceEdit struct{ file, before, after string }
 type mutant struct {
 	name, about string
 	test        string // the package and tests that must fail; empty: the simulation must
+	path        string
+	seeds       []string // known to find the bug, and so tried first
+	flags       []string // of the simulation, for a bug that the usual mix of faults meets too seldom
 	edits       []sourceEdit
 }
 
 var errMutant = errors.New("not a mutant")
 
-// readMutant reads a patch: a sentence about it, then "file PATH" and changes between <<<<<<<, ======= and >>>>>>>.
+// readMutant reads a patch: a sentence about it, the lines "test PACKAGE TESTS", "seeds N…" and "flags …" if it has
+// them, then "file PATH" and changes between <<<<<<<, ======= and >>>>>>>.
 func readMutant(path string) (mutant, error) {
 	raw, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {
 		return mutant{}, err
 	}
-	m := mutant{name: strings.TrimSuffix(filepath.Base(path), ".patch")}
+	m := mutant{path: path, name: strings.TrimSuffix(filepath.Base(path), ".patch")}
 	var file string
 	var part *string
 	for text := range strings.Lines(string(raw)) {
@@ -58,6 +61,10 @@ func readMutant(path string) (mutant, error) {
 			*part += text
 		case strings.HasPrefix(word, "test "):
 			m.test = strings.TrimPrefix(word, "test ")
+		case strings.HasPrefix(word, "seeds "):
+			m.seeds = strings.Fields(word)[1:]
+		case strings.HasPrefix(word, "flags "):
+			m.flags = strings.Fields(word)[1:]
 		case strings.HasPrefix(word, "file "):
 			file = strings.TrimPrefix(word, "file ")
 		case word != "" && file == "":
@@ -72,96 +79,51 @@ func readMutant(path string) (mutant, error) {
 	return m, nil
 }
 
-// writeOverlay writes the changed files into dir, and returns a file for the option -overlay of the go command. A text
-// that does not stand in its file exactly once is an error, so that a patch is updated together with the code.
-func (m mutant) writeOverlay(root, dir string) (string, error) {
+// patchSources returns the changed files by path. A text that does not stand in its file exactly once fails the test,
+// so that a patch is updated together with the code.
+func (m mutant) patchSources(t *testing.T) map[string]string {
+	t.Helper()
 	changed := map[string]string{}
 	for _, e := range m.edits {
-		source := filepath.Join(root, filepath.FromSlash(e.file))
+		source := filepath.Join(moduleRoot(t), filepath.FromSlash(e.file))
 		text, ok := changed[source]
 		if !ok {
-			raw, err := os.ReadFile(source)
-			if err != nil {
-				return "", err
-			}
-			text = string(raw)
+			text = readSource(t, source)
 		}
 		before, after := strings.TrimSuffix(e.before, "\n"), strings.TrimSuffix(e.after, "\n")
 		if before == "" || strings.Count(text, before) != 1 {
-			return "", fmt.Errorf("%w: %s: its text stands %d times in %s", errMutant, m.name, strings.Count(text, before),
-				e.file)
+			t.Fatalf("%s: its text stands %d times in %s", m.name, strings.Count(text, before), e.file)
 		}
 		changed[source] = strings.Replace(text, before, after, 1)
 	}
-	replace := map[string]string{}
-	for source, text := range changed {
-		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))
-		if err := os.WriteFile(copied, []byte(text), 0o600); err != nil {
-			return "", err
-		}
-		replace[source] = copied
-	}
-	raw, err := json.Marshal(map[string]any{"Replace": replace})
+	return changed
+}
+
+func readSource(t *testing.T, path string) string {
+	t.Helper()
+	raw, err := os.ReadFile(path)
 	if err != nil {
-		return "", err
+		t.Fatal(err)
 	}
-	path := filepath.Join(dir, "overlay.json")
-	return path, os.WriteFile(path, raw, 0o600)
+	return string(raw)
 }
 
-// searchResult is the result of the search for one planted bug.
-type searchResult struct {
-	found        bool
-	firstFailure string // the first thing that was wrong
-	took         time.Duration
-}
-
-// buildSimulation compiles the simulation with the bug. An error means that the patched sources do not compile.
-func (m mutant) buildSimulation(ctx context.Context, root, dir string) (string, error) {
-	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", filepath.Join(dir, "sim.test")}
-	if len(m.edits) > 0 {
-		path, err := m.writeOverlay(root, dir)
-		if err != nil {
-			return "", err
-		}
-		args = append(args, "-overlay", path)
+// searchBug runs the simulation with the patch's own seeds and then with 1 to last, until one fails. It returns the
+// first thing that was wrong, or "". A seed does not fix the order of goroutines, so a second try of it may find more.
+func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
+	t.Helper()
+	tests := m.compile(t, shared, "./gateway/internal/simtest")
+	seeds := slices.Clone(m.seeds)
+	for i := range last {
+		seeds = append(seeds, strconv.Itoa(i+1))
 	}
-	//nolint:gosec // this package, with the overlay just written
-	c := exec.CommandContext(ctx, "go", append(args, "./gateway/internal/simtest")...)
-	c.Dir = root
-	out, err := c.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%s does not compile: %w\n%s", m.name, err, out)
-	}
-	return filepath.Join(dir, "sim.test"), nil
-}
-
-// searchBug runs the compiled simulation with a number of seeds until one fails.
-func (m mutant) searchBug(ctx context.Context, program string, seeds int) (searchResult, error) {
-	began := time.Now()
-	c := exec.CommandContext(ctx, program, "-test.run", "^TestSim$", "-first", //nolint:gosec // built a moment ago
-		"-seeds", fmt.Sprint(seeds), "-test.timeout", mutantLimit.String())
-	out, err := c.CombinedOutput()
-	v := searchResult{took: time.Since(began)}
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return v, nil
-	case !errors.As(err, &exit):
-		return v, err
-	}
-	v.found = true
-	for line := range strings.Lines(string(out)) {
-		for _, mark := range []string{"wrong: ", "panic: "} {
-			if _, what, ok := strings.Cut(line, mark); ok && v.firstFailure == "" {
-				v.firstFailure = strings.TrimSpace(what)
-			}
+	for i, seed := range seeds {
+		args := append([]string{"-test.run=^TestSim$", "-seed", seed}, m.flags...)
+		if wrong := tests.findFailure(t, []string{"wrong: ", "panic: "}, args...); wrong != "" {
+			return fmt.Sprintf("run %d, seed %s: %s", i+1, seed, wrong)
 		}
 	}
-	if v.firstFailure == "" {
-		return v, fmt.Errorf("%s ended without a word on what is wrong:\n%s", m.name, out[max(0, len(out)-2000):])
-	}
-	return v, nil
+	return ""
 }
 
 // TestMutants shows that the simulation finds bugs: it fails with each planted one, and passes without.
@@ -170,28 +132,25 @@ func TestMutants(t *testing.T) {
 	if !*mutantsFlag {
 		return // TestPatches checks in every run that the patches still fit
 	}
-	root := moduleRoot(t)
-	// Without a planted bug the same seeds find nothing: TestSim shows that.
-	for _, m := range allMutants(t) {
+	shared := sharedOverlay(t)
+	for _, m := range mutantsOf(t, "mutants") {
 		if !strings.Contains(m.name, *mutantFlag) {
 			continue
 		}
 		t.Run(m.name, func(t *testing.T) {
-			t.Parallel() // one patched build leaves a processor idle while it is linked
-			ctx, cancel := context.WithTimeout(t.Context(), mutantLimit)
-			defer cancel()
-			program, err := m.buildSimulation(ctx, root, t.TempDir())
-			var v searchResult
-			if err == nil {
-				v, err = m.searchBug(ctx, program, *mutantSeedsFlag)
+			t.Parallel()
+			wrong := m.searchBug(t, shared, *mutantSeedsFlag)
+			if wrong == "" {
+				t.Fatalf("not found in %d seeds", *mutantSeedsFlag)
 			}
-			switch {
-			case err != nil:
-				t.Error(err)
-			case !v.found:
-				t.Errorf("not found in %d seeds", *mutantSeedsFlag)
+			t.Logf("%s: %s", m.name, wrong)
+			// TestSim shows that the usual runs find nothing without a bug. For other flags it is shown here.
+			if len(m.flags) == 0 {
+				return
 			}
-			t.Logf("found=%v %4.0fs  %s", v.found, v.took.Seconds(), v.firstFailure)
+			if wrong = (mutant{flags: m.flags}).searchBug(t, shared, 1); wrong != "" {
+				t.Errorf("without the bug: %s", wrong)
+			}
 		})
 	}
 }
@@ -199,11 +158,8 @@ func TestMutants(t *testing.T) {
 // TestPatches checks that every patch fits the sources, so that a change of the code that a patch needs to follow is
 // noticed at once.
 func TestPatches(t *testing.T) {
-	root := moduleRoot(t)
-	for _, m := range append(allMutants(t), mutantsOf(t, "checks")...) {
-		if _, err := m.writeOverlay(root, t.TempDir()); err != nil {
-			t.Error(err)
-		}
+	for _, m := range slices.Concat(mutantsOf(t, "mutants"), mutantsOf(t, "checks")) {
+		t.Run(m.name, func(t *testing.T) { m.patchSources(t) })
 	}
 }
 
@@ -214,11 +170,6 @@ func moduleRoot(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return root
-}
-
-func allMutants(t *testing.T) []mutant {
-	t.Helper()
-	return mutantsOf(t, "mutants")
 }
 
 func mutantsOf(t *testing.T, folder string) []mutant {
