@@ -79,15 +79,19 @@ const (
 	stormFloor  = 10_000
 	stormPayers = 6
 	stormCalls  = 12
+	// stormKills is how many backends may be killed for each payment that has begun. Without a bound, no call ever ends
+	// on a machine where a transaction takes longer than the pause between two kills.
+	stormKills = 6
 )
 
 func payUnderFailures(t *testing.T, r *region, core *postgres.Core) {
 	t.Helper()
-	var captured, spent, broken atomic.Int64
+	var captured, spent, broken, killsLeft atomic.Int64
 	var payers, others sync.WaitGroup
 	for i := range stormPayers {
 		payers.Go(func() {
 			for n := range stormCalls {
+				killsLeft.Add(stormKills)
 				captured.Add(payOnce(t, core, fmt.Sprintf("%d-%d", i, n), &broken))
 			}
 		})
@@ -104,8 +108,12 @@ func payUnderFailures(t *testing.T, r *region, core *postgres.Core) {
 	})
 	others.Go(func() {
 		for !isOver(done) {
-			_, _ = killing.Exec(t.Context(), `select pg_terminate_backend(pid) from pg_stat_activity
+			if killsLeft.Load() == 0 {
+				continue
+			}
+			killed, _ := killing.Exec(t.Context(), `select pg_terminate_backend(pid) from pg_stat_activity
 				where datname = current_database() and application_name = 'gongji' and state <> 'idle' order by random() limit 1`)
+			killsLeft.Add(-killed.RowsAffected())
 		}
 	})
 	payers.Wait()
