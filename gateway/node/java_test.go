@@ -34,8 +34,11 @@ func newJava(t testing.TB) java {
 	return j
 }
 
+// quickJava leaves out the optimising compiler, which costs a run of seconds more than it gains.
+const quickJava = "-XX:TieredStopAtLevel=1"
+
 func (j java) run(args ...string) (string, error) {
-	args = append([]string{"-cp", filepath.Join(j.libs, "*"), filepath.Join(j.dir, "Pay.java")}, args...)
+	args = append([]string{quickJava, "-cp", filepath.Join(j.libs, "*"), filepath.Join(j.dir, "Pay.java")}, args...)
 	out, err := exec.CommandContext(j.t.Context(), "java", args...).CombinedOutput()
 	return string(out), err
 }

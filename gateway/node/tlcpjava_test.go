@@ -45,7 +45,7 @@ func (e openEuler) sendTo(front string, files map[string][]byte, request string)
 			e.t.Fatal(err)
 		}
 	}
-	args := []string{"-cp", filepath.Join(e.libs, "*")}
+	args := []string{quickJava, "-cp", filepath.Join(e.libs, "*")}
 	for _, p := range javaInternals() {
 		args = append(args, "--add-opens", "java.base/sun."+p+"=ALL-UNNAMED")
 	}
