@@ -30,6 +30,10 @@ const (
 	loadPairs = 30
 )
 
+// outageRate is the payments a second while the broker fails. They pile up meanwhile, and a slow machine must be able
+// to work them off beside the new ones.
+const outageRate = 30
+
 func startKafka(t *testing.T) *realkafka.Broker {
 	t.Helper()
 	b, err := realkafka.Start(t.Context(), filepath.Join(t.TempDir(), "kafka"))
@@ -68,8 +72,8 @@ func startUnderLoad(t *testing.T, broker *realkafka.Broker, args ...string) (*te
 	t.Helper()
 	r := startTestnet(t, filepath.Join(t.TempDir(), "net"), append(args, "--kafka", broker.Addr(),
 		"--base-port", strconv.Itoa(freeport.Base(t)), "--load-accounts", strconv.Itoa(loadPairs))...)
-	d, stop := startDrive(t, r.testFederation, r.pairs)
-	d.awaitCaptured(t, 3*loadRate)
+	d, stop := startDriveAt(t, r.testFederation, r.pairs, outageRate)
+	d.awaitCaptured(t, 3*outageRate)
 	return r, d, stop
 }
 
@@ -92,8 +96,8 @@ func restartBroker(t *testing.T, r *testnetProcess, d *paymentDrive, broker *rea
 	if took := r.awaitArrivals(t, listens, before); took > flowLimit {
 		t.Errorf("messages flow on every lane %s after the broker is back, want within %s", took, flowLimit)
 	}
-	d.awaitCaptured(t, 3*loadRate)
-	t.Logf("%d payments captured %s after the broker is back", 3*loadRate, time.Since(listens).Round(time.Millisecond))
+	d.awaitCaptured(t, 3*outageRate)
+	t.Logf("%d payments captured %s after the broker is back", 3*outageRate, time.Since(listens).Round(time.Millisecond))
 }
 
 // TestKafkaKilledUnderLoad: the only broker is killed and started again; no payment is lost.

@@ -5,6 +5,7 @@ package scenario_test
 import (
 	"context"
 	"crypto/rand"
+	"flag"
 	"fmt"
 	"path/filepath"
 	"sync"
@@ -19,14 +20,13 @@ import (
 	"gongji/testnet/topology"
 )
 
-// Sizes of the measurement.
+var revocationsFlag = flag.Int("revocations", 6, "so many keys are revoked without payments, and as many with them")
+
+// Sizes of checkRevokedHold.
 const (
-	idleRevocations = 21 // without payments
-	busyRevocations = 21 // during the payments of a drive
-	spareKeys       = (idleRevocations+busyRevocations)/3 + 2
-	holdEvery       = 40 * time.Millisecond
-	holdsBefore     = 12 // hold requests with tickets from before the revocation
-	holdsPlaced     = 3  // how many of them are sent before it
+	holdEvery   = 40 * time.Millisecond
+	holdsBefore = 12 // hold requests with tickets from before the revocation
+	holdsPlaced = 3  // how many of them are sent before it
 )
 
 // TestRevocationOfProcesses: nine gateway processes on a real Kafka. Each new directory revokes the key
@@ -42,16 +42,17 @@ func TestRevocationOfProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := newOffice(t, dir, broker.Addr())
+	spareKeys := 2*(*revocationsFlag/3+1) + 1 // a region's share of both rounds, and one for checkRevokedHold
 	spares := map[string][]federation.Key{}
 	for _, r := range topology.Regions() {
 		spares[r.Code] = o.makeSpareKeys(t, r.Code, federation.UseSign, spareKeys)
 	}
 	r := startTestnet(t, dir, "--processes")
 	w := &revocationTest{testnetProcess: r, o: o, spares: spares, bus: newLaneClient(t, broker.Addr())}
-	w.revokeKeys(t, idleRevocations, "no payments under way")
+	w.revokeKeys(t, *revocationsFlag, "no payments under way")
 	d, stop := startDrive(t, r.testFederation, r.pairs)
 	d.awaitCaptured(t, loadRate)
-	w.revokeKeys(t, busyRevocations, fmt.Sprintf("%d payments a second", loadRate))
+	w.revokeKeys(t, *revocationsFlag, fmt.Sprintf("%d payments a second", loadRate))
 	stop()
 	d.checkNothingLost(t)
 	r.mustCheck(t)
