@@ -112,7 +112,8 @@ func (p *gatewayProcesses) startNode(bin string, n topology.Node, layout topolog
 		p.t.Fatal(err)
 	}
 	cmd := exec.Command(bin, "--config", layout.Config(n.ID))
-	cmd.Env = append(os.Environ(), "GODEBUG=clobberfree=1")
+	// Without MALLOC_ARENA_MAX the C library reserves 64 MiB for each thread, which a dump writes out as zeros.
+	cmd.Env = append(os.Environ(), "GODEBUG=clobberfree=1", "MALLOC_ARENA_MAX=1")
 	cmd.Stdout, cmd.Stderr = out, out
 	if err = cmd.Start(); err != nil {
 		p.t.Fatal(err)
