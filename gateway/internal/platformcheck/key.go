@@ -17,6 +17,7 @@ import (
 	"gongji/crypto"
 	"gongji/gateway/internal/charset"
 	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/finding"
 )
 
 // fileMax is above a key with its certificates, and above the largest request that a gateway takes.
@@ -36,17 +37,28 @@ var algorithmNames = map[string]string{
 // pemBlock also finds what encoding/pem does not: a block that is indented, or joined into one line.
 var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END`)
 
+// ReadKey reads a platform's key in any form that Run takes. The private half is nil if the file has a public key. The
+// error says cause and cure.
+func ReadKey(suite crypto.Suite, file string) (crypto.Public, crypto.Private, error) {
+	c := checker{Options: Options{KeyFile: file, Suite: suite}}
+	if f := c.checkKey(); f.Verdict == finding.Failed {
+		f.Step = "key"
+		return nil, nil, errors.New(f.String())
+	}
+	return c.public, c.private, nil
+}
+
 func (c *checker) checkKey() Finding {
 	data, err := files.Read(c.KeyFile, fileMax)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // the path may be the key itself, pasted by mistake
 		}
-		return judge(Failed, "无法读取密钥文件", "the key file cannot be read").show(err).
-			cure("--key 后应为文件名，请核对路径和权限。", "--key takes the name of a file: check its path and rights.")
+		return finding.Fail("无法读取密钥文件", "the key file cannot be read").Show(err).
+			Cure("--key 后应为文件名，请核对路径和权限。", "--key takes the name of a file: check its path and rights.")
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return judge(Failed, "密钥文件为空", "the key file is empty").cure("请生成："+makeKey, "Make a key: "+makeKey)
+		return finding.Fail("密钥文件为空", "the key file is empty").Cure("请生成："+makeKey, "Make a key: "+makeKey)
 	}
 	if decoded, failed := charset.DecodeText(data); failed == nil {
 		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
@@ -82,8 +94,8 @@ func (c *checker) readPEM(blocks [][]string) Finding {
 	}
 	switch label, body := blocks[0][1], blocks[0][2]; {
 	case len(private) > 1:
-		return judge(Failed, "文件中有多个私钥", "the file has several private keys").
-			cure("请只保留签名私钥。", "Keep only the one that signs.")
+		return finding.Fail("文件中有多个私钥", "the file has several private keys").
+			Cure("请只保留签名私钥。", "Keep only the one that signs.")
 	case strings.Contains(body, "4,ENCRYPTED"):
 		return refuseEncrypted()
 	case strings.Contains(label, "CERTIFICATE"):
@@ -185,8 +197,8 @@ func (c *checker) readDER(der []byte) Finding {
 		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
 	case isDER(der, &pkcs12):
 		const command = "openssl pkcs12 -in FILE -nocerts -noenc -out plain.pem"
-		return judge(Failed, "这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
-			cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy afterwards: "+command)
+		return finding.Fail("这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
+			Cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy afterwards: "+command)
 	}
 	return c.readSEC1(der)
 }
@@ -215,11 +227,11 @@ func (c *checker) takePrivate(d, point []byte) Finding {
 		return noKey()
 	}
 	if len(point) == crypto.PublicSize && !bytes.Equal(point[1:], key.Public()[1:]) {
-		return judge(Failed, "文件中的公钥与私钥不匹配", "the two halves of the key do not match").
-			cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is damaged, or not of SM2: export it again.")
+		return finding.Fail("文件中的公钥与私钥不匹配", "the two halves of the key do not match").
+			Cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is damaged, or not of SM2: export it again.")
 	}
 	c.private, c.public = key, key.Public()
-	return judge(Good, "SM2 私钥，应登记的公钥", "SM2 private key; the office registers").show(c.publicText())
+	return finding.Pass("SM2 私钥，应登记的公钥", "SM2 private key; the office registers").Show(c.publicText())
 }
 
 func (c *checker) takePublic(point []byte) Finding {
@@ -228,27 +240,27 @@ func (c *checker) takePublic(point []byte) Finding {
 	}
 	c.public = point
 	if c.URL != "" {
-		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").show(c.publicText())
+		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").Show(c.publicText())
 	}
-	return judge(Good, "仅有 SM2 公钥，应登记为", "SM2 public key only; the office registers").show(c.publicText())
+	return finding.Pass("仅有 SM2 公钥，应登记为", "SM2 public key only; the office registers").Show(c.publicText())
 }
 
 func noKey() Finding {
-	return judge(Failed, "文件中没有完整的 SM2 密钥", "the file has no whole SM2 key").cure(
+	return finding.Fail("文件中没有完整的 SM2 密钥", "the file has no whole SM2 key").Cure(
 		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。",
 		"Give PKCS#8 or SEC1 (PEM, DER, Base64), or 64 hex digits with their leading zeros. Was it cut off in copying?")
 }
 
 func notSM2(name string) Finding {
-	return judge(Failed, "不是 SM2 密钥", "the key is not SM2").show(name).cure("请生成："+makeKey, "Make one: "+makeKey)
+	return finding.Fail("不是 SM2 密钥", "the key is not SM2").Show(name).Cure("请生成："+makeKey, "Make one: "+makeKey)
 }
 
 func notPrivate(zh, en string) Finding {
-	return judge(Failed, zh, en).cure("请用 --key 指定签名私钥的文件。", "Give --key the file of the private key that signs.")
+	return finding.Fail(zh, en).Cure("请用 --key 指定签名私钥的文件。", "Give --key the file of the private key that signs.")
 }
 
 func refuseEncrypted() Finding {
 	const command = "openssl pkey -in FILE -out plain.pem"
-	return judge(Failed, "私钥已用口令加密", "the key is encrypted").
-		cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it afterwards: "+command)
+	return finding.Fail("私钥已用口令加密", "the key is encrypted").
+		Cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it afterwards: "+command)
 }

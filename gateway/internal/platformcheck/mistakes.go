@@ -18,6 +18,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"gongji/crypto"
+	"gongji/gateway/internal/finding"
 )
 
 // signing is one way to sign a request.
@@ -120,7 +121,7 @@ func findMistakes(s signing, among []mistake, most int, fits func(signing) bool)
 	for i := 0; i < len(among) && most > 0; i++ {
 		m, wrong := among[i], s
 		m.apply(&wrong)
-		f := judge(Failed, m.zh, m.en).cure(m.rule[0], m.rule[1])
+		f := finding.Fail(m.zh, m.en).Cure(m.rule[0], m.rule[1])
 		if fits(wrong) {
 			return []Finding{f}
 		}

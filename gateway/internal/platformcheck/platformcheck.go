@@ -5,58 +5,16 @@ package platformcheck
 import (
 	"context"
 	"encoding/base64"
-	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"time"
-	"unicode"
 
 	"gongji/crypto"
-)
-
-// Verdict is how a step has ended.
-type Verdict string
-
-// The verdicts.
-const (
-	Good    Verdict = "ok"
-	Warning Verdict = "warn" // requests work all the same
-	Failed  Verdict = "FAIL"
+	"gongji/gateway/internal/finding"
 )
 
 // Finding is what a step has found.
-type Finding struct {
-	Step           string
-	Verdict        Verdict
-	ZH, EN         string
-	Seen           string // the same in both languages; may come from the server
-	CureZH, CureEN string
-}
-
-func judge(v Verdict, zh, en string) Finding { return Finding{Verdict: v, ZH: zh, EN: en} }
-
-func (f Finding) show(what any) Finding {
-	f.Seen = fmt.Sprint(what)
-	return f
-}
-
-func (f Finding) cure(zh, en string) Finding {
-	f.CureZH, f.CureEN = zh, en
-	return f
-}
-
-// String is one line, and two more for a cure. It has nothing that could steer a terminal.
-func (f Finding) String() string {
-	line := fmt.Sprintf("%-4s  %-9s  %s / %s", f.Verdict, f.Step, f.ZH, f.EN)
-	if f.Seen != "" {
-		line += ": " + strings.Join(strings.FieldsFunc(f.Seen, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
-	}
-	if f.CureEN != "" {
-		line += "\n      → " + f.CureZH + "\n      → " + f.CureEN
-	}
-	return line
-}
+type Finding = finding.Finding
 
 // Options say what is checked. With neither URL nor RequestFile it is the key alone.
 type Options struct {
@@ -104,8 +62,8 @@ func Run(ctx context.Context, o Options) bool {
 func (c *checker) report(step string, f Finding) bool {
 	f.Step = step
 	c.Report(f)
-	c.failed = c.failed || f.Verdict == Failed
-	return f.Verdict != Failed
+	c.failed = c.failed || f.Verdict == finding.Failed
+	return f.Verdict != finding.Failed
 }
 
 func (c *checker) publicText() string { return base64.StdEncoding.EncodeToString(c.public) }

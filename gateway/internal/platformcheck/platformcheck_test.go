@@ -21,6 +21,7 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
+	"gongji/gateway/internal/finding"
 	"gongji/gateway/internal/platformcheck"
 	"gongji/internal/freeport"
 )
@@ -60,7 +61,7 @@ func expect(t *testing.T, o platformcheck.Options, failures int, want ...string)
 	out := ""
 	o.Suite, o.Clock, o.Report = emm.New(), time.Now, func(f platformcheck.Finding) {
 		out += f.String() + "\n"
-		if f.Verdict != platformcheck.Good && (f.CureZH == "" || f.CureEN == "") {
+		if f.Verdict != finding.Good && (f.CureZH == "" || f.CureEN == "") {
 			t.Errorf("no cure: %s", f)
 		}
 	}

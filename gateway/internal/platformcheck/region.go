@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/finding"
 	"gongji/gateway/internal/policy"
 )
 
@@ -59,8 +60,8 @@ func (c *checker) ask(ctx context.Context, path, body string) answer {
 }
 
 func refuseAnswer(a answer) Finding {
-	return judge(Failed, "未得到预期的应答", "not answered as expected").show(a.describe()).
-		cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later; if it stays, send this line to the office.")
+	return finding.Fail("未得到预期的应答", "not answered as expected").Show(a.describe()).
+		Cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later; if it stays, send this line to the office.")
 }
 
 // readiness is the answer of /readyz. Reasons is nil if no gateway has answered.
@@ -82,13 +83,13 @@ func (c *checker) checkReady(ctx context.Context) Finding {
 	const zh, en = "问题不在贵方：请换一个节点，或告知统筹区。", "This is on the region's side: try another node, or tell the office."
 	switch r := c.readiness(ctx); {
 	case r.Reasons == nil:
-		return judge(Warning, "/readyz 无应答，可能被代理屏蔽", "/readyz does not answer; a proxy may hide it").cure(zh, en)
+		return finding.Warn("/readyz 无应答，可能被代理屏蔽", "/readyz does not answer; a proxy may hide it").Cure(zh, en)
 	case !r.Ready:
-		return judge(Failed, "节点未就绪", "the node is not ready").show(strings.Join(r.Reasons, "; ")).cure(zh, en)
+		return finding.Fail("节点未就绪", "the node is not ready").Show(strings.Join(r.Reasons, "; ")).Cure(zh, en)
 	case len(r.Warnings) > 0:
-		return judge(Warning, "已就绪，但有告警", "ready, with warnings").show(strings.Join(r.Warnings, "; ")).cure(zh, en)
+		return finding.Warn("已就绪，但有告警", "ready, with warnings").Show(strings.Join(r.Warnings, "; ")).Cure(zh, en)
 	}
-	return judge(Good, "节点已就绪", "the node is ready")
+	return finding.Pass("节点已就绪", "the node is ready")
 }
 
 // checkClock counts only what neither a slow answer nor the whole seconds of Date explain. Later steps sign with the
@@ -97,31 +98,31 @@ func (c *checker) checkClock(a answer) Finding {
 	const zh, en = "请校对时区并启用 NTP；偏差超过 300 秒的请求会被拒绝。", "Check the time zone, and use NTP. Above 300 s requests are refused."
 	theirs, err := http.ParseTime(a.header.Get("Date"))
 	if err != nil {
-		return judge(Warning, "应答缺少 Date，无法比对", "no Date in the answer to compare with").cure(zh, en)
+		return finding.Warn("应答缺少 Date，无法比对", "no Date in the answer to compare with").Cure(zh, en)
 	}
 	c.skew = max(0, theirs.Sub(a.came)) + min(0, theirs.Add(time.Second).Sub(a.sent))
 	if c.skew.Abs() < skewNamed {
-		return judge(Good, "时钟一致", "the clocks agree")
+		return finding.Pass("时钟一致", "the clocks agree")
 	}
-	f := judge(Warning, "本机时钟偏慢", "your clock is behind")
+	f := finding.Warn("本机时钟偏慢", "your clock is behind")
 	if c.skew < 0 {
-		f = judge(Warning, "本机时钟偏快", "your clock is ahead")
+		f = finding.Warn("本机时钟偏快", "your clock is ahead")
 	}
 	if c.skew.Abs() >= skewMax {
-		f.Verdict = Failed
+		f.Verdict = finding.Failed
 	}
-	return f.show(c.skew.Abs().Round(time.Second)).cure(zh, en)
+	return f.Show(c.skew.Abs().Round(time.Second)).Cure(zh, en)
 }
 
 func (c *checker) checkSignature(read answer) Finding {
 	switch {
 	case read.status == http.StatusOK, read.is(policy.CodeRegionMismatch):
-		return judge(Good, "签名通过，密钥编号", "a signed read is accepted with the key id").show(c.KeyID)
+		return finding.Pass("签名通过，密钥编号", "a signed read is accepted with the key id").Show(c.KeyID)
 	case read.is(policy.CodeUnauthenticated) && strings.Contains(read.problem.Detail, "Gongji-"):
-		return judge(Failed, "签名头未能完整到达", "the signing headers do not arrive whole").show(read.describe()).
-			cure("请让代理原样转发所有 Gongji- 请求头。", "Have your proxy pass on all Gongji- headers as they are.")
+		return finding.Fail("签名头未能完整到达", "the signing headers do not arrive whole").Show(read.describe()).
+			Cure("请让代理原样转发所有 Gongji- 请求头。", "Have your proxy pass on all Gongji- headers as they are.")
 	case read.is(policy.CodeUnauthenticated):
-		return judge(Failed, "统筹区不接受此密钥，所用编号", "the region does not accept this key under the id").show(c.KeyID).cure(
+		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key under the id").Show(c.KeyID).Cure(
 			"请用 --key-id 指定登记的编号，并请统筹区核对：已在本区登记上述公钥、在有效期内、未吊销、未绑定其他客户端证书。",
 			"Give the registered id with --key-id. Ask the office whether it is registered here with the public key above, "+
 				"in force, not revoked, and not bound to another client certificate.")
@@ -131,11 +132,11 @@ func (c *checker) checkSignature(read answer) Finding {
 
 func (c *checker) checkHome(ctx context.Context, read answer) Finding {
 	if read.is(policy.CodeRegionMismatch) {
-		return judge(Failed, "密钥属于其他统筹区，此处为", "the key is for another region than").show(read.problem.Origin).
-			cure("请连接本统筹区的节点，或请其更正登记。", "Ask a node of your own region, or have the registration corrected.")
+		return finding.Fail("密钥属于其他统筹区，此处为", "the key is for another region than").Show(read.problem.Origin).
+			Cure("请连接本统筹区的节点，或请其更正登记。", "Ask a node of your own region, or have the registration corrected.")
 	}
 	// Every problem names its region, that of an unknown path too.
-	return judge(Good, "密钥属于本统筹区", "the key is for this region").show(c.send(ctx, "/v1/-", "", false).problem.Origin)
+	return finding.Pass("密钥属于本统筹区", "the key is for this region").Show(c.send(ctx, "/v1/-", "", false).problem.Origin)
 }
 
 // rights has one call of each kind that the roles tell apart.
@@ -159,7 +160,7 @@ func (c *checker) checkRights(ctx context.Context) Finding {
 		}
 		zh[may], en[may] = append(zh[may], r.zh), append(en[may], r.en)
 	}
-	f := judge(Good, "可以"+strings.Join(zh[true], "、"), "may "+strings.Join(en[true], ", "))
+	f := finding.Pass("可以"+strings.Join(zh[true], "、"), "may "+strings.Join(en[true], ", "))
 	if len(en[false]) > 0 {
 		f.ZH += "；不可" + strings.Join(zh[false], "、")
 		f.EN += "; may not " + strings.Join(en[false], ", ")
@@ -171,12 +172,12 @@ func (c *checker) checkNotices(ctx context.Context) []Finding {
 	var list client.AddressList
 	switch a := c.ask(ctx, "/v1/notices/addresses", ""); {
 	case a.is(policy.CodeForbidden), a.is(policy.CodeNotFound):
-		return []Finding{judge(Good, "此密钥的角色或此网关版本没有通知", "none for this key's roles, or in this gateway's version")}
+		return []Finding{finding.Pass("此密钥的角色或此网关版本没有通知", "none for this key's roles, or in this gateway's version")}
 	case a.status != http.StatusOK || json.Unmarshal(a.body, &list) != nil:
 		return []Finding{refuseAnswer(a)}
 	case len(list.Addresses) == 0:
-		return []Finding{judge(Warning, "未登记通知地址，已获准的地址", "no address is registered; allowed").
-			show(cmp.Or(strings.Join(list.Allowed, " "), "无 / none")).cure(
+		return []Finding{finding.Warn("未登记通知地址，已获准的地址", "no address is registered; allowed").
+			Show(cmp.Or(strings.Join(list.Allowed, " "), "无 / none")).Cure(
 			"可轮询 GET /v1/notices；或经统筹区允许后，用 PUT /v1/notices/addresses 登记地址。",
 			"Fetch GET /v1/notices, or register an address that the office has allowed with PUT /v1/notices/addresses.")}
 	}
@@ -185,13 +186,13 @@ func (c *checker) checkNotices(ctx context.Context) []Finding {
 		state := fmt.Sprintf("%s taken=%d waiting=%d missed=%d", a.URL, a.Taken, a.Waiting, a.Missed)
 		switch {
 		case a.Failure != "":
-			all[i] = judge(Failed, "推送失败", "calls fail").show(state+" fails_since="+a.FailsSince+" "+a.Failure).cure(
+			all[i] = finding.Fail("推送失败", "calls fail").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Cure(
 				"接收方须在 10 秒内应答 2xx；修复后会自动重发。", "The receiver must answer 2xx within 10 s. The region repeats by itself.")
 		case a.Missed > 0:
-			all[i] = judge(Warning, "有通知未送达即被删除", "some were deleted before it took them").show(state).
-				cure("请用日对账单核对相应日期。", "Reconcile those days with the daily bills.")
+			all[i] = finding.Warn("有通知未送达即被删除", "some were deleted before it took them").Show(state).
+				Cure("请用日对账单核对相应日期。", "Reconcile those days with the daily bills.")
 		default:
-			all[i] = judge(Good, "无推送失败", "no call fails").show(state)
+			all[i] = finding.Pass("无推送失败", "no call fails").Show(state)
 		}
 	}
 	return all

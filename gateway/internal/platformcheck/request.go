@@ -15,6 +15,7 @@ import (
 
 	"gongji/gateway/internal/charset"
 	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/finding"
 )
 
 var (
@@ -62,13 +63,13 @@ func readRequest(path string) (*http.Request, [][]byte, error) {
 func (c *checker) checkRequest() []Finding {
 	r, bodies, err := readRequest(c.RequestFile)
 	if err != nil {
-		return []Finding{judge(Failed, "无法读取请求", "the request cannot be read").show(err).
-			cure("请按发送时的原样保存：请求行、请求头、空行、请求体。", "Save it as it is sent: request line, headers, an empty line, body.")}
+		return []Finding{finding.Fail("无法读取请求", "the request cannot be read").Show(err).
+			Cure("请按发送时的原样保存：请求行、请求头、空行、请求体。", "Save it as it is sent: request line, headers, an empty line, body.")}
 	}
 	var all []Finding
 	header := func(name string, good bool, zh, en string) {
 		if !good {
-			all = append(all, judge(Failed, "请求头缺失或格式有误", "a header is missing or malformed").show(name).cure(zh, en))
+			all = append(all, finding.Fail("请求头缺失或格式有误", "a header is missing or malformed").Show(name).Cure(zh, en))
 		}
 	}
 	const example = "2026-11-20T10:00:00.000+08:00"
@@ -82,7 +83,7 @@ func (c *checker) checkRequest() []Finding {
 
 func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	refuse := func(zh, en string) []Finding {
-		return []Finding{judge(Failed, "Gongji-Signature "+zh, "Gongji-Signature "+en).cure(
+		return []Finding{finding.Fail("Gongji-Signature "+zh, "Gongji-Signature "+en).Cure(
 			"请发送 DER 的标准 Base64；R、S 当且仅当首字节为 80 至 FF 时在前面补 00。",
 			"Send standard Base64 of DER, in which R and S begin with 00 exactly before a byte of 80 to FF.")}
 	}
@@ -103,7 +104,7 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	verifier, err := c.Suite.Verifier(c.public)
 	for _, body := range bodies {
 		if err == nil && verifier.Verify(c.signingOf(r, body).text(), der) == nil {
-			return []Finding{judge(Good, "签名正确", "the signature is right")}
+			return []Finding{finding.Pass("签名正确", "the signature is right")}
 		}
 	}
 	fits := c.fitOf(pair.R, pair.S)
@@ -112,7 +113,7 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 			return made
 		}
 	}
-	return []Finding{judge(Failed, "签名所用密钥或原文不符，原文应为", "signed with another key, or another text than").
-		show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).cure(
+	return []Finding{finding.Fail("签名所用密钥或原文不符，原文应为", "signed with another key, or another text than").
+		Show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).Cure(
 		"请与程序的待签原文逐字节比对，并确认密钥相同。", "Compare it with your program's text byte by byte, and check that the key is the same.")}
 }

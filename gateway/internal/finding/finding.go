@@ -1,0 +1,60 @@
+// Package finding is how commands that check something say what they have found, and its cure, in Chinese and English.
+package finding
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+)
+
+// Verdict is how a step has ended.
+type Verdict string
+
+// The verdicts.
+const (
+	Good    Verdict = "ok"
+	Warning Verdict = "warn" // it works all the same
+	Failed  Verdict = "FAIL"
+)
+
+// Finding is what a step has found.
+type Finding struct {
+	Step           string
+	Verdict        Verdict
+	ZH, EN         string
+	Seen           string // the same in both languages; may come from the server
+	CureZH, CureEN string
+}
+
+// Pass says that something is well.
+func Pass(zh, en string) Finding { return Finding{Verdict: Good, ZH: zh, EN: en} }
+
+// Warn says that something wants a look.
+func Warn(zh, en string) Finding { return Finding{Verdict: Warning, ZH: zh, EN: en} }
+
+// Fail says that something does not work.
+func Fail(zh, en string) Finding { return Finding{Verdict: Failed, ZH: zh, EN: en} }
+
+// Show adds what was seen.
+func (f Finding) Show(what any) Finding {
+	f.Seen = fmt.Sprint(what)
+	return f
+}
+
+// Cure adds what to do.
+func (f Finding) Cure(zh, en string) Finding {
+	f.CureZH, f.CureEN = zh, en
+	return f
+}
+
+// String is one line, and two more for a cure. It has nothing that could steer a terminal.
+func (f Finding) String() string {
+	line := fmt.Sprintf("%-4s  %-9s  %s / %s", f.Verdict, f.Step, f.ZH, f.EN)
+	if f.Seen != "" {
+		line += ": " + strings.Join(strings.FieldsFunc(f.Seen, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+	}
+	if f.CureEN != "" {
+		line += "\n      → " + f.CureZH + "\n      → " + f.CureEN
+	}
+	return line
+}
