@@ -35,6 +35,8 @@ type ringFlags struct {
 	Keys       string `required:"" placeholder:"DIR" help:"Folder of the key files."`
 	KEK        string `name:"kek" placeholder:"FILE" help:"Key-encryption key of the folder."`
 	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, instead of --kek."`
+
+	known *keyfile.KEK // instead of both, from a command that has asked for the passphrase
 }
 
 // withRing opens the ring, calls work, and closes the ring.
@@ -52,6 +54,8 @@ func (r ringFlags) withRing(work func(*keyfile.Ring) error) error {
 
 func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 	switch {
+	case r.known != nil:
+		return r.known, nil
 	case (r.KEK == "") == (r.Passphrase == ""):
 		return nil, fmt.Errorf("%w: either --kek or --passphrase-file says how the key files open", ErrUsage)
 	case r.KEK != "":

@@ -2,6 +2,9 @@
 // and of the federation's office.
 //
 //	gateway --config FILE                          run one node (also: gateway serve --config FILE)
+//	gateway region init, join, cert                a new region: the folders of its nodes
+//	gateway office key, init, admit, sign, publish   the federation's office
+//	gateway check --config FILE, gateway status    whether a node can start; how a running region is
 //	gateway backup, gateway restore                the state of a region that has lost all its nodes
 //	gateway rules check FILE...                    say everything that is wrong with documents of rules
 //	gateway rules diff A B                         what B changes
@@ -68,6 +71,11 @@ const description = "One node of one region's gateway, and its rules. docs/opera
 // commandLine is the whole command line; kong reads flags and commands from its fields.
 type commandLine struct {
 	Serve serve `cmd:"" default:"withargs" help:"Run one node."`
+
+	Region regionCommands `cmd:"" help:"Bring up a region: keys, certificates and configurations of its nodes."`
+	Office officeCommands `cmd:"" help:"The federation's office: admit regions, sign and publish the directory."`
+	Check  nodeCheck      `cmd:"" help:"Try all that a node needs, before its start; say how to mend what is wrong."`
+	Status regionStatus   `cmd:"" help:"How a running region is: nodes, links, core system, backup, what ends soon."`
 
 	Backup  backup  `cmd:"" help:"Copy the newest snapshot of a node's state into a new folder."`
 	Restore restore `cmd:"" help:"Fill the empty folder of a node with a backup, after the loss of a whole region."`

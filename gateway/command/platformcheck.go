@@ -16,6 +16,7 @@ import (
 // platformCommands are those of a platform's own staff.
 type platformCommands struct {
 	Check platformCheck `cmd:"" help:"Try a platform's key, address, clock and rights; say how to mend what is wrong."`
+	Call  platformCall  `cmd:"" help:"Sign one call of the API, send it, and print the answer."`
 }
 
 type platformCheck struct {
@@ -32,7 +33,7 @@ type platformCheck struct {
 func (k *platformCheck) Run(ctx context.Context, p *Program) error {
 	var err error
 	good := platformcheck.Run(ctx, platformcheck.Options{
-		KeyFile: k.Key, KeyID: cmp.Or(k.KeyID, strings.TrimSuffix(filepath.Base(k.Key), filepath.Ext(k.Key))),
+		KeyFile: k.Key, KeyID: cmp.Or(k.KeyID, keyIDOf(k.Key)),
 		URL: k.URL, RequestFile: k.Request, CAFile: k.CA, TLSCertFile: k.TLSCert, TLSKeyFile: k.TLSKey,
 		Suite: emm.New(), Clock: p.now,
 		Report: func(f platformcheck.Finding) { err = errors.Join(err, p.print("%s\n", f)) },
@@ -42,3 +43,6 @@ func (k *platformCheck) Run(ctx context.Context, p *Program) error {
 	}
 	return err
 }
+
+// keyIDOf returns the id that a platform's key has by default: the name of its file, without the ending.
+func keyIDOf(file string) string { return strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)) }

@@ -38,6 +38,7 @@ type commandLine struct {
 	Chaos chaosCommand `cmd:"" help:"Drive payments under kills, or beside a hostile member; needs --processes."`
 	Node  nodeCommand  `cmd:"" hidden:"" help:"Run one node in this process."`
 
+	Broker brokerCommand `cmd:"" help:"Run the embedded Kafka alone, for regions that you bring up yourself."`
 	Fourth fourthCommand `cmd:"" hidden:"" help:"Be the fourth member of chaos --hostile, told by standard input."`
 }
 

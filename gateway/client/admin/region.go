@@ -15,6 +15,8 @@ type Status struct {
 	Expiries  []Expiry         `json:"expiries"`
 	Log       consensus.Status `json:"log"`
 	Peers     []Link           `json:"peers"`
+	Leader    string           `json:"leader"` // empty while this node knows none
+	Core      Core             `json:"core"`
 }
 
 // Directory is the federation's directory in force.

@@ -275,12 +275,14 @@ func (s *Server) acknowledgeClock(_ http.ResponseWriter, _ *http.Request) (any, 
 // expiriesMax bounds the list in the status, which begins with what expires first.
 const expiriesMax = 32
 
-func (s *Server) showStatus(http.ResponseWriter, *http.Request) (any, error) {
+func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error) {
 	peers, err := s.Exchange.Peers()
 	if err != nil {
 		return nil, err
 	}
 	out := admin.Status{Log: s.Log.Status(), Peers: peers, Expiries: []admin.Expiry{}}
+	lead, _ := s.Log.Leadership()
+	out.Leader, out.Core = lead.LeaderID, s.describeCore(q)
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory = admin.Directory{Version: d.Version(), Expires: d.Expires()}
 	}

@@ -1,0 +1,337 @@
+package command
+
+// This file has the command gateway check, and its steps about the region and the federation. Those about the node's
+// machine are in checkmachine.go.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/crypto"
+	"gongji/crypto/hsm"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/federation/kafkabus"
+	"gongji/gateway/config"
+	"gongji/gateway/core"
+	"gongji/gateway/internal/admin"
+	"gongji/gateway/internal/finding"
+	"gongji/gateway/internal/rulebook"
+	trusted "gongji/gateway/trust"
+)
+
+// findingPrinter prints findings as they come.
+type findingPrinter struct {
+	p      *Program
+	failed int
+	err    error
+}
+
+func (r *findingPrinter) report(step string, f finding.Finding) {
+	if f.Step = step; f.Verdict == finding.Failed {
+		r.failed++
+	}
+	r.err = errors.Join(r.err, r.p.print("%s\n", f))
+}
+
+// outcome is ErrRefused if a step has failed.
+func (r *findingPrinter) outcome() error {
+	if r.failed > 0 {
+		return errors.Join(r.err, refuseWith("%d failed", "%d 项未通过", r.failed))
+	}
+	return r.err
+}
+
+// endsSoon is how long before its end something is warned of.
+const endsSoon = 30 * 24 * time.Hour
+
+// judgeEnd judges something that expires; zh and en say how it is renewed.
+func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) finding.Finding {
+	seen := end.UTC().Format(time.DateOnly) + ", " + what
+	switch left := end.Sub(r.p.now()); {
+	case left <= 0:
+		return finding.Fail("已到期", "has ended").Show(seen).Cure(zh, en)
+	case left < endsSoon:
+		return finding.Warn("即将到期", "ends soon").Show(seen).Cure(zh, en)
+	}
+	return finding.Pass("有效期至", "valid until").Show(seen)
+}
+
+func (r *findingPrinter) reportDirectoryEnd(version uint64, end time.Time) {
+	r.report("directory", r.judgeEnd(fmt.Sprint("version ", version), end,
+		"请联盟办公室续期：gateway directory renew。", "Have the office renew it: gateway directory renew."))
+}
+
+type nodeCheck struct {
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a node of this machine."`
+}
+
+// nodeChecker is one run of gateway check.
+type nodeChecker struct {
+	findingPrinter
+
+	conf      config.Config
+	directory *federation.Directory // nil if there is none that the node would take
+}
+
+// Run goes on after a failure, so that one run finds all. It leaves nothing behind, on the disk or at the brokers.
+func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
+	conf, err := config.Load(k.Config)
+	c := nodeChecker{findingPrinter: findingPrinter{p: p}, conf: conf}
+	if err != nil {
+		f := finding.Fail("配置不可用", "the configuration cannot be used").Show(err).
+			Cure("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config; mend it by docs/gateway.example.yaml.")
+		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
+			f = f.Cure("联盟办公室答复后，请执行 gateway region join。", "Run gateway region join when the office has answered.")
+		}
+		c.report("config", f)
+		return c.outcome()
+	}
+	c.report("config", c.checkSettings())
+	c.checkFiles(k.Config)
+	c.checkTLS()
+	c.checkAddresses(ctx)
+	c.checkDirectory()
+	c.report("keys", c.checkKeys())
+	c.report("officers", c.checkOfficers())
+	c.checkKafka(ctx)
+	c.report("rules", c.checkRules())
+	c.report("core", c.checkCore(ctx))
+	c.report("clock", c.checkClock())
+	c.report("disk", checkDisk(conf.DataDir))
+	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir} {
+		if dir != "" {
+			c.report("disk", checkDisk(dir))
+		}
+	}
+	return c.outcome()
+}
+
+// nodesLeast is the smallest region that survives the loss of a node.
+const nodesLeast = 3
+
+func (c *nodeChecker) checkSettings() finding.Finding {
+	switch slow := emm.CheckPlatform(); {
+	case slow != nil && !c.conf.Crypto.VariableTime:
+		return finding.Fail("此处理器的运算时间可能泄露密钥", "this processor's timing may show keys").Show(slow).
+			Cure("请换用有 AES 指令的机器，或设置 crypto.variable_time。", "Take one with AES instructions, or set crypto.variable_time.")
+	case c.conf.Unsigned:
+		return finding.Warn("接受未签名的请求", "unsigned requests are taken").
+			Cure("生产环境请删除 unsigned。", "Remove unsigned in production.")
+	case len(c.conf.Peers) < nodesLeast:
+		return finding.Warn("任一节点故障即停止服务", "the loss of one node stops the region").
+			Cure("请部署三个节点。", "Run three nodes.")
+	}
+	return finding.Pass("配置有效", "valid").Show(c.conf.Region + " " + c.conf.NodeID)
+}
+
+// readValidDirectory reads a directory as a new node does: signatures, expiry, certificates.
+func (p *Program) readValidDirectory(file string, r federation.Roots, certified bool) (*federation.Directory, error) {
+	return parseFile(file, federation.DirectoryMax, func(signed []byte) (*federation.Directory, error) {
+		d, err := federation.ParseDirectory(checker{emm.New()}, r, bytes.TrimSpace(signed), nil, p.now())
+		if err != nil {
+			return nil, err
+		}
+		problems := trusted.CheckDirectory(emm.New(), d.Data(), nil, p.now())
+		if certified {
+			problems = append(problems, trusted.Require(d.Data())...)
+		}
+		if err = trusted.Refused(problems); err != nil {
+			return nil, err
+		}
+		return d, nil
+	})
+}
+
+func (c *nodeChecker) checkDirectory() {
+	roots, err := c.conf.Directory.TrustedRoots()
+	if err == nil {
+		c.directory, err = c.p.readValidDirectory(c.conf.Directory.File, roots, c.conf.Directory.RequireCertificates)
+	}
+	if err != nil {
+		c.report("directory", finding.Fail("联盟目录不可用", "the directory is refused").Show(err).Cure(
+			"请向联盟办公室索取最新的 directory.json，并按其 roots.yaml 核对 directory.roots。",
+			"Get the office's newest directory.json, and compare directory.roots with its roots.yaml."))
+		return
+	}
+	c.reportDirectoryEnd(c.directory.Version(), c.directory.Expires())
+	self, open := federation.Region(c.conf.Region), false
+	for _, lane := range c.directory.Lanes(self) {
+		open = open || c.directory.PairOpen(lane.From, lane.To, c.p.now())
+	}
+	if m, member := c.directory.Member(self); !member {
+		c.report("directory", finding.Fail("本统筹区不是成员", "this region is no member").Show(self).
+			Cure("请联盟办公室执行 gateway office admit。", "Have the office run gateway office admit."))
+	} else if !open || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
+		c.report("directory", finding.Warn("今日未与任何统筹区互通", "no other region is open to this one today").
+			Cure("请联盟办公室执行 gateway directory open-pair 或 resume。", "Have the office run gateway directory open-pair or resume."))
+	}
+}
+
+// withKeys opens the node's keys, in a folder or in a module.
+func (c *nodeChecker) withKeys(work func(crypto.KeyKeeper) error) error {
+	k := c.conf.Keys
+	if k.Module == "" {
+		flags := keysFlags{Dir: k.Dir, kekFlags: kekFlags{KEK: k.KEKFile, Passphrase: k.PassphraseFile}}
+		return flags.withRing(c.p, orderFor("check"), func(ring *keyfile.Ring) error { return work(ring) })
+	}
+	pin, err := keyfile.ReadPassphrase(k.PINFile)
+	if err != nil {
+		return err
+	}
+	module, err := hsm.Open(hsm.Options{Socket: k.Socket(), PIN: pin, Suite: emm.New()})
+	if err != nil {
+		return err
+	}
+	return errors.Join(work(module), module.Close())
+}
+
+func (c *nodeChecker) checkKeys() finding.Finding {
+	f := finding.Pass("密钥可以打开", "the keys open")
+	err := c.withKeys(func(ring crypto.KeyKeeper) error {
+		for _, use := range []crypto.Use{crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseEvidence} {
+			if _, err := ring.Current(use); err != nil {
+				return fmt.Errorf("%s: %w", use, err)
+			}
+		}
+		if c.directory != nil {
+			f = c.compareKeys(ring)
+		}
+		return nil
+	})
+	if err != nil {
+		return finding.Fail("密钥不可用", "the keys cannot be used").Show(err).Cure(
+			"请从本区其他节点复制 keys 和 kek（cp -a），或启动密钥模块；切勿重新生成。",
+			"Copy keys and kek from another node of the region (cp -a), or start the key module. Make no new ones.")
+	}
+	return f
+}
+
+func (c *nodeChecker) compareKeys(ring crypto.KeyKeeper) finding.Finding {
+	sign, _ := c.directory.SignKey(federation.Region(c.conf.Region), c.p.now())
+	seal, _ := c.directory.SealKey(federation.Region(c.conf.Region), c.p.now())
+	first := sign
+	for _, k := range []federation.Key{sign, seal} {
+		if public, err := ring.Public(k.ID); err != nil || !bytes.Equal(public, k.Public) {
+			return finding.Fail("密钥与目录中的有效密钥不符", "the keys are not those that are valid in the directory").Show(k.ID).Cure(
+				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。", "Copy keys from another node, or have the office list these.")
+		}
+		if k.NotAfter.Before(first.NotAfter) {
+			first = k
+		}
+	}
+	return c.judgeEnd(first.ID, first.NotAfter, renewKeyZH, renewKeyEN)
+}
+
+// What to do about a key or a certificate of the federation that ends.
+const (
+	renewKeyZH = "请其持有方按 docs/operations/keys.md 更新。"
+	renewKeyEN = "Its owner renews it: docs/operations/keys.md."
+)
+
+func (c *nodeChecker) checkOfficers() finding.Finding {
+	if c.conf.Operators.None {
+		return finding.Warn("运维接口无需登录", "operators need no login").
+			Cure("生产环境请改用 operators.file。", "Set operators.file instead, in production.")
+	}
+	officers, err := admin.ReadOfficers(c.conf, emm.New())
+	if err == nil {
+		err = requireTwoOfficers(officers)
+	}
+	if err != nil {
+		return finding.Fail("安全员文件不可用", "the officers' file cannot be used").Show(err).Cure(
+			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
+			"Two persons run gateway operators enroll; then gateway region join --officers.")
+	}
+	names := make([]string, len(officers))
+	for i, o := range officers {
+		names[i] = o.Registration.Name
+	}
+	return finding.Pass("首批安全员", "the first security officers").Show(strings.Join(names, ", "))
+}
+
+func (c *nodeChecker) checkKafka(ctx context.Context) {
+	lanes := []federation.Lane{{}} // the topic of directories
+	if c.directory != nil {
+		lanes = append(lanes, c.directory.Lanes(federation.Region(c.conf.Region))...)
+	}
+	var troubles kafkabus.Troubles
+	bus, err := openKafka(c.conf)
+	if err == nil {
+		troubles, err = bus.Look(ctx, lanes)
+		err = errors.Join(err, bus.Close())
+	}
+	if err != nil {
+		c.report("kafka", finding.Fail("无法访问 Kafka", "Kafka cannot be asked").Show(err).
+			Cure("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the section kafka and its files: docs/kafka.md."))
+	} else if len(troubles) == 0 {
+		c.report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs are well; topics").Show(len(lanes)))
+	}
+	for _, t := range troubles {
+		en, zh, _ := strings.Cut((&kafkabus.Trouble{Kind: t.Kind, Names: t.Names}).Error(), " / ")
+		f := finding.Fail("Kafka 异常", "trouble with Kafka").Show(t.Kind).Cure(zh, en)
+		if t.Cause != nil {
+			f.Seen += ": " + t.Cause.Error()
+		}
+		if t.Kind == kafkabus.TroubleQuota || t.Kind == kafkabus.TroubleTopic && c.conf.Kafka.CreateTopics {
+			f.Verdict = finding.Warning
+		}
+		c.report("kafka", f)
+	}
+}
+
+func (c *nodeChecker) checkRules() finding.Finding {
+	const (
+		zh = "请在 rules_file 中指定本区今日有效的规则（docs/rules.md），并用 gateway rules check 检查。"
+		en = "Name this region's rules of today in rules_file (docs/rules.md); try them with gateway rules check."
+	)
+	read, from := rulebook.LoadBuiltIn, c.conf.Region
+	if c.conf.RulesFile != "" {
+		read, from = rulebook.ReadFile, c.conf.RulesFile
+	}
+	switch r, err := read(from); {
+	case err != nil:
+		return finding.Fail("没有可用的规则", "there are no rules to begin with").Show(err).Cure(zh, en)
+	case r.Region != c.conf.Region:
+		return finding.Fail("规则属于其他统筹区", "the rules are another region's").Show(r.Region).Cure(zh, en)
+	case r.EffectiveFrom.String() > c.p.chinaDay(0):
+		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Cure(zh, en)
+	case c.conf.RulesFile == "":
+		return finding.Warn("内置规则，其定点机构为虚构", "built-in rules, whose institutions are invented").Cure(zh, en)
+	}
+	return finding.Pass("规则有效", "valid").Show(from)
+}
+
+func (c *nodeChecker) checkCore(ctx context.Context) finding.Finding {
+	system, closer, err := core.Open(ctx, c.conf, core.Deps{
+		Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(),
+	})
+	if errors.Is(err, core.ErrNone) {
+		return checkPeopleFile(c.conf.Adapter.PeopleFile)
+	}
+	if err != nil {
+		return failCore(err)
+	}
+	defer func() { _ = closer.Close() }() // it was only asked
+	return judgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system))
+}
+
+func checkPeopleFile(file string) finding.Finding {
+	if file == "" {
+		return finding.Pass("内置账本", "the embedded book")
+	}
+	list, err := config.LoadPeople(file)
+	if err != nil {
+		return finding.Fail("人员文件不可用", "the people file cannot be used").Show(err).
+			Cure("请清空 adapter.people_file，改用 gateway people import。", "Empty adapter.people_file; use gateway people import.")
+	}
+	return finding.Pass("内置账本，初始人数", "the embedded book; persons to begin with").Show(len(list.People))
+}

@@ -1,0 +1,235 @@
+package command
+
+// This file has the steps of gateway check about the node's machine: files, certificates, addresses, clock and disk.
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/finding"
+)
+
+func (c *nodeChecker) checkFiles(configFile string) {
+	k, before := c.conf, c.failed
+	secrets := []string{
+		k.Keys.Dir, k.Keys.KEKFile, k.Keys.PassphraseFile, k.Keys.PINFile, k.Keys.OfficerPINFile, k.TLS.KeyFile,
+		k.APITLS.KeyFile, k.AdminTLS.KeyFile, k.Front.KeyFile, k.National.SecretsFile, k.Kafka.TLS.KeyFile,
+		k.Kafka.SASL.PasswordFile, k.Adapter.PeopleFile, k.Adapter.Postgres.ConnectionFile, k.Adapter.REST.KeyFile,
+		k.Adapter.REST.Sign.SecretFile,
+	}
+	all := append([]string{
+		configFile, k.Directory.File, k.RulesFile, k.Operators.File, k.TLS.CertFile, k.TLS.CAFile, k.APITLS.CertFile,
+		k.APITLS.ClientCAFile, k.AdminTLS.CertFile, k.AdminTLS.ClientCAFile, k.Front.CertFile, k.Front.ClientCAFile,
+		k.Kafka.TLS.CAFile, k.Kafka.TLS.CertFile, k.Adapter.REST.CAFile, k.Adapter.REST.CertFile, k.Notices.CAFile,
+	}, secrets...)
+	slices.Sort(all)
+	all = slices.DeleteFunc(slices.Compact(all), func(path string) bool { return path == "" })
+	for _, path := range all {
+		switch mode, err := readMode(path); {
+		case err != nil:
+			c.report("files", finding.Fail("无法读取", "cannot be read").Show(err).
+				Cure("请放入该文件，并使其属于节点的用户（chown）。", "Put it there, and give it to the node's user (chown)."))
+		case mode&0o077 != 0 && slices.Contains(secrets, path):
+			c.report("files", finding.Fail("他人可访问机密文件", "a secret is open to others").Show(path).
+				Cure("请执行 chmod go= "+path, "Run chmod go= "+path))
+		case mode&0o002 != 0:
+			c.report("files", finding.Fail("任何人均可修改", "everybody may change it").Show(path).
+				Cure("请执行 chmod go-w "+path, "Run chmod go-w "+path))
+		}
+	}
+	if c.failed == before {
+		c.report("files", finding.Pass("文件齐全，权限正确", "all there, secrets for their owner alone").Show(len(all)))
+	}
+}
+
+// readMode opens the file, since only that tells whether this user may.
+func readMode(path string) (fs.FileMode, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, err
+	}
+	info, err := f.Stat()
+	if err = errors.Join(err, f.Close()); err != nil {
+		return 0, err
+	}
+	return info.Mode(), nil
+}
+
+func (c *nodeChecker) checkTLS() {
+	self, _ := c.conf.Peer(c.conf.NodeID)
+	host, _, _ := net.SplitHostPort(self.Addr) // the configuration is valid
+	issue := fmt.Sprintf("gateway region cert FOLDER %s --host %s --out DIR", self.ID, host)
+	zh, en := "请核对 tls.ca_file，或重新签发："+issue, "Check tls.ca_file, or issue another: "+issue
+	if end, err := c.verifyNodeCertificate(host); err != nil {
+		c.report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would refuse the certificate").Show(err).Cure(zh, en))
+	} else {
+		c.report("tls", c.judgeEnd(host, end, zh, en))
+	}
+	apiHost := ""
+	if u, err := url.Parse(self.API); err == nil && !c.conf.ListenAnywhere { // else it may be a proxy's
+		apiHost = u.Hostname()
+	}
+	f := c.conf.Front
+	c.checkListenerTLS("api_tls", c.conf.APITLS, apiHost)
+	c.checkListenerTLS("admin_tls", c.conf.AdminTLS, "")
+	c.checkListenerTLS("front", config.APITLS{CertFile: f.CertFile, KeyFile: f.KeyFile, ClientCAFile: f.ClientCAFile}, "")
+}
+
+// verifyNodeCertificate checks as the other nodes do, in both directions, and returns the first end in the chain.
+func (c *nodeChecker) verifyNodeCertificate(host string) (time.Time, error) {
+	pair, err := tls.LoadX509KeyPair(c.conf.TLS.CertFile, c.conf.TLS.KeyFile)
+	roots, noRoots := files.ReadCertPool(c.conf.TLS.CAFile)
+	between, noChain := files.ReadCertPool(c.conf.TLS.CertFile)
+	if err = errors.Join(err, noRoots, noChain); err != nil {
+		return time.Time{}, err
+	}
+	var chains [][]*x509.Certificate
+	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		chains, err = pair.Leaf.Verify(x509.VerifyOptions{ // of several uses in one call any would do
+			DNSName: host, Roots: roots, Intermediates: between, CurrentTime: c.p.now(), KeyUsages: []x509.ExtKeyUsage{use},
+		})
+		if err != nil {
+			return time.Time{}, err
+		}
+	}
+	first := slices.MinFunc(chains[0], func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	return first.NotAfter, nil
+}
+
+// checkListenerTLS checks no chain: whom the listener's clients trust is not known here.
+func (c *nodeChecker) checkListenerTLS(section string, t config.APITLS, host string) {
+	if t.CertFile == "" {
+		return
+	}
+	pair, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+	if err == nil && host != "" {
+		err = pair.Leaf.VerifyHostname(host)
+	}
+	var clients *x509.CertPool
+	if err == nil && t.ClientCAFile != "" {
+		clients, err = files.ReadCertPool(t.ClientCAFile)
+	}
+	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Name a valid certificate of this host, and its key, in "+section+"."
+	if err != nil {
+		c.report(section, finding.Fail("证书不可用", "the certificate cannot be used").Show(err).Cure(zh, en))
+		return
+	}
+	c.report(section, c.judgeEnd(t.CertFile, pair.Leaf.NotAfter, zh, en))
+	if nodes, failed := files.ReadCertPool(c.conf.TLS.CAFile); failed == nil && nodes.Equal(clients) {
+		c.report(section, finding.Fail("客户端可冒充节点", "clients could pass for nodes").Show(t.ClientCAFile).
+			Cure("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Give client_ca_file another authority than tls.ca_file."))
+	}
+}
+
+// lookupTimeout bounds the wait for the names of all nodes.
+const lookupTimeout = 10 * time.Second
+
+// checkAddresses calls no other node: before the first start none listens.
+func (c *nodeChecker) checkAddresses(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	c.report("listen", checkListeners(ctx, c.conf.Listen))
+	for _, peer := range c.conf.Peers {
+		host, _, _ := net.SplitHostPort(peer.Addr) // the configuration is valid
+		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
+			c.report("peers", finding.Fail("无法解析节点的主机名", "a node's host is not known").Show(err).
+				Cure("请将其加入 DNS 或 hosts 文件，或更正 peers。", "Enter it in the DNS or the hosts file, or mend peers."))
+		}
+	}
+}
+
+func checkListeners(ctx context.Context, at config.Listen) finding.Finding {
+	var taken []string
+	for _, addr := range []string{at.API, at.Admin, at.Peer, at.APIFront} {
+		if addr == "" {
+			continue
+		}
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
+		if err == nil {
+			err = l.Close()
+		}
+		if errors.Is(err, syscall.EADDRINUSE) {
+			taken = append(taken, addr)
+		} else if err != nil {
+			return finding.Fail("无法监听", "cannot listen").Show(err).
+				Cure("请在节点所在机器上检查，或更正 listen。", "Check on the node's own machine, or mend listen.")
+		}
+	}
+	if len(taken) > 0 {
+		return finding.Warn("端口已被占用", "ports are in use").Show(taken).
+			Cure("如非本节点正在运行，请用 ss -ltnp 查找占用者。", "Unless this node runs, find by whom: ss -ltnp.")
+	}
+	return finding.Pass("端口空闲", "the ports are free")
+}
+
+func (c *nodeChecker) checkClock() finding.Finding {
+	const zh, en = "请启用时间同步服务（如 chrony）。", "Run a time service, as chrony."
+	now := c.p.now().UTC().Format(time.RFC3339)
+	// Read again without its signatures: a wrong clock may be why it was refused.
+	if d, err := readDirectory(c.conf.Directory.File); err == nil && d.Issued().Sub(c.p.now()) > federation.ClockSkewMax {
+		return finding.Fail("时钟早于目录的签发时间", "the clock is behind the issue of the directory").Show(now).Cure(zh, en)
+	}
+	if !isClockSynchronized() {
+		return finding.Warn("未发现时间同步", "no time service is known to set the clock").Show(now).Cure(zh, en)
+	}
+	return finding.Pass("时钟已同步", "synchronized").Show(now)
+}
+
+// How full a disk may be, in percent, and how slow: a payment waits for several writes in a row.
+const (
+	diskWarnPercent = 80
+	diskFailPercent = 95
+	syncSlow        = 100 * time.Millisecond
+)
+
+func checkDisk(dir string) finding.Finding {
+	for isMissing(dir) && dir != filepath.Dir(dir) { // the node makes what is missing
+		dir = filepath.Dir(dir)
+	}
+	took, err := timeSync(dir)
+	if err != nil {
+		return finding.Fail("无法写入", "cannot be written").Show(err).
+			Cure("请创建该目录，并使其属于节点的用户（chown）。", "Make the folder, and give it to the node's user (chown).")
+	}
+	used, free, err := measureDisk(dir)
+	if err != nil {
+		return finding.Warn("剩余空间未知", "the free space is not known").Show(err).Cure("请用 df 查看。", "Look with df.")
+	}
+	percent := 100 * used / max(used+free, 1)
+	seen := fmt.Sprintf("%s, %d %% used, %d MiB free, fsync %s", dir, percent, free>>20, took.Round(time.Microsecond))
+	const zh, en = "请清理或扩容磁盘。", "Make room, or take a larger disk."
+	switch {
+	case percent >= diskFailPercent:
+		return finding.Fail("磁盘已满", "the disk is full").Show(seen).Cure(zh, en)
+	case percent >= diskWarnPercent:
+		return finding.Warn("磁盘将满", "the disk fills up").Show(seen).Cure(zh, en)
+	case took > syncSlow:
+		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Cure("请为节点配备独占的 SSD。", "Give the node an SSD of its own.")
+	}
+	return finding.Pass("可以写入", "can be written").Show(seen)
+}
+
+func timeSync(dir string) (time.Duration, error) {
+	f, err := os.CreateTemp(dir, ".check-*")
+	if err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	_, err = f.WriteString("gateway check\n")
+	err = errors.Join(err, f.Sync())
+	return time.Since(began), errors.Join(err, f.Close(), os.Remove(f.Name()))
+}

@@ -1,0 +1,255 @@
+package command
+
+// This file has the commands of the federation's office. They are those of gateway cert and gateway directory, on one
+// folder. That folder has no secret, so that it can travel to the holders of the root's keys and to the regions.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/files"
+)
+
+type officeCommands struct {
+	Key     officeKey     `cmd:"" help:"Make one key of the root: each holder does, on a machine of their own."`
+	Init    officeInit    `cmd:"" help:"Make the office's folder, its authority and the first draft."`
+	Admit   officeAdmit   `cmd:"" help:"Issue the certificates of regions, and take them into the draft."`
+	Sign    officeSign    `cmd:"" help:"Say what the draft changes, and sign it with one key of the root."`
+	Publish officePublish `cmd:"" help:"Bring the signed draft into force: in the folder, and on the topic."`
+}
+
+// Files of the office's folder, beside rootsName and directoryName.
+const (
+	authorityName = "authority.pem"
+	draftName     = "draft.json"
+	signedName    = "signed.json"
+)
+
+// Validities in days, as gateway cert and gateway directory have them by default.
+const (
+	authorityDays   = 7300
+	certificateDays = 1095
+	offerDays       = 730
+)
+
+// twoPersons is the least number of those who decide together: holders of the root's keys, security officers.
+const twoPersons = 2
+
+type officeFolder struct {
+	Office string `default:"office" placeholder:"DIR" help:"The office's folder (default: office); it has no secret."`
+}
+
+func (o officeFolder) path(name string) string { return filepath.Join(o.Office, name) }
+
+func (o officeFolder) requireOffice() error {
+	if isMissing(o.path(rootsName)) {
+		return refuseWith("%s is not the folder that gateway office init has made: name it with --office",
+			"%s 不是 gateway office init 生成的目录：请用 --office 指定", o.Office)
+	}
+	return nil
+}
+
+// previousFile is the directory in force; empty before the first.
+func (o officeFolder) previousFile() string {
+	if isMissing(o.path(directoryName)) {
+		return ""
+	}
+	return o.path(directoryName)
+}
+
+// hasSignedDraft reports whether somebody has signed the draft as it stands now.
+func (o officeFolder) hasSignedDraft() (bool, error) {
+	if isMissing(o.path(signedName)) {
+		return false, nil
+	}
+	envelope, err := (&dirSign{File: o.path(draftName)}).readEnvelope()
+	if err != nil {
+		return false, err
+	}
+	draft, err := federation.LoadDirectory(emm.New().Sum, envelope)
+	if err != nil {
+		return false, err
+	}
+	signed, err := readDirectory(o.path(signedName))
+	return err == nil && signed.Digest() == draft.Digest(), err
+}
+
+// officeRing names the key ring of the authority, or of one holder.
+type officeRing struct {
+	Keys string `required:"" placeholder:"DIR" help:"Folder of the secret key, outside the office's."`
+	kekFlags
+}
+
+func (r officeRing) unlockRing(p *Program) (ringFlags, error) {
+	if isMissing(r.Keys) {
+		return ringFlags{}, refuseWith("there is no folder %s: check --keys", "目录 %s 不存在：请核对 --keys", r.Keys)
+	}
+	kek, err := r.open(p, "Passphrase")
+	return ringFlags{Keys: r.Keys, known: kek}, err
+}
+
+func (r officeRing) makeRing(p *Program, fill func(ringFlags) error) error {
+	return fillNewFolder(r.Keys, func() error {
+		kek, err := r.openOrMake(p, "New passphrase", true, "")
+		if err != nil {
+			return err
+		}
+		return fill(ringFlags{Keys: r.Keys, known: kek})
+	})
+}
+
+type officeKey struct {
+	officeRing
+
+	Out string `required:"" placeholder:"FILE" help:"The public half, for gateway office init."`
+}
+
+// Run makes a ring with one key.
+func (c *officeKey) Run(p *Program) error {
+	return c.makeRing(p, func(ring ringFlags) error {
+		var half bytes.Buffer
+		if err := (&dirRootKey{ring}).Run(p.redirectOutput(&half)); err != nil {
+			return err
+		}
+		if err := writeNew(c.Out, half.Bytes()); err != nil {
+			return err
+		}
+		return p.print("%s: hand it to the office, and nothing else / 请仅将此文件交给联盟办公室\n", c.Out)
+	})
+}
+
+type officeInit struct {
+	officeFolder
+	officeRing
+
+	Name      string   `required:"" help:"Name of the authority that issues the regions' certificates."`
+	Roots     []string `required:"" placeholder:"FILE" help:"Public halves of the root's keys, from gateway office key."`
+	Threshold int      `default:"2" help:"How many of their holders must sign; two at least."`
+	Days      int      `default:"180" help:"Days until the first directory expires."`
+}
+
+// Run makes the office's folder and the authority's ring, or neither.
+func (c *officeInit) Run(p *Program) error {
+	if c.Threshold < twoPersons || c.Threshold > len(c.Roots) {
+		return refuseWith("nobody signs alone: --threshold is from 2 to the number of --roots, which is %d",
+			"不得单人签发：--threshold 应不小于 2，且不大于 --roots 的个数（%d）", len(c.Roots))
+	}
+	text := fmt.Appendf(nil, "threshold: %d\nroots:\n", c.Threshold)
+	for _, file := range c.Roots {
+		half, err := files.Read(file, config.FileMax)
+		if err != nil {
+			return err
+		}
+		text = fmt.Appendf(text, "%s\n", bytes.TrimRight(half, "\r\n"))
+	}
+	roots, err := parseRoots(text)
+	if err != nil || len(roots.Keys) != len(c.Roots) { // the error could quote a secret that was named by mistake
+		return refuseWith("--roots takes one file of gateway office key --out for each holder, all different",
+			"--roots 应为各持有人用 gateway office key --out 生成的文件，且互不相同")
+	}
+	err = fillNewFolder(c.Office, func() error {
+		return c.makeRing(p, func(ring ringFlags) error { return c.fillOffice(p.redirectOutput(io.Discard), ring, text) })
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(p.printFingerprint(c.path(rootsName), roots), p.print("next / 下一步: gateway office admit\n"))
+}
+
+func (c *officeInit) fillOffice(p *Program, ring ringFlags, roots []byte) error {
+	for _, step := range []interface{ Run(p *Program) error }{
+		&dirInit{Draft: c.path(draftName), Days: c.Days},
+		&certRoot{
+			ringFlags: ring, nameFlags: nameFlags{Country: "CN"}, Name: c.Name, Days: authorityDays, PathLen: 1,
+			Out: c.path(authorityName),
+		},
+		&dirTrust{draftFile: draftFile{Draft: c.path(draftName)}, Authority: []string{c.path(authorityName)}},
+	} {
+		if err := step.Run(p); err != nil {
+			return err
+		}
+	}
+	return replaceFile(c.path(rootsName), roots, publicMode)
+}
+
+type officeSign struct {
+	officeFolder
+	officeRing
+}
+
+// Run adds a signature. Those under an earlier state of the draft do not count.
+func (c *officeSign) Run(p *Program) error {
+	if err := c.requireOffice(); err != nil {
+		return err
+	}
+	if isMissing(c.path(draftName)) {
+		return refuseWith("%s has no draft: gateway office admit or gateway directory renew begins one",
+			"%s 中没有草稿：请先执行 gateway office admit 或 gateway directory renew", c.Office)
+	}
+	sign := dirSign{File: c.path(draftName), Roots: c.path(rootsName), Previous: c.previousFile(), Out: c.path(signedName)}
+	switch begun, err := c.hasSignedDraft(); {
+	case err != nil:
+		return err
+	case begun:
+		sign.File = sign.Out
+	case !isMissing(sign.Out):
+		_, _ = fmt.Fprintln(p.Stderr, "the draft has changed: all sign again / 草稿已修改，须全部重新签名")
+	}
+	var err error
+	if sign.ringFlags, err = c.unlockRing(p); err != nil {
+		return err
+	}
+	return sign.Run(p)
+}
+
+type officePublish struct {
+	officeFolder
+	kafkaFlags
+}
+
+// Run publishes the draft and removes it; without a draft, the directory in force once more.
+func (c *officePublish) Run(ctx context.Context, p *Program) error {
+	if err := c.requireOffice(); err != nil {
+		return err
+	}
+	live := c.path(directoryName)
+	publish := dirPublish{File: live, kafkaFlags: c.kafkaFlags, Roots: c.path(rootsName), To: live}
+	if isMissing(c.path(draftName)) {
+		return publish.Run(ctx, p)
+	}
+	if err := c.requireSignatures(); err != nil {
+		return err
+	}
+	publish.File = c.path(signedName)
+	if err := publish.Run(ctx, p); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(c.path(draftName)), os.Remove(c.path(signedName)))
+}
+
+func (c *officePublish) requireSignatures() error {
+	roots, err := parseFile(c.path(rootsName), config.FileMax, parseRoots)
+	if err != nil {
+		return err
+	}
+	var signers []string
+	begun, err := c.hasSignedDraft()
+	if begun {
+		signers, err = parseFile(c.path(signedName), federation.DirectoryMax, func(signed []byte) ([]string, error) {
+			return federation.DirectorySigners(checker{emm.New()}, roots, signed)
+		})
+	}
+	if err == nil && len(signers) < roots.Threshold {
+		return refuseWith("the draft as it stands has %d of %d signatures: gateway office sign",
+			"当前草稿有 %d 个签名，需要 %d 个：请执行 gateway office sign", len(signers), roots.Threshold)
+	}
+	return err
+}

@@ -1,0 +1,83 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/platformcheck"
+)
+
+// platformCall is one call of the platforms' API by hand, as for a region's first payment.
+type platformCall struct {
+	Method string `arg:"" enum:"GET,POST,PUT,PATCH" help:"${enum}"`
+	Path   string `arg:"" help:"As /v1/payments."`
+	// A body has persons in it, and the list of processes shows arguments to every user.
+	Body string `arg:"" optional:"" help:"File with the body, JSON; - is the standard input."`
+
+	URL     []string `required:"" placeholder:"URL" help:"The API of a node, or of several with commas."`
+	Key     string   `required:"" placeholder:"FILE" help:"The platform's SM2 key: PEM, DER, hex or Base64."`
+	KeyID   string   `placeholder:"ID" help:"Its registered id (default: the file's name without its ending)."`
+	CA      string   `placeholder:"FILE" help:"Authority of the node's certificate (default: the system's)."`
+	TLSCert string   `placeholder:"FILE" help:"The platform's client certificate."`
+	TLSKey  string   `placeholder:"FILE" help:"The key of that certificate."`
+}
+
+// callBodyMax is above the largest request that a gateway takes, in bytes.
+const callBodyMax = 1 << 20
+
+// Run sends the call, and again under its request id while the answer is lost or says to.
+func (c *platformCall) Run(ctx context.Context, p *Program) error {
+	gateway, err := c.openClient(p)
+	if err != nil {
+		return err
+	}
+	request := client.Request{Method: c.Method, Path: c.Path}
+	if c.Body != "" {
+		body, failed := files.ReadInput(c.Body, callBodyMax)
+		if failed != nil {
+			return failed
+		}
+		if request.Body = json.RawMessage(body); !json.Valid(body) {
+			return refuseWith("the body is no JSON: check its quotes and commas", "请求体不是 JSON：请检查引号和逗号")
+		}
+	}
+	a, err := gateway.Do(ctx, request)
+	if errors.Is(err, client.ErrUnanswered) {
+		return errors.Join(err, errors.New("the outcome is unknown: send the same call again / 结果未知，请原样重发"))
+	}
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
+		return errors.Join(err, errors.New(refused.Problem.DetailZH))
+	}
+	if err != nil {
+		return err
+	}
+	return p.print("%s\n", bytes.TrimSpace(a.Body))
+}
+
+func (c *platformCall) openClient(p *Program) (*client.Client, error) {
+	suite := emm.New()
+	_, key, err := platformcheck.ReadKey(suite, c.Key)
+	if err != nil {
+		return nil, err
+	}
+	if key == nil {
+		return nil, refuseWith("%s is a public key: name the private one", "%s 是公钥，请指定私钥", c.Key)
+	}
+	web, err := remote{CA: c.CA, TLSCert: c.TLSCert, TLSKey: c.TLSKey}.httpClient()
+	if err != nil {
+		return nil, err
+	}
+	return client.New(client.Options{
+		Nodes: c.URL, HTTP: web, Clock: p.now, Hash: func(data []byte) [32]byte { return suite.Sum(data) },
+		Sign: func(message []byte) (string, []byte, error) {
+			signature, failed := key.Sign(message)
+			return cmp.Or(c.KeyID, keyIDOf(c.Key)), signature, failed
+		},
+	})
+}

@@ -1,0 +1,139 @@
+package command
+
+// This file has the command gateway region join, which brings into the nodes' folders what other people have made.
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/operator"
+)
+
+type regionJoin struct {
+	Folder string `arg:"" help:"The folder that gateway region init has made."`
+	officeFolder
+
+	Officers []string `required:"" placeholder:"FILE" help:"Of two security officers, from gateway operators enroll."`
+}
+
+// Run looks at all nodes before it writes to one. It can be repeated with the same files.
+func (c *regionJoin) Run(p *Program) error {
+	configs, err := fs.Glob(os.DirFS(c.Folder), "*/"+configName)
+	if err != nil || len(configs) == 0 {
+		return refuseRegionFolder(c.Folder)
+	}
+	roots, d, err := c.readAnswer(p)
+	if err != nil {
+		return err
+	}
+	officers, err := c.encodeOfficers()
+	if err != nil {
+		return err
+	}
+	changes, added := folderContent{}, folderContent{directoryName: d.Signed(), "operators.json": officers}
+	for _, file := range configs {
+		if err = planJoin(changes, filepath.Join(c.Folder, file), roots, added); err != nil {
+			return err
+		}
+	}
+	for path, content := range changes {
+		if err = replaceFile(path, content, 0o600); err != nil {
+			return err
+		}
+	}
+	return errors.Join(p.printFingerprint(c.path(rootsName), roots), p.print(
+		"compare it with the office; move each node's folder to its machine; there / "+
+			"请与联盟办公室核对指纹，将各节点目录移至其主机并执行: gateway check --config %s\n", configName))
+}
+
+// readAnswer reads the office's roots and directory, which must list the keys that this region has asked for.
+func (c *regionJoin) readAnswer(p *Program) (federation.Roots, *federation.Directory, error) {
+	if c.previousFile() == "" {
+		return federation.Roots{}, nil, refuseWith("there is no %s: wait for gateway office publish, or check --office",
+			"%s 不存在：请等待 gateway office publish，或核对 --office", c.path(directoryName))
+	}
+	roots, err := parseFile(c.path(rootsName), config.FileMax, parseRoots)
+	if err != nil {
+		return roots, nil, err
+	}
+	d, err := p.readValidDirectory(c.path(directoryName), roots, true)
+	if err != nil {
+		return roots, nil, errors.Join(err, refuseWith("ask the office for both files again", "请向联盟办公室重新索取两个文件"))
+	}
+	request, err := parseFile(filepath.Join(c.Folder, requestName), draftMax, parseJSON[admissionRequest])
+	for _, k := range request.Offer.Keys {
+		if listed, _ := d.Key(request.Offer.Code, k.ID); listed.Revoked || !bytes.Equal(listed.Public, k.Public) {
+			return roots, nil, refuseWith("the directory does not list the keys of %s: have the office admit its request.json",
+				"目录未列入 %s 的密钥：请联盟办公室受理其 request.json", c.Folder)
+		}
+	}
+	return roots, d, err
+}
+
+func (c *regionJoin) encodeOfficers() ([]byte, error) {
+	var officers []admin.Enrollment
+	for _, file := range c.Officers {
+		card, err := parseFile(file, config.FileMax, parseJSON[operator.Registration])
+		if err != nil || card.Check(emm.New()) != nil {
+			return nil, errors.Join(err, refuseWith("%s is no registration: gateway operators enroll makes one",
+				"%s 不是有效的登记文件：请用 gateway operators enroll 生成", file))
+		}
+		officers = append(officers, admin.Enrollment{Registration: card, Role: operator.RoleSecurity})
+	}
+	if err := requireTwoOfficers(officers); err != nil {
+		return nil, err
+	}
+	return json.MarshalIndent(map[string]any{"officers": officers}, "", "  ")
+}
+
+func requireTwoOfficers(officers []admin.Enrollment) error {
+	names, publics := map[string]bool{}, map[string]bool{}
+	for _, o := range officers {
+		names[o.Registration.Name], publics[string(o.Registration.Public)] = true, true
+	}
+	if min(len(names), len(publics)) < max(twoPersons, len(officers)) {
+		return refuseWith("name two security officers at least, each with a name and a key of their own",
+			"请指定至少两名安全员，姓名和密钥各不相同")
+	}
+	return nil
+}
+
+// planJoin adds to changes what one node lacks. Its configuration is only appended to: somebody may have edited it.
+func planJoin(changes folderContent, file string, roots federation.Roots, added folderContent) error {
+	for name, content := range added {
+		path := filepath.Join(filepath.Dir(file), name)
+		if old, err := files.Read(path, draftMax); errors.Is(err, fs.ErrNotExist) {
+			changes[path] = content
+		} else if !bytes.Equal(old, content) {
+			return refuseWith("another %s is there, and nothing is overwritten: remove it if it is wrong",
+				"已有内容不同的 %s，不会覆盖：如其有误请先删除", path)
+		}
+	}
+	section := fmt.Appendf(nil, "\n# The federation's directory, and the keys of those who sign it.\n"+
+		"directory:\n  file: %s\n  threshold: %d\n  roots:\n", directoryName, roots.Threshold)
+	for _, k := range roots.Keys {
+		section = fmt.Appendf(section, "    - {id: %q, public: %q}\n", k.ID, base64.StdEncoding.EncodeToString(k.Public))
+	}
+	text, err := files.Read(file, config.FileMax)
+	if err != nil || bytes.Contains(text, section) {
+		return err
+	}
+	c, err := config.Read(file)
+	if c.Directory.File != "" || len(c.Directory.Roots) > 0 {
+		return refuseWith("%s has another section directory, and nothing is overwritten: remove it if it is wrong",
+			"%s 已有不同的 directory 配置，不会覆盖：如其有误请先删除", file)
+	}
+	changes[file] = append(text, section...)
+	return err
+}

@@ -1,0 +1,269 @@
+package command
+
+// This file has the command gateway status, which says on one screen how a running region is.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/finding"
+	trusted "gongji/gateway/trust"
+)
+
+type regionStatus struct {
+	remote
+
+	JSON bool `help:"Print what the node answered, and judge nothing."`
+}
+
+const (
+	statusPath    = "/admin/v1/status?core=ask"
+	memberTimeout = 10 * time.Second // longer than a node waits for its core system
+	lagMuch       = 1024             // entries: seconds of a busy region
+	backupOld     = 25 * time.Hour   // a daily backup was left out
+)
+
+// nodeStatus is a node's answer. Those of older nodes lack members of it.
+type nodeStatus struct {
+	admin.Status
+
+	Version string `json:"version"`
+	Backup  *struct {
+		At      time.Time `json:"at"`
+		StateAt time.Time `json:"state_at"`
+		Target  string    `json:"target"`
+	} `json:"backup"`
+	Members []statusMember `json:"members"`
+}
+
+type statusMember struct {
+	ID    string `json:"id"`
+	Peer  string `json:"peer"`
+	Admin string `json:"admin"`
+	Voter bool   `json:"voter"`
+}
+
+func (s *nodeStatus) isLeader() bool { return s.Log.State == "leader" }
+
+// statusPrinter is one run of gateway status.
+type statusPrinter struct {
+	findingPrinter
+
+	nodes []*nodeStatus // all that have answered
+	best  *nodeStatus   // the leader, which alone knows lag and links; else the node that was named
+}
+
+// Run prints the findings. The error is ErrRefused if one has failed.
+func (c *regionStatus) Run(ctx context.Context, p *Program) error {
+	data, err := c.doJSON(ctx, p, http.MethodGet, statusPath, nil)
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		return p.print("%s\n", bytes.TrimSpace(data))
+	}
+	first, err := parseJSON[nodeStatus](data)
+	if err != nil || first.Log.ID == "" {
+		return refuseWith("%s answers with no status: name a node's listen.admin", "%s 未返回状态：请指定节点的 listen.admin", c.Admin)
+	}
+	s := statusPrinter{findingPrinter: findingPrinter{p: p}, nodes: c.askMembers(ctx, &first), best: &first}
+	for _, n := range s.nodes {
+		if n.isLeader() && n.Log.Term >= s.best.Log.Term {
+			s.best = n
+		}
+	}
+	s.reportReadiness(ctx, c.remote)
+	s.report("leader", s.judgeLeader())
+	s.reportNodes()
+	for _, l := range s.best.Peers {
+		s.report("link", s.judgeLink(l))
+	}
+	if s.best.Core.State != "" {
+		s.report("core", judgeCore(s.best.Core))
+	}
+	s.report("backup", s.judgeBackup())
+	s.reportEnds()
+	return s.outcome()
+}
+
+// askMembers returns the answers of first and of the other members. A session holds on all nodes of a region.
+func (c *regionStatus) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	const membersMax = 15 // as the log has it
+	answers := make([]*nodeStatus, min(len(first.Members), membersMax))
+	var asking sync.WaitGroup
+	for i, m := range first.Members[:len(answers)] {
+		if m.ID == first.Log.ID || !c.maySendToken(m.Admin) {
+			continue
+		}
+		other := c.remote
+		other.Admin = m.Admin
+		other.Session, _ = c.tokenFile() // without one the first node has asked for none
+		asking.Go(func() {
+			quiet := &Program{Stdout: io.Discard, Stderr: io.Discard} // the leader tells who is away
+			s, err := fetchAnswer[nodeStatus](ctx, quiet, other, http.MethodGet, statusPath, nil)
+			if err == nil && s.Log.ID == m.ID {
+				answers[i] = &s
+			}
+		})
+	}
+	asking.Wait()
+	return append(slices.DeleteFunc(answers, func(s *nodeStatus) bool { return s == nil }), first)
+}
+
+// maySendToken lets the session travel in clear only to the host to which the user has sent it so.
+func (c *regionStatus) maySendToken(address string) bool {
+	to, err := url.Parse(address)
+	named, failed := url.Parse(c.Admin)
+	return err == nil && failed == nil &&
+		(to.Scheme == "https" || to.Scheme == named.Scheme && to.Hostname() == named.Hostname())
+}
+
+func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
+	const zh, en = "请查阅 docs/operations/health.md。", "Look it up in docs/operations/health.md."
+	type readiness struct {
+		Ready    bool     `json:"ready"`
+		Reasons  []string `json:"reasons"`
+		Warnings []string `json:"warnings"`
+	}
+	a, err := r.exchangeCall(ctx, call{method: http.MethodGet, path: "/readyz"})
+	state, unread := parseJSON[readiness](a.body)
+	if err = cmp.Or(err, unread); err != nil {
+		state.Reasons = []string{err.Error()}
+	}
+	if state.Ready {
+		s.report("ready", finding.Pass("已就绪", "ready").Show(r.Admin))
+	} else {
+		s.report("ready", finding.Fail("未就绪", "not ready").Show(strings.Join(state.Reasons, "; ")).Cure(zh, en))
+	}
+	for _, w := range state.Warnings {
+		s.report("ready", finding.Warn("节点提示", "the node warns").Show(w).Cure(zh, en))
+	}
+}
+
+func (s *statusPrinter) judgeLeader() finding.Finding {
+	switch b := s.best; {
+	case b.isLeader():
+		return finding.Pass("主节点", "leads").Show(fmt.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
+	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
+		return finding.Warn("未能询问主节点", "the leader could not be asked").Show(b.Leader).
+			Cure("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only it knows the lag, and who answers: name it with --admin.")
+	}
+	return finding.Fail("没有主节点", "there is no leader").
+		Cure("请启动过半数节点，并检查节点间网络。", "Start a majority of the nodes, and check the network between them.")
+}
+
+func (s *statusPrinter) reportNodes() {
+	members := s.best.Members
+	if len(members) == 0 {
+		for _, id := range s.best.Log.Peers {
+			members = append(members, statusMember{ID: id, Voter: true})
+		}
+	}
+	for _, m := range members {
+		s.report("node", s.judgeNode(m))
+	}
+}
+
+func (s *statusPrinter) judgeNode(m statusMember) finding.Finding {
+	seen, refused := strings.TrimSpace(m.ID+" "+m.Peer), ""
+	at := slices.IndexFunc(s.nodes, func(n *nodeStatus) bool { return n.Log.ID == m.ID })
+	if at >= 0 {
+		n := s.nodes[at]
+		seen += fmt.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
+		refused = n.Log.Refused
+	}
+	lag, heard := s.best.Log.Lag[m.ID]
+	if heard {
+		seen += fmt.Sprint(", lag ", lag)
+	}
+	const zh, en = "请查看其进程、日志和网络。", "Look at its process, its log and the network."
+	switch {
+	case refused != "":
+		return finding.Warn("拒绝担任主节点", "refuses to lead").Show(seen+", "+refused).Cure(zh, en)
+	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
+		return finding.Warn("未应答主节点", "does not answer the leader").Show(seen).Cure(zh, en)
+	case lag > lagMuch:
+		return finding.Warn("严重滞后", "is far behind").Show(seen).Cure(zh, en)
+	case !m.Voter:
+		return finding.Warn("尚无表决权", "has no vote yet").Show(seen).Cure(zh, en)
+	case at < 0 && !heard:
+		return finding.Warn("状态未知", "not known here").Show(seen)
+	}
+	return finding.Pass("运行中", "runs").Show(seen)
+}
+
+func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
+	seen := fmt.Sprintf("%s, %d waiting", l.Region, l.Waiting)
+	switch {
+	case l.Stopped != "":
+		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
+			Cure("请执行 gateway links list，并查阅 docs/operations/backup.md。", "See gateway links list, docs/operations/backup.md.")
+	case !s.best.isLeader():
+		return finding.Warn("是否连通未知", "not known here whether it answers").Show(seen)
+	case !l.Reachable:
+		return finding.Warn("无法连通", "unreachable").Show(seen).
+			Cure("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check; if that is well, call that region.")
+	}
+	return finding.Pass("连通", "reachable").Show(seen)
+}
+
+func judgeCore(c admin.Core) finding.Finding {
+	if c.State != admin.CoreAnswers {
+		return failCore(c.Cause)
+	}
+	return finding.Pass("应答正常", "answers").Show(c.Kind)
+}
+
+func failCore(cause any) finding.Finding {
+	return finding.Fail("核心系统不可用", "the core system cannot be used").Show(cause).Cure(
+		"请核对 adapter 配置及该系统是否运行；新数据库须先执行 gateway core migrate。",
+		"Check the section adapter, and that the system runs; a new database needs gateway core migrate.")
+}
+
+// judgeBackup judges the backup with the newest state that any node knows of.
+func (s *statusPrinter) judgeBackup() finding.Finding {
+	const zh, en = "请定时执行 gateway backup。", "Run gateway backup by a timer."
+	last := s.best.Backup
+	for _, n := range s.nodes {
+		if n.Backup != nil && (last == nil || n.Backup.StateAt.After(last.StateAt)) {
+			last = n.Backup
+		}
+	}
+	if last == nil {
+		return finding.Warn("没有已知的备份", "no backup is known").Cure(zh, en)
+	}
+	seen := fmt.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
+		s.p.now().Sub(last.StateAt).Round(time.Second), last.Target)
+	if s.p.now().Sub(last.At) > backupOld {
+		return finding.Warn("最近的备份已过旧", "the last backup is old").Show(seen).Cure(zh, en)
+	}
+	return finding.Pass("最近的备份", "the last backup").Show(seen)
+}
+
+// reportEnds reports what ends soon, or else what ends first.
+func (s *statusPrinter) reportEnds() {
+	if d := s.best.Directory; d.Version > 0 { // without one the node is not ready, and says so
+		s.reportDirectoryEnd(d.Version, d.Expires)
+	}
+	for i, e := range s.best.Expiries {
+		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, renewKeyZH, renewKeyEN)
+		if f.Verdict == finding.Failed && e.Kind == string(trusted.KindList) { // an overdue list stops nothing
+			f.Verdict = finding.Warning
+		}
+		if i == 0 || f.Verdict != finding.Good {
+			s.report("ends", f)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package admin
+
+// This file tries the core system and the operators' file, for the status and for a check before a node's start.
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"gongji/adapters"
+	"gongji/crypto"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+)
+
+// probeTimeout lets one attempt of an adapter end, and keeps a status from hanging with the core system.
+const probeTimeout = 6 * time.Second
+
+// ProbeCore asks a core system for a hold that was never placed, which changes nothing.
+func ProbeCore(ctx context.Context, c config.Adapter, core adapters.Core) admin.Core {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err := core.Status(ctx, "gongji-probe")
+	if err == nil && c.Kind == config.AdapterREST && !c.REST.NativeHolds {
+		// Only the database of the holds has answered so far. No area has this number, and a refusal is an answer.
+		_, err = core.Person(ctx, adapters.Person{IDType: "01", Number: "000000190001010000", Name: "测试"})
+		if adapters.ReasonOf(err) != "" {
+			err = nil
+		}
+	}
+	if err != nil {
+		return admin.Core{Kind: c.Kind, State: admin.CoreAway, Cause: err.Error()}
+	}
+	return admin.Core{Kind: c.Kind, State: admin.CoreAnswers}
+}
+
+// describeCore calls a core system only when asked to: programs poll the status, and must not load it or wait for it.
+func (s *Server) describeCore(q *http.Request) admin.Core {
+	switch {
+	case s.Exchange.Core == nil:
+		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
+	case q.URL.Query().Get("core") == "ask":
+		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core)
+	}
+	return admin.Core{Kind: s.Config.Adapter.Kind}
+}
+
+// ReadOfficers reads the operators' file as a node does at its start.
+func ReadOfficers(c config.Config, suite crypto.Suite) ([]admin.Enrollment, error) {
+	return (&Server{Deps: Deps{Config: c, Suite: suite}}).readOfficers()
+}
