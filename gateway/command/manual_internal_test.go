@@ -48,7 +48,7 @@ func TestTypedCommands(t *testing.T) {
 func commandLines(text string) [][]string {
 	text = regexp.MustCompile(`\\\n\s*`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`\$\([^)]*\)`).ReplaceAllString(text, "1")
-	call := regexp.MustCompile(`(?m)(?:^|[;({])\s*(?:\./)?gateway ([^|;&>)\n]*)`)
+	call := regexp.MustCompile(`(?m)(?:^|[;({])\s*(?:\./)?gateway ([^|;&<>)\n]*)`)
 	var lines [][]string
 	for _, m := range call.FindAllStringSubmatch(text, -1) {
 		lines = append(lines, splitWords(m[1]))

@@ -1,0 +1,296 @@
+package command_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"gongji/gateway/command"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/files"
+	"gongji/internal/freeport"
+)
+
+// trial is a folder in which commands are typed; @ stands for it.
+type trial struct {
+	t     *testing.T
+	dir   string
+	ahead time.Duration // of the commands' clock
+}
+
+const (
+	asAuthority = " --office @office --keys @authority --kek-file @authority.kek"
+	publishLine = "office publish --office @office"
+	joinLine    = "region join @110000 --office @office --officers @chen.card,@lin.card"
+)
+
+func signAs(who string) string {
+	return fmt.Sprintf("office sign --office @office --keys @%s --kek-file @%[1]s.kek", who)
+}
+
+// newTrial makes an office whose root is held by a and b.
+func newTrial(t *testing.T) *trial {
+	t.Helper()
+	r := &trial{t: t, dir: t.TempDir()}
+	for _, who := range []string{"a", "b", "stranger"} {
+		r.must(fmt.Sprintf("office key --keys @%s --kek-file @%[1]s.kek --out @%[1]s.root", who))
+	}
+	r.must("office init --name Trial --roots @a.root,@b.root" + asAuthority)
+	return r
+}
+
+func (r *trial) path(name string) string { return filepath.Join(r.dir, name) }
+
+func (r *trial) check(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// want types a line, and looks for patterns in all that it says.
+func (r *trial) want(line string, patterns ...string) (string, error) {
+	r.t.Helper()
+	var out strings.Builder
+	p := command.Program{Stdout: &out, Stderr: &out, Now: func() time.Time { return time.Now().Add(r.ahead) }}
+	err := p.Run(r.t.Context(), strings.Fields(strings.ReplaceAll(line, "@", r.dir+"/")))
+	said := fmt.Sprint(out.String(), err)
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(said) {
+			r.t.Errorf("%s: no %s in:\n%s", line, pattern, said)
+		}
+	}
+	return said, err
+}
+
+func (r *trial) must(line string, patterns ...string) string {
+	r.t.Helper()
+	said, err := r.want(line, patterns...)
+	if err != nil {
+		r.t.Fatalf("%s: %s", line, said)
+	}
+	return said
+}
+
+func (r *trial) mustRefuse(line string, patterns ...string) {
+	r.t.Helper()
+	if said, err := r.want(line, patterns...); err == nil {
+		r.t.Errorf("%s was not refused: %s", line, said)
+	}
+}
+
+func (r *trial) write(name, text string) {
+	r.t.Helper()
+	r.check(os.WriteFile(r.path(name), []byte(text), 0o600))
+}
+
+// copyChanged copies a file with one replacement.
+func (r *trial) copyChanged(from, to, old, replaced string) {
+	r.t.Helper()
+	text, err := os.ReadFile(r.path(from))
+	if err != nil || !strings.Contains(string(text), old) {
+		r.t.Fatalf("%s has no %s: %v", from, old, err)
+	}
+	r.write(to, strings.Replace(string(text), old, replaced, 1))
+}
+
+// initRegion makes a region that is never started, and returns the fingerprint of its request.
+func (r *trial) initRegion(code string) string {
+	r.t.Helper()
+	said := r.must(fmt.Sprintf("region init %s --name R%[1]s --nodes n1 --brokers k.example:1 --out @%[1]s", code), "指纹 ")
+	return regexp.MustCompile(`指纹 \S+`).FindString(said)
+}
+
+// TestOfficeTakesTwo: nothing comes into force that two holders have not signed as it stands.
+func TestOfficeTakesTwo(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	r.mustRefuse("office init --name T --roots @a.root,@b.root"+asAuthority, "nothing is overwritten")
+	r.mustRefuse("office init --name T --roots @a.root,@a.root"+asAuthority, "all different")
+	r.mustRefuse("office init --name T --roots @a.root,@b.root --threshold 1"+asAuthority, "nobody signs alone")
+	r.mustRefuse("office key --keys @a --kek-file @a.kek --out @new.root", "nothing is overwritten")
+	admit := func(code string) string {
+		return fmt.Sprintf("office admit @%s/request.json --region %[1]s --with all", code) + asAuthority
+	}
+	r.must(admit("110000"), r.initRegion("110000"))
+	r.mustRefuse(admit("110000"), "member already")
+	r.mustRefuse("office admit @110000/request.json --region 310000"+asAuthority, "check --region")
+	r.copyChanged("110000/request.json", "changed.json", `"110000"`, `"310000"`)
+	r.mustRefuse("office admit @changed.json --region 310000"+asAuthority, "send it again")
+	r.mustRefuse(signAs("stranger"), "none of the roots")
+	r.must(signAs("a"))
+	_, _ = r.want(signAs("a"))
+	r.mustRefuse(publishLine, "1 of 2")
+	r.must(signAs("b"), "2 of 2")
+	r.must(admit("310000"), r.initRegion("310000"))
+	r.mustRefuse(publishLine, "0 of 2")
+	r.must(signAs("b"), "all sign again", "1 of 2")
+	r.must(signAs("a"))
+	r.must(publishLine, "version 1")
+	r.must(publishLine, "version 1")
+
+	r.must(admit("350100"), r.initRegion("350100"))
+	r.mustRefuse(strings.Replace(joinLine, "110000", "350100", 1), "does not list the keys")
+	r.must(signAs("a"), "3 members, 3 pairs")
+	r.must(signAs("b"))
+	r.must(publishLine, "version 2")
+}
+
+// TestRegionInit: nodes on hosts of their own get TLS on all listeners, and a platform cannot pass for one of them.
+func TestRegionInit(t *testing.T) {
+	t.Parallel()
+	r := &trial{t: t, dir: t.TempDir()}
+	const line = "region init 110000 --name 北京市 --out @r --brokers k.example:9093 --nodes "
+	for nodes, want := range map[string]string{
+		"a,a": "each id once", "../a": "write ID", "a=h:1": "--port", "a,b=127.0.0.1": "loopback",
+		"a --port 65535": "listen.admin", "a --user u": "password_file", "a --platform @none": "cannot be read",
+	} {
+		r.mustRefuse(line+nodes, want)
+	}
+	r.must(line + "bj1,bj2=192.0.2.2,bj3=2001:db8::3") // so the refusals have left nothing
+	r.mustRefuse(line+"bj1", "nothing is overwritten")
+	r.must("region cert @r hospital --platform --out @r/hospital")
+	verify := func(pair, ca, host string) error {
+		c, err := tls.LoadX509KeyPair(r.path(pair+".crt"), r.path(pair+".key"))
+		r.check(err)
+		o := x509.VerifyOptions{DNSName: host, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+		o.Roots, err = files.ReadCertPool(r.path("r/bj1/" + ca))
+		r.check(err)
+		_, err = c.Leaf.Verify(o)
+		return err
+	}
+	c, err := config.Read(r.path("r/bj1/gateway.yaml"))
+	r.check(err)
+	for id, host := range map[string]string{"bj1": "bj1", "bj2": "192.0.2.2", "bj3": "2001:db8::3"} {
+		r.check(verify("r/"+id+"/node", c.TLS.CAFile, host))
+	}
+	r.check(verify("r/hospital/client", c.APITLS.ClientCAFile, ""))
+	if verify("r/hospital/client", c.TLS.CAFile, "") == nil {
+		t.Error("a platform passes for a node")
+	}
+	r.check(filepath.Walk(r.path("r"), func(path string, info fs.FileInfo, err error) error {
+		if err == nil && info.Mode()&0o077 != 0 {
+			t.Errorf("%s is open to others", path)
+		}
+		return err
+	}))
+}
+
+// joinRegion brings 110000 as far as its check, with brokers that ask for a login and rights.
+func (r *trial) joinRegion() {
+	r.t.Helper()
+	brokers, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.EnableACLs(),
+		kfake.Superuser("PLAIN", "admin", "the first passphrase"), kfake.User("PLAIN", "bj", "the second passphrase"))
+	r.check(err)
+	r.t.Cleanup(brokers.Close)
+	r.write("one", "the first passphrase")
+	r.write("two", "the second passphrase")
+	for _, who := range []string{"chen", "lin"} {
+		r.must(fmt.Sprintf("operators enroll --name %s --key @%[1]s --out @%[1]s.card", who) +
+			" --key-passphrase @one --passphrase-file @two")
+	}
+	r.must(fmt.Sprintf("region init 110000 --name B --nodes n1=127.0.0.1 --port %d --brokers %s", freeport.Base(r.t),
+		brokers.ListenAddrs()[0]) + " --user bj --password-file @two --out @110000")
+	r.mustRefuse("check --config @110000/n1/gateway.yaml", "Run gateway region join")
+	r.initRegion("310000")
+	r.must("office admit @110000/request.json @310000/request.json --region 110000,310000 --with all" + asAuthority)
+	r.must(signAs("a"))
+	r.must(signAs("b"))
+	r.mustRefuse(joinLine, "wait for gateway office publish")
+	r.must(publishLine)
+	r.mustRefuse(strings.Replace(joinLine, "@lin", "@chen", 1), "two security officers")
+	r.must(joinLine)
+	r.must(joinLine)
+	r.mustRefuse("region join @110000 --office @office --officers @lin.card,@chen.card", "nothing is overwritten")
+}
+
+// TestNodeCheck: each mistake of an operator is found, and has a cure.
+func TestNodeCheck(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	r.joinRegion()
+	const good = " --config @110000/n1/gateway.yaml"
+	r.mustRefuse("check"+good, `FAIL +kafka.*right\n.*gongji.directory.*kafka needs`)
+	r.must("kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good)
+	// Not must: the disk of this machine may be full.
+	_, _ = r.want("check"+good, "ok +files", "ok +tls", "ok +directory", "ok +keys", "ok +officers",
+		"ok +kafka", "ok +core")
+
+	r.must("region cert @110000 n1 --host 192.0.2.1 --out @moved")
+	r.write("open", "the second passphrase")
+	r.check(os.Chmod(r.path("open"), 0o640))
+	r.write("rules.yaml", builtInRules(t, "310000", "", ""))
+	r.copyChanged("110000/n1/operators.json", "operators.json", `"lin"`, `"liu"`)
+	core := httptest.NewServer(http.NotFoundHandler())
+	defer core.Close()
+	for _, c := range [][3]string{
+		{"node_id:", "node:", "config"},
+		{"kafka-password", "../../open", "files .*open to others"},
+		{"kafka-password", "../../one", "kafka .*password"},
+		{"node.crt, key_file: node.key", "../../moved/node.crt, key_file: ../../moved/node.key", "tls .*not 127.0.0.1"},
+		{"ca_file: ca.crt", "ca_file: platforms-ca.crt", "tls .*unknown authority"},
+		{"\nkeys:", "\napi_tls: {cert_file: node.crt, key_file: node.key, client_ca_file: ca.crt}\nkeys:", "api_tls .*pass"},
+		{"kek_file: kek", "kek_file: ../../a.kek", "keys .*cannot be used"},
+		{"keys, kek_file: kek", "../../310000/n1/keys, kek_file: ../../310000/n1/kek", "keys .*not those"},
+		{`{id: "sign-`, `{id: "other-`, "directory"},
+		{"file: operators.json", "file: ../../operators.json", "officers"},
+		{`rules_file: ""`, "rules_file: ../../rules.yaml", "rules .*310000"},
+		{"kind: embedded", "kind: rest\n  rest: {attempts: 1, url: '" + core.URL + "'}", "core"},
+		{`data_dir: "data"`, "data_dir: kek/data", "disk .*cannot be written"},
+	} {
+		r.copyChanged("110000/n1/gateway.yaml", "110000/n1/wrong.yaml", c[0], c[1])
+		r.mustRefuse("check --config @110000/n1/wrong.yaml", "FAIL +"+c[2]+".*\n +→")
+	}
+	r.ahead = -24 * time.Hour
+	r.mustRefuse("check"+good, "FAIL +clock")
+	r.ahead = 720 * 24 * time.Hour
+	r.mustRefuse("check"+good, "warn +tls .*ends soon", "FAIL +directory")
+}
+
+// serveStatus is a node that tells a status to the session "token".
+func serveStatus(t *testing.T, status string) string {
+	t.Helper()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if q.URL.Path == "/readyz" {
+			_, _ = fmt.Fprint(w, `{"ready":true,"warnings":["a quota"]}`)
+		} else if q.Header.Get("Authorization") == "Bearer token" {
+			_, _ = fmt.Fprint(w, status)
+		}
+	}))
+	t.Cleanup(node.Close)
+	return node.URL
+}
+
+// TestRegionStatus: asked at a follower, the status tells what the leader knows, and guesses nothing without it.
+func TestRegionStatus(t *testing.T) {
+	t.Parallel()
+	r := &trial{t: t, dir: t.TempDir()}
+	r.write("session", "token")
+	day := func(n int) string { return time.Now().AddDate(0, 0, n).Format(time.RFC3339) }
+	leader := serveStatus(t, `{"version":"v2","log":{"id":"a","state":"leader","lag":{"b":7},"peers":["a","b","c"]},
+		"core":{"kind":"rest","state":"away","cause":"timeout"},"expiries":[{"name":"k1","not_after":"`+day(9)+`"}],
+		"peers":[{"region":"310000","reachable":true},{"region":"350100","stopped":"restored"},{"region":"440100"}]}`)
+	follower := func(lead, address string) string {
+		return "status --session @session --admin " + serveStatus(t, `{"version":"v1","leader":"`+lead+`",
+			"log":{"id":"b","state":"follower"},"core":{"kind":"rest","state":"answers"},"peers":[{"region":"310000"}],
+			"backup":{"at":"`+day(-2)+`","state_at":"`+day(-2)+`","target":"there"},
+			"members":[{"id":"a","voter":true,"admin":"`+address+`"},{"id":"b","voter":true}]}`)
+	}
+	r.mustRefuse(follower("a", leader), "ok +leader .*: a", "ok +node .*a, leader, version v2", "version v1.*lag 7",
+		"does not answer the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
+		"FAIL +core .*timeout", "warn +backup .*there", "ends soon.*k1", "warn +ready .*a quota")
+	otherHost := strings.Replace(leader, "127.0.0.1", "localhost", 1) // gets no token in clear
+	r.must(follower("a", otherHost), "could not be asked: a", "link .*not known")
+	r.mustRefuse(follower("", ""), "FAIL +leader")
+}
