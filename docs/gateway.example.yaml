@@ -125,6 +125,7 @@ tuning:                     # sizes; there is no switch for fsync
   segment_bytes: 67108864   # of one file of the log, preallocated
   memtable_bytes: 67108864  # of the state store, which has two
   cache_bytes: 134217728    # of the state store, beside its memtables
+  disk_reserve_mib: 2048    # a disk with more free is not full, even at 95 %; 0 is 2048 too
   linger: 2ms               # the leader waits so long for more commands when busy
   entries_in_flight: 64     # to one follower, not yet answered
   gc_percent: 400           # of the Go runtime

@@ -60,6 +60,9 @@ type Config struct {
 	// for client certificates. Both nil means plain streams, which only a simulation may use.
 	TLSServer *tls.Config
 	TLSClient *tls.Config
+	// RenewTLSClient returns what replaces a TLSClient for the next stream, as GetConfigForClient does for a server. Nil
+	// means that it never changes.
+	RenewTLSClient func() *tls.Config
 	// Clock is the wall clock that stamps are taken from. Nil means time.Now.
 	Clock func() time.Time
 
@@ -106,7 +109,7 @@ type Tuning struct {
 	LogCache         int // entries kept in memory to send to followers, since raft-wal reads from disk. 64
 
 	// DiskLimit is how long a write of the log may be under way before the leader gives
-	// its leadership away; after three times as long the node stops. 5s
+	// its leadership away. 5s
 	DiskLimit time.Duration
 	// ScrubInterval is the time between two searches of all files of the node for damage. 1h
 	ScrubInterval time.Duration
@@ -114,15 +117,16 @@ type Tuning struct {
 	// LagAlarm is how many entries a follower may be behind before it counts as stuck when
 	// it makes no progress for ten seconds. 1024
 	LagAlarm uint64
+	// DiskReserve: a disk with more free bytes is not full, even if 95 % of it are used. 2 GiB
+	DiskReserve uint64
 }
 
 const (
-	lingerMax         = 10 * time.Millisecond
-	segmentMin        = 64 << 10
-	inFlightMax       = 64
-	peersMax          = 15 // members of one group; more only cost latency
-	maxAppendEntries  = 1024
-	diskLimitMultiple = 3 // a write under way for this many DiskLimits stops the node
+	lingerMax        = 10 * time.Millisecond
+	segmentMin       = 64 << 10
+	inFlightMax      = 64
+	peersMax         = 15 // members of one group; more only cost latency
+	maxAppendEntries = 1024
 )
 
 // withDefaults returns t with its zero fields filled in.
@@ -144,6 +148,7 @@ func (t Tuning) withDefaults() Tuning {
 	t.MaxAppendEntries = cmp.Or(t.MaxAppendEntries, 32)
 	t.LogCache = cmp.Or(t.LogCache, 64)
 	t.DiskLimit = cmp.Or(t.DiskLimit, 5*time.Second)
+	t.DiskReserve = cmp.Or(t.DiskReserve, 2<<30)
 	t.LagAlarm = cmp.Or(t.LagAlarm, 1024)
 	t.ScrubInterval = cmp.Or(t.ScrubInterval, time.Hour)
 	t.ScrubRate = cmp.Or(t.ScrubRate, 16<<20)

@@ -26,7 +26,7 @@ var (
 	// ErrUndecodable: a committed entry could not be decoded or applied. It is never
 	// skipped: the node stops before it, with the state of the entry before.
 	ErrUndecodable = errors.New("raftlog: committed entry cannot be applied")
-	// ErrDisk: a write of the log failed, or was under way for too long.
+	// ErrDisk: a write of the log failed, or one was still under way when the node had to stop.
 	ErrDisk = errors.New("raftlog: log disk failed")
 	// ErrSnapshot: a snapshot does not hold what its name says, or could not be unpacked.
 	ErrSnapshot = errors.New("raftlog: snapshot is not usable")
@@ -43,6 +43,10 @@ var (
 	errFrame     = errors.New("raftlog: malformed frame")
 	// errDamaged: a file does not hold what was written to it. The node ends raft and repairs its files.
 	errDamaged = errors.New("raftlog: the disk is damaged")
+	// errDisagrees: raft remembers another end of the log than the disk has. The node starts raft again, which reads it.
+	errDisagrees = errors.New("raftlog: the log disagrees with raft")
+	errNoRoom    = fmt.Errorf("%w: the disk is full: make room and start again, nothing is lost"+
+		" / 磁盘已满：请腾出空间后重新启动，数据未丢失", ErrDisk)
 	// errNoOtherMember: there is no other member to repair from.
 	errNoOtherMember = fmt.Errorf("%w: no other member has what is damaged; restore the backup on a new disk", ErrDisk)
 	// errForgotten: both copies of the log's metadata are damaged, and with them raft's term and vote.
@@ -51,6 +55,11 @@ var (
 	errLaterVersion = errors.New("raftlog: written by a later version")
 	errNoSuchMember = errors.New("raftlog: no such member")
 )
+
+// callsForRestart says whether a node that ends raft for this reason starts it again by itself.
+func callsForRestart(err error) bool {
+	return (errors.Is(err, errDamaged) || errors.Is(err, errDisagrees)) && !errors.Is(err, ErrDisk)
+}
 
 // recoverAs is deferred around a library that panics on damaged input. It sets *err to the error of the format, with
 // the panic's value behind it.

@@ -120,7 +120,7 @@ func TestHungDiskOfLeader(t *testing.T) {
 	})
 }
 
-// TestDeadDisk: a log that hangs for ever ends the node, and the others go on.
+// TestDeadDisk: the others go on without a node whose log hangs for ever, and it can be stopped.
 func TestDeadDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, disks := hangGroup(t)
@@ -129,11 +129,13 @@ func TestDeadDisk(t *testing.T) {
 		r.Do(first, "add n 1")
 		disks[first].setHang(true)
 		go func() { _, _ = r.Log(first).Propose(context.Background(), []byte("add n 1")) }()
-		if err := r.Ended(first); !errors.Is(err, raftlog.ErrDisk) {
+		r.Until("another leads", func() bool { return r.Leader() != first })
+		if err := r.Stop(first); err != nil {
 			t.Errorf("node ended with %v", err)
 		}
 		r.Do((first+1)%3, "add n 5")
 		disks[first].setHang(false) // lets the goroutines go that were left behind
+		synctest.Wait()
 		r.Run(first)
 		r.Same()
 	})

@@ -33,6 +33,7 @@ type fsm struct {
 	metrics           *metrics
 	logger            *slog.Logger
 	onFailure         func(error)
+	onRepeat          func()        // told when the same snapshot came again
 	nextCheckpointDir func() string // names a folder for the next checkpoint
 
 	raftIndex uint64 // last index that raft has handed over; less than the state's while raft replays after a start
@@ -205,7 +206,8 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.metrics.installs.Inc()
 	if f.lastSnap == m.index {
 		f.metrics.reinstalls.Inc()
-		f.logger.Error("the same snapshot came again: this node makes no progress; restart it, else wipe and rejoin",
+		f.onRepeat()
+		f.logger.Error("the same snapshot came again: if that goes on after a restart, wipe this node and rejoin",
 			slog.Uint64("index", m.index))
 	}
 	f.lastSnap = m.index

@@ -17,7 +17,7 @@ import (
 const (
 	refusedClockOff  = "clock_off"  // its clock does not agree with a majority's; ends by itself
 	refusedClockJump = "clock_jump" // its clock jumped; ends by AcknowledgeClock
-	refusedDiskSlow  = "disk_slow"  // a write of the log takes too long; ends with the write
+	RefusedDiskSlow  = "disk_slow"  // a write of the log takes too long; ends with the write
 )
 
 // Reasons in Status.Refused of a node whose disk has damaged the log or the state. They end when the other members
@@ -172,7 +172,7 @@ func (n *Node) publishLeadershipLocked() {
 
 // refusalLocked returns the first reason not to lead, empty if there is none. n.mu is held.
 func (n *Node) refusalLocked() string {
-	for _, reason := range []string{RefusedLog, RefusedState, refusedClockJump, refusedClockOff, refusedDiskSlow} {
+	for _, reason := range []string{RefusedLog, RefusedState, refusedClockJump, refusedClockOff, RefusedDiskSlow} {
 		if n.refused[reason] {
 			return reason
 		}

@@ -24,9 +24,9 @@ import (
 // disk hangs would keep its leadership for ever, and nothing would be committed. Here another
 // goroutine does the writes, and raft gets an error when one takes longer than the limit: a
 // leader then steps down, a follower rejects the entries. If the late write succeeds after all,
-// its entries are removed again, since raft takes them for not written, and the node goes on. If
-// it fails, or takes three times the limit, the node stops: only reading the log anew at the next
-// start can tell what a failed write left on the disk.
+// its entries are removed again, since raft takes them for not written, and the node goes on,
+// however long that took: no restart makes a disk answer. If it fails the node stops: only reading
+// the log anew at the next start can tell what a failed write left on the disk.
 type logStore struct {
 	logConfig
 
@@ -43,6 +43,7 @@ type logStore struct {
 
 	mu        sync.Mutex
 	lateWrite bool  // a write is under way that raft does not wait for any more
+	overdue   int   // writes that are under way for longer than the limit, those of term and vote too
 	failure   error // a write failed
 }
 
@@ -55,7 +56,7 @@ var (
 // logWrite is one change of the log.
 type logWrite struct {
 	do       func() error
-	undo     func() error // nil: cannot be undone
+	undo     func() error // after it was late; nil: it stays
 	result   chan error   // buffered
 	answered bool         // raft has its answer
 }
@@ -69,6 +70,8 @@ type logConfig struct {
 	metrics   *metrics
 	onSlow    func(bool)  // told true when a write exceeds the limit, false when it has ended
 	onFailure func(error) // told of an error after which the log cannot go on
+	// patientStart lifts the limit until raft runs: nobody has to step down yet, and the start would fail.
+	patientStart bool
 }
 
 // openLog opens the log in its folder, which exists. Writes only work once run has been started.
@@ -132,27 +135,38 @@ func (s *logStore) close() error {
 	}
 }
 
-// watchWrite stops the node unless the timer is stopped in time.
-func (s *logStore) watchWrite() *time.Timer {
-	return time.AfterFunc(diskLimitMultiple*s.diskLimit, func() {
-		s.recordFailure(fmt.Errorf("%w: %w", ErrDisk, errDiskSlow))
-	})
+// countOverdueLocked counts a write that exceeds the limit, or its end. onSlow is told under the lock, so that the news
+// of an end cannot overtake that of its beginning.
+func (s *logStore) countOverdueLocked(change int) {
+	s.overdue += change
+	s.onSlow(s.overdue > 0)
+}
+
+// watchWrite counts a write as overdue from the limit on, until the result is called.
+func (s *logStore) watchWrite() func() {
+	count := func(change int) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.countOverdueLocked(change)
+	}
+	timer := time.AfterFunc(s.diskLimit, func() { count(1) })
+	return func() {
+		if !timer.Stop() {
+			count(-1)
+		}
+	}
 }
 
 func (s *logStore) carryOutWrite(w *logWrite) {
-	start, stuck := time.Now(), s.watchWrite()
+	start := time.Now()
 	err := w.do()
 	s.mu.Lock()
 	late := w.answered
 	w.answered = true
 	s.mu.Unlock()
-	if err == nil && late { // raft was told that it had failed
-		err = fmt.Errorf("%w, and it cannot be undone", errDiskSlow)
-		if w.undo != nil {
-			err = w.undo()
-		}
+	if err == nil && late && w.undo != nil { // raft was told that it had failed
+		err = w.undo()
 	}
-	stuck.Stop()
 	s.metrics.logWrite.Observe(time.Since(start).Seconds())
 	if err != nil {
 		s.recordFailure(fmt.Errorf("%w: %w", ErrDisk, err))
@@ -162,11 +176,9 @@ func (s *logStore) carryOutWrite(w *logWrite) {
 		return
 	}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.lateWrite = false
-	s.mu.Unlock()
-	if err == nil {
-		s.onSlow(false)
-	}
+	s.countOverdueLocked(-1)
 }
 
 // isSlow says whether a write is under way that raft does not wait for any more.
@@ -202,6 +214,9 @@ func (s *logStore) submitWrite(w *logWrite) error {
 	w.result = make(chan error, 1)
 	timer := time.NewTimer(s.diskLimit)
 	defer timer.Stop()
+	if s.patientStart && !s.running.Load() {
+		timer.Stop()
+	}
 	select {
 	case s.writes <- w:
 	case <-s.done:
@@ -225,8 +240,8 @@ func (s *logStore) stopWaiting(w *logWrite) error {
 		return <-w.result
 	}
 	w.answered, s.lateWrite = true, true
+	s.countOverdueLocked(1)
 	s.mu.Unlock()
-	s.onSlow(true)
 	return errDiskSlow
 }
 
@@ -245,7 +260,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	} else if s.endRemoved.Load() {
 		// raft takes a removed end for still there until the next append. If that fails, raft would later read an entry
 		// that is gone, and panic. So it starts again, and learns where the log ends.
-		s.onFailure(fmt.Errorf("%w: no entry came in the place of those removed", errDamaged))
+		s.onFailure(fmt.Errorf("%w: no entry came in the place of those removed", errDisagrees))
 	}
 	return err
 }
@@ -273,11 +288,14 @@ func (s *logStore) DeleteRange(lo, hi uint64) error {
 	w := &logWrite{do: func() error { return s.deleteEntries(lo, hi) }}
 	if hi < last {
 		// Whether old entries are still there makes no difference to raft, so a late removal is no failure.
-		w.undo = func() error { return nil }
 		return s.submitWrite(w)
 	}
-	if err = s.submitWrite(w); err == nil {
+	err = s.submitWrite(w)
+	if err == nil {
 		s.endRemoved.Store(true)
+	} else if errors.Is(err, errDiskSlow) {
+		// raft goes on as if the end were still there, or, after a snapshot, as if it were gone. Neither is known.
+		s.onFailure(fmt.Errorf("%w: the removal of its end is late", errDisagrees))
 	}
 	return err
 }
@@ -364,9 +382,9 @@ const raftTermKey = "CurrentTerm"
 
 // Set keeps a value of raft's, durably.
 func (s *logStore) Set(key, value []byte) error {
-	stuck := s.watchWrite()
+	endWatch := s.watchWrite()
 	err := s.meta.SetStable(key, value)
-	stuck.Stop()
+	endWatch()
 	if err == nil {
 		return nil
 	}

@@ -17,6 +17,10 @@ type metrics struct {
 	checkpoint prometheus.Histogram
 	installs   prometheus.Counter
 	reinstalls prometheus.Counter
+	restarts   prometheus.Counter
+	diskFree   prometheus.Gauge
+	diskUsed   prometheus.Gauge
+	diskFull   prometheus.Gauge
 	waiting    prometheus.Gauge
 	leader     prometheus.Gauge
 	offset     prometheus.Gauge
@@ -59,10 +63,14 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			"Snapshots received from another node. Growing steadily means a follower that cannot keep up."),
 		reinstalls: counter("snapshots_repeated_total",
 			"Snapshots received again at the same index: this node makes no progress and needs a restart or a wipe."),
-		waiting: gauge("commands_waiting", "Commands taken by this leader and not yet answered."),
-		leader:  gauge("leader", "1 while this node leads and serves."),
-		offset:  gauge("clock_offset_seconds", "This node's clock against the median of its group."),
-		lag:     byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
+		restarts: counter("restarts_total", "Times that this node restarted itself: damage, or log and raft disagreed."),
+		diskFree: gauge("disk_free_bytes", "Bytes that are free on the disk of log and state."),
+		diskUsed: gauge("disk_used_ratio", "The used part of the disk of log and state, 0 to 1."),
+		diskFull: gauge("disk_full", "1 while this node's disk is full: it leads only if no other node has room."),
+		waiting:  gauge("commands_waiting", "Commands taken by this leader and not yet answered."),
+		leader:   gauge("leader", "1 while this node leads and serves."),
+		offset:   gauge("clock_offset_seconds", "This node's clock against the median of its group."),
+		lag:      byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
 		stuck: byLabel("follower_stuck",
 			"On the leader: 1 while a follower is far behind and makes no progress though it answers.", "peer"),
 		damage: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -76,6 +84,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	}
 	return m, errors.Join(
 		register(reg, &m.commands, &m.entries, &m.installs, &m.reinstalls), register(reg, &m.damage),
+		register(reg, &m.restarts), register(reg, &m.diskFree, &m.diskUsed, &m.diskFull),
 		register(reg, &m.packSize, &m.apply, &m.logWrite, &m.checkpoint),
 		register(reg, &m.waiting, &m.leader, &m.offset), register(reg, &m.lag, &m.stuck, &m.refused),
 	)

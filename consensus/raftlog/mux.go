@@ -190,6 +190,9 @@ func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, kind b
 	}
 	conn := net.Conn(c)
 	if cfg := m.cfg.TLSClient; cfg != nil {
+		if m.cfg.RenewTLSClient != nil {
+			cfg = m.cfg.RenewTLSClient()
+		}
 		if cfg.ServerName == "" && !cfg.InsecureSkipVerify {
 			host, _, err := net.SplitHostPort(addr)
 			if err != nil {

@@ -24,6 +24,7 @@ type Node struct {
 	cfg      Config
 	metrics  *metrics
 	clock    *wallClock
+	disk     *roomFS    // cfg.FS
 	fatal    chan error // buffered 1: the reason for which Run ends
 	askSlots chan struct{}
 
@@ -42,6 +43,8 @@ type Node struct {
 	repairer          *logRepairer  // while the log is repaired
 	clockOffset       time.Duration
 	lag               map[string]uint64
+	room              Room
+	roomElsewhere     bool // another member could lead, and has room
 }
 
 var _ consensus.Log = (*Node)(nil)
@@ -57,10 +60,12 @@ func New(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: metrics: %w", ErrConfig, err)
 	}
+	disk := &roomFS{FS: cfg.FS}
+	cfg.FS = disk
 	return &Node{
 		cfg: cfg, metrics: m, clock: &wallClock{now: cfg.Clock}, fatal: make(chan error, 1),
 		askSlots: make(chan struct{}, askCallsMax), refused: make(map[string]bool), leadershipChanged: make(chan struct{}),
-		leadWake: make(chan struct{}, 1),
+		leadWake: make(chan struct{}, 1), disk: disk,
 	}, nil
 }
 

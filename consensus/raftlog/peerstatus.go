@@ -16,6 +16,7 @@ type peerStatus struct {
 	applied   uint64
 	leads     bool // it leads and serves
 	votes     bool // it votes: it is not one that lost its disk and has to catch up
+	unfit     bool // to take over: its disk is full, or it refuses to lead
 	digests   []digestAt
 
 	// Known only to the member that asked, not on the wire.
@@ -31,6 +32,7 @@ const (
 
 	flagLeads = 1 << 0
 	flagVotes = 1 << 1
+	flagUnfit = 1 << 7
 )
 
 func (s peerStatus) encode() []byte {
@@ -45,6 +47,9 @@ func (s peerStatus) encode() []byte {
 	}
 	if s.votes {
 		flags |= flagVotes
+	}
+	if s.unfit {
+		flags |= flagUnfit
 	}
 	b = append(b, flags)
 	b = binary.BigEndian.AppendUint16(b, uint16(len(s.digests)))
@@ -62,7 +67,7 @@ func decodeStatus(b []byte) (peerStatus, error) {
 	word := func(i int) uint64 { return binary.BigEndian.Uint64(b[1+8*i:]) }
 	s := peerStatus{
 		clock: int64(word(0)), term: word(1), lastTerm: word(2), lastIndex: word(3), applied: word(4),
-		leads: b[41]&flagLeads != 0, votes: b[41]&flagVotes != 0,
+		leads: b[41]&flagLeads != 0, votes: b[41]&flagVotes != 0, unfit: b[41]&flagUnfit != 0,
 	}
 	n := int(binary.BigEndian.Uint16(b[42:]))
 	if n > digestsKept || len(b) != statusHead+n*statusDigest {

@@ -42,6 +42,8 @@ type nodeParts struct {
 
 	leaderReads   *coalescer
 	followerReads *coalescer
+
+	handOverFailed time.Time // only watchRoom uses it
 }
 
 // Run serves until ctx ends, which is no error, or the node has to stop. It may be
@@ -54,10 +56,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if hasRun {
 		return fmt.Errorf("%w: this node has run before", consensus.ErrStopped)
 	}
-	err := n.runOnce(ctx)
-	for ctx.Err() == nil && errors.Is(err, errDamaged) && !errors.Is(err, ErrDisk) && n.prepareRestart(ctx, err) {
-		err = n.runOnce(ctx)
-	}
+	err := n.superviseRuns(ctx)
 	n.mu.Lock()
 	n.stopped, n.parts, n.elected, n.leads = true, nil, false, false
 	n.metrics.leader.Set(0)
@@ -72,14 +71,65 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
+// stopLooks is for how many seconds a node that is stopped still waits for room.
+const stopLooks = 3
+
+// superviseRuns runs the node, again after each restart, and measures its disk meanwhile. When ctx ends on a full
+// disk, goroutines stay behind until their write ends, or the process: as with a disk that hangs.
+func (n *Node) superviseRuns(ctx context.Context) error {
+	n.measureRoom()
+	ended := make(chan error, 1)
+	go func() {
+		err := n.runOnce(ctx)
+		for ctx.Err() == nil && callsForRestart(err) && n.prepareRestart(ctx, err) {
+			n.metrics.restarts.Inc()
+			err = n.runOnce(ctx)
+		}
+		ended <- err
+	}()
+	for ticks, waits := time.Tick(watchInterval), 0; waits < stopLooks; {
+		select {
+		case err := <-ended:
+			if errors.Is(err, errDisagrees) && callsForRestart(err) {
+				return ctx.Err() // stopped during the restart; the next start does the same
+			}
+			return err
+		case <-ticks:
+			n.measureRoom()
+			if ctx.Err() != nil && n.Room().Exhausted {
+				waits++
+			}
+		}
+	}
+	return errNoRoom
+}
+
+// awaitLateEnd is called when a part did not end in time, since the disk hangs. A node that is to start again waits on,
+// until ctx ends. It says whether the part has ended.
+func awaitLateEnd[T any](ctx context.Context, why error, ended <-chan T) bool {
+	if !callsForRestart(why) {
+		return false
+	}
+	select {
+	case <-ended:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // repairPause is the time between finding damage and starting again, so that a disk which damages everything
 // does not make the node restart without end.
 const repairPause = time.Second
 
-// prepareRestart waits a moment after damage was found and resets the node; the next start
+// prepareRestart waits a moment after raft had to end and resets the node; the next start
 // repairs the files before raft runs. False if ctx ended meanwhile.
 func (n *Node) prepareRestart(ctx context.Context, why error) bool {
-	n.cfg.Logger.Error("the disk has damaged this node's files: it stops voting and repairs them", slog.Any("error", why))
+	if errors.Is(why, errDamaged) {
+		n.cfg.Logger.Error("the disk has damaged this node's files: it stops voting and repairs them", slog.Any("error", why))
+	} else {
+		n.cfg.Logger.Warn("this node restarts itself and reads its log again", slog.Any("error", why))
+	}
 	if sleep(ctx, repairPause) != nil {
 		return false
 	}
@@ -96,8 +146,8 @@ func (n *Node) prepareRestart(ctx context.Context, why error) bool {
 
 // runOnce opens the parts from the disk to the network, serves, and closes them in the
 // opposite order.
-func (n *Node) runOnce(ctx context.Context) (failure error) {
-	ctx, cancel := context.WithCancel(ctx)
+func (n *Node) runOnce(whole context.Context) (failure error) {
+	ctx, cancel := context.WithCancel(whole)
 	defer cancel()
 	p := &nodeParts{ctx: ctx}
 	defer func() { failure = errors.Join(failure, n.closeDisk(p)) }()
@@ -108,7 +158,13 @@ func (n *Node) runOnce(ctx context.Context) (failure error) {
 		return err
 	}
 	go p.log.run() // close waits for it
-	defer func() { failure = errors.Join(failure, p.log.close()) }()
+	defer func() {
+		err := p.log.close()
+		if err != nil && awaitLateEnd(whole, failure, p.log.done) {
+			err = p.log.closeError
+		}
+		failure = errors.Join(failure, err)
+	}()
 	if err := n.recoverState(ctx, p); err != nil {
 		return err
 	}
@@ -201,7 +257,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 	cuts := 0
 	p.fsm = &fsm{
 		ctx: p.ctx, store: p.store, sm: n.cfg.StateMachine, digests: p.digests, metrics: n.metrics,
-		logger: n.cfg.Logger, onFailure: n.endRun,
+		logger: n.cfg.Logger, onFailure: n.endRun, onRepeat: n.checkLogEnd,
 		nextCheckpointDir: func() string {
 			cuts++
 			return fs.PathJoin(d.checkpoints, fmt.Sprintf("%s%d", checkpointPrefix, cuts))
@@ -215,7 +271,8 @@ func (n *Node) openLog(ctx context.Context, p *nodeParts) error {
 	t := n.cfg.Tuning
 	c := logConfig{
 		fs: n.cfg.FS, dir: p.dirs.wal, segment: t.SegmentSize, diskLimit: t.DiskLimit, logger: &hclogAdapter{n.cfg.Logger},
-		metrics: n.metrics, onFailure: n.endRun, onSlow: func(on bool) { n.setRefusal(refusedDiskSlow, on) },
+		metrics: n.metrics, onFailure: n.endRun, onSlow: func(on bool) { n.setRefusal(RefusedDiskSlow, on) },
+		patientStart: true,
 	}
 	if err := n.repairLog(ctx, p, c); err != nil {
 		return err

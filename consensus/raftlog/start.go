@@ -164,7 +164,7 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	}
 	n.closeForShutdown(p, failure)
 	stopCallers()
-	err := n.endRaft(p, &callers)
+	err := n.endRaft(p, &callers, failure)
 	stopReceivers()
 	receivers.Wait()
 	p.raft.DeregisterObserver(observer)
@@ -177,7 +177,7 @@ func (n *Node) closeForShutdown(p *nodeParts, why error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.leads = false
-	if !errors.Is(why, errDamaged) {
+	if !callsForRestart(why) {
 		n.stopped = true
 		p.batcher.refuseCommands(consensus.ErrStopped)
 		n.publishLeadershipLocked()
@@ -199,7 +199,7 @@ func (n *Node) closeForShutdown(p *nodeParts, why error) {
 // those that are in its channels when it shuts down. They end by being committed or by the
 // loss of leadership, within its lease. With a hung disk neither they nor raft end; their
 // goroutines stay until the disk answers or the process ends.
-func (n *Node) endRaft(p *nodeParts, callers *sync.WaitGroup) error {
+func (n *Node) endRaft(p *nodeParts, callers *sync.WaitGroup, why error) error {
 	t := n.cfg.Tuning
 	ended := make(chan struct{})
 	go func() {
@@ -220,6 +220,9 @@ func (n *Node) endRaft(p *nodeParts, callers *sync.WaitGroup) error {
 	case err := <-down:
 		return err
 	case <-time.After(t.DiskLimit + t.RPCTimeout):
+		if awaitLateEnd(p.ctx, why, down) {
+			return nil
+		}
 		return fmt.Errorf("%w: raft did not end", ErrDisk)
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -172,6 +174,13 @@ func (s *store) openLive() error {
 
 //nolint:nonamedreturns // the deferred function sets them
 func (s *store) openDB(dir string) (d *database, m mark, err error) {
+	defer func() {
+		// A sync that finds no room makes Pebble panic, of which the text is left. The state must not be removed for that.
+		if err != nil && (strings.Contains(err.Error(), syscall.ENOSPC.Error()) ||
+			strings.Contains(err.Error(), syscall.EDQUOT.Error())) {
+			err = errNoRoom
+		}
+	}()
 	defer recoverAs(&err, "%w: open state", errDamaged) // Pebble, on files that make no sense
 	db, err := pebble.Open(dir, s.pebbleOptions())
 	if isDamageError(err) {

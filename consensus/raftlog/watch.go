@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +31,7 @@ const (
 func (n *Node) peerStatus() peerStatus {
 	n.mu.Lock()
 	p, leads, s := n.parts, n.leads, n.bootStatus
+	s.unfit = n.room.Full || n.refusalLocked() != ""
 	n.mu.Unlock()
 	s.clock, s.leads = n.cfg.Clock().UnixMicro(), leads
 	if p == nil {
@@ -94,7 +96,7 @@ func askPeers[T any](ctx context.Context, c *client, peers []Peer, kind byte, pa
 	return answers
 }
 
-// watchGroup checks clocks, digests and lag every second.
+// watchGroup checks clocks, digests, lag and room every second.
 func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 	behind := make(map[string]followerProgress)
 	for ticks := time.Tick(watchInterval); awaitTick(ctx, ticks) == nil; {
@@ -106,6 +108,7 @@ func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 		n.watchClock(others, p.voterCount())
 		n.watchDigests(p, others)
 		n.watchLag(p, others, behind)
+		n.watchRoom(p, others)
 		if err := p.rejoin.finishIfCaughtUp(p, others); err != nil {
 			n.endRun(err)
 		}
@@ -127,6 +130,22 @@ func (n *Node) watchDigests(p *nodeParts, others []peerStatus) {
 	if index, found := p.digests.findMajorityConflict(others, p.voterCount()/2+1); found {
 		n.endRun(fmt.Errorf("%w: at index %d: %s", ErrDiverged, index, p.digests.describeAt(n.cfg.NodeID, others, index)))
 	}
+}
+
+// checkLogEnd is called when the same snapshot comes again. It restarts a follower whose raft remembers a last entry
+// that the disk does not have, as it does after a snapshot has replaced a longer log: it would refuse every entry, and
+// be sent that snapshot for ever.
+func (n *Node) checkLogEnd() {
+	if p, err := n.activeParts(); err == nil && p.lacksRaftsLastEntry() {
+		n.endRun(fmt.Errorf("%w: its entry %d is not on the disk", errDisagrees, p.raft.LastIndex()))
+	}
+}
+
+func (p *nodeParts) lacksRaftsLastEntry() bool {
+	index, term := p.lastEntry()
+	stats := p.raft.Stats() // nothing else tells the term
+	return p.raft.LastIndex() > index ||
+		stats["last_log_index"] == strconv.FormatUint(index, 10) && stats["last_log_term"] != strconv.FormatUint(term, 10)
 }
 
 // followerProgress counts for how long a follower that is far behind has received nothing.

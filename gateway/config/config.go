@@ -173,6 +173,7 @@ type Tuning struct {
 	CacheBytes      int           `yaml:"cache_bytes"`        // of the state store, beside its memtables
 	Linger          time.Duration `yaml:"linger"`             // the leader waits so long for more commands when busy
 	EntriesInFlight int           `yaml:"entries_in_flight"`  // to one follower, not yet answered
+	DiskReserveMiB  int           `yaml:"disk_reserve_mib"`   // a disk with more free is not full, even at 95 %
 	GCPercent       int           `yaml:"gc_percent"`         // of the Go runtime
 	MemoryLimit     int           `yaml:"memory_limit_bytes"` // soft limit of the Go runtime; 0: none
 }
@@ -243,6 +244,7 @@ func Default() Config {
 			SegmentBytes:    64 << 20,  // as raft-wal has it
 			MemtableBytes:   64 << 20,  // few flushes
 			CacheBytes:      128 << 20, // hot records are in memory anyway
+			DiskReserveMiB:  2048,
 			Linger:          2 * time.Millisecond,
 			EntriesInFlight: 64, // 2 caps a slow network at a quarter
 			GCPercent:       400,

@@ -18,7 +18,7 @@ import (
 func (n *Node) openTrust() error {
 	watch, err := trust.NewWatch(trust.WatchConfig{
 		Self: n.self, Directory: func() *federation.Directory { return n.ledger.InForce().Directory },
-		Now: n.deps.Clock, Audit: n.queueAudit, Leads: func() bool {
+		Own: n.listPeerExpiries, Now: n.deps.Clock, Audit: n.queueAudit, Leads: func() bool {
 			lead, _ := n.log.Leadership()
 			return lead.Leader
 		},

@@ -102,6 +102,7 @@ type Node struct {
 	directoryWatch   *directorywatch.Watch
 	bus              federation.Bus
 	busWatch         *busWatch
+	peerCerts        *fileCache[*peerCertificates]
 	closers          []io.Closer // opened by New
 	keys             crypto.KeyKeeper
 	keyWatch         keyWatch
@@ -263,6 +264,7 @@ func (n *Node) openLog() error {
 		Handler: func(ctx context.Context, request []byte) []byte { return n.api.LogHandler()(ctx, request) },
 		FS:      n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
+		RenewTLSClient: n.renewPeerClient,
 	}
 	for _, p := range n.cfg.Peers {
 		cfg.Peers = append(cfg.Peers, raftlog.Peer{ID: p.ID, Addr: p.Addr})
@@ -292,7 +294,7 @@ func (n *Node) raftTuning() raftlog.Tuning {
 		SegmentSize: t.SegmentBytes, MemTableSize: t.MemtableBytes,
 		// Pebble takes its two memtables out of the block cache. Without room for them nothing is left for blocks.
 		CacheSize: int64(t.CacheBytes) + 2*int64(t.MemtableBytes),
-		Linger:    t.Linger, MaxRPCsInFlight: t.EntriesInFlight,
+		Linger:    t.Linger, MaxRPCsInFlight: t.EntriesInFlight, DiskReserve: uint64(t.DiskReserveMiB) << 20,
 	}
 }
 
@@ -314,7 +316,7 @@ func (n *Node) openAPI() error {
 	d, err := service.New(service.Deps{
 		Self: n.self, Log: n.log, Ledger: n.ledger, Exchange: n.exchange, Vault: n.vault, Now: n.deps.Clock,
 		NotReady: func() []string { return n.notReady(context.Background()) },
-		Warnings: n.busWatch.lastWarnings, Audit: n.queueAudit,
+		Warnings: n.listWarnings, Audit: n.queueAudit,
 	})
 	if err != nil {
 		return err
@@ -369,10 +371,7 @@ func (n *Node) openPremiums(d *service.Service) error {
 func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	var reasons []string
-	if why := n.log.Status().Refused; why == raftlog.RefusedLog || why == raftlog.RefusedState {
-		reasons = append(reasons, "the disk has damaged this node's files, which are mended from the other nodes: "+why)
-	}
+	reasons := n.listDiskFaults()
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}

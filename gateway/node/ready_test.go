@@ -129,7 +129,7 @@ func TestReadyWithOneMissingTopic(t *testing.T) {
 		t.Error("the missing topic is not in the metrics")
 	}
 	create(lanes[0])
-	until(t, "no warning", func() bool { return len(p.readReadiness().Warnings) == 0 })
+	until(t, "no warning", func() bool { return !p.readReadiness().hasWarning(missing) })
 }
 
 // TestMonitorsNeedNoCertificate: on an operators' listener that asks for certificates, health, readiness and metrics

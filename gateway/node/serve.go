@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
 )
 
 // serveListeners opens the API and the operators' listener and serves both until ctx ends; then requests under way may
@@ -71,25 +70,4 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 		return failed
 	})
 	return g.Wait()
-}
-
-// peerTLS returns the configurations of server and client for TLS 1.3 between the nodes, with certificates of the
-// cluster's own CA on both sides. They are nil without files, as in a simulation.
-func (n *Node) peerTLS() (*tls.Config, *tls.Config, error) {
-	if n.cfg.TLS.CertFile == "" {
-		return nil, nil, nil
-	}
-	cert, err := tls.LoadX509KeyPair(n.cfg.TLS.CertFile, n.cfg.TLS.KeyFile)
-	if err != nil {
-		return nil, nil, fmt.Errorf("node: tls: %w", err)
-	}
-	ca, err := files.ReadCertPool(n.cfg.TLS.CAFile)
-	if err != nil {
-		return nil, nil, fmt.Errorf("node: tls: %w", err)
-	}
-	server := &tls.Config{
-		Certificates: []tls.Certificate{cert}, ClientCAs: ca, ClientAuth: tls.RequireAndVerifyClientCert,
-		MinVersion: tls.VersionTLS13,
-	}
-	return server, &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: ca, MinVersion: tls.VersionTLS13}, nil
 }

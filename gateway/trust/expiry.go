@@ -17,9 +17,12 @@ const (
 	KindKey       Kind = "key"             // a region's key, with its certificate if it has one
 	KindAuthority Kind = "authority"       // an authority's certificate
 	KindList      Kind = "revocation_list" // the next one is due
+
+	KindNode          Kind = "node"           // a node's certificate for the other nodes of its region
+	KindNodeAuthority Kind = "node_authority" // the authority of those
 )
 
-// Expiry is when something of the directory ends.
+// Expiry is when something of the directory, or of a node, ends.
 type Expiry struct {
 	Kind   Kind
 	Region federation.Region // of a key

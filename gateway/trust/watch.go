@@ -38,6 +38,8 @@ type WatchConfig struct {
 	// Leads reports whether this node leads: every node has the metric, only the leader writes the audit log.
 	Leads func() bool
 	Audit func(event string, attrs ...slog.Attr)
+	// Own returns the ends that only this node knows, and so audits whether it leads or not. It may be nil.
+	Own func() []Expiry
 }
 
 // Watch knows when keys, certificates and revocation lists of this region and of its peers end: as a metric, as a list
@@ -78,10 +80,7 @@ func (w *Watch) Run(ctx context.Context) error {
 
 // Look writes an audit event for everything that has passed a threshold, each threshold once for each leader.
 func (w *Watch) Look() {
-	if !w.config.Leads() {
-		return
-	}
-	now := w.config.Now()
+	leads, now := w.config.Leads(), w.config.Now()
 	all := w.Expiries()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -95,7 +94,7 @@ func (w *Watch) Look() {
 				passed, last = passed+1, days
 			}
 		}
-		if passed > told[e] {
+		if passed > told[e] && (leads || e.Kind == KindNode || e.Kind == KindNodeAuthority) {
 			told[e] = passed
 			w.config.Audit("certificate_expires", slog.String("kind", string(e.Kind)),
 				slog.String("member", string(e.Region)), slog.String("name", e.Name), slog.String("use", string(e.Use)),
@@ -105,9 +104,18 @@ func (w *Watch) Look() {
 	w.warningCounts = told
 }
 
-// Expiries are those of this region, of the peers that it has pairs with, of the authorities and of their lists; the
-// nearest first.
+// Expiries are those of this region, of the peers that it has pairs with, of the authorities and of their lists, and
+// the node's own; the nearest first.
 func (w *Watch) Expiries() []Expiry {
+	all := w.listDirectoryExpiries()
+	if w.config.Own != nil {
+		all = append(all, w.config.Own()...)
+		slices.SortStableFunc(all, func(a, b Expiry) int { return a.At.Compare(b.At) })
+	}
+	return all
+}
+
+func (w *Watch) listDirectoryExpiries() []Expiry {
 	d := w.config.Directory()
 	if d == nil {
 		return nil

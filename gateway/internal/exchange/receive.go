@@ -283,7 +283,7 @@ func (p *peer) addAck(c *ledger.Deliver) {
 // proposeDeliver proposes a Deliver, in halves if it is too large for one command: in the log a parcel of many short
 // messages is longer than it was on the bus. One parcel alone always fits.
 func (t *term) proposeDeliver(ctx context.Context, c *ledger.Deliver) error {
-	err := t.propose(ctx, c)
+	err := t.propose(ctx, t.s.chooseDeliver(c))
 	if !errors.Is(err, consensus.ErrTooLarge) || len(c.Parcels) < 2 {
 		return err
 	}

@@ -66,6 +66,11 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		x.runHoldActions(now, h, h.Check(now, 0, "", code))
 		return
 	}
+	if x.noRoom {
+		h.State = hold.Requested
+		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
+		return
+	}
 	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
 	if p := x.persons.Get(h.Account); p != nil {
 		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName

@@ -14,6 +14,7 @@ var commands = state.Registry[*tx]{
 	state.On(20, (*tx).completePayment),
 	state.On(17, (*tx).createRefund),
 	state.On(5, (*tx).deliverParcels),
+	state.On(120, (*tx).deliverWithoutHolds),
 	state.On(6, (*tx).applyCoreResult),
 	state.On(18, (*tx).applyReturnResult),
 	state.On(15, (*tx).forceRelease),

@@ -127,6 +127,7 @@ func sampleCommands() []state.Command {
 		&Confirm{sampleRequest(), "p-1", true, 90},
 		&Cancel{sampleRequest(), "p-1"},
 		&Deliver{"310000", 77, []Parcel{sampleParcel(), {Epoch: 1}}},
+		&DeliverWithoutHolds{Deliver{"310000", 77, []Parcel{sampleParcel()}}},
 		&CoreResult{"h-1", hold.CallHold, "balance", 80, facts, true},
 		&MakeGrant{
 			sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),

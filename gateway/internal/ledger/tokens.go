@@ -106,6 +106,8 @@ func PersonsOf(cmd state.Command) ([]*Person, []*PersonBundle) {
 		return persons, nil
 	case *Deliver:
 		return c.persons(), nil
+	case *DeliverWithoutHolds:
+		return c.Deliver.persons(), nil
 	case *PostEntries:
 		return c.persons(), nil
 	}

@@ -62,6 +62,7 @@ type tx struct {
 
 	local   []localMessage // messages of this region to itself
 	effects Effects
+	noRoom  bool // inside a DeliverWithoutHolds
 }
 
 func newTx(cfg Config) *tx {

@@ -561,6 +561,11 @@ func (r *ReturnResult) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *DeliverWithoutHolds) Walk(c *record.Coder) {
+	c.Sub(&r.Deliver)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *SetRules) Walk(c *record.Coder) {
 	c.Bytes(&r.Rules)
 }

@@ -87,6 +87,9 @@ func (s *Service) awaitNotice(ctx context.Context, beneficiary string) {
 // grantCommand makes the command of a new grant with the answers of both homes. The payer is looked at first, so that
 // the first failing check answers; the log checks everything again.
 func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.Request) (*ledger.MakeGrant, error) {
+	if err := s.checkRoom(); err != nil && r.Terms.Funding == grant.FundingVirtualLimit { // its limit is a hold
+		return nil, err
+	}
 	beneficiary := r.Beneficiary
 	c := &ledger.MakeGrant{Request: key, GrantID: s.newGrantID(key.Platform), Terms: r.Terms}
 	known, err := s.Exchange.FindInsured(ctx, r.Payer)

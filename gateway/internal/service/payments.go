@@ -68,7 +68,8 @@ func (s *Service) checkOrder(o *payment.Order) error {
 	return s.checkMayBegin(federation.Region(o.Beneficiary.Region))
 }
 
-// checkMayBegin refuses new holds with a region while the directory has expired or the pair is closed.
+// checkMayBegin refuses new holds with a region while the directory has expired, the pair is closed, or the disks are
+// full.
 func (s *Service) checkMayBegin(with federation.Region) error {
 	in, now := s.Ledger.InForce(), s.Now()
 	if in.DirectoryExpired(now) {
@@ -80,7 +81,7 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 	if !in.PairOpen(now, with) {
 		return s.newRefusal(policy.CodeRegionPairClosed)
 	}
-	return nil
+	return s.checkRoom()
 }
 
 // lookUp asks the beneficiary's home. paymentID is empty for a quote, and then the ticket is of no use.

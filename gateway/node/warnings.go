@@ -1,0 +1,45 @@
+package node
+
+// This file has the warnings of /readyz, and what it says of the disk.
+
+import (
+	"fmt"
+	"slices"
+
+	"gongji/consensus/raftlog"
+)
+
+// listWarnings returns what operators should know though this node may be ready.
+func (n *Node) listWarnings() []string {
+	return slices.Concat(n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings())
+}
+
+// listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.
+func (n *Node) listDiskWarnings() []string {
+	room := n.log.Room()
+	if !room.Low {
+		return nil
+	}
+	warnings := []string{fmt.Sprintf("the disk of data_dir is %.0[1]f %% full, %[2]d MiB are free: make room"+
+		" / 数据盘已用 %.0[1]f%%，剩余 %[2]d MiB：请腾出空间", 100*room.Used, room.Free>>20)}
+	if n.log.GroupLacksRoom() {
+		warnings = append(warnings, "no node has room on its disk: the region takes no new holds before room is made"+
+			" / 所有节点磁盘已满：腾出空间前不办理新的资金冻结")
+	}
+	return warnings
+}
+
+// listDiskFaults returns how the disk keeps this node from working.
+func (n *Node) listDiskFaults() []string {
+	if n.log.Room().Exhausted {
+		return []string{"the disk has no room left: make room, the node goes on by itself / 磁盘已无空间：腾出空间后节点自行恢复"}
+	}
+	switch why := n.log.Status().Refused; why {
+	case raftlog.RefusedLog, raftlog.RefusedState:
+		return []string{"the disk has damaged this node's files, which are mended from the other nodes: " + why}
+	case raftlog.RefusedDiskSlow:
+		return []string{"the disk does not answer: look at the storage, the node goes on by itself" +
+			" / 磁盘无响应：请检查存储，恢复后节点自行继续"}
+	}
+	return nil
+}
