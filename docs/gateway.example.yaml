@@ -121,6 +121,7 @@ log:
 
 tuning:                     # sizes; there is no switch for fsync
   snapshot_entries: 65536   # log entries between two snapshots
+  snapshot_every: 1h        # the newest snapshot, which a backup copies, gets no older
   trailing_entries: 16384   # kept behind a snapshot for slow nodes
   segment_bytes: 67108864   # of one file of the log, preallocated
   memtable_bytes: 67108864  # of the state store, which has two

@@ -77,7 +77,7 @@ type commandLine struct {
 	Check  nodeCheck      `cmd:"" help:"Try all that a node needs, before its start; say how to mend what is wrong."`
 	Status regionStatus   `cmd:"" help:"How a running region is: nodes, links, core system, backup, what ends soon."`
 
-	Backup  backup  `cmd:"" help:"Copy the newest snapshot of a node's state into a new folder."`
+	Backup  backup  `cmd:"" help:"Back up state and archives to a folder or an S3 store; list, verify."`
 	Restore restore `cmd:"" help:"Fill the empty folder of a node with a backup, after the loss of a whole region."`
 
 	Keys  keys  `cmd:"" help:"The region's secret keys: make, list, back up, restore, destroy, verify, serve."`

@@ -176,6 +176,7 @@ type Tuning struct {
 	DiskReserveMiB  int           `yaml:"disk_reserve_mib"`   // a disk with more free is not full, even at 95 %
 	GCPercent       int           `yaml:"gc_percent"`         // of the Go runtime
 	MemoryLimit     int           `yaml:"memory_limit_bytes"` // soft limit of the Go runtime; 0: none
+	SnapshotEvery   time.Duration `yaml:"snapshot_every"`     // the newest snapshot gets no older; 0: the default
 }
 
 // Timing holds time limits of this node. How long a hold, a leg or a decision waits is protocol, equal on all
@@ -248,6 +249,7 @@ func Default() Config {
 			Linger:          2 * time.Millisecond,
 			EntriesInFlight: 64, // 2 caps a slow network at a quarter
 			GCPercent:       400,
+			SnapshotEvery:   time.Hour,
 		},
 		Timing: Timing{
 			Election:         time.Second,

@@ -220,6 +220,9 @@ func (t Tuning) validate(p *problems) {
 	checkRange(p, "tuning.gc_percent", t.GCPercent, 10, 2000)
 	checkRange(p, "tuning.memory_limit_bytes", t.MemoryLimit, 0, 1<<40)
 	checkRange(p, "tuning.linger", t.Linger, 0, 100*time.Millisecond)
+	if t.SnapshotEvery != 0 {
+		checkRange(p, "tuning.snapshot_every", t.SnapshotEvery, time.Second, 24*time.Hour)
+	}
 }
 
 func (t Timing) validate(p *problems) {

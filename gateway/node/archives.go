@@ -4,16 +4,10 @@ package node
 
 import (
 	"cmp"
-	"path/filepath"
 	"time"
 
 	"gongji/gateway/internal/archive"
-)
-
-// Folders in the node's data folder, if the configuration names no others.
-const (
-	evidenceFolder = "evidence"
-	auditFolder    = "audit"
+	"gongji/gateway/internal/backup"
 )
 
 // openArchives opens the archives of evidence and of the audit log. A simulation has none: it writes nothing to the
@@ -37,7 +31,7 @@ func (n *Node) openArchives() error {
 	if err != nil {
 		return err
 	}
-	deps.Dir = cmp.Or(n.cfg.Audit.ArchiveDir, filepath.Join(n.cfg.DataDir, auditFolder))
+	deps.Dir = backup.ArchiveDir(n.cfg, archive.KindAudit)
 	deps.Keep = time.Duration(n.cfg.Audit.KeepDays) * day
 	audit, err := archive.NewAudit(deps, archive.AuditLines)
 	n.archives = []*archive.Archivist{evidence, audit}
@@ -46,7 +40,7 @@ func (n *Node) openArchives() error {
 
 // archiveDir returns the folder of this node's archives of evidence.
 func (n *Node) archiveDir() string {
-	return cmp.Or(n.cfg.Evidence.ArchiveDir, filepath.Join(n.cfg.DataDir, evidenceFolder))
+	return backup.ArchiveDir(n.cfg, archive.KindEvidence)
 }
 
 // archiveFolder returns the archives, for reading evidence that is no longer in the state.

@@ -129,7 +129,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
-		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openAPI, n.openAdmin,
+		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openAPI, n.openAdmin, n.openBackups,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -424,6 +424,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return leader.RunUpgrade(gctx, n.log, n.ledger) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
+	g.Go(func() error { return n.runSnapshots(gctx) })
 	g.Go(func() error { return n.admin.RunImport(gctx) })
 	g.Go(func() error { return n.monitorKeys(gctx) })
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })

@@ -216,22 +216,27 @@ func (k *crossPayers) startRegions() {
 	k.placeHoldSoon(shanghai)
 }
 
-// saveBackup has the leader of Beijing take a snapshot, and copies it by the documented command while the node runs.
+// saveBackup backs up a follower in Beijing by the documented command while it runs.
 func (k *crossPayers) saveBackup(to string) {
-	t := k.f.t
-	t.Helper()
-	until(t, "a snapshot of this moment is taken", func() bool {
-		for _, p := range k.bj {
-			if lead, _ := p.node.Log().Leadership(); lead.Leader && p.node.Log().Snapshot() == nil {
-				out, err := p.runOnMachine("backup", "--out", to)
-				if err != nil {
-					t.Fatalf("%s: %v", out, err)
-				}
-				return true
-			}
-		}
-		return false
-	})
+	k.f.t.Helper()
+	p := k.bj[0]
+	if lead, _ := p.node.Log().Leadership(); lead.Leader {
+		p = k.bj[1]
+	}
+	if out, err := p.runOnMachine("backup", "--now", "--out", to); err != nil {
+		k.f.t.Fatalf("%s: %v", out, err)
+	}
+}
+
+// awaitLinkWarning waits until every node in Beijing is ready, with or without the warning about its link.
+func (k *crossPayers) awaitLinkWarning(want bool) {
+	k.f.t.Helper()
+	for _, p := range k.bj {
+		until(k.f.t, fmt.Sprint("the warning of the stopped link is ", want), func() bool {
+			r := p.readReadiness()
+			return r.Ready && r.hasWarning("no new holds: 310000") == want
+		})
+	}
 }
 
 // loseAll deletes the disks of all nodes in Beijing, and the messages for Beijing on the bus, which are gone after a
@@ -301,6 +306,7 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // the folder o
 		out, err := bj.operators[0].run(bj.adminArgs("links", "list")...)
 		return err == nil && strings.Contains(out, "310000  stopped: ")
 	})
+	k.awaitLinkWarning(true)
 	bj.proposeAndApprove(bj.operators, "links", "begin", "310000")
 	until(t, "Shanghai has heard of it", func() bool {
 		out, err := sh.operators[0].run(sh.adminArgs("links", "list")...)
@@ -341,6 +347,7 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // the folder o
 	}
 	bj.proposeAndApprove(bj.operators, "links", "accept", "310000")
 	sh.proposeAndApprove(sh.operators, "links", "accept", "110000")
+	k.awaitLinkWarning(false)
 	k.confirmPayment(shanghai, k.placeHoldSoon(beijing), client.PaymentCaptured)
 	k.confirmPayment(beijing, k.placeHoldSoon(shanghai), client.PaymentCaptured)
 	if got := sh.holdState(own); got != "placed" {

@@ -17,6 +17,7 @@ type Status struct {
 	Peers     []Link           `json:"peers"`
 	Leader    string           `json:"leader"` // empty while this node knows none
 	Core      Core             `json:"core"`
+	Backup    *Backup          `json:"backup,omitempty"` // nil if this node knows of none
 }
 
 // Directory is the federation's directory in force.

@@ -22,6 +22,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/api"
+	"gongji/gateway/internal/backup"
 	"gongji/gateway/internal/exchange"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
@@ -283,6 +284,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	out := admin.Status{Log: s.Log.Status(), Peers: peers, Expiries: []admin.Expiry{}}
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core = lead.LeaderID, s.describeCore(q)
+	out.Backup = backup.Last(s.Config.DataDir)
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory = admin.Directory{Version: d.Version(), Expires: d.Expires()}
 	}

@@ -1,0 +1,250 @@
+// Package backup keeps the backups of one region in a target: a folder, or a prefix in an S3-compatible store.
+//
+//	NAME/state/…               a snapshot of the state
+//	NAME/backup.json           every file of the backup with its checksum; written last, removed first
+//	archives/KIND/FILE.SUM     archives of evidence and of the audit log; shared by all backups, never removed
+//
+// So a backup is there whole or not at all, and several nodes may write to one target without a lock. take.go makes a
+// backup, restore.go verifies and restores one, thin.go removes old ones; snapshots.go is the running node's part.
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/archive"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/office"
+)
+
+// Errors of backups.
+var (
+	ErrNone = errors.New("no such backup: see gateway backup list / 没有该备份：请查看 gateway backup list")
+
+	ErrDamaged = errors.New("a file of the backup is missing or changed: move it away and back up again, or use " +
+		"another backup (--name) / 备份文件缺失或损坏：请移走该文件后重新备份，或改用其他备份（--name）")
+
+	ErrIncomplete = errors.New("the backup lacks archives that its state needs: copy good ones from another node and " +
+		"back up again; gateway restore --incomplete goes on without them / 备份缺少状态所需的归档：" +
+		"请从其他节点复制完好的归档后重新备份；gateway restore --incomplete 可在缺少归档时恢复")
+
+	ErrOtherRegion = errors.New("these backups are another region's: give each region a target of its own" +
+		" / 此处是其他统筹区的备份：请为每个统筹区使用单独的位置")
+)
+
+const (
+	manifestName    = "backup.json"
+	manifestVersion = 1
+	manifestMax     = 256 << 20 // bytes: about a million files
+	filesMax        = 1 << 22   // in a target: their names are held in memory
+	missingShown    = 10        // names in an error
+	stateFolder     = "state"
+	archivesFolder  = "archives"
+)
+
+// namePattern matches what newName makes; its group is the time of the making.
+var namePattern = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-([0-9a-f]{11})[A-Z2-7]{4}$`)
+
+// newName names a backup. Names sort by the time of the state first: a late copy of a node that has long been stopped
+// must not pass for the newest backup.
+func newName(stateAt, at time.Time) string {
+	return fmt.Sprintf("%s-%011x%s", stateAt.UTC().Format("20060102T150405.000Z"), at.UnixMilli(), rand.Text()[:4])
+}
+
+// Manifest says what a backup holds.
+type Manifest struct {
+	Version  int       `json:"version"`
+	Name     string    `json:"name"`
+	Region   string    `json:"region"`
+	Node     string    `json:"node"`
+	At       time.Time `json:"at"`
+	StateAt  time.Time `json:"state_at"` // it has all that the region did before this time
+	Index    uint64    `json:"index"`    // of the last entry in the state
+	State    []File    `json:"state"`
+	Archives []File    `json:"archives"`
+	Missing  []string  `json:"missing,omitempty"` // archives that the state needs and nobody had
+}
+
+// File is one file of a backup.
+type File struct {
+	archive.Identity
+
+	Name   string `json:"name"` // begins with state/, evidence/ or audit/
+	Size   int64  `json:"size"`
+	SHA256 string `json:"sha256"` // against damage, not against forgery
+}
+
+// manifestFile is the content of backup.json.
+type manifestFile struct {
+	SHA256 string          `json:"sha256"`
+	Backup json.RawMessage `json:"backup"`
+}
+
+func wrapManifest(body []byte) []byte {
+	return fmt.Appendf(nil, `{"sha256":"%x","backup":%s}`+"\n", sha256.Sum256(body), body)
+}
+
+// keyOf returns where a file stands in the target.
+func (m *Manifest) keyOf(f File) string {
+	if strings.HasPrefix(f.Name, stateFolder+"/") {
+		return path.Join(m.Name, f.Name)
+	}
+	return fmt.Sprintf("%s/%s.%.16s", archivesFolder, f.Name, f.SHA256)
+}
+
+// fileNamePattern keeps the names in a manifest from leading out of their folders.
+var fileNamePattern = regexp.MustCompile(`^(state|state/db|evidence|audit)/\w[\w.-]*$`)
+
+func (m *Manifest) hasPlainNames() bool {
+	for i, f := range slices.Concat(m.State, m.Archives) {
+		_, err := hex.DecodeString(f.SHA256)
+		isState := strings.HasPrefix(f.Name, stateFolder+"/")
+		if err != nil || !fileNamePattern.MatchString(f.Name) || isState != (i < len(m.State)) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkComplete returns ErrIncomplete if archives are missing.
+func (m *Manifest) checkComplete() error {
+	if len(m.Missing) == 0 {
+		return nil
+	}
+	shown := strings.Join(m.Missing[:min(len(m.Missing), missingShown)], ", ")
+	return fmt.Errorf("%s: %d missing or damaged: %s: %w", m.Name, len(m.Missing), shown, ErrIncomplete)
+}
+
+// store holds files under keys with slashes.
+type store interface {
+	// listFiles returns the sizes of all files for whose keys isOurs holds.
+	listFiles(ctx context.Context) (map[string]int64, error)
+	// putFile stores a file durably, whole or not at all.
+	putFile(ctx context.Context, key string, in io.Reader, size int64) error
+	// getFile writes at most limit bytes of a file. Error: fs.ErrNotExist, among others.
+	getFile(ctx context.Context, key string, out io.Writer, limit int64) error
+	removeFile(ctx context.Context, key string) error
+}
+
+func isOurs(key string) bool {
+	top, _, _ := strings.Cut(key, "/")
+	return top == archivesFolder || namePattern.MatchString(top)
+}
+
+var errTooMany = errors.New("the target has too many files: begin a new one / 备份位置的文件过多：请改用新的位置")
+
+// Deps are what a Target works with; all are needed.
+type Deps struct {
+	// View checks the snapshot in a folder and shows its state, last index and last stamp.
+	View func(dir string, view func(consensus.Reader, uint64, time.Time) error) error
+	Hash federation.Hash // of the archives
+	Now  func() time.Time
+}
+
+// Target is where the backups of a region stand.
+type Target struct {
+	Deps
+
+	address string
+	dir     string // empty for S3
+	store   store
+}
+
+// Open returns the target at a folder, or at s3://bucket/prefix with the settings in s3File. It connects to nothing.
+func Open(address, s3File string, d Deps) (*Target, error) {
+	if !strings.Contains(address, "://") && s3File == "" {
+		return &Target{Deps: d, address: address, dir: address, store: folder(address)}, nil
+	}
+	b, err := openBucket(address, s3File)
+	if err != nil {
+		return nil, err
+	}
+	return &Target{Deps: d, address: address, store: b}, nil
+}
+
+// List returns the names of the backups, that with the newest state first.
+func (t *Target) List(ctx context.Context) ([]string, error) {
+	sizes, err := t.store.listFiles(ctx)
+	return backupNames(sizes), err
+}
+
+func backupNames(sizes map[string]int64) []string {
+	var names []string
+	for key := range sizes {
+		if name, ok := strings.CutSuffix(key, "/"+manifestName); ok && namePattern.MatchString(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	slices.Reverse(names)
+	return names
+}
+
+// ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, the store's.
+func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, error) {
+	key := path.Join(name, manifestName)
+	var text bytes.Buffer
+	if err := t.store.getFile(ctx, key, &text, manifestMax); err != nil {
+		return nil, err
+	}
+	var file manifestFile
+	m := new(Manifest)
+	if json.Unmarshal(text.Bytes(), &file) != nil || !bytes.Equal(wrapManifest(file.Backup), text.Bytes()) ||
+		json.Unmarshal(file.Backup, m) != nil {
+		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
+	}
+	if m.Version != manifestVersion {
+		return nil, fmt.Errorf("%s is of a later version: use that program / 备份由更新的版本生成：请使用该版本", key)
+	}
+	if m.Name != name || !m.hasPlainNames() {
+		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
+	}
+	return m, nil
+}
+
+// ArchiveDir returns a node's folder for a kind of archives.
+func ArchiveDir(c config.Config, kind string) string {
+	own := map[string]string{archive.KindEvidence: c.Evidence.ArchiveDir, archive.KindAudit: c.Audit.ArchiveDir}
+	return cmp.Or(own[kind], filepath.Join(c.DataDir, kind))
+}
+
+func archivePath(c config.Config, name string) string {
+	return filepath.Join(ArchiveDir(c, path.Dir(name)), path.Base(name))
+}
+
+// inspectState fills in what the snapshot in dir says of itself, and which of its archives find does not have.
+func (t *Target) inspectState(dir string, m *Manifest, names []string, find archive.Finder) error {
+	return t.View(dir, func(r consensus.Reader, index uint64, stamp time.Time) error {
+		if m.Index = index; stamp.After(m.StateAt) {
+			m.StateAt = stamp
+		}
+		var err error
+		m.Missing, err = archive.FindFiles(ledger.View{View: office.View{State: r}}, names, find)
+		return err
+	})
+}
+
+func filesByName(all []File) map[string]File {
+	out := make(map[string]File, len(all))
+	for _, f := range all {
+		out[f.Name] = f
+	}
+	return out
+}

@@ -1,0 +1,246 @@
+package backup
+
+// This file makes a backup.
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/archive"
+)
+
+// Mover copies a snapshot from a node into a new folder, or from a folder into an empty node.
+type Mover func(dir string) error
+
+// job is a backup that is being made.
+type job struct {
+	*Target
+
+	node  config.Config
+	m     *Manifest
+	sizes map[string]int64 // of the target's files
+	known map[string]File  // archives of the backup before, which the target still has
+	fresh []File           // archives that come from the node
+}
+
+// Take adds a backup of a node to the target, and reads back all that it has written. It returns how many files of
+// archives were new. With ErrIncomplete the backup is there all the same: a lost archive must not cost the state too.
+func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*Manifest, int, error) {
+	if t.isBareSnapshot() {
+		return nil, 0, fmt.Errorf("%s is a snapshot itself: name another folder / 该目录本身是一份快照：请指定其他目录", t.dir)
+	}
+	m := &Manifest{Version: manifestVersion, Region: c.Region, Node: c.NodeID, At: t.Now().UTC()}
+	j := &job{Target: t, node: c, m: m}
+	if err := j.readTarget(ctx); err != nil {
+		return nil, 0, err
+	}
+	work, err := j.makeWorkFolder()
+	if err != nil {
+		return nil, 0, explainDisk(work, err)
+	}
+	if err = j.collectFiles(ctx, work, copyState); err == nil {
+		err = j.storeFiles(ctx, work)
+	}
+	if err = errors.Join(err, os.RemoveAll(work)); err != nil {
+		return nil, 0, err
+	}
+	return m, len(j.fresh), m.checkComplete()
+}
+
+// Record tells the node of a backup, for its status and metrics.
+func (t *Target) Record(c config.Config, m *Manifest) error {
+	return writeNote(c.DataDir, backupNote, admin.Backup{At: m.At, StateAt: m.StateAt, Target: t.address})
+}
+
+// readTarget learns which archives need not be read again.
+func (j *job) readTarget(ctx context.Context) error {
+	var err error
+	if j.sizes, err = j.store.listFiles(ctx); err != nil {
+		return err
+	}
+	for _, name := range backupNames(j.sizes) {
+		before, err := j.ReadManifest(ctx, name)
+		switch {
+		case errors.Is(err, ErrDamaged), errors.Is(err, fs.ErrNotExist):
+			continue
+		case err != nil:
+			return err
+		case before.Region != j.m.Region:
+			return fmt.Errorf("%s: %s: %w", j.address, before.Region, ErrOtherRegion)
+		}
+		j.known = filesByName(slices.DeleteFunc(before.Archives, func(f File) bool { return !j.isStored(f) }))
+		return nil
+	}
+	return nil
+}
+
+func (j *job) isStored(f File) bool {
+	size, ok := j.sizes[j.m.keyOf(f)]
+	return ok && size == f.Size
+}
+
+// makeWorkFolder makes the folder for the copy of the state: inside a target that is a folder, so that it is copied
+// only once, and under a name that Thin knows after a crash.
+func (j *job) makeWorkFolder() (string, error) {
+	if j.dir == "" {
+		return os.MkdirTemp("", temporaryPrefix)
+	}
+	work := filepath.Join(j.dir, newName(time.Time{}, j.m.At))
+	return work, makeFolder(work)
+}
+
+// collectFiles copies the state into the folder work, and fills the manifest.
+func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) error {
+	proof := readNote[freshness](j.node.DataDir, snapshotNote) // first: the copy is then at least as new
+	state := filepath.Join(work, stateFolder)
+	if err := copyState(state); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(ArchiveDir(j.node, archive.KindAudit))
+	if ignoreMissing(err) != nil {
+		return explainDisk(archive.KindAudit, err)
+	}
+	names := slices.Collect(maps.Keys(j.known))
+	for _, e := range entries {
+		names = append(names, path.Join(archive.KindAudit, e.Name()))
+	}
+	err = j.inspectState(state, j.m, names, func(name, digest string) (archive.Identity, bool) {
+		if ctx.Err() != nil {
+			return archive.Identity{}, false
+		}
+		return j.addArchive(name, digest)
+	})
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return err
+	}
+	if proof != nil && proof.Index <= j.m.Index && proof.At.After(j.m.StateAt) {
+		j.m.StateAt = proof.At
+	}
+	j.m.Name = newName(j.m.StateAt, j.m.At)
+	return fs.WalkDir(os.DirFS(work), stateFolder, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		f, err := describeFile(name, filepath.Join(work, name), nil)
+		j.m.State = append(j.m.State, f)
+		return err
+	})
+}
+
+// addArchive adds an archive to the manifest, if the target or the node has it undamaged.
+func (j *job) addArchive(name, digest string) (archive.Identity, bool) {
+	f, ok := j.known[name]
+	if !ok || !f.hasDigest(digest) {
+		var err error
+		if f, err = describeFile(name, archivePath(j.node, name), j.Hash); err != nil || !f.hasDigest(digest) {
+			return archive.Identity{}, false
+		}
+		j.fresh = append(j.fresh, f)
+	}
+	j.m.Archives = append(j.m.Archives, f)
+	for _, beside := range archive.Companions(name) {
+		j.addCompanion(beside, f.Identity)
+	}
+	return f.Identity, true
+}
+
+func (j *job) addCompanion(name string, of archive.Identity) {
+	f, ok := j.known[name]
+	if !ok || f.Identity != of {
+		var err error
+		if f, err = describeFile(name, archivePath(j.node, name), nil); err != nil {
+			return // a restored node makes it again
+		}
+		f.Identity = of
+		j.fresh = append(j.fresh, f)
+	}
+	j.m.Archives = append(j.m.Archives, f)
+}
+
+func (f File) hasDigest(digest string) bool { return digest == "" || f.Digest == digest }
+
+// describeFile reads a file on this machine. With a hash it checks it as an archive, in the same pass: so the checksum
+// is that of the bytes that were found good.
+func describeFile(name, source string, h federation.Hash) (File, error) {
+	f := File{Name: name}
+	in, err := os.Open(filepath.Clean(source))
+	if err != nil {
+		return f, err
+	}
+	sum := sha256.New()
+	if h != nil {
+		f.Identity, err = archive.Identify(name, io.TeeReader(in, sum), h)
+	} else {
+		_, err = io.Copy(sum, in)
+	}
+	if err == nil {
+		f.Size, err = in.Seek(0, io.SeekCurrent)
+	}
+	f.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	return f, errors.Join(err, in.Close())
+}
+
+func (j *job) storeFiles(ctx context.Context, work string) error {
+	for _, f := range j.fresh {
+		if err := j.storeFile(ctx, f, archivePath(j.node, f.Name)); err != nil {
+			return err
+		}
+	}
+	if err := j.storeState(ctx, work); err != nil {
+		return err
+	}
+	body, err := json.Marshal(j.m)
+	if err != nil {
+		return err
+	}
+	text := wrapManifest(body)
+	err = j.store.putFile(ctx, path.Join(j.m.Name, manifestName), bytes.NewReader(text), int64(len(text)))
+	if err == nil {
+		_, err = j.ReadManifest(ctx, j.m.Name)
+	}
+	return err
+}
+
+func (j *job) storeState(ctx context.Context, work string) error {
+	if j.dir != "" {
+		return errors.Join(os.Rename(work, filepath.Join(j.dir, j.m.Name)), syncFolder(j.dir))
+	}
+	for _, f := range j.m.State {
+		if err := j.storeFile(ctx, f, filepath.Join(work, f.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// storeFile stores a file, unless a backup that broke off has done so, and reads it back.
+func (j *job) storeFile(ctx context.Context, f File, source string) error {
+	if j.isStored(f) && j.fetchFile(ctx, j.m, f, io.Discard) == nil {
+		return nil
+	}
+	in, err := os.Open(filepath.Clean(source))
+	if err != nil {
+		return err
+	}
+	err = j.store.putFile(ctx, j.m.keyOf(f), io.NewSectionReader(in, 0, f.Size), f.Size)
+	if err = errors.Join(err, in.Close()); err != nil {
+		return err
+	}
+	return j.fetchFile(ctx, j.m, f, io.Discard)
+}

@@ -1,0 +1,113 @@
+package backup
+
+// This file removes old backups.
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Keep says which backups stay: the Last newest, and the newest of each of the last Days days and Months months (UTC)
+// that have one. Only those count, so that a pause in the backups costs none.
+type Keep struct{ Last, Days, Months int }
+
+// sieve is shown the whole backups, the newest first.
+type sieve struct {
+	left       Keep
+	day, month string // of the one before
+}
+
+func (s *sieve) keepBackup(stateAt time.Time) bool {
+	day, month := stateAt.UTC().Format(time.DateOnly), stateAt.UTC().Format("2006-01")
+	keep := s.left.Last > 0
+	s.left.Last--
+	if day != s.day && s.left.Days > 0 {
+		s.left.Days--
+		keep = true
+	}
+	if month != s.month && s.left.Months > 0 {
+		s.left.Months--
+		keep = true
+	}
+	s.day, s.month = day, month
+	return keep
+}
+
+// Thin removes backups that keep does not name, and returns their names. It removes only those older than good, which
+// Take has just made: so two nodes that thin at once cannot remove each other's. A backup whose manifest is damaged
+// stays. Errors: ErrIncomplete and ErrDamaged, both about good; the store's.
+func (t *Target) Thin(ctx context.Context, good *Manifest, keep Keep) ([]string, error) {
+	sizes, err := t.store.listFiles(ctx)
+	if err = errors.Join(err, good.checkComplete()); err != nil {
+		return nil, err
+	}
+	var removed []string
+	s := sieve{left: keep}
+	for _, name := range backupNames(sizes) {
+		m, err := t.ReadManifest(ctx, name)
+		switch {
+		case errors.Is(err, ErrDamaged), errors.Is(err, fs.ErrNotExist):
+			continue
+		case err != nil:
+			return removed, err
+		case m.Region != good.Region, len(m.Missing) == 0 && s.keepBackup(m.StateAt), name >= good.Name:
+			continue
+		}
+		if err = t.removeBackup(ctx, m, good); err != nil {
+			return removed, err
+		}
+		removed = append(removed, name)
+	}
+	return removed, t.removeLeftovers(ctx, sizes)
+}
+
+// removeBackup first reads the archives that good has and old has not, since Take trusts those that it finds in the
+// target. After that, if old is good then so is good: the last good backup is never removed.
+func (t *Target) removeBackup(ctx context.Context, old, good *Manifest) error {
+	shared := filesByName(old.Archives)
+	newer := slices.DeleteFunc(slices.Clone(good.Archives), func(f File) bool { return shared[f.Name] == f })
+	if err := t.checkFiles(ctx, good, newer); err != nil {
+		return err
+	}
+	if err := t.store.removeFile(ctx, path.Join(old.Name, manifestName)); err != nil {
+		return err
+	}
+	for _, f := range old.State {
+		if err := t.store.removeFile(ctx, old.keyOf(f)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// leftoverAge is when a backup without a manifest has surely broken off, and is not still being written.
+const leftoverAge = 7 * 24 * time.Hour
+
+// leftoverPattern matches the files of a snapshot, for backups that have no manifest to name them.
+var leftoverPattern = regexp.MustCompile(
+	`^state(\.tmp)?/(meta\.json|state\.tar|db/(\d+\.(sst|log)|(MANIFEST|OPTIONS)-\d+|marker\.[\w.-]+))$`)
+
+func (t *Target) removeLeftovers(ctx context.Context, sizes map[string]int64) error {
+	for key := range sizes {
+		name, file, _ := strings.Cut(key, "/")
+		made := namePattern.FindStringSubmatch(name)
+		if _, whole := sizes[path.Join(name, manifestName)]; whole || made == nil || !leftoverPattern.MatchString(file) {
+			continue
+		}
+		millis, err := strconv.ParseInt(made[1], 16, 64)
+		if err == nil && t.Now().Sub(time.UnixMilli(millis)) > leftoverAge {
+			err = t.store.removeFile(ctx, key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,294 @@
+package node_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/consensus"
+	"gongji/consensus/raftlog"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command"
+	"gongji/gateway/internal/archive"
+	"gongji/gateway/internal/auditlog"
+	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/office"
+	"gongji/gateway/internal/state"
+	"gongji/gateway/node"
+)
+
+// The first archives of a node, below its data folder.
+const (
+	firstEvidence = "evidence/00000001.archive"
+	firstAudit    = "audit/audit-0000000000000001.jsonl"
+)
+
+// backupDrill is a region of one node, and a target for its backups whose files stand in dir.
+type backupDrill struct {
+	*testNode
+
+	t           *testing.T
+	dir, target string
+	flags       []string
+}
+
+// saveConfig writes the configuration of a node, as it is on a real machine.
+func (d *backupDrill) saveConfig() string {
+	c := d.cfg
+	c.Listen.API, c.Listen.Admin, c.Kafka.Brokers = "127.0.0.1:18000", "127.0.0.1:18001", []string{"127.0.0.1:9092"}
+	c.Keys.Dir, c.Keys.KEKFile = "keys", "kek"
+	c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile = "node.crt", "node.key", "ca.crt"
+	text, err := c.Encode()
+	path := filepath.Join(d.f.dir, "gateway.yaml")
+	d.must(err, os.WriteFile(path, text, 0o600))
+	return path
+}
+
+func (d *backupDrill) must(all ...error) {
+	d.t.Helper()
+	if err := errors.Join(all...); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func (d *backupDrill) run(want error, args ...string) string {
+	d.t.Helper()
+	var out strings.Builder
+	program := command.Program{Stdout: &out, Stderr: &out, Backup: node.Backup, Restore: node.Restore}
+	if err := program.Run(d.t.Context(), append(args, d.flags...)); !errors.Is(err, want) {
+		d.t.Fatalf("%q: %v, want %v\n%s", args, err, want, &out)
+	}
+	return out.String()
+}
+
+func (d *backupDrill) take(want error, more ...string) string {
+	d.t.Helper()
+	args := []string{"backup", "--config", d.saveConfig(), "--out", d.target, "--keep-last=1", "--keep-days=0"}
+	return d.run(want, append(append(args, "--keep-months=0"), more...)...)
+}
+
+func (d *backupDrill) verify(want error) {
+	d.t.Helper()
+	d.run(want, "backup", "verify", "--from", d.target)
+}
+
+func (d *backupDrill) restore(want error, more ...string) string {
+	d.t.Helper()
+	return d.run(want, append([]string{"restore", "--config", d.saveConfig(), "--from", d.target}, more...)...)
+}
+
+func (d *backupDrill) wantText(text, part string) {
+	d.t.Helper()
+	if !strings.Contains(text, part) {
+		d.t.Fatalf("no %q in %s", part, text)
+	}
+}
+
+// flipByte changes a byte in the first file of a pattern; a second call undoes that.
+func (d *backupDrill) flipByte(dir, pattern string) {
+	d.t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, pattern))
+	if len(names) == 0 {
+		d.t.Fatalf("no %s: %v", pattern, err)
+	}
+	data := []byte(readText(d.t, names[0]))
+	data[len(data)/2] ^= 1
+	d.must(os.WriteFile(names[0], data, 0o600))
+}
+
+func (d *backupDrill) propose(c state.Command) bool {
+	o, err := leader.Propose(d.t.Context(), d.node.Log(), c)
+	return err == nil && o.Code == ""
+}
+
+// signLines brings batches of lines into the audit log, and a checkpoint behind them.
+func (d *backupDrill) signLines(batches int) {
+	for i := range batches {
+		c := &office.WriteAudit{Node: "drill", Batch: [16]byte{byte(batches), byte(i)}}
+		for k := range 64 {
+			c.Lines = append(c.Lines, auditlog.Line{Event: "parcel_refused", Object: fmt.Sprint(i, "-", k)})
+		}
+		until(d.t, "lines are written", func() bool { return d.propose(c) })
+	}
+	p := auditlog.Checkpoint{Region: d.cfg.Region, At: time.Now().UTC().Truncate(time.Microsecond)}
+	d.must(d.node.Log().ReadStale(func(r consensus.Reader) error {
+		head, err := office.View{State: r}.AuditHead()
+		p.Number, p.Digest = head.Number, head.Digest
+		return err
+	}))
+	var err error
+	p.KeyID, p.Signature, err = d.f.keys.Regions[shanghai].Sealer.Sign(p.Message())
+	d.must(err)
+	d.propose(&office.KeepCheckpoint{Checkpoint: p}) // refused if the node itself was first
+}
+
+// dropArchives restarts the node so that it closes an archive of each kind, and takes their content out of the state.
+func (d *backupDrill) dropArchives() {
+	d.signLines(archive.AuditLines / 64)
+	d.signLines(1)
+	d.stop()
+	d.cfg.Evidence.ArchiveMessages, d.deps.ArchiveEvery = 1, 50*time.Millisecond
+	startAll(d.t, d.testNode)
+	until(d.t, "evidence has left the state", func() bool { return d.propose(&ledger.DropArchive{No: 1, Need: 1}) })
+	until(d.t, "audit lines have left the state", func() bool {
+		text, err := os.ReadFile(filepath.Join(d.cfg.DataDir, firstAudit))
+		return err == nil && d.propose(&office.DropAudit{Through: uint64(bytes.Count(text, []byte(`{"entry"`))), Need: 1})
+	})
+}
+
+func (d *backupDrill) readLastBackup() *admin.Backup {
+	var status admin.Status
+	_, body := d.askAdmin(http.MethodGet, "/admin/v1/status")
+	d.must(json.Unmarshal(body, &status))
+	return status.Backup
+}
+
+func (d *backupDrill) useFolder() {
+	d.dir = filepath.Join(d.t.TempDir(), "new", "backups")
+	d.target, d.flags = d.dir, nil
+}
+
+// folderBucket is as much of S3 as backups use.
+type folderBucket string
+
+func (b folderBucket) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+	name := filepath.Join(string(b), strings.TrimPrefix(q.URL.Path, "/bucket"))
+	body, err := io.ReadAll(q.Body)
+	switch {
+	case err != nil || !strings.Contains(q.Header.Get("Authorization"), "Credential=drill/"):
+		w.WriteHeader(http.StatusForbidden)
+	case q.Method == http.MethodPut:
+		err = errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, body, 0o600))
+	case q.Method == http.MethodDelete:
+		err = os.Remove(name)
+		w.WriteHeader(http.StatusNoContent)
+	case q.URL.Query().Has("list-type"):
+		err = fs.WalkDir(os.DirFS(name), ".", func(key string, _ fs.DirEntry, err error) error {
+			if info, failed := os.Stat(filepath.Join(name, key)); failed == nil && !info.IsDir() {
+				body = fmt.Appendf(body, "<Contents><Key>%s</Key><Size>%d</Size></Contents>", key, info.Size())
+			}
+			return err
+		})
+		_, _ = fmt.Fprintf(w, "<ListBucketResult>%s</ListBucketResult>", body)
+	default:
+		http.ServeFile(w, q, name)
+	}
+	if err != nil {
+		w.WriteHeader(http.StatusBadRequest)
+	}
+}
+
+func (d *backupDrill) useBucket() {
+	root, settings := d.t.TempDir(), d.t.TempDir()
+	s := httptest.NewTLSServer(folderBucket(root))
+	d.t.Cleanup(s.Close)
+	text := "access_key: drill\nsecret_key: synthetic\nca_file: ca.crt\nendpoint: " + s.URL
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})
+	d.must(os.WriteFile(settings+"/s3.yaml", []byte(text), 0o600), os.WriteFile(settings+"/ca.crt", ca, 0o600))
+	d.dir, d.target, d.flags = root+"/sh", "s3://bucket/sh", []string{"--s3-file", settings + "/s3.yaml"}
+}
+
+// checkTarget backs the stopped node up, damages the backup in each kind of file, and restores the node.
+func (d *backupDrill) checkTarget() {
+	readArchives := func() string {
+		return readText(d.t, d.cfg.DataDir+"/"+firstEvidence) + readText(d.t, d.cfg.DataDir+"/"+firstAudit)
+	}
+	before := readArchives()
+	d.take(nil)
+	d.must(os.RemoveAll(d.dir + "/archives/evidence"))
+	d.verify(backup.ErrDamaged)
+	d.take(nil) // mends it
+	d.must(os.RemoveAll(d.cfg.DataDir+"/evidence"), os.RemoveAll(d.cfg.DataDir+"/audit"))
+	d.wantText(d.take(nil), ", 0 of them new")
+	d.wantText(d.run(nil, "backup", "list", "--from", d.target), "\n1 backups")
+	d.restore(raftlog.ErrOccupied)
+	d.must(os.RemoveAll(d.cfg.DataDir))
+	for _, pattern := range []string{
+		"*/backup.json", "*/state/meta.json", "*/state/db/*.sst", "archives/evidence/*.seal.*", "archives/audit/*",
+	} {
+		d.flipByte(d.dir, pattern)
+		d.verify(backup.ErrDamaged)
+		d.restore(backup.ErrDamaged)
+		d.flipByte(d.dir, pattern)
+	}
+	d.verify(nil)
+	d.restore(nil)
+	if readArchives() != before {
+		d.t.Error("other archives were restored")
+	}
+}
+
+// checkLastGood: neither an archive that is damaged on the node, nor one in the target, costs the older backup.
+func (d *backupDrill) checkLastGood() {
+	before := d.readLastBackup()
+	for _, name := range []string{firstEvidence, firstAudit} {
+		d.must(os.RemoveAll(d.dir + "/archives"))
+		d.flipByte(d.cfg.DataDir, name)
+		d.take(backup.ErrIncomplete, "--now")
+		d.verify(backup.ErrIncomplete)
+		d.flipByte(d.cfg.DataDir, name)
+	}
+	own := d.cfg.DataDir
+	d.cfg.DataDir = d.t.TempDir()
+	d.restore(backup.ErrIncomplete)
+	d.wantText(d.restore(nil, "--incomplete"), "audit/ (the file with line")
+	d.cfg.DataDir = own
+	d.flipByte(d.dir, "archives/"+firstEvidence+".*")
+	d.take(backup.ErrDamaged)
+	d.wantText(d.run(nil, "backup", "list", "--from", d.target), "; 0 files of archives, 0 missing")
+	if last := d.readLastBackup(); !last.At.Equal(before.At) {
+		d.t.Errorf("a bad backup stands in the status: %+v", last)
+	}
+}
+
+// TestBackupDrill: a region goes through a folder, an S3 store and a backup of the first release, and then still has
+// the evidence that only its archives hold.
+func TestBackupDrill(t *testing.T) {
+	t.Parallel()
+	p, _, payment := newPaidRegion(t)
+	d := &backupDrill{testNode: p, t: t}
+	d.useFolder()
+	if _, body := p.askAdmin(http.MethodGet, "/admin/v1/status"); bytes.Contains(body, []byte(`"backup"`)) {
+		t.Errorf("before the first backup: %s", body)
+	}
+	const never = "gongji_backup_age_seconds +Inf"
+	d.wantText(string(p.askAPI("/metrics")), never)
+	d.wantText(d.take(nil, "--now"), ", age ")
+	if last := d.readLastBackup(); last == nil || last.Target != d.dir || last.StateAt.IsZero() ||
+		bytes.Contains(p.askAPI("/metrics"), []byte(never)) {
+		t.Fatalf("status or metric do not know the backup: %+v", last)
+	}
+	d.dropArchives()
+	d.checkLastGood()
+	p.stop()
+	d.take(backup.ErrNoSnapshot, "--now", "--wait=1ms")
+
+	d.useFolder()
+	d.checkTarget()
+	d.useBucket()
+	d.checkTarget()
+	startAll(t, p)
+	_, bundle := p.askAdmin(http.MethodGet, "/admin/v1/evidence?payment="+payment)
+	d.wantText(string(bundle), `"/v1/payments`)
+	d.take(nil, "--now")
+	p.stop()
+
+	d.useFolder()
+	_, err := node.Backup(p.cfg, d.dir)
+	d.must(err, os.RemoveAll(p.cfg.DataDir))
+	d.verify(backup.ErrIncomplete)
+	d.wantText(d.restore(nil), firstEvidence)
+}
