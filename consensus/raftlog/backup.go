@@ -107,7 +107,7 @@ func contentSize(fs vfs.FS, from string, tar bool) (int64, error) {
 // Restore fills the empty or missing folder dir of a node that does not run with a backup. Every member of the group is
 // restored from the same backup, and none may keep older files: what came after the backup is lost, and a member that
 // still had it would be taken for the one that is ahead. peers are the group's members now. Their ids and addresses
-// must be those in the backup, since raft takes the members from there. Errors: ErrNoBackup, ErrOccupied,
+// must be those in the backup, which RestoreAs does not ask. Errors: ErrNoBackup, ErrOccupied,
 // ErrOtherGroup, ErrSnapshot, the file system's.
 func Restore(fs vfs.FS, from, dir string, peers []Peer) (Saved, error) {
 	saved, err := ReadBackup(fs, from)
@@ -117,8 +117,27 @@ func Restore(fs vfs.FS, from, dir string, peers []Peer) (Saved, error) {
 	if !slices.Equal(sortPeers(saved.Peers), sortPeers(peers)) {
 		return Saved{}, fmt.Errorf("%w: it has %v, this group has %v", ErrOtherGroup, saved.Peers, peers)
 	}
+	return fillFolder(fs, from, dir, saved, peers)
+}
+
+// RestoreAs is Restore for a group of any ids, addresses and size: peers become its voters. Every member must be
+// given the same peers, in any order. Errors: ErrConfig, and those of Restore but ErrOtherGroup.
+func RestoreAs(fs vfs.FS, from, dir string, peers []Peer) (Saved, error) {
+	if err := checkPeers(peers); err != nil {
+		return Saved{}, err
+	}
+	saved, err := ReadBackup(fs, from)
+	if err != nil {
+		return Saved{}, err
+	}
+	return fillFolder(fs, from, dir, saved, peers)
+}
+
+// fillFolder makes a backup that has been read the only snapshot of a new node.
+func fillFolder(fs vfs.FS, from, dir string, saved Saved, peers []Peer) (Saved, error) {
 	d := newDirs(fs, dir)
-	if err = checkEmpty(fs, d.root); err != nil {
+	err := checkEmpty(fs, d.root)
+	if err != nil {
 		return Saved{}, err
 	}
 	if err = d.prepareFolders(fs); err != nil {
@@ -137,7 +156,34 @@ func Restore(fs vfs.FS, from, dir string, peers []Peer) (Saved, error) {
 	if err = copyTree(fs, from, temporary); err != nil {
 		return Saved{}, err
 	}
+	if err = replaceMembers(fs, temporary, peers); err != nil {
+		return Saved{}, err
+	}
 	return saved, moveDir(fs, temporary, fs.PathJoin(d.checkpoints, saved.ID))
+}
+
+// replaceMembers writes the voters into the snapshot in a folder: without a log, raft takes them from there.
+func replaceMembers(fs vfs.FS, dir string, peers []Peer) error {
+	meta, err := readSnapMeta(fs, dir)
+	if err != nil {
+		return err
+	}
+	meta.Configuration = raft.EncodeConfiguration(makeVoters(sortPeers(peers)))
+	data, err := meta.encode()
+	if err != nil {
+		return err
+	}
+	return replaceFile(fs, fs.PathJoin(dir, snapMetaName), data)
+}
+
+func makeVoters(peers []Peer) raft.Configuration {
+	var members raft.Configuration
+	for _, peer := range peers {
+		members.Servers = append(members.Servers, raft.Server{
+			Suffrage: raft.Voter, ID: raft.ServerID(peer.ID), Address: raft.ServerAddress(peer.Addr),
+		})
+	}
+	return members
 }
 
 func sortPeers(peers []Peer) []Peer {

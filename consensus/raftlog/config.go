@@ -42,6 +42,7 @@ type Config struct {
 
 	StateMachine consensus.StateMachine
 	Handler      consensus.Handler // for Ask; nil refuses with an empty answer
+	NodeHandler  consensus.Handler // for AskNode, on any node; nil likewise
 	// NewKeys are the prefixes of keys that are mostly asked for before they exist, such as the ids of requests. A filter
 	// in memory, of an eighth of Tuning.CacheSize, answers for them without a read. They change no result.
 	NewKeys []string

@@ -29,6 +29,9 @@ const (
 	callIndex   = 3 // nothing → index (8 bytes)
 	callStatus  = 4 // nothing → status
 	callEntry   = 5 // index (8 bytes) → the entry there, or why not (entries.go)
+
+	callPresence = 16 // nothing → consensus.Presence as JSON
+	callNode     = 17 // request → answer of Config.NodeHandler
 )
 
 // Outcomes of calls.

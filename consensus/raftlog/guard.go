@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"context"
+	"io"
 
 	"github.com/hashicorp/raft"
 )
@@ -17,6 +18,7 @@ type voteGuard struct {
 	mustNotStand func() bool
 	currentTerm  func() uint64
 	consumer     chan raft.RPC
+	moves        moves // not raft's ServerAddressProvider, which warns at each call to a member that stayed
 }
 
 var (
@@ -105,7 +107,7 @@ func (g *voteGuard) RequestVote(id raft.ServerID, to raft.ServerAddress, args *r
 	if err := g.candidacyError(); err != nil {
 		return err
 	}
-	return g.NetworkTransport.RequestVote(id, to, args, resp)
+	return g.NetworkTransport.RequestVote(id, g.moves.resolveAddr(id, to), args, resp)
 }
 
 // RequestPreVote asks whether a vote would be given, unless this node must not stand.
@@ -115,5 +117,31 @@ func (g *voteGuard) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args
 	if err := g.candidacyError(); err != nil {
 		return err
 	}
-	return g.NetworkTransport.RequestPreVote(id, to, args, resp)
+	return g.NetworkTransport.RequestPreVote(id, g.moves.resolveAddr(id, to), args, resp)
+}
+
+// AppendEntries sends entries to where a member is now.
+func (g *voteGuard) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse,
+) error {
+	return g.NetworkTransport.AppendEntries(id, g.moves.resolveAddr(id, to), args, resp)
+}
+
+// AppendEntriesPipeline opens a pipeline to where a member is now.
+func (g *voteGuard) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
+	return g.NetworkTransport.AppendEntriesPipeline(id, g.moves.resolveAddr(id, to))
+}
+
+// InstallSnapshot sends a snapshot to where a member is now.
+func (g *voteGuard) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
+	return g.NetworkTransport.InstallSnapshot(id, g.moves.resolveAddr(id, to), args, resp, data)
+}
+
+// TimeoutNow hands leadership to where a member is now.
+func (g *voteGuard) TimeoutNow(id raft.ServerID, to raft.ServerAddress, args *raft.TimeoutNowRequest,
+	resp *raft.TimeoutNowResponse,
+) error {
+	return g.NetworkTransport.TimeoutNow(id, g.moves.resolveAddr(id, to), args, resp)
 }

@@ -4,6 +4,7 @@ package raftlog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -65,4 +66,35 @@ func (n *Node) RemoveNode(ctx context.Context, id string) error {
 		return fmt.Errorf("%w: %q", errNoSuchMember, id)
 	}
 	return classifyRaftError(p.raft.RemoveServer(raft.ServerID(id), 0, n.cfg.Tuning.RPCTimeout).Error())
+}
+
+// Members returns the members as this node's log has them, with the addresses at which it dials them. There are none
+// before raft runs, and on a node that has not been added yet.
+func (n *Node) Members() []consensus.Member {
+	p, err := n.activeParts()
+	if err != nil {
+		return nil
+	}
+	var out []consensus.Member
+	for _, s := range p.members() {
+		out = append(out, consensus.Member{ID: string(s.ID), Addr: string(s.Address), Voter: s.Suffrage == raft.Voter})
+	}
+	return out
+}
+
+// SetMember adds a member, or gives it another address or a vote; it never takes a vote away. It is one entry of the
+// log, and the caller has checked that a majority works afterwards. On the leader only, else ErrNoLeader.
+func (n *Node) SetMember(ctx context.Context, m consensus.Member) error {
+	if err := errors.Join(ctx.Err(), checkPeers([]Peer{{ID: m.ID, Addr: m.Addr}})); err != nil {
+		return err
+	}
+	p, err := n.leaderParts()
+	if err != nil {
+		return err
+	}
+	set := p.raft.AddNonvoter
+	if m.Voter {
+		set = p.raft.AddVoter
+	}
+	return classifyRaftError(set(raft.ServerID(m.ID), raft.ServerAddress(m.Addr), 0, n.cfg.Tuning.RPCTimeout).Error())
 }

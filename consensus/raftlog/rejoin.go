@@ -97,8 +97,7 @@ func (r *rejoinState) finishIfCaughtUp(p *nodeParts, others []peerStatus) error 
 			r.heard[o.id] = o
 		}
 	}
-	members := p.members()
-	if len(members) == 0 || len(r.heard) < peersToHear(len(members)) {
+	if len(p.members()) == 0 || r.countVotersHeard(p) < peersToHear(p.voterCount()) {
 		return nil
 	}
 	index, term := p.lastEntry()
@@ -118,28 +117,57 @@ func (r *rejoinState) finishIfCaughtUp(p *nodeParts, others []peerStatus) error 
 	return nil
 }
 
-// members returns the members of the group, as raft on this node knows them.
+// countVotersHeard leaves out new members and former ones: they are in no majority. r.mu is held.
+func (r *rejoinState) countVotersHeard(p *nodeParts) int {
+	n := 0
+	for id := range r.heard {
+		if _, votes := p.voterAddr(id); votes {
+			n++
+		}
+	}
+	return n
+}
+
+// members returns the members of the group, with the addresses at which they are dialled.
 func (p *nodeParts) members() []raft.Server {
+	members := slices.Clone(p.loggedMembers())
+	for i, s := range members {
+		members[i].Address = p.transport.moves.resolveAddr(s.ID, s.Address)
+	}
+	return members
+}
+
+// loggedMembers returns the members of the group, as raft on this node knows them.
+func (p *nodeParts) loggedMembers() []raft.Server {
 	return p.raft.GetConfiguration().Configuration().Servers
 }
 
-// otherMembers returns the other members: those that raft knows, or if there are none those of Config.
+// otherMembers returns the other voters: those that raft knows, or if it knows none those of otherPeers. A new member
+// must not tip a majority of clocks or digests.
 func (n *Node) otherMembers(p *nodeParts) []Peer {
 	var peers []Peer
 	for _, s := range p.members() {
-		if string(s.ID) != n.cfg.NodeID {
+		if string(s.ID) != n.cfg.NodeID && s.Suffrage == raft.Voter {
 			peers = append(peers, Peer{ID: string(s.ID), Addr: string(s.Address)})
 		}
 	}
-	if len(peers) > 0 {
+	if len(p.loggedMembers()) > 0 {
 		return peers
 	}
 	return n.otherPeers()
 }
 
-// otherPeers returns the other members that Config names.
+// otherPeers returns the other members while the log cannot tell: those noted beside it, else those of Config.
 func (n *Node) otherPeers() []Peer {
-	return slices.DeleteFunc(slices.Clone(n.cfg.Peers), func(p Peer) bool { return p.ID == n.cfg.NodeID })
+	peers := n.readPeers(membersName)
+	if len(peers) == 0 {
+		peers = slices.Clone(n.cfg.Peers)
+	}
+	moved := Config{Peers: n.readPeers(movedName)}
+	for i, p := range peers {
+		peers[i].Addr = cmp.Or(moved.addrOf(p.ID), p.Addr)
+	}
+	return slices.DeleteFunc(peers, func(p Peer) bool { return p.ID == n.cfg.NodeID })
 }
 
 // voterCount returns how many members vote, at least 1.

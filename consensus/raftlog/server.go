@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"log/slog"
 	"net"
 	"sync"
@@ -80,6 +81,12 @@ func (c *callStream) handleCall(f frame) error {
 		return nil
 	case callEntry:
 		return c.handleEntry(f)
+	case callPresence:
+		c.startCall(f.id, func() ([]byte, error) { return json.Marshal(c.node.describePresence()) })
+		return nil
+	case callNode:
+		c.startCall(f.id, func() ([]byte, error) { return c.node.answerNode(c.ctx, f.payload) })
+		return nil
 	}
 	return errFrame
 }

@@ -28,6 +28,7 @@ func (n *Node) startRaft(ctx context.Context, p *nodeParts) error {
 		Logger: logger.newLogger("transport"), MsgpackUseNewTimeFormat: true,
 	})
 	p.transport = newVoteGuard(network, p.rejoin.isActive, p.log.isSlow, p.log.meta.term.Load)
+	p.transport.moves.setPeers(n.readPeers(movedName))
 	p.elections = make(chan bool, 1)
 	cfg := n.raftConfig(p.elections)
 	if form {
@@ -102,12 +103,7 @@ func (n *Node) bootstrapGroup(p *nodeParts, cfg *raft.Config) error {
 			return err
 		}
 	}
-	var members raft.Configuration
-	for _, peer := range n.cfg.Peers {
-		members.Servers = append(members.Servers, raft.Server{
-			Suffrage: raft.Voter, ID: raft.ServerID(peer.ID), Address: raft.ServerAddress(peer.Addr),
-		})
-	}
+	members := makeVoters(n.cfg.Peers)
 	if err := raft.BootstrapCluster(cfg, p.log, p.log, p.snapshots, p.transport, members); err != nil {
 		return fmt.Errorf("form the group: %w", err)
 	}
@@ -154,6 +150,7 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	callers.Go(func() { p.followerReads.run(callCtx) })
 	callers.Go(func() { n.serveWhenElected(callCtx) })
 	callers.Go(func() { n.watchGroup(callCtx, p) })
+	callers.Go(func() { n.keepAddresses(callCtx, p) })
 	callers.Go(func() { n.scrubDisk(callCtx, p) })
 	callers.Go(func() { p.store.fillFilters(callCtx) })
 	var failure error

@@ -1,0 +1,73 @@
+package raftlog
+
+// This file has the calls to one certain node, which need not lead and need not be a member yet.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"gongji/consensus"
+)
+
+// ProbeNode asks who listens at an address. raft never checks that: it takes whoever answers for the member that it
+// has dialled. Errors: consensus.ErrOlderMember, the network's, ctx's.
+func (n *Node) ProbeNode(ctx context.Context, addr string) (consensus.Presence, error) {
+	if addr == n.cfg.Advertise {
+		return n.describePresence(), nil
+	}
+	var out consensus.Presence
+	data, err := n.callNode(ctx, addr, callPresence, nil)
+	if errors.Is(err, consensus.ErrUnknown) { // a program that knows the call never refuses it
+		return out, consensus.ErrOlderMember
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &out)
+	}
+	return out, err
+}
+
+// AskNode carries a request to Config.NodeHandler of the node at an address. Request and answer have at most
+// consensus.AskMax bytes.
+func (n *Node) AskNode(ctx context.Context, addr string, request []byte) ([]byte, error) {
+	if len(request) > consensus.AskMax {
+		return nil, consensus.ErrTooLarge
+	}
+	if addr == n.cfg.Advertise {
+		return n.answerNode(ctx, request)
+	}
+	return n.callNode(ctx, addr, callNode, request)
+}
+
+func (n *Node) callNode(ctx context.Context, addr string, kind byte, payload []byte) ([]byte, error) {
+	p, err := n.activeParts()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Tuning.RPCTimeout)
+	defer cancel()
+	f, err := p.client.sendCall(ctx, addr, kind, payload)
+	if err != nil {
+		return nil, fmt.Errorf("call %s: %w", addr, err)
+	}
+	return callResult(f)
+}
+
+func (n *Node) describePresence() consensus.Presence {
+	s := n.peerStatus()
+	return consensus.Presence{
+		ID: n.cfg.NodeID, Addr: n.cfg.Advertise, LastIndex: s.lastIndex, Applied: s.applied, Votes: s.votes,
+	}
+}
+
+func (n *Node) answerNode(ctx context.Context, request []byte) ([]byte, error) {
+	if n.cfg.NodeHandler == nil {
+		return nil, nil
+	}
+	answer := n.cfg.NodeHandler(ctx, request)
+	if len(answer) > consensus.AskMax {
+		return nil, consensus.ErrTooLarge
+	}
+	return answer, nil
+}
