@@ -81,6 +81,9 @@ var commands = state.Registry[*tx]{
 	state.On(102, (*tx).setAddresses),
 	state.On(103, (*tx).recordDelivery),
 	state.On(104, (*tx).retryNotices),
+
+	state.On(110, (*tx).OrderMembers),
+	state.On(111, (*tx).EndMembers),
 }
 
 // EncodeCommand writes a command as it stands in the log.

@@ -170,6 +170,8 @@ func sampleCommands() []state.Command {
 		&SetAddresses{sampleRequest(), []string{"https://a.example/n"}},
 		&Delivery{"hospital", "https://a.example/n", sampleTime(1), 2, 3, "status 500"},
 		&RetryNotices{"hospital", "https://a.example/n", 2},
+		&office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
+		&office.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
 	}...)
 }
 
@@ -226,6 +228,10 @@ func of[T any, P interface {
 func sampleRecords() []sample {
 	bundle := sampleBundle()
 	out := []sample{
+		of("members", office.MembersRecord{
+			Number: 2, Order: office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"}, Ordered: sampleTime(1),
+			Result: "refused", Why: "why", WhyZH: "原因",
+		}),
 		of("payment", PaymentRecord{
 			samplePayment(), sampleRequest(), samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient",
 			"visit", 20_001, sampleBill(), []byte("ticket"), 150, sampleTime(9), "premium", 3,

@@ -59,6 +59,32 @@ func (r *AuditHead) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *OrderMembers) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Peer)
+	record.Str(c, &r.From)
+	record.Str(c, &r.Leaves)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *EndMembers) Walk(c *record.Coder) {
+	c.U64(&r.Number)
+	record.Str(c, &r.Result)
+	record.Str(c, &r.Why)
+	record.Str(c, &r.WhyZH)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *MembersRecord) Walk(c *record.Coder) {
+	c.U64(&r.Number)
+	c.Sub(&r.Order)
+	c.Time(&r.Ordered)
+	record.Str(c, &r.Result)
+	record.Str(c, &r.Why)
+	record.Str(c, &r.WhyZH)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *PutOperator) Walk(c *record.Coder) {
 	walkOperatorRegistration(c, &r.Registration)
 	record.Str(c, &r.Role)
