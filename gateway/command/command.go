@@ -6,6 +6,7 @@
 //	gateway office key, init, admit, sign, publish   the federation's office
 //	gateway check --config FILE, gateway status    whether a node can start; how a running region is
 //	gateway backup, gateway restore                the state of a region that has lost all its nodes
+//	gateway members list|add|replace|move|remove|cancel --admin URL   the nodes of a region
 //	gateway rules check FILE...                    say everything that is wrong with documents of rules
 //	gateway rules diff A B                         what B changes
 //	gateway rules explain --payment FILE           explain a recorded decision in plain words
@@ -58,6 +59,8 @@ type Program struct {
 	// what was copied.
 	Backup  func(c config.Config, to string) (string, error)
 	Restore func(c config.Config, from string) (string, error)
+	// MoveOffline tells a stopped node that the members are where its configuration says.
+	MoveOffline func(c config.Config) error
 	// Ask prints a question and returns the line that the user types; Secret does not show what is typed. Nil: there is no
 	// user to ask.
 	Ask    func(question string) (string, error)
@@ -82,6 +85,8 @@ type commandLine struct {
 
 	Keys  keys  `cmd:"" help:"The region's secret keys: make, list, back up, restore, destroy, verify, serve."`
 	Rules rules `cmd:"" help:"Regional rules as documents: check, compare, explain, bring into force."`
+
+	Members memberCommands `cmd:"" help:"The nodes of a region: list, add, replace, move, remove."`
 
 	Rotation rotation `cmd:"" help:"Replace a key at rest of a running region, under load."`
 

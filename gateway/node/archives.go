@@ -21,10 +21,7 @@ func (n *Node) openArchives() error {
 		Region: n.self, Log: n.log, Ledger: n.ledger, Sealer: n.sealer, Dir: n.archiveDir(),
 		Keep: time.Duration(n.cfg.Evidence.KeepDays) * day, Node: n.cfg.NodeID,
 		Interval: cmp.Or(n.deps.ArchiveEvery, archive.DefaultInterval), Now: n.deps.Clock, Logger: n.deps.Logger,
-		Audit: n.queueAudit,
-	}
-	for _, p := range n.cfg.Peers {
-		deps.Members = append(deps.Members, p.ID)
+		Audit: n.queueAudit, Members: n.listVoters,
 	}
 	messagesMax := uint64(n.cfg.Evidence.ArchiveMessages) //nolint:gosec // the configuration is valid
 	evidence, err := archive.NewEvidence(deps, messagesMax, n.registry)

@@ -28,14 +28,9 @@ func Backup(c config.Config, to string) (string, error) {
 }
 
 // Restore fills the empty data folder of a node with a backup, for a region that has lost all its nodes: each of them
-// is restored from the same one. Errors: raftlog.ErrNoBackup, raftlog.ErrOccupied, raftlog.ErrOtherGroup, the file
-// system's.
+// is restored from the same one. Errors: raftlog.ErrNoBackup, raftlog.ErrOccupied, the file system's.
 func Restore(c config.Config, from string) (string, error) {
-	var peers []raftlog.Peer
-	for _, p := range c.Peers {
-		peers = append(peers, raftlog.Peer{ID: p.ID, Addr: p.Addr})
-	}
-	saved, err := raftlog.Restore(vfs.Default, from, c.DataDir, peers)
+	saved, err := raftlog.RestoreAs(vfs.Default, from, c.DataDir, listPeers(c))
 	if err != nil {
 		return "", fmt.Errorf("node: restore: %w", err)
 	}

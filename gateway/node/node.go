@@ -48,6 +48,7 @@ import (
 	"gongji/gateway/internal/exchange"
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
 	"gongji/gateway/internal/premium"
 	"gongji/gateway/internal/rotate"
@@ -95,6 +96,7 @@ type Node struct {
 	auditor          *auditor.Auditor
 	archives         []*archive.Archivist // of evidence and of the audit log; none in a simulation
 	admin            *admin.Server
+	members          *members.Keeper
 	premiums         *premium.Collector
 	notices          *notice.Sender
 	expiries         *trust.Watch
@@ -129,7 +131,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
-		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openAPI, n.openAdmin, n.openBackups,
+		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -264,10 +266,7 @@ func (n *Node) openLog() error {
 		Handler: func(ctx context.Context, request []byte) []byte { return n.api.LogHandler()(ctx, request) },
 		FS:      n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
-		RenewTLSClient: n.renewPeerClient,
-	}
-	for _, p := range n.cfg.Peers {
-		cfg.Peers = append(cfg.Peers, raftlog.Peer{ID: p.ID, Addr: p.Addr})
+		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 	}
 	n.log, err = raftlog.New(cfg)
 	return err
@@ -325,18 +324,14 @@ func (n *Node) openAPI() error {
 		return err
 	}
 	n.service = d
-	addresses := make(map[string]string, len(n.cfg.Peers))
-	for _, p := range n.cfg.Peers {
-		addresses[p.ID] = p.API
-	}
 	n.platforms = newPlatforms(n.ledger, n.sealer.suite)
 	spoken, err := n.nationalKeys()
 	if err != nil {
 		return err
 	}
 	n.api, err = api.New(api.Deps{
-		Region: n.cfg.Region, Service: d, Log: n.log, Addresses: addresses, Hasher: n.sealer.suite, Keys: n.platforms.findKey,
-		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken,
+		Region: n.cfg.Region, Service: d, Log: n.log, Hasher: n.sealer.suite, Keys: n.platforms.findKey,
+		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
 		Gatherer: n.registry,
 	})
@@ -350,7 +345,7 @@ func (n *Node) openAdmin() error {
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Exchange: n.exchange, Service: n.service, Vault: n.vault,
 		Rotator: n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
-		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger,
+		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 	})
 	return err
 }
@@ -419,6 +414,7 @@ func (n *Node) Run(ctx context.Context) error {
 	for _, a := range n.archives {
 		g.Go(func() error { return a.Run(gctx) })
 	}
+	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
 	g.Go(func() error { return n.notices.Run(gctx) })
 	g.Go(func() error { return leader.RunUpgrade(gctx, n.log, n.ledger) })

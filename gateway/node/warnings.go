@@ -11,7 +11,8 @@ import (
 
 // listWarnings returns what operators should know though this node may be ready.
 func (n *Node) listWarnings() []string {
-	return slices.Concat(n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings())
+	return slices.Concat(n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
+		n.members.ListDisagreements())
 }
 
 // listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.

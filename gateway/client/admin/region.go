@@ -18,6 +18,7 @@ type Status struct {
 	Leader    string           `json:"leader"` // empty while this node knows none
 	Core      Core             `json:"core"`
 	Backup    *Backup          `json:"backup,omitempty"` // nil if this node knows of none
+	Members   []Member         `json:"members"`
 }
 
 // Directory is the federation's directory in force.

@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/internal/backup"
 	"gongji/gateway/internal/exchange"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/operator"
@@ -57,6 +58,7 @@ type Deps struct {
 	Service  *service.Service
 	Vault    *vault.Vault
 	Rotator  *rotate.Rotator
+	Members  *members.Keeper
 	Expiries *trust.Watch
 	Suite    crypto.Suite
 	Keys     crypto.KeyKeeper
@@ -174,7 +176,7 @@ func (s *Server) routes() []route {
 	begin := s.linkChange("link_epoch_begun", s.beginEpoch)
 	resume := s.linkChange("link_resumed", s.resumeLink)
 	accept := s.linkChange("differences_accepted", acceptDifferences)
-	return []route{
+	return append([]route{
 		{pattern: "GET /admin/v1/status", needs: dutyObserve, leaderless: true, handler: s.showStatus},
 		{pattern: "GET /admin/v1/books", needs: dutyAudit, handler: s.listAccounts},
 		{pattern: "GET /admin/v1/audit", needs: dutyAudit, handler: s.exportState},
@@ -236,7 +238,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}
+	}, s.listMemberRoutes()...)
 }
 
 // plainHandler is the handler for one of package http.
@@ -284,7 +286,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	out := admin.Status{Log: s.Log.Status(), Peers: peers, Expiries: []admin.Expiry{}}
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core = lead.LeaderID, s.describeCore(q)
-	out.Backup = backup.Last(s.Config.DataDir)
+	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory = admin.Directory{Version: d.Version(), Expires: d.Expires()}
 	}

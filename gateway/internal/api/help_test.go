@@ -540,7 +540,7 @@ func newEnv(t testing.TB, change func(*api.Deps)) *env {
 		registry := prometheus.NewRegistry()
 		deps := api.Deps{
 			Region: region, Service: e.service, Log: log, Hasher: emm.New(), UnsignedAllowed: true, Clock: noon,
-			Addresses: e.addresses, Keys: keysOf(), Attempt: rand.Uint64,
+			Addresses: func(id string) string { return e.addresses[id] }, Keys: keysOf(), Attempt: rand.Uint64,
 			Logger:  slog.New(slog.NewJSONHandler(e.logs, &slog.HandlerOptions{Level: slog.LevelDebug})),
 			Metrics: registry, Gatherer: registry,
 		}

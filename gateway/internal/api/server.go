@@ -25,8 +25,8 @@ type Deps struct {
 	Region    string // the region that this gateway speaks for
 	Service   Service
 	Log       consensus.Log
-	Addresses map[string]string // the API address of each node of the region, by node id
-	Hasher    Hasher            // SM3
+	Addresses func(id string) string // the API address of a node of the region; nil: none is known
+	Hasher    Hasher                 // SM3
 	// Keys tells what is in force of a key; nil for an unknown one. What it points to is never changed. nil: no key is
 	// known.
 	Keys            func(id string) *Platform
@@ -57,7 +57,7 @@ type Server struct {
 	region     string
 	service    Service
 	log        consensus.Log
-	addresses  map[string]string
+	addresses  func(id string) string
 	hash       Hasher
 	auth       *auth
 	writeAudit func(event string, attrs ...slog.Attr)
@@ -147,7 +147,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // leaderAddress is the API address of the leader, "" while there is none.
 func (s *Server) leaderAddress() string {
 	l, _ := s.log.Leadership()
-	return s.addresses[l.LeaderID]
+	if s.addresses == nil {
+		return ""
+	}
+	return s.addresses(l.LeaderID)
 }
 
 // serveOperation answers one operation, on this node or at the leader.

@@ -22,6 +22,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -55,11 +56,11 @@ type Deps struct {
 	Log      consensus.Log
 	Ledger   *ledger.Ledger
 	Sealer   federation.Sealer
-	Dir      string        // the folder of the files
-	Keep     time.Duration // the content of a file stays in the state at least that long
-	Interval time.Duration // between two looks, DefaultInterval mostly
-	Node     string        // this node's name
-	Members  []string      // the region's nodes: content leaves the state only when a majority of them has its file
+	Dir      string          // the folder of the files
+	Keep     time.Duration   // the content of a file stays in the state at least that long
+	Interval time.Duration   // between two looks, DefaultInterval mostly
+	Node     string          // this node's name
+	Members  func() []string // the region's voters: content leaves the state only when a majority of them has its file
 	Now      func() time.Time
 	Logger   *slog.Logger
 	Audit    func(event string, attrs ...slog.Attr)
@@ -108,11 +109,13 @@ type Archivist struct {
 	written   uint64 // this process has written or found all files up to that number
 	dropped   uint64 // all files up to that number have left the state
 	confirmed bool   // this process has written into the log what is in its folder
+
+	copied atomic.Bool // a file has come from another node since the last look
 }
 
 func newArchivist(d Deps, s series) (*Archivist, error) {
 	if !d.Region.Valid() || d.Log == nil || d.Ledger == nil || d.Sealer == nil || d.Dir == "" || d.Keep <= 0 ||
-		d.Interval <= 0 || d.Node == "" || len(d.Members) == 0 || d.Now == nil || d.Logger == nil || d.Audit == nil {
+		d.Interval <= 0 || d.Node == "" || d.Members == nil || d.Now == nil || d.Logger == nil || d.Audit == nil {
 		return nil, errors.New("archive: something is missing in Deps")
 	}
 	return &Archivist{
@@ -161,6 +164,10 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 		if err := a.series.closeNext(ctx, root); err != nil {
 			return err
 		}
+	}
+	if a.copied.Swap(false) { // it needs its seal and index, and is not missing any more
+		a.written = 0
+		a.missing.Set(0)
 	}
 	var files []*file
 	err := a.readState(func(v ledger.View) error {
@@ -246,7 +253,8 @@ func (a *Archivist) confirmFiles(ctx context.Context) error {
 // it; the state counts them again.
 func (a *Archivist) dropOldest(ctx context.Context) error {
 	var due *file
-	have, need := 0, len(a.Members)/2+1
+	members := a.Members()
+	have, need := 0, len(members)/2+1
 	err := a.readState(func(v ledger.View) error {
 		err := a.series.visitFiles(v, a.dropped, func(f *file) bool {
 			if f.gone {
@@ -261,7 +269,7 @@ func (a *Archivist) dropOldest(ctx context.Context) error {
 		if err != nil || due == nil {
 			return err
 		}
-		have, err = a.countConfirmed(v, due.number)
+		have, err = a.countConfirmed(v, members, due.number)
 		return err
 	})
 	if err != nil || have < need {
@@ -278,10 +286,10 @@ func (a *Archivist) dropOldest(ctx context.Context) error {
 
 // countConfirmed returns how many of the region's nodes have the files up to a number. The state also knows what nodes
 // have confirmed that were replaced since; their disks are gone.
-func (a *Archivist) countConfirmed(v ledger.View, number uint64) (int, error) {
+func (a *Archivist) countConfirmed(v ledger.View, members []string, number uint64) (int, error) {
 	n := 0
 	all, err := a.series.confirmations(v)
-	for _, member := range a.Members {
+	for _, member := range members {
 		if all[member] >= number {
 			n++
 		}
@@ -303,7 +311,11 @@ func writeFile(root *os.Root, name string, mode fs.FileMode, write func(out io.W
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, root.Remove(part))
 	}
-	if err = root.Rename(part, name); err != nil {
+	return renameFile(root, part, name)
+}
+
+func renameFile(root *os.Root, from, to string) error {
+	if err := root.Rename(from, to); err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}
 	dir, err := root.Open(".")

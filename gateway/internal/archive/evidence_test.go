@@ -69,7 +69,8 @@ func withArchives(t *testing.T, act func(r *archivingRegion)) {
 func (r *archivingRegion) depsOf(n *regiontest.Node, dir string) archive.Deps {
 	return archive.Deps{
 		Region: regiontest.Shanghai, Log: n.Log, Ledger: n.Ledger, Sealer: r.sh.Sealer, Dir: dir, Keep: keep,
-		Node: filepath.Base(dir), Members: []string{"a", "b", "c"}, Interval: archive.DefaultInterval, Now: time.Now,
+		Node: filepath.Base(dir), Members: func() []string { return []string{"a", "b", "c"} },
+		Interval: archive.DefaultInterval, Now: time.Now,
 		Logger: n.Logger(), Audit: n.WriteAudit,
 	}
 }

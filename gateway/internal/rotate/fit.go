@@ -64,6 +64,12 @@ func (r *Rotator) checkKeys(ctx context.Context, k *ledger.KeysRecord) {
 	}
 }
 
+// TryKeys is MissingKeys as of now, and not of the last look.
+func (r *Rotator) TryKeys() []string {
+	k := r.Ledger.InForce().Keys
+	return r.findMissingKeys(&k)
+}
+
 func (r *Rotator) findMissingKeys(k *ledger.KeysRecord) []string {
 	var lacking []string
 	try := func(use ledger.KeyUse, id string) {

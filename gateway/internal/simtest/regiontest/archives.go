@@ -31,8 +31,9 @@ func (f *Federation) makeArchivist(r *Region, n *Node) error {
 	var err error
 	n.Archives, err = archive.NewEvidence(archive.Deps{
 		Region: r.Code, Log: n.Log, Ledger: n.Ledger, Sealer: r.Sealer, Dir: f.ArchiveDir(r, n), Keep: keep,
-		Interval: archive.DefaultInterval, Node: n.mem.Status().ID, Members: n.mem.Status().Peers, Now: r.clock,
-		Logger: n.Logger(), Audit: n.Audits.addEvent,
+		Interval: archive.DefaultInterval, Node: n.mem.Status().ID, Now: r.clock,
+		Members: func() []string { return n.mem.Status().Peers },
+		Logger:  n.Logger(), Audit: n.Audits.addEvent,
 	}, 1, n.Registry)
 	return err
 }

@@ -1,0 +1,72 @@
+package node
+
+// This file connects what follows the members in the log, and changes the addresses of a stopped node.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"gongji/consensus/raftlog"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/members"
+)
+
+func (n *Node) openMembers() error {
+	d := members.Deps{
+		Config: n.cfg, Log: n.log, Group: n.log, Ledger: n.ledger, NotReady: n.checkFitness, Now: n.deps.Clock,
+		Logger: n.deps.Logger,
+	}
+	for _, a := range n.archives {
+		d.Folders = append(d.Folders, a)
+	}
+	n.members = members.New(d)
+	return nil
+}
+
+// checkFitness returns why this node should get no vote. It may have got its state since the last look at the keys.
+func (n *Node) checkFitness(ctx context.Context) []string {
+	reasons := n.notReady(ctx)
+	if len(reasons) == 0 && len(n.rotator.TryKeys()) > 0 {
+		return []string{"keys in force are missing here"}
+	}
+	return reasons
+}
+
+// answerNode is for the log, which is made before n.members.
+func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
+	return n.members.AnswerNode(ctx, request)
+}
+
+func (n *Node) listVoters() []string {
+	var ids []string
+	for _, m := range n.log.Members() {
+		if m.Voter {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+func listPeers(c config.Config) []raftlog.Peer {
+	peers := make([]raftlog.Peer, len(c.Peers))
+	for i, p := range c.Peers {
+		peers[i] = raftlog.Peer{ID: p.ID, Addr: p.Addr}
+	}
+	return peers
+}
+
+// MoveOffline tells a stopped node that the members are now where its configuration says. Errors: raftlog.ErrInUse,
+// raftlog.ErrNoState, the file system's.
+func MoveOffline(c config.Config) error {
+	err := raftlog.MoveOffline(vfs.Default, c.DataDir, listPeers(c))
+	switch {
+	case errors.Is(err, raftlog.ErrInUse):
+		return fmt.Errorf("%w\nStop the node, and run this as its user / 目录被占用：请先停止节点，并以节点的用户执行", err)
+	case errors.Is(err, raftlog.ErrNoState):
+		return fmt.Errorf("%w\nBring the node's data_dir here first / 目录中没有日志：请先迁入该节点的 data_dir", err)
+	}
+	return err
+}
