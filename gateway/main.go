@@ -1,6 +1,5 @@
-// Command gateway runs one node of one region's gateway: `go run ./gateway --config FILE`; `go run ./gateway rules`
-// checks, compares and explains a region's rules. docs/gateway.example.yaml shows every field of the configuration;
-// docs/operations says how to run a cluster.
+// Command gateway runs one node of one region's gateway: `go run ./gateway --config FILE`; --help lists its other
+// commands. docs/gateway.example.yaml shows every field of the configuration; docs/operations says how to run a region.
 package main
 
 import (
@@ -16,6 +15,7 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
+	"gongji/gateway/version"
 )
 
 func main() {
@@ -38,6 +38,7 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
+	version.LogStart(stdout, c.Region, c.NodeID)
 	if !c.CoreDumps {
 		if err = command.NoCoreDumps(); err != nil {
 			return err
@@ -48,8 +49,7 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 		debug.SetMemoryLimit(int64(c.Tuning.MemoryLimit))
 	}
 	var level slog.Level
-	err = level.UnmarshalText([]byte(c.Log.Level))
-	if err != nil {
+	if err = level.UnmarshalText([]byte(c.Log.Level)); err != nil {
 		return err
 	}
 	n, err := node.New(c, node.Deps{Logger: slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level}))})

@@ -1,0 +1,17 @@
+package node
+
+// This file shows the program's version among the metrics.
+
+import (
+	"runtime"
+
+	"gongji/gateway/internal/metric"
+	"gongji/gateway/version"
+)
+
+func (n *Node) registerVersion() error {
+	set := metric.NewSet(n.registry)
+	set.GaugeVec("gongji_build_info", "Always 1; the labels name the program's version.", "version", "go_version").
+		WithLabelValues(version.String(), runtime.Version()).Set(1)
+	return set.Err()
+}
