@@ -1,0 +1,68 @@
+// Package usage lets a program tell of itself: its version, its manual pages, completion for shells. Pages and
+// completion are made from the model that parses the command line, so they know every command and no other.
+package usage
+
+import (
+	"fmt"
+
+	"github.com/alecthomas/kong"
+
+	"gongji/gateway/version"
+)
+
+// Commands is embedded in the command line of a program.
+type Commands struct {
+	Version    versionFlag `help:"Print the version."`
+	Completion completion  `cmd:"" help:"Print the script that completes commands and flags in a shell."`
+	Manual     manual      `cmd:"" help:"Write the manual pages into a folder."`
+}
+
+type versionFlag bool
+
+// BeforeReset prints the version and ends the program as --help does, before any required flag is missed.
+func (versionFlag) BeforeReset(k *kong.Kong) error {
+	if _, err := fmt.Fprintln(k.Stdout, k.Model.Name, version.String()); err != nil {
+		return err
+	}
+	k.Exit(0)
+	return nil
+}
+
+// listChildren returns the commands right below n that are not hidden.
+func listChildren(n *kong.Node) []*kong.Node {
+	var shown []*kong.Node
+	for _, child := range n.Children {
+		if !child.Hidden {
+			shown = append(shown, child)
+		}
+	}
+	return shown
+}
+
+// listCommands returns n and all commands below it that are not hidden.
+func listCommands(n *kong.Node) []*kong.Node {
+	all := []*kong.Node{n}
+	for _, child := range listChildren(n) {
+		all = append(all, listCommands(child)...)
+	}
+	return all
+}
+
+// joinPath returns the words that lead to a command. kong's own path has aliases in it.
+func joinPath(n *kong.Node, separator string) string {
+	if n.Parent == nil {
+		return n.Name
+	}
+	return joinPath(n.Parent, separator) + separator + n.Name
+}
+
+// listNames returns the long names of a flag: its own, and the one that turns it off.
+func listNames(f *kong.Flag) []string {
+	switch f.Tag.Negatable {
+	case "":
+		return []string{"--" + f.Name}
+	case "_": // kong's mark for the usual prefix
+		return []string{"--" + f.Name, "--no-" + f.Name}
+	}
+	return []string{"--" + f.Name, "--" + f.Tag.Negatable}
+}
