@@ -1,0 +1,99 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "gongji.labels" . }}
+spec:
+  serviceName: {{ .Release.Name }}-nodes
+  replicas: {{ .Values.replicas }}
+  # The first node does not get ready alone. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{ include "gongji.labels" . }}
+  template:
+    metadata:
+      labels: {{ include "gongji.labels" . }}
+      {{- $sum := include (print .Template.BasePath "/configmap.yaml") . | sha256sum }}
+      annotations: {{ merge (dict "checksum/config" $sum) .Values.podAnnotations | toJson }}
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 90
+      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: {{ .Values.topologyKey }}
+              labelSelector:
+                matchLabels: {{ include "gongji.labels" . }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        - name: prepare
+          image: {{ quote .Values.initImage }}
+          command:
+            - sh
+            - -c
+            - |
+              {{- .Files.Get "prepare.sh" | trim | nindent 14 }}
+          securityContext: {{ include "gongji.confinement" . }}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: files, mountPath: /etc/gongji/files, readOnly: true}
+            - {name: keys, mountPath: /etc/gongji/keys, readOnly: true}
+            - {name: private, mountPath: /run/gongji}
+            - {name: data, mountPath: /var/lib/gongji}
+      containers:
+        - name: gateway
+          image: {{ quote .Values.image }}
+          args: [--config, /etc/gongji/config/$(POD).yaml]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          ports:
+            - {name: api, containerPort: 18000}
+            - {name: admin, containerPort: 18001}
+            - {name: peer, containerPort: 18002}
+          # The operators' listener answers these without a client certificate. A node that is not ready needs the
+          # others, not a restart.
+          startupProbe:
+            httpGet: {path: /healthz, port: admin, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 120
+          livenessProbe:
+            httpGet: {path: /healthz, port: admin, scheme: HTTPS}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          securityContext: {{ include "gongji.confinement" . }}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/gongji/config, readOnly: true}
+            - {name: files, mountPath: /etc/gongji/files, readOnly: true}
+            - {name: private, mountPath: /run/gongji, readOnly: true}
+            - {name: data, mountPath: /var/lib/gongji}
+      volumes:
+        - {name: config, configMap: {name: {{ .Release.Name }}}}
+        - {name: files, secret: {secretName: {{ quote .Values.filesSecret }}, defaultMode: 0440}}
+        - {name: keys, secret: {secretName: {{ quote .Values.keysSecret }}, defaultMode: 0440}}
+        # In memory, so that the KEK never lies on the disk that has the keys.
+        - {name: private, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}

@@ -1,0 +1,3 @@
+#!/bin/sh
+# User, configuration, keys and data stay, also at a purge.
+if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
