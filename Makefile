@@ -7,7 +7,7 @@ FUZZTIME ?= 30s
 TOOL     := $(GO) tool -modfile=tools/go.mod
 
 .DEFAULT_GOAL := help
-.PHONY: help build test race cover fuzz sim scenario integration mutants lint fmt golden vuln tidy-check check proto
+.PHONY: help build packages test race cover fuzz sim scenario integration mutants lint fmt golden vuln tidy-check check proto
 
 #? help: this list
 help:
@@ -18,6 +18,10 @@ build:
 	$(GO) build ./...
 	mkdir -p bin
 	$(GO) build -o bin/ ./gateway ./testnet
+
+#? packages: deb, rpm and tar.gz into dist/ (docs/operations/install.md)
+packages:
+	GO=$(GO) bash deploy/build packages
 
 #? test: the tests that need Go alone
 test:

@@ -41,6 +41,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"gongji/gateway/config"
+	"gongji/gateway/usage"
 )
 
 // ErrUsage: the command line cannot be understood. The text says why.
@@ -117,6 +118,8 @@ type commandLine struct {
 
 	Directory directory        `cmd:"" help:"The federation's directory: prepare, sign, publish, verify."`
 	Evidence  evidenceCommands `cmd:"" help:"Check bundles and archives of evidence, offline."`
+
+	Usage usage.Commands `embed:""`
 }
 
 type serve struct {

@@ -132,6 +132,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
+		n.registerVersion,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/hostile"
 )
 
@@ -31,6 +32,7 @@ const description = "A whole federation of gateways on one machine. Without a co
 // commandLine is the command line: its fields are the commands, and their fields the flags.
 type commandLine struct {
 	Up    upCommand    `cmd:"" default:"withargs" help:"Start a federation, play the story, and stay up (the default)."`
+	Init  initCommand  `cmd:"" help:"Make the folder of a federation, and print how its nodes are started."`
 	Check checkCommand `cmd:"" help:"Hold the books of a running federation against the money invariants I-1 to I-7."`
 	Books booksCommand `cmd:"" help:"Print what the core systems themselves say of the accounts, as JSON."`
 	Load  loadCommand  `cmd:"" help:"Drive two-phase payments between the regions, and report."`
@@ -40,6 +42,8 @@ type commandLine struct {
 
 	Broker brokerCommand `cmd:"" help:"Run the embedded Kafka alone, for regions that you bring up yourself."`
 	Fourth fourthCommand `cmd:"" hidden:"" help:"Be the fourth member of chaos --hostile, told by standard input."`
+
+	Usage usage.Commands `embed:""`
 }
 
 // outputStreams are where a command writes.

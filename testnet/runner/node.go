@@ -13,6 +13,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
+	"gongji/gateway/version"
 	"gongji/testnet/topology"
 )
 
@@ -71,6 +72,7 @@ func runNode(ctx context.Context, path string, log io.Writer, core adapters.Core
 	if err != nil {
 		return err
 	}
+	version.LogStart(log, c.Region, c.NodeID)
 	logger := slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
 	n, err := node.New(c, node.Deps{Logger: logger, Core: core})
 	if err != nil {

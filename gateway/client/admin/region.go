@@ -19,6 +19,7 @@ type Status struct {
 	Core      Core             `json:"core"`
 	Backup    *Backup          `json:"backup,omitempty"` // nil if this node knows of none
 	Members   []Member         `json:"members"`
+	Version   string           `json:"version"` // of the node's program
 }
 
 // Directory is the federation's directory in force.

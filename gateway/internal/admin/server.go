@@ -34,6 +34,7 @@ import (
 	"gongji/gateway/internal/service"
 	"gongji/gateway/internal/vault"
 	"gongji/gateway/trust"
+	"gongji/gateway/version"
 )
 
 const (
@@ -283,7 +284,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	out := admin.Status{Log: s.Log.Status(), Peers: peers, Expiries: []admin.Expiry{}}
+	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: peers, Expiries: []admin.Expiry{}}
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core = lead.LeaderID, s.describeCore(q)
 	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
