@@ -41,7 +41,6 @@ func ViewBackup(from string, view func(r consensus.Reader, index uint64, stamp t
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
-//nolint:nonamedreturns // the deferred functions set it
 func viewCheckpoint(dir string, view func(consensus.Reader, uint64, time.Time) error) (err error) {
 	defer recoverAs(&err, "%w", ErrSnapshot) // Pebble and stateReader, on files that make no sense
 	db, err := pebble.Open(dir, &pebble.Options{

@@ -149,7 +149,7 @@ func (t Tuning) withDefaults() Tuning {
 	t.MaxAppendEntries = cmp.Or(t.MaxAppendEntries, 32)
 	t.LogCache = cmp.Or(t.LogCache, 64)
 	t.DiskLimit = cmp.Or(t.DiskLimit, 5*time.Second)
-	t.DiskReserve = cmp.Or(t.DiskReserve, 2<<30)
+	t.DiskReserve = cmp.Or(t.DiskReserve, diskReserve)
 	t.LagAlarm = cmp.Or(t.LagAlarm, 1024)
 	t.ScrubInterval = cmp.Or(t.ScrubInterval, time.Hour)
 	t.ScrubRate = cmp.Or(t.ScrubRate, 16<<20)

@@ -189,10 +189,11 @@ func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, kind b
 		return nil, err
 	}
 	conn := net.Conn(c)
-	if cfg := m.cfg.TLSClient; cfg != nil {
-		if m.cfg.RenewTLSClient != nil {
-			cfg = m.cfg.RenewTLSClient()
-		}
+	cfg := m.cfg.TLSClient
+	if cfg != nil && m.cfg.RenewTLSClient != nil {
+		cfg = m.cfg.RenewTLSClient()
+	}
+	if cfg != nil {
 		if cfg.ServerName == "" && !cfg.InsecureSkipVerify {
 			host, _, err := net.SplitHostPort(addr)
 			if err != nil {

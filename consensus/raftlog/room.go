@@ -4,18 +4,21 @@ package raftlog
 // refusal to lead: when all are full, one of them has to finish what was begun.
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
 )
 
 const (
-	usedLow  = 0.80
-	usedFull = 0.95
+	usedLow     = 0.80
+	usedFull    = 0.95
+	diskReserve = 2 << 30 // bytes, unless Tuning says otherwise
 	// roomAgain times the free bytes at which a disk became full end that state, so that a file which comes and goes
 	// does not switch it on and off.
 	roomAgain = 1.2
@@ -48,20 +51,35 @@ func (n *Node) GroupLacksRoom() bool {
 	return n.room.Full && !n.roomElsewhere
 }
 
+// MeasureRoom judges the disk of a folder as a node with that Tuning.DiskReserve does at its start.
+func MeasureRoom(dir string, reserve uint64) (Room, error) {
+	u, err := vfs.Default.GetDiskUsage(dir)
+	return judgeRoom(u, cmp.Or(reserve, diskReserve), false), err
+}
+
+func judgeRoom(u vfs.DiskUsage, reserve uint64, wasFull bool) Room {
+	size := float64(u.UsedBytes + u.AvailBytes) // without the blocks that are kept for root
+	if size == 0 {
+		return Room{}
+	}
+	least := min((1-usedFull)*size, float64(reserve))
+	if wasFull {
+		least *= roomAgain
+	}
+	r := Room{Free: u.AvailBytes, Used: float64(u.UsedBytes) / size, Full: float64(u.AvailBytes) <= least}
+	r.Low = r.Used >= usedLow
+	return r
+}
+
 // measureRoom reads the disk's usage, and tells operators of changes.
 func (n *Node) measureRoom() {
-	before := n.Room()
-	now := Room{Exhausted: n.disk.waiting.Load() > 0}
-	if u, err := n.disk.GetDiskUsage(n.cfg.Dir); err == nil && u.UsedBytes+u.AvailBytes > 0 {
-		size := float64(u.UsedBytes + u.AvailBytes) // without the blocks that are kept for root
-		least := min((1-usedFull)*size, float64(n.cfg.Tuning.DiskReserve))
-		if before.Full {
-			least *= roomAgain
-		}
-		now.Free, now.Used, now.Full = u.AvailBytes, float64(u.UsedBytes)/size, float64(u.AvailBytes) <= least
+	before, now := n.Room(), Room{}
+	if u, err := n.disk.GetDiskUsage(n.cfg.Dir); err == nil {
+		now = judgeRoom(u, n.cfg.Tuning.DiskReserve, before.Full)
 	}
-	now.Full = now.Full || now.Exhausted
-	now.Low = now.Full || now.Used >= usedLow
+	if n.disk.waiting.Load() > 0 {
+		now.Low, now.Full, now.Exhausted = true, true, true
+	}
 	n.metrics.diskFree.Set(float64(now.Free))
 	n.metrics.diskUsed.Set(now.Used)
 	n.metrics.diskFull.Set(gaugeOf(now.Full))

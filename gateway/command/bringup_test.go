@@ -285,11 +285,12 @@ func TestRegionStatus(t *testing.T) {
 		return "status --session @session --admin " + serveStatus(t, `{"version":"v1","leader":"`+lead+`",
 			"log":{"id":"b","state":"follower"},"core":{"kind":"rest","state":"answers"},"peers":[{"region":"310000"}],
 			"backup":{"at":"`+day(-2)+`","state_at":"`+day(-2)+`","target":"there"},
+			"expiries":[{"kind":"node","name":"b","not_after":"`+day(5)+`"}],
 			"members":[{"id":"a","voter":true,"admin":"`+address+`"},{"id":"b","voter":true}]}`)
 	}
 	r.mustRefuse(follower("a", leader), "ok +leader .*: a", "ok +node .*a, leader, version v2", "version v1.*lag 7",
 		"does not answer the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
-		"FAIL +core .*timeout", "warn +backup .*there", "ends soon.*k1", "warn +ready .*a quota")
+		"FAIL +core .*timeout", "warn +backup .*there", "ends soon.*k1", "ends soon.*node b", "warn +ready .*a quota")
 	otherHost := strings.Replace(leader, "127.0.0.1", "localhost", 1) // gets no token in clear
 	r.must(follower("a", otherHost), "could not be asked: a", "link .*not known")
 	r.mustRefuse(follower("", ""), "FAIL +leader")

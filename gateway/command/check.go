@@ -39,7 +39,8 @@ func (r *findingPrinter) report(step string, f finding.Finding) {
 	if f.Step = step; f.Verdict == finding.Failed {
 		r.failed++
 	}
-	r.err = errors.Join(r.err, r.p.print("%s\n", f))
+	_, err := fmt.Fprintln(r.p.Stdout, f)
+	r.err = errors.Join(r.err, err)
 }
 
 // outcome is ErrRefused if a step has failed.
@@ -100,16 +101,16 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	c.checkTLS()
 	c.checkAddresses(ctx)
 	c.checkDirectory()
-	c.report("keys", c.checkKeys())
+	c.report("keys", c.checkKeys()) //nolint:contextcheck // calls to a key module have their own time limit
 	c.report("officers", c.checkOfficers())
 	c.checkKafka(ctx)
 	c.report("rules", c.checkRules())
 	c.report("core", c.checkCore(ctx))
 	c.report("clock", c.checkClock())
-	c.report("disk", checkDisk(conf.DataDir))
+	c.report("disk", c.checkDisk(conf.DataDir))
 	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir} {
 		if dir != "" {
-			c.report("disk", checkDisk(dir))
+			c.report("disk", c.checkDisk(dir))
 		}
 	}
 	return c.outcome()

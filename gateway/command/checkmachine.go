@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"gongji/consensus/raftlog"
 	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/files"
@@ -189,14 +190,10 @@ func (c *nodeChecker) checkClock() finding.Finding {
 	return finding.Pass("时钟已同步", "synchronized").Show(now)
 }
 
-// How full a disk may be, in percent, and how slow: a payment waits for several writes in a row.
-const (
-	diskWarnPercent = 80
-	diskFailPercent = 95
-	syncSlow        = 100 * time.Millisecond
-)
+// syncSlow is when a disk is too slow: a payment waits for several writes in a row.
+const syncSlow = 100 * time.Millisecond
 
-func checkDisk(dir string) finding.Finding {
+func (c *nodeChecker) checkDisk(dir string) finding.Finding {
 	for isMissing(dir) && dir != filepath.Dir(dir) { // the node makes what is missing
 		dir = filepath.Dir(dir)
 	}
@@ -205,17 +202,17 @@ func checkDisk(dir string) finding.Finding {
 		return finding.Fail("无法写入", "cannot be written").Show(err).
 			Cure("请创建该目录，并使其属于节点的用户（chown）。", "Make the folder, and give it to the node's user (chown).")
 	}
-	used, free, err := measureDisk(dir)
+	room, err := raftlog.MeasureRoom(dir, uint64(c.conf.Tuning.DiskReserveMiB)<<20)
 	if err != nil {
 		return finding.Warn("剩余空间未知", "the free space is not known").Show(err).Cure("请用 df 查看。", "Look with df.")
 	}
-	percent := 100 * used / max(used+free, 1)
-	seen := fmt.Sprintf("%s, %d %% used, %d MiB free, fsync %s", dir, percent, free>>20, took.Round(time.Microsecond))
+	seen := fmt.Sprintf("%s, %.0f %% used, %d MiB free, fsync %s", dir, 100*room.Used, room.Free>>20,
+		took.Round(time.Microsecond))
 	const zh, en = "请清理或扩容磁盘。", "Make room, or take a larger disk."
 	switch {
-	case percent >= diskFailPercent:
+	case room.Full:
 		return finding.Fail("磁盘已满", "the disk is full").Show(seen).Cure(zh, en)
-	case percent >= diskWarnPercent:
+	case room.Low:
 		return finding.Warn("磁盘将满", "the disk fills up").Show(seen).Cure(zh, en)
 	case took > syncSlow:
 		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Cure("请为节点配备独占的 SSD。", "Give the node an SSD of its own.")

@@ -15,7 +15,7 @@ import (
 
 // platformCall is one call of the platforms' API by hand, as for a region's first payment.
 type platformCall struct {
-	Method string `arg:"" enum:"GET,POST,PUT,PATCH" help:"${enum}"`
+	Method string `arg:"" enum:"GET,POST,PUT,PATCH,DELETE" help:"${enum}"`
 	Path   string `arg:"" help:"As /v1/payments."`
 	// A body has persons in it, and the list of processes shows arguments to every user.
 	Body string `arg:"" optional:"" help:"File with the body, JSON; - is the standard input."`

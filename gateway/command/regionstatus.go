@@ -34,24 +34,7 @@ const (
 )
 
 // nodeStatus is a node's answer. Those of older nodes lack members of it.
-type nodeStatus struct {
-	admin.Status
-
-	Version string `json:"version"`
-	Backup  *struct {
-		At      time.Time `json:"at"`
-		StateAt time.Time `json:"state_at"`
-		Target  string    `json:"target"`
-	} `json:"backup"`
-	Members []statusMember `json:"members"`
-}
-
-type statusMember struct {
-	ID    string `json:"id"`
-	Peer  string `json:"peer"`
-	Admin string `json:"admin"`
-	Voter bool   `json:"voter"`
-}
+type nodeStatus struct{ admin.Status }
 
 func (s *nodeStatus) isLeader() bool { return s.Log.State == "leader" }
 
@@ -168,7 +151,7 @@ func (s *statusPrinter) reportNodes() {
 	members := s.best.Members
 	if len(members) == 0 {
 		for _, id := range s.best.Log.Peers {
-			members = append(members, statusMember{ID: id, Voter: true})
+			members = append(members, admin.Member{ID: id, Voter: true})
 		}
 	}
 	for _, m := range members {
@@ -176,7 +159,7 @@ func (s *statusPrinter) reportNodes() {
 	}
 }
 
-func (s *statusPrinter) judgeNode(m statusMember) finding.Finding {
+func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	seen, refused := strings.TrimSpace(m.ID+" "+m.Peer), ""
 	at := slices.IndexFunc(s.nodes, func(n *nodeStatus) bool { return n.Log.ID == m.ID })
 	if at >= 0 {
@@ -257,7 +240,16 @@ func (s *statusPrinter) reportEnds() {
 	if d := s.best.Directory; d.Version > 0 { // without one the node is not ready, and says so
 		s.reportDirectoryEnd(d.Version, d.Expires)
 	}
-	for i, e := range s.best.Expiries {
+	ends := slices.Clone(s.best.Expiries)
+	for _, n := range s.nodes { // each node alone knows its own certificate
+		for _, e := range n.Expiries {
+			if n != s.best && e.Kind == string(trusted.KindNode) {
+				ends = append(ends, e)
+			}
+		}
+	}
+	slices.SortStableFunc(ends, func(a, b admin.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
+	for i, e := range ends {
 		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, renewKeyZH, renewKeyEN)
 		if f.Verdict == finding.Failed && e.Kind == string(trusted.KindList) { // an overdue list stops nothing
 			f.Verdict = finding.Warning

@@ -120,8 +120,11 @@ func TestMembersChange(t *testing.T) {
 	b.start()
 	until(t, "the node tells that its address is not the log's", func() bool {
 		cure := []byte("gateway members move " + b.cfg.NodeID + " --peer " + b.cfg.Listen.Peer)
-		return bytes.Contains(b.askAPI("/readyz"), cure) && bytes.Contains(f.log.bytes(), cure)
+		return bytes.Contains(b.askAPI("/readyz"), []byte("log disagree")) && bytes.Contains(f.log.bytes(), cure)
 	})
+	if bytes.Contains(b.askAPI("/readyz"), []byte(b.cfg.Listen.Peer)) {
+		t.Error("platforms can read an address between the nodes")
+	}
 	fresh.runMembers(nil, ": done", "move", b.cfg.NodeID, "--peer", b.cfg.Listen.Peer)
 	paid := endLoad()
 

@@ -12,7 +12,7 @@ import (
 // listWarnings returns what operators should know though this node may be ready.
 func (n *Node) listWarnings() []string {
 	return slices.Concat(n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
-		n.members.ListDisagreements())
+		n.listMemberWarnings())
 }
 
 // listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.
@@ -43,4 +43,13 @@ func (n *Node) listDiskFaults() []string {
 			" / 磁盘无响应：请检查存储，恢复后节点自行继续"}
 	}
 	return nil
+}
+
+// listMemberWarnings names no address, since platforms can read /readyz too.
+func (n *Node) listMemberWarnings() []string {
+	if len(n.members.ListDisagreements()) == 0 {
+		return nil
+	}
+	return []string{"peers: configuration and log disagree about the members or their addresses: this node's log and " +
+		"gateway members list name the cure / 配置与日志中的成员或其地址不一致：处理办法见本节点日志或 gateway members list"}
 }

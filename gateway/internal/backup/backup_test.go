@@ -75,7 +75,7 @@ func TestThin(t *testing.T) {
 	for name := range stays {
 		must(t, makeFile(filepath.Join(dir, name)))
 	}
-	for _, at := range strings.Fields("0201T00 0220T00 0301T00 0302T01 0302T02 0305T01 0305T02 0305T03") {
+	for at := range strings.FieldsSeq("0201T00 0220T00 0301T00 0302T01 0302T02 0305T01 0305T02 0305T03") {
 		take(at, backup.Keep{Last: 2, Days: 2, Months: 2})
 	}
 	want("0305T03", "0305T02", "0302T02", "0220T00")
