@@ -24,6 +24,7 @@ type metrics struct {
 	waiting    prometheus.Gauge
 	leader     prometheus.Gauge
 	offset     prometheus.Gauge
+	silent     prometheus.Gauge
 	lag        *prometheus.GaugeVec
 	stuck      *prometheus.GaugeVec
 	refused    *prometheus.GaugeVec
@@ -70,6 +71,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		waiting:  gauge("commands_waiting", "Commands taken by this leader and not yet answered."),
 		leader:   gauge("leader", "1 while this node leads and serves."),
 		offset:   gauge("clock_offset_seconds", "This node's clock against the median of its group."),
+		silent:   gauge("members_unreachable", "Other members of the group that do not answer this node."),
 		lag:      byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
 		stuck: byLabel("follower_stuck",
 			"On the leader: 1 while a follower is far behind and makes no progress though it answers.", "peer"),
@@ -79,6 +81,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		}, []string{"what"}),
 		refused: byLabel("leadership_refused", "1 while this node refuses to lead, by reason.", "reason"),
 	}
+	m.declareSeries()
 	if reg == nil {
 		return m, nil
 	}
@@ -86,8 +89,18 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		register(reg, &m.commands, &m.entries, &m.installs, &m.reinstalls), register(reg, &m.damage),
 		register(reg, &m.restarts), register(reg, &m.diskFree, &m.diskUsed, &m.diskFull),
 		register(reg, &m.packSize, &m.apply, &m.logWrite, &m.checkpoint),
-		register(reg, &m.waiting, &m.leader, &m.offset), register(reg, &m.lag, &m.stuck, &m.refused),
+		register(reg, &m.waiting, &m.leader, &m.offset, &m.silent), register(reg, &m.lag, &m.stuck, &m.refused),
 	)
+}
+
+// declareSeries makes series before their first event, which Prometheus would not see as an increase otherwise.
+func (m *metrics) declareSeries() {
+	for _, what := range []string{damagedLog, damagedState, damagedSnapshot} {
+		m.damage.WithLabelValues(what)
+	}
+	for _, why := range []string{RefusedDiskSlow, RefusedLog, RefusedState, refusedClockOff, refusedClockJump} {
+		m.refused.WithLabelValues(why)
+	}
 }
 
 // register registers metrics. If an earlier node has registered one with reg, this node goes on counting in that one.

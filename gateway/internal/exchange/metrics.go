@@ -3,6 +3,9 @@ package exchange
 // This file has the metrics of the leader's traffic. docs/operations/alarms.md says what operators do about them.
 
 import (
+	"context"
+	"errors"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -27,6 +30,9 @@ type Metrics struct {
 	tickets         *prometheus.CounterVec
 	queries         *prometheus.CounterVec
 	stages          *prometheus.CounterVec
+	stageSeconds    *prometheus.HistogramVec
+	peerSeconds     *prometheus.HistogramVec
+	coreCalls       *prometheus.CounterVec
 	stops           *prometheus.GaugeVec
 	alarms          *prometheus.CounterVec
 	opens           *prometheus.GaugeVec
@@ -80,15 +86,117 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		sweepDue: set.Gauge("gongji_sweep_late",
 			"On the leader: 1 while the sweep of a day that is over is not finished."),
 		undecidedCalls: set.Counter("gongji_core_undecided_total", "Calls to the core without a known outcome."),
+		coreCalls: set.CounterVec("gongji_core_calls_total",
+			"Calls to a core system of any kind about persons, holds and refunds. A refusal is an answer.", "outcome"),
+		stageSeconds: set.HistogramVec("gongji_stage_duration_seconds", "Time of one step of the work, by stage.", "stage"),
+		peerSeconds: set.HistogramVec("gongji_peer_duration_seconds",
+			"Time until a peer answers a query (query) or confirms a message (ack), Kafka takes a parcel for it (publish),"+
+				" our log takes its parcels (deliver).",
+			"peer", "stage"),
 	}
+	stages := []string{"bus", "core", "crypto", "log"}
+	metric.Declare(m.stages, stages)
+	metric.Declare(m.stageSeconds, stages)
+	metric.Declare(m.alarms, alarmKinds)
+	metric.Declare(m.sweeps, []string{"seen", "ended"})
+	metric.Declare(m.coreCalls, []string{"answered", "failed"})
 	return m, set.Err()
+}
+
+// The values of labels. TestSeriesFromTheStart in gateway/node finds one that is missing.
+var (
+	alarmKinds = []string{
+		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
+		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
+		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
+		ledger.AlarmRefundFailed,
+	}
+	parcelRefusals = []federation.Refusal{
+		federation.RefusedMalformed, federation.RefusedVersion, federation.RefusedAlgorithm,
+		federation.RefusedSenderUnknown, federation.RefusedReflected, federation.RefusedLane, federation.RefusedDowngrade,
+		federation.RefusedClockSkew, federation.RefusedReplayed, federation.RefusedKeyUnknown, federation.RefusedKeyRevoked,
+		federation.RefusedKeyNotYet, federation.RefusedKeyExpired, federation.RefusedSignature,
+		federation.RefusedDisagreement, federation.RefusedRecipient, federation.RefusedEpoch, federation.RefusedSeal,
+		federation.RefusedRoot, federation.RefusedProof,
+		"fault",
+	}
+	messageRefusals = []string{
+		refusedClass, refusedPair, refusedStale, refusedReplay, refusedRate, refusedUnasked, refusedOtherRegion,
+		refusedUnreadable, refusedLookUp, refusedStatement, refusedTrace, refusedDisagree, ledger.ViolationHold,
+		ledger.ViolationPayment, ledger.ViolationGrant, ledger.ViolationMandate, ledger.ViolationRefund,
+		ledger.ViolationHoldRefused, ledger.ViolationNotUnderstood, ledger.ViolationImpossible, ledger.ViolationForked,
+		ledger.ViolationBeforeReconciling, ledger.ViolationUnacked,
+	}
+)
+
+// DeclarePeer makes the series of a peer before their first event.
+func (m *Metrics) DeclarePeer(region federation.Region) {
+	p := string(region)
+	for _, c := range []*prometheus.CounterVec{
+		m.delays, m.delaySeconds, m.resends, m.rewinds, m.repeats, m.tickets, m.queries,
+	} {
+		c.WithLabelValues(p)
+	}
+	metric.Declare(m.parcels, []string{"in", "out"}, p)
+	metric.Declare(m.messages, []string{"in", "out"}, p)
+	metric.Declare(m.refusals, parcelRefusals, p)
+	metric.Declare(m.messageRefusals, messageRefusals, p)
+	metric.Declare(m.stops, []string{stopForked, stopNewEpoch, stopReceipt, stopRecovery}, p)
+	metric.Declare(m.peerSeconds, []string{"query", "ack", "publish", "deliver"}, p)
+}
+
+// timePeer starts the clock of a stage of the work with a peer and returns what stops it.
+func (m *Metrics) timePeer(p federation.Region, stage string) func() {
+	began := time.Now()
+	return func() { m.peerSeconds.WithLabelValues(string(p), stage).Observe(time.Since(began).Seconds()) }
+}
+
+// ackTimer times one message of a link at a time, from its first parcel to its ack, so that it needs no list.
+type ackTimer struct {
+	mu            sync.Mutex
+	epoch, number uint64
+	stop          func() // nil while none is timed
+}
+
+// timeAck begins to time the last message of a parcel; the numbered ones stand at its end.
+func (m *Metrics) timeAck(p *peer, c *federation.Content) {
+	n, a := len(c.Messages), &p.ackTimer
+	if n == 0 || c.Messages[n-1].Class != federation.Numbered {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if number := c.Messages[n-1].Number; a.epoch != c.Epoch || a.stop == nil && number > a.number {
+		a.epoch, a.number, a.stop = c.Epoch, number, m.timePeer(p.region, "ack")
+	}
+}
+
+func (a *ackTimer) noteAck(epoch, number uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.stop != nil && epoch == a.epoch && number >= a.number {
+		a.stop()
+		a.stop = nil
+	}
+}
+
+// countCoreCall counts how a call has ended. One that this node has broken off says nothing about the core.
+func (m *Metrics) countCoreCall(ctx context.Context, err error) {
+	switch {
+	case err == nil || isRefusal(err):
+		m.coreCalls.WithLabelValues("answered").Inc()
+	case !errors.Is(ctx.Err(), context.Canceled):
+		m.coreCalls.WithLabelValues("failed").Inc()
+	}
 }
 
 // timeStage starts the clock of a stage of the work and returns what stops it.
 func (m *Metrics) timeStage(name string) func() {
 	began := time.Now() // a measurement, no decision
 	return func() {
-		m.stages.WithLabelValues(name).Add(time.Since(began).Seconds())
+		took := time.Since(began).Seconds()
+		m.stages.WithLabelValues(name).Add(took)
+		m.stageSeconds.WithLabelValues(name).Observe(took)
 	}
 }
 

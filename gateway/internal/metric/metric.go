@@ -3,6 +3,7 @@ package metric
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -47,4 +48,24 @@ func (s *Set) GaugeVec(name, help string, labels ...string) *prometheus.GaugeVec
 // GaugeFunc shows what value returns at the time of a look.
 func (s *Set) GaugeFunc(name, help string, value func() float64) {
 	register(s, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
+}
+
+// HistogramVec counts durations by labels, in few buckets from 5 ms to 10 s: each is a series for each peer.
+func (s *Set) HistogramVec(name, help string, labels ...string) *prometheus.HistogramVec {
+	return register(s, prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		Name: name, Help: help, Buckets: []float64{.005, .025, .1, .25, .5, 1, 2.5, 10},
+	}, labels))
+}
+
+// Vec is a metric with labels, whose series are of type M.
+type Vec[M any] interface {
+	WithLabelValues(values ...string) M
+}
+
+// Declare makes a series for each value of the last label; first has the values of the labels before it. Series that
+// exist keep their value. Prometheus sees no increase in a counter that is born with its first event.
+func Declare[M any, S ~string](vec Vec[M], last []S, first ...string) {
+	for _, value := range last {
+		vec.WithLabelValues(append(slices.Clip(first), string(value))...)
+	}
 }

@@ -33,6 +33,9 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		toDestroy: set.Gauge("gongji_keys_to_destroy",
 			"Keys that two officers had destroyed and that this node still has."),
 	}
+	for step := ledger.StepTokens; step.String() != ""; step++ {
+		m.records.WithLabelValues(step.String())
+	}
 	return m, set.Err()
 }
 

@@ -1,0 +1,43 @@
+package node
+
+// This file has the metrics that follow the bus and the directory.
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/federation"
+	"gongji/federation/kafkabus"
+	"gongji/gateway/internal/metric"
+)
+
+// declarePeers makes the series of a directory's peers. Followers do so too, since each may lead before the next
+// scrape.
+func (n *Node) declarePeers(dir *federation.Directory) {
+	if n.busWatch.declared == dir {
+		return
+	}
+	n.busWatch.declared = dir
+	n.api.DeclareHome(n.cfg.Region)
+	for _, lane := range dir.Lanes(n.self) {
+		if lane.From == n.self {
+			n.exchange.Metrics.DeclarePeer(lane.To)
+			n.api.DeclareHome(string(lane.To))
+		}
+	}
+}
+
+func (w *busWatch) registerReachable(registry prometheus.Registerer) error {
+	set := metric.NewSet(registry)
+	w.reachable = set.Gauge("gongji_kafka_reachable",
+		"1 if a broker has answered this node's last check and let it in; 0 also before the first directory.")
+	return set.Err()
+}
+
+func (w *busWatch) setReachable(standing map[kafkabus.TroubleKind]int, err error) {
+	barred := standing[kafkabus.TroubleBroker] + standing[kafkabus.TroublePassword] + standing[kafkabus.TroubleCertificate]
+	if err == nil && barred == 0 {
+		w.reachable.Set(1)
+	} else {
+		w.reachable.Set(0)
+	}
+}

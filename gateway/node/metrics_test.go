@@ -1,0 +1,59 @@
+package node_test
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gongji/gateway/config"
+	"gongji/internal/freeport"
+)
+
+// TestSeriesFromTheStart (R-27): each event and reason that the source names has its series before it happens, and the
+// shipped rules and dashboards name only metrics that exist.
+func TestSeriesFromTheStart(t *testing.T) {
+	t.Parallel()
+	p := newTestbed(t, beijing, shanghai).newNodes(beijing, 1)[0]
+	p.cfg.Adapter = config.Default().Adapter
+	p.cfg.Adapter.Kind, p.cfg.Adapter.REST.URL = config.AdapterREST, "http://"+freeport.Addr(t)
+	startAll(t, p)
+	until(t, "the peer is known", func() bool { return strings.Contains(string(p.askAPI("/metrics")), `home="310000"`) })
+	text := string(p.askAPI("/metrics"))
+	find := func(folder, pattern string) []string {
+		return sourceWords(t, pattern, slices.DeleteFunc(must(filepath.Glob(folder+"/*.go")), func(file string) bool {
+			return strings.HasSuffix(file, "_test.go")
+		})...)
+	}
+	for _, c := range []struct {
+		metric, list string
+		words        []string
+	}{
+		{"audit_events_total", "auditor", auditEvents(t)},
+		{"alarms_total", "exchange", find("../internal/ledger", `\bAlarm\w+ += "(\w+)"`)},
+		{"messages_refused_total", "exchange", find("../internal/ledger", `\bViolation\w+ += "(\w+)"`)},
+		{"messages_refused_total", "exchange", find("../internal/exchange", `\brefused\w+ += "(\w+)"`)},
+		{"(parcels|directories)_refused_total", "exchange", find("../../federation", ` Refusal = "(\w+)"`)},
+		{"core_call_seconds_count", "core", find("../../adapters/rest", `(?:callCon\w+|moveMoney)\(ctx, "(.+?)"`)},
+		{"api_refused_total", "api", find("../internal/api",
+			`(?:(?:wrong\(|claimRefusal\{|return )policy\.Code\w+, |wrong\(|auditRefusal\("\w+", )"(\w+)"`)},
+	} {
+		if len(c.words) < 10 {
+			t.Errorf("%s: the search finds only %q", c.metric, c.words)
+		}
+		series := strings.Join(regexp.MustCompile(`gongji_`+c.metric+`\{.*`).FindAllString(text, -1), "")
+		for _, word := range c.words {
+			if !strings.Contains(series, `"`+word+`"`) {
+				t.Errorf("gongji_%s has no series for %q: add it to %s/metrics.go", c.metric, word, c.list)
+			}
+		}
+	}
+	known := append(metricNames(p.node.Metrics()), "gongji_host_region") // that one is a host's, no node's
+	for _, name := range sourceWords(t, `[^:]((?:gongji|consensus)_\w+?)(?:_bucket|_count)?\b`,
+		must(filepath.Glob("../../deploy/monitoring/*"))...) {
+		if !slices.Contains(known, name) {
+			t.Errorf("deploy/monitoring names the metric %s, which does not exist", name)
+		}
+	}
+}
