@@ -16,6 +16,7 @@ contents:
   - {src: dist/stage/share/zsh/site-functions/*, dst: /usr/share/zsh/vendor-completions/, packager: deb}
   - {src: dist/stage/share/zsh/site-functions/*, dst: /usr/share/zsh/site-functions/, packager: rpm}
   - {src: dist/stage/share/doc/gongji-gateway, dst: /usr/share/doc/gongji-gateway, type: tree}
+  - {src: dist/stage/share/gongji-gateway, dst: /usr/share/gongji-gateway, type: tree}
 scripts:
   postinstall: deploy/linux/postinstall.sh
   preremove: deploy/linux/preremove.sh

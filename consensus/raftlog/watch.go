@@ -105,6 +105,7 @@ func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 		if ctx.Err() != nil {
 			return
 		}
+		n.metrics.silent.Set(float64(max(0, len(n.otherMembers(p))-len(others))))
 		n.watchClock(others, p.voterCount())
 		n.watchDigests(p, others)
 		n.watchLag(p, others, behind)

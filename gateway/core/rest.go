@@ -66,6 +66,7 @@ func newClient(c config.REST, d Deps) (*rest.Client, error) {
 	if err := d.Registerer.Register(seconds); err != nil {
 		return nil, fmt.Errorf("core: %w", err)
 	}
+	declareCalls(seconds)
 	o.Observe = func(seen rest.Observation) {
 		seconds.WithLabelValues(seen.Call, seen.Outcome).Observe(seen.Took.Seconds())
 	}

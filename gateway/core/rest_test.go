@@ -67,7 +67,7 @@ func TestOpenREST(t *testing.T) {
 		t.Errorf("called with %q", keys)
 	}
 	if metrics, err := registry.Gather(); err != nil || len(metrics) != 1 ||
-		metrics[0].GetMetric()[0].GetHistogram().GetSampleCount() != 2 {
+		strings.Count(metrics[0].String(), "sample_count:2") != 1 {
 		t.Errorf("metrics: %v, %v", metrics, err)
 	}
 }

@@ -20,8 +20,10 @@ const busEvery = 2 * time.Second
 // busWatch has the result of the last check. /readyz shows it without asking Kafka, which may hang: payments inside the
 // region work without it.
 type busWatch struct {
-	warnings atomic.Pointer[[]string]
-	troubles *prometheus.GaugeVec
+	warnings  atomic.Pointer[[]string]
+	troubles  *prometheus.GaugeVec
+	reachable prometheus.Gauge
+	declared  *federation.Directory // whose peers have their series
 }
 
 func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
@@ -30,7 +32,7 @@ func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
 		Help: "What is wrong with Kafka now, by trouble: the number of topics or brokers that it is about; 0 is well.",
 	}, []string{"trouble"})}
 	w.setTroubles(nil, nil)
-	return w, registry.Register(w.troubles)
+	return w, errors.Join(registry.Register(w.troubles), w.registerReachable(registry))
 }
 
 // setTroubles stores the result of a check.
@@ -54,6 +56,7 @@ func (n *Node) checkBus(ctx context.Context) bool {
 	if dir == nil {
 		return true
 	}
+	n.declarePeers(dir)
 	ctx, cancel := context.WithTimeout(ctx, busEvery)
 	defer cancel()
 	var troubles kafkabus.Troubles
@@ -77,5 +80,6 @@ func (n *Node) checkBus(ctx context.Context) bool {
 			" / 统筹区之间的消息总线不可用：区内支付照常")
 	}
 	n.busWatch.setTroubles(warnings, standing)
+	n.busWatch.setReachable(standing, err)
 	return len(warnings) == 0
 }

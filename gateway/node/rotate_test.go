@@ -236,7 +236,7 @@ func TestRotation(t *testing.T) {
 	}
 	for _, at := range m.nodes {
 		for line := range strings.Lines(string(at.askAPI("/metrics"))) {
-			if strings.HasPrefix(line, "gongji_parcels_refused_total{") {
+			if strings.HasPrefix(line, "gongji_parcels_refused_total{") && !strings.HasSuffix(line, " 0\n") {
 				t.Errorf("%s has refused a parcel: %s", at.cfg.NodeID, line)
 			}
 		}

@@ -47,6 +47,7 @@ type WatchConfig struct {
 type Watch struct {
 	config WatchConfig
 	days   *prometheus.Desc
+	left   *prometheus.Desc
 
 	mu            sync.Mutex
 	directory     *federation.Directory // of which directory the expiries are
@@ -56,11 +57,14 @@ type Watch struct {
 
 var _ prometheus.Collector = (*Watch)(nil)
 
-// NewWatch makes a Watch, and registers its metric gongji_certificate_days_left.
+// NewWatch makes a Watch, and registers its metrics.
 func NewWatch(config WatchConfig, registry prometheus.Registerer) (*Watch, error) {
 	w := &Watch{config: config, warningCounts: map[Expiry]int{}, days: prometheus.NewDesc("gongji_certificate_days_left",
 		"Days until the newest key with its certificate, an authority or a revocation list ends; below zero when it has.",
 		[]string{"kind", "region", "name", "use"}, nil)}
+	w.left = prometheus.NewDesc("gongji_certificate_left_seconds",
+		"Time until the newest key with its certificate, an authority or a revocation list ends; below zero when it has.",
+		[]string{"kind", "member", "name", "use"}, nil)
 	return w, registry.Register(w)
 }
 
@@ -140,7 +144,10 @@ func relevantExpiries(d *federation.Directory, self federation.Region) []Expiry 
 }
 
 // Describe announces the metric.
-func (w *Watch) Describe(out chan<- *prometheus.Desc) { out <- w.days }
+func (w *Watch) Describe(out chan<- *prometheus.Desc) {
+	out <- w.days
+	out <- w.left
+}
 
 // Collect computes the metric.
 func (w *Watch) Collect(out chan<- prometheus.Metric) {
@@ -153,5 +160,6 @@ func (w *Watch) Collect(out chan<- prometheus.Metric) {
 		}
 		seen[labels] = true
 		out <- prometheus.MustNewConstMetric(w.days, prometheus.GaugeValue, e.DaysLeft(now), labels[:]...)
+		out <- prometheus.MustNewConstMetric(w.left, prometheus.GaugeValue, e.At.Sub(now).Seconds(), labels[:]...)
 	}
 }

@@ -29,6 +29,7 @@ const (
 	flagReplay     = 1
 	flagRetryAfter = 2
 	flagSigned     = 4 // key, time and signature stand behind the body
+	flagDeclined   = 8 // older nodes pass over it
 )
 
 // Bounds of the texts in a frame.
@@ -185,6 +186,9 @@ func encodeAnswer(a answer) []byte {
 	if a.replay {
 		flags |= flagReplay
 	}
+	if a.declined {
+		flags |= flagDeclined
+	}
 	if a.retryAfter {
 		flags |= flagRetryAfter
 	}
@@ -231,6 +235,7 @@ func decodeAnswer(data []byte) (answer, error) {
 	}
 	return answer{
 		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
-		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
+		declined: flags&flagDeclined != 0,
+		replay:   flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
 	}, nil
 }

@@ -91,6 +91,7 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 type answer struct {
 	status      int
 	code        policy.Code // of a problem, for metrics and logs
+	declined    bool        // a payment was asked for and is declined, for metrics and logs
 	replay      bool
 	retryAfter  bool
 	contentType string

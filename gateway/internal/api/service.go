@@ -73,20 +73,23 @@ type metrics struct {
 	seconds  *prometheus.HistogramVec
 	inFlight prometheus.Gauge
 	refused  *prometheus.CounterVec
+	payments *paymentMetrics
 }
 
 func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	set := metric.NewSet(registerer)
 	m := &metrics{
 		requests: set.CounterVec("gongji_api_requests_total",
-			"Requests by operation, HTTP status and problem code (ok if there was none).", "operation", "status", "code"),
+			"Requests by operation, HTTP status and problem code (else ok, or declined).", "operation", "status", "code"),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "gongji_api_request_seconds", Help: "How long requests took, the way to the leader included.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 16),
 		}, []string{"operation"}),
 		inFlight: set.Gauge("gongji_api_requests_in_flight", "Requests that are worked on now."),
 		refused:  set.CounterVec("gongji_api_refused_total", "Callers that were refused, by reason.", "reason"),
+		payments: newPaymentMetrics(set),
 	}
+	m.declareSeries()
 	return m, errors.Join(set.Err(), registerer.Register(m.seconds))
 }
 
@@ -94,10 +97,7 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 // even a path or a key id may hold personal data.
 func (s *Server) observeAnswer(ctx context.Context, op *operation, a answer, started time.Time) {
 	took := s.clock().Sub(started)
-	code := string(a.code)
-	if code == "" {
-		code = "ok"
-	}
+	code := labelAnswer(a)
 	s.metrics.requests.WithLabelValues(op.ID, strconv.Itoa(a.status), code).Inc()
 	s.metrics.seconds.WithLabelValues(op.ID).Observe(took.Seconds())
 	level := slog.LevelDebug

@@ -136,6 +136,7 @@ func (s *Server) carryOutWrite(
 		a.status = http.StatusCreated
 	}
 	a.replay = replay
+	s.observePayment(c, result, &a)
 	return a, err
 }
 
@@ -165,6 +166,7 @@ func (s *Server) answerReplay(ctx context.Context, c *call, earlier *ledger.Requ
 	}
 	a, err := answerWith(result, err)
 	a.replay = true
+	s.observePayment(c, result, &a)
 	return a, err
 }
 

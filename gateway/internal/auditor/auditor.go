@@ -78,6 +78,7 @@ func New(d Deps) (*Auditor, error) {
 		lines: set.CounterVec("gongji_audit_events_total", "Events for the audit log, by event.", "event"),
 		waits: set.Gauge("gongji_audit_waits", "1 while a batch of the audit log cannot be brought into the region's log."),
 	}
+	metric.Declare(a.lines, knownEvents)
 	return a, set.Err()
 }
 

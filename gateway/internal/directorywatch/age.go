@@ -114,5 +114,6 @@ func NewMetrics(reg prometheus.Registerer, l *ledger.Ledger, now func() time.Tim
 		func(d *federation.Directory) float64 {
 			return now().Sub(d.Issued()).Seconds() / d.Expires().Sub(d.Issued()).Seconds()
 		})
+	m.declareSeries()
 	return m, set.Err()
 }

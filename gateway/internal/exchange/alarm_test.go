@@ -171,6 +171,7 @@ func TestAlarms(t *testing.T) {
 func (c *coreRegion) wantAlarms(t *testing.T, alarms map[string]string) {
 	t.Helper()
 	got := gauges(t, c.fz.Registry, "gongji_alarms_total")
+	maps.DeleteFunc(got, func(_ string, n float64) bool { return n == 0 })
 	if len(got) != len(alarms) {
 		t.Errorf("alarms %v, want %v", got, alarms)
 	}

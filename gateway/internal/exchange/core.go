@@ -92,6 +92,7 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 	done := t.s.Metrics.timeStage("core")
 	result, err := call(within)
 	done()
+	t.s.Metrics.countCoreCall(ctx, err)
 	if err != nil {
 		t.s.Metrics.undecidedCalls.Inc()
 		return true

@@ -104,6 +104,7 @@ type peer struct {
 
 	budget     budget // for what it costs this region for nothing
 	queryLimit budget
+	ackTimer   ackTimer
 	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
 
 	mu           sync.Mutex

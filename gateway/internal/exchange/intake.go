@@ -86,6 +86,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	if len(opened.Messages) == 0 {
 		p.budget.spend(now, costRecord+costSignature)
 	}
+	p.ackTimer.noteAck(opened.Header.Ack.Epoch, opened.Header.Ack.Number)
 	t.s.Metrics.countParcel(p.region, "in", len(opened.Messages))
 	t.dispatch(ctx, p, opened, age, rec)
 }

@@ -70,6 +70,7 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()
 	a, err := s.Core.Person(ctx, ledger.CorePerson(who))
+	s.Metrics.countCoreCall(ctx, err)
 	if isRefusal(err) {
 		return ledger.Facts{}, adapters.ReasonOf(err), nil
 	}

@@ -64,6 +64,7 @@ func (s *Exchange) Ask(
 		return Answer{}, ErrUnreachable
 	}
 	defer t.registerQuery(m.ID, pendingQuery{})
+	defer s.Metrics.timePeer(to, "query")()
 	for {
 		trySend(p.queries, m) // if the queue is full, it is tried again below
 		select {

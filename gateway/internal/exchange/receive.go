@@ -283,7 +283,9 @@ func (p *peer) addAck(c *ledger.Deliver) {
 // proposeDeliver proposes a Deliver, in halves if it is too large for one command: in the log a parcel of many short
 // messages is longer than it was on the bus. One parcel alone always fits.
 func (t *term) proposeDeliver(ctx context.Context, c *ledger.Deliver) error {
+	done := t.s.Metrics.timePeer(c.Peer, "deliver")
 	err := t.propose(ctx, t.s.chooseDeliver(c))
+	done()
 	if !errors.Is(err, consensus.ErrTooLarge) || len(c.Parcels) < 2 {
 		return err
 	}

@@ -285,6 +285,8 @@ func (t *term) publishParcel(
 	wait := backoff.NewExponentialBackOff(backoff.WithInitialInterval(publishFirst),
 		backoff.WithMaxInterval(publishMax), backoff.WithMaxElapsedTime(0))
 	attempts := 0
+	t.s.Metrics.timeAck(p, &c)
+	defer t.s.Metrics.timePeer(p.region, "publish")()
 	return backoff.Retry(func() error {
 		defer t.s.Metrics.timeStage("bus")()
 		err := t.s.Bus.Publish(ctx, federation.Lane{From: t.s.Self, To: p.region}, data)
