@@ -1,0 +1,282 @@
+# Alerts of the gateway; docs/operations/alarms.md says how to set them up. Each has one page, and a rule for each cause.
+# They need the job "gongji", the label "region" on each node, and a scrape at least once a minute.
+groups:
+  - name: gongji
+    rules:
+      - record: region:gongji_payment_requests:rate5m
+        expr: sum by (region) (rate(gongji_api_requests_total{operation=~"createPayment|completePayment"}[5m]))
+      - record: region:gongji_payment_faults:rate5m
+        expr: |
+          sum by (region) (
+            rate(gongji_api_requests_total{operation=~"createPayment|completePayment", status=~"429|50[0234]"}[5m])
+            or rate(gongji_payments_total{outcome="failed"}[5m]))
+
+      - alert: GongjiPaymentsFail
+        expr: |
+          region:gongji_payment_faults:rate5m * 300 > 2
+          and region:gongji_payment_faults:rate5m / region:gongji_payment_requests:rate5m > 0.05
+        for: 1m
+        labels: {severity: critical, cause: faults}
+        annotations:
+          summary: "{{ $labels.region }} 支付因故障失败 / payments fail through a fault"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-fail.md
+
+      - alert: GongjiPaymentsSlow
+        expr: histogram_quantile(0.9, sum by (region, le) (rate(gongji_api_request_seconds_bucket{operation="createPayment"}[5m]))) > 2
+        for: 5m
+        labels: {severity: warning, cause: latency}
+        annotations:
+          summary: "{{ $labels.region }} 支付缓慢 / payments are slow"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-slow.md
+
+      - alert: GongjiNoLeader
+        expr: |
+          count by (region) (up{job="gongji", region!=""} or last_over_time(consensus_leader[1h]))
+          unless max by (region) (consensus_leader) == 1
+        for: 30s
+        labels: {severity: critical, cause: no_leader}
+        annotations:
+          summary: "{{ $labels.region }} 没有领导者，无法支付 / no leader, nobody can pay"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
+
+      - alert: GongjiNodeDown
+        expr: up{job="gongji"} == 0 or sum by (region, instance) (gongji_host_region{state!="running"})
+        for: 2m
+        labels: {severity: warning, cause: down}
+        annotations: &node-down
+          summary: "{{ $labels.region }} 节点停止或失联 / a node is down or cut off"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-down.md
+      - alert: GongjiNodeDown
+        expr: |
+          consensus_members_unreachable > 0
+          unless on (region) (up{job="gongji"} == 0 or gongji_host_region{state!="running"})
+        for: 2m
+        labels: {severity: warning, cause: cut_off}
+        annotations: *node-down
+
+      - alert: GongjiNodeUnfit
+        expr: consensus_leadership_refused == 1
+        for: 1m
+        labels: {severity: warning, cause: refuses}
+        annotations: &node-unfit
+          summary: "{{ $labels.region }} 节点无法接任领导者 / a node is not fit to take over"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-unfit.md
+      - alert: GongjiNodeUnfit
+        expr: abs(consensus_clock_offset_seconds) > 0.1
+        for: 2m
+        labels: {severity: warning, cause: clock}
+        annotations: *node-unfit
+      - alert: GongjiNodeUnfit
+        expr: consensus_follower_stuck == 1 or increase(consensus_snapshots_repeated_total[10m]) > 2
+        for: 1m
+        labels: {severity: warning, cause: stuck}
+        annotations: *node-unfit
+      - alert: GongjiNodeUnfit
+        expr: increase(consensus_restarts_total[10m]) > 1.5
+        labels: {severity: warning, cause: restarts}
+        annotations: *node-unfit
+
+      - alert: GongjiDiskFills
+        expr: consensus_disk_used_ratio >= 0.8 unless consensus_disk_full == 1
+        for: 2m
+        labels: {severity: warning, cause: low}
+        annotations: &disk-fills
+          summary: "{{ $labels.region }} 数据盘将满或已满 / a disk fills up or is full"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-fills.md
+      - alert: GongjiDiskFills
+        expr: consensus_disk_full == 1
+        labels: {severity: critical, cause: full}
+        annotations: *disk-fills
+
+      - alert: GongjiDiskDamaged
+        expr: consensus_damage_total > 0
+        labels: {severity: warning, cause: damage}
+        annotations:
+          summary: "{{ $labels.region }} 磁盘损坏了文件 / a disk has damaged files"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-damaged.md
+
+      - alert: GongjiBackupOld
+        expr: min by (region) (gongji_backup_age_seconds) > 2 * 3600
+        for: 5m
+        labels: {severity: warning, cause: backup}
+        annotations: &backup-old
+          summary: "{{ $labels.region }} 没有近期备份 / there is no recent backup"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-old.md
+      - alert: GongjiBackupOld
+        expr: gongji_snapshot_age_seconds > 2 * 3600
+        for: 5m
+        labels: {severity: warning, cause: snapshot}
+        annotations: *backup-old
+
+      - alert: GongjiKafkaTrouble
+        expr: min by (region) (gongji_kafka_reachable) == 0
+        for: 1m
+        labels: {severity: critical, cause: away}
+        annotations: &kafka-trouble
+          summary: "{{ $labels.region }} Kafka 故障 / trouble with Kafka"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/kafka-trouble.md
+      - alert: GongjiKafkaTrouble
+        expr: max by (region, trouble) (gongji_kafka_trouble{trouble=~"topic|right|quota"}) > 0
+        for: 2m
+        labels: {severity: warning, cause: setup}
+        annotations: *kafka-trouble
+      - alert: GongjiKafkaTrouble
+        expr: sum by (region) (increase(gongji_lanes_rewound_total[10m])) > 0
+        labels: {severity: warning, cause: data_lost}
+        annotations: *kafka-trouble
+
+      - alert: GongjiPeerUnreachable
+        expr: max by (region, peer) (gongji_peer_unreachable == 1 unless on (region, instance) gongji_kafka_reachable == 0)
+        for: 1m
+        labels: {severity: warning, cause: silent}
+        annotations: &peer-unreachable
+          summary: "{{ $labels.region }} 其他统筹区无响应 / another region does not answer"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/peer-unreachable.md
+      - alert: GongjiPeerUnreachable
+        expr: |
+          sum by (region, peer) (increase(gongji_messages_resent_total[3m])) > 0
+          and max by (region, peer) (gongji_outbox_messages) > 0
+          unless max by (region, peer) (gongji_peer_unreachable) == 1
+        for: 5m
+        labels: {severity: warning, cause: no_acks}
+        annotations: *peer-unreachable
+
+      - alert: GongjiLinkStopped
+        expr: max by (region, peer, reason) (gongji_link_stopped) == 1
+        labels: {severity: critical, cause: stopped}
+        annotations: &link-stopped
+          summary: "{{ $labels.region }} 链路已停止，需人工处理 / a link has stopped and waits for people"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/link-stopped.md
+      - alert: GongjiLinkStopped
+        expr: sum by (region, what) (increase(gongji_alarms_total{what=~"receipt_forked|history_lost|link_anew|differences|member_revoked"}[1h])) > 0
+        labels: {severity: warning, cause: history}
+        annotations: *link-stopped
+
+      - alert: GongjiInputRefused
+        expr: |
+          sum by (region, peer, reason) (increase(gongji_parcels_refused_total{reason!="replayed"}[10m])) > 0
+          or sum by (region, peer, reason) (increase(gongji_messages_refused_total{
+            reason!~"answer_unasked|query_stale|query_replayed|look_up|grant_not_own|pair_closed"}[10m])) > 0
+          or sum by (region, peer, reason) (increase(gongji_messages_refused_total{reason=~"look_up|grant_not_own|pair_closed"}[10m])) > 100
+          or sum by (region, peer) (increase(gongji_tickets_refused_total[10m])) > 0
+          or sum by (region, peer) (increase(gongji_lane_delayed_seconds_total[10m])) > 30
+        labels: {severity: warning, cause: traffic}
+        annotations: &input-refused
+          summary: "{{ $labels.region }} 来自总线的数据被拒收 / what comes from other regions is refused"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/input-refused.md
+      - alert: GongjiInputRefused
+        expr: sum by (region, source, reason) (increase(gongji_directories_refused_total{reason!="directory_older"}[10m])) > 0
+        labels: {severity: warning, cause: directory}
+        annotations: *input-refused
+
+      - alert: GongjiEndsSoon
+        expr: max by (region) (gongji_directory_used_ratio) > 0.5
+        labels: {severity: warning, cause: directory}
+        annotations: &ends-soon
+          summary: "{{ $labels.region }} 即将到期或已到期 / something ends soon or has ended"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/ends-soon.md
+      - alert: GongjiEndsSoon
+        expr: |
+          min by (region, kind, member, name, use) (
+            gongji_certificate_left_seconds{kind!="revocation_list"} < 30 * 86400 or gongji_certificate_left_seconds < 86400)
+        labels: {severity: warning, cause: certificate}
+        annotations: *ends-soon
+      - alert: GongjiEndsSoon
+        expr: |
+          min by (region, kind, member, name, use) (
+            (gongji_directory_seconds_left and gongji_directory_used_ratio > 0.8)
+            or gongji_certificate_left_seconds{kind!="revocation_list"}) < 2 * 86400
+        labels: {severity: critical, cause: last_days}
+        annotations: *ends-soon
+      - alert: GongjiEndsSoon
+        expr: |
+          sum by (region, purpose) (gongji_premiums{state=~"open|waiting"}) > 0
+          and max by (region, purpose) (gongji_premium_season_left_seconds) < 14 * 86400
+        for: 5m
+        labels: {severity: warning, cause: season}
+        annotations: *ends-soon
+
+      - alert: GongjiKeysTrouble
+        expr: gongji_keys_reached == 0 or gongji_keys_missing > 0
+        for: 1m
+        labels: {severity: critical, cause: away}
+        annotations: &keys-trouble
+          summary: "{{ $labels.region }} 密钥故障 / trouble with keys"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/keys-trouble.md
+      - alert: GongjiKeysTrouble
+        expr: |
+          gongji_key_rotation_stalled == 1 or gongji_keys_to_destroy > 0
+          or increase(gongji_alarms_total{what="person_twice"}[1h]) > 0
+        for: 2m
+        labels: {severity: warning, cause: rotation}
+        annotations: *keys-trouble
+      - alert: GongjiKeysTrouble
+        expr: gongji_crypto_variable_time == 1 or increase(gongji_crypto_engine_disagreements_total[1h]) > 0
+        labels: {severity: warning, cause: engine}
+        annotations: *keys-trouble
+
+      - alert: GongjiCoreAway
+        expr: |
+          (sum by (region) (increase(gongji_core_calls_total{outcome="failed"}[5m])) > 2)
+          / sum by (region) (increase(gongji_core_calls_total[5m])) > 0.1
+        for: 1m
+        labels: {severity: critical, cause: calls}
+        annotations: &core-away
+          summary: "{{ $labels.region }} 核心系统无响应 / the core system does not answer"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.md
+      - alert: GongjiCoreAway
+        expr: |
+          max by (region) (gongji_sweep_late) == 1
+          or sum by (region) (increase(gongji_premium_undecided_total[15m])) > 2
+        for: 5m
+        labels: {severity: warning, cause: daily_work}
+        annotations: *core-away
+
+      - alert: GongjiMoneyWaits
+        expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 15 * 60
+        labels: {severity: warning, cause: overdue}
+        annotations: &money-waits
+          summary: "{{ $labels.region }} 资金业务超时未办结 / money waits past its time"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-waits.md
+      - alert: GongjiMoneyWaits
+        expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 86400
+        labels: {severity: critical, cause: a_day}
+        annotations: *money-waits
+
+      - alert: GongjiMoneyDiffers
+        expr: |
+          sum by (region, what) (increase(gongji_alarms_total{
+            what!~"receipt_forked|history_lost|link_anew|differences|member_revoked|person_twice|refund_waits"}[1h])) > 0
+        labels: {severity: critical, cause: claim}
+        annotations:
+          summary: "{{ $labels.region }} 资金结果与决定不符 / money has ended otherwise than was decided"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-differs.md
+
+      - alert: GongjiNoticesFail
+        expr: max by (region) (gongji_notice_addresses_failing) > 0
+        for: 15m
+        labels: {severity: warning, cause: address}
+        annotations:
+          summary: "{{ $labels.region }} 平台未接收通知 / a platform does not take its notices"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/notices-fail.md
+
+      - alert: GongjiEvidenceAtRisk
+        expr: gongji_archives_missing > 0
+        labels: {severity: warning, cause: missing}
+        annotations: &evidence-at-risk
+          summary: "{{ $labels.region }} 证据或审计记录可能缺失 / evidence or audit lines are at risk"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/evidence-at-risk.md
+      - alert: GongjiEvidenceAtRisk
+        expr: gongji_archive_newest < on (region) group_left () max by (region) (gongji_archive_newest)
+        for: 15m
+        labels: {severity: warning, cause: behind}
+        annotations: *evidence-at-risk
+      - alert: GongjiEvidenceAtRisk
+        expr: increase(gongji_audit_events_total{event=~"archive_differs|evidence_incomplete|request_not_kept|audit_overflow"}[1h]) > 0
+        labels: {severity: warning, cause: event}
+        annotations: *evidence-at-risk
+      - alert: GongjiEvidenceAtRisk
+        expr: gongji_audit_waits == 1
+        for: 5m
+        labels: {severity: warning, cause: audit_waits}
+        annotations: *evidence-at-risk
