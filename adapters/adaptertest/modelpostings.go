@@ -94,6 +94,9 @@ func (m *Model) refusePosting(name string, p adapters.Posting) adapters.Reason {
 			return adapters.ReasonNoEntry
 		}
 		sum, corrected := m.sumOf(p.Corrects)
+		if sum == corrected { // the payout of an empty account has moved nothing that could be wrong
+			return adapters.ReasonAbove
+		}
 		gave := wrong.Kind == adapters.KindCredit
 		if up {
 			sum, corrected = sum+p.Amount, corrected+p.Amount

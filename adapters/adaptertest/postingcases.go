@@ -88,6 +88,8 @@ func postHeld(b *bookCase, p adapters.Postings) {
 	_, err = p.Post(b.txn, b.tick(), "s", "p", spend)
 	b.expectReason("the owner's last fen with nothing held", err, "")
 	b.expectFunds("p", 0, 0)
+	b.post(p, "out", adapters.KindPayout, 0, "", "")
+	b.post(p, "k", adapters.KindCorrectDown, 1, "out", adapters.ReasonAbove) // it has moved nothing
 }
 
 func postCorrections(b *bookCase, p adapters.Postings) {
