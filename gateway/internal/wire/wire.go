@@ -20,16 +20,6 @@ const Version = 1
 // ErrNotUnderstood: the bytes are no body, of a newer version, or of a kind that this program does not know.
 var ErrNotUnderstood = errors.New("wire: not understood")
 
-// Encode writes a body. It never fails on a body of this package.
-func Encode(b *wirepb.Body) []byte {
-	b.Version = Version
-	out, err := proto.MarshalOptions{Deterministic: true}.Marshal(b)
-	if err != nil {
-		panic("wire: internal error: " + err.Error())
-	}
-	return out
-}
-
 // Decode reads a body, or returns ErrNotUnderstood.
 func Decode(data []byte) (*wirepb.Body, error) {
 	if len(data) > federation.BodyMax {
