@@ -160,6 +160,10 @@ sweep:                      # the leader's daily look at the insurance of everyb
   grants_per_second: 700    # at most: ten million grants, seen from both sides, in eight hours
 rotation:                   # the leader's walk while a key at rest is replaced
   records_per_second: 1000  # at most: ten million persons in three hours
+upgrade:                    # when the region takes a newer effects version; docs/operations/upgrade.md
+  hold: false               # true: not yet, so that all nodes can still go back
+  without: []               # members that are lost for good, and are not waited for
+
 notices:                    # how platforms are called; docs/operations/notices.md
   ca_file: ""               # authorities of their certificates, in PEM; empty: the system's
   allow_local: false        # true also calls loopback and link-local addresses, loopback by plain HTTP too

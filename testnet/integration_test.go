@@ -83,6 +83,11 @@ func startTestnet(t *testing.T, dir string, args ...string) *testnetProcess {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startProgram(t, path, dir, args...)
+}
+
+func startProgram(t *testing.T, path, dir string, args ...string) *testnetProcess {
+	t.Helper()
 	cmd := exec.Command(path, append([]string{"--quiet", "--data", dir}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	diagnosis := &bytes.Buffer{}

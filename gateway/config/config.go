@@ -72,6 +72,8 @@ type Config struct {
 	ListenAnywhere bool `yaml:"listen_anywhere"`
 
 	Notices Notices `yaml:"notices"` // how platforms are called
+
+	Upgrade Upgrade `yaml:"upgrade"` // when the region takes a newer effects version
 }
 
 // Listen is where a node listens, as host:port.

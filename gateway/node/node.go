@@ -46,7 +46,6 @@ import (
 	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/exchange"
-	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
@@ -54,6 +53,7 @@ import (
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
 	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/upgrade"
 	"gongji/gateway/internal/vault"
 	"gongji/gateway/trust"
 )
@@ -90,7 +90,8 @@ type Node struct {
 	cfg              config.Config
 	deps             Deps
 	self             federation.Region
-	log              *raftlog.Node
+	log              versionedLog
+	upgrader         *upgrade.Upgrader
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
 	auditor          *auditor.Auditor
@@ -132,7 +133,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion,
+		n.registerVersion, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -269,7 +270,8 @@ func (n *Node) openLog() error {
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 	}
-	n.log, err = raftlog.New(cfg)
+	n.log.ledger = n.ledger
+	n.log.Node, err = raftlog.New(cfg)
 	return err
 }
 
@@ -371,7 +373,7 @@ func (n *Node) notReady(ctx context.Context) []string {
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
-	if n.ledger.InForce().Format < ledger.FormatNewest {
+	if n.upgrader.IsDue() {
 		reasons = append(reasons, "the leader has not begun the newest data format yet")
 	}
 	reasons = append(reasons, n.admin.MissingImports(ctx)...)
@@ -394,7 +396,7 @@ func (n *Node) Handler() http.Handler { return n.api }
 func (n *Node) Admin() http.Handler { return n.admin.Handler() }
 
 // Log is the node's log, for status and for tests of the whole.
-func (n *Node) Log() *raftlog.Node { return n.log }
+func (n *Node) Log() *raftlog.Node { return n.log.Node }
 
 // Run serves until ctx ends, or returns why the node had to stop.
 func (n *Node) Run(ctx context.Context) error {
@@ -418,7 +420,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
 	g.Go(func() error { return n.notices.Run(gctx) })
-	g.Go(func() error { return leader.RunUpgrade(gctx, n.log, n.ledger) })
+	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })

@@ -93,7 +93,7 @@ func (s *Server) storeAct(ctx context.Context, needs duty, c *change, call opera
 		},
 		Change: *changeRecord(c, who),
 	}
-	if err := checkOutcome(s.proposeCommand(ctx, p)); err != nil {
+	if err := s.proposeAct(ctx, p); err != nil {
 		return nil, err
 	}
 	return &admin.PendingAct{
@@ -255,6 +255,9 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	if a != nil && a.State == office.ActPending && a.Change == nil {
 		if c.Change, err = s.changeOf(w, q, a); c.Change == nil {
 			return ownAnswer{}, err
+		}
+		if s.Ledger.InForce().Format < ledger.FormatNotices {
+			return s.approveInSteps(q, c)
 		}
 	}
 	return s.decideAct(q, c)

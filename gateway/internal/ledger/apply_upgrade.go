@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/state"
 )
@@ -26,6 +27,34 @@ func checkFormat(format int) error {
 	}
 	return fmt.Errorf("ledger: the region has data format %d and this program knows %d at most: start the newer one "+
 		"(本统筹区的数据格式高于本程序所支持的版本，请使用新版程序)", format, FormatNewest)
+}
+
+// FindFormat returns the data format that an encoded command needs; 0 if any will do.
+func FindFormat(command []byte) (int, error) {
+	kind, err := commands.ReadKind(command)
+	if err != nil {
+		return 0, err
+	}
+	if _, wraps := kind.Empty().(*office.OperatorCommand); !wraps {
+		return kind.Format, nil
+	}
+	c, err := commands.Decode(command)
+	if wrapper, ok := c.(*office.OperatorCommand); ok {
+		return FindFormat(wrapper.Command)
+	}
+	return 0, err
+}
+
+// registerPlatform ignores the field that nodes of the first format do not see.
+func (x *tx) registerPlatform(now time.Time, c *office.RegisterPlatform) state.Outcome {
+	c.KeepsFor = c.KeepsFor && x.Format >= FormatNotices
+	return x.RegisterPlatform(now, c)
+}
+
+// Format returns the data format that commands write; 0 before the first Upgrade.
+func (v View) Format() (int, error) {
+	f, err := readFormat(v.State)
+	return f.Format, err
 }
 
 // IsUpgraded reports whether all records have the newest format.

@@ -3,7 +3,8 @@ package ledger
 import "gongji/gateway/internal/state"
 
 // commands is every command of the region's log: its number, and how it is applied. The numbers stand in logs and are
-// never reused. A node that meets one that it does not know stops, since skipping it would make its state differ.
+// never reused. A node that meets one that it does not know stops, since skipping it would make its state differ;
+// so every new kind says since which data format it exists.
 //
 //nolint:gochecknoglobals // a table that nothing changes
 var commands = state.Registry[*tx]{
@@ -14,7 +15,7 @@ var commands = state.Registry[*tx]{
 	state.On(20, (*tx).completePayment),
 	state.On(17, (*tx).createRefund),
 	state.On(5, (*tx).deliverParcels),
-	state.On(120, (*tx).deliverWithoutHolds),
+	state.On(120, (*tx).deliverWithoutHolds).Since(FormatNotices),
 	state.On(6, (*tx).applyCoreResult),
 	state.On(18, (*tx).applyReturnResult),
 	state.On(15, (*tx).forceRelease),
@@ -38,7 +39,7 @@ var commands = state.Registry[*tx]{
 	state.On(13, (*tx).setDirectory),
 	state.On(14, (*tx).openAccounts),
 	state.On(23, (*tx).setStanding),
-	state.On(90, (*tx).postEntries),
+	state.On(90, (*tx).postEntries).Since(FormatNotices),
 
 	state.On(16, (*tx).resumeLink),
 	state.On(60, (*tx).beginEpoch),
@@ -58,14 +59,14 @@ var commands = state.Registry[*tx]{
 	state.On(55, (*tx).destroyKey),
 	state.On(56, (*tx).applyDestructionReport),
 
-	state.On(70, (*tx).RegisterPlatform),
+	state.On(70, (*tx).registerPlatform),
 	state.On(71, (*tx).RevokePlatform),
 	state.On(72, (*tx).SpendNonce),
 	state.On(75, (*tx).WriteAuditBatch),
 	state.On(76, (*tx).KeepCheckpoint),
 	state.On(77, (*tx).ForgetAudit),
-	state.On(95, (*tx).ConfirmAudit),
-	state.On(96, (*tx).DropAudit),
+	state.On(95, (*tx).ConfirmAudit).Since(FormatNotices),
+	state.On(96, (*tx).DropAudit).Since(FormatNotices),
 	state.On(78, (*tx).PutOperator),
 	state.On(79, (*tx).SetOperatorState),
 	state.On(80, (*tx).ApplyLogin),
@@ -73,17 +74,17 @@ var commands = state.Registry[*tx]{
 	state.On(82, (*tx).ProposeAct),
 	state.On(83, (*tx).DecideAct),
 	state.On(84, (*tx).ApplyOperatorCommand),
-	state.On(91, (*tx).ProposeChange),
-	state.On(92, (*tx).ApproveAct),
+	state.On(91, (*tx).ProposeChange).Since(FormatNotices),
+	state.On(92, (*tx).ApproveAct).Since(FormatNotices),
 
 	state.On(100, (*tx).upgradeFormat),
-	state.On(101, (*tx).allowAddress),
-	state.On(102, (*tx).setAddresses),
-	state.On(103, (*tx).recordDelivery),
-	state.On(104, (*tx).retryNotices),
+	state.On(101, (*tx).allowAddress).Since(FormatNotices),
+	state.On(102, (*tx).setAddresses).Since(FormatNotices),
+	state.On(103, (*tx).recordDelivery).Since(FormatNotices),
+	state.On(104, (*tx).retryNotices).Since(FormatNotices),
 
-	state.On(110, (*tx).OrderMembers),
-	state.On(111, (*tx).EndMembers),
+	state.On(110, (*tx).OrderMembers).Since(FormatNotices),
+	state.On(111, (*tx).EndMembers).Since(FormatNotices),
 }
 
 // EncodeCommand writes a command as it stands in the log.

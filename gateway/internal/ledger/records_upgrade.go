@@ -2,9 +2,12 @@ package ledger
 
 // This file has the command and the record by which a state comes to a newer data format.
 
-// Data formats that a state reaches by an Upgrade.
+// Data formats. The one in force is the region's effects version: it fixes which commands exist, and every byte that
+// they write.
 const (
-	// FormatNotices adds the platforms' lists by day, and their notices.
+	// FormatFirst is that of release 0.1.0, and of every state before its first Upgrade.
+	FormatFirst = 1
+	// FormatNotices adds all of release 0.2.0, such as the platforms' lists by day and their notices.
 	FormatNotices = 3
 	// FormatNewest is the one that this program writes.
 	FormatNewest = FormatNotices

@@ -43,6 +43,8 @@ type card struct {
 	ID     string `json:"id"`
 	API    string `json:"api"`
 	Admin  string `json:"admin"`
+	// Effects is the highest effects version that the node agrees to.
+	Effects int `json:"effects"`
 
 	Leads   bool                `json:"leads"`
 	Members []admin.Member      `json:"members"`
@@ -54,7 +56,7 @@ func (k *Keeper) makeCard() card {
 	lead, _ := k.Log.Leadership()
 	return card{
 		Region: k.Config.Region, ID: self.ID, API: self.API, Admin: k.findAdminURL(self.Addr),
-		Leads: lead.Leader, Change: k.describeChange(), Members: k.ListMembers(),
+		Leads: lead.Leader, Change: k.describeChange(), Members: k.ListMembers(), Effects: k.announceEffects(),
 	}
 }
 

@@ -247,16 +247,22 @@ func (x *Office) applyFor(now time.Time, line auditlog.Line, command []byte, sec
 		return state.Refuse(policy.CodeInvalidRequest)
 	}
 	if second != "" {
-		if c, joint := cmd.(jointCommand); joint {
-			c.SetSecond(second)
-		}
-		line.Attrs = append(slices.Clone(line.Attrs), Attr("second", second))
+		line = NameSecond(cmd, line, second)
 	}
 	out := x.apply(now, cmd)
 	if line.Event != "" {
 		x.writeResult(now, line, out)
 	}
 	return out
+}
+
+// NameSecond tells a command who has approved it, and returns its line of the audit log with that name.
+func NameSecond(cmd state.Command, line auditlog.Line, second string) auditlog.Line {
+	if c, joint := cmd.(jointCommand); joint {
+		c.SetSecond(second)
+	}
+	line.Attrs = append(slices.Clone(line.Attrs), Attr("second", second))
+	return line
 }
 
 // writeResult writes the audit line of a command with its result.

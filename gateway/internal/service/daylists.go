@@ -95,5 +95,6 @@ func checkUpgraded(v ledger.View) error {
 		return err
 	}
 	return policy.RefuseWith(policy.CodeTimeout, "",
-		"The region was upgraded and is still listing its older payments: ask again later.", "系统升级后正在整理历史支付记录，请稍后重试。")
+		"The region is being upgraded and has not listed its older payments yet: ask again later.",
+		"系统正在升级，历史支付记录尚未整理完毕，请稍后重试。")
 }

@@ -23,6 +23,7 @@ type Registry[M any] []Kind[M]
 // Kind is one kind of command: its number in the log, how to make an empty one, and how a machine applies it.
 type Kind[M any] struct {
 	Number byte
+	Format int // the state must have it before the command may be proposed; 0: any
 	Empty  func() Command
 	has    func(c Command) bool
 	apply  func(m M, now time.Time, c Command) Outcome
@@ -42,6 +43,12 @@ func On[M any, P Pointer[C], C any](number byte, apply func(m M, now time.Time, 
 			return apply(m, now, own)
 		},
 	}
+}
+
+// Since says that programs before a data format do not know the kind.
+func (k Kind[M]) Since(format int) Kind[M] {
+	k.Format = format
+	return k
 }
 
 // Find returns the kind of a command.
@@ -72,18 +79,26 @@ const commandSize = 1536
 
 // Decode reads a command, or returns ErrCommand or record.ErrDamaged.
 func (r Registry[M]) Decode(data []byte) (Command, error) {
+	kind, err := r.ReadKind(data)
+	if err != nil {
+		return nil, err
+	}
+	c := kind.Empty()
+	if err := record.Decode(data[2:], c); err != nil {
+		return nil, fmt.Errorf("state: command of kind %d: %w", data[1], err)
+	}
+	return c, nil
+}
+
+// ReadKind returns the kind of an encoded command, or ErrCommand.
+func (r Registry[M]) ReadKind(data []byte) (*Kind[M], error) {
 	if len(data) < 2 || data[0] != 1 {
 		return nil, fmt.Errorf("%w: version", ErrCommand)
 	}
 	for i := range r {
-		if r[i].Number != data[1] {
-			continue
+		if r[i].Number == data[1] {
+			return &r[i], nil
 		}
-		c := r[i].Empty()
-		if err := record.Decode(data[2:], c); err != nil {
-			return nil, fmt.Errorf("state: command of kind %d: %w", data[1], err)
-		}
-		return c, nil
 	}
 	return nil, fmt.Errorf("%w: kind %d", ErrCommand, data[1])
 }

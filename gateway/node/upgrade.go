@@ -1,0 +1,36 @@
+package node
+
+// This file connects what lets this node run beside nodes of an older version.
+
+import (
+	"context"
+
+	"gongji/consensus/raftlog"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/upgrade"
+)
+
+// versionedLog is the log as all parts of a node get it, so that none can go round the effects version.
+type versionedLog struct {
+	*raftlog.Node
+
+	ledger *ledger.Ledger
+}
+
+// Propose refuses a command that not every member knows.
+func (l versionedLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	return upgrade.Propose(ctx, l.Node, l.ledger, command)
+}
+
+func (n *Node) openUpgrade() error {
+	n.upgrader = upgrade.New(upgrade.Deps{
+		Log: n.log, Ledger: n.ledger, Ask: n.members.AskEffects, Without: n.cfg.Upgrade.Without, Logger: n.deps.Logger,
+	})
+	set := metric.NewSet(n.registry)
+	set.GaugeFunc("gongji_effects_version", "The effects version that is in force in the region.",
+		func() float64 { return float64(n.upgrader.Version()) })
+	set.Gauge("gongji_effects_version_known", "The newest effects version that this program knows.").
+		Set(ledger.FormatNewest)
+	return set.Err()
+}

@@ -1,0 +1,240 @@
+//go:build integration && unix
+
+package main_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/internal/freeport"
+	"gongji/testnet/poll"
+	"gongji/testnet/topology"
+)
+
+const release = "66d7219"
+
+// TestTwoVersions (R-24): under load, the nodes of the release are upgraded one after the other, taken back, and
+// upgraded for good. One region begins with its followers, one with its leader, and in the third a node also loses its
+// disk and gets the state from the other version. No node stops itself, and the books agree.
+func TestTwoVersions(t *testing.T) {
+	newer, err := program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, older := startRelease(t)
+	stop := f.startPayments()
+	f.replaceAll(newer, "upgrade: {hold: true}\n")
+	for _, r := range f.session.Regions {
+		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version stays 1")
+	}
+	f.replaceAll(older, "")
+	f.replaceAll(newer, "")
+	for _, r := range f.session.Regions {
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 3\n")
+	}
+	stop()
+	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
+		t.Errorf("%v\n%s", err, out)
+	}
+	for id, visit := range f.captured.Range {
+		p, err := newClient(t, apiAddresses(f.session, fmt.Sprint(visit), "")...).Payment(t.Context(), fmt.Sprint(id))
+		if err != nil || p.Status != client.PaymentCaptured {
+			t.Errorf("%s was confirmed and is %s, %v", id, p.Status, err)
+		}
+	}
+	f.checkProcesses()
+	t.Logf("%d payments captured, %d declined", f.paid.Load(), f.declined.Load())
+	f.interruptTestnet(t)
+}
+
+// mixedFederation is a testnet of the release, whose nodes start by a script in their folder.
+type mixedFederation struct {
+	*testnetProcess
+
+	t              *testing.T
+	session        topology.Session // with the process ids that the test expects
+	captured       sync.Map         // payment id → visit region
+	paid, declined atomic.Int64
+}
+
+// startRelease also returns the release's program.
+func startRelease(t *testing.T) (*mixedFederation, string) {
+	t.Helper()
+	dir := t.TempDir()
+	older, self := filepath.Join(dir, "older"), filepath.Join(dir, "testnet")
+	if out, err := exec.CommandContext(t.Context(), "bash", "../.ci/releases/build", release, older).
+		CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	f := &mixedFederation{t: t}
+	f.must(os.Link(older, self))
+	f.testnetProcess = startProgram(t, self, filepath.Join(dir, "net"), "--processes", "--load-accounts", "12",
+		"--base-port", strconv.Itoa(freeport.Base(t)))
+	f.session = f.readSession(t)
+	// The testnet starts a node that has ended by its own path: "testnet node --config FILE".
+	f.must(os.Remove(self))
+	f.must(os.WriteFile(self, []byte("#!/bin/sh\ncd \"${3%/*}\" && . ./start\n"), 0o700)) //nolint:gosec // it is run
+	return f, older
+}
+
+func (f *mixedFederation) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// replaceAll gives all nodes another program, one of each region at a time.
+func (f *mixedFederation) replaceAll(path, settings string) {
+	var orders [][]*topology.SessionNode
+	for i, r := range f.session.Regions {
+		leader := slices.Index(r.Nodes, findLeader(f.t, f.session, r.Code))
+		order := []*topology.SessionNode{&r.Nodes[(leader+1)%3], &r.Nodes[(leader+2)%3], &r.Nodes[leader]}
+		if i == 1 {
+			slices.Reverse(order)
+		}
+		orders = append(orders, order)
+	}
+	for step := range topology.NodesPerRegion {
+		for i, order := range orders {
+			f.restartNode(order[step], path, settings, i == 2 && step == 0)
+		}
+		for _, order := range orders {
+			n := order[step]
+			f.await(n.ID+" starts", func() bool { return !slices.Contains([]int{0, n.PID}, f.readPID(n.ID)) })
+			n.PID = f.readPID(n.ID)
+			f.awaitPage(n.API+"/readyz", "")
+		}
+		enough := f.paid.Load() + 60 // more entries than lie between two digests that the nodes compare
+		f.await("payments go on", func() bool { return f.paid.Load() >= enough })
+		f.checkProcesses()
+	}
+}
+
+func (f *mixedFederation) restartNode(n *topology.SessionNode, path, settings string, wipe bool) {
+	layout := topology.Layout{Dir: f.dir}
+	config, err := os.ReadFile(layout.Config(n.ID))
+	f.must(err)
+	// With so short a log, a node without state gets a snapshot.
+	config = regexp.MustCompile(`(snapshot|trailing)_entries: \d+`).ReplaceAll(config, []byte("${1}_entries: 256"))
+	config, _, _ = bytes.Cut(config, []byte("upgrade:"))
+	f.must(os.WriteFile(layout.Config(n.ID), append(config, settings...), 0o600))
+	start := "exec '" + path + "' \"$@\"\n"
+	if wipe {
+		start = "rm -r data && " + start
+	}
+	f.must(os.WriteFile(filepath.Join(layout.Node(n.ID), "start"), []byte(start), 0o600))
+	f.must(syscall.Kill(n.PID, syscall.SIGTERM))
+}
+
+func (f *mixedFederation) readPID(id string) int {
+	for _, r := range f.readSession(f.t).Regions {
+		for _, n := range r.Nodes {
+			if n.ID == id {
+				return n.PID
+			}
+		}
+	}
+	return 0
+}
+
+func (f *mixedFederation) checkProcesses() {
+	for _, r := range f.session.Regions {
+		for _, n := range r.Nodes {
+			if syscall.Kill(n.PID, 0) != nil {
+				f.failWithLogs(n.ID + " has stopped itself")
+			}
+		}
+	}
+}
+
+func (f *mixedFederation) failWithLogs(why string) {
+	for _, n := range topology.Nodes(0) {
+		log, err := os.ReadFile(topology.Layout{Dir: f.dir}.Log(n.ID))
+		f.must(err)
+		f.t.Logf("%s:\n%s", n.ID, log[max(0, len(log)-1500):])
+	}
+	f.t.Fatal(why)
+}
+
+func (f *mixedFederation) await(what string, done func() bool) {
+	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)
+	defer cancel()
+	for !done() {
+		if !poll.Pause(ctx, 50*time.Millisecond) {
+			f.failWithLogs("in vain: " + what)
+		}
+	}
+}
+
+func (f *mixedFederation) awaitPage(url, text string) {
+	f.await(url+" says "+text, func() bool {
+		body, err := poll.Get(f.t.Context(), http.DefaultClient, url)
+		if err != nil {
+			return false
+		}
+		page, err := io.ReadAll(body)
+		return body.Close() == nil && err == nil && strings.Contains(string(page), text)
+	})
+}
+
+// startPayments pays until the returned function is called, which lets the last payments end.
+func (f *mixedFederation) startPayments() func() {
+	pairs, err := topology.ReadLoadPairs(f.dir)
+	f.must(err)
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var group sync.WaitGroup
+	stop := func() { cancel(); group.Wait() }
+	f.t.Cleanup(stop)
+	for _, pair := range pairs {
+		makeGrant(f.t, f.session, pair)
+		c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
+		group.Go(func() {
+			for poll.Pause(ctx, 200*time.Millisecond) {
+				if err := f.payAndRefund(c, pair); err != nil && ctx.Err() == nil {
+					f.t.Error(err)
+				}
+			}
+		})
+	}
+	return stop
+}
+
+func (f *mixedFederation) payAndRefund(c *client.Client, pair topology.Pair) error {
+	ctx, request := f.t.Context(), paymentRequest(pair)
+	request.Amount = "0.10"
+	p, err := c.CreatePayment(ctx, request)
+	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, 50*time.Millisecond) {
+		p, err = c.Payment(ctx, p.PaymentID)
+	}
+	if err != nil || p.Status != client.PaymentHeld {
+		f.declined.Add(1) // the release declines some while a leader changes
+		return err
+	}
+	p, err = c.Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 5*time.Second)
+	if err != nil {
+		return err
+	}
+	f.captured.Store(p.PaymentID, pair.Visit)
+	if f.paid.Add(1)%10 == 0 && p.Status == client.PaymentCaptured {
+		_, err = c.CreateRefund(ctx, p.PaymentID,
+			client.RefundRequest{RequestID: client.NewRequestID(), Amount: "0.01", Reason: "test"})
+	}
+	return err
+}
