@@ -31,6 +31,7 @@ type Node struct {
 	mu                sync.Mutex
 	started           bool
 	stopped           bool
+	diskFailed        bool       // Run has ended with ErrDisk
 	parts             *nodeParts // nil until raft runs, and after Run
 	elected           bool       // raft has elected this node
 	electionCount     uint64     // counts raft's notices of won and lost elections

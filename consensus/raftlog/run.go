@@ -59,6 +59,7 @@ func (n *Node) Run(ctx context.Context) error {
 	err := n.superviseRuns(ctx)
 	n.mu.Lock()
 	n.stopped, n.parts, n.elected, n.leads = true, nil, false, false
+	n.diskFailed = errors.Is(err, ErrDisk)
 	n.metrics.leader.Set(0)
 	n.publishLeadershipLocked()
 	n.mu.Unlock()
