@@ -157,6 +157,9 @@ type TLS struct {
 	CertFile string `yaml:"cert_file"`
 	KeyFile  string `yaml:"key_file"`
 	CAFile   string `yaml:"ca_file"`
+	// SharedCA: the CA serves other regions too. Only a certificate whose DNS names all begin with this region's code and
+	// a dot counts as one of its nodes.
+	SharedCA bool `yaml:"shared_ca"`
 }
 
 // Log says what is logged.

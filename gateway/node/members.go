@@ -37,6 +37,9 @@ func (n *Node) checkFitness(ctx context.Context) []string {
 
 // answerNode is for the log, which is made before n.members.
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
+	if n.deps.Host != nil && string(request) == askLeaders {
+		return n.offerToLead(ctx)
+	}
 	return n.members.AnswerNode(ctx, request)
 }
 

@@ -83,6 +83,8 @@ type Deps struct {
 	ArchiveEvery time.Duration
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
+	// Host is the process, if it runs nodes of other regions too.
+	Host Host
 }
 
 // Node is one node of a region.
@@ -127,8 +129,10 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		cfg: cfg, deps: deps.withDefaults(cfg), self: federation.Region(cfg.Region),
 		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
 	}
-	n.registry.MustRegister(collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if deps.Host == nil { // a host measures its process itself, once
+		n.registry.MustRegister(collectors.NewGoCollector(),
+			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	}
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
@@ -457,13 +461,17 @@ const (
 func (n *Node) watchReadiness(ctx context.Context) error {
 	ticker := time.NewTicker(readyEvery)
 	defer ticker.Stop()
-	for began := false; ; {
+	for began, every := false, readyEvery; ; {
 		well := n.checkBus(ctx)
 		lead, _ := n.log.Leadership()
 		if !began && well && lead.LeaderID != "" && len(n.notReady(ctx)) == 0 {
 			close(n.ready)
 			began = true
 			ticker.Reset(busEvery)
+		}
+		if !began && n.deps.Host != nil { // dozens start at once, and each check asks Kafka about all lanes of a region
+			every = min(every+every/2, busEvery)
+			ticker.Reset(every)
 		}
 		select {
 		case <-ticker.C:

@@ -73,6 +73,12 @@ func (n *Node) readPeerCertificates() (*peerCertificates, error) {
 		leaf:   pair.Leaf, intermediates: x509.NewCertPool(),
 		expiries: []trust.Expiry{{Kind: trust.KindNode, Region: n.self, Name: n.cfg.NodeID, At: pair.Leaf.NotAfter}},
 	}
+	if n.cfg.TLS.SharedCA {
+		if err = n.cfg.CheckNodeNames(pair.Leaf.DNSNames); err != nil {
+			return nil, fmt.Errorf("%s: %w", n.cfg.TLS.CertFile, err)
+		}
+		c.server.VerifyConnection, c.client.VerifyConnection = n.verifyPeerRegion, n.verifyPeerRegion
+	}
 	for _, der := range pair.Certificate[1:] {
 		a, err := x509.ParseCertificate(der)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 
 	"golang.org/x/sync/errgroup"
@@ -45,7 +44,7 @@ func (n *Node) serveListeners(ctx context.Context) error {
 }
 
 func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured *tls.Config) error {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
+	l, err := n.openListener(ctx, addr)
 	if err != nil {
 		return fmt.Errorf("node: listen: %w", err)
 	}
