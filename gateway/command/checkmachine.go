@@ -98,6 +98,9 @@ func (c *nodeChecker) verifyNodeCertificate(host string) (time.Time, error) {
 	if err = errors.Join(err, noRoots, noChain); err != nil {
 		return time.Time{}, err
 	}
+	if err = c.conf.CheckNodeNames(pair.Leaf.DNSNames); err != nil {
+		return time.Time{}, err
+	}
 	var chains [][]*x509.Certificate
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		chains, err = pair.Leaf.Verify(x509.VerifyOptions{ // of several uses in one call any would do

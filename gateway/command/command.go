@@ -2,6 +2,7 @@
 // and of the federation's office.
 //
 //	gateway --config FILE                          run one node (also: gateway serve --config FILE)
+//	gateway host --dir DIR                         run nodes of many regions in one process
 //	gateway region init, join, cert                a new region: the folders of its nodes
 //	gateway office key, init, admit, sign, publish   the federation's office
 //	gateway check --config FILE, gateway status    whether a node can start; how a running region is
@@ -56,6 +57,8 @@ type Program struct {
 	Stderr io.Writer
 	// Serve runs one node with the configuration of a file until ctx ends.
 	Serve func(ctx context.Context, configFile string) error
+	// Host runs nodes of many regions until ctx ends.
+	Host func(ctx context.Context, c config.Host) error
 	// Backup copies a node's state into a new folder, Restore fills the empty folder of a node with it; the text says
 	// what was copied.
 	Backup  func(c config.Config, to string) (string, error)
@@ -74,7 +77,8 @@ const description = "One node of one region's gateway, and its rules. docs/opera
 
 // commandLine is the whole command line; kong reads flags and commands from its fields.
 type commandLine struct {
-	Serve serve `cmd:"" default:"withargs" help:"Run one node."`
+	Serve serve     `cmd:"" default:"withargs" help:"Run one node."`
+	Host  hostServe `cmd:"" help:"Run nodes of many regions in one process."`
 
 	Region regionCommands `cmd:"" help:"Bring up a region: keys, certificates and configurations of its nodes."`
 	Office officeCommands `cmd:"" help:"The federation's office: admit regions, sign and publish the directory."`

@@ -58,6 +58,7 @@ type regionInit struct {
 
 	Out      string   `placeholder:"DIR" help:"The folder to make (default: the code)."`
 	DataDir  string   `placeholder:"DIR" help:"Nodes keep their data in DIR/ID (default: in their own folders)."`
+	Shared   string   `placeholder:"DIR" help:"For gateway host: folder of the CA that regions share; made if missing."`
 	Rules    string   `placeholder:"FILE" help:"The first rules; pilot regions have built-in ones."`
 	People   string   `placeholder:"FILE" help:"An office's list of insured persons, for the embedded book."`
 	Platform []string `placeholder:"FILE" help:"Public key of a first platform, whose id is the file's name."`
@@ -99,6 +100,10 @@ func (c *regionInit) planNodes() ([]nodePlan, error) {
 		if !plainName.MatchString(id) || !isHost(host) || taken[id] {
 			return nil, refuseWith("node %q at %q: write ID or ID=HOST, each id once; ports go into --port",
 				"节点 %q（主机 %q）：应写作 ID 或 ID=主机，ID 不得重复；端口请用 --port", id, host)
+		}
+		host, err := c.prefixHost(host)
+		if err != nil {
+			return nil, err
 		}
 		port := c.Port + portsPerNode*onHost[host]
 		n := nodePlan{ID: id, Host: host, Listen: listenersAt(host, port), Reach: listenersAt(host, port)}
@@ -226,13 +231,15 @@ func (c *regionInit) makeKeys(p *Program, shared folderContent) (admissionReques
 
 func (c *regionInit) writeNodes(p *Program, nodes []nodePlan, shared folderContent, r admissionRequest) error {
 	var err error
-	for _, ca := range []string{nodesCA, platformsCA} {
-		if shared[ca+".crt"], err = makeAuthority(c.Out, ca, c.Code, p.now()); err != nil {
-			return err
-		}
+	if shared[nodesCA+".crt"], err = c.openNodesAuthority(p.now()); err != nil {
+		return err
 	}
+	if shared[platformsCA+".crt"], err = makeAuthority(c.Out, platformsCA, c.Code, p.now()); err != nil {
+		return err
+	}
+	issuer := cmp.Or(c.Shared, c.Out)
 	for _, n := range nodes {
-		own, failed := (&regionCert{Folder: c.Out, Name: n.ID, Host: []string{n.Host}, Days: nodeDays}).issuePair(p)
+		own, failed := (&regionCert{Folder: issuer, Name: n.ID, Host: []string{n.Host}, Days: nodeDays}).issuePair(p)
 		if failed != nil {
 			return failed
 		}
@@ -270,12 +277,16 @@ func (c *regionInit) renderConfig(n nodePlan, nodes []nodePlan, shared folderCon
 		kafkaFlags
 
 		Code, Data string
+		Shared     bool
 		Node       nodePlan
 		Peers      []nodePlan
 		Platforms  []config.Platform
-	}{kafkaFlags: c.kafkaFlags, Code: c.Code, Data: "data", Node: n, Peers: nodes}
+	}{kafkaFlags: c.kafkaFlags, Code: c.Code, Data: "data", Shared: c.Shared != "", Node: n, Peers: nodes}
 	if c.DataDir != "" {
 		values.Data = filepath.Join(c.DataDir, n.ID)
+		if values.Shared { // ids repeat from region to region
+			values.Data = filepath.Join(c.DataDir, c.Code, n.ID)
+		}
 	}
 	for _, file := range c.Platform {
 		public, _, err := platformcheck.ReadKey(emm.New(), file)
