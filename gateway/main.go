@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
+	"gongji/gateway/node/host"
 	"gongji/gateway/version"
 )
 
@@ -23,6 +24,7 @@ func main() {
 	program := command.Program{
 		Stdout: os.Stdout, Stderr: os.Stderr, MoveOffline: node.MoveOffline,
 		Serve: func(ctx context.Context, path string) error { return serve(ctx, path, os.Stdout) },
+		Host:  func(ctx context.Context, c config.Host) error { return serveHost(ctx, c, os.Stdout) },
 		Ask:   command.AskTerminal, Secret: command.AskSecret, Backup: node.Backup, Restore: node.Restore,
 	}
 	err := program.Run(ctx, os.Args[1:])
@@ -57,4 +59,16 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 		return err
 	}
 	return n.Run(ctx)
+}
+
+func serveHost(ctx context.Context, c config.Host, stdout io.Writer) error {
+	version.LogStart(stdout, "", "")
+	if err := command.NoCoreDumps(); err != nil {
+		return err
+	}
+	debug.SetGCPercent(c.GCPercent)
+	if c.MemoryLimitMiB > 0 {
+		debug.SetMemoryLimit(int64(c.MemoryLimitMiB) << 20)
+	}
+	return host.Run(ctx, c, stdout)
 }

@@ -35,6 +35,7 @@ func TestManual(t *testing.T) {
 	if err != nil || len(pages) < 10 {
 		t.Fatalf("%d pages: %v", len(pages), err)
 	}
+	metrics = append(metrics, sourceWords(t, `"(gongji_\w+)"`, "host/monitor.go")...)
 	known := strings.Join(metrics, "\n") + "\n"
 	for _, page := range pages {
 		for _, name := range regexp.MustCompile(`\b(gongji|consensus)_[a-z_]+`).FindAllString(readText(t, page), -1) {

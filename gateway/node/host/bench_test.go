@@ -1,0 +1,170 @@
+package host_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/command"
+	"gongji/gateway/config"
+	"gongji/gateway/node/host"
+)
+
+const (
+	benchPayers = 128 // at the same time, over all regions
+	idleTime    = 3 * time.Second
+	loadTime    = 10 * time.Second
+)
+
+var openPairs = flag.Bool("pairs", false, "BenchmarkRegions opens every pair of regions")
+
+// serveAsChild is gateway host with the names of dialNameServer. It ends with its input, and so with its parent.
+func serveAsChild() int {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		defer cancel()
+		_, _ = io.Copy(io.Discard, os.Stdin)
+	}()
+	program := command.Program{Stdout: os.Stdout, Stderr: os.Stderr, Host: func(ctx context.Context, c config.Host) error {
+		debug.SetGCPercent(c.GCPercent)
+		return host.Run(ctx, c, os.Stdout)
+	}}
+	if err := program.Run(ctx, os.Args[1:]); err != nil {
+		fmt.Println(err)
+		return 1
+	}
+	return 0
+}
+
+func (p *province) startChild(m int) *exec.Cmd {
+	child := exec.CommandContext(p.t.Context(), os.Args[0], p.splitLine(p.hostLine(m))...)
+	child.Stdout, child.Stderr = p.log, p.log
+	_, err := child.StdinPipe()
+	p.check(err)
+	p.check(child.Start())
+	p.t.Cleanup(func() { _ = child.Wait() }) // it was killed
+	return child
+}
+
+// prepareLinks makes a region's topics, and its heartbeats rarer: 32 regions have 992 lanes, all on this machine.
+func prepareLinks(p *province, code string) {
+	if !*openPairs || len(p.keys) == 1 {
+		return
+	}
+	p.must("kafka needs --config @%s/m0/gateway.yaml --make --replicas 1", code)
+	for m := range machines {
+		file := fmt.Sprintf("%s/m%d/gateway.yaml", code, m)
+		p.write(file, p.read(file)+"timing: {heartbeat: 5s, unreachable_after: 25s}\n")
+	}
+}
+
+// readUsage returns seconds of CPU and resident MiB, as the mean of the hosts.
+func (p *province) readUsage() (float64, float64) {
+	var sums [2]float64
+	for m := range machines {
+		text := p.askMonitor(m, "/metrics")
+		for i, name := range []string{"process_cpu_seconds_total", "process_resident_memory_bytes"} {
+			var value float64
+			_, rest, _ := strings.Cut(text, "\n"+name)
+			_, err := fmt.Sscan(rest, &value)
+			p.check(err)
+			sums[i] += value / machines
+		}
+	}
+	return sums[0], sums[1] / (1 << 20)
+}
+
+// BenchmarkRegions has the figures of docs/performance.md: three processes with a node of every region each, under
+// the same number of payers however many regions there are. Run it with -benchtime 1x.
+func BenchmarkRegions(b *testing.B) {
+	admit := ""
+	if *openPairs {
+		admit = "--with all"
+	}
+	for _, regions := range []int{1, 4, 32} {
+		b.Run(fmt.Sprint(regions), func(b *testing.B) {
+			var codes []string
+			for i := range regions {
+				codes = append(codes, fmt.Sprint(350100+100*i))
+			}
+			p := newProvince(b, codes, benchPayers/regions, admit)
+			for _, code := range codes {
+				prepareLinks(p, code)
+				p.moveIn(code)
+			}
+			p.startChild(0)
+			p.startChild(1)
+			last := p.startChild(2)
+			p.awaitSpread(regions, machines)
+			measurePayments(b, p, codes)
+
+			began := time.Now()
+			p.check(last.Process.Kill())
+			_, err := last.Process.Wait()
+			p.check(err)
+			p.awaitSpread(regions, machines-1)
+			b.ReportMetric(time.Since(began).Seconds(), "s-even-after-kill")
+			began = time.Now()
+			p.startChild(2)
+			p.awaitSpread(regions, machines)
+			b.ReportMetric(time.Since(began).Seconds(), "s-even-after-return")
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
+func measurePayments(b *testing.B, p *province, codes []string) {
+	b.Helper()
+	children := map[client.Person]*client.Client{}
+	for _, code := range codes {
+		c := p.dialRegion(code, code)
+		for family := range benchPayers / len(codes) {
+			children[p.createGrant(c, code, family)] = c
+		}
+	}
+	first, _ := p.readUsage()
+	began := time.Now()
+	<-time.After(idleTime)
+	second, memory := p.readUsage()
+	b.ReportMetric(100*(second-first)/time.Since(began).Seconds(), "idle-%core/host")
+	b.ReportMetric(memory, "idle-MiB/host")
+
+	var (
+		mu     sync.Mutex
+		payers sync.WaitGroup
+		times  []time.Duration
+	)
+	began = time.Now()
+	for child, c := range children {
+		payers.Go(func() {
+			for at := time.Now(); at.Sub(began) < loadTime; at = time.Now() {
+				if err := payBill(b.Context(), c, child); err != nil {
+					b.Error(err)
+					return
+				}
+				mu.Lock()
+				times = append(times, time.Since(at))
+				mu.Unlock()
+			}
+		})
+	}
+	if payers.Wait(); b.Failed() {
+		b.FailNow()
+	}
+	b.ReportMetric(float64(len(times))/time.Since(began).Seconds(), "payments/s")
+	third, memory := p.readUsage()
+	slices.Sort(times)
+	b.ReportMetric(float64(times[len(times)*99/100].Milliseconds()), "p99-ms")
+	b.ReportMetric(1000*machines*(third-second)/float64(len(times)), "cpu-ms/payment")
+	b.ReportMetric(memory, "loaded-MiB/host")
+}

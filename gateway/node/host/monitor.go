@@ -1,0 +1,105 @@
+package host
+
+// This file serves /metrics and /regions of the whole process. Nothing can be changed there.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
+
+	"gongji/gateway/internal/metric"
+)
+
+const (
+	monitorTimeout = 30 * time.Second
+	scrapesMax     = 4 // at once; each holds the metrics of all regions in memory
+)
+
+func (h *host) openMonitor(ctx context.Context) error {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", h.cfg.Monitor)
+	if err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /regions", h.serveRegions)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.GathererFunc(h.gatherMetrics), promhttp.HandlerOpts{
+		ErrorHandling: promhttp.ContinueOnError, MaxRequestsInFlight: scrapesMax,
+		ErrorLog: slog.NewLogLogger(h.logger.Handler(), slog.LevelWarn),
+	}))
+	s := &http.Server{Handler: mux, ReadTimeout: monitorTimeout, WriteTimeout: monitorTimeout}
+	h.work.Go(func() {
+		if served := s.Serve(l); !errors.Is(served, http.ErrServerClosed) {
+			h.logger.ErrorContext(ctx, "the monitor's listener has ended", slog.Any("error", served))
+		}
+	})
+	h.work.Go(func() {
+		<-ctx.Done()
+		_ = s.Close() // the process ends
+	})
+	return nil
+}
+
+func (h *host) serveRegions(w http.ResponseWriter, q *http.Request) {
+	all := []regionStatus{}
+	for _, r := range h.listRegions() {
+		all = append(all, r.readStatus())
+	}
+	w.Header().Set("Content-Type", "application/json")
+	out := json.NewEncoder(w)
+	out.SetIndent("", "  ")
+	if err := out.Encode(all); err != nil {
+		h.logger.DebugContext(q.Context(), "an answer was not sent", slog.Any("error", err))
+	}
+}
+
+// gatherMetrics begins anew each time, so that a region that has left leaves no series behind.
+func (h *host) gatherMetrics() ([]*dto.MetricFamily, error) {
+	own := prometheus.NewRegistry()
+	own.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	set := metric.NewSet(own)
+	unrouted := set.CounterVec("gongji_host_unrouted_total", "Connections to a shared port that reached no node.", "port")
+	for number, p := range h.ports {
+		unrouted.WithLabelValues(number).Add(float64(p.unrouted.Load()))
+	}
+	states := set.GaugeVec("gongji_host_region", "Always 1; the labels name a region's state here.", "region", "state")
+	all := prometheus.Gatherers{own}
+	for _, r := range h.listRegions() {
+		s := r.readStatus()
+		states.WithLabelValues(s.Region, s.State).Set(1)
+		if s.node != nil {
+			all = append(all, labelRegion(s.node.Gatherer(), s.Region))
+		}
+	}
+	families, err := all.Gather()
+	return families, errors.Join(err, set.Err())
+}
+
+// labelRegion does what Prometheus does with a target's label region, so the same rules fit hosted and plain nodes.
+func labelRegion(of prometheus.Gatherer, code string) prometheus.GathererFunc {
+	return func() ([]*dto.MetricFamily, error) {
+		families, err := of.Gather()
+		for _, f := range families {
+			for _, m := range f.GetMetric() {
+				labels := slices.Clone(m.GetLabel()) // the collector keeps the slice and its pairs
+				for i, l := range labels {
+					if l.GetName() == "region" {
+						labels[i] = &dto.LabelPair{Name: new("exported_region"), Value: l.Value}
+					}
+				}
+				labels = append(labels, &dto.LabelPair{Name: new("region"), Value: &code})
+				m.Label = labels
+			}
+		}
+		return families, err
+	}
+}
