@@ -1,6 +1,6 @@
 // Package host runs nodes of many regions in one process: docs/operations/hosts.md.
 //
-// Each is a whole node.Node with its own configuration, keys, files and TLS. The host only starts and stops them, passes
+// Each is a whole node.Node with its own configuration, keys, files and TLS. The host starts and stops them, passes
 // connections on by the name that the client asks for, evens out who leads, and gathers their metrics. It decrypts
 // nothing and decides nobody's rights, so a connection that goes astray meets the guards of the node where it arrives.
 package host

@@ -1,0 +1,54 @@
+package main
+
+// This file sets up the process for one node, or for a host of many.
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"runtime/debug"
+
+	"gongji/gateway/command"
+	"gongji/gateway/config"
+	"gongji/gateway/node"
+	"gongji/gateway/node/host"
+	"gongji/gateway/version"
+)
+
+func serve(ctx context.Context, path string, stdout io.Writer) error {
+	c, err := config.Load(path)
+	if err != nil {
+		return err
+	}
+	version.LogStart(stdout, c.Region, c.NodeID)
+	if !c.CoreDumps {
+		if err = command.NoCoreDumps(); err != nil {
+			return err
+		}
+	}
+	debug.SetGCPercent(c.Tuning.GCPercent)
+	if c.Tuning.MemoryLimit > 0 {
+		debug.SetMemoryLimit(int64(c.Tuning.MemoryLimit))
+	}
+	var level slog.Level
+	if err = level.UnmarshalText([]byte(c.Log.Level)); err != nil {
+		return err
+	}
+	n, err := node.New(c, node.Deps{Logger: slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level}))})
+	if err != nil {
+		return err
+	}
+	return n.Run(ctx)
+}
+
+func serveHost(ctx context.Context, c config.Host, stdout io.Writer) error {
+	version.LogStart(stdout, "", "")
+	if err := command.NoCoreDumps(); err != nil {
+		return err
+	}
+	debug.SetGCPercent(c.GCPercent)
+	if c.MemoryLimitMiB > 0 {
+		debug.SetMemoryLimit(int64(c.MemoryLimitMiB) << 20)
+	}
+	return host.Run(ctx, c, stdout)
+}
