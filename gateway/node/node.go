@@ -46,7 +46,6 @@ import (
 	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/exchange"
-	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
@@ -54,6 +53,7 @@ import (
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
 	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/upgrade"
 	"gongji/gateway/internal/vault"
 	"gongji/gateway/trust"
 )
@@ -83,6 +83,8 @@ type Deps struct {
 	ArchiveEvery time.Duration
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
+	// Host is the process, if it runs nodes of other regions too.
+	Host Host
 }
 
 // Node is one node of a region.
@@ -90,7 +92,8 @@ type Node struct {
 	cfg              config.Config
 	deps             Deps
 	self             federation.Region
-	log              *raftlog.Node
+	log              versionedLog
+	upgrader         *upgrade.Upgrader
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
 	auditor          *auditor.Auditor
@@ -127,12 +130,14 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		cfg: cfg, deps: deps.withDefaults(cfg), self: federation.Region(cfg.Region),
 		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
 	}
-	n.registry.MustRegister(collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if deps.Host == nil { // a host measures its process itself, once
+		n.registry.MustRegister(collectors.NewGoCollector(),
+			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	}
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion,
+		n.registerVersion, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -269,7 +274,8 @@ func (n *Node) openLog() error {
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 	}
-	n.log, err = raftlog.New(cfg)
+	n.log.ledger = n.ledger
+	n.log.Node, err = raftlog.New(cfg)
 	return err
 }
 
@@ -371,7 +377,7 @@ func (n *Node) notReady(ctx context.Context) []string {
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
-	if n.ledger.InForce().Format < ledger.FormatNewest {
+	if n.upgrader.IsDue() {
 		reasons = append(reasons, "the leader has not begun the newest data format yet")
 	}
 	reasons = append(reasons, n.admin.MissingImports(ctx)...)
@@ -394,7 +400,7 @@ func (n *Node) Handler() http.Handler { return n.api }
 func (n *Node) Admin() http.Handler { return n.admin.Handler() }
 
 // Log is the node's log, for status and for tests of the whole.
-func (n *Node) Log() *raftlog.Node { return n.log }
+func (n *Node) Log() *raftlog.Node { return n.log.Node }
 
 // Run serves until ctx ends, or returns why the node had to stop.
 func (n *Node) Run(ctx context.Context) error {
@@ -418,7 +424,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
 	g.Go(func() error { return n.notices.Run(gctx) })
-	g.Go(func() error { return leader.RunUpgrade(gctx, n.log, n.ledger) })
+	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })
@@ -457,13 +463,17 @@ const (
 func (n *Node) watchReadiness(ctx context.Context) error {
 	ticker := time.NewTicker(readyEvery)
 	defer ticker.Stop()
-	for began := false; ; {
+	for began, every := false, readyEvery; ; {
 		well := n.checkBus(ctx)
 		lead, _ := n.log.Leadership()
 		if !began && well && lead.LeaderID != "" && len(n.notReady(ctx)) == 0 {
 			close(n.ready)
 			began = true
 			ticker.Reset(busEvery)
+		}
+		if !began && n.deps.Host != nil { // dozens start at once, and each check asks Kafka about all lanes of a region
+			every = min(every+every/2, busEvery)
+			ticker.Reset(every)
 		}
 		select {
 		case <-ticker.C:
