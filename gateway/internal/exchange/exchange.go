@@ -83,6 +83,7 @@ type term struct {
 	s           *Exchange
 	work        *errgroup.Group // owns every goroutine of the term
 	began       time.Time
+	ended       <-chan struct{}
 	peers       map[federation.Region]*peer
 	callQueue   chan string
 	mu          sync.Mutex
@@ -160,7 +161,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	t := &term{
 		s: s, work: g, began: s.Now(), peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
 		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
-		slots: newAnswerSlots(answersMax),
+		slots: newAnswerSlots(answersMax), ended: work.Done(),
 	}
 	s.term.Store(t)
 	defer func() {

@@ -50,6 +50,9 @@ func (s *Exchange) Ask(
 		leader.Pause(ctx, joinRetry) // this leader has only begun and has not joined its peers yet
 		p = t.peer(to)
 	}
+	if s.term.Load() != t {
+		return Answer{}, ErrNotLeading
+	}
 	if p == nil || !s.IsReachable(to) {
 		return Answer{}, ErrUnreachable
 	}
@@ -70,6 +73,8 @@ func (s *Exchange) Ask(
 		case a := <-c:
 			return a, nil
 		case <-time.After(s.Timing.QueryAgain):
+		case <-t.ended: // nobody here reads the answer any more, which is not the peer's fault
+			return Answer{}, ErrNotLeading
 		case <-ctx.Done():
 			return Answer{}, fmt.Errorf("%w: %s: %w", ErrUnreachable, to, ctx.Err())
 		}

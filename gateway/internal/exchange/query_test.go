@@ -132,6 +132,19 @@ func TestQueryAskedAgain(t *testing.T) {
 	})
 }
 
+// TestQueryEndsWithLeadership: a leader that is replaced while it waits for an answer does not blame the peer.
+func TestQueryEndsWithLeadership(t *testing.T) {
+	withFakePeer(t, regiontest.Config{Nodes: 2}, func(t *testing.T, p *fakePeer) {
+		p.sh.Group.SetLeader(0)
+		p.waitForLeader()
+		time.AfterFunc(time.Second, func() { p.sh.Group.SetLeader(1) })
+		_, err := p.sh.Nodes[0].Exchange.Ask(t.Context(), beijing, checkPerson(), beneficiary().Identity())
+		if !errors.Is(err, exchange.ErrNotLeading) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // TestNotLeading: a node that does not lead asks nobody and lets nobody wait.
 func TestNotLeading(t *testing.T) {
 	withFakePeer(t, regiontest.Config{Nodes: 2}, func(t *testing.T, p *fakePeer) {
