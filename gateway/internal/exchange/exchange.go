@@ -109,6 +109,7 @@ type peer struct {
 
 	mu           sync.Mutex
 	lastHeard    time.Time
+	lastDated    time.Time // of the parcel that was heard last; not after lastHeard
 	lastAcked    uint64
 	lastSent     uint64
 	lastParcel   time.Time // when the last one was published

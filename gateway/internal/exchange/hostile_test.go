@@ -90,6 +90,24 @@ func TestReplayShowsNobodyAlive(t *testing.T) {
 	})
 }
 
+// TestAliveAfterClockAhead: a peer's leader has dated a parcel ahead before it gave up. Its successor is heard at once,
+// and not only when that date has come. What was held back on the bus still shows nobody alive.
+func TestAliveAfterClockAhead(t *testing.T) {
+	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
+		for _, c := range []struct {
+			ahead time.Duration
+			alive bool
+		}{{25 * time.Second, true}, {0, true}, {-10 * time.Second, false}, {time.Minute, false}} {
+			passTime(6 * time.Second)
+			p.sendParcel(federation.Content{Time: time.Now().Add(c.ahead)})
+			passTime(100 * time.Millisecond)
+			if got := p.sh.Exchange.IsReachable(beijing); got != c.alive {
+				t.Errorf("after a parcel dated %s ahead: reachable %t", c.ahead, got)
+			}
+		}
+	})
+}
+
 // personQuery is a query of Beijing's.
 func (p *fakePeer) personQuery(body *wirepb.Body, who person.Person) federation.Message {
 	p.next++

@@ -78,16 +78,26 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 		return
 	}
 	age := seen.Note(&opened.Header, now)
-	if age == federation.Newer { // an older parcel may be a replay, and does not show that the peer is alive
-		p.mu.Lock()
-		p.lastHeard = now
-		p.mu.Unlock()
-	}
+	p.noteLife(age, opened.Header.Time, now)
 	if len(opened.Messages) == 0 {
 		p.budget.spend(now, costRecord+costSignature)
 	}
 	t.s.Metrics.countParcel(p.region, "in", len(opened.Messages))
 	t.dispatch(ctx, p, opened, age, rec)
+}
+
+// noteLife takes a parcel as a sign that the peer is alive, unless it is older than the last: that may be a replay. A
+// date in the future counts as now, or a leader whose clock was ahead would silence its successor until then.
+func (p *peer) noteLife(age federation.Age, dated, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if age == federation.Old || !dated.After(p.lastDated) || now.Sub(dated).Abs() > federation.LiveWindow {
+		return
+	}
+	p.lastHeard, p.lastDated = now, dated
+	if dated.After(now) {
+		p.lastDated = now
+	}
 }
 
 // dispatch hands queries and answers to those who wait, and numbered messages to the log.
