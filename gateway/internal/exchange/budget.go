@@ -93,6 +93,22 @@ func (t *term) waitForBudget(ctx context.Context, p *peer) {
 	}
 }
 
+// Heartbeats pile up in a lane while this region has no leader. Taken for a flood, each hour of them would keep the next
+// leader from hearing the peer for 25 s.
+const (
+	beatsApart = 500 * time.Millisecond // half of the default, since the peer's timing is not known
+	beatAgeMax = 72 * time.Hour         // a long weekend; false dates gain a minute of one processor, once in a leadership
+)
+
+// excuseHeartbeat reports whether an empty parcel is dated at the pace of heartbeats, and so costs nothing.
+func (p *peer) excuseHeartbeat(dated, now time.Time) bool {
+	if dated.Sub(p.lastExcused) < beatsApart || dated.After(now) || now.Sub(dated) > beatAgeMax {
+		return false
+	}
+	p.lastExcused = dated
+	return true
+}
+
 // Bounds of the queries of one peer, as time: each takes queryTime, and so many at once queryBurst.
 const (
 	queryTime  = time.Second / 2000

@@ -82,7 +82,7 @@ type Exchange struct {
 type term struct {
 	s           *Exchange
 	work        *errgroup.Group // owns every goroutine of the term
-	began       time.Time
+	presence    presence
 	ended       <-chan struct{}
 	peers       map[federation.Region]*peer
 	callQueue   chan string
@@ -106,6 +106,8 @@ type peer struct {
 	budget     budget // for what it costs this region for nothing
 	queryLimit budget
 	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
+
+	lastExcused time.Time // see excuseHeartbeat; only the lane's reader uses it
 
 	mu           sync.Mutex
 	lastHeard    time.Time
@@ -160,7 +162,7 @@ func (s *Exchange) Run(ctx context.Context) error { return leader.Run(ctx, s.Log
 func (s *Exchange) runTerm(ctx context.Context) error {
 	g, work := errgroup.WithContext(ctx)
 	t := &term{
-		s: s, work: g, began: s.Now(), peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
+		s: s, work: g, peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
 		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
 		slots: newAnswerSlots(answersMax), ended: work.Done(),
 	}
@@ -192,6 +194,7 @@ const joinEvery = time.Second
 // joinPeers starts the work for every region that the directory gives this one a lane with.
 func (t *term) joinPeers(ctx context.Context) error {
 	for ; ctx.Err() == nil; leader.Pause(ctx, joinEvery) {
+		t.presence.noteTime(t.s.Now())
 		dir := t.s.Ledger.InForce().Directory
 		if dir == nil {
 			continue
@@ -287,23 +290,24 @@ func trySend[T any](c chan<- T, value T) bool {
 func (p *peer) scheduleAck() { trySend(p.ackDue, struct{}{}) }
 
 // IsReachable reports whether a region has been heard of lately. A new leader has not listened for long enough yet, so
-// at first it counts every region as reachable.
+// at first it counts every region as reachable. So does a node that no longer leads: it does not listen at all.
 func (s *Exchange) IsReachable(region federation.Region) bool {
 	if region == s.Self {
 		return true
 	}
 	t := s.term.Load()
 	if t == nil {
-		return false
+		return true
 	}
+	now := s.Now()
+	listened := now.Sub(t.presence.noteTime(now))
 	p := t.peer(region)
 	if p == nil {
-		return s.Now().Sub(t.began) < s.Timing.Unreachable
+		return listened < s.Timing.Unreachable
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := s.Now()
-	return min(now.Sub(p.lastHeard), now.Sub(t.began)) < s.Timing.Unreachable
+	return min(now.Sub(p.lastHeard), listened) < s.Timing.Unreachable
 }
 
 // readState reads the region's newest state.
@@ -333,11 +337,12 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 				return fmt.Errorf("exchange: link with %s: %w", lane.To, err)
 			}
 			st := admin.Link{
-				Region: string(lane.To), Reachable: s.IsReachable(lane.To), Acked: link.Out.Acked,
+				Region: string(lane.To), Acked: link.Out.Acked,
 				Waiting: link.Out.Waiting(), Applied: link.In.Applied, Forked: link.In.Forked, NewEpoch: link.NewEpoch,
 				OutEpoch: link.Out.Epoch, InEpoch: link.In.Epoch, Stopped: stopReason(&link), Recovery: recoveryOf(&link),
 			}
 			if t := s.term.Load(); t != nil {
+				st.Reachable = s.IsReachable(lane.To)
 				if p := t.peer(lane.To); p != nil {
 					p.mu.Lock()
 					st.Heard, st.Sent = p.lastHeard, p.lastSent

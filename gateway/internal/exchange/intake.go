@@ -79,7 +79,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	}
 	age := seen.Note(&opened.Header, now)
 	p.noteLife(age, opened.Header.Time, now)
-	if len(opened.Messages) == 0 {
+	if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
 		p.budget.spend(now, costRecord+costSignature)
 	}
 	t.s.Metrics.countParcel(p.region, "in", len(opened.Messages))

@@ -46,7 +46,7 @@ func (s *Exchange) Ask(
 		return t.askSelf(leader.ShareReads(ctx), body, who)
 	}
 	p := t.peer(to)
-	for p == nil && s.IsReachable(to) && ctx.Err() == nil {
+	for p == nil && s.term.Load() == t && s.IsReachable(to) && ctx.Err() == nil {
 		leader.Pause(ctx, joinRetry) // this leader has only begun and has not joined its peers yet
 		p = t.peer(to)
 	}
@@ -67,16 +67,25 @@ func (s *Exchange) Ask(
 		return Answer{}, ErrUnreachable
 	}
 	defer t.registerQuery(m.ID, pendingQuery{})
+	return t.awaitAnswer(ctx, p, &m, c)
+}
+
+// awaitAnswer sends a query again and again until its answer comes.
+func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, c <-chan Answer) (Answer, error) {
+	since := t.presence.noteTime(t.s.Now())
 	for {
-		trySend(p.queries, m) // if the queue is full, it is tried again below
+		trySend(p.queries, *m) // if the queue is full, it is tried again below
 		select {
 		case a := <-c:
 			return a, nil
-		case <-time.After(s.Timing.QueryAgain):
+		case <-time.After(t.s.Timing.QueryAgain):
 		case <-t.ended: // nobody here reads the answer any more, which is not the peer's fault
 			return Answer{}, ErrNotLeading
 		case <-ctx.Done():
-			return Answer{}, fmt.Errorf("%w: %s: %w", ErrUnreachable, to, ctx.Err())
+			if t.presence.noteTime(t.s.Now()).After(since) { // it stood still, and is most likely replaced
+				return Answer{}, ErrNotLeading
+			}
+			return Answer{}, fmt.Errorf("%w: %s: %w", ErrUnreachable, p.region, ctx.Err())
 		}
 	}
 }

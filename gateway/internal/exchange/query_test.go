@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -155,9 +156,6 @@ func TestNotLeading(t *testing.T) {
 		if !errors.Is(err, exchange.ErrNotLeading) {
 			t.Errorf("Ask: %v", err)
 		}
-		if n.Exchange.IsReachable(beijing) {
-			t.Error("a node that listens to nobody finds a peer reachable")
-		}
 		err = n.Exchange.WaitForChange(t.Context(), "p-x", func() (bool, error) { return false, nil })
 		if err == nil {
 			t.Error("Wait on a follower waits")
@@ -271,6 +269,43 @@ func TestFullParcelOfLookUps(t *testing.T) {
 		passTime(200 * time.Millisecond)
 		if n := p.countAnswers(); n != len(queries) {
 			t.Errorf("%d answers to %d look-ups", n, len(queries))
+		}
+	})
+}
+
+// TestFormerLeaderBlamesNobody: a payment that it has begun is carried to the next leader, and must not bring declines.
+func TestFormerLeaderBlamesNobody(t *testing.T) {
+	withFakePeer(t, regiontest.Config{Nodes: 2}, func(t *testing.T, p *fakePeer) {
+		p.sh.Group.SetLeader(1)
+		p.waitForLeader()
+		former := p.sh.Nodes[0].Exchange
+		if !former.IsReachable(beijing) {
+			t.Error("a node that does not listen finds a region silent")
+		}
+		if links, err := former.Peers(); err != nil || links[0].Reachable {
+			t.Errorf("operators are told that it hears the region: %+v, %v", links, err)
+		}
+	})
+}
+
+// TestFrozenLeaderBlamesNobody: a process that goes on after standing still has not listened meanwhile.
+func TestFrozenLeaderBlamesNobody(t *testing.T) {
+	var lost atomic.Int64
+	clock := func() time.Time { return time.Now().Add(time.Duration(lost.Load())) }
+	withFakePeer(t, regiontest.Config{Clock: clock}, func(t *testing.T, p *fakePeer) {
+		time.AfterFunc(time.Second, func() {
+			lost.Store(int64(8 * time.Second))
+			if !p.sh.Exchange.IsReachable(beijing) {
+				t.Error("its own absence makes a region unreachable")
+			}
+		})
+		_, err := p.sh.Exchange.Ask(t.Context(), beijing, checkPerson(), beneficiary().Identity())
+		if !errors.Is(err, exchange.ErrNotLeading) {
+			t.Errorf("a query that was under way: %v", err)
+		}
+		passTime(5 * time.Second)
+		if p.sh.Exchange.IsReachable(beijing) {
+			t.Error("a region that stays silent is reachable")
 		}
 	})
 }

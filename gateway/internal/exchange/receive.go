@@ -28,7 +28,7 @@ type inboundParcel struct {
 const (
 	deliverBytes   = 256 << 10 // bytes of parcels; the last one may exceed it
 	deliverParcels = 256
-	offsetEvery    = 4096 // after so many records without a Deliver the offset alone is written
+	offsetEvery    = 256 // records without a Deliver; then the offset alone is written, or the next leader rereads them
 	busRetry       = 200 * time.Millisecond
 )
 
@@ -95,7 +95,7 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 			seen = batch[n-1].next
 		}
 		due := !ack.IsZero() && t.s.Now().Sub(ack) >= t.s.Timing.AckLinger
-		if !mustWrite(&link, c) && !due && seen-kept < offsetEvery {
+		if !mustWrite(&link, c) && !due && max(seen-kept, kept-seen) < offsetEvery { // a lane may be rewound
 			if len(c.Parcels) > 0 && ack.IsZero() {
 				ack = t.s.Now()
 			}
