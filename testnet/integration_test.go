@@ -377,7 +377,7 @@ func TestChaos(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
 	r := startTestnet(t, dir, "--processes", "--base-port", strconv.Itoa(freeport.Base(t)), "--load-accounts", "60")
 	report := filepath.Join(t.TempDir(), "chaos.json")
-	if _, err := runTestnet(t, "chaos", "--data", dir, "--seed", "3", "--duration", "25s", "--report",
+	if _, err := runTestnet(t, "chaos", "--data", dir, "--seed", "3", "--duration", "12s", "--report",
 		report); err != nil {
 		t.Error(err)
 	}

@@ -1,10 +1,12 @@
 // Package chaos drives payments through a running federation while its nodes are killed and frozen, or while a hostile
 // member attacks. The plan of faults follows from a seed: the same seed and length give the same faults.
 //
-// It needs a testnet that was started with --processes, whose session has the process ids. A kill is SIGKILL, after
+// Run needs a testnet that was started with --processes, whose session has the process ids. A kill is SIGKILL, after
 // which the testnet starts the node again. A freeze stops the process for some seconds; to the others it looks like a
-// cut network, and a frozen leader still takes itself for the leader when it goes on. Faults of the broker, of core
-// systems and of clocks are left to the simulator (gateway/internal/simtest).
+// cut network, and a frozen leader still takes itself for the leader when it goes on.
+//
+// RunDrill starts a federation of its own, and so can also strike network, disks, clocks, broker and core systems. It
+// makes one fault at a time, and measures each.
 package chaos
 
 import (

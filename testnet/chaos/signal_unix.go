@@ -13,7 +13,7 @@ func freeze(pid int) { signal(pid, syscall.SIGSTOP) }
 func thaw(pid int) { signal(pid, syscall.SIGCONT) }
 
 func signal(pid int, s syscall.Signal) {
-	if syscall.Kill(pid, s) != nil {
+	if pid <= 0 || syscall.Kill(pid, s) != nil { // 0, of a node that is down, would mean the whole process group
 		return
 	}
 }

@@ -2,6 +2,8 @@ package command
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"gongji/testnet/broker"
 	"gongji/testnet/topology"
@@ -11,9 +13,25 @@ import (
 type brokerCommand struct {
 	Port int    `default:"19092" placeholder:"N" help:"Its port, on loopback (default 19092)."`
 	Data string `required:"" type:"path" placeholder:"DIR" help:"Folder of its topics."`
+
+	Attached bool `hidden:"" help:"Print a line when ready, and end with standard input."`
 }
 
 // Run serves until ctx ends.
-func (b *brokerCommand) Run(ctx context.Context) error {
-	return broker.New(broker.Config{Dir: b.Data, Addr: topology.KafkaAddress(b.Port)}).Run(ctx)
+func (b *brokerCommand) Run(ctx context.Context, s outputStreams) error {
+	embedded := broker.New(broker.Config{Dir: b.Data, Addr: topology.KafkaAddress(b.Port)})
+	if !b.Attached {
+		return embedded.Run(ctx)
+	}
+	ctx, stop := attachToInput(ctx)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- embedded.Run(ctx) }()
+	select {
+	case err := <-ended:
+		return err
+	case <-embedded.Ready():
+		_, err := fmt.Fprintln(s.out, "ready")
+		return errors.Join(err, <-ended)
+	}
 }

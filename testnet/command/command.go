@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"gongji/gateway/usage"
+	"gongji/testnet/chaos"
 	"gongji/testnet/hostile"
 )
 
@@ -37,7 +38,7 @@ type commandLine struct {
 	Books booksCommand `cmd:"" help:"Print what the core systems themselves say of the accounts, as JSON."`
 	Load  loadCommand  `cmd:"" help:"Drive two-phase payments between the regions, and report."`
 	Bench benchCommand `cmd:"" help:"Measure a new federation against the skeleton of its data path."`
-	Chaos chaosCommand `cmd:"" help:"Drive payments under kills, or beside a hostile member; needs --processes."`
+	Chaos chaosCommand `cmd:"" help:"Drive payments under faults, or beside a hostile member."`
 	Node  nodeCommand  `cmd:"" hidden:"" help:"Run one node in this process."`
 
 	Broker brokerCommand `cmd:"" help:"Run the embedded Kafka alone, for regions that you bring up yourself."`
@@ -58,6 +59,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	helped := false
 	parser, err := kong.New(&l, kong.Name("testnet"), kong.Writers(stdout, stderr),
 		kong.Description(description), kong.Vars{"kinds": strings.Join(hostile.FloodKinds(), ", ")},
+		kong.Vars{"faults": strings.Join(chaos.FaultNames(), ", ")},
 		kong.Exit(func(int) { helped = true }), // --help was printed, and there is nothing more to do
 		kong.BindTo(ctx, (*context.Context)(nil)), kong.Bind(outputStreams{stdout, stderr}))
 	if err != nil {

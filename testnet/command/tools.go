@@ -26,10 +26,14 @@ type dataFolder struct {
 // nodeCommand is the command that runs one node in this process.
 type nodeCommand struct {
 	Config string `help:"Its configuration." type:"path" required:"" placeholder:"FILE"`
+	Hooks  bool   `help:"Take faults of clock and disk from standard input."`
 }
 
 // Run runs the node until ctx or standard input ends.
 func (n *nodeCommand) Run(ctx context.Context, s outputStreams) error {
+	if n.Hooks {
+		return runner.RunNodeWithHooks(ctx, n.Config, s.err)
+	}
 	return runner.RunNode(ctx, n.Config, s.err)
 }
 
@@ -148,8 +152,9 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 // chaosCommand is the command that drives payments under faults, or beside a hostile member.
 type chaosCommand struct {
 	dataFolder
+	drillFlags
 	Seed     uint64        `help:"Of the plan of faults; the same seed repeats it." default:"1"`
-	Duration time.Duration `help:"Of the faults; with --hostile of all windows of the load." default:"60s"`
+	Duration time.Duration `help:"On a running federation: of the kills, or of the load with --hostile." default:"60s"`
 	Report   string        `help:"Write the report (JSON) to this file." type:"path" placeholder:"FILE"`
 	Hostile  bool          `help:"Instead of faults: a fourth member, in a process of its own, attacks and floods."`
 	Flood    int           `help:"Its records a second to each region." default:"100" placeholder:"N"`
@@ -159,6 +164,9 @@ type chaosCommand struct {
 
 // Run drives payments and injects faults. It writes the report also after a failure.
 func (c *chaosCommand) Run(ctx context.Context, s outputStreams) error {
+	if c.wantsDrill(ctx) {
+		return c.runDrill(ctx, s)
+	}
 	if c.Hostile {
 		return c.runHostile(ctx, s)
 	}

@@ -89,19 +89,25 @@ func PaymentRequest(pair topology.Pair, id, day, amount string) client.PaymentRe
 	}
 }
 
-// makePayment makes one payment, confirms it, and waits until it is captured.
-func (d *driver) makePayment(ctx context.Context, pair topology.Pair) error {
-	n := d.next.Add(1)
-	id := d.visitID(n)
+// makePayment makes one payment, confirms it, and waits until it is captured. If it is not held, the declines come
+// with the error.
+func (d *driver) makePayment(ctx context.Context, pair topology.Pair, id string) ([]client.Decline, error) {
 	region := d.o.Regions[pair.Visit]
 	p, err := region.CreatePayment(ctx, PaymentRequest(pair, id, d.today, amount))
+	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, askPause) { // a repeat is answered at once
+		p, err = region.Payment(ctx, p.PaymentID)
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if p.Status != client.PaymentHeld || p.Held != amount {
-		return fmt.Errorf("%w: %s with %s held, %v", errOther, p.Status, p.Held, p.Declines)
+		return p.Declines, fmt.Errorf("%w: %s with %s held, %v", errOther, p.Status, p.Held, p.Declines)
 	}
-	p, err = region.Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: "c" + id}, confirmWait)
+	return nil, d.capturePayment(ctx, region, p.PaymentID, id)
+}
+
+func (d *driver) capturePayment(ctx context.Context, region API, paymentID, id string) error {
+	p, err := region.Confirm(ctx, paymentID, client.Confirmation{RequestID: "c" + id}, confirmWait)
 	for err == nil && p.Status == client.PaymentCapturing {
 		if !poll.Pause(ctx, askPause) {
 			return ctx.Err()
@@ -241,7 +247,7 @@ func (d *driver) driveByClock(ctx context.Context, stop <-chan struct{}, s stepP
 // payWhenDue makes one payment and counts its time from the moment at which it was due. It is finished also when stop
 // comes meanwhile.
 func (d *driver) payWhenDue(ctx context.Context, pair topology.Pair, due time.Time, w *window) {
-	err := d.makePayment(ctx, pair)
+	_, err := d.makePayment(ctx, pair, d.visitID(d.next.Add(1)))
 	if err != nil && errors.Is(context.Cause(ctx), errUnfinished) {
 		err = errUnfinished
 	} else if ctx.Err() != nil {

@@ -10,7 +10,6 @@ import (
 	"os"
 	"runtime/debug"
 
-	"gongji/adapters"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
 	"gongji/gateway/version"
@@ -30,7 +29,7 @@ func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(runNode(ctx, layout.Config(n.ID), log, f.coreOf(n)), log.Close())
+	return errors.Join(runNode(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}), log.Close())
 }
 
 // shareMemory sets the memory limits of a process with all nodes. The returned function restores the old ones.
@@ -59,10 +58,31 @@ func RunNode(ctx context.Context, path string, log io.Writer) error {
 		return err
 	}
 	debug.SetGCPercent(c.Tuning.GCPercent)
-	return runNode(ctx, path, log, nil)
+	return runNode(ctx, path, log, node.Deps{})
 }
 
-func runNode(ctx context.Context, path string, log io.Writer, core adapters.Core) error {
+// RunNodeWithHooks is RunNode for a node that takes disturbances from its standard input.
+func RunNodeWithHooks(ctx context.Context, path string, log io.Writer) error {
+	c, err := config.Load(path)
+	if err != nil {
+		return err
+	}
+	h := newHooks(log)
+	deps, err := h.installFor(c.Listen.Peer)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() { // ends with the process, as in RunNode
+		h.followInput(os.Stdin)
+		stop()
+	}()
+	debug.SetGCPercent(c.Tuning.GCPercent)
+	return runNode(ctx, path, log, deps)
+}
+
+func runNode(ctx context.Context, path string, log io.Writer, deps node.Deps) error {
 	c, err := config.Load(path)
 	if err != nil {
 		return err
@@ -73,8 +93,8 @@ func runNode(ctx context.Context, path string, log io.Writer, core adapters.Core
 		return err
 	}
 	version.LogStart(log, c.Region, c.NodeID)
-	logger := slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
-	n, err := node.New(c, node.Deps{Logger: logger, Core: core})
+	deps.Logger = slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
+	n, err := node.New(c, deps)
 	if err != nil {
 		return err
 	}

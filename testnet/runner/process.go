@@ -6,12 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
 
-	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
 
@@ -28,7 +28,7 @@ func (f *Federation) supervise(ctx context.Context, n topology.Node) error {
 	for quick := 0; quick < quickMax; {
 		began := time.Now()
 		err := f.runProcess(ctx, n)
-		f.setPID(n.ID, 0)
+		f.setProcess(n.ID, 0, io.Discard)
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // it was told to end
 		}
@@ -41,7 +41,7 @@ func (f *Federation) supervise(ctx context.Context, n topology.Node) error {
 		if err != nil {
 			return err
 		}
-		if !poll.Pause(ctx, restartPause) {
+		if !f.awaitRestart(ctx, n.ID) {
 			return nil
 		}
 	}
@@ -57,6 +57,9 @@ func (f *Federation) runProcess(ctx context.Context, n topology.Node) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, f.o.Self, "node", "--config", layout.Config(n.ID)) //nolint:gosec // this program
+	if f.o.Hooks {
+		cmd.Args = append(cmd.Args, "--hooks")
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = stopWait
@@ -68,15 +71,15 @@ func (f *Federation) runProcess(ctx context.Context, n topology.Node) error {
 	if err != nil {
 		return errors.Join(err, life.Close(), log.Close())
 	}
-	f.setPID(n.ID, cmd.Process.Pid)
+	f.setProcess(n.ID, cmd.Process.Pid, life)
 	err = f.updateSession()
 	return errors.Join(err, cmd.Wait(), log.Close())
 }
 
-func (f *Federation) setPID(node string, pid int) {
+func (f *Federation) setProcess(node string, pid int, input io.Writer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.pids[node] = pid
+	f.pids[node], f.inputs[node] = pid, input
 }
 
 // updateSession writes the new process id into session.json, if the federation is ready.

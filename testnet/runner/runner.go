@@ -50,6 +50,7 @@ type Options struct {
 	Continue  bool // continue the federation in Dir if there is one; else make a new one
 	Plan      topology.Plan
 	Processes bool          // each node its own process; not for a sandbox
+	Hooks     bool          // with Processes: the nodes obey Disturb
 	Progress  io.Writer     // messages about the start, for people
 	Self      string        // this program, for Processes
 	Gateway   cores.Gateway // the gateway's command line, for a plan with core systems
@@ -63,13 +64,17 @@ type Federation struct {
 	sandbox *sandbox.Sandbox // nil without one
 	ready   chan struct{}
 
-	mu   sync.Mutex
-	pids map[string]int
+	mu     sync.Mutex
+	pids   map[string]int
+	down   map[string]bool      // see KeepDown
+	inputs map[string]io.Writer // of the processes
 }
 
 // New makes a federation that Run starts.
 func New(o Options) *Federation {
-	return &Federation{o: o, ready: make(chan struct{}), pids: map[string]int{}}
+	return &Federation{
+		o: o, ready: make(chan struct{}), pids: map[string]int{}, down: map[string]bool{}, inputs: map[string]io.Writer{},
+	}
 }
 
 // Ready is closed when every node is ready and session.json is written.
@@ -110,7 +115,7 @@ func (f *Federation) Run(ctx context.Context) error {
 
 // prepareFolder makes the data folder or checks it, and waits for free ports.
 func (f *Federation) prepareFolder(ctx context.Context) error {
-	if err := f.checkNotRunning(ctx); err != nil {
+	if err := CheckNotRunning(ctx, f.o.Dir); err != nil {
 		return err
 	}
 	plan, ok, err := topology.ReadPlan(f.o.Dir)
@@ -163,17 +168,17 @@ func (f *Federation) makeNew() error {
 	return topology.Make(f.o.Dir, f.plan, time.Now(), f.morePeople()...)
 }
 
-// checkNotRunning returns ErrRunning if a node of the folder's federation answers, since a new start would empty its
+// CheckNotRunning returns ErrRunning if a node of the folder's federation answers, since a new start would empty its
 // folder.
-func (f *Federation) checkNotRunning(ctx context.Context) error {
-	session, err := topology.ReadSession(f.o.Dir)
+func CheckNotRunning(ctx context.Context, dir string) error {
+	session, err := topology.ReadSession(dir)
 	if err != nil {
 		return nil //nolint:nilerr // no session: nobody runs here
 	}
 	for _, r := range session.Regions {
 		for _, n := range r.Nodes {
 			if checkPage(ctx, n.API+"/healthz") == nil {
-				return fmt.Errorf("%w: node %s of %s answers", ErrRunning, n.ID, f.o.Dir)
+				return fmt.Errorf("%w: node %s of %s answers", ErrRunning, n.ID, dir)
 			}
 		}
 	}
