@@ -66,6 +66,9 @@ type Config struct {
 	RenewTLSClient func() *tls.Config
 	// Clock is the wall clock that stamps are taken from. Nil means time.Now.
 	Clock func() time.Time
+	// FirstCommand returns what a new leader applies, with that stamp, after all entries of earlier leaders and before
+	// any other command. It may be asked more than once in a term. Nil, or a nil result, means nothing.
+	FirstCommand func(stamp time.Time) []byte
 
 	Logger     *slog.Logger          // nil discards
 	Registerer prometheus.Registerer // nil keeps the metrics unregistered

@@ -128,7 +128,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 		n.cfg.Logger.Debug("leadership was lost before this node served", slog.Any("error", err))
 		return
 	}
-	if a, ok := barrier.Response().(entryResult); !ok || a.err != nil {
+	if a, ok := barrier.Response().(entryResult); !ok || a.err != nil || n.applyFirstCommand(p) != nil {
 		return
 	}
 	n.mu.Lock()

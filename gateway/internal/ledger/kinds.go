@@ -11,6 +11,7 @@ var commands = state.Registry[*tx]{
 	state.On(2, (*tx).createPayment),
 	state.On(3, (*tx).confirmPayment),
 	state.On(4, (*tx).cancelPayment),
+	state.On(125, (*tx).resumePayments),
 	state.On(20, (*tx).completePayment),
 	state.On(17, (*tx).createRefund),
 	state.On(5, (*tx).deliverParcels),

@@ -179,7 +179,9 @@ func (l *Ledger) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
 	x := l.x
 	x.Begin(txn, c.Stamp)
 	x.ForgetNonces(c.Stamp)
-	deadlines.Fire(x.Tx, x)
+	if _, resumes := cmd.(*ResumePayments); !resumes {
+		deadlines.Fire(x.Tx, x)
+	}
 	out := x.applyCommand(c.Stamp, cmd)
 	x.deliverLocal(c.Stamp)
 	if err := x.End(); err != nil {

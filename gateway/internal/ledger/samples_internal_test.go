@@ -128,6 +128,7 @@ func sampleCommands() []state.Command {
 		&Cancel{sampleRequest(), "p-1"},
 		&Deliver{"310000", 77, []Parcel{sampleParcel(), {Epoch: 1}}},
 		&DeliverWithoutHolds{Deliver{"310000", 77, []Parcel{sampleParcel()}}},
+		&ResumePayments{},
 		&CoreResult{"h-1", hold.CallHold, "balance", 80, facts, true},
 		&MakeGrant{
 			sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),

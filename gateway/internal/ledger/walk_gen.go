@@ -561,6 +561,10 @@ func (r *ReturnResult) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ResumePayments) Walk(c *record.Coder) {
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *DeliverWithoutHolds) Walk(c *record.Coder) {
 	c.Sub(&r.Deliver)
 }
