@@ -42,6 +42,7 @@ func importLimits() []importLimit {
 			path: "github.com/cockroachdb/pebble",
 			only: []string{
 				"consensus/raftlog", "consensus/consensustest", "gateway/node", "gateway/internal/simtest", "internal/leaktest",
+				"testnet/runner", // for the file system under a node, which chaos slows down
 			},
 			why: "the state is reached through consensus.Txn",
 		},
