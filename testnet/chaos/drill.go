@@ -24,7 +24,7 @@ import (
 
 // Figures of a drill.
 const (
-	drillRate     = 20 // payments a second: light, so that it is the fault that is measured
+	drillRate     = 10 // payments a second: light, so that it is the fault that is measured
 	drillAccounts = 30
 	slowFrom      = time.Second      // from the request to the capture
 	attemptWait   = 4 * time.Second  // then the platform asks another node; a leg is given up before

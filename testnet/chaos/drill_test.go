@@ -108,7 +108,7 @@ func TestSecondsOfAFault(t *testing.T) {
 	if err := r.WritePage(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"| 4 | 0.1 (1) | 3.0 (2) | 5.0 |", "| 1 | 0.0 (0) | 0.1 (1) | 10.0 |", "`cut`"} {
+	for _, want := range []string{"| 4 | 0.1 (1) | 3.1 (2) | 5.0 |", "| 1 | 0.0 (0) | 0.1 (1) | 10.0 |", "`cut`"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("no %q in\n%s", want, &page)
 		}
