@@ -93,8 +93,8 @@ func (t *term) waitForBudget(ctx context.Context, p *peer) {
 	}
 }
 
-// Heartbeats pile up in a lane while this region has no leader. Taken for a flood, each hour of them would keep the next
-// leader from hearing the peer for 25 s.
+// Heartbeats pile up in a lane while this region has no leader. Taken for a flood, each hour of them would keep the
+// next leader from hearing the peer for 25 s.
 const (
 	beatsApart = 500 * time.Millisecond // half of the default, since the peer's timing is not known
 	beatAgeMax = 72 * time.Hour         // a long weekend; false dates gain a minute of one processor, once in a leadership
