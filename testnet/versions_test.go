@@ -207,7 +207,7 @@ func (f *mixedFederation) startPayments() func() {
 		c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
 		group.Go(func() {
 			for poll.Pause(ctx, 200*time.Millisecond) {
-				if err := f.payAndRefund(c, pair); err != nil && ctx.Err() == nil {
+				if err := f.payAndRefund(context.WithoutCancel(ctx), c, pair); err != nil && ctx.Err() == nil {
 					f.t.Error(err)
 				}
 			}
@@ -216,8 +216,8 @@ func (f *mixedFederation) startPayments() func() {
 	return stop
 }
 
-func (f *mixedFederation) payAndRefund(c *client.Client, pair topology.Pair) error {
-	ctx, request := f.t.Context(), paymentRequest(pair)
+func (f *mixedFederation) payAndRefund(ctx context.Context, c *client.Client, pair topology.Pair) error {
+	request := paymentRequest(pair)
 	request.Amount = "0.10"
 	p, err := c.CreatePayment(ctx, request)
 	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, 50*time.Millisecond) {

@@ -98,11 +98,8 @@ func (m *Model) refusePosting(name string, p adapters.Posting) adapters.Reason {
 			return adapters.ReasonAbove
 		}
 		gave := wrong.Kind == adapters.KindCredit
-		if up {
-			sum, corrected = sum+p.Amount, corrected+p.Amount
-		} else {
-			sum, corrected = sum-p.Amount, corrected-p.Amount
-		}
+		change := map[bool]int64{true: p.Amount, false: -p.Amount}[up]
+		sum, corrected = sum+change, corrected+change
 		if gave && sum < 0 || !gave && sum > 0 || corrected > adapters.AmountMax || -corrected > adapters.AmountMax {
 			return adapters.ReasonAbove
 		}

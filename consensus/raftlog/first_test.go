@@ -21,7 +21,9 @@ func TestFirstCommand(t *testing.T) {
 		if got := r.Do(old, "once a n 1"); got != "11" {
 			t.Errorf("with the first leader: %s", got)
 		}
-		r.Stop(old)
+		if err := r.Stop(old); err != nil {
+			t.Fatal(err)
+		}
 		if got := r.Do((old+1)%3, "once b n 1"); got != "22" {
 			t.Errorf("with the second leader: %s", got)
 		}

@@ -106,15 +106,16 @@ func enterNamespaces(ctx context.Context, outside string) error {
 
 // describeHardware names processor and load where the system tells them.
 func describeHardware() string {
-	text := fmt.Sprintf("%s/%s, %s, %d shared cores", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s/%s, %s, %d shared cores", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
 	for _, fact := range [][3]string{
 		{"/proc/cpuinfo", `model name\s*: (.*)`, " of "},
 		{"/proc/loadavg", `^\S+ (\S+)`, ", load average of the last five minutes "},
 	} {
 		raw, _ := os.ReadFile(fact[0]) // only Linux has them
 		if found := regexp.MustCompile(fact[1]).FindSubmatch(raw); found != nil {
-			text += fact[2] + string(found[1])
+			text.WriteString(fact[2] + string(found[1]))
 		}
 	}
-	return text
+	return text.String()
 }

@@ -103,7 +103,7 @@ func (h *hooks) installFor(peer string) (node.Deps, error) {
 	if err != nil {
 		return node.Deps{}, err
 	}
-	vfs.Default = h //nolint:reassign // with Deps.FS a node takes itself for a simulation, and keeps no archives
+	vfs.Default = h // with Deps.FS a node takes itself for a simulation, and keeps no archives
 	deps := node.Deps{Clock: func() time.Time { return time.Now().Add(h.present.Load().ClockAhead) }}
 	if runtime.GOOS == "linux" { // elsewhere loopback may have one address only
 		deps.Dial = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source}}).DialContext

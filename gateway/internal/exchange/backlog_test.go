@@ -11,12 +11,13 @@ import (
 // TestBacklogOfHeartbeats: the heartbeats that have waited for a new leader are no flood, so it hears the peer at once.
 // As many are one if no honest peer would have dated them so.
 func TestBacklogOfHeartbeats(t *testing.T) {
+	t.Parallel()
 	const beats = 4000
 	for name, apart := range map[string]time.Duration{"honest": time.Second, "flood": time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
 			withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
-				for i := range time.Duration(beats) {
-					p.sendParcel(federation.Content{Time: time.Now().Add((i - beats) * apart)})
+				for i := range beats {
+					p.sendParcel(federation.Content{Time: time.Now().Add(time.Duration(i-beats) * apart)})
 				}
 				p.sendParcel(federation.Content{Messages: []federation.Message{p.message()}})
 				passTime(100 * time.Millisecond)

@@ -399,7 +399,7 @@ func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 		if c.Refused != "" {
 			next = h.OnCoreRefusedHold(now, holdRefusalCode(adapters.Reason(c.Refused)))
 		} else {
-			h.Unsecured = c.Unsecured && x.Format >= FormatNotices
+			h.Unsecured = x.maskNewFlag(c.Unsecured)
 			next = h.OnCoreHeld(now, c.Amount)
 		}
 	case hold.CallCapture:

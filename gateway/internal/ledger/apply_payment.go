@@ -319,7 +319,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 		return
 	}
 	l := p.Leg(m.GetHoldId())
-	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), m.GetUnsecured() && x.Format >= FormatNotices
+	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), x.maskNewFlag(m.GetUnsecured())
 	limitedBy := policy.Code(m.GetLimitedBy())
 	if !limitedBy.MayDecline() {
 		limitedBy = ""

@@ -45,9 +45,11 @@ func FindFormat(command []byte) (int, error) {
 	return 0, err
 }
 
-// registerPlatform ignores the field that nodes of the first format do not see.
+// maskNewFlag ignores a field that nodes of the first format do not see, as long as there may be one.
+func (x *tx) maskNewFlag(set bool) bool { return set && x.Format >= FormatNotices }
+
 func (x *tx) registerPlatform(now time.Time, c *office.RegisterPlatform) state.Outcome {
-	c.KeepsFor = c.KeepsFor && x.Format >= FormatNotices
+	c.KeepsFor = x.maskNewFlag(c.KeepsFor)
 	return x.RegisterPlatform(now, c)
 }
 

@@ -55,7 +55,7 @@ func appendMessage(out []byte, m protoreflect.Message) []byte {
 func appendValue(out []byte, f protoreflect.FieldDescriptor, v protoreflect.Value) []byte {
 	tag := uint64(f.Number()) << tagBits
 	var integer uint64
-	switch f.Kind() {
+	switch f.Kind() { //nolint:exhaustive // TestAllFieldsEncode tells when wire.proto needs another
 	case protoreflect.StringKind:
 		return appendText(out, tag, v.String())
 	case protoreflect.BytesKind:

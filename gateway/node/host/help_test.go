@@ -289,10 +289,10 @@ func (p *province) listRegions(m int) []regionStatus {
 }
 
 // awaitState waits for a region's state, and a text in its error.
-func (p *province) awaitState(m int, code, state, why string) {
+func (p *province) awaitState(code, state, why string) {
 	p.t.Helper()
 	p.until(code+" "+state+" "+why, func() (string, bool) {
-		all := p.listRegions(m)
+		all := p.listRegions(0)
 		return fmt.Sprint(all), slices.ContainsFunc(all, func(s regionStatus) bool {
 			return s.Region == code && s.State == state && strings.Contains(s.Error, why)
 		})

@@ -57,24 +57,24 @@ func TestProvince(t *testing.T) {
 
 	t.Log("a node whose data are taken away stops, and waits while another is tried again and again")
 	p.check(os.Remove(p.path("m0/" + putian + "/data/region-" + putian)))
-	p.awaitState(0, putian, "failed", "taken away")
+	p.awaitState(putian, "failed", "taken away")
 
 	t.Log("one node stops, is misconfigured, and is mended")
 	const file = "m0/" + fuzhou + "/gateway.yaml"
 	right := p.read(file)
 	p.write("m0/"+fuzhou+"/stop", "")
-	p.awaitState(0, fuzhou, "stopped", "")
+	p.awaitState(fuzhou, "stopped", "")
 	p.write(file, strings.ReplaceAll(right, " node.", " ../"+xiamen+"/node."))
 	p.check(os.Remove(p.path("m0/" + fuzhou + "/stop")))
-	p.awaitState(0, fuzhou, "failed", "the certificate is for")
+	p.awaitState(fuzhou, "failed", "the certificate is for")
 	p.write(file, strings.Replace(right, "dir: keys", "dir: ../"+xiamen+"/keys", 1))
-	p.awaitState(0, fuzhou, "failed", "belongs to region "+xiamen)
+	p.awaitState(fuzhou, "failed", "belongs to region "+xiamen)
 	payAt(p.dialRegion(fuzhou, fuzhou)) // a new client begins with the node that is away
 	p.write(file, right)
-	p.awaitState(0, fuzhou, "running", "")
-	p.awaitState(0, putian, "failed", "taken away")
+	p.awaitState(fuzhou, "running", "")
+	p.awaitState(putian, "failed", "taken away")
 	p.write("m0/"+putian+"/stop", "")
-	p.awaitState(0, putian, "stopped", "")
+	p.awaitState(putian, "stopped", "")
 	if starts := strings.Count(p.read("log"), `"region":"`+xiamen+`","state":"running"`); starts != machines+1 {
 		t.Errorf("nodes of a region beside all this have started %d times", starts)
 	}
@@ -171,7 +171,7 @@ func TestRefusals(t *testing.T) {
 	}
 	p.startHost(0)
 	for i, c := range cases {
-		p.awaitState(0, fmt.Sprint(360100+i), "failed", c[2])
+		p.awaitState(fmt.Sprint(360100+i), "failed", c[2])
 	}
 	p.check(os.RemoveAll(p.path("m0/360100")))
 	p.until("a region to leave", func() (string, bool) { return "", len(p.listRegions(0)) == len(cases)-1 })

@@ -101,7 +101,7 @@ func (r *region) runNode(ctx context.Context) error {
 	if err = level.UnmarshalText([]byte(cfg.Log.Level)); err != nil {
 		return err
 	}
-	n, err := node.New(cfg, node.Deps{ //nolint:contextcheck // a constructor takes none
+	n, err := node.New(cfg, node.Deps{
 		Logger: slog.New(slog.NewJSONHandler(r.host.output, &slog.HandlerOptions{Level: level})), Host: r,
 		Listen: func(_, addr string) (net.Listener, error) { return r.Listen(ctx, addr) },
 	})
