@@ -125,6 +125,7 @@ func (x *tx) runHoldActions(now time.Time, h *HoldRecord, actions []hold.Action)
 	h.StateChanges = addStateChange(h.StateChanges, now, uint8(h.State))
 	x.updateHoldUse(h)
 	x.postMovements(h)
+	x.countHold(h)
 	if h.InCore {
 		x.keepCall(h.ID, h.PendingCall() != 0)
 	}

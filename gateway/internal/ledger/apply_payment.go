@@ -337,6 +337,7 @@ func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 	switch m.GetState() {
 	case hold.Captured.String():
 		p.OnLegCaptured(m.GetHoldId(), money.Amount(m.GetCaptured()))
+		x.countLeg(p.Leg(m.GetHoldId()), now)
 	case hold.Released.String(), hold.Declined.String():
 		effects = p.OnLegReleased(now, m.GetHoldId(), m.GetForced())
 	case hold.CaptureFailed.String():

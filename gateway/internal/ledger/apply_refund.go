@@ -91,6 +91,7 @@ func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 			back = ended.Amount
 		}
 		p.OnRefundEnd(ended.HoldID, ended.Amount, back)
+		x.countRefundLeg(r, ended, x.Now)
 		x.actOnPayment(p, nil)
 	}
 	x.actOnRefund(r, nil)

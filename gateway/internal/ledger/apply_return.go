@@ -65,6 +65,7 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 	x.updateHoldUse(h)
 	x.holds.Put(h.ID, h)
 	x.postReturn(h, r)
+	x.countReturn(h, r)
 	if h.InCore {
 		x.keepCall(r.key(), r.PendingCall() != 0)
 	}

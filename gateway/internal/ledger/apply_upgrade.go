@@ -84,7 +84,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 			}
 			f.After = key
 		}
-		f.Done = len(keys) < PageMax
+		f.Done = len(keys) < PageMax && x.countOldMovements()
 		x.Store(state.KeyMeta, metaFormat, &f)
 	}
 	return state.Outcome{Replay: f.Done}

@@ -84,6 +84,11 @@ var commands = state.Registry[*tx]{
 	state.On(103, (*tx).recordDelivery).Since(FormatNotices),
 	state.On(104, (*tx).retryNotices).Since(FormatNotices),
 
+	state.On(150, (*tx).reportDay).Since(FormatNotices),
+	state.On(151, (*tx).closeDay).Since(FormatNotices),
+	state.On(152, (*tx).amendDays).Since(FormatNotices),
+	state.On(153, (*tx).repeatMovements).Since(FormatNotices),
+
 	state.On(110, (*tx).OrderMembers).Since(FormatNotices),
 	state.On(111, (*tx).EndMembers).Since(FormatNotices),
 }

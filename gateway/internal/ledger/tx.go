@@ -50,6 +50,8 @@ type tx struct {
 	links          *state.Table[LinkRecord]
 	mandates       *state.Table[MandatesRecord]
 	mandateNotices *state.Table[MandateNoticeRecord]
+	pairDays       *state.Table[PairDay]
+	daySums        *state.Table[DaySum]
 	premiums       *state.Table[PremiumRecord]
 	seasons        *state.Table[SeasonRecord]
 	feeds          *state.Table[NoticeFeed]
@@ -86,6 +88,8 @@ func newTx(cfg Config) *tx {
 		links:          state.NewTable[LinkRecord](x, state.KeyLink, federation.MembersMax*2),
 		mandates:       state.NewTable[MandatesRecord](x, state.KeyMandate, mandatesInMemory),
 		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice, mandatesInMemory),
+		pairDays:       state.NewTable[PairDay](x, state.KeyPairDay, federation.MembersMax*4),
+		daySums:        state.NewTable[DaySum](x, state.KeyPairDay, daySumsInMemory),
 		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, premiumsInMemory),
 		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium, 2*len(policy.PremiumPurposes())),
 		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, feedsInMemory),

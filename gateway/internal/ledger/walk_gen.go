@@ -835,6 +835,126 @@ func (r *RetryNotices) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *PairMovement) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Int(c, &r.Day)
+	record.Int(c, &r.Of)
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DayTotals) Walk(c *record.Coder) {
+	record.Int(c, &r.Count)
+	record.Int(c, &r.Captured)
+	record.Int(c, &r.Refunded)
+	record.Int(c, &r.Corrections)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DaySum) Walk(c *record.Coder) {
+	c.Array(r.Digest[:])
+	c.Sub(&r.AToB)
+	c.Sub(&r.BToA)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DaySignature) Walk(c *record.Coder) {
+	record.Str(c, &r.KeyID)
+	c.Time(&r.At)
+	c.Bytes(&r.Value)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ClosedDay) Walk(c *record.Coder) {
+	record.Str(c, &r.A)
+	record.Str(c, &r.B)
+	record.Int(c, &r.Day)
+	c.Sub(&r.Sum)
+	c.Sub(&r.ByA)
+	c.Sub(&r.ByB)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PairDay) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Day)
+	c.Bool(&r.Moved)
+	c.Time(&r.Compared)
+	record.Int(c, &r.Differences)
+	record.Opt(c, &r.Closed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *MovementSide) Walk(c *record.Coder) {
+	c.Sub(&r.Movement)
+	record.Str(c, &r.State)
+	c.Bool(&r.Fixed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DayDifference) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	c.Sub(&r.Here)
+	c.Sub(&r.There)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ReportDay) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Day)
+	record.Int(c, &r.Found)
+	record.List(c, &r.Differences)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CloseDay) Walk(c *record.Coder) {
+	c.Sub(&r.Closed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Amendment) Walk(c *record.Coder) {
+	c.Sub(&r.Old)
+	c.Sub(&r.New)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AmendDays) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.List(c, &r.Amendments)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RepeatMovements) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.Strs(c, &r.IDs)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RangeDigest) Walk(c *record.Coder) {
+	c.Array(r.Digest[:])
+	record.Int(c, &r.Count)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DayAsk) Walk(c *record.Coder) {
+	record.Int(c, &r.Day)
+	record.Strs(c, &r.Split)
+	record.Strs(c, &r.List)
+	record.List(c, &r.Sides)
+	c.Bool(&r.Heal)
+	record.Opt(c, &r.Close)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DayTell) Walk(c *record.Coder) {
+	record.Str(c, &r.Refusal)
+	record.List(c, &r.Digests)
+	record.List(c, &r.Movements)
+	record.List(c, &r.Sides)
+	c.Sub(&r.Signature)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *Mandate) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	record.Str(c, &r.Purpose)

@@ -60,6 +60,9 @@ const (
 	KeyEntry       = 'S' // the office's number → EntryRecord
 	// KeyDayList: p, r or b for payments, refunds or the bill; platform; time and id → DayEntry.
 	KeyDayList = 'H'
+	// KeyPairDay: the days with each peer, their sums and movements; see ledger/pairday.go.
+	KeyPairDay      = '='
+	KeyPairMovement = '+' // id of a movement, peer → PairMovement
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription

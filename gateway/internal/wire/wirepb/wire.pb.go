@@ -3005,6 +3005,7 @@ type LinkAsk struct {
 	List          bool                   `protobuf:"varint,2,opt,name=list,proto3" json:"list,omitempty"`
 	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"` // with list: behind this one
 	Named         []*LinkThing           `protobuf:"bytes,4,rep,name=named,proto3" json:"named,omitempty"` // kind and id
+	Day           []byte                 `protobuf:"bytes,70,opt,name=day,proto3" json:"day,omitempty"`    // instead of all else: a ledger.DayAsk, as a record
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3067,12 +3068,20 @@ func (x *LinkAsk) GetNamed() []*LinkThing {
 	return nil
 }
 
+func (x *LinkAsk) GetDay() []byte {
+	if x != nil {
+		return x.Day
+	}
+	return nil
+}
+
 // LinkTell answers a LinkAsk. What is named and not in things is not known.
 type LinkTell struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Numbers       *LinkNumbers           `protobuf:"bytes,1,opt,name=numbers,proto3" json:"numbers,omitempty"`
 	Things        []*LinkThing           `protobuf:"bytes,2,rep,name=things,proto3" json:"things,omitempty"`
 	Next          string                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"` // of a list; empty at its end
+	Day           []byte                 `protobuf:"bytes,70,opt,name=day,proto3" json:"day,omitempty"`  // a ledger.DayTell; a region of an older version leaves it out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3126,6 +3135,13 @@ func (x *LinkTell) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *LinkTell) GetDay() []byte {
+	if x != nil {
+		return x.Day
+	}
+	return nil
 }
 
 // LinkThing is a leg, hold, refund or return as one side has it. Nobody's identity is in it.
@@ -3454,16 +3470,18 @@ const file_wire_proto_rawDesc = "" +
 	"\bcompared\x18\a \x01(\bR\bcompared\x12\x19\n" +
 	"\bout_last\x18\b \x01(\x04R\aoutLast\x12\x1d\n" +
 	"\n" +
-	"in_applied\x18\t \x01(\x04R\tinApplied\"\x9b\x01\n" +
+	"in_applied\x18\t \x01(\x04R\tinApplied\"\xad\x01\n" +
 	"\aLinkAsk\x125\n" +
 	"\anumbers\x18\x01 \x01(\v2\x1b.gongji.wire.v1.LinkNumbersR\anumbers\x12\x12\n" +
 	"\x04list\x18\x02 \x01(\bR\x04list\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12/\n" +
-	"\x05named\x18\x04 \x03(\v2\x19.gongji.wire.v1.LinkThingR\x05named\"\x88\x01\n" +
+	"\x05named\x18\x04 \x03(\v2\x19.gongji.wire.v1.LinkThingR\x05named\x12\x10\n" +
+	"\x03day\x18F \x01(\fR\x03day\"\x9a\x01\n" +
 	"\bLinkTell\x125\n" +
 	"\anumbers\x18\x01 \x01(\v2\x1b.gongji.wire.v1.LinkNumbersR\anumbers\x121\n" +
 	"\x06things\x18\x02 \x03(\v2\x19.gongji.wire.v1.LinkThingR\x06things\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"]\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\x12\x10\n" +
+	"\x03day\x18F \x01(\fR\x03day\"]\n" +
 	"\tLinkThing\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
