@@ -216,7 +216,9 @@ func (v View) SumDay(peer federation.Region, day policy.Date, within string) (Da
 
 // PairMovements visits the movements of a range by their places until visit returns false; the empty range is the
 // whole day.
-func (v View) PairMovements(peer federation.Region, day policy.Date, within string, visit func(PairMovement) bool) error {
+func (v View) PairMovements(
+	peer federation.Region, day policy.Date, within string, visit func(PairMovement) bool,
+) error {
 	prefix := state.Key(state.KeyPairDay, pairDayKey(partMovement, peer, day)+within)
 	var err error
 	var m PairMovement
@@ -228,11 +230,17 @@ func (v View) PairMovements(peer federation.Region, day policy.Date, within stri
 	return err
 }
 
+// PairMovement finds a movement in whichever day; without an amount if there is none.
+func (v View) PairMovement(peer federation.Region, id string) (PairMovement, error) {
+	m, err := state.Value[PairMovement](v.State, state.KeyPairMovement, id+string(peer))
+	m.ID = id
+	return m, err
+}
+
 // FindSide returns what this region knows of a movement as a peer has it, in whichever day. What it does not share
 // with that peer is unknown.
 func (v View) FindSide(peer federation.Region, there PairMovement) (MovementSide, error) {
-	m, err := state.Value[PairMovement](v.State, state.KeyPairMovement, there.ID+string(peer))
-	m.ID = there.ID
+	m, err := v.PairMovement(peer, there.ID)
 	side := MovementSide{Movement: m}
 	for _, day := range []policy.Date{m.Day, there.Day} {
 		d, failed := v.PairDay(peer, day)

@@ -1,0 +1,221 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/officefile"
+	"gongji/gateway/internal/reconcile"
+)
+
+// reconcileCommands are the commands about business days.
+type reconcileCommands struct {
+	Compare reconcileRun     `cmd:"" name:"run" help:"Compare a day, today's so far too, and heal what needs no person."`
+	Show    reconcileShow    `cmd:"" help:"Say how days stand; for one day, with its differences."`
+	Explain reconcileExplain `cmd:"" help:"Show what both regions know of one movement, and what to do."`
+	Close   reconcileClose   `cmd:"" help:"Compare a day that is over, and have both regions sign it."`
+	Accept  reconcileAccept  `cmd:"" help:"Let the peer's version of movements count (two persons)."`
+}
+
+const reconcilePath = "/admin/v1/reconcile"
+
+type dayChoice struct {
+	remote
+	Peer string `placeholder:"CODE" help:"The other region, or core for the region's core system; else all."`
+	Day  string `placeholder:"DAY" help:"YYYY-MM-DD, today or yesterday. Without it, run and close take yesterday."`
+	JSON bool   `help:"Print JSON, a line for each day."`
+}
+
+// callPeers makes a call about the day for each peer; one that fails does not hold up the others.
+func (c *dayChoice) callPeers(ctx context.Context, p *Program, method, verb string, body []byte) error {
+	all := admin.Days{Days: []admin.Day{{Peer: c.Peer, Day: cmp.Or(c.Day, "yesterday")}}}
+	var err error
+	if c.Peer == "" {
+		path := reconcilePath + "?day=" + url.QueryEscape(all.Days[0].Day)
+		all, err = fetchAnswer[admin.Days](ctx, p, c.remote, http.MethodGet, path, nil)
+	}
+	for _, d := range all.Days {
+		path := reconcilePath + "/" + url.PathEscape(d.Peer) + "/" + url.PathEscape(d.Day) + verb
+		err = cmp.Or(err, c.callPeer(ctx, p, d.Peer, call{method, path, "application/x-ndjson", body}))
+	}
+	return err
+}
+
+// callPeer waits longer than other calls do.
+func (c *dayChoice) callPeer(ctx context.Context, p *Program, peer string, q call) error {
+	ctx, cancel := context.WithTimeout(ctx, reconcile.CoreRunMax+adminTimeout)
+	defer cancel()
+	response, err := c.startCall(ctx, q)
+	if err != nil {
+		return err
+	}
+	data, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return fmt.Errorf("command: the node's answer: %w", err)
+	}
+	var d admin.Day
+	if response.StatusCode != http.StatusOK || json.Unmarshal(data, &d) != nil {
+		_, _ = fmt.Fprint(p.Stderr, peer, ": ")
+		return p.printRefusal(response.Status, data)
+	}
+	if err = c.printDay(p, &d); err == nil && d.Found > 0 && q.method == http.MethodPost {
+		return ErrRefused
+	}
+	return err
+}
+
+func (c *dayChoice) printDay(p *Program, d *admin.Day) error {
+	if c.JSON {
+		return json.NewEncoder(p.Stdout).Encode(d)
+	}
+	line, result := d.Day+"  "+d.Peer+"  "+d.State, fmt.Sprint(d.Found, " differences")
+	if d.Overdue {
+		line += ", overdue"
+	}
+	if d.Net != "" {
+		line += fmt.Sprintf("  payable %s (corrections %s)  receivable %s (corrections %s)  net %s", d.Payable.Owed,
+			d.Payable.Corrections, d.Receivable.Owed, d.Receivable.Corrections, d.Net)
+	}
+	if d.Compared.IsZero() {
+		result = "not compared"
+	}
+	err := p.print("%s  %s\n", line, result)
+	for i := 0; i < len(d.Differences) && err == nil; i++ {
+		err = p.print("  %s\n", formatDayDifference(&d.Differences[i]))
+	}
+	return err
+}
+
+func formatDayDifference(d *admin.DayDifference) string {
+	side := func(s admin.DaySide) string {
+		switch {
+		case s.Day == "":
+			return fmt.Sprintf("nothing (%q)", cmp.Or(s.State, "unknown"))
+		case s.Corrects != "":
+			return s.Amount + " on " + s.Day + " for " + s.Corrects
+		}
+		return s.Amount + " on " + s.Day
+	}
+	return fmt.Sprintf("%s %q: here %s, there %s", cmp.Or(d.Kind, "alike"), d.ID, side(d.Here), side(d.There))
+}
+
+type reconcileRun struct {
+	dayChoice
+	File  string `placeholder:"FILE" help:"Compare with this daily file of the core system: CSV or XLSX."`
+	Sheet string `help:"The sheet of a workbook that has several."`
+}
+
+// Run compares, and fails if differences are left.
+func (c *reconcileRun) Run(ctx context.Context, p *Program) error {
+	if c.File == "" {
+		return c.callPeers(ctx, p, http.MethodPost, "/run", nil)
+	}
+	if c.Peer = cmp.Or(c.Peer, admin.CorePeer); c.Peer != admin.CorePeer {
+		return fmt.Errorf("%w: --file is the core system's: leave out --peer (--file 仅用于核心系统，请去掉 --peer)", ErrUsage)
+	}
+	body, err := c.readFile(p)
+	if err != nil {
+		return err
+	}
+	return c.callPeers(ctx, p, http.MethodPost, "/run?file", body)
+}
+
+// readFile takes three columns, so that the persons in any others never leave this machine.
+func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
+	kinds := []officefile.Code{
+		{Value: "capture", Words: []string{"capture", "扣款", "支付"}},
+		{Value: "refund", Words: []string{"refund", "退款", "退费"}},
+		{Value: "hold", Words: []string{"hold", "冻结"}},
+		{Value: "release", Words: []string{"release", "解冻"}},
+	}
+	var body bytes.Buffer
+	var refusals officefile.Refusals
+	_, err := officefile.Each(c.File, officefile.Options{Sheet: c.Sheet, Columns: []officefile.Column{
+		{Name: "ref", Headings: []string{"ref", "reference", "流水号", "业务流水号"}},
+		{Name: "kind", Headings: []string{"kind", "类型", "业务类型"}},
+		{Name: "amount", Headings: []string{"amount", "金额"}},
+	}}, &refusals, func(row officefile.Row) error {
+		if !strings.HasPrefix(row.Cell("ref").Text, "h-") {
+			return nil // the core's own business, or a line of totals
+		}
+		kind, wrongKind := row.Cell("kind").Code(kinds)
+		amount, wrongAmount := row.Cell("amount").Amount()
+		return cmp.Or(wrongKind, wrongAmount,
+			json.NewEncoder(&body).Encode(admin.CoreEntry{Ref: row.Cell("ref").Text, Kind: kind, Fen: amount.Fen()}))
+	})
+	for _, r := range refusals.Kept {
+		_, _ = fmt.Fprintln(p.Stderr, r.Error())
+		err = cmp.Or(err, ErrRefused)
+	}
+	return body.Bytes(), err
+}
+
+type reconcileClose struct{ dayChoice }
+
+// Run closes, and fails if a day stays open.
+func (c *reconcileClose) Run(ctx context.Context, p *Program) error {
+	return c.callPeers(ctx, p, http.MethodPost, "/close", nil)
+}
+
+type reconcileShow struct{ dayChoice }
+
+// Run prints what is stored, and asks no peer.
+func (c *reconcileShow) Run(ctx context.Context, p *Program) error {
+	if c.Day != "" {
+		return c.callPeers(ctx, p, http.MethodGet, "", nil)
+	}
+	all, err := fetchAnswer[admin.Days](ctx, p, c.remote, http.MethodGet, reconcilePath, nil)
+	days := slices.DeleteFunc(all.Days, func(d admin.Day) bool { return c.Peer != "" && d.Peer != c.Peer })
+	if err == nil && len(days) == 0 {
+		return c.callPeers(ctx, p, http.MethodGet, "", nil) // the node says why there is none
+	}
+	for i := 0; i < len(days) && err == nil; i++ {
+		err = c.printDay(p, &days[i])
+	}
+	return err
+}
+
+type reconcileExplain struct {
+	remote
+	Peer string `required:"" placeholder:"CODE" help:"The other region."`
+	ID   string `arg:"" help:"The movement, as run and show list it."`
+	JSON bool   `help:"Print JSON, with the peer's signed answer."`
+}
+
+// Run asks the peer, and prints both sides.
+func (c *reconcileExplain) Run(ctx context.Context, p *Program) error {
+	e, err := fetchAnswer[admin.DayExplanation](ctx, p, c.remote, http.MethodGet,
+		reconcilePath+"/"+url.PathEscape(c.Peer)+"/explain?id="+url.QueryEscape(c.ID), nil)
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		return json.NewEncoder(p.Stdout).Encode(e)
+	}
+	return p.print("%s\npayment %s\n%s\n%s\n", formatDayDifference(&e.DayDifference), e.PaymentID, e.Advice, e.AdviceZH)
+}
+
+type reconcileAccept struct {
+	remote
+	Peer string   `required:"" placeholder:"CODE" help:"The other region."`
+	IDs  []string `arg:"" name:"id" help:"The movements, as run and show list them."`
+}
+
+// Run proposes the act.
+func (c *reconcileAccept) Run(ctx context.Context, p *Program) error {
+	path := reconcilePath + "/" + url.PathEscape(c.Peer) + "/accept"
+	if _, err := c.doJSON(ctx, p, http.MethodPost, path, admin.DayAcceptance{IDs: c.IDs}); err != nil {
+		return err
+	}
+	return p.print("%s: its version counts; no account was changed\n", c.Peer)
+}

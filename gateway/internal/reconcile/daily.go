@@ -1,0 +1,131 @@
+package reconcile
+
+// This file has the leader close past days by itself.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/policy"
+)
+
+const (
+	closeEvery = 10 * time.Minute // also how long after midnight late messages and slow clocks are waited for
+	countEvery = time.Minute
+	peersMax   = 4 // at once, so that a slow one does not hold up the others
+	// DaysMax is how far back days are looked after.
+	DaysMax = ledger.RequestDays
+)
+
+// ListPeers lists those whose days are compared: the region itself stands for its core system.
+func (r *Reconciler) ListPeers() []federation.Region {
+	var peers []federation.Region
+	if dir := r.Ledger.InForce().Directory; dir != nil {
+		for _, lane := range dir.Lanes(r.Self) {
+			if lane.From == r.Self {
+				peers = append(peers, lane.To)
+			}
+		}
+	}
+	if r.Core != nil {
+		peers = append(peers, r.Self)
+	}
+	return peers
+}
+
+// NamePeer is what operators call one of ListPeers.
+func (r *Reconciler) NamePeer(peer federation.Region) string {
+	if peer == r.Self {
+		return admin.CorePeer
+	}
+	return string(peer)
+}
+
+// IsDone reports whether a day is closed. A core system signs nothing: there it is enough that the whole day agreed.
+func (r *Reconciler) IsDone(d *ledger.PairDay) bool {
+	return d.Closed != nil || d.Peer == r.Self && d.Differences == 0 && policy.Day(d.Compared) > d.Day
+}
+
+// IsOverdue reports whether a day with movements or differences is not done by noon of the next one.
+func (r *Reconciler) IsOverdue(d *ledger.PairDay) bool {
+	return !r.IsDone(d) && (d.Moved || d.Differences > 0) && d.Day < policy.Day(r.Now().Add(-12*time.Hour))
+}
+
+// Run closes days and counts the overdue ones by peer whenever this node leads, until ctx ends.
+func (r *Reconciler) Run(ctx context.Context, overdue *prometheus.GaugeVec) error {
+	return leader.Run(ctx, r.Log, func(ctx context.Context) error {
+		defer overdue.Reset()
+		var work errgroup.Group
+		work.SetLimit(1 + peersMax)
+		work.Go(func() error {
+			for ; ctx.Err() == nil; leader.Pause(ctx, countEvery) {
+				r.countOverdue(overdue)
+			}
+			return nil
+		})
+		var busy sync.Map
+		for leader.Pause(ctx, closeEvery); ctx.Err() == nil; leader.Pause(ctx, closeEvery) {
+			for _, peer := range r.ListPeers() {
+				if _, running := busy.LoadOrStore(peer, true); !running {
+					work.Go(func() error {
+						defer busy.Delete(peer)
+						r.closePastDays(ctx, peer)
+						return nil
+					})
+				}
+			}
+		}
+		return work.Wait()
+	})
+}
+
+func (r *Reconciler) listDays(peer federation.Region, last policy.Date) ([]ledger.PairDay, error) {
+	return leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]ledger.PairDay, error) {
+		return v.PairDays(peer, last.AddDays(-DaysMax), last)
+	})
+}
+
+func (r *Reconciler) countOverdue(gauge *prometheus.GaugeVec) {
+	for _, peer := range r.ListPeers() {
+		if days, err := r.listDays(peer, policy.Day(r.Now())); err == nil {
+			days = slices.DeleteFunc(days, func(d ledger.PairDay) bool { return !r.IsOverdue(&d) })
+			gauge.WithLabelValues(r.NamePeer(peer)).Set(float64(len(days)))
+		}
+	}
+}
+
+// closePastDays goes from the first day that is known to yesterday. Empty days are closed too: only the peer's
+// signature says that it has nothing either.
+func (r *Reconciler) closePastDays(ctx context.Context, peer federation.Region) {
+	last := policy.Day(r.Now().Add(-closeEvery)) - 1
+	days, err := r.listDays(peer, last)
+	first, skip := last, map[policy.Date]bool{}
+	for _, d := range days {
+		// A core system has to give all its entries for a comparison, so only operators repeat one.
+		first, skip[d.Day] = min(first, d.Day), d.Closed != nil || peer == r.Self && policy.Day(d.Compared) > d.Day
+	}
+	for day := last; day >= first && (err == nil || errors.Is(err, ErrChanged)); day-- {
+		switch {
+		case skip[day]:
+		case peer == r.Self:
+			_, err = r.CompareCore(ctx, day, nil)
+		default:
+			_, err = r.CloseDay(ctx, peer, day)
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		r.Logger.LogAttrs(ctx, slog.LevelInfo, "a day is not reconciled yet", slog.String("peer", r.NamePeer(peer)),
+			slog.String("error", err.Error()))
+	}
+}

@@ -1,0 +1,70 @@
+package reconcile
+
+// Error says why a day cannot be compared or closed. The values travel between regions.
+type Error string
+
+// The errors; Words explains each.
+const (
+	ErrUpgrading Error = "upgrading"
+	ErrOldPeer   Error = "old_peer"
+	ErrSilent    Error = "silent"
+	ErrForm      Error = "form"
+	ErrNotOver   Error = "not_over"
+	ErrChanged   Error = "changed"
+	ErrSignature Error = "signature"
+	ErrIDs       Error = "ids"
+	ErrNoCore    Error = "no_core"
+	ErrCore      Error = "core"
+)
+
+var errorWords = map[Error][2]string{
+	ErrUpgrading: {"This region's upgrade is not finished. Upgrade all its nodes.", "本统筹区尚未完成升级，请升级全部节点。"},
+	ErrOldPeer: {
+		"The peer's version does not reconcile. The day stays open until it has upgraded.",
+		"对方版本尚不支持对账，待其完成升级后方可关账。",
+	},
+	ErrSilent:    {"The peer does not answer. See gateway links list.", "对方未应答，请用 gateway links list 检查链路。"},
+	ErrForm:      {"The regions do not understand each other. Compare their versions.", "对账报文无法识别，请核对双方版本。"},
+	ErrNotOver:   {"The day is not over in both regions. Close it after midnight.", "该业务日尚未结束，请于次日关账。"},
+	ErrChanged:   {"The day has changed meanwhile. Try again.", "该业务日刚有变动，请重试。"},
+	ErrSignature: {"A signature does not verify. Compare both regions' directories.", "签名验证失败，请核对双方的目录。"},
+	ErrIDs: {
+		"Name 1 to 128 differing movements as gateway reconcile show lists them.",
+		"请按 gateway reconcile show 所列填写 1 至 128 个差异流水号。",
+	},
+	ErrNoCore: {"This region has no core system outside. Name a peer.", "本统筹区未接外部核心系统，请指定对方统筹区。"},
+	ErrCore: {
+		"The core system did not give the day's entries. Check it, or use --file.",
+		"核心系统未能提供当日流水，请检查核心系统或使用 --file。",
+	},
+}
+
+// Error is cause and cure in English.
+func (e Error) Error() string { return "reconcile: " + errorWords[e][0] }
+
+// Words are cause and cure in English and Chinese.
+func (e Error) Words() (string, string) { return errorWords[e][0], errorWords[e][1] }
+
+func readRefusal(word string) error {
+	if Error(word) == ErrUpgrading {
+		return ErrOldPeer
+	}
+	if _, known := errorWords[Error(word)]; !known {
+		return ErrForm
+	}
+	return Error(word)
+}
+
+// Advise says in English and Chinese what is to be done about a kind of difference.
+func Advise(kind string) (string, string) {
+	switch kind {
+	case "":
+		return "Both regions count it alike.", "双方记录一致。"
+	case Timing:
+		return "The regions have it on different days. gateway reconcile run heals that.",
+			"双方记入的业务日不同，执行 gateway reconcile run 可自动调整。"
+	}
+	return "If gateway reconcile run does not heal it, compare both regions' evidence of the payment. " +
+			"The side that is wrong corrects its accounts and runs gateway reconcile accept.",
+		"若 gateway reconcile run 未能消除差异，请核对双方的支付证据，由有误一方更正账户后执行 gateway reconcile accept。"
+}

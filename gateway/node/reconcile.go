@@ -1,0 +1,24 @@
+package node
+
+// This file connects the closing of business days.
+
+import (
+	"context"
+
+	"gongji/gateway/internal/metric"
+)
+
+// answerRelayed answers what a fellow node hands to its leader: a query about a day, or a platform's request.
+func (n *Node) answerRelayed(ctx context.Context, request []byte) []byte {
+	if answer := n.exchange.RelayDay(ctx, request); answer != nil {
+		return answer
+	}
+	return n.api.LogHandler()(ctx, request)
+}
+
+func (n *Node) registerDays() error {
+	set := metric.NewSet(n.registry)
+	n.overdueDays = set.GaugeVec("gongji_reconcile_overdue",
+		"Business days with movements or differences that were not closed by noon of the next day.", "peer")
+	return set.Err()
+}
