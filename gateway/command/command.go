@@ -113,6 +113,8 @@ type commandLine struct {
 	Audit     audit       `cmd:"" help:"The audit log: export, show, verify."`
 	Links     links       `cmd:"" help:"Links with other regions: how they stand, and a new beginning after a restore."`
 
+	Reconcile reconcileCommands `cmd:"" help:"Business days with other regions and the core system: compare, close."`
+
 	People people        `cmd:"" help:"The insured persons of a region with the embedded book: import an office's list."`
 	Kafka  kafkaCommands `cmd:"" help:"What a region needs at Kafka, and whether it is there."`
 

@@ -102,6 +102,7 @@ type Node struct {
 	members          *members.Keeper
 	premiums         *premium.Collector
 	notices          *notice.Sender
+	overdueDays      *prometheus.GaugeVec
 	expiries         *trust.Watch
 	auditedDirectory [federation.HashSize]byte // the directory whose certificates were audited last
 	directoryWatch   *directorywatch.Watch
@@ -137,7 +138,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	for _, step := range []func() error{
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion, n.openUpgrade,
+		n.registerVersion, n.registerDays, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -270,7 +271,7 @@ func (n *Node) openLog() error {
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.ledger, NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
 		FirstCommand: n.ledger.ChooseFirstCommand,
-		Handler:      func(ctx context.Context, request []byte) []byte { return n.api.LogHandler()(ctx, request) },
+		Handler:      func(ctx context.Context, request []byte) []byte { return n.answerRelayed(ctx, request) },
 		FS:           n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
@@ -424,6 +425,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
+	g.Go(func() error { return n.exchange.Reconciler().Run(gctx, n.overdueDays) })
 	g.Go(func() error { return n.notices.Run(gctx) })
 	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })

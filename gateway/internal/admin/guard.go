@@ -55,7 +55,7 @@ func (s *Server) guardRoute(r *route) http.HandlerFunc {
 	}
 	return func(w http.ResponseWriter, q *http.Request) {
 		s.setHeaders(w)
-		q.Body = http.MaxBytesReader(w, q.Body, bodyMax)
+		q.Body = http.MaxBytesReader(w, q.Body, max(bodyMax, r.bodyMax))
 		if r.noSession {
 			s.serveCall(w, q, r.handler)
 			return

@@ -151,9 +151,10 @@ func (s *Server) requireCert(next http.Handler) http.Handler {
 type route struct {
 	pattern    string
 	needs      duty
-	decides    bool // a decision on an act, whose command writes its own line of the audit log
-	noSession  bool // needs no session: the calls of the login
-	leaderless bool // must work without a leader: the session is then read from this node's own state
+	decides    bool  // a decision on an act, whose command writes its own line of the audit log
+	noSession  bool  // needs no session: the calls of the login
+	leaderless bool  // must work without a leader: the session is then read from this node's own state
+	bodyMax    int64 // of a call that streams a larger body than others may have
 	handler    handler
 	change     changer // instead of handler, if the call takes effect only when a second person has approved it
 }
@@ -239,7 +240,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}, s.listMemberRoutes()...)
+	}, slices.Concat(s.listMemberRoutes(), s.listDayRoutes())...)
 }
 
 // plainHandler is the handler for one of package http.

@@ -192,7 +192,7 @@ func (t *term) answerPeer(
 	ctx context.Context, from federation.Region, body *wirepb.Body, m *federation.Message,
 ) (*wirepb.Body, *person.Person, error) {
 	if ask := body.GetLinkAsk(); ask != nil { // it names no person
-		tell, failed := t.describeLink(from, ask)
+		tell, failed := t.answerLink(ctx, from, ask)
 		return &wirepb.Body{Kind: &wirepb.Body_LinkTell{LinkTell: tell}}, nil, failed
 	}
 	var who person.Person

@@ -10,7 +10,7 @@ func NewKeys() []string {
 	return []string{
 		string(state.KeyRequest), string(state.KeyBill), string(state.KeyPayment), string(state.KeyHold),
 		string(state.KeyLimitUse), string(state.KeyOrder), string(state.KeyToken), string(state.KeyTokens),
-		string(state.KeyKeysRecord), string(state.KeyBook) + bookHold,
+		string(state.KeyKeysRecord), string(state.KeyBook) + bookHold, string(state.KeyPairMovement),
 	}
 }
 
@@ -23,7 +23,7 @@ const seriesLanesMax = 16
 func (l *Ledger) SeriesEnd(key []byte) []byte {
 	length := 1
 	switch key[0] {
-	case state.KeyBook, state.KeyDayList, state.KeyNotice:
+	case state.KeyBook, state.KeyDayList, state.KeyNotice, state.KeyPairDay:
 		return state.PrefixEnd(key[:min(2, len(key))])
 	case state.KeyOut, state.KeyEvidence:
 		length += len("110000")
