@@ -202,7 +202,13 @@ func (c *reconcileExplain) Run(ctx context.Context, p *Program) error {
 	if c.JSON {
 		return json.NewEncoder(p.Stdout).Encode(e)
 	}
-	return p.print("%s\npayment %s\n%s\n%s\n", formatDayDifference(&e.DayDifference), e.PaymentID, e.Advice, e.AdviceZH)
+	err = p.print("%s\npayment %s\n%s\n%s\n", formatDayDifference(&e.DayDifference), e.PaymentID, e.Advice, e.AdviceZH)
+	for _, x := range e.Trace.Events {
+		if x.Verified != nil && err == nil {
+			err = p.print("  %s %q, kept in %q, signed by %q, verifies: %t\n", x.Time, x.What, x.Region, x.SignedBy, *x.Verified)
+		}
+	}
+	return err
 }
 
 type reconcileAccept struct {

@@ -2,7 +2,11 @@ package admin
 
 // This file has the business days that a region reconciles with its peers and its core system.
 
-import "time"
+import (
+	"time"
+
+	"gongji/gateway/client"
+)
 
 // CorePeer stands for the region's own core system where a peer is named.
 const CorePeer = "core"
@@ -65,9 +69,10 @@ type DaySide struct {
 // DayExplanation is a movement as both sides know it now.
 type DayExplanation struct {
 	DayDifference
-	Advice   string `json:"advice"`
-	AdviceZH string `json:"advice_zh"`
-	Proof    []byte `json:"proof"` // a federation.Proof of the peer's answer
+	Advice   string       `json:"advice"`
+	AdviceZH string       `json:"advice_zh"`
+	Proof    []byte       `json:"proof"`          // a federation.Proof of the peer's answer
+	Trace    client.Trace `json:"trace,omitzero"` // of the payment, if this region knows it
 }
 
 // DayAcceptance names the movements of which the peer's version is to count.

@@ -258,6 +258,11 @@ func (s *Server) explainMovement(_ http.ResponseWriter, q *http.Request) (any, e
 	}
 	out := admin.DayExplanation{DayDifference: describeDayDifference(&named[0]), Proof: proof}
 	out.Advice, out.AdviceZH = reconcile.Advise(out.Kind)
+	if out.Here.State != "" {
+		if out.Trace, err = s.Service.TraceAnywhere(q.Context(), out.PaymentID); err != nil {
+			return nil, s.refuseEvidence(q.Context(), err)
+		}
+	}
 	return out, nil
 }
 
