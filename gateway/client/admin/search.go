@@ -1,0 +1,151 @@
+package admin
+
+// This file has the types of the calls that find payments:
+//
+//	POST /admin/v1/payments/search         Search → Findings
+//	GET  /admin/v1/payments/{id}           → Findings with one Case and its time line; id: of a payment, hold or refund
+//	GET  /admin/v1/payments/{id}/persons   → Persons
+//
+// They need the role operator or auditor, and a reason in ReasonHeader. Every node answers, also without a leader.
+
+import (
+	"time"
+
+	"gongji/gateway/client"
+)
+
+// ReasonHeader says why a call is made, in percent-encoded UTF-8. Any call may have it; it stands in the audit log.
+const ReasonHeader = "Gongji-Reason"
+
+// ReasonMax is how many characters a reason may have.
+const ReasonMax = 200
+
+// Words are one statement for people, in both languages.
+type Words struct {
+	ZH string `json:"zh"`
+	EN string `json:"en"`
+}
+
+// Search asks for payments: by Word, or by Institution and Day. Whatever else is given narrows it.
+type Search struct {
+	// Word is an identity number of a patient or payer, or the id of a bill, visit, payment, hold or refund.
+	Word        string `json:"word,omitempty"`
+	Institution string `json:"institution,omitempty"`
+	Day         string `json:"day,omitempty"`    // on which the payment was made, in Beijing
+	Amount      string `json:"amount,omitempty"` // asked for, held or taken
+}
+
+// Findings are the payments that were found, newest first.
+type Findings struct {
+	Payments []Case    `json:"payments"`
+	More     bool      `json:"more"`    // there may be others: narrow the search by day
+	Missing  []Gap     `json:"missing"` // with any, an empty list does not mean that there is no such payment
+	AsOf     time.Time `json:"as_of"`
+	Stale    bool      `json:"stale"` // no leader answered: this node's own state, as it was at AsOf
+}
+
+// Gap is a region whose part is missing.
+type Gap struct {
+	Region string `json:"region"`
+	Code   string `json:"code"` // no_answer, older_version, not_asked, incomplete
+	Why    Words  `json:"why"`
+}
+
+// Whether money was taken.
+const (
+	MoneyTaken    = "taken"
+	MoneyRefunded = "refunded" // taken, and all of it is back
+	MoneyHeld     = "held"     // set aside, not taken
+	MoneyNone     = "none"
+	MoneyUnknown  = "unknown" // the region that knows has not said
+)
+
+// Case is one payment, put together from all regions that answered. Persons are masked.
+type Case struct {
+	PaymentID   string              `json:"payment_id"`
+	Origin      string              `json:"origin"` // the visit region
+	Status      string              `json:"status"` // as platforms see it; "unknown" without the origin's answer
+	Created     time.Time           `json:"created"`
+	Institution string              `json:"institution"`
+	BillID      string              `json:"bill_id"`
+	VisitID     string              `json:"visit_id"`
+	Patient     client.MaskedPerson `json:"patient"`
+	Amount      string              `json:"amount"` // asked for
+	Money       string              `json:"money"`  // MoneyTaken, …
+	Taken       string              `json:"taken"`
+	Refunded    string              `json:"refunded"`
+	Summary     Words               `json:"summary"` // was money taken, from whom, how much
+	Payers      []Payer             `json:"payers"`
+	Told        Told                `json:"told"`
+	Next        *Step               `json:"next"` // nil: nothing is left to do
+	Missing     []Gap               `json:"missing"`
+	// Timeline goes through all regions, oldest first. A search has it only if it finds one payment.
+	Timeline []client.TraceEvent `json:"timeline,omitempty"`
+}
+
+// Payer is one payer's part of a payment.
+type Payer struct {
+	HoldID   string              `json:"hold_id"`
+	Person   client.MaskedPerson `json:"person"`
+	AtOrigin string              `json:"at_origin"` // the state of the leg; empty: not known
+	AtHome   string              `json:"at_home"`   // the state of the hold; empty: not known
+	Amount   string              `json:"amount"`    // that is or was held
+	Taken    string              `json:"taken"`
+	Refunded string              `json:"refunded"`
+	Code     string              `json:"code,omitempty"` // why it gave less, or nothing
+}
+
+// Told is what the hospital's platform was told.
+type Told struct {
+	Platform string `json:"platform"`
+	// Notice is what became of the notice of the present status: taken, waiting, failing, no_address or unknown.
+	Notice string `json:"notice"`
+	Words  Words  `json:"words"`
+}
+
+// Who owns a step.
+const (
+	OwnerPlatform  = "platform"      // the hospital's
+	OwnerGateway   = "gateway"       // goes on by itself
+	OwnerCore      = "core"          // the region's core system
+	OwnerOperators = "operators"     // of the region
+	OwnerSecond    = "second_person" // of an act
+)
+
+// Step is what has to happen next, by whom and by when.
+type Step struct {
+	Owner   string    `json:"owner"`  // OwnerPlatform, …
+	Region  string    `json:"region"` // the owner's
+	Who     Words     `json:"who"`
+	Code    string    `json:"code"` // of the cause, for programs
+	Cause   Words     `json:"cause"`
+	What    Words     `json:"what"`
+	By      time.Time `json:"by"`
+	Overdue bool      `json:"overdue"`
+	Offers  []Offer   `json:"offers,omitempty"`
+}
+
+// Offer is an act that helps, in this region: a POST of Body to Path, with a reason in ReasonHeader.
+type Offer struct {
+	Act     string `json:"act"` // ask_again, force_release, retry_refund, retry_notice, approve, reject
+	Label   Words  `json:"label"`
+	Path    string `json:"path"`
+	Body    string `json:"body,omitempty"` // JSON
+	Two     bool   `json:"two_persons"`    // it is answered 202 with a PendingAct
+	Command string `json:"command"`        // the same on the command line, without --admin and --reason
+}
+
+// Persons are the patient and the payers of a payment.
+type Persons struct {
+	Persons []Person `json:"persons"`
+}
+
+// Person is in the clear if this region keeps the identity; else it stays masked, and Region can open it.
+type Person struct {
+	Part     string `json:"part"` // patient or payer
+	HoldID   string `json:"hold_id,omitempty"`
+	IDNumber string `json:"id_number"`
+	Name     string `json:"name"`
+	Region   string `json:"region"`
+	Clear    bool   `json:"clear"`
+}
