@@ -6,7 +6,8 @@ package admin
 //	GET  /admin/v1/payments/{id}           → Findings with one Case and its time line; id: of a payment, hold or refund
 //	GET  /admin/v1/payments/{id}/persons   → Persons
 //
-// They need the role operator or auditor, and a reason in ReasonHeader. Every node answers, also without a leader.
+// They need the role operator or auditor, and a reason in ReasonHeader. Every node answers; all but the last also
+// without a leader.
 
 import (
 	"time"
@@ -47,7 +48,7 @@ type Findings struct {
 // Gap is a region whose part is missing.
 type Gap struct {
 	Region string `json:"region"`
-	Code   string `json:"code"` // no_answer, older_version, not_asked, incomplete
+	Code   string `json:"code"` // no_answer, older_version, not_asked, not_relayed, incomplete, timeline, mask_only
 	Why    Words  `json:"why"`
 }
 
@@ -140,7 +141,7 @@ type Persons struct {
 	Persons []Person `json:"persons"`
 }
 
-// Person is in the clear if this region keeps the identity; else it stays masked, and Region can open it.
+// Person is in the clear if this region keeps the identity; else it stays masked, and a payer's home can open it.
 type Person struct {
 	Part     string `json:"part"` // patient or payer
 	HoldID   string `json:"hold_id,omitempty"`

@@ -14,7 +14,7 @@ package admin
 //	POST /admin/v1/refunds/{id}/retry
 //	POST /admin/v1/notices/retry               NoticeRetry; the reason may be left out
 //
-// An auditor selects lines of the audit log; with a person, a reason is needed:
+// An auditor selects lines of the audit log; with an identity number, a reason is needed:
 //
 //	POST /admin/v1/audit/search   AuditSearch → AuditLines
 

@@ -37,7 +37,8 @@ type caller struct {
 	name      string
 	role      operator.Role
 	session   [32]byte
-	anonymous bool // the node runs without operators, as in a testnet
+	reason    string // why the call is made; may be empty
+	anonymous bool   // the node runs without operators, as in a testnet
 }
 
 type callerKey struct{}
@@ -61,12 +62,19 @@ func (s *Server) guardRoute(r *route) http.HandlerFunc {
 			return
 		}
 		who, code := s.authorizeCaller(q, r)
+		var noReason error
+		who.reason, noReason = readReason(q, r.reason)
 		if code != "" {
 			s.refuseOperator(w, q, who, code)
 			return
 		}
 		q = q.WithContext(context.WithValue(q.Context(), callerKey{}, who))
-		if r.change != nil && !who.anonymous {
+		if noReason != nil {
+			s.auditCall(q, "operator_refused", auditlog.ResultRefused, http.StatusBadRequest)
+			s.sendAnswer(w, q, documentOf(noReason))
+			return
+		}
+		if r.change != nil && !who.anonymous && who.reason == "" {
 			s.serveCall(w, q, r.handler) // only proposes an act, which has its own lines in the audit log
 			return
 		}
@@ -106,6 +114,9 @@ func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, policy.Code
 	case err != nil:
 		return caller{}, policy.CodeNoLeader
 	case session == nil || o == nil || !session.IsValid(in.now) || o.State != office.OperatorActive:
+		return caller{}, policy.CodeUnauthenticated
+	}
+	if r.needs == dutyInquire && !s.Now().Before(session.Ends) { // without a leader the log's time stands still
 		return caller{}, policy.CodeUnauthenticated
 	}
 	who.name, who.role = session.Name, o.Role
@@ -171,12 +182,9 @@ func (s *Server) proposeAudited(
 	ctx context.Context, event, object string, c state.Command, attrs ...auditlog.Attr,
 ) (state.Outcome, error) {
 	who := callerOf(ctx)
-	l := auditlog.Line{
-		SeenAt: s.Now(), Node: s.Config.NodeID, Event: event, Operator: who.name, Object: object, Attrs: attrs,
-	}
 	ctx, cancel := context.WithTimeout(ctx, operatorTimeout)
 	defer cancel()
-	o, err := s.Vault.Propose(ctx, operatorLog{s.Log, l.Truncate()}, c)
+	o, err := s.Vault.Propose(ctx, operatorLog{s.Log, s.newLine(ctx, event, object, "", attrs...)}, c)
 	s.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", slog.String("event", event), slog.String("operator", who.name),
 		slog.String("object", object), slog.String("code", string(o.Code)), slog.Bool("done", err == nil && o.Code == ""))
 	return o, err
@@ -199,9 +207,8 @@ func (l operatorLog) Propose(ctx context.Context, command []byte) ([]byte, error
 // Afterwards it writes the result, also of calls that only read records of persons.
 func (s *Server) performCall(w http.ResponseWriter, q *http.Request, r *route) {
 	who := callerOf(q.Context())
-	changes := q.Method != http.MethodGet && q.Method != http.MethodHead
-	object := q.Method + " " + q.URL.Path
-	if changes && !r.decides && !who.anonymous && s.auditIntent(q.Context(), who, object) != nil && !r.leaderless {
+	changes := q.Method != http.MethodGet && q.Method != http.MethodHead && !r.reads
+	if changes && !r.decides && !who.anonymous && s.auditIntent(q) != nil && !r.leaderless {
 		s.sendAnswer(w, q, problemOf(policy.CodeNoLeader, "", ""))
 		return
 	}
@@ -214,6 +221,9 @@ func (s *Server) performCall(w http.ResponseWriter, q *http.Request, r *route) {
 	if !changes {
 		event = "operator_read"
 	}
+	if r.change != nil && !who.anonymous {
+		return // the line before has the reason, and the act has its own
+	}
 	if seen.status >= http.StatusBadRequest {
 		result = auditlog.ResultRefused
 	}
@@ -222,20 +232,20 @@ func (s *Server) performCall(w http.ResponseWriter, q *http.Request, r *route) {
 
 // auditCall audits how a call has ended.
 func (s *Server) auditCall(q *http.Request, event, result string, status int) {
-	s.Audit(q.Context(), event, slog.String("operator", callerOf(q.Context()).name),
-		slog.String("object", q.Method+" "+q.URL.Path), slog.String("result", result),
-		slog.String("status", strconv.Itoa(status)))
+	s.queueLine(q.Context(),
+		s.newLine(q.Context(), event, nameCall(q), result, office.Attr("status", strconv.Itoa(status))))
 }
 
 // auditIntent writes into the audit log that an operator is about to change something.
-func (s *Server) auditIntent(ctx context.Context, who caller, object string) error {
-	l := auditlog.Line{
-		SeenAt: s.Now(), Node: s.Config.NodeID, Event: "operator_act", Operator: who.name, Object: object,
-		Result: auditlog.ResultIntended,
-	}
+func (s *Server) auditIntent(q *http.Request) error {
+	return s.writeLine(q.Context(), s.newLine(q.Context(), "operator_act", nameCall(q), auditlog.ResultIntended))
+}
+
+// writeLine returns when a line stands in the audit log.
+func (s *Server) writeLine(ctx context.Context, l auditlog.Line) error {
 	// The log recognises a repeated batch by comparing it with the node's last one. A node name of its own keeps this
 	// batch from taking the place of the auditor's.
-	c := &office.WriteAudit{Node: s.Config.NodeID + "/operators", Lines: []auditlog.Line{l.Truncate()}}
+	c := &office.WriteAudit{Node: s.Config.NodeID + "/operators", Lines: []auditlog.Line{l}}
 	s.Random(c.Batch[:])
 	_, err := s.proposeCommand(ctx, c)
 	return err
@@ -243,8 +253,14 @@ func (s *Server) auditIntent(ctx context.Context, who caller, object string) err
 
 // refuseOperator refuses a call that has no valid session, or whose operator lacks the duty, and audits it.
 func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who caller, code policy.Code) {
-	s.Audit(q.Context(), "operator_refused", slog.String("operator", who.name), slog.String("reason", string(code)),
-		slog.String("object", q.Method+" "+q.URL.Path), slog.String("result", auditlog.ResultRefused))
+	l := auditlog.Line{
+		Event: "operator_refused", Operator: who.name, Object: nameCall(q), Result: auditlog.ResultRefused,
+		Attrs: []auditlog.Attr{office.Attr(attrReason, string(code))},
+	}
+	if who.name != "" { // strangers write no texts into the audit log
+		l.Attrs = append(l.Attrs, splitReason("given_reason", who.reason)...)
+	}
+	s.queueLine(q.Context(), l)
 	if code == policy.CodeUnauthenticated {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="gongji"`)
 	}

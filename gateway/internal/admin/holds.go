@@ -12,9 +12,8 @@ import (
 )
 
 const (
-	forceBodyMax   = 2 << 10 // bytes of a forced release
-	forceReasonMax = 200     // characters
-	inDoubtMax     = 1000    // holds of one list
+	forceBodyMax = 2 << 10 // bytes of a forced release
+	inDoubtMax   = 1000    // holds of one list
 )
 
 // listInDoubt lists the holds that wait for the origin's decision, or for two operators.
@@ -37,13 +36,16 @@ func (s *Server) listInDoubt(_ http.ResponseWriter, q *http.Request) (any, error
 // forceRelease releases a hold in doubt when two operators have decided so. It has an effect only if the hold is
 // still in doubt when the entry is applied. The origin is told, and every signed message about the hold is kept.
 func (s *Server) forceRelease(w http.ResponseWriter, q *http.Request) (*change, error) {
-	var in admin.Reason
-	if err := readBody(w, q, forceBodyMax, &in); err != nil {
-		return nil, err
+	in := admin.Reason{Reason: callerOf(q.Context()).reason}
+	if q.ContentLength != 0 {
+		if err := readBody(w, q, forceBodyMax, &in); err != nil {
+			return nil, err
+		}
 	}
+	in.Reason = maskNumbers(in.Reason)
 	who := callerOf(q.Context()).name
 	switch {
-	case in.Reason == "" || len([]rune(in.Reason)) > forceReasonMax:
+	case in.Reason == "" || len([]rune(in.Reason)) > admin.ReasonMax:
 		return nil, refuseWith(policy.CodeInvalidRequest, "A reason of 1 to 200 characters is needed.", "须填写 1 至 200 字的理由。")
 	case who == "":
 		return nil, refuseWith(policy.CodeForbidden, "A forced release needs two operators.", "强制释放须由两名操作员共同完成。")

@@ -19,9 +19,23 @@ import (
 const differencesMax = 5000
 
 // listLinks returns the state of every link.
-func (s *Server) listLinks(http.ResponseWriter, *http.Request) (any, error) {
+func (s *Server) listLinks(_ http.ResponseWriter, q *http.Request) (any, error) {
+	if links, ok := askLeader[admin.Links](q.Context(), s, relayCall{}); ok {
+		return links, nil
+	}
+	return s.describeLinks()
+}
+
+// describeLinks returns them as this node knows them.
+func (s *Server) describeLinks() (admin.Links, error) {
 	peers, err := s.Exchange.Peers()
-	return admin.Links{Links: peers}, err
+	in := s.Ledger.InForce()
+	for i := range peers {
+		peer := federation.Region(peers[i].Region)
+		peers[i].Paused, peers[i].Closed = in.IsPaused(peer), !in.PairOpen(s.Now(), peer)
+	}
+	lead, _ := s.Log.Leadership()
+	return admin.Links{Links: peers, FromLeader: lead.Leader}, err
 }
 
 // listDifferences lists the differences with a peer. It contains no identities.

@@ -82,13 +82,14 @@ type Server struct {
 	Deps
 
 	logins   *logins
+	searches chan struct{}      // has an item for each that runs
 	officers []admin.Enrollment // of the operators' file
 }
 
 // New makes a server, and fails if the operators' file or a platform's key in the configuration is wrong: without
 // operators nobody could administer the region.
 func New(d Deps) (*Server, error) {
-	s := &Server{Deps: d, logins: newLogins()}
+	s := &Server{Deps: d, logins: newLogins(), searches: make(chan struct{}, searchesMax)}
 	for _, p := range d.Config.Platforms {
 		if _, err := s.platformOf(p); err != nil {
 			return nil, err
@@ -152,6 +153,8 @@ type route struct {
 	pattern    string
 	needs      duty
 	decides    bool // a decision on an act, whose command writes its own line of the audit log
+	reason     bool // is refused without a reason
+	reads      bool // changes nothing, and is a POST only because no person may stand in an address
 	noSession  bool // needs no session: the calls of the login
 	leaderless bool // must work without a leader: the session is then read from this node's own state
 	handler    handler
@@ -170,6 +173,7 @@ const (
 	dutyOperate = operator.Operate // changes how the region runs
 	dutySecure  = operator.Secure  // keys, directory, platforms, operators
 	dutyAudit   = operator.Audit   // reads records of persons, decisions and the audit log
+	dutyInquire = operator.Inquire // finds payments and opens their persons
 )
 
 // routes are all calls of the operators' API.
@@ -177,7 +181,7 @@ func (s *Server) routes() []route {
 	begin := s.linkChange("link_epoch_begun", s.beginEpoch)
 	resume := s.linkChange("link_resumed", s.resumeLink)
 	accept := s.linkChange("differences_accepted", acceptDifferences)
-	return append([]route{
+	return slices.Concat([]route{
 		{pattern: "GET /admin/v1/status", needs: dutyObserve, leaderless: true, handler: s.showStatus},
 		{pattern: "GET /admin/v1/books", needs: dutyAudit, handler: s.listAccounts},
 		{pattern: "GET /admin/v1/audit", needs: dutyAudit, handler: s.exportState},
@@ -239,7 +243,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}, s.listMemberRoutes()...)
+	}, s.listMemberRoutes(), s.listWorkRoutes())
 }
 
 // plainHandler is the handler for one of package http.
@@ -280,11 +284,12 @@ func (s *Server) acknowledgeClock(_ http.ResponseWriter, _ *http.Request) (any, 
 const expiriesMax = 32
 
 func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error) {
-	peers, err := s.Exchange.Peers()
+	links, err := s.describeLinks()
 	if err != nil {
 		return nil, err
 	}
-	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: peers, Expiries: []admin.Expiry{}}
+	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: links.Links, Expiries: []admin.Expiry{}}
+	out.Paused = s.Ledger.InForce().IsPaused(federation.Region(s.Config.Region))
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core = lead.LeaderID, s.describeCore(q)
 	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()

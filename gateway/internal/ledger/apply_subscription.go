@@ -91,7 +91,7 @@ func (x *tx) setAddresses(now time.Time, c *SetAddresses) state.Outcome {
 				DetailZH: "该地址未获许可，请联系统筹区安全管理员办理（gateway notices allow）。",
 			}
 		}
-		fresh := Receiver{URL: url, Begun: now, Taken: x.feedOf(platform).Last}
+		fresh := Receiver{URL: url, Begun: now, Taken: x.feedOf(platform).Last, Before: x.feedOf(platform).Last}
 		receivers = append(receivers, *cmp.Or(s.findReceiver(url), &fresh))
 	}
 	s.Receivers = receivers
@@ -130,7 +130,7 @@ func (x *tx) retryNotices(now time.Time, c *RetryNotices) state.Outcome {
 	for i := range s.Receivers {
 		if r := &s.Receivers[i]; c.URL == "" || r.URL == c.URL {
 			if r.Begun = now; c.From != 0 {
-				r.Taken = min(r.Taken, c.From-1)
+				r.Taken, r.Before = min(r.Taken, c.From-1), min(r.Before, c.From-1)
 			}
 		}
 	}

@@ -94,6 +94,7 @@ type InForce struct {
 	Format       int                            // of the state, since the newest Upgrade; 0 before the first
 	Keys         KeysRecord
 	Destructions map[string]*KeyDestruction // by key id: what no node may have any more
+	Pauses       []Pause
 }
 
 // DirectoryExpired reports whether the directory has expired. Then no new hold begins, also within the region, since it
@@ -104,8 +105,9 @@ func (f InForce) DirectoryExpired(now time.Time) bool {
 
 // PairOpen reports whether new holds may begin between this region and a peer: by the directory, which must not have
 // expired, and by the pairs that this region's rules list, if they do. Within the region no pair is asked for.
+// A pause of the operators closes it too.
 func (f InForce) PairOpen(now time.Time, peer federation.Region) bool {
-	return f.PairListed(now, peer) && !f.DirectoryExpired(now)
+	return f.PairListed(now, peer) && !f.DirectoryExpired(now) && !f.IsPaused(peer)
 }
 
 // PairListed is PairOpen for what an expired directory does not stop: grants that hold no money, statements, and

@@ -62,6 +62,7 @@ type Receiver struct {
 	Missed     uint64 // how many were deleted before it took them
 	Failure    string // why it does not take the next ones
 	FailsSince time.Time
+	Before     uint64 // notices up to this number are from before its time: they count as taken, and were never sent
 }
 
 // AllowAddress lets a platform register an address, and those below it. With Withdraw it takes that back, and removes

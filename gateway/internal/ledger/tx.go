@@ -115,6 +115,9 @@ func (x *tx) reset(r consensus.Reader) error {
 		return err
 	}
 	x.Format = format.Format
+	if x.Pauses, err = (View{View: office.View{State: r}}).Pauses(); err != nil {
+		return err
+	}
 	x.Destructions, err = state.ReadAll[KeyDestruction](r, state.KeyDestruction)
 	x.effects, x.local = Effects{}, nil
 	return err

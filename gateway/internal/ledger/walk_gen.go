@@ -798,6 +798,7 @@ func (r *Receiver) Walk(c *record.Coder) {
 	c.U64(&r.Missed)
 	record.Str(c, &r.Failure)
 	c.Time(&r.FailsSince)
+	c.U64(&r.Before)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -828,6 +829,35 @@ func (r *RetryNotices) Walk(c *record.Coder) {
 	record.Str(c, &r.Platform)
 	record.Str(c, &r.URL)
 	c.U64(&r.From)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Pause) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Reason)
+	c.Time(&r.Since)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *pausesRecord) Walk(c *record.Coder) {
+	record.List(c, &r.List)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Reopen) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	c.Time(&r.Since)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AskAgain) Walk(c *record.Coder) {
+	record.Str(c, &r.HoldID)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RetryRefund) Walk(c *record.Coder) {
+	record.Str(c, &r.RefundID)
 }
 
 // Walk encodes and decodes the fields in their order.

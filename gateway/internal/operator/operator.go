@@ -29,6 +29,7 @@ const (
 	Operate Duty = "operate" // changes how the region runs
 	Secure  Duty = "secure"  // keys, directory, platforms, operators
 	Audit   Duty = "audit"   // reads records of persons, decisions and the audit log
+	Inquire Duty = "inquire" // finds payments and opens their persons, with a reason
 )
 
 // Role is what an operator is. Each has one.
@@ -51,11 +52,11 @@ func (r Role) Has(d Duty) bool {
 	case RoleObserver:
 		return d == Observe
 	case RoleOperator:
-		return d == Observe || d == Operate
+		return d == Observe || d == Operate || d == Inquire
 	case RoleSecurity:
 		return d == Observe || d == Secure
 	case RoleAuditor:
-		return d == Observe || d == Audit
+		return d == Observe || d == Audit || d == Inquire
 	}
 	return false
 }

@@ -78,6 +78,12 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 		e.DetailZH = "联网目录已过期，新目录生效前不办理新的资金冻结。"
 		return e
 	}
+	if in.IsPaused(with) {
+		e := s.newRefusal(policy.CodeRegionPairClosed)
+		e.Detail = "The region's operators have paused new payments: pay in another way, or ask them."
+		e.DetailZH = "统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。"
+		return e
+	}
 	if !in.PairOpen(now, with) {
 		return s.newRefusal(policy.CodeRegionPairClosed)
 	}

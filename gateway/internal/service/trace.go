@@ -133,8 +133,12 @@ func (s *Service) traceRegions(ctx context.Context, id string, anywhere bool) (c
 		events := answers[i].GetEvents()
 		out.Events = appendEvents(out.Events, r, events[:min(len(events), traceEventsMax)])
 	}
-	slices.SortStableFunc(out.Events, func(a, b client.TraceEvent) int { return cmp.Compare(a.Time, b.Time) })
+	sortEvents(out.Events)
 	return out, nil
+}
+
+func sortEvents(events []client.TraceEvent) {
+	slices.SortStableFunc(events, func(a, b client.TraceEvent) int { return cmp.Compare(a.Time, b.Time) })
 }
 
 func appendEvents(out []client.TraceEvent, region string, events []*wirepb.TraceEvent) []client.TraceEvent {

@@ -2694,6 +2694,7 @@ func (x *StatementEntry) GetKey() string {
 type TraceAsk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PaymentId     string                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	Search        *Search                `protobuf:"bytes,2,opt,name=search,proto3" json:"search,omitempty"` // instead of payment_id
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2735,11 +2736,19 @@ func (x *TraceAsk) GetPaymentId() string {
 	return ""
 }
 
+func (x *TraceAsk) GetSearch() *Search {
+	if x != nil {
+		return x.Search
+	}
+	return nil
+}
+
 // TraceAnswer is what the region recorded, oldest first: its own transitions, and the messages between the two regions.
 type TraceAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*TraceEvent          `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"` // there are more than an answer holds
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`  // there are more than an answer holds
+	Found         *Found                 `protobuf:"bytes,3,opt,name=found,proto3" json:"found,omitempty"` // answers a search; a region of an older version leaves it out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2786,6 +2795,13 @@ func (x *TraceAnswer) GetMore() bool {
 		return x.More
 	}
 	return false
+}
+
+func (x *TraceAnswer) GetFound() *Found {
+	if x != nil {
+		return x.Found
+	}
+	return nil
 }
 
 type TraceEvent struct {
@@ -3197,6 +3213,658 @@ func (x *LinkThing) GetAmount() int64 {
 	return 0
 }
 
+// Search asks for payments that the asking region has a part in: as the origin, a payer's home or the patient's.
+type Search struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Word          string                 `protobuf:"bytes,1,opt,name=word,proto3" json:"word,omitempty"` // id of a bill or visit, or an identity number; queries are sealed and never stored
+	Institution   string                 `protobuf:"bytes,2,opt,name=institution,proto3" json:"institution,omitempty"`
+	Day           string                 `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`           // YYYY-MM-DD
+	Amount        int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`    // fen; 0: any
+	Payments      []string               `protobuf:"bytes,5,rep,name=payments,proto3" json:"payments,omitempty"` // these and no others; word then only sets HoldFacts.stranger
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Search) Reset() {
+	*x = Search{}
+	mi := &file_wire_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Search) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Search) ProtoMessage() {}
+
+func (x *Search) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Search.ProtoReflect.Descriptor instead.
+func (*Search) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *Search) GetWord() string {
+	if x != nil {
+		return x.Word
+	}
+	return ""
+}
+
+func (x *Search) GetInstitution() string {
+	if x != nil {
+		return x.Institution
+	}
+	return ""
+}
+
+func (x *Search) GetDay() string {
+	if x != nil {
+		return x.Day
+	}
+	return ""
+}
+
+func (x *Search) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+func (x *Search) GetPayments() []string {
+	if x != nil {
+		return x.Payments
+	}
+	return nil
+}
+
+// Found is what a region has of them. Times are microseconds since 1970, amounts fen, persons masked.
+type Found struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Payments      []*PaymentFacts        `protobuf:"bytes,1,rep,name=payments,proto3" json:"payments,omitempty"`
+	Holds         []*HoldFacts           `protobuf:"bytes,2,rep,name=holds,proto3" json:"holds,omitempty"`            // an origin that is asked for one payment adds those of the other homes
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`             // there are more than an answer holds
+	Incomplete    bool                   `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // not all records were looked at
+	Silent        []string               `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`          // other homes that have not told the origin
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Found) Reset() {
+	*x = Found{}
+	mi := &file_wire_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Found) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Found) ProtoMessage() {}
+
+func (x *Found) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Found.ProtoReflect.Descriptor instead.
+func (*Found) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Found) GetPayments() []*PaymentFacts {
+	if x != nil {
+		return x.Payments
+	}
+	return nil
+}
+
+func (x *Found) GetHolds() []*HoldFacts {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
+}
+
+func (x *Found) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *Found) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *Found) GetSilent() []string {
+	if x != nil {
+		return x.Silent
+	}
+	return nil
+}
+
+type MaskedPerson struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MaskedPerson) Reset() {
+	*x = MaskedPerson{}
+	mi := &file_wire_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MaskedPerson) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MaskedPerson) ProtoMessage() {}
+
+func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MaskedPerson.ProtoReflect.Descriptor instead.
+func (*MaskedPerson) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *MaskedPerson) GetNumber() string {
+	if x != nil {
+		return x.Number
+	}
+	return ""
+}
+
+func (x *MaskedPerson) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MaskedPerson) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+// PaymentFacts is a payment at its origin.
+type PaymentFacts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Status        string                 `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	Created       int64                  `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"`
+	Changed       int64                  `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"`
+	DecideBy      int64                  `protobuf:"varint,5,opt,name=decide_by,json=decideBy,proto3" json:"decide_by,omitempty"`
+	Institution   string                 `protobuf:"bytes,6,opt,name=institution,proto3" json:"institution,omitempty"`
+	BillId        string                 `protobuf:"bytes,7,opt,name=bill_id,json=billId,proto3" json:"bill_id,omitempty"`
+	VisitId       string                 `protobuf:"bytes,8,opt,name=visit_id,json=visitId,proto3" json:"visit_id,omitempty"`
+	Patient       *MaskedPerson          `protobuf:"bytes,9,opt,name=patient,proto3" json:"patient,omitempty"`
+	Amount        int64                  `protobuf:"varint,10,opt,name=amount,proto3" json:"amount,omitempty"`
+	Shortfall     int64                  `protobuf:"varint,11,opt,name=shortfall,proto3" json:"shortfall,omitempty"`
+	Legs          []*HoldFacts           `protobuf:"bytes,12,rep,name=legs,proto3" json:"legs,omitempty"`
+	Refund        *RefundFacts           `protobuf:"bytes,13,opt,name=refund,proto3" json:"refund,omitempty"` // the oldest that is open, else the last if it failed
+	Platform      string                 `protobuf:"bytes,14,opt,name=platform,proto3" json:"platform,omitempty"`
+	Notice        string                 `protobuf:"bytes,15,opt,name=notice,proto3" json:"notice,omitempty"` // of the present status: taken, waiting, failing, no_address, unknown
+	Code          string                 `protobuf:"bytes,16,opt,name=code,proto3" json:"code,omitempty"`     // why it was declined
+	Changes       []*TraceEvent          `protobuf:"bytes,17,rep,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PaymentFacts) Reset() {
+	*x = PaymentFacts{}
+	mi := &file_wire_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PaymentFacts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PaymentFacts) ProtoMessage() {}
+
+func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PaymentFacts.ProtoReflect.Descriptor instead.
+func (*PaymentFacts) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *PaymentFacts) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *PaymentFacts) GetChanged() int64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *PaymentFacts) GetDecideBy() int64 {
+	if x != nil {
+		return x.DecideBy
+	}
+	return 0
+}
+
+func (x *PaymentFacts) GetInstitution() string {
+	if x != nil {
+		return x.Institution
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetBillId() string {
+	if x != nil {
+		return x.BillId
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetVisitId() string {
+	if x != nil {
+		return x.VisitId
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetPatient() *MaskedPerson {
+	if x != nil {
+		return x.Patient
+	}
+	return nil
+}
+
+func (x *PaymentFacts) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+func (x *PaymentFacts) GetShortfall() int64 {
+	if x != nil {
+		return x.Shortfall
+	}
+	return 0
+}
+
+func (x *PaymentFacts) GetLegs() []*HoldFacts {
+	if x != nil {
+		return x.Legs
+	}
+	return nil
+}
+
+func (x *PaymentFacts) GetRefund() *RefundFacts {
+	if x != nil {
+		return x.Refund
+	}
+	return nil
+}
+
+func (x *PaymentFacts) GetPlatform() string {
+	if x != nil {
+		return x.Platform
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetNotice() string {
+	if x != nil {
+		return x.Notice
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *PaymentFacts) GetChanges() []*TraceEvent {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// HoldFacts is a hold at its home, or a leg at the origin.
+type HoldFacts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	PaymentId     string                 `protobuf:"bytes,2,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"` // the home
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	Created       int64                  `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"`
+	Changed       int64                  `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
+	DecideBy      int64                  `protobuf:"varint,7,opt,name=decide_by,json=decideBy,proto3" json:"decide_by,omitempty"`
+	Institution   string                 `protobuf:"bytes,8,opt,name=institution,proto3" json:"institution,omitempty"`
+	VisitId       string                 `protobuf:"bytes,9,opt,name=visit_id,json=visitId,proto3" json:"visit_id,omitempty"`
+	Payer         *MaskedPerson          `protobuf:"bytes,10,opt,name=payer,proto3" json:"payer,omitempty"`
+	Patient       *MaskedPerson          `protobuf:"bytes,11,opt,name=patient,proto3" json:"patient,omitempty"`
+	Asked         int64                  `protobuf:"varint,12,opt,name=asked,proto3" json:"asked,omitempty"`
+	Amount        int64                  `protobuf:"varint,13,opt,name=amount,proto3" json:"amount,omitempty"`
+	Captured      int64                  `protobuf:"varint,14,opt,name=captured,proto3" json:"captured,omitempty"`
+	Refunded      int64                  `protobuf:"varint,15,opt,name=refunded,proto3" json:"refunded,omitempty"`
+	Code          string                 `protobuf:"bytes,16,opt,name=code,proto3" json:"code,omitempty"`
+	Refund        *RefundFacts           `protobuf:"bytes,17,opt,name=refund,proto3" json:"refund,omitempty"`      // one that is open
+	Stranger      bool                   `protobuf:"varint,18,opt,name=stranger,proto3" json:"stranger,omitempty"` // the word is the number of neither payer nor patient
+	Changes       []*TraceEvent          `protobuf:"bytes,19,rep,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldFacts) Reset() {
+	*x = HoldFacts{}
+	mi := &file_wire_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldFacts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldFacts) ProtoMessage() {}
+
+func (x *HoldFacts) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldFacts.ProtoReflect.Descriptor instead.
+func (*HoldFacts) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *HoldFacts) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetPaymentId() string {
+	if x != nil {
+		return x.PaymentId
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetChanged() int64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetDecideBy() int64 {
+	if x != nil {
+		return x.DecideBy
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetInstitution() string {
+	if x != nil {
+		return x.Institution
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetVisitId() string {
+	if x != nil {
+		return x.VisitId
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetPayer() *MaskedPerson {
+	if x != nil {
+		return x.Payer
+	}
+	return nil
+}
+
+func (x *HoldFacts) GetPatient() *MaskedPerson {
+	if x != nil {
+		return x.Patient
+	}
+	return nil
+}
+
+func (x *HoldFacts) GetAsked() int64 {
+	if x != nil {
+		return x.Asked
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetCaptured() int64 {
+	if x != nil {
+		return x.Captured
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetRefunded() int64 {
+	if x != nil {
+		return x.Refunded
+	}
+	return 0
+}
+
+func (x *HoldFacts) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *HoldFacts) GetRefund() *RefundFacts {
+	if x != nil {
+		return x.Refund
+	}
+	return nil
+}
+
+func (x *HoldFacts) GetStranger() bool {
+	if x != nil {
+		return x.Stranger
+	}
+	return false
+}
+
+func (x *HoldFacts) GetChanges() []*TraceEvent {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+type RefundFacts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"` // the home at which it waits or failed
+	Failed        bool                   `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`
+	Code          string                 `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"`
+	Created       int64                  `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RefundFacts) Reset() {
+	*x = RefundFacts{}
+	mi := &file_wire_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RefundFacts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RefundFacts) ProtoMessage() {}
+
+func (x *RefundFacts) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RefundFacts.ProtoReflect.Descriptor instead.
+func (*RefundFacts) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *RefundFacts) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RefundFacts) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *RefundFacts) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
+func (x *RefundFacts) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *RefundFacts) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
 var File_wire_proto protoreflect.FileDescriptor
 
 const file_wire_proto_rawDesc = "" +
@@ -3424,13 +4092,15 @@ const file_wire_proto_rawDesc = "" +
 	"\x06amount\x18\n" +
 	" \x01(\x03R\x06amount\x12\x16\n" +
 	"\x06status\x18\v \x01(\tR\x06status\x12\x10\n" +
-	"\x03key\x18\f \x01(\tR\x03key\")\n" +
+	"\x03key\x18\f \x01(\tR\x03key\"Y\n" +
 	"\bTraceAsk\x12\x1d\n" +
 	"\n" +
-	"payment_id\x18\x01 \x01(\tR\tpaymentId\"U\n" +
+	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12.\n" +
+	"\x06search\x18\x02 \x01(\v2\x16.gongji.wire.v1.SearchR\x06search\"\x82\x01\n" +
 	"\vTraceAnswer\x122\n" +
 	"\x06events\x18\x01 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\x06events\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xda\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12+\n" +
+	"\x05found\x18\x03 \x01(\v2\x15.gongji.wire.v1.FoundR\x05found\"\xda\x01\n" +
 	"\n" +
 	"TraceEvent\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x12\n" +
@@ -3468,7 +4138,72 @@ const file_wire_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\x03R\x06amountB%Z#gongji/gateway/internal/wire/wirepbb\x06proto3"
+	"\x06amount\x18\x04 \x01(\x03R\x06amount\"\x84\x01\n" +
+	"\x06Search\x12\x12\n" +
+	"\x04word\x18\x01 \x01(\tR\x04word\x12 \n" +
+	"\vinstitution\x18\x02 \x01(\tR\vinstitution\x12\x10\n" +
+	"\x03day\x18\x03 \x01(\tR\x03day\x12\x16\n" +
+	"\x06amount\x18\x04 \x01(\x03R\x06amount\x12\x1a\n" +
+	"\bpayments\x18\x05 \x03(\tR\bpayments\"\xbe\x01\n" +
+	"\x05Found\x128\n" +
+	"\bpayments\x18\x01 \x03(\v2\x1c.gongji.wire.v1.PaymentFactsR\bpayments\x12/\n" +
+	"\x05holds\x18\x02 \x03(\v2\x19.gongji.wire.v1.HoldFactsR\x05holds\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x04 \x01(\bR\n" +
+	"incomplete\x12\x16\n" +
+	"\x06silent\x18\x05 \x03(\tR\x06silent\"R\n" +
+	"\fMaskedPerson\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\"\xad\x04\n" +
+	"\fPaymentFacts\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06status\x18\x02 \x01(\tR\x06status\x12\x18\n" +
+	"\acreated\x18\x03 \x01(\x03R\acreated\x12\x18\n" +
+	"\achanged\x18\x04 \x01(\x03R\achanged\x12\x1b\n" +
+	"\tdecide_by\x18\x05 \x01(\x03R\bdecideBy\x12 \n" +
+	"\vinstitution\x18\x06 \x01(\tR\vinstitution\x12\x17\n" +
+	"\abill_id\x18\a \x01(\tR\x06billId\x12\x19\n" +
+	"\bvisit_id\x18\b \x01(\tR\avisitId\x126\n" +
+	"\apatient\x18\t \x01(\v2\x1c.gongji.wire.v1.MaskedPersonR\apatient\x12\x16\n" +
+	"\x06amount\x18\n" +
+	" \x01(\x03R\x06amount\x12\x1c\n" +
+	"\tshortfall\x18\v \x01(\x03R\tshortfall\x12-\n" +
+	"\x04legs\x18\f \x03(\v2\x19.gongji.wire.v1.HoldFactsR\x04legs\x123\n" +
+	"\x06refund\x18\r \x01(\v2\x1b.gongji.wire.v1.RefundFactsR\x06refund\x12\x1a\n" +
+	"\bplatform\x18\x0e \x01(\tR\bplatform\x12\x16\n" +
+	"\x06notice\x18\x0f \x01(\tR\x06notice\x12\x12\n" +
+	"\x04code\x18\x10 \x01(\tR\x04code\x124\n" +
+	"\achanges\x18\x11 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\achanges\"\xe3\x04\n" +
+	"\tHoldFacts\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
+	"\n" +
+	"payment_id\x18\x02 \x01(\tR\tpaymentId\x12\x16\n" +
+	"\x06region\x18\x03 \x01(\tR\x06region\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x18\n" +
+	"\acreated\x18\x05 \x01(\x03R\acreated\x12\x18\n" +
+	"\achanged\x18\x06 \x01(\x03R\achanged\x12\x1b\n" +
+	"\tdecide_by\x18\a \x01(\x03R\bdecideBy\x12 \n" +
+	"\vinstitution\x18\b \x01(\tR\vinstitution\x12\x19\n" +
+	"\bvisit_id\x18\t \x01(\tR\avisitId\x122\n" +
+	"\x05payer\x18\n" +
+	" \x01(\v2\x1c.gongji.wire.v1.MaskedPersonR\x05payer\x126\n" +
+	"\apatient\x18\v \x01(\v2\x1c.gongji.wire.v1.MaskedPersonR\apatient\x12\x14\n" +
+	"\x05asked\x18\f \x01(\x03R\x05asked\x12\x16\n" +
+	"\x06amount\x18\r \x01(\x03R\x06amount\x12\x1a\n" +
+	"\bcaptured\x18\x0e \x01(\x03R\bcaptured\x12\x1a\n" +
+	"\brefunded\x18\x0f \x01(\x03R\brefunded\x12\x12\n" +
+	"\x04code\x18\x10 \x01(\tR\x04code\x123\n" +
+	"\x06refund\x18\x11 \x01(\v2\x1b.gongji.wire.v1.RefundFactsR\x06refund\x12\x1a\n" +
+	"\bstranger\x18\x12 \x01(\bR\bstranger\x124\n" +
+	"\achanges\x18\x13 \x03(\v2\x1a.gongji.wire.v1.TraceEventR\achanges\"{\n" +
+	"\vRefundFacts\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +
+	"\x06failed\x18\x03 \x01(\bR\x06failed\x12\x12\n" +
+	"\x04code\x18\x04 \x01(\tR\x04code\x12\x18\n" +
+	"\acreated\x18\x05 \x01(\x03R\acreatedB%Z#gongji/gateway/internal/wire/wirepbb\x06proto3"
 
 var (
 	file_wire_proto_rawDescOnce sync.Once
@@ -3482,7 +4217,7 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_wire_proto_goTypes = []any{
 	(*Body)(nil),              // 0: gongji.wire.v1.Body
 	(*HoldRequest)(nil),       // 1: gongji.wire.v1.HoldRequest
@@ -3521,6 +4256,12 @@ var file_wire_proto_goTypes = []any{
 	(*LinkAsk)(nil),           // 34: gongji.wire.v1.LinkAsk
 	(*LinkTell)(nil),          // 35: gongji.wire.v1.LinkTell
 	(*LinkThing)(nil),         // 36: gongji.wire.v1.LinkThing
+	(*Search)(nil),            // 37: gongji.wire.v1.Search
+	(*Found)(nil),             // 38: gongji.wire.v1.Found
+	(*MaskedPerson)(nil),      // 39: gongji.wire.v1.MaskedPerson
+	(*PaymentFacts)(nil),      // 40: gongji.wire.v1.PaymentFacts
+	(*HoldFacts)(nil),         // 41: gongji.wire.v1.HoldFacts
+	(*RefundFacts)(nil),       // 42: gongji.wire.v1.RefundFacts
 }
 var file_wire_proto_depIdxs = []int32{
 	1,  // 0: gongji.wire.v1.Body.hold_request:type_name -> gongji.wire.v1.HoldRequest
@@ -3556,16 +4297,28 @@ var file_wire_proto_depIdxs = []int32{
 	13, // 30: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
 	14, // 31: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
 	29, // 32: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
-	32, // 33: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
-	33, // 34: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	36, // 35: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
-	33, // 36: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	36, // 37: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	38, // [38:38] is the sub-list for method output_type
-	38, // [38:38] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	37, // 33: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
+	32, // 34: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
+	38, // 35: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
+	33, // 36: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	36, // 37: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
+	33, // 38: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	36, // 39: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
+	40, // 40: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	41, // 41: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	39, // 42: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	41, // 43: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	42, // 44: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	32, // 45: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	39, // 46: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	39, // 47: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	42, // 48: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	32, // 49: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -3611,7 +4364,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

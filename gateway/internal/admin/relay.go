@@ -1,0 +1,62 @@
+package admin
+
+// This file carries to the leader what only it can answer, since it alone hears the other regions. The node that was
+// called has checked the operator, and audits the call.
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"time"
+
+	"gongji/gateway/client/admin"
+)
+
+const (
+	// relayMark begins question and answer. No frame of the platforms' API does, so an older leader just refuses it.
+	relayMark    = "operators:"
+	relayTimeout = 20 * time.Second // three rounds of queries, and the search itself
+)
+
+// relayCall asks for payments, or without a search for the links.
+type relayCall struct {
+	Search *admin.Search `json:"search"`
+}
+
+// askLeader returns the leader's answer, and whether there is one. On the leader itself there is none.
+func askLeader[T any](ctx context.Context, s *Server, call relayCall) (T, bool) {
+	var out T
+	request, err := json.Marshal(call)
+	if lead, _ := s.Log.Leadership(); err != nil || lead.Leader || lead.LeaderID == "" {
+		return out, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
+	defer cancel()
+	answer, err := s.Log.Ask(ctx, append([]byte(relayMark), request...))
+	answer, marked := bytes.CutPrefix(answer, []byte(relayMark))
+	ok := err == nil && marked && json.Unmarshal(answer, &out) == nil
+	return out, ok
+}
+
+// AnswerRelay answers another node's askLeader. It returns nil for any other request.
+func (s *Server) AnswerRelay(ctx context.Context, request []byte) []byte {
+	request, marked := bytes.CutPrefix(request, []byte(relayMark))
+	if !marked {
+		return nil
+	}
+	var call relayCall
+	var answer any
+	err := json.Unmarshal(request, &call)
+	switch {
+	case err != nil:
+	case call.Search != nil:
+		answer, err = s.findPayments(ctx, *call.Search)
+	default:
+		answer, err = s.describeLinks()
+	}
+	data, failed := json.Marshal(answer)
+	if err != nil || failed != nil {
+		data = nil // the other node answers from its own state
+	}
+	return append([]byte(relayMark), data...)
+}
