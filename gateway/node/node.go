@@ -264,8 +264,13 @@ func (n *Node) openLog() error {
 	cfg := raftlog.Config{
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.ledger, NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
-		Handler: func(ctx context.Context, request []byte) []byte { return n.api.LogHandler()(ctx, request) },
-		FS:      n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
+		Handler: func(ctx context.Context, request []byte) []byte {
+			if answer := n.admin.AnswerRelay(ctx, request); answer != nil {
+				return answer
+			}
+			return n.api.LogHandler()(ctx, request)
+		},
+		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 	}

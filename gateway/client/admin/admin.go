@@ -83,6 +83,8 @@ type Act struct {
 	Decided     *time.Time `json:"decided,omitempty"`
 	Status      int        `json:"status,omitempty"` // of the call, as in HTTP
 	Result      string     `json:"result,omitempty"` // the beginning of the call's answer
+	Reason      string     `json:"reason,omitempty"` // of the first person
+	Words       Words      `json:"words"`            // who wants what, and why
 }
 
 // Acts are those that wait, then those that are over.

@@ -20,6 +20,8 @@ type Status struct {
 	Backup    *Backup          `json:"backup,omitempty"` // nil if this node knows of none
 	Members   []Member         `json:"members"`
 	Version   string           `json:"version"` // of the node's program
+
+	Paused bool `json:"paused,omitempty"` // operators have paused the whole region
 }
 
 // Directory is the federation's directory in force.
@@ -47,6 +49,8 @@ type Digests struct {
 // Links are the links with the other regions.
 type Links struct {
 	Links []Link `json:"links"`
+	// FromLeader: only the leader hears other regions, so without it Reachable and Heard say nothing.
+	FromLeader bool `json:"from_leader"`
 }
 
 // Link is what this region knows of its link with one other.
@@ -66,6 +70,8 @@ type Link struct {
 	// Stopped is why no new holds are agreed with the peer; empty while they are.
 	Stopped  string        `json:"stopped"`
 	Recovery *LinkRecovery `json:"reunion,omitempty"`
+	Closed   bool          `json:"closed,omitempty"` // for new payments: by directory, rules or a pause
+	Paused   bool          `json:"paused,omitempty"` // by this region's operators
 }
 
 // LinkRecovery is how far a link is that has begun anew after a restore.

@@ -93,6 +93,7 @@ func (s *Server) storeAct(ctx context.Context, needs duty, c *change, call opera
 		},
 		Change: *changeRecord(c, who),
 	}
+	p.Change.Line.Attrs = reasonOfChange(ctx, c)
 	if err := checkOutcome(s.proposeCommand(ctx, p)); err != nil {
 		return nil, err
 	}
@@ -162,7 +163,7 @@ func (s *Server) actOf(v ledger.View, who caller, a *office.ActRecord, most int)
 		ID: a.ID, State: string(a.State), Method: a.Act.Method, Target: a.Act.Target, ContentType: a.Act.ContentType,
 		Body: string(bytes.ToValidUTF8(a.Act.Body[:min(len(a.Act.Body), most)], []byte("?"))), BodyBytes: len(a.Act.Body),
 		Digest: hex.EncodeToString(a.Digest[:]), Needs: string(a.Needs), By: a.By, Second: a.Second, Proposed: a.Proposed,
-		Status: status, Result: result,
+		Status: status, Result: result, Reason: reasonOfAct(a), Words: describeAct(v, a),
 	}
 	if a.State == office.ActPending {
 		out.Expires = &a.Due

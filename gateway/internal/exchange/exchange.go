@@ -80,6 +80,8 @@ type Exchange struct {
 
 // term is the work of one leadership, and what it has to remember.
 type term struct {
+	searching sync.Mutex // held while a day is searched for a peer
+
 	s           *Exchange
 	work        *errgroup.Group // owns every goroutine of the term
 	began       time.Time

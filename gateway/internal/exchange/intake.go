@@ -180,7 +180,9 @@ func (t *term) mayAsk(now time.Time, peer federation.Region, b *wirepb.Body) boo
 	case *wirepb.Body_CheckPerson, *wirepb.Body_StatementAsk:
 		return t.s.Ledger.InForce().PairListed(now, peer)
 	}
-	return t.s.Ledger.InForce().PairOpen(now, peer)
+	in := t.s.Ledger.InForce()
+	in.Pauses = nil // the peer cannot know of a pause, so it gets an answer that says so
+	return in.PairOpen(now, peer)
 }
 
 // prepareInbound prepares a numbered message for the log: it replaces clear persons by tokens and sealed identities,

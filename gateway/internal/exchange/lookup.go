@@ -101,6 +101,10 @@ func (t *term) lookUp(
 	ticket := &wirepb.Ticket{
 		PaymentId: q.GetPaymentId(), VisitRegion: string(from), Amount: q.GetAmount(), Expires: q.GetExpires(),
 	}
+	if t.s.Ledger.InForce().IsPaused(from) {
+		ticket.Code = string(policy.CodeRegionPairClosed)
+		return ticket, nil
+	}
 	if who.Region != string(t.s.Self) {
 		ticket.Code = string(policy.CodeIdentityMismatch)
 		return ticket, nil

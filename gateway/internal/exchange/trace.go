@@ -226,6 +226,9 @@ func (x *traceBuilder) addSent(s *ledger.MessageEvidence) error {
 
 // peerTrace answers a peer's query for a trace.
 func (t *term) peerTrace(ctx context.Context, from federation.Region, q *wirepb.TraceAsk) (*wirepb.TraceAnswer, error) {
+	if q.GetSearch() != nil {
+		return t.answerSearch(ctx, string(from), q.GetSearch())
+	}
 	out := &wirepb.TraceAnswer{}
 	err := t.s.readState(ctx, func(v ledger.View) error {
 		source, failed := t.s.OpenEvidence(v, q.GetPaymentId())

@@ -84,6 +84,11 @@ var commands = state.Registry[*tx]{
 
 	state.On(110, (*tx).OrderMembers),
 	state.On(111, (*tx).EndMembers),
+
+	state.On(130, (*tx).pauseRegion),
+	state.On(131, (*tx).reopenRegion),
+	state.On(132, (*tx).askAgain),
+	state.On(133, (*tx).retryRefund),
 }
 
 // EncodeCommand writes a command as it stands in the log.
