@@ -2,10 +2,14 @@ package raftlog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -27,7 +31,7 @@ func (a *hclogAdapter) newLogger(name string) hclog.Logger {
 // Accept takes one line.
 func (a *hclogAdapter) Accept(name string, level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
-	if level >= hclog.Warn {
+	if level >= hclog.Warn && !slices.ContainsFunc(args, isOwnClose) {
 		to = slog.LevelWarn
 	}
 	if !a.logger.Enabled(context.Background(), to) {
@@ -36,9 +40,20 @@ func (a *hclogAdapter) Accept(name string, level hclog.Level, msg string, args .
 	attrs := []slog.Attr{slog.String("part", name), slog.String("event", msg)}
 	snakeCase := strings.NewReplacer("-", "_", " ", "_")
 	for i := 0; i+1 < len(args); i += 2 {
-		attrs = append(attrs, slog.String(snakeCase.Replace(fmt.Sprint(args[i])), renderValue(args[i+1])))
+		key := snakeCase.Replace(fmt.Sprint(args[i]))
+		if d, ok := args[i+1].(time.Duration); ok {
+			attrs = append(attrs, slog.Float64(key+"_seconds", d.Seconds()))
+		} else {
+			attrs = append(attrs, slog.String(key, renderValue(args[i+1])))
+		}
 	}
 	a.logger.LogAttrs(context.Background(), to, "raft library", attrs...)
+}
+
+// isOwnClose reports whether a value is the error of a connection that this node has closed, as it does at each stop.
+func isOwnClose(v any) bool {
+	err, ok := v.(error)
+	return ok && errors.Is(err, net.ErrClosed)
 }
 
 // renderValue renders hclog's values, some of which are a format with arguments.

@@ -116,13 +116,15 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	}
 	verdict, offset := compareClocks(n.askOthers(ctx, p), p.voterCount())
 	if verdict == clockOff {
-		n.cfg.Logger.Error("refusing to lead: clock does not agree with a majority's", slog.Duration("offset", offset))
+		n.cfg.Logger.Error("refusing to lead: clock does not agree with a majority's",
+			slog.Float64("offset_seconds", offset.Seconds()))
 		n.setRefusal(refusedClockOff, true)
 		return
 	}
 	if verdict == clockUnknown {
 		return
 	}
+	term := p.raft.CurrentTerm()
 	barrier := p.raft.Apply(encodePack(0, nil), n.cfg.Tuning.RPCTimeout)
 	if err := barrier.Error(); err != nil {
 		n.cfg.Logger.Debug("leadership was lost before this node served", slog.Any("error", err))
@@ -137,7 +139,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 		return
 	}
 	p.batcher.acceptCommands(p.store.currentMark().stamp)
-	n.leads = true
+	n.leads, n.leadTerm = true, term
 	n.metrics.leader.Set(1)
 	n.publishLeadershipLocked()
 	n.cfg.Logger.Info("leading", slog.Uint64("term", n.leadership.Term))
@@ -161,6 +163,7 @@ func (n *Node) publishLeadershipLocked() {
 		_, id := n.parts.raft.LeaderWithID()
 		now.LeaderID = string(id)
 		now.Term = n.parts.raft.CurrentTerm()
+		now.Leader = n.leads && now.Term == n.leadTerm // raft takes on another's term before it tells of the loss
 	}
 	if now == n.leadership {
 		return

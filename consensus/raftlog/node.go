@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,6 +28,7 @@ type Node struct {
 	disk     *roomFS    // cfg.FS
 	fatal    chan error // buffered 1: the reason for which Run ends
 	askSlots chan struct{}
+	leaving  atomic.Bool
 
 	mu                sync.Mutex
 	started           bool
@@ -35,6 +37,7 @@ type Node struct {
 	elected           bool       // raft has elected this node
 	electionCount     uint64     // counts raft's notices of won and lost elections
 	leads             bool       // elected, and ready to serve as leader: see lead.go
+	leadTerm          uint64     // in which it began to serve
 	refused           map[string]bool
 	leadership        consensus.Leadership
 	leadershipChanged chan struct{}

@@ -16,7 +16,7 @@ type peerStatus struct {
 	applied   uint64
 	leads     bool // it leads and serves
 	votes     bool // it votes: it is not one that lost its disk and has to catch up
-	unfit     bool // to take over: its disk is full, or it refuses to lead
+	unfit     bool // to take over: its disk is full, it refuses to lead, or it is leaving
 	digests   []digestAt
 
 	// Known only to the member that asked, not on the wire.

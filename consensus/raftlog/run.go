@@ -66,7 +66,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return nil
 	}
 	if err != nil {
-		n.cfg.Logger.Error("node stopped", slog.String("node", n.cfg.NodeID), slog.Any("error", err))
+		n.cfg.Logger.Error("node stopped", slog.Any("error", err))
 	}
 	return err
 }

@@ -31,7 +31,7 @@ const (
 func (n *Node) peerStatus() peerStatus {
 	n.mu.Lock()
 	p, leads, s := n.parts, n.leads, n.bootStatus
-	s.unfit = n.room.Full || n.refusalLocked() != ""
+	s.unfit = n.room.Full || n.refusalLocked() != "" || n.leaving.Load()
 	n.mu.Unlock()
 	s.clock, s.leads = n.cfg.Clock().UnixMicro(), leads
 	if p == nil {
@@ -175,7 +175,7 @@ func (n *Node) watchLag(p *nodeParts, others []peerStatus, behind map[string]fol
 		n.metrics.stuck.WithLabelValues(o.id).Set(gaugeOf(at.looks >= stuckLooks))
 		if at.looks == stuckLooks {
 			n.cfg.Logger.Error("a follower is far behind and receives no entries, though it answers calls",
-				slog.String("peer", o.id), slog.Uint64("lag", lag[o.id]))
+				slog.String("peer", o.id), slog.Uint64("lag_entries", lag[o.id]))
 		}
 	}
 	n.mu.Lock()
