@@ -100,7 +100,7 @@ type auth struct {
 func newAuth(d Deps) *auth {
 	return &auth{
 		region: d.Region, unsigned: d.UnsignedAllowed, hash: d.Hasher, clock: d.Clock, keys: d.Keys, random: d.Attempt,
-		keyStates: map[string]*keyState{},
+		keyStates: map[string]*keyState{}, term: term{fetch: d.FetchReads},
 	}
 }
 
@@ -173,7 +173,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	if !c.key.allowsPeer(at) {
 		return wrong(policy.CodeUnauthenticated, "certificate")
 	}
-	if !op.Write && c.at.Before(a.term.startTime()) {
+	if !op.Write && !a.term.knowsReadsOf(c.at) {
 		return wrong(policy.CodeStaleRequest, "before_term") // the leader before had its nonce in memory only
 	}
 	signed := office.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.random(), Request: c.request}
@@ -183,6 +183,8 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 		return wrong(code, reason)
 	}
 	switch {
+	case !op.Write && !a.term.recordRead(signed.Nonce, c.at):
+		return wrong(policy.CodeStaleRequest, "replay")
 	case c.key.Region != a.region:
 		return wrong(policy.CodeRegionMismatch, "region")
 	case !mayAsk(c.key.Roles, op):

@@ -82,7 +82,13 @@ func (s *Server) readBillPage(ctx context.Context, w http.ResponseWriter, q ledg
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // fails only without a connection
 	ctx, cancel := context.WithTimeout(ctx, readTimeLimit)
 	defer cancel()
-	return s.service.BillOfDay(ctx, q, billPage)
+	var page DayPage[BillRow]
+	var err error
+	s.holdBack(ctx, func() hindrance {
+		page, err = s.service.BillOfDay(ctx, q, billPage)
+		return findHindrance(err)
+	})
+	return page, err
 }
 
 // billWords are the headings of a bill, and the words of its first column.

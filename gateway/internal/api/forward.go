@@ -29,6 +29,7 @@ const (
 	flagReplay     = 1
 	flagRetryAfter = 2
 	flagSigned     = 4 // key, time and signature stand behind the body
+	flagChange     = 128 // hindranceChange; older nodes ignore it
 )
 
 // Bounds of the texts in a frame.
@@ -54,7 +55,9 @@ func (s *Server) forwardToLeader(ctx context.Context, op *operation, r *http.Req
 	}
 	data, err := s.log.Ask(ctx, frame)
 	if err != nil {
-		return s.refusalAnswerFor(ctx, op, apiError(err, op.Write))
+		refused := s.refusalAnswerFor(ctx, op, apiError(err, op.Write))
+		refused.hindrance = findHindrance(err)
+		return refused
 	}
 	a, err := decodeAnswer(data)
 	if err != nil {
@@ -67,7 +70,7 @@ func (s *Server) forwardToLeader(ctx context.Context, op *operation, r *http.Req
 func (s *Server) LogHandler() consensus.Handler { return s.answerForwarded }
 
 // answerForwarded answers a forwarded request on the leader. It never forwards it again: a node that has lost the
-// leadership answers no_leader, and the caller repeats the request.
+// leadership answers no_leader, and the node that forwards holds the request back.
 func (s *Server) answerForwarded(ctx context.Context, request []byte) []byte {
 	r, body, err := decodeRequest(ctx, request)
 	if err != nil {
@@ -78,15 +81,12 @@ func (s *Server) answerForwarded(ctx context.Context, request []byte) []byte {
 	if !ok {
 		return encodeAnswer(s.unknownPath())
 	}
-	if l, _ := s.log.Leadership(); !l.Leader {
-		return encodeAnswer(s.refusalAnswer(&Error{Code: policy.CodeNoLeader}))
-	}
 	release, ok := s.takeSlot()
 	if !ok {
 		return encodeAnswer(s.refusalAnswerFor(ctx, op, &Error{Code: policy.CodeRateLimited}))
 	}
 	defer release()
-	return encodeAnswer(s.performOperation(ctx, op, r, body))
+	return encodeAnswer(s.performIfServing(ctx, op, r, body))
 }
 
 func appendText[T string | []byte](dst []byte, s T) []byte {
@@ -191,6 +191,9 @@ func encodeAnswer(a answer) []byte {
 	if a.signature.Value != "" {
 		flags |= flagSigned
 	}
+	if a.hindrance == hindranceChange {
+		flags |= flagChange
+	}
 	dst = append(dst, flags)
 	dst = appendText(dst, string(a.code))
 	dst = appendText(dst, a.contentType)
@@ -229,8 +232,12 @@ func decodeAnswer(data []byte) (answer, error) {
 	if err != nil || len(data) != 0 {
 		return answer{}, errFrame
 	}
-	return answer{
+	a := answer{
 		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
 		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
-	}, nil
+	}
+	if flags&flagChange != 0 {
+		a.hindrance = hindranceChange
+	}
+	return a, nil
 }

@@ -31,7 +31,7 @@ func noncesOf(rate int) int {
 type nonceID = [16]byte
 
 // nonces has the nonces of one key while they count, in the memory of the leader. After a change of leaders the log
-// still has those of writes, and reads signed before the new term are refused.
+// still has those of writes, and term.go sees to those of reads.
 type nonces struct {
 	mu    sync.Mutex
 	limit int

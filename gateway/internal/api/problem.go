@@ -96,6 +96,7 @@ type answer struct {
 	contentType string
 	body        []byte
 	signature   notice.Signature // of a list of notices
+	hindrance   hindrance
 }
 
 // document makes an answer with a value in JSON.

@@ -43,6 +43,12 @@ type Deps struct {
 	National *NationalKeys
 	// ConcurrentMax bounds the requests that are worked on at a time, 0 for ConcurrentStandard. More are rate_limited.
 	ConcurrentMax int
+	// HoldBack is how long a request waits for a leader; 0: it is refused at once.
+	HoldBack time.Duration
+	// Serves reports whether Service can work, on a node that leads; nil: it always can.
+	Serves func() bool
+	// FetchReads returns HandOnReads of the node that led a term, or nothing, in a bounded time; nil: nobody is asked.
+	FetchReads func(term uint64) []byte
 }
 
 // ConcurrentStandard is far above what keeps a group busy (a thousand requests that wait for their entry), and
@@ -71,6 +77,10 @@ type Server struct {
 	byID       map[string]*operation
 
 	nationalKeys *NationalKeys
+
+	gate     gate
+	patience time.Duration // Deps.HoldBack
+	serves   func() bool
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -99,7 +109,7 @@ func New(d Deps) (*Server, error) {
 		clock:  d.Clock,
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
-		nationalKeys: d.National, bills: make(chan struct{}, billsMax),
+		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
 	}
 	f.addRoutes(d.Gatherer)
 	l, _ := d.Log.Leadership()
@@ -156,6 +166,7 @@ func (s *Server) leaderAddress() string {
 // serveOperation answers one operation, on this node or at the leader.
 func (s *Server) serveOperation(r *http.Request, op *operation) answer {
 	started := s.clock()
+	s.gate.lastCall.Store(started.UnixMicro())
 	release, ok := s.takeSlot()
 	if !ok {
 		a := s.refusalAnswerFor(r.Context(), op, &Error{Code: policy.CodeRateLimited})
@@ -191,10 +202,16 @@ func (s *Server) performOrForward(ctx context.Context, r *http.Request, op *oper
 	if e != nil {
 		return s.refusalAnswerFor(ctx, op, e)
 	}
-	if l, _ := s.log.Leadership(); l.Leader {
-		return s.performOperation(ctx, op, r, body)
-	}
-	return s.forwardToLeader(ctx, op, r, body)
+	var a answer
+	s.holdBack(ctx, func() hindrance {
+		if l, _ := s.log.Leadership(); l.Leader {
+			a = s.performIfServing(ctx, op, r, body)
+		} else {
+			a = s.forwardToLeader(ctx, op, r, body)
+		}
+		return a.hindrance
+	})
+	return a
 }
 
 // readBody reads at most what the form allows and a byte: what is larger is refused, not read.

@@ -38,7 +38,9 @@ func (s *Server) addNodeRoutes(gatherer prometheus.Gatherer) {
 	s.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		s.sendAnswer(w, answer{status: http.StatusOK, contentType: documentType, body: []byte("{\"status\":\"ok\"}\n")})
 	})
-	s.mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { s.sendAnswer(w, s.answerReady()) })
+	s.mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		s.sendAnswer(w, s.answerReady(r.Context()))
+	})
 	s.mux.HandleFunc("GET /openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		s.sendAnswer(w, answer{status: http.StatusOK, contentType: documentType, body: openAPI})
 	})
@@ -52,8 +54,8 @@ func (s *Server) addNodeRoutes(gatherer prometheus.Gatherer) {
 	})
 }
 
-func (s *Server) answerReady() answer {
-	reasons, warnings := s.service.Ready()
+func (s *Server) answerReady(ctx context.Context) answer {
+	reasons, warnings := s.checkReady(ctx)
 	status := http.StatusOK
 	if len(reasons) > 0 {
 		status = http.StatusServiceUnavailable

@@ -1,0 +1,65 @@
+package command
+
+// This file has gateway leadership and gateway drain, which take work off the node at --admin.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"gongji/gateway/client/admin"
+)
+
+type leadershipCommands struct {
+	HandOver handOver `cmd:"" help:"The leader at --admin lets its requests end, and another node takes over."`
+}
+
+type nodeAct struct {
+	remote
+
+	Reason string `required:"" placeholder:"TEXT" help:"Why; it stands in the audit log."`
+	Output string `enum:"table,json" default:"table" help:"table or json."`
+}
+
+type handOver struct {
+	nodeAct
+
+	To string `placeholder:"ID" help:"The member that is to lead; else the fittest."`
+}
+
+// Run hands leadership over.
+func (h *handOver) Run(ctx context.Context, p *Program) error {
+	return h.changeRole(ctx, p, http.MethodPost, "/admin/v1/leadership/hand-over", admin.HandOver{To: h.To})
+}
+
+type drain struct {
+	nodeAct
+
+	Undo bool `help:"Put the node back into service."`
+}
+
+// Run drains the node, or puts it back.
+func (d *drain) Run(ctx context.Context, p *Program) error {
+	method := http.MethodPost
+	if d.Undo {
+		method = http.MethodDelete
+	}
+	return d.changeRole(ctx, p, method, "/admin/v1/drain", nil)
+}
+
+func (a *nodeAct) changeRole(ctx context.Context, p *Program, method, path string, body any) error {
+	ctx = context.WithValue(ctx, reasonKey{}, a.Reason)
+	role, err := fetchAnswer[admin.NodeRole](ctx, p, a.remote, method, path, body)
+	if err != nil {
+		return err
+	}
+	if a.Output == "json" {
+		return json.NewEncoder(p.Stdout).Encode(role)
+	}
+	state := "not drained / 未排空"
+	if role.Draining {
+		state = "drained, /readyz answers 503 / 已排空"
+	}
+	return p.print("%s: %s\nleader / 主节点: %s\n", role.Node, state, cmp.Or(role.Leader, "-"))
+}
