@@ -138,6 +138,7 @@ timing:                     # time limits of this node; those of holds and payme
   heartbeat: 1s             # to each peer region, when nothing else flows
   unreachable_after: 5s     # a region not heard of for so long is unreachable
   query_timeout: 3s         # a look-up at the beneficiary's home
+  drain: 5s                 # after SIGTERM the node serves on while requests come, at most so long
   shutdown: 5s              # requests under way may end
 operators:                  # who may ask the operators' listener; docs/operations/operators.md says how they come in
   none: false               # true asks nobody who he is: testnets, on loopback only

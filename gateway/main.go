@@ -56,5 +56,5 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return n.Run(ctx)
+	return n.RunGracefully(ctx)
 }

@@ -89,6 +89,9 @@ type commandLine struct {
 
 	Members memberCommands `cmd:"" help:"The nodes of a region: list, add, replace, move, remove."`
 
+	Leadership leadershipCommands `cmd:"" help:"Hand leadership to another node; no request is refused."`
+	Drain      drain              `cmd:"" help:"Take a node out of the balancer and of leadership; --undo puts it back."`
+
 	Rotation rotation `cmd:"" help:"Replace a key at rest of a running region, under load."`
 
 	Cert certificates `cmd:"" help:"SM2 certificates: ask, issue, check, revoke."`

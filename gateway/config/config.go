@@ -188,6 +188,7 @@ type Timing struct {
 	UnreachableAfter time.Duration `yaml:"unreachable_after"` // a region not heard of for so long is unreachable
 	QueryTimeout     time.Duration `yaml:"query_timeout"`     // a look-up at the beneficiary's home
 	Shutdown         time.Duration `yaml:"shutdown"`          // requests under way may end
+	Drain            time.Duration `yaml:"drain"`             // a stopping node serves on while requests come
 }
 
 // Sweep is the leader's daily look at the insurance of everybody behind a grant.
@@ -257,6 +258,7 @@ func Default() Config {
 			Heartbeat:        time.Second,
 			UnreachableAfter: 5 * time.Second,
 			QueryTimeout:     3 * time.Second,
+			Drain:            5 * time.Second,
 			Shutdown:         5 * time.Second,
 		},
 		Audit:    Audit{KeepDays: 183},

@@ -231,6 +231,7 @@ func (t Timing) validate(p *problems) {
 	checkRange(p, "timing.heartbeat", t.Heartbeat, 50*time.Millisecond, time.Minute)
 	checkRange(p, "timing.unreachable_after", t.UnreachableAfter, 100*time.Millisecond, 10*time.Minute)
 	checkRange(p, "timing.query_timeout", t.QueryTimeout, 100*time.Millisecond, time.Minute)
+	checkRange(p, "timing.drain", t.Drain, 0, time.Minute)
 	checkRange(p, "timing.shutdown", t.Shutdown, 0, time.Minute)
 	p.check(t.Heartbeat < t.UnreachableAfter, "timing.heartbeat", "is not shorter than unreachable_after")
 }

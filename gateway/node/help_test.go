@@ -106,6 +106,7 @@ type testNode struct {
 	cfg      config.Config
 	deps     node.Deps
 	listener net.Listener
+	graceful bool // it stops as after SIGTERM
 
 	node *node.Node
 	stop func()       // waits
@@ -190,10 +191,13 @@ func (p *testNode) start() {
 		p.f.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
+	done, run := make(chan struct{}), p.node.Run
+	if p.graceful {
+		run = p.node.RunGracefully
+	}
 	go func() {
 		defer close(done)
-		if err := p.node.Run(ctx); err != nil {
+		if err := run(ctx); err != nil {
 			p.f.t.Errorf("node %s: %v", p.cfg.NodeID, err)
 		}
 	}()

@@ -37,6 +37,9 @@ func (n *Node) checkFitness(ctx context.Context) []string {
 
 // answerNode is for the log, which is made before n.members.
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
+	if answer, ok := n.answerHandOver(ctx, request); ok {
+		return answer
+	}
 	return n.members.AnswerNode(ctx, request)
 }
 

@@ -118,6 +118,7 @@ type Node struct {
 	platforms *platforms
 	registry  *prometheus.Registry
 	ready     chan struct{}
+	relief    relief
 }
 
 // New assembles a node from a valid configuration and starts nothing. The crypto engines have passed their self tests
@@ -126,6 +127,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	n := &Node{
 		cfg: cfg, deps: deps.withDefaults(cfg), self: federation.Region(cfg.Region),
 		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
+		relief: relief{turn: make(chan struct{}, 1), busy: map[net.Conn]bool{}},
 	}
 	n.registry.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -334,7 +336,8 @@ func (n *Node) openAPI() error {
 		Region: n.cfg.Region, Service: d, Log: n.log, Hasher: n.sealer.suite, Keys: n.platforms.findKey,
 		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
-		Gatherer: n.registry,
+		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.exchange.IsWorking,
+		FetchReads: n.fetchReads,
 	})
 	return err
 }
@@ -347,6 +350,7 @@ func (n *Node) openAdmin() error {
 		Rotator: n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
+		Relief: n,
 	})
 	return err
 }
@@ -367,7 +371,7 @@ func (n *Node) openPremiums(d *service.Service) error {
 func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	reasons := n.listDiskFaults()
+	reasons := append(n.listDrainReasons(), n.listDiskFaults()...)
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
@@ -427,6 +431,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })
+	g.Go(func() error { return leader.Run(gctx, n.log, n.shedLeadership) })
 	if !n.deps.Silent {
 		g.Go(func() error { return n.serveListeners(gctx) })
 	}

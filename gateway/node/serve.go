@@ -52,9 +52,12 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 	if secured != nil {
 		l = tls.NewListener(l, secured)
 	}
+	if addr != n.cfg.Listen.Admin { // operators and monitoring are answered to the end
+		n.watchDoor(l, s)
+	}
 	g, work := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		if served := s.Serve(l); !errors.Is(served, http.ErrServerClosed) {
+		if served := s.Serve(l); !errors.Is(served, http.ErrServerClosed) && !n.relief.stopping.Load() {
 			return fmt.Errorf("node: serve: %w", served)
 		}
 		return nil

@@ -41,7 +41,7 @@ func (s *Server) RunImport(ctx context.Context) error {
 			wait := importEvery
 			err := errors.Join(s.importPlatforms(ctx), s.importRules(ctx), s.importPeopleFile(ctx), s.importOfficers(ctx))
 			if err != nil && ctx.Err() == nil {
-				s.Logger.LogAttrs(ctx, slog.LevelError, "what the configuration names could not be brought into the log",
+				s.Logger.LogAttrs(ctx, leader.JudgeError(err), "what the configuration names could not be brought into the log",
 					slog.String("error", err.Error()))
 				wait = importRetry
 			}

@@ -60,6 +60,7 @@ type Deps struct {
 	Vault    *vault.Vault
 	Rotator  *rotate.Rotator
 	Members  *members.Keeper
+	Relief   Relief
 	Expiries *trust.Watch
 	Suite    crypto.Suite
 	Keys     crypto.KeyKeeper
@@ -239,7 +240,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}, s.listMemberRoutes()...)
+	}, slices.Concat(s.listMemberRoutes(), s.listRestartRoutes())...)
 }
 
 // plainHandler is the handler for one of package http.

@@ -134,7 +134,7 @@ func newArchivist(d Deps, s series) (*Archivist, error) {
 func (a *Archivist) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := a.Update(ctx); err != nil && ctx.Err() == nil {
-			level := slog.LevelError
+			level := leader.JudgeError(err)
 			if errors.Is(err, consensus.ErrNoLeader) { // so at every start; there are other alarms if it lasts
 				level = slog.LevelDebug
 			}

@@ -162,7 +162,7 @@ func (a *Auditor) RunCheckpoints(ctx context.Context) error {
 		leader.Pause(ctx, 2*gatherFor) // the line stands in the log by then
 		for began := true; ctx.Err() == nil; began = false {
 			if err := a.signCheckpoint(ctx, began); err != nil && ctx.Err() == nil {
-				a.deps.Logger.LogAttrs(ctx, slog.LevelError, "the audit log was not signed", slog.String("error", err.Error()))
+				a.deps.Logger.LogAttrs(ctx, leader.JudgeError(err), "the audit log was not signed", slog.Any("error", err))
 			}
 			leader.Pause(ctx, checkpointEvery/12)
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"gongji/consensus"
 	"gongji/federation"
@@ -19,6 +20,7 @@ type waitList struct {
 	mu      sync.Mutex
 	waiting map[string][]chan struct{}
 	count   int
+	cut     atomic.Bool // see CutWaits
 }
 
 func (w *waitList) wakeWaiters(ids []string) {
@@ -83,7 +85,7 @@ func (s *Exchange) WaitForChange(ctx context.Context, id string, look func() (en
 	defer s.waiters.removeWaiter(id, c)
 	for {
 		enough, err := look()
-		if err != nil || enough || ctx.Err() != nil {
+		if err != nil || enough || ctx.Err() != nil || s.waiters.cut.Load() {
 			return err
 		}
 		if s.term.Load() == nil {
