@@ -60,6 +60,7 @@ type Deps struct {
 	Vault    *vault.Vault
 	Rotator  *rotate.Rotator
 	Members  *members.Keeper
+	Relief   Relief
 	Expiries *trust.Watch
 	Suite    crypto.Suite
 	Keys     crypto.KeyKeeper
@@ -243,7 +244,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}, s.listMemberRoutes(), s.listWorkRoutes())
+	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes())
 }
 
 // plainHandler is the handler for one of package http.
