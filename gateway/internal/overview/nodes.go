@@ -1,0 +1,103 @@
+package overview
+
+// This file judges the nodes of the region.
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+)
+
+const (
+	lagMax      = 512 // entries: about a second of a busy region
+	driftMaxMS  = 100
+	diskDaysMin = 14
+	backupOld   = 25 * time.Hour // a daily backup was left out
+)
+
+func (j *judge) addNodes() {
+	backedUp := false
+	for _, m := range j.Members {
+		n := admin.NodeState{ID: m.ID, Admin: m.Admin, State: j.judgeNode(m), Restart: j.judgeRestart(m), Lag: j.findLag(m)}
+		if r := m.Report; r != nil {
+			n.Facts = &r.Facts
+			backedUp = backedUp || r.Backup != nil && j.Now.Sub(r.Backup.StateAt) < backupOld
+			j.reportMachine(r)
+		}
+		j.out.Nodes = append(j.out.Nodes, n)
+	}
+	if !backedUp {
+		j.report("backup", "", "", time.Time{})
+	}
+}
+
+func (j *judge) reportMachine(r *Report) {
+	if days := r.Facts.DiskDays; r.Signs.DiskLow || days != nil && *days < diskDaysMin {
+		j.report("disk", r.Log.ID, "", time.Time{})
+	}
+	if ms := r.Facts.ClockOffsetMS; max(ms, -ms) > driftMaxMS {
+		j.report("clock", r.Log.ID, strconv.FormatInt(ms, 10)+" ms", time.Time{})
+	}
+}
+
+func (j *judge) findLag(m Member) uint64 {
+	if lag, heard := j.best.Log.Lag[m.ID]; heard || m.Report == nil {
+		return lag
+	}
+	return max(j.best.Log.AppliedIndex, m.Report.Log.AppliedIndex) - m.Report.Log.AppliedIndex
+}
+
+func (j *judge) judgeNode(m Member) admin.Judgement {
+	switch r := m.Report; {
+	case m.Older:
+		return rate(admin.LevelUnknown, "运行旧版本，不报告状态", "Runs an older version, which gives no report")
+	case r == nil:
+		return j.report("node_away", m.ID, "", j.best.Since[sinceAway+m.ID])
+	case r.Log.Refused != "":
+		return j.report("node_not_ready", m.ID, r.Log.Refused, time.Time{})
+	case r.Facts.Draining:
+		return j.report("draining", m.ID, "", time.Time{})
+	case j.out.Leader == "":
+		return rate(admin.LevelWarn, "运行中，等待主节点", "Runs, and waits for a leader")
+	case len(r.NotReady) > 0 && r.Leads:
+		return j.report("leader_not_ready", m.ID, strings.Join(r.NotReady, "; "), time.Time{})
+	case len(r.NotReady) > 0:
+		return j.report("node_not_ready", m.ID, strings.Join(r.NotReady, "; "), time.Time{})
+	case !m.Voter || j.findLag(m) > lagMax:
+		return j.report("node_behind", m.ID, "", time.Time{})
+	case r.Leads:
+		return rate(admin.LevelGood, "主节点", "Leads")
+	}
+	return rate(admin.LevelGood, "从节点", "Follows")
+}
+
+// isFit says whether a node can be counted on. A drained one is about to be stopped.
+func (j *judge) isFit(m Member) bool {
+	r := m.Report
+	_, heard := j.best.Log.Lag[m.ID]
+	if r == nil {
+		return m.Older && (heard || m.ID == j.out.Leader) && j.findLag(m) <= lagMax
+	}
+	return len(r.NotReady) == 0 && r.Log.Refused == "" && !r.Facts.Draining && j.findLag(m) <= lagMax
+}
+
+func (j *judge) judgeRestart(m Member) admin.Judgement {
+	voters, others := 0, 0
+	for _, o := range j.Members {
+		if !o.Voter {
+			continue
+		}
+		if voters++; o.ID != m.ID && j.isFit(o) {
+			others++
+		}
+	}
+	switch {
+	case m.Report == nil && !m.Older:
+		return rate(admin.LevelUnknown, "如已停止，请启动它", "Start it if it does not run")
+	case others > voters/2:
+		return rate(admin.LevelGood, "可以重启：其余节点仍过半数", "Safe to restart: a majority works without it")
+	}
+	return rate(admin.LevelDown, "请勿重启：不能确保其余节点过半数", "Do not restart: no majority is known to work without it")
+}

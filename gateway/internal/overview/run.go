@@ -1,0 +1,82 @@
+package overview
+
+// This file has what a node does while nobody looks.
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/leader"
+)
+
+const (
+	noteEvery  = 5 * time.Second
+	probeEvery = 10 * time.Second // the core system is not tried more often, and only while somebody looks
+)
+
+// Run works until ctx ends.
+func (w *Watch) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { w.probeWhenWanted(ctx) })
+	for started := w.Now(); ctx.Err() == nil; {
+		_, changed := w.Log.Leadership()
+		w.noteSigns()
+		w.keepDiary(ctx, started)
+		select {
+		case <-changed:
+		case <-time.After(noteEvery):
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+func (w *Watch) probeWhenWanted(ctx context.Context) {
+	for ctx.Err() == nil {
+		var core admin.Core
+		select {
+		case <-w.coreWanted:
+			core = w.ProbeCore(ctx)
+		case <-time.After(probeEvery): // an old result must not pass for the present
+		case <-ctx.Done():
+		}
+		w.mu.Lock()
+		w.core = core
+		w.mu.Unlock()
+		if core.State != "" {
+			leader.Pause(ctx, probeEvery)
+		}
+	}
+}
+
+// noteSigns notes what has begun, and forgets what has ended.
+func (w *Watch) noteSigns() {
+	lead, _ := w.Log.Leadership()
+	signs := w.Signs()
+	holds := map[string]bool{
+		sinceNoLeader: lead.LeaderID == "", sinceLeads: lead.Leader, sinceKafka: len(signs.Kafka) > 0,
+		sinceNoRoom: signs.NoRoom,
+	}
+	if lead.Leader {
+		status := w.Log.Status()
+		for _, id := range status.Peers {
+			_, heard := status.Lag[id]
+			holds[sinceAway+id] = !heard && id != status.ID
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	holds[sinceCore] = w.core.State == admin.CoreAway
+	next := map[string]time.Time{} // reports keep the old map
+	for key, on := range holds {
+		if at, known := w.since[key]; on && known {
+			next[key] = at
+		} else if on {
+			next[key] = w.Now()
+		}
+	}
+	w.since = next
+}

@@ -1,0 +1,228 @@
+package overview
+
+// This file has the words for all that can be wrong.
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+)
+
+// report adds a trouble, once, and returns it as a judgement. subject takes the place of {} in its words.
+func (j *judge) report(code, subject, seen string, since time.Time) admin.Judgement {
+	t := troubles[rankTrouble(code)]
+	t.Seen, t.Since = seen, since
+	for _, w := range []*admin.Words{&t.Title, &t.Means, &t.Who} {
+		*w = say(strings.ReplaceAll(w.ZH, "{}", subject), strings.ReplaceAll(w.EN, "{}", subject))
+	}
+	if !slices.ContainsFunc(j.out.Troubles, func(o admin.Trouble) bool { return o.Title == t.Title }) {
+		j.out.Troubles = append(j.out.Troubles, t)
+	}
+	return admin.Judgement{Level: t.Level, Why: t.Title, Since: since}
+}
+
+func rankTrouble(code string) int {
+	return slices.IndexFunc(troubles, func(t admin.Trouble) bool { return t.Code == code })
+}
+
+var owners = map[string]admin.Words{
+	"us":       say("本区值班人员", "This region's operator on call"),
+	"two":      say("本区两名操作员", "Two operators of this region"),
+	"second":   say("同一角色的另一人", "Another person of the same role"),
+	"security": say("安全管理员", "Security officers"),
+	"them":     say("{}的值班人员", "The operators of {}"),
+	"core":     say("核心系统运维方", "Those who run the core system"),
+	"kafka":    say("Kafka 运维方", "Those who run Kafka"),
+	"office":   say("联盟办公室", "The federation's office"),
+}
+
+// troubles stand in the order in which they are to be dealt with: causes before their effects.
+var troubles = []admin.Trouble{
+	{
+		Code: "no_leader", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
+		Title: say("本统筹区没有主节点", "The region has no leader"),
+		Means: say("从 {} 看，无法办理任何支付。已记录的数据不会丢失。", "As {} sees it, nobody can pay. Nothing that was recorded is lost."),
+		Do: say("启动过半数节点。如其他节点仍在运行，请打开其控制台，并检查节点间网络。",
+			"Start a majority of the nodes. If the others run, open their consoles and check the network."),
+		Command: "systemctl status gongji-gateway",
+	},
+	{
+		Code: "directory_expired", Level: admin.LevelDown, Who: owners["office"], Page: "ends", Manual: "directory.md",
+		Title: say("联盟目录已过期", "The directory has expired"),
+		Means: say("不再办理新支付；已开始的照常完成。", "No new payment begins; those under way are finished."),
+		Do:    say("请联盟办公室签发下一版目录。", "Ask the office for the next version."),
+	},
+	{
+		Code: "no_room", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "disks.md",
+		Title: say("所有节点磁盘已满", "The disks of all nodes are full"),
+		Means: say("不再办理新支付；已开始的照常完成。", "No new payment begins; those under way are finished."),
+		Do:    say("腾出空间或扩容，节点会自行恢复。", "Make room; the nodes go on by themselves."),
+	},
+	{
+		Code: "leader_not_ready", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "health.md",
+		Title: say("主节点 {} 未就绪", "The leader {} is not ready"),
+		Means: say("支付可能被拒绝。", "Payments may be refused."),
+		Do: say("排除所示原因；如其他节点正常，可移交主节点。",
+			"Mend the cause that is shown, or hand over leadership to a node that is well."),
+		Command: "gateway status --admin URL",
+	},
+	{
+		Code: "core", Level: admin.LevelDown, Who: owners["core"], Page: "work", Manual: "health.md",
+		Title:   say("核心系统无应答", "The core system does not answer"),
+		Means:   say("本区参保人的账户无法使用；扣款和退款等待中。", "This region's accounts cannot be used; captures and refunds wait."),
+		Do:      say("恢复核心系统或其网络，等待中的业务会自动继续。", "Bring it back, or the way to it. What waits goes on by itself."),
+		Command: "gateway check --config FILE",
+	},
+	{
+		Code: "paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "console.md",
+		Title: say("本统筹区已暂停", "The region is paused"),
+		Means: say("不再办理新支付；已开始的和退款照常完成。", "No new payment begins; those under way and refunds are finished."),
+		Do:    say("原因消除后恢复。", "Reopen it when the reason is gone."),
+	},
+	{
+		Code: "kafka_at_leader", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "../kafka.md",
+		Title: say("主节点 {} 无法正常使用 Kafka", "The leader {} has trouble with Kafka"),
+		Means: say("跨区支付可能失败；另有节点连接正常。", "Payments with other regions may fail. Another node has no such trouble."),
+		Do: say("移交主节点，再检查该机器的网络和 Kafka 账号。",
+			"Hand over leadership, then check that machine's network and Kafka login."),
+		Command: "gateway kafka check --config FILE",
+	},
+	{
+		Code: "kafka", Level: admin.LevelDown, Who: owners["kafka"], Page: "neighbours", Manual: "../kafka.md",
+		Title: say("Kafka 故障", "Kafka is in trouble"),
+		Means: say("跨区支付可能失败或等待；区内支付不受其影响。",
+			"Payments with other regions may fail or wait. Those inside the region do not need it."),
+		Do:      say("在节点上执行以下命令，将结果告知 Kafka 运维方。", "Run this on a node, and tell them what it says."),
+		Command: "gateway kafka check --config FILE",
+	},
+	{
+		Code: "link_stopped", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "backup.md",
+		Title: say("与{}的链路已停止", "The link with {} has stopped"),
+		Means: say("双方记录不一致，通常因一方从备份恢复。不办理新支付。",
+			"The two histories differ, mostly after a restore. No new payment begins."),
+		Do:      say("先向对方了解原因，再重建链路。", "Ask that region what has happened before you let the link begin anew."),
+		Command: "gateway links list --admin URL",
+	},
+	{
+		Code: "all_away", Level: admin.LevelDown, Who: owners["us"], Page: "neighbours", Manual: "../kafka.md",
+		Title: say("所有互通地区均无应答", "No neighbour answers"),
+		Means: say("跨区支付被拒绝。Kafka 可连通，尚不能判断是哪一方的问题。",
+			"Payments with other regions are refused. Kafka answers, so the fault may be on either side."),
+		Do: say("致电任一地区，核对双方的 Kafka、目录版本和时钟。",
+			"Call one of them, and compare Kafka, the directory's version and the clocks."),
+		Command: "gateway kafka check --config FILE",
+	},
+	{
+		Code: "peer_away", Level: admin.LevelDown, Who: owners["them"], Page: "neighbours", Manual: "console.md",
+		Title: say("{}无应答", "{} does not answer"),
+		Means: say("涉及该地区的新支付被拒绝，进行中的等待。Kafka 和其他地区正常。",
+			"New payments that need it are refused, those under way wait. Kafka works, and others are heard."),
+		Do: say("致电对方值班人员。对方恢复后自动继续。", "Call them. Everything goes on by itself when they are back."),
+	},
+	{
+		Code: "node_away", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
+		Title: say("节点 {} 无应答", "Node {} does not answer"),
+		Means: say("只要过半数节点运行，支付照常。", "Payments go on as long as a majority of the nodes runs."),
+		Do: say("检查其进程、日志和网络。此时不要重启其他节点。",
+			"Look at its process, its log and the network. Restart no other node meanwhile."),
+		Command: "systemctl status gongji-gateway",
+	},
+	{
+		Code: "pair_paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "console.md",
+		Title: say("与{}的互通已暂停", "The pair with {} is paused"),
+		Means: say("不再办理新支付；已开始的和退款照常完成。", "No new payment begins; those under way and refunds are finished."),
+		Do:    say("原因消除后恢复。", "Reopen it when the reason is gone."),
+	},
+	{
+		Code: "ended", Level: admin.LevelDown, Who: owners["security"], Page: "ends", Manual: "keys.md",
+		Title: say("{} 项密钥或证书已过期", "Keys or certificates that have ended: {}"),
+		Means: say("依赖它们的消息和连接会被拒绝。", "Messages and connections that need them are refused."),
+		Do:    say("立即更换。", "Replace them now."),
+	},
+	{
+		Code: "leader_silent", Level: admin.LevelUnknown, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
+		Title: say("主节点 {} 未报告状态", "The leader {} gives no report"),
+		Means: say("它是旧版本，或本节点连不上它。支付可能正常。",
+			"It runs an older version, or this node does not reach it. Payments may well work."),
+		Do:      say("对主节点执行以下命令。", "Run this against the leader."),
+		Command: "gateway status --admin URL",
+	},
+	{
+		Code: "state_unread", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",
+		Title: say("节点 {} 无法读取数据", "Node {} cannot read its state"),
+		Means: say("此处的暂停状态、未结事项和金额不完整。", "Pauses, open work and amounts are incomplete here."),
+		Do:    say("请改用其他节点的控制台。", "Use the console of another node."),
+	},
+	{
+		Code: "node_not_ready", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",
+		Title: say("节点 {} 未就绪", "Node {} is not ready"),
+		Means: say("它无法接替主节点。", "It cannot take over from the leader."),
+		Do:    say("排除所示原因；重启通常无济于事。", "Mend the cause that is shown; a restart seldom helps."),
+	},
+	{
+		Code: "node_behind", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
+		Title: say("节点 {} 正在追赶", "Node {} is catching up"),
+		Means: say("它暂时无法接替主节点。", "It cannot take over from the leader yet."),
+		Do:    say("请等待；如滞后不减少，检查其磁盘和网络。", "Wait. If its lag does not fall, look at its disk and network."),
+	},
+	{
+		Code: "peer_core", Level: admin.LevelWarn, Who: owners["them"], Page: "neighbours", Manual: "console.md",
+		Title: say("{}的核心系统出现故障", "The core system of {} has failed"),
+		Means: say("近十分钟内有支付因此被拒绝。", "Payments were declined for that within the last ten minutes."),
+		Do:    say("致电对方值班人员。", "Call them."),
+	},
+	{
+		Code: "overdue", Level: admin.LevelWarn, Who: owners["us"], Page: "work", Manual: "money.md",
+		Title:   say("{} 项业务已逾期", "Work that is overdue: {}"),
+		Means:   say("参保人的资金可能仍被冻结，或尚未退回。", "A citizen's money may still be held, or not be back."),
+		Do:      say("从最早的一项开始，每项都注明了责任方。", "Begin with the oldest; each names its owner."),
+		Command: "gateway payment stuck --admin URL",
+	},
+	{
+		Code: "acts", Level: admin.LevelWarn, Who: owners["second"], Page: "work", Manual: "operators.md",
+		Title:   say("{} 项操作等待复核", "Acts that wait for a second person: {}"),
+		Means:   say("复核前不生效，一天后作废。", "They have no effect until then, and lapse after a day."),
+		Do:      say("阅读后批准或驳回。", "Read them, then approve or reject."),
+		Command: "gateway acts list --admin URL",
+	},
+	{
+		Code: "peer_slow", Level: admin.LevelWarn, Who: owners["us"], Page: "neighbours", Manual: "console.md",
+		Title: say("{}应答缓慢", "{} answers slowly"),
+		Means: say("参保人在窗口等待更久。", "Citizens wait longer at the counter."),
+		Do:    say("如仅此一地缓慢，致电对方；否则检查 Kafka 和本区磁盘。", "If it alone is slow, call them; else look at Kafka and our disks."),
+	},
+	{
+		Code: "disk", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "disks.md",
+		Title: say("节点 {} 的磁盘将满", "The disk of {} fills up"),
+		Means: say("所有节点都满时不再办理新支付。", "When all nodes are full, no new payment begins."),
+		Do:    say("腾出空间或扩容。", "Make room."),
+	},
+	{
+		Code: "clock", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
+		Title:   say("节点 {} 的时钟有偏差", "The clock of {} drifts"),
+		Means:   say("偏差达 500 毫秒时不能担任主节点。", "From 500 ms on it cannot lead."),
+		Do:      say("修复其时间同步服务。", "Repair its time service."),
+		Command: "timedatectl",
+	},
+	{
+		Code: "draining", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
+		Title: say("节点 {} 已排空", "Node {} is drained"),
+		Means: say("负载均衡不再向它分发请求。", "Balancers send it no requests."),
+		Do:    say("维护结束后恢复服务。", "Put it back into service when the work on it is done."),
+	},
+	{
+		Code: "ends", Level: admin.LevelWarn, Who: owners["security"], Page: "ends", Manual: "keys.md",
+		Title: say("{} 项即将到期", "Things that end soon: {}"),
+		Means: say("到期后支付可能中断。", "Payments may stop when they do."),
+		Do:    say("在工作时间安排更换。", "Have them renewed in office hours."),
+	},
+	{
+		Code: "backup", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "backup.md",
+		Title:   say("近一天内没有已知的备份", "No backup of the last day is known"),
+		Means:   say("若所有节点同时损毁，上次备份之后的数据将丢失。", "If all nodes were lost, so would be all that came after the last backup."),
+		Do:      say("立即备份，并检查定时任务。", "Make one, and look at its timer."),
+		Command: "gateway backup --help",
+	},
+}
