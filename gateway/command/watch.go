@@ -1,0 +1,197 @@
+package command
+
+// This file has the commands gateway console and gateway watch.
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+	"unicode"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/leader"
+)
+
+const (
+	watchSilence = 15 * time.Second // a node that sends nothing for so long is called again
+	watchPause   = time.Second
+	watchRows    = 5 // of troubles, and of neighbours, on a terminal
+	clearScreen  = "\x1b[H\x1b[2J"
+)
+
+type consoleLink struct{ remote }
+
+// Run prints the address. It starts no browser, since other users of the machine can read a process's arguments.
+func (c *consoleLink) Run(ctx context.Context, p *Program) error {
+	got, err := fetchAnswer[admin.ConsoleCode](ctx, p, c.remote, http.MethodPost, "/admin/v1/console/codes", nil)
+	if err != nil {
+		return err
+	}
+	address := strings.TrimSuffix(c.Admin, "/") + "/console/"
+	if got.Code != "" {
+		address += "#code=" + got.Code
+		_, _ = fmt.Fprintln(p.Stderr, "请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / "+
+			"Open this in a browser within a minute. It works once; give it to nobody.")
+	}
+	return p.print("%s\n", dropControls(address))
+}
+
+type regionWatch struct {
+	remote
+
+	Output string `default:"table" enum:"table,json" help:"table, or json: one line for each overview."`
+	Once   bool   `help:"Print one overview and end: with status 1 unless citizens can pay here and with all open pairs."`
+
+	shown string // the last text, without its time
+}
+
+// Run follows the node until ctx ends, also over its restart.
+func (c *regionWatch) Run(ctx context.Context, p *Program) error {
+	o, err := fetchAnswer[admin.Overview](ctx, p, c.remote, http.MethodGet, "/admin/v1/overview", nil)
+	if err == nil {
+		err = c.printOverview(p, &o)
+	}
+	if err != nil {
+		return err
+	}
+	if c.Once {
+		return checkPayable(&o)
+	}
+	for ctx.Err() == nil {
+		if err = c.followEvents(ctx, p); errors.Is(err, ErrRefused) {
+			return err
+		}
+		if c.shown != "" && ctx.Err() == nil {
+			c.shown = ""
+			_, _ = fmt.Fprintln(p.Stderr, "FAIL  连接中断，以上内容已过时；正在重连 / no connection: the above is old; trying again")
+		}
+		leader.Pause(ctx, watchPause)
+	}
+	return nil
+}
+
+func checkPayable(o *admin.Overview) error {
+	worst := o.Pay
+	for _, n := range o.Neighbours {
+		if worst.Level == admin.LevelGood && n.Pay.Level == admin.LevelDown {
+			worst = n.Pay
+		}
+	}
+	if worst.Level != admin.LevelGood {
+		return ErrRefused
+	}
+	return nil
+}
+
+// followEvents prints the events of one connection. After ErrRefused another one is of no use.
+func (c *regionWatch) followEvents(ctx context.Context, p *Program) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(watchSilence, cancel)
+	defer silence.Stop()
+	response, err := c.startCall(ctx, call{method: http.MethodGet, path: "/admin/v1/overview/events"})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	if code := response.StatusCode; code != http.StatusOK && code < http.StatusInternalServerError {
+		data, failed := io.ReadAll(io.LimitReader(response.Body, answerMax))
+		return errors.Join(failed, p.printRefusal(response.Status, data))
+	}
+	lines := bufio.NewScanner(response.Body)
+	lines.Buffer(nil, answerMax)
+	for before := ""; lines.Scan(); before = lines.Text() {
+		silence.Reset(watchSilence)
+		if before != "event: overview" {
+			continue
+		}
+		var o admin.Overview
+		if err = json.Unmarshal([]byte(strings.TrimPrefix(lines.Text(), "data: ")), &o); err != nil {
+			return err
+		}
+		if err = c.printOverview(p, &o); err != nil {
+			return errors.Join(ErrRefused, err)
+		}
+	}
+	return lines.Err()
+}
+
+// printOverview draws a terminal anew; a file or pipe gets only what differs from the last.
+func (c *regionWatch) printOverview(p *Program, o *admin.Overview) error {
+	screen, before := !c.Once && isScreen(p.Stdout), c.shown
+	c.shown = formatOverview(o, screen)
+	head := dropControls(fmt.Sprintf("%s %s, %s, %s", o.Region, o.Name, o.Node, o.At.Format(time.RFC3339)))
+	switch {
+	case c.Output == "json":
+		return json.NewEncoder(p.Stdout).Encode(o)
+	case screen:
+		head = clearScreen + head
+	case c.shown == before:
+		return nil
+	}
+	return p.print("%s\n%s\n", head, c.shown)
+}
+
+func isScreen(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+var levelMarks = map[admin.Level]string{
+	admin.LevelGood: "ok", admin.LevelWarn: "warn", admin.LevelDown: "FAIL", admin.LevelOff: "-", admin.LevelUnknown: "?",
+}
+
+// formatOverview shortens the lists for a screen; the worst stands first in them.
+func formatOverview(o *admin.Overview, screen bool) string {
+	var b strings.Builder
+	line := func(format string, args ...any) { b.WriteString(dropControls(fmt.Sprintf(format, args...)) + "\n") }
+	row := func(name string, j admin.Judgement, more string) {
+		if !j.Since.IsZero() {
+			more += ", since " + j.Since.Format(time.RFC3339)
+		}
+		line("%-4s  %-10s  %s / %s%s", levelMarks[j.Level], name, j.Why.ZH, j.Why.EN, more)
+	}
+	row("here", o.Pay, fmt.Sprintf(", %d open, %d overdue", o.Open, o.Overdue))
+	for i, n := range o.Neighbours {
+		if screen && i == watchRows {
+			line("      +%d: --once", len(o.Neighbours)-i)
+			break
+		}
+		row(n.Region, n.Pay, fmt.Sprintf(", %d waiting", n.Waiting))
+	}
+	row("kafka", o.Kafka, "")
+	row("core", o.Core, "")
+	for _, n := range o.Nodes {
+		row(n.ID, n.State, "")
+	}
+	line("")
+	for i, t := range o.Troubles {
+		if screen && i == watchRows {
+			line("      +%d: --once", len(o.Troubles)-i)
+			break
+		}
+		line("%-4s  %d. %s / %s  %s", levelMarks[t.Level], i+1, t.Title.ZH, t.Title.EN, t.Seen)
+		if i == 0 || !screen {
+			line("      → %s", t.Do.ZH)
+			line("      → %s  %s", t.Do.EN, t.Command)
+		}
+	}
+	return b.String()
+}
+
+// dropControls takes out what could steer a terminal: names and reasons are written by others.
+func dropControls(s string) string {
+	parts := strings.FieldsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+	return strings.TrimRight(strings.Join(parts, " "), " ")
+}

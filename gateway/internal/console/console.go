@@ -1,0 +1,44 @@
+// Package console has the operators' pages for the browser. They are files without a build step, and hold no data: all
+// that they show or do is a call of package admin in the operator's session.
+package console
+
+import (
+	"embed"
+	"net/http"
+	"path"
+	"strings"
+)
+
+// Path is where the pages are served.
+const Path = "/console/"
+
+// contentPolicy lets a page use only these files and this node. Trusted types without a policy make the browser refuse
+// any text as markup.
+const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+
+//go:embed web
+var web embed.FS
+
+// mediaTypes do not depend on the machine's table, as those of package mime do.
+var mediaTypes = map[string]string{
+	".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", "": "text/plain",
+}
+
+// ServeFile answers a request below Path.
+func ServeFile(w http.ResponseWriter, q *http.Request) {
+	name := strings.TrimPrefix(q.URL.Path, Path)
+	if name == "" {
+		name = "index.html"
+	}
+	data, err := web.ReadFile("web/" + name)
+	kind, known := mediaTypes[path.Ext(name)]
+	if err != nil || !known {
+		http.NotFound(w, q)
+		return
+	}
+	w.Header().Set("Content-Security-Policy", contentPolicy)
+	w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
+	w.Header().Set("Content-Type", kind+"; charset=utf-8")
+	_, _ = w.Write(data) //nolint:gosec // a file of the program
+}

@@ -1,0 +1,125 @@
+// Buttons that change something. Each says first what will happen, and asks for the reason.
+
+import { callNode, explainRefusal } from "./api.js";
+import { h } from "./dom.js";
+import { drawForm, drawNote, drawReason } from "./parts.js";
+import { hasRole, state } from "./state.js";
+import { formatTime, say, t } from "./words.js";
+
+/**
+ * @typedef {object} Act
+ * @property {string} name
+ * @property {string} label
+ * @property {string} subject
+ * @property {string} effect
+ * @property {string} path
+ * @property {string} [method]
+ * @property {string} [body] JSON
+ * @property {boolean} [two] a second person must approve it
+ */
+
+/** @param {Act} act */
+const isDecision = (act) => act.name === "approve" || act.name === "reject";
+
+/** @param {Act} act */
+export function drawAct(act) {
+  const allowed = isDecision(act) ? hasRole("operator", "security_officer") : hasRole("operator");
+  const title = allowed ? act.subject : t("您的角色无权执行", "Your role may not do this");
+  return h(
+    "button",
+    { type: "button", "data-act": act.name, disabled: !allowed, title, onclick: () => confirmAct(act) },
+    act.label,
+  );
+}
+
+/** @type {(step: api.Step, subject: string) => HTMLElement} */
+export function drawOffers(step, subject) {
+  const warning = t(
+    "就医地可能已完成结算。须先取得对方书面确认；释放后不可撤销。",
+    "The visit region may have settled the bill. Get its written word first: a release cannot be undone.",
+  );
+  return h(
+    "div.buttons",
+    {},
+    step.offers?.map((o) =>
+      drawAct({
+        name: o.act,
+        label: say(o.label),
+        subject,
+        effect: o.act === "force_release" ? warning : say(step.cause),
+        path: o.path,
+        body: o.body,
+        two: o.two_persons,
+      }),
+    ),
+  );
+}
+
+/** @param {api.Step} step */
+export function drawDeadline(step) {
+  return [h("span.time", {}, formatTime(step.by)), " ", step.overdue && h("span.tag.down", {}, t("已逾期", "overdue"))];
+}
+
+/** @param {Act} act */
+async function confirmAct(act) {
+  const dialog = /** @type {HTMLDialogElement} */ (
+    h("dialog", { "aria-label": act.label, onclose: () => dialog.remove() })
+  );
+  const failure = h("div", { role: "alert" });
+  const content = h("div");
+  const button = h(
+    "button.primary",
+    { type: "submit", disabled: true },
+    act.two ? t("提请复核", "Propose it") : act.label,
+  );
+  /** @param {Error} error */
+  const showFailure = (error) => failure.replaceChildren(drawNote("down", error.message));
+  /** @param {Record<string, string>} values */
+  const submit = async (values) => {
+    button.toggleAttribute("disabled", true);
+    await performAct(act, values.reason).then(() => dialog.close(), showFailure);
+    button.toggleAttribute("disabled", false);
+    dispatchEvent(new Event("refresh"));
+  };
+  dialog.append(
+    drawForm(
+      submit,
+      h("h2", {}, act.label),
+      h("p.id", {}, act.subject),
+      h("p", {}, act.effect),
+      content,
+      act.two &&
+        drawNote(
+          "unknown",
+          t(
+            "另一名操作员在“未结事项”中批准后才生效。",
+            "It takes effect when another operator approves it in Open work.",
+          ),
+        ),
+      drawReason(""),
+      failure,
+      h("div.buttons", {}, button, h("button", { type: "button", onclick: () => dialog.close() }, t("取消", "Cancel"))),
+    ),
+  );
+  document.body.append(dialog);
+  dialog.showModal();
+  await showContent(act, content).then(() => button.toggleAttribute("disabled", false), showFailure);
+}
+
+/** A second person sees all that is decided on. @type {(act: Act, into: HTMLElement) => Promise<void>} */
+async function showContent(act, into) {
+  if (!isDecision(act)) return;
+  /** @type {api.Act} */
+  const stored = await callNode("GET", act.path.replace(/\/\w+$/, ""));
+  into.append(h("code.command", {}, `${stored.method} ${stored.target}\n${stored.body}`));
+}
+
+/** @type {(act: Act, reason?: string) => Promise<void>} */
+async function performAct(act, reason) {
+  const answer = await callNode(act.method ?? "POST", act.path, reason, act.body && JSON.parse(act.body));
+  // An approval succeeds even if what was approved is then refused.
+  if (isDecision(act) && answer.status >= 400) throw new Error(explainRefusal(answer.result));
+  state.notice =
+    act.label +
+    (answer?.expires_in_seconds ? t("：等待第二人复核。", ": waits for a second person.") : t("：已执行。", ": done."));
+}

@@ -1,0 +1,282 @@
+// Find a payment: was money taken, what was the hospital told, and who owns the next step.
+
+import { drawDeadline, drawOffers } from "../acts.js";
+import { Answer, callNode } from "../api.js";
+import { h } from "../dom.js";
+import {
+  drawAsOf,
+  drawFacts,
+  drawField,
+  drawForm,
+  drawNote,
+  drawProgress,
+  drawReason,
+  drawTable,
+  linkPayment,
+} from "../parts.js";
+import { readAddress, writeAddress } from "../state.js";
+import { formatMoney, formatTime, nameOwner, nameRegion, nameTerm, say, t } from "../words.js";
+
+/** @type {Answer<api.Findings>} */
+const answer = new Answer();
+/** @type {Answer<api.Persons>} */
+const persons = new Answer();
+/** The last search, with the address that it has left. @type {{ values: Record<string, string>, address: string }} */
+let last = { values: {}, address: "" };
+let formNumber = 0; // a new one drops what was typed
+
+/** @type {(values: Record<string, string>) => Promise<boolean>} */
+function askNode({ reason, ...search }) {
+  answer.clear();
+  persons.clear();
+  return answer.take(callNode("POST", "/admin/v1/payments/search", reason, search));
+}
+
+/** @param {Record<string, string>} values */
+async function submit(values) {
+  if (!(await askNode(values)) || readAddress().page !== "find") return;
+  const found = answer.value?.payments ?? [];
+  const { institution, day, amount } = values;
+  writeAddress(found.length === 1 ? { payment: found[0]?.payment_id } : { institution, day, amount });
+  last = { values, address: location.hash };
+}
+
+// A reason counts for its search and for what that has found. Any other address waits for the operator's word.
+function load() {
+  const word = readAddress().query.get("payment");
+  if (location.hash === last.address) return askNode(last.values);
+  if (word && answer.value?.payments.some((c) => c.payment_id === word))
+    return askNode({ word, reason: last.values.reason ?? "" });
+  answer.clear();
+  persons.clear();
+  last.address = "";
+  formNumber++;
+}
+
+function drawSearch() {
+  const { query } = readAddress();
+  /** @param {string} name */
+  const preset = (name) => ({ value: query.get(name) ?? "" });
+  return h(
+    "div",
+    { id: `search-${formNumber}`, role: "search" },
+    drawForm(
+      submit,
+      h(
+        "div.fields",
+        {},
+        drawField(
+          t("身份证号，或账单、就诊、支付、冻结编号", "Identity number, or id of a bill, visit, payment or hold"),
+          "word",
+          preset("payment"),
+        ),
+        drawReason(last.values.reason ?? ""),
+        h("button.primary", { type: "submit" }, t("查找", "Find")),
+      ),
+      h(
+        "details",
+        { open: query.has("day") },
+        h("summary", {}, t("按机构、日期和金额", "By institution, day and amount")),
+        h(
+          "div.fields",
+          {},
+          drawField(t("机构编码", "Institution's code"), "institution", preset("institution")),
+          drawField(t("日期", "Day"), "day", { type: "date", ...preset("day") }),
+          drawField(t("金额（元）", "Amount in yuan"), "amount", {
+            inputmode: "decimal",
+            placeholder: "80.00",
+            ...preset("amount"),
+          }),
+        ),
+      ),
+    ),
+  );
+}
+
+/** @param {api.Gap} gap */
+const formatGap = (gap) => `${nameRegion(gap.region)}${t("：", ": ")}${say(gap.why)}`;
+
+/** @param {api.MaskedPerson} p */
+const formatPerson = (p) => `${p.name} ${p.id_number}`.trim() || "—";
+
+/** @param {api.TraceEvent} e */
+function describeEvent(e) {
+  const [, verb, kind = "", peer = ""] = e.what.match(/^(sent|received|receipt for) (\w+) (?:to|from) (\d+)$/) ?? [];
+  const [what, who] = [nameTerm(kind), nameRegion(peer)];
+  if (verb === "sent") return t(`向 ${who} 发出${what}`, `sent ${what} to ${who}`);
+  if (verb === "received") return t(`收到 ${who} 的${what}`, `received ${what} from ${who}`);
+  if (verb) return t(`${who} 已签收${what}`, `${who} signed for the ${what}`);
+  const [thing = "", id] = e.what.split(" ");
+  return e.to_state ? `${nameTerm(thing)}${id ? ` #${id.split("-").pop()}` : ""} → ${nameTerm(e.to_state)}` : e.what;
+}
+
+/** @param {api.Case} c */
+function drawDetails(c) {
+  const open = () =>
+    persons.take(callNode("GET", `/admin/v1/payments/${encodeURIComponent(c.payment_id)}/persons`, last.values.reason));
+  return [
+    drawTable(
+      [
+        t("共济人", "Payer"),
+        t("参保地", "Home"),
+        t("参保地记录", "At home"),
+        t("就医地记录", "At the visit region"),
+        t("冻结", "Held"),
+        t("已扣", "Taken"),
+        t("已退", "Refunded"),
+      ],
+      c.payers.map((p) => [
+        [formatPerson(p.person), h("small", {}, p.code)],
+        nameRegion(p.person.region),
+        nameTerm(p.at_home || "unknown"),
+        nameTerm(p.at_origin || "unknown"),
+        ...[p.amount, p.taken, p.refunded].map(formatMoney),
+      ]),
+      t("没有共济人出资。", "No payer has a part."),
+    ),
+    h(
+      "div.buttons",
+      {},
+      h(
+        "button",
+        { id: "persons", type: "button", onclick: open },
+        t("显示完整身份（记入审计）", "Show the persons (audited)"),
+      ),
+    ),
+    drawProgress(persons),
+    persons.value &&
+      drawFacts(
+        persons.value.persons.map((p) => [
+          nameTerm(p.part),
+          [formatPerson(p), !p.clear && h("small", {}, t("请向共济人参保地查询", "Ask the payer's home"))],
+        ]),
+      ),
+    h("h3", {}, t("时间线", "Time line")),
+    h(
+      "ol.timeline",
+      {},
+      c.timeline?.map((e) =>
+        h(
+          e.to_state ? "li" : "li.muted",
+          {},
+          h("span.time", {}, formatTime(e.time), e.time.match(/\.\d{3}/)?.[0]),
+          h("b", {}, nameRegion(e.region)),
+          h(
+            "span",
+            {},
+            describeEvent(e),
+            e.verified === false && h("span.tag.down", {}, t("验签失败", "signature fails")),
+          ),
+        ),
+      ),
+    ),
+  ];
+}
+
+/** @type {(c: api.Case, alone: boolean) => HTMLElement} */
+function drawCase(c, alone) {
+  return h(
+    "article.card.case",
+    {},
+    h(
+      "header",
+      {},
+      linkPayment(c.payment_id),
+      h("small", {}, formatTime(c.created)),
+      h("span.tag.unknown", {}, nameTerm(c.status)),
+    ),
+    h("h2", {}, say(c.summary)),
+    h(
+      `div.note.${c.next ? "warn" : "good"}`,
+      {},
+      drawFacts([
+        [t("医院得到的答复", "What the hospital was told"), say(c.told.words)],
+        [
+          t("下一步", "Next step"),
+          c.next
+            ? [say(c.next.what), h("small", {}, say(c.next.cause)), drawOffers(c.next, c.payment_id)]
+            : t("无需处理", "Nothing is left to do"),
+        ],
+        [
+          t("责任方与期限", "Owner, by when"),
+          c.next ? [h("b.owner", {}, nameOwner(c.next)), h("small", {}, drawDeadline(c.next))] : "—",
+        ],
+      ]),
+    ),
+    drawFacts([
+      [t("就医人", "Patient"), formatPerson(c.patient)],
+      [t("就医地与机构", "Place"), `${nameRegion(c.origin)} ${c.institution}`],
+      [t("账单 / 就诊", "Bill / visit"), `${c.bill_id || "—"} / ${c.visit_id || "—"}`],
+      [t("申请金额", "Asked for"), formatMoney(c.amount)],
+    ]),
+    alone ? drawDetails(c) : h("div", {}, linkPayment(c.payment_id, t("共济人与时间线 →", "Payers and time line →"))),
+    c.missing.map((gap) => drawNote("unknown", formatGap(gap))),
+  );
+}
+
+/** @param {api.Findings} found */
+function sumUp({ payments, missing, more }) {
+  if (more)
+    return t(
+      `找到 ${payments.length} 笔，可能还有更多：请指定日期。`,
+      `Found: ${payments.length}. There may be more: name a day.`,
+    );
+  if (payments.length > 0) return t(`找到 ${payments.length} 笔。`, `Found: ${payments.length}.`);
+  return missing.length > 0
+    ? t(
+        "暂未找到，但有地区未答复，不能断定没有这笔支付。",
+        "None so far; but a region's part is missing, so there may be one.",
+      )
+    : t("没有符合条件的支付。", "No payment matches.");
+}
+
+/** @type {import("../state.js").Page} */
+export const find = {
+  id: "find",
+  title: () => t("查找支付", "Find a payment"),
+  roles: ["operator", "auditor"],
+  answer,
+  load,
+  draw() {
+    const found = answer.value;
+    return [
+      drawSearch(),
+      drawProgress(answer, found && sumUp(found)),
+      found && [
+        found.missing.map((gap) => drawNote("warn", formatGap(gap))),
+        found.payments.map((c) => drawCase(c, found.payments.length === 1)),
+        drawAsOf(found),
+      ],
+    ];
+  },
+  listRows: () => [
+    [
+      t("支付编号", "Payment"),
+      t("时间", "Time"),
+      t("地区", "Region"),
+      t("情况", "What"),
+      t("账单", "Bill"),
+      t("就医人", "Patient"),
+      t("已扣", "Taken"),
+      t("医院得到的答复", "Told"),
+      t("责任方", "Owner"),
+      t("期限", "By"),
+    ],
+    ...(answer.value?.missing ?? []).map((gap) => ["", "", gap.region, say(gap.why)]),
+    ...(answer.value?.payments ?? []).flatMap((c) => [
+      [
+        c.payment_id,
+        formatTime(c.created),
+        c.origin,
+        say(c.summary),
+        c.bill_id,
+        formatPerson(c.patient),
+        c.taken,
+        say(c.told.words),
+        c.next ? nameOwner(c.next) : "",
+        formatTime(c.next?.by),
+      ],
+      ...(c.timeline ?? []).map((e) => [c.payment_id, formatTime(e.time), e.region, describeEvent(e)]),
+    ]),
+  ],
+};

@@ -1,0 +1,91 @@
+// Now: whether citizens can pay, and what comes first.
+
+import { h } from "../dom.js";
+import { drawJudgement, drawMark, drawSection, drawTrouble, nameLevel } from "../parts.js";
+import { formatSince, formatTime, say, t } from "../words.js";
+
+/** @param {api.Overview} o */
+const listOpen = (o) => o.neighbours.filter((n) => n.pay.level !== "off");
+
+/** @type {(o: api.Overview) => [string, string, string]} */
+function sumUp(o) {
+  const why = [say(o.pay.why), formatSince(o.pay.since)].filter(Boolean).join(" · ");
+  if (o.pay.level === "down") return ["down", t("本区参保人目前无法支付", "Citizens cannot pay here"), why];
+  if (o.pay.level !== "good")
+    return ["unknown", t("无法判断能否支付", "It is not known whether citizens can pay"), why];
+  const open = listOpen(o);
+  const down = open.filter((n) => n.pay.level === "down");
+  const good = open.filter((n) => n.pay.level === "good").length;
+  const count = t(`${open.length} 个互通地区中 ${good} 个正常`, `Neighbours that are well: ${good} of ${open.length}`);
+  if (good === open.length) return ["good", t("参保人可以正常支付", "Citizens can pay"), count];
+  if (down.length === 0)
+    return ["warn", t("本区可以支付，跨区支付需留意", "Citizens can pay here; a neighbour wants a look"), count];
+  const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个地区`, `${down.length} neighbours`);
+  return ["warn", t(`本区可以支付，与${who}的支付中断`, `Citizens can pay here, but not with ${who}`), count];
+}
+
+/** @type {(name: string, href: string, j: api.Judgement) => HTMLElement} */
+const drawTile = (name, href, j) => h(`a.card.tile.${j.level}`, { href }, h("b", {}, name), drawJudgement(j));
+
+/** @type {import("../state.js").Page} */
+export const now = {
+  id: "now",
+  title: () => t("当前状况", "Now"),
+  draw(o) {
+    const [level, headline, detail] = sumUp(o);
+    return [
+      h(`div.hero.${level}`, {}, drawMark(level), h("div", {}, h("h2", {}, headline), h("p", {}, detail))),
+      drawSection(
+        t("先做什么", "What comes first"),
+        o.troubles.length === 0
+          ? h("p.card.empty", {}, t("没有需要处理的问题。", "Nothing needs you."))
+          : o.troubles.map((trouble) => drawTrouble(trouble, true)),
+      ),
+      drawSection(
+        t("能否支付", "Where citizens can pay"),
+        h(
+          "div.tiles",
+          {},
+          drawTile(t(`本区 · ${o.name}`, `Here · ${o.name}`), "#/cluster", o.pay),
+          listOpen(o).map((n) => drawTile(n.name, `#/neighbours?region=${n.region}`, n.pay)),
+        ),
+      ),
+      drawSection(
+        t("本区系统", "Our systems"),
+        h(
+          "div.tiles",
+          {},
+          o.nodes.map((n) => drawTile(n.id, "#/cluster", n.state)),
+          drawTile("Kafka", "#/neighbours", o.kafka),
+          drawTile(t("核心系统", "Core system"), "#/work", o.core),
+        ),
+      ),
+    ];
+  },
+  listRows: (o) => [
+    [
+      t("事项", "Subject"),
+      t("状态", "State"),
+      t("说明", "Meaning"),
+      t("开始时间", "Since"),
+      t("谁处理", "Who acts"),
+      t("怎么做", "What to do"),
+    ],
+    ...o.troubles.map((x) => [
+      say(x.title),
+      nameLevel(x.level),
+      say(x.means),
+      formatTime(x.since),
+      say(x.who),
+      say(x.do),
+    ]),
+    ...[o, ...o.neighbours].map((r) => [
+      r.name,
+      nameLevel(r.pay.level),
+      say(r.pay.why),
+      formatTime(r.pay.since),
+      "",
+      "",
+    ]),
+  ],
+};

@@ -1,0 +1,164 @@
+// The parts that pages are made of.
+
+import { h } from "./dom.js";
+import { formatSince, formatTime, say, t } from "./words.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+
+/** @param {string} level */
+export function nameLevel(level) {
+  const names = {
+    good: t("正常", "Good"),
+    warn: t("注意", "Warning"),
+    down: t("故障", "Fault"),
+    off: t("未开通", "Not open"),
+  };
+  return new Map(Object.entries(names)).get(level) ?? t("未知", "Unknown");
+}
+
+/** A level has a shape and a name beside its colour. @param {string} level */
+export const drawMark = (level) => h(`span.mark.${level}`, { role: "img", "aria-label": nameLevel(level) });
+
+/** @param {api.Judgement} j */
+export function drawJudgement(j) {
+  return h(
+    "div.judgement",
+    {},
+    drawMark(j.level),
+    h("div", {}, say(j.why), j.since && h("small", {}, formatSince(j.since))),
+  );
+}
+
+/** @type {(level: string, ...text: Child[]) => HTMLElement} */
+export const drawNote = (level, ...text) => h(`div.note.${level}`, {}, text);
+
+/** @type {(title: string, ...body: Child[]) => HTMLElement} */
+export const drawSection = (title, ...body) => h("section", {}, h("h2", {}, title), body);
+
+/** @param {[string, Child][]} facts */
+export function drawFacts(facts) {
+  return h(
+    "dl.facts",
+    {},
+    facts.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))),
+  );
+}
+
+/** @type {(header: string[], rows: Child[][], empty?: string) => HTMLElement} */
+export function drawTable(header, rows, empty = t("无", "None")) {
+  if (rows.length === 0) return h("p.card.empty", {}, empty);
+  return h(
+    "table.list",
+    {},
+    h(
+      "thead",
+      {},
+      h(
+        "tr",
+        {},
+        header.map((name) => h("th", { scope: "col" }, name)),
+      ),
+    ),
+    h(
+      "tbody",
+      {},
+      rows.map((row) =>
+        h(
+          "tr",
+          {},
+          row.map((cell, i) => h("td", { "data-label": header[i] }, h("div", {}, cell))),
+        ),
+      ),
+    ),
+  );
+}
+
+/** @type {(label: string, name: string, more?: import("./dom.js").Attributes) => HTMLElement} */
+export function drawField(label, name, more) {
+  return h(
+    "label",
+    {},
+    label,
+    h("input", { name, autocomplete: "off", spellcheck: "false", maxlength: "200", ...more }),
+  );
+}
+
+/** @type {(value: string, required?: boolean) => HTMLElement} */
+export function drawReason(value, required = true) {
+  const placeholder = t("如工单号；勿填个人信息", "A ticket, say; name no citizen");
+  return drawField(t("理由（记入审计日志）", "Reason (goes into the audit log)"), "reason", {
+    value,
+    required,
+    placeholder,
+    pattern: ".*\\S.*",
+  });
+}
+
+/** @type {(submit: (values: Record<string, string>) => unknown, ...body: Child[]) => HTMLElement} */
+export function drawForm(submit, ...body) {
+  /** @param {Event} event */
+  const onsubmit = (event) => {
+    event.preventDefault();
+    const data = new FormData(/** @type {HTMLFormElement} */ (event.target));
+    submit(Object.fromEntries([...data].map(([name, value]) => [name, String(value).trim()])));
+  };
+  return h("form.card", { onsubmit }, body);
+}
+
+/** @type {(answer: { busy: boolean, error: string, value: unknown }, done?: string) => HTMLElement} */
+export function drawProgress(answer, done) {
+  const text = answer.busy && !answer.value ? t("查询中…", "Asking…") : done;
+  return h("div", { role: "status" }, answer.error ? drawNote("down", answer.error) : text && h("p.muted", {}, text));
+}
+
+/** @param {{ as_of: string, stale: boolean }} answer */
+export function drawAsOf(answer) {
+  const time = formatTime(answer.as_of);
+  return answer.stale
+    ? drawNote(
+        "warn",
+        t(
+          `主节点未应答：这是本节点截至 ${time} 的数据。`,
+          `No leader answered: this is what this node knew at ${time}.`,
+        ),
+      )
+    : h("small", {}, t(`数据截至 ${time}`, `As of ${time}`));
+}
+
+/** @param {string} command */
+export const drawCommand = (command) =>
+  h("code.command", {}, command.replace("--admin URL", `--admin ${location.origin}`));
+
+/** @type {(payment: string, text?: string) => HTMLElement} */
+export const linkPayment = (payment, text = payment) =>
+  h("a.id", { href: `#/find?${new URLSearchParams({ payment })}` }, text);
+
+/** @type {(node: api.NodeState, text: string) => Child} */
+export function linkNode(node, text) {
+  return /^https?:\/\//.test(node.admin ?? "") && h("a", { href: `${node.admin}/console/${location.hash}` }, text);
+}
+
+/** @type {(trouble: api.Trouble, linked?: boolean) => HTMLElement} */
+export function drawTrouble(trouble, linked) {
+  const title = say(trouble.title);
+  return h(
+    `article.card.trouble.${trouble.level}`,
+    { "data-trouble": trouble.code },
+    h(
+      "header",
+      {},
+      drawMark(trouble.level),
+      h("h3", {}, title),
+      h("small", {}, formatSince(trouble.since)),
+      linked && h("a.button", { href: `#/${trouble.page}`, "aria-description": title }, t("去处理", "Go there")),
+    ),
+    drawFacts([
+      [t("影响", "What it means"), [say(trouble.means), h("small", {}, trouble.seen)]],
+      [
+        t("谁处理", "Who acts"),
+        [say(trouble.who), h("small", {}, `docs/operations/${trouble.manual}`.replace("operations/../", ""))],
+      ],
+      [t("怎么做", "What to do"), [say(trouble.do), trouble.command && drawCommand(trouble.command)]],
+    ]),
+  );
+}

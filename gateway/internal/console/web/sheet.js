@@ -1,0 +1,19 @@
+// Exports for spreadsheets, by the rules of the Go package sheet.
+
+import { h } from "./dom.js";
+
+/** A text must not be taken for a formula, nor a long id for a number. @param {string | number | undefined} value */
+function quoteCell(value) {
+  let text = String(value ?? "");
+  if (typeof value === "string" && /^\s*[=+\-@\t\r\n＝＋－＠]/.test(text)) text = `'${text}`;
+  else if (/^(\d{12}|0\d|\d+e)/i.test(text)) text += "\t";
+  return `"${text.replaceAll('"', '""')}"`;
+}
+
+/** @type {(name: string, rows: (string | number | undefined)[][]) => void} */
+export function saveSheet(name, rows) {
+  const lines = rows.map((row) => `${row.map(quoteCell).join(",")}\r\n`);
+  const href = URL.createObjectURL(new Blob(["\ufeff", ...lines], { type: "text/csv" }));
+  h("a", { href, download: `${name}.csv` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60e3);
+}

@@ -1,0 +1,130 @@
+// Languages, times and amounts. All times are Beijing's, as the business day is.
+
+import { state } from "./state.js";
+
+/** @type {(zh: string, en: string) => string} */
+export const t = (zh, en) => (state.english ? en : zh);
+
+/** @param {api.Words} words */
+export const say = (words) => t(words.zh, words.en);
+
+/** The node's time: the browser's clock may be wrong. */
+export function readClock() {
+  return state.overview ? Date.parse(state.overview.at) + Date.now() - state.received : Date.now();
+}
+
+/** @param {string | number | undefined} at */
+export function formatTime(at) {
+  const ms = new Date(at ?? 0).getTime();
+  return ms > 0 ? new Date(ms + 8 * 3600e3).toISOString().slice(0, 19).replace("T", " ") : "—";
+}
+
+/** @param {number} ms */
+export function formatSpan(ms) {
+  const s = Math.max(0, Math.floor(ms / 1000));
+  if (s < 120) return `${s} ${t("秒", "s")}`;
+  if (s < 7200) return `${Math.floor(s / 60)} ${t("分钟", "min")}`;
+  if (s < 172800) return `${Math.floor(s / 3600)} ${t("小时", "h")}`;
+  return `${Math.floor(s / 86400)} ${t("天", "days")}`;
+}
+
+/** @param {string} at */
+export const formatAge = (at) => formatSpan(readClock() - Date.parse(at));
+
+/** @param {string | undefined} at */
+export const formatAgo = (at) => (at ? formatAge(at) + t("前", " ago") : "—");
+
+/** @param {string | undefined} at */
+export function formatSince(at) {
+  if (!at) return "";
+  const time = formatTime(at).slice(5, 16);
+  return t(`自 ${time} 起，已 ${formatAge(at)}`, `since ${time}, for ${formatAge(at)}`);
+}
+
+/** @param {string | undefined} yuan */
+export const formatMoney = (yuan) => (yuan ? `¥${yuan.replace(/\B(?=(\d{3})+\.)/g, ",")}` : "—");
+
+/** @param {string} code */
+export function nameRegion(code) {
+  const o = state.overview;
+  return (o && [o, ...o.neighbours].find((r) => r.region === code)?.name) || code;
+}
+
+/** @param {api.Step} step */
+export const nameOwner = (step) => say(step.who).replace(step.region, nameRegion).replace(" 的", "的");
+
+const terms = new Map(
+  Object.entries({
+    payment: "支付",
+    hold: "冻结",
+    refund: "退款",
+    premium: "代缴",
+    notice: "通知",
+    act: "双人操作",
+    requested: "已申请",
+    asked: "已申请",
+    held: "已冻结",
+    placed: "已冻结",
+    capturing: "扣款中",
+    captured: "已扣款",
+    releasing: "释放中",
+    released: "已释放",
+    declined: "已拒绝",
+    expired: "已过期",
+    in_doubt: "存疑",
+    abandoning: "放弃中",
+    undoing: "撤销中",
+    capture_failed: "扣款失败",
+    refunded: "已退款",
+    partially_refunded: "部分退款",
+    returned: "已退回",
+    failed: "失败",
+    failing: "发送失败",
+    pending: "待复核",
+    waiting: "等待中",
+    unknown: "未知",
+    done: "完成",
+    refused: "被拒绝",
+    intended: "发起",
+    hold_request: "冻结请求",
+    hold_answer: "冻结答复",
+    capture: "扣款指令",
+    release: "释放指令",
+    outcome: "处理结果",
+    enquiry: "询问",
+    enquiry_answer: "询问答复",
+    refund_answer: "退款答复",
+    rejected: "驳回",
+    observer: "观察员",
+    operator: "操作员",
+    security_officer: "安全管理员",
+    auditor: "审计员",
+    patient: "就医人",
+    payer: "共济人",
+    login: "登录",
+    logout: "退出",
+    login_refused: "登录被拒",
+    console_opened: "打开控制台",
+    operator_act: "操作",
+    operator_read: "查阅",
+    operator_refused: "访问被拒",
+    operator_put: "登记操作员",
+    act_proposed: "提请复核",
+    act_approved: "复核通过",
+    act_rejected: "复核驳回",
+    act_ended: "双人操作结束",
+    force_release: "强制释放",
+    leadership_began: "主节点就任",
+    directory_in_force: "目录生效",
+    paused: "暂停",
+    reopened: "恢复",
+    payments_read: "查找支付",
+    persons_opened: "查看完整身份",
+    hold_asked_again: "再次询问",
+    refund_retried: "重试退款",
+    alarm: "告警",
+  }),
+);
+
+/** A word of the API for people; one that is not known stands as it is. @param {string} word */
+export const nameTerm = (word) => t(terms.get(word) ?? word, word.replaceAll("_", " "));

@@ -1,0 +1,308 @@
+//go:build integration && unix
+
+package main_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"gongji/gateway/client"
+	gateway "gongji/gateway/command"
+	"gongji/gateway/config"
+	"gongji/internal/freeport"
+	"gongji/testnet/broker"
+	"gongji/testnet/poll"
+	"gongji/testnet/topology"
+)
+
+// TestConsoleInBrowser (R-27, R-28): a night at Beijing's console. Shanghai dies with a payment open; the 35 s until
+// its hold is in doubt are used for all else.
+func TestConsoleInBrowser(t *testing.T) {
+	const markup = `=1+1<img src="x">`
+	n := startNight(t)
+	family := topology.People()
+	mother, aunt, son, child := family[0], family[1], family[2], family[3]
+	stuck := n.pay(topology.Pair{Payer: son, Beneficiary: mother, Visit: "310000"}, func(q *client.PaymentRequest) {
+		q.DecideWithinSeconds = new(5)
+	})
+	n.kill["310000-1"]()
+	n.pay(topology.Pair{Payer: aunt, Beneficiary: child, Visit: "110000"}, func(q *client.PaymentRequest) {
+		q.Confirm = client.ConfirmAuto
+	})
+	n.admitStaff()
+	b := startBrowser(t)
+
+	t.Log("the way in, and the language")
+	b.open(n.desk.Admin)
+	b.see("#door", "gateway console --admin "+n.desk.Admin)
+	b.takePicture("login")
+	n.enter(b, "li")
+	b.await(`location.hash == "#/now" && !document.cookie`)
+	b.click("#language")
+	b.await(`document.documentElement.lang == "en" && $("h1").innerText == "Now"`)
+	b.click("#language")
+
+	t.Log("a complaint takes two steps: open the page, send the form")
+	b.findPayment(child.IDNumber, "投诉 17", "收到 北京 的扣款指令")
+	b.see(".case h2", "扣款 80.00")
+	b.see(".case .note", "未登记通知地址")
+	b.await(`!(location.href + $(".case").innerText).includes(%q) && location.hash.includes("payment=p-")`, child.IDNumber)
+	b.takePictures("find")
+	b.checkExport("80.00")
+	b.click("#persons")
+	b.see(".case", child.IDNumber)
+
+	t.Log("a killed node goes red and comes back")
+	b.visit("cluster")
+	victim := n.listOthers()[0]
+	n.kill[victim]()
+	b.await(`$("#node-%s.down")`, victim)
+	b.see("#node-"+n.desk.ID, "请勿重启")
+	b.takePictures("cluster")
+	b.checkExport("无应答")
+	n.startNode(victim)
+	b.see("#node-"+victim+".good", "未正常停止")
+	b.see("#node-"+n.desk.ID, "可以重启")
+
+	t.Log("it is them; the pair is closed, and the reason stays text")
+	b.visit("now")
+	b.see(".hero", "上海")
+	b.takePictures("now")
+	b.checkExport("致电")
+	b.visit("neighbours")
+	b.see("#region-310000.down", "对方")
+	b.await(`$("#region-350100 canvas")`)
+	b.takePictures("neighbours")
+	b.checkExport(" ms")
+	b.act("#region-310000", "pause", markup)
+	b.see(`[data-trouble="pair_paused"]`, markup)
+	for page, text := range map[string]string{"money": "80.00", "ends": "联盟目录"} {
+		b.visit(page)
+		b.await(`$("main").textContent.includes(%q)`, text)
+		b.takePictures(page)
+		b.checkExport(text)
+	}
+	n.enter(b, "zhao")
+	b.visit("audit")
+	b.see("table", markup, "投诉 17")
+	b.checkExport(`"'=1+1<img src=""x"">"`)
+	b.await(`$("[name=person]").value = "li"`)
+	b.click("main .primary")
+	b.await(`$("table")?.innerText.includes("zhao") === false`)
+	b.takePictures("audit")
+
+	t.Log("a sent address opens in a second tab; a logout there ends both")
+	tab, closeTab := chromedp.NewContext(b.tab, chromedp.WithNewWindow(true))
+	must(t, chromedp.Do(tab))
+	second := &browser{t: t, tab: tab}
+	second.open(n.desk.Admin + "/console/#/find?payment=" + stuck)
+	second.await(`$("[name=word]")?.value == %q && !$(".case")`, stuck)
+	second.click("#logout")
+	second.await(`$("#door")`)
+	closeTab()
+	b.await(`$("#door")`)
+
+	t.Log("the console's own node is drained, then killed")
+	n.enter(b, "li")
+	b.visit("cluster")
+	b.act("main", "hand_over", "ONCE")
+	b.click("[data-act=drain]")
+	b.takePicture("act")
+	b.do(chromedp.KeyEvent("\x1b"))
+	b.await(`!$("dialog")`)
+	b.act("main", "drain", "维护")
+	b.act("main", "undrain", "维护结束")
+	n.kill[n.desk.ID]()
+	b.see("main.old [role=alert]", n.listOthers()...)
+	b.takePicture("old")
+	n.startNode(n.desk.ID)
+	b.see("#node-"+n.desk.ID+".good", "未正常停止")
+
+	t.Log("the stuck payment is found by the mother's number, and two persons release it")
+	b.visit("work")
+	b.await(`$("[data-act=force_release]")`)
+	b.findPayment(mother.IDNumber, "投诉 18", stuck)
+	b.see(".case .owner", "上海")
+	b.takePicture("find-stuck")
+	b.act(".case", "force_release", "上海书面确认")
+	n.enter(b, "wang")
+	b.visit("work")
+	b.see("main", "上海书面确认")
+	b.takePictures("work")
+	b.checkExport("存疑")
+	b.act("main", "approve", "已核对")
+	b.see("main", "没有此类业务")
+
+	t.Log("the console opens without a leader")
+	for _, id := range n.listOthers() {
+		n.kill[id]()
+	}
+	n.enter(b, "li")
+	b.see(".hero.down", "没有主节点")
+	b.click("#theme")
+	b.takePicture("now-without-leader")
+}
+
+// night is a testnet in which Beijing has operators, and the other regions one node each.
+type night struct {
+	t       *testing.T
+	layout  topology.Layout
+	staff   string // the folder of their keys and sessions
+	session topology.Session
+	desk    topology.SessionNode // whose console is used
+	kill    map[string]func()
+}
+
+func startNight(t *testing.T) *night {
+	t.Helper()
+	plan := topology.Plan{BasePort: freeport.Base(t), LoadAccounts: 3}
+	n := &night{t: t, layout: topology.Layout{Dir: t.TempDir()}, staff: t.TempDir(), kill: map[string]func(){}}
+	must(t, topology.Make(n.layout.Dir, plan, time.Now()))
+	kafka := broker.New(broker.Config{Dir: n.layout.Broker(), Addr: plan.Brokers()[0], Topics: topology.Topics()})
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		if err := kafka.Run(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	for _, name := range []string{"wrap", "word"} {
+		must(t, os.WriteFile(filepath.Join(n.staff, name), []byte("a synthetic passphrase: "+name), 0o600))
+	}
+	const officer = `{"registration": %s, "role": "security_officer"}`
+	officers := filepath.Join(n.staff, "officers.json")
+	list := fmt.Appendf(nil, `{"officers": [`+officer+`,`+officer+`]}`, n.enroll("chen"), n.enroll("zhou"))
+	must(t, os.WriteFile(officers, list, 0o600))
+	n.session = topology.NewSession(plan, func(string) int { return 0 })
+	var all []topology.SessionNode
+	for i := range n.session.Regions {
+		r := &n.session.Regions[i]
+		if i > 0 {
+			r.Nodes = r.Nodes[:1]
+		}
+		for _, node := range r.Nodes {
+			c, err := config.Load(n.layout.Config(node.ID))
+			must(t, err)
+			if c.Peers = c.Peers[:len(r.Nodes)]; i == 0 {
+				c.Operators.None, c.Operators.File = false, officers
+			}
+			c.Timing.Election = time.Second // no election only because the browser is busy
+			text, err := c.Encode()
+			must(t, errors.Join(err, os.WriteFile(n.layout.Config(node.ID), text, 0o600)))
+			n.startNode(node.ID)
+			all = append(all, node)
+		}
+	}
+	for _, node := range all {
+		retryStep(t, func() error {
+			body, err := poll.Get(t.Context(), http.DefaultClient, node.API+"/readyz")
+			if err != nil {
+				return err
+			}
+			return body.Close()
+		})
+	}
+	n.desk = findLeader(t, n.session, "110000")
+	return n
+}
+
+func (n *night) startNode(id string) {
+	n.t.Helper()
+	path, err := program()
+	must(n.t, err)
+	cmd := exec.Command(path, "node", "--config", n.layout.Config(id))
+	_, err = cmd.StdinPipe() // the node ends with it, even if the test is killed
+	must(n.t, errors.Join(err, cmd.Start()))
+	n.kill[id] = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	n.t.Cleanup(n.kill[id])
+}
+
+func (n *night) listOthers() []string {
+	return slices.DeleteFunc([]string{"110000-1", "110000-2", "110000-3"}, func(id string) bool { return id == n.desk.ID })
+}
+
+// pay makes a grant, and a payment that gets its money.
+func (n *night) pay(pair topology.Pair, change func(*client.PaymentRequest)) string {
+	n.t.Helper()
+	makeGrant(n.t, n.session, pair)
+	at, q := newClient(n.t, apiAddresses(n.session, pair.Visit, "")...), paymentRequest(pair)
+	change(&q)
+	q.Bill.ID, q.VisitID = "MZ-"+pair.Visit+"-17", "JZ-0017"
+	retryStep(n.t, func() error { // until the regions hear each other
+		_, err := at.Quote(n.t.Context(), q)
+		return err
+	})
+	var p client.Payment
+	retryStep(n.t, func() error {
+		var err error
+		p, err = at.CreatePayment(n.t.Context(), q)
+		good := []string{client.PaymentHeld, client.PaymentCapturing, client.PaymentCaptured}
+		if err == nil && !slices.Contains(good, p.Status) {
+			if p.Status != client.PaymentRequested {
+				q.RequestID = client.NewRequestID()
+			}
+			return fmt.Errorf("the payment is %+v", p)
+		}
+		return err
+	})
+	return p.PaymentID
+}
+
+// runGateway runs a command, in somebody's session if who is not empty.
+func (n *night) runGateway(who string, args ...string) string {
+	n.t.Helper()
+	if who != "" {
+		args = append(args, "--admin", n.desk.Admin, "--session", filepath.Join(n.staff, who+".session"))
+	}
+	var out, diagnosis strings.Builder
+	p := gateway.Program{Stdout: &out, Stderr: &diagnosis}
+	if err := p.Run(n.t.Context(), args); err != nil && !errors.Is(err, gateway.ErrWaits) {
+		n.t.Fatalf("%q: %v: %s", args, err, &diagnosis)
+	}
+	return strings.TrimSpace(out.String())
+}
+
+func (n *night) addFactors(name string, args ...string) []string {
+	return append(args, "--name", name, "--key", filepath.Join(n.staff, name),
+		"--key-passphrase", filepath.Join(n.staff, "wrap"), "--passphrase-file", filepath.Join(n.staff, "word"))
+}
+
+func (n *night) enroll(name string) []byte {
+	n.t.Helper()
+	path := filepath.Join(n.staff, name+".json")
+	n.runGateway("", n.addFactors(name, "operators", "enroll", "--out", path)...)
+	card, err := os.ReadFile(path)
+	must(n.t, err)
+	return card
+}
+
+func (n *night) admitStaff() {
+	n.t.Helper()
+	for _, name := range []string{"chen", "zhou"} {
+		n.runGateway(name, n.addFactors(name, "login")...)
+	}
+	for name, role := range map[string]string{"li": "operator", "wang": "operator", "zhao": "auditor"} {
+		n.enroll(name)
+		out := n.runGateway("chen", "operators", "add", filepath.Join(n.staff, name+".json"), "--role", role)
+		_, approval, _ := strings.Cut(out, ": gateway ")
+		n.runGateway("zhou", strings.Fields(approval)...)
+		n.runGateway(name, n.addFactors(name, "login")...)
+	}
+}
+
+func (n *night) enter(b *browser, name string) {
+	n.t.Helper()
+	b.open(n.runGateway(name, "console"))
+	b.see(".settings small", name)
+}
