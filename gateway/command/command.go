@@ -81,6 +81,9 @@ type commandLine struct {
 	Check  nodeCheck      `cmd:"" help:"Try all that a node needs, before its start; say how to mend what is wrong."`
 	Status regionStatus   `cmd:"" help:"How a running region is: nodes, links, core system, backup, what ends soon."`
 
+	Console consoleLink `cmd:"" help:"Print an address that opens the console in a browser, in your session."`
+	Watch   regionWatch `cmd:"" help:"Whether citizens can pay and what comes first, live in the terminal."`
+
 	Backup  backup  `cmd:"" help:"Back up state and archives to a folder or an S3 store; list, verify."`
 	Restore restore `cmd:"" help:"Fill the empty folder of a node with a backup, after the loss of a whole region."`
 

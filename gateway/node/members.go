@@ -12,6 +12,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/members"
+	"gongji/gateway/internal/overview"
 )
 
 func (n *Node) openMembers() error {
@@ -39,6 +40,9 @@ func (n *Node) checkFitness(ctx context.Context) []string {
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if answer, ok := n.answerHandOver(ctx, request); ok {
 		return answer
+	}
+	if string(request) == overview.Question {
+		return n.overview.AnswerNode()
 	}
 	return n.members.AnswerNode(ctx, request)
 }

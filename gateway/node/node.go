@@ -50,6 +50,7 @@ import (
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
+	"gongji/gateway/internal/overview"
 	"gongji/gateway/internal/premium"
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
@@ -97,6 +98,7 @@ type Node struct {
 	archives         []*archive.Archivist // of evidence and of the audit log; none in a simulation
 	admin            *admin.Server
 	members          *members.Keeper
+	overview         *overview.Watch
 	premiums         *premium.Collector
 	notices          *notice.Sender
 	expiries         *trust.Watch
@@ -352,7 +354,8 @@ func (n *Node) openAdmin() error {
 	var err error
 	n.admin, err = admin.New(admin.Deps{
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Exchange: n.exchange, Service: n.service, Vault: n.vault,
-		Rotator: n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
+		Overview: n.openOverview(),
+		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		Relief: n,
@@ -439,13 +442,15 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return leader.Run(gctx, n.log, n.shedLeadership) })
 	if !n.deps.Silent {
 		g.Go(func() error { return n.serveListeners(gctx) })
+		g.Go(func() error { return n.overview.Run(gctx) })
 	}
 	err := g.Wait()
 	stopLog()
 	err = errors.Join(err, logGroup.Wait(), n.close())
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		return nil
+		err = nil
 	}
+	n.overview.RecordEnd(ctx, err)
 	return err
 }
 

@@ -29,6 +29,7 @@ import (
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/overview"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
@@ -61,6 +62,7 @@ type Deps struct {
 	Rotator  *rotate.Rotator
 	Members  *members.Keeper
 	Relief   Relief
+	Overview *overview.Watch
 	Expiries *trust.Watch
 	Suite    crypto.Suite
 	Keys     crypto.KeyKeeper
@@ -83,6 +85,7 @@ type Server struct {
 	Deps
 
 	logins   *logins
+	browsers *browsers
 	searches chan struct{}      // has an item for each that runs
 	officers []admin.Enrollment // of the operators' file
 }
@@ -90,7 +93,7 @@ type Server struct {
 // New makes a server, and fails if the operators' file or a platform's key in the configuration is wrong: without
 // operators nobody could administer the region.
 func New(d Deps) (*Server, error) {
-	s := &Server{Deps: d, logins: newLogins(), searches: make(chan struct{}, searchesMax)}
+	s := &Server{Deps: d, logins: newLogins(), browsers: newBrowsers(), searches: make(chan struct{}, searchesMax)}
 	for _, p := range d.Config.Platforms {
 		if _, err := s.platformOf(p); err != nil {
 			return nil, err
@@ -106,7 +109,9 @@ func New(d Deps) (*Server, error) {
 
 // HTTPServer returns the server of the operators' listener.
 func (s *Server) HTTPServer() *http.Server {
-	return &http.Server{Handler: s.requireCert(s.Handler()), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerMax}
+	h := &http.Server{Handler: s.requireCert(s.Handler()), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerMax}
+	h.RegisterOnShutdown(s.browsers.endStreams)
+	return h
 }
 
 // readState reads the region's newest state.
@@ -244,7 +249,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes())
+	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes(), s.listConsoleRoutes())
 }
 
 // plainHandler is the handler for one of package http.
