@@ -4,7 +4,9 @@ package command
 // without one.
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,31 +22,85 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/archive"
 	"gongji/gateway/internal/auditlog"
 	"gongji/gateway/internal/policy"
 )
 
 type audit struct {
-	Export auditExport `cmd:"" help:"Write the lines that a running region has into a file."`
+	Export auditExport `cmd:"" help:"A running region's lines: all, or those of a day, person or payment."`
 	Show   auditShow   `cmd:"" help:"Read a file or folder in words."`
 	Verify auditVerify `cmd:"" help:"Prove a file or folder, without a gateway: chain, numbers, signatures."`
 }
 
 type auditExport struct {
-	remote
+	remoteList
+	reasonFlag
 
-	From uint64 `default:"1" help:"Number of the first line."`
-	Out  string `required:"" placeholder:"FILE" help:"The file; it must not exist."`
+	From    uint64 `default:"1" help:"Number of the first line."`
+	Out     string `placeholder:"FILE" help:"A new file, with one line of JSON each. Left out: the lines are printed."`
+	Day     string `placeholder:"YYYY-MM-DD" help:"Only the lines of this day."`
+	Person  string `placeholder:"WHO" help:"Only those of an operator's name, or of an identity number (with --reason)."`
+	Payment string `placeholder:"ID" help:"Only those about a payment, its holds and refunds."`
 }
 
-// Run writes the export.
+// selectionMax bounds the lines of a selection, which is kept in memory.
+const selectionMax = 200_000
+
+// Run writes the export. Only a file of all lines can be verified: a selection has gaps in its chain.
 func (e *auditExport) Run(ctx context.Context, p *Program) error {
+	e.remote = e.withReason(e.Reason)
+	if e.Out == "" || e.Day+e.Person+e.Payment != "" {
+		return e.exportSelection(ctx, p)
+	}
 	data, err := e.doJSON(ctx, p, http.MethodGet, "/admin/v1/audit/log?from="+strconv.FormatUint(e.From, 10), nil)
 	if err != nil {
 		return err
 	}
 	return writeNew(e.Out, data)
+}
+
+func (e *auditExport) exportSelection(ctx context.Context, p *Program) error {
+	all := admin.AuditLines{Lines: []admin.AuditLine{}, Next: max(e.From, 1)}
+	for all.Next != 0 && len(all.Lines) < selectionMax {
+		page, err := fetchAnswer[admin.AuditLines](ctx, p, e.remote, http.MethodPost, "/admin/v1/audit/search",
+			admin.AuditSearch{Day: e.Day, Person: e.Person, Payment: e.Payment, From: all.Next})
+		if err != nil {
+			return err
+		}
+		all.Lines, all.Next, all.Archived = append(all.Lines, page.Lines...), page.Next, max(all.Archived, page.Archived)
+	}
+	if all.Archived != 0 {
+		_, _ = fmt.Fprintf(p.Stderr, "lines up to %d were not searched: gateway audit show reads their archive / "+
+			"第 %[1]d 条及以前的记录已归档，未检索，请用 gateway audit show 查看\n", all.Archived)
+	}
+	if err := e.writeSelection(p, all); err != nil || all.Next == 0 {
+		return err
+	}
+	return doubtError(fmt.Sprintf("there is more: go on with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next))
+}
+
+func (e *auditExport) writeSelection(p *Program, all admin.AuditLines) error {
+	if e.Out != "" {
+		var file bytes.Buffer
+		for _, l := range all.Lines {
+			if err := json.NewEncoder(&file).Encode(l); err != nil {
+				return err
+			}
+		}
+		return writeNew(e.Out, file.Bytes())
+	}
+	if e.wantsJSON() {
+		return p.encodeJSON(all)
+	}
+	rows := [][]string{{"序号 NO", "时间 AT", "事件 EVENT", "操作员 BY", "结果 RESULT", "对象 OBJECT", "理由 REASON"}}
+	for _, l := range all.Lines {
+		rows = append(rows, []string{
+			strconv.FormatUint(l.Number, 10), beijingTime(l.At), l.Event, l.Operator, l.Result, l.Object, l.Reason,
+		})
+	}
+	return p.print("%s", formatTable(rows))
 }
 
 type auditShow struct {

@@ -27,6 +27,8 @@ type remoteOrNone struct {
 	TLSKey  string `placeholder:"FILE" help:"Its key (PEM)."`
 
 	Session string `placeholder:"FILE" help:"Where the session's token is kept; else in the user's own folder."`
+
+	reason string
 }
 
 type bookPost struct {

@@ -21,10 +21,13 @@ type keyring struct {
 	Destroyed keyringDestructions `cmd:"" help:"Destructions that were ordered, and which nodes have carried them out."`
 }
 
-type keyringList struct{ remote }
+type keyringList struct{ remoteList }
 
 // Run prints a line for each key.
 func (l *keyringList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/keyring")
+	}
 	all, err := fetchAnswer[admin.Keyring](ctx, p, l.remote, http.MethodGet, "/admin/v1/keyring", nil)
 	if err != nil {
 		return err
@@ -59,10 +62,13 @@ func (d *keyringDestroy) Run(ctx context.Context, p *Program) error {
 	return err
 }
 
-type keyringDestructions struct{ remote }
+type keyringDestructions struct{ remoteList }
 
 // Run prints a line for each key, and one for each node that has reported.
 func (d *keyringDestructions) Run(ctx context.Context, p *Program) error {
+	if d.wantsJSON() {
+		return d.copyAnswer(ctx, p, "/admin/v1/keyring/destroyed")
+	}
 	all, err := fetchAnswer[admin.Destructions](ctx, p, d.remote, http.MethodGet, "/admin/v1/keyring/destroyed", nil)
 	if err != nil {
 		return err

@@ -1,10 +1,12 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"gongji/gateway/client/admin"
 )
@@ -21,11 +23,14 @@ type links struct {
 // linkPeer names the other region of a link.
 type linkPeer struct {
 	remote
+	reasonFlag
+
 	Peer string `arg:"" help:"Code of the other region, as 310000."`
 }
 
 func (l *linkPeer) changeLink(ctx context.Context, p *Program, what, done string) error {
-	_, err := l.doJSON(ctx, p, http.MethodPost, "/admin/v1/links/"+url.PathEscape(l.Peer)+"/"+what, nil)
+	_, err := l.withReason(l.Reason).doJSON(ctx, p, http.MethodPost,
+		"/admin/v1/links/"+url.PathEscape(l.Peer)+"/"+what, nil)
 	if err != nil {
 		return err // ErrWaits if a second person must approve
 	}
@@ -53,19 +58,19 @@ func (l *linkAccept) Run(ctx context.Context, p *Program) error {
 	return l.changeLink(ctx, p, "accept", "the differences are accepted")
 }
 
-type linkList struct{ remote }
+type linkList struct{ remoteList }
 
 // Run prints a line for each link.
 func (l *linkList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/links")
+	}
 	all, err := fetchAnswer[admin.Links](ctx, p, l.remote, http.MethodGet, "/admin/v1/links", nil)
 	if err != nil {
 		return err
 	}
 	for _, x := range all.Links {
-		state := "goes on"
-		if x.Stopped != "" {
-			state = "stopped: " + x.Stopped
-		}
+		state := describeLink(&x, all.FromLeader)
 		line := fmt.Sprintf("%s  %s  out epoch %d, %d waiting; in epoch %d, %d applied", x.Region, state, x.OutEpoch,
 			x.Waiting, x.InEpoch, x.Applied)
 		if r := x.Recovery; r != nil {
@@ -78,10 +83,38 @@ func (l *linkList) Run(ctx context.Context, p *Program) error {
 	return nil
 }
 
-type linkDifferences struct{ linkPeer }
+// describeLink says "goes on" only of a region that was heard just now, and with which payments may begin.
+func describeLink(l *admin.Link, fromLeader bool) string {
+	var troubles []string
+	switch {
+	case l.Stopped != "":
+		troubles = append(troubles, "stopped: "+l.Stopped)
+	case l.Paused:
+		troubles = append(troubles, "已暂停 paused by operators")
+	case l.Closed:
+		troubles = append(troubles, "未开通 closed by directory or rules")
+	}
+	switch {
+	case l.Heard.IsZero() && fromLeader && !l.Reachable:
+		troubles = append(troubles, "无法连通 unreachable")
+	case l.Heard.IsZero():
+		troubles = append(troubles, "是否连通未知 not known whether it answers")
+	case !l.Reachable:
+		troubles = append(troubles, "无法连通 unreachable since "+beijingTime(l.Heard))
+	}
+	return cmp.Or(strings.Join(troubles, ", "), "goes on")
+}
+
+type linkDifferences struct {
+	linkPeer
+	outputFlag
+}
 
 // Run prints a line for each difference.
 func (l *linkDifferences) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences")
+	}
 	all, err := fetchAnswer[admin.Differences](ctx, p, l.remote, http.MethodGet,
 		"/admin/v1/links/"+url.PathEscape(l.Peer)+"/differences", nil)
 	if err != nil {

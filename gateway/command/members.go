@@ -33,13 +33,20 @@ type memberCommands struct {
 }
 
 type memberList struct {
-	remote
+	remoteList
 
 	Wait bool `help:"Wait for the end of the newest change; status 1 unless it is done."`
 }
 
 // Run prints the members.
 func (l *memberList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		var err error
+		if l.Wait {
+			err = l.awaitMembers(ctx, &Program{Stdout: p.Stderr, Stderr: p.Stderr, Now: p.Now})
+		}
+		return errors.Join(err, l.copyAnswer(ctx, p, membersPath))
+	}
 	if l.Wait {
 		return l.awaitMembers(ctx, p)
 	}

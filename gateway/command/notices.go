@@ -21,7 +21,7 @@ type notices struct {
 }
 
 type noticeList struct {
-	remote
+	remoteList
 
 	JSON bool `help:"Print what the node answered."`
 }
@@ -32,7 +32,7 @@ func (l *noticeList) Run(ctx context.Context, p *Program) error {
 	switch {
 	case err != nil:
 		return err
-	case l.JSON:
+	case l.JSON || l.wantsJSON():
 		return json.NewEncoder(p.Stdout).Encode(all)
 	case len(all.Platforms) == 0:
 		return p.print("No address is allowed yet: gateway notices allow / 尚未许可任何通知地址\n")
@@ -51,6 +51,7 @@ func (l *noticeList) Run(ctx context.Context, p *Program) error {
 
 type noticeRetry struct {
 	remote
+	reasonFlag
 
 	Platform string `arg:"" help:"Name of the platform."`
 	URL      string `arg:"" optional:"" help:"One of its addresses; left out: all."`
@@ -60,7 +61,7 @@ type noticeRetry struct {
 // Run has the leader call the addresses.
 func (r *noticeRetry) Run(ctx context.Context, p *Program) error {
 	body := admin.NoticeRetry{Platform: r.Platform, URL: r.URL, From: r.From}
-	if _, err := r.doJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
+	if _, err := r.withReason(r.Reason).doJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
 		return err
 	}
 	return p.print("%q is called now; gateway notices list shows the result\n", r.Platform)

@@ -72,10 +72,13 @@ func (e *opEnroll) Run(p *Program) error {
 	return p.print("%s: hand it to the security officers\n", e.Out)
 }
 
-type opList struct{ remote }
+type opList struct{ remoteList }
 
 // Run prints a line for each operator.
 func (l *opList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/operators")
+	}
 	all, err := fetchAnswer[admin.Operators](ctx, p, l.remote, http.MethodGet, "/admin/v1/operators", nil)
 	if err != nil {
 		return err
@@ -116,13 +119,14 @@ func (a *opAdd) Run(ctx context.Context, p *Program) error {
 // operatorChange is a command that changes one operator: the node's call has the same name as the command.
 type operatorChange struct {
 	remote
+	reasonFlag
 
 	Name string `arg:"" help:"The operator."`
 }
 
 // Run makes the change, or proposes it.
 func (n *operatorChange) Run(ctx context.Context, p *Program, command *kong.Context) error {
-	_, err := n.doJSON(ctx, p, http.MethodPost,
+	_, err := n.withReason(n.Reason).doJSON(ctx, p, http.MethodPost,
 		"/admin/v1/operators/"+url.PathEscape(n.Name)+"/"+command.Selected().Name, nil)
 	return err
 }
@@ -134,10 +138,13 @@ type acts struct {
 	Reject  actDecision `cmd:"" help:"Refuse it."`
 }
 
-type actList struct{ remote }
+type actList struct{ remoteList }
 
 // Run prints a line for each act.
 func (l *actList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/acts")
+	}
 	all, err := fetchAnswer[admin.Acts](ctx, p, l.remote, http.MethodGet, "/admin/v1/acts", nil)
 	if err != nil {
 		return err
@@ -167,6 +174,7 @@ func (s *actShow) Run(ctx context.Context, p *Program) error {
 // actDecision approves or rejects an act. The digest proves that the operator decides on the content that was shown.
 type actDecision struct {
 	remote
+	reasonFlag
 
 	ID     string `arg:"" help:"The act."`
 	Digest string `required:"" help:"Its digest, as list, show or the first person gave it."`
@@ -174,7 +182,7 @@ type actDecision struct {
 
 // Run sends the decision. The node's call has the same name as the command.
 func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context) error {
-	a, err := fetchAnswer[admin.Act](ctx, p, d.remote, http.MethodPost,
+	a, err := fetchAnswer[admin.Act](ctx, p, d.withReason(d.Reason), http.MethodPost,
 		"/admin/v1/acts/"+url.PathEscape(d.ID)+"/"+command.Selected().Name, admin.Decision{Digest: d.Digest})
 	if err != nil {
 		return err
@@ -193,13 +201,17 @@ func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context
 
 type holds struct {
 	InDoubt      holdList     `cmd:"" name:"in-doubt" help:"Holds that wait for the origin's word, or for two operators."`
+	AskAgain     holdAskAgain `cmd:"" name:"ask-again" help:"Ask the origin of a hold in doubt at once."`
 	ForceRelease forceRelease `cmd:"" name:"force-release" help:"Give back what a hold in doubt reserves: two operators."`
 }
 
-type holdList struct{ remote }
+type holdList struct{ remoteList }
 
 // Run prints a line for each hold.
 func (l *holdList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/holds/in-doubt")
+	}
 	all, err := fetchAnswer[admin.HoldsInDoubt](ctx, p, l.remote, http.MethodGet, "/admin/v1/holds/in-doubt", nil)
 	if err != nil {
 		return err
@@ -212,15 +224,13 @@ func (l *holdList) Run(ctx context.Context, p *Program) error {
 }
 
 type forceRelease struct {
-	remote
+	remoteAct
 
-	Hold   string `arg:"" help:"The hold."`
-	Reason string `required:"" help:"Why: it stands in the audit log."`
+	Hold string `arg:"" help:"The hold."`
 }
 
-// Run proposes the release.
+// Run proposes the release. The reason stands in the body too, where older nodes read it.
 func (f *forceRelease) Run(ctx context.Context, p *Program) error {
-	_, err := f.doJSON(ctx, p, http.MethodPost, "/admin/v1/holds/"+url.PathEscape(f.Hold)+"/force-release",
-		admin.Reason{Reason: f.Reason})
-	return err
+	return f.postAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(f.Hold)+"/force-release", admin.Reason{Reason: f.Reason},
+		"已释放 / released")
 }

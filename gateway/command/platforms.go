@@ -24,7 +24,7 @@ type platforms struct {
 }
 
 type platformList struct {
-	remote
+	remoteList
 
 	JSON bool `help:"Print what the node answered."`
 }
@@ -35,7 +35,7 @@ func (l *platformList) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	if l.JSON {
+	if l.JSON || l.wantsJSON() {
 		return p.print("%s\n", bytes.TrimSpace(data))
 	}
 	var all client.PlatformList

@@ -21,7 +21,7 @@ import (
 )
 
 type regionStatus struct {
-	remote
+	remoteList
 
 	JSON bool `help:"Print what the node answered, and judge nothing."`
 }
@@ -31,6 +31,9 @@ const (
 	memberTimeout = 10 * time.Second // longer than a node waits for its core system
 	lagMuch       = 1024             // entries: seconds of a busy region
 	backupOld     = 25 * time.Hour   // a daily backup was left out
+
+	seePauses   = "See gateway pause list."
+	seePausesZH = "请执行 gateway pause list。"
 )
 
 // nodeStatus is a node's answer. Those of older nodes lack members of it.
@@ -65,7 +68,16 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 			s.best = n
 		}
 	}
+	if c.wantsJSON() { // judged as for people, for the exit status
+		if err = p.encodeJSON(s.best); err != nil {
+			return err
+		}
+		s.p = &Program{Stdout: io.Discard, Stderr: p.Stderr, Now: p.Now}
+	}
 	s.reportReadiness(ctx, c.remote)
+	if s.best.Paused {
+		s.report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Cure(seePausesZH, seePauses))
+	}
 	s.report("leader", s.judgeLeader())
 	s.reportNodes()
 	for _, l := range s.best.Peers {
@@ -193,6 +205,8 @@ func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	case l.Stopped != "":
 		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
 			Cure("请执行 gateway links list，并查阅 docs/operations/backup.md。", "See gateway links list, docs/operations/backup.md.")
+	case l.Paused:
+		return finding.Warn("已暂停", "paused").Show(seen).Cure(seePausesZH, seePauses)
 	case !s.best.isLeader():
 		return finding.Warn("是否连通未知", "not known here whether it answers").Show(seen)
 	case !l.Reachable:

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type remote struct {
 	TLSKey  string `placeholder:"FILE" help:"Its key (PEM)."`
 
 	Session string `placeholder:"FILE" help:"Where the session's token is kept; else in the user's own folder."`
+
+	reason string // goes with every call
 }
 
 // fetchAnswer makes a call and reads its JSON answer. body is sent as JSON; nil: none. A refusal is printed and is
@@ -131,6 +134,9 @@ func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	if c.body != nil {
 		q.Header.Set("Content-Type", c.kind)
 	}
+	if r.reason != "" {
+		q.Header.Set(admin.ReasonHeader, url.PathEscape(r.reason))
+	}
 	if token := r.readToken(); token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -150,6 +156,10 @@ func (p *Program) printRefusal(status string, data []byte) error {
 	if p.printProblem(data) {
 		return ErrRefused
 	}
+	if bytes.HasPrefix(data, []byte("404 page not found")) {
+		return fmt.Errorf("%w: %s: no such call: name listen.admin of a node of this version / "+
+			"没有此接口，请指定同版本节点的 listen.admin", ErrRefused, status)
+	}
 	var refused admin.Problems
 	if json.Unmarshal(data, &refused) != nil || len(refused.Problems) == 0 {
 		return fmt.Errorf("%w: %s: %q", ErrRefused, status, strings.TrimSpace(string(data)))
@@ -160,10 +170,13 @@ func (p *Program) printRefusal(status string, data []byte) error {
 	return ErrRefused
 }
 
-type rulesList struct{ remote }
+type rulesList struct{ remoteList }
 
 // Run prints a line for each version.
 func (l *rulesList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, "/admin/v1/rules")
+	}
 	all, err := fetchAnswer[admin.RulesVersions](ctx, p, l.remote, http.MethodGet, "/admin/v1/rules", nil)
 	if err != nil {
 		return err

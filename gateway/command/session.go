@@ -216,10 +216,13 @@ func (l *logout) Run(ctx context.Context, p *Program) error {
 	return err
 }
 
-type sessionShow struct{ remote }
+type sessionShow struct{ remoteList }
 
 // Run prints whose session it is.
 func (w *sessionShow) Run(ctx context.Context, p *Program) error {
+	if w.wantsJSON() {
+		return w.copyAnswer(ctx, p, "/admin/v1/whoami")
+	}
 	who, err := fetchAnswer[admin.Caller](ctx, p, w.remote, http.MethodGet, "/admin/v1/whoami", nil)
 	if err != nil {
 		return err

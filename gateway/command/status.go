@@ -9,7 +9,7 @@ const (
 	StatusGood     = 0
 	StatusRefused  = 1 // not good, refused, or it could not be done
 	StatusUsage    = 2 // the command line cannot be understood
-	StatusDoubtful = 3 // good, with a doubt that is printed: a key was revoked afterwards, or an archive was missing
+	StatusDoubtful = 3 // good, with a doubt that is printed: a key was revoked, a part is missing, work is overdue
 	StatusUnjudged = 4 // cannot be decided: no given directory has the key of a signature
 )
 

@@ -15,7 +15,7 @@ import (
 const (
 	// relayMark begins question and answer. No frame of the platforms' API does, so an older leader just refuses it.
 	relayMark    = "operators:"
-	relayTimeout = 20 * time.Second // three rounds of queries, and the search itself
+	relayTimeout = 20 * time.Second // four rounds of queries, and the search itself
 )
 
 // relayCall asks for payments, or without a search for the links.

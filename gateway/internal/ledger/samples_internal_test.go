@@ -172,6 +172,10 @@ func sampleCommands() []state.Command {
 		&RetryNotices{"hospital", "https://a.example/n", 2},
 		&office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
 		&office.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
+		&Pause{"310000", "li", "why", sampleTime(1)},
+		&Reopen{"310000", sampleTime(1)},
+		&AskAgain{"h-1"},
+		&RetryRefund{"r-1"},
 	}...)
 }
 
@@ -332,11 +336,12 @@ func sampleDifference() Difference {
 }
 
 func sampleNotices() []sample {
-	receiver := Receiver{"https://a.example/n", sampleTime(1), 2, 3, "status 500", sampleTime(2)}
+	receiver := Receiver{"https://a.example/n", sampleTime(1), 2, 3, "status 500", sampleTime(2), 1}
 	return []sample{
 		of("format", FormatRecord{FormatNotices, "key", true}),
 		of("day entry", DayEntry{"p-1", sampleTime(1), "H1", "captured", 3, 2, 1}),
 		of("notice", PlatformNotice{1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027}),
+		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("feed", NoticeFeed{1, 2, sampleTime(1)}),
 		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}}),
 	}

@@ -18,9 +18,10 @@ import (
 
 // File is what regions have said of one payment.
 type File struct {
-	ID      string
-	Payment *wirepb.PaymentFacts // nil: its origin has not said
-	Holds   map[string]*wirepb.HoldFacts
+	ID       string
+	Payment  *wirepb.PaymentFacts // nil: its origin has not said
+	Holds    map[string]*wirepb.HoldFacts
+	MaskOnly bool // it was found by a masked number, which others may have too
 }
 
 // Files are by the payment's id.

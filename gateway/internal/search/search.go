@@ -66,9 +66,10 @@ func SortIDs(ids []string) []string {
 
 // Subject is whom a word may name.
 type Subject struct {
-	Mask    string   // empty: the word is no identity number
-	Numbers []string // of the persons that this region knows by it: documents of several kinds have the same form
-	Certain bool     // it is a person's number, and not just an id that looks like a passport's
+	Mask    string               // empty: the word is no identity number
+	Numbers []string             // of the persons that this region knows by it: documents of several kinds have the same form
+	Certain bool                 // it is a person's number, and not just an id that looks like a passport's
+	Known   *wirepb.MaskedPerson // one of Numbers
 }
 
 // FindSubject reads a word as the number of each kind of document.
@@ -81,8 +82,9 @@ func FindSubject(v ledger.View, keys *vault.Vault, word string) (Subject, error)
 		}
 		err := keys.WithTokens(person.Person{IDType: kind, Number: number}, func(tokens ledger.Tokens) error {
 			found, failed := v.FindPerson(tokens)
-			if found.No != "" && !slices.Contains(s.Numbers, found.No) {
+			if p := found.Person; p != nil && !slices.Contains(s.Numbers, found.No) {
 				s.Numbers = append(s.Numbers, found.No)
+				s.Known = &wirepb.MaskedPerson{Number: p.MaskedNumber, Name: p.MaskedName, Region: p.Region}
 			}
 			return failed
 		})
@@ -126,6 +128,8 @@ func (f *Finder) Find(ctx context.Context) (*wirepb.Found, error) {
 		}
 	case f.Ask.GetWord() != "":
 		f.findWord(ctx)
+	case f.Ask.GetPatient().GetNumber() != "":
+		f.scanBack(ctx, []string{f.Ask.GetPatient().GetNumber()}, true)
 	case f.Ask.GetInstitution() != "" && f.Ask.GetDay() != "":
 		f.scanBack(ctx, []string{f.Ask.GetInstitution()}, true)
 	}
@@ -174,6 +178,9 @@ func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
 	for span := time.Minute; end.After(first) && len(hits) <= FoundMax && f.spent < scanMax; span *= 2 {
 		begin := end.Add(-min(span, end.Sub(first)))
 		lo, hi := f.Vault.FirstIDAt("", begin), f.Vault.FirstIDAt("", end)
+		if lo >= hi { // a day outside the years that ids can hold
+			return
+		}
 		for _, prefix := range prefixes {
 			f.scanRange(ctx, prefix+lo, prefix+hi, texts, hits)
 		}
@@ -242,6 +249,10 @@ func (f *Finder) matchesID(ids ...string) bool {
 }
 
 func (f *Finder) matchesPayment(p *ledger.PaymentRecord) bool {
+	if who, b := f.Ask.GetPatient(), &p.Beneficiary; who != nil &&
+		(b.Region != f.Asker || b.MaskedNumber != who.GetNumber() || b.MaskedName != who.GetName()) {
+		return false
+	}
 	// A mask of stars alone would fit everybody with a short number.
 	fits := func(mask string) bool { return mask == f.who.Mask && strings.Trim(mask, "*") != "" }
 	named := slices.Contains(f.who.Numbers, p.Beneficiary.Number) ||
@@ -262,6 +273,6 @@ func (f *Finder) namesPersonOf(h *ledger.HoldRecord) bool {
 
 func (f *Finder) matchesHold(h *ledger.HoldRecord) bool {
 	created, _ := spanOf(h.StateChanges)
-	return (f.namesPersonOf(h) || f.matchesID(h.VisitID)) &&
+	return f.Ask.GetPatient() == nil && (f.namesPersonOf(h) || f.matchesID(h.VisitID)) &&
 		f.passesFilters(h.Institution, created, h.Asked, h.Amount, h.Captured)
 }

@@ -133,7 +133,33 @@ func (q *inquiry) findMatches(ctx context.Context) error {
 	if q.who.Certain {
 		origins = append(q.s.listPeers(), q.self)
 	}
-	return q.searchHere(ctx, q.ask, origins)
+	if err = q.searchHere(ctx, q.ask, origins); err == nil {
+		q.askOriginsByMask(ctx)
+	}
+	return err
+}
+
+// askOriginsByMask is the last resort of a patient's home, which has no record of a payment: the payer's home may be
+// away, or no payer may have been asked. Every region has to look through its payments for it.
+func (q *inquiry) askOriginsByMask(ctx context.Context) {
+	if q.who.Known.GetRegion() != q.self || len(q.files) > 0 && !q.lacksPeer() {
+		return
+	}
+	asks := map[string]*wirepb.Search{}
+	for _, region := range q.s.listPeers() {
+		asks[region] = &wirepb.Search{
+			Patient: q.who.Known, Institution: q.ask.GetInstitution(), Day: q.ask.GetDay(), Amount: q.ask.GetAmount(),
+		}
+	}
+	certain := maps.Clone(q.files)
+	q.askRegions(ctx, asks)
+	for id, f := range q.files {
+		f.MaskOnly = certain[id] == nil
+	}
+}
+
+func (q *inquiry) lacksPeer() bool {
+	return slices.ContainsFunc(q.s.listPeers(), func(region string) bool { return q.gaps[region] != "" })
 }
 
 func (q *inquiry) searchHere(ctx context.Context, ask *wirepb.Search, origins []string) error {
@@ -206,9 +232,10 @@ func (q *inquiry) addCase(f *search.File) {
 		if denied {
 			return
 		}
-		if !confirmed && len(q.who.Numbers) == 0 {
-			c.Missing = append(c.Missing, search.NewGap(q.self, search.GapMaskOnly))
-		}
+		f.MaskOnly = !confirmed && len(q.who.Numbers) == 0
+	}
+	if f.MaskOnly {
+		c.Missing = append(c.Missing, search.NewGap(c.Origin, search.GapMaskOnly))
 	}
 	q.out.Payments = append(q.out.Payments, c)
 }

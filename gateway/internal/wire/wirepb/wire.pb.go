@@ -3221,6 +3221,7 @@ type Search struct {
 	Day           string                 `protobuf:"bytes,3,opt,name=day,proto3" json:"day,omitempty"`           // YYYY-MM-DD
 	Amount        int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`    // fen; 0: any
 	Payments      []string               `protobuf:"bytes,5,rep,name=payments,proto3" json:"payments,omitempty"` // these and no others; word then only sets HoldFacts.stranger
+	Patient       *MaskedPerson          `protobuf:"bytes,6,opt,name=patient,proto3" json:"patient,omitempty"`   // instead of word: a person of the asking region
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3286,6 +3287,13 @@ func (x *Search) GetAmount() int64 {
 func (x *Search) GetPayments() []string {
 	if x != nil {
 		return x.Payments
+	}
+	return nil
+}
+
+func (x *Search) GetPatient() *MaskedPerson {
+	if x != nil {
+		return x.Patient
 	}
 	return nil
 }
@@ -4138,13 +4146,14 @@ const file_wire_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\x03R\x06amount\"\x84\x01\n" +
+	"\x06amount\x18\x04 \x01(\x03R\x06amount\"\xbc\x01\n" +
 	"\x06Search\x12\x12\n" +
 	"\x04word\x18\x01 \x01(\tR\x04word\x12 \n" +
 	"\vinstitution\x18\x02 \x01(\tR\vinstitution\x12\x10\n" +
 	"\x03day\x18\x03 \x01(\tR\x03day\x12\x16\n" +
 	"\x06amount\x18\x04 \x01(\x03R\x06amount\x12\x1a\n" +
-	"\bpayments\x18\x05 \x03(\tR\bpayments\"\xbe\x01\n" +
+	"\bpayments\x18\x05 \x03(\tR\bpayments\x126\n" +
+	"\apatient\x18\x06 \x01(\v2\x1c.gongji.wire.v1.MaskedPersonR\apatient\"\xbe\x01\n" +
 	"\x05Found\x128\n" +
 	"\bpayments\x18\x01 \x03(\v2\x1c.gongji.wire.v1.PaymentFactsR\bpayments\x12/\n" +
 	"\x05holds\x18\x02 \x03(\v2\x19.gongji.wire.v1.HoldFactsR\x05holds\x12\x12\n" +
@@ -4304,21 +4313,22 @@ var file_wire_proto_depIdxs = []int32{
 	36, // 37: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
 	33, // 38: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
 	36, // 39: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	40, // 40: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
-	41, // 41: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
-	39, // 42: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	41, // 43: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
-	42, // 44: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	32, // 45: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	39, // 46: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
-	39, // 47: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	42, // 48: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	32, // 49: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	39, // 40: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
+	40, // 41: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	41, // 42: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	39, // 43: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	41, // 44: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	42, // 45: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	32, // 46: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	39, // 47: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	39, // 48: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	42, // 49: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	32, // 50: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	51, // [51:51] is the sub-list for method output_type
+	51, // [51:51] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }

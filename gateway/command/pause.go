@@ -1,0 +1,92 @@
+package command
+
+// This file has the commands that pause payments, and those that hurry what waits.
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"gongji/gateway/client/admin"
+)
+
+const pausesPath = "/admin/v1/pauses"
+
+type pauseCommands struct {
+	List   pauseList   `cmd:"" help:"What is paused, by whom and why."`
+	Begin  pauseBegin  `cmd:"" help:"Refuse new payments at once; what has begun is finished, refunds go on."`
+	Reopen pauseReopen `cmd:"" help:"End a pause (two operators)."`
+}
+
+type pauseList struct{ remoteList }
+
+// Run prints the pauses.
+func (l *pauseList) Run(ctx context.Context, p *Program) error {
+	all, err := fetchAnswer[admin.Pauses](ctx, p, l.remote, http.MethodGet, pausesPath, nil)
+	switch {
+	case err != nil:
+		return err
+	case l.wantsJSON():
+		return p.encodeJSON(all)
+	case len(all.Pauses) == 0:
+		return p.print("没有暂停 / nothing is paused\n")
+	}
+	rows := [][]string{{"统筹区 REGION", "范围 WHAT", "开始 SINCE", "操作员 BY", "理由 REASON"}}
+	for _, x := range all.Pauses {
+		what := "两地之间 the pair"
+		if x.Whole {
+			what = "全部 all payments"
+		}
+		rows = append(rows, []string{x.Region, what, beijingTime(x.Since), x.By, x.Reason})
+	}
+	return p.print("%s", formatTable(rows))
+}
+
+type pauseTarget struct {
+	remoteAct
+
+	Region string `arg:"" help:"Another region's code: the pair with it. This region's own: all its payments."`
+}
+
+type pauseBegin struct{ pauseTarget }
+
+// Run begins the pause.
+func (b *pauseBegin) Run(ctx context.Context, p *Program) error {
+	return b.postAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
+		"已暂停，恢复须两人执行 / paused; two operators end it with: gateway pause reopen "+b.Region)
+}
+
+type pauseReopen struct{ pauseTarget }
+
+// Run proposes the end of the pause.
+func (r *pauseReopen) Run(ctx context.Context, p *Program) error {
+	return r.postAct(ctx, p, pausesPath+"/"+url.PathEscape(r.Region)+"/reopen", nil, "暂停已结束 / the pause has ended")
+}
+
+const repeatedNow = "已重新发起，结果见 / repeated now; for the result: gateway payment show "
+
+type holdAskAgain struct {
+	remoteAct
+
+	Hold string `arg:"" help:"The hold."`
+}
+
+// Run has the origin asked.
+func (a *holdAskAgain) Run(ctx context.Context, p *Program) error {
+	return a.postAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/ask-again", nil, repeatedNow+a.Hold)
+}
+
+type refundCommands struct {
+	Retry refundRetry `cmd:"" help:"Repeat at once what an open refund waits for. It is never paid twice."`
+}
+
+type refundRetry struct {
+	remoteAct
+
+	Refund string `arg:"" help:"The refund."`
+}
+
+// Run has the refund repeated.
+func (r *refundRetry) Run(ctx context.Context, p *Program) error {
+	return r.postAct(ctx, p, "/admin/v1/refunds/"+url.PathEscape(r.Refund)+"/retry", nil, repeatedNow+r.Refund)
+}

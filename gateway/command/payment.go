@@ -1,0 +1,220 @@
+package command
+
+// This file has the commands that find payments and list open work.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/search"
+)
+
+type paymentCommands struct {
+	Find  paymentFind  `cmd:"" help:"Find payments in all regions: was money taken, who acts next. Status 1: none."`
+	Show  paymentShow  `cmd:"" help:"One payment with its time line through all regions."`
+	Stuck paymentStuck `cmd:"" help:"All that is not finished, oldest first. Status 3: something is overdue."`
+}
+
+// doubtError is ErrDoubtful with a text of its own.
+type doubtError string
+
+func (e doubtError) Error() string { return string(e) }
+
+func (doubtError) Unwrap() error { return ErrDoubtful }
+
+type paymentFind struct {
+	remoteAct
+
+	Word        string `arg:"" optional:"" help:"Identity number, bill, visit, payment, hold or refund; - asks for it."`
+	Institution string `placeholder:"CODE" help:"Only this institution's; with --day no word is needed."`
+	Day         string `placeholder:"YYYY-MM-DD" help:"Only those made on this day."`
+	Amount      string `placeholder:"YUAN" help:"Only those with this amount."`
+}
+
+// Run prints the payments, newest first.
+func (f *paymentFind) Run(ctx context.Context, p *Program) error {
+	if f.Word == "-" && p.Ask != nil { // keeps the number out of the shell's history
+		var err error
+		if f.Word, err = p.Ask("查询内容 / search for: "); err != nil {
+			return err
+		}
+	}
+	if f.Word == "" && (f.Institution == "" || f.Day == "") {
+		return fmt.Errorf("%w: name a word, or --institution and --day / 请提供查询内容，或 --institution 和 --day", ErrUsage)
+	}
+	found, err := fetchAnswer[admin.Findings](ctx, p, f.withReason(f.Reason), http.MethodPost, "/admin/v1/payments/search",
+		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount})
+	if err != nil {
+		return err
+	}
+	return f.printFindings(p, &found)
+}
+
+type paymentShow struct {
+	remoteAct
+
+	ID   string `arg:"" help:"Id of the payment, or of one of its holds or refunds."`
+	Open bool   `help:"Show in the clear the persons whom this region keeps; that is audited."`
+}
+
+// Run prints the payment.
+func (s *paymentShow) Run(ctx context.Context, p *Program) error {
+	if search.PaymentOf(s.ID) == "" { // it may be an identity number, which stands in no address
+		return fmt.Errorf("%w: no id of a payment: use gateway payment find / 这不是支付号，请用 gateway payment find", ErrUsage)
+	}
+	node, path := s.withReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(s.ID)
+	found, err := fetchAnswer[admin.Findings](ctx, p, node, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	if s.Open && len(found.Payments) == 1 {
+		opened, failed := fetchAnswer[admin.Persons](ctx, p, node, http.MethodGet, path+"/persons", nil)
+		if failed != nil {
+			return failed
+		}
+		unmaskCase(&found.Payments[0], opened.Persons)
+	}
+	return s.printFindings(p, &found)
+}
+
+func unmaskCase(c *admin.Case, persons []admin.Person) {
+	for _, who := range persons {
+		if who.HoldID == "" {
+			c.Patient.IDNumber, c.Patient.Name = who.IDNumber, who.Name
+		}
+		for i := range c.Payers {
+			if payer := &c.Payers[i]; payer.HoldID == who.HoldID {
+				payer.Person.IDNumber, payer.Person.Name = who.IDNumber, who.Name
+			}
+		}
+	}
+}
+
+func (o outputFlag) printFindings(p *Program, found *admin.Findings) error {
+	var verdict error
+	switch {
+	case len(found.Payments) > 0:
+	case len(found.Missing) > 0 || found.Stale:
+		verdict = doubtError("none found, but not everything could be searched / 未找到，但查询不完整")
+	default:
+		verdict = fmt.Errorf("%w: no such payment: check what you typed, or ask the visit region / "+
+			"未找到支付，请核对输入或向就医地查询", ErrRefused)
+	}
+	if o.wantsJSON() {
+		return errors.Join(p.encodeJSON(found), verdict)
+	}
+	var b strings.Builder
+	for i := range found.Payments {
+		b.WriteString(formatCase(&found.Payments[i]) + "\n")
+	}
+	notes := noteStale(found.Stale, found.AsOf)
+	for _, g := range found.Missing {
+		notes = append(notes, []string{"!", sayBoth(g.Why)})
+	}
+	if found.More {
+		notes = append(notes, []string{"!", "仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: narrow it with --day"})
+	}
+	return errors.Join(p.print("%s%s", b.String(), formatTable(notes)), verdict)
+}
+
+func noteStale(stale bool, at time.Time) [][]string {
+	if !stale {
+		return nil
+	}
+	return [][]string{{"!", "没有主节点，本节点数据截至 / no leader; this node's state as of " + beijingTime(at)}}
+}
+
+func formatDeadline(s *admin.Step) string {
+	if s.Overdue {
+		return beijingTime(s.By) + " 已逾期 overdue"
+	}
+	return beijingTime(s.By)
+}
+
+func explainStep(s *admin.Step) [][]string {
+	rows := [][]string{{"", s.Cause.ZH + " → " + s.What.ZH}, {"", s.Cause.EN + " → " + s.What.EN}}
+	for _, o := range s.Offers {
+		rows = append(rows, []string{"", "$ " + o.Command})
+	}
+	return rows
+}
+
+func formatCase(c *admin.Case) string {
+	rows := [][]string{
+		{"支付 payment", fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, beijingTime(c.Created))},
+		{"单据 bill", fmt.Sprintf("%s  visit %s  at %s (%s)", cmp.Or(c.BillID, "?"), c.VisitID, c.Institution, c.Origin)},
+		{"患者 patient", fmt.Sprintf("%s %s (%s)", c.Patient.Name, c.Patient.IDNumber, c.Patient.Region)},
+	}
+	for _, x := range c.Payers {
+		rows = append(rows, []string{"共济人 payer", strings.TrimSpace(fmt.Sprintf("%s %s (%s)  %s  origin: %s, home: %s %s",
+			x.Person.Name, x.Person.IDNumber, x.Person.Region, x.HoldID, cmp.Or(x.AtOrigin, "?"), cmp.Or(x.AtHome, "?"),
+			x.Code))})
+	}
+	rows = append(rows, []string{"资金 money", c.Summary.ZH}, []string{"", c.Summary.EN},
+		[]string{"医院 hospital", c.Told.Words.ZH}, []string{"", c.Told.Words.EN})
+	if c.Next == nil {
+		rows = append(rows, []string{"下一步 next", "无已知待办 / nothing is known to be open"})
+	} else {
+		rows = append(rows, []string{"下一步 next", sayBoth(c.Next.Who) + ", 期限 by " + formatDeadline(c.Next)})
+		rows = append(rows, explainStep(c.Next)...)
+	}
+	for _, g := range c.Missing {
+		rows = append(rows, []string{"缺失 missing", sayBoth(g.Why)})
+	}
+	var events [][]string
+	for _, e := range c.Timeline {
+		if e.ToState != "" {
+			e.What += " → " + e.ToState
+		}
+		if e.Verified != nil && !*e.Verified {
+			e.What += " (签名无效 / its signature does not verify)"
+		}
+		events = append(events, []string{"", e.Time, e.Region, e.What})
+	}
+	return formatTable(rows) + formatTable(events)
+}
+
+type paymentStuck struct {
+	remoteList
+	reasonFlag
+
+	Overdue bool `help:"Leave out what is still within its time."`
+}
+
+// Run prints the open work.
+func (s *paymentStuck) Run(ctx context.Context, p *Program) error {
+	work, err := fetchAnswer[admin.Work](ctx, p, s.withReason(s.Reason), http.MethodGet,
+		fmt.Sprintf("/admin/v1/work?overdue=%t", s.Overdue), nil)
+	if err != nil {
+		return err
+	}
+	var verdict error
+	if work.Overdue > 0 {
+		verdict = doubtError("something is overdue / 有事项已逾期")
+	}
+	if s.wantsJSON() {
+		return errors.Join(p.encodeJSON(work), verdict)
+	}
+	var rows [][]string
+	for i, x := range work.Items {
+		if i == 0 {
+			rows = append(rows, []string{"类别 KIND", "编号 ID", "状态 STATE", "金额 YUAN", "开始 SINCE", "期限 BY"})
+		}
+		rows = append(rows, []string{x.Kind, x.ID, x.State, x.Amount, beijingTime(x.Since), formatDeadline(&x.Next)},
+			[]string{"", "责任方 owner: " + sayBoth(x.Next.Who)})
+		rows = append(rows, explainStep(&x.Next)...)
+	}
+	notes := noteStale(work.Stale, work.AsOf)
+	if work.More {
+		notes = append(notes, []string{"!", "列表未显示全部，可用 --overdue / the list is cut: try --overdue"})
+	}
+	return errors.Join(p.print("%s%s未办结 %d 项，逾期 %d 项 / %[3]d open, %[4]d overdue\n",
+		formatTable(rows), formatTable(notes), work.Total, work.Overdue), verdict)
+}
