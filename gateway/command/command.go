@@ -23,6 +23,7 @@
 //	gateway notices list, retry, allow, withdraw --admin URL   where platforms are told of changes
 //	gateway login, logout, whoami --admin URL      a session of an operator
 //	gateway operators, acts, holds --admin URL     operators, acts of two persons, holds in doubt
+//	gateway payment, refunds, pause --admin URL    find a payment, open work; retry a refund; pause new payments
 //	gateway book post FILE, book export …          the book of a region without a core system
 //	gateway audit export, show, verify             the audit log; verify needs no node
 //	gateway people import FILE                     the insured persons, as an office lists them
@@ -108,6 +109,10 @@ type commandLine struct {
 	Holds     holds       `cmd:"" help:"Holds in doubt, and their release by two operators."`
 	Audit     audit       `cmd:"" help:"The audit log: export, show, verify."`
 	Links     links       `cmd:"" help:"Links with other regions: how they stand, and a new beginning after a restore."`
+
+	Payment paymentCommands `cmd:"" help:"Find a payment in all regions; list what is not finished."`
+	Refunds refundCommands  `cmd:"" help:"Refunds that wait: retry."`
+	Pause   pauseCommands   `cmd:"" help:"Pause new payments of this region or of a pair; reopen."`
 
 	People people        `cmd:"" help:"The insured persons of a region with the embedded book: import an office's list."`
 	Kafka  kafkaCommands `cmd:"" help:"What a region needs at Kafka, and whether it is there."`
