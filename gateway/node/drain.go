@@ -94,14 +94,21 @@ func (n *Node) RunGracefully(ctx context.Context) error {
 	stopper.Go(func() {
 		select {
 		case <-ctx.Done():
+			n.logMilestone(ctx, slog.LevelInfo, "gateway stops", slog.Any("cause", context.Cause(ctx)))
 			n.prepareStop(running)
 			stop()
 		case <-running.Done():
 		}
 	})
+	began := time.Now()
 	err := n.Run(running)
 	stop()
 	stopper.Wait()
+	level, how := slog.LevelInfo, slog.Duration("uptime", time.Since(began))
+	if err != nil {
+		level, how = slog.LevelError, slog.Any("error", err)
+	}
+	n.logMilestone(ctx, level, "gateway stopped", how)
 	return err
 }
 

@@ -28,7 +28,8 @@ const (
 const (
 	flagReplay     = 1
 	flagRetryAfter = 2
-	flagSigned     = 4 // key, time and signature stand behind the body
+	flagSigned     = 4   // key, time and signature stand behind the body
+	flagLogged     = 64  // older nodes ignore it
 	flagChange     = 128 // hindranceChange; older nodes ignore it
 )
 
@@ -194,6 +195,9 @@ func encodeAnswer(a answer) []byte {
 	if a.hindrance == hindranceChange {
 		flags |= flagChange
 	}
+	if a.logged {
+		flags |= flagLogged
+	}
 	dst = append(dst, flags)
 	dst = appendText(dst, string(a.code))
 	dst = appendText(dst, a.contentType)
@@ -236,6 +240,7 @@ func decodeAnswer(data []byte) (answer, error) {
 		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
 		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
 	}
+	a.logged = flags&flagLogged != 0
 	if flags&flagChange != 0 {
 		a.hindrance = hindranceChange
 	}

@@ -96,6 +96,7 @@ type answer struct {
 	contentType string
 	body        []byte
 	signature   notice.Signature // of a list of notices
+	logged      bool             // by the leader
 	hindrance   hindrance
 }
 

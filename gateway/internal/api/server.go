@@ -18,6 +18,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/person"
 	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/tracing"
 )
 
 // Deps is what the server needs.
@@ -39,6 +40,7 @@ type Deps struct {
 	Logger   *slog.Logger
 	Metrics  prometheus.Registerer
 	Gatherer prometheus.Gatherer // what /metrics shows
+	Tracer   *tracing.Tracer     // nil: no traces
 	// National is what the region speaks the national mobile-payment convention with; nil: it does not.
 	National *NationalKeys
 	// ConcurrentMax bounds the requests that are worked on at a time, 0 for ConcurrentStandard. More are rate_limited.
@@ -70,6 +72,7 @@ type Server struct {
 	clock      func() time.Time
 	logger     *slog.Logger
 	metrics    *metrics
+	tracer     *tracing.Tracer
 	slots      chan struct{}
 	bills      chan struct{} // one for each daily bill that is being written
 	mux        *http.ServeMux
@@ -106,7 +109,7 @@ func New(d Deps) (*Server, error) {
 	}
 	f := &Server{
 		region: d.Region, service: d.Service, log: d.Log, addresses: d.Addresses, hash: d.Hasher, auth: newAuth(d),
-		clock:  d.Clock,
+		clock: d.Clock, tracer: d.Tracer,
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
@@ -236,6 +239,7 @@ type call struct {
 	caller    Caller
 	body      []byte
 	operation string // its id
+	subject   subject
 }
 
 // performOperation answers an operation on the leader. A panic is caught and answered as an internal error, so that no
@@ -272,10 +276,10 @@ func (s *Server) answerRequest(ctx context.Context, op *operation, r *http.Reque
 	return s.answerCall(ctx, op, &call{r: r, caller: caller, body: body})
 }
 
-// answerCall does what a known caller asks. A signed write puts its nonce into the log with its command. Where no
+// performCall does what a known caller asks. A signed write puts its nonce into the log with its command. Where no
 // command was written (the write was refused, or had been done before) and for a read dated ahead, the nonce is logged
 // by itself.
-func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer {
+func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer {
 	if c.caller.Ahead && !op.Write {
 		if err := s.service.SpendNonce(ctx, *c.caller.Signed); err != nil {
 			return s.refusalAnswerFor(ctx, op, apiError(err, false))
@@ -294,8 +298,7 @@ func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer 
 	}
 	refused := apiError(err, op.Write)
 	if refused.Code == codeInternal {
-		s.logger.LogAttrs(ctx, slog.LevelError, "request failed",
-			slog.String("operation", op.ID), slog.Any("error", err))
+		c.subject.fault = err
 	}
 	return s.refusalAnswerFor(ctx, op, refused)
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	_ "embed"
 	"errors"
-	"log/slog"
 	"net/http"
 	"strconv"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/policy"
 )
 
 // openAPI is the OpenAPI 3.1 document of this package's operations. A test compares it with the answers of the server.
@@ -92,7 +90,7 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	return m, errors.Join(set.Err(), registerer.Register(m.seconds))
 }
 
-// observeAnswer counts an answer and logs what an operator wants to see. Nothing that the request carried is logged:
+// observeAnswer counts an answer and logs it unless the leader has. Nothing that the request carried is logged:
 // even a path or a key id may hold personal data.
 func (s *Server) observeAnswer(ctx context.Context, op *operation, a answer, started time.Time) {
 	took := s.clock().Sub(started)
@@ -102,12 +100,7 @@ func (s *Server) observeAnswer(ctx context.Context, op *operation, a answer, sta
 	}
 	s.metrics.requests.WithLabelValues(op.ID, strconv.Itoa(a.status), code).Inc()
 	s.metrics.seconds.WithLabelValues(op.ID).Observe(took.Seconds())
-	level := slog.LevelDebug
-	switch {
-	case a.status >= http.StatusInternalServerError && a.code != policy.CodeNotSupported,
-		a.status == http.StatusUnauthorized, a.status == http.StatusForbidden:
-		level = slog.LevelWarn
+	if !a.logged {
+		s.logger.LogAttrs(ctx, judgeAnswer(a), "request", describeAnswer(op, a, took)...)
 	}
-	s.logger.LogAttrs(ctx, level, "request", slog.String("operation", op.ID), slog.Int("status", a.status),
-		slog.String("code", code), slog.Duration("took", took))
 }

@@ -97,6 +97,9 @@ func (s *Server) answerWrite(ctx context.Context, c *call, w writeSteps) (answer
 		Platform: c.caller.Platform, ID: o.requestID(), Digest: requestDigest(s.hash, c.r.Method, c.r.URL.Path, &body),
 		Auth: c.caller.Signed,
 	}
+	if validID(key.ID) {
+		c.subject.request = key.ID
+	}
 	if w.read != nil {
 		w.read(o)
 	}
@@ -131,6 +134,7 @@ func (s *Server) carryOutWrite(
 		return answer{}, wrong
 	}
 	result, replay, err := w.run(key, id)
+	c.subject.noteResult(result)
 	a, err := answerWith(result, err)
 	if w.creates && !replay {
 		a.status = http.StatusCreated
@@ -163,6 +167,7 @@ func (s *Server) answerReplay(ctx context.Context, c *call, earlier *ledger.Requ
 	default:
 		result, err = s.readPayment(ctx, c, earlier.ID)
 	}
+	c.subject.noteResult(result)
 	a, err := answerWith(result, err)
 	a.replay = true
 	return a, err
