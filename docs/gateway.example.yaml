@@ -119,6 +119,11 @@ national:                   # the national mobile-payment convention
 log:
   level: info               # debug, info, warn, error
 
+traces:                     # OpenTelemetry: docs/operations/traces.md
+  endpoint: ""              # OTLP over HTTP, as http://127.0.0.1:4318; empty: no traces
+  ca_file: ""               # checks an https endpoint; empty: the system's authorities
+  percent: 100              # of the payments
+
 tuning:                     # sizes; there is no switch for fsync
   snapshot_entries: 65536   # log entries between two snapshots
   snapshot_every: 1h        # the newest snapshot, which a backup copies, gets no older

@@ -54,6 +54,7 @@ type Config struct {
 	Front     Front      `yaml:"front"`      // of listen.api_front
 	National  National   `yaml:"national"`   // the national mobile-payment convention
 	Log       Log        `yaml:"log"`        // what is logged
+	Traces    Traces     `yaml:"traces"`     // OpenTelemetry
 	Tuning    Tuning     `yaml:"tuning"`     // sizes
 	Timing    Timing     `yaml:"timing"`     // time limits
 	Sweep     Sweep      `yaml:"sweep"`      // the daily sweep of grants
@@ -239,7 +240,8 @@ func Default() Config {
 			},
 			Postgres: Postgres{Schema: "gongji", Connections: 16, Timeout: 5 * time.Second, TakeAt: TakeAtHold},
 		},
-		Log: Log{Level: "info"},
+		Log:    Log{Level: "info"},
+		Traces: Traces{Percent: 100},
 		Tuning: Tuning{
 			SnapshotEntries: 65536,     // a restart replays seconds, not minutes
 			TrailingEntries: 16384,     // a node that was away for some seconds needs no snapshot
@@ -371,7 +373,7 @@ func makePathsAbsolute(c *Config, dir string) {
 	for _, p := range []*string{
 		&c.DataDir, &c.Directory.File, &c.Keys.Dir, &c.Keys.KEKFile, &c.Keys.PassphraseFile,
 		&c.Keys.PINFile, &c.Keys.OfficerPINFile,
-		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File,
+		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File, &c.Traces.CAFile,
 		&c.AdminTLS.CertFile, &c.AdminTLS.KeyFile, &c.AdminTLS.ClientCAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.TLS.CAFile,
 		&c.APITLS.CertFile, &c.APITLS.KeyFile, &c.APITLS.ClientCAFile,
 		&c.Front.CertFile, &c.Front.KeyFile, &c.Front.ClientCAFile, &c.National.SecretsFile,

@@ -73,6 +73,7 @@ func (c Config) Validate() error {
 	p.check(c.DataDir != "", "data_dir", "is missing")
 	c.validateAddresses(&p)
 	c.validatePeers(&p)
+	c.Traces.validate(&p)
 	c.validateFederation(&p)
 	c.validateRegion(&p)
 	c.validatePlatforms(&p)

@@ -119,6 +119,7 @@ type Node struct {
 	registry  *prometheus.Registry
 	ready     chan struct{}
 	relief    relief
+	telemetry telemetry
 }
 
 // New assembles a node from a valid configuration and starts nothing. The crypto engines have passed their self tests
@@ -132,6 +133,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	n.registry.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, step := range []func() error{
+		n.openTelemetry,
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion,
@@ -309,7 +311,7 @@ func (n *Node) openExchange() error {
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
 		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle,
-		Audit: n.queueAudit, Archives: n.archiveFolder(),
+		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -337,7 +339,7 @@ func (n *Node) openAPI() error {
 		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
 		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.exchange.IsWorking,
-		FetchReads: n.fetchReads,
+		FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -402,6 +404,7 @@ func (n *Node) Log() *raftlog.Node { return n.log }
 
 // Run serves until ctx ends, or returns why the node had to stop.
 func (n *Node) Run(ctx context.Context) error {
+	defer n.startTelemetry(ctx)()
 	// The log runs longer than the API and the exchange, so that they can finish what they have begun.
 	logCtx, stopLog := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopLog()

@@ -65,9 +65,8 @@ func (t *term) makeCall(ctx context.Context, id string) (bool, error) {
 		return err
 	})
 	if err == nil && back != nil {
-		return back.PendingCall() != 0 && t.callAndPropose(ctx, func(ctx context.Context) (state.Command, error) {
-			return t.callForReturn(ctx, back)
-		}), nil
+		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
+		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
 	}
 	if err != nil || h == nil || h.PendingCall() == 0 {
 		return false, err
@@ -79,9 +78,8 @@ func (t *term) makeCall(ctx context.Context, id string) (bool, error) {
 			return false, nil //nolint:nilerr // said above; the other calls go on
 		}
 	}
-	return t.callAndPropose(ctx, func(ctx context.Context) (state.Command, error) {
-		return t.callForHold(ctx, h, who)
-	}), nil
+	call := func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) }
+	return t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
 }
 
 // callAndPropose makes a call to the core and writes the answer into the log. It reports whether there was none: the

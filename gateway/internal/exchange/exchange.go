@@ -32,6 +32,7 @@ import (
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/settle"
+	"gongji/gateway/internal/tracing"
 	"gongji/gateway/internal/vault"
 )
 
@@ -65,6 +66,7 @@ type Deps struct {
 	Metrics *Metrics
 	Audit   func(event string, attrs ...slog.Attr) // refusals of what peers send; must not block
 	Timing  Timing
+	Tracer  *tracing.Tracer // nil: no traces
 	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
 	Archives archive.Folder
 }

@@ -102,11 +102,13 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 			p.keepAck(c)
 			continue
 		}
+		began := t.s.Now()
 		p.addAck(c)
 		c.NextOffset = seen
 		if t.proposeDeliver(ctx, c) != nil {
 			return nil // leadership is going; the next leader reads the lane again
 		}
+		t.recordReceived(c, link.In.Applied, began)
 		if _, stopped, err = t.refreshLink(p, stopped); err != nil {
 			return err
 		}

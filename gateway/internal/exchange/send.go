@@ -30,6 +30,8 @@ type senderState struct {
 	ackBy    time.Time // an ack has to be sent by then, if need be in a parcel without messages; zero: none is due
 	window   uint64    // after a resend, how many messages may be unacked; 0: any number
 	failure  string    // why the last parcel could not be made
+
+	traced federation.Ack // the last message that has its span
 }
 
 // logFailure logs why no parcel can be made, once for each reason: a region whose key was revoked fails at every
@@ -126,6 +128,7 @@ func (t *term) sendParcel(ctx context.Context, p *peer, first *federation.Messag
 	if err := t.publishParcel(ctx, p, g.link, messages, now); err != nil {
 		return false, err
 	}
+	t.recordSent(p, l, &g, messages, now)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lastParcel = now

@@ -92,7 +92,9 @@ func takeSlots(first, second chan struct{}) bool {
 // sendAnswer makes the answer to a query and queues it for the next parcel. If that fails, nothing is sent: the peer
 // asks again, or gives up.
 func (t *term) sendAnswer(ctx context.Context, p *peer, m *federation.Message, ask *wirepb.Body) {
+	began := t.s.Now()
 	body, who, err := t.answerPeer(ctx, p.region, ask, m)
+	t.recordAnswer(p, peerQuery{m, ask}, body, began, err)
 	if err != nil {
 		if ctx.Err() == nil {
 			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "a query was not answered",

@@ -92,7 +92,9 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.Credential, RemoteUse: o.RemoteUse,
 		Grants: o.Grants, Named: len(o.Grants) > 0, Expires: s.Now().Add(o.DecideWithin).UnixMicro(),
 	}
+	began := s.Now()
 	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
+	s.Exchange.RecordLookUp(ctx, home, q, began, err)
 	if err != nil {
 		return nil, nil, s.queryError(err, home)
 	}
