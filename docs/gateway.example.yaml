@@ -60,6 +60,7 @@ tls:
   cert_file: node.crt
   key_file: node.key
   ca_file: ca.crt
+  shared_ca: false   # true: the CA serves other regions too, and certificates name their region (operations/hosts.md)
 
 # defaults
 
