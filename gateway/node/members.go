@@ -40,6 +40,9 @@ func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if answer, ok := n.answerHandOver(ctx, request); ok {
 		return answer
 	}
+	if n.deps.Host != nil && string(request) == askLeaders {
+		return n.offerToLead(ctx)
+	}
 	return n.members.AnswerNode(ctx, request)
 }
 
