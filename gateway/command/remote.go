@@ -80,9 +80,6 @@ func (r remote) retryPost(ctx context.Context, p *Program, path string, document
 	}, backoff.WithContext(wait, ctx))
 }
 
-// reasonKey finds in a context why its calls are made.
-type reasonKey struct{}
-
 // call is one request to the operators' listener.
 type call struct {
 	method, path string
@@ -142,9 +139,6 @@ func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	}
 	if token := r.readToken(); token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)
-	}
-	if reason, ok := ctx.Value(reasonKey{}).(string); ok {
-		q.Header.Set(admin.ReasonHeader, url.PathEscape(reason))
 	}
 	listener, err := r.httpClient()
 	if err != nil {

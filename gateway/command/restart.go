@@ -49,8 +49,8 @@ func (d *drain) Run(ctx context.Context, p *Program) error {
 }
 
 func (a *nodeAct) changeRole(ctx context.Context, p *Program, method, path string, body any) error {
-	ctx = context.WithValue(ctx, reasonKey{}, a.Reason)
-	role, err := fetchAnswer[admin.NodeRole](ctx, p, a.remote, method, path, body)
+
+	role, err := fetchAnswer[admin.NodeRole](ctx, p, a.withReason(a.Reason), method, path, body)
 	if err != nil {
 		return err
 	}
