@@ -20,17 +20,20 @@ func TestHandOverToMember(t *testing.T) {
 		first := r.Leader()
 		leader, full, well := nodeOf(t, r, first), (first+1)%3, (first+2)%3
 		fillDisks(96, disks[full])
-		if _, err := nodeOf(t, r, well).HandOverTo(t.Context(), g.id(full)); !errors.Is(err, consensus.ErrNoLeader) {
+		nodeOf(t, r, well).SetLeaving(true)
+		if heirs := leader.ListHeirs(t.Context()); len(heirs) > 0 {
+			t.Errorf("one is full, one is leaving: %v", heirs)
+		}
+		nodeOf(t, r, well).SetLeaving(false)
+		heirs := leader.ListHeirs(t.Context())
+		if len(heirs) != 1 || heirs[0].ID != g.id(well) {
+			t.Fatalf("one is well: %v", heirs)
+		}
+		if err := nodeOf(t, r, full).PassLeadership(t.Context(), heirs[0]); !errors.Is(err, consensus.ErrNoLeader) {
 			t.Errorf("by a follower: %v", err)
 		}
-		if _, err := leader.HandOverTo(t.Context(), "stranger"); err == nil {
-			t.Error("to a stranger: no error")
-		}
-		if done, err := leader.HandOverTo(t.Context(), g.id(full)); done || err != nil {
-			t.Errorf("to a full disk: %v, %v", done, err)
-		}
-		if done, err := leader.HandOverTo(t.Context(), g.id(well)); !done || err != nil {
-			t.Fatalf("to a member that is well: %v, %v", done, err)
+		if err := leader.PassLeadership(t.Context(), heirs[0]); err != nil {
+			t.Fatal(err)
 		}
 		r.Until("that member leads", func() bool { return r.Log(well).Status().State == "leader" })
 	})

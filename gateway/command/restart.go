@@ -17,9 +17,9 @@ type leadershipCommands struct {
 
 type nodeAct struct {
 	remote
+	outputFlag
 
 	Reason string `required:"" placeholder:"TEXT" help:"Why; it stands in the audit log."`
-	Output string `enum:"table,json" default:"table" help:"table or json."`
 }
 
 type handOver struct {
@@ -49,12 +49,11 @@ func (d *drain) Run(ctx context.Context, p *Program) error {
 }
 
 func (a *nodeAct) changeRole(ctx context.Context, p *Program, method, path string, body any) error {
-
 	role, err := fetchAnswer[admin.NodeRole](ctx, p, a.withReason(a.Reason), method, path, body)
 	if err != nil {
 		return err
 	}
-	if a.Output == "json" {
+	if a.wantsJSON() {
 		return json.NewEncoder(p.Stdout).Encode(role)
 	}
 	state := "not drained / 未排空"

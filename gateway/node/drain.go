@@ -86,6 +86,9 @@ func (n *Node) shedLeadership(ctx context.Context) error {
 	return nil
 }
 
+// ErrStopAtOnce: as the cause of its context, it makes RunGracefully stop as Run does.
+var ErrStopAtOnce = errors.New("node: stop at once")
+
 // RunGracefully is Run with a planned stop when ctx ends: /readyz answers 503, leadership is handed over, the balancer
 // gets time to turn away, and requests end before anything that they need does.
 func (n *Node) RunGracefully(ctx context.Context) error {
@@ -95,7 +98,9 @@ func (n *Node) RunGracefully(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			n.logMilestone(ctx, slog.LevelInfo, "gateway stops", slog.Any("cause", context.Cause(ctx)))
-			n.prepareStop(running)
+			if !errors.Is(context.Cause(ctx), ErrStopAtOnce) {
+				n.prepareStop(running)
+			}
 			stop()
 		case <-running.Done():
 		}

@@ -185,7 +185,10 @@ func TestRollingRestart(t *testing.T) {
 	readRules(a, unused, http.StatusOK)
 	a.runNodeAct(nil, "未排空", "drain", "--undo")
 	until(t, "the node is back", func() bool { return balancer.isReady(a.cfg.Listen.API) })
-	t.Log(paid.Load(), "payments")
+	until(t, "the reason is audited", func() bool {
+		_, lines := c.askAdmin(http.MethodGet, "/admin/v1/audit/log")
+		return bytes.Contains(lines, []byte("例行 维护"))
+	})
 	for line := range bytes.Lines(f.log.bytes()) {
 		if bytes.Contains(line, []byte(`"level":"ERROR"`)) {
 			t.Errorf("%s", line)

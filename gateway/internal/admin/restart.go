@@ -28,10 +28,10 @@ type Relief interface {
 
 func (s *Server) listRestartRoutes() []route {
 	return []route{
-		{pattern: "POST /admin/v1/leadership/hand-over", needs: dutyOperate, handler: s.handOver},
+		{pattern: "POST /admin/v1/leadership/hand-over", needs: dutyOperate, reason: true, handler: s.handOver},
 		{pattern: "GET /admin/v1/drain", needs: dutyObserve, leaderless: true, handler: s.showDrain},
-		{pattern: "POST /admin/v1/drain", needs: dutyOperate, leaderless: true, handler: s.setDrain},
-		{pattern: "DELETE /admin/v1/drain", needs: dutyOperate, leaderless: true, handler: s.setDrain},
+		{pattern: "POST /admin/v1/drain", needs: dutyOperate, reason: true, leaderless: true, handler: s.setDrain},
+		{pattern: "DELETE /admin/v1/drain", needs: dutyOperate, reason: true, leaderless: true, handler: s.setDrain},
 	}
 }
 

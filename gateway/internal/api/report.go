@@ -86,7 +86,8 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 		attrs = append(attrs, slog.Bool("replay", true))
 	}
 	if about.fault != nil {
-		attrs = append(attrs, slog.Any("error", about.fault))
+		s.logger.LogAttrs(ctx, level, "request failed", append(attrs, slog.Any("error", about.fault))...)
+		return
 	}
 	s.logger.LogAttrs(ctx, level, "request", attrs...)
 }
