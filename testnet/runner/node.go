@@ -29,7 +29,8 @@ func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(runNode(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}), log.Close())
+	err = runNode(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}, (*node.Node).Run)
+	return errors.Join(err, log.Close())
 }
 
 // shareMemory sets the memory limits of a process with all nodes. The returned function restores the old ones.
@@ -58,7 +59,7 @@ func RunNode(ctx context.Context, path string, log io.Writer) error {
 		return err
 	}
 	debug.SetGCPercent(c.Tuning.GCPercent)
-	return runNode(ctx, path, log, node.Deps{})
+	return runNode(ctx, path, log, node.Deps{}, (*node.Node).RunGracefully)
 }
 
 // RunNodeWithHooks is RunNode for a node that takes disturbances from its standard input.
@@ -79,10 +80,12 @@ func RunNodeWithHooks(ctx context.Context, path string, log io.Writer) error {
 		stop()
 	}()
 	debug.SetGCPercent(c.Tuning.GCPercent)
-	return runNode(ctx, path, log, deps)
+	return runNode(ctx, path, log, deps, (*node.Node).Run)
 }
 
-func runNode(ctx context.Context, path string, log io.Writer, deps node.Deps) error {
+func runNode(
+	ctx context.Context, path string, log io.Writer, deps node.Deps, run func(*node.Node, context.Context) error,
+) error {
 	c, err := config.Load(path)
 	if err != nil {
 		return err
@@ -98,5 +101,5 @@ func runNode(ctx context.Context, path string, log io.Writer, deps node.Deps) er
 	if err != nil {
 		return err
 	}
-	return n.Run(ctx)
+	return run(n, ctx)
 }

@@ -116,18 +116,20 @@ func (r *region) runNode(ctx context.Context) error {
 func (r *region) watchNode(ctx context.Context, n *node.Node, mark string) error {
 	var gone error
 	r.setState(ctx, stateStarting, n, nil)
-	running, stop := context.WithCancel(ctx)
-	defer stop()
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	ended := make(chan error, 1)
-	go func() { ended <- n.Run(running) }()
+	go func() { ended <- n.RunGracefully(running) }()
 	for ticks, ready := time.Tick(r.host.cfg.Interval), n.Ready(); ; {
 		select {
 		case <-ready:
 			ready = nil
 			r.setState(ctx, stateRunning, n, nil)
 		case <-ticks:
-			if gone = cmp.Or(gone, r.checkFolders(mark)); gone != nil || r.hasStopFile() {
-				stop()
+			if gone = cmp.Or(gone, r.checkFolders(mark)); gone != nil {
+				stop(node.ErrStopAtOnce)
+			} else if r.hasStopFile() {
+				stop(errors.New("the file stop is there"))
 			}
 		case err := <-ended:
 			if n.Log().HasDiskFailed() {

@@ -7,12 +7,14 @@ package host
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
+	"gongji/gateway/internal/admin"
 	"gongji/gateway/node"
 )
 
@@ -53,15 +55,13 @@ func (h *host) handOverOne(ctx context.Context) {
 		if len(h.listLeaders())-o.leaders < gapMin {
 			return
 		}
-		done, err := o.from.Log().HandOverTo(ctx, o.to)
-		logger := h.logger.With(slog.String("region", o.region.code), slog.String("peer", o.to))
-		switch {
-		case err != nil:
-			logger.WarnContext(ctx, "leadership could not be handed over", slog.Any("error", err))
-		case done:
-			logger.InfoContext(ctx, "leadership is handed to a host that leads fewer regions")
-		default:
+		err := o.from.HandOver(ctx, o.to) // which logs an attempt that fails
+		if errors.Is(err, admin.ErrNoHeir) {
 			continue
+		}
+		if err == nil {
+			h.logger.InfoContext(ctx, "leadership is handed to a host that leads fewer regions",
+				slog.String("region", o.region.code), slog.String("peer", o.to))
 		}
 		o.region.handOverAt = time.Now()
 		return
