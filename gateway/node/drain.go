@@ -76,6 +76,8 @@ func (n *Node) listDrainReasons() []string {
 	return nil
 }
 
+func (n *Node) runDrain(ctx context.Context) error { return leader.Run(ctx, n.log, n.shedLeadership) }
+
 // shedLeadership is the leader's work on a drained node.
 func (n *Node) shedLeadership(ctx context.Context) error {
 	for ; ctx.Err() == nil; leader.Pause(ctx, shedEvery) {

@@ -446,7 +446,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })
-	g.Go(func() error { return leader.Run(gctx, n.log, n.shedLeadership) })
+	g.Go(func() error { return n.runDrain(gctx) })
 	if !n.deps.Silent {
 		g.Go(func() error { return n.serveListeners(gctx) })
 	}
