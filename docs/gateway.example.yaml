@@ -60,6 +60,7 @@ tls:
   cert_file: node.crt
   key_file: node.key
   ca_file: ca.crt
+  shared_ca: false   # true: the CA serves other regions too, and certificates name their region (operations/hosts.md)
 
 # defaults
 
@@ -119,6 +120,11 @@ national:                   # the national mobile-payment convention
 log:
   level: info               # debug, info, warn, error
 
+traces:                     # OpenTelemetry: docs/operations/traces.md
+  endpoint: ""              # OTLP over HTTP, as http://127.0.0.1:4318; empty: no traces
+  ca_file: ""               # checks an https endpoint; empty: the system's authorities
+  percent: 100              # of the payments
+
 tuning:                     # sizes; there is no switch for fsync
   snapshot_entries: 65536   # log entries between two snapshots
   snapshot_every: 1h        # the newest snapshot, which a backup copies, gets no older
@@ -161,6 +167,10 @@ sweep:                      # the leader's daily look at the insurance of everyb
   grants_per_second: 700    # at most: ten million grants, seen from both sides, in eight hours
 rotation:                   # the leader's walk while a key at rest is replaced
   records_per_second: 1000  # at most: ten million persons in three hours
+upgrade:                    # when the region takes a newer effects version; docs/operations/upgrade.md
+  hold: false               # true: not yet, so that all nodes can still go back
+  without: []               # members that are lost for good, and are not waited for
+
 notices:                    # how platforms are called; docs/operations/notices.md
   ca_file: ""               # authorities of their certificates, in PEM; empty: the system's
   allow_local: false        # true also calls loopback and link-local addresses, loopback by plain HTTP too

@@ -54,6 +54,7 @@ type Config struct {
 	Front     Front      `yaml:"front"`      // of listen.api_front
 	National  National   `yaml:"national"`   // the national mobile-payment convention
 	Log       Log        `yaml:"log"`        // what is logged
+	Traces    Traces     `yaml:"traces"`     // OpenTelemetry
 	Tuning    Tuning     `yaml:"tuning"`     // sizes
 	Timing    Timing     `yaml:"timing"`     // time limits
 	Sweep     Sweep      `yaml:"sweep"`      // the daily sweep of grants
@@ -72,6 +73,8 @@ type Config struct {
 	ListenAnywhere bool `yaml:"listen_anywhere"`
 
 	Notices Notices `yaml:"notices"` // how platforms are called
+
+	Upgrade Upgrade `yaml:"upgrade"` // when the region takes a newer effects version
 }
 
 // Listen is where a node listens, as host:port.
@@ -157,6 +160,9 @@ type TLS struct {
 	CertFile string `yaml:"cert_file"`
 	KeyFile  string `yaml:"key_file"`
 	CAFile   string `yaml:"ca_file"`
+	// SharedCA: the CA serves other regions too. Only a certificate whose DNS names all begin with this region's code and
+	// a dot counts as one of its nodes.
+	SharedCA bool `yaml:"shared_ca"`
 }
 
 // Log says what is logged.
@@ -239,7 +245,8 @@ func Default() Config {
 			},
 			Postgres: Postgres{Schema: "gongji", Connections: 16, Timeout: 5 * time.Second, TakeAt: TakeAtHold},
 		},
-		Log: Log{Level: "info"},
+		Log:    Log{Level: "info"},
+		Traces: Traces{Percent: 100},
 		Tuning: Tuning{
 			SnapshotEntries: 65536,     // a restart replays seconds, not minutes
 			TrailingEntries: 16384,     // a node that was away for some seconds needs no snapshot
@@ -371,7 +378,7 @@ func makePathsAbsolute(c *Config, dir string) {
 	for _, p := range []*string{
 		&c.DataDir, &c.Directory.File, &c.Keys.Dir, &c.Keys.KEKFile, &c.Keys.PassphraseFile,
 		&c.Keys.PINFile, &c.Keys.OfficerPINFile,
-		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File,
+		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File, &c.Traces.CAFile,
 		&c.AdminTLS.CertFile, &c.AdminTLS.KeyFile, &c.AdminTLS.ClientCAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.TLS.CAFile,
 		&c.APITLS.CertFile, &c.APITLS.KeyFile, &c.APITLS.ClientCAFile,
 		&c.Front.CertFile, &c.Front.KeyFile, &c.Front.ClientCAFile, &c.National.SecretsFile,

@@ -76,6 +76,8 @@ func (n *Node) listDrainReasons() []string {
 	return nil
 }
 
+func (n *Node) runDrain(ctx context.Context) error { return leader.Run(ctx, n.log, n.shedLeadership) }
+
 // shedLeadership is the leader's work on a drained node.
 func (n *Node) shedLeadership(ctx context.Context) error {
 	for ; ctx.Err() == nil; leader.Pause(ctx, shedEvery) {
@@ -86,6 +88,9 @@ func (n *Node) shedLeadership(ctx context.Context) error {
 	return nil
 }
 
+// ErrStopAtOnce: as the cause of its context, it makes RunGracefully stop as Run does.
+var ErrStopAtOnce = errors.New("node: stop at once")
+
 // RunGracefully is Run with a planned stop when ctx ends: /readyz answers 503, leadership is handed over, the balancer
 // gets time to turn away, and requests end before anything that they need does.
 func (n *Node) RunGracefully(ctx context.Context) error {
@@ -94,14 +99,23 @@ func (n *Node) RunGracefully(ctx context.Context) error {
 	stopper.Go(func() {
 		select {
 		case <-ctx.Done():
-			n.prepareStop(running)
+			n.logMilestone(ctx, slog.LevelInfo, "gateway stops", slog.Any("cause", context.Cause(ctx)))
+			if !errors.Is(context.Cause(ctx), ErrStopAtOnce) {
+				n.prepareStop(running)
+			}
 			stop()
 		case <-running.Done():
 		}
 	})
+	began := time.Now()
 	err := n.Run(running)
 	stop()
 	stopper.Wait()
+	level, how := slog.LevelInfo, slog.Duration("uptime", time.Since(began))
+	if err != nil {
+		level, how = slog.LevelError, slog.Any("error", err)
+	}
+	n.logMilestone(ctx, level, "gateway stopped", how)
 	return err
 }
 

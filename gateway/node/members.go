@@ -44,6 +44,9 @@ func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if string(request) == overview.Question {
 		return n.overview.AnswerNode()
 	}
+	if n.deps.Host != nil && string(request) == askLeaders {
+		return n.offerToLead(ctx)
+	}
 	return n.members.AnswerNode(ctx, request)
 }
 

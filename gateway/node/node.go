@@ -46,7 +46,6 @@ import (
 	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/exchange"
-	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
@@ -55,6 +54,7 @@ import (
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
 	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/upgrade"
 	"gongji/gateway/internal/vault"
 	"gongji/gateway/trust"
 )
@@ -84,6 +84,8 @@ type Deps struct {
 	ArchiveEvery time.Duration
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
+	// Host is the process, if it runs nodes of other regions too.
+	Host Host
 }
 
 // Node is one node of a region.
@@ -91,7 +93,8 @@ type Node struct {
 	cfg              config.Config
 	deps             Deps
 	self             federation.Region
-	log              *raftlog.Node
+	log              versionedLog
+	upgrader         *upgrade.Upgrader
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
 	auditor          *auditor.Auditor
@@ -121,6 +124,7 @@ type Node struct {
 	registry  *prometheus.Registry
 	ready     chan struct{}
 	relief    relief
+	telemetry telemetry
 }
 
 // New assembles a node from a valid configuration and starts nothing. The crypto engines have passed their self tests
@@ -131,12 +135,15 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
 		relief: relief{turn: make(chan struct{}, 1), busy: map[net.Conn]bool{}},
 	}
-	n.registry.MustRegister(collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if deps.Host == nil { // a host measures its process itself, once
+		n.registry.MustRegister(collectors.NewGoCollector(),
+			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	}
 	for _, step := range []func() error{
+		n.openTelemetry,
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion,
+		n.registerVersion, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -268,6 +275,7 @@ func (n *Node) openLog() error {
 	cfg := raftlog.Config{
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.ledger, NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
+		FirstCommand: n.ledger.ChooseFirstCommand,
 		Handler: func(ctx context.Context, request []byte) []byte {
 			if answer := n.admin.AnswerRelay(ctx, request); answer != nil {
 				return answer
@@ -278,7 +286,8 @@ func (n *Node) openLog() error {
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 	}
-	n.log, err = raftlog.New(cfg)
+	n.log.ledger = n.ledger
+	n.log.Node, err = raftlog.New(cfg)
 	return err
 }
 
@@ -316,7 +325,7 @@ func (n *Node) openExchange() error {
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
 		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle,
-		Audit: n.queueAudit, Archives: n.archiveFolder(),
+		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -344,7 +353,7 @@ func (n *Node) openAPI() error {
 		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
 		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.exchange.IsWorking,
-		FetchReads: n.fetchReads,
+		FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -383,7 +392,7 @@ func (n *Node) notReady(ctx context.Context) []string {
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
-	if n.ledger.InForce().Format < ledger.FormatNewest {
+	if n.upgrader.IsDue() {
 		reasons = append(reasons, "the leader has not begun the newest data format yet")
 	}
 	reasons = append(reasons, n.admin.MissingImports(ctx)...)
@@ -406,10 +415,11 @@ func (n *Node) Handler() http.Handler { return n.api }
 func (n *Node) Admin() http.Handler { return n.admin.Handler() }
 
 // Log is the node's log, for status and for tests of the whole.
-func (n *Node) Log() *raftlog.Node { return n.log }
+func (n *Node) Log() *raftlog.Node { return n.log.Node }
 
 // Run serves until ctx ends, or returns why the node had to stop.
 func (n *Node) Run(ctx context.Context) error {
+	defer n.startTelemetry(ctx)()
 	// The log runs longer than the API and the exchange, so that they can finish what they have begun.
 	logCtx, stopLog := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopLog()
@@ -430,7 +440,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
 	g.Go(func() error { return n.notices.Run(gctx) })
-	g.Go(func() error { return leader.RunUpgrade(gctx, n.log, n.ledger) })
+	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })
@@ -439,7 +449,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })
-	g.Go(func() error { return leader.Run(gctx, n.log, n.shedLeadership) })
+	g.Go(func() error { return n.runDrain(gctx) })
 	if !n.deps.Silent {
 		g.Go(func() error { return n.serveListeners(gctx) })
 		g.Go(func() error { return n.overview.Run(gctx) })
@@ -472,13 +482,17 @@ const (
 func (n *Node) watchReadiness(ctx context.Context) error {
 	ticker := time.NewTicker(readyEvery)
 	defer ticker.Stop()
-	for began := false; ; {
+	for began, every := false, readyEvery; ; {
 		well := n.checkBus(ctx)
 		lead, _ := n.log.Leadership()
 		if !began && well && lead.LeaderID != "" && len(n.notReady(ctx)) == 0 {
 			close(n.ready)
 			began = true
 			ticker.Reset(busEvery)
+		}
+		if !began && n.deps.Host != nil { // dozens start at once, and each check asks Kafka about all lanes of a region
+			every = min(every+every/2, busEvery)
+			ticker.Reset(every)
 		}
 		select {
 		case <-ticker.C:
