@@ -116,7 +116,6 @@ func TestConsoleInBrowser(t *testing.T) {
 	t.Log("the console's own node is drained, then killed")
 	n.enter(b, "li")
 	b.visit("cluster")
-	b.act("main", "hand_over", "ONCE")
 	b.click("[data-act=drain]")
 	b.takePicture("act")
 	b.do(chromedp.KeyEvent("\x1b"))

@@ -75,7 +75,7 @@ func TestWayIntoConsole(t *testing.T) {
 	code = issue()
 	for _, by := range []time.Duration{10 * time.Minute, 20 * time.Minute} {
 		p.moveClock(&clock, by, wang)
-		awaitMore(wall, "Payments work", 2)
+		awaitMore(wall, "Payments work", 3)
 	}
 	if works(code) {
 		t.Error("an old code works")
@@ -137,6 +137,7 @@ func TestTrafficOfNeighbour(t *testing.T) {
 		x := read().Traffic
 		return x.LastWeekMS == today.Traffic.AnswerMS && x.AnswerMS == 0 && len(x.Declines) == 0
 	})
+	until(t, "the neighbour is away", func() bool { return read().Pay.Level == admin.LevelDown })
 	until(t, "watch names the neighbour that is away", func() bool {
 		var out strings.Builder
 		program := command.Program{Stdout: &out, Stderr: &out}

@@ -122,13 +122,19 @@ func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, p
 		return caller{}, policy.CodeUnauthenticated
 	}
 	digest := s.Suite.Sum(token)
-	in, err := s.readSession(ctx, digest, true)
+	in, err := s.readSession(ctx, digest, false)
+	ended := policy.CodeUnauthenticated
+	if err != nil {
+		// After a restart the own state may lack the session still, which must not make a page throw its token away.
+		ended = policy.CodeNoLeader
+		in, err = s.readSession(ctx, digest, true)
+	}
 	switch {
 	case err != nil:
 		return caller{}, policy.CodeNoLeader
 	case in.session == nil || in.operator == nil || !in.session.IsValid(in.now) ||
 		in.operator.State != office.OperatorActive:
-		return caller{}, policy.CodeUnauthenticated
+		return caller{}, ended
 	case in.operator.Role == operator.RoleObserver && in.session.NeedsUpdate(in.now):
 		s.touchSession(ctx, digest, true)
 	}

@@ -26,6 +26,7 @@ export async function enterSession() {
   try {
     const { token } = await callNode("POST", `${base}/console/sessions`, "", { code });
     sessionStorage.setItem("token", token);
+    sessionStorage.removeItem("wanted");
     tabs.postMessage(token);
   } catch {
     state.notice = t("此地址已用过或已过期，请重新获取。", "That address is used up or too old: get a new one.");
