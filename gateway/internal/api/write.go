@@ -140,6 +140,7 @@ func (s *Server) carryOutWrite(
 		a.status = http.StatusCreated
 	}
 	a.replay = replay
+	s.observePayment(c, result, &a)
 	return a, err
 }
 
@@ -170,6 +171,7 @@ func (s *Server) answerReplay(ctx context.Context, c *call, earlier *ledger.Requ
 	c.subject.noteResult(result)
 	a, err := answerWith(result, err)
 	a.replay = true
+	s.observePayment(c, result, &a)
 	return a, err
 }
 
