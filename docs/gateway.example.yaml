@@ -120,6 +120,11 @@ national:                   # the national mobile-payment convention
 log:
   level: info               # debug, info, warn, error
 
+traces:                     # OpenTelemetry: docs/operations/traces.md
+  endpoint: ""              # OTLP over HTTP, as http://127.0.0.1:4318; empty: no traces
+  ca_file: ""               # checks an https endpoint; empty: the system's authorities
+  percent: 100              # of the payments
+
 tuning:                     # sizes; there is no switch for fsync
   snapshot_entries: 65536   # log entries between two snapshots
   snapshot_every: 1h        # the newest snapshot, which a backup copies, gets no older
@@ -139,6 +144,7 @@ timing:                     # time limits of this node; those of holds and payme
   heartbeat: 1s             # to each peer region, when nothing else flows
   unreachable_after: 5s     # a region not heard of for so long is unreachable
   query_timeout: 3s         # a look-up at the beneficiary's home
+  drain: 5s                 # after SIGTERM the node serves on while requests come, at most so long
   shutdown: 5s              # requests under way may end
 operators:                  # who may ask the operators' listener; docs/operations/operators.md says how they come in
   none: false               # true asks nobody who he is: testnets, on loopback only

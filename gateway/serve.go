@@ -38,7 +38,7 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return n.Run(ctx)
+	return n.RunGracefully(ctx)
 }
 
 func serveHost(ctx context.Context, c config.Host, stdout io.Writer) error {

@@ -24,6 +24,7 @@
 //	gateway notices list, retry, allow, withdraw --admin URL   where platforms are told of changes
 //	gateway login, logout, whoami --admin URL      a session of an operator
 //	gateway operators, acts, holds --admin URL     operators, acts of two persons, holds in doubt
+//	gateway payment, refunds, pause --admin URL    find a payment, open work; retry a refund; pause new payments
 //	gateway book post FILE, book export …          the book of a region without a core system
 //	gateway audit export, show, verify             the audit log; verify needs no node
 //	gateway people import FILE                     the insured persons, as an office lists them
@@ -85,6 +86,9 @@ type commandLine struct {
 	Check  nodeCheck      `cmd:"" help:"Try all that a node needs, before its start; say how to mend what is wrong."`
 	Status regionStatus   `cmd:"" help:"How a running region is: nodes, links, core system, backup, what ends soon."`
 
+	Console consoleLink `cmd:"" help:"Print an address that opens the console in a browser, in your session."`
+	Watch   regionWatch `cmd:"" help:"Whether citizens can pay and what comes first, live in the terminal."`
+
 	Backup  backup  `cmd:"" help:"Back up state and archives to a folder or an S3 store; list, verify."`
 	Restore restore `cmd:"" help:"Fill the empty folder of a node with a backup, after the loss of a whole region."`
 
@@ -92,6 +96,9 @@ type commandLine struct {
 	Rules rules `cmd:"" help:"Regional rules as documents: check, compare, explain, bring into force."`
 
 	Members memberCommands `cmd:"" help:"The nodes of a region: list, add, replace, move, remove."`
+
+	Leadership leadershipCommands `cmd:"" help:"Hand leadership to another node; no request is refused."`
+	Drain      drain              `cmd:"" help:"Take a node out of the balancer and of leadership; --undo puts it back."`
 
 	Rotation rotation `cmd:"" help:"Replace a key at rest of a running region, under load."`
 
@@ -112,6 +119,10 @@ type commandLine struct {
 	Holds     holds       `cmd:"" help:"Holds in doubt, and their release by two operators."`
 	Audit     audit       `cmd:"" help:"The audit log: export, show, verify."`
 	Links     links       `cmd:"" help:"Links with other regions: how they stand, and a new beginning after a restore."`
+
+	Payment paymentCommands `cmd:"" help:"Find a payment in all regions; list what is not finished."`
+	Refunds refundCommands  `cmd:"" help:"Refunds that wait: retry."`
+	Pause   pauseCommands   `cmd:"" help:"Pause new payments of this region or of a pair; reopen."`
 
 	Reconcile reconcileCommands `cmd:"" help:"Business days with other regions and the core system: compare, close."`
 

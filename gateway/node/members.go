@@ -12,6 +12,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/members"
+	"gongji/gateway/internal/overview"
 )
 
 func (n *Node) openMembers() error {
@@ -37,6 +38,12 @@ func (n *Node) checkFitness(ctx context.Context) []string {
 
 // answerNode is for the log, which is made before n.members.
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
+	if answer, ok := n.answerHandOver(ctx, request); ok {
+		return answer
+	}
+	if string(request) == overview.Question {
+		return n.overview.AnswerNode()
+	}
 	if n.deps.Host != nil && string(request) == askLeaders {
 		return n.offerToLead(ctx)
 	}

@@ -49,6 +49,7 @@ import (
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
+	"gongji/gateway/internal/overview"
 	"gongji/gateway/internal/premium"
 	"gongji/gateway/internal/rotate"
 	"gongji/gateway/internal/service"
@@ -100,6 +101,7 @@ type Node struct {
 	archives         []*archive.Archivist // of evidence and of the audit log; none in a simulation
 	admin            *admin.Server
 	members          *members.Keeper
+	overview         *overview.Watch
 	premiums         *premium.Collector
 	notices          *notice.Sender
 	overdueDays      *prometheus.GaugeVec
@@ -122,6 +124,8 @@ type Node struct {
 	platforms *platforms
 	registry  *prometheus.Registry
 	ready     chan struct{}
+	relief    relief
+	telemetry telemetry
 }
 
 // New assembles a node from a valid configuration and starts nothing. The crypto engines have passed their self tests
@@ -130,12 +134,14 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	n := &Node{
 		cfg: cfg, deps: deps.withDefaults(cfg), self: federation.Region(cfg.Region),
 		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
+		relief: relief{turn: make(chan struct{}, 1), busy: map[net.Conn]bool{}},
 	}
 	if deps.Host == nil { // a host measures its process itself, once
 		n.registry.MustRegister(collectors.NewGoCollector(),
 			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
 	for _, step := range []func() error{
+		n.openTelemetry,
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion, n.registerDays, n.openUpgrade,
@@ -271,8 +277,13 @@ func (n *Node) openLog() error {
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.ledger, NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
 		FirstCommand: n.ledger.ChooseFirstCommand,
-		Handler:      func(ctx context.Context, request []byte) []byte { return n.answerRelayed(ctx, request) },
-		FS:           n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
+		Handler: func(ctx context.Context, request []byte) []byte {
+			if answer := n.admin.AnswerRelay(ctx, request); answer != nil {
+				return answer
+			}
+			return n.answerRelayed(ctx, request)
+		},
+		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 	}
@@ -315,7 +326,7 @@ func (n *Node) openExchange() error {
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
 		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle,
-		Audit: n.queueAudit, Archives: n.archiveFolder(),
+		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -342,7 +353,8 @@ func (n *Node) openAPI() error {
 		Region: n.cfg.Region, Service: d, Log: n.log, Hasher: n.sealer.suite, Keys: n.platforms.findKey,
 		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
-		Gatherer: n.registry,
+		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.exchange.IsWorking,
+		FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -352,9 +364,11 @@ func (n *Node) openAdmin() error {
 	var err error
 	n.admin, err = admin.New(admin.Deps{
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Exchange: n.exchange, Service: n.service, Vault: n.vault,
-		Rotator: n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
+		Overview: n.openOverview(),
+		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
+		Relief: n,
 	})
 	return err
 }
@@ -375,7 +389,7 @@ func (n *Node) openPremiums(d *service.Service) error {
 func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	reasons := n.listDiskFaults()
+	reasons := append(n.listDrainReasons(), n.listDiskFaults()...)
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
@@ -406,6 +420,7 @@ func (n *Node) Log() *raftlog.Node { return n.log.Node }
 
 // Run serves until ctx ends, or returns why the node had to stop.
 func (n *Node) Run(ctx context.Context) error {
+	defer n.startTelemetry(ctx)()
 	// The log runs longer than the API and the exchange, so that they can finish what they have begun.
 	logCtx, stopLog := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopLog()
@@ -436,15 +451,18 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })
+	g.Go(func() error { return n.runDrain(gctx) })
 	if !n.deps.Silent {
 		g.Go(func() error { return n.serveListeners(gctx) })
+		g.Go(func() error { return n.overview.Run(gctx) })
 	}
 	err := g.Wait()
 	stopLog()
 	err = errors.Join(err, logGroup.Wait(), n.close())
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		return nil
+		err = nil
 	}
+	n.overview.RecordEnd(ctx, err)
 	return err
 }
 

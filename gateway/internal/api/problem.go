@@ -97,6 +97,8 @@ type answer struct {
 	contentType string
 	body        []byte
 	signature   notice.Signature // of a list of notices
+	logged      bool             // by the leader
+	hindrance   hindrance
 }
 
 // document makes an answer with a value in JSON.

@@ -18,6 +18,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/person"
 	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/tracing"
 )
 
 // Deps is what the server needs.
@@ -39,10 +40,17 @@ type Deps struct {
 	Logger   *slog.Logger
 	Metrics  prometheus.Registerer
 	Gatherer prometheus.Gatherer // what /metrics shows
+	Tracer   *tracing.Tracer     // nil: no traces
 	// National is what the region speaks the national mobile-payment convention with; nil: it does not.
 	National *NationalKeys
 	// ConcurrentMax bounds the requests that are worked on at a time, 0 for ConcurrentStandard. More are rate_limited.
 	ConcurrentMax int
+	// HoldBack is how long a request waits for a leader; 0: it is refused at once.
+	HoldBack time.Duration
+	// Serves reports whether Service can work, on a node that leads; nil: it always can.
+	Serves func() bool
+	// FetchReads returns HandOnReads of the node that led a term, or nothing, in a bounded time; nil: nobody is asked.
+	FetchReads func(term uint64) []byte
 }
 
 // ConcurrentStandard is far above what keeps a group busy (a thousand requests that wait for their entry), and
@@ -64,6 +72,7 @@ type Server struct {
 	clock      func() time.Time
 	logger     *slog.Logger
 	metrics    *metrics
+	tracer     *tracing.Tracer
 	slots      chan struct{}
 	bills      chan struct{} // one for each daily bill that is being written
 	mux        *http.ServeMux
@@ -71,6 +80,10 @@ type Server struct {
 	byID       map[string]*operation
 
 	nationalKeys *NationalKeys
+
+	gate     gate
+	patience time.Duration // Deps.HoldBack
+	serves   func() bool
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -96,10 +109,10 @@ func New(d Deps) (*Server, error) {
 	}
 	f := &Server{
 		region: d.Region, service: d.Service, log: d.Log, addresses: d.Addresses, hash: d.Hasher, auth: newAuth(d),
-		clock:  d.Clock,
+		clock: d.Clock, tracer: d.Tracer,
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
-		nationalKeys: d.National, bills: make(chan struct{}, billsMax),
+		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
 	}
 	f.addRoutes(d.Gatherer)
 	l, _ := d.Log.Leadership()
@@ -156,6 +169,7 @@ func (s *Server) leaderAddress() string {
 // serveOperation answers one operation, on this node or at the leader.
 func (s *Server) serveOperation(r *http.Request, op *operation) answer {
 	started := s.clock()
+	s.gate.lastCall.Store(started.UnixMicro())
 	release, ok := s.takeSlot()
 	if !ok {
 		a := s.refusalAnswerFor(r.Context(), op, &Error{Code: policy.CodeRateLimited})
@@ -191,10 +205,16 @@ func (s *Server) performOrForward(ctx context.Context, r *http.Request, op *oper
 	if e != nil {
 		return s.refusalAnswerFor(ctx, op, e)
 	}
-	if l, _ := s.log.Leadership(); l.Leader {
-		return s.performOperation(ctx, op, r, body)
-	}
-	return s.forwardToLeader(ctx, op, r, body)
+	var a answer
+	s.holdBack(ctx, func() hindrance {
+		if l, _ := s.log.Leadership(); l.Leader {
+			a = s.performIfServing(ctx, op, r, body)
+		} else {
+			a = s.forwardToLeader(ctx, op, r, body)
+		}
+		return a.hindrance
+	})
+	return a
 }
 
 // readBody reads at most what the form allows and a byte: what is larger is refused, not read.
@@ -219,6 +239,7 @@ type call struct {
 	caller    Caller
 	body      []byte
 	operation string // its id
+	subject   subject
 }
 
 // performOperation answers an operation on the leader. A panic is caught and answered as an internal error, so that no
@@ -255,10 +276,10 @@ func (s *Server) answerRequest(ctx context.Context, op *operation, r *http.Reque
 	return s.answerCall(ctx, op, &call{r: r, caller: caller, body: body})
 }
 
-// answerCall does what a known caller asks. A signed write puts its nonce into the log with its command. Where no
+// performCall does what a known caller asks. A signed write puts its nonce into the log with its command. Where no
 // command was written (the write was refused, or had been done before) and for a read dated ahead, the nonce is logged
 // by itself.
-func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer {
+func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer {
 	if c.caller.Ahead && !op.Write {
 		if err := s.service.SpendNonce(ctx, *c.caller.Signed); err != nil {
 			return s.refusalAnswerFor(ctx, op, apiError(err, false))
@@ -277,8 +298,7 @@ func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer 
 	}
 	refused := apiError(err, op.Write)
 	if refused.Code == codeInternal {
-		s.logger.LogAttrs(ctx, slog.LevelError, "request failed",
-			slog.String("operation", op.ID), slog.Any("error", err))
+		c.subject.fault = err
 	}
 	return s.refusalAnswerFor(ctx, op, refused)
 }

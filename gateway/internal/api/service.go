@@ -7,7 +7,6 @@ import (
 	"context"
 	_ "embed"
 	"errors"
-	"log/slog"
 	"net/http"
 	"strconv"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/policy"
 )
 
 // openAPI is the OpenAPI 3.1 document of this package's operations. A test compares it with the answers of the server.
@@ -38,7 +36,9 @@ func (s *Server) addNodeRoutes(gatherer prometheus.Gatherer) {
 	s.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		s.sendAnswer(w, answer{status: http.StatusOK, contentType: documentType, body: []byte("{\"status\":\"ok\"}\n")})
 	})
-	s.mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { s.sendAnswer(w, s.answerReady()) })
+	s.mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		s.sendAnswer(w, s.answerReady(r.Context()))
+	})
 	s.mux.HandleFunc("GET /openapi.json", func(w http.ResponseWriter, _ *http.Request) {
 		s.sendAnswer(w, answer{status: http.StatusOK, contentType: documentType, body: openAPI})
 	})
@@ -52,8 +52,8 @@ func (s *Server) addNodeRoutes(gatherer prometheus.Gatherer) {
 	})
 }
 
-func (s *Server) answerReady() answer {
-	reasons, warnings := s.service.Ready()
+func (s *Server) answerReady(ctx context.Context) answer {
+	reasons, warnings := s.checkReady(ctx)
 	status := http.StatusOK
 	if len(reasons) > 0 {
 		status = http.StatusServiceUnavailable
@@ -93,19 +93,14 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	return m, errors.Join(set.Err(), registerer.Register(m.seconds))
 }
 
-// observeAnswer counts an answer and logs what an operator wants to see. Nothing that the request carried is logged:
+// observeAnswer counts an answer and logs it unless the leader has. Nothing that the request carried is logged:
 // even a path or a key id may hold personal data.
 func (s *Server) observeAnswer(ctx context.Context, op *operation, a answer, started time.Time) {
 	took := s.clock().Sub(started)
 	code := labelAnswer(a)
 	s.metrics.requests.WithLabelValues(op.ID, strconv.Itoa(a.status), code).Inc()
 	s.metrics.seconds.WithLabelValues(op.ID).Observe(took.Seconds())
-	level := slog.LevelDebug
-	switch {
-	case a.status >= http.StatusInternalServerError && a.code != policy.CodeNotSupported,
-		a.status == http.StatusUnauthorized, a.status == http.StatusForbidden:
-		level = slog.LevelWarn
+	if !a.logged {
+		s.logger.LogAttrs(ctx, judgeAnswer(a), "request", describeAnswer(op, a, took)...)
 	}
-	s.logger.LogAttrs(ctx, level, "request", slog.String("operation", op.ID), slog.Int("status", a.status),
-		slog.String("code", code), slog.Duration("took", took))
 }

@@ -91,6 +91,11 @@ var commands = state.Registry[*tx]{
 
 	state.On(110, (*tx).OrderMembers).Since(FormatNotices),
 	state.On(111, (*tx).EndMembers).Since(FormatNotices),
+
+	state.On(130, (*tx).pauseRegion).Since(FormatNotices),
+	state.On(131, (*tx).reopenRegion).Since(FormatNotices),
+	state.On(132, (*tx).askAgain).Since(FormatNotices),
+	state.On(133, (*tx).retryRefund).Since(FormatNotices),
 }
 
 // EncodeCommand writes a command as it stands in the log.

@@ -802,6 +802,7 @@ func (r *Receiver) Walk(c *record.Coder) {
 	c.U64(&r.Missed)
 	record.Str(c, &r.Failure)
 	c.Time(&r.FailsSince)
+	c.U64(&r.Before)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -952,6 +953,35 @@ func (r *DayTell) Walk(c *record.Coder) {
 	record.List(c, &r.Movements)
 	record.List(c, &r.Sides)
 	c.Sub(&r.Signature)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Pause) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Reason)
+	c.Time(&r.Since)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *pausesRecord) Walk(c *record.Coder) {
+	record.List(c, &r.List)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Reopen) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	c.Time(&r.Since)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AskAgain) Walk(c *record.Coder) {
+	record.Str(c, &r.HoldID)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RetryRefund) Walk(c *record.Coder) {
+	record.Str(c, &r.RefundID)
 }
 
 // Walk encodes and decodes the fields in their order.
