@@ -1,38 +1,219 @@
-// Money: what is held between this region and each neighbour.
+// Money: whether the days agree, who pays whom for the month, and what is held now.
 
-import { drawNote, drawSection, drawTable } from "../parts.js";
-import { formatMoney, t } from "../words.js";
+import { Answer, callNode } from "../api.js";
+import { h } from "../dom.js";
+import {
+  drawCommand,
+  drawField,
+  drawForm,
+  drawMark,
+  drawNote,
+  drawProgress,
+  drawSection,
+  drawTable,
+} from "../parts.js";
+import { readAddress, state, writeAddress } from "../state.js";
+import { formatMoney, formatTime, nameRegion, readClock, t } from "../words.js";
 
-const listHeader = () => [
-  t("地区", "Region"),
-  t("本区账户，在对方就医", "Our accounts, for bills there"),
-  t("对方账户，在本区就医", "Their accounts, for bills here"),
-];
+const loadEvery = 30e3;
+const attendedFor = 120e3; // each call counts as a use of the session, so a page that was left makes none
+
+/** @type {Answer<[api.Days, api.Clearing]>} */
+const answer = new Answer();
+let loaded = 0;
+
+/** @typedef {string | { yuan: string | undefined } | { level: string, text: string }} Cell */
+/** @typedef {{ title: string, header: string[], rows: Cell[][], empty?: string, below?: import("../dom.js").Child }} Table */
+
+const isAttended = () => (state.caller?.role || "observer") === "observer" || Date.now() - state.used < attendedFor;
+const nameSums = () => [t("应付", "Payable"), t("应收", "Receivable"), t("净额", "Net")];
+
+/** @param {api.ClearingSums} s */
+const listSums = (s) => [{ yuan: s.payable }, { yuan: s.receivable }, { yuan: s.net }];
+
+function load() {
+  loaded = Date.now();
+  const month = encodeURIComponent(readAddress().query.get("month") ?? "");
+  answer.take(
+    Promise.all([callNode("GET", "/admin/v1/reconcile"), callNode("GET", `/admin/v1/clearing?month=${month}`)]),
+  );
+}
+
+/** @param {api.Day} d */
+function judgeDay(d) {
+  if (d.found > 0) return { level: "down", text: t(`${d.found} 笔差异`, `Differences: ${d.found}`) };
+  if (d.state === "closed") return { level: "good", text: t("已关账", "Closed") };
+  return d.overdue
+    ? { level: "warn", text: t("逾期未关账", "Not closed by noon") }
+    : { level: "unknown", text: t("未关账", "Not closed yet") };
+}
+
+/** @type {(days: api.Day[]) => Table} */
+function tabulateDays(days) {
+  const yesterday = formatTime(readClock() - 86400e3).slice(0, 10);
+  // A peer that was never compared has a row too: silence is no agreement.
+  const unknown = [...new Set(days.map((d) => d.peer))]
+    .filter((peer) => !days.some((d) => d.peer === peer && d.day === yesterday))
+    .map((peer) => ({ peer, day: yesterday, state: "open", overdue: false, found: 0 }));
+  /** @type {api.Day[]} */
+  const shown = [...days.filter((d) => d.day === yesterday || d.overdue || d.found > 0), ...unknown];
+  const open = shown.sort((a, b) => a.day.localeCompare(b.day)).find((d) => d.overdue || d.found > 0);
+  return {
+    title: t("昨日及逾期的对账", "Yesterday, and days that are overdue"),
+    header: [t("对方", "With"), t("业务日", "Day"), t("状态", "State"), ...nameSums()],
+    rows: shown.map((d) => [
+      d.peer === "core" ? t("核心系统", "Core system") : nameRegion(d.peer),
+      d.day,
+      judgeDay(d),
+      ...[d.payable?.owed, d.receivable?.owed, d.net].map((yuan) => ({ yuan })),
+    ]),
+    below: open && drawCommand(`gateway reconcile close --day ${open.day} --peer ${open.peer} --admin URL`),
+  };
+}
+
+/** @type {(c: api.Clearing) => Table} */
+function tabulateUncleared(c) {
+  return {
+    title: t("已关账、尚未清算（含本月）", "Closed and not cleared yet, this month included"),
+    header: [t("对方", "With"), ...nameSums(), t("有争议，未计入", "Disputed, not counted")],
+    rows: (c.uncleared ?? []).map((u) => [nameRegion(u.peer), ...listSums(u.sums), u.disputed?.join(", ") ?? "—"]),
+    below:
+      c.waits_for &&
+      drawNote("warn", t("有批次等待发起方决定：", "A round waits for its organizer: "), nameRegion(c.waits_for)),
+  };
+}
+
+/** @type {(c: api.Clearing) => Table} */
+function tabulateTransfers(c) {
+  const states = new Map([
+    ["due", { level: "warn", text: t("待付", "Due") }],
+    ["paid", { level: "warn", text: t("已付，待收款方确认", "Paid, not confirmed") }],
+    ["confirmed", { level: "good", text: t("已到账", "Confirmed") }],
+  ]);
+  const all = [...(c.unconfirmed ?? []), ...(c.rounds ?? []).flatMap((r) => r.transfers)];
+  const own = all.filter((x) => x.from === c.region || x.to === c.region);
+  const next = own.find((x) => x.state === "due" || (x.state === "paid" && x.to === c.region));
+  const peer = next?.to === c.region ? next.from : next?.to;
+  return {
+    title: t(
+      `本区划款：${c.month} 及其他月份未到账的`,
+      `Our transfers of ${c.month}, and unconfirmed ones of other months`,
+    ),
+    header: [t("付款方", "From"), t("收款方", "To"), t("金额", "Amount"), t("状态", "State"), t("批次", "Round")],
+    rows: own.map((x) => [
+      nameRegion(x.from),
+      nameRegion(x.to),
+      { yuan: x.amount },
+      states.get(x.state) ?? x.state,
+      x.round,
+    ]),
+    empty: c.rounds
+      ? t("本区无须划款。", "We need no transfer.")
+      : t("该月尚无清算批次。", "This month has no round yet."),
+    below:
+      next &&
+      drawCommand(
+        `gateway clearing confirm ${next.round} --peer ${peer} --amount ${next.amount} --admin URL --reference`,
+      ),
+  };
+}
+
+/** @type {(r: api.ClearingRound) => Table} */
+function tabulateRound(r) {
+  const [after, before] = [r.amount, r.pair_amount].map(formatMoney);
+  return {
+    title: t("各区头寸 · ", "Positions · ") + formatTime(r.at),
+    header: [t("地区", "Region"), ...nameSums()],
+    rows: [
+      ...r.positions.map((p) => [nameRegion(p.region), ...listSums(p.sums)]),
+      [t("合计", "Total"), ...listSums(r.total)],
+    ],
+    below: h(
+      "p.muted",
+      {},
+      t(
+        `轧差后划款 ${r.transfers.length} 笔，共 ${after}；两两结算需 ${r.pair_transfers} 笔，共 ${before}。`,
+        `Transfers after netting: ${r.transfers.length}, for ${after}. Pair by pair: ${r.pair_transfers}, for ${before}.`,
+      ),
+    ),
+  };
+}
+
+/** @type {(o: api.Overview) => Table[]} */
+function listTables(o) {
+  const held = {
+    title: t("当前已冻结、尚待决定的资金", "Held now, and not decided yet"),
+    header: [
+      t("地区", "Region"),
+      t("本区账户，在对方就医", "Our accounts, for bills there"),
+      t("对方账户，在本区就医", "Their accounts, for bills here"),
+    ],
+    rows: o.neighbours.map((n) => [n.name, { yuan: n.held_here }, { yuan: n.held_away }]),
+    below:
+      o.held_cut &&
+      drawNote("warn", t("未结业务过多，以上只是部分合计。", "Too much is open: these sums are only a part.")),
+  };
+  if (!answer.value) return [held];
+  const [{ days }, c] = answer.value;
+  return [tabulateDays(days), tabulateUncleared(c), tabulateTransfers(c), ...(c.rounds ?? []).map(tabulateRound), held];
+}
+
+/** @param {Cell} cell */
+function drawCell(cell) {
+  if (typeof cell === "string") return cell;
+  return "yuan" in cell
+    ? h("span.time", {}, formatMoney(cell.yuan))
+    : h("div.judgement", {}, drawMark(cell.level), cell.text);
+}
+
+/** A negative amount goes as a number, or it would be taken for a formula. @param {Cell} cell */
+function exportCell(cell) {
+  if (typeof cell === "string") return cell;
+  if ("text" in cell) return cell.text;
+  return cell.yuan?.startsWith("-") ? Number(cell.yuan) : cell.yuan;
+}
+
+function drawMonthChoice() {
+  const value = readAddress().query.get("month") ?? "";
+  return drawForm(
+    (values) => {
+      writeAddress(values);
+      load();
+    },
+    drawField(t("其他清算月份", "Another month's clearing"), "month", {
+      value,
+      placeholder: "YYYY-MM",
+      pattern: "\\d{4}-\\d\\d",
+    }),
+    h("div.buttons", {}, h("button", {}, t("查看", "Show"))),
+  );
+}
 
 /** @type {import("../state.js").Page} */
 export const money = {
   id: "money",
   title: () => t("资金", "Money"),
+  answer,
+  load,
+  follow: () => isAttended() && !answer.busy && Date.now() - loaded > loadEvery && load(),
   draw: (o) => [
-    drawSection(
-      t("当前已冻结、尚待决定的资金", "Held now, and not decided yet"),
-      drawTable(
-        listHeader(),
-        o.neighbours.map((n) => [n.name, formatMoney(n.held_here), formatMoney(n.held_away)]),
-      ),
-      o.held_cut &&
-        drawNote("warn", t("未结业务过多，以上只是部分合计。", "Too much is open: these sums are only a part.")),
-    ),
-    drawSection(
-      t("昨日对账与本月轧差", "Yesterday's comparison and this month's nets"),
-      drawNote(
-        "unknown",
-        t(
-          "本版本不与互通地区或核心系统自动对账，也不计算轧差。此处没有数字，不代表账目一致。人工对账见 docs/operations/money.md。",
-          "This version does not compare days with neighbours or the core system, and works out no nets. No figure here does not mean that the books agree. To compare by hand: docs/operations/money.md.",
+    drawProgress(answer),
+    h(
+      "div.stack",
+      {},
+      listTables(o).map((x) =>
+        drawSection(
+          x.title,
+          drawTable(
+            x.header,
+            x.rows.map((row) => row.map(drawCell)),
+            x.empty,
+          ),
+          x.below,
         ),
       ),
     ),
+    drawMonthChoice(),
   ],
-  listRows: (o) => [listHeader(), ...o.neighbours.map((n) => [n.name, n.held_here, n.held_away])],
+  listRows: (o) => listTables(o).flatMap((x) => [[x.title], x.header, ...x.rows.map((row) => row.map(exportCell))]),
 };

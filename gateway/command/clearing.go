@@ -1,0 +1,135 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/clearing"
+	"gongji/gateway/internal/officefile"
+)
+
+// clearingCommands are the commands about the monthly clearing.
+type clearingCommands struct {
+	Show    clearingShow    `cmd:"" help:"Show a month's positions and transfers, and what is not cleared."`
+	Export  clearingExport  `cmd:"" help:"Write a month's signed statement, or the movements behind it."`
+	Confirm clearingConfirm `cmd:"" help:"Say that this region has paid a transfer, or received it (two persons)."`
+	Clear   clearingRun     `cmd:"" name:"run" help:"Clear the closed days of past months now."`
+}
+
+const clearingPath = "/admin/v1/clearing"
+
+type monthFlag struct {
+	Month string `placeholder:"YYYY-MM" help:"The month; else the last one that is over."`
+}
+
+type clearingShow struct {
+	remoteList
+	monthFlag
+}
+
+// Run prints the statement without its detail.
+func (c *clearingShow) Run(ctx context.Context, p *Program) error {
+	return c.printClearing(ctx, p, http.MethodGet, "?month="+url.QueryEscape(c.Month))
+}
+
+type clearingRun struct{ remoteList }
+
+// Run clears, and fails if a region was left out.
+func (c *clearingRun) Run(ctx context.Context, p *Program) error {
+	return c.printClearing(ctx, p, http.MethodPost, "/run")
+}
+
+func (r *remoteList) printClearing(ctx context.Context, p *Program, method, path string) error {
+	s, err := fetchAnswer[admin.Clearing](ctx, p, r.remote, method, clearingPath+path, nil)
+	if err != nil {
+		return err
+	}
+	for _, region := range slices.Sorted(maps.Keys(s.LeftOut)) {
+		_, _ = fmt.Fprintf(p.Stderr, "%s: %s\n", region, sayBoth(s.LeftOut[region]))
+		err = ErrRefused
+	}
+	if r.wantsJSON() {
+		return cmp.Or(p.encodeJSON(s), err)
+	}
+	parts := []string{fmt.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))}
+	if s.WaitsFor != "" {
+		parts = append(parts, "等待发起方决定 / a round waits for its organizer: "+s.WaitsFor+"\n")
+	}
+	for _, page := range clearing.MakeTables(&s) {
+		if page.Amounts > 0 { // signatures are for files
+			parts = append(parts, page.Name+"\n"+formatTable(page.Rows))
+		}
+	}
+	return cmp.Or(p.print("%s", strings.Join(parts, "\n")), err)
+}
+
+type clearingExport struct {
+	bookDownload
+	monthFlag
+
+	Movements bool   `help:"Each capture and refund instead, as CSV (role auditor)."`
+	Peer      string `placeholder:"CODE" help:"With --movements: only those with this region."`
+}
+
+// Run writes the form that the file's name ends in.
+func (c *clearingExport) Run(ctx context.Context, p *Program) error {
+	var s admin.Clearing
+	form, query := strings.ToLower(filepath.Ext(c.Out)), url.Values{"month": {c.Month}, "peer": {c.Peer}}.Encode()
+	write := map[string]func(io.Writer) error{
+		".xlsx": func(w io.Writer) error { return officefile.WriteWorkbook(w, clearing.MakeTables(&s)) },
+		".csv":  func(w io.Writer) error { return clearing.WriteCSV(w, &s) },
+		".json": func(w io.Writer) error { return json.NewEncoder(w).Encode(s) },
+	}[form]
+	if write == nil || c.Movements && form != ".csv" || !c.Movements && c.Peer != "" {
+		return fmt.Errorf("%w: --out ends in .xlsx, .csv or .json; --movements needs .csv, and --peer needs --movements "+
+			"(--out 应以 .xlsx、.csv 或 .json 结尾；--movements 仅支持 .csv，--peer 须与其同用)", ErrUsage)
+	}
+	s, err := fetchAnswer[admin.Clearing](ctx, p, c.remote, http.MethodGet, clearingPath+"?detail&"+query, nil)
+	switch {
+	case err != nil:
+		return err
+	case len(s.Rounds) == 0:
+		return fmt.Errorf("%w: %s has no round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
+			ErrUsage, s.Month)
+	case c.Movements:
+		return c.downloadTo(ctx, p, clearingPath+"/movements?"+query)
+	}
+	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("%w: %w: name a new file (请指定新文件)", ErrUsage, err)
+	}
+	if err = errors.Join(write(f), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(c.Out))
+	}
+	return p.print("%s: statement of %s for %s\n", c.Out, s.Region, s.Month)
+}
+
+type clearingConfirm struct {
+	remoteList
+	reasonFlag
+
+	Round     string `arg:"" help:"The round, as gateway clearing show lists it."`
+	Peer      string `required:"" placeholder:"CODE" help:"The other region of the transfer."`
+	Amount    string `required:"" placeholder:"0.00" help:"What the bank has moved; it must be the whole transfer."`
+	Reference string `required:"" placeholder:"TEXT" help:"The bank's reference. All parties of the round see it."`
+}
+
+// Run confirms this region's side of a transfer.
+func (c *clearingConfirm) Run(ctx context.Context, p *Program) error {
+	act := remoteAct{c.remote, c.outputFlag, c.Reason}
+	return act.postAct(ctx, p, clearingPath+"/confirm",
+		admin.ClearingConfirmation{Round: c.Round, Peer: c.Peer, Amount: c.Amount, Reference: c.Reference},
+		"已登记，对方约十分钟内可见 / recorded; the peer sees it in about ten minutes")
+}

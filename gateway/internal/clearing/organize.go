@@ -1,0 +1,305 @@
+package clearing
+
+// This file passes rounds and marks on, and organizes new rounds.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/federation"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/policy"
+)
+
+const (
+	workEvery   = 10 * time.Minute
+	firstTurn   = 36 * time.Hour // into the month: a day after the last one's last day is overdue
+	turnLength  = 2 * workEvery
+	askMax      = 16              // regions at once
+	peerTimeout = 2 * time.Minute // for one step with one region
+	attemptsMax = 3               // each without those who did not sign the one before
+)
+
+// Absent has the regions that were left out of a run, and why.
+type Absent map[federation.Region]error
+
+// visitRegions works with each region that is not absent. One that fails is absent from then on.
+func (a Absent) visitRegions(
+	ctx context.Context, regions []federation.Region, work func(context.Context, federation.Region) error,
+) {
+	var group errgroup.Group
+	group.SetLimit(askMax)
+	errs := make([]error, len(regions))
+	for i, region := range regions {
+		if a[region] == nil {
+			group.Go(func() error {
+				bounded, cancel := context.WithTimeout(ctx, peerTimeout)
+				defer cancel()
+				errs[i] = work(bounded, region)
+				return nil
+			})
+		}
+	}
+	_ = group.Wait() // the errors are in errs
+	for i, err := range errs {
+		if err != nil {
+			a[regions[i]] = err
+		}
+	}
+}
+
+// Run keeps up with the peers and clears in this region's turn whenever this node leads, until ctx ends.
+func (c *Clearer) Run(ctx context.Context) error {
+	return leader.Run(ctx, c.Log, func(ctx context.Context) error {
+		for ctx.Err() == nil {
+			// Regions that got in each other's way do not come again at the same moment.
+			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
+			if err := c.takeTurn(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
+				c.Logger.LogAttrs(ctx, slog.LevelInfo, "a month is not cleared yet", slog.String("error", err.Error()))
+			}
+		}
+		return nil
+	})
+}
+
+// findRank counts the peers whose turn comes earlier: those that reach more regions, then those with lower codes.
+func (c *Clearer) findRank() int {
+	peers, dir := c.listPeers(), c.Ledger.InForce().Directory
+	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
+		return cmp.Or(len(dir.Lanes(c.Self))-len(dir.Lanes(p)), cmp.Compare(p, c.Self)) > 0
+	}))
+}
+
+// takeTurn organizes only for a pair that the month's rounds have not had: single late days wait for the next month.
+func (c *Clearer) takeTurn(ctx context.Context) error {
+	absent, err := c.CatchUp(ctx)
+	month := c.FindLastMonth()
+	turn := (ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn + time.Duration(c.findRank())*turnLength)
+	if err != nil || c.Now().Before(turn) {
+		return err
+	}
+	due, err := c.listDue(ctx, month)
+	had, unread := readState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
+		peers := map[federation.Region]bool{}
+		return peers, v.Rounds(formatMonth(month), func(r *ledger.Round) bool {
+			for _, l := range r.Lines {
+				peers[l.FindPeer(c.Self)] = true
+			}
+			return true
+		})
+	})
+	if err = errors.Join(err, unread); err != nil {
+		return err
+	}
+	for _, l := range due {
+		if peer := l.FindPeer(c.Self); !had[peer] && absent[peer] == nil {
+			return c.organizeRound(ctx, month, absent)
+		}
+	}
+	return nil
+}
+
+// ClearNow clears what is due up to the last month, whoever's turn it is.
+func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
+	absent, err := c.CatchUp(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return absent, c.organizeRound(ctx, c.FindLastMonth(), absent)
+}
+
+// CatchUp exchanges rounds and marks with all peers, and ends a pledge to a round that has come to nothing.
+func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
+	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	if err != nil {
+		return nil, err
+	}
+	absent, over := Absent{}, false
+	absent.visitRegions(ctx, c.listPeers(), func(ctx context.Context, peer federation.Region) error {
+		tell, failed := c.askRegion(ctx, peer, &ledger.ClearingAsk{})
+		if failed == nil {
+			failed = c.exchangeRounds(ctx, peer, tell.Heads)
+		}
+		if failed == nil && peer == pledge.Organizer {
+			over = tell.Pledged != pledge.ID
+		}
+		return failed
+	})
+	switch {
+	case pledge.Organizer == c.Self:
+		err = c.dropRound(ctx, &pledge)
+	case over || pledge.ID != "" && !slices.Contains(c.listPeers(), pledge.Organizer):
+		err = c.propose(ctx, &ledger.DropRound{ID: pledge.ID, Organizer: pledge.Organizer})
+	}
+	return absent, err
+}
+
+func (c *Clearer) exchangeRounds(ctx context.Context, peer federation.Region, theirs []ledger.RoundHead) error {
+	ours, err := c.listHeads(ctx, peer)
+	here, there, ids := map[string]ledger.RoundHead{}, map[string]ledger.RoundHead{}, map[string]bool{}
+	for _, h := range ours {
+		here[h.ID], ids[h.ID] = h, true
+	}
+	for _, h := range theirs {
+		there[h.ID], ids[h.ID] = h, true
+	}
+	for _, id := range slices.Sorted(maps.Keys(ids)) {
+		switch {
+		case err != nil:
+			return err
+		case here[id].ID == "":
+			err = c.copyRound(ctx, id, peer, c.Self)
+		case there[id].ID == "":
+			err = c.copyRound(ctx, id, c.Self, peer)
+		}
+		if err == nil && here[id] != there[id] {
+			err = c.exchangeMarks(ctx, peer, id)
+		}
+	}
+	return err
+}
+
+func (c *Clearer) copyRound(ctx context.Context, id string, from, to federation.Region) error {
+	tell, err := c.askRegion(ctx, from, &ledger.ClearingAsk{Fetch: id})
+	if err != nil {
+		return err
+	}
+	if tell.Round == nil || tell.Round.ID != id {
+		return ErrForm
+	}
+	_, err = c.askRegion(ctx, to, &ledger.ClearingAsk{Keep: tell.Round})
+	return err
+}
+
+func (c *Clearer) exchangeMarks(ctx context.Context, peer federation.Region, id string) error {
+	_, ours, err := c.readRound(ctx, peer, id)
+	if err != nil {
+		return err
+	}
+	tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Marks: &ledger.MarkTransfers{ID: id, Marks: ours}})
+	if err == nil {
+		_, err = c.mergeMarks(ctx, peer, &ledger.MarkTransfers{ID: id, Marks: tell.Marks})
+	}
+	return err
+}
+
+// tellParties need not reach them: they ask by themselves.
+func (c *Clearer) tellParties(ctx context.Context, r *ledger.Round, ask *ledger.ClearingAsk) {
+	Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
+		_, err := c.askRegion(ctx, party, ask)
+		return err
+	})
+}
+
+// dropRound gives up a round of this region, unless another of its nodes has decided it meanwhile.
+func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
+	out, err := leader.Propose(ctx, c.Log, &ledger.DropRound{ID: r.ID, Organizer: c.Self})
+	if err == nil && !out.Replay {
+		c.tellParties(ctx, r, &ledger.ClearingAsk{Drop: r.ID})
+	}
+	return err
+}
+
+func (c *Clearer) organizeRound(ctx context.Context, month policy.Date, absent Absent) error {
+	for range attemptsMax {
+		r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now()}
+		lines, unmatched := c.collectLines(ctx, month, absent)
+		if r.Lines = c.limitLines(lines); absent[c.Self] != nil || len(r.Lines) == 0 {
+			maps.Copy(absent, unmatched)
+			return absent[c.Self]
+		}
+		r.Transfers, r.Fewest = PlanTransfers(r.Lines)
+		r.ID = c.nameRound(r)
+		if c.collectSignatures(ctx, r, absent) {
+			maps.Copy(absent, unmatched)
+			err := c.keepRound(ctx, r, true)
+			if err == nil {
+				c.tellParties(ctx, r, &ledger.ClearingAsk{Keep: r})
+			}
+			return err
+		}
+		if err := cmp.Or(c.dropRound(ctx, r), absent[c.Self]); err != nil {
+			return err
+		}
+	}
+	return ErrBusy
+}
+
+// collectLines returns the lines that both their regions offer, and the peers that differ from this region.
+func (c *Clearer) collectLines(ctx context.Context, month policy.Date, absent Absent) ([]ledger.ClearingLine, Absent) {
+	var mu sync.Mutex
+	offers := map[ledger.ClearingLine][2]bool{}
+	absent.visitRegions(ctx, append(c.listPeers(), c.Self), func(ctx context.Context, region federation.Region) error {
+		tell, err := c.askRegion(ctx, region, &ledger.ClearingAsk{Offer: month})
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, l := range tell.Lines {
+			if isLineUpTo(l, month) && l.FindPeer(region) != "" {
+				offers[l] = [2]bool{offers[l][0] || l.A == region, offers[l][1] || l.B == region}
+			}
+		}
+		return nil
+	})
+	var lines []ledger.ClearingLine
+	unmatched := Absent{}
+	for l, by := range offers {
+		if by[0] && by[1] {
+			lines = append(lines, l)
+		} else if peer := l.FindPeer(c.Self); peer != "" && absent[peer] == nil {
+			unmatched[peer] = ErrDiffers
+		}
+	}
+	return lines, unmatched
+}
+
+// limitLines sorts the lines and takes what fits into a round. The others stay due.
+func (c *Clearer) limitLines(lines []ledger.ClearingLine) []ledger.ClearingLine {
+	slices.SortFunc(lines, compareLines)
+	var taken []ledger.ClearingLine
+	parties := []federation.Region{c.Self}
+	for _, l := range slices.CompactFunc(lines, func(a, b ledger.ClearingLine) bool { return compareLines(a, b) == 0 }) {
+		fresh := slices.DeleteFunc([]federation.Region{l.A, l.B}, func(r federation.Region) bool {
+			return slices.Contains(parties, r)
+		})
+		if len(parties)+len(fresh) <= partiesMax && len(taken) < linesMax {
+			taken, parties = append(taken, l), append(parties, fresh...)
+		}
+	}
+	return taken
+}
+
+// collectSignatures reports whether all have signed. This region pledges first, since the parties take a round that
+// its organizer does not know for dropped.
+func (c *Clearer) collectSignatures(ctx context.Context, r *ledger.Round, absent Absent) bool {
+	parties, text, before := r.ListParties(), formatRound(r), len(absent)
+	signatures := make([]ledger.DaySignature, len(parties))
+	sign := func(ctx context.Context, party federation.Region) error {
+		tell, err := c.askRegion(ctx, party, &ledger.ClearingAsk{Sign: r})
+		if err != nil {
+			return err
+		}
+		if !c.isSignedBy(party, text, tell.Signature) {
+			return ErrSignature
+		}
+		signatures[slices.Index(parties, party)] = tell.Signature
+		return nil
+	}
+	if absent.visitRegions(ctx, []federation.Region{c.Self}, sign); len(absent) == before {
+		others := slices.DeleteFunc(slices.Clone(parties), func(p federation.Region) bool { return p == c.Self })
+		absent.visitRegions(ctx, others, sign)
+	}
+	r.Signatures = signatures
+	return len(absent) == before
+}

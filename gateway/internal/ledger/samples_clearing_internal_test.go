@@ -1,0 +1,20 @@
+package ledger
+
+func sampleRound() *Round {
+	return &Round{
+		"r", 1, "110000", sampleTime(1),
+		[]ClearingLine{{"110000", "310000", 1, 5, 7, -2}},
+		[]Transfer{{"110000", "310000", 9}},
+		true,
+		[]DaySignature{sampleClosedDay().ByA},
+	}
+}
+
+func sampleMarks() *MarkTransfers {
+	return &MarkTransfers{"r", []TransferMark{{1, true, "bank", sampleClosedDay().ByB}}}
+}
+
+func sampleClearingTell() ClearingTell {
+	r := sampleRound()
+	return ClearingTell{"form", []RoundHead{{"r", 1, 2}}, "p", r.Lines, r.Signatures[0], r, sampleMarks().Marks}
+}

@@ -1,0 +1,76 @@
+package node_test
+
+import (
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/gateway/command"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/policy"
+)
+
+// TestClearingCommands (R-29) follows docs/operations/clearing.md.
+func TestClearingCommands(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, beijing, shanghai)
+	home, origin := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
+	startAll(t, home, origin)
+	bj, sh := httptest.NewServer(home.node.Admin()), httptest.NewServer(origin.node.Admin())
+	defer bj.Close()
+	defer sh.Close()
+	say := func(at *httptest.Server, want, line string, more ...string) string {
+		t.Helper()
+		var found string
+		until(t, want, func() bool {
+			var out strings.Builder
+			p := command.Program{Stdout: &out, Stderr: &out}
+			if err := p.Run(t.Context(), append(strings.Fields(line+" --admin "+at.URL), more...)); err != nil {
+				out.WriteString(err.Error())
+			}
+			found = regexp.MustCompile(want).FindString(out.String())
+			return found != ""
+		})
+		return found
+	}
+	const id = "h-310000-a-1"
+	day := ledger.FindMonth(policy.Day(time.Now())) - 1
+	until(t, "Shanghai counts a movement", func() bool {
+		_, err := leader.Propose(t.Context(), origin.node.Log(), &ledger.AmendDays{
+			Peer: beijing, Amendments: []ledger.Amendment{
+				{Old: ledger.PairMovement{ID: id}, New: ledger.PairMovement{ID: id, Day: day, Of: day, Amount: 1234_50}},
+			},
+		})
+		return err == nil
+	})
+	say(bj, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
+	say(bj, "310000  closed", "reconcile close --day "+day.String())
+	say(bj, `(?s)rounds: 0.*310000 +1234.50 +0.00 +-1234.50`, "clearing show")
+	say(bj, "YYYY-MM", "clearing show --month 2026-13")
+	say(bj, "has no round", "clearing export", "--out", filepath.Join(f.dir, "s.csv"))
+	say(bj, "ends in", "clearing export", "--out", filepath.Join(f.dir, "s.pdf"))
+	confirm := "clearing confirm " + say(bj, `\d{4}-\d\d-\w{24}`, "clearing run") + " --reference==1+1 --peer "
+	say(bj, "no such transfer", confirm+"310000 --amount 1234.51")
+	say(bj, "already", confirm+"310000 --amount 1234.50")
+	say(sh, "110000 +310000 +已付 paid", "clearing run")
+	say(sh, "already", confirm+"110000 --amount 1234.50")
+	say(bj, `"state":"confirmed"`, "clearing run -o json")
+	for name, want := range map[string]string{
+		"s.csv":  `(?s)total,1234.50,1234.50,0.00.*,'=1\+1,.*` + day.String() + "\t,1234.50,0.00,-1234.50",
+		"s.json": `110000 pays 310000 123450\\n","signatures"`, "s.xlsx": "sheet6.xml", "m.csv": id + ",p-310000-a,-1234.50",
+	} {
+		file, line := filepath.Join(f.dir, name), "clearing export"
+		if name == "m.csv" {
+			line += " --movements --peer 310000"
+		}
+		say(bj, "statement of|rows 1, sum -1234.50", line, "--out", file)
+		if data, err := os.ReadFile(file); err != nil || !regexp.MustCompile(want).Match(data) {
+			t.Errorf("%s: %v: %q", name, err, data)
+		}
+	}
+}
