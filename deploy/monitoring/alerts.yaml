@@ -252,6 +252,14 @@ groups:
           summary: "{{ $labels.region }} 资金结果与决定不符 / money has ended otherwise than was decided"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-differs.md
 
+      - alert: GongjiDayOpen
+        expr: max by (region, peer) (gongji_reconcile_overdue) > 0
+        for: 15m # a new leader closes days after ten minutes
+        labels: {severity: warning, cause: noon}
+        annotations:
+          summary: "{{ $labels.region }} 业务日逾期未关账 / a business day is not closed by noon"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/day-open.md
+
       - alert: GongjiNoticesFail
         expr: max by (region) (gongji_notice_addresses_failing) > 0
         for: 15m

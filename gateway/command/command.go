@@ -125,6 +125,7 @@ type commandLine struct {
 	Pause   pauseCommands   `cmd:"" help:"Pause new payments of this region or of a pair; reopen."`
 
 	Reconcile reconcileCommands `cmd:"" help:"Business days with other regions and the core system: compare, close."`
+	Clearing  clearingCommands  `cmd:"" help:"The monthly clearing between regions: statements and transfers."`
 
 	People people        `cmd:"" help:"The insured persons of a region with the embedded book: import an office's list."`
 	Kafka  kafkaCommands `cmd:"" help:"What a region needs at Kafka, and whether it is there."`

@@ -276,13 +276,7 @@ func (n *Node) openLog() error {
 	cfg := raftlog.Config{
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.ledger, NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
-		FirstCommand: n.ledger.ChooseFirstCommand,
-		Handler: func(ctx context.Context, request []byte) []byte {
-			if answer := n.admin.AnswerRelay(ctx, request); answer != nil {
-				return answer
-			}
-			return n.answerRelayed(ctx, request)
-		},
+		FirstCommand: n.ledger.ChooseFirstCommand, Handler: n.answerRelayed,
 		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
@@ -441,6 +435,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
 	g.Go(func() error { return n.exchange.Reconciler().Run(gctx, n.overdueDays) })
+	g.Go(func() error { return n.exchange.Clearer().Run(gctx) })
 	g.Go(func() error { return n.notices.Run(gctx) })
 	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })

@@ -8,9 +8,12 @@ import (
 	"gongji/gateway/internal/metric"
 )
 
-// answerRelayed answers what a fellow node hands to its leader: a query about a day, or a platform's request.
+// answerRelayed answers what a fellow node hands to its leader: a query about a day, a search, a platform's request.
 func (n *Node) answerRelayed(ctx context.Context, request []byte) []byte {
 	if answer := n.exchange.RelayDay(ctx, request); answer != nil {
+		return answer
+	}
+	if answer := n.admin.AnswerRelay(ctx, request); answer != nil {
 		return answer
 	}
 	return n.api.LogHandler()(ctx, request)

@@ -63,6 +63,116 @@ declare namespace api {
     missing: Gap[];
     timeline?: TraceEvent[];
   }
+  interface Clearing {
+    region: string;
+    month: string;
+    rounds?: ClearingRound[];
+    uncleared?: ClearingRest[];
+    unconfirmed?: ClearingTransfer[];
+    waits_for?: string;
+    left_out?: Record<string, Words>;
+  }
+  interface ClearingDay {
+    day: string;
+    sums: ClearingSums;
+    proof: ClearingProof;
+  }
+  interface ClearingMark {
+    reference: string;
+    proof: ClearingProof;
+  }
+  interface ClearingPair {
+    peer: string;
+    month: string;
+    sums: ClearingSums;
+    days?: ClearingDay[];
+    adjustment?: ClearingSums | null;
+  }
+  interface ClearingPosition {
+    region: string;
+    sums: ClearingSums;
+  }
+  interface ClearingProof {
+    text: string;
+    signatures: DaySignature[];
+  }
+  interface ClearingRest {
+    peer: string;
+    sums: ClearingSums;
+    disputed?: string[];
+    open?: string[];
+  }
+  interface ClearingRound {
+    id: string;
+    organizer: string;
+    at: string;
+    positions: ClearingPosition[];
+    total: ClearingSums;
+    transfers: ClearingTransfer[];
+    amount: string;
+    fewest: boolean;
+    pair_transfers: number;
+    pair_amount: string;
+    pairs?: ClearingPair[];
+    proof?: ClearingProof;
+  }
+  interface ClearingSums {
+    payable: string;
+    receivable: string;
+    net: string;
+  }
+  interface ClearingTransfer {
+    round: string;
+    from: string;
+    to: string;
+    amount: string;
+    state: string;
+    paid?: ClearingMark;
+    received?: ClearingMark;
+  }
+  interface Day {
+    peer: string;
+    day: string;
+    state: string;
+    overdue: boolean;
+    compared?: string;
+    payable?: DayTotals;
+    receivable?: DayTotals;
+    net?: string;
+    found: number;
+    differences?: DayDifference[];
+    text?: string;
+    signatures?: DaySignature[];
+  }
+  interface DayDifference {
+    kind: string;
+    id: string;
+    payment_id: string;
+    here: DaySide;
+    there: DaySide;
+  }
+  interface DaySide {
+    state?: string;
+    amount: string;
+    day?: string;
+    corrects?: string;
+  }
+  interface DaySignature {
+    region: string;
+    key_id: string;
+    at: string;
+    signature: unknown[];
+  }
+  interface DayTotals {
+    movements: number;
+    captured: string;
+    refunded: string;
+    corrections: string;
+    owed: string;
+  }
+  interface Days {
+    days: Day[];
+  }
   interface Decline {
     code: string;
     words: Words;

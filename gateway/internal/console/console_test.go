@@ -25,7 +25,9 @@ var update = flag.Bool("update", false, "write api.d.ts anew")
 func TestTypes(t *testing.T) {
 	t.Parallel()
 	known, all := readTypes(t, "../../client", "../../client/admin"), map[string]string{}
-	for _, name := range []string{"Overview", "Caller", "Findings", "Persons", "Work", "AuditLines", "Act"} {
+	for _, name := range []string{
+		"Overview", "Caller", "Findings", "Persons", "Work", "AuditLines", "Act", "Days", "Clearing",
+	} {
 		known.declareType(ast.NewIdent(name), all)
 	}
 	var want strings.Builder

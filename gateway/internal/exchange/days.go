@@ -59,6 +59,6 @@ func (t *term) answerLink(ctx context.Context, from federation.Region, ask *wire
 	if len(ask.GetDay()) == 0 {
 		return t.describeLink(from, ask)
 	}
-	day, err := t.s.Reconciler().Answer(ctx, from, ask.GetDay())
+	day, err := t.s.answerBooks(ctx, from, ask.GetDay())
 	return &wirepb.LinkTell{Day: day}, err
 }

@@ -89,6 +89,11 @@ var commands = state.Registry[*tx]{
 	state.On(152, (*tx).amendDays).Since(FormatNotices),
 	state.On(153, (*tx).repeatMovements).Since(FormatNotices),
 
+	state.On(170, (*tx).pledgeRound).Since(FormatNotices),
+	state.On(171, (*tx).dropRound).Since(FormatNotices),
+	state.On(172, (*tx).keepRound).Since(FormatNotices),
+	state.On(173, (*tx).markTransfers).Since(FormatNotices),
+
 	state.On(110, (*tx).OrderMembers).Since(FormatNotices),
 	state.On(111, (*tx).EndMembers).Since(FormatNotices),
 

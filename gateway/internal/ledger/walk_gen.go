@@ -679,6 +679,94 @@ func (r *Evidence) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ClearingLine) Walk(c *record.Coder) {
+	record.Str(c, &r.A)
+	record.Str(c, &r.B)
+	record.Int(c, &r.Month)
+	c.U64(&r.Days)
+	record.Int(c, &r.AToB)
+	record.Int(c, &r.BToA)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Transfer) Walk(c *record.Coder) {
+	record.Str(c, &r.From)
+	record.Str(c, &r.To)
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Round) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Int(c, &r.Month)
+	record.Str(c, &r.Organizer)
+	c.Time(&r.At)
+	record.List(c, &r.Lines)
+	record.List(c, &r.Transfers)
+	c.Bool(&r.Fewest)
+	record.List(c, &r.Signatures)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *TransferMark) Walk(c *record.Coder) {
+	record.Int(c, &r.Transfer)
+	c.Bool(&r.Received)
+	record.Str(c, &r.Reference)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PledgeRound) Walk(c *record.Coder) {
+	c.Sub(&r.Round)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DropRound) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Organizer)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeepRound) Walk(c *record.Coder) {
+	c.Sub(&r.Round)
+	c.Bool(&r.Decides)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *MarkTransfers) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.List(c, &r.Marks)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RoundHead) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	c.U64(&r.Paid)
+	c.U64(&r.Received)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ClearingAsk) Walk(c *record.Coder) {
+	record.Int(c, &r.Offer)
+	record.Opt(c, &r.Sign)
+	record.Str(c, &r.Drop)
+	record.Opt(c, &r.Keep)
+	record.Str(c, &r.Fetch)
+	record.Opt(c, &r.Marks)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ClearingTell) Walk(c *record.Coder) {
+	record.Str(c, &r.Refusal)
+	record.List(c, &r.Heads)
+	record.Str(c, &r.Pledged)
+	record.List(c, &r.Lines)
+	c.Sub(&r.Signature)
+	record.Opt(c, &r.Round)
+	record.List(c, &r.Marks)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *DayEntry) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	c.Time(&r.At)

@@ -63,6 +63,7 @@ const (
 	// KeyPairDay: the days with each peer, their sums and movements; see ledger/pairday.go.
 	KeyPairDay      = '='
 	KeyPairMovement = '+' // id of a movement, peer → PairMovement
+	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription

@@ -236,6 +236,21 @@ func TestDecisionIsLost(t *testing.T) {
 	})
 }
 
+// TestDayStaysOpen: Shanghai is away when yesterday is to be closed.
+func TestDayStaysOpen(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		w.start()
+		w.pay(makeBill(client.ConfirmAuto))
+		w.expectAfter(1)
+		w.skip(day + 2*time.Hour)
+		w.sh.stop()
+		w.expectAfter(18, "bj DayOpen noon", "bj PeerUnreachable silent", "sh NodeDown down", "sh NoLeader no_leader")
+		w.start()
+		w.expectAfter(4)
+	})
+}
+
 // slowCore takes its time over holds.
 type slowCore struct {
 	adapters.Core
