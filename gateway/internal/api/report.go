@@ -68,7 +68,8 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 	if !s.logger.Enabled(ctx, level) {
 		return
 	}
-	if namesNumber(strings.ToUpper(about.request)) { // the platform has chosen it
+	// The platform has chosen the id. That of a write which was carried out stands in the state in clear anyway.
+	if about.request != "" && (a.code != "" || namesNumber(strings.ToUpper(about.request))) {
 		about.request = "(withheld)"
 	}
 	attrs := describeAnswer(op, a, s.clock().Sub(began))
