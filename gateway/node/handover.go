@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// holdElections times timing.election is how long requests wait for a leader: that covers most elections after a crash.
+	// holdElections times timing.election is how long requests wait for a leader: enough for most elections.
 	holdElections = 3
 	// cutAfter is when requests that wait for another region are answered with what is known, since all new ones wait for
 	// them. pauseMax is when leadership goes all the same: a look-up has ended by then.

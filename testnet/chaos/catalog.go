@@ -50,7 +50,7 @@ var methods = []method{
 	},
 	{
 		"disk_slow", "a hook in the testnet's node process delays each sync of a leader's log and state by 200 ms",
-		"payments go on, more slowly", needsNothing, (*drill).slowDisk,
+		"payments are slow, and some are declined", needsNothing, (*drill).slowDisk,
 	},
 	{"disk_stall", "the hook of `disk_slow` lets no sync of a leader end", othersGoOn, needsNothing, (*drill).stallDisk},
 	{

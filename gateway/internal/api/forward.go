@@ -29,6 +29,7 @@ const (
 	flagReplay     = 1
 	flagRetryAfter = 2
 	flagSigned     = 4   // key, time and signature stand behind the body
+	flagDeclined   = 8   // older nodes pass over it
 	flagLogged     = 64  // older nodes ignore it
 	flagChange     = 128 // hindranceChange; older nodes ignore it
 )
@@ -186,6 +187,9 @@ func encodeAnswer(a answer) []byte {
 	if a.replay {
 		flags |= flagReplay
 	}
+	if a.declined {
+		flags |= flagDeclined
+	}
 	if a.retryAfter {
 		flags |= flagRetryAfter
 	}
@@ -239,8 +243,8 @@ func decodeAnswer(data []byte) (answer, error) {
 	a := answer{
 		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
 		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
+		declined: flags&flagDeclined != 0, logged: flags&flagLogged != 0,
 	}
-	a.logged = flags&flagLogged != 0
 	if flags&flagChange != 0 {
 		a.hindrance = hindranceChange
 	}

@@ -103,7 +103,7 @@ func judgeAnswer(a answer) slog.Level {
 
 func describeAnswer(op *operation, a answer, took time.Duration) []slog.Attr {
 	return []slog.Attr{
-		slog.String("operation", op.ID), slog.Int("status", a.status), slog.String("code", cmp.Or(string(a.code), "ok")),
+		slog.String("operation", op.ID), slog.Int("status", a.status), slog.String("code", labelAnswer(a)),
 		slog.Float64("took_seconds", took.Seconds()),
 	}
 }

@@ -67,6 +67,7 @@ func (s *Exchange) Ask(
 		return Answer{}, ErrUnreachable
 	}
 	defer t.registerQuery(m.ID, pendingQuery{})
+	defer s.Metrics.timePeer(to, "query")()
 	return t.awaitAnswer(ctx, p, &m, c)
 }
 
