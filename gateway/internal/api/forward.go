@@ -243,8 +243,8 @@ func decodeAnswer(data []byte) (answer, error) {
 	a := answer{
 		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
 		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
+		declined: flags&flagDeclined != 0, logged: flags&flagLogged != 0,
 	}
-	a.logged, a.declined = flags&flagLogged != 0, flags&flagDeclined != 0
 	if flags&flagChange != 0 {
 		a.hindrance = hindranceChange
 	}

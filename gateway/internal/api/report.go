@@ -68,7 +68,8 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 	if !s.logger.Enabled(ctx, level) {
 		return
 	}
-	if namesNumber(strings.ToUpper(about.request)) { // the platform has chosen it
+	// The platform has chosen the id. That of a write which was carried out stands in the state in clear anyway.
+	if about.request != "" && (a.code != "" || namesNumber(strings.ToUpper(about.request))) {
 		about.request = "(withheld)"
 	}
 	attrs := describeAnswer(op, a, s.clock().Sub(began))
@@ -102,7 +103,7 @@ func judgeAnswer(a answer) slog.Level {
 
 func describeAnswer(op *operation, a answer, took time.Duration) []slog.Attr {
 	return []slog.Attr{
-		slog.String("operation", op.ID), slog.Int("status", a.status), slog.String("code", cmp.Or(string(a.code), "ok")),
+		slog.String("operation", op.ID), slog.Int("status", a.status), slog.String("code", labelAnswer(a)),
 		slog.Float64("took_seconds", took.Seconds()),
 	}
 }
