@@ -67,7 +67,7 @@ func SortIDs(ids []string) []string {
 // Subject is whom a word may name.
 type Subject struct {
 	Mask    string               // empty: the word is no identity number
-	Numbers []string             // of the persons that this region knows by it: documents of several kinds have the same form
+	Numbers []string             // of the persons that this region knows by it, under any kind of document
 	Certain bool                 // it is a person's number, and not just an id that looks like a passport's
 	Known   *wirepb.MaskedPerson // one of Numbers
 }
