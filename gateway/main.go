@@ -5,17 +5,13 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
-	"log/slog"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"syscall"
 
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
-	"gongji/gateway/version"
 )
 
 func main() {
@@ -23,6 +19,7 @@ func main() {
 	program := command.Program{
 		Stdout: os.Stdout, Stderr: os.Stderr, MoveOffline: node.MoveOffline,
 		Serve: func(ctx context.Context, path string) error { return serve(ctx, path, os.Stdout) },
+		Host:  func(ctx context.Context, c config.Host) error { return serveHost(ctx, c, os.Stdout) },
 		Ask:   command.AskTerminal, Secret: command.AskSecret, Backup: node.Backup, Restore: node.Restore,
 	}
 	err := program.Run(ctx, os.Args[1:])
@@ -31,30 +28,4 @@ func main() {
 		fmt.Fprintln(os.Stderr, "gateway:", err)
 		os.Exit(command.Status(err))
 	}
-}
-
-func serve(ctx context.Context, path string, stdout io.Writer) error {
-	c, err := config.Load(path)
-	if err != nil {
-		return err
-	}
-	version.LogStart(stdout, c.Region, c.NodeID)
-	if !c.CoreDumps {
-		if err = command.NoCoreDumps(); err != nil {
-			return err
-		}
-	}
-	debug.SetGCPercent(c.Tuning.GCPercent)
-	if c.Tuning.MemoryLimit > 0 {
-		debug.SetMemoryLimit(int64(c.Tuning.MemoryLimit))
-	}
-	var level slog.Level
-	if err = level.UnmarshalText([]byte(c.Log.Level)); err != nil {
-		return err
-	}
-	n, err := node.New(c, node.Deps{Logger: slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level}))})
-	if err != nil {
-		return err
-	}
-	return n.Run(ctx)
 }

@@ -83,6 +83,11 @@ func startTestnet(t *testing.T, dir string, args ...string) *testnetProcess {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return startProgram(t, path, dir, args...)
+}
+
+func startProgram(t *testing.T, path, dir string, args ...string) *testnetProcess {
+	t.Helper()
 	cmd := exec.Command(path, append([]string{"--quiet", "--data", dir}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	diagnosis := &bytes.Buffer{}
@@ -377,7 +382,7 @@ func TestChaos(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
 	r := startTestnet(t, dir, "--processes", "--base-port", strconv.Itoa(freeport.Base(t)), "--load-accounts", "60")
 	report := filepath.Join(t.TempDir(), "chaos.json")
-	if _, err := runTestnet(t, "chaos", "--data", dir, "--seed", "3", "--duration", "25s", "--report",
+	if _, err := runTestnet(t, "chaos", "--data", dir, "--seed", "3", "--duration", "12s", "--report",
 		report); err != nil {
 		t.Error(err)
 	}

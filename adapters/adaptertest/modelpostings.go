@@ -94,12 +94,12 @@ func (m *Model) refusePosting(name string, p adapters.Posting) adapters.Reason {
 			return adapters.ReasonNoEntry
 		}
 		sum, corrected := m.sumOf(p.Corrects)
-		gave := wrong.Kind == adapters.KindCredit
-		if up {
-			sum, corrected = sum+p.Amount, corrected+p.Amount
-		} else {
-			sum, corrected = sum-p.Amount, corrected-p.Amount
+		if sum == corrected { // the payout of an empty account has moved nothing that could be wrong
+			return adapters.ReasonAbove
 		}
+		gave := wrong.Kind == adapters.KindCredit
+		change := map[bool]int64{true: p.Amount, false: -p.Amount}[up]
+		sum, corrected = sum+change, corrected+change
 		if gave && sum < 0 || !gave && sum > 0 || corrected > adapters.AmountMax || -corrected > adapters.AmountMax {
 			return adapters.ReasonAbove
 		}

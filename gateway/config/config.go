@@ -72,6 +72,8 @@ type Config struct {
 	ListenAnywhere bool `yaml:"listen_anywhere"`
 
 	Notices Notices `yaml:"notices"` // how platforms are called
+
+	Upgrade Upgrade `yaml:"upgrade"` // when the region takes a newer effects version
 }
 
 // Listen is where a node listens, as host:port.
@@ -157,6 +159,9 @@ type TLS struct {
 	CertFile string `yaml:"cert_file"`
 	KeyFile  string `yaml:"key_file"`
 	CAFile   string `yaml:"ca_file"`
+	// SharedCA: the CA serves other regions too. Only a certificate whose DNS names all begin with this region's code and
+	// a dot counts as one of its nodes.
+	SharedCA bool `yaml:"shared_ca"`
 }
 
 // Log says what is logged.

@@ -28,7 +28,7 @@ type inboundParcel struct {
 const (
 	deliverBytes   = 256 << 10 // bytes of parcels; the last one may exceed it
 	deliverParcels = 256
-	offsetEvery    = 4096 // after so many records without a Deliver the offset alone is written
+	offsetEvery    = 256 // records without a Deliver; then the offset alone is written, or the next leader rereads them
 	busRetry       = 200 * time.Millisecond
 )
 
@@ -95,7 +95,7 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 			seen = batch[n-1].next
 		}
 		due := !ack.IsZero() && t.s.Now().Sub(ack) >= t.s.Timing.AckLinger
-		if !mustWrite(&link, c) && !due && seen-kept < offsetEvery {
+		if !mustWrite(&link, c) && !due && max(seen-kept, kept-seen) < offsetEvery { // a lane may be rewound
 			if len(c.Parcels) > 0 && ack.IsZero() {
 				ack = t.s.Now()
 			}
@@ -283,7 +283,9 @@ func (p *peer) addAck(c *ledger.Deliver) {
 // proposeDeliver proposes a Deliver, in halves if it is too large for one command: in the log a parcel of many short
 // messages is longer than it was on the bus. One parcel alone always fits.
 func (t *term) proposeDeliver(ctx context.Context, c *ledger.Deliver) error {
+	done := t.s.Metrics.timePeer(c.Peer, "deliver")
 	err := t.propose(ctx, t.s.chooseDeliver(c))
+	done()
 	if !errors.Is(err, consensus.ErrTooLarge) || len(c.Parcels) < 2 {
 		return err
 	}
