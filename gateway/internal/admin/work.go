@@ -93,6 +93,9 @@ func describeAct(v ledger.View, a *office.ActRecord) admin.Words {
 		object += " (¥" + h.Amount.String() + ")"
 	}
 	reason := reasonOfAct(a)
+	if a.Change == nil { // before the upgrade an act keeps only its request
+		reason = "→ gateway acts show, gateway audit export"
+	}
 	return admin.Words{
 		ZH: fmt.Sprintf("%s 申请%s。理由：%s", a.By, strings.TrimSpace(what.ZH+" "+object), cmp.Or(reason, "未填写")),
 		EN: fmt.Sprintf("%s wants to %s. Reason: %s", a.By, strings.TrimSpace(what.EN+" "+object), cmp.Or(reason, "none")),
