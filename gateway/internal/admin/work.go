@@ -4,7 +4,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"path"
@@ -17,7 +16,6 @@ import (
 	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/search"
-	"gongji/gateway/internal/state"
 )
 
 const (
@@ -95,6 +93,9 @@ func describeAct(v ledger.View, a *office.ActRecord) admin.Words {
 		object += " (¥" + h.Amount.String() + ")"
 	}
 	reason := reasonOfAct(a)
+	if a.Change == nil { // before the upgrade an act keeps only its request
+		reason = "→ gateway acts show, gateway audit export"
+	}
 	return admin.Words{
 		ZH: fmt.Sprintf("%s 申请%s。理由：%s", a.By, strings.TrimSpace(what.ZH+" "+object), cmp.Or(reason, "未填写")),
 		EN: fmt.Sprintf("%s wants to %s. Reason: %s", a.By, strings.TrimSpace(what.EN+" "+object), cmp.Or(reason, "none")),
@@ -115,16 +116,6 @@ func (s *Server) listPauses(_ http.ResponseWriter, q *http.Request) (any, error)
 	return out, err
 }
 
-// applyNewCommand applies a command that would stop a node of the version before, once the region has none.
-func (s *Server) applyNewCommand(ctx context.Context, event, object string, c state.Command) (any, error) {
-	if s.Ledger.InForce().Format < ledger.FormatNotices {
-		return nil, refuseWith(policy.CodeWrongState,
-			"This needs the newest data format: finish the upgrade of all nodes (docs/operations/nodes.md).",
-			"此操作需要最新的数据格式，请先完成全部节点的升级（docs/operations/nodes.md）。")
-	}
-	return s.applyChange(ctx, &change{event: event, object: object, command: c})
-}
-
 func readPathID(q *http.Request, name string) string {
 	return truncateID(maskNumbers(q.PathValue(name)))
 }
@@ -133,7 +124,7 @@ func readPathID(q *http.Request, name string) string {
 func (s *Server) pauseRegion(_ http.ResponseWriter, q *http.Request) (any, error) {
 	who, region := callerOf(q.Context()), readPathID(q, "region")
 	c := &ledger.Pause{Region: federation.Region(region), By: who.name, Reason: who.reason}
-	return s.applyNewCommand(q.Context(), eventPaused, region, c)
+	return s.applyChange(q.Context(), &change{eventPaused, region, c, nil})
 }
 
 func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, error) {
@@ -152,10 +143,10 @@ func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, 
 
 func (s *Server) askAgain(_ http.ResponseWriter, q *http.Request) (any, error) {
 	id := readPathID(q, "id")
-	return s.applyNewCommand(q.Context(), eventAskedAgain, id, &ledger.AskAgain{HoldID: id})
+	return s.applyChange(q.Context(), &change{eventAskedAgain, id, &ledger.AskAgain{HoldID: id}, nil})
 }
 
 func (s *Server) retryRefund(_ http.ResponseWriter, q *http.Request) (any, error) {
 	id := readPathID(q, "id")
-	return s.applyNewCommand(q.Context(), eventRefundRetried, id, &ledger.RetryRefund{RefundID: id})
+	return s.applyChange(q.Context(), &change{eventRefundRetried, id, &ledger.RetryRefund{RefundID: id}, nil})
 }
