@@ -10,10 +10,14 @@ import (
 	"gongji/gateway/internal/backup"
 )
 
-// openArchives opens the archives of evidence and of the audit log. A simulation has none: it writes nothing to the
-// real disk, and all stays in the state.
+// hasArchives is false in a simulation that names no folders on the real disk: there all stays in the state.
+func (n *Node) hasArchives() bool {
+	return n.deps.FS == nil || n.cfg.Evidence.ArchiveDir != "" && n.cfg.Audit.ArchiveDir != ""
+}
+
+// openArchives opens the archives of evidence and of the audit log.
 func (n *Node) openArchives() error {
-	if n.deps.FS != nil {
+	if !n.hasArchives() {
 		return nil
 	}
 	const day = 24 * time.Hour
@@ -42,7 +46,7 @@ func (n *Node) archiveDir() string {
 
 // archiveFolder returns the archives, for reading evidence that is no longer in the state.
 func (n *Node) archiveFolder() archive.Folder {
-	if n.deps.FS != nil {
+	if !n.hasArchives() {
 		return archive.Folder{}
 	}
 	return archive.Folder{Dir: n.archiveDir(), Hash: n.sealer.Hash}

@@ -85,6 +85,8 @@ type Deps struct {
 	Silent bool
 	// Host is the process, if it runs nodes of other regions too.
 	Host Host
+	// WatchCommand shows a simulation each command before this node applies it. It must not keep or change the bytes.
+	WatchCommand func(command []byte)
 }
 
 // Node is one node of a region.
@@ -97,7 +99,7 @@ type Node struct {
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
 	auditor          *auditor.Auditor
-	archives         []*archive.Archivist // of evidence and of the audit log; none in a simulation
+	archives         []*archive.Archivist // of evidence and of the audit log, if hasArchives
 	admin            *admin.Server
 	members          *members.Keeper
 	premiums         *premium.Collector
@@ -268,7 +270,7 @@ func (n *Node) openLog() error {
 	}
 	cfg := raftlog.Config{
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
-		StateMachine: n.ledger, NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
+		StateMachine: n.chooseStateMachine(), NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
 		Handler: func(ctx context.Context, request []byte) []byte { return n.api.LogHandler()(ctx, request) },
 		FS:      n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),

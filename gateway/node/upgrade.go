@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 
+	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/metric"
@@ -21,6 +22,26 @@ type versionedLog struct {
 // Propose refuses a command that not every member knows.
 func (l versionedLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	return upgrade.Propose(ctx, l.Node, l.ledger, command)
+}
+
+// watchedLedger lets a simulation see whether an older program would have known each command.
+type watchedLedger struct {
+	*ledger.Ledger
+
+	watch func(command []byte)
+}
+
+// Apply shows the command, and applies it.
+func (l watchedLedger) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
+	l.watch(c.Data)
+	return l.Ledger.Apply(txn, c)
+}
+
+func (n *Node) chooseStateMachine() consensus.StateMachine {
+	if n.deps.WatchCommand == nil {
+		return n.ledger
+	}
+	return watchedLedger{n.ledger, n.deps.WatchCommand}
 }
 
 func (n *Node) openUpgrade() error {
