@@ -36,7 +36,8 @@ type regionAudit struct {
 // bookChecker reads the audits of all regions. It remembers the last reading of each payment, so that a payment whose
 // state goes back is noticed.
 type bookChecker struct {
-	w *world
+	w               *world
+	expectsLostHold bool // the run plays the region that has lost its history
 
 	mu    sync.Mutex
 	known map[string]*client.AuditPayment // newest reading of each payment

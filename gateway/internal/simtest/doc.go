@@ -29,12 +29,25 @@
 // I-1 to I-7 are computed over all regions from the nodes' audits, without any code of the testnet's check, and each
 // answer that a platform got is compared with the books.
 //
+// # Drills
+//
+// TestDrills has short runs in which an operator works on one region of three nodes, under payments and some faults;
+// the other regions have one node each. All checks above apply, and these:
+//
+//   - upgrade: the nodes get the newer program one by one; a node with upgrade.hold stands for the older one. While a
+//     member has that, running or not, it meets no newer command and the effects version stays. Then that rises.
+//   - members: a member is replaced while a node is down, is cut off or crashes. The region never has fewer voters than
+//     before, the change ends while the fault lasts, and the new member gives the evidence that has left the state.
+//   - backup: the region is backed up after evidence has left its state, loses all disks, and is restored. It has the
+//     same books and the same evidence, and payments go on.
+//
 // # Planted bugs
 //
 // A simulation that finds nothing may be unable to find anything. So testdata/mutants holds planted bugs, one to a
 // file, and TestMutants (with -mutants) runs the simulation with each of them and expects it to fail. Production code
 // has no switches for this: they are generated into one build by go test -overlay. A patch's line "seeds" names the
-// seeds to try first (the test prints the one that found the bug), and its line "flags" another mix of faults.
+// seeds to try first (the test prints the one that found the bug), and its line "flags" another mix of faults. Its
+// line "drill" names the drill that runs in place of TestSim.
 //
 // Some bugs are repaired later by the protocol itself, since decisions are sent again until they are answered; only a
 // check while the run goes on finds those. One bug needs a region that has lost its history, which no run of correct
@@ -43,8 +56,11 @@
 // # Limits
 //
 // One process cannot show what happens when a process is killed, nor what a real disk does when it is full or hangs;
-// the testnet's tests with processes do. There is no TLS, and the nodes of a region share one key ring.
+// the testnet's tests with processes do. There is no TLS, and the nodes of a region share one key ring. Archives and
+// backups exist in drills only, in a real folder that loses nothing in a crash. The drill restores a backup that has
+// the whole history; gateway/node tests the restore of an older one.
 //
 // Flags of the test: -seeds N runs seeds 1 to N, -seed S runs that one alone, -story prints all events in any case,
-// -mutants runs the planted bugs, -first begins no further seed after one that failed.
+// -mutants runs the planted bugs, -first begins no further seed after one that failed. -drillseeds N runs each drill
+// with seeds 1 to N.
 package simtest

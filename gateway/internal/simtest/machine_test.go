@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,7 @@ type machine struct {
 	id     string
 	addr   string
 	offset atomic.Int64 // how far its clock is ahead of the true time, in nanoseconds
+	older  atomic.Bool  // its node stands for the program before; changed only while it is down
 
 	mu      sync.Mutex
 	disk    *vfs.MemFS
@@ -88,6 +90,11 @@ func (m *machine) nodeConfig() config.Config {
 	c.Directory.RequireCertificates = false
 	c.Adapter.PeopleFile = m.region.peopleFile
 	c.Unsigned, c.Operators.None = true, true
+	c.Upgrade.Hold = m.older.Load()
+	if dir := m.region.archives; dir != "" {
+		c.Evidence = config.Evidence{ArchiveDir: filepath.Join(dir, m.id, "evidence"), KeepDays: 1, ArchiveMessages: 30}
+		c.Audit.ArchiveDir, c.Audit.KeepDays = filepath.Join(dir, m.id, "audit"), 1
+	}
 	return c
 }
 
@@ -113,6 +120,9 @@ func (m *machine) start() error {
 			return m.w.net.dial(ctx, l.end, address)
 		},
 		Bus: bus, Ring: m.region.ring, Directory: m.w.directory, Tuning: raftTuning(), Settle: exchangeTiming(), Silent: true,
+	}
+	if m.older.Load() {
+		deps.WatchCommand = m.checkOlderCommand
 	}
 	if m.region.core != nil {
 		deps.Core = &coreLink{Core: m.region.core, run: l}
@@ -216,6 +226,7 @@ func (m *machine) callNode(ctx context.Context, admin bool, method, path, body s
 	h := l.node.Handler()
 	if admin {
 		h = l.node.Admin()
+		r.Header.Set("Content-Type", "application/json")
 	}
 	rec := httptest.NewRecorder()
 	done := make(chan struct{})

@@ -29,6 +29,7 @@ type sourceEdit struct{ file, before, after string }
 type mutant struct {
 	name, about string
 	test        string // the package and tests that must fail; empty: the simulation must
+	drill       string // the drill that must fail; empty: TestSim must
 	path        string
 	seeds       []string // known to find the bug, and so tried first
 	flags       []string // of the simulation, for a bug that the usual mix of faults meets too seldom
@@ -37,8 +38,8 @@ type mutant struct {
 
 var errMutant = errors.New("not a mutant")
 
-// readMutant reads a patch: a sentence about it, the lines "test PACKAGE TESTS", "seeds N…" and "flags …" if it has
-// them, then "file PATH" and changes between <<<<<<<, ======= and >>>>>>>.
+// readMutant reads a patch: a sentence about it, the lines "test PACKAGE TESTS", "drill NAME", "seeds N…" and "flags …"
+// if it has them, then "file PATH" and changes between <<<<<<<, ======= and >>>>>>>.
 func readMutant(path string) (mutant, error) {
 	raw, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {
@@ -61,6 +62,8 @@ func readMutant(path string) (mutant, error) {
 			*part += text
 		case strings.HasPrefix(word, "test "):
 			m.test = strings.TrimPrefix(word, "test ")
+		case strings.HasPrefix(word, "drill "):
+			m.drill = strings.TrimPrefix(word, "drill ")
 		case strings.HasPrefix(word, "seeds "):
 			m.seeds = strings.Fields(word)[1:]
 		case strings.HasPrefix(word, "flags "):
@@ -117,8 +120,12 @@ func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
 	for i := range last {
 		seeds = append(seeds, strconv.Itoa(i+1))
 	}
+	run := "^TestSim$"
+	if m.drill != "" {
+		run = "^TestDrills$/^" + m.drill + "$"
+	}
 	for i, seed := range seeds {
-		args := append([]string{"-test.run=^TestSim$", "-seed", seed}, m.flags...)
+		args := append([]string{"-test.run=" + run, "-seed", seed}, m.flags...)
 		if wrong := tests.findFailure(t, []string{"wrong: ", "panic: "}, args...); wrong != "" {
 			return fmt.Sprintf("run %d, seed %s: %s", i+1, seed, wrong)
 		}
@@ -144,11 +151,11 @@ func TestMutants(t *testing.T) {
 				t.Fatalf("not found in %d seeds", *mutantSeedsFlag)
 			}
 			t.Logf("%s: %s", m.name, wrong)
-			// TestSim shows that the usual runs find nothing without a bug. For other flags it is shown here.
+			// TestSim and TestDrills show that the usual runs find nothing without a bug. For other flags it is shown here.
 			if len(m.flags) == 0 {
 				return
 			}
-			if wrong = (mutant{flags: m.flags}).searchBug(t, shared, 1); wrong != "" {
+			if wrong = (mutant{drill: m.drill, flags: m.flags}).searchBug(t, shared, 1); wrong != "" {
 				t.Errorf("without the bug: %s", wrong)
 			}
 		})

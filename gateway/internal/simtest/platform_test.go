@@ -184,11 +184,13 @@ func (w *world) planVisits(count int, during time.Duration) []*visit {
 	}
 	day := time.Now().Add(8 * time.Hour).Format(time.DateOnly)
 	visits := make([]*visit, 0, count)
-	for n := range count {
+	for range count {
+		n := w.visitCount
+		w.visitCount++
 		r := w.regions[w.rng.IntN(len(w.regions))]
 		who := sick[w.rng.IntN(len(sick))]
 		amount := int64(1_000 + w.rng.IntN(30_000))
-		within := 10 + w.rng.IntN(80)
+		within := 10 + w.rng.IntN(w.patience-10)
 		remote, partial := true, w.rng.IntN(5) > 0
 		v := &visit{
 			w: w, n: n, region: r, at: time.Duration(w.rng.Int64N(int64(during))),

@@ -18,7 +18,7 @@ func (v *visit) requestRefunds() {
 	if v.confirmed == 0 && v.decision != autoConfirm || v.rng.IntN(5) > 1 {
 		return
 	}
-	time.Sleep(time.Duration(v.rng.IntN(90)) * time.Second)
+	time.Sleep(time.Duration(v.rng.IntN(v.w.patience)) * time.Second)
 	if !v.readPayment() || v.last.Status != client.PaymentCaptured {
 		return
 	}

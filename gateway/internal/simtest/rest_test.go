@@ -117,7 +117,9 @@ func (b *bookChecker) checkInvariants() {
 		b.checkLimits(p)
 	}
 	b.checkLegsAndHolds(pages)
-	b.checkLostRegionHold(pages)
+	if b.expectsLostHold {
+		b.checkLostRegionHold(pages)
+	}
 	for _, r := range b.w.regions {
 		b.checkReplicas(r, pages[r.code])
 	}

@@ -63,15 +63,21 @@ func runSeed(t *testing.T, seed uint64, dir string, enough func() bool) {
 		t.Fatal(err)
 	}
 	w.shouldStop = func() bool { return enough() || len(w.events.listFailures()) > 0 }
+	w.runAndReport(t, "TestSim", w.runSimulation)
+}
+
+// runAndReport starts the world, plays a run, and stops the world. test is what -run needs to repeat it.
+func (w *world) runAndReport(t *testing.T, test string, play func()) {
+	t.Helper()
 	if err := errors.Join(w.start(), w.makeGrants()); err != nil {
 		w.events.reportFailure("start: %v", err)
 	} else {
-		w.runSimulation()
+		play()
 	}
 	if wrong := w.events.listFailures(); len(wrong) > 0 {
-		t.Errorf("%d things are wrong\n%s", len(wrong), w.events.formatReport(seed, *storyFlag))
+		t.Errorf("%d things are wrong\n%s", len(wrong), w.events.formatReport(test, w.seed, *storyFlag))
 	} else if *storyFlag {
-		t.Log(w.events.formatReport(seed, true))
+		t.Log(w.events.formatReport(test, w.seed, true))
 	}
 	w.stop()
 }
@@ -107,6 +113,7 @@ func (w *world) runSimulation() {
 	}
 	breaking.Wait()
 	w.endFaults()
+	w.books.expectsLostHold = true
 	living.Go(w.playLostRegion)
 	living.Wait()
 	if w.shouldStop() || !w.awaitRest() {

@@ -79,7 +79,7 @@ func (s *eventLog) listFailures() []string {
 }
 
 // formatReport returns the failures, the events about the payments that they name, and the last events.
-func (s *eventLog) formatReport(seed uint64, all bool) string {
+func (s *eventLog) formatReport(test string, seed uint64, all bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var b strings.Builder
@@ -110,7 +110,7 @@ func (s *eventLog) formatReport(seed uint64, all bool) string {
 	if s.dropped > 0 {
 		fmt.Fprintf(&b, "(%d more lines were not kept)\n", s.dropped)
 	}
-	fmt.Fprintf(&b, "\nseed %d; again: go test ./gateway/internal/simtest -run TestSim -seed %d\n", seed, seed)
+	fmt.Fprintf(&b, "\nseed %d; again: go test ./gateway/internal/simtest -run %s -seed %d\n", seed, test, seed)
 	return b.String()
 }
 

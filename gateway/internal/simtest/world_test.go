@@ -47,6 +47,8 @@ type world struct {
 	books            *bookChecker
 	shouldStop       func() bool // the run may end early
 	stopped          atomic.Bool // the simulation shuts down: no machine starts any more
+	patience         int         // seconds within which a platform decides, and asks for a refund
+	visitCount       int         // payments that have been planned
 }
 
 // region is one region: its machines, keys, people, and its core system if it has one.
@@ -55,6 +57,7 @@ type region struct {
 	machines   []*machine
 	ring       *keyfile.Ring
 	peopleFile string
+	archives   string // folder on the real disk for the archives of its machines; empty: they have none
 	trigger    atomic.Pointer[crashTrigger]
 	core       *adaptertest.SimCore // nil where the region has a Book
 }
@@ -87,7 +90,7 @@ type worldOptions struct {
 func newWorld(seed uint64, s worldOptions) (*world, error) {
 	w := &world{
 		seed: seed, rng: rand.New(rand.NewPCG(seed, 0x706c616e)), events: newEventLog(), net: newNetwork(seed),
-		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20),
+		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90,
 	}
 	w.broker = &broker{w: w}
 	w.books = newBookChecker(w)
