@@ -14,5 +14,5 @@ var knownEvents = []string{
 	"platform_refused", "request_not_kept", "rotation_cancelled", "rotation_forgotten", "rotation_key_in_force",
 	"rotation_stalled", "rotation_started", "rules_set", "rules_withdrawn", "session_expired", "standing_set",
 	"sweep_late", "ticket_refused", "day_closed", "round_cleared", "payments_read", "payments_told", "persons_opened",
-	"paused", "reopened", "hold_asked_again", "refund_retried",
+	"paused", "reopened", "hold_asked_again", "refund_retried", "console_opened",
 }
