@@ -391,7 +391,8 @@ func (n *Node) Log() *raftlog.Node { return n.log.Node }
 
 // Run serves until ctx ends, or returns why the node had to stop.
 func (n *Node) Run(ctx context.Context) error {
-	defer n.startTelemetry(ctx)()
+	stopTelemetry := n.startTelemetry(ctx)
+	defer stopTelemetry()
 	// The log runs longer than the API and the exchange, so that they can finish what they have begun.
 	logCtx, stopLog := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopLog()

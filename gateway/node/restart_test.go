@@ -138,6 +138,7 @@ func TestRollingRestart(t *testing.T) {
 	for worker := range 4 {
 		load.Go(func() {
 			for i, ticks := 0, time.Tick(time.Duration(70+worker*40)*time.Millisecond); loading.Err() == nil; i++ {
+				//nolint:contextcheck // the last payment is finished after the load has ended
 				if err := m.payAndRead(t.Context(), fmt.Sprint("visit-", worker, "-", i)); err != nil {
 					t.Error(err)
 				}

@@ -123,7 +123,7 @@ func WriteCSV(w io.Writer, s *admin.Clearing) error {
 		for _, row := range page.Rows {
 			cells := [width]string{page.Name}
 			for i, cell := range row {
-				if cells[i+1] = cell; i < len(row)-page.Amounts {
+				if cells[i+1] = cell; i < len(row)-page.Amounts { //nolint:gosec // cells is longer than any row
 					cells[i+1] = sheet.Text(cell)
 				}
 			}

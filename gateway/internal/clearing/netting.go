@@ -83,7 +83,7 @@ func findGroup(all []position) []position {
 		}
 		return a
 	}
-	half, left := len(all)/2, map[money.Amount]uint64{}
+	half, left := len(all)/2, make(map[money.Amount]uint64)
 	for set, sum := range sumSubsets(all[:half]) {
 		left[sum] = smaller(left[sum], uint64(set))
 	}

@@ -52,7 +52,7 @@ func (a Absent) visitRegions(
 	_ = group.Wait() // the errors are in errs
 	for i, err := range errs {
 		if err != nil {
-			a[regions[i]] = err
+			a[regions[i]] = err //nolint:gosec // there is one result for each region
 		}
 	}
 }

@@ -51,7 +51,7 @@ func withDays(t *testing.T, act func(t *testing.T, w *days)) {
 }
 
 func (w *days) jumpHours(n time.Duration) {
-	w.ahead.Add(int64(n * time.Hour))
+	w.ahead.Add(int64(n) * int64(time.Hour))
 	passTime(25 * time.Second)
 }
 

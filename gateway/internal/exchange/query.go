@@ -67,7 +67,8 @@ func (s *Exchange) Ask(
 		return Answer{}, ErrUnreachable
 	}
 	defer t.registerQuery(m.ID, pendingQuery{})
-	defer s.Metrics.timePeer(to, "query")()
+	stopTimer := s.Metrics.timePeer(to, "query")
+	defer stopTimer()
 	return t.awaitAnswer(ctx, p, &m, c)
 }
 

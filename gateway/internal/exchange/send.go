@@ -289,7 +289,8 @@ func (t *term) publishParcel(
 		backoff.WithMaxInterval(publishMax), backoff.WithMaxElapsedTime(0))
 	attempts := 0
 	t.s.Metrics.timeAck(p, &c)
-	defer t.s.Metrics.timePeer(p.region, "publish")()
+	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
+	defer stopTimer()
 	return backoff.Retry(func() error {
 		defer t.s.Metrics.timeStage("bus")()
 		err := t.s.Bus.Publish(ctx, federation.Lane{From: t.s.Self, To: p.region}, data)

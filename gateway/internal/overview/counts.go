@@ -130,7 +130,7 @@ func (w *Watch) readSlot(v ledger.View, at time.Time) (*slot, error) {
 func (s *slot) addPayment(p *ledger.PaymentRecord) bool {
 	for _, d := range p.Declines {
 		if s.declines[d.Region] == nil {
-			s.declines[d.Region] = map[policy.Code]int{}
+			s.declines[d.Region] = make(map[policy.Code]int)
 		}
 		s.declines[d.Region][d.Code]++
 	}
@@ -147,7 +147,7 @@ func (s *slot) addPayment(p *ledger.PaymentRecord) bool {
 func (w *Watch) sumSlots(region string, first time.Time) admin.Traffic {
 	var t admin.Traffic
 	var hour, before mean
-	declines := map[policy.Code]int{}
+	declines := make(map[policy.Code]int)
 	for i := range slotsShown {
 		at := first.Add(time.Duration(i) * slotLength)
 		s, old := w.slots[at.Unix()], w.slots[at.Add(-week).Unix()].answers[region]

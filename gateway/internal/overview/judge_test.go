@@ -66,7 +66,7 @@ func TestJudge(t *testing.T) {
 			f.Counts.Traffic = map[string]admin.Traffic{"310000": {AnswerMS: 1500, LastWeekMS: 90}}
 		},
 		"unknown unknown/ good leader_silent": func() { f.Members[0].Report, f.Members[0].Older = nil, true },
-		"down down/us down no_leader node_away node_away": func() {
+		"down down/us down no_leader node_away node_away": func() { //nolint:dupword // two nodes are
 			f.Members[0].Report, f.Members[2].Report, b.Leader = nil, nil, ""
 		},
 	} {
