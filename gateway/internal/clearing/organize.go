@@ -211,7 +211,8 @@ func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
 
 func (c *Clearer) organizeRound(ctx context.Context, month policy.Date, absent Absent) error {
 	for range attemptsMax {
-		r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now()}
+		// The time is signed, and records keep only microseconds of it.
+		r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond)}
 		lines, unmatched := c.collectLines(ctx, month, absent)
 		if r.Lines = c.limitLines(lines); absent[c.Self] != nil || len(r.Lines) == 0 {
 			maps.Copy(absent, unmatched)
