@@ -46,7 +46,7 @@ func TestTwoVersions(t *testing.T) {
 	f.replaceAll(older, "")
 	f.replaceAll(newer, "")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 3\n")
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 4\n")
 	}
 	stop()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {

@@ -246,7 +246,7 @@ groups:
       - alert: GongjiMoneyDiffers
         expr: |
           sum by (region, what) (increase(gongji_alarms_total{
-            what!~"receipt_forked|history_lost|link_anew|differences|member_revoked|person_twice|refund_waits"}[1h])) > 0
+            what!~"receipt_forked|history_lost|link_anew|differences|member_revoked|person_twice|refund_waits|limit_uncovered"}[1h])) > 0
         labels: {severity: critical, cause: claim}
         annotations:
           summary: "{{ $labels.region }} 资金结果与决定不符 / money has ended otherwise than was decided"

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -43,14 +44,7 @@ func TestClearingCommands(t *testing.T) {
 	}
 	const id = "h-310000-a-1"
 	day := ledger.FindMonth(policy.Day(time.Now())) - 1
-	until(t, "Shanghai counts a movement", func() bool {
-		_, err := leader.Propose(t.Context(), origin.node.Log(), &ledger.AmendDays{
-			Peer: beijing, Amendments: []ledger.Amendment{
-				{Old: ledger.PairMovement{ID: id}, New: ledger.PairMovement{ID: id, Day: day, Of: day, Amount: 1234_50}},
-			},
-		})
-		return err == nil
-	})
+	origin.countClaim(t, id, day)
 	say(bj, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
 	say(bj, "310000  closed", "reconcile close --day "+day.String())
 	say(bj, `(?s)rounds: 0.*310000 +1234.50 +0.00 +-1234.50`, "clearing show")
@@ -76,4 +70,55 @@ func TestClearingCommands(t *testing.T) {
 			t.Errorf("%s: %v: %q", name, err, data)
 		}
 	}
+}
+
+// TestMoneyActsNeedTwo (R-26, R-29): a peer's version counts, and a transfer is paid, only once a second operator has
+// approved. Those who only look can do neither.
+func TestMoneyActsNeedTwo(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, beijing, shanghai)
+	home, origin := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
+	startAll(t, origin)
+	staff := f.startWithStaff(home)
+	await := func(method, path, want string) string {
+		var found string
+		until(t, want, func() bool {
+			_, answer := home.callAs(staff["li"], method, "/admin/v1/"+path, "")
+			found = regexp.MustCompile(want).FindString(string(answer))
+			return found != ""
+		})
+		return found
+	}
+	actTogether := func(path, body string, beforeApproval func()) {
+		for _, name := range []string{"olga", "audrey"} {
+			home.want(staff[name], http.MethodPost, "/admin/v1/"+path, body, http.StatusForbidden)
+		}
+		id, digest := home.propose(staff["li"], "/admin/v1/"+path, body)
+		beforeApproval()
+		home.approve(staff["wang"], id, digest)
+	}
+	day := ledger.FindMonth(policy.Day(time.Now())) - 1
+	origin.countClaim(t, "h-310000-a-1", day)
+	closeDay := "reconcile/310000/" + day.String() + "/close"
+	differs := func() { await(http.MethodPost, closeDay, `"differing"`) }
+	differs()
+	actTogether("reconcile/310000/accept", `{"ids":["h-310000-a-1"]}`, differs)
+	await(http.MethodPost, closeDay, `"state":"closed"`)
+	round := await(http.MethodPost, "clearing/run", `\d{4}-\d\d-\w{24}`)
+	actTogether("clearing/confirm", `{"round":"`+round+`","peer":"310000","amount":"1234.50","reference":"B-1"}`,
+		func() { await(http.MethodGet, "clearing", `"state":"due"`) })
+	await(http.MethodGet, "clearing", `"state":"paid"`)
+}
+
+// countClaim has a region count a capture of 1,234.50 that Beijing knows nothing of.
+func (p *testNode) countClaim(t *testing.T, id string, day policy.Date) {
+	t.Helper()
+	until(t, "a movement is counted", func() bool {
+		_, err := leader.Propose(t.Context(), p.node.Log(), &ledger.AmendDays{
+			Peer: beijing, Amendments: []ledger.Amendment{
+				{Old: ledger.PairMovement{ID: id}, New: ledger.PairMovement{ID: id, Day: day, Of: day, Amount: 1234_50}},
+			},
+		})
+		return err == nil
+	})
 }

@@ -43,43 +43,52 @@ func (t *term) queueOpenCalls(ctx context.Context) error {
 	return err
 }
 
-// makeCall makes the call that a hold or return waits for, and writes the answer into the log. If the outcome is
+// makeCall makes the call that a hold, return or cover waits for, and writes the answer into the log. If the outcome is
 // unknown nothing is written, and the ledger later has the same call repeated with the same reference. It reports
 // whether the core gave no answer.
-func (t *term) makeCall(ctx context.Context, id string) (bool, error) {
+func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	var h *ledger.HoldRecord
 	var back *ledger.ReturnRecord
-	var sealed []byte
+	var payer *ledger.PersonRecord
 	err := t.s.readOwnState(func(v ledger.View) error {
 		var err error
 		if back, err = v.Return(id); err != nil || back != nil {
 			return err
 		}
-		if h, err = v.Hold(id); err != nil || h == nil {
-			return err
-		}
-		p, err := v.Person(h.Account)
-		if p != nil {
-			sealed = p.Sealed
+		if h, err = v.Hold(id); err == nil {
+			payer, err = v.Person(account)
 		}
 		return err
 	})
-	if err == nil && back != nil {
+	if err != nil {
+		return false, err
+	}
+	if back != nil {
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
 		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
 	}
-	if err != nil || h == nil || h.PendingCall() == 0 {
-		return false, err
-	}
 	who := person.Person{}
-	if sealed != nil {
-		if who, err = t.s.Vault.Open(sealed); err != nil {
+	if payer != nil && payer.Sealed != nil {
+		if who, err = t.s.Vault.Open(payer.Sealed); err != nil {
 			t.s.Logger.LogAttrs(ctx, slog.LevelError, "a payer cannot be opened", slog.String("hold", id))
 			return false, nil //nolint:nilerr // said above; the other calls go on
 		}
 	}
+	if h != nil {
+		return t.makeHoldCall(ctx, h, who)
+	}
+	c, err := t.readCover(id)
+	return c != nil && t.makeCoverCall(ctx, c, who), err
+}
+
+func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {
+	if h.PendingCall() == hold.CallHold && h.IsDrawn() {
+		if free, err := t.freeDrawnMoney(ctx, h.GrantID, who); !free {
+			return true, err
+		}
+	}
 	call := func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) }
-	return t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
+	return h.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
 }
 
 // callAndPropose makes a call to the core and writes the answer into the log. It reports whether there was none: the

@@ -105,7 +105,7 @@ func (t *term) callCore(ctx context.Context) error {
 		for l, id := q.nextCall(); l != nil; l, id = q.nextCall() {
 			t.forgetCall(id) // from here on a change of the hold may queue it again
 			t.work.Go(func() error {
-				silent, err := t.makeCall(ctx, id)
+				silent, err := t.makeCall(ctx, l.account, id)
 				ended <- callEnd{l, silent}
 				if err != nil && ctx.Err() == nil {
 					return err
@@ -137,9 +137,16 @@ func (t *term) forgetCall(id string) {
 	t.mu.Unlock()
 }
 
-// accountOf is the account that a hold, or the hold of a return, is on; empty if there is none.
+// accountOf is the account that a hold, the hold of a return, or a grant's cover is on; empty if there is none.
 func (t *term) accountOf(id string) (string, error) {
 	return leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (string, error) {
+		if isGrantID(id) {
+			g, err := v.Grant(id)
+			if g == nil {
+				return "", err
+			}
+			return string(g.Payer), err
+		}
 		back, err := v.Return(id)
 		if err != nil {
 			return "", err

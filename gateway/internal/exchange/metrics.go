@@ -108,6 +108,7 @@ var (
 	alarmKinds = []string{
 		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
+		ledger.AlarmLimitUncovered,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed,
 	}

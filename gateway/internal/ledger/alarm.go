@@ -19,6 +19,8 @@ const (
 
 	// AlarmCaptureFailed, at the payer's home: what was promised to another region could not be taken from the account.
 	AlarmCaptureFailed = "capture_failed"
+	// AlarmLimitUncovered: the core system holds less than is left of a virtual limit. ID is the grant.
+	AlarmLimitUncovered = "limit_uncovered"
 
 	// AlarmReceiptForked: a peer has acknowledged other content than was sent to it. ID is the peer.
 	AlarmReceiptForked = "receipt_forked"

@@ -51,7 +51,7 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 		return refusalOf(err)
 	}
 	if c.Terms.Limit > 0 {
-		if err = x.checkReserve(now, payerNo, c.Terms.Limit, rules); err != nil {
+		if err = x.checkReserve(now, payerNo, c.PayerFacts, c.Terms.Limit, rules); err != nil {
 			return refusalOf(err)
 		}
 	}

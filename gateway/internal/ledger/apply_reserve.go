@@ -1,9 +1,8 @@
 package ledger
 
-// This file holds the virtual limits of grants in the region's Book.
+// This file holds the virtual limits of grants in the region's Book; apply_cover.go does it in a core outside.
 
 import (
-	"strconv"
 	"time"
 
 	"gongji/adapters"
@@ -15,19 +14,26 @@ import (
 )
 
 // ReserveRef is the reference under which the Book holds what is left of a grant's virtual limit.
-func (g *GrantRecord) ReserveRef() string { return g.ID + "/v" + strconv.Itoa(g.Reserve.Number) }
+func (g *GrantRecord) ReserveRef() string { return formatReserveRef(g.ID, g.Reserve.Number) }
 
 // hasReserve reports whether payments under the grant draw from a reserve.
 func (g *GrantRecord) hasReserve() bool { return g.Terms.Funding == grant.FundingVirtualLimit }
 
 // checkReserve checks whether a virtual limit can be held from a payer in full. What the account may still give in this
 // year is checked as for a payment without a purpose. The refusal names the limit that stands against it.
-func (x *tx) checkReserve(now time.Time, payer string, limit money.Amount, rules *policy.Rules) error {
-	if x.cfg.Book == nil {
+func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.Amount, rules *policy.Rules) error {
+	var account adapters.Account
+	var known bool
+	switch {
+	case x.cfg.Book != nil:
+		account, known = x.bookAccount(payer)
+	case x.Format < FormatCovers:
 		return policy.Refuse(policy.CodeNotSupported, "/funding")
+	case told != nil:
+		account, known = told.account(), told.Known
+		account.Held = max(account.Held, x.amountUsed(openUseKey(payer)).Fen())
 	}
-	account, ok := x.bookAccount(payer)
-	if !ok {
+	if !known {
 		return policy.Refuse(policy.CodeIdentityMismatch, "/payer")
 	}
 	year := policy.Year(now)
@@ -49,6 +55,9 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord) {
 		return
 	}
 	g.Reserve.Year = policy.Year(now)
+	if x.cfg.Book == nil {
+		x.covers.Put(g.ID, &Cover{GrantID: g.ID})
+	}
 	x.resizeReserve(now, g, g.Terms.Limit)
 }
 
@@ -57,9 +66,10 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord) {
 const reserveWait = time.Hour
 
 // resizeReserve changes the reserve to what is to be left; with 0 everything goes back to the account. Floor and year's
-// quota are not checked again: they were when the limit was set. Without a Book nothing changes.
+// quota are not checked again: they were when the limit was set.
 func (x *tx) resizeReserve(now time.Time, g *GrantRecord, left money.Amount) {
 	if x.cfg.Book == nil {
+		x.resizeCover(g, left)
 		return
 	}
 	r, account := &g.Reserve, string(g.Payer)

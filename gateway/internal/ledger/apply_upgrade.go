@@ -59,10 +59,10 @@ func (v View) Format() (int, error) {
 	return f.Format, err
 }
 
-// IsUpgraded reports whether all records have the newest format.
+// IsUpgraded reports whether all records of the first format are converted.
 func (v View) IsUpgraded() (bool, error) {
 	f, err := readFormat(v.State)
-	return f.Format == FormatNewest && f.Done, err
+	return f.Done, err
 }
 
 // upgradeFormat goes through the requests, since only they say which platform has made a grant.
@@ -75,8 +75,12 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 	if c.Format < FormatNotices {
 		return state.Refuse(policy.CodeInvalidRequest)
 	}
+	if f.Done && f.Format >= c.Format {
+		return state.Outcome{Replay: true}
+	}
+	f.Format = max(f.Format, c.Format)
+	x.Format, x.inForceChanged = f.Format, true
 	if !f.Done {
-		f.Format, x.Format, x.inForceChanged = c.Format, c.Format, true
 		keys := state.Keys(x.Txn, []byte{state.KeyRequest}, f.After, PageMax)
 		for _, key := range keys {
 			if r := x.requests.Get(key); r != nil {
@@ -85,8 +89,8 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 			f.After = key
 		}
 		f.Done = len(keys) < PageMax && x.countOldMovements()
-		x.Store(state.KeyMeta, metaFormat, &f)
 	}
+	x.Store(state.KeyMeta, metaFormat, &f)
 	return state.Outcome{Replay: f.Done}
 }
 

@@ -56,6 +56,9 @@ func (x *tx) updateHoldUse(h *HoldRecord) {
 		x.addUse(visitUseKey(h.Account, h.Origin, h.VisitID), by)
 		x.addUse(grantUseKey(h.GrantID, h.Year), by)
 		h.Counted = h.UsedAmount()
+		if h.InCore && h.IsDrawn() {
+			x.drawFromCover(h.GrantID, by)
+		}
 	}
 	if !h.InCore {
 		return // the Book keeps the open holds of its accounts itself

@@ -139,7 +139,7 @@ type orderRecord struct{ Grants []string }
 // Reserve is what is left of a virtual limit, held from the payer in the region's Book. A payment under the grant draws
 // from it: in one entry the Book's hold is released and placed again smaller, and the leg's own hold takes what became
 // free. A reference of the Book cannot be used twice, so each size has the next one. That costs two movements for each
-// leg, and needs no operation that the Book does not have.
+// leg, and needs no operation that the Book does not have. With a core system outside a Cover holds it.
 type Reserve struct {
 	Left   money.Amount // held; 0: nothing is
 	Number int          // of the newest reference

@@ -19,6 +19,7 @@ var commands = state.Registry[*tx]{
 	state.On(120, (*tx).deliverWithoutHolds).Since(FormatNotices),
 	state.On(6, (*tx).applyCoreResult),
 	state.On(18, (*tx).applyReturnResult),
+	state.On(180, (*tx).applyCoverResult).Since(FormatCovers),
 	state.On(15, (*tx).forceRelease),
 
 	state.On(7, (*tx).makeGrant),
@@ -119,6 +120,7 @@ var deadlines = state.Deadlines[*tx]{
 	state.DueRefund:   (*tx).expireRefund,
 	state.DueReturn:   (*tx).expireReturn,
 	state.DueGrant:    (*tx).expireGrant,
+	state.DueCover:    (*tx).expireCover,
 	state.DueDoubt:    (*tx).expireDoubt,
 	state.DueNotices:  (*tx).forgetNotices,
 	state.DueOperator: (*tx).ExpireSessionOrAct,

@@ -63,9 +63,9 @@ type Effects struct {
 	Peers      []federation.Region // have new messages in their outbox
 	AckDue     []federation.Region // are to get an ack
 	Acked      []federation.Region // have acked
-	Calls      []string            // holds, and keys of returns, that wait for the core system
+	Calls      []string            // holds, grants, and keys of returns, that wait for the core system
 	Payments   []string            // changed
-	Grants     []string            // changed in the index by a notice of their home
+	Grants     []string            // changed in the index by a notice of their home, or in their cover
 	Premiums   []string            // keys of PremiumRecords that wait for the leader
 	Notified   []string            // platforms that have new notices
 	Subscribed bool                // addresses for notices have changed, or are to be tried again

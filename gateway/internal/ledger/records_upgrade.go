@@ -7,10 +7,12 @@ package ledger
 const (
 	// FormatFirst is that of release 0.1.0, and of every state before its first Upgrade.
 	FormatFirst = 1
-	// FormatNotices adds all of release 0.2.0, such as the platforms' lists by day and their notices.
+	// FormatNotices adds most of release 0.2.0, such as the platforms' lists by day and their notices.
 	FormatNotices = 3
+	// FormatCovers adds virtual limits with a core system outside. No older record changes.
+	FormatCovers = 4
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatNotices
+	FormatNewest = FormatCovers
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -110,6 +110,13 @@ func TestReserveRefused(t *testing.T) {
 	outside := asks(someone{"110101199003070011", "Out", shanghai}, 100)
 	outside.PayerFacts = new(employee(20000, 20000))
 	f.refuses(shanghai, outside, policy.CodeNotSupported)
+	f.must(shanghai, &ledger.Upgrade{Format: ledger.FormatNotices})
+	f.refuses(shanghai, outside, policy.CodeNotSupported) // as the programs of that format do
+	f.must(shanghai, &ledger.Upgrade{Format: ledger.FormatCovers})
+	f.must(shanghai, outside)
+	second := f.grantCommand(someone{"110101199003070011", "Out", shanghai}, son, outside.Terms)
+	second.PayerFacts = new(employee(199, 20000)) // the core does not hold the first limit yet
+	f.refuses(shanghai, second, policy.CodeBalanceInsufficient)
 }
 
 // TestReserveEnds: whatever ends the grant gives the rest back at once; a suspended grant keeps it.

@@ -44,6 +44,7 @@ type tx struct {
 	tokens         *state.Table[tokenRecord] // of generation 0
 	laterTokens    *state.Table[tokenRecord] // of every other generation
 	grants         *state.Table[GrantRecord]
+	covers         *state.Table[Cover]
 	pairs          *state.Table[pairRecord]
 	index          *state.Table[IndexRecord] // of grants that are not over
 	endedIndex     *state.Table[IndexRecord] // of grants that are
@@ -82,6 +83,7 @@ func newTx(cfg Config) *tx {
 		tokens:         state.NewTable[tokenRecord](x, state.KeyToken, personsInMemory),
 		laterTokens:    state.NewTable[tokenRecord](x, state.KeyTokens, personsInMemory),
 		grants:         state.NewTable[GrantRecord](x, state.KeyGrant, grantsInMemory),
+		covers:         state.NewTable[Cover](x, state.KeyCover, holdsInMemory),
 		pairs:          state.NewTable[pairRecord](x, state.KeyGrantPair, grantsInMemory),
 		index:          state.NewTable[IndexRecord](x, state.KeyIndex, grantsInMemory),
 		endedIndex:     state.NewTable[IndexRecord](x, state.KeyEndedIndex, grantsInMemory/4),

@@ -89,5 +89,8 @@ func (h *HoldRecord) Floor() money.Amount {
 	if h.Verdict == nil {
 		return money.Max
 	}
+	if h.IsDrawn() { // the floor was kept when the limit was set
+		return 0
+	}
 	return h.Verdict.LimitFacts.Terms.Floor
 }

@@ -767,6 +767,33 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *Cover) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	record.List(c, &r.Holds)
+	record.Int(c, &r.Call)
+	record.Int(c, &r.Number)
+	record.Int(c, &r.Drawn)
+	c.Bool(&r.Short)
+	record.Int(c, &r.Wait)
+	c.Time(&r.Due)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CoverHold) Walk(c *record.Coder) {
+	record.Int(c, &r.Number)
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CoverResult) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	record.Int(c, &r.Number)
+	record.Int(c, &r.Call)
+	record.Int(c, &r.Held)
+	c.Bool(&r.Stale)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *DayEntry) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	c.Time(&r.At)

@@ -10,6 +10,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/grant"
+	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/person"
@@ -52,11 +53,6 @@ func (s *Service) CreateGrant(ctx context.Context, key ledger.Request, r grant.R
 	if err := s.checkHome(r.Payer.Region, "/payer/region"); err != nil {
 		return client.Grant{}, false, err
 	}
-	if r.Terms.Limit > 0 && s.Ledger.Book() == nil { // a core outside has no holds without a payment
-		e := s.newRefusal(policy.CodeNotSupported)
-		e.Field = "/funding"
-		return client.Grant{}, false, e
-	}
 	c, err := s.grantCommand(ctx, key, r)
 	if err != nil {
 		return client.Grant{}, false, err
@@ -67,6 +63,7 @@ func (s *Service) CreateGrant(ctx context.Context, key ledger.Request, r grant.R
 	}
 	if !o.Replay {
 		s.awaitNotice(ctx, r.Beneficiary.Region)
+		s.awaitCover(ctx, o.ID)
 	}
 	g, err := s.Grant(ctx, o.ID)
 	return g, o.Replay, err
@@ -82,6 +79,20 @@ func (s *Service) awaitNotice(ctx context.Context, beneficiary string) {
 	wait, cancel := context.WithTimeout(ctx, noticeWait)
 	defer cancel()
 	_ = s.Exchange.WaitForAcks(wait, home)
+}
+
+// awaitCover waits a short while until a core system outside has answered about a grant's virtual limit. It is asked
+// until it does, whether anybody waits or not.
+func (s *Service) awaitCover(ctx context.Context, id string) {
+	if s.Ledger.Book() != nil {
+		return
+	}
+	wait, cancel := context.WithTimeout(ctx, noticeWait)
+	defer cancel()
+	_ = s.Exchange.WaitForChange(wait, id, func() (bool, error) {
+		c, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.Cover, error) { return v.Cover(id) })
+		return c == nil || c.Call == 0, err
+	})
 }
 
 // grantCommand makes the command of a new grant with the answers of both homes. The payer is looked at first, so that

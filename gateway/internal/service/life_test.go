@@ -2,11 +2,9 @@ package service_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/exchange"
@@ -176,25 +174,4 @@ func TestVirtualLimit(t *testing.T) {
 			t.Errorf("%+v", p)
 		}
 	})
-	core := regiontest.Config{Cores: map[federation.Region]adapters.Core{shanghai: noCore{}}}
-	runFederation(t, core, func(t *testing.T, w *testFederation) {
-		f, err := w.sh.GrantRequest(t.Context(), regiontest.NewEmployee(string(shanghai), "周建民", 42, 1),
-			regiontest.NewResident(string(fuzhou), "周小宝", 40))
-		if err != nil {
-			t.Fatal(err)
-		}
-		f.Funding, f.Limit = client.FundingVirtualLimit, "1.00"
-		_, _, err = w.sh.Service.CreateGrant(t.Context(), w.nextKey(), f)
-		wantRefusal(t, err, policy.CodeNotSupported)
-		if !strings.Contains(err.Error(), "not_supported") {
-			t.Error(err)
-		}
-	})
-}
-
-// noCore is a core system that is never asked.
-type noCore struct{ adapters.Core }
-
-func (noCore) Capabilities() adapters.Capabilities {
-	return adapters.Capabilities{NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true}
 }

@@ -23,11 +23,12 @@ const (
 	KeyRequest       = 'r' // platform, request id → RequestRecord
 	KeyHold          = 'h' // hold id → HoldRecord
 	KeyLimitUse      = 'u' // what is used of a limit → useRecord
-	KeyCall          = 'c' // hold id, or key of a return → nothing: a call to the core is under way
+	KeyCall          = 'c' // hold or grant id, or key of a return → nothing: a call to the core is under way
 	KeyDeadline      = 'd' // time, kind, id → nothing
 	KeyToken         = 't' // token of a person → person number, before the first rotation (KeyTokens)
 	KeyPerson        = 'n' // person number → PersonRecord
 	KeyGrant         = 'g' // grant id → GrantRecord (at the payer's home)
+	KeyCover         = '#' // grant id → Cover
 	KeyByPayer       = 'y' // payer, grant id → nothing
 	KeyByBeneficiary = 'w' // beneficiary, grant id → nothing (at the payer's home)
 	KeyGrantPair     = 'q' // payer, beneficiary → grant id in force
@@ -79,6 +80,7 @@ const (
 	DueRefund   byte = 'r'
 	DueReturn   byte = 'f'
 	DueGrant    byte = 'g'
+	DueCover    byte = '#'
 	DueDoubt    byte = 'L'
 	DueNotices  byte = 'X' // the oldest notices of a platform
 	DueOperator byte = 'O' // a session, or an act of two persons

@@ -55,10 +55,11 @@ func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.
 // Run works until the state has the newest format, or ctx ends.
 func (u *Upgrader) Run(ctx context.Context) error {
 	for began := time.Now(); ctx.Err() == nil; {
-		if done, err := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsUpgraded); done && err == nil {
+		before := u.Version()
+		done, err := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsUpgraded)
+		if done && err == nil && before == ledger.FormatNewest {
 			break
 		}
-		before := u.Version()
 		agreed := before == ledger.FormatNewest || u.askMembers(ctx, began)
 		lead, changed := u.Log.Leadership()
 		pause := askEvery
