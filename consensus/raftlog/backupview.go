@@ -55,7 +55,7 @@ func viewCheckpoint(dir string, view func(consensus.Reader, uint64, time.Time) e
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
-	return view(&stateReader{src: db, filter: newKeyFilter(nil, 0)}, m.index, m.stampTime())
+	return view(&stateReader{source: source{newWriteBuffer(0), 0, db, newKeyFilter(nil, 0)}}, m.index, m.stampTime())
 }
 
 // locklessFS keeps Pebble from making its lock file, as it does even to read: the file would change the snapshot's

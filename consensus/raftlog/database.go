@@ -1,12 +1,12 @@
 package raftlog
 
-// This file decides when Pebble gets the writes of applied entries: before anybody reads, before a checkpoint, and when
-// many have gathered. They are not durable in Pebble either until it flushes; the log has them.
+// This file decides when Pebble gets the writes of applied entries: before a checkpoint, and when many have gathered.
+// They are not durable in Pebble either until it flushes; the log has them.
 
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -16,87 +16,144 @@ type database struct {
 	*pebble.DB
 
 	filter    *keyFilter
-	bufferMax int           // bytes
-	stored    atomic.Uint64 // index of the last entry that Pebble has
-	// unread counts the entries since the last view. While a node is being read, as a leader is, each entry goes to
-	// Pebble at once, so that no reader has to wait for the next one to end.
-	unread atomic.Int64
+	bufferMax int // bytes
 
-	lock    chan struct{} // buffered 1; guards the fields below. No mutex, since its holder may wait for the disk
-	buffer  writeBuffer
+	lock    chan struct{} // buffered 1; guards the next fields. No mutex, since its holder may wait for the disk
 	batch   *pebble.Batch // used again, with its memory
 	applied mark          // of the last whole entry in the buffer
-	err     error         // an entry broke off: the buffer has a part of it, and must never be stored
+	stored  uint64        // index of the last entry that Pebble has
+
+	mu    sync.Mutex   // guards the rest and the layers. The holder of lock, who alone sets top and err, may read those
+	top   *layer       // what entries write to, and new views read
+	spare *writeBuffer // of the last layer that has ended
+	err   error        // an entry broke off: the buffer has a part of it, and must never be stored
 }
 
+// layer is a buffer above Pebble as that was when the buffer was empty. Its views go on reading it after it is stored.
+type layer struct {
+	buffer *writeBuffer
+	whole  int32            // how many of the writes belong to entries that have ended
+	below  *pebble.Snapshot // taken for the first view. If the buffer is being stored just then, that changes no answer
+	users  int              // its views, and the database while it is the top
+}
+
+// The buffer holds a part of a memtable and one entry. Entries wait while it is stored, so it is never large.
 const (
-	bufferShare = 8 // the buffer holds at most this part of a memtable, and one entry
-	unreadMax   = 4 // entries after a view that are stored at once
+	bufferShare    = 4
+	bufferBytesMax = 4 << 20
 )
 
 func (s *store) newDatabase(db *pebble.DB, m mark) *database {
-	d := &database{
-		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), bufferMax: s.memTableSize / bufferShare,
-		lock: make(chan struct{}, 1), buffer: writeBuffer{places: map[string]int{}}, applied: m,
+	size := min(s.memTableSize/bufferShare, bufferBytesMax)
+	return &database{
+		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), bufferMax: size, lock: make(chan struct{}, 1),
+		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m, stored: m.index,
+		top: &layer{buffer: newWriteBuffer(size), users: 1},
 	}
-	d.batch = db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * d.bufferMax))
-	d.stored.Store(m.index)
-	return d
+}
+
+// Close closes a database that has no view any more.
+func (d *database) Close() error {
+	d.mu.Lock()
+	err := d.leaveLayerLocked(d.top)
+	d.mu.Unlock()
+	return errors.Join(err, d.DB.Close())
+}
+
+// beginView returns a reader of all entries that have ended, and its layer for endView.
+func (d *database) beginView() (*stateReader, *layer, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.err != nil {
+		return nil, nil, d.err
+	}
+	l := d.top
+	if l.users++; l.below == nil {
+		l.below = d.NewSnapshot()
+	}
+	return &stateReader{source: source{l.buffer, l.whole, l.below, d.filter}}, l, nil
+}
+
+func (d *database) endView(l *layer) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.leaveLayerLocked(l)
+}
+
+func (d *database) leaveLayerLocked(l *layer) error {
+	if l.users--; l.users != 0 {
+		return nil
+	}
+	if d.spare = l.buffer; l.below == nil {
+		return nil
+	}
+	return l.below.Close()
 }
 
 // beginEntry takes the buffer for the writes of one entry, until endEntry.
-func (d *database) beginEntry() { d.lock <- struct{}{} }
+func (d *database) beginEntry() source {
+	d.lock <- struct{}{}
+	return source{d.top.buffer, allWrites, d.DB, d.filter}
+}
 
 // endEntry ends the entry with the mark m, or with the error by which it broke off.
 func (d *database) endEntry(m mark, err error) error {
 	defer func() { <-d.lock }()
-	if err != nil {
-		d.err = err
-		return err
+	d.mu.Lock()
+	if d.err = errors.Join(d.err, err); d.err == nil {
+		d.applied, d.top.whole = m, int32(len(d.top.buffer.writes))
 	}
-	d.applied = m
-	if d.unread.Add(1) > unreadMax && d.buffer.size < d.bufferMax {
-		return nil
+	d.mu.Unlock()
+	if err != nil || len(d.top.buffer.data) < d.bufferMax {
+		return err
 	}
 	return d.storeBufferLocked()
 }
 
-// storeThrough returns when Pebble has all entries up to an index that is applied.
-func (d *database) storeThrough(index uint64) error {
-	if d.stored.Load() >= index {
-		return nil
-	}
+// storeBuffer returns when Pebble has all entries that have ended.
+func (d *database) storeBuffer() error {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 	return d.storeBufferLocked()
 }
 
-// storeBufferLocked gives the buffer and its mark to Pebble in one batch.
+// storeBufferLocked gives the buffer and its mark to Pebble in one batch, and begins a new layer.
 func (d *database) storeBufferLocked() error {
-	if d.err != nil || d.stored.Load() == d.applied.index {
+	if d.err != nil || d.stored == d.applied.index {
 		return d.err
 	}
+	err := d.commitBatch()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil {
+		d.err = fmt.Errorf("store entry %d: %w", d.applied.index, err)
+		return d.err
+	}
+	err = d.leaveLayerLocked(d.top)
+	if d.spare == nil {
+		d.spare = newWriteBuffer(d.bufferMax)
+	}
+	d.spare.dropWrites()
+	d.top, d.spare, d.stored = &layer{buffer: d.spare, users: 1}, nil, d.applied.index
+	return err
+}
+
+func (d *database) commitBatch() error {
 	batch := d.batch
 	defer batch.Reset()
 	err := batch.Set(markKey(), d.applied.encode(), nil)
 	key := []byte{prefixData}
-	for w := range d.buffer.scanWrites(nil, nil) {
+	for w := range d.top.buffer.scanWrites(nil, nil, allWrites) {
 		key = append(key[:1], w.key...)
 		if w.deleted {
 			err = errors.Join(err, batch.Delete(key, nil))
 			continue
 		}
-		d.filter.addKey(key[1:])
+		d.filter.addKey(w.key)
 		err = errors.Join(err, batch.Set(key, w.value, nil))
 	}
-	if err == nil {
-		err = batch.Commit(pebble.NoSync)
-	}
 	if err != nil {
-		d.err = fmt.Errorf("store entry %d: %w", d.applied.index, err)
-		return d.err
+		return err
 	}
-	d.buffer.dropWrites()
-	d.stored.Store(d.applied.index)
-	return nil
+	return batch.Commit(pebble.NoSync)
 }

@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -125,6 +127,37 @@ func TestStateIsAMap(t *testing.T) {
 	})
 }
 
+// TestViewsKeepTheirState: a view sees no entry that ends after it began, nor a part of one, also when the buffer is
+// stored and used again meanwhile.
+func TestViewsKeepTheirState(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		m := stateModel{rand.New(rand.NewPCG(3, 4)), map[string]string{}}
+		var views sync.WaitGroup
+		for range 400 {
+			before := stateModel{rand.New(rand.NewPCG(m.Uint64(), 0)), maps.Clone(m.values)}
+			applyWrites(t, s, func(x *txn) {
+				for range 20 {
+					m.writeKey(x)
+				}
+				views.Go(func() {
+					failOn(t, s.viewState(t.Context(), func(r consensus.Reader) error {
+						for range before.IntN(12) {
+							before.compareReads(t, r)
+							<-time.After(time.Second)
+						}
+						return nil
+					}))
+				})
+				<-time.After(time.Second)
+			})
+			if m.IntN(5) == 0 {
+				failOn(t, s.liveDB().storeBuffer())
+			}
+		}
+		views.Wait()
+	})
+}
+
 // TestFilterOfManyPages: after a start the filter has every key, and denies nearly all others.
 func TestFilterOfManyPages(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
@@ -157,10 +190,10 @@ func TestFilterOfManyPages(t *testing.T) {
 // TestHalfAnEntryIsNeverStored: not even together with the whole entries that wait in the buffer before it.
 func TestHalfAnEntryIsNeverStored(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
-		for range 2 * unreadMax {
+		for range 2 {
 			applyWrites(t, s, func(x *txn) { x.Set([]byte("a"), []byte("whole")) })
 		}
-		x := newTxn(s.liveDB(), s.currentMark().digest, 2*unreadMax+1, 0)
+		x := newTxn(s.liveDB(), s.currentMark().digest, 3, 0)
 		x.Set([]byte("a"), []byte("half"))
 		why := x.abort(ErrUndecodable)
 		err := s.viewState(t.Context(), func(consensus.Reader) error { return nil })

@@ -283,47 +283,45 @@ func (s *store) waitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// awaitDatabase is addReader that waits while the database is being replaced. It also returns the applied index.
-func (s *store) awaitDatabase(ctx context.Context) (*database, uint64, error) {
+// awaitDatabase is addReader that waits while the database is being replaced.
+func (s *store) awaitDatabase(ctx context.Context) (*database, error) {
 	for {
 		s.mu.Lock()
 		switch {
 		case s.closed:
 			s.mu.Unlock()
-			return nil, 0, consensus.ErrStopped
+			return nil, consensus.ErrStopped
 		case s.replaceDone != nil:
 			swap := s.replaceDone
 			s.mu.Unlock()
 			select {
 			case <-swap:
 			case <-ctx.Done():
-				return nil, 0, ctx.Err()
+				return nil, ctx.Err()
 			}
 		case s.db == nil:
 			s.mu.Unlock()
-			return nil, 0, consensus.ErrNoLeader
+			return nil, consensus.ErrNoLeader
 		default:
 			defer s.mu.Unlock() //nolint:revive // this way out of the loop returns
 			s.readers++
-			return s.db, s.mark.index, nil
+			return s.db, nil
 		}
 	}
 }
 
 // viewState calls fn with the state as it is now.
 func (s *store) viewState(ctx context.Context, fn func(consensus.Reader) error) (failure error) {
-	db, applied, err := s.awaitDatabase(ctx)
+	db, err := s.awaitDatabase(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.removeReader()
-	db.unread.Store(0)
-	if err = db.storeThrough(applied); err != nil {
+	r, layer, err := db.beginView()
+	if err != nil {
 		return fmt.Errorf("%w: %w", consensus.ErrNoLeader, err)
 	}
-	snap := db.NewSnapshot()
-	defer func() { failure = errors.Join(failure, snap.Close()) }()
-	r := &stateReader{src: snap, filter: db.filter}
+	defer func() { failure = errors.Join(failure, db.endView(layer)) }()
 	defer func() {
 		if r.err == nil {
 			return
@@ -363,7 +361,7 @@ func (s *store) flush() error {
 	if db == nil {
 		return errClosed
 	}
-	if err := db.storeThrough(s.currentMark().index); err != nil {
+	if err := db.storeBuffer(); err != nil {
 		return err
 	}
 	if err := db.Flush(); err != nil {

@@ -22,12 +22,23 @@ func dataKey(key []byte) []byte {
 	return append(append(b, prefixData), key...)
 }
 
-// getFrom returns a copy of a value in a database or in one of its snapshots.
-func getFrom(src pebble.Reader, filter *keyFilter, key []byte) ([]byte, bool, error) {
-	if filter.deniesKey(key) {
+// source is a state: the first writes of a buffer, above a database or one of its snapshots.
+type source struct {
+	buffer *writeBuffer
+	first  int32
+	below  pebble.Reader
+	filter *keyFilter
+}
+
+// getValue returns a copy of a value.
+func (s *source) getValue(key []byte) ([]byte, bool, error) {
+	if w, found := s.buffer.findWrite(key, s.first); found {
+		return bytes.Clone(w.value), !w.deleted, nil
+	}
+	if s.filter.deniesKey(key) {
 		return nil, false, nil
 	}
-	value, closer, err := src.Get(dataKey(key))
+	value, closer, err := s.below.Get(dataKey(key))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
 	}
@@ -36,6 +47,38 @@ func getFrom(src pebble.Reader, filter *keyFilter, key []byte) ([]byte, bool, er
 	}
 	kept := bytes.Clone(value)
 	return kept, true, closer.Close()
+}
+
+// scanValues visits the keys of Pebble and of the buffer in order; where both have a key, the buffer's write counts.
+func (s *source) scanValues(lo, hi []byte, visit func(key, value []byte) bool) (failure error) {
+	if isEmptyRange(lo, hi) {
+		return nil
+	}
+	it, err := newIterator(s.below, lo, hi)
+	if err != nil {
+		return err
+	}
+	defer func() { failure = wrapScanError(errors.Join(failure, it.Close())) }()
+	visitStored := func() bool {
+		var value []byte
+		value, err = it.ValueAndErr()
+		return err == nil && visit(it.Key()[1:], value)
+	}
+	stored := it.First()
+	for w := range s.buffer.scanWrites(lo, hi, s.first) {
+		for ; stored && bytes.Compare(it.Key()[1:], w.key) <= 0; stored = it.Next() {
+			if !bytes.Equal(it.Key()[1:], w.key) && !visitStored() {
+				return err
+			}
+		}
+		if it.Error() != nil || !w.deleted && !visit(w.key, w.value) {
+			return nil // Close returns the iterator's error
+		}
+	}
+	for stored && visitStored() {
+		stored = it.Next()
+	}
+	return err
 }
 
 func newIterator(src pebble.Reader, lo, hi []byte) (*pebble.Iterator, error) {
@@ -54,15 +97,15 @@ func isEmptyRange(lo, hi []byte) bool { return hi != nil && bytes.Compare(lo, hi
 // cannot be read must not look like a missing one. So an error of the disk ends the view by
 // a panic, which store.viewState recovers.
 type stateReader struct {
-	src    pebble.Reader
-	filter *keyFilter
-	err    error
+	source
+
+	err error
 }
 
 var _ consensus.Reader = (*stateReader)(nil)
 
 func (r *stateReader) Get(key []byte) ([]byte, bool) {
-	value, ok, err := getFrom(r.src, r.filter, key)
+	value, ok, err := r.getValue(key)
 	r.panicOn(err)
 	return value, ok
 }
@@ -76,19 +119,7 @@ func (r *stateReader) panicOn(err error) {
 }
 
 func (r *stateReader) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
-	if isEmptyRange(lo, hi) {
-		return
-	}
-	it, err := newIterator(r.src, lo, hi)
-	r.panicOn(err)
-	defer func() { r.panicOn(wrapScanError(it.Close())) }()
-	for ok := it.First(); ok; ok = it.Next() {
-		value, err := it.ValueAndErr()
-		r.panicOn(wrapScanError(err))
-		if !visit(it.Key()[1:], value) {
-			break
-		}
-	}
+	r.panicOn(r.scanValues(lo, hi, visit))
 }
 
 // wrapScanError marks an error of a scan as damage.
@@ -101,6 +132,8 @@ func wrapScanError(err error) error {
 
 // txn is the consensus.Txn of one entry. It writes to the database's buffer, and makes the digest of all writes.
 type txn struct {
+	source
+
 	db     *database
 	digest hash.Hash
 	head   [9]byte // of the write that is being hashed; here so that it is not allocated for each
@@ -112,8 +145,7 @@ var _ consensus.Txn = (*txn)(nil)
 // newTxn begins the entry at index, whose last stamp is stamp, on the state with
 // the digest prev. It ends with commit or abort.
 func newTxn(db *database, prev [sha256.Size]byte, index uint64, stamp int64) *txn {
-	db.beginEntry()
-	t := &txn{db: db, digest: sha256.New()}
+	t := &txn{source: db.beginEntry(), db: db, digest: sha256.New()}
 	var head [16]byte
 	binary.BigEndian.PutUint64(head[:8], index)
 	binary.BigEndian.PutUint64(head[8:], uint64(stamp))
@@ -123,10 +155,7 @@ func newTxn(db *database, prev [sha256.Size]byte, index uint64, stamp int64) *tx
 }
 
 func (t *txn) Get(key []byte) ([]byte, bool) {
-	if w := t.db.buffer.findWrite(key); w != nil {
-		return bytes.Clone(w.value), !w.deleted
-	}
-	value, ok, err := getFrom(t.db, t.db.filter, key)
+	value, ok, err := t.getValue(key)
 	t.recordError(err)
 	return value, ok
 }
@@ -136,13 +165,13 @@ func (t *txn) recordError(err error) { t.err = cmp.Or(t.err, err) }
 
 func (t *txn) Set(key, value []byte) {
 	if t.hashWrite(opSet, key, value) {
-		t.db.buffer.addWrite(key, value, false)
+		t.buffer.addWrite(key, value, false)
 	}
 }
 
 func (t *txn) Delete(key []byte) {
 	if t.hashWrite(opDelete, key, nil) {
-		t.db.buffer.addWrite(key, nil, true)
+		t.buffer.addWrite(key, nil, true)
 	}
 }
 
@@ -169,39 +198,7 @@ func (t *txn) hashWrite(kind byte, key, value []byte) bool {
 }
 
 func (t *txn) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
-	if isEmptyRange(lo, hi) {
-		return
-	}
-	it, err := newIterator(t.db, lo, hi)
-	if err != nil {
-		t.recordError(err)
-		return
-	}
-	t.mergeScan(it, lo, hi, visit)
-	t.recordError(wrapScanError(it.Close()))
-}
-
-// mergeScan visits the keys of Pebble and of the buffer in order; where both have a key, the buffer's write counts.
-func (t *txn) mergeScan(it *pebble.Iterator, lo, hi []byte, visit func(key, value []byte) bool) {
-	visitStored := func() bool {
-		value, err := it.ValueAndErr()
-		t.recordError(wrapScanError(err))
-		return err == nil && visit(it.Key()[1:], value)
-	}
-	stored := it.First()
-	for w := range t.db.buffer.scanWrites(lo, hi) {
-		for ; stored && string(it.Key()[1:]) <= w.key; stored = it.Next() {
-			if string(it.Key()[1:]) != w.key && !visitStored() {
-				return
-			}
-		}
-		if !w.deleted && !visit([]byte(w.key), w.value) {
-			return
-		}
-	}
-	for stored && visitStored() {
-		stored = it.Next()
-	}
+	t.recordError(t.scanValues(lo, hi, visit))
 }
 
 // commit ends the entry and returns its mark.
