@@ -91,8 +91,8 @@ func (in In) Offer(h Hash, epoch, number uint64, content, claimed [HashSize]byte
 
 // ContentDigest is what the chain takes of a message: its body and the commitment to its persons.
 func ContentDigest(h Hash, body []byte, persons [HashSize]byte) [HashSize]byte {
-	b := h(body)
-	return h(b[:], persons[:])
+	b := h.sumCopy(body)
+	return h.sumCopy(b[:], persons[:])
 }
 
 // Ack is what the receiver tells its peer: how far its log has come, and with what content.
@@ -103,5 +103,5 @@ func (in In) Ack() Ack { return Ack{Epoch: in.Epoch, Number: in.Applied, Chain: 
 func Chain(h Hash, before [HashSize]byte, number uint64, content [HashSize]byte) [HashSize]byte {
 	var n [8]byte
 	binary.BigEndian.PutUint64(n[:], number)
-	return h([]byte{0x03}, before[:], n[:], content[:])
+	return h.sumCopy([]byte{0x03}, before[:], n[:], content[:])
 }

@@ -31,8 +31,8 @@ func Leaf(h Hash, m *Message) [HashSize]byte {
 	binary.BigEndian.PutUint64(prefix[1:], m.Number)
 	copy(prefix[9:], m.Chain[:])
 	copy(prefix[9+HashSize:], m.ID[:])
-	body := h(prefix[:], m.Body)
-	return h([]byte{tagLeaf}, m.Salt[:], body[:], m.PersonsDigest[:])
+	body := h.sumCopy(prefix[:], m.Body)
+	return h.sumCopy([]byte{tagLeaf}, m.Salt[:], body[:], m.PersonsDigest[:])
 }
 
 // PersonsDigest commits to persons: H(0x02 ‖ salt ‖ persons). Without persons it is zero.
@@ -40,11 +40,11 @@ func PersonsDigest(h Hash, salt [SaltSize]byte, persons []byte) [HashSize]byte {
 	if len(persons) == 0 {
 		return [HashSize]byte{}
 	}
-	return h([]byte{tagPersons}, salt[:], persons)
+	return h.sumCopy([]byte{tagPersons}, salt[:], persons)
 }
 
 func hashNode(h Hash, left, right [HashSize]byte) [HashSize]byte {
-	return h([]byte{tagNode}, left[:], right[:])
+	return h.sumCopy([]byte{tagNode}, left[:], right[:])
 }
 
 // hashLevel makes the nodes above nodes, in place. An odd last node is promoted as it is; the count of

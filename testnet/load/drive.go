@@ -27,7 +27,7 @@ type driver struct {
 	o           Options
 	run         string // a random part of every id of this run
 	today       string
-	undisturbed bool         // no profile, and few samples
+	undisturbed bool         // no profile is taken
 	next        atomic.Int64 // the number of the last payment
 	captured    atomic.Int64
 	failures    atomic.Int64

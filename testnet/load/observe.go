@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	sampleEvery = time.Second      // how often the nodes' memory is read
-	rareSamples = 10               // an undisturbed load takes one sample in so many
+	sampleEvery = time.Second      // how often the time is looked at
+	rareSamples = 10               // the nodes are read once in so many times: their metrics cost as much as 30 payments
 	minute      = time.Minute      // the report has a long window minute by minute
 	profileMax  = 10 * time.Second // the longest part of a window that is profiled
 )
@@ -65,7 +65,7 @@ func (d *driver) observeWindow(ctx context.Context, s stepPlan, w *window) (*res
 	return r, nil
 }
 
-// sampleNodes reads the nodes' figures every second until the window ends.
+// sampleNodes reads the nodes' figures now and then until the window ends.
 func (d *driver) sampleNodes(ctx context.Context, r *result, w *window, before Figures, length time.Duration) error {
 	over := time.NewTimer(length)
 	defer over.Stop()
@@ -83,7 +83,7 @@ func (d *driver) sampleNodes(ctx context.Context, r *result, w *window, before F
 		}
 		// Two samples early, so that the last of several whole minutes counts also when a sample is late.
 		minuteOver := time.Since(began) >= time.Duration(len(r.minutes)+1)*minute-2*sampleEvery
-		if d.undisturbed && !minuteOver && tick%rareSamples != 0 {
+		if !minuteOver && tick%rareSamples != 0 {
 			continue
 		}
 		f, err := d.readFigures(ctx)

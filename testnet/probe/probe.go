@@ -42,7 +42,7 @@ var _ load.Probe = (*Nodes)(nil)
 
 // New makes a probe of the nodes.
 func New(nodes []Node) *Nodes {
-	return &Nodes{nodes: nodes, client: &http.Client{Transport: &http.Transport{}}}
+	return &Nodes{nodes: nodes, client: &http.Client{Transport: &http.Transport{DisableCompression: true}}}
 }
 
 // Close closes idle connections.

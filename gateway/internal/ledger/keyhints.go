@@ -11,6 +11,7 @@ func NewKeys() []string {
 		string(state.KeyRequest), string(state.KeyBill), string(state.KeyPayment), string(state.KeyHold),
 		string(state.KeyLimitUse), string(state.KeyOrder), string(state.KeyToken), string(state.KeyTokens),
 		string(state.KeyKeysRecord), string(state.KeyBook) + bookHold, string(state.KeyPairMovement),
+		string(state.KeyPairDay) + partSum,
 	}
 }
 

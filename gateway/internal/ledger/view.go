@@ -148,22 +148,17 @@ func (v View) Link(peer federation.Region) (LinkRecord, error) {
 	return *link, nil
 }
 
-// Outbox visits the messages that wait for a peer's ack, from a number on, until visit returns false.
+// Outbox visits the messages that wait for a peer, from a number on, until visit returns false. They are read one by
+// one, since the store has the newest in memory, where a scan would also search its files.
 func (v View) Outbox(peer federation.Region, from uint64, visit func(number uint64, m OutMessage) bool) error {
-	link, failed := v.Link(peer)
-	if failed != nil {
-		return failed
+	link, err := v.Link(peer)
+	for n := max(from, link.Out.Acked+1); n <= link.Out.Last && err == nil; n++ {
+		var m *OutMessage
+		if m, err = v.SentMessage(peer, link.Out.Epoch, n); m != nil && !visit(n, *m) {
+			break
+		}
 	}
-	lo := state.Key(state.KeyOut, peerKey(peer, link.Out.Epoch, max(from, link.Out.Acked+1)))
-	v.State.Scan(lo, state.PrefixEnd(state.Key(state.KeyOut, peerKey(peer, link.Out.Epoch))),
-		func(key, value []byte) bool {
-			var m OutMessage
-			if failed = record.Decode(value, &m); failed != nil {
-				return false
-			}
-			return visit(binary.BigEndian.Uint64(key[len(key)-8:]), m)
-		})
-	return failed
+	return err
 }
 
 // Calls lists the holds, and the keys of returns, that wait for an answer of the core system.

@@ -35,14 +35,17 @@ type Record interface {
 }
 
 // Append appends the encoding of r to dst.
-func Append(dst []byte, r Record) []byte {
-	c := Coder{buf: dst}
-	r.Walk(&c)
+func Append(dst []byte, r Record) []byte { return new(Coder).Append(dst, r) }
+
+// Append is the function Append for those who write many records, and so keep one Coder.
+func (c *Coder) Append(dst []byte, r Record) []byte {
+	*c = Coder{buf: dst}
+	r.Walk(c)
 	return c.buf
 }
 
 // Encode returns the encoding of r.
-func Encode(r Record) []byte { return Append(nil, r) }
+func Encode(r Record) []byte { return Append(make([]byte, 0, 64), r) }
 
 // Decode reads r from all of data. Byte fields of r alias nothing of data.
 func Decode(data []byte, r Record) error {

@@ -24,6 +24,7 @@ type Tx struct {
 	caches        []cache
 	changed       []changedRow
 	buf           []byte
+	coder         record.Coder
 	deadlines     deadlineHeap
 	deadlineItems map[string]*deadlineItem // of the heap, by their keys in the state
 }
@@ -55,7 +56,7 @@ func (x *Tx) Fail(err error) {
 
 // Store writes a record that no table keeps in memory.
 func (x *Tx) Store(prefix byte, key string, r record.Record) {
-	x.buf = record.Append(append(append(x.buf[:0], prefix), key...), r)
+	x.buf = x.coder.Append(append(append(x.buf[:0], prefix), key...), r)
 	x.Set(x.buf[:1+len(key)], x.buf[1+len(key):])
 }
 

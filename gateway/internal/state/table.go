@@ -66,7 +66,8 @@ func (t *Table[T]) findRow(key string) *row[T] {
 		return r
 	}
 	r := &row[T]{table: t, key: key}
-	if data, has := t.x.Get(Key(t.prefix, key)); has {
+	t.x.buf = append(append(t.x.buf[:0], t.prefix), key...)
+	if data, has := t.x.Get(t.x.buf); has {
 		r.value, r.written = new(T), true
 		if err := decode(data, t.prefix, t.asRecord(r.value)); err != nil {
 			t.x.Fail(err)

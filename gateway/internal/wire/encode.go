@@ -21,35 +21,42 @@ const (
 )
 
 // bodySize is enough for most bodies.
-const bodySize = 256
+const bodySize = 2048
 
 // Encode writes a body. It never fails on a body of this package.
 func Encode(b *wirepb.Body) []byte {
 	b.Version = Version
-	return appendMessage(make([]byte, 0, bodySize), b.ProtoReflect())
+	m := b.ProtoReflect()
+	out := appendField(make([]byte, 0, bodySize), m, m.Descriptor().Fields().Get(0))
+	if kind := m.WhichOneof(m.Descriptor().Oneofs().Get(0)); kind != nil {
+		out = appendValue(out, kind, m.Get(kind))
+	}
+	return slices.Concat(out, m.GetUnknown())
 }
 
-type field struct {
-	kind  protoreflect.FieldDescriptor
-	value protoreflect.Value
-}
-
+// appendMessage writes a message behind its length. TestFieldsAscend keeps wire.proto in the order of the numbers.
 func appendMessage(out []byte, m protoreflect.Message) []byte {
-	fields := make([]field, 0, 8)
-	for kind, value := range m.Range {
-		fields = append(fields, field{kind, value})
+	at, fields := len(out), m.Descriptor().Fields()
+	for i := range fields.Len() {
+		out = appendField(out, m, fields.Get(i))
 	}
-	slices.SortFunc(fields, func(a, b field) int { return int(a.kind.Number() - b.kind.Number()) })
-	for _, f := range fields {
-		if !f.kind.IsList() {
-			out = appendValue(out, f.kind, f.value)
-			continue
-		}
-		for i := range f.value.List().Len() {
-			out = appendValue(out, f.kind, f.value.List().Get(i))
-		}
+	out = append(out, m.GetUnknown()...)
+	var length [binary.MaxVarintLen64]byte
+	return slices.Insert(out, at, binary.AppendUvarint(length[:0], uint64(len(out)-at))...)
+}
+
+func appendField(out []byte, m protoreflect.Message, f protoreflect.FieldDescriptor) []byte {
+	if !m.Has(f) {
+		return out
 	}
-	return append(out, m.GetUnknown()...)
+	if !f.IsList() {
+		return appendValue(out, f, m.Get(f))
+	}
+	list := m.Get(f).List()
+	for i := range list.Len() {
+		out = appendValue(out, f, list.Get(i))
+	}
+	return out
 }
 
 func appendValue(out []byte, f protoreflect.FieldDescriptor, v protoreflect.Value) []byte {
@@ -61,7 +68,7 @@ func appendValue(out []byte, f protoreflect.FieldDescriptor, v protoreflect.Valu
 	case protoreflect.BytesKind:
 		return appendText(out, tag, v.Bytes())
 	case protoreflect.MessageKind:
-		return appendText(out, tag, appendMessage(make([]byte, 0, bodySize), v.Message()))
+		return appendMessage(binary.AppendUvarint(out, tag|tagLength), v.Message())
 	case protoreflect.Int32Kind, protoreflect.Int64Kind:
 		integer = uint64(v.Int())
 	case protoreflect.Uint32Kind, protoreflect.Uint64Kind:
