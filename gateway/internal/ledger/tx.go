@@ -97,6 +97,9 @@ func newTx(cfg Config) *tx {
 		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, feedsInMemory),
 		book:           state.NewCache[[]byte](x, bookInMemory),
 	}
+	t.payments.KeepUntil(func(p *PaymentRecord) bool { return p.State.Final() })
+	t.holds.KeepUntil(func(h *HoldRecord) bool { return h.State.Final() })
+	t.requests.KeepUntil(func(*RequestRecord) bool { return true })
 	t.Office = office.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
 	return t
 }

@@ -34,6 +34,11 @@ func (c *Cache[V]) Find(key string) (V, bool) {
 	return v, known
 }
 
+func (c *Cache[V]) dropKey(key string) {
+	delete(c.young, key)
+	delete(c.old, key)
+}
+
 func (c *Cache[V]) dropAll() {
 	clear(c.young)
 	clear(c.old)

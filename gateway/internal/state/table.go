@@ -22,6 +22,7 @@ type Table[T any] struct {
 	prefix   byte
 	rows     *Cache[*row[T]]
 	asRecord func(v *T) record.Record
+	isDone   func(v *T) bool // may be nil
 }
 
 type row[T any] struct {
@@ -36,8 +37,12 @@ type changedRow interface{ write(x *Tx) }
 
 // NewTable makes the table of the records under a letter; limit bounds how many of them stay in memory.
 func NewTable[T any, P Pointer[T]](x *Tx, prefix byte, limit int) *Table[T] {
-	return &Table[T]{x, prefix, NewCache[*row[T]](x, limit), func(v *T) record.Record { return P(v) }}
+	return &Table[T]{x, prefix, NewCache[*row[T]](x, limit), func(v *T) record.Record { return P(v) }, nil}
 }
+
+// KeepUntil has a record leave the memory when it is written as done, since few are read again after that. What stays
+// there costs time in every garbage collection.
+func (t *Table[T]) KeepUntil(isDone func(v *T) bool) { t.isDone = isDone }
 
 // Get returns a record, or nil. What the caller changes in it is written only after a Put.
 func (t *Table[T]) Get(key string) *T {
@@ -83,6 +88,9 @@ func (r *row[T]) write(x *Tx) {
 	switch {
 	case r.value != nil:
 		x.Store(r.table.prefix, r.key, r.table.asRecord(r.value))
+		if r.table.isDone != nil && r.table.isDone(r.value) {
+			r.table.rows.dropKey(r.key)
+		}
 	case r.written:
 		x.Delete(Key(r.table.prefix, r.key))
 	}
