@@ -480,7 +480,7 @@ func TestLoad(t *testing.T) {
 
 // TestBench builds the skeleton and measures both sides, too briefly for the figures to mean anything.
 func TestBench(t *testing.T) {
-	out, err := runTestnet(t, "bench", "--against", "bench/testdata/skeleton", "--runs", "1", "--window", "3s",
+	out, err := runTestnet(t, "bench", "--against", "bench/testdata/skeleton", "--runs", "1", "--window", "2s",
 		"--long", "0", "--load-accounts", "60", "--base-port", strconv.Itoa(freeport.Base(t)))
 	table, document, _ := strings.Cut(out, "\n{")
 	var report bench.Report

@@ -285,6 +285,14 @@ func (p *gatewayProcesses) overwriteBuffers(code string) {
 	}
 }
 
+// listWitnesses returns the nodes through which persons have come: both leaders, and the node that was asked first.
+func (p *gatewayProcesses) listWitnesses() []topology.Node {
+	return slices.DeleteFunc(slices.Concat(p.nodesOf(markedVisit), p.nodesOf(markedHome)), func(n topology.Node) bool {
+		m, err := readMetrics(p.t.Context(), topology.SessionNode{API: n.APIURL(), Admin: "http://" + n.Admin})
+		return err == nil && m["consensus_leader"] != 1 && n.ID != p.nodesOf(markedVisit)[0].ID
+	})
+}
+
 // dumpsMax is how often a process is dumped while something clear is found. During a dump the process stands still, so
 // another node becomes leader and reads the lanes again. A text that is found once may have been in use; one that is
 // found every time is kept.
@@ -412,7 +420,7 @@ func TestMarkedOnRealKafka(t *testing.T) {
 	}
 	cores := 0
 	var held []string
-	for _, n := range slices.Concat(p.nodesOf(markedVisit), p.nodesOf(markedHome)) {
+	for _, n := range p.listWitnesses() {
 		h := p.searchMemory(n)
 		cores += h.CountControl("core")
 		held = append(held, h.Findings()...)

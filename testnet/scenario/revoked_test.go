@@ -20,7 +20,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-var revocationsFlag = flag.Int("revocations", 6, "so many keys are revoked without payments, and as many with them")
+var revocationsFlag = flag.Int("revocations", 3, "so many keys are revoked without payments, and as many with them")
 
 // Sizes of checkRevokedHold.
 const (

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -95,7 +96,9 @@ func TestNodeWipedUnderLoad(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
 	makeWithShortLogs(t, dir)
 	r := startTestnet(t, dir, "--processes")
-	d, stop := startDrive(t, r.testFederation, r.pairs)
+	// Payments of one region fill the first file of a log soonest.
+	pairs := slices.DeleteFunc(slices.Clone(r.pairs), func(p topology.Pair) bool { return p.Visit != r.pairs[0].Visit })
+	d, stop := startDrive(t, r.testFederation, pairs)
 	leader, victim := r.awaitShortLog(t)
 
 	if err := syscall.Kill(victim.PID, syscall.SIGKILL); err != nil {

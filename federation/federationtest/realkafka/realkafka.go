@@ -159,9 +159,11 @@ func (b *Broker) Wipe(ctx context.Context) error {
 func (b *Broker) filePath(name string) string { return filepath.Join(b.dir, name) }
 
 func (b *Broker) javaCommand(ctx context.Context, args ...string) *exec.Cmd {
-	// A broker lives for seconds, so its start counts: no optimising compiler, and no heap that has to grow.
+	// A broker lives for seconds, so its start counts: no optimising compiler, no heap that has to grow, and no
+	// verifier of byte code.
 	all := append([]string{
-		"-Xmx400m", "-Xms400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-Xmx400m", "-Xms400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+UnlockDiagnosticVMOptions",
+		"-XX:-BytecodeVerificationRemote",
 		"-cp", filepath.Join(b.libs, "*"),
 	}, args...)
 	cmd := exec.CommandContext(ctx, "java", all...) //nolint:gosec // the arguments are this package's

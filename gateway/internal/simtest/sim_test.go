@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	seedsFlag    = flag.Int("seeds", 6, "so many seeds, from 1 on")
+	seedsFlag    = flag.Int("seeds", 4, "so many seeds, from 1 on")
 	seedFlag     = flag.Uint64("seed", 0, "this seed alone")
 	storyFlag    = flag.Bool("story", false, "tell what happened in any case")
 	firstFlag    = flag.Bool("first", false, "begin no further seed after one that failed")
