@@ -1,6 +1,13 @@
 package node
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/gateway/internal/service"
+)
+
+// Service is what stands behind the API.
+func (n *Node) Service() *service.Service { return n.service }
 
 // Metrics describes everything that the node measures, also what has no value yet.
 func (n *Node) Metrics() prometheus.Collector { return n.registry }
