@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"strings"
 	"time"
+
+	"gongji/testnet/runner"
 )
 
 const (
@@ -31,7 +33,8 @@ func startServer(ctx context.Context, ready, program string, args ...string) (*s
 	defer time.AfterFunc(startWait, cancel).Stop()
 	cmd := exec.CommandContext(ctx, program, args...) //nolint:gosec // this program, or one that it has built
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, stopWait
-	cmd.Env = append(os.Environ(), "GOGC=400") // what the gateway sets for itself
+	// The skeleton gets what the testnet sets for itself.
+	cmd.Env = append(os.Environ(), "GOGC=400", fmt.Sprint("GOMAXPROCS=", runner.CountThreads()))
 	out, err := cmd.StdoutPipe()
 	if cmd.Stderr = cmd.Stdout; err == nil {
 		err = cmd.Start()

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime"
 	"runtime/debug"
 
 	"gongji/gateway/config"
@@ -22,6 +23,10 @@ const (
 	memoryLimit = 640 << 20
 )
 
+// CountThreads is how many goroutines may run at once in a process with all nodes. One that waits in fsync keeps its
+// place until Go notices, so on two cores two such waits would stop all nine nodes.
+func CountThreads() int { return max(runtime.GOMAXPROCS(0), 4) }
+
 // runHere runs the node in this process, with a log file of its own.
 func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	layout := topology.Layout{Dir: f.o.Dir}
@@ -33,15 +38,17 @@ func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	return errors.Join(err, log.Close())
 }
 
-// shareMemory sets the memory limits of a process with all nodes. The returned function restores the old ones.
+// shareMemory sets the memory limits and threads of a process with all nodes. The result restores the old ones.
 func (f *Federation) shareMemory() func() {
 	if f.o.Processes {
 		return func() {}
 	}
 	oldPercent, oldLimit := debug.SetGCPercent(gcPercent), debug.SetMemoryLimit(memoryLimit)
+	oldThreads := runtime.GOMAXPROCS(CountThreads())
 	return func() {
 		debug.SetGCPercent(oldPercent)
 		debug.SetMemoryLimit(oldLimit)
+		runtime.GOMAXPROCS(oldThreads)
 	}
 }
 

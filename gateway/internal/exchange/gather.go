@@ -16,7 +16,7 @@ const (
 	// The wait is gatherRounds times what a command takes through the log, so that it is short where there is time to
 	// spare; and at most gatherMax.
 	gatherRounds = 2
-	gatherMax    = 10 * time.Millisecond
+	gatherMax    = 4 * time.Millisecond
 	logTimeSpan  = 8 // commands over which that time is averaged
 )
 
