@@ -140,19 +140,25 @@ func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 	}
 	var body bytes.Buffer
 	var refusals officefile.Refusals
+	others := 0
 	_, err := officefile.Each(c.File, officefile.Options{Sheet: c.Sheet, Columns: []officefile.Column{
 		{Name: "ref", Headings: []string{"ref", "reference", "流水号", "业务流水号"}},
 		{Name: "kind", Headings: []string{"kind", "类型", "业务类型"}},
 		{Name: "amount", Headings: []string{"amount", "金额"}},
 	}}, &refusals, func(row officefile.Row) error {
 		if !strings.HasPrefix(row.Cell("ref").Text, "h-") {
-			return nil // the core's own business, or a line of totals
+			others++ // the core's own business, a line of totals, or a wrong column
+			return nil
 		}
 		kind, wrongKind := row.Cell("kind").Code(kinds)
 		amount, wrongAmount := row.Cell("amount").Amount()
 		return cmp.Or(wrongKind, wrongAmount,
 			json.NewEncoder(&body).Encode(admin.CoreEntry{Ref: row.Cell("ref").Text, Kind: kind, Fen: amount.Fen()}))
 	})
+	if others > 0 {
+		_, _ = fmt.Fprintf(p.Stderr, "rows left out, since their reference does not begin with h-: %[1]d / "+
+			"有 %[1]d 行的流水号不以 h- 开头，未参与对账\n", others)
+	}
 	for _, r := range refusals.Kept {
 		_, _ = fmt.Fprintln(p.Stderr, r.Error())
 		err = cmp.Or(err, ErrRefused)
