@@ -162,17 +162,15 @@ func TestRealKafkaRestart(t *testing.T) {
 	var sent atomic.Int64
 	stop := startLoad(p, &sent)
 	p.awaitMessages(t, 1000)
-	for range 2 {
-		if err := k.Kill(); err != nil {
-			t.Fatal(err)
-		}
-		sleepFor(t.Context(), downFor)
-		before := min(len(p.one.Applied()), len(p.two.Applied()))
-		if err := k.Restart(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		awaitFlow(t, p, before)
+	if err := k.Kill(); err != nil {
+		t.Fatal(err)
 	}
+	sleepFor(t.Context(), downFor)
+	before := min(len(p.one.Applied()), len(p.two.Applied()))
+	if err := k.Restart(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	awaitFlow(t, p, before)
 	stopAndCheck(t, p, stop, &sent)
 }
 

@@ -110,7 +110,7 @@ func (h *history) writePayment(ctx context.Context, n int) error {
 func (h *history) timePayments(b *testing.B, n int) float64 {
 	b.Helper()
 	api, began := dial(b, h.testNode), time.Now()
-	repeatWork(b, benchPayers, n, func(context.Context, int) error {
+	repeatWork(b, benchPayers, n, func(context.Context, int) error { //nolint:contextcheck // it takes b's
 		_, child := makeFamily(rand.IntN(len(h.grants)))
 		(&household{sh: api, child: child.Person}).payBill(b)
 		return nil

@@ -222,6 +222,7 @@ func (p *gatewayProcesses) askNode(ctx context.Context, base, method, path strin
 
 // logState is the state of a node's log, as the operators' API shows it.
 type logState struct {
+	State        string `json:"state"`
 	AppliedIndex uint64 `json:"applied_index"`
 	Snapshot     uint64 `json:"snapshot"`
 }
@@ -288,8 +289,7 @@ func (p *gatewayProcesses) overwriteBuffers(code string) {
 // listWitnesses returns the nodes through which persons have come: both leaders, and the node that was asked first.
 func (p *gatewayProcesses) listWitnesses() []topology.Node {
 	return slices.DeleteFunc(slices.Concat(p.nodesOf(markedVisit), p.nodesOf(markedHome)), func(n topology.Node) bool {
-		m, err := readMetrics(p.t.Context(), topology.SessionNode{API: n.APIURL(), Admin: "http://" + n.Admin})
-		return err == nil && m["consensus_leader"] != 1 && n.ID != p.nodesOf(markedVisit)[0].ID
+		return p.readLogState(p.t.Context(), n).State != "leader" && n.ID != p.nodesOf(markedVisit)[0].ID
 	})
 }
 

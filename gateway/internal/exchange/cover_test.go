@@ -62,7 +62,8 @@ func (w *limitRegion) must(err error) {
 func (w *limitRegion) readAccount() adapters.Account { return w.sim.Accounts()[0].Account }
 
 // spendAllBut has the owner spend what the core lets them, apart from a rest.
-func (w *limitRegion) spendAllBut(ref string, rest int64) {
+func (w *limitRegion) spendAllBut(rest int64) {
+	const ref = "own"
 	ctx, call := w.t.Context(), adapters.Call{Ref: ref}
 	held, err := w.sim.Hold(ctx, call, corePersonOf(w.payer), adapters.AmountMax, rest)
 	if err != nil || w.sim.Capture(ctx, call, ref, held) != nil {
@@ -102,7 +103,7 @@ func (w *limitRegion) wantAlarms(n float64) {
 // what they leave or refund goes back; the rest returns at the end.
 func TestLimitInCore(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
-		w.spendAllBut("own", 0)
+		w.spendAllBut(0)
 		p := w.payBill(w.t)
 		w.wantAmounts(900_00, 1000_00, 1000_00)
 		w.decidePayment(w.t, p, "60.00")
@@ -127,7 +128,7 @@ func TestLimitInCore(t *testing.T) {
 // TestLimitInCoreAtOnce: payments that compete get the whole limit, and no more.
 func TestLimitInCoreAtOnce(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
-		w.spendAllBut("own", 0)
+		w.spendAllBut(0)
 		w.sim.SetFaults(adaptertest.Faults{SlowAfter: 1000, SlowMax: 20 * time.Millisecond})
 		var group sync.WaitGroup
 		for i := range 12 {
@@ -150,7 +151,7 @@ func TestLimitSpentMeanwhile(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
 		w.rec.answerWith(func(kind, ref string) error {
 			if kind == "hold" && strings.HasSuffix(ref, "/v2") {
-				w.spendAllBut("own", 30_00)
+				w.spendAllBut(30_00)
 			}
 			return nil
 		})
@@ -184,7 +185,7 @@ func TestLimitUnderFaults(t *testing.T) {
 	for i, claims := range []adapters.Capabilities{both, oneOnly, twoOnly} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			withCoveredLimit(t, claims, 3, func(w *limitRegion) {
-				w.spendAllBut("own", 0)
+				w.spendAllBut(0)
 				w.sim.SetFaults(adaptertest.Some(40))
 				made := w.payAtRandom(rand.New(rand.NewPCG(1, uint64(i))))
 				w.sim.SetFaults(adaptertest.Faults{})
