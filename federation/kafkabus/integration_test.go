@@ -5,6 +5,7 @@ package kafkabus_test
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -86,6 +87,11 @@ func deleteTopics(t *testing.T, k *realkafka.Broker) {
 		if topic.ErrorCode != 0 {
 			t.Fatalf("%+v", topic)
 		}
+		// The controller answers before the broker has let go of the records; then it renames their folder.
+		waitUntil(t, func() bool {
+			_, err := os.Stat(filepath.Join(filepath.Dir(k.Log()), "data", *topic.Topic+"-0"))
+			return os.IsNotExist(err)
+		})
 	}
 }
 
