@@ -110,9 +110,9 @@ func (h *history) writePayment(ctx context.Context, n int) error {
 func (h *history) timePayments(b *testing.B, n int) float64 {
 	b.Helper()
 	api, began := dial(b, h.testNode), time.Now()
-	repeatWork(b, benchPayers, n, func(context.Context, int) error { //nolint:contextcheck // it takes b's
+	repeatWork(b, benchPayers, n, func(context.Context, int) error {
 		_, child := makeFamily(rand.IntN(len(h.grants)))
-		(&household{sh: api, child: child.Person}).payBill(b)
+		(&household{sh: api, child: child.Person}).payBill(b) //nolint:contextcheck // it takes b's
 		return nil
 	})
 	return time.Since(began).Seconds()
