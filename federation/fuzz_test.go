@@ -2,6 +2,7 @@ package federation_test
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 
 	"gongji/federation"
@@ -107,7 +108,8 @@ func FuzzDirectory(f *testing.F) {
 			t.Fatal(err)
 		}
 		loaded, err := federation.LoadDirectory(federationtest.Hash, again)
-		if err != nil || loaded.Digest() != d.Digest() {
+		// Not the digests: they cover the signed bytes, and one text can be compressed in many ways.
+		if err != nil || !reflect.DeepEqual(loaded.Data(), d.Data()) {
 			t.Fatalf("two forms: %v", err)
 		}
 		for _, m := range d.Members() {
