@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -140,26 +142,39 @@ func TestMutants(t *testing.T) {
 		return // TestPatches checks in every run that the patches still fit
 	}
 	shared := sharedOverlay(t)
-	for _, m := range mutantsOf(t, "mutants") {
-		if !strings.Contains(m.name, *mutantFlag) {
-			continue
+	// Bugs that need a seed of their own take longest, so they begin first and do not run alone at the end.
+	all := mutantsOf(t, "mutants")
+	slices.SortStableFunc(all, func(a, b mutant) int { return len(b.seeds) - len(a.seeds) })
+	var group sync.WaitGroup
+	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
+	for _, m := range all {
+		if strings.Contains(m.name, *mutantFlag) {
+			slots <- struct{}{}
+			group.Go(func() {
+				defer func() { <-slots }()
+				m.runSearch(t, shared)
+			})
 		}
-		t.Run(m.name, func(t *testing.T) {
-			t.Parallel()
-			wrong := m.searchBug(t, shared, *mutantSeedsFlag)
-			if wrong == "" {
-				t.Fatalf("not found in %d seeds", *mutantSeedsFlag)
-			}
-			t.Logf("%s: %s", m.name, wrong)
-			// TestSim and TestDrills show that the usual runs find nothing without a bug. For other flags it is shown here.
-			if len(m.flags) == 0 {
-				return
-			}
-			if wrong = (mutant{drill: m.drill, flags: m.flags}).searchBug(t, shared, 1); wrong != "" {
-				t.Errorf("without the bug: %s", wrong)
-			}
-		})
 	}
+	group.Wait()
+}
+
+func (m mutant) runSearch(t *testing.T, shared *overlay) {
+	t.Helper()
+	t.Run(m.name, func(t *testing.T) {
+		wrong := m.searchBug(t, shared, *mutantSeedsFlag)
+		if wrong == "" {
+			t.Fatalf("not found in %d seeds", *mutantSeedsFlag)
+		}
+		t.Logf("%s: %s", m.name, wrong)
+		// TestSim and TestDrills show that the usual runs find nothing without a bug. For other flags it is shown here.
+		if len(m.flags) == 0 {
+			return
+		}
+		if wrong = (mutant{drill: m.drill, flags: m.flags}).searchBug(t, shared, 1); wrong != "" {
+			t.Errorf("without the bug: %s", wrong)
+		}
+	})
 }
 
 // TestPatches checks that every patch fits the sources, so that a change of the code that a patch needs to follow is
