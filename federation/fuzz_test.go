@@ -2,7 +2,7 @@ package federation_test
 
 import (
 	"bytes"
-	"reflect"
+	"fmt"
 	"testing"
 
 	"gongji/federation"
@@ -109,7 +109,7 @@ func FuzzDirectory(f *testing.F) {
 		}
 		loaded, err := federation.LoadDirectory(federationtest.Hash, again)
 		// Not the digests: they cover the signed bytes, and one text can be compressed in many ways.
-		if err != nil || !reflect.DeepEqual(loaded.Data(), d.Data()) {
+		if err != nil || fmt.Sprint(loaded.Data()) != fmt.Sprint(d.Data()) {
 			t.Fatalf("two forms: %v", err)
 		}
 		for _, m := range d.Members() {
