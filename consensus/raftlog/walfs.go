@@ -44,15 +44,17 @@ func (w walFS) Create(dir, name string, size uint64) (types.WritableFile, error)
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}
+	file := &walFile{File: f, fs: w.fs, dir: dir}
 	if f.Fd() != vfs.InvalidFd && size > 0 {
 		// Best effort, as the interface says: not every file system can.
 		if err := f.Preallocate(0, int64(size)); err == nil {
 			if _, err := f.WriteAt([]byte{0}, int64(size)-1); err != nil {
 				return nil, errors.Join(err, f.Close())
 			}
+			file.allocated = int64(size)
 		}
 	}
-	return &walFile{File: f, fs: w.fs, dir: dir}, nil
+	return file, nil
 }
 
 // Delete removes a file, durably.
@@ -108,6 +110,33 @@ type walFile struct {
 	fs     vfs.FS
 	dir    string
 	synced bool
+
+	allocated int64 // bytes, if this process has made the file and allocated them; else 0
+	written   int64 // where the last write has ended, of entries or of zeros
+}
+
+// The first write to a block that is only allocated changes the file system's own records, and its sync has to wait for
+// those. So short entries go to blocks that were written before, with zeros, many at a time. Long entries share the cost.
+const (
+	zerosAhead    = 256 << 10
+	shortWriteMax = 16 << 10
+)
+
+//nolint:gochecknoglobals // nothing writes to it
+var zeroBytes [zerosAhead]byte
+
+// WriteAt writes entries, which raft-wal only appends, and zeros behind them if they are short.
+func (f *walFile) WriteAt(p []byte, at int64) (int, error) {
+	end := at + int64(len(p))
+	if end > f.written && end < f.allocated && len(p) <= shortWriteMax {
+		zeros := zeroBytes[:min(zerosAhead, f.allocated-end)]
+		if _, err := f.File.WriteAt(zeros, end); err != nil {
+			return 0, err
+		}
+		end += int64(len(zeros))
+	}
+	f.written = max(f.written, end)
+	return f.File.WriteAt(p, at)
 }
 
 // Sync makes the content durable, and the first time the name too. raft-wal calls it

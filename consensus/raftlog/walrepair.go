@@ -59,39 +59,30 @@ func (f *walFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 
 // Create makes a new tail.
 func (f *walFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
-	return f.wrapTail(f.SegmentFiler.Create(info))
+	w, err := f.SegmentFiler.Create(info)
+	return f.wrapTail(info, w, err)
 }
 
 // RecoverTail opens an unsealed segment for writing.
 func (f *walFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
-	return f.wrapTail(f.SegmentFiler.RecoverTail(info))
+	w, err := f.SegmentFiler.RecoverTail(info)
+	return f.wrapTail(info, w, err)
 }
 
-func (f *walFiler) wrapTail(w types.SegmentWriter, err error) (types.SegmentWriter, error) {
+func (f *walFiler) wrapTail(info types.SegmentInfo, w types.SegmentWriter, err error) (types.SegmentWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &walTail{SegmentWriter: w, filer: f}, nil
+	return &walTail{segment: w, info: info, filer: f}, nil
 }
 
-// walTail is the last segment. raft-wal calls Sealed after each append, which tells walFiler
-// that a rotation is due.
-type walTail struct {
-	types.SegmentWriter
-	filer *walFiler
-}
-
-// Sealed says whether the segment is full, and where its index begins.
-func (t *walTail) Sealed() (bool, uint64, error) {
-	sealed, start, err := t.SegmentWriter.Sealed()
-	if sealed && err == nil {
-		t.filer.mu.Lock()
-		if t.filer.rotation == nil {
-			t.filer.rotation = make(chan struct{})
-		}
-		t.filer.mu.Unlock()
+// beginRotation is called when the last segment is full.
+func (f *walFiler) beginRotation() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.rotation == nil {
+		f.rotation = make(chan struct{})
 	}
-	return sealed, start, err
 }
 
 // endRotation is called for each new list of segments, which a rotation ends with. The rotation
