@@ -55,7 +55,8 @@ func viewCheckpoint(dir string, view func(consensus.Reader, uint64, time.Time) e
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
-	return view(&stateReader{source: source{newWriteBuffer(0), 0, db, newKeyFilter(nil, 0)}}, m.index, m.stampTime())
+	d := new(store).newDatabase(db, m) // without memory of its own
+	return view(&stateReader{source: source{d, d.top, 0, db}}, m.index, m.stampTime())
 }
 
 // locklessFS keeps Pebble from making its lock file, as it does even to read: the file would change the snapshot's

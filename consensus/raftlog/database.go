@@ -1,11 +1,13 @@
 package raftlog
 
 // This file decides when Pebble gets the writes of applied entries: before a checkpoint, and when many have gathered.
-// They are not durable in Pebble either until it flushes; the log has them.
+// They are not durable in Pebble either until it flushes; the log has them. Entries go on meanwhile, into a new buffer.
 
 import (
 	"errors"
 	"fmt"
+	"hash/maphash"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -16,62 +18,98 @@ type database struct {
 	*pebble.DB
 
 	filter    *keyFilter
-	bufferMax int // bytes
+	cache     *readCache
+	padding   seriesPadding // of the job that stores a buffer
+	seed      maphash.Seed
+	bufferMax int           // bytes
+	batch     *pebble.Batch // of the job that stores a buffer; used again, with its memory
 
 	lock    chan struct{} // buffered 1; guards the next fields. No mutex, since its holder may wait for the disk
-	batch   *pebble.Batch // used again, with its memory
 	applied mark          // of the last whole entry in the buffer
-	stored  uint64        // index of the last entry that Pebble has
+	storing *storeJob     // the newest
 
-	mu    sync.Mutex   // guards the rest and the layers. The holder of lock, who alone sets top and err, may read those
-	top   *layer       // what entries write to, and new views read
-	spare *writeBuffer // of the last layer that has ended
-	err   error        // an entry broke off: the buffer has a part of it, and must never be stored
+	mu    sync.Mutex     // guards the rest and the layers. The holder of lock, who alone sets top, may read that
+	top   *layer         // what entries write to, and new views read
+	spare []*writeBuffer // that nobody reads any more
+	err   error          // an entry broke off, or was not stored: nothing may be read or stored any more
 }
 
-// layer is a buffer above Pebble as that was when the buffer was empty. Its views go on reading it after it is stored.
+// layer is a buffer above the one before it, and above Pebble, which has all that came before those two. Its views go
+// on reading it after it is stored.
 type layer struct {
-	buffer *writeBuffer
-	whole  int32            // how many of the writes belong to entries that have ended
-	below  *pebble.Snapshot // taken for the first view. If the buffer is being stored just then, that changes no answer
-	users  int              // its views, and the database while it is the top
+	buffer, older *sharedBuffer
+	whole         int32            // how many of the buffer's writes belong to entries that have ended
+	below         *pebble.Snapshot // taken for the first view. Whether it has the older buffer changes no answer
+	users         int              // its views, and the database while it is the top
 }
 
-// The buffer holds a part of a memtable and one entry. Entries wait while it is stored, so it is never large.
+// sharedBuffer is a buffer with the number of layers that have it.
+type sharedBuffer struct {
+	*writeBuffer
+
+	layers int
+}
+
+// storeJob is the storing of one buffer, by a goroutine of its own.
+type storeJob struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+func (j *storeJob) awaitEnd() error {
+	<-j.done
+	return j.err
+}
+
+// A buffer holds a part of a memtable and one entry, the read cache as much as a memtable. Neither is ever large: they
+// are in Go's heap, where the garbage collector asks for several times their size.
 const (
 	bufferShare    = 4
 	bufferBytesMax = 4 << 20
+	cacheBytesMax  = 16 << 20
+	sparesMax      = 2 // a leader's views often still read the one that has just been let go
 )
 
 func (s *store) newDatabase(db *pebble.DB, m mark) *database {
-	size := min(s.memTableSize/bufferShare, bufferBytesMax)
-	return &database{
-		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), bufferMax: size, lock: make(chan struct{}, 1),
-		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m, stored: m.index,
-		top: &layer{buffer: newWriteBuffer(size), users: 1},
+	size := s.staggerSize(min(s.memTableSize/bufferShare, bufferBytesMax))
+	d := &database{
+		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), cache: newReadCache(min(s.memTableSize, cacheBytesMax)),
+		seed: maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
+		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m, storing: &storeJob{done: make(chan struct{})},
 	}
+	if s.keepsSeriesApart() {
+		d.padding = seriesPadding{db: db, seriesEnd: s.seriesEnd, unused: map[string]bool{}}
+	}
+	close(d.storing.done)
+	d.addLayerLocked(&sharedBuffer{newWriteBuffer(), 1})
+	return d
+}
+
+func (d *database) hashKey(key []byte) hashedKey {
+	return hashedKey{key, uint32(maphash.Bytes(d.seed, key))}
 }
 
 // Close closes a database that has no view any more.
 func (d *database) Close() error {
+	<-d.storing.done
 	d.mu.Lock()
 	err := d.leaveLayerLocked(d.top)
 	d.mu.Unlock()
 	return errors.Join(err, d.DB.Close())
 }
 
-// beginView returns a reader of all entries that have ended, and its layer for endView.
-func (d *database) beginView() (*stateReader, *layer, error) {
+// beginView returns a reader of all entries that have ended. Its layer is for endView.
+func (d *database) beginView() (*stateReader, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.err != nil {
-		return nil, nil, d.err
+		return nil, d.err
 	}
 	l := d.top
 	if l.users++; l.below == nil {
 		l.below = d.NewSnapshot()
 	}
-	return &stateReader{source: source{l.buffer, l.whole, l.below, d.filter}}, l, nil
+	return &stateReader{source: source{d, l, l.whole, l.below}}, nil
 }
 
 func (d *database) endView(l *layer) error {
@@ -84,16 +122,32 @@ func (d *database) leaveLayerLocked(l *layer) error {
 	if l.users--; l.users != 0 {
 		return nil
 	}
-	if d.spare = l.buffer; l.below == nil {
+	for _, b := range []*sharedBuffer{l.buffer, l.older} {
+		if b.layers--; b.layers == 0 && len(d.spare) < sparesMax {
+			d.spare = append(d.spare, b.writeBuffer)
+		}
+	}
+	if l.below == nil {
 		return nil
 	}
 	return l.below.Close()
 }
 
+func (d *database) addLayerLocked(older *sharedBuffer) {
+	if len(d.spare) == 0 {
+		d.spare = append(d.spare, newWriteBuffer())
+	}
+	buffer := d.spare[0]
+	d.spare = slices.Delete(d.spare, 0, 1)
+	buffer.dropWrites()
+	d.top = &layer{buffer: &sharedBuffer{buffer, 1}, older: older, users: 1}
+	d.cache.setTop(d.top)
+}
+
 // beginEntry takes the buffer for the writes of one entry, until endEntry.
 func (d *database) beginEntry() source {
 	d.lock <- struct{}{}
-	return source{d.top.buffer, allWrites, d.DB, d.filter}
+	return source{d, d.top, allWrites, d.DB}
 }
 
 // endEntry ends the entry with the mark m, or with the error by which it broke off.
@@ -101,59 +155,73 @@ func (d *database) endEntry(m mark, err error) error {
 	defer func() { <-d.lock }()
 	d.mu.Lock()
 	if d.err = errors.Join(d.err, err); d.err == nil {
-		d.applied, d.top.whole = m, int32(len(d.top.buffer.writes))
+		d.applied, d.top.whole = m, d.top.buffer.table.countWrites()
 	}
+	err = d.err
 	d.mu.Unlock()
-	if err != nil || len(d.top.buffer.data) < d.bufferMax {
-		return err
+	if err == nil && d.top.buffer.table.countBytes() >= d.bufferMax {
+		d.startStoreLocked(nil)
 	}
-	return d.storeBufferLocked()
-}
-
-// storeBuffer returns when Pebble has all entries that have ended.
-func (d *database) storeBuffer() error {
-	d.lock <- struct{}{}
-	defer func() { <-d.lock }()
-	return d.storeBufferLocked()
-}
-
-// storeBufferLocked gives the buffer and its mark to Pebble in one batch, and begins a new layer.
-func (d *database) storeBufferLocked() error {
-	if d.err != nil || d.stored == d.applied.index {
-		return d.err
-	}
-	err := d.commitBatch()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if err != nil {
-		d.err = fmt.Errorf("store entry %d: %w", d.applied.index, err)
-		return d.err
-	}
-	err = d.leaveLayerLocked(d.top)
-	if d.spare == nil {
-		d.spare = newWriteBuffer(d.bufferMax)
-	}
-	d.spare.dropWrites()
-	d.top, d.spare, d.stored = &layer{buffer: d.spare, users: 1}, nil, d.applied.index
 	return err
 }
 
-func (d *database) commitBatch() error {
+// startStore has Pebble get all entries that have ended. Then the job calls then, unless that is nil; Pebble gets no
+// later entry before it has returned.
+func (d *database) startStore(then func() error) *storeJob {
+	d.lock <- struct{}{}
+	defer func() { <-d.lock }()
+	return d.startStoreLocked(then)
+}
+
+func (d *database) startStoreLocked(then func() error) *storeJob {
+	<-d.storing.done // so entries wait if they come faster than the disk takes them
+	job, full, m := &storeJob{done: make(chan struct{})}, d.top.buffer, d.applied
+	d.storing = job
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.err == nil {
+		full.layers++
+		d.err = d.leaveLayerLocked(d.top)
+		d.addLayerLocked(full)
+	}
+	if job.err = d.err; job.err != nil {
+		close(job.done)
+		return job
+	}
+	go func() { // Close waits for it
+		defer close(job.done)
+		if job.err = d.commitBuffer(full.writeBuffer, m); job.err == nil && then != nil {
+			job.err = then()
+		}
+	}()
+	return job
+}
+
+// commitBuffer gives a buffer and its mark to Pebble in one batch.
+func (d *database) commitBuffer(b *writeBuffer, m mark) error {
 	batch := d.batch
 	defer batch.Reset()
-	err := batch.Set(markKey(), d.applied.encode(), nil)
+	err := batch.Set(markKey(), m.encode(), nil)
 	key := []byte{prefixData}
-	for w := range d.top.buffer.scanWrites(nil, nil, allWrites) {
+	for w := range b.listWrites() {
 		key = append(key[:1], w.key...)
-		if w.deleted {
+		d.cache.replaceRecord(w)
+		d.padding.noteKey(w.key)
+		if !w.deleted {
+			d.filter.addKey(w.key)
+			err = errors.Join(err, batch.Set(key, w.value, nil))
+		} else if !d.filter.deniesKey(w.key) { // what came and went within the buffer needs no deletion
 			err = errors.Join(err, batch.Delete(key, nil))
-			continue
 		}
-		d.filter.addKey(w.key)
-		err = errors.Join(err, batch.Set(key, w.value, nil))
 	}
-	if err != nil {
-		return err
+	if err = errors.Join(err, d.padding.addPads(batch)); err == nil {
+		err = batch.Commit(pebble.NoSync)
 	}
-	return batch.Commit(pebble.NoSync)
+	if err == nil {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.err = errors.Join(d.err, fmt.Errorf("store entry %d: %w", m.index, err))
+	return d.err
 }

@@ -43,6 +43,9 @@ func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 	})
 }
 
+// flush makes everything applied so far durable.
+func (s *store) flush() error { return s.liveDB().startStore(s.liveDB().Flush).awaitEnd() }
+
 func applyWrites(t *testing.T, s *store, write func(x *txn)) {
 	t.Helper()
 	m := s.currentMark()
@@ -51,6 +54,13 @@ func applyWrites(t *testing.T, s *store, write func(x *txn)) {
 	m, err := x.commit(m.index+1, 0)
 	failOn(t, err)
 	s.publishMark(m)
+}
+
+// shrinkMemory makes buffers and cache so small that a test's few keys go through them again and again.
+func shrinkMemory(d *database) {
+	d.cache.mu.Lock()
+	defer d.cache.mu.Unlock()
+	d.bufferMax, d.cache.half = 2<<10, 4<<10
 }
 
 // stateModel is a map that gets the same writes as a state.
@@ -64,6 +74,9 @@ func (m stateModel) drawKey() string {
 	key := make([]byte, 1+m.IntN(4))
 	for i := range key {
 		key[i] = "abcd"[m.IntN(4)]
+	}
+	if len(key) == 1 && m.IntN(2) == 0 {
+		return string(key) + padSuffix
 	}
 	return string(key)
 }
@@ -101,11 +114,12 @@ func (m stateModel) compareReads(t *testing.T, r consensus.Reader) {
 	}
 }
 
-// TestStateIsAMap: whatever stands in the buffer and in the filter, entries and views read what was written.
+// TestStateIsAMap: whatever stands in the buffers, the cache and the filter, entries and views read what was written.
 func TestStateIsAMap(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
 		m := stateModel{rand.New(rand.NewPCG(1, 2)), map[string]string{}}
 		for range 3000 {
+			shrinkMemory(s.liveDB())
 			applyWrites(t, s, func(x *txn) {
 				for range m.IntN(6) {
 					m.writeKey(x)
@@ -133,6 +147,7 @@ func TestViewsKeepTheirState(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
 		m := stateModel{rand.New(rand.NewPCG(3, 4)), map[string]string{}}
 		var views sync.WaitGroup
+		shrinkMemory(s.liveDB())
 		for range 400 {
 			before := stateModel{rand.New(rand.NewPCG(m.Uint64(), 0)), maps.Clone(m.values)}
 			applyWrites(t, s, func(x *txn) {
@@ -150,8 +165,13 @@ func TestViewsKeepTheirState(t *testing.T) {
 				})
 				<-time.After(time.Second)
 			})
-			if m.IntN(5) == 0 {
-				failOn(t, s.liveDB().storeBuffer())
+			if m.IntN(2) == 0 {
+				failOn(t, s.liveDB().startStore(nil).awaitEnd())
+				applyWrites(t, s, func(x *txn) {
+					for range 100 { // fills the cache
+						m.compareReads(t, x)
+					}
+				})
 			}
 		}
 		views.Wait()
@@ -214,6 +234,49 @@ func TestEachSeriesHasItsFiles(t *testing.T) {
 		levels, err := s.liveDB().SSTables()
 		if n := len(slices.Concat(levels...)); err != nil || n != 4 {
 			t.Errorf("%d files for the mark and three series, %v", n, err)
+		}
+	})
+}
+
+// TestGrowingSeriesIsMerged: each flush of such a series overlaps only the one before it, by the records that were under
+// way. Its files must not pile up on top, where every read asks them.
+func TestGrowingSeriesIsMerged(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		for i := range 3 * l0Compact {
+			applyWrites(t, s, func(x *txn) {
+				x.Set(fmt.Appendf(nil, "c%04d", i), []byte("done"))
+				x.Set(fmt.Appendf(nil, "c%04d", i+1), []byte("open"))
+			})
+			failOn(t, s.flush())
+			synctest.Wait()
+		}
+		if n := s.liveDB().Metrics().Levels[0].TablesCount; n > l0Compact+2 {
+			t.Errorf("%d files are on top", n)
+		}
+	})
+}
+
+// TestEntriesGoOnDuringCheckpoint: they do not wait for it, and it has none of them.
+func TestEntriesGoOnDuringCheckpoint(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		write := func(value string) { applyWrites(t, s, func(x *txn) { x.Set([]byte("a"), []byte(value)) }) }
+		write("before")
+		disk := make(chan struct{})
+		s.liveDB().startStore(func() error {
+			<-disk
+			return nil
+		})
+		write("in it")
+		want := s.currentMark()
+		close(disk)
+		job := s.startCheckpoint("cut")
+		write("after")
+		failOn(t, errors.Join(s.flush(), job.awaitEnd()))
+		cut, m, err := s.openDB("cut")
+		failOn(t, err)
+		value, _, err := (&source{cut, cut.top, 0, cut.DB}).getValue([]byte("a"))
+		if failOn(t, errors.Join(err, cut.Close())); m != want || string(value) != "in it" {
+			t.Errorf("the checkpoint has %q at %d", value, m.index)
 		}
 	})
 }

@@ -61,7 +61,7 @@ func (s *store) compact(ctx context.Context) error {
 		return consensus.ErrNoLeader // being replaced: the caller asks again
 	}
 	defer s.removeReader()
-	if err := db.storeBuffer(); err != nil {
+	if err := db.startStore(nil).awaitEnd(); err != nil {
 		return err
 	}
 	// Pebble moves a table that overlaps no other to the next level without rewriting it. So two keys that no record has,

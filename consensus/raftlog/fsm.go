@@ -157,7 +157,7 @@ func (f *fsm) applyCommand(t *txn, c consensus.Command) (result []byte, err erro
 	return f.sm.Apply(t, c)
 }
 
-// Snapshot takes a checkpoint of the state as it is now.
+// Snapshot begins a checkpoint of the state as it is now. Entries are applied while it is written.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.err != nil {
 		return nil, f.err
@@ -167,14 +167,8 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if now := f.store.currentMark().index; f.raftIndex != now {
 		return nil, fmt.Errorf("no snapshot while entries are replayed: at %d, state at %d", f.raftIndex, now)
 	}
-	start := time.Now()
 	dir := f.nextCheckpointDir()
-	m, err := f.store.checkpoint(dir)
-	if err != nil {
-		return nil, errors.Join(err, removeTree(f.store.fs, dir))
-	}
-	f.metrics.checkpoint.Observe(time.Since(start).Seconds())
-	return &fsmSnapshot{fsm: f, dir: dir, index: m.index}, nil
+	return &fsmSnapshot{fsm: f, dir: dir, index: f.raftIndex, began: time.Now(), job: f.store.startCheckpoint(dir)}, nil
 }
 
 // Restore replaces the state by a snapshot that the leader sent.
@@ -228,6 +222,8 @@ type fsmSnapshot struct {
 	fsm   *fsm
 	dir   string
 	index uint64
+	began time.Time
+	job   *storeJob // that writes it
 }
 
 // Persist moves the checkpoint into the snapshot. raft closes the sink.
@@ -236,11 +232,16 @@ func (c *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 	if !ok {
 		return fmt.Errorf("%w: foreign sink", ErrSnapshot)
 	}
+	if err := c.job.awaitEnd(); err != nil {
+		return err
+	}
+	c.fsm.metrics.checkpoint.Observe(time.Since(c.began).Seconds())
 	return k.adoptCheckpoint(c.dir, c.index)
 }
 
 // Release removes the checkpoint if it did not become a snapshot.
 func (c *fsmSnapshot) Release() {
+	<-c.job.done
 	there, err := pathExists(c.fsm.store.fs, c.dir)
 	if err == nil && there {
 		err = removeTree(c.fsm.store.fs, c.dir)

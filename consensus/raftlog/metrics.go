@@ -59,7 +59,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		packSize:   histogram("commands_per_entry", "Commands in one entry.", prometheus.ExponentialBuckets(1, 2, 9)),
 		apply:      histogram("apply_seconds", "Time to apply one entry.", seconds),
 		logWrite:   histogram("log_write_seconds", "Time to write and sync to the log.", seconds),
-		checkpoint: histogram("snapshot_cut_seconds", "Time to cut a snapshot, in which nothing is applied.", seconds),
+		checkpoint: histogram("snapshot_cut_seconds", "Time to cut a snapshot. Entries are applied meanwhile.", seconds),
 		installs: counter("snapshots_installed_total",
 			"Snapshots received from another node. Growing steadily means a follower that cannot keep up."),
 		reinstalls: counter("snapshots_repeated_total",

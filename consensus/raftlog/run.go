@@ -238,7 +238,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 		p.cache.Ref()
 	}
 	p.store = &store{
-		fs: fs, dirs: d, cache: p.cache, memTableSize: t.MemTableSize, logger: n.cfg.Logger,
+		fs: fs, dirs: d, cache: p.cache, memTableSize: t.MemTableSize, nodeID: n.cfg.NodeID, logger: n.cfg.Logger,
 		newKeys: n.cfg.NewKeys, filterSize: t.CacheSize / filterShare, seriesEnd: n.cfg.SeriesEnd,
 		onFailure: func(err error) {
 			if isDamageError(err) {

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"gongji/consensus"
@@ -28,8 +27,6 @@ const (
 	prefixData = 0x01 // the state machine's keys follow
 	prefixEnd  = 0x02
 )
-
-const bloomBits = 10 // per key; one look-up in a hundred that finds nothing reads a block
 
 // stateFormat is Pebble's format on disk. It is fixed, so that a newer Pebble does not change
 // the files before all members can read them. Older formats do not work in tests: they keep
@@ -86,6 +83,7 @@ type store struct {
 	dirs         dirs
 	cache        *pebble.Cache
 	memTableSize int
+	nodeID       string
 	newKeys      []string                // prefixes of the keys in the filter
 	seriesEnd    func(key []byte) []byte // may be nil
 	filterSize   int64                   // bytes
@@ -103,59 +101,12 @@ type store struct {
 	closed       bool
 }
 
-// Most records are soon written again or deleted. So Pebble merges files into the levels below only when several have
-// gathered: fewer merges rewrite fewer bytes. Bloom filters keep reads cheap meanwhile.
-const (
-	l0Compact = 24
-	l0Stop    = 64
-	// baseMemTables is the size of the level below the new files, in memtables. Keys that begin with an account are spread
-	// over all of it, and each merge writes those again: so it has to be small.
-	baseMemTables = 4
-	// seriesMemTableMin is the smallest memtable that is written as one file for each series.
-	seriesMemTableMin = 4 << 20
-)
-
-func (s *store) pebbleOptions() *pebble.Options {
-	o := &pebble.Options{
-		FS: s.fs, Cache: s.cache, DisableWAL: true, FormatMajorVersion: stateFormat,
-		MemTableSize: uint64(s.memTableSize), Logger: pebbleLogger{s.logger},
-		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
-		L0CompactionThreshold:      l0Compact, L0StopWritesThreshold: l0Stop,
-		LBaseMaxBytes: baseMemTables * int64(s.memTableSize),
-		EventListener: &pebble.EventListener{
-			BackgroundError: s.onFailure,
-			DataCorruption:  s.reportCorruption,
-		},
-	}
-	if s.seriesEnd != nil && s.memTableSize >= seriesMemTableMin {
-		o.Experimental.SpanPolicyFunc = s.findTableEnd
-	}
-	for i := range o.Levels {
-		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
-	}
-	return o
-}
-
 // reportCorruption is called by whoever of Pebble's has read damage, outside its lock. It holds that reader back for a
 // moment: Pebble repeats its failed background work at once, until the state is closed.
 func (s *store) reportCorruption(i pebble.DataCorruptionInfo) {
 	const pause = 20 * time.Millisecond
 	s.onDamage(fmt.Errorf("%s: %w", i.Path, i.Details))
 	<-time.After(pause)
-}
-
-// findTableEnd ends a table file with the series of its first key. The new keys of a series that only grows then
-// overlap no older file, and Pebble moves their file down without writing it or its neighbours again.
-func (s *store) findTableEnd(first []byte) (pebble.SpanPolicy, []byte, error) {
-	var end []byte
-	if len(first) > 1 && first[0] == prefixData {
-		if behind := s.seriesEnd(first[1:]); behind != nil {
-			end = dataKey(behind)
-		}
-	} else if len(first) > 0 && first[0] == prefixMeta {
-		end = []byte{prefixData}
-	}
-	return pebble.SpanPolicy{}, end, nil
 }
 
 // openLive opens the live database and reads its mark. If it is open, it is closed first: Pebble would not open it a
@@ -317,11 +268,11 @@ func (s *store) viewState(ctx context.Context, fn func(consensus.Reader) error) 
 		return err
 	}
 	defer s.removeReader()
-	r, layer, err := db.beginView()
+	r, err := db.beginView()
 	if err != nil {
 		return fmt.Errorf("%w: %w", consensus.ErrNoLeader, err)
 	}
-	defer func() { failure = errors.Join(failure, db.endView(layer)) }()
+	defer func() { failure = errors.Join(failure, db.endView(r.layer)) }()
 	defer func() {
 		if r.err == nil {
 			return
@@ -355,32 +306,19 @@ func (s *store) removeReader() {
 	}
 }
 
-// flush makes everything applied so far durable.
-func (s *store) flush() error {
+// startCheckpoint has a copy of the state as it is now made in dir, by hard links, durably.
+func (s *store) startCheckpoint(dir string) *storeJob {
 	db := s.liveDB()
-	if db == nil {
-		return errClosed
-	}
-	if err := db.storeBuffer(); err != nil {
-		return err
-	}
-	if err := db.Flush(); err != nil {
-		return fmt.Errorf("flush the state: %w", err)
-	}
-	return nil
-}
-
-// checkpoint flushes the state and makes a copy of it in dir by hard links, durably. The
-// goroutine that applies entries calls it, so the mark does not change meanwhile.
-func (s *store) checkpoint(dir string) (mark, error) {
-	// With Pebble's own log switched off a checkpoint has only what was flushed.
-	if err := s.flush(); err != nil {
-		return mark{}, err
-	}
-	if err := s.liveDB().Checkpoint(dir); err != nil {
-		return mark{}, fmt.Errorf("checkpoint the state: %w", err)
-	}
-	return s.currentMark(), nil
+	return db.startStore(func() error {
+		// With Pebble's own log switched off a checkpoint has only what was flushed.
+		if err := db.Flush(); err != nil {
+			return fmt.Errorf("flush the state: %w", err)
+		}
+		if err := db.Checkpoint(dir); err != nil {
+			return fmt.Errorf("checkpoint the state: %w", err)
+		}
+		return nil
+	})
 }
 
 // pebbleLogger passes Pebble's messages to slog.

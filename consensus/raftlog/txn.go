@@ -22,34 +22,44 @@ func dataKey(key []byte) []byte {
 	return append(append(b, prefixData), key...)
 }
 
-// source is a state: the first writes of a buffer, above a database or one of its snapshots.
+// source is a state: the first writes of a layer, above a database or one of its snapshots.
 type source struct {
-	buffer *writeBuffer
-	first  int32
-	below  pebble.Reader
-	filter *keyFilter
+	db    *database
+	layer *layer
+	first int32
+	below pebble.Reader
 }
 
-// getValue returns a copy of a value.
+// getValue returns a value, which is valid as long as the layer is.
 func (s *source) getValue(key []byte) ([]byte, bool, error) {
-	if w, found := s.buffer.findWrite(key, s.first); found {
-		return bytes.Clone(w.value), !w.deleted, nil
+	hashed := s.db.hashKey(key)
+	w, found := s.layer.buffer.findWrite(hashed, s.first)
+	if !found {
+		w, found = s.layer.older.findWrite(hashed, allWrites)
 	}
-	if s.filter.deniesKey(key) {
+	if !found && s.db.filter.deniesKey(key) {
 		return nil, false, nil
+	}
+	if !found {
+		w, found = s.db.cache.findRecord(s.layer, hashed)
+	}
+	if found {
+		return w.value, !w.deleted, nil
 	}
 	value, closer, err := s.below.Get(dataKey(key))
 	if errors.Is(err, pebble.ErrNotFound) {
+		s.db.cache.keepRecord(s.layer, keyWrite{hashed, nil, true})
 		return nil, false, nil
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("%w: read the state: %w", errDamaged, err)
 	}
-	kept := bytes.Clone(value)
-	return kept, true, closer.Close()
+	value = bytes.Clone(value)
+	s.db.cache.keepRecord(s.layer, keyWrite{hashed, value, false})
+	return value, true, closer.Close()
 }
 
-// scanValues visits the keys of Pebble and of the buffer in order; where both have a key, the buffer's write counts.
+// scanValues visits the keys of Pebble and of the buffers in order; where several have a key, the newest write counts.
 func (s *source) scanValues(lo, hi []byte, visit func(key, value []byte) bool) (failure error) {
 	if isEmptyRange(lo, hi) {
 		return nil
@@ -65,7 +75,9 @@ func (s *source) scanValues(lo, hi []byte, visit func(key, value []byte) bool) (
 		return err == nil && visit(it.Key()[1:], value)
 	}
 	stored := it.First()
-	for w := range s.buffer.scanWrites(lo, hi, s.first) {
+	newer := &writeScan{buffer: s.layer.buffer.writeBuffer, first: s.first, lo: lo, hi: hi}
+	older := &writeScan{buffer: s.layer.older.writeBuffer, first: allWrites, lo: lo, hi: hi}
+	for w := takeWrite(newer, older); w != nil; w = takeWrite(newer, older) {
 		for ; stored && bytes.Compare(it.Key()[1:], w.key) <= 0; stored = it.Next() {
 			if !bytes.Equal(it.Key()[1:], w.key) && !visitStored() {
 				return err
@@ -134,7 +146,6 @@ func wrapScanError(err error) error {
 type txn struct {
 	source
 
-	db     *database
 	digest hash.Hash
 	head   [9]byte // of the write that is being hashed; here so that it is not allocated for each
 	err    error
@@ -145,7 +156,7 @@ var _ consensus.Txn = (*txn)(nil)
 // newTxn begins the entry at index, whose last stamp is stamp, on the state with
 // the digest prev. It ends with commit or abort.
 func newTxn(db *database, prev [sha256.Size]byte, index uint64, stamp int64) *txn {
-	t := &txn{source: db.beginEntry(), db: db, digest: sha256.New()}
+	t := &txn{source: db.beginEntry(), digest: sha256.New()}
 	var head [16]byte
 	binary.BigEndian.PutUint64(head[:8], index)
 	binary.BigEndian.PutUint64(head[8:], uint64(stamp))
@@ -165,13 +176,13 @@ func (t *txn) recordError(err error) { t.err = cmp.Or(t.err, err) }
 
 func (t *txn) Set(key, value []byte) {
 	if t.hashWrite(opSet, key, value) {
-		t.buffer.addWrite(key, value, false)
+		t.layer.buffer.addWrite(keyWrite{t.db.hashKey(key), value, false})
 	}
 }
 
 func (t *txn) Delete(key []byte) {
 	if t.hashWrite(opDelete, key, nil) {
-		t.buffer.addWrite(key, nil, true)
+		t.layer.buffer.addWrite(keyWrite{t.db.hashKey(key), nil, true})
 	}
 }
 

@@ -5,125 +5,83 @@ package raftlog
 
 import (
 	"bytes"
-	"hash/maphash"
 	"iter"
 	"math"
 	"slices"
 	"sync"
 )
 
-// writeBuffer is a list of writes that only grows, so that a view can read its beginning while entries add more. Its
-// lists have no pointers, which the garbage collector would have to follow. Safe for concurrent use.
+// writeBuffer is a keyTable that only grows, so that a view can read its beginning while entries add more. Safe for
+// concurrent use.
 type writeBuffer struct {
-	mu     sync.Mutex
-	seed   maphash.Seed
-	data   []byte // each key, and its value behind it
-	writes []writePlace
-	newest []int32 // a hash table: by slot, the number of the last write, counted from 1
+	mu    sync.Mutex
+	table keyTable
 	// groups has the keys by their first byte, so that a scan sorts only the kind of record that it reads.
 	groups [256]keyGroup
 }
 
-// writePlace says where a write stands in the buffer's data.
-type writePlace struct {
-	key, value, end int
-	hash            uint32
-	older           int32 // number of the write before it in its slot; 0: none
-	deleted         bool
-}
-
-// keyWrite is a write to one key. It is valid until the buffer is emptied.
-type keyWrite struct {
-	key, value []byte
-	deleted    bool
-}
-
-// keyGroup has the number of the first write to each key; the first ones are in the order of their keys.
+// keyGroup has the numbers of keys; the first ones are in the order of the keys.
 type keyGroup struct {
 	numbers []int32
 	sorted  int
 }
 
 const (
-	allWrites    = math.MaxInt32
-	bytesPerSlot = 128 // about those of a write
-	scanPage     = 16  // writes that a scan takes while it has the mutex
+	allWrites = math.MaxInt32
+	scanPage  = 8 // writes that a scan takes while it has the mutex
 )
 
-func newWriteBuffer(size int) *writeBuffer {
-	return &writeBuffer{seed: maphash.MakeSeed(), newest: make([]int32, 1+size/bytesPerSlot)}
-}
-
-func (b *writeBuffer) hashKey(key []byte) uint32 { return uint32(maphash.Bytes(b.seed, key)) }
-
-func (b *writeBuffer) findSlot(hash uint32) *int32 { return &b.newest[hash%uint32(len(b.newest))] }
-
-func (b *writeBuffer) readKey(number int32) []byte {
-	w := &b.writes[number-1]
-	return b.data[w.key:w.value:w.value]
-}
+func newWriteBuffer() *writeBuffer { return &writeBuffer{table: newKeyTable()} }
 
 // findWrite returns the newest write to a key among the first ones.
-func (b *writeBuffer) findWrite(key []byte, first int32) (keyWrite, bool) {
+func (b *writeBuffer) findWrite(key hashedKey, first int32) (keyWrite, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.findWriteLocked(key, b.hashKey(key), first)
-}
-
-func (b *writeBuffer) findWriteLocked(key []byte, hash uint32, first int32) (keyWrite, bool) {
-	for n := *b.findSlot(hash); n != 0; n = b.writes[n-1].older {
-		if w := &b.writes[n-1]; w.hash == hash && n <= first && bytes.Equal(b.readKey(n), key) {
-			return keyWrite{b.readKey(n), b.data[w.value:w.end:w.end], w.deleted}, true
-		}
-	}
-	return keyWrite{}, false
+	return b.table.readWrite(b.table.findKey(key), first)
 }
 
 // addWrite copies a write into the buffer. The key is not empty.
-func (b *writeBuffer) addWrite(key, value []byte, deleted bool) {
+func (b *writeBuffer) addWrite(w keyWrite) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	hash, at, number := b.hashKey(key), len(b.data), int32(len(b.writes)+1)
-	if _, known := b.findWriteLocked(key, hash, allWrites); !known {
-		b.groups[key[0]].numbers = append(b.groups[key[0]].numbers, number)
+	number := b.table.findKey(w.hashedKey)
+	if number == 0 {
+		number = b.table.addKey(w.hashedKey)
+		b.groups[w.key[0]].numbers = append(b.groups[w.key[0]].numbers, number)
 	}
-	slot := b.findSlot(hash)
-	b.data = append(append(b.data, key...), value...)
-	b.writes = append(b.writes, writePlace{at, at + len(key), len(b.data), hash, *slot, deleted})
-	*slot = number
+	b.table.addValue(number, w.value, w.deleted)
 }
 
-// sortGroup returns the numbers of the keys that begin with a byte, in the order of the keys.
+// sortGroup returns the numbers of the keys that begin with a byte, in the order of the keys. It sorts those that are
+// new since the last call, and merges them in from the end.
 func (b *writeBuffer) sortGroup(first byte) []int32 {
 	g := &b.groups[first]
-	if g.sorted < len(g.numbers)/2 {
-		slices.SortFunc(g.numbers, func(i, j int32) int { return bytes.Compare(b.readKey(i), b.readKey(j)) })
-		g.sorted = len(g.numbers)
+	if g.sorted == len(g.numbers) {
+		return g.numbers
 	}
-	for ; g.sorted < len(g.numbers); g.sorted++ {
-		number := g.numbers[g.sorted]
-		at := b.searchKey(g.numbers[:g.sorted], b.readKey(number))
-		copy(g.numbers[at+1:], g.numbers[at:g.sorted])
-		g.numbers[at] = number
+	added, end := slices.Clone(g.numbers[g.sorted:]), g.sorted
+	b.table.sortKeys(added)
+	for i, number := range slices.Backward(added) {
+		at := b.table.searchKey(g.numbers[:end], b.table.readKey(number))
+		copy(g.numbers[at+i+1:], g.numbers[at:end])
+		g.numbers[at+i], end = number, at
 	}
+	g.sorted = len(g.numbers)
 	return g.numbers
 }
 
-// searchKey returns how many of sorted writes have a key before the given one.
-func (b *writeBuffer) searchKey(numbers []int32, key []byte) int {
-	at, _ := slices.BinarySearchFunc(numbers, key, func(n int32, k []byte) int { return bytes.Compare(b.readKey(n), k) })
-	return at
-}
-
-// scanWrites visits in order the keys in [lo, hi), each with its newest write among the first ones. A nil hi is no
-// bound.
-func (b *writeBuffer) scanWrites(lo, hi []byte, first int32) iter.Seq[keyWrite] {
+// listWrites visits the last write to each key of a buffer that gets no more, in the order of the keys. It sorts
+// copies, so that readers do not wait for it.
+func (b *writeBuffer) listWrites() iter.Seq[keyWrite] {
 	return func(yield func(keyWrite) bool) {
-		page := make([]keyWrite, 0, scanPage)
-		for from, more := lo, true; more; more = from != nil {
-			page, from = b.readPage(page[:0], from, hi, first)
-			for _, w := range page {
-				if !yield(w) {
+		var numbers []int32
+		for i := range b.groups {
+			b.mu.Lock()
+			numbers = append(numbers[:0], b.groups[i].numbers...)
+			b.mu.Unlock()
+			b.table.sortKeys(numbers)
+			for _, number := range numbers {
+				if w, _ := b.table.readWrite(number, allWrites); !yield(w) {
 					return
 				}
 			}
@@ -131,40 +89,80 @@ func (b *writeBuffer) scanWrites(lo, hi []byte, first int32) iter.Seq[keyWrite] 
 	}
 }
 
-// readPage fills a page of a scan, and returns it with the key at which the next one begins; nil after the last.
-func (b *writeBuffer) readPage(page []keyWrite, lo, hi []byte, first int32) ([]keyWrite, []byte) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	group, last := 0, len(b.groups)-1
-	if len(lo) > 0 {
-		group = int(lo[0])
-	}
-	if len(hi) > 0 {
-		last = int(hi[0])
-	}
-	for ; group <= last; group++ {
-		numbers := b.sortGroup(byte(group))
-		for _, n := range numbers[b.searchKey(numbers, lo):] {
-			key := b.readKey(n)
-			if hi != nil && bytes.Compare(key, hi) >= 0 {
-				return page, nil
-			}
-			if len(page) == cap(page) {
-				return page, key
-			}
-			if w, found := b.findWriteLocked(key, b.writes[n-1].hash, first); found {
-				page = append(page, w)
-			}
-		}
-	}
-	return page, nil
-}
-
 // dropWrites empties a buffer that nobody reads any more.
 func (b *writeBuffer) dropWrites() {
 	for i, g := range &b.groups {
 		b.groups[i] = keyGroup{numbers: g.numbers[:0]}
 	}
-	clear(b.newest)
-	b.writes, b.data = b.writes[:0], b.data[:0]
+	b.table.dropKeys()
+}
+
+// writeScan goes in order through the keys of a buffer in [lo, hi), each with its newest write among the first ones.
+type writeScan struct {
+	buffer  *writeBuffer
+	first   int32
+	lo, hi  []byte // a nil hi is no bound
+	page    [scanPage]keyWrite
+	at, end int  // what is left of the page
+	last    bool // no page follows
+}
+
+// peekWrite returns the next write; nil after the last.
+func (s *writeScan) peekWrite() *keyWrite {
+	if s.at == s.end && !s.last {
+		s.readPage()
+	}
+	if s.at == s.end {
+		return nil
+	}
+	return &s.page[s.at]
+}
+
+func (s *writeScan) readPage() {
+	b := s.buffer
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	group, lastGroup := 0, len(b.groups)-1
+	if len(s.lo) > 0 {
+		group = int(s.lo[0])
+	}
+	if len(s.hi) > 0 {
+		lastGroup = int(s.hi[0])
+	}
+	for s.at, s.end, s.last = 0, 0, true; group <= lastGroup; group++ {
+		if len(s.hi) == 1 && group == lastGroup {
+			return // none of its keys is before hi, so it need not be sorted
+		}
+		numbers := b.sortGroup(byte(group))
+		for _, number := range numbers[b.table.searchKey(numbers, s.lo):] {
+			key := b.table.readKey(number)
+			if s.hi != nil && bytes.Compare(key, s.hi) >= 0 {
+				return
+			}
+			if s.end == scanPage {
+				s.lo, s.last = key, false
+				return
+			}
+			if w, found := b.table.readWrite(number, s.first); found {
+				s.page[s.end] = w
+				s.end++
+			}
+		}
+	}
+}
+
+// takeWrite returns the next write of two scans; where both have a key, that of the newer one. Nil after the last.
+func takeWrite(newer, older *writeScan) *keyWrite {
+	n, o := newer.peekWrite(), older.peekWrite()
+	if o != nil && (n == nil || bytes.Compare(o.key, n.key) < 0) {
+		older.at++
+		return o
+	}
+	if o != nil && bytes.Equal(o.key, n.key) {
+		older.at++
+	}
+	if n != nil {
+		newer.at++
+	}
+	return n
 }

@@ -1,0 +1,72 @@
+package raftlog
+
+// This file tells Pebble how to cut the state into files, and when to merge them. It changes what the state costs, never
+// what it answers.
+
+import (
+	"crypto/sha256"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+)
+
+// Most records are soon written again or deleted. So Pebble merges files into the levels below only when several have
+// gathered: fewer merges rewrite fewer bytes. Bloom filters keep reads cheap meanwhile.
+const (
+	l0Compact = 32 // Pebble merges at half as many files above each other
+	l0Stop    = 64
+	// l0Files is so high that their number alone starts no merge: that would take those that are cheapest to leave.
+	l0Files   = 4000
+	bloomBits = 10 // per key; one look-up in a hundred that finds nothing reads a block
+	blockSize = 8 << 10
+	// seriesMemTableMin is the smallest memtable that is written as one file for each series.
+	seriesMemTableMin = 4 << 20
+)
+
+// staggerSize takes up to a quarter off a size, by the node's id. Members get the same writes, so with the same sizes
+// all of them would flush and merge at the same moment, and no majority would be quick.
+func (s *store) staggerSize(size int) int {
+	const steps = 256
+	return size - size/4/steps*int(sha256.Sum256([]byte(s.nodeID))[0])
+}
+
+func (s *store) pebbleOptions() *pebble.Options {
+	o := &pebble.Options{
+		FS: s.fs, Cache: s.cache, DisableWAL: true, FormatMajorVersion: stateFormat,
+		MemTableSize: uint64(s.staggerSize(s.memTableSize)), Logger: pebbleLogger{s.logger},
+		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
+		L0CompactionThreshold:      l0Compact, L0StopWritesThreshold: l0Stop, L0CompactionFileThreshold: l0Files,
+		// The level below the new files. Keys that begin with an account are spread over all of it, and each merge writes
+		// those again: so it has to be small.
+		LBaseMaxBytes: int64(s.memTableSize),
+		EventListener: &pebble.EventListener{
+			BackgroundError: s.onFailure,
+			DataCorruption:  s.reportCorruption,
+		},
+	}
+	if s.keepsSeriesApart() {
+		o.Experimental.SpanPolicyFunc = s.findTableEnd
+	}
+	for i := range o.Levels {
+		o.Levels[i].FilterPolicy, o.Levels[i].BlockSize = bloom.FilterPolicy(bloomBits), blockSize
+	}
+	return o
+}
+
+func (s *store) keepsSeriesApart() bool {
+	return s.seriesEnd != nil && s.memTableSize >= seriesMemTableMin
+}
+
+// findTableEnd ends a table file with the series of its first key. The new keys of a series that only grows then
+// overlap few older ones, and a merge does not write those or their neighbours again.
+func (s *store) findTableEnd(first []byte) (pebble.SpanPolicy, []byte, error) {
+	var end []byte
+	if len(first) > 1 && first[0] == prefixData {
+		if behind := s.seriesEnd(first[1:]); behind != nil {
+			end = dataKey(behind)
+		}
+	} else if len(first) > 0 && first[0] == prefixMeta {
+		end = []byte{prefixData}
+	}
+	return pebble.SpanPolicy{}, end, nil
+}
