@@ -27,6 +27,7 @@ type batcher struct {
 	raft       *raft.Raft
 	clock      func() (int64, error) // microseconds; an error after a jump of the clock
 	linger     time.Duration
+	spacing    entrySpacing
 	timeout    time.Duration
 	metrics    *metrics
 	logger     *slog.Logger
@@ -160,6 +161,7 @@ func (b *batcher) run(ctx context.Context) {
 			case <-ctx.Done():
 				return
 			}
+			b.awaitSpacing(ctx)
 			b.gatherCommands(ctx)
 			b.proposePack()
 		}
@@ -182,10 +184,7 @@ func (b *batcher) gatherCommands(ctx context.Context) {
 	if b.linger <= 0 || len(b.entrySlots) <= 1 {
 		return
 	}
-	b.mu.Lock()
-	full := b.isPackFullLocked()
-	b.mu.Unlock()
-	if full {
+	if b.isPackFull() {
 		return
 	}
 	select {
@@ -194,6 +193,12 @@ func (b *batcher) gatherCommands(ctx context.Context) {
 	case <-b.noEntries:
 	case <-ctx.Done():
 	}
+}
+
+func (b *batcher) isPackFull() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.isPackFullLocked()
 }
 
 func (b *batcher) isPackFullLocked() bool {
@@ -232,9 +237,12 @@ func (b *batcher) proposePack() {
 	}
 	// raft takes entries in the order of these calls; its channel is buffered for more
 	// entries than there are slots, so the call does not wait.
+	began := time.Now()
+	b.spacing.lastEntry = began
 	future := b.raft.Apply(encodePack(first, commands), b.timeout)
 	b.entries.Go(func() {
 		results, err := awaitEntry(future, len(taken))
+		b.spacing.recordEntryTime(time.Since(began))
 		<-b.entrySlots
 		if len(b.entrySlots) <= 1 { // one slot may be taken for the pack being gathered
 			notify(b.noEntries)

@@ -69,6 +69,9 @@ type Config struct {
 	// FirstCommand returns what a new leader applies, with that stamp, after all entries of earlier leaders and before
 	// any other command. It may be asked more than once in a term. Nil, or a nil result, means nothing.
 	FirstCommand func(stamp time.Time) []byte
+	// ExpectsCommands reports whether more commands are on their way. Then the leader leaves time between its entries, so
+	// that commands share them: up to three times Tuning.Linger. It must not block. Nil means never.
+	ExpectsCommands func() bool
 
 	Logger     *slog.Logger          // nil discards
 	Registerer prometheus.Registerer // nil keeps the metrics unregistered

@@ -46,6 +46,7 @@ func (n *Node) startRaft(ctx context.Context, p *nodeParts) error {
 	}
 	p.log.running.Store(true)
 	p.batcher = newBatcher(p.raft, n.readStampClock, t, n.metrics, n.cfg.Logger)
+	p.batcher.spacing.expectsCommands = n.cfg.ExpectsCommands
 	p.leaderReads = newCoalescer(n.readIndexAsLeader)
 	p.followerReads = newCoalescer(n.readIndexFromLeader)
 	return nil
