@@ -6,9 +6,9 @@
 // has a file and its time in the state is over, the leader deletes the content from the state. So the state stays
 // bounded, and a minority of disks may be lost. After a crash at any point a file is written again, whole.
 //
-// Evidence: evidence.go says when a file closes; evidencefile.go has its form, evidenceindex.go the index beside it,
-// evidencereader.go reads it for bundles and traces, evidenceverify.go checks a folder. Audit lines: audit.go,
-// auditfile.go, auditverify.go.
+// Evidence: evidence.go says when a file closes, pace.go how fast it is written; evidencefile.go has its form,
+// evidenceindex.go the index beside it, evidencereader.go reads it for bundles and traces, evidenceverify.go checks a
+// folder. Audit lines: audit.go, auditfile.go, auditverify.go.
 package archive
 
 import (
@@ -93,7 +93,7 @@ type file struct {
 	whole  bool // the state has all of its content
 	gone   bool // the state has nothing of it
 	// write writes the content from the state, and isGood reports whether a file has that content.
-	write  func(out io.Writer) error
+	write  func(ctx context.Context, out io.Writer) error
 	isGood func(in io.Reader) (bool, error)
 	// finish writes what stands beside the file; nil: nothing does.
 	finish func(root *os.Root) error
@@ -198,7 +198,7 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 	there, err := a.findFile(root, f)
 	if err == nil && !there {
 		if err = errDropped; f.whole {
-			err = writeFile(root, f.name, f.mode, f.write)
+			err = writeFile(root, f.name, f.mode, func(out io.Writer) error { return f.write(ctx, out) })
 		}
 	}
 	if errors.Is(err, errDropped) {

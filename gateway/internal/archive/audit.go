@@ -91,7 +91,8 @@ func (s *auditSeries) fileOf(first uint64, last *auditlog.Entry) *file {
 		return s.readState(func(v ledger.View) error { return WriteAudit(out, string(s.Region), v, first, last.Number) })
 	}
 	return &file{
-		name: auditName(first), mode: 0o600, number: last.Number, closed: last.Line.At, whole: true, write: write,
+		name: auditName(first), mode: 0o600, number: last.Number, closed: last.Line.At, whole: true,
+		write: func(_ context.Context, out io.Writer) error { return write(out) },
 		isGood: func(in io.Reader) (bool, error) {
 			var want bytes.Buffer
 			if err := write(&want); err != nil {

@@ -90,7 +90,7 @@ func (s *evidenceSeries) readNewest() (*ledger.ArchiveRecord, bool, error) {
 
 // seal signs the digest of what the state has, and not of what somebody may have put on the disk, into the log.
 func (s *evidenceSeries) seal(ctx context.Context, out io.Writer, a *ledger.ArchiveRecord) error {
-	entries, digest, err := s.writeLines(out, a)
+	entries, digest, err := s.writeLines(ctx, out, a)
 	if err != nil {
 		return err
 	}
@@ -106,31 +106,50 @@ func (s *evidenceSeries) seal(ctx context.Context, out io.Writer, a *ledger.Arch
 }
 
 // writeLines writes an archive from the state, and returns the number of its records and its digest.
-func (s *evidenceSeries) writeLines(out io.Writer, a *ledger.ArchiveRecord) (uint64, [federation.HashSize]byte, error) {
-	var entries uint64
-	var digest [federation.HashSize]byte
-	err := s.readState(func(v ledger.View) error {
-		if now, err := v.Archive(a.No); err != nil || now == nil || now.Gone || now.Dropping {
+func (s *evidenceSeries) writeLines(
+	ctx context.Context, out io.Writer, a *ledger.ArchiveRecord,
+) (uint64, [federation.HashSize]byte, error) {
+	previous := new(ledger.ArchiveRecord)
+	var err error
+	if a.No > 1 {
+		previous, err = leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
+			return v.Archive(a.No - 1)
+		})
+	}
+	if err != nil {
+		return 0, [federation.HashSize]byte{}, err
+	}
+	w, err := newEvidenceWriter(out, s.Sealer.Hash, s.Region, a.No, previous.Digest)
+	var cursor ledger.ArchiveCursor
+	for pace := newPace(a); err == nil && !cursor.IsAtEnd(a); {
+		if err = pace.awaitPage(ctx); err == nil {
+			err = s.writePage(w, a, &cursor)
+		}
+	}
+	if err != nil {
+		return 0, [federation.HashSize]byte{}, err
+	}
+	s.fresh = w
+	return w.writeEnd()
+}
+
+// writePage writes about pageMessages, from a view of their own: what was cut never changes until it is dropped.
+func (s *evidenceSeries) writePage(w *evidenceWriter, a *ledger.ArchiveRecord, cursor *ledger.ArchiveCursor) error {
+	return s.readState(func(v ledger.View) error {
+		now, err := v.Archive(a.No)
+		if err != nil || now == nil || now.Gone || now.Dropping {
 			return cmp.Or(err, errDropped)
 		}
-		if a.No > 1 {
-			previous, err := v.Archive(a.No - 1)
-			if err != nil {
-				return err
+		left := pageMessages
+		failed := v.ArchiveItems(a, cursor, func(item *ledger.ArchiveItem) bool {
+			if left--; item.Received != nil {
+				left -= len(item.Received.Parcel.Messages) - 1
 			}
-			digest = previous.Digest
-		}
-		w, err := newEvidenceWriter(out, s.Sealer.Hash, s.Region, a.No, digest)
-		if err == nil {
-			err = v.ArchiveItems(a, func(x ledger.ArchiveItem) error { return w.addItem(&x) })
-		}
-		if err == nil {
-			entries, digest, err = w.writeEnd()
-			s.fresh = w
-		}
-		return err
+			err = w.addItem(item)
+			return err == nil && left > 0
+		})
+		return errors.Join(err, failed)
 	})
-	return entries, digest, err
 }
 
 func (s *evidenceSeries) visitFiles(v ledger.View, behind uint64, visit func(*file) bool) error {
@@ -141,8 +160,8 @@ func (s *evidenceSeries) fileOf(a *ledger.ArchiveRecord) *file {
 	return &file{
 		name: EvidenceName(a.No), mode: evidenceMode, number: a.No, closed: a.Cut, whole: !a.Gone && !a.Dropping,
 		gone: a.Gone,
-		write: func(out io.Writer) error {
-			_, digest, err := s.writeLines(out, a)
+		write: func(ctx context.Context, out io.Writer) error {
+			_, digest, err := s.writeLines(ctx, out, a)
 			if err != nil || digest == a.Digest {
 				return err
 			}

@@ -6,6 +6,7 @@ package ledger
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -219,44 +220,59 @@ type ArchiveItem struct {
 	SignedRequest *SignedRequestRecord // a platform's request; Number counts them, Peer is the region itself
 }
 
-// ArchiveItems visits what belongs to an archive, in the order of its file, until visit returns an error.
-func (v View) ArchiveItems(a *ArchiveRecord, visit func(ArchiveItem) error) error {
-	var failed error
-	for i := range a.Spans {
-		s := &a.Spans[i]
-		for _, prefix := range s.keyPrefixes() {
-			lo, hi := s.keyBounds(prefix)
+// ArchiveCursor is how far an archive is read. The zero value is its beginning.
+type ArchiveCursor struct {
+	span, part int
+	next       []byte // key in that part; nil: its first
+}
+
+// IsAtEnd reports whether all of an archive is read.
+func (c *ArchiveCursor) IsAtEnd(a *ArchiveRecord) bool { return c.span == len(a.Spans) }
+
+// ArchiveItems visits what belongs to an archive from a cursor on, in the order of its file, until visit returns false.
+func (v View) ArchiveItems(a *ArchiveRecord, c *ArchiveCursor, visit func(*ArchiveItem) bool) error {
+	for ; !c.IsAtEnd(a); c.span, c.part = c.span+1, 0 {
+		s := &a.Spans[c.span]
+		for prefixes := s.keyPrefixes(); c.part < len(prefixes); c.part++ {
+			lo, hi := s.keyBounds(prefixes[c.part])
+			if c.next != nil {
+				lo, c.next = c.next, nil
+			}
+			var failed error
 			v.State.Scan(lo, hi, func(key, value []byte) bool {
-				numbers := key[1+len(s.Peer):]
-				out := ArchiveItem{
-					Peer: s.Peer, Epoch: binary.BigEndian.Uint64(numbers), Number: binary.BigEndian.Uint64(numbers[8:]),
+				var item *ArchiveItem
+				if item, failed = decodeArchiveItem(s.Peer, key, value); failed == nil && !visit(item) {
+					c.next = append(slices.Clone(key), 0)
 				}
-				var r record.Record
-				switch prefix {
-				case state.KeyEvidence:
-					out.Received = new(Evidence)
-					r = out.Received
-				case state.KeyOut:
-					out.Sent = new(OutMessage)
-					r = out.Sent
-				case state.KeyReceipt:
-					out.Receipt = new(Receipt)
-					r = out.Receipt
-				case state.KeySignedRequest:
-					out.SignedRequest = new(SignedRequestRecord)
-					r = out.SignedRequest
-				}
-				if failed = record.Decode(value, r); failed == nil {
-					failed = visit(out)
-				}
-				return failed == nil
+				return failed == nil && c.next == nil
 			})
-			if failed != nil {
+			if failed != nil || c.next != nil {
 				return failed
 			}
 		}
 	}
 	return nil
+}
+
+func decodeArchiveItem(peer federation.Region, key, value []byte) (*ArchiveItem, error) {
+	numbers := key[1+len(peer):]
+	item := &ArchiveItem{Peer: peer, Epoch: binary.BigEndian.Uint64(numbers), Number: binary.BigEndian.Uint64(numbers[8:])}
+	var r record.Record
+	switch key[0] {
+	case state.KeyEvidence:
+		item.Received = new(Evidence)
+		r = item.Received
+	case state.KeyOut:
+		item.Sent = new(OutMessage)
+		r = item.Sent
+	case state.KeyReceipt:
+		item.Receipt = new(Receipt)
+		r = item.Receipt
+	case state.KeySignedRequest:
+		item.SignedRequest = new(SignedRequestRecord)
+		r = item.SignedRequest
+	}
+	return item, record.Decode(value, r)
 }
 
 // Archive finds an archive by its number; number 0 is the newest.

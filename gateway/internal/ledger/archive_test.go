@@ -18,7 +18,7 @@ func (f *fed) contents(no uint64) []string {
 		f.t.Fatal(a, err)
 	}
 	var out []string
-	err = v.ArchiveItems(a, func(r ledger.ArchiveItem) error {
+	note := func(r *ledger.ArchiveItem) bool {
 		kind := "receipt"
 		switch {
 		case r.Received != nil:
@@ -27,10 +27,12 @@ func (f *fed) contents(no uint64) []string {
 			kind = "sent"
 		}
 		out = append(out, fmt.Sprintf("%s %s %d %d", kind, r.Peer, r.Epoch, r.Number))
-		return nil
-	})
-	if err != nil {
-		f.t.Fatal(err)
+		return len(out)%2 == 0
+	}
+	for cursor := new(ledger.ArchiveCursor); !cursor.IsAtEnd(a); { // two at a time
+		if err = v.ArchiveItems(a, cursor, note); err != nil {
+			f.t.Fatal(err)
+		}
 	}
 	return out
 }

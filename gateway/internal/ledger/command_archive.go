@@ -68,6 +68,17 @@ type ArchiveRecord struct {
 // IsSealed reports whether the archive's digest is signed.
 func (a *ArchiveRecord) IsSealed() bool { return a.KeyID != "" }
 
+// CountMessages is about how many messages and requests the archive has; of a link's earlier epochs none are counted.
+func (a *ArchiveRecord) CountMessages() uint64 {
+	var n uint64
+	for _, s := range a.Spans {
+		if n += s.ToLast; s.FromEpoch == s.ToEpoch {
+			n -= s.FromLast
+		}
+	}
+	return n
+}
+
 // cutRecord is where the next archive begins: the newest number, the time of its cut, and the place on each link.
 type cutRecord struct {
 	No    uint64
