@@ -19,7 +19,8 @@ type Hasher interface {
 // requestDigest names the content of a write: method, path and canonical body. Query parameters are no content: a
 // repeat may wait longer than the first try did.
 func requestDigest(h Hasher, method, path string, body *node) [32]byte {
-	var head []byte
+	const usual = 640 // bytes of a payment's request
+	head := make([]byte, 0, usual)
 	head = binary.AppendUvarint(head, uint64(len(method)))
 	head = append(head, method...)
 	head = binary.AppendUvarint(head, uint64(len(path)))

@@ -247,8 +247,9 @@ func (p *parser) parseMember(n *node, seen *keySet, depth int) error {
 // keySet finds a key that comes twice. A body of 64 KiB can hold thousands of keys, so that comparing each with each
 // would take too long.
 type keySet struct {
-	few  []string
-	many map[string]struct{}
+	few   [keysFew]string
+	count int // of few
+	many  map[string]struct{}
 }
 
 // keysFew are compared one by one, which is faster than a map.
@@ -262,13 +263,13 @@ func (s *keySet) add(key string) bool {
 		s.many[key] = struct{}{}
 		return true
 	}
-	if slices.Contains(s.few, key) {
+	if slices.Contains(s.few[:s.count], key) {
 		return false
 	}
-	s.few = append(s.few, key)
-	if len(s.few) > keysFew {
-		s.many = make(map[string]struct{}, 2*len(s.few))
-		for _, k := range s.few {
+	s.few[s.count] = key
+	if s.count++; s.count == keysFew {
+		s.many = make(map[string]struct{}, 2*keysFew)
+		for _, k := range &s.few {
 			s.many[k] = struct{}{}
 		}
 	}
@@ -284,9 +285,11 @@ func (p *parser) parseString() (string, error) {
 		c := p.data[p.at]
 		switch {
 		case c == '"':
-			text := string(append(decoded, p.data[start:p.at]...))
-			p.at++
-			return text, nil
+			text := p.data[start:p.at]
+			if p.at++; decoded != nil {
+				text = append(decoded, text...) //nolint:gocritic // decoded is not used again
+			}
+			return string(text), nil
 		case c < ' ':
 			return "", p.syntaxError()
 		case c == '\\':

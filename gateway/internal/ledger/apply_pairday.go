@@ -15,9 +15,6 @@ import (
 	"gongji/gateway/internal/state"
 )
 
-// daySumsInMemory holds today's sums of a few busy pairs.
-const daySumsInMemory = 32768
-
 // countHold and countReturn count a region's payments to itself only where a core system outside is compared with them.
 func (x *tx) countHold(h *HoldRecord) {
 	if h.InCore || h.Origin != string(x.Self) {

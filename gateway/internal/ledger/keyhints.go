@@ -4,14 +4,15 @@ package ledger
 
 import "gongji/gateway/internal/state"
 
-// NewKeys are the prefixes of the keys that each payment asks for and that mostly do not exist.
+const bookHold = "h" // the Book's letter for its holds
+
+// NewKeys are the prefixes of the keys that each payment asks for, or deletes, and that the store mostly does not have.
 func NewKeys() []string {
-	const bookHold = "h" // the Book's letter for its holds
 	return []string{
 		string(state.KeyRequest), string(state.KeyBill), string(state.KeyPayment), string(state.KeyHold),
 		string(state.KeyLimitUse), string(state.KeyOrder), string(state.KeyToken), string(state.KeyTokens),
 		string(state.KeyKeysRecord), string(state.KeyBook) + bookHold, string(state.KeyPairMovement),
-		string(state.KeyPairDay) + partSum,
+		string(state.KeyPairDay) + partSum, string(state.KeyDeadline),
 	}
 }
 
@@ -22,28 +23,32 @@ const seriesLanesMax = 16
 // SeriesEnd returns the first key behind the records of one kind, or of one kind and region where those grow by number
 // or time. Safe for concurrent use.
 func (l *Ledger) SeriesEnd(key []byte) []byte {
-	length := 1
+	kind, length := 1, 0
 	switch key[0] {
-	case state.KeyBook, state.KeyDayList, state.KeyNotice, state.KeyPairDay:
-		return state.PrefixEnd(key[:min(2, len(key))])
+	case state.KeyDayList, state.KeyNotice, state.KeyPairDay:
+		kind = min(2, len(key))
+	case state.KeyBook:
+		if kind = min(2, len(key)); string(key[1:kind]) == bookHold {
+			length = kind + 1 + len("h-110000")
+		}
 	case state.KeyOut, state.KeyEvidence:
-		length += len("110000")
-	case state.KeyHold:
-		length += len("h-110000")
+		length = kind + len("110000")
+	case state.KeyHold, state.KeyPairMovement:
+		length = kind + len("h-110000")
 	case state.KeySubject:
-		length += 2 + len("p-110000")
+		length = kind + 2 + len("p-110000")
 	}
 	in := l.InForce()
-	if in.Directory == nil || len(key) < length {
-		return state.PrefixEnd(key[:1])
+	if length == 0 || len(key) < length || in.Directory == nil {
+		return state.PrefixEnd(key[:kind])
 	}
 	// Peers choose ids, so only the codes of those that there are begin a series.
-	if lanes := in.Directory.Lanes(in.Self); length > 1 && len(lanes) <= seriesLanesMax {
+	if lanes := in.Directory.Lanes(in.Self); len(lanes) <= seriesLanesMax {
 		for _, lane := range lanes {
 			if string(key[length-len(lane.From):length]) == string(lane.From) {
 				return state.PrefixEnd(key[:length])
 			}
 		}
 	}
-	return state.PrefixEnd(key[:1])
+	return state.PrefixEnd(key[:kind])
 }

@@ -20,9 +20,13 @@ const dateBytes = 8 // what idWithTime puts in front
 
 func peerKey(peer federation.Region, numbers ...uint64) string {
 	const most = 6 + 2*8 // a constant size stays on the stack
-	b := append(make([]byte, 0, most), peer...)
+	return string(appendPeerKey(make([]byte, 0, most), peer, numbers...))
+}
+
+func appendPeerKey(b []byte, peer federation.Region, numbers ...uint64) []byte {
+	b = append(b, peer...)
 	for _, n := range numbers {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
-	return string(b)
+	return b
 }

@@ -35,7 +35,8 @@ func (p MessagePlace) key(subject string) []byte {
 	case p.Sent:
 		way = 'o'
 	}
-	return []byte(string(state.KeySubject) + state.JoinKey(subject) + string(way) + peerKey(p.Peer, p.Epoch, p.Number))
+	b := state.AppendPart(append(make([]byte, 0, 64), state.KeySubject), subject)
+	return appendPeerKey(append(b, way), p.Peer, p.Epoch, p.Number)
 }
 
 // indexMessage adds a message to the index; first is the number under which its Evidence stands.

@@ -1,6 +1,6 @@
 package ledger
 
-// This file has the state that one command works on: the tables in memory, and the cache of the Book.
+// This file has the state that one command works on: the tables in memory.
 
 import (
 	"time"
@@ -13,19 +13,11 @@ import (
 	"gongji/gateway/internal/state"
 )
 
-// Bounds of the memory that holds decoded records; each is a number of records.
+// Bounds of the memory that holds decoded records; each is a number of records. Only what is under way is worth the
+// garbage collector's time: the store remembers the others, encoded.
 const (
-	paymentsInMemory = 2048
-	holdsInMemory    = 2048
-	usesInMemory     = 8192
-	personsInMemory  = 16384
-	grantsInMemory   = 16384
-	requestsInMemory = 2048
-	mandatesInMemory = 4096
-	premiumsInMemory = 4096
-	refundsInMemory  = 4096
-	bookInMemory     = 8192
-	feedsInMemory    = 4096
+	openInMemory  = 2048 // payments, holds and refunds that have not ended
+	otherInMemory = 64
 )
 
 // tx is the ledger with the command that is being applied to it.
@@ -57,9 +49,6 @@ type tx struct {
 	seasons        *state.Table[SeasonRecord]
 	feeds          *state.Table[NoticeFeed]
 
-	// book remembers raw records of the Book, nil for a key that has none, so that a new hold costs no read.
-	book *state.Cache[[]byte]
-
 	InForce
 	inForceChanged bool // since it was published
 
@@ -72,34 +61,32 @@ func newTx(cfg Config) *tx {
 	x := new(state.Tx)
 	t := &tx{
 		cfg: cfg, InForce: InForce{Self: cfg.Self},
-		payments:       state.NewTable[PaymentRecord](x, state.KeyPayment, paymentsInMemory),
-		bills:          state.NewTable[billRecord](x, state.KeyBill, paymentsInMemory),
-		requests:       state.NewTable[RequestRecord](x, state.KeyRequest, requestsInMemory),
-		holds:          state.NewTable[HoldRecord](x, state.KeyHold, holdsInMemory),
-		refunds:        state.NewTable[RefundRecord](x, state.KeyRefund, refundsInMemory),
-		returns:        state.NewTable[ReturnRecord](x, state.KeyReturn, refundsInMemory),
-		uses:           state.NewTable[useRecord](x, state.KeyLimitUse, usesInMemory),
-		persons:        state.NewTable[PersonRecord](x, state.KeyPerson, personsInMemory),
-		tokens:         state.NewTable[tokenRecord](x, state.KeyToken, personsInMemory),
-		laterTokens:    state.NewTable[tokenRecord](x, state.KeyTokens, personsInMemory),
-		grants:         state.NewTable[GrantRecord](x, state.KeyGrant, grantsInMemory),
-		covers:         state.NewTable[Cover](x, state.KeyCover, holdsInMemory),
-		pairs:          state.NewTable[pairRecord](x, state.KeyGrantPair, grantsInMemory),
-		index:          state.NewTable[IndexRecord](x, state.KeyIndex, grantsInMemory),
-		endedIndex:     state.NewTable[IndexRecord](x, state.KeyEndedIndex, grantsInMemory/4),
+		payments:       state.NewTable[PaymentRecord](x, state.KeyPayment, openInMemory),
+		bills:          state.NewTable[billRecord](x, state.KeyBill, otherInMemory),
+		requests:       state.NewTable[RequestRecord](x, state.KeyRequest, otherInMemory),
+		holds:          state.NewTable[HoldRecord](x, state.KeyHold, openInMemory),
+		refunds:        state.NewTable[RefundRecord](x, state.KeyRefund, openInMemory),
+		returns:        state.NewTable[ReturnRecord](x, state.KeyReturn, openInMemory),
+		uses:           state.NewTable[useRecord](x, state.KeyLimitUse, otherInMemory),
+		persons:        state.NewTable[PersonRecord](x, state.KeyPerson, otherInMemory),
+		tokens:         state.NewTable[tokenRecord](x, state.KeyToken, otherInMemory),
+		laterTokens:    state.NewTable[tokenRecord](x, state.KeyTokens, otherInMemory),
+		grants:         state.NewTable[GrantRecord](x, state.KeyGrant, otherInMemory),
+		covers:         state.NewTable[Cover](x, state.KeyCover, otherInMemory),
+		pairs:          state.NewTable[pairRecord](x, state.KeyGrantPair, otherInMemory),
+		index:          state.NewTable[IndexRecord](x, state.KeyIndex, otherInMemory),
+		endedIndex:     state.NewTable[IndexRecord](x, state.KeyEndedIndex, otherInMemory),
 		links:          state.NewTable[LinkRecord](x, state.KeyLink, federation.MembersMax*2),
-		mandates:       state.NewTable[MandatesRecord](x, state.KeyMandate, mandatesInMemory),
-		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice, mandatesInMemory),
+		mandates:       state.NewTable[MandatesRecord](x, state.KeyMandate, otherInMemory),
+		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice, otherInMemory),
 		pairDays:       state.NewTable[PairDay](x, state.KeyPairDay, federation.MembersMax*4),
-		daySums:        state.NewTable[DaySum](x, state.KeyPairDay, daySumsInMemory),
-		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, premiumsInMemory),
+		daySums:        state.NewTable[DaySum](x, state.KeyPairDay, otherInMemory),
+		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, otherInMemory),
 		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium, 2*len(policy.PremiumPurposes())),
-		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, feedsInMemory),
-		book:           state.NewCache[[]byte](x, bookInMemory),
+		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, otherInMemory),
 	}
 	t.payments.KeepUntil(func(p *PaymentRecord) bool { return p.State.Final() })
 	t.holds.KeepUntil(func(h *HoldRecord) bool { return h.State.Final() })
-	t.requests.KeepUntil(func(*RequestRecord) bool { return true })
 	t.Office = office.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
 	return t
 }
@@ -146,45 +133,3 @@ func (x *tx) tick(now time.Time, _ *Tick) state.Outcome {
 }
 
 var _ adapters.Txn = (*tx)(nil)
-
-// isBookKey reports whether a key belongs to the Book. Its movements are only written, so they never enter the cache.
-func isBookKey(key []byte) bool { return len(key) > 1 && key[0] == state.KeyBook }
-
-// Get reads through the cache of the Book.
-func (x *tx) Get(key []byte) ([]byte, bool) {
-	if !isBookKey(key) {
-		return x.Txn.Get(key)
-	}
-	v, known := x.book.Find(string(key))
-	if !known {
-		if found, has := x.Txn.Get(key); has {
-			v = append(make([]byte, 0, len(found)), found...)
-		}
-		x.book.Keep(string(key), v)
-	}
-	return v, v != nil
-}
-
-// Set writes a value, also to the cache if that has the key.
-func (x *tx) Set(key, value []byte) {
-	if x.isCached(key) {
-		x.book.Keep(string(key), append(make([]byte, 0, len(value)), value...))
-	}
-	x.Txn.Set(key, value)
-}
-
-// Delete removes a value, also from the cache if that has the key.
-func (x *tx) Delete(key []byte) {
-	if x.isCached(key) {
-		x.book.Keep(string(key), nil)
-	}
-	x.Txn.Delete(key)
-}
-
-func (x *tx) isCached(key []byte) bool {
-	if !isBookKey(key) {
-		return false
-	}
-	_, known := x.book.Find(string(key))
-	return known
-}

@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -27,6 +28,7 @@ type Coder struct {
 	buf     []byte
 	reading bool
 	err     error
+	texts   strings.Builder // the newest memory for short strings
 }
 
 // Record is anything with a walk over its fields.
@@ -49,7 +51,7 @@ func Encode(r Record) []byte { return Append(make([]byte, 0, 64), r) }
 
 // Decode reads r from all of data. Byte fields of r alias nothing of data.
 func Decode(data []byte, r Record) error {
-	c := Coder{buf: data, reading: true}
+	c := Coder{buf: data[:len(data):len(data)], reading: true}
 	r.Walk(&c)
 	if c.err != nil {
 		return c.err
@@ -168,7 +170,23 @@ func Str[T ~string](c *Coder, v *T) {
 		c.buf = append(c.buf, *v...)
 		return
 	}
-	*v = T(c.takeBytes())
+	*v = T(c.takeText())
+}
+
+// textsShared is how many bytes of strings share one allocation, and so how many one of them can keep in memory.
+const textsShared = 192
+
+func (c *Coder) takeText() string {
+	b := c.takeBytes()
+	if len(b) == 0 || len(b) > textsShared/2 {
+		return string(b)
+	}
+	if c.texts.Cap()-c.texts.Len() < len(b) {
+		c.texts.Reset()
+		c.texts.Grow(min(len(b)+cap(c.buf), textsShared))
+	}
+	c.texts.Write(b)
+	return c.texts.String()[c.texts.Len()-len(b):]
 }
 
 // Bytes is a slice of bytes; empty reads as nil.
@@ -203,11 +221,13 @@ func (c *Coder) Array(v []byte) {
 }
 
 // Sub is a nested record behind its length.
-func (c *Coder) Sub(r Record) {
+func (c *Coder) Sub(r Record) { c.nest(func() { r.Walk(c) }) }
+
+func (c *Coder) nest(walk func()) {
 	if !c.reading {
 		at := len(c.buf)
 		c.buf = append(c.buf, 0, 0, 0)
-		r.Walk(c)
+		walk()
 		n := len(c.buf) - at - 3
 		if n >= 1<<24 {
 			panic("record: internal error: nested record too large")
@@ -229,7 +249,7 @@ func (c *Coder) Sub(r Record) {
 	}
 	rest := c.buf[3+n:]
 	c.buf = c.buf[3 : 3+n]
-	if r.Walk(c); c.err == nil {
+	if walk(); c.err == nil {
 		c.buf = rest
 	}
 }
@@ -263,20 +283,11 @@ func beginList[T any](c *Coder, v *[]T) {
 	*v = make([]T, n)
 }
 
-// FuncRecord makes a record of a value whose walk is a function: for types that keep their encoding elsewhere.
-type FuncRecord[T any] struct {
-	Value *T
-	By    func(c *Coder, v *T)
-}
-
-// Walk walks over the value.
-func (w FuncRecord[T]) Walk(c *Coder) { w.By(c, w.Value) }
-
-// ListOf is List for such values.
+// ListOf is List for values whose walk is a function: for types that keep their encoding elsewhere.
 func ListOf[T any](c *Coder, v *[]T, by func(c *Coder, v *T)) {
 	beginList(c, v)
 	for i := range *v {
-		c.Sub(FuncRecord[T]{&(*v)[i], by})
+		c.nest(func() { by(c, &(*v)[i]) })
 	}
 }
 

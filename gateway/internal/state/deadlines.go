@@ -37,7 +37,7 @@ func (k Deadlines[M]) Fire(x *Tx, m M) {
 			return
 		}
 		d := x.deadlines[0].Deadline
-		x.removeDeadline(deadlineKey(d.At, d.Kind, d.ID))
+		x.removeDeadline(d)
 		pass := k[d.Kind]
 		if pass == nil {
 			x.Fail(fmt.Errorf("state: a deadline of kind %q", d.Kind))
@@ -55,14 +55,16 @@ func (x *Tx) SetDeadline(kind byte, id string, due *time.Time, at time.Time) {
 		return
 	}
 	if !due.IsZero() {
-		key := deadlineKey(*due, kind, id)
-		x.Delete(key)
-		x.removeDeadline(key)
+		old := Deadline{*due, kind, id}
+		x.buf = old.appendKey(x.buf[:0])
+		x.Delete(x.buf)
+		x.removeDeadline(old)
 	}
 	if !at.IsZero() {
-		key := deadlineKey(at, kind, id)
-		x.Set(key, nil)
-		x.addDeadline(key, Deadline{at, kind, id})
+		next := Deadline{at, kind, id}
+		x.buf = next.appendKey(x.buf[:0])
+		x.Set(x.buf, nil)
+		x.addDeadline(next)
 	}
 	*due = at
 }
@@ -83,7 +85,7 @@ func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
 			failed = fmt.Errorf("state: a deadline key of %d bytes", len(key))
 			return false
 		}
-		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[1:9]))).UTC() //nolint:gosec // written by deadlineKey
+		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[1:9]))).UTC() //nolint:gosec // written by appendKey
 		return visit(Deadline{at, key[9], string(key[10:])})
 	})
 	return failed
@@ -93,36 +95,42 @@ func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
 func (x *Tx) readDeadlines(r consensus.Reader) error {
 	x.deadlines, x.deadlineItems = nil, nil
 	return EachDeadline(r, func(d Deadline) bool {
-		x.addDeadline(deadlineKey(d.At, d.Kind, d.ID), d)
+		x.addDeadline(d)
 		return true
 	})
 }
 
-func (x *Tx) addDeadline(key []byte, d Deadline) {
+func (x *Tx) addDeadline(d Deadline) {
 	if x.deadlineItems == nil {
-		x.deadlineItems = map[string]*deadlineItem{}
+		x.deadlineItems = map[deadlineName]*deadlineItem{}
 	}
-	x.removeDeadline(key)
+	x.removeDeadline(d)
 	item := &deadlineItem{Deadline: d}
-	x.deadlineItems[string(key)] = item
+	x.deadlineItems[d.name()] = item
 	heap.Push(&x.deadlines, item)
 }
 
 // removeDeadline takes a deadline out of memory. Nearly all are moved before they pass; left in the heap, each would
 // wake the log and have its record read for nothing.
-func (x *Tx) removeDeadline(key []byte) {
-	if item := x.deadlineItems[string(key)]; item != nil {
-		delete(x.deadlineItems, string(key))
+func (x *Tx) removeDeadline(d Deadline) {
+	if item := x.deadlineItems[d.name()]; item != nil {
+		delete(x.deadlineItems, d.name())
 		heap.Remove(&x.deadlines, item.place)
 	}
 }
 
-func deadlineKey(at time.Time, kind byte, id string) []byte {
-	b := make([]byte, 0, 10+len(id))
-	b = append(b, KeyDeadline)
-	b = binary.BigEndian.AppendUint64(b, uint64(at.UnixMicro())) //nolint:gosec // stamps are after 1970
-	b = append(b, kind)
-	return append(b, id...)
+// deadlineName is a Deadline as the key of a map: with the precision of the state, and without a time zone.
+type deadlineName struct {
+	micros int64
+	kind   byte
+	id     string
+}
+
+func (d Deadline) name() deadlineName { return deadlineName{d.At.UnixMicro(), d.Kind, d.ID} }
+
+func (d Deadline) appendKey(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(append(b, KeyDeadline), uint64(d.At.UnixMicro())) //nolint:gosec // after 1970
+	return append(append(b, d.Kind), d.ID...)
 }
 
 // deadlineHeap is the deadlines in memory, the nearest first.

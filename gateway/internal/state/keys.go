@@ -96,10 +96,15 @@ func Key(prefix byte, key string) []byte {
 func JoinKey(parts ...string) string {
 	b := make([]byte, 0, 128) // enough for most keys, and a constant size stays on the stack
 	for _, p := range parts {
-		b = binary.BigEndian.AppendUint16(b, uint16(len(p))) //nolint:gosec // ids have at most 1 KiB, checked at the border
-		b = append(b, p...)
+		b = AppendPart(b, p)
 	}
 	return string(b)
+}
+
+// AppendPart appends one part of such a key.
+func AppendPart(b []byte, part string) []byte {
+	b = binary.BigEndian.AppendUint16(b, uint16(len(part))) //nolint:gosec // ids have at most 1 KiB, checked at the border
+	return append(b, part...)
 }
 
 // SplitKey returns the parts of a key that JoinKey made.

@@ -26,7 +26,7 @@ type Tx struct {
 	buf           []byte
 	coder         record.Coder
 	deadlines     deadlineHeap
-	deadlineItems map[string]*deadlineItem // of the heap, by their keys in the state
+	deadlineItems map[deadlineName]*deadlineItem // of the heap
 }
 
 // Reset drops what is kept in memory, and reads the deadlines of another state. A command that a damaged disk broke off

@@ -7,6 +7,7 @@ package wire
 import (
 	"encoding/binary"
 	"slices"
+	"sync"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -20,17 +21,20 @@ const (
 	tagLength  = 2
 )
 
-// bodySize is enough for most bodies.
-const bodySize = 2048
+//nolint:gochecknoglobals // it keeps nothing from one use to the next
+var scratches = sync.Pool{New: func() any { return new([]byte) }}
 
 // Encode writes a body. It never fails on a body of this package.
 func Encode(b *wirepb.Body) []byte {
+	scratch, _ := scratches.Get().(*[]byte)
+	defer scratches.Put(scratch)
 	b.Version = Version
 	m := b.ProtoReflect()
-	out := appendField(make([]byte, 0, bodySize), m, m.Descriptor().Fields().Get(0))
+	out := appendField((*scratch)[:0], m, m.Descriptor().Fields().Get(0))
 	if kind := m.WhichOneof(m.Descriptor().Oneofs().Get(0)); kind != nil {
 		out = appendValue(out, kind, m.Get(kind))
 	}
+	*scratch = out
 	return slices.Concat(out, m.GetUnknown())
 }
 
