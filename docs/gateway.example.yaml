@@ -133,7 +133,7 @@ tuning:                     # sizes; there is no switch for fsync
   memtable_bytes: 67108864  # of the state store, which has two
   cache_bytes: 134217728    # of the state store, beside its memtables
   disk_reserve_mib: 2048    # a disk with more free is not full, even at 95 %; 0 is 2048 too
-  linger: 2ms               # the leader waits so long for more commands when busy
+  linger: 2ms               # a busy leader waits so long for more commands; three times as long if requests wait for peers
   entries_in_flight: 64     # to one follower, not yet answered
   gc_percent: 400           # of the Go runtime
   memory_limit_bytes: 0     # soft limit of the Go runtime; 0: none

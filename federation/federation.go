@@ -39,6 +39,10 @@ const (
 // Version is the newest parcel format that this program speaks.
 const Version = 1
 
+// ProtocolLaneSecrets is the protocol from which on a region also opens parcels whose content key is derived from a
+// wrapped secret that several of them share. The format is the same; only the Sealer tells the two apart.
+const ProtocolLaneSecrets = 2
+
 // Suite names the algorithms of a parcel, inside what is signed: SM2 with SM3 for signatures, SM2
 // for wrapping, SM4-GCM for content, SM3 for trees and chains. There is no other, and none is
 // negotiated: a header that names another one is refused.
@@ -226,7 +230,7 @@ type Sealer interface {
 	Sign(message []byte) (keyID string, signature []byte, err error)
 	// Verify checks a signature under a public key: nil, ErrDisagreement, or an opaque error.
 	Verify(public, message, signature []byte) error
-	// Seal encrypts content under a fresh content key, wrapped for public; additional is
+	// Seal encrypts content under a fresh content key, which only public's owner gets from wrapped; additional is
 	// authenticated.
 	Seal(public, content, additional []byte) (wrapped, sealed []byte, err error)
 	// Open reverses Seal with this region's key of that id, or returns an opaque error.

@@ -177,7 +177,7 @@ type Tuning struct {
 	SegmentBytes    int           `yaml:"segment_bytes"`      // of one file of the log, preallocated
 	MemtableBytes   int           `yaml:"memtable_bytes"`     // of the state store, which has two
 	CacheBytes      int           `yaml:"cache_bytes"`        // of the state store, beside its memtables
-	Linger          time.Duration `yaml:"linger"`             // the leader waits so long for more commands when busy
+	Linger          time.Duration `yaml:"linger"`             // a busy leader waits up to three times so long
 	EntriesInFlight int           `yaml:"entries_in_flight"`  // to one follower, not yet answered
 	DiskReserveMiB  int           `yaml:"disk_reserve_mib"`   // a disk with more free is not full, even at 95 %
 	GCPercent       int           `yaml:"gc_percent"`         // of the Go runtime

@@ -278,7 +278,8 @@ func (n *Node) openLog() error {
 	cfg := raftlog.Config{
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.chooseStateMachine(), NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
-		FirstCommand: n.ledger.ChooseFirstCommand, Handler: n.answerRelayed,
+		ExpectsCommands: func() bool { return n.exchange.IsBusy() },
+		FirstCommand:    n.ledger.ChooseFirstCommand, Handler: n.answerRelayed,
 		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
@@ -295,7 +296,8 @@ func (n *Node) openExchange() error {
 	}
 	n.exchange, err = exchange.New(exchange.Deps{
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
-		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
+		NewLaneSealer: n.sealer.newLaneSealer,
+		Tickets:       evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle,
 		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer,
 	})

@@ -98,32 +98,58 @@ func (s *sealer) keyWrapper(public []byte) (crypto.Wrapper, error) {
 
 // Seal encrypts under a content key of its own.
 func (s *sealer) Seal(public, content, additional []byte) ([]byte, []byte, error) {
-	w, err := s.keyWrapper(public)
+	key, wrapped, err := s.wrapNewSecret(public, crypto.KeySize)
 	if err != nil {
-		return nil, nil, errSeal
+		return nil, nil, err
 	}
-	key := make([]byte, crypto.KeySize)
-	s.random(key)
-	aead, err := s.suite.AEAD(key)
-	if err != nil {
-		return nil, nil, errSeal
-	}
-	wrapped, err := w.Wrap(key)
-	if err != nil {
-		return nil, nil, errSeal
-	}
-	// The key seals this one content and is then forgotten, so its only nonce may be zero.
-	var nonce [crypto.NonceSize]byte
-	return wrapped, aead.Seal(nil, nonce[:], content, additional), nil
+	sealed, err := s.sealOnce(nil, key, content, additional)
+	return wrapped, sealed, err
 }
 
 // Open reverses Seal.
 func (s *sealer) Open(keyID string, wrapped, sealed, additional []byte) ([]byte, error) {
-	key, err := s.ring.Unwrap(keyID, wrapped)
-	if errors.Is(err, crypto.ErrNoKey) && s.reloadRing() {
-		key, err = s.ring.Unwrap(keyID, wrapped)
+	return s.openOnce(s.unwrapSecret(keyID, wrapped), sealed, additional)
+}
+
+// wrapNewSecret returns a random secret, and the same encrypted for a public key.
+func (s *sealer) wrapNewSecret(public []byte, size int) ([]byte, []byte, error) {
+	w, err := s.keyWrapper(public)
+	if err != nil {
+		return nil, nil, errSeal
 	}
-	if err != nil || len(key) != crypto.KeySize {
+	secret := make([]byte, size)
+	s.random(secret)
+	wrapped, err := w.Wrap(secret)
+	if err != nil {
+		return nil, nil, errSeal
+	}
+	return secret, wrapped, nil
+}
+
+// unwrapSecret decrypts a secret; nil if that fails.
+func (s *sealer) unwrapSecret(keyID string, wrapped []byte) []byte {
+	secret, err := s.ring.Unwrap(keyID, wrapped)
+	if errors.Is(err, crypto.ErrNoKey) && s.reloadRing() {
+		secret, err = s.ring.Unwrap(keyID, wrapped)
+	}
+	if err != nil {
+		return nil
+	}
+	return secret
+}
+
+// sealOnce appends content, encrypted, to dst. The key seals nothing else, so its only nonce may be zero.
+func (s *sealer) sealOnce(dst, key, content, additional []byte) ([]byte, error) {
+	aead, err := s.suite.AEAD(key)
+	if err != nil {
+		return nil, errSeal
+	}
+	var nonce [crypto.NonceSize]byte
+	return aead.Seal(dst, nonce[:], content, additional), nil
+}
+
+func (s *sealer) openOnce(key, sealed, additional []byte) ([]byte, error) {
+	if len(key) != crypto.KeySize {
 		return nil, errSeal
 	}
 	aead, err := s.suite.AEAD(key)

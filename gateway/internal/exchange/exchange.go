@@ -6,8 +6,8 @@
 // outcomes take effect only through the log. A node that loses leadership stops all of it; the next leader begins from
 // the state. Nothing here decides about money.
 //
-// Messages: send.go, receive.go, intake.go, budget.go, and linkrecovery.go for links after a restore. Queries:
-// query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go, cover.go, refund.go,
+// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and linkrecovery.go for links after a restore.
+// Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go, cover.go, refund.go,
 // sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see: alarm.go,
 // metrics.go.
 package exchange
@@ -70,6 +70,8 @@ type Deps struct {
 	Tracer  *tracing.Tracer // nil: no traces
 	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
 	Archives archive.Folder
+	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: that is not spoken.
+	NewLaneSealer func() federation.Sealer
 }
 
 // Exchange does the leader's traffic while this node leads, and answers what other packages ask about peers. Safe for
@@ -96,12 +98,12 @@ type term struct {
 	pending     map[[federation.IDSize]byte]pendingQuery
 	slots       answerSlots  // bounds the answers to all peers together
 	changes     atomic.Int64 // of payments, since the last tick
-	logTime     atomic.Int64 // how long a command has lately taken through the log, in nanoseconds
 }
 
 // peer is one other region, as this leader knows it.
 type peer struct {
 	region  federation.Region
+	sealer  federation.Sealer       // opens all that the peer may send
 	wake    chan struct{}           // something is to be sent
 	queries chan federation.Message // queries and answers that wait for a parcel
 	inbound chan inboundParcel      // parcels that wait for the log
@@ -118,6 +120,7 @@ type peer struct {
 	mu           sync.Mutex
 	lastHeard    time.Time
 	lastDated    time.Time // of the parcel that was heard last; not after lastHeard
+	protocol     uint16    // that it has announced in that parcel
 	lastAcked    uint64
 	lastSent     uint64
 	lastParcel   time.Time // when the last one was published
@@ -221,6 +224,7 @@ func (t *term) joinPeer(ctx context.Context, region federation.Region) {
 		return
 	}
 	p := &peer{
+		sealer: t.s.makePeerSealer(),
 		region: region, wake: make(chan struct{}, 1), queries: make(chan federation.Message, peerQueueMax),
 		inbound: make(chan inboundParcel, inboundMax), ackDue: make(chan struct{}, 1),
 		slots: newAnswerSlots(answersPeerMax), budget: budget{divisor: budgetDivisor}, queryLimit: budget{divisor: 1},

@@ -59,7 +59,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	}
 	now := t.s.Now()
 	r := federation.Receiver{
-		Directory: dir, Sealer: t.s.Sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
+		Directory: dir, Sealer: p.sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
 		Epoch: p.inEpoch.Load(), Seen: seen,
 	}
 	done := t.s.Metrics.timeStage("crypto")
@@ -78,7 +78,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 		return
 	}
 	age := seen.Note(&opened.Header, now)
-	p.noteLife(age, opened.Header.Time, now)
+	p.noteLife(age, &opened.Header, now)
 	if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
 		p.budget.spend(now, costRecord+costSignature)
 	}
@@ -89,13 +89,14 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 
 // noteLife takes a parcel as a sign that the peer is alive, unless it is older than the last: that may be a replay. A
 // date in the future counts as now, or a leader whose clock was ahead would silence its successor until then.
-func (p *peer) noteLife(age federation.Age, dated, now time.Time) {
+func (p *peer) noteLife(age federation.Age, h *federation.Header, now time.Time) {
+	dated := h.Time
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if age == federation.Old || !dated.After(p.lastDated) || now.Sub(dated).Abs() > federation.LiveWindow {
 		return
 	}
-	p.lastHeard, p.lastDated = now, dated
+	p.lastHeard, p.lastDated, p.protocol = now, dated, h.Protocol
 	if dated.After(now) {
 		p.lastDated = now
 	}

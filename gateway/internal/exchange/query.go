@@ -246,7 +246,9 @@ func (t *term) askSelf(ctx context.Context, body *wirepb.Body, who person.Person
 	t.s.Random(a.ID[:])
 	t.s.Random(a.Salt[:])
 	t.s.addPerson(&a, *persons)
-	c := federation.Content{To: t.s.Self, Time: t.s.Now(), Messages: []federation.Message{a}, Protocol: federation.Version}
+	c := federation.Content{
+		To: t.s.Self, Time: t.s.Now(), Messages: []federation.Message{a}, Protocol: t.s.announceProtocol(),
+	}
 	t.s.Random(c.ParcelID[:])
 	proof, err := federation.SignSingle(dir, t.s.Sealer, t.s.Self, c)
 	if err != nil {

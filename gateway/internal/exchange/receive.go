@@ -305,10 +305,9 @@ const proposeRetry = 20 * time.Millisecond
 // propose puts a command into the log, again and again until it is there or leadership ends.
 func (t *term) propose(ctx context.Context, c state.Command) error {
 	for {
-		done, began := t.s.Metrics.timeStage("log"), time.Now()
+		done := t.s.Metrics.timeStage("log")
 		_, err := t.s.Vault.Propose(ctx, t.s.Log, c)
 		done()
-		t.recordLogTime(time.Since(began))
 		if err == nil || ctx.Err() != nil || errors.Is(err, consensus.ErrTooLarge) || errors.Is(err, consensus.ErrStopped) {
 			return err
 		}

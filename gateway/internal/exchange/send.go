@@ -75,7 +75,6 @@ func (t *term) sendParcels(ctx context.Context, p *peer) error {
 		case <-ctx.Done():
 			return nil
 		}
-		t.gatherMessages(ctx)
 		for {
 			more, err := t.sendParcel(ctx, p, first, &l)
 			if err != nil && ctx.Err() != nil {
@@ -275,12 +274,12 @@ func (t *term) publishParcel(
 		return errors.New("exchange: no directory")
 	}
 	c := federation.Content{
-		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: federation.Version,
+		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: t.s.announceProtocol(),
 		Ack: link.In.Ack(),
 	}
 	t.s.Random(c.ParcelID[:])
 	done := t.s.Metrics.timeStage("crypto")
-	data, err := federation.Pack(dir, t.s.Sealer, t.s.Self, c)
+	data, err := federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, c)
 	done()
 	if err != nil {
 		return err

@@ -36,10 +36,14 @@ func (w *waitList) wakeWaiters(ids []string) {
 	}
 }
 
-func (w *waitList) countWaiters() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.count
+// busyWaiters is from how many waiting requests on a node is busy. A payment that comes alone never makes it so.
+const busyWaiters = 3
+
+// IsBusy reports whether several requests wait for answers, each of which will bring a command to the log.
+func (s *Exchange) IsBusy() bool {
+	s.waiters.mu.Lock()
+	defer s.waiters.mu.Unlock()
+	return s.waiters.count >= busyWaiters
 }
 
 func (w *waitList) wakeAll() {
