@@ -84,8 +84,8 @@ type Goodput struct {
 type probeWithoutProfile struct{ load.Probe }
 
 // Profile returns no stages.
-func (probeWithoutProfile) Profile(context.Context, time.Duration) (map[string]float64, error) {
-	return map[string]float64{}, nil
+func (probeWithoutProfile) Profile(context.Context, time.Duration) (load.Profile, error) {
+	return load.Profile{}, nil
 }
 
 // Window is one measurement of the others' goodput. Latencies are from the request to the capture.

@@ -73,9 +73,12 @@ type Options struct {
 type Probe interface {
 	// Read returns the figures so far.
 	Read(ctx context.Context) (Figures, error)
-	// Profile measures for a while, and returns the CPU seconds of each stage over all nodes.
-	Profile(ctx context.Context, d time.Duration) (map[string]float64, error)
+	// Profile measures for a while, over all nodes.
+	Profile(ctx context.Context, d time.Duration) (Profile, error)
 }
+
+// Profile has CPU seconds, sorted twice: by whose code has run, and by what it has run for.
+type Profile struct{ Stages, Causes map[string]float64 }
 
 // Figures are sums over all nodes since their start.
 type Figures struct {

@@ -114,12 +114,12 @@ func (f *federation) Read(context.Context) (load.Figures, error) {
 	return load.Figures{CPU: 2 * n, RSS: 1 << 20, Commands: 30 * n, Entries: 10 * n, Parcels: n, Messages: 7 * n}, nil
 }
 
-func (f *federation) Profile(ctx context.Context, d time.Duration) (map[string]float64, error) {
+func (f *federation) Profile(ctx context.Context, d time.Duration) (load.Profile, error) {
 	select {
 	case <-time.After(d):
-		return map[string]float64{"api": 1, "log": 2}, nil
+		return load.Profile{Stages: map[string]float64{"api": 1, "log": 2}}, nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return load.Profile{}, ctx.Err()
 	}
 }
 

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	sampleEvery = time.Second      // how often the time is looked at
-	rareSamples = 10               // the nodes are read once in so many times: their metrics cost as much as 30 payments
-	minute      = time.Minute      // the report has a long window minute by minute
-	profileMax  = 10 * time.Second // the longest part of a window that is profiled
+	sampleEvery  = time.Second            // how often the time is looked at
+	rareSamples  = 10                     // the nodes are read once in so many times: their metrics cost as much as 30 payments
+	minute       = time.Minute            // the report has a long window minute by minute
+	readingPause = 250 * time.Millisecond // after the first reading, for the payments that it has held up
+	profileMax   = 30 * time.Second       // the longest part of a window that is profiled: its end
 )
 
 // result has the measurements of one step.
@@ -24,10 +25,12 @@ type result struct {
 	payments int
 	errors   int
 	times    histogram
-	cost     Figures // the nodes' figures for the window
+	cost     Figures // the nodes' figures for the window and a moment around it
+	costOf   int     // payments in that time
 	own      float64 // CPU seconds of this process, the clients
 	peak     float64 // bytes
 	where    map[string]float64
+	causes   map[string]float64
 	minutes  []Minute
 }
 
@@ -41,9 +44,13 @@ func (d *driver) observeWindow(ctx context.Context, s stepPlan, w *window) (*res
 		return nil, err
 	}
 	r := &result{name: s.name, peak: before.RSS}
-	own, began := ownCPU(), time.Now()
+	own, capturedBefore := ownCPU(), d.captured.Load()
+	if !poll.Pause(ctx, readingPause) {
+		return nil, ctx.Err()
+	}
+	began := time.Now()
 	w.setOpen(true)
-	profiled := d.takeProfile(ctx, min(s.window, profileMax))
+	profiled := d.takeProfile(ctx, s.window)
 	err = d.sampleNodes(ctx, r, w, before, s.window)
 	if err != nil {
 		return nil, err
@@ -54,14 +61,14 @@ func (d *driver) observeWindow(ctx context.Context, s stepPlan, w *window) (*res
 	if err != nil {
 		return nil, err
 	}
-	r.own = ownCPU() - own
+	r.own, r.costOf = ownCPU()-own, int(d.captured.Load()-capturedBefore)
 	r.cost, r.peak = after.since(before), max(r.peak, after.RSS)
 	r.errors, r.payments, r.times = w.errors, w.times.count, w.times
 	p := <-profiled
 	if p.err != nil {
 		return nil, p.err
 	}
-	r.setStages(p.cpu, p.payments)
+	r.where, r.causes = divideSeconds(p.cpu.Stages, p.payments), divideSeconds(p.cpu.Causes, p.payments)
 	return r, nil
 }
 
@@ -111,19 +118,21 @@ func (w *window) countPayments() int {
 
 // profileResult is a CPU profile, and how many payments were captured while it was taken.
 type profileResult struct {
-	cpu      map[string]float64
+	cpu      Profile
 	payments int64
 	err      error
 }
 
 // takeProfile takes a CPU profile beside the window; the channel gets exactly one value.
-func (d *driver) takeProfile(ctx context.Context, length time.Duration) <-chan profileResult {
+func (d *driver) takeProfile(ctx context.Context, window time.Duration) <-chan profileResult {
 	out := make(chan profileResult, 1)
 	if d.o.Probe == nil || d.undisturbed {
 		out <- profileResult{}
 		return out
 	}
 	go func() { // ends with the profile, which ctx bounds; the channel has room for its result
+		length := min(window, profileMax)
+		poll.Pause(ctx, window-length)
 		before := d.captured.Load()
 		cpu, err := d.o.Probe.Profile(ctx, length)
 		out <- profileResult{cpu: cpu, payments: d.captured.Load() - before, err: err}
@@ -131,11 +140,13 @@ func (d *driver) takeProfile(ctx context.Context, length time.Duration) <-chan p
 	return out
 }
 
-func (r *result) setStages(cpu map[string]float64, payments int64) {
-	r.where = map[string]float64{}
-	for stage, seconds := range cpu {
-		r.where[stage] = perPayment(seconds*1000, int(payments))
+// divideSeconds returns the milliseconds for each payment.
+func divideSeconds(cpu map[string]float64, payments int64) map[string]float64 {
+	each := map[string]float64{}
+	for name, seconds := range cpu {
+		each[name] = perPayment(seconds*1000, int(payments))
 	}
+	return each
 }
 
 func (d *driver) readFigures(ctx context.Context) (Figures, error) {

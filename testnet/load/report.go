@@ -16,6 +16,8 @@ type Report struct {
 	Where             map[string]float64 `json:"where"`       // CPU ms per payment by stage, of all nodes together
 	Invariants        map[string]string  `json:"invariants"`
 
+	Causes map[string]float64 `json:"causes"` // as Where, by what the work was done for
+
 	CPUPerPayment    float64  `json:"cpu_ms_per_payment"`        // of all nodes together
 	ClientCPU        float64  `json:"client_cpu_ms_per_payment"` // of this program
 	CommandsPerEntry float64  `json:"commands_per_entry"`
@@ -67,7 +69,7 @@ func (s Step) String() string {
 func (r *result) summarize() Step {
 	return Step{
 		Name: r.name, Payments: r.payments, PaymentsPerSecond: round(ratio(float64(r.payments), r.seconds)), Errors: r.errors,
-		Latency: r.latency(), CPUPerPayment: perPayment(r.cost.CPU*1000, r.payments),
+		Latency: r.latency(), CPUPerPayment: perPayment(r.cost.CPU*1000, r.costOf),
 		CommandsPerEntry: round(ratio(r.cost.Commands, r.cost.Entries)),
 		MessagesPer:      round(ratio(r.cost.Messages, r.cost.Parcels)), Where: r.where,
 	}
@@ -86,8 +88,8 @@ func (report *Report) setMain(r *result) {
 	*report = Report{
 		Payments: s.Payments, Seconds: round(r.seconds), PaymentsPerSecond: s.PaymentsPerSecond, Errors: s.Errors,
 		Latency: s.Latency, PeakRSS: round(r.peak / mebibyte), Where: s.Where, CPUPerPayment: s.CPUPerPayment,
-		ClientCPU: perPayment(r.own*1000, r.payments), CommandsPerEntry: s.CommandsPerEntry, MessagesPer: s.MessagesPer,
-		CommandsPer: perPayment(r.cost.Commands, r.payments), PerMinute: r.minutes,
+		ClientCPU: perPayment(r.own*1000, r.costOf), CommandsPerEntry: s.CommandsPerEntry, MessagesPer: s.MessagesPer,
+		CommandsPer: perPayment(r.cost.Commands, r.costOf), PerMinute: r.minutes, Causes: r.causes,
 	}
 }
 

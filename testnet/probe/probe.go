@@ -115,8 +115,8 @@ func readMetrics(r io.Reader) (map[string]float64, error) {
 	return out, s.Err()
 }
 
-// Profile takes a CPU profile of every process for d, and returns the seconds of each stage.
-func (p *Nodes) Profile(ctx context.Context, d time.Duration) (map[string]float64, error) {
+// Profile takes a CPU profile of every process for d, and returns their sum.
+func (p *Nodes) Profile(ctx context.Context, d time.Duration) (load.Profile, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+answerWait)
 	defer cancel()
 	var asked []Node
@@ -127,40 +127,34 @@ func (p *Nodes) Profile(ctx context.Context, d time.Duration) (map[string]float6
 			asked = append(asked, n)
 		}
 	}
-	results := make([]map[string]float64, len(asked))
+	results := make([][]byte, len(asked))
 	var group errgroup.Group
 	for i, n := range asked {
 		group.Go(func() error {
-			stages, err := p.nodeProfile(ctx, n, d)
+			raw, err := p.fetchProfile(ctx, n, d)
 			if err != nil && n.PID != 0 && ctx.Err() == nil {
 				return nil // a node that is down uses no CPU time
 			}
-			results[i] = stages
+			results[i] = raw
 			return err
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	out := map[string]float64{}
-	for _, stages := range results {
-		for stage, seconds := range stages {
-			out[stage] += seconds
+	err := group.Wait()
+	out := load.Profile{Stages: map[string]float64{}, Causes: map[string]float64{}}
+	for _, raw := range results {
+		if err == nil && raw != nil {
+			err = addSamples(out, raw)
 		}
 	}
-	return out, nil
+	return out, err
 }
 
-func (p *Nodes) nodeProfile(ctx context.Context, n Node, d time.Duration) (map[string]float64, error) {
+func (p *Nodes) fetchProfile(ctx context.Context, n Node, d time.Duration) ([]byte, error) {
 	url := fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", n.Admin, max(1, int(d/time.Second)))
 	body, err := poll.Get(ctx, p.client, url)
 	if err != nil {
 		return nil, err
 	}
 	raw, err := io.ReadAll(io.LimitReader(body, profileBytes))
-	err = errors.Join(err, body.Close())
-	if err != nil {
-		return nil, err
-	}
-	return stagesOf(raw)
+	return raw, errors.Join(err, body.Close())
 }

@@ -79,12 +79,12 @@ func TestReadNobody(t *testing.T) {
 func TestProfile(t *testing.T) {
 	p := probe.New([]probe.Node{startNode(t, 1, 0)})
 	defer p.Close()
-	stages, err := p.Profile(t.Context(), time.Second)
+	got, err := p.Profile(t.Context(), time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if stages["api"] <= 0 {
-		t.Errorf("stages %v", stages)
+	if got.Stages["api"] <= 0 || got.Causes["HTTP and requests"] <= 0 {
+		t.Errorf("profile %v", got)
 	}
 }
 

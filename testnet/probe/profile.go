@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"gongji/testnet/load"
 )
 
 // unpackedMax bounds the size of a decompressed profile.
@@ -53,26 +55,27 @@ const (
 	stageOther = "other"
 )
 
-// stagesOf reads a gzipped pprof profile, and returns the CPU seconds of each stage. Every sample is in one of them.
-func stagesOf(raw []byte) (map[string]float64, error) {
+// addSamples reads a gzipped pprof profile, and adds each of its samples to one stage and to one cause.
+func addSamples(to load.Profile, raw []byte) error {
 	z, err := gzip.NewReader(bytes.NewReader(raw))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errProfile, err)
+		return fmt.Errorf("%w: %w", errProfile, err)
 	}
 	plain, err := io.ReadAll(io.LimitReader(z, unpackedMax))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errProfile, err)
+		return fmt.Errorf("%w: %w", errProfile, err)
 	}
 	p := profile{locations: map[uint64][]uint64{}, functions: map[uint64]uint64{}}
 	if err := visitFields(plain, p.addField); err != nil {
-		return nil, err
+		return err
 	}
-	out := map[string]float64{}
 	const nanoseconds = 1e9
 	for _, s := range p.samples {
-		out[p.stageOf(s.locations)] += float64(s.value) / nanoseconds
+		stack := p.listFunctions(s)
+		to.Stages[findStage(stack)] += float64(s.value) / nanoseconds
+		to.Causes[findCause(stack)] += float64(s.value) / nanoseconds
 	}
-	return out, nil
+	return nil
 }
 
 // profile has the parts of a pprof profile (profile.proto) from which stages are computed.
@@ -88,23 +91,29 @@ type sample struct {
 	value     int64    // the last one: nanoseconds of CPU
 }
 
-func (p *profile) stageOf(locations []uint64) string {
-	collecting := false
-	for _, l := range locations {
+// listFunctions returns the stack of a sample, the innermost function first.
+func (p *profile) listFunctions(s sample) []string {
+	var stack []string
+	for _, l := range s.locations {
 		for _, f := range p.locations[l] {
-			index := p.functions[f]
-			if index >= uint64(len(p.names)) {
-				continue
+			if index := p.functions[f]; index < uint64(len(p.names)) {
+				stack = append(stack, p.names[index])
 			}
-			name := p.names[index]
-			for _, s := range stages {
-				if strings.HasPrefix(name, s.prefix) {
-					return s.name
-				}
-			}
-			collecting = collecting || name == "runtime.gcBgMarkWorker" || name == "runtime.bgsweep" ||
-				name == "runtime.bgscavenge"
 		}
+	}
+	return stack
+}
+
+func findStage(stack []string) string {
+	collecting := false
+	for _, name := range stack {
+		for _, s := range stages {
+			if strings.HasPrefix(name, s.prefix) {
+				return s.name
+			}
+		}
+		collecting = collecting || name == "runtime.gcBgMarkWorker" || name == "runtime.bgsweep" ||
+			name == "runtime.bgscavenge"
 	}
 	if collecting {
 		return stageGC
