@@ -98,11 +98,16 @@ func (m *Member) Seal(public, content, additional []byte) ([]byte, []byte, error
 	return wrapped, aead.Seal(nil, zeroNonce(), content, additional), nil
 }
 
-// Open decrypts what was sealed to this region.
+// Open decrypts what was sealed to this region, in either protocol. It follows docs/adr/0020, not the gateway's code.
 func (m *Member) Open(keyID string, wrapped, sealed, additional []byte) ([]byte, error) {
 	key, err := m.ring.Unwrap(keyID, wrapped)
 	if err != nil {
 		return nil, err
+	}
+	const secretSize, saltSize = 32, 16
+	if len(key) == secretSize && len(sealed) >= saltSize {
+		derived := m.suite.MAC(key, []byte("gongji-lane-key-v1\x00"), sealed[:saltSize])
+		key, sealed = derived[:crypto.KeySize], sealed[saltSize:]
 	}
 	if len(key) != crypto.KeySize {
 		return nil, errors.New("hostile: no content key")
