@@ -75,7 +75,8 @@ func (s *store) newDatabase(db *pebble.DB, m mark) *database {
 	d := &database{
 		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), cache: newReadCache(min(s.memTableSize, cacheBytesMax)),
 		seed: maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
-		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m, storing: &storeJob{done: make(chan struct{})},
+		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m,
+		storing: &storeJob{done: make(chan struct{})},
 	}
 	if s.keepsSeriesApart() {
 		d.padding = seriesPadding{db: db, seriesEnd: s.seriesEnd, unused: map[string]bool{}}

@@ -238,8 +238,8 @@ func TestEachSeriesHasItsFiles(t *testing.T) {
 	})
 }
 
-// TestGrowingSeriesIsMerged: each flush of such a series overlaps only the one before it, by the records that were under
-// way. Its files must not pile up on top, where every read asks them.
+// TestGrowingSeriesIsMerged: each flush of such a series overlaps only the one before it, by the records that were
+// under way. Its files must not pile up on top, where every read asks them.
 func TestGrowingSeriesIsMerged(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
 		for i := range 3 * l0Compact {

@@ -121,7 +121,8 @@ func (t *keyTable) readWrite(key, first int32) (keyWrite, bool) {
 		return keyWrite{}, false
 	}
 	w := &t.writes[n]
-	return keyWrite{hashedKey{t.readKey(key), t.keys[key].hash}, t.valueBytes[t.writes[n-1].end:w.end:w.end], w.deleted}, true
+	value := t.valueBytes[t.writes[n-1].end:w.end:w.end]
+	return keyWrite{hashedKey{t.readKey(key), t.keys[key].hash}, value, w.deleted}, true
 }
 
 func (t *keyTable) sortKeys(numbers []int32) {

@@ -1,7 +1,7 @@
 package raftlog
 
-// This file tells Pebble how to cut the state into files, and when to merge them. It changes what the state costs, never
-// what it answers.
+// This file tells Pebble how to cut the state into files, and when to merge them. It changes what the state costs,
+// never what it answers.
 
 import (
 	"crypto/sha256"

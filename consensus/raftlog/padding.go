@@ -1,8 +1,8 @@
 package raftlog
 
-// This file makes all new files of a series overlap, by deleting a key at its end that no record has. Pebble merges where
-// most files overlap. Without this it would never merge a series that only grows: hundreds of its files would stay on
-// top, and each read of any key would ask all of them.
+// This file makes all new files of a series overlap, by deleting a key at its end that no record has. Pebble merges
+// where most files overlap. Without this it would never merge a series that only grows: hundreds of its files would
+// stay on top, and each read of any key would ask all of them.
 
 import (
 	"bytes"

@@ -116,7 +116,8 @@ type walFile struct {
 }
 
 // The first write to a block that is only allocated changes the file system's own records, and its sync has to wait for
-// those. So short entries go to blocks that were written before, with zeros, many at a time. Long entries share the cost.
+// those. So short entries go to blocks that were written before with zeros, many at a time. A long entry has many
+// commands, which share the cost.
 const (
 	zerosAhead    = 256 << 10
 	shortWriteMax = 16 << 10

@@ -13,7 +13,7 @@ import (
 	"gongji/federation"
 )
 
-// The form of federation.ProtocolLaneSecrets. The receiver knows it from a content key by the length of what is wrapped.
+// The form of federation.ProtocolLaneSecrets. The receiver tells a secret from a content key by its length.
 const (
 	laneSecretSize = 2 * crypto.KeySize
 	laneSaltSize   = 16

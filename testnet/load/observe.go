@@ -12,7 +12,7 @@ import (
 
 const (
 	sampleEvery  = time.Second            // how often the time is looked at
-	rareSamples  = 10                     // the nodes are read once in so many times: their metrics cost as much as 30 payments
+	rareSamples  = 10                     // the nodes are read once in so many times: that costs as much as 30 payments
 	minute       = time.Minute            // the report has a long window minute by minute
 	readingPause = 250 * time.Millisecond // after the first reading, for the payments that it has held up
 	profileMax   = 30 * time.Second       // the longest part of a window that is profiled: its end

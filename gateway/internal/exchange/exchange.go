@@ -7,8 +7,8 @@
 // the state. Nothing here decides about money.
 //
 // Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and linkrecovery.go for links after a restore.
-// Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go, cover.go, refund.go,
-// sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see: alarm.go,
+// Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go, cover.go,
+// refund.go, sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see: alarm.go,
 // metrics.go.
 package exchange
 

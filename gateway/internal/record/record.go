@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -51,7 +52,7 @@ func Encode(r Record) []byte { return Append(make([]byte, 0, 64), r) }
 
 // Decode reads r from all of data. Byte fields of r alias nothing of data.
 func Decode(data []byte, r Record) error {
-	c := Coder{buf: data[:len(data):len(data)], reading: true}
+	c := Coder{buf: slices.Clip(data), reading: true}
 	r.Walk(&c)
 	if c.err != nil {
 		return c.err
