@@ -127,7 +127,8 @@ func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
 		run = "^TestDrills$/^" + m.drill + "$"
 	}
 	for i, seed := range seeds {
-		args := append([]string{"-test.run=" + run, "-seed", seed}, m.flags...)
+		// One simulation runs for each processor. With more threads each would spend a fifth of its time waking them.
+		args := append([]string{"-test.run=" + run, "-test.cpu=1", "-seed", seed}, m.flags...)
 		if wrong := tests.findFailure(t, []string{"wrong: ", "panic: "}, args...); wrong != "" {
 			return fmt.Sprintf("run %d, seed %s: %s", i+1, seed, wrong)
 		}
