@@ -20,7 +20,7 @@ import (
 // Memory settings for a process with all nodes: rare garbage collections, and a soft limit on its memory.
 const (
 	gcPercent   = 400
-	memoryLimit = 640 << 20
+	memoryLimit = 608 << 20
 )
 
 // CountThreads is how many goroutines may run at once in a process with all nodes. One that waits in fsync keeps its
