@@ -24,6 +24,8 @@ type database struct {
 	bufferMax int           // bytes
 	batch     *pebble.Batch // of the job that stores a buffer; used again, with its memory
 
+	closing chan struct{} // closed by Close
+
 	lock    chan struct{} // buffered 1; guards the next fields. No mutex, since its holder may wait for the disk
 	applied mark          // of the last whole entry in the buffer
 	storing *storeJob     // the newest
@@ -76,7 +78,7 @@ func (s *store) newDatabase(db *pebble.DB, m mark) *database {
 		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), cache: newReadCache(min(s.memTableSize, cacheBytesMax)),
 		seed: maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
 		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m,
-		storing: &storeJob{done: make(chan struct{})},
+		storing: &storeJob{done: make(chan struct{})}, closing: make(chan struct{}),
 	}
 	if s.keepsSeriesApart() {
 		d.padding = seriesPadding{db: db, seriesEnd: s.seriesEnd, unused: map[string]bool{}}
@@ -92,11 +94,26 @@ func (d *database) hashKey(key []byte) hashedKey {
 
 // Close closes a database that has no view any more.
 func (d *database) Close() error {
+	close(d.closing)
 	<-d.storing.done
 	d.mu.Lock()
 	err := d.leaveLayerLocked(d.top)
 	d.mu.Unlock()
 	return errors.Join(err, d.DB.Close())
+}
+
+// flushStored makes durable what Pebble has. Pebble repeats a flush that fails for ever, so Close ends the wait.
+func (d *database) flushStored() error {
+	flushed, err := d.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-d.closing:
+		return errClosed
+	}
 }
 
 // beginView returns a reader of all entries that have ended. Its layer is for endView.

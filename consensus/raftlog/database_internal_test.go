@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,7 +45,7 @@ func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 }
 
 // flush makes everything applied so far durable.
-func (s *store) flush() error { return s.liveDB().startStore(s.liveDB().Flush).awaitEnd() }
+func (s *store) flush() error { return s.liveDB().startStore(s.liveDB().flushStored).awaitEnd() }
 
 func applyWrites(t *testing.T, s *store, write func(x *txn)) {
 	t.Helper()
@@ -277,6 +278,32 @@ func TestEntriesGoOnDuringCheckpoint(t *testing.T) {
 		value, _, err := (&source{cut, cut.top, 0, cut.DB}).getValue([]byte("a"))
 		if failOn(t, errors.Join(err, cut.Close())); m != want || string(value) != "in it" {
 			t.Errorf("the checkpoint has %q at %d", value, m.index)
+		}
+	})
+}
+
+// tablelessFS cannot make table files.
+type tablelessFS struct{ vfs.FS }
+
+func (f tablelessFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.HasSuffix(name, tableSuffix) {
+		return nil, syscall.EROFS
+	}
+	return f.FS.Create(name, c)
+}
+
+// TestCloseEndsAFailingCheckpoint: a node whose disk refuses every flush must be able to stop.
+func TestCloseEndsAFailingCheckpoint(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		failed := make(chan struct{}, 1)
+		s.fs, s.onFailure = tablelessFS{s.fs}, func(error) { notify(failed) }
+		failOn(t, s.openLive())
+		applyWrites(t, s, func(x *txn) { x.Set([]byte("a"), nil) })
+		job := s.startCheckpoint("cut")
+		<-failed
+		failOn(t, s.close())
+		if err := job.awaitEnd(); !errors.Is(err, errClosed) {
+			t.Errorf("the checkpoint has ended with %v", err)
 		}
 	})
 }

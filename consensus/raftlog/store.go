@@ -311,7 +311,7 @@ func (s *store) startCheckpoint(dir string) *storeJob {
 	db := s.liveDB()
 	return db.startStore(func() error {
 		// With Pebble's own log switched off a checkpoint has only what was flushed.
-		if err := db.Flush(); err != nil {
+		if err := db.flushStored(); err != nil {
 			return fmt.Errorf("flush the state: %w", err)
 		}
 		if err := db.Checkpoint(dir); err != nil {
