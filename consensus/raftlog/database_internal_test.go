@@ -179,6 +179,24 @@ func TestViewsKeepTheirState(t *testing.T) {
 	})
 }
 
+// TestValuesOutliveTheirBuffer: a result that a state machine has read from the state is answered after its entry.
+func TestValuesOutliveTheirBuffer(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		var values [][]byte
+		for i := range byte(8) {
+			applyWrites(t, s, func(x *txn) {
+				x.Set([]byte("c"), []byte{i})
+				value, _ := x.Get([]byte("c"))
+				values = append(values, value)
+			})
+			failOn(t, s.liveDB().startStore(nil).awaitEnd())
+		}
+		if got := slices.Concat(values...); !slices.Equal(got, []byte{0, 1, 2, 3, 4, 5, 6, 7}) {
+			t.Errorf("the values have become %v", got)
+		}
+	})
+}
+
 // TestFilterOfManyPages: after a start the filter has every key, and denies nearly all others.
 func TestFilterOfManyPages(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {

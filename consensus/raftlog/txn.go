@@ -30,20 +30,20 @@ type source struct {
 	below pebble.Reader
 }
 
-// getValue returns a value, which is valid as long as the layer is.
+// getValue returns a copy of a value: buffers are used again, and a state machine may return a value as its result.
 func (s *source) getValue(key []byte) ([]byte, bool, error) {
 	hashed := s.db.hashKey(key)
 	w, found := s.layer.buffer.findWrite(hashed, s.first)
 	if !found {
 		w, found = s.layer.older.findWrite(hashed, allWrites)
 	}
-	if !found && s.db.filter.deniesKey(key) {
+	if found {
+		return bytes.Clone(w.value), !w.deleted, nil
+	}
+	if s.db.filter.deniesKey(key) {
 		return nil, false, nil
 	}
-	if !found {
-		w, found = s.db.cache.findRecord(s.layer, hashed)
-	}
-	if found {
+	if w, found = s.db.cache.findRecord(s.layer, hashed); found {
 		return w.value, !w.deleted, nil
 	}
 	value, closer, err := s.below.Get(dataKey(key))
