@@ -3,6 +3,7 @@ package raftlog
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -18,6 +19,7 @@ type voteGuard struct {
 	mustNotStand func() bool
 	currentTerm  func() uint64
 	consumer     chan raft.RPC
+	proof        *leadProof
 	moves        moves // not raft's ServerAddressProvider, which warns at each call to a member that stayed
 }
 
@@ -100,14 +102,19 @@ func (g *voteGuard) candidacyError() error {
 	return nil
 }
 
-// RequestVote asks for a vote, unless this node must not stand for election.
+// RequestVote asks for a vote, unless this node must not stand for election. The vote counts when the leader before has
+// no lease any more.
 func (g *voteGuard) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse,
 ) error {
 	if err := g.candidacyError(); err != nil {
 		return err
 	}
-	return g.NetworkTransport.RequestVote(id, g.moves.resolveAddr(id, to), args, resp)
+	err := g.NetworkTransport.RequestVote(id, g.moves.resolveAddr(id, to), args, resp)
+	if err == nil && resp.Granted {
+		<-time.After(g.proof.voteDelay)
+	}
+	return err
 }
 
 // RequestPreVote asks whether a vote would be given, unless this node must not stand.
@@ -120,11 +127,18 @@ func (g *voteGuard) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args
 	return g.NetworkTransport.RequestPreVote(id, g.moves.resolveAddr(id, to), args, resp)
 }
 
-// AppendEntries sends entries to where a member is now.
+// AppendEntries sends entries or a heartbeat to where a member is now.
 func (g *voteGuard) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
-	return g.NetworkTransport.AppendEntries(id, g.moves.resolveAddr(id, to), args, resp)
+	call := g.proof.beginCall(args.Term)
+	err := g.NetworkTransport.AppendEntries(id, g.moves.resolveAddr(id, to), args, resp)
+	if err != nil {
+		g.proof.recordSilence(id)
+	} else if resp.Success {
+		g.proof.recordAnswer(id, call)
+	}
+	return err
 }
 
 // AppendEntriesPipeline opens a pipeline to where a member is now.

@@ -183,11 +183,12 @@ func (n *Node) Read(ctx context.Context, view func(consensus.Reader) error) erro
 	if err != nil {
 		return err
 	}
-	from := p.followerReads
+	var index uint64
 	if leads {
-		from = p.leaderReads
+		index, err = n.readIndexAsLeader(ctx, p)
+	} else {
+		index, err = p.followerReads.getIndex(ctx)
 	}
-	index, err := from.getIndex(ctx)
 	if err != nil {
 		return err
 	}
@@ -206,23 +207,7 @@ func (n *Node) ReadStale(view func(consensus.Reader) error) error {
 	return p.store.viewState(p.ctx, view)
 }
 
-// readIndexAsLeader returns an index that covers every command answered so far. The leader asks
-// for its own readers and for those of followers; a reader then waits until that index is
-// applied. It only answers while this node serves as leader: before that the log may end
-// with entries that never reach the state machine, and a reader would wait for ever.
-func (n *Node) readIndexAsLeader(context.Context) (uint64, error) {
-	p, err := n.leaderParts()
-	if err != nil {
-		return 0, err
-	}
-	index := p.raft.CommitIndex()
-	if err := p.raft.VerifyLeader().Error(); err != nil {
-		return 0, fmt.Errorf("%w: %w", consensus.ErrNoLeader, err)
-	}
-	return index, nil
-}
-
-// readIndexFromLeader gets such an index from the leader.
+// readIndexFromLeader gets the result of readIndexAsLeader from the leader.
 func (n *Node) readIndexFromLeader(ctx context.Context) (uint64, error) {
 	p, err := n.activeParts()
 	if err != nil {

@@ -19,6 +19,8 @@ type peerStatus struct {
 	unfit     bool // to take over: its disk is full, it refuses to lead, or it is leaving
 	digests   []digestAt
 
+	delaysVotes bool // as a candidate, so that a leader may have a lease
+
 	// Known only to the member that asked, not on the wire.
 	id        string
 	offset    time.Duration // of its clock against this node's, in the middle of the call
@@ -32,6 +34,7 @@ const (
 
 	flagLeads = 1 << 0
 	flagVotes = 1 << 1
+	flagDelay = 1 << 6
 	flagUnfit = 1 << 7
 )
 
@@ -51,6 +54,9 @@ func (s peerStatus) encode() []byte {
 	if s.unfit {
 		flags |= flagUnfit
 	}
+	if s.delaysVotes {
+		flags |= flagDelay
+	}
 	b = append(b, flags)
 	b = binary.BigEndian.AppendUint16(b, uint16(len(s.digests)))
 	for _, d := range s.digests {
@@ -68,6 +74,7 @@ func decodeStatus(b []byte) (peerStatus, error) {
 	s := peerStatus{
 		clock: int64(word(0)), term: word(1), lastTerm: word(2), lastIndex: word(3), applied: word(4),
 		leads: b[41]&flagLeads != 0, votes: b[41]&flagVotes != 0, unfit: b[41]&flagUnfit != 0,
+		delaysVotes: b[41]&flagDelay != 0,
 	}
 	n := int(binary.BigEndian.Uint16(b[42:]))
 	if n > digestsKept || len(b) != statusHead+n*statusDigest {

@@ -144,7 +144,7 @@ func (c *callStream) handleIndex(f frame) error {
 		return consensus.ErrNoLeader
 	}
 	c.startCall(f.id, func() ([]byte, error) {
-		index, err := p.leaderReads.getIndex(c.ctx)
+		index, err := c.node.readIndexAsLeader(c.ctx, p)
 		return binary.BigEndian.AppendUint64(nil, index), err
 	})
 	return nil

@@ -28,6 +28,7 @@ func (n *Node) startRaft(ctx context.Context, p *nodeParts) error {
 		Logger: logger.newLogger("transport"), MsgpackUseNewTimeFormat: true,
 	})
 	p.transport = newVoteGuard(network, p.rejoin.isActive, p.log.isSlow, p.log.meta.term.Load)
+	p.transport.proof = newLeadProof(n.cfg)
 	p.transport.moves.setPeers(n.readPeers(movedName))
 	p.elections = make(chan bool, 1)
 	cfg := n.raftConfig(p.elections)
@@ -47,7 +48,7 @@ func (n *Node) startRaft(ctx context.Context, p *nodeParts) error {
 	p.log.running.Store(true)
 	p.batcher = newBatcher(p.raft, n.readStampClock, t, n.metrics, n.cfg.Logger)
 	p.batcher.spacing.expectsCommands = n.cfg.ExpectsCommands
-	p.leaderReads = newCoalescer(n.readIndexAsLeader)
+	p.leaderReads = newCoalescer(func(ctx context.Context) (uint64, error) { return n.readIndexByRound(ctx, p) })
 	p.followerReads = newCoalescer(n.readIndexFromLeader)
 	return nil
 }

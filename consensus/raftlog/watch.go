@@ -40,7 +40,7 @@ func (n *Node) peerStatus() peerStatus {
 	s.term = p.raft.CurrentTerm()
 	s.lastIndex, s.lastTerm = p.lastEntry()
 	s.applied = p.store.currentMark().index
-	s.votes = !p.rejoin.isActive()
+	s.votes, s.delaysVotes = !p.rejoin.isActive(), p.transport.proof.voteDelay > 0
 	s.digests = p.digests.all()
 	return s
 }
@@ -106,6 +106,7 @@ func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 			return
 		}
 		n.metrics.silent.Set(float64(max(0, len(n.otherMembers(p))-len(others))))
+		p.transport.proof.recordStatuses(others)
 		n.watchClock(others, p.voterCount())
 		n.watchDigests(p, others)
 		n.watchLag(p, others, behind)

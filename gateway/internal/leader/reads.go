@@ -1,11 +1,11 @@
 package leader
 
-// This file lets the reads of one request share one proof that this node leads, which costs a round to the followers.
+// This file lets the reads of one request share one proof that this node leads, which can cost a round to the followers.
 //
 // A read is linearizable if it shows a state that was the newest at some moment between request and answer. Once a read
 // or a command of the request has gone through a majority, this node's state has all that was answered before the
-// request came, and from then on it only gains committed entries. So later reads need no proof of their own. No clock
-// is involved: unlike a lease, this holds however long the node is paused.
+// request came, and from then on it only gains committed entries. So later reads need no proof of their own. That holds
+// however long the node is paused.
 
 import (
 	"context"

@@ -40,7 +40,7 @@ type drill struct {
 	evidence map[string][]string // by payment: what the subject could prove while all was in its state
 }
 
-// TestDrills upgrades a region, replaces a member, and restores a backup.
+// TestDrills upgrades a region, replaces a member, restores a backup, and hands leadership over.
 func TestDrills(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
@@ -51,6 +51,7 @@ func TestDrills(t *testing.T) {
 		{"upgrade", 1, (*drill).installOlderProgram, (*drill).playUpgrade},
 		{"members", memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
 		{"backup", 1, (*drill).makeArchiveFolder, (*drill).playRestore},
+		{"reads", 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
 	} {
 		for seed := cmp.Or(*seedFlag, 1); seed <= cmp.Or(*seedFlag, *drillSeedsFlag, x.seeds); seed++ {
 			t.Run(fmt.Sprintf("%s/seed=%d", x.name, seed), func(t *testing.T) {
