@@ -110,12 +110,15 @@ func (b *Bus) sendProduce(ctx context.Context, g *generation, topic string, reco
 func (b *Bus) leaderContext(ctx context.Context, g *generation, topic string) (context.Context, func()) {
 	leader := g.leaderOf(ctx, topic)
 	ctx, cancel := context.WithCancelCause(ctx)
-	go func() {
-		for sleepContext(ctx, b.o.RequestTimeout); ctx.Err() == nil; sleepContext(ctx, b.o.RequestTimeout) {
+	watch := time.AfterFunc(b.o.RequestTimeout, func() { // nearly all answers come earlier, and cost no goroutine
+		for ; ctx.Err() == nil; sleepContext(ctx, b.o.RequestTimeout) {
 			if now := b.currentGeneration().leaderOf(ctx, topic); now != noLeader && now != leader {
 				cancel(errLeaderChanged)
 			}
 		}
-	}()
-	return ctx, func() { cancel(nil) }
+	})
+	return ctx, func() {
+		watch.Stop()
+		cancel(nil)
+	}
 }
