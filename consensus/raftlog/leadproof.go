@@ -122,7 +122,7 @@ func (l *leadProof) holdsLease(members []raft.Server, term uint64) bool {
 	}
 	now, wall := time.Now(), l.clock().UnixMicro()
 	return l.hasMajorityLocked(members, term, func(c sentCall) bool {
-		return max(now.Sub(c.at), (time.Duration(wall-c.wall) * time.Microsecond).Abs()) < readLease
+		return max(now.Sub(c.at), (time.Duration(wall-c.wall)*time.Microsecond).Abs()) < readLease
 	})
 }
 

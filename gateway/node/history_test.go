@@ -26,6 +26,7 @@ var grantsFlag = flag.Int("grants", 333_334, "of the larger region of BenchmarkH
 const (
 	paymentsOfGrant = 10
 	historyWriters  = 256
+	loadFamilies    = 3000 // as the testnet's load has
 )
 
 // history is a region of one node, and the grants of its families.
@@ -106,36 +107,47 @@ func (h *history) writePayment(ctx context.Context, n int) error {
 	return errors.Join(unsealed, err)
 }
 
-// timePayments pays through the API for families that are drawn from all, so that no cache has them.
-func (h *history) timePayments(b *testing.B, n int) float64 {
+// timePayments pays through the API for so many of the families, which are spread over all of them.
+func (h *history) timePayments(b *testing.B, n, families int) float64 {
 	b.Helper()
 	api, began := dial(b, h.testNode), time.Now()
 	repeatWork(b, benchPayers, n, func(context.Context, int) error {
-		_, child := makeFamily(rand.IntN(len(h.grants)))
+		_, child := makeFamily(rand.IntN(families) * len(h.grants) / families)
 		(&household{sh: api, child: child.Person}).payBill(b) //nolint:contextcheck // it takes b's
 		return nil
 	})
 	return time.Since(began).Seconds()
 }
 
-// BenchmarkHistory compares a region that has many grants and payments with one that has a tenth of them, in turns.
+// comparePayments lets both regions pay in turns. The first turn only fills the caches.
+func comparePayments(b *testing.B, name string, small, large *history, countFamilies func(*history) int) {
+	b.Helper()
+	const turns, payments = 16, 6000
+	var took [2]float64
+	for turn := range 1 + turns {
+		for i, h := range []*history{small, large} {
+			if seconds := h.timePayments(b, payments, countFamilies(h)); turn > 0 {
+				took[i] += seconds
+			}
+		}
+	}
+	b.ReportMetric(turns*payments/took[0], name+"-small/s")
+	b.ReportMetric(turns*payments/took[1], name+"-large/s")
+}
+
+// BenchmarkHistory compares a region that has many grants and payments with one that has a tenth of them: when any
+// family may pay, so that no cache has it, and when the same number of families pay in both.
 // Each payment leaves the records of its origin and of its payer's home, but no evidence.
 func BenchmarkHistory(b *testing.B) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // as the program has it
 	small, large := makeHistory(b, *grantsFlag/10), makeHistory(b, *grantsFlag)
 	for b.Loop() {
-		const turns, payments = 8, 4000
-		var smallTook, largeTook float64
-		for range turns {
-			smallTook += small.timePayments(b, payments)
-			largeTook += large.timePayments(b, payments)
-		}
-		b.ReportMetric(turns*payments/smallTook, "small-payments/s")
-		b.ReportMetric(turns*payments/largeTook, "large-payments/s")
+		comparePayments(b, "all", small, large, func(h *history) int { return len(h.grants) })
+		comparePayments(b, "same", small, large, func(*history) int { return loadFamilies })
 		large.stop()
 		began := time.Now()
 		startAll(b, large.testNode)
-		large.timePayments(b, 1)
+		large.timePayments(b, 1, 1)
 		b.ReportMetric(time.Since(began).Seconds(), "start-s")
 	}
 }

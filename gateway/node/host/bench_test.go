@@ -26,7 +26,7 @@ const (
 	loadTime    = 10 * time.Second
 )
 
-var openPairs = flag.Bool("pairs", false, "BenchmarkRegions opens every pair of regions")
+var openPairs = flag.Bool("pairs", false, "BenchmarkRegions opens every pair of regions, and pays between them")
 
 // serveAsChild is gateway host with the names of dialNameServer. It ends with its input, and so with its parent.
 func serveAsChild() int {
@@ -56,9 +56,9 @@ func (p *province) startChild(m int) *exec.Cmd {
 	return child
 }
 
-// prepareLinks makes a region's topics, and its heartbeats rarer: 32 regions have 992 lanes, all on this machine.
+// prepareLinks makes a region's topics, and its heartbeats rarer: 16 regions have 240 lanes, all on this machine.
 func prepareLinks(p *province, code string) {
-	if !*openPairs || len(p.keys) == 1 {
+	if !*openPairs {
 		return
 	}
 	p.must("kafka needs --config @%s/m0/gateway.yaml --make --replicas 1", code)
@@ -87,11 +87,11 @@ func (p *province) readUsage() (float64, float64) {
 // BenchmarkRegions has the figures of docs/performance.md: three processes with a node of every region each, under
 // the same number of payers however many regions there are. Run it with -benchtime 1x.
 func BenchmarkRegions(b *testing.B) {
-	admit := ""
+	admit, sizes := "", []int{1, 4, 32}
 	if *openPairs {
-		admit = "--with all"
+		admit, sizes = "--with all", []int{2, 4, 8, 16}
 	}
-	for _, regions := range []int{1, 4, 32} {
+	for _, regions := range sizes {
 		b.Run(fmt.Sprint(regions), func(b *testing.B) {
 			var codes []string
 			for i := range regions {
@@ -123,15 +123,28 @@ func BenchmarkRegions(b *testing.B) {
 	}
 }
 
-func measurePayments(b *testing.B, p *province, codes []string) {
-	b.Helper()
-	children := map[client.Person]*client.Client{}
+// createFamilies returns the children, each with the client of its home. With open pairs that is not the payer's.
+func createFamilies(p *province, codes []string) map[client.Person]*client.Client {
+	var clients []*client.Client
 	for _, code := range codes {
-		c := p.dialRegion(code, code)
+		clients = append(clients, p.dialRegion(code, code))
+	}
+	children := map[client.Person]*client.Client{}
+	for i, code := range codes {
 		for family := range benchPayers / len(codes) {
-			children[p.createGrant(c, code, family)] = c
+			home := i
+			if *openPairs {
+				home = (i + 1 + family%(len(codes)-1)) % len(codes)
+			}
+			children[p.createGrant(clients[i], code, codes[home], family)] = clients[home]
 		}
 	}
+	return children
+}
+
+func measurePayments(b *testing.B, p *province, codes []string) {
+	b.Helper()
+	children := createFamilies(p, codes)
 	first, _ := p.readUsage()
 	began := time.Now()
 	<-time.After(idleTime)

@@ -352,10 +352,10 @@ func (p *province) dialRegion(code, signer string) *client.Client {
 func formatToday() string { return time.Now().In(time.FixedZone("", 8*60*60)).Format(time.DateOnly) }
 
 // createGrant returns the family's child.
-func (p *province) createGrant(c *client.Client, code string, family int) client.Person {
+func (p *province) createGrant(c *client.Client, code, childHome string, family int) client.Person {
 	text, err := c.Commitment(p.t.Context())
 	p.check(err)
-	child := newPerson(code, 2*family+1)
+	child := newPerson(childHome, 2*family+1)
 	_, err = c.CreateGrant(p.t.Context(), client.GrantRequest{
 		RequestID: client.NewRequestID(), Payer: newPerson(code, 2*family), Beneficiary: child, Relation: "child",
 		Consent: client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2lnbmVk"},

@@ -31,7 +31,7 @@ func TestProvince(t *testing.T) {
 	stopLast := p.startHost(2)
 	p.awaitSpread(2, machines)
 	home := p.dialRegion(fuzhou, fuzhou)
-	child := p.createGrant(home, fuzhou, 0)
+	child := p.createGrant(home, fuzhou, fuzhou, 0)
 	payAt := func(c *client.Client) {
 		t.Helper()
 		p.until("a payment", func() (string, bool) { // one may be declined while a leader changes
