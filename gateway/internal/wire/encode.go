@@ -29,13 +29,22 @@ func Encode(b *wirepb.Body) []byte {
 	scratch, _ := scratches.Get().(*[]byte)
 	defer scratches.Put(scratch)
 	b.Version = Version
+	if short := findFrequent(b); short.number != 0 {
+		*scratch = short.appendBody((*scratch)[:0])
+	} else {
+		*scratch = appendAnyBody((*scratch)[:0], b)
+	}
+	return slices.Concat(*scratch, b.ProtoReflect().GetUnknown())
+}
+
+// appendAnyBody writes a body without its own unknown fields.
+func appendAnyBody(out []byte, b *wirepb.Body) []byte {
 	m := b.ProtoReflect()
-	out := appendField((*scratch)[:0], m, m.Descriptor().Fields().Get(0))
+	out = appendField(out, m, m.Descriptor().Fields().Get(0))
 	if kind := m.WhichOneof(m.Descriptor().Oneofs().Get(0)); kind != nil {
 		out = appendValue(out, kind, m.Get(kind))
 	}
-	*scratch = out
-	return slices.Concat(out, m.GetUnknown())
+	return out
 }
 
 // appendMessage writes a message behind its length. TestFieldsAscend keeps wire.proto in the order of the numbers.
@@ -44,7 +53,11 @@ func appendMessage(out []byte, m protoreflect.Message) []byte {
 	for i := range fields.Len() {
 		out = appendField(out, m, fields.Get(i))
 	}
-	out = append(out, m.GetUnknown()...)
+	return insertLength(append(out, m.GetUnknown()...), at)
+}
+
+// insertLength puts the length of what stands from an offset on in front of it.
+func insertLength(out []byte, at int) []byte {
 	var length [binary.MaxVarintLen64]byte
 	return slices.Insert(out, at, binary.AppendUvarint(length[:0], uint64(len(out)-at))...)
 }
@@ -84,6 +97,10 @@ func appendValue(out []byte, f protoreflect.FieldDescriptor, v protoreflect.Valu
 	default:
 		panic("wire: internal error: no encoding for " + string(f.FullName()))
 	}
+	return appendInteger(out, tag, integer)
+}
+
+func appendInteger(out []byte, tag, integer uint64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(out, tag|tagInteger), integer)
 }
 

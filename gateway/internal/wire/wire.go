@@ -25,6 +25,9 @@ func Decode(data []byte) (*wirepb.Body, error) {
 	if len(data) > federation.BodyMax {
 		return nil, fmt.Errorf("%w: %d bytes", ErrNotUnderstood, len(data))
 	}
+	if b := decodeFrequent(data); b != nil {
+		return b, nil
+	}
 	b := new(wirepb.Body)
 	if err := proto.Unmarshal(data, b); err != nil {
 		return nil, fmt.Errorf("%w: not a protobuf", ErrNotUnderstood)
