@@ -17,10 +17,11 @@ import (
 	"gongji/testnet/topology"
 )
 
-// Memory settings for a process with all nodes: rare garbage collections, and a soft limit on its memory.
+// Memory settings for a process with all nodes: rare garbage collections, and a soft limit on its memory
+// that leaves the process below 1 GB.
 const (
 	gcPercent   = 400
-	memoryLimit = 608 << 20
+	memoryLimit = 896<<20 - memoryOutside
 )
 
 // CountThreads is how many goroutines may run at once in a process with all nodes. One that waits in fsync keeps its
