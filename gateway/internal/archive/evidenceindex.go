@@ -50,8 +50,8 @@ func subjectKey(h federation.Hash, subject string) []byte {
 // indexBuilder is an index that is being made.
 type indexBuilder struct {
 	h        federation.Hash
-	lines    [][]byte
-	subjects [][]byte
+	lines    [][indexLine]byte
+	subjects [][indexSubject]byte
 	size     uint64 // of the archive so far
 }
 
@@ -77,11 +77,13 @@ func (x *indexBuilder) addLine(l *evidenceLine, length int) {
 	if kindLetters[l.Kind] == 0 {
 		return
 	}
-	x.lines = append(x.lines, binary.BigEndian.AppendUint64(lineKey(l.Kind, l.Peer, l.Epoch, l.Number), offset))
+	line := binary.BigEndian.AppendUint64(lineKey(l.Kind, l.Peer, l.Epoch, l.Number), offset)
+	x.lines = append(x.lines, [indexLine]byte(line))
 	about := func(subject string, number uint64) {
 		if subject != "" {
-			b := binary.BigEndian.AppendUint32(subjectKey(x.h, subject), uint32(len(x.lines)-1)) //nolint:gosec // an archive has far fewer lines
-			x.subjects = append(x.subjects, binary.BigEndian.AppendUint64(b, number))
+			b := append(make([]byte, 0, indexSubject), subjectKey(x.h, subject)...)
+			b = binary.BigEndian.AppendUint32(b, uint32(len(x.lines)-1)) //nolint:gosec // an archive has far fewer lines
+			x.subjects = append(x.subjects, [indexSubject]byte(binary.BigEndian.AppendUint64(b, number)))
 		}
 	}
 	switch l.Kind {
@@ -112,7 +114,7 @@ func (x *indexBuilder) encodeIndex() []byte {
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return bytes.Compare(x.lines[a], x.lines[b]) })
+	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(x.lines[a][:], x.lines[b][:]) }) // offsets differ
 	place := make([]uint32, len(order))
 	out := append(make([]byte, 0, indexHead+len(x.lines)*indexLine+len(x.subjects)*indexSubject), indexMagic...)
 	out = binary.BigEndian.AppendUint64(out, x.size)
@@ -120,14 +122,15 @@ func (x *indexBuilder) encodeIndex() []byte {
 	out = binary.BigEndian.AppendUint64(out, uint64(len(x.subjects)))
 	for at, i := range order {
 		place[i] = uint32(at) //nolint:gosec // see addLine
-		out = append(out, x.lines[i]...)
+		out = append(out, x.lines[i][:]...)
 	}
-	for _, s := range x.subjects {
+	for i := range x.subjects {
+		s := &x.subjects[i]
 		binary.BigEndian.PutUint32(s[16:], place[binary.BigEndian.Uint32(s[16:])])
 	}
-	slices.SortFunc(x.subjects, bytes.Compare)
-	for _, s := range x.subjects {
-		out = append(out, s...)
+	slices.SortFunc(x.subjects, func(a, b [indexSubject]byte) int { return bytes.Compare(a[:], b[:]) })
+	for i := range x.subjects {
+		out = append(out, x.subjects[i][:]...)
 	}
 	return out
 }
