@@ -50,6 +50,9 @@ type Config struct {
 	// nil if there is none. Each series gets files of its own, so there should be a few dozen. It is called from any
 	// goroutine and changes no result. Nil means that all keys are one series.
 	SeriesEnd func(key []byte) []byte
+	// StandingKeys has the first bytes of the keys that many commands read and few write, such as those of persons. With
+	// SeriesEnd, the files of other new keys leave their place out, so that a read of them does not ask those.
+	StandingKeys string
 
 	// FS is the file system that everything goes through: the log with its metadata, the
 	// state, the snapshots. Nil means the operating system's.

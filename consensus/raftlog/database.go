@@ -19,7 +19,7 @@ type database struct {
 
 	filter    *keyFilter
 	cache     *readCache
-	padding   seriesPadding // of the job that stores a buffer
+	padding   bandPadding // of the job that stores a buffer
 	seed      maphash.Seed
 	bufferMax int           // bytes
 	batch     *pebble.Batch // of the job that stores a buffer; used again, with its memory
@@ -81,7 +81,7 @@ func (s *store) newDatabase(db *pebble.DB, m mark) *database {
 		storing: &storeJob{done: make(chan struct{})}, closing: make(chan struct{}),
 	}
 	if s.keepsSeriesApart() {
-		d.padding = seriesPadding{db: db, seriesEnd: s.seriesEnd, unused: map[string]bool{}}
+		d.padding = bandPadding{db: db, bandEnd: s.findBandEnd, unused: map[string]bool{}}
 	}
 	close(d.storing.done)
 	d.addLayerLocked(&sharedBuffer{newWriteBuffer(), 1})

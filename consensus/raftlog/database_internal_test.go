@@ -36,7 +36,7 @@ func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 		s := &store{
 			fs: fs, dirs: newDirs(fs, "node"), cache: cache, memTableSize: seriesMemTableMin,
 			logger: slog.New(slog.DiscardHandler), newKeys: []string{"a", "bb"}, filterSize: 1 << 20,
-			seriesEnd: func(key []byte) []byte { return []byte{key[0] + 1} },
+			seriesEnd: func(key []byte) []byte { return []byte{key[0] + 1} }, standingKeys: "c",
 		}
 		failOn(t, errors.Join(s.dirs.prepareFolders(fs), s.openLive()))
 		test(t, s)
@@ -242,17 +242,31 @@ func TestHalfAnEntryIsNeverStored(t *testing.T) {
 	})
 }
 
-func TestEachSeriesHasItsFiles(t *testing.T) {
+func TestFilesEndWithBandsAndSeries(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
-		applyWrites(t, s, func(x *txn) {
-			for _, key := range []string{"a1", "a2", "c", "d1"} {
-				x.Set([]byte(key), nil)
+		listFiles := func() string {
+			levels, err := s.liveDB().SSTables()
+			failOn(t, err)
+			var firsts []string
+			for _, file := range slices.Concat(levels...) {
+				firsts = append(firsts, string(file.Smallest.UserKey[1:]))
 			}
-		})
-		failOn(t, s.flush())
-		levels, err := s.liveDB().SSTables()
-		if n := len(slices.Concat(levels...)); err != nil || n != 4 {
-			t.Errorf("%d files for the mark and three series, %v", n, err)
+			return strings.Join(slices.Compact(slices.Sorted(slices.Values(firsts))), " ")
+		}
+		for range 2 { // one flush alone would be moved down as it is
+			applyWrites(t, s, func(x *txn) {
+				for _, key := range []string{"a1", "a2", "b", "c", "d1", "e"} {
+					x.Set([]byte(key), nil)
+				}
+			})
+			failOn(t, s.flush())
+		}
+		if got := listFiles(); got != "a1 c d1 m" {
+			t.Errorf("flushed files begin with %s", got)
+		}
+		failOn(t, s.liveDB().Compact(t.Context(), []byte{prefixMeta}, []byte{prefixEnd}, false))
+		if got := listFiles(); got != "a1 b c d1 e m" {
+			t.Errorf("merged files begin with %s", got)
 		}
 	})
 }

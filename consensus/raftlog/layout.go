@@ -5,6 +5,9 @@ package raftlog
 
 import (
 	"crypto/sha256"
+	"math"
+	"strings"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -19,7 +22,7 @@ const (
 	l0Files   = 4000
 	bloomBits = 10 // per key; one look-up in a hundred that finds nothing reads a block
 	blockSize = 8 << 10
-	// seriesMemTableMin is the smallest memtable that is written as one file for each series.
+	// seriesMemTableMin is the smallest memtable that is worth being written as several files.
 	seriesMemTableMin = 4 << 20
 )
 
@@ -45,7 +48,7 @@ func (s *store) pebbleOptions() *pebble.Options {
 		},
 	}
 	if s.keepsSeriesApart() {
-		o.Experimental.SpanPolicyFunc = s.findTableEnd
+		s.cutTables(o)
 	}
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy, o.Levels[i].BlockSize = bloom.FilterPolicy(bloomBits), blockSize
@@ -57,16 +60,43 @@ func (s *store) keepsSeriesApart() bool {
 	return s.seriesEnd != nil && s.memTableSize >= seriesMemTableMin
 }
 
-// findTableEnd ends a table file with the series of its first key. The new keys of a series that only grows then
-// overlap few older ones, and a merge does not write those or their neighbours again.
-func (s *store) findTableEnd(first []byte) (pebble.SpanPolicy, []byte, error) {
-	var end []byte
-	if len(first) > 1 && first[0] == prefixData {
-		if behind := s.seriesEnd(first[1:]); behind != nil {
-			end = dataKey(behind)
+// cutTables has a merge end each file with the series of its first key. The new keys of a series that only grows then
+// overlap few older ones, and later merges do not write those again. A flush only ends its files with their band:
+// dozens of small files would cost more than their content.
+func (s *store) cutTables(o *pebble.Options) {
+	var merges atomic.Int32 // under way. Pebble does not say who asks, so a flush beside a merge is cut like that
+	o.EventListener.CompactionBegin = func(pebble.CompactionInfo) { merges.Add(1) }
+	o.EventListener.CompactionEnd = func(pebble.CompactionInfo) { merges.Add(-1) }
+	o.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
+		findEnd := s.findBandEnd
+		if merges.Load() > 0 {
+			findEnd = s.seriesEnd
 		}
-	} else if len(first) > 0 && first[0] == prefixMeta {
-		end = []byte{prefixData}
+		return pebble.SpanPolicy{}, findTableEnd(first, findEnd), nil
 	}
-	return pebble.SpanPolicy{}, end, nil
 }
+
+func findTableEnd(first []byte, findEnd func(key []byte) []byte) []byte {
+	if len(first) < 2 || first[0] != prefixData {
+		return []byte{prefixData} // the mark stands alone
+	}
+	if end := findEnd(first[1:]); end != nil {
+		return dataKey(end)
+	}
+	return nil
+}
+
+// findBandEnd returns the first key behind a key's band; nil if there is none. Each kind of Config.StandingKeys is a
+// band, and so is what lies between two of them.
+func (s *store) findBandEnd(key []byte) []byte {
+	if key[0] == math.MaxUint8 {
+		return nil
+	}
+	end := key[0] + 1
+	for !s.isStanding(key[0]) && !s.isStanding(end) && end < math.MaxUint8 {
+		end++
+	}
+	return []byte{end}
+}
+
+func (s *store) isStanding(kind byte) bool { return strings.IndexByte(s.standingKeys, kind) >= 0 }

@@ -1,8 +1,8 @@
 package raftlog
 
-// This file makes all new files of a series overlap, by deleting a key at its end that no record has. Pebble merges
-// where most files overlap. Without this it would never merge a series that only grows: hundreds of its files would
-// stay on top, and each read of any key would ask all of them.
+// This file makes all new files of a band (layout.go) overlap, by deleting a key at its end that no record has. Pebble
+// merges where most files overlap. Without this it would never merge a band that only grows: hundreds of its files
+// would stay on top, and each read of any key would ask all of them.
 
 import (
 	"bytes"
@@ -18,28 +18,28 @@ const (
 	padsMax   = 1024 // that are remembered as unused
 )
 
-// seriesPadding finds the pads for one batch after the other. The zero value finds none.
-type seriesPadding struct {
-	db        *pebble.DB
-	seriesEnd func(key []byte) []byte
-	unused    map[string]bool // pads that Pebble was asked for, and that were not written since
+// bandPadding finds the pads for one batch after the other. The zero value finds none.
+type bandPadding struct {
+	db      *pebble.DB
+	bandEnd func(key []byte) []byte
+	unused  map[string]bool // pads that Pebble was asked for, and that were not written since
 
 	// Of the present batch.
 	pads    map[string]bool // false: the batch writes a record under it
-	end     []byte          // of the series of the last key
-	endless bool            // that series has no end
+	end     []byte          // of the band of the last key
+	endless bool            // that band has no end
 }
 
 // noteKey is called with the keys of a batch in their order.
-func (p *seriesPadding) noteKey(key []byte) {
-	if p.seriesEnd == nil {
+func (p *bandPadding) noteKey(key []byte) {
+	if p.bandEnd == nil {
 		return
 	}
 	if p.pads == nil {
 		p.pads = map[string]bool{}
 	}
 	if !p.endless && bytes.Compare(key, p.end) >= 0 {
-		p.end = p.seriesEnd(key)
+		p.end = p.bandEnd(key)
 		if last := len(p.end) - 1; last >= 0 && p.end[last] > 0 {
 			pad := string(append(bytes.Clone(p.end[:last]), p.end[last]-1)) + padSuffix
 			p.pads[pad] = pad > string(key)
@@ -53,7 +53,7 @@ func (p *seriesPadding) noteKey(key []byte) {
 }
 
 // addPads ends a batch with the deletion of those pads that no record has.
-func (p *seriesPadding) addPads(batch *pebble.Batch) error {
+func (p *bandPadding) addPads(batch *pebble.Batch) error {
 	var err error
 	for _, pad := range slices.Sorted(maps.Keys(p.pads)) {
 		if p.pads[pad] && p.isUnused(pad) {
@@ -65,7 +65,7 @@ func (p *seriesPadding) addPads(batch *pebble.Batch) error {
 }
 
 // isUnused reports whether Pebble surely has no record under a pad. It reports damage itself.
-func (p *seriesPadding) isUnused(pad string) bool {
+func (p *bandPadding) isUnused(pad string) bool {
 	if p.unused[pad] {
 		return true
 	}

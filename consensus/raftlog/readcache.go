@@ -1,7 +1,7 @@
 package raftlog
 
-// This file remembers what was read from Pebble, for entries and views alike. A read there searches each of its levels,
-// and costs twenty times as much.
+// This file remembers what was read from Pebble, for entries and views alike. A read there searches each of its
+// levels.
 
 import (
 	"bytes"

@@ -16,6 +16,10 @@ func NewKeys() []string {
 	}
 }
 
+// StandingKeys are the letters of the records that each payment reads and none writes.
+const StandingKeys = string(state.KeyToken) + string(state.KeyTokens) + string(state.KeyPerson) +
+	string(state.KeyGrant) + string(state.KeyIndex)
+
 // seriesLanesMax is up to how many lanes, two for each peer, the records of each peer are series of their own. With
 // more the files would be too many and too small.
 const seriesLanesMax = 16
