@@ -148,7 +148,10 @@ func (h *deadlineHeap) Len() int { return len(*h) }
 // Less orders by time, then kind and id, so that every replica goes in one order.
 func (h *deadlineHeap) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
-	return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) < 0
+	if !a.At.Equal(b.At) { // nearly always, and then the ids need not be fetched from memory
+		return a.At.Before(b.At)
+	}
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) < 0
 }
 
 // Swap exchanges two items.
