@@ -131,7 +131,7 @@ func (b *benchmark) measureWear(ctx context.Context, report *Report) error {
 	if len(long) == 0 {
 		return err
 	}
-	if report.addWear(&long[0]); err != nil {
+	if report.AddWear(&long[0]); err != nil {
 		return err
 	}
 	began := time.Now()

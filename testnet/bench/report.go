@@ -3,6 +3,7 @@ package bench
 // This file makes the table of a benchmark: medians, ratios and goals.
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -39,9 +40,16 @@ type Row struct {
 const (
 	goalSkeleton = 1.3
 	goalSteady   = 1.1
+	goalFlat     = 1.02
 	aloneMax     = 20  // ms
 	memoryMax    = 953 // MiB in a GB
 	startMax     = time.Minute
+)
+
+// Minutes of the long load.
+const (
+	wearMinutes   = 10 // after which its pace is compared, as at its end
+	memoryMinutes = 5  // in which caches fill
 )
 
 // figure is one of the measurements of a load.
@@ -93,16 +101,29 @@ func Compare(skeleton, gateway [][]load.Report) Report {
 	return r
 }
 
-// addWear adds the rows of a long load.
-func (r *Report) addWear(long *load.Report) {
-	r.PerMinute, r.Captured, r.Failed = long.PerMinute, r.Captured+long.Payments, r.Failed+long.Errors
-	if n := len(long.PerMinute); n > 1 {
-		r.addRate(Row{
-			Name: fmt.Sprintf("minute %d of full load, payments/s", n), Gateway: long.PerMinute[n-1].PaymentsPerSecond,
-			Against: "first minute", Base: long.PerMinute[0].PaymentsPerSecond, Goal: goalSteady,
-		})
+// AddWear adds the rows of a long load.
+func (r *Report) AddWear(long *load.Report) {
+	minutes := long.PerMinute
+	r.PerMinute, r.Captured, r.Failed = minutes, r.Captured+long.Payments, r.Failed+long.Errors
+	for _, n := range slices.Compact([]int{min(wearMinutes, len(minutes)), len(minutes)}) {
+		if n > 1 {
+			r.addRate(Row{
+				Name: fmt.Sprintf("minute %d of full load, payments/s", n), Gateway: minutes[n-1].PaymentsPerSecond,
+				Against: "first minute", Base: minutes[0].PaymentsPerSecond, Goal: goalSteady,
+			})
+		}
 	}
 	r.addLimit("long full load, most memory MiB", long.PeakRSS, memoryMax)
+	if len(minutes) >= 2*memoryMinutes {
+		r.addCost(Row{
+			Name: "most memory in its last five minutes, MiB", Gateway: findMostMemory(minutes[len(minutes)-memoryMinutes:]),
+			Against: "first five", Base: findMostMemory(minutes[:memoryMinutes]), Goal: goalFlat,
+		})
+	}
+}
+
+func findMostMemory(minutes []load.Minute) float64 {
+	return slices.MaxFunc(minutes, func(a, b load.Minute) int { return cmp.Compare(a.RSS, b.RSS) }).RSS
 }
 
 func (r *Report) addStart(took time.Duration, payments int) {
