@@ -11,7 +11,9 @@ import (
 // newAnsweredProof is that of node a in term 7, whose three followers all delay their votes. d does not vote.
 func newAnsweredProof(clock func() time.Time, answering raft.ServerID) (*leadProof, []raft.Server) {
 	l := newLeadProof(Config{NodeID: "a", Clock: clock})
-	l.recordStatuses([]peerStatus{{id: "b", delaysVotes: true}, {id: "c", delaysVotes: true}, {id: "d", delaysVotes: true}})
+	l.recordStatuses([]peerStatus{
+		{id: "b", delaysVotes: true}, {id: "c", delaysVotes: true}, {id: "d", delaysVotes: true},
+	})
 	l.recordAnswer(answering, l.beginCall(7))
 	return l, []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}, {ID: "d", Suffrage: raft.Nonvoter}}
 }

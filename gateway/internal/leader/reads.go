@@ -1,6 +1,6 @@
 package leader
 
-// This file lets the reads of one request share one proof that this node leads, which can cost a round to the followers.
+// This file lets the reads of one request share one proof that this node leads, which may cost calls to the followers.
 //
 // A read is linearizable if it shows a state that was the newest at some moment between request and answer. Once a read
 // or a command of the request has gone through a majority, this node's state has all that was answered before the
