@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	pageMessages = 256                    // about two milliseconds of work; each page searches its place in the state anew
+	pageMessages = 256                    // a few milliseconds of work; each page searches its place in the state anew
 	pageTimeMax  = 128 * time.Millisecond // 2,000 messages a second
 	// paceLead is how many times as fast as its messages came an archive is written at least, so that it is done long
 	// before the next one is due.

@@ -40,8 +40,8 @@
 //     before, the change ends while the fault lasts, and the new member gives the evidence that has left the state.
 //   - backup: the region is backed up after evidence has left its state, loses all disks, and is restored. It has the
 //     same books and the same evidence, and payments go on.
-//   - reads: leadership is handed over while the leader hears the others late, or not at all. It answers no read that
-//     has begun after the next one was elected.
+//   - reads, without payments: leadership is handed over while the leader hears the others late, or not at all. It
+//     answers no read that has begun after the next one was elected.
 //
 // # Planted bugs
 //
