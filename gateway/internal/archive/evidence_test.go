@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -89,7 +90,7 @@ func (r *archivingRegion) newEvidence(n *regiontest.Node, dir string) *archive.A
 func (r *archivingRegion) payBill() {
 	r.t.Helper()
 	r.n++
-	f := r.sh.PaymentRequest(r.who, string(rune('a'+r.n)), money.Amount(1000).String())
+	f := r.sh.PaymentRequest(r.who, strconv.Itoa(r.n), money.Amount(1000).String())
 	key, err := r.platform.SignRequest("POST", "/v1/payments", []byte(f.VisitID))
 	if err == nil {
 		_, _, err = r.sh.Service.CreatePayment(r.t.Context(), key, f)
@@ -167,6 +168,23 @@ func TestArchives(t *testing.T) {
 		}
 		r.wantFirstDropped()
 		r.wantDamageFound(report.Last)
+	})
+}
+
+// TestArchiveOfSeveralPages: an archive that is written from many views of the state has each record once.
+func TestArchiveOfSeveralPages(t *testing.T) {
+	const payments, records = 150, 4 // request, hold request, its receipt and its answer; a page has 256
+	withArchives(t, func(r *archivingRegion) {
+		for range payments - 1 {
+			r.payBill()
+		}
+		r.passDay()
+		for _, dir := range r.dirs {
+			report, err := r.verifyFolder(dir, nil)
+			if err != nil || report.Last != 1 || report.Records != payments*records {
+				r.t.Errorf("%s: %+v, %v", dir, report, err)
+			}
+		}
 	})
 }
 
