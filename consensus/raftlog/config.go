@@ -53,6 +53,9 @@ type Config struct {
 	// StandingKeys has the first bytes of the keys that many commands read and few write, such as those of persons. With
 	// SeriesEnd, the files of other new keys leave their place out, so that a read of them does not ask those.
 	StandingKeys string
+	// ResidentKeys are the prefixes of the records that commands read one by one and in no order, such as accounts. As
+	// many as Tuning.ResidentSize has room for stay in memory, those of the first prefixes first. They change no result.
+	ResidentKeys []string
 
 	// FS is the file system that everything goes through: the log with its metadata, the
 	// state, the snapshots. Nil means the operating system's.
@@ -101,6 +104,7 @@ type Tuning struct {
 	SegmentSize  int   // bytes of one log file, preallocated. 64 MiB; 8 MiB is enough for tests and testnets
 	MemTableSize int   // bytes of Pebble's memtable. 16 MiB
 	CacheSize    int64 // bytes of the block cache when Cache is nil. 64 MiB
+	ResidentSize int   // bytes for the records of ResidentKeys, taken as they are needed; 4 KiB to 32 GiB. None
 
 	// Linger is how long the leader gathers commands for the next entry, and only while others are
 	// under way: a command alone never waits, and the end of the others ends the waiting.
@@ -236,6 +240,8 @@ func (t Tuning) validate(bad func(wrong bool, format string, args ...any)) {
 	bad(t.SegmentSize < segmentMin || t.SegmentSize > 1<<30, "segment size %d", t.SegmentSize)
 	bad(t.MemTableSize < 64<<10 || t.MemTableSize > 1<<30, "memtable size %d", t.MemTableSize)
 	bad(t.CacheSize < 0, "cache size %d", t.CacheSize)
+	bad(t.ResidentSize != 0 && (t.ResidentSize < residentBytesMin || int64(t.ResidentSize) > residentBytesMax),
+		"resident size %d", t.ResidentSize)
 	bad(t.Linger > lingerMax, "linger %v, at most %v", t.Linger, lingerMax)
 	bad(t.EntriesInFlight < 1 || t.EntriesInFlight > inFlightMax, "entries in flight %d", t.EntriesInFlight)
 	bad(t.MaxRPCsInFlight < 1, "rpcs in flight %d", t.MaxRPCsInFlight)

@@ -75,8 +75,9 @@ const (
 func (s *store) newDatabase(db *pebble.DB, m mark) *database {
 	size := s.staggerSize(min(s.memTableSize/bufferShare, bufferBytesMax))
 	d := &database{
-		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize), cache: newReadCache(min(s.memTableSize, cacheBytesMax)),
-		seed: maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
+		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize),
+		cache: newReadCache(min(s.memTableSize, cacheBytesMax), residentTable{prefixes: s.residentKeys, size: s.residentSize}),
+		seed:  maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
 		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m,
 		storing: &storeJob{done: make(chan struct{})}, closing: make(chan struct{}),
 	}
@@ -99,7 +100,7 @@ func (d *database) Close() error {
 	d.mu.Lock()
 	err := d.leaveLayerLocked(d.top)
 	d.mu.Unlock()
-	return errors.Join(err, d.DB.Close())
+	return errors.Join(err, d.cache.close(), d.DB.Close())
 }
 
 // flushStored makes durable what Pebble has. Pebble repeats a flush that fails for ever, so Close ends the wait.

@@ -27,7 +27,8 @@ func failOn(t *testing.T, err error) {
 	}
 }
 
-// withStore runs a test on an empty state whose filter has the keys that begin with a or bb.
+// withStore runs a test on an empty state whose filter has the keys that begin with a or bb. Those that begin
+// with b or c are resident, as far as there is room.
 func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -37,6 +38,7 @@ func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 			fs: fs, dirs: newDirs(fs, "node"), cache: cache, memTableSize: seriesMemTableMin,
 			logger: slog.New(slog.DiscardHandler), newKeys: []string{"a", "bb"}, filterSize: 1 << 20,
 			seriesEnd: func(key []byte) []byte { return []byte{key[0] + 1} }, standingKeys: "c",
+			residentKeys: []string{"b", "c"}, residentSize: 4 * residentBytesMin,
 		}
 		failOn(t, errors.Join(s.dirs.prepareFolders(fs), s.openLive()))
 		test(t, s)
@@ -115,7 +117,8 @@ func (m stateModel) compareReads(t *testing.T, r consensus.Reader) {
 	}
 }
 
-// TestStateIsAMap: whatever stands in the buffers, the cache and the filter, entries and views read what was written.
+// TestStateIsAMap: whatever stands in the buffers, the cache, the resident table and the filter, entries and views
+// read what was written.
 func TestStateIsAMap(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
 		m := stateModel{rand.New(rand.NewPCG(1, 2)), map[string]string{}}
@@ -131,7 +134,7 @@ func TestStateIsAMap(t *testing.T) {
 			case n == 0:
 				failOn(t, errors.Join(s.flush(), s.openLive()))
 			case n < 5:
-				failOn(t, s.fillFilter(t.Context(), s.liveDB()))
+				failOn(t, s.preloadState(t.Context(), s.liveDB()))
 			case n < 10:
 				failOn(t, s.viewState(t.Context(), func(r consensus.Reader) error {
 					m.compareReads(t, r)
@@ -200,15 +203,15 @@ func TestValuesOutliveTheirBuffer(t *testing.T) {
 // TestFilterOfManyPages: after a start the filter has every key, and denies nearly all others.
 func TestFilterOfManyPages(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
-		const keys = 2*filterPage + 1
+		const keys = 2*preloadPage + 1
 		applyWrites(t, s, func(x *txn) {
 			for i := range keys {
 				x.Set(fmt.Append(nil, "a", i), nil)
 			}
 		})
 		old := s.liveDB()
-		failOn(t, errors.Join(s.flush(), s.openLive(), s.fillFilter(t.Context(), s.liveDB())))
-		if err := s.fillFilter(t.Context(), old); !errors.Is(err, errClosed) {
+		failOn(t, errors.Join(s.flush(), s.openLive(), s.preloadState(t.Context(), s.liveDB())))
+		if err := s.preloadState(t.Context(), old); !errors.Is(err, errClosed) {
 			t.Errorf("a database that was replaced is read: %v", err)
 		}
 		filter, denied := s.liveDB().filter, 0

@@ -189,10 +189,10 @@ func (g *group) config(node int) raftlog.Config {
 	defer g.mu.Unlock()
 	c := raftlog.Config{
 		NodeID: g.id(node), Dir: g.dirs[node], FS: g.disks[node], Bootstrap: true,
-		StateMachine: g.machine(node), Handler: g.handler, NewKeys: []string{""},
+		StateMachine: g.machine(node), Handler: g.handler, NewKeys: []string{""}, ResidentKeys: []string{""},
 		Tuning: raftlog.Tuning{
 			Heartbeat: 200 * time.Millisecond, SegmentSize: 256 << 10, MemTableSize: 256 << 10, CacheSize: 1 << 20,
-			CommitInterval: 10 * time.Millisecond,
+			CommitInterval: 10 * time.Millisecond, ResidentSize: 64 << 10,
 		},
 	}
 	for i := range g.size {

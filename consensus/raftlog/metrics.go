@@ -21,6 +21,7 @@ type metrics struct {
 	diskFree   prometheus.Gauge
 	diskUsed   prometheus.Gauge
 	diskFull   prometheus.Gauge
+	resident   prometheus.Gauge
 	waiting    prometheus.Gauge
 	leader     prometheus.Gauge
 	offset     prometheus.Gauge
@@ -68,11 +69,13 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		diskFree: gauge("disk_free_bytes", "Bytes that are free on the disk of log and state."),
 		diskUsed: gauge("disk_used_ratio", "The used part of the disk of log and state, 0 to 1."),
 		diskFull: gauge("disk_full", "1 while this node's disk is full: it leads only if no other node has room."),
-		waiting:  gauge("commands_waiting", "Commands taken by this leader and not yet answered."),
-		leader:   gauge("leader", "1 while this node leads and serves."),
-		offset:   gauge("clock_offset_seconds", "This node's clock against the median of its group."),
-		silent:   gauge("members_unreachable", "Other members of the group that do not answer this node."),
-		lag:      byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
+		resident: gauge("resident_used_ratio",
+			"The used part of the memory for resident records, 0 to 1. At 1 more of them are read from the disk."),
+		waiting: gauge("commands_waiting", "Commands taken by this leader and not yet answered."),
+		leader:  gauge("leader", "1 while this node leads and serves."),
+		offset:  gauge("clock_offset_seconds", "This node's clock against the median of its group."),
+		silent:  gauge("members_unreachable", "Other members of the group that do not answer this node."),
+		lag:     byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
 		stuck: byLabel("follower_stuck",
 			"On the leader: 1 while a follower is far behind and makes no progress though it answers.", "peer"),
 		damage: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -87,7 +90,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	}
 	return m, errors.Join(
 		register(reg, &m.commands, &m.entries, &m.installs, &m.reinstalls), register(reg, &m.damage),
-		register(reg, &m.restarts), register(reg, &m.diskFree, &m.diskUsed, &m.diskFull),
+		register(reg, &m.restarts), register(reg, &m.diskFree, &m.diskUsed, &m.diskFull, &m.resident),
 		register(reg, &m.packSize, &m.apply, &m.logWrite, &m.checkpoint),
 		register(reg, &m.waiting, &m.leader, &m.offset, &m.silent), register(reg, &m.lag, &m.stuck, &m.refused),
 	)

@@ -9,7 +9,7 @@ import (
 )
 
 // readCache has records as Pebble has them below the top layer, missing ones too. What was not read for a generation is
-// forgotten. Safe for concurrent use.
+// forgotten, unless the resident table has it. Safe for concurrent use.
 //
 // Only readers of the top layer use it, and only for keys that they found in neither buffer. When a buffer is stored
 // its writes replace what the cache has, and that ends before the buffer is out of their sight. So no value is stale.
@@ -18,13 +18,14 @@ type readCache struct {
 	half       int // bytes of one generation
 	top        *layer
 	young, old keyTable
+	resident   residentTable
 }
 
 // cachedShare is the part of a generation that one record may take.
 const cachedShare = 64
 
-func newReadCache(size int) *readCache {
-	return &readCache{half: size / 2, young: newKeyTable(), old: newKeyTable()}
+func newReadCache(size int, resident residentTable) *readCache {
+	return &readCache{half: size / 2, young: newKeyTable(), old: newKeyTable(), resident: resident}
 }
 
 func (c *readCache) setTop(l *layer) {
@@ -39,6 +40,9 @@ func (c *readCache) findRecord(l *layer, key hashedKey) (keyWrite, bool) {
 	defer c.mu.Unlock()
 	if l != c.top {
 		return keyWrite{}, false
+	}
+	if value, found := c.resident.findValue(key); found {
+		return keyWrite{key, bytes.Clone(value), false}, true
 	}
 	w, young := c.young.readWrite(c.young.findKey(key), allWrites)
 	found := young
@@ -56,15 +60,42 @@ func (c *readCache) findRecord(l *layer, key hashedKey) (keyWrite, bool) {
 func (c *readCache) keepRecord(l *layer, w keyWrite) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l == c.top && len(w.value) <= c.half/cachedShare {
+	if l == c.top && !c.resident.putRecord(w) && len(w.value) <= c.half/cachedShare {
 		c.putLocked(w)
 	}
 }
 
-// replaceRecord takes a write that Pebble gets, if the cache has its key.
+// keepResident is keepRecord for the resident table alone. It reports whether the layer is still the top one.
+func (c *readCache) keepResident(l *layer, w keyWrite) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l == c.top {
+		c.resident.putRecord(w)
+	}
+	return l == c.top
+}
+
+// measureResident returns the used part of the resident table, 0 to 1. One without any room is full.
+func (c *readCache) measureResident() float64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.resident.isFull() {
+		return 1
+	}
+	return float64(c.resident.used) / float64(c.resident.size)
+}
+
+func (c *readCache) close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.resident.freeMemory()
+}
+
+// replaceRecord takes a write that Pebble gets, if it is a resident one or the cache has its key.
 func (c *readCache) replaceRecord(w keyWrite) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.resident.putRecord(w)
 	if c.young.findKey(w.hashedKey) != 0 || c.old.findKey(w.hashedKey) != 0 {
 		c.putLocked(w)
 	}

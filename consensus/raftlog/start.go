@@ -154,7 +154,7 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	callers.Go(func() { n.watchGroup(callCtx, p) })
 	callers.Go(func() { n.keepAddresses(callCtx, p) })
 	callers.Go(func() { n.scrubDisk(callCtx, p) })
-	callers.Go(func() { p.store.fillFilters(callCtx) })
+	callers.Go(func() { p.store.preloadStates(callCtx, n.metrics.resident) })
 	var failure error
 	select {
 	case <-ctx.Done():

@@ -85,9 +85,11 @@ type store struct {
 	memTableSize int
 	nodeID       string
 	newKeys      []string                // prefixes of the keys in the filter
+	residentKeys []string                // see Config
 	standingKeys string                  // see Config
 	seriesEnd    func(key []byte) []byte // may be nil
 	filterSize   int64                   // bytes
+	residentSize int                     // bytes
 	logger       *slog.Logger
 	onFailure    func(error) // told of an error in Pebble's background work
 	onDamage     func(error) // told when a file does not hold what was written to it

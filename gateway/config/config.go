@@ -177,6 +177,7 @@ type Tuning struct {
 	SegmentBytes    int           `yaml:"segment_bytes"`      // of one file of the log, preallocated
 	MemtableBytes   int           `yaml:"memtable_bytes"`     // of the state store, which has two
 	CacheBytes      int           `yaml:"cache_bytes"`        // of the state store, beside its memtables
+	ResidentMiB     int           `yaml:"resident_mib"`       // at most, for persons, grants and accounts; 0: none
 	Linger          time.Duration `yaml:"linger"`             // a busy leader waits up to three times so long
 	EntriesInFlight int           `yaml:"entries_in_flight"`  // to one follower, not yet answered
 	DiskReserveMiB  int           `yaml:"disk_reserve_mib"`   // a disk with more free is not full, even at 95 %
@@ -253,6 +254,7 @@ func Default() Config {
 			SegmentBytes:    64 << 20,  // as raft-wal has it
 			MemtableBytes:   64 << 20,  // few flushes
 			CacheBytes:      128 << 20, // hot records are in memory anyway
+			ResidentMiB:     1024,      // half a million grants with their persons
 			DiskReserveMiB:  2048,
 			Linger:          2 * time.Millisecond,
 			EntriesInFlight: 64, // 2 caps a slow network at a quarter

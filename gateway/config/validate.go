@@ -216,6 +216,7 @@ func (t Tuning) validate(p *problems) {
 	checkRange(p, "tuning.segment_bytes", t.SegmentBytes, 4<<20, 1<<30) // one entry must fit with room
 	checkRange(p, "tuning.memtable_bytes", t.MemtableBytes, 1<<20, 1<<30)
 	checkRange(p, "tuning.cache_bytes", t.CacheBytes, 1<<20, 1<<36)
+	checkRange(p, "tuning.resident_mib", t.ResidentMiB, 0, 32<<10)
 	checkRange(p, "tuning.disk_reserve_mib", t.DiskReserveMiB, 0, 1<<30)
 	checkRange(p, "tuning.entries_in_flight", t.EntriesInFlight, 1, 1024)
 	checkRange(p, "tuning.gc_percent", t.GCPercent, 10, 2000)

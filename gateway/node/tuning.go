@@ -28,7 +28,7 @@ func (n *Node) raftTuning() raftlog.Tuning {
 		SnapshotThreshold: uint64(t.SnapshotEntries), TrailingLogs: uint64(t.TrailingEntries),
 		SegmentSize: t.SegmentBytes, MemTableSize: t.MemtableBytes,
 		// Pebble takes its two memtables out of the block cache. Without room for them nothing is left for blocks.
-		CacheSize: int64(t.CacheBytes) + 2*int64(t.MemtableBytes),
-		Linger:    t.Linger, MaxRPCsInFlight: t.EntriesInFlight, DiskReserve: uint64(t.DiskReserveMiB) << 20,
+		CacheSize: int64(t.CacheBytes) + 2*int64(t.MemtableBytes), ResidentSize: t.ResidentMiB << 20,
+		Linger: t.Linger, MaxRPCsInFlight: t.EntriesInFlight, DiskReserve: uint64(t.DiskReserveMiB) << 20,
 	}
 }

@@ -20,5 +20,5 @@ __attribute__((constructor)) static void shareArena(void) {
 */
 import "C"
 
-// memoryOutside is about what the memtables and block caches of nine nodes take outside of Go's heap.
-const memoryOutside = 192 << 20
+// memoryOutside is about what the memtables, caches and resident records of nine nodes take outside of Go's heap.
+const memoryOutside = 208 << 20

@@ -318,7 +318,7 @@ func (m *folderMaker) nodeConfig(n Node) config.Config {
 	// raft-wal also keeps the write buffer of each file until the log is cut, and small files are many.
 	c.Tuning.SnapshotEntries, c.Tuning.TrailingEntries = 4096, 1024
 	c.Tuning.MemtableBytes = 8 << 20
-	c.Tuning.CacheBytes = 8 << 20
+	c.Tuning.CacheBytes, c.Tuning.ResidentMiB = 8<<20, 8
 	return c
 }
 

@@ -10,23 +10,26 @@ import (
 	"gongji/gateway/internal/state"
 )
 
+// The kinds of useRecords.
+const useOpen, useYear, useSpend, useVisit, useGrant = "o", "y", "s", "v", "g"
+
 // Keys of useRecords, one for each limit: what is held or captured under it, or what the owner has spent alone.
-func openUseKey(account string) string { return state.JoinKey("o", account) }
+func openUseKey(account string) string { return state.JoinKey(useOpen, account) }
 
 func yearUseKey(account string, year int) string {
-	return state.JoinKey("y", account, strconv.Itoa(year))
+	return state.JoinKey(useYear, account, strconv.Itoa(year))
 }
 
 func spendUseKey(account string, year int) string {
-	return state.JoinKey("s", account, strconv.Itoa(year))
+	return state.JoinKey(useSpend, account, strconv.Itoa(year))
 }
 
 func visitUseKey(account, origin, visit string) string {
-	return state.JoinKey("v", account, origin, visit)
+	return state.JoinKey(useVisit, account, origin, visit)
 }
 
 func grantUseKey(grantID string, year int) string {
-	return state.JoinKey("g", grantID, strconv.Itoa(year))
+	return state.JoinKey(useGrant, grantID, strconv.Itoa(year))
 }
 
 func (x *tx) amountUsed(key string) money.Amount {

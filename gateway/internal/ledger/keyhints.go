@@ -4,7 +4,8 @@ package ledger
 
 import "gongji/gateway/internal/state"
 
-const bookHold = "h" // the Book's letter for its holds
+// The Book's letters for its holds and accounts.
+const bookHold, bookAccounts = "h", "a"
 
 // NewKeys are the prefixes of the keys that each payment asks for, or deletes, and that the store mostly does not have.
 func NewKeys() []string {
@@ -19,6 +20,16 @@ func NewKeys() []string {
 // StandingKeys are the letters of the records that each payment reads and none writes.
 const StandingKeys = string(state.KeyToken) + string(state.KeyTokens) + string(state.KeyPerson) +
 	string(state.KeyGrant) + string(state.KeyIndex)
+
+// ResidentKeys are the prefixes of the records of a family that each of its payments reads. The smallest come first,
+// since they save the most reads for their memory.
+func ResidentKeys() []string {
+	useOf := func(kind string) string { return string(state.KeyLimitUse) + state.JoinKey(kind) }
+	return []string{
+		useOf(useOpen), useOf(useYear), useOf(useGrant), string(state.KeyToken), string(state.KeyTokens),
+		string(state.KeyBook) + bookAccounts, string(state.KeyPerson), string(state.KeyGrant),
+	}
+}
 
 // seriesLanesMax is up to how many lanes, two for each peer, the records of each peer are series of their own. With
 // more the files would be too many and too small.

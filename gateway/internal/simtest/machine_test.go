@@ -65,7 +65,7 @@ func raftTuning() raftlog.Tuning {
 		CommitInterval: 100 * time.Millisecond, RPCTimeout: 4 * time.Second,
 		SnapshotInterval: 20 * time.Second, SnapshotThreshold: 96, TrailingLogs: 48,
 		SegmentSize: 64 << 10, MemTableSize: 128 << 10, LogCache: 64, MaxRPCsInFlight: 8,
-		ScrubInterval: time.Minute,
+		ScrubInterval: time.Minute, ResidentSize: 64 << 10,
 	}
 }
 

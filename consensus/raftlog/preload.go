@@ -1,0 +1,124 @@
+package raftlog
+
+// This file reads into memory what the filter of keys and the resident table are to have, after a start or a restore.
+// It works beside the node, which does not wait for it.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// preloadPage is how many keys are read at a time; a restore waits for no more than that.
+const preloadPage = 16384
+
+// preloadStates preloads each database that becomes the live one, until ctx ends.
+func (s *store) preloadStates(ctx context.Context, residentUsed prometheus.Gauge) {
+	var done *database
+	for {
+		if db := s.liveDB(); db != nil {
+			if db != done {
+				err := s.preloadState(ctx, db)
+				if errors.Is(err, errDamaged) {
+					s.onDamage(err)
+					return
+				}
+				done = db
+			}
+			residentUsed.Set(db.cache.measureResident())
+		}
+		if sleep(ctx, time.Second) != nil {
+			return
+		}
+	}
+}
+
+// preloadState reads the resident records of a database, and then the keys of its filter, which takes the longer the
+// more history there is. errClosed: it is not the live one any more.
+func (s *store) preloadState(ctx context.Context, db *database) error {
+	err := s.readPages(ctx, db, s.residentKeys, db.fillResidentPage)
+	if err == nil {
+		err = s.readPages(ctx, db, db.filter.prefixes, db.fillFilterPage)
+	}
+	if err == nil {
+		db.filter.complete.Store(true)
+	}
+	return err
+}
+
+// pageReader reads keys with a prefix, and returns the key at which the next page begins; nil after the last.
+type pageReader func(prefix string, from []byte) ([]byte, error)
+
+func (s *store) readPages(ctx context.Context, db *database, prefixes []string, read pageReader) error {
+	readPage := func(prefix string, from []byte) ([]byte, error) {
+		live := s.addReader()
+		if live != nil {
+			defer s.removeReader()
+		}
+		if live != db {
+			return nil, errClosed
+		}
+		return read(prefix, from)
+	}
+	for _, prefix := range prefixes {
+		for from := []byte(prefix); from != nil; {
+			var err error
+			if from, err = readPage(prefix, from); err != nil || ctx.Err() != nil {
+				return errors.Join(err, ctx.Err())
+			}
+		}
+	}
+	return nil
+}
+
+func (d *database) fillFilterPage(prefix string, from []byte) ([]byte, error) {
+	return visitPage(d, prefix, from, func(it *pebble.Iterator) bool {
+		d.filter.addKey(it.Key()[1:])
+		return true
+	})
+}
+
+func (d *database) fillResidentPage(prefix string, from []byte) ([]byte, error) {
+	if d.cache.measureResident() == 1 {
+		return nil, nil
+	}
+	r, err := d.beginView()
+	if err != nil {
+		return nil, err
+	}
+	next, err := r.fillResident(prefix, from)
+	return next, errors.Join(err, d.endView(r.layer))
+}
+
+// fillResident is the pageReader of a view. It must not bring back a value that was written since, so its page ends
+// when the view is no longer one of the top layer.
+func (s *source) fillResident(prefix string, from []byte) ([]byte, error) {
+	return visitPage(s.below, prefix, from, func(it *pebble.Iterator) bool {
+		key := s.db.hashKey(it.Key()[1:])
+		if _, newer := s.layer.older.findWrite(key, allWrites); newer {
+			return true // the table gets it when that buffer is stored
+		}
+		value, err := it.ValueAndErr()
+		return err == nil && s.db.cache.keepResident(s.layer, keyWrite{key, value, false})
+	})
+}
+
+// visitPage is a pageReader whose page also ends before a key for which visit returns false.
+func visitPage(r pebble.Reader, prefix string, from []byte, visit func(*pebble.Iterator) bool) ([]byte, error) {
+	it, err := newIterator(r, from, nil)
+	if err != nil {
+		return nil, err
+	}
+	var next []byte
+	for n, ok := 0, it.First(); ok && hasPrefix(it.Key()[1:], prefix); n, ok = n+1, it.Next() {
+		if n == preloadPage || !visit(it) {
+			next = bytes.Clone(it.Key()[1:])
+			break
+		}
+	}
+	return next, wrapScanError(it.Close())
+}
