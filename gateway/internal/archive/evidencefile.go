@@ -143,9 +143,10 @@ func (w *evidenceWriter) addItem(a *ledger.ArchiveItem) error {
 	case a.Received != nil:
 		p := &a.Received.Parcel
 		l.Kind, l.At, l.Header, l.Signature, l.Leaves = lineReceived, &a.Received.At, p.Header, p.Signature, p.Leaves
+		l.Messages = make([]messageLine, len(p.Messages))
 		for i := range p.Messages {
 			m := &p.Messages[i]
-			l.Messages = append(l.Messages, messageLine{m.Number, m.Chain[:], m.Salt[:], m.Body, nonZero(&m.PersonsDigest)})
+			l.Messages[i] = messageLine{m.Number, m.Chain[:], m.Salt[:], m.Body, nonZero(&m.PersonsDigest)}
 		}
 	case a.Sent != nil:
 		l.Kind, l.At, l.Chain, l.Body = lineSent, &a.Sent.At, a.Sent.Chain[:], a.Sent.Body

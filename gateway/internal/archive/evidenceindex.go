@@ -128,11 +128,19 @@ func (x *indexBuilder) encodeIndex() []byte {
 		s := &x.subjects[i]
 		binary.BigEndian.PutUint32(s[16:], place[binary.BigEndian.Uint32(s[16:])])
 	}
-	slices.SortFunc(x.subjects, func(a, b [indexSubject]byte) int { return bytes.Compare(a[:], b[:]) })
+	slices.SortFunc(x.subjects, compareSubjects)
 	for i := range x.subjects {
 		out = append(out, x.subjects[i][:]...)
 	}
 	return out
+}
+
+// compareSubjects is the order of their bytes; the first eight mostly decide.
+func compareSubjects(a, b [indexSubject]byte) int {
+	if first := cmp.Compare(binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:])); first != 0 {
+		return first
+	}
+	return bytes.Compare(a[:], b[:])
 }
 
 // index reads an index where it stands, a few records at a time.

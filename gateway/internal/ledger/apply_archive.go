@@ -230,6 +230,7 @@ type ArchiveCursor struct {
 func (c *ArchiveCursor) IsAtEnd(a *ArchiveRecord) bool { return c.span == len(a.Spans) }
 
 // ArchiveItems visits what belongs to an archive from a cursor on, in the order of its file, until visit returns false.
+// The bytes of an item are valid until visit returns.
 func (v View) ArchiveItems(a *ArchiveRecord, c *ArchiveCursor, visit func(*ArchiveItem) bool) error {
 	for ; !c.IsAtEnd(a); c.span, c.part = c.span+1, 0 {
 		s := &a.Spans[c.span]
@@ -272,7 +273,7 @@ func decodeArchiveItem(peer federation.Region, key, value []byte) (*ArchiveItem,
 		item.SignedRequest = new(SignedRequestRecord)
 		r = item.SignedRequest
 	}
-	return item, record.Decode(value, r)
+	return item, record.Borrow(value, r)
 }
 
 // Archive finds an archive by its number; number 0 is the newest.

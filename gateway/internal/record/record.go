@@ -28,6 +28,7 @@ var ErrDamaged = errors.New("record: damaged")
 type Coder struct {
 	buf     []byte
 	reading bool
+	borrows bool // byte fields are parts of what is read
 	err     error
 	texts   strings.Builder // the newest memory for short strings
 }
@@ -51,13 +52,15 @@ func (c *Coder) Append(dst []byte, r Record) []byte {
 func Encode(r Record) []byte { return Append(make([]byte, 0, 64), r) }
 
 // Decode reads r from all of data. Byte fields of r alias nothing of data.
-func Decode(data []byte, r Record) error {
-	c := Coder{buf: slices.Clip(data), reading: true}
-	r.Walk(&c)
-	if c.err != nil {
-		return c.err
-	}
-	return nil
+func Decode(data []byte, r Record) error { return new(Coder).read(data, r) }
+
+// Borrow is Decode for a record that is not kept longer than data: its byte fields are parts of that.
+func Borrow(data []byte, r Record) error { return (&Coder{borrows: true}).read(data, r) }
+
+func (c *Coder) read(data []byte, r Record) error {
+	c.buf, c.reading = slices.Clip(data), true
+	r.Walk(c)
+	return c.err
 }
 
 // IsReading tells whether the walk reads.
@@ -198,7 +201,11 @@ func (c *Coder) Bytes(v *[]byte) {
 		return
 	}
 	*v = nil
-	if b := c.takeBytes(); len(b) > 0 {
+	switch b := c.takeBytes(); {
+	case len(b) == 0:
+	case c.borrows:
+		*v = slices.Clip(b)
+	default:
 		*v = append([]byte(nil), b...)
 	}
 }

@@ -156,6 +156,12 @@ func TestRoundTrip(t *testing.T) {
 		if !bytes.Equal(record.Encode(&got), data) {
 			t.Fatal("written again, it has other bytes")
 		}
+		var borrowed allKinds
+		err := record.Borrow(data, &borrowed)
+		borrowed.Bytes = append(borrowed.Bytes, 0xff)[:len(borrowed.Bytes)] // must not reach into what follows
+		if err != nil || !bytes.Equal(record.Encode(&borrowed), data) || !bytes.Equal(record.Encode(&e), data) {
+			t.Fatalf("borrowed, it is %s, %v", text(t, borrowed), err)
+		}
 		if with := record.Append([]byte("head"), &e); !bytes.Equal(with, append([]byte("head"), data...)) {
 			t.Fatal("Append is not Encode behind what stands there")
 		}
