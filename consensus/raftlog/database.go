@@ -63,12 +63,11 @@ func (j *storeJob) awaitEnd() error {
 	return j.err
 }
 
-// A buffer holds a part of a memtable and one entry, the read cache as much as a memtable. Neither is ever large: they
-// are in Go's heap, where the garbage collector asks for several times their size.
+// A buffer holds a part of a memtable and one entry, and the read cache as much. Neither is ever large: they are in
+// Go's heap, where the garbage collector asks for several times their size.
 const (
 	bufferShare    = 4
 	bufferBytesMax = 4 << 20
-	cacheBytesMax  = 16 << 20
 	sparesMax      = 2 // a leader's views often still read the one that has just been let go
 )
 
@@ -76,7 +75,7 @@ func (s *store) newDatabase(db *pebble.DB, m mark) *database {
 	size := s.staggerSize(min(s.memTableSize/bufferShare, bufferBytesMax))
 	d := &database{
 		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize),
-		cache: newReadCache(min(s.memTableSize, cacheBytesMax), residentTable{prefixes: s.residentKeys, size: s.residentSize}),
+		cache: newReadCache(size, residentTable{prefixes: s.residentKeys, size: s.residentSize}),
 		seed:  maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
 		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m,
 		storing: &storeJob{done: make(chan struct{})}, closing: make(chan struct{}),
