@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -87,7 +88,7 @@ func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
 			skeleton[i], err = b.retrySkeleton(ctx, loads[:loadHot])
 		}
 		if err == nil {
-			gateway[i], err = b.measureGateway(ctx, loads)
+			gateway[i], err = b.measureRun(ctx, loads)
 		}
 		if err != nil {
 			return Report{}, err
@@ -99,6 +100,18 @@ func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
 	}
 	err := b.measureWear(ctx, &report)
 	return report, err
+}
+
+// measureRun measures the loads in their order. The hot account gets a federation of its own, which 16 clients have
+// used before: behind the full load it would pay for the archives and merges that this has left.
+func (b *benchmark) measureRun(ctx context.Context, loads []load.Load) ([]load.Report, error) {
+	first, err := b.measureGateway(ctx, loads[:loadHot])
+	if err != nil {
+		return nil, err
+	}
+	second, err := b.measureGateway(ctx, []load.Load{loads[loadFew], loads[loadHot]})
+	slices.Reverse(second) // the payments before it are counted too
+	return append(first, second...), err
 }
 
 // measureGateway measures loads on a new federation.
