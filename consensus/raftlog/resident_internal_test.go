@@ -57,7 +57,7 @@ func TestRecordsAreWrittenInPlace(t *testing.T) {
 // unreadable is a state of which nothing is to be read.
 type unreadable struct{ pebble.Reader }
 
-var errRead = errors.New("Pebble was asked")
+var errRead = errors.New("the disk was asked")
 
 func (unreadable) Get([]byte) ([]byte, io.Closer, error) { return nil, nil, errRead }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"runtime/debug"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -119,6 +120,17 @@ func (h *history) timePayments(b *testing.B, n, families int) float64 {
 	return time.Since(began).Seconds()
 }
 
+// measureResident returns the bytes of the records that the node keeps in memory.
+func (h *history) measureResident(b *testing.B) float64 {
+	b.Helper()
+	var used float64
+	_, line, _ := strings.Cut(string(h.askAPI("/metrics")), "\nconsensus_resident_used_ratio ")
+	if _, err := fmt.Sscan(line, &used); err != nil {
+		b.Fatal(err)
+	}
+	return used * float64(h.cfg.Tuning.ResidentMiB<<20)
+}
+
 // comparePayments lets both regions pay in turns. The first turn only fills the caches.
 func comparePayments(b *testing.B, name string, small, large *history, countFamilies func(*history) int) {
 	b.Helper()
@@ -144,6 +156,7 @@ func BenchmarkHistory(b *testing.B) {
 	for b.Loop() {
 		comparePayments(b, "all", small, large, func(h *history) int { return len(h.grants) })
 		comparePayments(b, "same", small, large, func(*history) int { return loadFamilies })
+		b.ReportMetric(large.measureResident(b)/float64(len(large.grants)), "resident-B/grant")
 		large.stop()
 		began := time.Now()
 		startAll(b, large.testNode)
