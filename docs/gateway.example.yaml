@@ -132,7 +132,7 @@ tuning:                     # sizes; there is no switch for fsync
   segment_bytes: 67108864   # of one file of the log, preallocated
   memtable_bytes: 67108864  # of the state store, which has two
   cache_bytes: 134217728    # of the state store, beside its memtables
-  resident_mib: 1024        # at most, for persons, grants and accounts: 2 KB a grant; 0: all are read from the disk
+  resident_mib: 1024        # at most, for persons, grants and accounts: about 1.5 KB a grant; 0: all are read from the disk
   disk_reserve_mib: 2048    # a disk with more free is not full, even at 95 %; 0 is 2048 too
   linger: 2ms               # a busy leader waits so long for more commands; three times as long if requests wait for peers
   entries_in_flight: 64     # to one follower, not yet answered

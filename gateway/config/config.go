@@ -254,7 +254,7 @@ func Default() Config {
 			SegmentBytes:    64 << 20,  // as raft-wal has it
 			MemtableBytes:   64 << 20,  // few flushes
 			CacheBytes:      128 << 20, // hot records are in memory anyway
-			ResidentMiB:     1024,      // half a million grants with their persons
+			ResidentMiB:     1024,      // more than half a million grants
 			DiskReserveMiB:  2048,
 			Linger:          2 * time.Millisecond,
 			EntriesInFlight: 64, // 2 caps a slow network at a quarter
