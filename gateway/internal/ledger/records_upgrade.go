@@ -11,8 +11,11 @@ const (
 	FormatNotices = 3
 	// FormatCovers adds virtual limits with a core system outside. No older record changes.
 	FormatCovers = 4
+	// FormatAlarms keeps money alarms until they are resolved, and adds the checks of days, rounds and premiums that
+	// need new records. No older record changes.
+	FormatAlarms = 5
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatCovers
+	FormatNewest = FormatAlarms
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay
