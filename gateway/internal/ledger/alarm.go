@@ -5,8 +5,11 @@ package ledger
 
 import (
 	"cmp"
+	"slices"
 
+	"gongji/federation"
 	"gongji/gateway/internal/hold"
+	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/payment"
 	"gongji/gateway/internal/state"
 )
@@ -43,6 +46,14 @@ const (
 	// AlarmPersonTwice: a person stood in the index of tokens twice.
 	AlarmPersonTwice  = "person_twice"
 	AlarmRefundFailed = "refund_failed" // at the origin: a leg's money did not come back
+
+	AlarmRoundDropped    = "round_dropped"    // a round was dropped and then handed in; ID is the round
+	AlarmRoundOverlaps   = "round_overlaps"   // a round covers days that are already cleared; ID is the round
+	AlarmRoundUnverified = "round_unverified" // a round's signatures cannot be verified; ID is the round
+	AlarmClearingLate    = "clearing_late"    // a month is not cleared in time; ID is peer/month
+	AlarmDayDisputed     = "day_disputed"     // a day has a difference that needs people; ID is peer/day
+	// AlarmClaim: one region has a claim against another after a shortfall or a forced release. ID is a hold or payment.
+	AlarmClaim = "claim"
 )
 
 // Alarm is an event that operators have to look at.
@@ -51,21 +62,20 @@ type Alarm struct {
 	ID   string // of the payment or hold
 }
 
-func (x *tx) raiseAlarm(what, id string) {
-	x.effects.Alarms = appendOnce(x.effects.Alarms, Alarm{what, id})
-}
-
 // raiseShortfall raises the alarm of a payment that has just become captured with less money than was confirmed.
 func (x *tx) raiseShortfall(before payment.State, p *PaymentRecord) {
-	if before != payment.Captured && p.State == payment.Captured && p.Shortfall() > 0 {
-		x.raiseAlarm(AlarmShortfall, p.ID)
+	if before == payment.Captured || p.State != payment.Captured {
+		return
+	}
+	if at := slices.IndexFunc(p.Legs, func(l payment.Leg) bool { return l.Shortfall() > 0 }); at >= 0 {
+		x.raiseMoneyAlarm(AlarmShortfall, p.ID, federation.Region(p.Legs[at].Region), p.Shortfall())
 	}
 }
 
 // raiseCoreWon raises the alarm of a hold that was to be released and turns out to be captured at the core system.
-func (x *tx) raiseCoreWon(h *HoldRecord) {
+func (x *tx) raiseCoreWon(h *HoldRecord, captured money.Amount) {
 	if h.State == hold.Releasing || h.State == hold.Abandoning {
-		x.raiseAlarm(AlarmCoreWon, h.ID)
+		x.raiseMoneyAlarm(AlarmCoreWon, h.ID, federation.Region(h.Origin), captured)
 	}
 }
 

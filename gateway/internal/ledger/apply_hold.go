@@ -166,7 +166,7 @@ func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action
 	case hold.CallRelease:
 		err := book.Release(x, now, h.ID)
 		if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok && refusal.Reason == adapters.ReasonCaptured {
-			x.raiseCoreWon(h)
+			x.raiseCoreWon(h, money.Amount(refusal.Captured))
 			return h.OnCoreCaptured(now, money.Amount(refusal.Captured))
 		}
 		if x.bookRefusal(err) == "" && !h.Placed.IsZero() {
@@ -412,11 +412,11 @@ func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 	case hold.CallRelease:
 		switch c.Refused {
 		case string(adapters.ReasonCaptured):
-			x.raiseCoreWon(h)
+			x.raiseCoreWon(h, c.Amount)
 			next = h.OnCoreCaptured(now, c.Amount)
 		case "":
 			if h.State == hold.Undoing { // its capture was refused
-				x.raiseAlarm(AlarmCaptureFailed, h.ID)
+				x.raiseMoneyAlarm(AlarmCaptureFailed, h.ID, federation.Region(h.Origin), h.Take)
 			}
 			next = h.OnCoreReleased(now)
 		default:

@@ -96,8 +96,19 @@ func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 	}
 	x.actOnRefund(r, nil)
 	if before == refund.Requested && r.State() == refund.Failed {
-		x.raiseAlarm(AlarmRefundFailed, r.ID)
+		x.raiseMoneyAlarm(AlarmRefundFailed, r.ID, "", r.failedSum())
 	}
+}
+
+// failedSum is the part of a refund that did not come back.
+func (r *RefundRecord) failedSum() money.Amount {
+	var sum money.Amount
+	for i := range r.Legs {
+		if r.Legs[i].State == refund.Failed {
+			sum += r.Legs[i].Amount
+		}
+	}
+	return sum
 }
 
 // expireRefund acts on a refund's deadline, and reports whether the deadline was still the refund's own.
@@ -108,7 +119,7 @@ func (x *tx) expireRefund(now time.Time, item state.Deadline) bool {
 	}
 	tell, alarm := r.Expire(now)
 	if alarm {
-		x.raiseAlarm(AlarmRefundWaits, r.ID)
+		x.raiseMoneyAlarm(AlarmRefundWaits, r.ID, "", r.Amount)
 	}
 	x.actOnRefund(r, tell)
 	return true

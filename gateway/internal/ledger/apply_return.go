@@ -53,7 +53,7 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 		case refund.Tell:
 			x.sendRefundAnswer(&r.Return)
 		case refund.Alarm:
-			x.raiseAlarm(AlarmRefundWaits, r.RefundID)
+			x.raiseMoneyAlarm(AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
 		}
 	}
 	if !h.InCore && x.cfg.Book != nil {

@@ -102,6 +102,9 @@ var commands = state.Registry[*tx]{
 	state.On(131, (*tx).reopenRegion).Since(FormatNotices),
 	state.On(132, (*tx).askAgain).Since(FormatNotices),
 	state.On(133, (*tx).retryRefund).Since(FormatNotices),
+
+	state.On(190, (*tx).raiseFoundAlarm).Since(FormatAlarms),
+	state.On(191, (*tx).resolveAlarm).Since(FormatAlarms),
 }
 
 // EncodeCommand writes a command as it stands in the log.

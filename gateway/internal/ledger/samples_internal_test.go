@@ -186,6 +186,8 @@ func sampleCommands() []state.Command {
 		&Reopen{"310000", sampleTime(1)},
 		&AskAgain{"h-1"},
 		&RetryRefund{"r-1"},
+		&RaiseAlarm{AlarmShortfall, "p-1", "310000", 5},
+		&ResolveAlarm{AlarmShortfall, "p-1", "why", "li"},
 	}...)
 }
 
@@ -358,6 +360,7 @@ func sampleNotices() []sample {
 		of("notice", PlatformNotice{1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027}),
 		of("cover", Cover{"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1)}),
 		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
+		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
 		of("feed", NoticeFeed{1, 2, sampleTime(1)}),
 		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}}),
 	}

@@ -679,6 +679,34 @@ func (r *Evidence) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *AlarmRecord) Walk(c *record.Coder) {
+	record.Str(c, &r.What)
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Amount)
+	c.Time(&r.Raised)
+	c.Time(&r.Resolved)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Reason)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RaiseAlarm) Walk(c *record.Coder) {
+	record.Str(c, &r.What)
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ResolveAlarm) Walk(c *record.Coder) {
+	record.Str(c, &r.What)
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Reason)
+	record.Str(c, &r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *ClearingLine) Walk(c *record.Coder) {
 	record.Str(c, &r.A)
 	record.Str(c, &r.B)

@@ -65,6 +65,7 @@ const (
 	KeyPairDay      = '='
 	KeyPairMovement = '+' // id of a movement, peer → PairMovement
 	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
+	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/apply_alarm.go
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription
