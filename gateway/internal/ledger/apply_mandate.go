@@ -219,6 +219,7 @@ func (r *PremiumResult) isPossible(now time.Time, peer federation.Region) bool {
 	year := policy.Year(now)
 	known := r.Status == PremiumWaiting || r.Status == PremiumPaid || r.Status == PremiumSkipped ||
 		r.Status == PremiumFailed
+	known = known && r.Code != policy.CodePremiumPaid // no home sends it, and a node of 0.2.0 would not accept it
 	return known && r.Year >= year-resultYears && r.Year <= year+resultYears && r.Amount >= 0 && r.Amount <= money.Max &&
 		(r.Code == "" || r.Code.Valid()) && (r.PaymentID == "" || isIDOf("p", r.PaymentID, peer)) &&
 		!r.At.After(now.Add(time.Hour))

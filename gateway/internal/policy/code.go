@@ -59,6 +59,7 @@ const (
 	CodeGrantAnnualLimit         Code = "grant_annual_limit"
 	CodeRefundExceedsCaptured    Code = "refund_exceeds_captured"
 	CodeAccountClosed            Code = "account_closed"
+	CodePremiumPaid              Code = "premium_paid"
 )
 
 // The machine itself (429, 501, 502, 503, 504).
@@ -71,19 +72,19 @@ const (
 	CodeTimeout           Code = "timeout"
 )
 
-// declineCodes are those that may stand in a payment's declines, in the order in which they are published. All others
-// are problems, and no payment exists.
+// declineCodes are those with which a grant may be declined, in the order in which they are published.
 var declineCodes = []Code{
 	CodeNotFound, CodeGrantNotActive, CodePayerScheme, CodePayerNotInsured, CodeRelationNotAllowed,
 	CodeRegionPairClosed, CodePurposeNotOpen, CodeBalanceInsufficient, CodeAnnualQuota, CodeRetainedFloor,
 	CodeVisitLimit, CodePaymentLimit, CodeGrantAnnualLimit, CodeCoreUnavailable, CodeRegionUnreachable,
 }
 
-// MayDecline tells whether the code may stand in a payment's declines.
+// MayDecline tells whether a grant may be declined with the code.
 func (c Code) MayDecline() bool { return slices.Contains(declineCodes, c) }
 
-// DeclineCodes are all that may stand in a payment's declines; the slice is the caller's.
-func DeclineCodes() []Code { return slices.Clone(declineCodes) }
+// DeclineCodes are all that may stand in a payment's declines; the slice is the caller's. The last one declines a whole
+// payment that has lost a premium to another.
+func DeclineCodes() []Code { return append(slices.Clone(declineCodes), CodePremiumPaid) }
 
 // Codes are all codes, by HTTP status and then in the order in which they are published; the slice is the caller's.
 func Codes() []Code {

@@ -111,6 +111,11 @@ var codeFacts = []codeFact{
 	{CodeGrantAnnualLimit, 422, false, "The payer's limit for the year is reached.", "已达共济人设定的年度限额。"},
 	{CodeRefundExceedsCaptured, 422, false, "More than was captured cannot be refunded.", "退款金额超过已扣金额。"},
 	{CodeAccountClosed, 422, false, "The personal account is closed.", "个人账户已注销。"},
+	{
+		CodePremiumPaid, 422, false,
+		"This person's premium for the insured year is already paid or being paid.",
+		"该参保人本参保年度的保费已缴纳或正在缴纳。",
+	},
 	{CodeRateLimited, 429, true, "Too many requests.", "请求过于频繁。"},
 	{CodeNotSupported, 501, false, "This part is not built yet.", "该功能尚未开通。"},
 	{CodeCoreUnavailable, 502, true, "The region's core system cannot be reached.", "参保地核心业务系统暂不可用。"},

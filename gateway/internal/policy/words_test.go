@@ -23,7 +23,7 @@ var codeTable = map[int][]policy.Code{
 		"consent_outdated", "grant_not_active", "identity_mismatch", "kin_account", "amount_exceeds_self_borne",
 		"own_account_first", "credential_mismatch", "remote_use_required", "purpose_forbidden", "purpose_not_open",
 		"institution_not_designated", "balance_insufficient", "annual_quota", "retained_floor", "visit_limit",
-		"payment_limit", "grant_annual_limit", "refund_exceeds_captured", "account_closed",
+		"payment_limit", "grant_annual_limit", "refund_exceeds_captured", "account_closed", "premium_paid",
 	},
 	429: {"rate_limited"},
 	501: {"not_supported"},
@@ -69,7 +69,7 @@ func TestDeclineCodes(t *testing.T) {
 		"region_pair_closed", "purpose_not_open", "balance_insufficient", "annual_quota", "retained_floor",
 		"visit_limit", "payment_limit", "grant_annual_limit", "core_unavailable", "region_unreachable",
 	}
-	if got := policy.DeclineCodes(); !slices.Equal(got, want) {
+	if got := policy.DeclineCodes(); !slices.Equal(got, append(slices.Clone(want), "premium_paid")) {
 		t.Errorf("DeclineCodes() = %v", got)
 	}
 	for _, c := range policy.Codes() {
