@@ -43,6 +43,10 @@ const Version = 1
 // wrapped secret that several of them share. The format is the same; only the Sealer tells the two apart.
 const ProtocolLaneSecrets = 2
 
+// ProtocolPremiums is the protocol from which on a region also keeps the register of its residents' premiums, and
+// understands the messages about it.
+const ProtocolPremiums = 3
+
 // Suite names the algorithms of a parcel, inside what is signed: SM2 with SM3 for signatures, SM2
 // for wrapping, SM4-GCM for content, SM3 for trees and chains. There is no other, and none is
 // negotiated: a header that names another one is refused.

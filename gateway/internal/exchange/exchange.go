@@ -70,7 +70,7 @@ type Deps struct {
 	Tracer  *tracing.Tracer // nil: no traces
 	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
 	Archives archive.Folder
-	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: that is not spoken.
+	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: Sealer is used.
 	NewLaneSealer func() federation.Sealer
 }
 

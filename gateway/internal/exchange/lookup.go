@@ -129,6 +129,9 @@ func (t *term) lookUp(
 		ticket.Code = string(policy.CodeOf(err))
 		return ticket, nil
 	}
+	if err = t.checkPremium(ctx, policy.Purpose(q.GetPremium()), i, ticket); err != nil || ticket.GetCode() != "" {
+		return ticket, err
+	}
 	rules, err := t.s.Ledger.InForce().Rules.At(policy.Day(t.s.Now()))
 	if err != nil {
 		rules = nil // a region without rules: the own account has to be used up first

@@ -11,10 +11,28 @@ import (
 // announceProtocol is the highest protocol that this region speaks. While a node of the first release may become its
 // leader, that is the first.
 func (s *Exchange) announceProtocol() uint16 {
-	if s.NewLaneSealer == nil || s.Ledger.InForce().Format < ledger.FormatNotices {
-		return federation.Version
+	switch format := s.Ledger.InForce().Format; {
+	case format >= ledger.FormatAlarms:
+		return federation.ProtocolPremiums
+	case format >= ledger.FormatNotices && s.NewLaneSealer != nil:
+		return federation.ProtocolLaneSecrets
 	}
-	return federation.ProtocolLaneSecrets
+	return federation.Version
+}
+
+// PeerProtocol returns the protocol that a peer announces, or 0 if this node does not lead or has not heard the peer.
+func (s *Exchange) PeerProtocol(region federation.Region) uint16 {
+	t := s.term.Load()
+	if t == nil {
+		return 0
+	}
+	p := t.peer(region)
+	if p == nil {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.protocol
 }
 
 func (s *Exchange) makePeerSealer() federation.Sealer {

@@ -39,6 +39,7 @@ const (
 
 	AlarmPremiumUndecided = "premium_undecided" // a premium's money is taken though its registration is not known
 	AlarmPremiumOwed      = "premium_owed"      // a premium's registration and its payment disagree
+	AlarmPremiumTwice     = "premium_twice"     // a payment took a premium that another payment has also taken
 
 	// AlarmRefundWaits: a refund has waited longer than refund.AlarmAfter. It is raised at the refund's origin and at the
 	// home that cannot pay.

@@ -144,7 +144,7 @@ func (m *InMessage) forEvidence() InMessage {
 // and does not hold up the messages behind it.
 func (x *tx) receiveMessage(now time.Time, peer federation.Region, m *InMessage, first uint64) {
 	body, err := wire.Decode(m.Body)
-	if err != nil || !isWellFormed(body) {
+	if err != nil || !isWellFormed(body) && !x.isPremiumMessage(body) {
 		x.reportViolation(peer, ViolationNotUnderstood, strconv.FormatUint(m.Number, 10))
 		x.Set(state.Key(state.KeyRejected, peerKey(peer, x.peerLink(peer).In.Epoch, m.Number)), m.Body)
 		x.sendTo(peer, &wirepb.Body{Kind: &wirepb.Body_Rejected{Rejected: &wirepb.Rejected{
@@ -250,6 +250,10 @@ func (x *tx) handleMessage(now time.Time, peer federation.Region, body *wirepb.B
 		x.handleMandateNotice(now, peer, k.MandateNotice)
 	case *wirepb.Body_MandateResult:
 		x.handleMandateResult(now, peer, k.MandateResult)
+	case *wirepb.Body_PremiumUse:
+		x.handlePremiumUse(now, peer, k.PremiumUse)
+	case *wirepb.Body_PremiumAnswer:
+		x.handlePremiumAnswer(now, peer, k.PremiumAnswer)
 	case *wirepb.Body_IndexWanted:
 		x.handleIndexWanted(peer, k.IndexWanted)
 	case *wirepb.Body_IndexPage:

@@ -208,7 +208,7 @@ func (x *tx) handleMandateResult(now time.Time, peer federation.Region, m *wirep
 	if i < 0 || !r.isPossible(now, peer) {
 		return
 	}
-	if rec.List[i].keepResult(r); slices.Contains(rec.List[i].Results, r) {
+	if rec.List[i].keepResult(r, x.Format >= FormatAlarms); slices.Contains(rec.List[i].Results, r) {
 		x.publishPremium(g, m.GetMandateId(), r)
 	}
 	x.mandates.Put(grantMandatesKey(string(id)), rec)
@@ -225,12 +225,13 @@ func (r *PremiumResult) isPossible(now time.Time, peer federation.Region) bool {
 		!r.At.After(now.Add(time.Hour))
 }
 
-func (m *Mandate) keepResult(r PremiumResult) {
+// keepResult stores the result of a year. If refunds reopen premiums, a later result also replaces "paid".
+func (m *Mandate) keepResult(r PremiumResult, reopens bool) {
 	at, found := slices.BinarySearchFunc(m.Results, r.Year, func(e PremiumResult, year int) int { return e.Year - year })
 	switch {
 	case !found:
 		m.Results = slices.Insert(m.Results, at, r)
-	case m.Results[at].Status != PremiumPaid:
+	case m.Results[at].Status != PremiumPaid, reopens && r.At.After(m.Results[at].At):
 		m.Results[at] = r
 	}
 	if len(m.Results) > resultsMax {

@@ -82,16 +82,14 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	if x.payments.Get(c.PaymentID) != nil {
 		return state.Refuse(policy.CodeConflict) // ids are random: the same command was proposed twice
 	}
-	if c.Premium != "" {
-		if code := x.bindPremiumPayment(c); code != "" {
-			return state.Refuse(code)
-		}
+	if code := x.admitPremium(now, c, p); code != "" {
+		return state.Refuse(code)
 	}
 	x.rememberRequest(now, c.Request, RequestResultPayment, c.PaymentID)
 	x.Set(state.Key(state.KeyByVisit, state.JoinKey(c.VisitID, idWithTime(now, c.PaymentID))), nil)
 	x.Set(state.Key(state.KeyByBill, state.JoinKey(c.Bill.ID, idWithTime(now, c.PaymentID))), nil)
 	x.payments.Put(c.PaymentID, p)
-	x.actOnPayment(p, p.Start(now))
+	x.actOnPayment(p, x.askPremiumHome(c, p, p.Start(now)))
 	p.keepGrantOrder(c.Offers)
 	return state.Outcome{ID: c.PaymentID}
 }
@@ -182,6 +180,7 @@ func (x *tx) actOnPayment(p *PaymentRecord, effects []payment.Effect) {
 	x.publishPayment(p, before)
 	x.payments.Put(p.ID, p)
 	x.effects.Payments = appendOnce(x.effects.Payments, p.ID)
+	x.followPremiumUse(p)
 	if p.Premium != "" {
 		x.followPremiumPayment(p)
 	}
@@ -282,6 +281,10 @@ func (x *tx) expirePayment(now time.Time, item state.Deadline) bool {
 	p := x.payments.Get(item.ID)
 	if p == nil || !p.Due.Equal(item.At) {
 		return false
+	}
+	if x.premiumStage(p) == stageAsked {
+		x.declinePremium(now, p, policy.CodeRegionUnreachable)
+		return true
 	}
 	x.actOnPayment(p, p.Expire(now))
 	return true

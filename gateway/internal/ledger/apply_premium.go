@@ -126,8 +126,18 @@ func (x *tx) startPremiumAttempt(now time.Time, s *SeasonRecord, premium policy.
 	}
 	rec.Attempt++
 	rec.Amount, rec.PaymentID, rec.Registered, rec.PaidBefore = premium.Amount, "", false, false
+	if x.isPremiumTaken(rec.Key()) {
+		x.skipPaidPremium(now, rec)
+		return
+	}
 	x.setPremiumState(rec, StateAsking)
 	x.askLeader(now, rec)
+}
+
+// skipPaidPremium ends a premium that somebody else has paid or is paying.
+func (x *tx) skipPaidPremium(now time.Time, rec *PremiumRecord) {
+	rec.PaidBefore = true
+	x.endPremium(now, rec, StateSkipped, "")
 }
 
 // closePremium ends a premium that was not paid in the season. An attempt under way is still finished.
@@ -228,8 +238,13 @@ func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
 	}
 	switch {
 	case rec.State == StateAsking && c.Finding == PremiumPaidBefore:
-		rec.PaidBefore = true
-		x.endPremium(now, rec, StateSkipped, "")
+		x.skipPaidPremium(now, rec)
+	case rec.State == StateAsking && c.Finding == PremiumBlocked && c.Code == policy.CodePremiumPaid:
+		if x.isPremiumTaken(rec.Key()) {
+			x.skipPaidPremium(now, rec)
+		} else { // the other payment has ended since the leader saw it
+			x.failPremiumAttempt(now, rec, "")
+		}
 	case rec.State == StateAsking && c.Finding == PremiumBlocked:
 		x.failPremiumAttempt(now, rec, c.Code)
 	case rec.State == StatePaying && c.Finding == PremiumRegistered:

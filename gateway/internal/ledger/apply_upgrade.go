@@ -76,7 +76,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		return state.Refuse(policy.CodeInvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
-		return state.Outcome{Replay: true}
+		return state.Outcome{Replay: x.registerOldPremiums()}
 	}
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.inForceChanged = f.Format, true
@@ -91,7 +91,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		f.Done = len(keys) < PageMax && x.countOldMovements()
 	}
 	x.Store(state.KeyMeta, metaFormat, &f)
-	return state.Outcome{Replay: f.Done}
+	return state.Outcome{Replay: x.registerOldPremiums() && f.Done}
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.

@@ -81,6 +81,8 @@ type CreatePayment struct {
 	Offers       []Offer `record:"most=OffersMax"`
 	Ticket       []byte
 	Premium      string // the PremiumRecord that it pays; empty for all but the region's own collection (R-20)
+	// AsksHome is set for a premium if the beneficiary's home is another region and keeps a register of premiums.
+	AsksHome bool `record:"rare"`
 }
 
 // Complete asks again for the holds of an emergency payment that was declined, with the offers and the ticket of a new

@@ -3,6 +3,7 @@ package ledger
 // This file has the commands about mandates and the premiums that they pay.
 
 import (
+	"gongji/federation"
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/policy"
 )
@@ -26,6 +27,10 @@ type EndMandates struct {
 // CollectPremiums takes the next step of a premium's season: it begins what is due, or closes what was not paid. The
 // next step stands in the state (SeasonRecord), so that any leader may propose it.
 type CollectPremiums struct{ Purpose policy.Purpose }
+
+// ReportPremiums reports to a beneficiaries' home one page of the premiums that were paid here before it kept a
+// register.
+type ReportPremiums struct{ Home federation.Region }
 
 // PremiumFinding is what the leader found out about one premium. The numbers stand in logs and are never reused.
 type PremiumFinding uint8

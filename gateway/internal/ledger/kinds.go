@@ -35,6 +35,7 @@ var commands = state.Registry[*tx]{
 	state.On(30, (*tx).endMandates),
 	state.On(31, (*tx).collectPremiums),
 	state.On(32, (*tx).applyPremiumReport),
+	state.On(33, (*tx).reportPremiums).Since(FormatAlarms),
 
 	state.On(12, (*tx).setRules),
 	state.On(40, (*tx).withdrawRules),

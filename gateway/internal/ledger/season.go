@@ -45,6 +45,25 @@ func NextSeasonStep(rules policy.RuleBook, p policy.Purpose, s *SeasonRecord, no
 // premiumYear is the year that a premium collected now is for: the next one.
 func premiumYear(now time.Time) int { return policy.Year(now) + 1 }
 
+// InsuredYear returns the year that a premium paid at a time is for, by the rules of the person's home. It is the year
+// of the latest season that has begun, so a late payment in spring does not use up the coming season's premium. A
+// purpose without a season follows the resident premium's season.
+func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
+	day := policy.Day(at)
+	inForce, err := rules.At(day)
+	if err != nil {
+		return premiumYear(at)
+	}
+	premium, ok := inForce.Premium(p)
+	if !ok {
+		premium, _ = inForce.Premium(policy.PurposeResidentPremium)
+	}
+	if day.MonthDay() < premium.SeasonFrom {
+		return policy.Year(at)
+	}
+	return premiumYear(at)
+}
+
 // beginPass prepares the season for going through the persons on a day.
 func (s *SeasonRecord) beginPass(now time.Time) {
 	if year := premiumYear(now); s.Year != year {

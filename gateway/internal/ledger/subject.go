@@ -68,6 +68,10 @@ func MessageSubject(body *wirepb.Body) string {
 		return paymentOfRefund(k.Refund.GetRefundId())
 	case *wirepb.Body_RefundAnswer:
 		return paymentOfRefund(k.RefundAnswer.GetRefundId())
+	case *wirepb.Body_PremiumUse:
+		return k.PremiumUse.GetPaymentId()
+	case *wirepb.Body_PremiumAnswer:
+		return k.PremiumAnswer.GetPaymentId()
 	case *wirepb.Body_Ticket:
 		return k.Ticket.GetPaymentId()
 	}

@@ -76,6 +76,9 @@ func (r *CreatePayment) Walk(c *record.Coder) {
 	record.List(c, &r.Offers)
 	c.Bytes(&r.Ticket)
 	record.Str(c, &r.Premium)
+	if r.AsksHome || c.IsReading() {
+		c.Bool(&r.AsksHome)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -533,6 +536,11 @@ func (r *EndMandates) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *CollectPremiums) Walk(c *record.Coder) {
 	record.Str(c, &r.Purpose)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ReportPremiums) Walk(c *record.Coder) {
+	record.Str(c, &r.Home)
 }
 
 // Walk encodes and decodes the fields in their order.

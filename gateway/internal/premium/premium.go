@@ -19,6 +19,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/policy"
@@ -38,6 +39,7 @@ const (
 // Starter begins the payment of a premium; package service has the implementation.
 type Starter interface {
 	BeginPremium(ctx context.Context, o service.PremiumOrder) (policy.Code, error)
+	KeepsPremiums(home federation.Region) bool
 }
 
 var _ Starter = (*service.Service)(nil)
@@ -151,12 +153,28 @@ func (t *term) collectSeasons(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := t.reportPremiums(ctx); err != nil {
+			return err
+		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return nil
 		}
 	}
+}
+
+// reportPremiums reports premiums that were paid here to the persons' homes, once those keep a register.
+func (t *term) reportPremiums(ctx context.Context) error {
+	homes, err := leader.ReadOwnState(t.c.Log, t.c.Ledger, func(v ledger.View) ([]federation.Region, error) {
+		return v.HomesOfUnreportedPremiums(), nil
+	})
+	for _, home := range homes {
+		if t.c.Service.KeepsPremiums(home) {
+			t.propose(ctx, ledger.EncodeCommand(&ledger.ReportPremiums{Home: home}))
+		}
+	}
+	return err
 }
 
 func (t *term) collectSeason(ctx context.Context, p policy.Purpose) error {

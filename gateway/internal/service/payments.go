@@ -98,6 +98,9 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.Credential, RemoteUse: o.RemoteUse,
 		Grants: o.Grants, Named: len(o.Grants) > 0, Expires: s.Now().Add(o.DecideWithin).UnixMicro(),
 	}
+	if o.Purpose.Premium() { // the home learns no other purpose
+		q.Premium = string(o.Purpose)
+	}
 	began := s.Now()
 	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
 	s.Exchange.RecordLookUp(ctx, home, q, began, err)
@@ -114,9 +117,13 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 		if code == policy.CodeIdentityMismatch || code == policy.CodeBeneficiaryNotInsured {
 			e.Field = "/beneficiary"
 		}
+		if code == policy.CodeBeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
+			e.Detail = "A resident premium needs normal insured status in the resident scheme. Check the person's scheme."
+			e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
+		}
 		return nil, nil, e
 	}
-	return ticket, got.Proof, nil
+	return ticket, got.Proof, s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
 }
 
 // CreatePayment makes a payment and waits for its holds.
@@ -137,6 +144,9 @@ func (s *Service) CreatePayment(
 		return earlier, true, failed
 	}
 	p, err := s.awaitPayment(ctx, c.PaymentID, holdsWait, hasAnswer)
+	if slices.ContainsFunc(p.Declines, func(d client.Decline) bool { return d.Code == string(policy.CodePremiumPaid) }) {
+		return client.Payment{}, false, s.newRefusal(policy.CodePremiumPaid) // another payment reached the home first
+	}
 	return p, false, err
 }
 
@@ -198,6 +208,7 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	c.Offers = s.ledgerOffers(ticket)
+	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
 	return c, err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/internal/api"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/payment"
@@ -63,6 +64,24 @@ func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (policy.Code
 		return "", nil // the premium has changed meanwhile: this attempt is out of date
 	}
 	return code, err
+}
+
+// checkEarlierPremium refuses a premium if the payment that the person's home has registered for it still counts. That
+// payment is this region's own, so this region knows of its end before the home does.
+func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) error {
+	if paymentID == "" {
+		return nil
+	}
+	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
+	if err == nil && (p == nil || p.UsedAmount() > 0) {
+		return s.newRefusal(policy.CodePremiumPaid)
+	}
+	return err
+}
+
+// KeepsPremiums reports whether another region is known to keep a register of premiums.
+func (s *Service) KeepsPremiums(home federation.Region) bool {
+	return s.Exchange.PeerProtocol(home) >= federation.ProtocolPremiums
 }
 
 // premiumRefusal returns the code of a refusal, which counts until the next attempt. Other errors are returned and

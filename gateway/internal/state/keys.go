@@ -41,7 +41,7 @@ const (
 	KeyRejected      = 'z' // region, epoch, number → a message that could not be understood
 	KeyMandate       = 'M' // g, grant id → MandatesRecord; i, mandate id → grant id (at the payer's home)
 	KeyMandateNotice = 'P' // purpose, beneficiary, grant id → MandateNoticeRecord (at the beneficiary's home)
-	KeyPremium       = 'R' // r, purpose, year, person number → PremiumRecord; s, purpose → SeasonRecord
+	KeyPremium       = 'R' // r, purpose, year, person number → PremiumRecord; see also ledger/premiumregister.go
 	KeyRefund        = 'f' // refund id → RefundRecord (at the origin)
 	KeyReturn        = 'F' // hold id, refund id → ReturnRecord (at the payer's home)
 	KeyPlatform      = 'K' // key id → PlatformKey

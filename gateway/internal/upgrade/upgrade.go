@@ -56,7 +56,7 @@ func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.
 func (u *Upgrader) Run(ctx context.Context) error {
 	for began := time.Now(); ctx.Err() == nil; {
 		before := u.Version()
-		done, err := leader.ReadOwnState(u.Log, u.Ledger, ledger.View.IsUpgraded)
+		done, err := leader.ReadOwnState(u.Log, u.Ledger, isConverted)
 		if done && err == nil && before == ledger.FormatNewest {
 			break
 		}
@@ -77,6 +77,15 @@ func (u *Upgrader) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isConverted reports whether no older record is left to convert.
+func isConverted(v ledger.View) (bool, error) {
+	done, err := v.IsUpgraded()
+	if !done || err != nil {
+		return false, err
+	}
+	return v.HasPremiumRegister()
 }
 
 // askMembers reports whether all members announce the newest version.

@@ -52,6 +52,10 @@ func sampleBodies() []*wirepb.Body {
 		{Kind: &wirepb.Body_MandateResult{MandateResult: &wirepb.MandateResult{
 			MandateId: "m-1", Year: 2027, Status: "paid", Amount: 40_000, Code: "x", PaymentId: "p-1", Time: 5,
 		}}},
+		{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{
+			PaymentId: "p-1", GrantId: "g-1", Purpose: "resident_premium", State: "wanted", Created: 5,
+		}}},
+		{Kind: &wirepb.Body_PremiumAnswer{PremiumAnswer: &wirepb.PremiumAnswer{PaymentId: "p-1", Code: "premium_paid"}}},
 		{Kind: &wirepb.Body_GrantRenounced{GrantRenounced: &wirepb.GrantRenounced{GrantId: "g-1"}}},
 		{Kind: &wirepb.Body_StatementAsk{StatementAsk: &wirepb.StatementAsk{
 			Grants: []string{"g-1"}, From: "2026-01-01", To: "2026-12-31", After: "k", Limit: 100,

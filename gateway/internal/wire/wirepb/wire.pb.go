@@ -48,6 +48,8 @@ type Body struct {
 	//	*Body_MandateNotice
 	//	*Body_MandateResult
 	//	*Body_GrantRenounced
+	//	*Body_PremiumUse
+	//	*Body_PremiumAnswer
 	//	*Body_LookUp
 	//	*Body_Ticket
 	//	*Body_Quote
@@ -271,6 +273,24 @@ func (x *Body) GetGrantRenounced() *GrantRenounced {
 	return nil
 }
 
+func (x *Body) GetPremiumUse() *PremiumUse {
+	if x != nil {
+		if x, ok := x.Kind.(*Body_PremiumUse); ok {
+			return x.PremiumUse
+		}
+	}
+	return nil
+}
+
+func (x *Body) GetPremiumAnswer() *PremiumAnswer {
+	if x != nil {
+		if x, ok := x.Kind.(*Body_PremiumAnswer); ok {
+			return x.PremiumAnswer
+		}
+	}
+	return nil
+}
+
 func (x *Body) GetLookUp() *LookUp {
 	if x != nil {
 		if x, ok := x.Kind.(*Body_LookUp); ok {
@@ -456,6 +476,14 @@ type Body_GrantRenounced struct {
 	GrantRenounced *GrantRenounced `protobuf:"bytes,27,opt,name=grant_renounced,json=grantRenounced,proto3,oneof"`
 }
 
+type Body_PremiumUse struct {
+	PremiumUse *PremiumUse `protobuf:"bytes,28,opt,name=premium_use,json=premiumUse,proto3,oneof"`
+}
+
+type Body_PremiumAnswer struct {
+	PremiumAnswer *PremiumAnswer `protobuf:"bytes,29,opt,name=premium_answer,json=premiumAnswer,proto3,oneof"`
+}
+
 type Body_LookUp struct {
 	// queries and their answers
 	LookUp *LookUp `protobuf:"bytes,40,opt,name=look_up,json=lookUp,proto3,oneof"`
@@ -540,6 +568,10 @@ func (*Body_MandateNotice) isBody_Kind() {}
 func (*Body_MandateResult) isBody_Kind() {}
 
 func (*Body_GrantRenounced) isBody_Kind() {}
+
+func (*Body_PremiumUse) isBody_Kind() {}
+
+func (*Body_PremiumAnswer) isBody_Kind() {}
 
 func (*Body_LookUp) isBody_Kind() {}
 
@@ -1370,6 +1402,7 @@ type LookUp struct {
 	Grants         []string               `protobuf:"bytes,7,rep,name=grants,proto3" json:"grants,omitempty"` // named ones, in order
 	Named          bool                   `protobuf:"varint,8,opt,name=named,proto3" json:"named,omitempty"`
 	Expires        int64                  `protobuf:"varint,9,opt,name=expires,proto3" json:"expires,omitempty"`
+	Premium        string                 `protobuf:"bytes,10,opt,name=premium,proto3" json:"premium,omitempty"` // the purpose, if it is a premium
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1467,6 +1500,13 @@ func (x *LookUp) GetExpires() int64 {
 	return 0
 }
 
+func (x *LookUp) GetPremium() string {
+	if x != nil {
+		return x.Premium
+	}
+	return ""
+}
+
 // Ticket answers a LookUp. As a proof it shows a payer's home that the beneficiary's home saw the credential
 // and offered the grants. Persons: the beneficiary.
 type Ticket struct {
@@ -1478,8 +1518,11 @@ type Ticket struct {
 	Expires       int64                  `protobuf:"varint,5,opt,name=expires,proto3" json:"expires,omitempty"`
 	Code          string                 `protobuf:"bytes,6,opt,name=code,proto3" json:"code,omitempty"` // a refusal: no payment exists
 	Declines      []*GrantDecline        `protobuf:"bytes,7,rep,name=declines,proto3" json:"declines,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	KeepsPremiums bool                   `protobuf:"varint,8,opt,name=keeps_premiums,json=keepsPremiums,proto3" json:"keeps_premiums,omitempty"` // the home answers a PremiumUse for this payment
+	// The visit region's own payment that still counts as this premium. The report of its end may be on its way.
+	PremiumPayment string `protobuf:"bytes,9,opt,name=premium_payment,json=premiumPayment,proto3" json:"premium_payment,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Ticket) Reset() {
@@ -1559,6 +1602,20 @@ func (x *Ticket) GetDeclines() []*GrantDecline {
 		return x.Declines
 	}
 	return nil
+}
+
+func (x *Ticket) GetKeepsPremiums() bool {
+	if x != nil {
+		return x.KeepsPremiums
+	}
+	return false
+}
+
+func (x *Ticket) GetPremiumPayment() string {
+	if x != nil {
+		return x.PremiumPayment
+	}
+	return ""
 }
 
 type Offer struct {
@@ -2334,6 +2391,136 @@ func (x *MandateNotice) GetStatus() string {
 	return ""
 }
 
+// PremiumUse tells the beneficiary's home whether a payment counts as the person's premium.
+type PremiumUse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId     string                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	GrantId       string                 `protobuf:"bytes,2,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"` // any grant of the beneficiary, which identifies the person
+	Purpose       string                 `protobuf:"bytes,3,opt,name=purpose,proto3" json:"purpose,omitempty"`
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`      // wanted, taken, released or refunded
+	Created       int64                  `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // when the payment was made
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PremiumUse) Reset() {
+	*x = PremiumUse{}
+	mi := &file_wire_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PremiumUse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PremiumUse) ProtoMessage() {}
+
+func (x *PremiumUse) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PremiumUse.ProtoReflect.Descriptor instead.
+func (*PremiumUse) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *PremiumUse) GetPaymentId() string {
+	if x != nil {
+		return x.PaymentId
+	}
+	return ""
+}
+
+func (x *PremiumUse) GetGrantId() string {
+	if x != nil {
+		return x.GrantId
+	}
+	return ""
+}
+
+func (x *PremiumUse) GetPurpose() string {
+	if x != nil {
+		return x.Purpose
+	}
+	return ""
+}
+
+func (x *PremiumUse) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *PremiumUse) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+// PremiumAnswer answers a PremiumUse with the state wanted.
+type PremiumAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId     string                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	Code          string                 `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"` // empty: the payment may ask for holds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PremiumAnswer) Reset() {
+	*x = PremiumAnswer{}
+	mi := &file_wire_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PremiumAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PremiumAnswer) ProtoMessage() {}
+
+func (x *PremiumAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PremiumAnswer.ProtoReflect.Descriptor instead.
+func (*PremiumAnswer) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *PremiumAnswer) GetPaymentId() string {
+	if x != nil {
+		return x.PaymentId
+	}
+	return ""
+}
+
+func (x *PremiumAnswer) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
 // MandateResult tells the payer's home what became of one year's premium.
 type MandateResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2350,7 +2537,7 @@ type MandateResult struct {
 
 func (x *MandateResult) Reset() {
 	*x = MandateResult{}
-	mi := &file_wire_proto_msgTypes[26]
+	mi := &file_wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2549,7 @@ func (x *MandateResult) String() string {
 func (*MandateResult) ProtoMessage() {}
 
 func (x *MandateResult) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[26]
+	mi := &file_wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2562,7 @@ func (x *MandateResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MandateResult.ProtoReflect.Descriptor instead.
 func (*MandateResult) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{26}
+	return file_wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MandateResult) GetMandateId() string {
@@ -2441,7 +2628,7 @@ type StatementAsk struct {
 
 func (x *StatementAsk) Reset() {
 	*x = StatementAsk{}
-	mi := &file_wire_proto_msgTypes[27]
+	mi := &file_wire_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2453,7 +2640,7 @@ func (x *StatementAsk) String() string {
 func (*StatementAsk) ProtoMessage() {}
 
 func (x *StatementAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[27]
+	mi := &file_wire_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2466,7 +2653,7 @@ func (x *StatementAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementAsk.ProtoReflect.Descriptor instead.
 func (*StatementAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{27}
+	return file_wire_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StatementAsk) GetGrants() []string {
@@ -2515,7 +2702,7 @@ type StatementAnswer struct {
 
 func (x *StatementAnswer) Reset() {
 	*x = StatementAnswer{}
-	mi := &file_wire_proto_msgTypes[28]
+	mi := &file_wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2527,7 +2714,7 @@ func (x *StatementAnswer) String() string {
 func (*StatementAnswer) ProtoMessage() {}
 
 func (x *StatementAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[28]
+	mi := &file_wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2540,7 +2727,7 @@ func (x *StatementAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementAnswer.ProtoReflect.Descriptor instead.
 func (*StatementAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{28}
+	return file_wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StatementAnswer) GetEntries() []*StatementEntry {
@@ -2577,7 +2764,7 @@ type StatementEntry struct {
 
 func (x *StatementEntry) Reset() {
 	*x = StatementEntry{}
-	mi := &file_wire_proto_msgTypes[29]
+	mi := &file_wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +2776,7 @@ func (x *StatementEntry) String() string {
 func (*StatementEntry) ProtoMessage() {}
 
 func (x *StatementEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[29]
+	mi := &file_wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +2789,7 @@ func (x *StatementEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementEntry.ProtoReflect.Descriptor instead.
 func (*StatementEntry) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{29}
+	return file_wire_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StatementEntry) GetTime() int64 {
@@ -2701,7 +2888,7 @@ type TraceAsk struct {
 
 func (x *TraceAsk) Reset() {
 	*x = TraceAsk{}
-	mi := &file_wire_proto_msgTypes[30]
+	mi := &file_wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2713,7 +2900,7 @@ func (x *TraceAsk) String() string {
 func (*TraceAsk) ProtoMessage() {}
 
 func (x *TraceAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[30]
+	mi := &file_wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2726,7 +2913,7 @@ func (x *TraceAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAsk.ProtoReflect.Descriptor instead.
 func (*TraceAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{30}
+	return file_wire_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TraceAsk) GetPaymentId() string {
@@ -2755,7 +2942,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2954,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +2967,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{31}
+	return file_wire_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TraceAnswer) GetEvents() []*TraceEvent {
@@ -2820,7 +3007,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2832,7 +3019,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2845,7 +3032,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{32}
+	return file_wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TraceEvent) GetTime() int64 {
@@ -2922,7 +3109,7 @@ type LinkNumbers struct {
 
 func (x *LinkNumbers) Reset() {
 	*x = LinkNumbers{}
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2934,7 +3121,7 @@ func (x *LinkNumbers) String() string {
 func (*LinkNumbers) ProtoMessage() {}
 
 func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2947,7 +3134,7 @@ func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkNumbers.ProtoReflect.Descriptor instead.
 func (*LinkNumbers) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{33}
+	return file_wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LinkNumbers) GetOutEpoch() uint64 {
@@ -3028,7 +3215,7 @@ type LinkAsk struct {
 
 func (x *LinkAsk) Reset() {
 	*x = LinkAsk{}
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +3227,7 @@ func (x *LinkAsk) String() string {
 func (*LinkAsk) ProtoMessage() {}
 
 func (x *LinkAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3053,7 +3240,7 @@ func (x *LinkAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkAsk.ProtoReflect.Descriptor instead.
 func (*LinkAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{34}
+	return file_wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LinkAsk) GetNumbers() *LinkNumbers {
@@ -3104,7 +3291,7 @@ type LinkTell struct {
 
 func (x *LinkTell) Reset() {
 	*x = LinkTell{}
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3303,7 @@ func (x *LinkTell) String() string {
 func (*LinkTell) ProtoMessage() {}
 
 func (x *LinkTell) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3316,7 @@ func (x *LinkTell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkTell.ProtoReflect.Descriptor instead.
 func (*LinkTell) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{35}
+	return file_wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LinkTell) GetNumbers() *LinkNumbers {
@@ -3173,7 +3360,7 @@ type LinkThing struct {
 
 func (x *LinkThing) Reset() {
 	*x = LinkThing{}
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3185,7 +3372,7 @@ func (x *LinkThing) String() string {
 func (*LinkThing) ProtoMessage() {}
 
 func (x *LinkThing) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3198,7 +3385,7 @@ func (x *LinkThing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkThing.ProtoReflect.Descriptor instead.
 func (*LinkThing) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{36}
+	return file_wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LinkThing) GetKind() string {
@@ -3244,7 +3431,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3256,7 +3443,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3269,7 +3456,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{37}
+	return file_wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Search) GetWord() string {
@@ -3328,7 +3515,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3527,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3540,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{38}
+	return file_wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Found) GetPayments() []*PaymentFacts {
@@ -3402,7 +3589,7 @@ type MaskedPerson struct {
 
 func (x *MaskedPerson) Reset() {
 	*x = MaskedPerson{}
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3414,7 +3601,7 @@ func (x *MaskedPerson) String() string {
 func (*MaskedPerson) ProtoMessage() {}
 
 func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3427,7 +3614,7 @@ func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaskedPerson.ProtoReflect.Descriptor instead.
 func (*MaskedPerson) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{39}
+	return file_wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MaskedPerson) GetNumber() string {
@@ -3477,7 +3664,7 @@ type PaymentFacts struct {
 
 func (x *PaymentFacts) Reset() {
 	*x = PaymentFacts{}
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3489,7 +3676,7 @@ func (x *PaymentFacts) String() string {
 func (*PaymentFacts) ProtoMessage() {}
 
 func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3502,7 +3689,7 @@ func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PaymentFacts.ProtoReflect.Descriptor instead.
 func (*PaymentFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{40}
+	return file_wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PaymentFacts) GetId() string {
@@ -3652,7 +3839,7 @@ type HoldFacts struct {
 
 func (x *HoldFacts) Reset() {
 	*x = HoldFacts{}
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3664,7 +3851,7 @@ func (x *HoldFacts) String() string {
 func (*HoldFacts) ProtoMessage() {}
 
 func (x *HoldFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3677,7 +3864,7 @@ func (x *HoldFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldFacts.ProtoReflect.Descriptor instead.
 func (*HoldFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{41}
+	return file_wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HoldFacts) GetId() string {
@@ -3826,7 +4013,7 @@ type RefundFacts struct {
 
 func (x *RefundFacts) Reset() {
 	*x = RefundFacts{}
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +4025,7 @@ func (x *RefundFacts) String() string {
 func (*RefundFacts) ProtoMessage() {}
 
 func (x *RefundFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +4038,7 @@ func (x *RefundFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFacts.ProtoReflect.Descriptor instead.
 func (*RefundFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{42}
+	return file_wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RefundFacts) GetId() string {
@@ -3894,7 +4081,7 @@ var File_wire_proto protoreflect.FileDescriptor
 const file_wire_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"wire.proto\x12\x0egongji.wire.v1\"\x89\x0f\n" +
+	"wire.proto\x12\x0egongji.wire.v1\"\x90\x10\n" +
 	"\x04Body\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12@\n" +
 	"\fhold_request\x18\n" +
@@ -3917,7 +4104,10 @@ const file_wire_proto_rawDesc = "" +
 	"index_page\x18\x18 \x01(\v2\x19.gongji.wire.v1.IndexPageH\x00R\tindexPage\x12F\n" +
 	"\x0emandate_notice\x18\x19 \x01(\v2\x1d.gongji.wire.v1.MandateNoticeH\x00R\rmandateNotice\x12F\n" +
 	"\x0emandate_result\x18\x1a \x01(\v2\x1d.gongji.wire.v1.MandateResultH\x00R\rmandateResult\x12I\n" +
-	"\x0fgrant_renounced\x18\x1b \x01(\v2\x1e.gongji.wire.v1.GrantRenouncedH\x00R\x0egrantRenounced\x121\n" +
+	"\x0fgrant_renounced\x18\x1b \x01(\v2\x1e.gongji.wire.v1.GrantRenouncedH\x00R\x0egrantRenounced\x12=\n" +
+	"\vpremium_use\x18\x1c \x01(\v2\x1a.gongji.wire.v1.PremiumUseH\x00R\n" +
+	"premiumUse\x12F\n" +
+	"\x0epremium_answer\x18\x1d \x01(\v2\x1d.gongji.wire.v1.PremiumAnswerH\x00R\rpremiumAnswer\x121\n" +
 	"\alook_up\x18( \x01(\v2\x16.gongji.wire.v1.LookUpH\x00R\x06lookUp\x120\n" +
 	"\x06ticket\x18) \x01(\v2\x16.gongji.wire.v1.TicketH\x00R\x06ticket\x12-\n" +
 	"\x05quote\x18* \x01(\v2\x15.gongji.wire.v1.QuoteH\x00R\x05quote\x12@\n" +
@@ -4004,7 +4194,7 @@ const file_wire_proto_rawDesc = "" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\":\n" +
 	"\bRejected\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x8f\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa9\x02\n" +
 	"\x06LookUp\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12\x16\n" +
@@ -4019,7 +4209,9 @@ const file_wire_proto_rawDesc = "" +
 	"remote_use\x18\x06 \x01(\bR\tremoteUse\x12\x16\n" +
 	"\x06grants\x18\a \x03(\tR\x06grants\x12\x14\n" +
 	"\x05named\x18\b \x01(\bR\x05named\x12\x18\n" +
-	"\aexpires\x18\t \x01(\x03R\aexpires\"\xf9\x01\n" +
+	"\aexpires\x18\t \x01(\x03R\aexpires\x12\x18\n" +
+	"\apremium\x18\n" +
+	" \x01(\tR\apremium\"\xc9\x02\n" +
 	"\x06Ticket\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12!\n" +
@@ -4028,7 +4220,9 @@ const file_wire_proto_rawDesc = "" +
 	"\x06offers\x18\x04 \x03(\v2\x15.gongji.wire.v1.OfferR\x06offers\x12\x18\n" +
 	"\aexpires\x18\x05 \x01(\x03R\aexpires\x12\x12\n" +
 	"\x04code\x18\x06 \x01(\tR\x04code\x128\n" +
-	"\bdeclines\x18\a \x03(\v2\x1c.gongji.wire.v1.GrantDeclineR\bdeclines\":\n" +
+	"\bdeclines\x18\a \x03(\v2\x1c.gongji.wire.v1.GrantDeclineR\bdeclines\x12%\n" +
+	"\x0ekeeps_premiums\x18\b \x01(\bR\rkeepsPremiums\x12'\n" +
+	"\x0fpremium_payment\x18\t \x01(\tR\x0epremiumPayment\":\n" +
 	"\x05Offer\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\"z\n" +
@@ -4082,7 +4276,19 @@ const file_wire_proto_rawDesc = "" +
 	"\bgrant_id\x18\x02 \x01(\tR\agrantId\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x16\n" +
-	"\x06status\x18\x05 \x01(\tR\x06status\"\xb9\x01\n" +
+	"\x06status\x18\x05 \x01(\tR\x06status\"\x90\x01\n" +
+	"\n" +
+	"PremiumUse\x12\x1d\n" +
+	"\n" +
+	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12\x19\n" +
+	"\bgrant_id\x18\x02 \x01(\tR\agrantId\x12\x18\n" +
+	"\apurpose\x18\x03 \x01(\tR\apurpose\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x18\n" +
+	"\acreated\x18\x05 \x01(\x03R\acreated\"B\n" +
+	"\rPremiumAnswer\x12\x1d\n" +
+	"\n" +
+	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12\x12\n" +
+	"\x04code\x18\x02 \x01(\tR\x04code\"\xb9\x01\n" +
 	"\rMandateResult\x12\x1d\n" +
 	"\n" +
 	"mandate_id\x18\x01 \x01(\tR\tmandateId\x12\x12\n" +
@@ -4244,7 +4450,7 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_wire_proto_goTypes = []any{
 	(*Body)(nil),              // 0: gongji.wire.v1.Body
 	(*HoldRequest)(nil),       // 1: gongji.wire.v1.HoldRequest
@@ -4272,23 +4478,25 @@ var file_wire_proto_goTypes = []any{
 	(*IndexWanted)(nil),       // 23: gongji.wire.v1.IndexWanted
 	(*IndexPage)(nil),         // 24: gongji.wire.v1.IndexPage
 	(*MandateNotice)(nil),     // 25: gongji.wire.v1.MandateNotice
-	(*MandateResult)(nil),     // 26: gongji.wire.v1.MandateResult
-	(*StatementAsk)(nil),      // 27: gongji.wire.v1.StatementAsk
-	(*StatementAnswer)(nil),   // 28: gongji.wire.v1.StatementAnswer
-	(*StatementEntry)(nil),    // 29: gongji.wire.v1.StatementEntry
-	(*TraceAsk)(nil),          // 30: gongji.wire.v1.TraceAsk
-	(*TraceAnswer)(nil),       // 31: gongji.wire.v1.TraceAnswer
-	(*TraceEvent)(nil),        // 32: gongji.wire.v1.TraceEvent
-	(*LinkNumbers)(nil),       // 33: gongji.wire.v1.LinkNumbers
-	(*LinkAsk)(nil),           // 34: gongji.wire.v1.LinkAsk
-	(*LinkTell)(nil),          // 35: gongji.wire.v1.LinkTell
-	(*LinkThing)(nil),         // 36: gongji.wire.v1.LinkThing
-	(*Search)(nil),            // 37: gongji.wire.v1.Search
-	(*Found)(nil),             // 38: gongji.wire.v1.Found
-	(*MaskedPerson)(nil),      // 39: gongji.wire.v1.MaskedPerson
-	(*PaymentFacts)(nil),      // 40: gongji.wire.v1.PaymentFacts
-	(*HoldFacts)(nil),         // 41: gongji.wire.v1.HoldFacts
-	(*RefundFacts)(nil),       // 42: gongji.wire.v1.RefundFacts
+	(*PremiumUse)(nil),        // 26: gongji.wire.v1.PremiumUse
+	(*PremiumAnswer)(nil),     // 27: gongji.wire.v1.PremiumAnswer
+	(*MandateResult)(nil),     // 28: gongji.wire.v1.MandateResult
+	(*StatementAsk)(nil),      // 29: gongji.wire.v1.StatementAsk
+	(*StatementAnswer)(nil),   // 30: gongji.wire.v1.StatementAnswer
+	(*StatementEntry)(nil),    // 31: gongji.wire.v1.StatementEntry
+	(*TraceAsk)(nil),          // 32: gongji.wire.v1.TraceAsk
+	(*TraceAnswer)(nil),       // 33: gongji.wire.v1.TraceAnswer
+	(*TraceEvent)(nil),        // 34: gongji.wire.v1.TraceEvent
+	(*LinkNumbers)(nil),       // 35: gongji.wire.v1.LinkNumbers
+	(*LinkAsk)(nil),           // 36: gongji.wire.v1.LinkAsk
+	(*LinkTell)(nil),          // 37: gongji.wire.v1.LinkTell
+	(*LinkThing)(nil),         // 38: gongji.wire.v1.LinkThing
+	(*Search)(nil),            // 39: gongji.wire.v1.Search
+	(*Found)(nil),             // 40: gongji.wire.v1.Found
+	(*MaskedPerson)(nil),      // 41: gongji.wire.v1.MaskedPerson
+	(*PaymentFacts)(nil),      // 42: gongji.wire.v1.PaymentFacts
+	(*HoldFacts)(nil),         // 43: gongji.wire.v1.HoldFacts
+	(*RefundFacts)(nil),       // 44: gongji.wire.v1.RefundFacts
 }
 var file_wire_proto_depIdxs = []int32{
 	1,  // 0: gongji.wire.v1.Body.hold_request:type_name -> gongji.wire.v1.HoldRequest
@@ -4307,46 +4515,48 @@ var file_wire_proto_depIdxs = []int32{
 	23, // 13: gongji.wire.v1.Body.index_wanted:type_name -> gongji.wire.v1.IndexWanted
 	24, // 14: gongji.wire.v1.Body.index_page:type_name -> gongji.wire.v1.IndexPage
 	25, // 15: gongji.wire.v1.Body.mandate_notice:type_name -> gongji.wire.v1.MandateNotice
-	26, // 16: gongji.wire.v1.Body.mandate_result:type_name -> gongji.wire.v1.MandateResult
+	28, // 16: gongji.wire.v1.Body.mandate_result:type_name -> gongji.wire.v1.MandateResult
 	22, // 17: gongji.wire.v1.Body.grant_renounced:type_name -> gongji.wire.v1.GrantRenounced
-	11, // 18: gongji.wire.v1.Body.look_up:type_name -> gongji.wire.v1.LookUp
-	12, // 19: gongji.wire.v1.Body.ticket:type_name -> gongji.wire.v1.Ticket
-	15, // 20: gongji.wire.v1.Body.quote:type_name -> gongji.wire.v1.Quote
-	16, // 21: gongji.wire.v1.Body.quote_answer:type_name -> gongji.wire.v1.QuoteAnswer
-	17, // 22: gongji.wire.v1.Body.check_person:type_name -> gongji.wire.v1.CheckPerson
-	18, // 23: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
-	27, // 24: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
-	28, // 25: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
-	30, // 26: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
-	31, // 27: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
-	34, // 28: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
-	35, // 29: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
-	13, // 30: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
-	14, // 31: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
-	29, // 32: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
-	37, // 33: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
-	32, // 34: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
-	38, // 35: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
-	33, // 36: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	36, // 37: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
-	33, // 38: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	36, // 39: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	39, // 40: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
-	40, // 41: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
-	41, // 42: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
-	39, // 43: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	41, // 44: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
-	42, // 45: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	32, // 46: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	39, // 47: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
-	39, // 48: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	42, // 49: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	32, // 50: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	51, // [51:51] is the sub-list for method output_type
-	51, // [51:51] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	26, // 18: gongji.wire.v1.Body.premium_use:type_name -> gongji.wire.v1.PremiumUse
+	27, // 19: gongji.wire.v1.Body.premium_answer:type_name -> gongji.wire.v1.PremiumAnswer
+	11, // 20: gongji.wire.v1.Body.look_up:type_name -> gongji.wire.v1.LookUp
+	12, // 21: gongji.wire.v1.Body.ticket:type_name -> gongji.wire.v1.Ticket
+	15, // 22: gongji.wire.v1.Body.quote:type_name -> gongji.wire.v1.Quote
+	16, // 23: gongji.wire.v1.Body.quote_answer:type_name -> gongji.wire.v1.QuoteAnswer
+	17, // 24: gongji.wire.v1.Body.check_person:type_name -> gongji.wire.v1.CheckPerson
+	18, // 25: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
+	29, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
+	30, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
+	32, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
+	33, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
+	36, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
+	37, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
+	13, // 32: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
+	14, // 33: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
+	31, // 34: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
+	39, // 35: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
+	34, // 36: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
+	40, // 37: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
+	35, // 38: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	38, // 39: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
+	35, // 40: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	38, // 41: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
+	41, // 42: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
+	42, // 43: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	43, // 44: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	41, // 45: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	43, // 46: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	44, // 47: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	34, // 48: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	41, // 49: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	41, // 50: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	44, // 51: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	34, // 52: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	53, // [53:53] is the sub-list for method output_type
+	53, // [53:53] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -4373,6 +4583,8 @@ func file_wire_proto_init() {
 		(*Body_MandateNotice)(nil),
 		(*Body_MandateResult)(nil),
 		(*Body_GrantRenounced)(nil),
+		(*Body_PremiumUse)(nil),
+		(*Body_PremiumAnswer)(nil),
 		(*Body_LookUp)(nil),
 		(*Body_Ticket)(nil),
 		(*Body_Quote)(nil),
@@ -4392,7 +4604,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
