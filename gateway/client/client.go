@@ -5,14 +5,17 @@ package client
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,9 +26,9 @@ type Signer func(message []byte) (keyID string, sig []byte, err error)
 
 // Options say whom a Client asks. Only Nodes is needed.
 type Options struct {
-	// Nodes are the base addresses of the nodes of one region: http://127.0.0.1:18001.
+	// Nodes are the base addresses of the nodes of one region: http://127.0.0.1:18001. No other address is ever called.
 	Nodes []string
-	// HTTP is used as it is; nil for one that keeps many connections open.
+	// HTTP is used as it is, except that it follows no redirect; nil for one that keeps many connections open.
 	HTTP *http.Client
 	// Sign signs each request; nil sends unsigned ones. Hash is then the SM3 of its argument.
 	Sign Signer
@@ -51,6 +54,7 @@ const (
 	backoffMax   = 2 * time.Second
 	answerMax    = 16 << 20
 	idlePerNode  = 512
+	connectMax   = 5 * time.Second // a dead node leaves time for the others
 )
 
 // The kinds of failure beside *ProblemError.
@@ -62,16 +66,17 @@ var (
 	ErrUnanswered = errors.New("client: no answer")
 	// ErrAnswer: the answer is not what a gateway answers.
 	ErrAnswer = errors.New("client: not an answer of a gateway")
-	// ErrCutOff: only a part of a file was written. Fetch it again, from its beginning.
+	// ErrCutOff: only a part of a file has arrived, or could be written. Fetch it again, from its beginning.
 	ErrCutOff = errors.New("client: the file is cut off")
 )
 
 // Client asks the nodes of one region. It repeats the same request, with the same id, after a lost answer, an unknown
-// outcome and every answer that is retryable, and asks the leader directly once an answer has named it. Signed
-// requests carry the time of the nodes' clocks; one that a node refuses as too old is signed again, once. Safe for
-// concurrent use.
+// outcome and every answer that is retryable, and waits as long as Retry-After says. A response that is incomplete or
+// belongs to another request counts as lost. It asks the leader directly if that is one of its nodes. Signed requests
+// carry the time of the nodes' clocks; one that a node refuses as too old is signed again, once. Safe for concurrent
+// use.
 type Client struct {
-	nodes    []string
+	nodes    *nodeList
 	http     *http.Client
 	sign     Signer
 	hash     func([]byte) [32]byte
@@ -79,34 +84,30 @@ type Client struct {
 	attempt  time.Duration
 	patience time.Duration
 
-	mu     sync.Mutex
-	leader string        // base address, "" while unknown
-	turn   int           // of the node to ask while there is no leader
-	skew   time.Duration // of the nodes' clocks against this one's
+	mu   sync.Mutex
+	skew time.Duration // of the nodes' clocks against this one's
 }
 
 // New makes a client; ErrOptions tells what is missing.
 func New(o Options) (*Client, error) {
 	c := &Client{
-		http: o.HTTP, sign: o.Sign, hash: o.Hash, clock: o.Clock, attempt: o.Attempt, patience: o.Patience,
+		sign: o.Sign, hash: o.Hash, clock: o.Clock, attempt: o.Attempt, patience: o.Patience,
+		nodes: &nodeList{unreachable: map[string]time.Time{}}, http: withoutRedirects(o.HTTP),
 	}
 	for _, n := range o.Nodes {
 		u, err := url.Parse(n)
 		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, fmt.Errorf("%w: node %q", ErrOptions, n)
 		}
-		c.nodes = append(c.nodes, u.Scheme+"://"+u.Host)
+		if address := u.Scheme + "://" + u.Host; !slices.Contains(c.nodes.addresses, address) {
+			c.nodes.addresses = append(c.nodes.addresses, address)
+		}
 	}
-	if len(c.nodes) == 0 {
+	if len(o.Nodes) == 0 {
 		return nil, fmt.Errorf("%w: no nodes", ErrOptions)
 	}
 	if c.sign != nil && c.hash == nil {
 		return nil, fmt.Errorf("%w: a signer needs SM3", ErrOptions)
-	}
-	if c.http == nil {
-		c.http = &http.Client{Transport: &http.Transport{
-			MaxIdleConnsPerHost: idlePerNode, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: false,
-		}}
 	}
 	if c.clock == nil {
 		c.clock = time.Now
@@ -118,6 +119,19 @@ func New(o Options) (*Client, error) {
 		c.patience = PatienceStandard
 	}
 	return c, nil
+}
+
+// withoutRedirects returns a copy of an HTTP client, or a new one, that follows no redirect.
+func withoutRedirects(given *http.Client) *http.Client {
+	web := http.Client{Transport: &http.Transport{
+		DialContext:         (&net.Dialer{Timeout: connectMax}).DialContext,
+		MaxIdleConnsPerHost: idlePerNode, IdleConnTimeout: time.Minute,
+	}}
+	if given != nil {
+		web = *given
+	}
+	web.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &web
 }
 
 // NewRequestID makes an id that nobody else has made: 26 characters.
@@ -135,18 +149,17 @@ type Answer struct {
 	Status int
 	Replay bool   // the request had been done before: Idempotent-Replay
 	Leader string // as the answer named it
-	Body   []byte // JSON
+	Body   []byte // JSON, or the CSV of a daily bill
 	Header http.Header
 }
 
-// Do sends a request until there is an answer, a problem that a repeat cannot mend (*ProblemError), or no time left
-// (ErrUnanswered, with the last failure). A write has to carry its request id.
+// Do sends a request until there is an answer, a problem that a retry cannot fix (*ProblemError), or no time left
+// (ErrUnanswered, with the last failure). It returns early if Retry-After is beyond its deadline. A write has to carry
+// its request id.
 func (c *Client) Do(ctx context.Context, r Request) (Answer, error) {
-	return c.sendUntilAnswered(ctx, r, nil)
-}
-
-// sendUntilAnswered is Do. If to is not nil, the body of a 2xx is copied there instead of being returned.
-func (c *Client) sendUntilAnswered(ctx context.Context, r Request, to io.Writer) (Answer, error) {
+	if !strings.HasPrefix(r.Path, "/") { // anything else would become a part of the host
+		return Answer{}, fmt.Errorf("%w: the path must begin with a slash", ErrOptions)
+	}
 	var body []byte
 	if r.Body != nil {
 		var err error
@@ -159,10 +172,14 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, to io.Writer)
 		ctx, cancel = context.WithTimeout(ctx, c.patience)
 		defer cancel()
 	}
+	return c.sendUntilAnswered(ctx, r, body)
+}
+
+func (c *Client) sendUntilAnswered(ctx context.Context, r Request, body []byte) (Answer, error) {
 	var last error
-	renewed, inDoubt := false, false
+	renewed, inDoubt, redirects := false, false, 0
 	for n := range attemptsMax {
-		answer, err := c.sendOnce(ctx, r.Method, r.Path, body, to)
+		answer, err := c.sendOnce(ctx, r, body)
 		if err == nil {
 			return answer, nil
 		}
@@ -177,8 +194,10 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, to io.Writer)
 		if last != nil && ctx.Err() != nil {
 			err = errors.Join(last, err) // time ran out during a try: the answer before it says more
 		}
-		last = err
-		if waitBeforeRepeat(ctx, n) != nil {
+		if last = err; errors.Is(err, errRedirect) {
+			redirects++
+		}
+		if redirects == len(c.nodes.addresses) || !waitBeforeRepeat(ctx, n, retryAfter(answer.Header, c.clock())) {
 			break
 		}
 	}
@@ -190,7 +209,7 @@ func isFinal(err error) bool {
 	if p, ok := errors.AsType[*ProblemError](err); ok {
 		return !p.Problem.Retryable && p.Problem.Outcome != OutcomeUnknown
 	}
-	return errors.Is(err, errSign) || errors.Is(err, ErrCutOff)
+	return errors.Is(err, errSign) || errors.Is(err, errBillSize)
 }
 
 // isStale tells whether a request has only to be signed anew: it was not carried out.
@@ -201,108 +220,116 @@ func isStale(err error) bool {
 
 const codeStale = "stale_request"
 
-// errSign: the signer failed; nothing was sent.
-var errSign = errors.New("client: cannot sign")
+var (
+	// errSign: the signer failed; nothing was sent.
+	errSign = errors.New("client: cannot sign")
+	// errRedirect: a gateway never redirects, so a node's address is wrong.
+	errRedirect = fmt.Errorf("%w: a redirect is not followed; check the addresses of the nodes "+
+		"(不跟随重定向，请检查节点地址)", ErrAnswer)
+	errBillSize = fmt.Errorf("%w: the bill is larger than 1 GiB; fetch it by institution "+
+		"(对账单超过 1 GiB，请按机构分别获取)", ErrAnswer)
+)
 
-// sendOnce sends the request once.
-func (c *Client) sendOnce(ctx context.Context, method, path string, body []byte, to io.Writer) (Answer, error) {
+// sendOnce sends the request once. With an error, the Answer has at most the headers of a refusal.
+func (c *Client) sendOnce(ctx context.Context, r Request, body []byte) (Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.attempt)
 	defer cancel()
-	node := c.pickNode()
-	req, err := http.NewRequestWithContext(ctx, method, node+path, bytes.NewReader(body))
+	node := c.nodes.pick()
+	req, err := http.NewRequestWithContext(ctx, r.Method, node+r.Path, bytes.NewReader(body))
 	if err != nil {
 		return Answer{}, fmt.Errorf("client: %w", err)
 	}
+	req.Header.Set(headerCall, rand.Text())
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
 	if err = c.signRequest(req, body); err != nil {
 		return Answer{}, err
 	}
-	resp, err := c.http.Do(req)
+	a, err := c.exchange(req, body)
 	if err != nil {
-		c.forgetLeader(node)
-		return Answer{}, fmt.Errorf("client: %w", err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if to != nil && resp.StatusCode == http.StatusOK {
-		if _, err = io.Copy(to, resp.Body); err != nil {
-			err = errors.Join(ErrCutOff, err)
+		if errors.Is(err, errForeign) {
+			c.http.CloseIdleConnections() // the right response may still arrive on this connection
+		}
+		if !errors.Is(ctx.Err(), context.Canceled) {
+			c.nodes.avoid(node)
 		}
 		return Answer{}, err
 	}
-	data, err := io.ReadAll(io.LimitReader(resp.Body, answerMax+1))
-	if err != nil || len(data) > answerMax {
-		c.forgetLeader(node)
-		return Answer{}, errors.Join(ErrAnswer, err)
+	if c.nodes.follow(node, a.Leader); isSuccess(a.Status) {
+		return a, nil
 	}
-	c.rememberLeader(node, resp.Header.Get("Gongji-Leader"))
-	if resp.StatusCode >= http.StatusOK && resp.StatusCode < http.StatusMultipleChoices {
-		return Answer{
-			Status: resp.StatusCode, Replay: resp.Header.Get("Idempotent-Replay") == "true",
-			Leader: resp.Header.Get("Gongji-Leader"), Body: data, Header: resp.Header,
-		}, nil
-	}
-	err = c.readProblem(node, resp.StatusCode, data)
+	err = c.readProblem(node, a.Status, a.Body)
 	if isStale(err) {
-		c.adjustClock(node, resp.Header.Get("Date"))
+		c.adjustClock(node, a.Header.Get("Date"))
 	}
-	return Answer{}, err
+	return Answer{Header: a.Header}, err
+}
+
+func isSuccess(status int) bool { return status/100 == 2 }
+
+// exchange returns the complete response to a request, whatever its status.
+func (c *Client) exchange(req *http.Request, body []byte) (Answer, error) {
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return Answer{}, fmt.Errorf("client: %w", err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if err = checkEcho(req, resp); err != nil {
+		return Answer{}, err
+	}
+	a := Answer{
+		Status: resp.StatusCode, Replay: resp.Header.Get("Idempotent-Replay") == "true",
+		Leader: resp.Header.Get("Gongji-Leader"), Header: resp.Header,
+	}
+	if day, isBill := strings.CutPrefix(req.URL.Path, billsPath); isBill && isSuccess(a.Status) {
+		if a.Body, err = readBody(resp, billMax); err != nil {
+			return a, errors.Join(ErrCutOff, err)
+		}
+		if len(a.Body) > billMax {
+			return a, errBillSize
+		}
+		return a, checkBill(day, a.Body)
+	}
+	if a.Body, err = readBody(resp, answerMax); err != nil || len(a.Body) > answerMax {
+		return a, errors.Join(ErrAnswer, err)
+	}
+	if isSuccess(a.Status) && strings.HasPrefix(req.URL.Path, "/v1/") {
+		err = checkDocument(req, body, a.Body, resp.Header.Get(headerCall) != "")
+	}
+	return a, err
+}
+
+// readBody reads at most limit bytes and one more. A proxy may compress a response without being asked to.
+func readBody(resp *http.Response, limit int64) ([]byte, error) {
+	var from io.Reader = resp.Body
+	if resp.Header.Get("Content-Encoding") == "gzip" {
+		var err error
+		if from, err = gzip.NewReader(from); err != nil {
+			return nil, err
+		}
+	}
+	return io.ReadAll(io.LimitReader(from, limit+1))
 }
 
 // readProblem reads a problem document.
 func (c *Client) readProblem(node string, status int, data []byte) error {
 	var p Problem
+	if status/100 == 3 {
+		c.nodes.leave(node)
+		return errRedirect
+	}
 	if err := json.Unmarshal(data, &p); err != nil || p.Code == "" {
-		c.forgetLeader(node)
+		c.nodes.leave(node)
 		return fmt.Errorf("%w: status %d", ErrAnswer, status)
 	}
 	if p.Status == 0 {
 		p.Status = status
 	}
 	if status >= http.StatusInternalServerError {
-		c.forgetLeader(node) // another node may be able to answer
+		c.nodes.leave(node) // another node may be able to answer
 	}
 	return &ProblemError{Problem: p}
-}
-
-// pickNode returns the leader, or the nodes in turn while the leader is unknown.
-func (c *Client) pickNode() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.leader != "" {
-		return c.leader
-	}
-	node := c.nodes[c.turn%len(c.nodes)]
-	c.turn++
-	return node
-}
-
-// forgetLeader forgets a leader that did not answer.
-func (c *Client) forgetLeader(node string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.leader == node {
-		c.leader = ""
-	}
-}
-
-// rememberLeader remembers the leader that an answer of node named. It never goes from https to http.
-func (c *Client) rememberLeader(node, leader string) {
-	if leader == "" {
-		return
-	}
-	scheme, _, _ := strings.Cut(node, "://")
-	if !strings.Contains(leader, "://") {
-		leader = scheme + "://" + leader
-	}
-	u, err := url.Parse(leader)
-	if err != nil || u.Host == "" || u.Scheme != scheme {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.leader = u.Scheme + "://" + u.Host
 }
 
 // askFor is Do with the answer read into a value.
@@ -313,7 +340,10 @@ func askFor[T any](ctx context.Context, c *Client, r Request) (T, error) {
 		return v, err
 	}
 	if err := json.Unmarshal(a.Body, &v); err != nil {
-		return v, errors.Join(ErrAnswer, err)
+		return *new(T), errors.Join(ErrAnswer, err)
+	}
+	if lacksList(v) && string(bytes.TrimSpace(a.Body)) != "{}" { // a document of another kind is not an empty list
+		return *new(T), errForeign
 	}
 	return v, nil
 }

@@ -177,7 +177,7 @@ func TestLeader(t *testing.T) {
 	t.Parallel()
 	leader := newNode(t, answerJSON(`{}`), dropAnswer)
 	follower := newNode(t, answerJSON(`{}`, "Gongji-Leader", strings.TrimPrefix(leader.URL, "http://")), answerJSON(`{}`))
-	c := newClient(t, client.Options{Nodes: []string{follower.URL + "/"}})
+	c := newClient(t, client.Options{Nodes: []string{follower.URL + "/", leader.URL}})
 	for range 3 {
 		if _, err := c.Rules(t.Context()); err != nil {
 			t.Fatal(err)

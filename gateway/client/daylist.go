@@ -1,10 +1,9 @@
 package client
 
-// This file has the calls by which a platform reconciles: its payments and refunds of a day, and its daily bill.
+// This file has the calls by which a platform lists its payments and refunds of a day.
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -27,20 +26,6 @@ type Totals struct {
 	Amount   string `json:"amount"`             // asked for
 	Captured string `json:"captured,omitempty"` // refunds have none
 	Refunded string `json:"refunded"`
-}
-
-// Words of a daily bill's headings.
-const (
-	HeadingsEnglish = "en" // the default
-	HeadingsChinese = "zh"
-)
-
-// BillQuery asks for the bill of one business day. Only Day is needed.
-type BillQuery struct {
-	Day         string // YYYY-MM-DD
-	Headings    string
-	Institution string // its code
-	Platform    string // another one, which the key works for
 }
 
 // withQuery is a GET of a path with the parameters that have a value.
@@ -71,12 +56,4 @@ func (c *Client) PaymentsOfDay(ctx context.Context, q DayQuery) (PaymentList, er
 // RefundsOfDay returns one page; ask again with its NextCursor while there is one.
 func (c *Client) RefundsOfDay(ctx context.Context, q DayQuery) (RefundList, error) {
 	return askFor[RefundList](ctx, c, q.requestFor("/v1/refunds"))
-}
-
-// WriteDailyBill writes the bill of a day to w, as CSV. It has Options.Attempt for that; ErrCutOff if w got a part.
-func (c *Client) WriteDailyBill(ctx context.Context, w io.Writer, q BillQuery) error {
-	_, err := c.sendUntilAnswered(ctx, withQuery("/v1/daily-bills/"+url.PathEscape(q.Day), 0, map[string]string{
-		"headings": q.Headings, "institution": q.Institution, "platform": q.Platform,
-	}), w)
-	return err
 }

@@ -145,6 +145,8 @@ type PaymentList struct {
 	Payments   []Payment `json:"payments"`
 	NextCursor string    `json:"next_cursor,omitempty"`
 	Totals     *Totals   `json:"totals,omitempty"` // on the first page of a day
+	// DayOver is true if nothing more can be added to the day. It is nil outside a day's list, and from older gateways.
+	DayOver *bool `json:"day_over,omitempty"`
 }
 
 // Confirmation is the body of POST /v1/payments/{payment_id}/confirm.
@@ -198,6 +200,8 @@ type RefundList struct {
 	Refunds    []Refund `json:"refunds"`
 	NextCursor string   `json:"next_cursor,omitempty"`
 	Totals     *Totals  `json:"totals,omitempty"` // on the first page of a day
+	// DayOver is true if nothing more can be added to the day. It is nil outside a day's list, and from older gateways.
+	DayOver *bool `json:"day_over,omitempty"`
 }
 
 // Completion is the body of POST /v1/payments/{payment_id}/complete (R-17). What is left out is as the payment had it,

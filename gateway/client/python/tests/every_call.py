@@ -59,6 +59,10 @@ def test_every_call() -> None:
     assert c.refunds_of_day(refund.created.date()).refunds
     assert not c.refunds_of_day(TODAY, institution="医院 +&~*").refunds  # the query is signed as it is sent
     assert c.daily_bill(TODAY, headings="zh").decode("utf-8-sig").splitlines()[-1].startswith("合计")
+    assert c.daily_bill_with_status(TODAY - timedelta(1)).day_over
+    assert c.payments_of_day(TODAY - timedelta(1)).day_over
+    with pytest.raises(RefusedError, match="not begun"):
+        c.daily_bill(TODAY + timedelta(2))
     assert c.notices(1, limit=1).notices[0].number == 2
 
     mandate = c.create_mandate(g, request_id=new(), max_amount=Decimal(1))

@@ -1,9 +1,13 @@
 """The client against nodes that answer from a script."""
 
+import gzip
 import json
+import os
 import ssl
 import subprocess
+import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from datetime import date
 from decimal import Decimal
 from email.message import Message
@@ -16,6 +20,7 @@ import pytest
 from test_signing import KEY
 
 from gongji_client import Client, RefusedError, UnknownOutcomeError
+from gongji_client._match import ForeignResponseError, check_response
 from gongji_client.model import Credential, Person
 from gongji_client.signing import request_text, verify
 
@@ -50,9 +55,21 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         self.server.seen.append((self.headers, self.rfile.read(int(self.headers.get("Content-Length", 0)))))
+        if not self.server.script:
+            return self.respond_with_port()
         self.wfile.write(step := self.server.script.pop(0))
         if step is STALLED:
             self.rfile.read()
+
+        return None
+
+    def respond_with_port(self) -> None:
+        """Keep the connection open, and name it in the reason of the refund that was requested."""
+        self.close_connection = False
+        *_, payment_id, _, refund_id = self.path.split("/")
+        found = json.loads(REFUND) | dict(payment_id=payment_id, refund_id=refund_id, reason=str(self.client_address))
+        echo = f"Gongji-Call: {self.headers['Gongji-Call']}"
+        self.wfile.write(answer(200, json.dumps(found), echo).replace(b"HTTP/1.0", b"HTTP/1.1"))
 
     def do_GET(self) -> None:
         self.do_POST()
@@ -91,8 +108,11 @@ def refund(client: Client, amount: Any = Decimal("0.1")) -> Decimal:
         answer(200, "{}"),
         problem(504, "timeout", "unknown"),
         answer(200, REFUND + " " * (16 << 20)),
+        answer(201, REFUND.replace("p-1", "p-2").replace("0.10", "9.00")),
+        answer(201, REFUND.replace("done", "failed"), "Gongji-Call: another"),
+        problem(409, "conflict", header="Gongji-Call: another"),
     ],
-    ids=["lost", "cut", "proxy", "empty", "unknown", "huge"],
+    ids=["lost", "cut", "proxy", "empty", "unknown", "huge", "other payment", "other call", "other refusal"],
 )
 def test_the_same_request_goes_to_the_next_node_signed_anew(start: Start, first: bytes) -> None:
     one, two = start(first), start(DONE)
@@ -109,6 +129,7 @@ def test_the_same_request_goes_to_the_next_node_signed_anew(start: Start, first:
     [
         ([problem(401, "unauthenticated")], RefusedError),
         ([BUSY], RefusedError),
+        ([problem(429, "rate_limited", header="Retry-After: Fri, 01 Jan 2100 00:00:00 GMT")], RefusedError),
         ([STALE, STALE], RefusedError),
         ([LOST, problem(422, "refund_exceeds_captured")], RefusedError),
         ([LOST, problem(401, "unauthenticated")], UnknownOutcomeError),
@@ -145,10 +166,99 @@ def test_follows_a_leader_among_its_nodes(start: Start) -> None:
     assert [len(node.seen) for node in (follower, leader, stranger)] == [1, 2, 0]
 
 
-def test_a_bill_is_never_a_part(start: Start) -> None:
-    whole = answer(200, "kind\ntotal\n")
-    node = start(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nkind\n\r\n", whole[:-6], whole)
-    assert Client([node.url], KEY).daily_bill(date(2026, 11, 20)) == b"kind\ntotal\n"
+def test_a_redirect_is_not_followed(start: Start) -> None:
+    stranger = start(DONE)
+    node = start(answer(307, "", f"Location: {stranger.url}/v1/payments/p-1/refunds"))
+    with pytest.raises(UnknownOutcomeError) as raised:
+        refund(Client([node.url], KEY))
+    assert "redirect" in str(raised.value.__cause__)
+    assert (len(node.seen), len(stranger.seen)) == (1, 0)
+
+
+def test_a_leader_that_does_not_respond_is_left_to_the_other_nodes(start: Start) -> None:
+    leader = start(LOST, LOST)
+    follower = start(*[answer(201, REFUND, f"Gongji-Leader: {leader.url}")] * 3)
+    client = Client([follower.url, leader.url], KEY)
+    for _ in range(3):
+        refund(client)
+    assert len(leader.seen) == 1
+
+
+@pytest.mark.parametrize(
+    "first",
+    [
+        problem(429, "rate_limited", header="Retry-After: 7"),
+        answer(503, "<html>", "Retry-After: 7"),
+        answer(503, "<html>", "Date: Tue, 01 Jan 2002 00:00:00 GMT\r\nRetry-After: Tue, 01 Jan 2002 00:00:07 GMT"),
+    ],
+    ids=["gateway", "proxy", "date"],
+)
+def test_waits_as_retry_after_says(start: Start, monkeypatch: pytest.MonkeyPatch, first: bytes) -> None:
+    pauses: list[float] = []
+    monkeypatch.setattr(time, "sleep", pauses.append)
+    refund(Client([start(first, DONE).url], KEY))
+    assert pauses == [7]
+
+
+@pytest.mark.parametrize("case", json.loads((Path(__file__).parents[2] / "testdata/responses.json").read_bytes()))
+def test_foreign_content_is_recognized(case: dict[str, Any]) -> None:
+    body, own, foreign = (json.dumps(case[name]).encode() for name in ("body", "own", "foreign"))
+    check_response(case["method"], case["path"], body, own, echoed=False)
+    with pytest.raises(ForeignResponseError):
+        check_response(case["method"], case["path"], body, foreign, echoed=False)
+
+
+def test_threads_get_their_own_responses(start: Start) -> None:
+    ids = [f"r-{n}" for n in range(40)]
+    with Client([start().url], KEY) as client, ThreadPoolExecutor(4) as threads:
+        assert list(threads.map(lambda refund_id: client.refund("p-1", refund_id).refund_id, ids)) == ids
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_forked_process_shares_no_connection_and_no_randomness(start: Start) -> None:
+    with Client([start().url], KEY) as client:
+        before = client.refund("p-1", "r-1").reason
+        reading, writing = os.pipe()
+        if (child := os.fork()) == 0:
+            try:
+                os.write(writing, json.dumps([KEY.sign(b"x").hex(), client.refund("p-1", "r-2").reason]).encode())
+                client.close()
+            finally:
+                os._exit(0)
+        os.close(writing)
+        with os.fdopen(reading) as pipe:
+            signature, connection = json.load(pipe)
+        os.waitpid(child, 0)
+        assert signature != KEY.sign(b"x").hex()
+        assert connection != before == client.refund("p-1", "r-3").reason
+
+
+PAID = "支付,2026-11-20 10:00:50,150.00,0.00,\r\n"
+TOTAL = "合计,,150.00,50.00,\r\n"
+BILL = f'\ufeff类型,时间,支付,退费,原因\r\n{PAID}退费,2026-11-20 10:00:52,0.00,50.00,"a\r\n{TOTAL}"\r\n{TOTAL}'
+
+
+def test_no_part_of_a_bill_passes_as_whole() -> None:
+    whole = BILL.encode()
+    for part in [*(whole[:n] for n in range(len(whole))), BILL.replace(PAID, "").encode(), whole + PAID.encode()]:
+        with pytest.raises(ValueError, match="cut off"):
+            check_response("GET", "/v1/daily-bills/2026-11-20", b"", part, echoed=True)
+
+
+def test_a_bill_is_fetched_until_it_is_whole(start: Start) -> None:
+    node = start(
+        b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nkind\n\r\n",
+        b"HTTP/1.0 200 OK\r\n\r\n" + BILL.removesuffix(TOTAL).encode(),
+        answer(200, BILL.replace("-20 ", "-19 ")),
+        b"HTTP/1.0 200 OK\r\nContent-Encoding: gzip\r\n\r\n" + gzip.compress(BILL.encode()),
+    )
+    assert Client([node.url], KEY).daily_bill(date(2026, 11, 20)) == BILL.encode()
+
+
+def test_a_bill_says_whether_its_day_is_over(start: Start) -> None:
+    headers = ["Gongji-Day-Over: true", "Gongji-Day-Over: false", "Server: old"]
+    client = Client([start(*(answer(200, BILL, header) for header in headers)).url], KEY)
+    assert [client.daily_bill_with_status(date(2026, 11, 20)).day_over for _ in headers] == [True, False, None]
 
 
 def test_client_certificate(start: Start, tmp_path: Path) -> None:

@@ -1,14 +1,14 @@
 """Sends a request to the nodes of a region until one answers: the same bytes each time, signed anew."""
 
+import os
 import random
 import secrets
 import ssl
 import time
 from base64 import b64encode
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from typing import TypeVar
 from urllib.parse import urlsplit
@@ -17,6 +17,7 @@ import msgspec
 import urllib3
 from urllib3.exceptions import ConnectTimeoutError, HTTPError
 
+from ._match import ForeignResponseError, check_response
 from .errors import RefusedError, UnknownOutcomeError
 from .model import Problem
 from .signing import BEIJING, Signer, request_text
@@ -28,6 +29,7 @@ _PAUSE_FIRST, _PAUSE_MAX = 0.02, 2.0
 _CONNECT_MAX = 5.0  # a dead node leaves time for the others
 _SKEW_IGNORED = 30  # Date has whole seconds, and answers take time
 _IDLE_PER_NODE = 32
+_AVOID_FOR = 60  # a leader that has not responded is left to the other nodes, which forward to it
 
 
 @dataclass(frozen=True)
@@ -50,19 +52,33 @@ class Transport:
         if attempt <= 0 or patience <= 0:
             raise ValueError("attempt and patience are seconds above 0")
         self._signer, self._attempt, self._patience = signer, attempt, patience
-        self._pool = urllib3.PoolManager(maxsize=_IDLE_PER_NODE, ssl_context=tls, retries=False)
-        # Two hints without a lock: a thread that reads an old one loses a try at most.
+        self._tls = tls
+        self._pools: dict[int, urllib3.PoolManager] = {}  # by process
+        # Hints without a lock: a thread that reads an old one loses a try at most.
         self._preferred = self._nodes[0]
+        self._avoided_until: dict[str, float] = {}
         self._skew = 0.0
 
     def close(self) -> None:
-        self._pool.clear()
+        self._pool().clear()
 
-    def send(self, request: Request, read: Callable[[bytes], T]) -> T:
+    def _pool(self) -> urllib3.PoolManager:
+        """Return the connections of this process.
+
+        Processes that share a connection read each other's responses. An inherited pool is not even closed, since
+        another thread may have held its locks at the fork.
+        """
+        if (process := os.getpid()) not in self._pools:
+            pool = urllib3.PoolManager(len(self._nodes), maxsize=_IDLE_PER_NODE, ssl_context=self._tls, retries=False)
+            self._pools.setdefault(process, pool)
+        return self._pools[process]
+
+    def send(self, request: Request, read: Callable[[bytes, Mapping[str, str]], T]) -> T:
         deadline = time.monotonic() + self._patience
         problem: Problem | None = None
         cause: Exception | None = None
         in_doubt = renewed = False
+        redirected: set[str] = set()
         node = self._preferred
         for tries in range(_TRIES_MAX):
             pause = min(_PAUSE_FIRST * 2**tries, _PAUSE_MAX) * random.uniform(0.5, 1)
@@ -75,7 +91,11 @@ class Transport:
             try:
                 answer, body = self._send_once(node, request, headers, deadline)
                 if 200 <= answer.status < 300:
-                    return read(body)
+                    return read(body, answer.headers)
+                pause = max(pause, _retry_after(answer.headers))
+                if 300 <= answer.status < 400:
+                    redirected.add(node)
+                    raise ValueError("A redirect is not followed: check the nodes. 不跟随重定向，请检查节点地址。")
                 problem = msgspec.json.decode(body, type=Problem)
             except (HTTPError, OSError, ValueError) as error:
                 cause = error
@@ -91,10 +111,8 @@ class Transport:
                     # These two come before the gateway looks for the id: they say nothing of an earlier try.
                     in_doubt &= request.request_id is not None and problem.status in (401, 403)
                     break
-                with suppress(ValueError):
-                    pause = max(pause, int(answer.headers.get("Retry-After", "")))
             node = self._preferred = self._nodes[(self._nodes.index(node) + 1) % len(self._nodes)]
-            if pause >= deadline - time.monotonic():
+            if pause >= deadline - time.monotonic() or len(redirected) == len(self._nodes):
                 break
             time.sleep(pause)
         if problem and not in_doubt:
@@ -104,10 +122,31 @@ class Transport:
     def _send_once(
         self, node: str, request: Request, headers: dict[str, str], deadline: float
     ) -> tuple[urllib3.BaseHTTPResponse, bytes]:
+        call = secrets.token_hex(16)
+        try:
+            answer, body = self._exchange(node, request, headers | {"Gongji-Call": call}, deadline)
+            if answer.headers.get("Gongji-Call", call) != call:
+                raise ForeignResponseError
+            if 200 <= answer.status < 300:
+                check_response(request.method, request.path, request.body, body, "Gongji-Call" in answer.headers)
+        except (HTTPError, OSError, ValueError) as error:
+            self._avoided_until[node] = time.monotonic() + _AVOID_FOR
+            if isinstance(error, ForeignResponseError):
+                self.close()  # the right response may still arrive on this connection
+            raise
+        # Only a node that the caller has named: persons go to no address that an answer chooses.
+        leader = answer.headers.get("Gongji-Leader", "")
+        if leader in self._nodes and self._avoided_until.get(leader, 0) <= time.monotonic():
+            self._preferred = leader
+        return answer, body
+
+    def _exchange(
+        self, node: str, request: Request, headers: dict[str, str], deadline: float
+    ) -> tuple[urllib3.BaseHTTPResponse, bytes]:
         seconds = max(min(self._attempt, deadline - time.monotonic()), 0.001)
         end = time.monotonic() + seconds
         body = bytearray()
-        with self._pool.urlopen(
+        with self._pool().urlopen(
             request.method,
             node + request.path,
             body=request.body or None,
@@ -119,16 +158,13 @@ class Transport:
             while (left := end - time.monotonic()) > 0:
                 if sock := getattr(answer.connection, "sock", None):
                     sock.settimeout(left)
-                if not (part := answer.read1(1 << 16, decode_content=False)):
+                if not (part := answer.read1(1 << 16, decode_content=True)):  # a proxy may compress
                     break
                 body += part
                 if len(body) > request.answer_max:
                     raise ValueError(f"the answer has more than {request.answer_max} bytes")
             else:
                 raise TimeoutError("the answer takes too long")
-        # Only a node that the caller has named: persons go to no address that an answer chooses.
-        if (leader := answer.headers.get("Gongji-Leader", "")) in self._nodes:
-            self._preferred = leader
         return answer, bytes(body)
 
     def _sign(self, request: Request) -> dict[str, str]:
@@ -147,7 +183,24 @@ class Transport:
 
     def _follow_clock(self, node: str, date: str) -> None:
         url = urlsplit(node)
-        if url.scheme == "https" or url.hostname in ("localhost", "127.0.0.1", "::1"):  # else Date could be forged
-            with suppress(ValueError):
-                skew = parsedate_to_datetime(date).timestamp() - time.time()
-                self._skew = skew if abs(skew) >= _SKEW_IGNORED else 0.0
+        trusted = url.scheme == "https" or url.hostname in ("localhost", "127.0.0.1", "::1")  # else Date is forgeable
+        if trusted and (theirs := _parse_date(date)):
+            skew = theirs - time.time()
+            self._skew = skew if abs(skew) >= _SKEW_IGNORED else 0.0
+
+
+def _retry_after(headers: Mapping[str, str]) -> float:
+    """Read Retry-After, as seconds or as a date. A date counts from the response's Date, since clocks may differ."""
+    value = headers.get("Retry-After", "").strip()
+    if value.isascii() and value.isdigit():
+        return float(value)
+    until, sent = _parse_date(value), _parse_date(headers.get("Date", ""))
+    return until - (sent or time.time()) if until else 0
+
+
+def _parse_date(text: str) -> float | None:
+    try:
+        at = parsedate_to_datetime(text)
+        return at.replace(tzinfo=at.tzinfo or UTC).timestamp()
+    except (ValueError, OverflowError):
+        return None

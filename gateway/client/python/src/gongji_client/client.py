@@ -3,7 +3,7 @@
 import re
 import secrets
 import ssl
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
 from decimal import Context, Decimal
 from typing import Any, Literal, Self, TypeVar
@@ -27,7 +27,7 @@ def new_request_id() -> str:
 
 
 class Client:
-    """Asks the nodes of one region. Threads may share one.
+    """Asks the nodes of one region. Threads may share one, and a process may fork after using one.
 
     A call is repeated for `patience` seconds, of which one try takes at most `attempt`; it returns an answer or raises
     RefusedError or UnknownOutcomeError. `tls` has the client certificate. Only a testnet takes calls without a signer.
@@ -334,7 +334,7 @@ class Client:
 
     def evidence(self, payment_id: str) -> bytes:
         """Fetch the bundle that `gateway evidence verify` checks. Keep the bytes as they are."""
-        return self._transport.send(Request("GET", f"/v1/payments/{_id(payment_id)}/evidence"), bytes)
+        return self._transport.send(Request("GET", f"/v1/payments/{_id(payment_id)}/evidence"), lambda body, _: body)
 
     def daily_bill(
         self,
@@ -344,10 +344,30 @@ class Client:
         institution: str | None = None,
         platform: str | None = None,
     ) -> bytes:
-        """Fetch the whole bill of a day, never a part: CSV in the encoding utf-8-sig, at most 256 MiB."""
+        """Fetch the whole bill of a day, never a part: CSV in the encoding utf-8-sig, at most 256 MiB.
+
+        daily_bill_with_status also says whether the day is over.
+        """
+        return self.daily_bill_with_status(day, headings=headings, institution=institution, platform=platform).csv
+
+    def daily_bill_with_status(
+        self,
+        day: date,
+        *,
+        headings: Literal["en", "zh"] = "en",
+        institution: str | None = None,
+        platform: str | None = None,
+    ) -> m.DailyBill:
+        """Fetch the whole bill of a day, and whether it can still change. A day that has not begun is refused."""
+
+        def read(body: bytes, headers: Mapping[str, str]) -> m.DailyBill:
+            return m.DailyBill(
+                csv=body, day_over={"true": True, "false": False}.get(headers.get("Gongji-Day-Over", ""))
+            )
+
         query = _query({"headings": headings, "institution": institution, "platform": platform})
         return self._transport.send(
-            Request("GET", f"/v1/daily-bills/{_id(str(day))}{query}", answer_max=_BILL_MAX), bytes
+            Request("GET", f"/v1/daily-bills/{_id(str(day))}{query}", answer_max=_BILL_MAX), read
         )
 
     def _ask(self, answer: type[T], method: str, path: str, *, request_id: str | None = None, **fields: object) -> T:
@@ -356,7 +376,7 @@ class Client:
             request = Request(method, path + _query(fields), b"", request_id)
         else:
             request = Request(method, path, msgspec.json.encode(_plain(fields)), request_id)
-        return self._transport.send(request, lambda body: msgspec.json.decode(body, type=answer))
+        return self._transport.send(request, lambda body, _: msgspec.json.decode(body, type=answer))
 
 
 def _id(text: str) -> str:

@@ -271,6 +271,7 @@ class PaymentList(Struct, frozen=True, kw_only=True):
     payments: list[Payment]
     next_cursor: str | None = None
     totals: Totals | None = None
+    day_over: bool | None = None
 
 
 class RefundLeg(Struct, frozen=True, kw_only=True):
@@ -304,6 +305,14 @@ class RefundList(Struct, frozen=True, kw_only=True):
     refunds: list[Refund]
     next_cursor: str | None = None
     totals: Totals | None = None
+    day_over: bool | None = None
+
+
+class DailyBill(Struct, frozen=True, kw_only=True):
+    """The whole bill of a day. It is final if `day_over` is True. None means that the gateway is too old to say."""
+
+    csv: bytes
+    day_over: bool | None
 
 
 class TraceEvent(Struct, frozen=True, kw_only=True):

@@ -1,5 +1,6 @@
 """Checks what arrives at a platform's address."""
 
+import os
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -26,7 +27,7 @@ class NoticeCheck:
         self, platform: str, fetch_keys: Callable[[], RegionKeys], clock: Callable[[], float] = time.time
     ) -> None:
         self._platform, self._fetch_keys, self._clock = platform, fetch_keys, clock
-        self._lock = threading.Lock()
+        self._locks: dict[int, threading.Lock] = {}  # by process: one that is held at a fork stays locked in the child
         self._keys: dict[str, str] = {}
         self._asked = self._fetched = 0.0
 
@@ -60,7 +61,7 @@ class NoticeCheck:
         return at.tzinfo is not None and abs(at.timestamp() - self._clock()) <= _WINDOW
 
     def _find_key(self, key_id: str) -> str:
-        with self._lock:
+        with self._locks.setdefault(os.getpid(), threading.Lock()):
             now = self._clock()
             if abs(now - self._fetched) > _KEYS_KEPT:
                 self._keys = {}

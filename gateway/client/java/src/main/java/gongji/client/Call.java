@@ -11,8 +11,8 @@ import java.util.StringJoiner;
 /** One request. Its fields are the query of a GET or DELETE, else the body; a null is left out. */
 final class Call {
   final String method;
-  private final String path;
-  private final ObjectNode fields = Json.MAPPER.createObjectNode();
+  final String path;
+  final ObjectNode fields = Json.MAPPER.createObjectNode();
   String requestId; // of a write
 
   Call(String method, String path) {

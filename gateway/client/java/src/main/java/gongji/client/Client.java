@@ -246,18 +246,26 @@ public final class Client {
 
   /** Fetches the bundle that {@code gateway evidence verify} checks. Keep the bytes as they are. */
   public byte[] evidence(String paymentId) {
-    return transport.send(new Call("GET", "/v1/payments/" + id(paymentId) + "/evidence"), ANSWER_MAX, body -> body);
+    Call call = new Call("GET", "/v1/payments/" + id(paymentId) + "/evidence");
+    return transport.send(call, ANSWER_MAX, (body, headers) -> body);
   }
 
   /** Fetches the whole bill of a day, never a part: CSV in UTF-8 with a byte-order mark, at most 256 MiB. */
   public byte[] dailyBill(BillQuery request) {
+    return dailyBillWithStatus(request).csv();
+  }
+
+  /** Fetches the whole bill of a day, and whether it can still change. A day that has not begun is refused. */
+  public DailyBill dailyBillWithStatus(BillQuery request) {
     ObjectNode query = Json.MAPPER.valueToTree(request);
     String path = "/v1/daily-bills/" + query.remove("day").asText();
-    return transport.send(new Call("GET", path).withAll(query), BILL_MAX, body -> body);
+    return transport.send(new Call("GET", path).withAll(query), BILL_MAX,
+        (body, headers) ->
+            new DailyBill(body, headers.firstValue("Gongji-Day-Over").map(Boolean::valueOf).orElse(null)));
   }
 
   private <T> T ask(Class<T> answer, Call call) {
-    return transport.send(call, ANSWER_MAX, body -> Json.read(body, answer));
+    return transport.send(call, ANSWER_MAX, (body, headers) -> Json.read(body, answer));
   }
 
   private static String id(String text) {

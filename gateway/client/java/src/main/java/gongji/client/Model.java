@@ -112,7 +112,13 @@ public final class Model {
   public record Totals(int count, BigDecimal amount, @Nullable BigDecimal captured, BigDecimal refunded) {}
 
   /** One page of payments. */
-  public record PaymentList(List<Payment> payments, @Nullable String nextCursor, @Nullable Totals totals) {}
+  public record PaymentList(
+      List<Payment> payments, @Nullable String nextCursor, @Nullable Totals totals, @Nullable Boolean dayOver) {
+    /** Makes a list that does not say whether a day is over. */
+    public PaymentList(List<Payment> payments, @Nullable String nextCursor, @Nullable Totals totals) {
+      this(payments, nextCursor, totals, null);
+    }
+  }
 
   /** What one payer gets back. */
   public record RefundLeg(
@@ -124,7 +130,16 @@ public final class Model {
       List<RefundLeg> legs, @Nullable String code, @Nullable String requestId) {}
 
   /** The refunds of a payment, or one page of a day. */
-  public record RefundList(List<Refund> refunds, @Nullable String nextCursor, @Nullable Totals totals) {}
+  public record RefundList(
+      List<Refund> refunds, @Nullable String nextCursor, @Nullable Totals totals, @Nullable Boolean dayOver) {
+    /** Makes a list that does not say whether a day is over. */
+    public RefundList(List<Refund> refunds, @Nullable String nextCursor, @Nullable Totals totals) {
+      this(refunds, nextCursor, totals, null);
+    }
+  }
+
+  /** The whole bill of a day. It is final if dayOver is true. Null means that the gateway is too old to say. */
+  public record DailyBill(byte[] csv, @Nullable Boolean dayOver) {}
 
   /** One transition or message. */
   public record TraceEvent(

@@ -1,11 +1,13 @@
 package gongji.client;
 
 import gongji.client.Model.Problem;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
@@ -13,12 +15,17 @@ import java.time.Instant;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.Base64;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.zip.GZIPInputStream;
 
 /** Sends a request to the nodes of a region until one answers: the same bytes each time, signed anew. */
 final class Transport {
@@ -27,17 +34,23 @@ final class Transport {
   private static final long PAUSE_MAX_MILLIS = 2000;
   private static final Duration CONNECT_MAX = Duration.ofSeconds(5); // a dead node leaves time for the others
   private static final long SKEW_IGNORED_SECONDS = 30; // Date has whole seconds, and answers take time
+  // A leader that has not responded is left to the other nodes, which forward to it.
+  private static final Duration AVOID_FOR = Duration.ofMinutes(1);
+  private static final String CALL = "Gongji-Call";
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSXXX").withZone(Client.BEIJING);
 
   interface Reader<T> {
-    T read(byte[] body) throws IOException;
+    T read(byte[] body, HttpHeaders headers) throws IOException;
   }
+
+  private record Response(int status, HttpHeaders headers, byte[] body) {}
 
   private final List<String> nodes;
   private final Signer signer;
   private final Client.Options options;
-  private final HttpClient http;
+  private final Map<String, Instant> avoidedUntil = new ConcurrentHashMap<>();
+  private volatile HttpClient http;
   private volatile String preferred;
   private volatile Duration skew = Duration.ZERO;
 
@@ -50,8 +63,12 @@ final class Transport {
     this.signer = signer;
     this.options = options;
     preferred = nodes.get(0);
+    http = newHttpClient();
+  }
+
+  private HttpClient newHttpClient() {
     var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(CONNECT_MAX);
-    http = (options.tls() == null ? builder : builder.sslContext(options.tls())).build();
+    return (options.tls() == null ? builder : builder.sslContext(options.tls())).build();
   }
 
   <T> T send(Call call, int answerMax, Reader<T> reader) {
@@ -69,18 +86,24 @@ final class Transport {
     Exception cause = null;
     boolean inDoubt = false;
     boolean renewed = false;
+    var redirected = new HashSet<String>();
     String node = preferred;
     for (int tries = 0; tries < TRIES_MAX; tries++) {
       long pause = pauseMillis(tries);
       try {
-        var answer = sendOnce(sign(node, call), answerMax, deadline);
-        if (answer.statusCode() / 100 == 2) {
-          return reader.read(answer.body());
+        var answer = sendOnce(node, call, answerMax, deadline);
+        if (answer.status() / 100 == 2) {
+          return reader.read(answer.body(), answer.headers());
+        }
+        pause = Math.max(pause, retryAfterMillis(answer.headers()));
+        if (answer.status() / 100 == 3) {
+          redirected.add(node);
+          throw new IOException("A redirect is not followed: check the nodes. 不跟随重定向，请检查节点地址。");
         }
         problem = Json.read(answer.body(), Problem.class);
         if (problem.code().equals("stale_request") && !renewed) {
           renewed = true; // signed before the new leader's term, or by a clock that is wrong
-          followClock(answer);
+          followClock(URI.create(node), answer.headers());
           continue;
         }
         if (!problem.outcome().equals("none")) {
@@ -90,8 +113,6 @@ final class Transport {
           inDoubt &= call.requestId != null && (problem.status() == 401 || problem.status() == 403);
           break;
         }
-        String seconds = answer.headers().firstValue("Retry-After").filter(s -> s.matches("\\d{1,9}")).orElse("0");
-        pause = Math.max(pause, Long.parseLong(seconds) * 1000);
       } catch (IOException e) {
         cause = e;
         inDoubt |= !(e instanceof ConnectException || e instanceof HttpConnectTimeoutException);
@@ -100,7 +121,7 @@ final class Transport {
       }
       node = nodes.get((nodes.indexOf(node) + 1) % nodes.size());
       preferred = node;
-      if (TimeUnit.MILLISECONDS.toNanos(pause) >= deadline - System.nanoTime()) {
+      if (TimeUnit.MILLISECONDS.toNanos(pause) >= deadline - System.nanoTime() || redirected.size() == nodes.size()) {
         break;
       }
       Thread.sleep(pause);
@@ -116,16 +137,72 @@ final class Transport {
     return ThreadLocalRandom.current().nextLong(most / 2, most);
   }
 
-  private HttpResponse<byte[]> sendOnce(HttpRequest request, int answerMax, long deadline)
+  /** Reads Retry-After, as seconds or as a date. A date counts from the response's Date, since clocks may differ. */
+  private static long retryAfterMillis(HttpHeaders headers) {
+    String value = headers.firstValue("Retry-After").orElse("");
+    if (value.matches("\\d+")) {
+      return value.length() > 9 ? Long.MAX_VALUE : Long.parseLong(value) * 1000;
+    }
+    Instant sent = dateOf(headers, "Date").orElseGet(Instant::now);
+    return dateOf(headers, "Retry-After").map(until -> Duration.between(sent, until).toMillis()).orElse(0L);
+  }
+
+  private static Optional<Instant> dateOf(HttpHeaders headers, String name) {
+    try {
+      return headers.firstValue(name).map(date -> DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from));
+    } catch (DateTimeParseException e) {
+      return Optional.empty();
+    }
+  }
+
+  private Response sendOnce(String node, Call call, int answerMax, long deadline)
+      throws IOException, InterruptedException {
+    HttpRequest request = sign(node, call);
+    try {
+      Response answer = exchange(request, answerMax, deadline);
+      Optional<String> echo = answer.headers().firstValue(CALL);
+      if (echo.isPresent() && !echo.equals(request.headers().firstValue(CALL))) {
+        throw new Match.Foreign();
+      }
+      if (answer.status() / 100 == 2) {
+        Match.check(call, answer.body(), echo.isPresent());
+      }
+      // Only a node that the caller has named: persons go to no address that an answer chooses.
+      answer.headers().firstValue("Gongji-Leader").filter(nodes::contains)
+          .filter(leader -> avoidedUntil.getOrDefault(leader, Instant.MIN).isBefore(Instant.now()))
+          .ifPresent(leader -> preferred = leader);
+      return answer;
+    } catch (IOException e) {
+      avoidedUntil.put(node, Instant.now().plus(AVOID_FOR));
+      if (e instanceof Match.Foreign) {
+        http = newHttpClient(); // the right response may still arrive on this connection, which Java 17 cannot close
+      }
+      throw e;
+    }
+  }
+
+  /** Returns the body as the gateway has sent it. A proxy may have compressed it. */
+  private static byte[] decode(HttpResponse<byte[]> answer, int answerMax) throws IOException {
+    if (!answer.headers().firstValue("Content-Encoding").orElse("").equalsIgnoreCase("gzip")) {
+      return answer.body();
+    }
+    try (var plain = new GZIPInputStream(new ByteArrayInputStream(answer.body()))) {
+      byte[] body = plain.readNBytes(answerMax);
+      if (plain.read() >= 0) {
+        throw new IOException("the answer is too long");
+      }
+      return body;
+    }
+  }
+
+  private Response exchange(HttpRequest request, int answerMax, long deadline)
       throws IOException, InterruptedException {
     // A request's own timeout ends with the headers; this one covers the body too.
     var pending = http.sendAsync(request, head -> new BoundedBody(answerMax));
     try {
       long nanos = Math.min(options.attempt().toNanos(), deadline - System.nanoTime());
       var answer = pending.get(nanos, TimeUnit.NANOSECONDS);
-      // Only a node that the caller has named: persons go to no address that an answer chooses.
-      answer.headers().firstValue("Gongji-Leader").filter(nodes::contains).ifPresent(leader -> preferred = leader);
-      return answer;
+      return new Response(answer.statusCode(), answer.headers(), decode(answer, answerMax));
     } catch (ExecutionException | TimeoutException e) {
       throw e.getCause() instanceof IOException io ? io : new IOException(e);
     } finally {
@@ -137,6 +214,7 @@ final class Transport {
     String path = call.pathWithQuery();
     byte[] body = call.body();
     var request = HttpRequest.newBuilder(URI.create(node + path))
+        .header(CALL, UUID.randomUUID().toString())
         .method(call.method, HttpRequest.BodyPublishers.ofByteArray(body));
     if (body.length > 0) {
       request.header("Content-Type", "application/json");
@@ -151,16 +229,10 @@ final class Transport {
     return request.build();
   }
 
-  private void followClock(HttpResponse<?> answer) {
-    if (answer.sslSession().isEmpty() && !List.of("localhost", "127.0.0.1", "[::1]").contains(answer.uri().getHost())) {
-      return; // Date could be forged
-    }
-    try {
-      String date = answer.headers().firstValue("Date").orElse("");
-      var off = Duration.between(Instant.now(), DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from));
-      skew = off.abs().toSeconds() < SKEW_IGNORED_SECONDS ? Duration.ZERO : off;
-    } catch (DateTimeParseException ignored) {
-      // The clock stays as it is.
+  private void followClock(URI node, HttpHeaders headers) {
+    if (node.getScheme().equals("https") || List.of("localhost", "127.0.0.1", "[::1]").contains(node.getHost())) {
+      dateOf(headers, "Date").map(theirs -> Duration.between(Instant.now(), theirs)) // elsewhere it could be forged
+          .ifPresent(off -> skew = off.abs().toSeconds() < SKEW_IGNORED_SECONDS ? Duration.ZERO : off);
     }
   }
 }

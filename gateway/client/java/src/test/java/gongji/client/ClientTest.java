@@ -2,14 +2,18 @@ package gongji.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.sun.net.httpserver.HttpServer;
 import gongji.client.Model.Credential;
 import gongji.client.Model.Person;
 import gongji.client.Model.Problem;
 import gongji.client.Model.Refund;
 import gongji.client.Requests.BillQuery;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.math.BigDecimal;
@@ -19,11 +23,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDate;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
+import java.util.zip.GZIPOutputStream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLServerSocket;
 import org.junit.jupiter.api.AfterEach;
@@ -42,6 +49,11 @@ class ClientTest {
   static final String STALE = problem(401, "stale_request", "none", "Date: Tue, 01 Jan 2002 00:00:00 GMT\r\n");
   static final String TIMEOUT = problem(504, "timeout", "unknown", "");
   static final String STRANGER = problem(401, "unauthenticated", "none", "");
+  static final String PAID = "支付,2026-11-20 10:00:50,150.00,0.00,\r\n";
+  static final String TOTAL = "合计,,150.00,50.00,\r\n";
+  static final String BILL =
+      "\ufeff类型,时间,支付,退费,原因\r\n" + PAID + "退费,2026-11-20 10:00:52,0.00,50.00,\"a\r\n" + TOTAL + "\"\r\n" + TOTAL;
+  static final BillQuery DAY = new BillQuery(LocalDate.of(2026, 11, 20));
 
   record Seen(String node, Map<String, String> headers, byte[] body) {}
 
@@ -110,7 +122,9 @@ class ClientTest {
   @Test
   void theSameRequestGoesToTheNextNodeSignedAnew() throws IOException {
     for (String first : List.of(LOST, DONE.substring(0, DONE.length() - 5), answer(502, "<html>", ""),
-        answer(200, "{}", ""), TIMEOUT, answer(200, REFUND + " ".repeat(16 << 20), ""))) {
+        answer(200, "{}", ""), TIMEOUT, answer(200, REFUND + " ".repeat(16 << 20), ""),
+        answer(201, REFUND.replace("p-1", "p-2"), ""), answer(201, REFUND, "Gongji-Call: another\r\n"),
+        problem(409, "conflict", "none", "Gongji-Call: another\r\n"))) {
       seen.clear();
       assertEquals(new BigDecimal("0.10"), refund(client(node(first), node(DONE))).amount());
       assertEquals(2, seen.stream().map(s -> s.headers.get("Gongji-Nonce")).distinct().count());
@@ -133,6 +147,8 @@ class ClientTest {
   void refusedOrUnknown() {
     ends(GatewayException.Refused.class, STRANGER);
     ends(GatewayException.Refused.class, BUSY);
+    ends(GatewayException.Refused.class, BUSY.replace("3600", "9".repeat(30)));
+    ends(GatewayException.Refused.class, BUSY.replace("3600", "Fri, 01 Jan 2100 00:00:00 GMT"));
     ends(GatewayException.Refused.class, STALE, STALE);
     ends(GatewayException.Refused.class, LOST, problem(422, "refund_exceeds_captured", "none", ""));
     ends(GatewayException.UnknownOutcome.class, LOST, STRANGER);
@@ -166,10 +182,98 @@ class ClientTest {
   }
 
   @Test
-  void aBillIsNeverAPart() throws IOException {
-    String part = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nkind\n\r\n";
-    var client = client(node(part, answer(200, "kind\ntotal\n", "")));
-    assertEquals("kind\ntotal\n", new String(client.dailyBill(new BillQuery(LocalDate.of(2026, 11, 20))), UTF_8));
+  void aRedirectIsNotFollowed() throws IOException {
+    var client = client(node(answer(307, "", "Location: " + node(DONE) + "/v1/payments/p-1/refunds\r\n")));
+    var e = assertThrows(GatewayException.UnknownOutcome.class, () -> refund(client));
+    assertTrue(e.getCause().getMessage().contains("redirect"));
+    assertEquals(1, seen.size());
+  }
+
+  @Test
+  void aLeaderThatDoesNotRespondIsLeftToTheOtherNodes() throws IOException {
+    String leader = node(LOST, LOST);
+    String named = answer(201, REFUND, "Gongji-Leader: " + leader + "\r\n");
+    var client = client(node(named, named, named), leader);
+    for (int i = 0; i < 3; i++) {
+      refund(client);
+    }
+    assertEquals(1, seen.stream().filter(s -> s.node.equals(leader)).count());
+  }
+
+  @Test
+  void retryAfterOfAProxyCountsFromItsOwnDate() throws IOException {
+    String dated = "Date: Tue, 01 Jan 2002 00:00:00 GMT\r\nRetry-After: Tue, 01 Jan 2002 01:00:00 GMT\r\n";
+    for (String tooLate : List.of("Retry-After: 3600\r\n", dated)) {
+      var client = client(node(answer(503, "<html>", tooLate), DONE));
+      assertThrows(GatewayException.UnknownOutcome.class, () -> refund(client));
+    }
+    assertEquals("done", refund(client(node(answer(503, "<html>", "Retry-After: 1\r\n"), DONE))).status());
+  }
+
+  @Test
+  void foreignContentIsRecognized() throws IOException {
+    for (JsonNode c : Json.MAPPER.readTree(Path.of("../testdata/responses.json").toFile())) {
+      var call = new Call(c.get("method").asText(), c.get("path").asText()).withAll(c.get("body"));
+      Match.check(call, c.get("own").toString().getBytes(UTF_8), false);
+      byte[] foreign = c.get("foreign").toString().getBytes(UTF_8);
+      assertThrows(Match.Foreign.class, () -> Match.check(call, foreign, false), c::toString);
+    }
+  }
+
+  @Test
+  void threadsGetTheirOwnResponsesThroughAProxyThatCompresses() throws IOException {
+    var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+    server.createContext("/", exchange -> {
+      var packed = new ByteArrayOutputStream();
+      try (var out = new GZIPOutputStream(packed)) {
+        String path = exchange.getRequestURI().getPath();
+        out.write((path.contains("bills") ? BILL : REFUND.replace("r-1", path.split("/")[5])).getBytes(UTF_8));
+      }
+      exchange.getResponseHeaders().add("Content-Encoding", "gzip");
+      exchange.getResponseHeaders().add("Gongji-Call", exchange.getRequestHeaders().getFirst("Gongji-Call"));
+      exchange.sendResponseHeaders(200, 0);
+      try (exchange) {
+        packed.writeTo(exchange.getResponseBody());
+      }
+    });
+    server.start();
+    try {
+      var client = client("http://127.0.0.1:" + server.getAddress().getPort());
+      var ids = IntStream.range(0, 16).mapToObj(n -> "r-" + n).toList();
+      assertEquals(ids, ids.parallelStream().map(id -> client.refund("p-1", id).refundId()).toList());
+      assertEquals(BILL, new String(client.dailyBill(DAY), UTF_8));
+    } finally {
+      server.stop(0);
+    }
+  }
+
+  @Test
+  void noPartOfABillPassesAsWhole() {
+    byte[] whole = BILL.getBytes(UTF_8);
+    var parts = new ArrayList<>(List.of(BILL.replace(PAID, "").getBytes(UTF_8), (BILL + PAID).getBytes(UTF_8)));
+    IntStream.range(0, whole.length).forEach(n -> parts.add(Arrays.copyOf(whole, n)));
+    for (byte[] part : parts) {
+      var call = new Call("GET", "/v1/daily-bills/2026-11-20");
+      var e = assertThrows(IOException.class, () -> Match.check(call, part, true));
+      assertTrue(e.getMessage().contains("cut off"));
+    }
+  }
+
+  @Test
+  void aBillIsFetchedUntilItIsWhole() throws IOException {
+    var client = client(node("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nkind\n\r\n",
+        "HTTP/1.0 200 OK\r\n\r\n" + BILL.substring(0, BILL.lastIndexOf(TOTAL)),
+        answer(200, BILL.replace("-20 ", "-19 "), ""), answer(200, BILL, "")));
+    assertEquals(BILL, new String(client.dailyBill(DAY), UTF_8));
+  }
+
+  @Test
+  void aBillSaysWhetherItsDayIsOver() throws IOException {
+    var client = client(node(answer(200, BILL, "Gongji-Day-Over: true\r\n"),
+        answer(200, BILL, "Gongji-Day-Over: false\r\n"), answer(200, BILL, "")));
+    assertEquals(true, client.dailyBillWithStatus(DAY).dayOver());
+    assertEquals(false, client.dailyBillWithStatus(DAY).dayOver());
+    assertNull(client.dailyBillWithStatus(DAY).dayOver());
   }
 
   @Test

@@ -95,6 +95,9 @@ class EveryCallIT {
     assertNotEquals(0, c.refundsOfDay(day, Page.FIRST).totals().count());
     assertEquals(0, c.refundsOfDay(day.institution("医院 +&~*"), Page.FIRST).totals().count()); // signed as it is sent
     assertTrue(new String(c.dailyBill(new BillQuery(TODAY).headings("zh")), UTF_8).contains("\n合计"));
+    assertTrue(c.dailyBillWithStatus(new BillQuery(TODAY.minusDays(1))).dayOver());
+    assertTrue(c.paymentsOfDay(new DayQuery(TODAY.minusDays(1)), Page.FIRST).dayOver());
+    assertThrows(GatewayException.Refused.class, () -> c.dailyBill(new BillQuery(TODAY.plusDays(2))));
     assertEquals(2, c.notices(1, 1).notices().get(0).number());
   }
 }

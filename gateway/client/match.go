@@ -1,0 +1,141 @@
+package client
+
+// This file checks that a response belongs to its request. A faulty proxy can hand a client the response to somebody
+// else's request. A gateway returns the Gongji-Call of each request; since older ones do not, the content is compared
+// too.
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+const headerCall = "Gongji-Call"
+
+// errForeign: the response belongs to another request. It counts as lost, and none of it is shown to the caller.
+var errForeign = fmt.Errorf("%w: the response belongs to another request; check the proxies on the way "+
+	"(响应不属于本次请求，请检查途经的代理)", ErrAnswer)
+
+// subject has the members by which a request or a response says what it is about.
+type subject struct {
+	PaymentID string `json:"payment_id"`
+	RefundID  string `json:"refund_id"`
+	GrantID   string `json:"grant_id"`
+	RequestID string `json:"request_id"`
+	VisitID   string `json:"visit_id"`
+	BillID    string `json:"bill_id"`
+	Amount    string `json:"amount"`
+	Created   string `json:"created"` // of a request: the day
+
+	Person      MaskedPerson `json:"person"`
+	Payer       MaskedPerson `json:"payer"`
+	Beneficiary MaskedPerson `json:"beneficiary"`
+}
+
+// noID stands for an id that the response must not have.
+const noID = "/"
+
+// subjectOf returns what the response to a request must be about. Empty members can have any value.
+func subjectOf(method string, target *url.URL, body []byte) subject {
+	var sent subject
+	_ = json.Unmarshal(body, &sent) // what is missing or has another type is not compared
+	want := subject{
+		VisitID: sent.VisitID, BillID: sent.BillID, Created: target.Query().Get("day"),
+		Person: sent.Person, Payer: sent.Payer, Beneficiary: sent.Beneficiary,
+	}
+	segments := append(strings.Split(strings.TrimPrefix(target.Path, "/v1/"), "/"), "", "", "")
+	kind, id, part := segments[0], segments[1], segments[2]
+	if method == http.MethodPost && (id == "" || part == "refunds") {
+		want.RequestID, want.Amount = sent.RequestID, sent.Amount
+	}
+	if id == "search" {
+		id = ""
+	}
+	switch {
+	case kind == "grants":
+		want.GrantID, want.PaymentID = id, noID
+	case kind == "payments" && part == "refunds":
+		want.PaymentID, want.RefundID, want.GrantID = id, segments[3], noID
+	case kind == "payments":
+		want.PaymentID, want.RefundID, want.GrantID = id, noID, noID
+	case kind == "quotes":
+		want.PaymentID, want.RequestID = noID, ""
+	}
+	return want
+}
+
+// contradicts reports whether got is about something else. echoed says that the response has returned Gongji-Call.
+func (s *subject) contradicts(got *subject, echoed bool) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	if differ(s.PaymentID, got.PaymentID) || differ(s.RefundID, got.RefundID) || differ(s.GrantID, got.GrantID) ||
+		differ(s.RequestID, got.RequestID) || differ(s.VisitID, got.VisitID) || differ(s.BillID, got.BillID) ||
+		got.Created != "" && !strings.HasPrefix(got.Created, strings.TrimSpace(s.Created)) {
+		return true
+	}
+	// These are weaker signs, and a later gateway may show a person under a new identity number.
+	return !echoed && (got.RequestID == "" && differ(s.Amount, got.Amount) || isOtherPerson(s.Person, got.Person) ||
+		isOtherPerson(s.Payer, got.Payer) || isOtherPerson(s.Beneficiary, got.Beneficiary))
+}
+
+// isOtherPerson reports whether the visible ends of a masked identity number differ from the number that was sent.
+func isOtherPerson(sent, got MaskedPerson) bool {
+	number, parts := strings.ToUpper(strings.TrimSpace(sent.IDNumber)), strings.Split(got.IDNumber, "*")
+	return number != "" && (!strings.HasPrefix(number, parts[0]) || !strings.HasSuffix(number, parts[len(parts)-1]))
+}
+
+// checkDocument checks that a successful response under /v1 is whole, and is about what was requested.
+func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
+	var got struct {
+		subject
+
+		Evidence string          `json:"subject"` // the payment of a bundle
+		Payments []subject       `json:"payments"`
+		Refunds  []subject       `json:"refunds"`
+		Mandates []subject       `json:"mandates"`
+		Grants   json.RawMessage `json:"grants"` // an order has only their ids
+	}
+	if json.Unmarshal(response, &got) != nil && !json.Valid(response) {
+		return fmt.Errorf("%w: the response is not complete JSON (响应不是完整的 JSON)", ErrAnswer)
+	}
+	got.PaymentID = cmp.Or(got.PaymentID, got.Evidence)
+	var grants []subject
+	_ = json.Unmarshal(got.Grants, &grants)
+	want := subjectOf(r.Method, r.URL, body)
+	for _, item := range slices.Concat([]subject{got.subject}, got.Payments, got.Refunds, got.Mandates, grants) {
+		if want.contradicts(&item, echoed) {
+			return errForeign
+		}
+	}
+	return nil
+}
+
+// lacksList reports whether a document lacks the list of its type.
+func lacksList(document any) bool {
+	switch d := document.(type) {
+	case PaymentList:
+		return d.Payments == nil
+	case RefundList:
+		return d.Refunds == nil
+	case GrantList:
+		return d.Grants == nil
+	case MandateList:
+		return d.Mandates == nil
+	case Statement:
+		return d.Entries == nil
+	case NoticeList:
+		return d.Notices == nil
+	}
+	return false
+}
+
+// checkEcho refuses a response that returns the Gongji-Call of another request.
+func checkEcho(r *http.Request, response *http.Response) error {
+	if sent := r.Header.Get(headerCall); cmp.Or(response.Header.Get(headerCall), sent) != sent {
+		return errForeign
+	}
+	return nil
+}
