@@ -4,10 +4,8 @@ package notice
 // place that the officers have not seen.
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -79,23 +77,4 @@ func NewTransport(authorities *x509.CertPool, allowLocal bool) *http.Transport {
 		DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: authorities, MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout: callTimeout, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: headerMax,
 	}
-}
-
-// describeFailure says why a call has failed and what to look at. The text stands in the log and is shown to the
-// platform, so it has nothing of the answer and nothing of the region's own network.
-func describeFailure(err error) string {
-	if r, ok := policy.AsRefusal(err); ok {
-		return r.Detail + " " + r.DetailZH
-	}
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return "The certificate is not trusted: check its name, its end, and notices.ca_file. " +
-			"证书不受信任，请检查域名、有效期和 notices.ca_file。"
-	}
-	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return "The host's name is not found: check the DNS. 无法解析主机名，请检查 DNS。"
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return "No answer in 10 s: check the firewall, and answer before long work. 10 秒内无应答，请检查防火墙，并先应答再处理。"
-	}
-	return "No connection: check that the server runs and speaks TLS 1.2 or 1.3. 无法连接，请确认服务已启动并支持 TLS 1.2 或 1.3。"
 }

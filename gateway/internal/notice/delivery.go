@@ -1,12 +1,11 @@
 package notice
 
-// This file posts the notices of one address in their order, and repeats a list until it is taken.
+// This file posts the notices of one address in their order, and retries until they are taken.
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -37,6 +36,7 @@ type delivery struct {
 
 	taken   uint64
 	failure string // the one that stands in the log
+	size    listSize
 }
 
 func (d *delivery) run(ctx context.Context) {
@@ -45,7 +45,7 @@ func (d *delivery) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		arrived := d.nextNotice(d.platform) // before the read, so that none is overlooked
 		list, err := leader.ReadOwnState(d.Log, d.Ledger, func(v ledger.View) (client.NoticeList, error) {
-			return Read(v, string(d.Ledger.InForce().Self), d.platform, d.taken, listMax)
+			return Read(v, string(d.Ledger.InForce().Self), d.platform, d.taken, d.size.limit)
 		})
 		switch {
 		case err == nil && len(list.Notices) == 0:
@@ -53,19 +53,33 @@ func (d *delivery) run(ctx context.Context) {
 			case <-arrived:
 			case <-ctx.Done():
 			}
-		case err != nil || !d.deliverList(ctx, list):
+		case err != nil:
 			leader.Pause(ctx, retry.NextBackOff())
 		default:
-			if retry.Reset(); !list.More {
-				leader.Pause(ctx, gatherWait)
-			}
+			leader.Pause(ctx, d.deliverList(ctx, list, retry))
 		}
 	}
 }
 
-// deliverList posts a list, and reports whether the log knows that it was taken. An outage is written once.
-func (d *delivery) deliverList(ctx context.Context, list client.NoticeList) bool {
-	failure := d.postList(ctx, list)
+// deliverList posts a list, and returns how long to wait before the next call.
+func (d *delivery) deliverList(ctx context.Context, list client.NoticeList, retry backoff.BackOff) time.Duration {
+	f := d.postList(ctx, list)
+	if d.size.adjust(len(list.Notices), f.kind) {
+		if retry.Reset(); f.kind == failureSize {
+			return 0 // the receiver works, and only needs a shorter list
+		}
+	}
+	if !d.recordResult(ctx, list, f.text) {
+		return max(retry.NextBackOff(), min(f.wait, retryMax))
+	}
+	if retry.Reset(); list.More {
+		return 0
+	}
+	return gatherWait
+}
+
+// recordResult reports whether the log knows that a list was taken. An outage is written once.
+func (d *delivery) recordResult(ctx context.Context, list client.NoticeList, failure string) bool {
 	if ctx.Err() != nil || failure != "" && failure == d.failure {
 		return false
 	}
@@ -84,34 +98,32 @@ func (d *delivery) deliverList(ctx context.Context, list client.NoticeList) bool
 	return true
 }
 
-// postList makes one call, and returns why it has failed; empty if the list was taken.
-func (d *delivery) postList(ctx context.Context, list client.NoticeList) string {
+// postList makes one call, and returns why it has failed; the zero value if the list was taken.
+func (d *delivery) postList(ctx context.Context, list client.NoticeList) callFailure {
 	if isShutOut(d.Ledger.InForce(), d.platform, d.Now()) {
-		return "No key of the platform is in force: register one. 该平台没有有效密钥，请先登记。"
+		return unrelated("No key of the platform is in force: register one. 该平台没有有效密钥，请先登记。")
 	}
 	body, err := json.Marshal(list)
 	signature, failed := Sign(d.Sealer, d.Now(), body)
 	if err != nil || failed != nil {
-		return "The region cannot sign: its operators must look at /readyz. 统筹区暂时无法签名，请运维人员查看 /readyz。"
+		return unrelated("The region cannot sign: its operators must look at /readyz. 统筹区暂时无法签名，请运维人员查看 /readyz。")
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, d.url, bytes.NewReader(body))
+	var progress callProgress
+	q, err := http.NewRequestWithContext(progress.trace(ctx), http.MethodPost, d.url, bytes.NewReader(body))
 	if err != nil {
-		return describeFailure(err)
+		return unrelated("The address cannot be read: register it again. 无法解析该地址，请重新登记。")
 	}
 	q.Header.Set("Content-Type", "application/json")
 	signature.SetHeaders(q.Header)
 	answer, err := d.Transport.RoundTrip(q) // follows no redirect: nobody has allowed where that leads
 	if err != nil {
-		return describeFailure(err)
+		return progress.describeError(err)
 	}
 	_, _ = io.CopyN(io.Discard, answer.Body, answerMax)
 	_ = answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		return fmt.Sprintf("The answer is %d; only 2xx counts as taken. 应答为 %[1]d，仅 2xx 视为已接收。", answer.StatusCode)
-	}
-	return ""
+	return describeStatus(answer, list.Notices)
 }
 
 // isShutOut reports whether all keys of a platform are revoked or over. It then gets nothing, as it could ask for

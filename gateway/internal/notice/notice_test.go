@@ -29,11 +29,15 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type receivers struct {
 	mu       sync.Mutex
 	refusing bool
+	judge    judge
 	calls    map[string]int
 	taken    map[string][]uint64
 }
 
 func (r *receivers) RoundTrip(q *http.Request) (*http.Response, error) {
+	if response, err := r.judgeCall(q); response != nil || err != nil {
+		return response, err
+	}
 	var list client.NoticeList
 	err := json.NewDecoder(q.Body).Decode(&list)
 	if q.URL.Host == "dead" {
@@ -106,6 +110,11 @@ func (r *region) apply(c state.Command) {
 	r.letPass(time.Second)
 }
 
+func (r *region) retryFromFirst() {
+	r.t.Helper()
+	r.apply(&ledger.RetryNotices{Platform: r.platform, URL: "https://alive", From: 1})
+}
+
 // letPass tells the senders of changes, as a node does, and lets virtual time pass.
 func (r *region) letPass(d time.Duration) {
 	synctest.Wait()
@@ -152,7 +161,7 @@ func TestDelivery(t *testing.T) {
 		if _, taken := r.setRefusing(false); taken != "[1 2]" {
 			t.Errorf("under the new leader %s are taken", taken)
 		}
-		r.apply(&ledger.RetryNotices{Platform: r.platform, URL: "https://alive", From: 1})
+		r.retryFromFirst()
 		if _, taken := r.setRefusing(false); taken != "[1 2 1 2]" {
 			t.Errorf("after a retry %s are taken", taken)
 		}

@@ -127,7 +127,7 @@ func (s *Sender) replaceDeliveries(
 		if running[t] == nil {
 			work, stop := context.WithCancel(ctx)
 			running[t] = stop
-			group.Go(func() { (&delivery{s, t, r.Taken, r.Failure}).run(work) })
+			group.Go(func() { (&delivery{s, t, r.Taken, r.Failure, listSize{limit: listMax}}).run(work) })
 		}
 	}
 }
