@@ -10,7 +10,7 @@ from schemathesis import Case, CheckContext, Response
 BEYOND_SCHEMA = re.compile(
     r"""
       .*/(id_number|holder_id_number|region)            # check digits; members of the federation
-    | /(valid_from|valid_until|visit_date|to)           # depend on today, and on each other
+    | /(valid_from|valid_until|visit_date|to|day)       # depend on today, and on each other
     | /bill/(total|own_account_paid) | /amount          # sums; what is held
     | /(clerk_id|scan_digest|limit|payer|remove/\d+)?   # depend on other fields; "/" is a PATCH without a change
     | /(cursor|decide_within_seconds)                   # the server's own; the region's rules

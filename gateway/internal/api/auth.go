@@ -24,6 +24,7 @@ const (
 	headerSignature = "Gongji-Signature"
 	headerLeader    = "Gongji-Leader"
 	headerReplay    = "Idempotent-Replay"
+	headerCall      = "Gongji-Call"
 )
 
 // UnsignedPlatform is the platform of unsigned requests. No registered platform may have its name.

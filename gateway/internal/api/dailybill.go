@@ -7,9 +7,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,7 +49,7 @@ func getDailyBill(_ context.Context, s *Server, c *call) (answer, error) {
 }
 
 // sendBill writes the bill that the leader has allowed. It returns an error only before the first byte.
-func (s *Server) sendBill(ctx context.Context, w http.ResponseWriter, allowed []byte) error {
+func (s *Server) sendBill(w http.ResponseWriter, r *http.Request, allowed []byte) error {
 	select {
 	case s.bills <- struct{}{}:
 		defer func() { <-s.bills }()
@@ -61,16 +64,30 @@ func (s *Server) sendBill(ctx context.Context, w http.ResponseWriter, allowed []
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, billTimeLimit)
+	ctx, cancel := context.WithTimeout(r.Context(), billTimeLimit)
 	defer cancel()
 	q := ledger.DayQuery{List: ledger.ListBill, Platform: o.Platform, Institution: o.Institution, Day: day}
-	first, err := s.readBillPage(ctx, w, q)
-	if err != nil {
+	file := billFile{words: billWordsIn(o.Chinese), rows: math.MaxInt}
+	file.next = func(after ledger.DayEntry) (DayPage[BillRow], error) {
+		q.After = after
+		return s.readBillPage(ctx, w, q)
+	}
+	if file.first, err = file.next(ledger.DayEntry{}); err != nil {
 		return err
 	}
+	// HTTP/1.0 has no chunks, so without a length a broken connection would look like the end of the file. New rows are
+	// only ever added at the end, so the same number of rows has the same length the second time.
+	if !r.ProtoAtLeast(1, 1) {
+		var length byteCounter
+		if file.rows, err = file.write(&length); err != nil {
+			return err
+		}
+		w.Header().Set("Content-Length", strconv.Itoa(int(length)))
+	}
+	w.Header().Set("Gongji-Day-Over", strconv.FormatBool(file.first.Over))
 	w.Header().Set("Content-Disposition", `attachment; filename="gongji-`+s.region+"-"+day.String()+`.csv"`)
 	s.sendAnswer(w, answer{status: http.StatusOK, contentType: "text/csv; charset=utf-8"})
-	if err = s.writeBill(ctx, w, q, first, o.Chinese); err != nil {
+	if _, err = file.write(w); err != nil {
 		s.logger.LogAttrs(ctx, slog.LevelWarn, "a daily bill was cut off", slog.Any("error", err))
 		panic(http.ErrAbortHandler) // net/http breaks the connection, so that no client takes a part for the whole
 	}
@@ -91,43 +108,62 @@ func (s *Server) readBillPage(ctx context.Context, w http.ResponseWriter, q ledg
 	return page, err
 }
 
-// billWords are the headings of a bill, and the words of its first column.
-type billWords struct{ headings, payment, refund, total string }
+// byteCounter counts the bytes that are written to it.
+type byteCounter int
+
+// Write counts p.
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
+	return len(p), nil
+}
+
+// billWords are the headings of a bill, the words of its first column, and the remark on a day that is not over.
+type billWords struct{ headings, payment, refund, total, provisional string }
 
 func billWordsIn(chinese bool) billWords {
 	if chinese {
-		return billWords{"类型,时间,支付金额,退费金额,支付编号,退费编号,请求号,机构编码,就诊编号,账单编号,就诊日期,用途,账单总额,个人负担,退费原因", "支付", "退费", "合计"}
+		return billWords{
+			"类型,时间,支付金额,退费金额,支付编号,退费编号,请求号,机构编码,就诊编号,账单编号,就诊日期,用途,账单总额,个人负担,退费原因",
+			"支付", "退费", "合计", "暂计：当日尚未结束",
+		}
 	}
 	return billWords{
 		"kind,time,paid,refunded,payment_id,refund_id,request_id,institution,visit_id,bill_id,visit_date,purpose," +
-			"bill_total,self_borne,reason", "payment", "refund", "total",
+			"bill_total,self_borne,reason", "payment", "refund", "total", "provisional: the day is not over",
 	}
 }
 
-// writeBill writes the headings, all rows from the first page on, and the totals.
-func (s *Server) writeBill(
-	ctx context.Context, w http.ResponseWriter, q ledger.DayQuery, page DayPage[BillRow], chinese bool,
-) error {
-	words := billWordsIn(chinese)
-	headings := strings.Split(words.headings, ",")
+// billFile is a bill that is ready to be written.
+type billFile struct {
+	words billWords
+	first DayPage[BillRow]
+	next  func(after ledger.DayEntry) (DayPage[BillRow], error)
+	rows  int // at most
+}
+
+// write writes the headings, the rows and the totals, and returns the number of rows. The totals are written only after
+// all rows, so that clients can tell a whole bill by them.
+func (f *billFile) write(w io.Writer) (int, error) {
+	headings := strings.Split(f.words.headings, ",")
 	out, err := sheet.New(w, headings...)
 	var paid, refunded money.Amount
-	for err == nil {
-		for _, row := range page.Items {
+	for page := f.first; err == nil; page, err = f.next(page.Last) {
+		for _, row := range page.Items[:min(len(page.Items), f.rows-out.Rows)] {
 			paid, refunded = paid+row.Entry.Captured, refunded+row.Entry.Refunded
-			if err = out.Write(row.cells(words)...); err != nil {
-				return err
+			if err = out.Write(row.cells(f.words)...); err != nil {
+				return 0, err
 			}
 		}
-		if !page.More {
+		if rows := out.Rows; !page.More || rows == f.rows {
 			totals := make([]string, len(headings))
-			copy(totals, []string{words.total, "", paid.String(), refunded.String()})
-			return errors.Join(out.Write(totals...), out.Flush())
+			copy(totals, []string{f.words.total, "", paid.String(), refunded.String()})
+			if !f.first.Over {
+				totals[len(totals)-1] = f.words.provisional
+			}
+			return rows, errors.Join(out.Write(totals...), out.Flush())
 		}
-		q.After = page.Last
-		page, err = s.readBillPage(ctx, w, q)
 	}
-	return err
+	return 0, err
 }
 
 func (r BillRow) cells(words billWords) []string {

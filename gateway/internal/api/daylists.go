@@ -23,7 +23,9 @@ func listPayments(ctx context.Context, s *Server, c *call) (answer, error) {
 	}
 	return answerPage(limit, func(limit int) (any, error) {
 		page, err := s.service.PaymentsOfDay(ctx, q, limit)
-		return client.PaymentList{Payments: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals}, err
+		return client.PaymentList{
+			Payments: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals, DayOver: &page.Over,
+		}, err
 	})
 }
 
@@ -34,7 +36,9 @@ func listRefundsOfDay(ctx context.Context, s *Server, c *call) (answer, error) {
 	}
 	return answerPage(limit, func(limit int) (any, error) {
 		page, err := s.service.RefundsOfDay(ctx, q, limit)
-		return client.RefundList{Refunds: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals}, err
+		return client.RefundList{
+			Refunds: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals, DayOver: &page.Over,
+		}, err
 	})
 }
 

@@ -128,7 +128,7 @@ func (s *Server) addRoutes(gatherer prometheus.Gatherer) {
 			a := s.serveOperation(r, &op)
 			if op.ID != dailyBillID || a.code != "" {
 				s.sendAnswer(w, a)
-			} else if err := s.sendBill(r.Context(), w, a.body); err != nil {
+			} else if err := s.sendBill(w, r, a.body); err != nil {
 				s.sendAnswer(w, s.refusalAnswer(apiError(err, false)))
 			}
 		})
@@ -148,8 +148,11 @@ func (s *Server) addRoutes(gatherer prometheus.Gatherer) {
 
 func (s *Server) unknownPath() answer { return s.refusalAnswer(&Error{Code: policy.CodeNotFound}) }
 
-// ServeHTTP serves one request.
+// ServeHTTP serves one request. It returns the request's Gongji-Call, by which a client recognizes its own response.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if id := r.Header.Get(headerCall); validID(id) {
+		w.Header().Set(headerCall, id)
+	}
 	if path.Clean(r.URL.Path) != r.URL.Path {
 		s.sendAnswer(w, s.unknownPath()) // the mux would redirect; clients must use the exact path
 		return

@@ -71,6 +71,7 @@ type DayPage[T any] struct {
 	Last   ledger.DayEntry // of the last item
 	More   bool
 	Totals *client.Totals // on the first page of payments or refunds
+	Over   bool           // the day had ended before the page was read; of a bill only the first page says so
 }
 
 // BillRow is money that was paid or refunded.

@@ -5,6 +5,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/api"
@@ -59,6 +60,12 @@ func readDayPage[T any](
 ) (api.DayPage[T], error) {
 	page := api.DayPage[T]{Items: []T{}}
 	withTotals := q.After.ID == "" && q.List != ledger.ListBill
+	if q.After.ID == "" || q.List != ledger.ListBill {
+		var err error
+		if page.Over, err = s.isDayOver(ctx, q.Day); err != nil {
+			return page, err
+		}
+	}
 	var sum ledger.DayEntry
 	count := 0
 	err := s.readState(ctx, func(v ledger.View) error {
@@ -86,6 +93,30 @@ func readDayPage[T any](
 		}
 	}
 	return page, err
+}
+
+// isDayOver reports whether nothing more can be added to a day, and refuses a day that has not begun. A clock cannot
+// say that, because a command that was stamped before midnight may still be on its way through the log. But stamps only
+// grow: the day is over once a command of a later day has been applied.
+func (s *Service) isDayOver(ctx context.Context, day policy.Date) (bool, error) {
+	end, now, stamp := day.Start().Add(24*time.Hour), s.Now(), s.Log.Status().LastStamp
+	switch {
+	case now.Before(day.Start()) && stamp.Before(day.Start()):
+		today := policy.Day(now).String()
+		return false, policy.RefuseWith(policy.CodeInvalidRequest, "/day",
+			"This day has not begun. Request "+today+" (today in Beijing) or an earlier day.",
+			"该日期尚未开始，请查询 "+today+"（北京时间今天）或更早的日期。")
+	case !now.Before(end) && stamp.Before(end):
+		// An idle region has no such command in the first seconds of a day. The read waits until this node has it.
+		if _, err := s.Log.Propose(ctx, ledger.EncodeCommand(&ledger.Tick{})); err != nil {
+			return false, err
+		}
+		if err := s.readState(ctx, func(ledger.View) error { return nil }); err != nil {
+			return false, err
+		}
+		stamp = s.Log.Status().LastStamp
+	}
+	return !stamp.Before(end), nil
 }
 
 // checkUpgraded refuses a list that may still lack payments of an older version.

@@ -89,7 +89,7 @@ func TestDayInPages(t *testing.T) {
 		pay("7.00", object{"institution": object{"code": " P11000000001  ", "kind": "pharmacy"}, "purpose": "drug "})
 		for query, want := range map[string]string{
 			"2000-01-01": "{1002 1018.01 1011.01 0.00}", "2000-01-01&status=held": "{1 7.00 0.00 0.00}",
-			"2000-01-01&institution=P11000000001": "{1 7.00 0.00 0.00}", "2000-01-02": "{0 0.00 0.00 0.00}",
+			"2000-01-01&institution=P11000000001": "{1 7.00 0.00 0.00}", "1999-12-31": "{0 0.00 0.00 0.00}",
 			"2000-01-01&institution=P11000000001&status=captured": "{0 0.00 0.00 0.00}",
 		} {
 			if got := *getJSON[client.PaymentList](w, beijing, "/v1/payments?day="+query).Totals; fmt.Sprint(got) != want {
