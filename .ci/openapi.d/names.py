@@ -9,6 +9,8 @@ TYPE = re.compile(r"^(?:class|public class| *public enum) (\w+)", re.MULTILINE)
 NUMBERED = re.compile(r"^ +((?:VALUE|NUMBER|ENUM)?_\d+|NULL)\b", re.MULTILINE)
 # In Java a field that has one constant value becomes an enum inside its class.
 CONSTANTS = {"Health.StatusEnum", "NationalEnvelope.EncTypeEnum", "NationalEnvelope.SignTypeEnum"}
+# openapi-python-client makes a class of each map, and names it after its field.
+MAPS = {"EvidenceBundleOwnWordItem", "EvidenceBundleReceiptsItem", "OpenAPIDocumentPaths", "RulesVisitLimits"}
 
 
 def main() -> None:
@@ -19,7 +21,7 @@ def main() -> None:
         for file in folder.iterdir():
             text = file.read_text(encoding="utf-8")
             names = TYPE.findall(text) + NUMBERED.findall(text)
-            made_up |= {f"{file.stem}.{name}" for name in names if name not in schemas}
+            made_up |= {f"{file.stem}.{name}" for name in names if name not in schemas and name not in MAPS}
     if made_up != CONSTANTS:
         sys.exit(f"give these a named schema, or x-enum-varnames: {sorted(made_up ^ CONSTANTS)}")
 
