@@ -28,7 +28,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\n"
+const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\n"
 
 // program builds the testnet once for all tests of this package.
 var program = sync.OnceValues(func() (string, error) {
@@ -386,7 +386,7 @@ func TestChaos(t *testing.T) {
 		report); err != nil {
 		t.Error(err)
 	}
-	if raw, err := os.ReadFile(report); err != nil || !strings.Contains(string(raw), `"I-7": "ok"`) {
+	if raw, err := os.ReadFile(report); err != nil || !strings.Contains(string(raw), `"I-10": "ok"`) {
 		t.Errorf("%v\n%s", err, raw)
 	}
 	r.interruptTestnet(t)

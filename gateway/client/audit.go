@@ -7,7 +7,8 @@ import "time"
 // accounts, grants and payments are named by their ids. Amounts are whole fen (1/100 yuan), times UTC.
 //
 // Lines come in this order: rules, accounts, grants, movements (per account, in the order of their
-// numbers), holds, payments, bills, and one end.
+// numbers), holds, payments, bills, refunds, days with their entries, rounds, uncleared amounts,
+// alarms, and one end. Days are written as 2026-12-31, in Beijing time.
 
 // AuditLine is one line; exactly one field is set.
 type AuditLine struct {
@@ -19,6 +20,13 @@ type AuditLine struct {
 	Payment  *AuditPayment  `json:"payment,omitempty"`
 	Bill     *AuditBill     `json:"bill,omitempty"`
 	End      *AuditEnd      `json:"end,omitempty"`
+
+	Refund    *AuditRefund    `json:"refund,omitempty"`
+	Day       *AuditDay       `json:"day,omitempty"`
+	DayEntry  *AuditDayEntry  `json:"day_entry,omitempty"`
+	Round     *AuditRound     `json:"round,omitempty"`
+	Uncleared *AuditUncleared `json:"uncleared,omitempty"`
+	Alarm     *AuditAlarm     `json:"alarm,omitempty"`
 }
 
 // AuditAccount is a personal account, as the gateway's record and the core system have it.
@@ -108,6 +116,8 @@ type AuditPayment struct {
 	Created        time.Time  `json:"created"`
 	DecideBy       time.Time  `json:"decide_by"`
 	Legs           []AuditLeg `json:"legs"`
+	Platform       string     `json:"platform,omitempty"`
+	RequestID      string     `json:"request_id,omitempty"` // of the request that made it
 }
 
 // AuditLeg is the origin's record of one payer.
@@ -142,6 +152,8 @@ type AuditGrant struct {
 	Status     string    `json:"status"`
 	Since      time.Time `json:"since,omitzero"` // these limits are in force; holds checked before had others
 
+	Payer string `json:"payer,omitempty"` // the account that pays
+
 	// Of a virtual limit: what is left of it, held from the account under a reference of the grant's own.
 	Account  string `json:"account,omitempty"`
 	Reserve  int64  `json:"reserve,omitempty"`
@@ -154,6 +166,74 @@ type AuditBill struct {
 	Used int64  `json:"used"`
 }
 
+// AuditRefund is the origin's record of a refund.
+type AuditRefund struct {
+	ID        string `json:"id"`
+	PaymentID string `json:"payment_id"`
+	State     string `json:"state"` // requested, done, failed
+	Amount    int64  `json:"amount"`
+	Platform  string `json:"platform"`
+	RequestID string `json:"request_id"`
+}
+
+// AuditDay is a business day with another region. Totals and Digest are what both regions signed, and are empty
+// before that.
+type AuditDay struct {
+	Peer    string      `json:"peer"`
+	Day     string      `json:"day"`
+	Signed  bool        `json:"signed"`
+	Entries int         `json:"entries"`
+	Totals  AuditTotals `json:"totals"`
+	Digest  string      `json:"digest,omitempty"`
+}
+
+// AuditTotals is what this region owes a peer and what the peer owes it: captures less refunds.
+type AuditTotals struct {
+	Payable    int64 `json:"payable"`
+	Receivable int64 `json:"receivable"`
+}
+
+// AuditDayEntry is a capture or a refund as it counts in a day with another region.
+type AuditDayEntry struct {
+	Peer   string `json:"peer"`
+	Day    string `json:"day"`
+	ID     string `json:"id"`     // of the hold; for a refund followed by / and the refund's number
+	Origin string `json:"origin"` // region of the payment, to which the payer's home owes the amount
+	Amount int64  `json:"amount"` // negative for a refund
+}
+
+// AuditRound is this region's part of a clearing round.
+type AuditRound struct {
+	ID      string           `json:"id"`
+	Payable bool             `json:"payable"` // false if the statement says "do not pay"
+	Lines   []AuditRoundLine `json:"lines"`
+	// Transfers sums the bank transfers that the round asks this region to send, and to expect.
+	Transfers AuditTotals `json:"transfers"`
+}
+
+// AuditRoundLine is what a round clears with one peer for days of one month.
+type AuditRoundLine struct {
+	Peer   string      `json:"peer"`
+	Month  string      `json:"month"` // as 2026-12
+	Days   []string    `json:"days"`
+	Totals AuditTotals `json:"totals"`
+}
+
+// AuditUncleared is what the clearing statement lists as uncleared with a peer.
+type AuditUncleared struct {
+	Peer   string      `json:"peer"`
+	Totals AuditTotals `json:"totals"` // of signed days
+	Days   []string    `json:"days"`   // past days that are open or disputed
+}
+
+// AuditAlarm is a money alarm.
+type AuditAlarm struct {
+	What string `json:"what"`
+	ID   string `json:"id"`
+	Peer string `json:"peer,omitempty"`
+	Open bool   `json:"open"` // false once an operator has resolved it
+}
+
 // AuditEnd closes the lines; an audit without it was cut off.
 type AuditEnd struct {
 	Index  uint64    `json:"index"`  // applied, that all lines belong to
@@ -164,4 +244,8 @@ type AuditEnd struct {
 	Movements int `json:"movements"`
 	Holds     int `json:"holds"`
 	Payments  int `json:"payments"`
+
+	// Complete is false if refunds, days, rounds or alarms are missing: the node runs release 0.2.0 or older, or its
+	// region has not finished the upgrade from such a release.
+	Complete bool `json:"complete,omitempty"`
 }

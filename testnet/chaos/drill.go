@@ -99,7 +99,7 @@ func (d *drill) prepareGround(ctx context.Context) error {
 	return d.startBroker(ctx)
 }
 
-func (d *drill) prepareLoad(ctx context.Context) error {
+func (d *drill) prepareLoad(ctx context.Context, responses *check.Journal) error {
 	var err error
 	if d.session, err = topology.ReadSession(d.layout.Dir); err != nil {
 		return err
@@ -111,9 +111,11 @@ func (d *drill) prepareLoad(ctx context.Context) error {
 		for _, n := range r.Nodes {
 			o.Nodes = append(o.Nodes, n.API)
 		}
-		if apis[r.Code], err = client.New(o); err != nil {
+		var c *client.Client
+		if c, err = client.New(o); err != nil {
 			return err
 		}
+		apis[r.Code] = responses.Record(r.Code, c)
 	}
 	d.journal, err = load.PrepareJournal(ctx, load.Options{
 		Regions: apis, Pairs: topology.LoadPairs(drillAccounts), Rate: drillRate, Progress: d.Runner.Progress,
@@ -122,21 +124,26 @@ func (d *drill) prepareLoad(ctx context.Context) error {
 }
 
 func (d *drill) measureSteps(ctx context.Context, report *DrillReport) error {
-	if err := d.prepareLoad(ctx); err != nil {
+	responses, err := check.OpenJournal(d.layout.Journal())
+	if err != nil {
+		return err
+	}
+	defer responses.Close()
+	if err = d.prepareLoad(ctx, responses); err != nil {
 		return err
 	}
 	group, driving := errgroup.WithContext(ctx)
 	stop := make(chan struct{})
 	group.Go(func() error {
 		defer close(stop)
-		err := d.awaitCalm(ctx)
-		for i := 0; err == nil && i < len(d.Steps); i++ {
-			err = d.runStep(ctx, &d.Steps[i])
+		failed := d.awaitCalm(ctx)
+		for i := 0; failed == nil && i < len(d.Steps); i++ {
+			failed = d.runStep(ctx, &d.Steps[i])
 		}
-		return err
+		return failed
 	})
 	d.journal.Drive(driving, stop)
-	if err := group.Wait(); err != nil {
+	if err = group.Wait(); err != nil {
 		return err
 	}
 	books := d.Books(d.session)

@@ -123,7 +123,7 @@ func RunHostile(ctx context.Context, o HostileOptions) (HostileReport, error) {
 	}
 	r := &hostileRun{
 		o: o, watch: hostile.NewWatch(o.Session),
-		others: &hostile.HonestMembers{Regions: o.Load.Regions, Pairs: o.Load.Pairs, Source: o.Load.Books.Source},
+		others: &hostile.HonestMembers{Regions: o.Load.Regions, Pairs: o.Load.Pairs, Source: o.Load.Books},
 		report: HostileReport{Member: topology.FourthRegion},
 	}
 	if err := r.printProgress("The federation's office lets %s in.", topology.FourthRegion); err != nil {
@@ -376,7 +376,7 @@ func (r *HostileReport) Print(w io.Writer) error {
 		"goodput: %.1f payments/s without the flood, %.1f with it: %.3f (goal %.1f); %d payments failed\n"+
 		"flood: %d records in %.0f s; the lanes waited %.0f s; all of it was read %.0f s after the windows\n",
 		len(r.Changed), g.Without, g.With, g.Ratio, g.Goal, g.Errors, records, seconds, g.Delayed, g.Drain)
-	for i := check.Balances; i <= check.Limits && err == nil; i++ {
+	for i := check.Balances; i <= check.Clearing && err == nil; i++ {
 		_, err = fmt.Fprintln(w, i, r.Invariants[i.String()])
 	}
 	return err

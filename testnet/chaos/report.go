@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/testnet/check"
 	"gongji/testnet/load"
 	"gongji/testnet/topology"
 )
@@ -157,5 +158,6 @@ func (r *DrillReport) WritePage(w io.Writer) error {
 	})
 	return page.Execute(w, map[string]any{
 		"Run": r, "Broken": r.Judge(), "Left": left, "Rate": drillRate, "Slow": slowFrom, "Attempt": attemptWait,
+		"Names": check.Names(),
 	})
 }

@@ -58,6 +58,7 @@ func (b *regionBooks) checkAccount(id string, items []accountItem) error {
 			a.reserves = append(a.reserves, item.Reserve)
 		}
 	}
+	b.checkCoreTables(id, &a)
 	if !found {
 		b.checkNoAccount(id, &a)
 		return nil
@@ -256,6 +257,7 @@ func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 			holds = append(holds, item.Hold)
 		}
 	}
+	b.checkPayer(&grant, holds)
 	years := map[int]int64{}
 	for _, e := range limitEvents(holds) {
 		h := e.hold

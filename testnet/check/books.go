@@ -15,6 +15,7 @@ type regionBooks struct {
 	rules    []client.AuditRules
 	accounts *spool[accountItem]
 	grants   *spool[grantItem]
+	clearing *regionClearing
 	end      *client.AuditEnd
 	counts   client.AuditEnd
 }
@@ -46,19 +47,12 @@ type billItem struct {
 	Bill    *client.AuditBill    `json:"b,omitempty"`
 }
 
-func newRegionBooks(p *checkRun, region string) (*regionBooks, error) {
-	b := &regionBooks{checkRun: p, region: region}
-	var err error
-	if b.accounts, err = newSpool[accountItem](p.f.TempDir); err != nil {
-		return nil, err
+func newRegionBooks(p *checkRun, region Region) *regionBooks {
+	return &regionBooks{
+		checkRun: p, region: region.Code, accounts: newSpool[accountItem](p.dir, "accounts-"+region.Code),
+		grants: newSpool[grantItem](p.dir, "grants-"+region.Code), clearing: newRegionClearing(region),
 	}
-	if b.grants, err = newSpool[grantItem](p.f.TempDir); err != nil {
-		return nil, errors.Join(err, b.accounts.close())
-	}
-	return b, nil
 }
-
-func (b *regionBooks) close() error { return errors.Join(b.accounts.close(), b.grants.close()) }
 
 // addLine sorts one line of the audit by account, grant, leg and bill.
 func (b *regionBooks) addLine(l client.AuditLine) error {
@@ -85,6 +79,12 @@ func (b *regionBooks) addLine(l client.AuditLine) error {
 		return b.bills.addItem(b.region+" "+l.Bill.Key, billItem{Bill: l.Bill})
 	case l.End != nil:
 		b.end = l.End
+	case l.Refund != nil:
+		return b.addRefund(l.Refund)
+	case l.DayEntry != nil:
+		return b.addDayEntry(l.DayEntry)
+	default:
+		b.clearing.addLine(l)
 	}
 	return nil
 }
@@ -96,6 +96,7 @@ func (b *regionBooks) addHold(h *client.AuditHold) error {
 		b.accounts.addItem(h.Account, accountItem{Hold: h}),
 		b.grants.addItem(h.GrantID, grantItem{Hold: h}),
 		b.legs.addItem(h.ID, legItem{Region: b.region, Hold: h}),
+		b.addTaken(h), b.addDebts(h),
 	)
 }
 
@@ -105,6 +106,7 @@ func (b *regionBooks) addPayment(p *client.AuditPayment) error {
 	short := *p
 	short.Legs = nil
 	err := b.bills.addItem(b.region+" "+p.BillKey, billItem{Payment: &short})
+	err = errors.Join(err, b.addOutcome(p))
 	for i := range p.Legs {
 		err = errors.Join(err, b.legs.addItem(p.Legs[i].HoldID, legItem{Region: b.region, Leg: &p.Legs[i]}))
 	}

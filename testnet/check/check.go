@@ -1,5 +1,6 @@
-// Package check checks the money invariants I-1 to I-7 of docs/glossary.md from outside: it reads the audit of every
-// region and the state digests of every node, and computes everything again, without code of the gateway.
+// Package check checks the money invariants I-1 to I-10 of docs/glossary.md from outside. It reads the audit of every
+// region, the state digests of every node, the tables of outside core systems and the platforms' journal, and computes
+// everything again, without code of the gateway.
 //
 //   - I-1 opening + credits − captured + refunded = balance, for each account, and its movements say the same
 //   - I-2 the open holds of an account are what its core system holds, and at most max(0, balance − floor)
@@ -8,6 +9,9 @@
 //   - I-5 no payment is open more than 30 s past its deadline
 //   - I-6 the nodes of a region have the same state at the same index
 //   - I-7 every limit in force held at every moment: the history of each account and grant is repeated
+//   - I-8 every final response in the journal is still true, and no request took money twice
+//   - I-9 the core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts
+//   - I-10 money between regions is in one signed day and one payable round, or listed as uncleared with an alarm
 //
 // The audits are streamed. Records of different regions that belong together are sorted by key into files, and one
 // file is read at a time. So a check needs memory for one part in spoolParts of the books.
@@ -18,6 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -26,7 +31,7 @@ import (
 	"gongji/testnet/poll"
 )
 
-// Invariant is the number of an invariant, 1 to 7.
+// Invariant is the number of an invariant, 1 to 10.
 type Invariant int
 
 // The invariants; see the package's text.
@@ -38,12 +43,48 @@ const (
 	Ends
 	Replicas
 	Limits
+	Responses
+	CoreTables
+	Clearing
 
-	last = Limits
+	last = Clearing
 )
 
-// String is I-1 to I-7.
+// String is I-1 to I-10.
 func (i Invariant) String() string { return fmt.Sprintf("I-%d", int(i)) }
+
+// meanings explains each invariant in a few words, in English and Chinese.
+var meanings = [last + 1]string{
+	Balances:     "every balance follows from its movements 余额与流水相符",
+	OpenHolds:    "holds stay within the available balance 冻结不超过可用余额",
+	LegsAndHolds: "both regions agree on each hold 两地的冻结记录一致",
+	Bounds:       "no more is taken than billed, or refunded than taken 扣款不超账单，退款不超扣款",
+	Ends:         "every payment reaches an end 每笔支付都有结果",
+	Replicas:     "a region's nodes have the same data 各节点数据一致",
+	Limits:       "no limit was ever exceeded 从未超出限额",
+	Responses:    "what platforms were told is still true, and nothing was taken twice 答复仍然属实，无重复扣款",
+	CoreTables:   "the core system's own tables agree with the gateway 核心系统账表与网关一致",
+	Clearing:     "each fen between regions is cleared once, is not yet due, or has an alarm 跨区资金只清算一次，逾期告警",
+}
+
+// PrintMeanings writes an indented line for each invariant that says what it means.
+func PrintMeanings(w io.Writer) error {
+	for i := Balances; i <= last; i++ {
+		if _, err := fmt.Fprintf(w, "  %-5s %s\n", i.String()+":", meanings[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Names lists the invariants in order, as the keys of Report.Texts.
+func Names() []string {
+	var names []string
+	for i := Balances; i <= last; i++ {
+		names = append(names, i.String())
+	}
+	return names
+}
 
 // Times of a check.
 const (
@@ -55,6 +96,9 @@ const (
 
 // Report is the result of one check.
 type Report struct {
+	// Incomplete lists the regions whose release does not export refunds, days and rounds. I-10 leaves them out.
+	Incomplete []string
+
 	texts  [last + 1][]string
 	counts [last + 1]int
 }
@@ -100,10 +144,15 @@ func (r *Report) Print(w io.Writer) error {
 	return nil
 }
 
-// Source reads the books.
-type Source interface {
+// Audits reads the regions' audits.
+type Audits interface {
 	// Audit visits the lines of one region's audit, in order.
 	Audit(ctx context.Context, region string, visit func(line client.AuditLine) error) error
+}
+
+// Source reads the books.
+type Source interface {
+	Audits
 	// Digests returns the digests of a node's state that it remembers, by log index.
 	Digests(ctx context.Context, node string) (map[uint64]string, error)
 }
@@ -114,12 +163,21 @@ type Federation struct {
 	Source  Source
 	TempDir string           // for the sorted records; "" is the system's folder
 	Now     func() time.Time // the present time, for deadlines
+
+	// Cores reads the tables of each outside core system, by region. Other regions use the embedded account store.
+	Cores map[string]func(ctx context.Context) (*CoreBook, error)
+	// Journal is the path of the platforms' journal. Without the file, I-8 only checks that no request took money twice.
+	Journal string
+	// Started is when the nodes were started. I-10 gives them CatchUpTime to clear what became due while they were down.
+	Started time.Time
 }
 
 // Region names a region and its nodes.
 type Region struct {
 	Code  string
 	Nodes []string
+	// Dishonest marks a region whose days and rounds prove nothing. I-10 then checks only its peers' side.
+	Dishonest bool
 }
 
 // UntilQuiet repeats the check until everything holds, at most until its time is up: the two sides of a payment that is
@@ -159,63 +217,77 @@ func Once(ctx context.Context, f Federation) (*Report, error) {
 
 // checkRun is one check of all books.
 type checkRun struct {
-	f      Federation
-	report Report
-	now    time.Time
-	legs   *spool[legItem]
-	bills  *spool[billItem]
+	f        Federation
+	report   Report
+	now      time.Time
+	dir      string // of all spools
+	legs     *spool[legItem]
+	bills    *spool[billItem]
+	payments *spool[paymentItem]
+	requests *spool[requestItem]
+	debts    *spool[debtItem]
+	payers   map[string]string          // from the journal: a digest of the payer's identity number, by grant
+	regions  map[string]*regionClearing // of the regions whose audit was read to its end
 }
 
 func newCheckRun(f Federation) (*checkRun, error) {
-	p := &checkRun{f: f, now: f.Now()}
-	var err error
-	if p.legs, err = newSpool[legItem](f.TempDir); err != nil {
-		return nil, err
+	dir, err := os.MkdirTemp(f.TempDir, "gongji-check-")
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errBooks, err)
 	}
-	if p.bills, err = newSpool[billItem](f.TempDir); err != nil {
-		return nil, errors.Join(err, p.legs.close())
-	}
-	return p, nil
+	return &checkRun{
+		f: f, now: f.Now(), dir: dir, legs: newSpool[legItem](dir, "legs"), bills: newSpool[billItem](dir, "bills"),
+		payments: newSpool[paymentItem](dir, "payments"), requests: newSpool[requestItem](dir, "requests"),
+		debts: newSpool[debtItem](dir, "debts"), payers: map[string]string{}, regions: map[string]*regionClearing{},
+	}, nil
 }
 
-func (p *checkRun) close() error { return errors.Join(p.legs.close(), p.bills.close()) }
+func (p *checkRun) close() error { return os.RemoveAll(p.dir) }
 
 func (p *checkRun) checkAll(ctx context.Context) error {
+	// The journal comes first, so that no response is newer than the books.
+	if err := p.readJournal(); err != nil {
+		return err
+	}
 	for _, region := range p.f.Regions {
 		if err := p.readRegion(ctx, region); err != nil {
 			return err
 		}
 		p.checkReplicas(ctx, region)
 	}
-	if err := p.legs.visitGroups(p.checkLegs); err != nil {
-		return err
-	}
-	return errors.Join(p.bills.visitGroups(p.checkBill), ctx.Err())
+	p.checkClearing()
+	return errors.Join(p.legs.visitGroups(p.checkLegs), p.bills.visitGroups(p.checkBill),
+		p.payments.visitGroups(p.checkResponses), p.requests.visitGroups(p.checkRequest),
+		p.debts.visitGroups(p.checkDebt), ctx.Err())
 }
 
 // errBooks marks errors of the local file system, as opposed to a region that cannot be read.
 var errBooks = errors.New("check: spreading the books")
 
 // readRegion reads one region's audit and checks what concerns it alone.
-func (p *checkRun) readRegion(ctx context.Context, readRegion Region) error {
-	b, err := newRegionBooks(p, readRegion.Code)
-	if err != nil {
-		return err
-	}
-	err = p.f.Source.Audit(ctx, readRegion.Code, b.addLine)
+func (p *checkRun) readRegion(ctx context.Context, region Region) error {
+	b := newRegionBooks(p, region)
+	join := &auditJoin{region: region.Code, visit: b.addLine, report: &p.report, payers: p.payers}
+	err := join.read(ctx, p.f)
 	switch {
 	case errors.Is(err, errBooks), ctx.Err() != nil:
-		return errors.Join(err, ctx.Err(), b.close())
+		return errors.Join(err, ctx.Err())
 	case err == nil && b.end == nil:
 		err = errors.New("the audit was cut off")
 	}
 	if err != nil {
-		for _, i := range []Invariant{Balances, OpenHolds, LegsAndHolds, Bounds, Ends, Limits} {
-			p.report.addFailure(i, "region %s cannot be read: %v", readRegion.Code, err)
+		for i := Balances; i <= last; i++ {
+			if i != Replicas {
+				p.report.addFailure(i, "region %s cannot be read: %v", region.Code, err)
+			}
 		}
-		return b.close()
+		return nil
 	}
-	return errors.Join(b.checkCollected(), b.close())
+	p.regions[region.Code] = b.clearing
+	if b.clearing.complete = b.end.Complete; !b.end.Complete {
+		p.report.Incomplete = append(p.report.Incomplete, region.Code)
+	}
+	return b.checkCollected()
 }
 
 // checkReplicas checks I-6: nodes have the same digest at the same index. A node that is down is left out, but a

@@ -38,7 +38,12 @@ func (w *world) Audit(_ context.Context, region string, visit func(client.AuditL
 		return errors.New("down")
 	}
 	for _, l := range w.lines[region] {
-		if err := visit(l); err != nil {
+		var copied client.AuditLine // the check changes the lines of a region with an outside core system
+		raw, err := json.Marshal(l)
+		if err = errors.Join(err, json.Unmarshal(raw, &copied)); err == nil {
+			err = visit(copied)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -154,7 +159,7 @@ func TestGoodBooks(t *testing.T) {
 	if err := r.Print(&out); err != nil || !r.OK() {
 		t.Errorf("%v\n%s", err, &out)
 	}
-	want := "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\n"
+	want := "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\n"
 	if out.String() != want {
 		t.Errorf("printed %q", out.String())
 	}
@@ -215,6 +220,8 @@ func TestPlantedViolations(t *testing.T) {
 			p.grant.Account, p.grant.Reserve, p.grant.Reserved, p.grant.Status = "a1", 700, 700, "revoked"
 			p.account.Held += 700
 		}},
+		{"another account than the grant's", check.CoreTables, func(p parts) { p.grant.Payer = "a2" }},
+		{"embedded store captured for another hold", check.CoreTables, func(p parts) { p.capture.Ref = "h2-1" }},
 		{"other amount at home", check.LegsAndHolds, func(p parts) { p.open.Amount, p.open.CoreHeld = 4999, 4999 }},
 		{"other outcome at home", check.LegsAndHolds, func(p parts) { p.hold.State = "released" }},
 		{"hold without a leg", check.LegsAndHolds, func(p parts) { p.waiting.Legs = nil }},

@@ -19,6 +19,7 @@ const (
 	captured      = "captured"
 	releasing     = "releasing"
 	released      = "released"
+	expired       = "expired"
 	captureFailed = "capture_failed"
 
 	refundDone   = "done"

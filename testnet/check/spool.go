@@ -23,7 +23,7 @@ const (
 // spool groups items by key: they are put in any order, and then visited key by key. It keeps up to spoolMemory items
 // in memory, and the others in spoolParts files by the hash of their keys; one file is read at a time.
 type spool[T any] struct {
-	dir     string
+	prefix  string // of its files' paths
 	parts   [spoolParts][]itemWithKey[T]
 	waiting int
 	files   [spoolParts]bool // which files have items
@@ -35,15 +35,10 @@ type itemWithKey[T any] struct {
 	Item T      `json:"i"`
 }
 
-func newSpool[T any](temp string) (*spool[T], error) {
-	dir, err := os.MkdirTemp(temp, "gongji-check-")
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errBooks, err)
-	}
-	return &spool[T]{dir: dir}, nil
+// newSpool makes a spool whose files are in dir and begin with name. The caller removes them.
+func newSpool[T any](dir, name string) *spool[T] {
+	return &spool[T]{prefix: filepath.Join(dir, name+"-")}
 }
-
-func (s *spool[T]) close() error { return os.RemoveAll(s.dir) }
 
 func (s *spool[T]) addItem(key string, item T) error {
 	h := fnv.New32a()
@@ -76,7 +71,7 @@ func (s *spool[T]) writeParts() error {
 	return nil
 }
 
-func (s *spool[T]) partPath(n int) string { return filepath.Join(s.dir, strconv.Itoa(n)) }
+func (s *spool[T]) partPath(n int) string { return s.prefix + strconv.Itoa(n) }
 
 func (s *spool[T]) appendPart(n int, part []itemWithKey[T]) error {
 	f, err := os.OpenFile(s.partPath(n), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -93,7 +88,7 @@ func (s *spool[T]) appendPart(n int, part []itemWithKey[T]) error {
 	return errors.Join(err, w.Flush(), f.Close())
 }
 
-// visitGroups visits every key with its items, in the order in which they were put.
+// visitGroups visits every key with its items, in the order in which they were put. It can be called once.
 func (s *spool[T]) visitGroups(visit func(key string, items []T) error) error {
 	for n := range s.parts {
 		items, err := s.readPart(n)
@@ -104,6 +99,7 @@ func (s *spool[T]) visitGroups(visit func(key string, items []T) error) error {
 		for _, k := range append(items, s.parts[n]...) {
 			byKey[k.Key] = append(byKey[k.Key], k.Item)
 		}
+		s.parts[n] = nil
 		for key, group := range byKey {
 			if err := visit(key, group); err != nil {
 				return err

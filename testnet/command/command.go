@@ -34,7 +34,7 @@ const description = "A whole federation of gateways on one machine. Without a co
 type commandLine struct {
 	Up    upCommand    `cmd:"" default:"withargs" help:"Start a federation, play the story, and stay up (the default)."`
 	Init  initCommand  `cmd:"" help:"Make the folder of a federation, and print how its nodes are started."`
-	Check checkCommand `cmd:"" help:"Hold the books of a running federation against the money invariants I-1 to I-7."`
+	Check checkCommand `cmd:"" help:"Check a running federation against the money invariants I-1 to I-10."`
 	Books booksCommand `cmd:"" help:"Print what the core systems themselves say of the accounts, as JSON."`
 	Load  loadCommand  `cmd:"" help:"Drive two-phase payments between the regions, and report."`
 	Bench benchCommand `cmd:"" help:"Measure a new federation against the skeleton of its data path."`

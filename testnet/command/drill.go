@@ -103,7 +103,9 @@ func (c *chaosCommand) reportDrill(ctx context.Context, s outputStreams, self st
 		Runner: runner.Options{
 			Dir: c.Data, Plan: topology.Plan{BasePort: c.BasePort}, Progress: s.err, Self: self, Gateway: runGateway,
 		},
-		Books: func(session topology.Session) check.Federation { return checkFederation(session, auditSource(session)) },
+		Books: func(session topology.Session) check.Federation {
+			return checkFederation(c.Data, session, auditSource(session))
+		},
 	})
 	if report.Invariants == nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -45,14 +46,6 @@ func checkRegions(session topology.Session) []check.Region {
 	return out
 }
 
-// bookSource reads the gateways' audits; with core systems their accounts and holds come from the systems' own tables.
-func bookSource(session topology.Session, s check.Source) check.Source {
-	if len(session.Cores) == 0 {
-		return s
-	}
-	return cores.Source{Source: s, Cores: session.Cores}
-}
-
 // runGateway runs the gateway's own command line, as an operator would.
 func runGateway(ctx context.Context, args ...string) error {
 	var said bytes.Buffer
@@ -73,8 +66,20 @@ func auditSource(session topology.Session) *check.HTTP {
 	return check.NewHTTP(checkRegions(session), admin)
 }
 
-func checkFederation(session topology.Session, s check.Source) check.Federation {
-	return check.Federation{Regions: checkRegions(session), Source: bookSource(session, s), Now: time.Now}
+// checkFederation describes the federation in dir for the check.
+func checkFederation(dir string, session topology.Session, s check.Source) check.Federation {
+	layout := topology.Layout{Dir: dir}
+	f := check.Federation{
+		Regions: checkRegions(session), Source: s, Now: time.Now, Journal: layout.Journal(),
+		Cores: map[string]func(context.Context) (*check.CoreBook, error){},
+	}
+	if written, err := os.Stat(layout.Session()); err == nil { // every start writes the session
+		f.Started = written.ModTime()
+	}
+	for _, c := range session.Cores {
+		f.Cores[c.Region] = func(ctx context.Context) (*check.CoreBook, error) { return cores.ReadBook(ctx, c) }
+	}
+	return f
 }
 
 // printNextSteps prints commands that the user can try next.

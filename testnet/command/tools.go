@@ -11,6 +11,7 @@ import (
 
 	"gongji/testnet/books"
 	"gongji/testnet/chaos"
+	"gongji/testnet/check"
 	"gongji/testnet/cores"
 	"gongji/testnet/load"
 	"gongji/testnet/probe"
@@ -46,12 +47,16 @@ func (c *checkCommand) Run(ctx context.Context, s outputStreams) error {
 	if err != nil {
 		return err
 	}
-	report, err := checkSession(ctx, session)
+	report, err := checkSession(ctx, c.Data, session)
 	if err != nil {
 		return err
 	}
 	if err := report.Print(s.out); err != nil {
 		return err
+	}
+	for _, region := range report.Incomplete {
+		_, _ = fmt.Fprintf(s.err, "I-10 leaves out %s until all its nodes are upgraded. "+
+			"该统筹区的节点全部升级之前，I-10 不检查该统筹区。\n", region) // only a note
 	}
 	if !report.OK() {
 		return ErrBooks
@@ -77,7 +82,7 @@ func (b *booksCommand) Run(ctx context.Context, s outputStreams) error {
 		if err != nil {
 			return err
 		}
-		all.Accounts = append(all.Accounts, book.Accounts(c.Region)...)
+		all.Accounts = append(all.Accounts, cores.ListAccounts(book, c.Region)...)
 	}
 	return all.Write(s.out)
 }
@@ -132,6 +137,10 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	if err != nil {
 		return load.Options{}, nil, err
 	}
+	journal, err := check.OpenJournal(topology.Layout{Dir: dir}.Journal())
+	if err != nil {
+		return load.Options{}, nil, err
+	}
 	var nodes []probe.Node
 	for _, r := range session.Regions {
 		for _, n := range r.Nodes {
@@ -141,12 +150,12 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	p, from := probe.New(nodes), auditSource(session)
 	apis := map[string]load.API{}
 	for code, c := range regionClients(session) {
-		apis[code] = c
+		apis[code] = journal.Record(code, c)
 	}
 	return load.Options{
-		Regions: apis, Pairs: pairs, Clients: load.ClientsStandard, Probe: p, Books: checkFederation(session, from),
-		Progress: s.err,
-	}, func() { p.Close(); from.Close() }, nil
+		Regions: apis, Pairs: pairs, Clients: load.ClientsStandard, Probe: p,
+		Books: checkFederation(dir, session, from), Progress: s.err,
+	}, func() { p.Close(); from.Close(); journal.Close() }, nil
 }
 
 // chaosCommand is the command that drives payments under faults, or beside a hostile member.

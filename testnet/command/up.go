@@ -130,23 +130,11 @@ func (u *upCommand) playAndCheck(
 		return sandbox.Print(s.out, session)
 	}
 	if !u.Quiet {
-		regions := story.Regions{}
-		for code, c := range regionClients(session) {
-			regions[code] = c
-		}
-		told, err := story.Play(ctx, regions, s.out, time.Now())
-		report.Story = &told
-		if err != nil {
-			return err
-		}
-		if err := showEvidence(ctx, s.out, session, dir, &told); err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintln(s.out, "\n── The books of all three regions 对账"); err != nil {
+		if err := playStory(ctx, s, session, dir, report); err != nil {
 			return err
 		}
 	}
-	checked, err := checkSession(ctx, session)
+	checked, err := checkSession(ctx, dir, session)
 	if err != nil {
 		return err
 	}
@@ -162,11 +150,36 @@ func (u *upCommand) playAndCheck(
 	return nil
 }
 
+// playStory plays the story, shows its evidence, and introduces the invariants.
+func playStory(ctx context.Context, s outputStreams, session topology.Session, dir string, report *upReport) error {
+	journal, err := check.OpenJournal(topology.Layout{Dir: dir}.Journal())
+	if err != nil {
+		return err
+	}
+	defer journal.Close()
+	regions := story.Regions{}
+	for code, c := range regionClients(session) {
+		regions[code] = journal.Record(code, c)
+	}
+	told, err := story.Play(ctx, regions, s.out, time.Now())
+	report.Story = &told
+	if err != nil {
+		return err
+	}
+	if err = showEvidence(ctx, s.out, session, dir, &told); err != nil {
+		return err
+	}
+	if _, err = fmt.Fprintln(s.out, "\n── The books of all three regions 对账"); err != nil {
+		return err
+	}
+	return check.PrintMeanings(s.out)
+}
+
 // checkSession checks a running federation.
-func checkSession(ctx context.Context, session topology.Session) (*check.Report, error) {
+func checkSession(ctx context.Context, dir string, session topology.Session) (*check.Report, error) {
 	source := auditSource(session)
 	defer source.Close()
-	return check.UntilQuiet(ctx, checkFederation(session, source))
+	return check.UntilQuiet(ctx, checkFederation(dir, session, source))
 }
 
 func writeReport(path string, v any) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"gongji/testnet/check"
 	"gongji/testnet/topology"
 )
 
@@ -51,7 +52,7 @@ func fillDatabase(ctx context.Context, connection string, l topology.Layout) err
 }
 
 // readDatabase reads balances from the region's own table, and holds and movements from the adapter's.
-func readDatabase(ctx context.Context, connection string) (*Book, error) {
+func readDatabase(ctx context.Context, connection string) (*check.CoreBook, error) {
 	conn, err := pgx.Connect(ctx, connection)
 	if err != nil {
 		return nil, fmt.Errorf("cores: %w", err)
@@ -62,16 +63,16 @@ func readDatabase(ctx context.Context, connection string) (*Book, error) {
 		return nil, fmt.Errorf("cores: %w", err)
 	}
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
-	b := newBook()
+	b := check.NewCoreBook()
 	// The adapter takes held money out of the region's table: the balance is balc plus the open holds.
 	accounts, err := tx.Query(ctx, `SELECT i.psn_no::text, i.certno, (i.opened * 100)::bigint,
 		(i.balc * 100)::bigint + coalesce(a.taken, 0), coalesce(a.held, 0), (i.year_balc * 100)::bigint
 		FROM insured i LEFT JOIN gongji.account a ON a.account = i.psn_no::text ORDER BY i.psn_no`)
 	if err == nil {
-		var a Account
+		a := check.CoreAccount{Year: thisYear()}
 		_, err = pgx.ForEachRow(accounts, []any{&a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening},
 			func() error {
-				b.addAccount(a)
+				b.AddAccount(a)
 				return nil
 			})
 	}
@@ -81,9 +82,9 @@ func readDatabase(ctx context.Context, connection string) (*Book, error) {
 	movements, err := tx.Query(ctx,
 		"SELECT account, at, kind, ref, amount, balance, held FROM gongji.movement ORDER BY id")
 	if err == nil {
-		var m Movement
+		var m check.CoreMovement
 		_, err = pgx.ForEachRow(movements, []any{&m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held},
-			func() error { return b.addMovement(m) })
+			func() error { return b.AddMovement(m) })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cores: movements: %w", err)

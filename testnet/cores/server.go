@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/testnet/check"
 	"gongji/testnet/topology"
 )
 
@@ -103,7 +104,7 @@ func parseFen(yuan string) int64 {
 }
 
 // readServer runs the reference server's command that prints its book.
-func readServer(ctx context.Context, c topology.SessionCore) (*Book, error) {
+func readServer(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
 	cmd := exec.CommandContext(ctx, c.Book[0], c.Book[1:]...) //nolint:gosec // of this program's own session file
 	out, err := cmd.Output()
 	if err != nil {
@@ -134,11 +135,11 @@ func readServer(ctx context.Context, c topology.SessionCore) (*Book, error) {
 	for _, a := range list {
 		owners[a.Account] = a
 	}
-	b := newBook()
+	b := check.NewCoreBook()
 	for _, a := range printed.Accounts {
-		b.addAccount(Account{
+		b.AddAccount(check.CoreAccount{
 			Name: a.Account, IDNumber: owners[a.Account].IDNumber, Opening: opened[a.Account], Balance: parseFen(a.Balance),
-			Held: parseFen(a.Held), YearOpening: parseFen(owners[a.Account].Opening),
+			Held: parseFen(a.Held), YearOpening: parseFen(owners[a.Account].Opening), Year: thisYear(),
 		})
 	}
 	for _, m := range printed.Movements {
@@ -149,7 +150,7 @@ func readServer(ctx context.Context, c topology.SessionCore) (*Book, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cores: the reference server's book: %w", err)
 		}
-		err = b.addMovement(Movement{
+		err = b.AddMovement(check.CoreMovement{
 			Account: m.Account, At: at, Kind: m.Kind, Ref: m.Ref, Amount: parseFen(m.Amount), Balance: parseFen(m.Balance),
 			Held: parseFen(m.Held),
 		})

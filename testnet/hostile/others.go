@@ -28,7 +28,7 @@ const (
 type HonestMembers struct {
 	Regions map[string]load.API
 	Pairs   []topology.Pair // at least two, with the same payer's home
-	Source  check.Source
+	Source  check.Audits
 }
 
 // MakeFacts makes the targets of the attacks: two grants, a payment that is held, and one that is captured.

@@ -193,7 +193,7 @@ func TestPlainClientOnTheLane(t *testing.T) {
 	f.checkInvariants(t)
 }
 
-// checkInvariants checks the seven invariants.
+// checkInvariants checks the ten invariants.
 func (f *testFederation) checkInvariants(t *testing.T) {
 	t.Helper()
 	source := f.auditSource()

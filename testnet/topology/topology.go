@@ -172,6 +172,9 @@ func (l Layout) Session() string { return filepath.Join(l.Dir, "session.json") }
 // LoadPairs is the file with the pairs of the load.
 func (l Layout) LoadPairs() string { return filepath.Join(l.Dir, "load.json") }
 
+// Journal is the file with the responses that the testnet's platforms have received.
+func (l Layout) Journal() string { return filepath.Join(l.Dir, "responses.jsonl") }
+
 // Broker is the embedded broker's folder.
 func (l Layout) Broker() string { return filepath.Join(l.Dir, "kafka") }
 

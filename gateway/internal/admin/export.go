@@ -11,7 +11,10 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/clearing"
 	"gongji/gateway/internal/hold"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
@@ -19,50 +22,74 @@ import (
 	"gongji/gateway/internal/policy"
 )
 
-// exportState exports the state as lines of JSON, from which the invariants I-1 to I-7 are checked. They contain no
+// exportState exports the state as lines of JSON, from which the invariants I-1 to I-10 are checked. They contain no
 // identities.
 func (s *Server) exportState(w http.ResponseWriter, r *http.Request) (any, error) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	a := &stateExport{s: s, out: json.NewEncoder(w)}
-	err := s.exportView(w, r, auditTimeout, func(_ context.Context, r consensus.Reader) error { return a.writeAll(r) })
-	if err != nil && a.lines == 0 {
+	export, err := PrepareExport(r.Context(), s.Exchange.Clearer())
+	if err != nil {
+		return nil, err
+	}
+	out, lines := json.NewEncoder(w), 0
+	err = s.exportView(w, r, auditTimeout, func(_ context.Context, r consensus.Reader) error {
+		return export.WriteAll(r, func(l client.AuditLine) error {
+			if lines++; l.End != nil {
+				st := s.Log.Status()
+				l.End.Index, l.End.Digest, l.End.Stamp = st.AppliedIndex, st.Digest, st.LastStamp
+			}
+			return out.Encode(l)
+		})
+	})
+	if err != nil && lines == 0 {
 		return nil, err
 	}
 	return ownAnswer{}, nil
 }
 
-// stateExport writes the export of exportState.
-type stateExport struct {
-	s     *Server
-	out   *json.Encoder
-	lines int
-	end   client.AuditEnd
-	err   error
+// StateExport writes a region's state once, as the lines of GET /admin/v1/audit.
+type StateExport struct {
+	c         *clearing.Clearer
+	statement *admin.Clearing // nil while the region's data is being upgraded
+	peers     map[federation.Region]bool
+	write     func(client.AuditLine) error
+	end       client.AuditEnd
+	err       error
 }
 
-func (a *stateExport) writeLine(l client.AuditLine) bool {
-	a.lines++
-	a.err = a.out.Encode(l)
+// PrepareExport reads the clearing statement that operators see, so that the export can be compared with it.
+func PrepareExport(ctx context.Context, c *clearing.Clearer) (*StateExport, error) {
+	statement, err := c.MakeStatement(ctx, c.FindLastMonth(), false)
+	if errors.Is(err, clearing.ErrVersion) {
+		statement, err = nil, nil
+	}
+	return &StateExport{c: c, statement: statement, peers: map[federation.Region]bool{}}, err
+}
+
+func (a *StateExport) writeLine(l client.AuditLine) bool {
+	if a.err == nil {
+		a.err = a.write(l)
+	}
 	return a.err == nil
 }
 
-func (a *stateExport) writeAll(r consensus.Reader) error {
-	v := a.s.Ledger.View(r)
+// WriteAll passes each line to write. The last line has no index, digest or stamp: the caller adds those.
+func (a *StateExport) WriteAll(r consensus.Reader, write func(client.AuditLine) error) error {
+	v := a.c.Ledger.View(r)
+	a.write = write
 	a.writeRules()
-	steps := []func(ledger.View) error{a.writeAccounts, a.writeGrants, a.writeHolds, a.writePayments, a.writeBills}
-	for _, step := range steps {
+	for _, step := range []func(ledger.View) error{
+		a.writeAccounts, a.writeGrants, a.writeHolds, a.writePayments, a.writeBills, a.writeRefunds, a.writeClearing,
+	} {
 		if err := step(v); err != nil || a.err != nil {
 			return cmp.Or(err, a.err)
 		}
 	}
-	st := a.s.Log.Status()
-	a.end.Index, a.end.Digest, a.end.Stamp = st.AppliedIndex, st.Digest, st.LastStamp
 	a.writeLine(client.AuditLine{End: &a.end})
 	return a.err
 }
 
-func (a *stateExport) writeRules() {
-	for _, rules := range a.s.Ledger.InForce().Rules.Versions() {
+func (a *StateExport) writeRules() {
+	for _, rules := range a.c.Ledger.InForce().Rules.Versions() {
 		limits := map[string]int64{}
 		for _, l := range rules.VisitLimits {
 			limits[string(l.Purpose)] = l.Limit.Fen()
@@ -74,13 +101,13 @@ func (a *stateExport) writeRules() {
 	}
 }
 
-func (a *stateExport) writeAccounts(v ledger.View) error {
-	if a.s.Ledger.Book() == nil {
+func (a *StateExport) writeAccounts(v ledger.View) error {
+	if a.c.Ledger.Book() == nil {
 		return nil
 	}
 	return v.Accounts(func(no string, acc adapters.Account, opening money.Amount) error {
 		line := client.AuditAccount{
-			Region: a.s.Config.Region, Account: no, Opening: opening.Fen(), Balance: acc.Balance, Held: acc.Held,
+			Region: string(a.c.Self), Account: no, Opening: opening.Fen(), Balance: acc.Balance, Held: acc.Held,
 			YearOpening: acc.Opening, Year: acc.Year,
 		}
 		err := v.Movements(no, func(m adapters.Movement) bool {
@@ -105,29 +132,47 @@ func (a *stateExport) writeAccounts(v ledger.View) error {
 	})
 }
 
-func (a *stateExport) writeGrants(v ledger.View) error {
+func (a *StateExport) writeGrants(v ledger.View) error {
 	var failed error
 	err := v.Grants(func(g *ledger.GrantRecord) bool {
 		line := client.AuditGrant{
 			ID: g.ID, PerPayment: g.Terms.PerPaymentLimit.Fen(), Annual: g.Terms.AnnualLimit.Fen(),
-			Status: string(g.EffectiveStatus(policy.Day(a.s.Now()))), Since: g.ChangedAt,
+			Status: string(g.EffectiveStatus(policy.Day(a.c.Now()))), Since: g.ChangedAt, Payer: string(g.Payer),
 		}
-		if g.Reserve.Number > 0 && a.s.Ledger.Book() != nil {
-			var found adapters.Hold
-			if found, failed = v.BookHold(g.ReserveRef()); failed != nil {
-				return false
-			}
-			line.Account, line.Reserve = string(g.Payer), g.Reserve.Left.Fen()
-			if found.State == adapters.HoldOpen {
-				line.Reserved = found.Held
-			}
-		}
-		return a.writeLine(client.AuditLine{Grant: &line})
+		failed = a.describeReserve(v, g, &line)
+		return failed == nil && a.writeLine(client.AuditLine{Grant: &line})
 	})
 	return errors.Join(failed, err)
 }
 
-func (a *stateExport) writeHolds(v ledger.View) error {
+// describeReserve adds a grant's virtual limit. What an outside core system holds of it must be read from that system.
+func (a *StateExport) describeReserve(v ledger.View, g *ledger.GrantRecord, line *client.AuditGrant) error {
+	if a.c.Ledger.Book() == nil {
+		cover, err := v.Cover(g.ID)
+		if cover == nil {
+			return err
+		}
+		line.Account, line.Reserve = line.Payer, g.Reserve.Left.Fen()
+		if cover.Short { // the account had less than the limit, which has raised an alarm
+			line.Reserve = 0
+			for _, h := range cover.Holds {
+				line.Reserve += h.Amount.Fen()
+			}
+		}
+		return err
+	}
+	if g.Reserve.Number == 0 {
+		return nil
+	}
+	found, err := v.BookHold(g.ReserveRef())
+	line.Account, line.Reserve = line.Payer, g.Reserve.Left.Fen()
+	if found.State == adapters.HoldOpen {
+		line.Reserved = found.Held
+	}
+	return err
+}
+
+func (a *StateExport) writeHolds(v ledger.View) error {
 	var failed error
 	err := v.Holds(func(h *ledger.HoldRecord) bool {
 		line := client.AuditHold{
@@ -143,7 +188,7 @@ func (a *stateExport) writeHolds(v ledger.View) error {
 				return false
 			}
 		}
-		if b := a.s.Ledger.Book(); b != nil {
+		if b := a.c.Ledger.Book(); b != nil {
 			var found adapters.Hold
 			if found, failed = v.BookHold(h.ID); failed != nil {
 				return false
@@ -152,6 +197,7 @@ func (a *stateExport) writeHolds(v ledger.View) error {
 			line.CoreRefunded = found.Refunded
 		}
 		a.end.Holds++
+		a.peers[federation.Region(h.Origin)] = true
 		return a.writeLine(client.AuditLine{Hold: &line})
 	})
 	return cmp.Or(failed, err)
@@ -168,7 +214,7 @@ func returnsOf(v ledger.View, holdID string) ([]client.AuditReturn, error) {
 	return out, err
 }
 
-func (a *stateExport) writePayments(v ledger.View) error {
+func (a *StateExport) writePayments(v ledger.View) error {
 	return v.Payments(func(p *ledger.PaymentRecord) bool {
 		line := client.AuditPayment{
 			ID: p.ID, State: p.State.String(), Cause: causeNames[p.Cause], Amount: p.Amount.Fen(),
@@ -176,9 +222,11 @@ func (a *stateExport) writePayments(v ledger.View) error {
 			Confirmed: p.Confirmed.Fen(), Captured: p.CapturedSum().Fen(), Refunded: p.RefundedSum().Fen(),
 			BillKey:     p.Institution + "/" + p.Bill.ID,
 			Institution: p.Institution, VisitID: p.VisitID, Created: p.Created, DecideBy: p.DecideBy,
+			Platform: p.Request.Platform, RequestID: p.Request.ID,
 		}
 		for i := range p.Legs {
 			l := &p.Legs[i]
+			a.peers[federation.Region(l.Region)] = true
 			line.Legs = append(line.Legs, client.AuditLeg{
 				HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, State: l.State.String(), Asked: l.Asked.Fen(),
 				Amount: l.Amount.Fen(), Share: l.Share.Fen(), Captured: l.Captured.Fen(), GivenUp: l.GivenUp,
@@ -190,9 +238,18 @@ func (a *stateExport) writePayments(v ledger.View) error {
 	})
 }
 
-func (a *stateExport) writeBills(v ledger.View) error {
+func (a *StateExport) writeBills(v ledger.View) error {
 	return v.Bills(func(institution, bill string, used money.Amount) bool {
 		return a.writeLine(client.AuditLine{Bill: &client.AuditBill{Key: institution + "/" + bill, Used: used.Fen()}})
+	})
+}
+
+func (a *StateExport) writeRefunds(v ledger.View) error {
+	return v.Refunds(func(r *ledger.RefundRecord) bool {
+		return a.writeLine(client.AuditLine{Refund: &client.AuditRefund{
+			ID: r.ID, PaymentID: r.PaymentID, State: r.State().String(), Amount: r.Amount.Fen(),
+			Platform: r.Request.Platform, RequestID: r.Request.ID,
+		}})
 	})
 }
 

@@ -108,6 +108,11 @@ func (v View) Alarm(what, id string) (*AlarmRecord, error) {
 	return state.Read[AlarmRecord](v.State, state.KeyAlarm, alarmKey(what, id))
 }
 
+// VisitAlarms visits all money alarms, open or resolved, until visit returns false.
+func (v View) VisitAlarms(visit func(*AlarmRecord) bool) error {
+	return state.Each(v.State, state.Key(state.KeyAlarm, alarmRecords), visit)
+}
+
 // VisitOpenAlarms visits the names of the open alarms, oldest first, until visit returns false. It reads no record.
 func (v View) VisitOpenAlarms(visit func(Alarm) bool) {
 	prefix := state.Key(state.KeyAlarm, alarmsOpen)

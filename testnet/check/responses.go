@@ -1,0 +1,196 @@
+package check
+
+// This file checks that what platforms were told is still true, and that no request took money twice (I-8).
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"gongji/gateway/client"
+)
+
+// paymentItem is one line about a payment; one field is set.
+type paymentItem struct {
+	Told    *response           `json:"t,omitempty"`
+	Outcome *outcome            `json:"o,omitempty"`
+	Refund  *client.AuditRefund `json:"r,omitempty"`
+	Taken   *taken              `json:"h,omitempty"`
+}
+
+// outcome is what the origin says about a payment now.
+type outcome struct {
+	State                       string
+	Amount, Confirmed, Captured int64
+}
+
+// taken is what one hold has moved on its payer's account, according to the core system.
+type taken struct {
+	HoldID             string
+	Captured, Refunded int64
+}
+
+// requestItem is one line about a request.
+type requestItem struct {
+	Platform string `json:"p,omitempty"`
+	Made     string `json:"m,omitempty"` // a payment or refund in the books that moved money
+	Told     string `json:"t,omitempty"` // the payment or refund that a response named
+	Refusal  string `json:"r,omitempty"`
+}
+
+func (p *checkRun) addResponse(r *response) error {
+	if r.GrantID != "" {
+		p.payers[r.GrantID] = r.Payer
+		return nil
+	}
+	err := p.addRequest(r.Region, r.RequestID, requestItem{Told: cmp.Or(r.RefundID, r.PaymentID), Refusal: r.Refusal})
+	if r.Refusal != "" {
+		return err
+	}
+	return errors.Join(err, p.payments.addItem(r.Region+" "+r.PaymentID, paymentItem{Told: r}))
+}
+
+func (p *checkRun) addRequest(region, id string, item requestItem) error {
+	if id == "" { // older releases do not name it
+		return nil
+	}
+	return p.requests.addItem(id+" at "+region, item)
+}
+
+func (b *regionBooks) addOutcome(p *client.AuditPayment) error {
+	now := &outcome{State: p.State, Amount: p.Amount, Confirmed: p.Confirmed, Captured: p.Captured}
+	err := b.payments.addItem(b.region+" "+p.ID, paymentItem{Outcome: now})
+	if p.Captured == 0 {
+		return err
+	}
+	return errors.Join(err, b.addRequest(b.region, p.RequestID, requestItem{Platform: p.Platform, Made: p.ID}))
+}
+
+func (b *regionBooks) addRefund(r *client.AuditRefund) error {
+	err := b.payments.addItem(b.region+" "+r.PaymentID, paymentItem{Refund: r})
+	if r.State == refundFailed {
+		return err
+	}
+	return errors.Join(err, b.addRequest(b.region, r.RequestID, requestItem{Platform: r.Platform, Made: r.ID}))
+}
+
+func (b *regionBooks) addTaken(h *client.AuditHold) error {
+	if h.CoreCaptured == 0 {
+		return nil
+	}
+	return b.payments.addItem(h.Origin+" "+h.PaymentID, paymentItem{Taken: &taken{h.ID, h.CoreCaptured, h.CoreRefunded}})
+}
+
+// checkRequest checks that a request has one result: one payment or refund, or else no effect if it was only refused.
+// The testnet's platforms use random request ids, so the journal needs no platform names.
+func (p *checkRun) checkRequest(request string, items []requestItem) error {
+	made, told, refusal := map[string]string{}, "", ""
+	for _, item := range items {
+		if first := made[item.Platform]; item.Made != "" && first != "" {
+			p.report.addFailure(Responses, "request %s moved money twice, as %s and %s", request, first, item.Made)
+		} else if item.Made != "" {
+			made[item.Platform] = item.Made
+		}
+		if told != "" && item.Told != "" && item.Told != told {
+			p.report.addFailure(Responses, "request %s was answered with both %s and %s", request, told, item.Told)
+		}
+		told, refusal = cmp.Or(told, item.Told), cmp.Or(refusal, item.Refusal)
+	}
+	for _, id := range made {
+		if told == "" && refusal != "" || told != "" && told != id && len(made) == 1 {
+			p.report.addFailure(Responses, "request %s was answered with %s, but moved money as %s", request,
+				cmp.Or(told, refusal), id)
+		}
+	}
+	return nil
+}
+
+// paymentFacts is what is true of a payment now.
+type paymentFacts struct {
+	*outcome
+
+	refunds            map[string]*client.AuditRefund // nil if the origin's release does not export them
+	captured, refunded int64                          // on the payers' accounts
+	alarmed            bool                           // operators at the origin were told that its money went wrong
+}
+
+// checkResponses compares all responses about one payment with the origin's books and the payers' accounts.
+func (p *checkRun) checkResponses(key string, items []paymentItem) error {
+	region, id, _ := strings.Cut(key, " ")
+	origin := p.regions[region]
+	if origin == nil { // it could not be read, which is reported already, or it is not part of the federation
+		return nil
+	}
+	now := paymentFacts{alarmed: origin.alarmed[id]}
+	if origin.complete {
+		now.refunds = map[string]*client.AuditRefund{}
+	}
+	for _, item := range items {
+		switch {
+		case item.Outcome != nil:
+			now.outcome = item.Outcome
+		case item.Refund != nil && origin.complete:
+			now.refunds[item.Refund.ID] = item.Refund
+		case item.Taken != nil:
+			now.captured, now.refunded = now.captured+item.Taken.Captured, now.refunded+item.Taken.Refunded
+			now.alarmed = now.alarmed || origin.alarmed[item.Taken.HoldID]
+		}
+	}
+	p.compareResponses(id, &now, items)
+	return nil
+}
+
+func (p *checkRun) compareResponses(id string, now *paymentFacts, items []paymentItem) {
+	done, back := map[string]bool{}, int64(0)
+	for _, item := range items {
+		switch r := item.Told; {
+		case r == nil:
+		case now.outcome == nil:
+			p.report.addFailure(Responses, "payment %s was shown to a platform and no longer exists", id)
+			return
+		case r.RefundID != "":
+			if !now.isRefundTrue(r) {
+				p.report.addFailure(Responses, "refund %s of %d fen was shown as %s, but the books have %+v", r.RefundID,
+					r.Amount, r.Status, now.refunds[r.RefundID])
+			}
+			if r.Status == refundDone && !done[r.RefundID] {
+				done[r.RefundID], back = true, back+r.Amount
+			}
+		case !now.isPaymentTrue(r):
+			p.report.addFailure(Responses, "payment %s was shown as %s with %d fen captured and %d refunded, but it is %s, "+
+				"and the accounts have %d captured and %d refunded", id, r.Status, r.Captured, r.Refunded, now.State,
+				now.captured, now.refunded)
+		}
+	}
+	if back > now.refunded {
+		p.report.addFailure(Responses, "payment %s: refunds of %d fen were shown as done, but the accounts got %d back", id,
+			back, now.refunded)
+	}
+}
+
+func (now *paymentFacts) isRefundTrue(told *response) bool {
+	r := now.refunds[told.RefundID]
+	return now.refunds == nil ||
+		r != nil && r.Amount == told.Amount && (told.Status == requested || told.Status == r.State)
+}
+
+// isPaymentTrue reports whether a response still holds. A core system can take less than was confirmed, or take money
+// for a cancelled payment. The gateway cannot prevent either, so they pass if the origin has raised an alarm.
+func (now *paymentFacts) isPaymentTrue(told *response) bool {
+	if told.Amount != now.Amount || told.Refunded > now.refunded {
+		return false
+	}
+	unpaid := now.captured == now.refunded || now.alarmed
+	switch told.Status {
+	case captured:
+		return now.State == captured && now.Captured == told.Captured && now.captured == told.Captured
+	case capturing:
+		return now.State == capturing || now.State == captured && (now.captured == now.Confirmed || now.alarmed)
+	case releasing:
+		return slices.Contains([]string{releasing, released, expired, declined}, now.State) && unpaid
+	case declined, released, expired:
+		return told.Completable || now.State == told.Status && unpaid
+	}
+	return true
+}
