@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -23,6 +24,7 @@ import (
 	"gongji/internal/freeport"
 	"gongji/testnet/broker"
 	"gongji/testnet/poll"
+	"gongji/testnet/sandbox"
 	"gongji/testnet/topology"
 )
 
@@ -143,6 +145,17 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.act("main", "approve", "已核对")
 	b.see("main", "没有此类业务")
 
+	t.Log("the second person reads a summary of 100 entries")
+	n.postCorrections("li", aunt, 100)
+	b.see("main", "100 笔，合计 ¥5050.00", "另有 95 项", "无法删除")
+	b.takePictures("work-entries")
+	b.click("[data-act=approve]")
+	b.see("dialog .summary", "¥100.00 更正增加，流水号 C-100", "其余 95 项", "无法删除")
+	b.await(`!$("dialog").textContent.includes('{"')`)
+	b.takePictures("approve")
+	b.fillForm("dialog", "已核对")
+	b.see("main", "已登记 100 笔")
+
 	t.Log("the console opens without a leader")
 	for _, id := range n.listOthers() {
 		n.kill[id]()
@@ -151,6 +164,53 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.see(".hero.down", "没有主节点")
 	b.click("#theme")
 	b.takePicture("now-without-leader")
+}
+
+// TestShortfallInBrowser (R-27): after the sandbox's shortfall, neither region's first page is green until its alarms
+// are resolved with a reason.
+func TestShortfallInBrowser(t *testing.T) {
+	dir := t.TempDir()
+	startTestnet(t, dir, "--sandbox", "--load-accounts=3", "--base-port", strconv.Itoa(freeport.Base(t)))
+	session, err := topology.ReadSession(dir)
+	must(t, err)
+	people := sandbox.People()
+	at := slices.IndexFunc(people, func(p topology.Person) bool { return p.Name == "沙短款" })
+	q := paymentRequest(topology.Pair{Beneficiary: people[at], Payer: people[at+1], Visit: "310000"})
+	q.Confirm = client.ConfirmAuto
+	var paid client.Payment
+	retryStep(t, func() error {
+		if paid, err = newClient(t, apiAddresses(session, "310000", "")...).CreatePayment(t.Context(), q); err != nil {
+			return err
+		}
+		if paid.Status == client.PaymentDeclined { // on a busy machine the payer's region may answer too late
+			q.RequestID = client.NewRequestID()
+		}
+		if paid.Status != client.PaymentCaptured {
+			return fmt.Errorf("the payment is %+v", paid)
+		}
+		return nil
+	})
+	b := startBrowser(t)
+	for region, cause := range map[string]string{"310000": "实际扣款少于", sandbox.CoreRegion: "未能从共济人账户扣除"} {
+		b.open(findLeader(t, session, region).Admin)
+		b.see(".hero.warn", "资金告警未处理")
+		b.takePictures("now-alarm-" + region)
+		b.findPayment(paid.PaymentID, "短款", "标记为已处理")
+		b.takePicture("find-alarm-" + region)
+		b.visit("work")
+		b.see("#alarms", cause, "80.00")
+		b.takePictures("work-alarm-" + region)
+		b.checkExport(cause)
+		b.click("[data-act=resolve_alarm]")
+		b.await(`!$("dialog form").checkValidity()`)
+		b.takePictures("resolve-" + region)
+		b.do(chromedp.KeyEvent("\x1b"))
+		b.await(`!$("dialog")`)
+		b.await(`!$("#alarms table") || !!($("dialog") ? ($("dialog input").value = "已补收现金", $("dialog .primary").click())` +
+			`: $("[data-act=resolve_alarm]").click())`)
+		b.open(findLeader(t, session, region).Admin)
+		b.await(`$(".hero") && !$("[data-trouble=alarms]") && !$(".hero").innerText.includes("告警")`)
+	}
 }
 
 // night is a testnet in which Beijing has operators, and the other regions one node each.
@@ -270,6 +330,18 @@ func (n *night) runGateway(who string, args ...string) string {
 		n.t.Fatalf("%q: %v: %s", args, err, &diagnosis)
 	}
 	return strings.TrimSpace(out.String())
+}
+
+// postCorrections sends corrections of 1.00, 2.00 and so on, which need a second person.
+func (n *night) postCorrections(who string, to topology.Person, count int) {
+	n.t.Helper()
+	text := []byte("业务流水号,业务类型,证件号码,姓名,金额,原流水号,事由\n")
+	for i := 1; i <= count; i++ {
+		text = fmt.Appendf(text, "C-%d,更正增加,%s,%s,%[1]d.00,opening,基数有误\n", i, to.IDNumber, to.Name)
+	}
+	path := filepath.Join(n.staff, "corrections.csv")
+	must(n.t, os.WriteFile(path, text, 0o600))
+	n.runGateway(who, "book", "post", path)
 }
 
 func (n *night) addFactors(name string, args ...string) []string {

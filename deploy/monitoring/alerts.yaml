@@ -243,14 +243,24 @@ groups:
         labels: {severity: critical, cause: a_day}
         annotations: *money-waits
 
+      # The two minutes bridge a change of leader. A region whose upgrade is not finished has the counter only.
       - alert: GongjiMoneyDiffers
         expr: |
-          sum by (region, what) (increase(gongji_alarms_total{
+          max by (region, what) (max_over_time(gongji_alarms_open{
+            what!~"refund_waits|limit_uncovered|clearing_late|transfer_late|day_disputed"}[2m])) > 0
+          or (sum by (region, what) (increase(gongji_alarms_total{
             what!~"receipt_forked|history_lost|link_anew|differences|member_revoked|person_twice|refund_waits|limit_uncovered"}[1h])) > 0
+            unless on (region) max_over_time(gongji_alarms_open[1h]))
         labels: {severity: critical, cause: claim}
-        annotations:
-          summary: "{{ $labels.region }} 资金结果与决定不符 / money has ended otherwise than was decided"
+        annotations: &money-differs
+          summary: "{{ $labels.region }} 有资金告警未处理 / a money alarm is open"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-differs.md
+      - alert: GongjiMoneyDiffers
+        expr: |
+          max by (region, what) (max_over_time(gongji_alarms_open{
+            what=~"refund_waits|limit_uncovered|clearing_late|transfer_late|day_disputed"}[2m])) > 0
+        labels: {severity: warning, cause: review}
+        annotations: *money-differs
 
       - alert: GongjiDayOpen
         expr: max by (region, peer) (gongji_reconcile_overdue) > 0

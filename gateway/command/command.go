@@ -25,6 +25,7 @@
 //	gateway login, logout, whoami --admin URL      a session of an operator
 //	gateway operators, acts, holds --admin URL     operators, acts of two persons, holds in doubt
 //	gateway payment, refunds, pause --admin URL    find a payment, open work; retry a refund; pause new payments
+//	gateway alarms --admin URL                     money alarms: list, show, resolve
 //	gateway book post FILE, book export …          the book of a region without a core system
 //	gateway audit export, show, verify             the audit log; verify needs no node
 //	gateway people import FILE                     the insured persons, as an office lists them
@@ -121,6 +122,7 @@ type commandLine struct {
 	Links     links       `cmd:"" help:"Links with other regions: how they stand, and a new beginning after a restore."`
 
 	Payment paymentCommands `cmd:"" help:"Find a payment in all regions; list what is not finished."`
+	Alarms  alarmCommands   `cmd:"" help:"Money alarms: list, show, resolve with a reason."`
 	Refunds refundCommands  `cmd:"" help:"Refunds that wait: retry."`
 	Pause   pauseCommands   `cmd:"" help:"Pause new payments of this region or of a pair; reopen."`
 

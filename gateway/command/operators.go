@@ -1,6 +1,6 @@
 package command
 
-// This file has the commands about operators, acts of two persons and holds in doubt.
+// This file has the commands about operators and holds in doubt.
 
 import (
 	"context"
@@ -129,74 +129,6 @@ func (n *operatorChange) Run(ctx context.Context, p *Program, command *kong.Cont
 	_, err := n.withReason(n.Reason).doJSON(ctx, p, http.MethodPost,
 		"/admin/v1/operators/"+url.PathEscape(n.Name)+"/"+command.Selected().Name, nil)
 	return err
-}
-
-type acts struct {
-	List    actList     `cmd:"" help:"Acts that wait, then those that are over."`
-	Show    actShow     `cmd:"" help:"One act with all of its content."`
-	Approve actDecision `cmd:"" help:"Agree to exactly this act; it is carried out."`
-	Reject  actDecision `cmd:"" help:"Refuse it."`
-}
-
-type actList struct{ remoteList }
-
-// Run prints a line for each act.
-func (l *actList) Run(ctx context.Context, p *Program) error {
-	if l.wantsJSON() {
-		return l.copyAnswer(ctx, p, "/admin/v1/acts")
-	}
-	all, err := fetchAnswer[admin.Acts](ctx, p, l.remote, http.MethodGet, "/admin/v1/acts", nil)
-	if err != nil {
-		return err
-	}
-	for _, a := range all.Acts {
-		err = errors.Join(err, p.print("%s %s %s %q by %q %q digest %s\n",
-			a.ID, a.State, a.Method, a.Target, a.By, a.Second, a.Digest))
-	}
-	return err
-}
-
-type actShow struct {
-	remote
-
-	ID string `arg:"" help:"The act."`
-}
-
-// Run prints the act as the node has it.
-func (s *actShow) Run(ctx context.Context, p *Program) error {
-	data, err := s.doJSON(ctx, p, http.MethodGet, "/admin/v1/acts/"+url.PathEscape(s.ID), nil)
-	if err != nil {
-		return err
-	}
-	return p.print("%s", data)
-}
-
-// actDecision approves or rejects an act. The digest proves that the operator decides on the content that was shown.
-type actDecision struct {
-	remote
-	reasonFlag
-
-	ID     string `arg:"" help:"The act."`
-	Digest string `required:"" help:"Its digest, as list, show or the first person gave it."`
-}
-
-// Run sends the decision. The node's call has the same name as the command.
-func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context) error {
-	a, err := fetchAnswer[admin.Act](ctx, p, d.withReason(d.Reason), http.MethodPost,
-		"/admin/v1/acts/"+url.PathEscape(d.ID)+"/"+command.Selected().Name, admin.Decision{Digest: d.Digest})
-	if err != nil {
-		return err
-	}
-	if a.Status < http.StatusBadRequest {
-		return p.print("%s: %s, status %d %q\n", d.ID, a.State, a.Status, a.Result)
-	}
-	if err = p.print("%s: %s, status %d\n", d.ID, a.State, a.Status); err != nil {
-		return err
-	}
-	if p.printProblem([]byte(a.Result)) {
-		return ErrRefused
-	}
-	return fmt.Errorf("%w: %q", ErrRefused, a.Result)
 }
 
 type holds struct {

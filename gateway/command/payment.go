@@ -19,7 +19,7 @@ import (
 type paymentCommands struct {
 	Find  paymentFind  `cmd:"" help:"Find payments in all regions: was money taken, who acts next. Status 1: none."`
 	Show  paymentShow  `cmd:"" help:"One payment with its time line through all regions."`
-	Stuck paymentStuck `cmd:"" help:"All that is not finished, oldest first. Status 3: something is overdue."`
+	Stuck paymentStuck `cmd:"" help:"All that is not finished, oldest first. Status 3: overdue work or a money alarm."`
 }
 
 // doubtError is ErrDoubtful with a text of its own.
@@ -140,6 +140,9 @@ func formatDeadline(s *admin.Step) string {
 
 func explainStep(s *admin.Step) [][]string {
 	rows := [][]string{{"", s.Cause.ZH + " → " + s.What.ZH}, {"", s.Cause.EN + " → " + s.What.EN}}
+	if s.Command != "" {
+		rows = append(rows, []string{"", "$ " + s.Command})
+	}
 	for _, o := range s.Offers {
 		rows = append(rows, []string{"", "$ " + o.Command})
 	}
@@ -185,7 +188,7 @@ type paymentStuck struct {
 	remoteList
 	reasonFlag
 
-	Overdue bool `help:"Leave out what is still within its time."`
+	Overdue bool `help:"Leave out what is still within its time, except money alarms."`
 }
 
 // Run prints the open work.
@@ -195,11 +198,18 @@ func (s *paymentStuck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
+	return s.printWork(p, &work)
+}
+
+func (o outputFlag) printWork(p *Program, work *admin.Work) error {
 	var verdict error
-	if work.Overdue > 0 {
+	switch {
+	case work.Alarms > 0:
+		verdict = doubtError(fmt.Sprintf("open money alarms: %d / 有 %[1]d 项资金告警未处理", work.Alarms))
+	case work.Overdue > 0:
 		verdict = doubtError("something is overdue / 有事项已逾期")
 	}
-	if s.wantsJSON() {
+	if o.wantsJSON() {
 		return errors.Join(p.encodeJSON(work), verdict)
 	}
 	var rows [][]string
@@ -209,7 +219,7 @@ func (s *paymentStuck) Run(ctx context.Context, p *Program) error {
 		}
 		rows = append(rows, []string{x.Kind, x.ID, x.State, x.Amount, beijingTime(x.Since), formatDeadline(&x.Next)},
 			[]string{"", "责任方 owner: " + sayBoth(x.Next.Who)})
-		rows = append(rows, explainStep(&x.Next)...)
+		rows = append(append(rows, explainStep(&x.Next)...), explainSummary(x.Summary)...)
 	}
 	notes := noteStale(work.Stale, work.AsOf)
 	if work.More {

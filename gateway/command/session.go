@@ -102,6 +102,7 @@ func (p *Program) printPendingAct(data []byte) error {
 		return nil // accepted for another reason: the work goes on
 	}
 	err := p.print("%s waits for a second person: gateway acts approve %s --digest %s\n", a.ID, a.ID, a.Digest)
+	_, _ = fmt.Fprintf(p.Stderr, "复核人请先阅读 / the second person reads it first: gateway acts show %s\n", a.ID)
 	return errors.Join(err, ErrWaits)
 }
 

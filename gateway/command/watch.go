@@ -23,6 +23,7 @@ const (
 	watchSilence = 15 * time.Second // a node that sends nothing for so long is called again
 	watchPause   = time.Second
 	watchRows    = 5 // of troubles, and of neighbours, on a terminal
+	watchAlarms  = 2 // on a terminal
 	clearScreen  = "\x1b[H\x1b[2J"
 )
 
@@ -172,6 +173,10 @@ func formatOverview(o *admin.Overview, screen bool) string {
 	}
 	row("kafka", o.Kafka, "")
 	row("core", o.Core, "")
+	if o.Alarms > 0 {
+		row("money", admin.Judgement{Level: admin.LevelWarn, Why: admin.Words{ZH: "有资金告警", EN: "Money alarms"}},
+			fmt.Sprintf(", %d open", o.Alarms))
+	}
 	for _, n := range o.Nodes {
 		row(n.ID, n.State, "")
 	}
@@ -187,7 +192,24 @@ func formatOverview(o *admin.Overview, screen bool) string {
 			line("      → %s  %s", t.Do.EN, t.Command)
 		}
 	}
-	return b.String()
+	return b.String() + formatAlarms(o, screen)
+}
+
+func formatAlarms(o *admin.Overview, screen bool) string {
+	shown := o.OldestAlarms
+	if screen {
+		shown = shown[:min(len(shown), watchAlarms)]
+	}
+	var rows [][]string
+	for i := range shown {
+		a := &shown[i]
+		rows = append(rows, []string{levelMarks[admin.LevelWarn], a.State + " " + a.ID + " " + a.Amount})
+		rows = append(rows, explainStep(&a.Next)...)
+	}
+	if more := o.Alarms - len(shown); more > 0 {
+		rows = append(rows, []string{"", fmt.Sprintf("+%d: gateway alarms list", more)})
+	}
+	return formatTable(rows)
 }
 
 // dropControls takes out what could steer a terminal: names and reasons are written by others.

@@ -85,6 +85,20 @@ type Act struct {
 	Result      string     `json:"result,omitempty"` // the beginning of the call's answer
 	Reason      string     `json:"reason,omitempty"` // of the first person
 	Words       Words      `json:"words"`            // who wants what, and why
+
+	Summary *ActSummary `json:"summary,omitempty"` // in a list only while the act waits
+}
+
+// ActSummary says what an act does. The gateway derives it from the command that an approval applies.
+type ActSummary struct {
+	Title        Words   `json:"title"`
+	Count        int     `json:"count,omitempty"` // of entries, movements or other items
+	Sum          string  `json:"sum,omitempty"`   // of their amounts, whatever their direction
+	Facts        []Words `json:"facts,omitempty"`
+	Items        []Words `json:"items,omitempty"`  // the largest first; in a list only the first five
+	More         int     `json:"more,omitempty"`   // items that are left out
+	Irreversible Words   `json:"irreversible"`     // what cannot be undone
+	Result       []Words `json:"result,omitempty"` // after the approval, where items can be rejected one by one
 }
 
 // Acts are those that wait, then those that are over.

@@ -41,6 +41,9 @@ type Overview struct {
 	Ends       []End       `json:"ends"` // soonest first
 	Open       int         `json:"open"` // as in Work
 	Overdue    int         `json:"overdue"`
+	// Alarms counts the open money alarms. OldestAlarms lists the first 20 of them.
+	Alarms       int        `json:"alarms"`
+	OldestAlarms []WorkItem `json:"oldest_alarms,omitempty"`
 	// Sampled: not all payments were read for Traffic. HeldCut: not all holds were added up.
 	Sampled bool `json:"sampled"`
 	HeldCut bool `json:"held_cut"`

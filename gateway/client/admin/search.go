@@ -124,11 +124,12 @@ type Step struct {
 	By      time.Time `json:"by"`
 	Overdue bool      `json:"overdue"`
 	Offers  []Offer   `json:"offers,omitempty"`
+	Command string    `json:"command,omitempty"` // that shows more, without --admin and --reason
 }
 
 // Offer is an act that helps, in this region: a POST of Body to Path, with a reason in ReasonHeader.
 type Offer struct {
-	Act     string `json:"act"` // ask_again, force_release, retry_refund, retry_notice, approve, reject
+	Act     string `json:"act"` // ask_again, force_release, retry_refund, retry_notice, approve, reject, resolve_alarm
 	Label   Words  `json:"label"`
 	Path    string `json:"path"`
 	Body    string `json:"body,omitempty"` // JSON

@@ -2,7 +2,7 @@ package admin
 
 // This file has the types of open work, and of the acts that move it on. Any role may read, also without a leader:
 //
-//	GET /admin/v1/work     → Work; with ?overdue=true only what is overdue
+//	GET /admin/v1/work     → Work; with ?overdue=true only money alarms and what is overdue
 //	GET /admin/v1/pauses   → Pauses
 //
 // The acts need the role operator and a reason in ReasonHeader. They answer 204, those of two persons 202:
@@ -25,6 +25,7 @@ type Work struct {
 	Items   []WorkItem `json:"items"`
 	Total   int        `json:"total"`   // of all that is open
 	Overdue int        `json:"overdue"` // of Total
+	Alarms  int        `json:"alarms"`  // of Total: the open money alarms
 	More    bool       `json:"more"`    // the list is cut
 	AsOf    time.Time  `json:"as_of"`
 	Stale   bool       `json:"stale"` // no leader answered: this node's own state, as it was at AsOf
@@ -32,13 +33,16 @@ type Work struct {
 
 // WorkItem is one thing that is not finished.
 type WorkItem struct {
-	Kind      string    `json:"kind"` // payment, hold, refund, premium, notice or act
+	Kind      string    `json:"kind"` // payment, hold, refund, premium, notice, act or alarm
 	ID        string    `json:"id"`
 	PaymentID string    `json:"payment_id,omitempty"`
 	State     string    `json:"state"`
 	Amount    string    `json:"amount,omitempty"`
 	Since     time.Time `json:"since"`
 	Next      Step      `json:"next"`
+
+	Peer    string      `json:"peer,omitempty"`    // of an alarm: the other region
+	Summary *ActSummary `json:"summary,omitempty"` // of an act
 }
 
 // Pauses are those that this region's operators have ordered.

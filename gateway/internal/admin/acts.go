@@ -11,11 +11,13 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/approval"
 	"gongji/gateway/internal/auditlog"
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
@@ -154,7 +156,26 @@ func (s *Server) resultOf(v ledger.View, a *office.ActRecord) (int, string, erro
 	return statusOf(body), string(bytes.ToValidUTF8(text[:min(len(text), actResultMax)], []byte("?"))), err
 }
 
+// summarizeAct says what an act's command does. Persons are masked, and named only if withPersons is set.
+func (s *Server) summarizeAct(v ledger.View, a *office.ActRecord, withPersons bool) *admin.ActSummary {
+	r := approval.Reader{View: v, InForce: s.Ledger.InForce(), Hash: s.Suite.Sum, WithPersons: withPersons}
+	return r.SummarizeAct(a)
+}
+
+// describeAct says in one sentence who wants what, and why.
+func describeAct(a *office.ActRecord, summary *admin.ActSummary) admin.Words {
+	reason := reasonOfAct(a)
+	if a.Change == nil { // before the upgrade an act keeps only its request
+		reason = "→ gateway acts show, gateway audit export"
+	}
+	return admin.Words{
+		ZH: fmt.Sprintf("%s 申请%s。理由：%s", a.By, summary.Title.ZH, cmp.Or(reason, "未填写")),
+		EN: fmt.Sprintf("%s wants to %s. Reason: %s", a.By, summary.Title.EN, cmp.Or(reason, "none")),
+	}
+}
+
 func (s *Server) actOf(v ledger.View, who caller, a *office.ActRecord, most int) (admin.Act, error) {
+	summary := s.summarizeAct(v, a, !hidesPersons(who, a))
 	if hidesPersons(who, a) {
 		most = 0
 	}
@@ -163,7 +184,7 @@ func (s *Server) actOf(v ledger.View, who caller, a *office.ActRecord, most int)
 		ID: a.ID, State: string(a.State), Method: a.Act.Method, Target: a.Act.Target, ContentType: a.Act.ContentType,
 		Body: string(bytes.ToValidUTF8(a.Act.Body[:min(len(a.Act.Body), most)], []byte("?"))), BodyBytes: len(a.Act.Body),
 		Digest: hex.EncodeToString(a.Digest[:]), Needs: string(a.Needs), By: a.By, Second: a.Second, Proposed: a.Proposed,
-		Status: status, Result: result, Reason: reasonOfAct(a), Words: describeAct(v, a),
+		Status: status, Result: result, Reason: reasonOfAct(a), Words: describeAct(a, summary), Summary: summary,
 	}
 	if a.State == office.ActPending {
 		out.Expires = &a.Due
@@ -186,6 +207,9 @@ func (s *Server) listActs(_ http.ResponseWriter, q *http.Request) (any, error) {
 			}
 			var shown admin.Act
 			shown, failed = s.actOf(v, who, a, most)
+			if shown.Summary = approval.Shorten(shown.Summary); a.State != office.ActPending {
+				shown.Summary = nil
+			}
 			*list = append(*list, shown)
 			return failed == nil
 		})
@@ -194,9 +218,36 @@ func (s *Server) listActs(_ http.ResponseWriter, q *http.Request) (any, error) {
 	return admin.Acts{Acts: append(waiting, over...)}, err
 }
 
-// showAct returns one act with its whole body.
-func (s *Server) showAct(_ http.ResponseWriter, q *http.Request) (any, error) {
-	return s.readAct(q, office.ActBodyMax)
+// showAct returns one act with its whole body and summary. For an act that waits without a command, as before the
+// upgrade, it builds the command that an approval would build.
+func (s *Server) showAct(w http.ResponseWriter, q *http.Request) (any, error) {
+	out, err := s.readAct(q, office.ActBodyMax)
+	if err != nil || out.State != string(office.ActPending) {
+		return out, err
+	}
+	a, err := s.findAct(q)
+	if err != nil || a == nil || a.Change != nil {
+		return out, err
+	}
+	var refused error
+	if a.Change, refused = s.changeOf(w, q, a); refused != nil {
+		return out, nil //nolint:nilerr // the act can still be read and rejected; an approval reports the error
+	}
+	if a.Change == nil {
+		return ownAnswer{}, nil
+	}
+	err = s.readState(q.Context(), func(v ledger.View) error {
+		out.Summary = s.summarizeAct(v, a, false)
+		return nil
+	})
+	return out, err
+}
+
+// findAct returns the record of the act that the path names, or nil.
+func (s *Server) findAct(q *http.Request) (*office.ActRecord, error) {
+	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*office.ActRecord, error) {
+		return v.Act(q.PathValue("id"))
+	})
 }
 
 // readAct returns the act that the path names, with at most so many bytes of its body.
@@ -247,9 +298,7 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 		return nil, err
 	}
 	c := &office.ApproveAct{ID: q.PathValue("id"), Digest: digest, By: callerOf(q.Context()).name}
-	a, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*office.ActRecord, error) {
-		return v.Act(c.ID)
-	})
+	a, err := s.findAct(q)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/auditlog"
@@ -89,6 +90,12 @@ func (s *Server) findAnywhere(ctx context.Context, in admin.Search) (admin.Findi
 // node's log at once, and in the audit log later.
 func (s *Server) readPayments(ctx context.Context, in admin.Search) (admin.Findings, error) {
 	found, err := s.findAnywhere(ctx, in)
+	if err != nil {
+		return found, err
+	}
+	err = s.Log.ReadStale(func(r consensus.Reader) error {
+		return s.newJudge().AddAlarms(s.Ledger.View(r), found.Payments)
+	})
 	if err != nil {
 		return found, err
 	}

@@ -3,7 +3,8 @@ package auditor
 // knownEvents are the events whose counters exist from the start. TestSeriesFromTheStart in gateway/node finds one
 // that is missing.
 var knownEvents = []string{
-	"act_approved", "act_ended", "act_expired", "act_proposed", "act_rejected", "alarm", "archive_differs",
+	"act_approved", "act_ended", "act_expired", "act_proposed", "act_rejected", "alarm", "alarm_resolved",
+	"archive_differs",
 	"audit_overflow", "book_entries", "book_entry", "difference", "directory_ages", "directory_certificate",
 	"directory_in_force", "directory_refused", "evidence_incomplete", "evidence_opened", "evidence_read",
 	"front_header_refused", "front_refused", "impersonation", "index_rebuild", "key_came_back", "key_destroy_refused",

@@ -19,6 +19,17 @@ declare namespace api {
     result?: string;
     reason?: string;
     words: Words;
+    summary?: ActSummary | null;
+  }
+  interface ActSummary {
+    title: Words;
+    count?: number;
+    sum?: string;
+    facts?: Words[];
+    items?: Words[];
+    more?: number;
+    irreversible: Words;
+    result?: Words[];
   }
   interface AuditLine {
     number: number;
@@ -262,6 +273,8 @@ declare namespace api {
     ends: End[];
     open: number;
     overdue: number;
+    alarms: number;
+    oldest_alarms?: WorkItem[];
     sampled: boolean;
     held_cut: boolean;
   }
@@ -301,6 +314,7 @@ declare namespace api {
     by: string;
     overdue: boolean;
     offers?: Offer[];
+    command?: string;
   }
   interface Told {
     platform: string;
@@ -345,6 +359,7 @@ declare namespace api {
     items: WorkItem[];
     total: number;
     overdue: number;
+    alarms: number;
     more: boolean;
     as_of: string;
     stale: boolean;
@@ -357,5 +372,7 @@ declare namespace api {
     amount?: string;
     since: string;
     next: Step;
+    peer?: string;
+    summary?: ActSummary | null;
   }
 }

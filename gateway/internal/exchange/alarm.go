@@ -5,6 +5,8 @@ package exchange
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"time"
 
 	"gongji/gateway/internal/hold"
@@ -31,9 +33,10 @@ type openCount struct {
 
 // updateGauges counts the payments, holds, refunds and returns in every state that is not final, every gaugesEvery.
 func (t *term) updateGauges(ctx context.Context) error {
-	ticks := time.Tick(gaugesEvery)
+	ticks, alarms := time.Tick(gaugesEvery), map[string]int{}
 	defer func() { // the next leader counts anew
 		t.s.Metrics.setOpenItems(nil)
+		t.s.Metrics.setOpenAlarms(nil)
 		t.s.Metrics.setPeers(nil)
 		t.s.Metrics.expires.Set(0)
 	}()
@@ -46,6 +49,10 @@ func (t *term) updateGauges(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err = t.countOpenAlarms(alarms); err != nil {
+			return err
+		}
+		t.s.Metrics.setOpenAlarms(alarms)
 		t.s.Metrics.setOpenItems(open)
 		t.s.Metrics.setPeers(peers)
 		if dir := t.s.Ledger.InForce().Directory; dir != nil {
@@ -96,6 +103,28 @@ func (t *term) countOpenItems() (map[openKey]openCount, error) {
 		})
 	})
 	return open, err
+}
+
+// countOpenAlarms updates the number of open alarms of each kind. It leaves counts empty while the data format stores
+// no alarms, so that the alert rules can tell that from zero.
+func (t *term) countOpenAlarms(counts map[string]int) error {
+	if t.s.Ledger.InForce().Format < ledger.FormatAlarms {
+		return nil
+	}
+	for _, what := range slices.AppendSeq(slices.Clone(alarmKinds), maps.Keys(counts)) {
+		if ledger.IsMoneyAlarm(what) {
+			counts[what] = 0
+		}
+	}
+	return t.s.readOwnState(func(v ledger.View) error {
+		seen := 0
+		v.VisitOpenAlarms(func(a ledger.Alarm) bool {
+			counts[a.What]++
+			seen++
+			return seen < openItemsMax
+		})
+		return nil
+	})
 }
 
 // reportAlarms counts and audits what has ended otherwise than was decided.

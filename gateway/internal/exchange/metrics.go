@@ -35,6 +35,7 @@ type Metrics struct {
 	coreCalls       *prometheus.CounterVec
 	stops           *prometheus.GaugeVec
 	alarms          *prometheus.CounterVec
+	openAlarms      *prometheus.GaugeVec
 	opens           *prometheus.GaugeVec
 	overdue         *prometheus.GaugeVec
 	outbox          *prometheus.GaugeVec
@@ -71,6 +72,8 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		alarms:  set.CounterVec("gongji_alarms_total", "What has ended otherwise than was decided, by kind.", "what"),
 		stops: gauge("gongji_link_stopped",
 			"1 while nothing from a peer is applied until people have looked, by reason.", "peer", "reason"),
+		openAlarms: gauge("gongji_alarms_open",
+			"money alarms that no operator has resolved yet, by kind.", "what"),
 		opens: gauge("gongji_open", "payments, holds, refunds and returns that are not over, by state.", "thing", "state"),
 		overdue: gauge("gongji_open_overdue_seconds",
 			"how long the oldest of gongji_open is past its decide_by, or has waited as a refund or return; 0 if none is.",
@@ -111,7 +114,9 @@ var (
 		ledger.AlarmLimitUncovered,
 		ledger.AlarmPremiumTwice,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
-		ledger.AlarmRefundFailed,
+		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,
+		ledger.AlarmClearingLate, ledger.AlarmDayDisputed, ledger.AlarmClaim, ledger.AlarmRoundDisputed,
+		ledger.AlarmTransferLate,
 	}
 	parcelRefusals = []federation.Refusal{
 		federation.RefusedMalformed, federation.RefusedVersion, federation.RefusedAlgorithm,
@@ -233,6 +238,15 @@ func (m *Metrics) setOpenItems(counts map[openKey]openCount) {
 	for k, c := range counts {
 		m.opens.WithLabelValues(k.kind, k.state).Set(float64(c.number))
 		m.overdue.WithLabelValues(k.kind, k.state).Set(c.overdue.Seconds())
+	}
+}
+
+func (m *Metrics) setOpenAlarms(counts map[string]int) {
+	if counts == nil {
+		m.openAlarms.Reset()
+	}
+	for what, n := range counts {
+		m.openAlarms.WithLabelValues(what).Set(float64(n))
 	}
 }
 

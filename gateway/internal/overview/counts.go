@@ -26,6 +26,7 @@ const (
 	slotLength  = 5 * time.Minute
 	slotsShown  = 36
 	slotsOfHour = 12
+	alarmsShown = 20
 	slotMax     = 500    // payments that are read of one slot
 	heldMax     = 20_000 // open payments and holds that are added up
 )
@@ -54,11 +55,17 @@ func (w *Watch) countState(now time.Time) Counts {
 }
 
 func (w *Watch) countWork(v ledger.View, now time.Time, c *Counts) error {
-	work, err := search.Judge{Self: w.Config.Region, Now: now}.ListWork(v, true, func(*office.ActRecord) admin.Words {
+	countAct := func(*office.ActRecord) (admin.Words, *admin.ActSummary) {
 		c.Acts++
-		return admin.Words{}
-	})
-	c.Open, c.Overdue = work.Total, work.Overdue
+		return admin.Words{}, nil
+	}
+	work, err := search.Judge{Self: w.Config.Region, Now: now}.ListWork(v, true, countAct)
+	c.Open, c.Overdue, c.Alarms = work.Total, work.Overdue, work.Alarms
+	for i := range work.Items {
+		if work.Items[i].Kind == admin.KindAlarm && len(c.OldestAlarms) < alarmsShown {
+			c.OldestAlarms = append(c.OldestAlarms, work.Items[i])
+		}
+	}
 	return err
 }
 

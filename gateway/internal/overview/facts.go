@@ -58,6 +58,8 @@ type Counts struct {
 	Err                error // why the state could not be read
 	Open, Overdue      int
 	Acts               int // that wait for a second person
+	Alarms             int // that are open
+	OldestAlarms       []admin.WorkItem
 	HeldHere, HeldAway map[string]money.Amount
 	Traffic            map[string]admin.Traffic
 	CoreAway           map[string]bool // it has declined for want of its core system in the last two slots

@@ -41,7 +41,7 @@ type judge struct {
 func Judge(f *Facts) admin.Overview {
 	j := &judge{Facts: f, out: admin.Overview{
 		Region: string(f.InForce.Self), Node: f.Node, At: f.Now, Open: f.Counts.Open, Overdue: f.Counts.Overdue,
-		Sampled: f.Counts.Sampled, HeldCut: f.Counts.HeldCut,
+		Sampled: f.Counts.Sampled, HeldCut: f.Counts.HeldCut, Alarms: f.Counts.Alarms, OldestAlarms: f.Counts.OldestAlarms,
 		Troubles: []admin.Trouble{}, Neighbours: []admin.Neighbour{}, Ends: []admin.End{},
 	}}
 	j.findLeader()
@@ -214,6 +214,9 @@ func (j *judge) judgeSilence(n *admin.Neighbour) (admin.Judgement, string) {
 func (j *judge) reportWork() {
 	if err := j.Counts.Err; err != nil {
 		j.report("state_unread", j.Node, err.Error(), time.Time{})
+	}
+	if oldest := j.Counts.OldestAlarms; len(oldest) > 0 {
+		j.report("alarms", strconv.Itoa(j.Counts.Alarms), "", oldest[0].Since)
 	}
 	if n := j.Counts.Overdue; n > 0 {
 		j.report("overdue", strconv.Itoa(n), "", time.Time{})

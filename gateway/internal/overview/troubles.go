@@ -159,6 +159,16 @@ var troubles = []admin.Trouble{
 		Command: "gateway status --admin URL",
 	},
 	{
+		Code: "alarms", Level: admin.LevelWarn, Who: owners["us"], Page: "work",
+		Manual: "alerts/money-differs.md",
+		Title:  say("{} 项资金告警未处理", "Open money alarms: {}"),
+		Means: say("有款项可能短缺、多扣或未结清，网关无法自动纠正。",
+			"Money may be missing, wrongly taken or unsettled, and the gateway cannot correct that automatically."),
+		Do: say("按每项告警的说明处理，再填写理由将其关闭。",
+			"Follow the next step of each alarm, then resolve it with a reason."),
+		Command: "gateway alarms list --admin URL",
+	},
+	{
 		Code: "state_unread", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",
 		Title: say("节点 {} 无法读取数据", "Node {} cannot read its state"),
 		Means: say("此处的暂停状态、未结事项和金额不完整。", "Pauses, open work and amounts are incomplete here."),

@@ -72,6 +72,7 @@ var causes = map[string]cause{
 		admin.OwnerGateway, "保费尚未代缴成功。", "The premium could not be paid so far.",
 		"征缴期内每日自动重试。", "It is tried again on each day of the season.",
 	},
+	admin.KindAlarm: {admin.OwnerOperators, "", "", "处理完毕后填写理由，关闭该告警。", "Afterwards, resolve the alarm with a reason."},
 	"second_person": {admin.OwnerSecond, "", "", "批准或驳回；逾期作废。", "Approve or reject it before it expires."},
 }
 
@@ -225,13 +226,17 @@ func (j Judge) judgeAddress(region, platform string, since time.Time) *admin.Ste
 	return s
 }
 
-func newOffer(act, things, id, verb string, label admin.Words) admin.Offer {
-	word := id
-	if url.QueryEscape(id) != id { // other regions make up ids, and operators paste the command into a shell
-		word = "'" + strings.ReplaceAll(id, "'", `'\''`) + "'"
+// quoteWord quotes an id for a shell: other regions make up ids, and operators paste commands.
+func quoteWord(id string) string {
+	if plain := strings.ReplaceAll(id, "/", ""); url.QueryEscape(plain) == plain {
+		return id
 	}
+	return "'" + strings.ReplaceAll(id, "'", `'\''`) + "'"
+}
+
+func newOffer(act, things, id, verb string, label admin.Words) admin.Offer {
 	return admin.Offer{
 		Act: act, Label: label, Path: "/admin/v1/" + things + "/" + url.PathEscape(id) + "/" + verb,
-		Command: "gateway " + things + " " + verb + " " + word,
+		Command: "gateway " + things + " " + verb + " " + quoteWord(id),
 	}
 }

@@ -33,12 +33,13 @@ type workList struct {
 	out         admin.Work
 }
 
-// ListWork lists open work, oldest first. describeAct says in words what an act would do.
-func (j Judge) ListWork(
-	v ledger.View, overdueOnly bool, describeAct func(*office.ActRecord) admin.Words,
-) (admin.Work, error) {
+// ActDescriber says who wants an act and why, and what it would do.
+type ActDescriber func(*office.ActRecord) (admin.Words, *admin.ActSummary)
+
+// ListWork lists open work, oldest first. Money alarms are listed even if they are not overdue.
+func (j Judge) ListWork(v ledger.View, overdueOnly bool, describeAct ActDescriber) (admin.Work, error) {
 	w := &workList{Judge: j, view: v, overdueOnly: overdueOnly, out: admin.Work{Items: []admin.WorkItem{}}}
-	err := errors.Join(w.addActs(describeAct), w.addAddresses(), w.addMoney())
+	err := errors.Join(w.addAlarms(), w.addActs(describeAct), w.addAddresses(), w.addMoney())
 	for _, purpose := range policy.PremiumPurposes() {
 		err = errors.Join(err, w.addPremiums(purpose))
 	}
@@ -53,6 +54,9 @@ func (w *workList) keepOldest() {
 	// Each kind has room of its own: a season's unpaid premiums must not hide a hold or an act.
 	shown := map[string]int{}
 	w.out.Items = slices.DeleteFunc(w.out.Items, func(i admin.WorkItem) bool {
+		if i.Kind == admin.KindAlarm { // addAlarms has limited them
+			return false
+		}
 		shown[i.Kind]++
 		w.out.More = w.out.More || shown[i.Kind] > itemsMax
 		return shown[i.Kind] > itemsMax
@@ -67,10 +71,10 @@ func (w *workList) addItem(item admin.WorkItem, next *admin.Step) bool {
 	if w.out.Total++; next.Overdue {
 		w.out.Overdue++
 	}
-	if item.Next = *next; next.Overdue || !w.overdueOnly {
+	if item.Next = *next; next.Overdue || !w.overdueOnly || item.Kind == admin.KindAlarm {
 		w.out.Items = append(w.out.Items, item)
 	}
-	if len(w.out.Items) >= 10*itemsMax {
+	if len(w.out.Items) >= 10*itemsMax+w.out.Alarms {
 		w.keepOldest()
 	}
 	w.out.More = w.out.More || w.out.Total >= openMax
@@ -147,13 +151,14 @@ func (w *workList) addAddresses() error {
 	return err
 }
 
-func (w *workList) addActs(describe func(*office.ActRecord) admin.Words) error {
+func (w *workList) addActs(describe ActDescriber) error {
 	return w.view.Acts(func(a *office.ActRecord) bool {
 		if a.State != office.ActPending {
 			return true
 		}
 		s, digest := w.newStep("second_person", w.Self, a.Due), hex.EncodeToString(a.Digest[:])
-		if s.Cause = describe(a); a.Needs == operator.Secure {
+		item := admin.WorkItem{Kind: "act", ID: a.ID, State: string(a.State), Since: a.Proposed}
+		if s.Cause, item.Summary = describe(a); a.Needs == operator.Secure {
 			s.Who = say("%s 的另一名安全管理员", "a second security officer of %s", w.Self)
 		}
 		for _, verb := range [][3]string{{"approve", "批准", "Approve"}, {"reject", "驳回", "Reject"}} {
@@ -161,6 +166,9 @@ func (w *workList) addActs(describe func(*office.ActRecord) admin.Words) error {
 			o.Body, o.Command = `{"digest":"`+digest+`"}`, o.Command+" --digest "+digest
 			s.Offers = append(s.Offers, o)
 		}
-		return w.addItem(admin.WorkItem{Kind: "act", ID: a.ID, State: string(a.State), Since: a.Proposed}, s)
+		if item.Summary != nil {
+			item.Amount = item.Summary.Sum
+		}
+		return w.addItem(item, s)
 	})
 }

@@ -34,10 +34,23 @@ export function drawAct(act) {
 
 /** @type {(step: api.Step, subject: string) => HTMLElement} */
 export function drawOffers(step, subject) {
-  const warning = t(
-    "就医地可能已完成结算。须先取得对方书面确认；释放后不可撤销。",
-    "The visit region may have settled the bill. Get its written word first: a release cannot be undone.",
-  );
+  const effects = new Map([
+    [
+      "force_release",
+      t(
+        "就医地可能已完成结算。须先取得对方书面确认；释放后不可撤销。",
+        "The visit region may have settled the bill. Get its written word first: a release cannot be undone.",
+      ),
+    ],
+    [
+      "resolve_alarm",
+      say(step.cause) +
+        t(
+          "关闭告警不会划转任何资金，且无法撤销。请在理由中说明款项是如何处理的。",
+          " Resolving the alarm moves no money and cannot be undone. Say in the reason what was done about the money.",
+        ),
+    ],
+  ]);
   return h(
     "div.buttons",
     {},
@@ -46,12 +59,40 @@ export function drawOffers(step, subject) {
         name: o.act,
         label: say(o.label),
         subject,
-        effect: o.act === "force_release" ? warning : say(step.cause),
+        effect: effects.get(o.act) ?? say(step.cause),
         path: o.path,
         body: o.body,
         two: o.two_persons,
       }),
     ),
+  );
+}
+
+const itemsShown = 5;
+
+/** What an act does, as the gateway derives it from the act's command. @param {api.ActSummary} summary */
+export function drawSummary(summary) {
+  /** @param {api.Words[]} list */
+  const drawList = (list) =>
+    h(
+      "ul",
+      {},
+      list.map((words) => h("li", {}, say(words))),
+    );
+  const items = summary.items ?? [];
+  const rest = items.slice(itemsShown);
+  return h(
+    "div.summary",
+    {},
+    summary.facts && drawList(summary.facts),
+    items.length > 0 && [
+      h("b", {}, t("明细，金额大的在前", "Items, largest first")),
+      drawList(items.slice(0, itemsShown)),
+    ],
+    rest.length > 0 &&
+      h("details", {}, h("summary", {}, t(`其余 ${rest.length} 项`, `${rest.length} more`)), drawList(rest)),
+    !!summary.more && h("small", {}, t(`另有 ${summary.more} 项`, `${summary.more} more`)),
+    drawNote("warn", say(summary.irreversible)),
   );
 }
 
@@ -111,7 +152,7 @@ async function showContent(act, into) {
   if (!isDecision(act)) return;
   /** @type {api.Act} */
   const stored = await callNode("GET", act.path.replace(/\/\w+$/, ""));
-  into.append(h("code.command", {}, `${stored.method} ${stored.target}\n${stored.body}`));
+  if (stored.summary) into.append(drawSummary(stored.summary));
 }
 
 /** @type {(act: Act, reason?: string) => Promise<void>} */
@@ -122,4 +163,7 @@ async function performAct(act, reason) {
   state.notice =
     act.label +
     (answer?.expires_in_seconds ? t("：等待第二人复核。", ": waits for a second person.") : t("：已执行。", ": done."));
+  /** @type {api.Words[]} */
+  const results = answer?.summary?.result ?? [];
+  if (results.length > 0) state.notice += ` ${results.map(say).join(t("；", "; "))}`;
 }

@@ -4,6 +4,7 @@ package alerts_test
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,8 +22,10 @@ import (
 	"gongji/federation"
 	"gongji/federation/membus"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/archive"
+	"gongji/gateway/internal/ledger"
 	"gongji/internal/freeport"
 )
 
@@ -285,6 +288,33 @@ func TestCoreFails(t *testing.T) {
 		must(w.bj.newClient().Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: "a"}, 0))
 		w.expectAfter(1, "bj MoneyDiffers claim", "sh MoneyDiffers claim")
 	})
+}
+
+// TestAlertLastsUntilTheAlarmIsResolved: neither time nor a restart clears it.
+func TestAlertLastsUntilTheAlarmIsResolved(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		w.start()
+		ctx, p := w.t.Context(), w.pay(makeBill(""))
+		check(w.core.Release(ctx, adapters.Call{Ref: "clerk", NotAfter: time.Now().Add(day)}, p.Legs[0].HoldID))
+		must(w.bj.newClient().Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: "a"}, 0))
+		w.expectAfter(1, "bj MoneyDiffers claim", "sh MoneyDiffers claim")
+		w.sh.resolveAlarms()
+		w.expectAfter(3, "bj MoneyDiffers claim")
+		w.skip(time.Minute)
+		w.expectAfter(62, "bj MoneyDiffers claim")
+		w.bj.resolveAlarms()
+		must(w.bj.node.Log().Propose(ctx, ledger.EncodeCommand(&ledger.RaiseAlarm{What: ledger.AlarmRefundWaits, ID: "r"})))
+		w.expectAfter(3, "bj MoneyDiffers review")
+	})
+}
+
+func (m *machine) resolveAlarms() {
+	var open admin.Work
+	check(json.Unmarshal([]byte(m.askAdmin(http.MethodGet, "/admin/v1/alarms", "")), &open))
+	for i := range open.Items {
+		m.askAdmin(http.MethodPost, open.Items[i].Next.Offers[0].Path, "")
+	}
 }
 
 func TestHistoryIsLost(t *testing.T) {

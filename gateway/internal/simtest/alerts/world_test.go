@@ -191,6 +191,7 @@ func (m *machine) askAdmin(method, path, body string) string {
 	answer := httptest.NewRecorder()
 	request := httptest.NewRequest(method, path, strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Gongji-Reason", "a test")
 	m.node.Admin().ServeHTTP(answer, request)
 	if method == http.MethodPost && answer.Code >= http.StatusBadRequest {
 		m.w.t.Fatalf("%s: %d %s", path, answer.Code, answer.Body)

@@ -17,6 +17,13 @@ function sumUp(o) {
   const down = open.filter((n) => n.pay.level === "down");
   const good = open.filter((n) => n.pay.level === "good").length;
   const count = t(`${open.length} 个互通地区中 ${good} 个正常`, `Neighbours that are well: ${good} of ${open.length}`);
+  if (o.alarms > 0 && down.length === 0) {
+    const headline = t(
+      `可以支付，但有 ${o.alarms} 项资金告警未处理`,
+      `Citizens can pay, but money alarms are open: ${o.alarms}`,
+    );
+    return ["warn", headline, count];
+  }
   if (good === open.length) return ["good", t("参保人可以正常支付", "Citizens can pay"), count];
   if (down.length === 0)
     return ["warn", t("本区可以支付，跨区支付需留意", "Citizens can pay here; a neighbour wants a look"), count];

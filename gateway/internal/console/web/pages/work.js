@@ -1,9 +1,9 @@
 // Open work: all that is not finished, oldest first.
 
-import { drawDeadline, drawOffers } from "../acts.js";
+import { drawDeadline, drawOffers, drawSummary } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import { drawAsOf, drawNote, drawProgress, drawSection, drawTable, linkPayment } from "../parts.js";
+import { drawAsOf, drawCommand, drawNote, drawProgress, drawSection, drawTable, linkPayment } from "../parts.js";
 import { readAddress, state } from "../state.js";
 import { formatAge, formatMoney, formatTime, nameOwner, nameTerm, say, t } from "../words.js";
 
@@ -41,7 +41,9 @@ function drawRow(item) {
     h("span.time", {}, formatMoney(item.amount)),
     [
       say(item.next.cause),
+      item.summary && drawSummary(item.summary),
       h("small", {}, say(item.next.what)),
+      item.next.command && drawCommand(item.next.command),
       drawOffers(item.next, `${item.id} ${item.amount ? formatMoney(item.amount) : ""}`),
     ],
     [nameOwner(item.next), h("small", {}, drawDeadline(item.next))],
@@ -51,7 +53,8 @@ function drawRow(item) {
 /** @param {api.Work} all */
 function drawWork(all) {
   const acts = all.items.filter((item) => item.kind === "act");
-  const others = all.items.filter((item) => item.kind !== "act");
+  const alarms = all.items.filter((item) => item.kind === "alarm");
+  const others = all.items.filter((item) => item.kind !== "act" && item.kind !== "alarm");
   return [
     h(
       "div.buttons",
@@ -76,6 +79,11 @@ function drawWork(all) {
     ),
     h(
       "div",
+      { id: "alarms" },
+      alarms.length > 0 && drawSection(t("资金告警", "Money alarms"), drawTable(listHeader(), alarms.map(drawRow))),
+    ),
+    h(
+      "div",
       {},
       acts.length > 0 &&
         drawSection(t("等待第二人复核", "Waits for a second person"), drawTable(listHeader(), acts.map(drawRow))),
@@ -92,7 +100,7 @@ function drawWork(all) {
 export const work = {
   id: "work",
   title: () => t("未结事项", "Open work"),
-  covers: ["overdue", "acts"],
+  covers: ["overdue", "acts", "alarms"],
   answer,
   load,
   follow: () => isAttended() && !answer.busy && Date.now() - loaded > loadEvery && load(),

@@ -1,0 +1,173 @@
+package command
+
+// This file has the commands about acts of two persons. Scripts read their standard output, so the summaries for people
+// go there only on a terminal, and otherwise to standard error.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/alecthomas/kong"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/approval"
+)
+
+const actsPath = "/admin/v1/acts"
+
+type acts struct {
+	List    actList     `cmd:"" help:"Acts that wait, each with its summary, then those that are over."`
+	Show    actShow     `cmd:"" help:"What one act does: count, sum, largest items, and what cannot be undone."`
+	Approve actDecision `cmd:"" help:"Agree to exactly this act; it is carried out."`
+	Reject  actDecision `cmd:"" help:"Refuse it."`
+}
+
+// printForPeople prints rows where they do not disturb a script.
+func (p *Program) printForPeople(rows [][]string) error {
+	to := p.Stderr
+	if isScreen(p.Stdout) {
+		to = p.Stdout
+	}
+	_, err := io.WriteString(to, formatTable(rows))
+	return err
+}
+
+func explainWords(mark string, list ...admin.Words) [][]string {
+	var rows [][]string
+	for _, w := range list {
+		rows = append(rows, []string{"", mark + sayBoth(w)})
+	}
+	return rows
+}
+
+// explainSummary has no rows for nil, which is what a node of an older version sends.
+func explainSummary(s *admin.ActSummary) [][]string {
+	if s == nil {
+		return nil
+	}
+	rows := explainWords("", s.Facts...)
+	if len(s.Items) > 0 {
+		rows = append(rows, []string{"", "明细，金额大的在前 / Items, largest first:"})
+	}
+	rows = append(rows, explainWords("- ", s.Items...)...)
+	if s.More > 0 {
+		rows = append(rows, []string{"", fmt.Sprintf("- 另有 %d 项 / %[1]d more: gateway acts show --all", s.More)})
+	}
+	return append(rows, []string{"", "! " + s.Irreversible.ZH}, []string{"", "! " + s.Irreversible.EN})
+}
+
+func explainAct(a *admin.Act) [][]string {
+	return append([][]string{{"", a.Words.ZH}, {"", a.Words.EN}}, explainSummary(a.Summary)...)
+}
+
+type actList struct{ remoteList }
+
+// Run prints a line for each act, and the summary of each one that waits.
+func (l *actList) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, actsPath)
+	}
+	all, err := fetchAnswer[admin.Acts](ctx, p, l.remote, http.MethodGet, actsPath, nil)
+	if err != nil {
+		return err
+	}
+	for i := range all.Acts {
+		a := &all.Acts[i]
+		err = errors.Join(err, p.print("%s %s %s %q by %q %q digest %s\n",
+			a.ID, a.State, a.Method, a.Target, a.By, a.Second, a.Digest))
+		if a.Summary != nil {
+			err = errors.Join(err, p.printForPeople(explainAct(a)))
+		}
+	}
+	return err
+}
+
+type actShow struct {
+	remote
+
+	ID     string `arg:"" help:"The act."`
+	All    bool   `help:"List every item, not only the largest."`
+	Output string `short:"o" enum:"auto,table,json" default:"auto" help:"table or json; auto sends json into a pipe."`
+}
+
+// Run prints the summary for people, and the node's document for scripts.
+func (s *actShow) Run(ctx context.Context, p *Program) error {
+	data, err := s.doJSON(ctx, p, http.MethodGet, actsPath+"/"+url.PathEscape(s.ID), nil)
+	if err != nil {
+		return err
+	}
+	var a admin.Act
+	if err = json.Unmarshal(data, &a); err != nil {
+		return fmt.Errorf("command: the node's answer: %w", err)
+	}
+	if s.Output == "json" || a.Summary == nil {
+		return p.print("%s", data)
+	}
+	if !s.All {
+		a.Summary = approval.Shorten(a.Summary)
+	}
+	rows := append([][]string{{a.ID + " " + a.State}}, explainAct(&a)...)
+	rows = append(rows, explainWords("", a.Summary.Result...)...)
+	if a.Expires != nil {
+		rows = append(rows, []string{"", "期限 / expires: " + beijingTime(*a.Expires)},
+			[]string{"", "$ gateway acts approve " + a.ID + " --digest " + a.Digest})
+	}
+	if s.Output == "table" || isScreen(p.Stdout) {
+		return p.print("%s", formatTable(rows))
+	}
+	return errors.Join(p.print("%s", data), p.printForPeople(rows))
+}
+
+// actDecision approves or rejects an act. The digest proves that the operator decides on the content that was shown.
+type actDecision struct {
+	remote
+	reasonFlag
+
+	ID     string `arg:"" help:"The act."`
+	Digest string `required:"" help:"Its digest, as list, show or the first person gave it."`
+}
+
+// Run prints the summary and sends the decision. The node's call has the same name as the command.
+func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context) error {
+	path := actsPath + "/" + url.PathEscape(d.ID)
+	a, err := fetchAnswer[admin.Act](ctx, p, d.remote, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	a.Summary = approval.Shorten(a.Summary)
+	if err = p.printForPeople(explainAct(&a)); err != nil {
+		return err
+	}
+	a, err = fetchAnswer[admin.Act](ctx, p, d.withReason(d.Reason), http.MethodPost, path+"/"+command.Selected().Name,
+		admin.Decision{Digest: d.Digest})
+	if err != nil {
+		return err
+	}
+	return p.printDecision(&a)
+}
+
+func (p *Program) printDecision(a *admin.Act) error {
+	head := fmt.Sprintf("%s: %s, status %d", a.ID, a.State, a.Status)
+	if a.Status >= http.StatusBadRequest {
+		if err := p.print("%s\n", head); err != nil {
+			return err
+		}
+		if p.printProblem([]byte(a.Result)) {
+			return ErrRefused
+		}
+		return fmt.Errorf("%w: %q", ErrRefused, a.Result)
+	}
+	var result []admin.Words
+	if a.Summary != nil {
+		result = a.Summary.Result
+	}
+	if !isScreen(p.Stdout) {
+		head += fmt.Sprintf(" %q", a.Result)
+	}
+	return errors.Join(p.print("%s\n", head), p.printForPeople(explainWords("", result...)))
+}
