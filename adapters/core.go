@@ -83,6 +83,13 @@ type Core interface {
 	Records
 }
 
+// Prober is implemented by a Core that can tell whether it is able to take money, and not only whether it responds.
+type Prober interface {
+	// Probe returns nil if a hold or capture could be carried out and confirmed now, and otherwise an ErrUnavailable that
+	// names the cause. It moves no money, and is cheap enough to be called every few seconds.
+	Probe(ctx context.Context) error
+}
+
 // Records is what a Core can be asked about the past.
 type Records interface {
 	// Status returns what is known of a hold; HoldNone never ends anything: a late call may still

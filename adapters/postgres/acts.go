@@ -7,8 +7,6 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/jackc/pgx/v5"
-
 	"gongji/adapters"
 )
 
@@ -47,7 +45,7 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 	for range repeatsMax {
 		var answer error
 		var pending *act
-		err := c.runWrite(ctx, func(t *tx) error {
+		err := c.run(ctx, txDurable, func(t *tx) error {
 			var err error
 			one := a
 			pending, err = t.carryOut(ctx, &one)
@@ -69,7 +67,7 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 
 // carryOut answers an act, or returns what has to be settled before.
 func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
-	if _, err := t.Exec(ctx, t.c.sql.lock, a.subject); err != nil {
+	if _, err := t.exec(ctx, t.c.sql.lock, a.subject); err != nil {
 		return nil, err
 	}
 	known, err := t.readAct(ctx, a.kind, a.ref)
@@ -142,7 +140,7 @@ func (t *tx) carryOutOnHold(ctx context.Context, a *act) (*act, error) {
 		err = t.refund(ctx, h, a)
 	case actVoid:
 	}
-	if err == nil && a.state != actRefused {
+	if err == nil && a.state != actRefused && h.State != adapters.HoldNone {
 		err = t.writeHold(ctx, h)
 	}
 	if err == nil {
@@ -156,6 +154,8 @@ func (t *tx) carryOutOnHold(ctx context.Context, a *act) (*act, error) {
 
 func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 	switch {
+	case h.State == adapters.HoldNone && t.c.outside != nil:
+		return t.captureUnknownHold(ctx, a)
 	case h.State == adapters.HoldNone, h.State == adapters.HoldRefused:
 		a.refuse(adapters.ReasonNotHeld)
 	case h.State == adapters.HoldReleased && h.Held == 0:
@@ -176,7 +176,11 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 		}
 		return t.enterCapture(ctx, h, a)
 	default:
-		_, err := t.takeAbove(ctx, transfer{h.account, a.amount, a.ref, adapters.KindCapture}, h.floor)
+		m := transfer{h.account, a.amount, a.ref, adapters.KindCapture}
+		err := t.verifyMovement(ctx, fieldTake, m)
+		if err == nil {
+			_, err = t.takeAbove(ctx, m, h.floor)
+		}
 		if errors.Is(err, errNone) {
 			a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
 			return nil
@@ -205,7 +209,10 @@ func (t *tx) enterCapture(ctx context.Context, h *holdRow, a *act) error {
 // giveBack returns what was held. If the account is gone meanwhile, the call fails at each repeat until somebody
 // corrects the table.
 func (t *tx) giveBack(ctx context.Context, m transfer) error {
-	_, _, err := t.c.accounts.moveMoney(ctx, t, fieldGive, m)
+	err := t.verifyMovement(ctx, fieldGive, m)
+	if err == nil {
+		_, _, err = t.moveMoney(ctx, fieldGive, m)
+	}
 	if errors.Is(err, errNone) {
 		return &statementError{fieldGive, "found no account to give back to what was held (reference " + m.ref + ")"}
 	}
@@ -249,13 +256,7 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		a.state = actUnderWay
 		h.Refunded += a.amount // counts at once, so that two refunds never give back more than was captured
 	default:
-		err := t.withSavepoint(ctx, func(s pgx.Tx) error {
-			row, _, err := t.c.accounts.moveMoney(ctx, s, fieldGive, transfer{h.account, a.amount, a.ref, adapters.KindRefund})
-			if err == nil && row["status"] == strconv.Itoa(adapters.StatusTerminated) {
-				return errNone
-			}
-			return err
-		})
+		err := t.giveRefund(ctx, transfer{h.account, a.amount, a.ref, adapters.KindRefund})
 		if errors.Is(err, errNone) {
 			a.refuse(adapters.ReasonClosed)
 			return nil
@@ -267,6 +268,20 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		return t.enterRefund(ctx, h, a)
 	}
 	return nil
+}
+
+// giveRefund credits a refund. Errors: errNone, also for an account that has ended.
+func (t *tx) giveRefund(ctx context.Context, m transfer) error {
+	if err := t.verifyMovement(ctx, fieldGive, m); err != nil {
+		return err
+	}
+	return t.withSavepoint(ctx, func() error {
+		given, _, err := t.moveMoney(ctx, fieldGive, m)
+		if status, _ := strconv.Atoi(given["status"]); err == nil && status == adapters.StatusTerminated {
+			return errNone
+		}
+		return err
+	})
 }
 
 // enterRefund writes a refund whose money has been given.

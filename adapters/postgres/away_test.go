@@ -4,7 +4,6 @@ package postgres_test
 
 import (
 	"errors"
-	"os"
 	"testing"
 
 	"gongji/adapters"
@@ -16,11 +15,7 @@ import (
 // A hold of before stands.
 func TestDatabaseAway(t *testing.T) {
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "pg") //nolint:usetesting // a socket needs a short name
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dir := newFolder(t)
 	start := func() *pgtest.Server {
 		s, err := pgtest.Start(t.Context(), dir)
 		if err != nil {
@@ -29,32 +24,22 @@ func TestDatabaseAway(t *testing.T) {
 		return s
 	}
 	s := start()
-	r := &region{options: newRegion(t).options}
-	r.options.Connection = s.Connection(pgtest.User, "postgres")
-	if err = pgtest.Exec(t.Context(), r.options.Connection, regionTables); err != nil {
-		t.Fatal(err)
-	}
-	migration := postgres.Migration{Connection: r.options.Connection, Schema: "gongji"}
-	if _, _, err = postgres.Migrate(t.Context(), migration); err != nil {
-		t.Fatal(err)
-	}
+	r := newRegionOn(t, s, "")
 	core := r.openCore(t, testStatements())
-	hold := func() (int64, error) { return core.Hold(t.Context(), adapters.Call{Ref: "h"}, anna, 100, 0) }
-	if held, err := hold(); err != nil || held != 100 {
+	holdOnce := func() (int64, error) { return core.Hold(t.Context(), adapters.Call{Ref: "h"}, anna, 100, 0) }
+	if held, err := holdOnce(); err != nil || held != 100 {
 		t.Errorf("%d, %v", held, err)
 	}
-	if err = s.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Stop())
 	early := r.openCore(t, testStatements())
 	for _, c := range []*postgres.Core{core, early} {
-		if _, err = c.Person(t.Context(), anna); !errors.Is(err, adapters.ErrUnavailable) {
+		if _, err := c.Person(t.Context(), anna); !errors.Is(err, adapters.ErrUnavailable) {
 			t.Errorf("while the database is away: %v", err)
 		}
 	}
 	s = start()
 	t.Cleanup(func() { _ = s.Stop() })
-	if held, err := hold(); err != nil || held != 100 {
+	if held, err := holdOnce(); err != nil || held != 100 {
 		t.Errorf("the hold of before: %d, %v", held, err)
 	}
 	if a, err := early.Person(t.Context(), anna); err != nil || a.Balance != 5000 || a.Held != 100 {

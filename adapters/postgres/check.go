@@ -1,7 +1,7 @@
 package postgres
 
 // This file checks tables, rights and statements before the adapter serves, so that a wrong setting is found at the
-// start and not by a payment.
+// start and not by a payment. The probe repeats that check.
 
 import (
 	"context"
@@ -10,133 +10,157 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
+
+	"gongji/adapters"
 )
 
 // ErrSetup: the database, the tables or the region's statements are not as they must be. Its text says what to change.
 var ErrSetup = errors.New("postgres: the core system's database")
 
-// ensureReady checks a database that could not be reached when the core was opened.
+// Probe reports whether the database can take money now: the server is the primary, the tables, rights and statements
+// pass the check of the start, and a commit reaches the synchronous standbys. It moves no money.
+func (c *Core) Probe(ctx context.Context) error {
+	err := c.checkDatabase(ctx, txProbe)
+	if fault := c.statementsFault.Load(); err == nil && fault != nil && !c.statementsTested.Load() {
+		err = fault
+	}
+	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
+		return err
+	}
+	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, describeError(err))
+}
+
+// ensureReady checks a database that has not passed the check yet.
 func (c *Core) ensureReady(ctx context.Context) error {
 	if c.checked.Load() {
 		return nil
 	}
-	err := c.checkDatabase(ctx)
-	if err != nil {
-		return c.unavailableError(ctx, err)
+	err := c.checkDatabase(ctx, txCheck)
+	if err == nil {
+		c.checked.Store(true)
 	}
-	return nil
+	return err
 }
 
-// checkDatabase looks at tables and statements. An error that is not ErrSetup is that of the way to the database.
-func (c *Core) checkDatabase(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 4*c.o.Timeout) //nolint:mnd // some ten short statements
-	defer cancel()
-	conn, err := c.pool.Acquire(ctx)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !isTransient(refused.Code) {
+// checkDatabase checks tables and statements. An error that is not ErrSetup may pass without anybody's help.
+func (c *Core) checkDatabase(ctx context.Context, kind txKind) error {
+	err := c.transact(ctx, kind, func(t *tx) error {
+		wrong, failed := t.checkTables(ctx)
+		if failed == nil && len(wrong) == 0 && c.accounts != nil {
+			wrong, failed = t.checkStatements(ctx)
+		}
+		if failed == nil && len(wrong) > 0 {
+			return fmt.Errorf("%w is not ready:\n  %s", ErrSetup, strings.Join(wrong, "\n  "))
+		}
+		return failed
+	})
+	_, connecting := errors.AsType[*pgconn.ConnectError](err)
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && connecting && !isTransient(refused.Code) {
 		return fmt.Errorf("%w refuses the connection: %s (SQLSTATE %s)", ErrSetup, refused.Message, refused.Code)
 	}
-	if err != nil {
-		return err
-	}
-	defer conn.Release()
-	wrong, err := c.checkTables(ctx, conn)
-	if err == nil && len(wrong) == 0 && c.accounts != nil {
-		wrong, err = c.accounts.checkStatements(ctx, conn, c.begin)
-	}
-	if err != nil {
-		return err
-	}
-	if len(wrong) > 0 {
-		return fmt.Errorf("%w is not ready:\n  %s", ErrSetup, strings.Join(wrong, "\n  "))
-	}
-	c.checked.Store(true)
-	return nil
+	return withoutEffect(err)
 }
 
-// isTransient reports whether a refusal is temporary: the server starts, ends, or has no connection left.
-func isTransient(code string) bool {
-	return isClass(code, "57") || isClass(code, "53") || isClass(code, "08")
-}
-
-func (c *Core) checkTables(ctx context.Context, conn *pgxpool.Conn) ([]string, error) {
-	const noSchema, noTable = "3F000", "42P01"
-	var standby bool
-	if err := conn.QueryRow(ctx, "select pg_is_in_recovery()").Scan(&standby); err != nil {
-		return nil, err
-	}
-	if standby {
-		return []string{"the server is a standby, which cannot be written to: name the primary, " +
-			"or all servers with target_session_attrs=read-write"}, nil
-	}
+func (t *tx) checkTables(ctx context.Context) ([]string, error) {
+	const noSchema = "3F000"
+	schema := t.c.o.Schema
+	missing := []string{fmt.Sprintf("the adapter's tables in schema %s are missing or old: run "+
+		"`gateway core migrate --config FILE`", schema)}
 	var at int
-	err := conn.QueryRow(ctx, fillIn(c.o.Schema, "select coalesce(max(version), 0) from {schema}.migration")).Scan(&at)
+	err := t.queryRow(ctx, fillIn(schema, "select coalesce(max(version), 0) from {schema}.migration")).Scan(&at)
 	code := codeOf(err)
 	switch {
-	case code == noSchema, code == noTable, err == nil && at < version:
-		return []string{fmt.Sprintf("the adapter's tables in schema %s are missing or old: run "+
-			"`gateway core migrate --config FILE`", c.o.Schema)}, nil
+	case code == noSchema, code == codeNoTable, err == nil && at < version:
+		return missing, nil
 	case code == codeRights:
-		return []string{c.missingRights()}, nil
+		return []string{t.c.missingRights()}, nil
 	case err != nil:
 		return nil, err
 	case at > version:
 		return []string{fmt.Sprintf("the adapter's tables in schema %s are of a newer program (version %d, this one "+
-			"knows %d): update this node", c.o.Schema, at, version)}, nil
+			"knows %d): update this node", schema, at, version)}, nil
 	}
+	tables := []string{"migration", "account", "hold", "act", "movement"}
+	var found int
 	var may bool
-	err = conn.QueryRow(ctx, `select bool_and(has_table_privilege(oid, 'select') and has_table_privilege(oid, 'insert') and
-		has_table_privilege(oid, 'update')) from pg_class where relnamespace = to_regnamespace($1) and relkind = 'r'`,
-		c.o.Schema).Scan(&may)
-	if err == nil && !may {
-		return []string{c.missingRights()}, nil
+	var unlogged string
+	err = t.queryRow(ctx, `select count(*), bool_and(has_table_privilege(oid, 'select') and
+		has_table_privilege(oid, 'insert') and has_table_privilege(oid, 'update')),
+		coalesce(string_agg(oid::regclass::text, ', ') filter (where relpersistence <> 'p'), '')
+		from pg_class where relnamespace = to_regnamespace($1) and relname = any($2::text[])`,
+		schema, tables).Scan(&found, &may, &unlogged)
+	switch {
+	case err != nil:
+		return nil, err
+	case found < len(tables):
+		return []string{fmt.Sprintf("some of the adapter's tables in schema %s were dropped: restore them together with "+
+			"the accounts / 适配器的部分表已被删除：请与账户表一并恢复", schema)}, nil
+	case !may:
+		return []string{t.c.missingRights()}, nil
+	case unlogged != "":
+		return []string{"the adapter " + notDurable(unlogged)}, nil
 	}
-	return nil, err
+	return nil, nil
 }
 
-// codeRights: the user lacks a right.
-const codeRights = "42501"
+func notDurable(tables string) string {
+	return "writes to " + tables + ", but an unlogged or foreign table can lose a committed change: use an ordinary " +
+		"table (ALTER TABLE … SET LOGGED) / 无日志表或外部表可能丢失已提交的变更：请改用普通表"
+}
 
 func (c *Core) missingRights() string {
 	return fmt.Sprintf("the gateway's user %s may not use the adapter's tables: run `gateway core migrate` again, or "+
 		"grant usage on schema %s and select, insert, update on its tables", c.pool.Config().ConnConfig.User, c.o.Schema)
 }
 
+// statementForm is what a statement of the region must look like.
+type statementForm struct {
+	field       string
+	least, most int // parameters
+	columns     []string
+}
+
 // checkStatements says what is wrong with the region's statements: each must be prepared without an error, have the
 // right parameters and columns, and change nothing when no account is given. All of it is undone.
-func (a *accounts) checkStatements(ctx context.Context, conn *pgxpool.Conn, begin string) ([]string, error) {
+func (t *tx) checkStatements(ctx context.Context) ([]string, error) {
 	var all []string
-	for _, s := range []struct {
-		field, sql string
-		parameters *int
-		most       int
-		columns    []string
-	}{
-		{"account", a.statements.Account, &a.find, 2, []string{"account", "name", "scheme", "status", "balance"}},
-		{fieldTake, a.statements.Take, &a.take, 4, []string{"balance"}},
-		{fieldGive, a.statements.Give, &a.give, 4, []string{"balance"}},
+	for _, form := range []statementForm{
+		{fieldAccount, 1, 2, []string{"account", "name", "scheme", "status", "balance"}},
+		{fieldTake, 2, 4, []string{"balance"}},
+		{fieldGive, 2, 4, []string{"balance"}},
 	} {
-		description, err := conn.Conn().Prepare(ctx, "", s.sql)
-		if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-			all = append(all, explainError(s.field, s.sql, refused))
-			continue
-		}
+		err := t.withTrial(ctx, func() error {
+			wrong, failed := t.checkStatement(ctx, form)
+			all = append(all, wrong...)
+			return failed
+		})
 		if err != nil {
 			return nil, err
 		}
-		*s.parameters = len(description.ParamOIDs)
-		wrong := checkForm(s.field, s.most, s.columns, description)
-		if len(wrong) == 0 {
-			if wrong, err = tryWithoutAccount(ctx, conn, begin, s.field, s.sql, len(description.ParamOIDs)); err != nil {
-				return nil, err
-			}
-		}
-		all = append(all, wrong...)
 	}
 	return all, nil
+}
+
+func (t *tx) checkStatement(ctx context.Context, form statementForm) ([]string, error) {
+	sql, parameters := t.c.accounts.statement(form.field)
+	encoded, err := t.encodeStatement(sql)
+	if err != nil {
+		return nil, err
+	}
+	description, err := t.Prepare(ctx, "", encoded)
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !isTransient(refused.Code) {
+		return []string{explainError(form.field, sql, refused)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if wrong := form.check(description); len(wrong) > 0 {
+		return wrong, nil
+	}
+	parameters.Store(int64(len(description.ParamOIDs)))
+	return t.tryWithoutAccount(ctx, form.field, sql)
 }
 
 // explainError says what PostgreSQL has against a statement, and where.
@@ -150,6 +174,9 @@ func explainError(field, sql string, e *pgconn.PgError) string {
 	if e.Hint != "" {
 		text += ". " + e.Hint
 	}
+	if e.Code == codeNoTable {
+		text += `: name the schema, and put a name with capital letters in double quotes, as in yb."Insured"`
+	}
 	if e.Code == codeRights {
 		text += ": grant the gateway's user what the statement needs"
 	}
@@ -161,7 +188,8 @@ func fenColumns() []string {
 	return []string{"balance", "held", "opening", "credited"}
 }
 
-func checkForm(field string, most int, columns []string, d *pgconn.StatementDescription) []string {
+func (form statementForm) check(d *pgconn.StatementDescription) []string {
+	field, least, most := form.field, form.least, form.most
 	var all []string
 	add := func(format string, args ...any) {
 		all = append(all, "adapter.postgres."+field+" "+fmt.Sprintf(format, args...))
@@ -172,10 +200,6 @@ func checkForm(field string, most int, columns []string, d *pgconn.StatementDesc
 			return t.Name
 		}
 		return fmt.Sprintf("type %d", oid)
-	}
-	least := 1
-	if field != "account" {
-		least = 2
 	}
 	if n := len(d.ParamOIDs); n < least || n > most {
 		add("has %d parameters: it takes $1 to $%d, and needs the first %d", n, most, least)
@@ -192,11 +216,11 @@ func checkForm(field string, most int, columns []string, d *pgconn.StatementDesc
 				f.Name, name(f.DataTypeOID), f.Name, f.Name)
 		}
 	}
-	for _, c := range columns {
+	for _, c := range form.columns {
 		if has[c] {
 			continue
 		}
-		if field == "account" {
+		if field == fieldAccount {
 			add("returns no column %s: name it, as in SELECT … AS %s", c, c)
 		} else {
 			add("returns no column %s: end it with RETURNING … AS %s, the new balance in fen", c, c)
@@ -206,19 +230,12 @@ func checkForm(field string, most int, columns []string, d *pgconn.StatementDesc
 }
 
 // tryWithoutAccount runs a statement with all parameters null but the amount. It has to find and change nothing.
-func tryWithoutAccount(
-	ctx context.Context, conn *pgxpool.Conn, begin, field, sql string, parameters int,
-) ([]string, error) {
-	t, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin})
-	if err != nil {
-		return nil, err
+func (t *tx) tryWithoutAccount(ctx context.Context, field, sql string) ([]string, error) {
+	args := []any{nil, "1", nil, nil}
+	if field == fieldAccount {
+		args[1] = nil
 	}
-	defer func() { _ = t.Rollback(ctx) }() // a connection that cannot is closed, which undoes it too
-	args := make([]any, parameters)
-	if field != "account" {
-		args[1] = "1"
-	}
-	rows, err := queryRows(ctx, t, sql, args...)
+	rows, err := t.queryRegion(ctx, field, args...)
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign): // the region's own tables refuse nobody
@@ -226,15 +243,26 @@ func tryWithoutAccount(
 	case len(rows) > 0, ok && refused.Code == codeCheck:
 		return []string{fmt.Sprintf("adapter.postgres.%s touches accounts though it is asked for none: "+
 			"its WHERE must compare the account with $1", field)}, nil
-	case ok && isTransient(refused.Code) && refused.Code != codeCanceled:
+	case ok && isTransient(refused.Code):
 		return nil, err
+	case ok && isClass(refused.Code, classData): // the message quotes a value of the table
+		return []string{fmt.Sprintf("adapter.postgres.%s fails on a row: %s", field, describeError(err))}, nil
 	case ok:
 		return []string{explainError(field, sql, refused)}, nil
 	case err != nil:
 		return nil, err
 	}
-	return nil, nil
+	var unsafe string
+	if err = t.queryRow(ctx, notDurableSQL).Scan(&unsafe); err != nil || unsafe == "" {
+		return nil, err
+	}
+	return []string{"adapter.postgres." + field + " " + notDurable(unsafe)}, nil
 }
 
-// codeCanceled: the statement took longer than the timeout.
-const codeCanceled = "57014"
+// notDurableSQL names the unlogged and foreign tables among those that this transaction has locked for writing and
+// their partitions.
+const notDurableSQL = `with written as (
+		select relation from pg_locks where pid = pg_backend_pid() and mode = 'RowExclusiveLock' and relation is not null)
+	select coalesce(string_agg(oid::regclass::text, ', '), '') from pg_class
+	where (relpersistence = 'u' and relkind = 'r' or relkind = 'f') and oid = any(array(
+		select relation from written union select relid::oid from written, pg_partition_tree(relation)))`

@@ -116,9 +116,18 @@ func TestRehearsal(t *testing.T) {
 		!strings.Contains(err.Error(), "write $2::bigint / 100.0") {
 		t.Errorf("%v", err)
 	}
-	if got := r.balance(t); got != 5000 {
-		t.Errorf("%d fen are left of 5000", got)
-	}
+	r.wantBalance(t, 5000)
+	wantError(t, core.Probe(t.Context()), adapters.ErrUnavailable, "write $2::bigint / 100.0")
+}
+
+// TestGiveFindsNoAccount: no money is held with a statement that could not return it.
+func TestGiveFindsNoAccount(t *testing.T) {
+	t.Parallel()
+	r := newRegion(t)
+	s := testStatements()
+	s.Give = strings.Replace(s.Give, "psn_no = $1", "certno = $1", 1)
+	wantError(t, holdFen(t.Context(), r.openCore(t, s), "h", 250), adapters.ErrUnavailable, "give found no account")
+	r.wantBalance(t, 5000)
 }
 
 // TestRefundToClosedAccount: the account of somebody who has left takes no refund; the answer stays.

@@ -3,6 +3,7 @@ package postgres
 // This file finds persons and places holds.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -17,7 +18,7 @@ func refuse(reason adapters.Reason) error { return &adapters.RefusedError{Reason
 // findAccount asks the database, or the core system outside.
 func (t *tx) findAccount(ctx context.Context, p adapters.Person) (coreAccount, error) {
 	if t.c.accounts != nil {
-		return t.c.accounts.findPerson(ctx, t, p)
+		return t.findPerson(ctx, p)
 	}
 	return t.c.findOutside(ctx, p)
 }
@@ -36,27 +37,30 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 			return adapters.Account{}, err
 		}
 	}
-	err = c.runRead(ctx, func(t *tx) error {
+	var s accountRow
+	var refused error // counts only if the transaction ends on the primary
+	err = c.runRead(ctx, txLookup, func(t *tx) error {
+		s, refused = accountRow{}, nil
 		if c.outside == nil {
-			if f, err = t.findAccount(ctx, p); err != nil {
-				return err
-			}
+			f, refused = t.findPerson(ctx, p)
 		}
-		s := accountRow{}
-		err = t.QueryRow(ctx, c.sql.held, f.name).Scan(&s.held, &s.taken, &s.year, &s.opening)
-		if errors.Is(err, pgx.ErrNoRows) {
+		if refused != nil && adapters.ReasonOf(refused) == "" {
+			return refused
+		}
+		failed := t.queryRow(ctx, c.sql.held, f.name).Scan(&s.held, &s.taken, &s.year, &s.opening)
+		if errors.Is(failed, pgx.ErrNoRows) {
 			return nil
 		}
-		if f.Year == 0 && s.year == adapters.BusinessYear(time.Now()) {
-			f.Year, f.Opening, f.Provisional = s.year, s.opening, true
-		}
-		f.Balance += s.taken
-		f.Held += s.held
-		return err
+		return failed
 	})
-	if err != nil {
+	if err = cmp.Or(err, refused); err != nil {
 		return adapters.Account{}, err
 	}
+	if f.Year == 0 && s.year == adapters.BusinessYear(time.Now()) {
+		f.Year, f.Opening, f.Provisional = s.year, s.opening, true
+	}
+	f.Balance = max(f.Balance, 0) + s.taken // an overdrawn account has nothing to share
+	f.Held += s.held
 	return f.Account, nil
 }
 
@@ -68,8 +72,8 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 	}
 	var h *holdRow
 	var refused error
-	err := c.runWrite(ctx, func(t *tx) error {
-		_, err := t.Exec(ctx, c.sql.lock, call.Ref)
+	err := c.run(ctx, txDurable, func(t *tx) error {
+		_, err := t.exec(ctx, c.sql.lock, call.Ref)
 		if err == nil {
 			h, err = t.readHold(ctx, call.Ref)
 		}
@@ -153,31 +157,25 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, notAfter time.Time, p ad
 	}
 	s.balance = f.Balance + s.taken
 	if t.c.accounts != nil {
-		if err = t.takeHeld(ctx, h, s, least); err != nil {
+		if err = t.testStatements(ctx, h, p, f.Balance); err != nil {
 			return err
 		}
 	}
+	if t.c.Capabilities().NativeHolds {
+		left, failed := t.takeHeld(ctx, h, p, f.Balance, least)
+		if failed != nil {
+			return failed
+		}
+		s.balance = left + s.taken + h.Held
+	}
 	return t.writeMovement(ctx, s, h.taken, adapters.KindHold, h.ref, h.Held)
-}
-
-// takeHeld takes the money of a hold out of the account, unless that waits for the capture.
-func (t *tx) takeHeld(ctx context.Context, h *holdRow, s *accountRow, least int64) error {
-	if err := t.testStatements(ctx, h.account); err != nil || t.c.accounts.statements.AtCapture {
-		return err
-	}
-	left, err := t.takeAbove(ctx, transfer{h.account, h.Held, h.ref, adapters.KindHold}, least)
-	if errors.Is(err, errNone) {
-		return errRetry // another program of the region was quicker
-	}
-	h.taken, s.balance = true, left+s.taken+h.Held
-	return err
 }
 
 // findAndLock finds an account and locks the adapter's own row of it. The balance is read again under the lock; one
 // from outside only if money moved since it was asked for.
 func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *accountRow, error) {
 	var asked time.Time
-	if err := t.QueryRow(ctx, "select clock_timestamp()").Scan(&asked); err != nil {
+	if err := t.queryRow(ctx, "select clock_timestamp()").Scan(&asked); err != nil {
 		return coreAccount{}, nil, err
 	}
 	f, err := t.findAccount(ctx, p)
@@ -195,13 +193,13 @@ func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *
 	return current, s, err
 }
 
-// Status reads the adapter's own record.
+// Status reads the adapter's own record. It waits until the synchronous standbys have that record too.
 func (c *Core) Status(ctx context.Context, hold string) (adapters.Hold, error) {
 	if !adapters.ValidRef(hold) {
 		return adapters.Hold{}, refuse(adapters.ReasonInvalid)
 	}
 	var h *holdRow
-	err := c.runRead(ctx, func(t *tx) error {
+	err := c.runRead(ctx, txDurable, func(t *tx) error {
 		var err error
 		h, err = t.readHold(ctx, hold)
 		return err

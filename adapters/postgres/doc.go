@@ -12,7 +12,11 @@
 // effect and is adapters.ErrUnavailable; a commit without an answer is adapters.ErrUnknown until the same reference is
 // asked again.
 //
+// A result counts only if the server is still the primary just before the commit, and if the commit has reached the
+// synchronous standbys. That also holds for a retried call, for Status and for Entries, although they only read.
+//
 // An account has a row of the adapter's own, which is locked while its money moves. The region's other programs do not
 // know that lock: so the balance that a statement returns, while it has the account's row locked, is compared with the
-// floor, and the statement is undone when another program has taken the money meanwhile.
+// floor, and the statement is undone when another program has taken the money meanwhile. Every movement is
+// verified, because a trigger or a view can change its amount.
 package postgres

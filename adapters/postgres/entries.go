@@ -27,7 +27,7 @@ func (c *Core) Entries(ctx context.Context, day time.Time, cursor string) ([]ada
 	}
 	var all []adapters.Movement
 	next := ""
-	err := c.runRead(ctx, func(t *tx) error {
+	err := c.runRead(ctx, txDurable, func(t *tx) error {
 		all, next = nil, ""
 		rows, err := t.Query(ctx, c.sql.entries, from, from.AddDate(0, 0, 1), after, id, adapters.EntriesMax)
 		if err != nil {
@@ -44,5 +44,8 @@ func (c *Core) Entries(ctx context.Context, day time.Time, cursor string) ([]ada
 		}
 		return err
 	})
-	return all, next, err
+	if err != nil {
+		return nil, "", err
+	}
+	return all, next, nil
 }

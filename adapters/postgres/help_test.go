@@ -4,9 +4,11 @@ package postgres_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -74,20 +76,28 @@ var databases atomic.Int64
 
 // region is a database with accounts, and the adapter's tables.
 type region struct {
+	name    string // of the database
 	options postgres.Options
 	conn    *pgx.Conn // of the region's own programs
 }
 
 func newRegion(t testing.TB) *region {
 	t.Helper()
+	return newRegionOn(t, server, "")
+}
+
+// newRegionOn creates a region's database on a server, with further clauses of CREATE DATABASE.
+func newRegionOn(t testing.TB, on *pgtest.Server, clauses string) *region {
+	t.Helper()
 	name := fmt.Sprintf("region%d", databases.Add(1))
-	admin := connect(t, server.Connection(pgtest.User, "postgres"))
-	execSQL(t, admin, "create database "+name)
-	r := &region{options: postgres.Options{
-		Connection: server.Connection(pgtest.User, name), Schema: "gongji", Connections: 16, Timeout: 20 * time.Second,
+	must(t, pgtest.Exec(t.Context(), on.Connection(pgtest.User, "postgres"), "create database "+name+clauses))
+	r := &region{name: name, options: postgres.Options{
+		Connection: on.Connection(pgtest.User, name), Schema: "gongji", Connections: 16, Timeout: 20 * time.Second,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}}
 	r.conn = connect(t, r.options.Connection)
+	execSQL(t, r.conn, `select set_config('client_encoding', 'UTF8', false)
+		where current_setting('server_encoding') = 'EUC_CN'`)
 	execSQL(t, r.conn, regionTables)
 	migration := postgres.Migration{Connection: r.options.Connection, Schema: r.options.Schema}
 	if _, _, err := postgres.Migrate(t.Context(), migration); err != nil {
@@ -121,6 +131,45 @@ func (r *region) openCore(t testing.TB, s postgres.Statements) *postgres.Core {
 	}
 	t.Cleanup(func() { _ = core.Close() })
 	return core
+}
+
+// newFolder returns a folder whose name is short enough for a socket.
+func newFolder(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "pg") //nolint:usetesting // a socket needs a short name
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// holdFen holds fen of anna's account.
+func holdFen(ctx context.Context, core *postgres.Core, ref string, fen int64) error {
+	_, err := core.Hold(ctx, adapters.Call{Ref: ref}, anna, fen, 0)
+	return err
+}
+
+// wantError fails unless err is of a kind and says some words.
+func wantError(t testing.TB, err, kind error, words string) {
+	t.Helper()
+	if !errors.Is(err, kind) || !strings.Contains(err.Error(), words) {
+		t.Errorf("got %v\nwant %v with %q", err, kind, words)
+	}
+}
+
+func (r *region) wantBalance(t testing.TB, fen int64) {
+	t.Helper()
+	if got := r.balance(t); got != fen {
+		t.Errorf("the region's table has %d fen, want %d", got, fen)
+	}
 }
 
 // queryNumber asks the region's database for one number.

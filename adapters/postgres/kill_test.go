@@ -21,11 +21,7 @@ func TestCommitWithoutAnswer(t *testing.T) {
 	t.Parallel()
 	r := newRegion(t)
 	core := r.openCore(t, testStatements())
-	var name string
-	if err := r.conn.QueryRow(t.Context(), "select current_database()").Scan(&name); err != nil {
-		t.Fatal(err)
-	}
-	execSQL(t, r.conn, "alter database "+name+" set synchronous_commit = on")
+	execSQL(t, r.conn, "alter database "+r.name+" set synchronous_commit = on")
 	dropConnections(t, r)
 	said := make(chan error, 1)
 	call := adapters.Call{Ref: "h"}
@@ -39,7 +35,7 @@ func TestCommitWithoutAnswer(t *testing.T) {
 	if err := <-said; !errors.Is(err, adapters.ErrUnknown) {
 		t.Fatalf("a commit without an answer: %v", err)
 	}
-	execSQL(t, r.conn, "alter database "+name+" set synchronous_commit = local")
+	execSQL(t, r.conn, "alter database "+r.name+" set synchronous_commit = local")
 	if held, err := core.Hold(t.Context(), call, anna, 1234, 0); err != nil || held != 1234 {
 		t.Errorf("asked again: %d, %v", held, err)
 	}

@@ -3,11 +3,13 @@ package postgres
 // This file makes the adapter's own tables and brings them up to date, or prints the SQL for those who run it by hand.
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -17,6 +19,9 @@ var migrations embed.FS
 
 // version is what the tables must be at: the number of the last migration.
 const version = 1
+
+// connectMax is how long a migration waits for one host, unless the connection string says otherwise.
+const connectMax = 10 * time.Second
 
 // Migration says which tables to make.
 type Migration struct {
@@ -32,12 +37,18 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	conn, err := pgx.Connect(ctx, m.Connection)
+	cfg, err := pgx.ParseConfig(m.Connection)
+	if err != nil {
+		return 0, 0, fmt.Errorf("postgres: %w", err)
+	}
+	configureConnection(cfg)
+	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectMax)
+	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return 0, 0, fmt.Errorf("postgres: %w", err)
 	}
 	from := 0
-	err = pgx.BeginFunc(ctx, conn, func(t pgx.Tx) error {
+	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(t pgx.Tx) error {
 		var failed error
 		if from, failed = openSchema(ctx, t, m.Schema); failed != nil {
 			return failed

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"log/slog"
 
 	"gongji/adapters"
 )
@@ -19,16 +20,33 @@ func (c *Core) completeOutside(ctx context.Context, a *act) error {
 	if err != nil && reason == "" { // even one that surely never left is repeated by whoever comes next
 		return fmt.Errorf("%w: the core system has not answered: %w", adapters.ErrUnknown, err)
 	}
-	err = c.runWrite(ctx, func(t *tx) error { return t.enterAnswer(ctx, *a, reason) })
+	err = c.run(ctx, txDurable, func(t *tx) error { return t.enterAnswer(ctx, *a, reason) })
 	if err != nil {
 		return fmt.Errorf("%w: %w", adapters.ErrUnknown, err)
 	}
 	return nil
 }
 
+// captureUnknownHold answers the capture of a hold that the tables do not have. A failover to a lagging standby may
+// have lost the hold after a core system outside took the money, and a refusal would then deny that it was taken.
+func (t *tx) captureUnknownHold(ctx context.Context, a *act) error {
+	state, err := t.c.outside.Transferred(ctx, adapters.Taken, a.ref)
+	if err != nil {
+		return err
+	}
+	if state != adapters.TransferDone {
+		a.refuse(adapters.ReasonNotHeld)
+		return nil
+	}
+	t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the database has lost a hold that the core system captured",
+		slog.String("hold", a.subject))
+	a.state = actDone
+	return nil
+}
+
 // enterAnswer writes what the core system outside said, unless somebody else has done so.
 func (t *tx) enterAnswer(ctx context.Context, a act, refused adapters.Reason) error {
-	if _, err := t.Exec(ctx, t.c.sql.lock, a.subject); err != nil {
+	if _, err := t.exec(ctx, t.c.sql.lock, a.subject); err != nil {
 		return err
 	}
 	known, err := t.readAct(ctx, a.kind, a.ref)

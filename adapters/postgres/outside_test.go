@@ -154,6 +154,24 @@ func TestOutsideSpent(t *testing.T) {
 	}
 }
 
+// TestOutsideCaptureAfterLostHold: a failover loses a hold whose money the core system has taken. The retried
+// capture does not deny that, and takes nothing again.
+func TestOutsideCaptureAfterLostHold(t *testing.T) {
+	t.Parallel()
+	e := newOutsideCore()
+	before, after := openOutside(t, e), openOutside(t, e)
+	must(t, holdFen(t.Context(), before, "h", 3000))
+	for _, core := range []*postgres.Core{before, after, after} {
+		capture := func() error { return core.Capture(t.Context(), adapters.Call{Ref: "c"}, "h", 3000) }
+		if reason := awaitAnswer(t, capture); reason != "" {
+			t.Errorf("the capture was refused with %q", reason)
+		}
+	}
+	if got := e.people[anna.Number].Balance; got != 2000 {
+		t.Errorf("the account has %d fen, want 2000", got)
+	}
+}
+
 // TestOutsideReleaseAsksFirst: a capture went out and was never answered. A release does not go past it: it asks
 // again under the capture's reference, and says what was captured.
 func TestOutsideReleaseAsksFirst(t *testing.T) {

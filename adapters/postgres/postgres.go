@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters"
@@ -32,19 +33,25 @@ type Options struct {
 type Core struct {
 	o        Options
 	pool     *pgxpool.Pool
-	begin    string
+	gbk      bool // the connection string says that the region's data is in GBK
+	prepares bool // the connection string allows named statements
 	sql      queries
 	accounts *accounts         // the region's statements; nil for a core system outside
 	outside  adapters.Accounts // nil where the accounts stand in the database
 
 	checked          atomic.Bool // the database was found as it must be
 	statementsTested atomic.Bool // take and give were tried on a real account
+	// statementsFault is why the last trial of take and give failed.
+	statementsFault atomic.Pointer[statementError]
 }
 
-var _ adapters.Core = (*Core)(nil)
+var (
+	_ adapters.Core   = (*Core)(nil)
+	_ adapters.Prober = (*Core)(nil)
+)
 
 // Open serves accounts in the database itself. The tables and the region's statements are checked now; a database that
-// cannot be reached is checked before the first call. Errors: ErrSetup, with everything that is wrong.
+// cannot be reached or written to is checked before the first call. Errors: ErrSetup, with all that is wrong.
 func Open(ctx context.Context, o Options, s Statements) (*Core, error) {
 	return openCore(ctx, o, &Core{accounts: &accounts{statements: s}})
 }
@@ -59,36 +66,25 @@ func openCore(ctx context.Context, o Options, c *Core) (*Core, error) {
 	if err != nil { // the library's error names the string without its password
 		return nil, fmt.Errorf("%w: the connection string: %w", ErrSetup, err)
 	}
-	cfg.MaxConns = int32(min(max(o.Connections, 1), 1<<15)) //nolint:gosec // bounded
-	cfg.ConnConfig.ConnectTimeout = o.Timeout
-	if cfg.ConnConfig.RuntimeParams["application_name"] == "" {
-		cfg.ConnConfig.RuntimeParams["application_name"] = "gongji"
-	}
+	c.gbk = isGBK(cfg.ConnConfig.RuntimeParams["client_encoding"])
+	c.prepares = cfg.ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
+	configurePool(cfg, o)
 	if o.SameName == nil {
 		o.SameName = func(known, given string) bool { return known == given }
 	}
 	if c.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSetup, err)
 	}
-	c.o, c.sql, c.begin = o, queriesIn(o.Schema), beginStatement(o.Timeout)
-	if err = c.checkDatabase(ctx); errors.Is(err, ErrSetup) {
+	c.o, c.sql = o, queriesIn(o.Schema)
+	if err = c.ensureReady(ctx); errors.Is(err, ErrSetup) {
 		c.pool.Close()
 		return nil, err
 	}
 	if err != nil {
-		o.Logger.LogAttrs(ctx, slog.LevelWarn, "the core system's database cannot be reached yet",
+		o.Logger.LogAttrs(ctx, slog.LevelWarn, "the core system's database cannot be used yet",
 			slog.String("cause", describeError(err)))
 	}
 	return c, nil
-}
-
-// beginStatement is the statement that begins a changing transaction. Its timeouts end what a crashed node has left
-// open, and each commit is on disk, whatever the database's own setting.
-func beginStatement(timeout time.Duration) string {
-	ms := max(timeout.Milliseconds(), 1)
-	return fmt.Sprintf("begin isolation level read committed read write; set local statement_timeout = %d; "+
-		"set local idle_in_transaction_session_timeout = %d; "+
-		"select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off'", ms, 2*ms)
 }
 
 // Close waits for the calls under way and closes the connections.

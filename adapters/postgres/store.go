@@ -15,7 +15,7 @@ import (
 
 // queries are the adapter's own statements, with the schema's name in them.
 type queries struct {
-	lock, hold, putHold, act, putAct, account, newAccount, putAccount, putMovement, held, entries string
+	lock, hold, putHold, act, putAct, account, newAccount, putAccount, putMovement, held, entries, barrier string
 }
 
 func queriesIn(schema string) queries {
@@ -42,7 +42,8 @@ func queriesIn(schema string) queries {
 			changed = $6, year = $7, opening = $8 where account = $1`),
 		putMovement: fillIn(schema, `insert into {schema}.movement (account, seq, at, kind, ref, amount, balance, held)
 			values ($1, $2, $3, $4, $5, $6, $7, $8)`),
-		held: fillIn(schema, "select held, taken, year, opening from {schema}.account where account = $1"),
+		barrier: fillIn(schema, "select from {schema}.migration for key share"),
+		held:    fillIn(schema, "select held, taken, year, opening from {schema}.account where account = $1"),
 		entries: fillIn(schema, `select id, seq, at, kind, ref, amount, balance, held from {schema}.movement
 			where at >= $1 and at < $2 and (at, id) > ($3, $4) order by at, id limit $5`),
 	}
@@ -60,7 +61,7 @@ type holdRow struct {
 
 func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
 	h := &holdRow{ref: ref}
-	err := t.QueryRow(ctx, t.c.sql.hold, ref).Scan(&h.account, &h.asked, &h.floor, &h.State, &h.Reason, &h.Held, &h.taken,
+	err := t.queryRow(ctx, t.c.sql.hold, ref).Scan(&h.account, &h.asked, &h.floor, &h.State, &h.Reason, &h.Held, &h.taken,
 		&h.capture, &h.Captured, &h.Refunded)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return h, nil // HoldNone
@@ -69,7 +70,8 @@ func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
 }
 
 func (t *tx) writeHold(ctx context.Context, h *holdRow) error {
-	_, err := t.Exec(ctx, t.c.sql.putHold, h.ref, h.account, h.asked, h.floor, h.State, h.Reason, h.Held, h.taken,
+	t.wrote = true
+	_, err := t.exec(ctx, t.c.sql.putHold, h.ref, h.account, h.asked, h.floor, h.State, h.Reason, h.Held, h.taken,
 		h.capture, h.Captured, h.Refunded)
 	return err
 }
@@ -126,7 +128,7 @@ func (a *act) outcome() error {
 // readAct finds what a reference was answered.
 func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error) {
 	s := &act{kind: kind, ref: ref}
-	err := t.QueryRow(ctx, t.c.sql.act, string(kind), ref).Scan(&s.subject, &s.amount, &s.state, &s.reason, &s.captured)
+	err := t.queryRow(ctx, t.c.sql.act, string(kind), ref).Scan(&s.subject, &s.amount, &s.state, &s.reason, &s.captured)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return s, nil
 	}
@@ -134,7 +136,8 @@ func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error
 }
 
 func (t *tx) writeAct(ctx context.Context, a *act) error {
-	done, err := t.Exec(ctx, t.c.sql.putAct, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
+	t.wrote = true
+	done, err := t.exec(ctx, t.c.sql.putAct, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
 	if err == nil && done.RowsAffected() == 0 {
 		return errRetry
 	}
@@ -156,7 +159,7 @@ func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, e
 	p := &accountRow{account: account}
 	read := func() error {
 		var changed *time.Time // null before the first movement
-		row := t.QueryRow(ctx, t.c.sql.account, account)
+		row := t.queryRow(ctx, t.c.sql.account, account)
 		err := row.Scan(&p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening)
 		if changed != nil {
 			p.changed = *changed
@@ -165,7 +168,7 @@ func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, e
 	}
 	err := read()
 	if errors.Is(err, pgx.ErrNoRows) {
-		if _, err = t.Exec(ctx, t.c.sql.newAccount, account); err == nil {
+		if _, err = t.exec(ctx, t.c.sql.newAccount, account); err == nil {
 			err = read()
 		}
 	}
@@ -184,16 +187,16 @@ func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind 
 	}
 	p.movements++
 	var now time.Time
-	if err := t.QueryRow(ctx, "select clock_timestamp()").Scan(&now); err != nil {
+	if err := t.queryRow(ctx, "select clock_timestamp()").Scan(&now); err != nil {
 		return err
 	}
 	if now.After(p.changed) { // a clock that was set back does not turn the order round
 		p.changed = now
 	}
-	_, err := t.Exec(ctx, t.c.sql.putMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
+	_, err := t.exec(ctx, t.c.sql.putMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
 		p.balance, p.held)
 	if err == nil {
-		_, err = t.Exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
+		_, err = t.exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
 			p.year, p.opening)
 	}
 	return err
@@ -205,6 +208,6 @@ func (t *tx) isLate(ctx context.Context, notAfter time.Time) (bool, error) {
 		return false, nil
 	}
 	var late bool
-	err := t.QueryRow(ctx, "select clock_timestamp() > $1", notAfter).Scan(&late)
+	err := t.queryRow(ctx, "select clock_timestamp() > $1", notAfter).Scan(&late)
 	return late, err
 }

@@ -1,59 +1,77 @@
 package postgres
 
-// This file runs transactions and repeats those that the database broke off. It hides the database's error texts, which
-// may quote a person.
+// This file runs transactions, retries those that the database aborted, and reports a result only when it is as durable
+// as the database is configured to make it.
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters"
 )
 
-// SQLSTATE codes, and classes of two letters.
 const (
-	classIntegrity = "23"
-	classRollback  = "40" // serialization failure, deadlock
-	codeNotNull    = "23502"
-	codeForeign    = "23503"
-	codeUnique     = "23505"
-	codeCheck      = "23514"
+	// repeatsMax limits how often a transaction restarts after it lost against another one.
+	repeatsMax = 10
+	// rollbackMax is how long a rollback may take before its connection is closed.
+	rollbackMax = time.Second
+	// firstBeginMax is how long a pooled connection may stay silent before new connections are tried.
+	firstBeginMax = time.Second
+	// timeoutsPerCall limits a whole call, in units of the statement timeout, for a caller without a deadline.
+	timeoutsPerCall = 4
 )
 
-// repeatsMax bounds how often a transaction begins again that lost against another one.
-const repeatsMax = 10
+// txKind says what a transaction may do, and what its commit proves.
+type txKind int
 
-// rollbackMax is how long a rollback may take before its connection is given up.
-const rollbackMax = time.Second
+const (
+	// txLookup reads one snapshot, and does not wait for a standby.
+	txLookup txKind = iota
+	// txCheck tries statements and undoes them. It does not wait for a standby.
+	txCheck
+	// txDurable may write. When it commits, all that it wrote or read is on the synchronous standbys.
+	txDurable
+	// txProbe is a txDurable that always writes.
+	txProbe
+)
 
 // tx is one transaction of a call.
 type tx struct {
 	pgx.Tx
 
-	c *Core
+	c     *Core
+	wrote bool // a row of the adapter's tables was written
 }
 
-// errRetry: something else was quicker; the transaction begins anew.
+// errRetry means that something else was quicker, and the transaction restarts.
 var errRetry = errors.New("postgres: the account or the connection changed meanwhile")
 
-// runWrite runs a changing transaction until it is committed. Its error is adapters.ErrUnavailable when nothing was
-// done, and adapters.ErrUnknown when the commit was not answered. A refusal is no error of do: it is committed too.
-func (c *Core) runWrite(ctx context.Context, do func(t *tx) error) error {
-	if err := c.ensureReady(ctx); err != nil {
-		return err
+// beginStatement begins a transaction. Its timeouts free the locks of a node that crashed or lost its connection. Each
+// commit is flushed to disk and warnings reach the adapter, whatever the database's defaults are. It never says READ
+// WRITE, which would override the setting that protects a former primary.
+func (c *Core) beginStatement(kind txKind) string {
+	mode := "read committed"
+	if kind == txLookup {
+		mode = "repeatable read read only"
 	}
-	var err error
-	for range repeatsMax {
-		if err = c.runWriteOnce(ctx, do); !mustRetry(err) {
-			break
-		}
+	ms := max(c.o.Timeout.Milliseconds(), 1)
+	return fmt.Sprintf("begin isolation level %s; set local statement_timeout = %d; "+
+		"set local idle_in_transaction_session_timeout = %d; set local client_min_messages = warning; "+
+		"select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off'; %s",
+		mode, ms, 2*ms, plainBytesSQL)
+}
+
+// run runs a call's transaction until it is committed. Its error is adapters.ErrUnavailable when nothing was done, and
+// adapters.ErrUnknown when the commit was not confirmed. A refusal is not an error of do: it is committed too.
+func (c *Core) run(ctx context.Context, kind txKind, do func(t *tx) error) error {
+	err := c.ensureReady(ctx)
+	if err == nil {
+		err = c.transact(ctx, kind, do)
 	}
 	if err == nil || errors.Is(err, adapters.ErrUnknown) {
 		return err
@@ -61,90 +79,124 @@ func (c *Core) runWrite(ctx context.Context, do func(t *tx) error) error {
 	return c.unavailableError(ctx, err)
 }
 
-func mustRetry(err error) bool {
-	code := codeOf(err)
-	return errors.Is(err, errRetry) || code == codeUnique || isClass(code, classRollback)
+// runRead runs a transaction that changes nothing, so that its failure is never an unknown outcome.
+func (c *Core) runRead(ctx context.Context, kind txKind, do func(t *tx) error) error {
+	return withoutEffect(c.run(ctx, kind, do))
 }
 
-func (c *Core) runWriteOnce(ctx context.Context, do func(t *tx) error) error {
+// withoutEffect is the error of a transaction that changes nothing, whether it was committed or not.
+func withoutEffect(err error) error {
+	if unconfirmed, ok := errors.AsType[*commitError](err); ok {
+		return fmt.Errorf("%w: %s", adapters.ErrUnavailable, unconfirmed.cause)
+	}
+	return err
+}
+
+// transact runs a transaction, and restarts it as long as that can help.
+func (c *Core) transact(ctx context.Context, kind txKind, do func(t *tx) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeoutsPerCall*c.o.Timeout)
+	defer cancel()
+	var err error
+	beginMax := min(firstBeginMax, c.o.Timeout)
+	for range repeatsMax {
+		if err = c.transactOnce(ctx, kind, beginMax, do); !mustRetry(err) {
+			break
+		}
+		beginMax = c.o.Timeout
+	}
+	return err
+}
+
+func mustRetry(err error) bool {
+	return errors.Is(err, errRetry) || codeOf(err) == codeUnique || isLostRace(err)
+}
+
+func (c *Core) transactOnce(ctx context.Context, kind txKind, beginMax time.Duration, do func(t *tx) error) error {
 	conn, err := c.pool.Acquire(ctx)
 	if err != nil {
 		return err
 	}
-	defer conn.Release()
-	begun, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: c.begin})
-	if err != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
-		return fmt.Errorf("%w: %s", errRetry, describeError(err)) // it had broken while it was idle
-	}
+	defer releaseConnection(conn)
+	t, err := c.begin(ctx, conn, kind, beginMax)
 	if err != nil {
 		return err
 	}
-	if err = do(&tx{begun, c}); err == nil {
-		err = ctx.Err()
+	standby := false
+	if err = do(t); err == nil {
+		standby, err = t.prepareCommit(ctx, kind)
 	}
-	if err != nil {
-		rollingBack, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackMax)
-		defer cancel()
-		_ = begun.Rollback(rollingBack) // without an answer the connection is closed, which rolls back too
-		return err
+	if err == nil {
+		return t.commit(ctx, standby)
 	}
-	err = begun.Commit(ctx)
-	code := codeOf(err)
+	rollingBack, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackMax)
+	defer cancel()
+	_ = t.Rollback(rollingBack) // without a response the connection is closed, which rolls back too
+	if errors.Is(err, errReadOnly) || kind != txLookup && codeOf(err) == codeReadOnly {
+		c.pool.Reset() // new connections look for the primary
+		return fmt.Errorf("%w: %w", errRetry, errReadOnly)
+	}
+	return err
+}
+
+// begin begins a transaction. A connection that broke while it was idle is rarely alone, so all are replaced then.
+func (c *Core) begin(ctx context.Context, conn *pgxpool.Conn, kind txKind, limit time.Duration) (*tx, error) {
+	beginning, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	begun, err := conn.BeginTx(beginning, pgx.TxOptions{BeginQuery: c.beginStatement(kind)})
+	if err == nil {
+		return &tx{Tx: begun, c: c}, nil
+	}
+	if !conn.Conn().IsClosed() || errors.Is(ctx.Err(), context.Canceled) {
+		return nil, err
+	}
+	c.pool.Reset()
+	return nil, fmt.Errorf("%w: %s", errRetry, describeError(err))
+}
+
+// serverStateSQL returns whether the server is read-only, and whether a commit waits for a synchronous standby.
+const serverStateSQL = "select " + isReadOnlySQL + `,
+	current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') <> 'local'`
+
+// prepareCommit checks at the last moment that the server is still the primary. It reports whether the commit will wait
+// for a synchronous standby.
+//
+// A commit whose wait was interrupted is visible on the primary although no standby has it, and PostgreSQL lets only a
+// transaction that wrote wait. So a transaction that only read takes a row lock, which is written to the log after all
+// that it has seen.
+func (t *tx) prepareCommit(ctx context.Context, kind txKind) (bool, error) {
+	var readOnly, standby bool
+	err := t.queryRow(ctx, serverStateSQL).Scan(&readOnly, &standby)
 	switch {
-	case err == nil, errors.Is(err, pgx.ErrTxCommitRollback), isClass(code, classRollback), isClass(code, classIntegrity),
-		pgconn.SafeToRetry(err):
-		return err
-	}
-	return fmt.Errorf("%w: the database did not answer a commit: %s", adapters.ErrUnknown, describeError(err))
-}
-
-// runRead runs a reading transaction that sees one moment.
-func (c *Core) runRead(ctx context.Context, do func(t *tx) error) error {
-	if err := c.ensureReady(ctx); err != nil {
-		return err
-	}
-	err := pgx.BeginTxFunc(ctx, c.pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly},
-		func(t pgx.Tx) error { return do(&tx{t, c}) })
-	if err == nil || adapters.ReasonOf(err) != "" {
-		return err
-	}
-	return c.unavailableError(ctx, err)
-}
-
-// unavailableError logs why a call had no effect, and hides the database's own words: they may quote a person.
-func (c *Core) unavailableError(ctx context.Context, err error) error {
-	if errors.Is(err, adapters.ErrUnavailable) {
-		return err
-	}
-	if ctx.Err() == nil {
-		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database had no effect",
-			slog.String("cause", describeError(err)))
-	}
-	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, describeError(err))
-}
-
-// describeError names an error without any value of the database.
-func describeError(err error) string {
-	answer, ok := errors.AsType[*pgconn.PgError](err)
-	if !ok {
-		return err.Error()
-	}
-	parts := []string{"SQLSTATE " + answer.Code}
-	for _, part := range []struct{ name, value string }{
-		{"table", answer.TableName}, {"column", answer.ColumnName}, {"constraint", answer.ConstraintName},
-	} {
-		if part.value != "" {
-			parts = append(parts, part.name+" "+part.value)
+	case err != nil:
+		return false, err
+	case readOnly:
+		return false, errReadOnly
+	case kind == txProbe, kind == txDurable && standby && !t.wrote:
+		if _, err = t.exec(ctx, t.c.sql.barrier); err != nil {
+			return false, err
 		}
 	}
-	return strings.Join(parts, ", ")
+	return standby, ctx.Err()
 }
 
-func codeOf(err error) string {
-	if answer, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return answer.Code
+// commitError is a commit that the database did not confirm. It is an adapters.ErrUnknown.
+type commitError struct{ cause string }
+
+func (e *commitError) Error() string { return adapters.ErrUnknown.Error() + ": " + e.cause }
+
+func (*commitError) Unwrap() error { return adapters.ErrUnknown }
+
+func (t *tx) commit(ctx context.Context, standby bool) error {
+	const noStandby = "no synchronous standby has confirmed the commit: start the standby, or correct " +
+		"synchronous_standby_names / 同步备库未确认提交：请启动备库，或修改 synchronous_standby_names"
+	notes := t.Conn().PgConn().CustomData()
+	delete(notes, keyCanceledWait)
+	err := t.Commit(ctx)
+	switch {
+	case notes[keyCanceledWait] != nil, err != nil && standby && ctx.Err() != nil:
+		return &commitError{noStandby}
+	case err == nil, errors.Is(err, pgx.ErrTxCommitRollback), isLostRace(err), isClass(codeOf(err), classIntegrity):
+		return err
 	}
-	return ""
+	return &commitError{"the database did not confirm a commit: " + describeError(err)}
 }
-
-func isClass(code, class string) bool { return len(code) == 5 && code[:2] == class }

@@ -42,7 +42,7 @@ create table {schema}.act (
 create table {schema}.movement (
   id      bigint generated always as identity,
   account text not null,
-  seq     bigint not null,                       -- 1, 2, 3, … of its account
+  seq     bigint not null,                       -- counts from 1 within its account
   at      timestamptz not null,
   kind    text not null,                         -- hold, capture, release, refund
   ref     text not null,

@@ -20,7 +20,7 @@ import (
 // User is the server's superuser; nobody needs a password.
 const User = "gongji"
 
-// Server is a running PostgreSQL.
+// Server is a running PostgreSQL, or a pooler in front of one.
 type Server struct {
 	dir  string
 	cmd  *exec.Cmd
@@ -42,10 +42,7 @@ func Start(ctx context.Context, dir string, settings ...string) (*Server, error)
 	if err != nil {
 		return nil, err
 	}
-	if err = os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
-	if err = handOver(dir); err != nil {
+	if err = makeFolder(dir); err != nil {
 		return nil, err
 	}
 	data := filepath.Join(dir, "data")
@@ -63,11 +60,56 @@ func Start(ctx context.Context, dir string, settings ...string) (*Server, error)
 		args = append(args, "-c", setting)
 	}
 	s.cmd = newCommand(context.WithoutCancel(ctx), dir, filepath.Join(bin, "postgres"), args...)
-	return s, s.awaitReady(ctx)
+	return s, s.awaitReady(ctx, "system is ready to accept")
 }
 
-// awaitReady waits until the server takes connections.
-func (s *Server) awaitReady(ctx context.Context) error {
+// StartStandby copies a running server into dir and starts the copy as its streaming standby, with the name "standby".
+// Start starts it again after a Stop. The arguments are those of Start.
+func (s *Server) StartStandby(ctx context.Context, dir string, settings ...string) (*Server, error) {
+	bin, err := findPrograms()
+	if err == nil {
+		err = makeFolder(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	backup := newCommand(ctx, dir, filepath.Join(bin, "pg_basebackup"), "-D", filepath.Join(dir, "data"), "-R",
+		"--checkpoint=fast", "--no-sync", "--no-manifest", "-d", s.Connection(User, "postgres")+" application_name=standby")
+	if said, failed := backup.CombinedOutput(); failed != nil {
+		return nil, fmt.Errorf("pgtest: pg_basebackup: %w: %s", failed, said)
+	}
+	return Start(ctx, dir, settings...)
+}
+
+// StartPooler starts PgBouncer in transaction mode in front of a running server, for User. It has two connections to
+// each database and uses them in turn. dir is as for Start.
+func (s *Server) StartPooler(ctx context.Context, dir string) (*Server, error) {
+	program, err := exec.LookPath("pgbouncer")
+	if err != nil {
+		program = "/usr/sbin/pgbouncer" // Debian's place is only in the PATH of root
+	}
+	if err = makeFolder(dir); err != nil {
+		return nil, err
+	}
+	file := filepath.Join(dir, "pgbouncer.ini")
+	settings := fmt.Sprintf("[databases]\n* = host=%s user=%s\n[pgbouncer]\nunix_socket_dir = %s\nlisten_port = 5432\n"+
+		"auth_type = any\npool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\n", s.dir, User, dir)
+	if err = errors.Join(os.WriteFile(file, []byte(settings), 0o600), handOver(file)); err != nil {
+		return nil, err
+	}
+	pooler := &Server{dir: dir, done: make(chan error, 1), cmd: newCommand(context.WithoutCancel(ctx), dir, program, file)}
+	return pooler, pooler.awaitReady(ctx, "process up")
+}
+
+func makeFolder(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return handOver(dir)
+}
+
+// awaitReady starts the program and waits for the words with which it reports that it accepts connections.
+func (s *Server) awaitReady(ctx context.Context, words string) error {
 	out, err := s.cmd.StderrPipe()
 	if err != nil {
 		return err
@@ -83,7 +125,7 @@ func (s *Server) awaitReady(ctx context.Context) error {
 			if waiting {
 				said.WriteString(lines.Text() + "\n")
 			}
-			if waiting && strings.Contains(lines.Text(), "ready to accept connections") {
+			if waiting && strings.Contains(lines.Text(), words) {
 				waiting = false
 				close(ready)
 			}

@@ -1,0 +1,92 @@
+package postgres
+
+// This file describes errors without the database's own texts, which may quote a person.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"gongji/adapters"
+)
+
+// SQLSTATE codes, and classes of two letters.
+const (
+	classData          = "22"
+	classIntegrity     = "23"
+	classRaised        = "P0" // by a function of the region
+	codeInvalidBytes   = "22021"
+	codeUntranslatable = "22P05"
+	codeNotNull        = "23502"
+	codeForeign        = "23503"
+	codeUnique         = "23505"
+	codeCheck          = "23514"
+	codeReadOnly       = "25006"
+	codeSerialization  = "40001"
+	codeDeadlock       = "40P01"
+	codeRights         = "42501"
+	codeNoTable        = "42P01"
+	codeLocked         = "55P03"
+	codeCanceled       = "57014" // also: the statement took longer than the timeout
+)
+
+// unavailableError logs why a call had no effect.
+func (c *Core) unavailableError(ctx context.Context, err error) error {
+	if errors.Is(err, adapters.ErrUnavailable) {
+		return err
+	}
+	if ctx.Err() == nil {
+		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database had no effect",
+			slog.String("cause", describeError(err)))
+	}
+	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, describeError(err))
+}
+
+// describeError names an error without any value of the database.
+func describeError(err error) string {
+	answer, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return err.Error()
+	}
+	parts := []string{"SQLSTATE " + answer.Code}
+	for _, part := range []struct{ name, value string }{
+		{"table", answer.TableName}, {"column", answer.ColumnName}, {"constraint", answer.ConstraintName},
+	} {
+		if part.value != "" {
+			parts = append(parts, part.name+" "+part.value)
+		}
+	}
+	switch answer.Code {
+	case codeInvalidBytes, codeUntranslatable:
+		parts = append(parts, "a character does not exist in the database's encoding: correct the row / "+
+			"有字符不在数据库编码范围内：请更正该行")
+	case codeCanceled, codeLocked:
+		parts = append(parts, "a statement timed out: look for a lock or a missing index / 语句超时：请检查锁或缺失的索引")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func codeOf(err error) string {
+	if answer, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return answer.Code
+	}
+	return ""
+}
+
+func isClass(code, class string) bool { return len(code) == 5 && code[:2] == class }
+
+// isLostRace reports whether the database rolled a transaction back in favor of another one.
+func isLostRace(err error) bool {
+	return codeOf(err) == codeSerialization || codeOf(err) == codeDeadlock
+}
+
+// isTransient reports whether an error says nothing about the setup: the server is starting, stopping, read-only or out
+// of resources, or a table is locked.
+func isTransient(code string) bool {
+	return isClass(code, "57") || isClass(code, "53") || isClass(code, "08") || isClass(code, "40") ||
+		code == codeLocked || code == codeReadOnly
+}

@@ -1,0 +1,214 @@
+package postgres
+
+// This file moves money with the region's statements, and verifies that each moved exactly the requested amount. A
+// trigger, a rule, a view or a column's type can change or swallow an update while the statement still returns a row.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"strconv"
+
+	"gongji/adapters"
+)
+
+// transfer is what a statement moves.
+type transfer struct {
+	account string
+	amount  int64
+	ref     string
+	kind    adapters.Kind
+}
+
+// errNone means that the statement found no account, or none with enough money.
+var errNone = errors.New("postgres: the statement changed no account")
+
+// moveMoney runs Take or Give, and returns the row and its balance. Errors: errNone.
+func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (row, int64, error) {
+	rows, err := t.queryRegion(ctx, field, m.account, strconv.FormatInt(m.amount, 10), m.ref, string(m.kind))
+	switch {
+	case err != nil:
+		return nil, 0, err
+	case len(rows) == 0:
+		return nil, 0, errNone
+	case len(rows) > 1:
+		return nil, 0, &statementError{field, "changed more than one row: its WHERE must select exactly one account / " +
+			"修改了多行：WHERE 必须只选中一个账户"}
+	}
+	balance, err := rows[0].number(field, "balance", true)
+	return rows[0], balance, err
+}
+
+// withSavepoint undoes what do did when it fails, and leaves the rest of the transaction as it is.
+func (t *tx) withSavepoint(ctx context.Context, do func() error) error {
+	s, err := t.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	if err = do(); err == nil {
+		return s.Commit(ctx)
+	}
+	if failed := s.Rollback(ctx); failed != nil {
+		return fmt.Errorf("undoing a statement: %w", failed) // not err, which a caller may take for a refusal
+	}
+	return err
+}
+
+// errTrialDone ends a trial, so that it is undone.
+var errTrialDone = errors.New("postgres: the trial is over")
+
+// withTrial always undoes what do did.
+func (t *tx) withTrial(ctx context.Context, do func() error) error {
+	err := t.withSavepoint(ctx, func() error {
+		if failed := do(); failed != nil {
+			return failed
+		}
+		return errTrialDone
+	})
+	if errors.Is(err, errTrialDone) {
+		return nil
+	}
+	return err
+}
+
+// takeAbove takes money if the balance afterwards is at least least. Errors: errNone, also when the account has less.
+func (t *tx) takeAbove(ctx context.Context, m transfer, least int64) (int64, error) {
+	var balance int64
+	err := t.withSavepoint(ctx, func() error {
+		var err error
+		_, balance, err = t.moveMoney(ctx, fieldTake, m)
+		if err == nil && balance < least {
+			return errNone
+		}
+		return err
+	})
+	if codeOf(err) == codeCheck { // the region's own table forbids it
+		err = errNone
+	}
+	return balance, err
+}
+
+func wrongAmount(field string, moved, asked int64) error {
+	return &statementError{field, fmt.Sprintf("changed the balance by %d fen when it was asked for %d, and was undone: "+
+		"check the table's triggers, rules and column type; where the table keeps yuan, write $2::bigint / 100.0 / "+
+		"余额变动与请求金额不符，已回滚：请检查触发器、规则、列类型和金额单位", moved, asked)}
+}
+
+// rehearse tries a movement between two credits, and undoes all three. The first credit locks the account's row and
+// returns the balance before the movement. The last one shows whether the movement was really stored.
+func (t *tx) rehearse(ctx context.Context, field string, m transfer) error {
+	type step struct {
+		field string
+		kind  adapters.Kind
+		by    int64
+	}
+	credit := step{fieldGive, adapters.KindRelease, 1}
+	steps := []step{credit, {field, m.kind, m.amount}, credit}
+	if field == fieldTake {
+		steps[0].by, steps[1].by = m.amount, -m.amount
+	}
+	return t.withTrial(ctx, func() error {
+		var last int64
+		for i, s := range steps {
+			ref := trialRef(strconv.Itoa(i), m.ref)
+			_, balance, err := t.moveMoney(ctx, s.field, transfer{m.account, max(s.by, -s.by), ref, s.kind})
+			if err != nil {
+				return err
+			}
+			if i > 0 && balance != last+s.by {
+				return wrongAmount(s.field, balance-last, s.by)
+			}
+			last = balance
+		}
+		return nil
+	})
+}
+
+// trialRef is the reference of a step of a trial. It differs between calls, so that a unique index of the region does
+// not make them wait for each other.
+func trialRef(step, ref string) string {
+	return fmt.Sprintf("try%s-%08x", step, crc32.ChecksumIEEE([]byte(ref)))
+}
+
+// verifyMovement rehearses a movement for which only the account's key is known, so that the account cannot be read. If
+// the region's tables reject the rehearsal, the movement itself decides.
+func (t *tx) verifyMovement(ctx context.Context, field string, m transfer) error {
+	if err := t.rehearse(ctx, field, m); !isInconclusive(err) {
+		return err
+	}
+	return nil
+}
+
+// isInconclusive reports whether the region's tables or functions rejected a rehearsal, for example because they accept
+// no credit without a matching debit.
+func isInconclusive(err error) bool {
+	return errors.Is(err, errNone) || isClass(codeOf(err), classIntegrity) || isClass(codeOf(err), classRaised)
+}
+
+// testStatements rehearses Take and Give with one fen before the first hold, so that no money is held that cannot be
+// returned. Probe reports a failure until a later hold passes.
+func (t *tx) testStatements(ctx context.Context, h *holdRow, p adapters.Person, balance int64) error {
+	if t.c.statementsTested.Load() {
+		return nil
+	}
+	err := t.withTrial(ctx, func() error {
+		trial := &holdRow{ref: trialRef("t", h.ref), account: h.account, Hold: adapters.Hold{Held: 1}}
+		if _, failed := t.takeHeld(ctx, trial, p, balance, 0); failed != nil {
+			return failed
+		}
+		return t.rehearse(ctx, fieldTake, transfer{h.account, 1, h.ref, adapters.KindHold})
+	})
+	if codeOf(err) == codeCheck { // the next account will tell
+		return nil
+	}
+	if errors.Is(err, errNone) {
+		err = &statementError{fieldGive, "found no account to return the money that take had taken: check its WHERE / " +
+			"无法退回刚扣除的金额：请检查 WHERE 条件"}
+	}
+	if wrong, ok := errors.AsType[*statementError](err); ok {
+		t.c.statementsFault.Store(wrong)
+	}
+	t.c.statementsTested.Store(err == nil)
+	return err
+}
+
+// takeHeld takes the money of a hold, and reads the account again to see that it has left. It returns the new balance.
+func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before, least int64) (int64, error) {
+	m := transfer{h.account, h.Held, h.ref, adapters.KindHold}
+	left, err := t.takeAbove(ctx, m, least)
+	if errors.Is(err, errNone) && m.amount == before && m.amount > 1 {
+		m.amount-- // a column with fractions of a fen has less than its rounded balance
+		left, err = t.takeAbove(ctx, m, least)
+	}
+	if errors.Is(err, errNone) { // usually another program of the region was quicker
+		return 0, fmt.Errorf("%w: %w", errRetry, &statementError{fieldTake, "changed no row although the balance " +
+			"suffices: check its WHERE and the table's triggers / 余额充足却未扣款：请检查 WHERE 条件和触发器"})
+	}
+	if err == nil {
+		_, err = t.Exec(ctx, "set constraints all immediate") // deferred triggers run now
+	}
+	if err != nil {
+		return 0, err
+	}
+	h.taken, h.Held = true, m.amount
+	after, err := t.findPerson(ctx, p)
+	switch {
+	case adapters.ReasonOf(err) != "" && left == 0: // the statement leaves empty accounts out
+		after.Balance = 0
+	case adapters.ReasonOf(err) != "": // not a refusal of the hold, because the money must be put back
+		return 0, errRetry
+	case err != nil:
+		return 0, err
+	}
+	if after.Balance == before-m.amount {
+		return left, nil
+	}
+	// Either another program changed the balance before the row was locked, or the statement moved another amount.
+	if after.Balance == left {
+		if err = t.rehearse(ctx, fieldTake, m); !isInconclusive(err) {
+			return left, err
+		}
+	}
+	return 0, fmt.Errorf("%w: %w", errRetry, wrongAmount(fieldTake, after.Balance-before, -m.amount))
+}
