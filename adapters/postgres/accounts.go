@@ -149,7 +149,7 @@ func (t *tx) findPerson(ctx context.Context, p adapters.Person) (coreAccount, er
 func (r row) toAccount() (coreAccount, error) {
 	f := coreAccount{name: r["account"]}
 	if !adapters.ValidRef(f.name) {
-		return f, &statementError{fieldAccount, fmt.Sprintf("returned an account that has not 1 to %d bytes", adapters.RefMax)}
+		return f, &statementError{fieldAccount, fmt.Sprintf("returned no account of 1 to %d bytes", adapters.RefMax)}
 	}
 	var scheme, status, year int64
 	var failed []error

@@ -200,7 +200,8 @@ func TestRuleRedirectsUpdate(t *testing.T) {
 	s.Give = "UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1 RETURNING (balc * 100)::int balance"
 	s.Take = strings.Replace(s.Give, "+", "-", 1)
 	for _, s.AtCapture = range []bool{false, true} {
-		wantError(t, holdFen(t.Context(), r.openCore(t, s), "h", 100), adapters.ErrUnavailable, "changed the balance by 0 fen")
+		err := holdFen(t.Context(), r.openCore(t, s), "h", 100)
+		wantError(t, err, adapters.ErrUnavailable, "changed the balance by 0 fen")
 	}
 	if got := r.queryNumber(t, "select balc::int from shadow where psn_no = 1"); got != 50 {
 		t.Errorf("the other table has %d yuan, want 50", got)

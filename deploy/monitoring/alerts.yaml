@@ -219,10 +219,11 @@ groups:
         expr: |
           (sum by (region) (increase(gongji_core_calls_total{outcome="failed"}[5m])) > 2)
           / sum by (region) (increase(gongji_core_calls_total[5m])) > 0.1
+          or max by (region) (gongji_core_fault) == 1
         for: 1m
         labels: {severity: critical, cause: calls}
         annotations: &core-away
-          summary: "{{ $labels.region }} 核心系统无响应 / the core system does not answer"
+          summary: "{{ $labels.region }} 核心系统无法扣款 / the core system cannot take money"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.md
       - alert: GongjiCoreAway
         expr: |

@@ -1,13 +1,18 @@
 package node_test
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
 	"gongji/gateway/config"
 )
 
@@ -44,5 +49,29 @@ func TestCoreInStatus(t *testing.T) {
 		if _, body := p.askAdmin(http.MethodGet, "/admin/v1/status"+c.query); !strings.Contains(string(body), c.want) {
 			t.Errorf("without %s: %s", c.want, body)
 		}
+	}
+}
+
+// readOnlyCore responds to every call, and its probe says that it cannot take money.
+type readOnlyCore struct{ adapters.Core }
+
+func (readOnlyCore) Probe(context.Context) error {
+	return fmt.Errorf("%w: the server is read-only", adapters.ErrUnavailable)
+}
+
+// TestCoreThatCannotTakeMoney (R-27): the metrics show the fault while nobody looks and nobody pays, and the status
+// names its cause.
+func TestCoreThatCannotTakeMoney(t *testing.T) {
+	t.Parallel()
+	p := newTestbed(t, shanghai).newListeningNode()
+	p.deps.Core = readOnlyCore{adaptertest.NewCore(1, time.Now, adaptertest.Faults{})}
+	p.start()
+	until(t, "the metrics show the fault", func() bool {
+		_, body := p.askAdmin(http.MethodGet, "/metrics")
+		return strings.Contains(string(body), "\ngongji_core_fault 1\n")
+	})
+	_, body := p.askAdmin(http.MethodGet, "/admin/v1/status?core=ask")
+	if !strings.Contains(string(body), `"state":"away"`) || !strings.Contains(string(body), "the server is read-only") {
+		t.Errorf("the status does not name the fault: %s", body)
 	}
 }

@@ -146,7 +146,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		n.openTelemetry,
 		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion, n.registerDays, n.openUpgrade,
+		n.registerVersion, n.registerDays, n.registerCoreFault, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())

@@ -6,19 +6,35 @@ import (
 	"context"
 	"math"
 
+	"gongji/adapters"
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/admin"
 	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/metric"
 	"gongji/gateway/internal/overview"
 	"gongji/gateway/version"
 )
 
 func (n *Node) openOverview() *overview.Watch {
+	_, canProbe := n.deps.Core.(adapters.Prober)
 	n.overview = overview.New(overview.Deps{
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Vault: n.vault, Members: n.members.ListMembers,
 		Report: n.makeReport, Signs: n.readSigns, ProbeCore: n.tryCore, Now: n.deps.Clock, Logger: n.deps.Logger,
+		ProbeAlways: canProbe,
 	})
 	return n.overview
+}
+
+func (n *Node) registerCoreFault() error {
+	set := metric.NewSet(n.registry)
+	set.GaugeFunc("gongji_core_fault", "1 while the leader's probe finds that the core system cannot take money.",
+		func() float64 {
+			if n.overview.HasCoreFault() {
+				return 1
+			}
+			return 0
+		})
+	return set.Err()
 }
 
 func (n *Node) makeReport() overview.Report {

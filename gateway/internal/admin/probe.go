@@ -16,11 +16,17 @@ import (
 // probeTimeout lets one attempt of an adapter end, and keeps a status from hanging with the core system.
 const probeTimeout = 6 * time.Second
 
-// ProbeCore asks a core system for a hold that was never placed, which changes nothing.
+// ProbeCore finds out whether a core system can take money. One that is not an adapters.Prober is asked for a hold
+// that was never placed, which changes nothing.
 func ProbeCore(ctx context.Context, c config.Adapter, core adapters.Core) admin.Core {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	_, err := core.Status(ctx, "gongji-probe")
+	var err error
+	if prober, ok := core.(adapters.Prober); ok {
+		err = prober.Probe(ctx)
+	} else {
+		_, err = core.Status(ctx, "gongji-probe")
+	}
 	if err == nil && c.Kind == config.AdapterREST && !c.REST.NativeHolds {
 		// Only the database of the holds has answered so far. No area has this number, and a refusal is an answer.
 		_, err = core.Person(ctx, adapters.Person{IDType: "01", Number: "000000190001010000", Name: "测试"})

@@ -47,8 +47,10 @@ type Deps struct {
 	Report    func() Report // all but what the Watch keeps itself
 	Signs     func() Signs  // must be cheap
 	ProbeCore func(ctx context.Context) admin.Core
-	Now       func() time.Time
-	Logger    *slog.Logger
+	// ProbeAlways makes the leader probe the core system also while nobody looks, for the metrics.
+	ProbeAlways bool
+	Now         func() time.Time
+	Logger      *slog.Logger
 }
 
 // Watch is one node's view of its region. Safe for concurrent use.
@@ -143,10 +145,7 @@ func (w *Watch) makeReport() *Report {
 	lead, _ := w.Log.Leadership()
 	r.Leads, r.Leader, r.Log, r.Signs = lead.Leader, lead.LeaderID, w.Log.Status(), w.Signs()
 	if r.Leads {
-		select {
-		case w.coreWanted <- struct{}{}:
-		default:
-		}
+		w.wantProbe()
 	}
 	w.noteSigns()
 	w.mu.Lock()

@@ -13,7 +13,7 @@ import (
 
 const (
 	noteEvery  = 5 * time.Second
-	probeEvery = 10 * time.Second // the core system is not tried more often, and only while somebody looks
+	probeEvery = 10 * time.Second // the core system is not tried more often
 )
 
 // Run works until ctx ends.
@@ -22,7 +22,10 @@ func (w *Watch) Run(ctx context.Context) error {
 	defer wg.Wait()
 	wg.Go(func() { w.probeWhenWanted(ctx) })
 	for started := w.Now(); ctx.Err() == nil; {
-		_, changed := w.Log.Leadership()
+		lead, changed := w.Log.Leadership()
+		if lead.Leader && w.ProbeAlways {
+			w.wantProbe()
+		}
 		w.noteSigns()
 		w.keepDiary(ctx, started)
 		select {
@@ -32,6 +35,20 @@ func (w *Watch) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// HasCoreFault reports whether the last probe found that the core system cannot take money. Only the leader probes.
+func (w *Watch) HasCoreFault() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.core.State == admin.CoreAway
+}
+
+func (w *Watch) wantProbe() {
+	select {
+	case w.coreWanted <- struct{}{}:
+	default:
+	}
 }
 
 func (w *Watch) probeWhenWanted(ctx context.Context) {

@@ -72,7 +72,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "core", Level: admin.LevelDown, Who: owners["core"], Page: "work",
 		Manual:  "alerts/core-away.md",
-		Title:   say("核心系统无应答", "The core system does not answer"),
+		Title:   say("核心系统无法扣款", "The core system cannot take money"),
 		Means:   say("本区参保人的账户无法使用；扣款和退款等待中。", "This region's accounts cannot be used; captures and refunds wait."),
 		Do:      say("恢复核心系统或其网络，等待中的业务会自动继续。", "Bring it back, or the way to it. What waits goes on by itself."),
 		Command: "gateway check --config FILE",
