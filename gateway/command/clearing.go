@@ -22,10 +22,14 @@ import (
 
 // clearingCommands are the commands about the monthly clearing.
 type clearingCommands struct {
-	Show    clearingShow    `cmd:"" help:"Show a month's positions and transfers, and what is not cleared."`
-	Export  clearingExport  `cmd:"" help:"Write a month's signed statement, or the movements behind it."`
-	Confirm clearingConfirm `cmd:"" help:"Say that this region has paid a transfer, or received it (two persons)."`
-	Clear   clearingRun     `cmd:"" name:"run" help:"Clear the closed days of past months now."`
+	Show     clearingShow     `cmd:"" help:"Show a month's positions and transfers, and what is not cleared."`
+	Export   clearingExport   `cmd:"" help:"Write a month's signed statement, or the movements behind it."`
+	Confirm  clearingConfirm  `cmd:"" help:"Say that this region has paid a transfer, or received it (two persons)."`
+	Clear    clearingRun      `cmd:"" name:"run" help:"Clear the closed days of past months now."`
+	Accept   clearingAccept   `cmd:"" help:"Make a round payable that is marked do not pay (two persons)."`
+	Reject   clearingReject   `cmd:"" help:"Give up a round that is marked do not pay; its days are cleared again (two persons)."`
+	CloseOut clearingCloseOut `cmd:"" help:"Clear a pair that has left the directory, without the peer (two persons)."`
+	Settle   clearingSettle   `cmd:"" help:"End a shortfall, a claim or the capture of a cancelled payment (two persons)."`
 }
 
 const clearingPath = "/admin/v1/clearing"
@@ -100,7 +104,7 @@ func (c *clearingExport) Run(ctx context.Context, p *Program) error {
 	switch {
 	case err != nil:
 		return err
-	case len(s.Rounds) == 0:
+	case len(s.Rounds) == 0 && (c.Movements || len(s.DoNotPay)+len(s.Irregular) == 0):
 		return fmt.Errorf("%w: %s has no round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
 			ErrUsage, s.Month)
 	case c.Movements:
@@ -132,4 +136,61 @@ func (c *clearingConfirm) Run(ctx context.Context, p *Program) error {
 	return act.postAct(ctx, p, clearingPath+"/confirm",
 		admin.ClearingConfirmation{Round: c.Round, Peer: c.Peer, Amount: c.Amount, Reference: c.Reference},
 		"已登记，对方约十分钟内可见 / recorded; the peer sees it in about ten minutes")
+}
+
+// roundChoice has what the decisions about one round share.
+type roundChoice struct {
+	remoteList
+	reasonFlag
+
+	Round string `arg:"" help:"The round, as gateway clearing show lists it under do not pay."`
+}
+
+func (c *roundChoice) decide(ctx context.Context, p *Program, verb, done string) error {
+	act := remoteAct{c.remote, c.outputFlag, c.Reason}
+	return act.postAct(ctx, p, clearingPath+verb, admin.ClearingChoice{Round: c.Round}, done)
+}
+
+type clearingAccept struct{ roundChoice }
+
+// Run makes the round payable in this region.
+func (c *clearingAccept) Run(ctx context.Context, p *Program) error {
+	return c.decide(ctx, p, "/accept", "本统筹区已接受该批次，可以付款 / the round is payable in this region")
+}
+
+type clearingReject struct{ roundChoice }
+
+// Run gives up the round in this region.
+func (c *clearingReject) Run(ctx context.Context, p *Program) error {
+	return c.decide(ctx, p, "/reject", "本统筹区已作废该批次 / the round is rejected in this region")
+}
+
+type clearingCloseOut struct {
+	remoteList
+	reasonFlag
+
+	Peer string `required:"" placeholder:"CODE" help:"The region whose pair has left the directory."`
+}
+
+// Run makes a round that only this region signs.
+func (c *clearingCloseOut) Run(ctx context.Context, p *Program) error {
+	act := remoteAct{c.remote, c.outputFlag, c.Reason}
+	return act.postAct(ctx, p, clearingPath+"/close-out", admin.ClearingChoice{Peer: c.Peer},
+		"已生成批次，请查看 gateway clearing show / the round was created: see gateway clearing show")
+}
+
+type clearingSettle struct {
+	remoteList
+	reasonFlag
+
+	Hold      string `arg:"" help:"The hold, as gateway clearing show lists it under irregular."`
+	As        string `required:"" enum:"paid,written_off" placeholder:"END" help:"How it ended: ${enum}."`
+	Reference string `required:"" placeholder:"TEXT" help:"The reference of the bank transfer or the written decision."`
+}
+
+// Run ends an irregular item in this region.
+func (c *clearingSettle) Run(ctx context.Context, p *Program) error {
+	act := remoteAct{c.remote, c.outputFlag, c.Reason}
+	return act.postAct(ctx, p, clearingPath+"/settle", admin.Settlement{ID: c.Hold, As: c.As, Reference: c.Reference},
+		"本统筹区已了结该项，账户未变动 / the item has ended in this region; no account was changed")
 }

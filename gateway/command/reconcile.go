@@ -90,6 +90,9 @@ func (c *dayChoice) printDay(p *Program, d *admin.Day) error {
 	for i := 0; i < len(d.Differences) && err == nil; i++ {
 		err = p.print("  %s\n", formatDayDifference(&d.Differences[i]))
 	}
+	for _, i := range d.Irregular {
+		err = cmp.Or(err, p.print("  %s %q: %s, %s\n", i.Kind, i.ID, i.Amount, i.State))
+	}
 	return err
 }
 

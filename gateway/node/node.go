@@ -106,6 +106,7 @@ type Node struct {
 	overview         *overview.Watch
 	premiums         *premium.Collector
 	notices          *notice.Sender
+	overdueMonths    *prometheus.GaugeVec
 	overdueDays      *prometheus.GaugeVec
 	expiries         *trust.Watch
 	auditedDirectory [federation.HashSize]byte // the directory whose certificates were audited last
@@ -416,7 +417,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(func() error { return n.premiums.Run(gctx) })
 	g.Go(func() error { return n.exchange.Reconciler().Run(gctx, n.overdueDays) })
-	g.Go(func() error { return n.exchange.Clearer().Run(gctx) })
+	g.Go(func() error { return n.runClearing(gctx) })
 	g.Go(func() error { return n.notices.Run(gctx) })
 	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })

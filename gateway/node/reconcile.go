@@ -23,5 +23,13 @@ func (n *Node) registerDays() error {
 	set := metric.NewSet(n.registry)
 	n.overdueDays = set.GaugeVec("gongji_reconcile_overdue",
 		"Business days with movements or differences that were not closed by noon of the next day.", "peer")
+	n.overdueMonths = set.GaugeVec("gongji_clearing_overdue",
+		"Months that were not cleared within ten days after their end.", "peer")
 	return set.Err()
+}
+
+func (n *Node) runClearing(ctx context.Context) error {
+	c := n.exchange.Clearer()
+	c.Overdue = n.overdueMonths
+	return c.Run(ctx)
 }

@@ -8,11 +8,15 @@ import "time"
 type Clearing struct {
 	Region      string             `json:"region"`
 	Month       string             `json:"month"`
-	Rounds      []ClearingRound    `json:"rounds,omitempty"`
+	Rounds      []ClearingRound    `json:"rounds,omitempty"`     // to be paid
+	DoNotPay    []ClearingRound    `json:"do_not_pay,omitempty"` // of any month
 	Uncleared   []ClearingRest     `json:"uncleared,omitempty"`
 	Unconfirmed []ClearingTransfer `json:"unconfirmed,omitempty"` // this region's, of other months
 	WaitsFor    string             `json:"waits_for,omitempty"`   // the organizer of a round that is being signed
 	LeftOut     map[string]Words   `json:"left_out,omitempty"`    // of a run: by region, why
+	// Irregular has all open items, and those of the month that have ended. MoreIrregular says that the list was cut.
+	Irregular     []Irregular `json:"irregular,omitempty"`
+	MoreIrregular bool        `json:"more_irregular,omitempty"`
 }
 
 // ClearingRound is one netting. All its parties have the same, but for Pairs.
@@ -29,6 +33,11 @@ type ClearingRound struct {
 	PairAmount    string             `json:"pair_amount"`
 	Pairs         []ClearingPair     `json:"pairs,omitempty"`
 	Proof         ClearingProof      `json:"proof,omitzero"`
+	// Why is dropped, overlaps, unverified, disputed or rejected for a round that must not be paid, and accepted or alone
+	// for one that operators have made payable. More values may be added.
+	Why     string `json:"why,omitempty"`
+	By      string `json:"by,omitempty"` // the region that handed the round in, or disputes it
+	Cleared bool   `json:"cleared"`      // its days count as cleared
 }
 
 // ClearingSums is what a region owes and is owed.
@@ -71,6 +80,7 @@ const (
 	TransferDue       = "due"
 	TransferPaid      = "paid"      // says the payer
 	TransferConfirmed = "confirmed" // by the payee
+	TransferStopped   = "do_not_pay"
 )
 
 // ClearingTransfer is money that one region sends to another.
@@ -95,7 +105,10 @@ type ClearingRest struct {
 	Peer     string       `json:"peer"`
 	Sums     ClearingSums `json:"sums"` // of closed days, the present month's too
 	Disputed []string     `json:"disputed,omitempty"`
-	Open     []string     `json:"open,omitempty"` // past days with movements
+	Open     []string     `json:"open,omitempty"`    // past days with movements
+	OpenSums ClearingSums `json:"open_sums"`         // of the disputed and open days, as this region has them
+	Late     []string     `json:"late,omitempty"`    // months that were not cleared in time
+	Removed  bool         `json:"removed,omitempty"` // the directory no longer lists the pair
 }
 
 // ClearingConfirmation says that this region has paid a transfer, or received it.
@@ -104,4 +117,32 @@ type ClearingConfirmation struct {
 	Peer      string `json:"peer"`
 	Amount    string `json:"amount"`
 	Reference string `json:"reference"` // the bank's
+}
+
+// ClearingChoice names the round that operators accept or reject, or the removed peer that they close out.
+type ClearingChoice struct {
+	Round string `json:"round,omitempty"`
+	Peer  string `json:"peer,omitempty"`
+}
+
+// Irregular is a leg whose money moved differently from what the platform decided.
+type Irregular struct {
+	ID        string    `json:"id"` // of the hold
+	PaymentID string    `json:"payment_id"`
+	Kind      string    `json:"kind"` // shortfall, claim or cancelled_capture
+	Peer      string    `json:"peer"`
+	Origin    string    `json:"origin"` // the region of the visit
+	Day       string    `json:"day"`
+	Amount    string    `json:"amount"`
+	Refunded  string    `json:"refunded"`
+	State     string    `json:"state"` // open, refunded, paid or written_off
+	Ended     time.Time `json:"ended,omitzero"`
+	Reference string    `json:"reference,omitempty"`
+}
+
+// Settlement ends an Irregular as paid or written_off.
+type Settlement struct {
+	ID        string `json:"id"`
+	As        string `json:"as"`
+	Reference string `json:"reference"` // of the bank transfer or the written decision
 }

@@ -30,6 +30,7 @@ type Day struct {
 	Differences []DayDifference `json:"differences,omitempty"`
 	Text        string          `json:"text,omitempty"` // what both regions have signed
 	Signatures  []DaySignature  `json:"signatures,omitempty"`
+	Irregular   []Irregular     `json:"irregular,omitempty"` // the first 10,000; not part of the signed text
 }
 
 // DayTotals is one direction of a day: Owed is Captured less Refunded, with the Corrections of earlier days.

@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/clearing"
+	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/policy"
 )
@@ -25,6 +27,10 @@ func (s *Server) listClearingRoutes() []route {
 		{pattern: "GET " + path + "/movements", needs: dutyAudit, handler: s.exportClearing},
 		{pattern: "POST " + path + "/run", needs: dutyOperate, handler: s.runClearing},
 		{pattern: "POST " + path + "/confirm", needs: dutyOperate, change: s.confirmTransfer},
+		{pattern: "POST " + path + "/accept", needs: dutyOperate, change: s.judgeRound(ledger.RoundAccepted)},
+		{pattern: "POST " + path + "/reject", needs: dutyOperate, change: s.judgeRound(ledger.RoundRejected)},
+		{pattern: "POST " + path + "/close-out", needs: dutyOperate, change: s.judgeRound(ledger.RoundAlone)},
+		{pattern: "POST " + path + "/settle", needs: dutyOperate, change: s.settleIrregular},
 	}
 }
 
@@ -34,7 +40,10 @@ func refuseClearing(err error) error {
 		return err
 	}
 	en, zh := why.Words()
-	if why == clearing.ErrTransfer || why == clearing.ErrReference {
+	if slices.Contains([]clearing.Error{
+		clearing.ErrTransfer, clearing.ErrReference, clearing.ErrNotStopped, clearing.ErrCloseOut, clearing.ErrItem,
+		clearing.ErrEnd,
+	}, why) {
 		return refuseWith(policy.CodeInvalidRequest, en, zh)
 	}
 	return refuseWith(policy.CodeWrongState, en, zh)
@@ -121,4 +130,38 @@ func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*chang
 		event = "transfer_received"
 	}
 	return &change{event: event, object: in.Round + "/" + in.Peer, command: c, request: in}, nil
+}
+
+// judgeRound is the call by which two operators give a round a verdict.
+func (s *Server) judgeRound(why string) func(http.ResponseWriter, *http.Request) (*change, error) {
+	return func(w http.ResponseWriter, q *http.Request) (*change, error) {
+		var in admin.ClearingChoice
+		var c *ledger.JudgeRound
+		err := readJSON(w, q, &in)
+		switch {
+		case err != nil:
+		case why == ledger.RoundAlone:
+			c, err = s.Exchange.Clearer().PlanCloseOut(q.Context(), federation.Region(in.Peer))
+		default:
+			c, err = s.Exchange.Clearer().PlanVerdict(q.Context(), in.Round, why)
+		}
+		if err != nil {
+			return nil, refuseClearing(err)
+		}
+		c.Operator = callerOf(q.Context()).name
+		return &change{event: "round_" + why, object: c.Round.ID, command: c, request: in}, nil
+	}
+}
+
+func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.Settlement
+	if err := readJSON(w, q, &in); err != nil {
+		return nil, err
+	}
+	c, err := s.Exchange.Clearer().PlanSettlement(q.Context(), in.ID, in.As, in.Reference)
+	if err != nil {
+		return nil, refuseClearing(err)
+	}
+	c.Operator = callerOf(q.Context()).name
+	return &change{event: "irregular_" + in.As, object: in.ID, command: c, request: in}, nil
 }

@@ -70,7 +70,10 @@ func (a *StateExport) writeDays(v ledger.View, peer federation.Region) error {
 }
 
 func (a *StateExport) writeRounds(v ledger.View) error {
-	return v.Rounds("", func(r *ledger.Round) bool { return a.writeRound(r, true) })
+	return v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+		a.writeRound(r, verdict.IsPayable())
+		return a.err
+	})
 }
 
 func (a *StateExport) writeRound(r *ledger.Round, payable bool) bool {

@@ -9,11 +9,13 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/clearing"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/reconcile"
@@ -52,7 +54,11 @@ func refuseDay(err error) error {
 
 func (s *Server) findDayPeer(name string, orCore bool) (federation.Region, error) {
 	r := s.Exchange.Reconciler()
-	for _, peer := range r.ListPeers() {
+	peers, err := r.ListAllPeers()
+	if err != nil {
+		return "", err
+	}
+	for _, peer := range peers {
 		if r.NamePeer(peer) == name && (orCore || peer != r.Self) {
 			return peer, nil
 		}
@@ -82,7 +88,8 @@ func (s *Server) parseBusinessDay(text string) (policy.Date, error) {
 func (s *Server) listPairDays(_ http.ResponseWriter, q *http.Request) (any, error) {
 	r, asked, out := s.Exchange.Reconciler(), q.URL.Query().Get("day"), admin.Days{Days: []admin.Day{}}
 	last, err := s.parseBusinessDay(cmp.Or(asked, "today"))
-	if err != nil {
+	peers, unlisted := r.ListAllPeers()
+	if err = cmp.Or(err, unlisted); err != nil {
 		return nil, err
 	}
 	first := last
@@ -91,9 +98,9 @@ func (s *Server) listPairDays(_ http.ResponseWriter, q *http.Request) (any, erro
 	}
 	err = s.readState(q.Context(), func(v ledger.View) error {
 		var all error
-		for _, peer := range r.ListPeers() {
+		for _, peer := range peers {
 			days, failed := v.PairDays(peer, first, last)
-			if all = errors.Join(all, failed); len(days) == 0 {
+			if all = errors.Join(all, failed); len(days) == 0 && slices.Contains(r.ListPeers(), peer) {
 				days = []ledger.PairDay{{Peer: peer, Day: last}}
 			}
 			for _, d := range days {
@@ -116,8 +123,14 @@ func describePairDay(r *reconcile.Reconciler, v ledger.View, d *ledger.PairDay) 
 	if r.IsDone(d) {
 		out.State = ledger.DayClosed
 	}
-	if d.Peer == r.Self {
-		return out, nil
+	unread := v.Irregulars(out.Day, func(i *ledger.Irregular) bool {
+		if i.Peer == d.Peer {
+			out.Irregular = append(out.Irregular, clearing.DescribeIrregular(i))
+		}
+		return len(out.Irregular) < clearing.IrregularMax
+	})
+	if d.Peer == r.Self || unread != nil {
+		return out, unread
 	}
 	var sum ledger.DaySum
 	var err error

@@ -4,6 +4,9 @@
 // one of them organizes a round, from the lines that both regions of a pair offer alike. Each party checks its own
 // lines in its log and pledges itself to one round at a time; the organizer's log decides. A round in force carries all
 // signatures, so a region that has lost it takes it from any other party.
+//
+// Signatures alone do not make a round payable, because an organizer keeps those of a round that it has dropped. Each
+// party therefore also checks its own history, and warns the others of a round that it will not pay.
 package clearing
 
 import (
@@ -13,11 +16,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/record"
 	"gongji/gateway/internal/state"
@@ -37,6 +41,8 @@ type Clearer struct {
 	Now    func() time.Time
 	Audit  func(event string, attrs ...slog.Attr)
 	Logger *slog.Logger
+	// Overdue counts by peer the months that are not cleared in time. It may be nil.
+	Overdue *prometheus.GaugeVec
 }
 
 // FindLastMonth returns the last month that is over.
@@ -132,13 +138,15 @@ func (c *Clearer) answerQuery(
 			err = c.propose(ctx, &ledger.DropRound{ID: ask.Drop, Organizer: from})
 		}
 	case ask.Keep != nil:
-		err = c.keepRound(ctx, ask.Keep, false)
+		tell.Stopped, err = c.keepRound(ctx, from, ask.Keep)
 	case ask.Fetch != "":
-		tell.Round, _, err = c.readRound(ctx, from, ask.Fetch)
+		tell.Round, err = c.shareRound(ctx, from, ask.Fetch)
 	case ask.Marks != nil:
 		tell.Marks, err = c.mergeMarks(ctx, from, ask.Marks)
 	default:
-		tell.Heads, err = c.listHeads(ctx, from)
+		if tell, err = c.listHeads(ctx, from); err == nil {
+			tell.Pledged = pledge.ID
+		}
 	}
 	return tell, err
 }
@@ -149,7 +157,7 @@ func (c *Clearer) listDue(ctx context.Context, month policy.Date) ([]ledger.Clea
 	}
 	return readState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
 		var all []ledger.ClearingLine
-		for _, peer := range c.listPeers() {
+		for _, peer := range v.ListPastPeers(c.Self) {
 			due, err := v.ListDue(c.Self, peer, 1, month)
 			if err != nil {
 				return nil, err
@@ -160,57 +168,74 @@ func (c *Clearer) listDue(ctx context.Context, month policy.Date) ([]ledger.Clea
 	})
 }
 
-// visitRounds visits the rounds of the last monthsMax months, the newest month first.
-func (c *Clearer) visitRounds(v ledger.View, visit func(*ledger.Round, []ledger.TransferMark)) error {
-	var err, unread error
-	for i, month := 0, c.FindLastMonth(); i < monthsMax && err == nil; i, month = i+1, ledger.FindMonth(month-1) {
-		err = v.Rounds(formatMonth(month), func(r *ledger.Round) bool {
-			marks, failed := v.TransferMarks(r.ID)
-			unread = errors.Join(unread, failed)
-			visit(r, marks)
-			return true
-		})
-	}
-	return errors.Join(err, unread)
+// storedRound is a round with what this region has recorded about it.
+type storedRound struct {
+	*ledger.Round
+
+	verdict ledger.RoundVerdict
+	marks   []ledger.TransferMark
 }
 
-func (c *Clearer) listHeads(ctx context.Context, peer federation.Region) ([]ledger.RoundHead, error) {
-	return readState(ctx, c, func(v ledger.View) ([]ledger.RoundHead, error) {
-		var heads []ledger.RoundHead
-		err := c.visitRounds(v, func(r *ledger.Round, marks []ledger.TransferMark) {
-			seen := map[bool]uint64{}
-			for _, m := range marks {
-				seen[m.Received] |= 1 << m.Transfer
-			}
-			if len(heads) < headsMax && slices.Contains(r.ListParties(), peer) {
-				heads = append(heads, ledger.RoundHead{ID: r.ID, Paid: seen[false], Received: seen[true]})
-			}
-		})
-		return heads, err
+// isShared reports whether the round is passed on to its other parties.
+func (r *storedRound) isShared() bool {
+	return r.verdict.Clears() && r.verdict.Why != ledger.RoundAlone
+}
+
+// isStopped reports whether the other parties are warned of the round. That this region cannot verify a round says
+// nothing against it.
+func (r *storedRound) isStopped() bool {
+	return !r.verdict.IsPayable() && r.verdict.Why != ledger.RoundUnverified
+}
+
+func (c *Clearer) keepsVerdicts() bool { return c.Ledger.InForce().Format >= ledger.FormatAlarms }
+
+// visitMonth visits the rounds whose ids begin with prefix.
+func visitMonth(v ledger.View, prefix string, visit func(*storedRound)) error {
+	return v.JudgedRounds(prefix, func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+		marks, err := v.TransferMarks(r.ID)
+		visit(&storedRound{r, verdict, marks})
+		return err
 	})
+}
+
+// visitRounds visits the rounds of the last monthsMax months, the newest month first.
+func (c *Clearer) visitRounds(v ledger.View, visit func(*storedRound)) error {
+	var err error
+	for i, month := 0, c.FindLastMonth(); i < monthsMax && err == nil; i, month = i+1, ledger.FindMonth(month-1) {
+		err = visitMonth(v, formatMonth(month), visit)
+	}
+	return err
 }
 
 // readRound reads a round for one of its parties. For others there is none.
-func (c *Clearer) readRound(
-	ctx context.Context, party federation.Region, id string,
-) (*ledger.Round, []ledger.TransferMark, error) {
-	var marks []ledger.TransferMark
-	r, err := readState(ctx, c, func(v ledger.View) (*ledger.Round, error) {
-		found, failed := v.Round(id)
-		if failed != nil {
-			return nil, failed
+func (c *Clearer) readRound(ctx context.Context, party federation.Region, id string) (*storedRound, error) {
+	return readState(ctx, c, func(v ledger.View) (*storedRound, error) {
+		r, err := v.Round(id)
+		if err != nil {
+			return nil, err
 		}
-		if found == nil || !slices.Contains(found.ListParties(), party) {
+		if r == nil || !slices.Contains(r.ListParties(), party) {
 			return nil, ErrTransfer
 		}
-		marks, failed = v.TransferMarks(id)
-		return found, failed
+		verdict, err := v.RoundVerdict(id)
+		marks, unread := v.TransferMarks(id)
+		return &storedRound{r, verdict, marks}, errors.Join(err, unread)
 	})
-	return r, marks, err
+}
+
+func (c *Clearer) shareRound(ctx context.Context, party federation.Region, id string) (*ledger.Round, error) {
+	r, err := c.readRound(ctx, party, id)
+	if err != nil {
+		return nil, err
+	}
+	if !r.isShared() {
+		return nil, ErrTransfer
+	}
+	return r.Round, nil
 }
 
 func (c *Clearer) signRound(ctx context.Context, from federation.Region, r *ledger.Round) (ledger.DaySignature, error) {
-	if r.Organizer != from || !c.isSound(r) {
+	if r.Organizer != from || !c.isSound(r) || !c.isFresh(r) {
 		return ledger.DaySignature{}, ErrForm
 	}
 	if err := c.propose(ctx, &ledger.PledgeRound{Round: *r}); err != nil {
@@ -220,62 +245,47 @@ func (c *Clearer) signRound(ctx context.Context, from federation.Region, r *ledg
 	return ledger.DaySignature{KeyID: id, At: c.Now(), Value: value}, err
 }
 
-func (c *Clearer) keepRound(ctx context.Context, r *ledger.Round, decides bool) error {
-	if err := c.verifyRound(r); err != nil {
-		return err
+// keepRound stores a round that a party hands in. It returns the round's id if this region will not pay it.
+func (c *Clearer) keepRound(ctx context.Context, from federation.Region, r *ledger.Round) ([]string, error) {
+	if !c.isSound(r) || len(r.Signatures) != len(r.ListParties()) || !slices.Contains(r.ListParties(), from) {
+		return nil, ErrForm
 	}
-	out, err := leader.Propose(ctx, c.Log, &ledger.KeepRound{Round: *r, Decides: decides})
-	if err != nil || out.Replay {
-		return err
-	}
-	if out.Code != "" {
-		return ErrBusy
-	}
-	c.Audit("round_cleared", slog.String("round", r.ID), slog.String("net", sumPositions(r.Lines)[c.Self].String()))
-	return nil
-}
-
-// mergeMarks stores the marks that are new and genuine, and returns those that were here before.
-func (c *Clearer) mergeMarks(
-	ctx context.Context, from federation.Region, theirs *ledger.MarkTransfers,
-) ([]ledger.TransferMark, error) {
-	r, ours, err := c.readRound(ctx, from, theirs.ID)
-	if err != nil {
-		return nil, err
-	}
-	fresh := &ledger.MarkTransfers{ID: r.ID}
-	for _, m := range theirs.Marks[:min(len(theirs.Marks), 2*len(r.Transfers))] {
-		if ledger.FindMark(ours, m.Transfer, m.Received) == nil && c.isGenuine(r, &m) {
-			fresh.Marks = append(fresh.Marks, m)
+	stored, err := c.readRound(ctx, c.Self, r.ID)
+	if unverified := err == nil && stored.verdict.Why == ledger.RoundUnverified; unverified || errors.Is(err, ErrTransfer) {
+		if err = c.admitRound(ctx, from, r, unverified); err == nil {
+			stored, err = c.readRound(ctx, c.Self, r.ID)
 		}
 	}
-	if len(fresh.Marks) > 0 {
-		err = c.propose(ctx, fresh)
-	}
-	return ours, err
-}
-
-// PlanConfirmation returns the command by which this region says that it has paid a transfer, or received it.
-func (c *Clearer) PlanConfirmation(
-	ctx context.Context, id string, peer federation.Region, amount money.Amount, reference string,
-) (*ledger.MarkTransfers, error) {
-	r, marks, err := c.readRound(ctx, c.Self, id)
-	if err != nil {
+	if err != nil || !stored.isStopped() {
 		return nil, err
 	}
-	out := slices.Index(r.Transfers, ledger.Transfer{From: c.Self, To: peer, Amount: amount})
-	in := slices.Index(r.Transfers, ledger.Transfer{From: peer, To: c.Self, Amount: amount})
-	m := ledger.TransferMark{Transfer: max(in, out), Received: in >= 0, Reference: reference}
+	return []string{r.ID}, nil
+}
+
+// admitRound verifies a round that is new, or known as unverified, and stores the result.
+func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *ledger.Round, known bool) error {
+	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) { return c.verifyRound(v, r) })
 	switch {
-	case m.Transfer < 0:
-		return nil, ErrTransfer
-	case !isReference(reference):
-		return nil, ErrReference
-	case ledger.FindMark(marks, m.Transfer, m.Received) != nil:
-		return nil, ErrMarked
+	case err != nil || known && !trusted:
+		return err
+	case trusted:
+		return c.storeRound(ctx, &ledger.KeepRound{Round: *r})
+	case !c.keepsVerdicts() || r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
+		return ErrSignature
 	}
-	m.By.At = c.Now()
-	_, text := formatMark(r, &m)
-	m.By.KeyID, m.By.Value, err = c.Sealer.Sign([]byte(text))
-	return &ledger.MarkTransfers{ID: id, Marks: []ledger.TransferMark{m}}, err
+	verdict := ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from}
+	return c.propose(ctx, &ledger.JudgeRound{Round: *r, Verdict: verdict})
+}
+
+func (c *Clearer) storeRound(ctx context.Context, keep *ledger.KeepRound) error {
+	out, err := leader.Propose(ctx, c.Log, keep)
+	switch r := &keep.Round; {
+	case err != nil || out.Replay:
+		return err
+	case out.Code != "":
+		return ErrBusy
+	case out.Detail == "": // otherwise the ledger has raised an alarm
+		c.Audit("round_cleared", slog.String("round", r.ID), slog.String("net", sumPositions(r.Lines)[c.Self].String()))
+	}
+	return nil
 }

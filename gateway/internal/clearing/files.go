@@ -23,12 +23,15 @@ import (
 
 // The tables of a statement, in their order.
 const (
-	tablePositions = iota
+	tableStopped = iota
+	tablePositions
 	tableTransfers
 	tableNetting
 	tablePairs
 	tableDays
 	tableUncleared
+	tableUnsigned
+	tableIrregular
 	tableSignatures
 )
 
@@ -86,6 +89,50 @@ func (t tables) addRound(self string, r *admin.ClearingRound) {
 	t.addSums(tablePositions, r.Total, r.ID, total)
 }
 
+var tableWords = map[string]string{
+	ledger.RoundDropped: "已放弃", ledger.RoundOverlaps: "与已清算日重叠", ledger.RoundUnverified: "签名无法验证",
+	ledger.RoundDisputed: "有争议", ledger.RoundRejected: "已作废",
+	ledger.IrregularShortfall: "短款", ledger.IrregularClaim: "追索", ledger.IrregularCancelled: "已取消支付的扣款",
+	"open": "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
+}
+
+func sayBoth(word string) string { return tableWords[word] + " " + word }
+
+func (t tables) addStopped(r *admin.ClearingRound) {
+	for _, x := range r.Transfers {
+		t.addRow(tableStopped, r.ID, sayBoth(r.Why), r.By, x.From, x.To, cmp.Or(x.Paid.Reference, x.Received.Reference),
+			x.Amount)
+	}
+	if len(r.Transfers) == 0 {
+		t.addRow(tableStopped, r.ID, sayBoth(r.Why), r.By, "", "", "", r.Amount)
+	}
+}
+
+func (t tables) addUncleared(u *admin.ClearingRest) {
+	var notes []string
+	if len(u.Late) > 0 {
+		notes = append(notes, "逾期 late "+strings.Join(u.Late, " "))
+	}
+	if u.Removed {
+		notes = append(notes, "已移出目录 pair removed")
+	}
+	t.addSums(tableUncleared, u.Sums, u.Peer, strings.Join(u.Disputed, " "), strings.Join(u.Open, " "),
+		strings.Join(notes, ", "))
+	if len(u.Disputed)+len(u.Open) > 0 {
+		t.addSums(tableUnsigned, u.OpenSums, u.Peer)
+	}
+}
+
+func (t tables) addIrregular(s *admin.Clearing) {
+	for _, i := range s.Irregular {
+		t.addRow(tableIrregular, i.ID, i.Peer, i.Day, sayBoth(i.Kind), strings.TrimSpace(sayBoth(i.State)+" "+i.Reference),
+			i.Refunded, i.Amount)
+	}
+	if s.MoreIrregular {
+		t.addRow(tableIrregular, "其余未列出，请按日查看 more are not listed: see each day", "", "", "", "", "0.00", "0.00")
+	}
+}
+
 // MakeTables returns those tables of a statement that have rows.
 func MakeTables(s *admin.Clearing) []officefile.Page {
 	const round, sums = "批次 round|", "|应付 payable|应收 receivable|净额 net"
@@ -93,21 +140,28 @@ func MakeTables(s *admin.Clearing) []officefile.Page {
 		return officefile.Page{Name: name, Amounts: amounts, Rows: [][]string{strings.Split(header, "|")}}
 	}
 	t := tables{
+		tableStopped:    begin("不得付款 do not pay", 1, round+"原因 why|相关方 by|付款方 from|收款方 to|付款流水 paid|金额 amount"),
 		tablePositions:  begin("头寸 positions", 3, round+"统筹区 region"+sums),
 		tableTransfers:  begin("划款 transfers", 1, round+"付款方 from|收款方 to|状态 state|付款流水 paid|收款流水 received|金额 amount"),
 		tableNetting:    begin("轧差 netting", 1, round+"方式 way|笔数 transfers|金额 amount"),
 		tablePairs:      begin("往来 pairs", 3, round+"统筹区 region|对方 peer|月份 month"+sums),
 		tableDays:       begin("业务日 days", 3, round+"统筹区 region|对方 peer|日期 day"+sums),
-		tableUncleared:  begin("未清算 uncleared", 3, "对方 peer|有争议 disputed|未关账 open"+sums),
+		tableUncleared:  begin("未清算 uncleared", 3, "对方 peer|有争议 disputed|未关账 open|备注 note"+sums),
+		tableUnsigned:   begin("未关账 not signed", 3, "对方 peer"+sums),
+		tableIrregular:  begin("异常项 irregular", 2, "冻结号 hold|对方 peer|日期 day|类型 kind|状态 state|已退 refunded|金额 amount"),
 		tableSignatures: begin("签名 signatures", 0, "对象 of|统筹区 region|密钥 key|原文或签名 text or signature"),
 	}
 	for i := range s.Rounds {
 		t.addRound(s.Region, &s.Rounds[i])
 	}
 	t.addTransfers(s.Unconfirmed)
-	for _, u := range s.Uncleared {
-		t.addSums(tableUncleared, u.Sums, u.Peer, strings.Join(u.Disputed, " "), strings.Join(u.Open, " "))
+	for i := range s.DoNotPay {
+		t.addStopped(&s.DoNotPay[i])
 	}
+	for i := range s.Uncleared {
+		t.addUncleared(&s.Uncleared[i])
+	}
+	t.addIrregular(s)
 	return slices.DeleteFunc(t, func(p officefile.Page) bool { return len(p.Rows) == 1 })
 }
 

@@ -1,6 +1,6 @@
 package clearing
 
-// This file passes rounds and marks on, and organizes new rounds.
+// This file organizes new rounds.
 
 import (
 	"cmp"
@@ -23,6 +23,9 @@ import (
 const (
 	workEvery   = 10 * time.Minute
 	firstTurn   = 36 * time.Hour // into the month: a day after the last one's last day is overdue
+	lastTurn    = 48 * time.Hour // before the month's deadline
+	startTries  = 30
+	signWithin  = 10 * time.Minute // of a round's date: the skew of clocks, and two steps
 	turnLength  = 2 * workEvery
 	askMax      = 16              // regions at once
 	peerTimeout = 2 * time.Minute // for one step with one region
@@ -57,13 +60,21 @@ func (a Absent) visitRegions(
 	}
 }
 
-// Run keeps up with the peers and clears in this region's turn whenever this node leads, until ctx ends.
+// Run keeps up with the peers, clears in this region's turn and raises alarms whenever this node leads, until ctx ends.
 func (c *Clearer) Run(ctx context.Context) error {
 	return leader.Run(ctx, c.Log, func(ctx context.Context) error {
+		if c.Overdue != nil {
+			defer c.Overdue.Reset()
+		}
+		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
+			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
+		}
+		var swept policy.Date
 		for ctx.Err() == nil {
 			// Regions that got in each other's way do not come again at the same moment.
 			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
-			if err := c.takeTurn(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
+			err := errors.Join(c.takeTurn(ctx, &swept), c.RaiseAlarms(ctx))
+			if err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
 				c.Logger.LogAttrs(ctx, slog.LevelInfo, "a month is not cleared yet", slog.String("error", err.Error()))
 			}
 		}
@@ -79,29 +90,36 @@ func (c *Clearer) findRank() int {
 	}))
 }
 
-// takeTurn organizes only for a pair that the month's rounds have not had: single late days wait for the next month.
-func (c *Clearer) takeTurn(ctx context.Context) error {
+// takeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
+// the month's deadline, so that they make few rounds. From then on each region also organizes once a day for others,
+// because a pair that has left the directory can only be cleared by a common peer. swept is the day of that sweep.
+func (c *Clearer) takeTurn(ctx context.Context, swept *policy.Date) error {
 	absent, err := c.CatchUp(ctx)
-	month := c.FindLastMonth()
-	turn := (ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn + time.Duration(c.findRank())*turnLength)
-	if err != nil || c.Now().Before(turn) {
+	month, now, wait := c.FindLastMonth(), c.Now(), time.Duration(c.findRank())*turnLength
+	if err != nil || now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn+wait)) {
 		return err
+	}
+	urgent := !now.Before(findDeadline(month).Add(wait - lastTurn))
+	if urgent && *swept != policy.Day(now.Add(-wait)) {
+		*swept = policy.Day(now.Add(-wait))
+		return c.organizeRound(ctx, month, absent)
 	}
 	due, err := c.listDue(ctx, month)
 	had, unread := readState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
 		peers := map[federation.Region]bool{}
-		return peers, v.Rounds(formatMonth(month), func(r *ledger.Round) bool {
+		return peers, v.JudgedRounds(formatMonth(month), func(r *ledger.Round, verdict ledger.RoundVerdict) error {
 			for _, l := range r.Lines {
-				peers[l.FindPeer(c.Self)] = true
+				peers[l.FindPeer(c.Self)] = peers[l.FindPeer(c.Self)] || verdict.Clears()
 			}
-			return true
+			return nil
 		})
 	})
 	if err = errors.Join(err, unread); err != nil {
 		return err
 	}
 	for _, l := range due {
-		if peer := l.FindPeer(c.Self); !had[peer] && absent[peer] == nil {
+		peer := l.FindPeer(c.Self)
+		if (urgent || !had[peer]) && absent[peer] == nil && slices.Contains(c.listPeers(), peer) {
 			return c.organizeRound(ctx, month, absent)
 		}
 	}
@@ -117,94 +135,15 @@ func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 	return absent, c.organizeRound(ctx, c.FindLastMonth(), absent)
 }
 
-// CatchUp exchanges rounds and marks with all peers, and ends a pledge to a round that has come to nothing.
-func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
-	if err != nil {
-		return nil, err
-	}
-	absent, over := Absent{}, false
-	absent.visitRegions(ctx, c.listPeers(), func(ctx context.Context, peer federation.Region) error {
-		tell, failed := c.askRegion(ctx, peer, &ledger.ClearingAsk{})
-		if failed == nil {
-			failed = c.exchangeRounds(ctx, peer, tell.Heads)
-		}
-		if failed == nil && peer == pledge.Organizer {
-			over = tell.Pledged != pledge.ID
-		}
-		return failed
-	})
-	switch {
-	case pledge.Organizer == c.Self:
-		err = c.dropRound(ctx, &pledge)
-	case over || pledge.ID != "" && !slices.Contains(c.listPeers(), pledge.Organizer):
-		err = c.propose(ctx, &ledger.DropRound{ID: pledge.ID, Organizer: pledge.Organizer})
-	}
-	return absent, err
-}
-
-func (c *Clearer) exchangeRounds(ctx context.Context, peer federation.Region, theirs []ledger.RoundHead) error {
-	ours, err := c.listHeads(ctx, peer)
-	here, there, ids := map[string]ledger.RoundHead{}, map[string]ledger.RoundHead{}, map[string]bool{}
-	for _, h := range ours {
-		here[h.ID], ids[h.ID] = h, true
-	}
-	for _, h := range theirs {
-		there[h.ID], ids[h.ID] = h, true
-	}
-	for _, id := range slices.Sorted(maps.Keys(ids)) {
-		switch {
-		case err != nil:
-			return err
-		case here[id].ID == "":
-			err = c.copyRound(ctx, id, peer, c.Self)
-		case there[id].ID == "":
-			err = c.copyRound(ctx, id, c.Self, peer)
-		}
-		if err == nil && here[id] != there[id] {
-			err = c.exchangeMarks(ctx, peer, id)
-		}
-	}
-	return err
-}
-
-func (c *Clearer) copyRound(ctx context.Context, id string, from, to federation.Region) error {
-	tell, err := c.askRegion(ctx, from, &ledger.ClearingAsk{Fetch: id})
-	if err != nil {
-		return err
-	}
-	if tell.Round == nil || tell.Round.ID != id {
-		return ErrForm
-	}
-	_, err = c.askRegion(ctx, to, &ledger.ClearingAsk{Keep: tell.Round})
-	return err
-}
-
-func (c *Clearer) exchangeMarks(ctx context.Context, peer federation.Region, id string) error {
-	_, ours, err := c.readRound(ctx, peer, id)
-	if err != nil {
-		return err
-	}
-	tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Marks: &ledger.MarkTransfers{ID: id, Marks: ours}})
-	if err == nil {
-		_, err = c.mergeMarks(ctx, peer, &ledger.MarkTransfers{ID: id, Marks: tell.Marks})
-	}
-	return err
-}
-
-// tellParties need not reach them: they ask by themselves.
-func (c *Clearer) tellParties(ctx context.Context, r *ledger.Round, ask *ledger.ClearingAsk) {
-	Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
-		_, err := c.askRegion(ctx, party, ask)
-		return err
-	})
-}
-
 // dropRound gives up a round of this region, unless another of its nodes has decided it meanwhile.
 func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
 	out, err := leader.Propose(ctx, c.Log, &ledger.DropRound{ID: r.ID, Organizer: c.Self})
 	if err == nil && !out.Replay {
-		c.tellParties(ctx, r, &ledger.ClearingAsk{Drop: r.ID})
+		// A party that is not reached asks later.
+		Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
+			_, failed := c.askRegion(ctx, party, &ledger.ClearingAsk{Drop: r.ID})
+			return failed
+		})
 	}
 	return err
 }
@@ -222,17 +161,25 @@ func (c *Clearer) organizeRound(ctx context.Context, month policy.Date, absent A
 		r.ID = c.nameRound(r)
 		if c.collectSignatures(ctx, r, absent) {
 			maps.Copy(absent, unmatched)
-			err := c.keepRound(ctx, r, true)
-			if err == nil {
-				c.tellParties(ctx, r, &ledger.ClearingAsk{Keep: r})
-			}
-			return err
+			return c.decideRound(ctx, r)
 		}
 		if err := cmp.Or(c.dropRound(ctx, r), absent[c.Self]); err != nil {
 			return err
 		}
 	}
 	return ErrBusy
+}
+
+// decideRound puts a round in force whose signatures this region has just collected. A party that is not reached
+// fetches it later.
+func (c *Clearer) decideRound(ctx context.Context, r *ledger.Round) error {
+	err := c.storeRound(ctx, &ledger.KeepRound{Round: *r, Decides: true})
+	if err == nil {
+		Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
+			return c.handOver(ctx, party, r)
+		})
+	}
+	return err
 }
 
 // collectLines returns the lines that both their regions offer, and the peers that differ from this region.
@@ -259,7 +206,9 @@ func (c *Clearer) collectLines(ctx context.Context, month policy.Date, absent Ab
 		if by[0] && by[1] {
 			lines = append(lines, l)
 		} else if peer := l.FindPeer(c.Self); peer != "" && absent[peer] == nil {
-			unmatched[peer] = ErrDiffers
+			if unmatched[peer] = ErrDiffers; !slices.Contains(c.listPeers(), peer) {
+				unmatched[peer] = ErrRemoved
+			}
 		}
 	}
 	return lines, unmatched

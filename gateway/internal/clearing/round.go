@@ -22,6 +22,7 @@ const (
 	partiesMax   = 64
 	linesMax     = 1000
 	headsMax     = 800
+	stoppedMax   = 400
 	referenceMax = 64
 )
 
@@ -88,39 +89,7 @@ func (c *Clearer) isSound(r *ledger.Round) bool {
 		r.ID == c.nameRound(r)
 }
 
-// isSignedBy lets a key count that has expired since, but none that is revoked or no longer listed.
-func (c *Clearer) isSignedBy(region federation.Region, text string, by ledger.DaySignature) bool {
-	dir := c.Ledger.InForce().Directory
-	if dir == nil {
-		return false
-	}
-	key, ok := dir.Key(region, by.KeyID)
-	return ok && key.Use == federation.UseSign && !key.Revoked && key.ValidAt(by.At) &&
-		c.Sealer.Verify(key.Public, []byte(text), by.Value) == nil
-}
-
-func (c *Clearer) verifyRound(r *ledger.Round) error {
-	if r == nil || !c.isSound(r) || len(r.Signatures) != len(r.ListParties()) {
-		return ErrForm
-	}
-	text := formatRound(r)
-	for i, party := range r.ListParties() {
-		if !c.isSignedBy(party, text, r.Signatures[i]) {
-			return ErrSignature
-		}
-	}
-	return nil
-}
-
 func isReference(text string) bool {
 	return strings.TrimSpace(text) != "" && len(text) <= referenceMax && utf8.ValidString(text) &&
 		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
-}
-
-func (c *Clearer) isGenuine(r *ledger.Round, m *ledger.TransferMark) bool {
-	if m.Transfer < 0 || m.Transfer >= len(r.Transfers) || !isReference(m.Reference) {
-		return false
-	}
-	by, text := formatMark(r, m)
-	return c.isSignedBy(by, text, m.By)
 }

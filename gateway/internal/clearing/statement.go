@@ -3,9 +3,12 @@ package clearing
 // This file makes a region's statement of a month.
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -20,17 +23,18 @@ func (c *Clearer) MakeStatement(ctx context.Context, month policy.Date, detail b
 	return readState(ctx, c, func(v ledger.View) (*admin.Clearing, error) {
 		pledge, err := v.Pledge()
 		out := &admin.Clearing{Region: string(c.Self), Month: formatMonth(month), WaitsFor: string(pledge.Organizer)}
-		unread := v.Rounds(out.Month, func(r *ledger.Round) bool {
-			marks, failed := v.TransferMarks(r.ID)
-			shown := describeRound(r, marks)
-			if err = errors.Join(err, failed); detail {
-				err = errors.Join(err, c.addDetail(v, r, &shown))
+		unread := visitMonth(v, out.Month, func(r *storedRound) {
+			if !r.verdict.IsPayable() {
+				return
+			}
+			shown := describeRound(r)
+			if detail {
+				err = errors.Join(err, c.addDetail(v, r.Round, &shown))
 			}
 			out.Rounds = append(out.Rounds, shown)
-			return true
 		})
 		slices.SortStableFunc(out.Rounds, func(a, b admin.ClearingRound) int { return a.At.Compare(b.At) })
-		return out, errors.Join(err, unread, c.addUncleared(v, out), c.addUnconfirmed(v, out))
+		return out, errors.Join(err, unread, c.addUncleared(v, out), c.addUnpaid(v, out), c.addIrregular(v, out))
 	})
 }
 
@@ -57,15 +61,18 @@ func describeLines(region federation.Region, lines ...ledger.ClearingLine) admin
 func describeProof(text string, regions []federation.Region, by ...ledger.DaySignature) admin.ClearingProof {
 	out := admin.ClearingProof{Text: text}
 	for i, s := range by {
-		out.Signatures = append(out.Signatures,
-			admin.DaySignature{Region: string(regions[i]), KeyID: s.KeyID, At: s.At, Signature: s.Value})
+		if len(s.Value) > 0 { // a close-out has only this region's signature
+			out.Signatures = append(out.Signatures,
+				admin.DaySignature{Region: string(regions[i]), KeyID: s.KeyID, At: s.At, Signature: s.Value})
+		}
 	}
 	return out
 }
 
-func describeRound(r *ledger.Round, marks []ledger.TransferMark) admin.ClearingRound {
+func describeRound(r *storedRound) admin.ClearingRound {
 	out := admin.ClearingRound{
-		ID: r.ID, Organizer: string(r.Organizer), At: r.At, Fewest: r.Fewest, Transfers: describeTransfers(r, marks),
+		ID: r.ID, Organizer: string(r.Organizer), At: r.At, Fewest: r.Fewest, Transfers: describeTransfers(r),
+		Why: r.verdict.Why, By: string(r.verdict.By), Cleared: r.verdict.Clears(),
 	}
 	for _, party := range r.ListParties() {
 		out.Positions = append(out.Positions,
@@ -89,21 +96,24 @@ func describeRound(r *ledger.Round, marks []ledger.TransferMark) admin.ClearingR
 	return out
 }
 
-func describeTransfers(r *ledger.Round, marks []ledger.TransferMark) []admin.ClearingTransfer {
+func describeTransfers(r *storedRound) []admin.ClearingTransfer {
 	all := make([]admin.ClearingTransfer, len(r.Transfers))
 	describeMark := func(m *ledger.TransferMark) admin.ClearingMark {
-		by, text := formatMark(r, m)
+		by, text := formatMark(r.Round, m)
 		return admin.ClearingMark{Reference: m.Reference, Proof: describeProof(text, []federation.Region{by}, m.By)}
 	}
 	for i, t := range r.Transfers {
 		all[i] = admin.ClearingTransfer{
 			Round: r.ID, From: string(t.From), To: string(t.To), Amount: t.Amount.String(), State: admin.TransferDue,
 		}
-		if m := ledger.FindMark(marks, i, false); m != nil {
+		if m := ledger.FindMark(r.marks, i, false); m != nil {
 			all[i].State, all[i].Paid = admin.TransferPaid, describeMark(m)
 		}
-		if m := ledger.FindMark(marks, i, true); m != nil {
+		if m := ledger.FindMark(r.marks, i, true); m != nil {
 			all[i].State, all[i].Received = admin.TransferConfirmed, describeMark(m)
+		}
+		if !r.verdict.IsPayable() {
+			all[i].State = admin.TransferStopped
 		}
 	}
 	return all
@@ -140,37 +150,71 @@ func (c *Clearer) addDetail(v ledger.View, r *ledger.Round, out *admin.ClearingR
 }
 
 func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
-	today := policy.Day(c.Now())
-	for _, peer := range c.listPeers() {
-		due, err := v.ListDue(c.Self, peer, 1, ledger.FindMonth(today))
-		days, unread := v.PairDays(peer, 1, today-1)
-		if err = errors.Join(err, unread); err != nil {
+	for _, peer := range v.ListPastPeers(c.Self) {
+		r, err := c.readRest(v, peer)
+		if err != nil {
 			return err
 		}
-		rest := admin.ClearingRest{Peer: string(peer), Sums: describeLines(c.Self, due...)}
-		for _, d := range days {
+		row := admin.ClearingRest{
+			Peer: string(peer), Sums: describeLines(c.Self, r.due...), Removed: !slices.Contains(c.listPeers(), peer),
+			OpenSums: describeLines(c.Self, r.open...), Late: slices.Sorted(maps.Keys(r.sumLate(c.Now()))),
+		}
+		for _, d := range r.days {
 			if d.State() == ledger.DayDiffering {
-				rest.Disputed = append(rest.Disputed, d.Day.String())
-			} else if d.Closed == nil && d.Moved {
-				rest.Open = append(rest.Open, d.Day.String())
+				row.Disputed = append(row.Disputed, d.Day.String())
+			} else {
+				row.Open = append(row.Open, d.Day.String())
 			}
 		}
-		if len(due)+len(rest.Disputed)+len(rest.Open) > 0 {
-			out.Uncleared = append(out.Uncleared, rest)
+		if len(r.due)+len(r.days) > 0 {
+			out.Uncleared = append(out.Uncleared, row)
 		}
 	}
 	return nil
 }
 
-func (c *Clearer) addUnconfirmed(v ledger.View, out *admin.Clearing) error {
-	return c.visitRounds(v, func(r *ledger.Round, marks []ledger.TransferMark) {
-		if formatMonth(r.Month) == out.Month {
-			return
-		}
-		for _, t := range describeTransfers(r, marks) {
-			if t.State != admin.TransferConfirmed && (t.From == out.Region || t.To == out.Region) {
-				out.Unconfirmed = append(out.Unconfirmed, t)
+// addUnpaid adds the rounds that must not be paid, and this region's unconfirmed transfers of other months. Neither
+// disappears with age. A round that operators have rejected is listed only in its own month.
+func (c *Clearer) addUnpaid(v ledger.View, out *admin.Clearing) error {
+	return visitMonth(v, "", func(r *storedRound) {
+		switch sameMonth := formatMonth(r.Month) == out.Month; {
+		case r.verdict.Why == ledger.RoundRejected && !sameMonth:
+		case !r.verdict.IsPayable():
+			out.DoNotPay = append(out.DoNotPay, describeRound(r))
+		case !sameMonth:
+			for _, t := range describeTransfers(r) {
+				// The other region of a close-out cannot confirm here.
+				done := t.State == admin.TransferConfirmed || t.State == admin.TransferPaid && !r.isShared()
+				if !done && (t.From == out.Region || t.To == out.Region) {
+					out.Unconfirmed = append(out.Unconfirmed, t)
+				}
 			}
 		}
 	})
+}
+
+// IrregularMax is how many irregular items a statement or a day lists.
+const IrregularMax = 10_000
+
+// addIrregular adds all open items, and the month's items that have ended.
+func (c *Clearer) addIrregular(v ledger.View, out *admin.Clearing) error {
+	add := func(i *ledger.Irregular) bool {
+		if out.MoreIrregular = len(out.Irregular) == IrregularMax; !out.MoreIrregular {
+			out.Irregular = append(out.Irregular, DescribeIrregular(i))
+		}
+		return !out.MoreIrregular
+	}
+	err := v.OpenIrregulars(add)
+	slices.SortStableFunc(out.Irregular, func(a, b admin.Irregular) int { return strings.Compare(a.Day, b.Day) })
+	return errors.Join(err, v.Irregulars(out.Month, func(i *ledger.Irregular) bool { return i.End == "" || add(i) }))
+}
+
+// DescribeIrregular converts an irregular item for the operators' API.
+func DescribeIrregular(i *ledger.Irregular) admin.Irregular {
+	m := ledger.PairMovement{ID: i.ID}
+	return admin.Irregular{
+		ID: i.ID, PaymentID: m.PaymentID(), Kind: i.Kind, Peer: string(i.Peer), Origin: string(m.Origin()),
+		Day: i.Day.String(), Amount: i.Amount.String(), Refunded: i.Refunded.String(), State: cmp.Or(i.End, "open"),
+		Ended: i.Ended, Reference: i.Reference,
+	}
 }

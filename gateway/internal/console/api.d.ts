@@ -78,10 +78,13 @@ declare namespace api {
     region: string;
     month: string;
     rounds?: ClearingRound[];
+    do_not_pay?: ClearingRound[];
     uncleared?: ClearingRest[];
     unconfirmed?: ClearingTransfer[];
     waits_for?: string;
     left_out?: Record<string, Words>;
+    irregular?: Irregular[];
+    more_irregular?: boolean;
   }
   interface ClearingDay {
     day: string;
@@ -112,6 +115,9 @@ declare namespace api {
     sums: ClearingSums;
     disputed?: string[];
     open?: string[];
+    open_sums: ClearingSums;
+    late?: string[];
+    removed?: boolean;
   }
   interface ClearingRound {
     id: string;
@@ -126,6 +132,9 @@ declare namespace api {
     pair_amount: string;
     pairs?: ClearingPair[];
     proof?: ClearingProof;
+    why?: string;
+    by?: string;
+    cleared: boolean;
   }
   interface ClearingSums {
     payable: string;
@@ -154,6 +163,7 @@ declare namespace api {
     differences?: DayDifference[];
     text?: string;
     signatures?: DaySignature[];
+    irregular?: Irregular[];
   }
   interface DayDifference {
     kind: string;
@@ -207,6 +217,19 @@ declare namespace api {
     region: string;
     code: string;
     why: Words;
+  }
+  interface Irregular {
+    id: string;
+    payment_id: string;
+    kind: string;
+    peer: string;
+    origin: string;
+    day: string;
+    amount: string;
+    refunded: string;
+    state: string;
+    ended?: string;
+    reference?: string;
   }
   interface Judgement {
     level: string;

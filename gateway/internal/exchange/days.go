@@ -21,7 +21,7 @@ const relayedDay = "\x00gongji day\x00"
 func (s *Exchange) Reconciler() *reconcile.Reconciler {
 	return &reconcile.Reconciler{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askDay, Now: s.Now,
-		Audit: s.Audit, Logger: s.Logger,
+		Audit: s.Audit, Logger: s.Logger, Chains: &s.chains,
 	}
 }
 

@@ -32,6 +32,7 @@ import (
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/reconcile"
 	"gongji/gateway/internal/settle"
 	"gongji/gateway/internal/tracing"
 	"gongji/gateway/internal/vault"
@@ -79,6 +80,7 @@ type Deps struct {
 type Exchange struct {
 	Deps
 	waiters waitList
+	chains  reconcile.Chains
 
 	term atomic.Pointer[term] // nil on a node that does not lead
 }

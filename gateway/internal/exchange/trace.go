@@ -36,7 +36,6 @@ const (
 type traceBuilder struct {
 	s        *Exchange
 	v        ledger.View
-	dir      *federation.Directory
 	leaders  ledger.Leaders
 	source   evidence.Source
 	id       string
@@ -52,7 +51,7 @@ func (s *Exchange) Trace(
 	v ledger.View, source evidence.Source, id string, only federation.Region,
 ) ([]*wirepb.TraceEvent, error) {
 	x := &traceBuilder{
-		s: s, v: v, dir: s.Ledger.InForce().Directory, leaders: v.Leaders(), source: source, id: id, onlyPeer: only,
+		s: s, v: v, leaders: v.Leaders(), source: source, id: id, onlyPeer: only,
 	}
 	part, err := x.addAllStateChanges()
 	if err != nil || !part {
@@ -180,14 +179,25 @@ func messageKind(body []byte) string {
 	return evidence.MessageKind(b)
 }
 
+// findDirectory returns the newest directory that trusted the key of a stored header, or nil. The region stored the
+// header while it trusted the key, so a later revocation does not invalidate it.
+func (x *traceBuilder) findDirectory(header []byte) *federation.Directory {
+	h, err := federation.DecodeHeader(header)
+	if err != nil {
+		return nil
+	}
+	key, _ := x.s.Ledger.FindKey(x.v, h.From, h.SignKey) // without a directory the event is shown as not verified
+	return key.Directory
+}
+
 func (x *traceBuilder) addReceived(s *ledger.MessageEvidence) {
 	e := &wirepb.TraceEvent{
 		What:      "received " + messageKind(s.Evidence.Parcel.Messages[s.Index].Body) + " from " + string(s.Peer),
 		MessageId: messageID(s.Peer, x.s.Self, &s.MessagePlace), SignedBy: string(s.Peer), Verified: TraceBad,
 	}
 	p, ok := evidence.ProofOf(x.s.Sealer.Hash, s.Evidence, s.Index)
-	if ok && x.dir != nil {
-		if _, err := federation.VerifyProof(x.dir, x.s.Sealer, p); err == nil {
+	if dir := x.findDirectory(p.Header); ok && dir != nil {
+		if _, err := federation.VerifyProof(dir, x.s.Sealer, p); err == nil {
 			e.Verified = TraceGood
 		}
 	}
@@ -214,8 +224,8 @@ func (x *traceBuilder) addSent(s *ledger.MessageEvidence) error {
 	if err != nil {
 		return err
 	}
-	if x.dir != nil && acked != nil {
-		h, err := federation.VerifyHeader(x.dir, x.s.Sealer, header, signature)
+	if dir := x.findDirectory(header); dir != nil && acked != nil {
+		h, err := federation.VerifyHeader(dir, x.s.Sealer, header, signature)
 		if err == nil && h.Ack == (federation.Ack{Epoch: s.Epoch, Number: at, Chain: acked.Chain}) {
 			e.Verified = TraceGood
 		}

@@ -99,6 +99,7 @@ func (x *tx) holdRefusal(g *GrantRecord, in *InMessage, ticket []byte) policy.Co
 // runHoldActions carries out a hold's actions: in this entry with a Book, by a call that the leader makes with a core
 // outside. It stores the hold and what follows from its state: limits used, deadline, call under way.
 func (x *tx) runHoldActions(now time.Time, h *HoldRecord, actions []hold.Action) {
+	wasOpen := !hold.State(lastState(h.StateChanges)).Final()
 	for len(actions) > 0 && x.Err == nil {
 		a := actions[0]
 		actions = actions[1:]
@@ -126,6 +127,9 @@ func (x *tx) runHoldActions(now time.Time, h *HoldRecord, actions []hold.Action)
 	x.updateHoldUse(h)
 	x.postMovements(h)
 	x.countHold(h)
+	if wasOpen && h.State.Final() {
+		x.noteHoldEnd(h)
+	}
 	if h.InCore {
 		x.keepCall(h.ID, h.PendingCall() != 0)
 	}
@@ -357,6 +361,7 @@ func (x *tx) handleCapture(now time.Time, peer federation.Region, m *wirepb.Capt
 		x.reportViolation(peer, ViolationImpossible, h.ID)
 		return
 	}
+	x.noteClaim(h, m.GetActId(), money.Amount(m.GetAmount()))
 	x.runHoldActions(now, h, h.Capture(now, m.GetActId(), money.Amount(m.GetAmount())))
 }
 

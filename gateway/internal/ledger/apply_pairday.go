@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/auditlog"
 	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/payment"
@@ -55,8 +56,9 @@ func (x *tx) countMovement(peer, id string, amount money.Amount, at time.Time) {
 }
 
 // placeMovement stores a movement; if its day is closed, as a correction of the next open one. One without an amount
-// is remembered too, so that a repeated message does not bring back what operators have struck out.
-func (x *tx) placeMovement(peer federation.Region, m PairMovement) {
+// is remembered too, so that a repeated message does not bring back what operators have struck out. It returns the
+// day in which the movement counts.
+func (x *tx) placeMovement(peer federation.Region, m PairMovement) policy.Date {
 	if m.Amount > 0 {
 		d := x.findPairDay(peer, m.Day)
 		for d.Closed != nil {
@@ -69,6 +71,7 @@ func (x *tx) placeMovement(peer federation.Region, m PairMovement) {
 		x.Store(state.KeyPairDay, x.sumMovement(peer, m, 1), &PairMovement{"", m.Day, m.Of, m.Amount})
 	}
 	x.Store(state.KeyPairMovement, m.ID+string(peer), &PairMovement{"", m.Day, m.Of, m.Amount})
+	return m.Day
 }
 
 // sumMovement adds a movement to the sum of its range, or with -1 takes it out, and returns its key in the day.
@@ -135,6 +138,15 @@ func (x *tx) closeDay(now time.Time, c *CloseDay) state.Outcome {
 	if sum != c.Closed.Sum || d.Day >= policy.Day(now) {
 		return refuseChangedDay()
 	}
+	if x.Format < FormatAlarms {
+		c.Closed.Chain = nil // nodes of older formats do not see the field
+	}
+	if len(c.Closed.Chain) > 0 {
+		if c.Revision == nil || *c.Revision != x.readRevision(peer, d.Day) {
+			return refuseChangedDay()
+		}
+		x.Set(state.Key(state.KeyPairDay, partChains+string(peer)), nil)
+	}
 	if d.Closed != nil {
 		return state.Outcome{Replay: true}
 	}
@@ -163,9 +175,32 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 		if a.Old.Amount > 0 {
 			x.Delete(state.Key(state.KeyPairDay, x.sumMovement(c.Peer, a.Old, -1)))
 		}
-		x.placeMovement(c.Peer, a.New)
+		a.New.Day = x.placeMovement(c.Peer, a.New)
+		if a.Old.Amount > 0 && x.Format >= FormatAlarms {
+			x.recordMove(now, c.Peer, a)
+		}
 	}
 	return state.Outcome{ID: string(c.Peer)}
+}
+
+func (x *tx) readRevision(peer federation.Region, day policy.Date) DayRevision {
+	if r := state.Load[DayRevision](x.Tx, state.KeyPairDay, pairDayKey(partRevision, peer, day)); r != nil {
+		return *r
+	}
+	return DayRevision{}
+}
+
+// recordMove audits that a movement has left its day, in the same log entry as the move.
+func (x *tx) recordMove(now time.Time, peer federation.Region, a Amendment) {
+	x.Store(state.KeyPairDay, pairDayKey(partRevision, peer, a.Old.Day),
+		&DayRevision{x.readRevision(peer, a.Old.Day).Removals + 1})
+	x.WriteAudit(now, auditlog.Line{Event: "movement_moved", Object: a.Old.ID, Attrs: []auditlog.Attr{
+		{Name: "peer", Value: string(peer)},
+		{Name: "from", Value: a.Old.Day.String()},
+		{Name: "to", Value: a.New.Day.String()},
+		{Name: "amount_before", Value: a.Old.Amount.String()},
+		{Name: "amount", Value: a.New.Amount.String()},
+	}})
 }
 
 // repeatMovements says again what this region has said before. It does not ask again for a refund that the home has
@@ -193,6 +228,9 @@ func (x *tx) repeatCapture(peer federation.Region, m PairMovement) {
 	for i := 0; p != nil && i < len(p.Legs); i++ {
 		if l := &p.Legs[i]; l.HoldID == m.ID && l.Region == string(peer) && l.Captured > 0 && l.Share > 0 {
 			x.sendLegMessage(p, payment.Effect{Do: payment.SendCapture, Leg: i})
+			if x.Format >= FormatAlarms {
+				x.payments.Put(p.ID, p)
+			}
 		}
 	}
 }

@@ -202,6 +202,9 @@ func (x *tx) sendLegMessage(p *PaymentRecord, e payment.Effect) {
 			VisitId: p.VisitID, Ticket: p.Ticket,
 		}}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
+		if l.State == payment.LegCaptured && x.Format >= FormatAlarms {
+			l.Resend = x.Now // a home that has lost the capture makes it today, which FindTimes has to know
+		}
 		x.sendTo(to, &wirepb.Body{Kind: &wirepb.Body_Capture{Capture: &wirepb.Capture{
 			HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Amount: l.Share.Fen(),
 		}}}, nil, nil)
@@ -335,7 +338,7 @@ func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 	if p == nil {
 		return
 	}
-	before := p.State
+	before, wasOpen := p.State, !p.Leg(m.GetHoldId()).State.Final()
 	var effects []payment.Effect
 	switch m.GetState() {
 	case hold.Captured.String():
@@ -351,6 +354,9 @@ func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 	}
 	x.actOnPayment(p, effects)
 	x.raiseShortfall(before, p)
+	if l := p.Leg(m.GetHoldId()); wasOpen && l.State.Final() {
+		x.noteLegEnd(p, l)
+	}
 }
 
 // handleEnquiry answers a home whose hold is in doubt by sending the leg's decision again. The answer unknown does not

@@ -26,7 +26,11 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}
-	shares, code := p.Refund(c.Amount)
+	share := p.Refund
+	if x.Format >= FormatAlarms {
+		share = p.RefundUnexpectedFirst
+	}
+	shares, code := share(c.Amount)
 	if code == policy.CodeWrongState {
 		return state.Refuse(code)
 	}
@@ -92,6 +96,7 @@ func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 		}
 		p.OnRefundEnd(ended.HoldID, ended.Amount, back)
 		x.countRefundLeg(r, ended, x.Now)
+		x.noteRefunded(ended.HoldID, p.Leg(ended.HoldID).Refunded)
 		x.actOnPayment(p, nil)
 	}
 	x.actOnRefund(r, nil)

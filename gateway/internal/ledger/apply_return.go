@@ -66,6 +66,7 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 	x.holds.Put(h.ID, h)
 	x.postReturn(h, r)
 	x.countReturn(h, r)
+	x.noteRefunded(h.ID, h.Refunded)
 	if h.InCore {
 		x.keepCall(r.key(), r.PendingCall() != 0)
 	}

@@ -20,6 +20,8 @@ const (
 	partRound   = "r" // id → Round
 	partMarks   = "m" // id → MarkTransfers
 	partCleared = "c" // peer, month → ClearingLine, the sum of all rounds
+	partVerdict = "v" // id → RoundVerdict
+	partDropped = "d" // month, organizer, id → nothing: this region had signed the round and was released from it
 )
 
 // FindMonth returns the first day of a day's month.
@@ -67,14 +69,9 @@ func (v View) Pledge() (Round, error) {
 	return state.Value[Round](v.State, state.KeyClearing, partPledge)
 }
 
-// Round reads a round in force; nil if there is none.
+// Round reads a stored round; nil if there is none. Its verdict says whether it is payable.
 func (v View) Round(id string) (*Round, error) {
 	return state.Read[Round](v.State, state.KeyClearing, partRound+id)
-}
-
-// Rounds visits the rounds in force whose ids begin with prefix, until visit returns false.
-func (v View) Rounds(prefix string, visit func(*Round) bool) error {
-	return state.Each(v.State, state.Key(state.KeyClearing, partRound+prefix), visit)
 }
 
 // TransferMarks reads the marks of a round.
@@ -114,53 +111,94 @@ func (l *ClearingLine) addDay(c *ClosedDay) {
 }
 
 func (x *tx) pledgeRound(_ time.Time, c *PledgeRound) state.Outcome {
-	if old := state.Load[Round](x.Tx, state.KeyClearing, partPledge); old != nil && old.ID != c.Round.ID {
+	old := state.Load[Round](x.Tx, state.KeyClearing, partPledge)
+	if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || !x.mayPledge(&c.Round) {
 		return state.Refuse(policy.CodeWrongState)
 	}
-	for _, l := range c.Round.Lines {
+	x.Store(state.KeyClearing, partPledge, &c.Round)
+	return state.Outcome{}
+}
+
+// areDue reports whether each line of this region is exactly what is due for its pair and month.
+func (x *tx) areDue(lines []ClearingLine) bool {
+	for _, l := range lines {
 		if peer := l.FindPeer(x.Self); peer != "" {
 			due, err := View{View: office.View{State: x.Txn}}.ListDue(x.Self, peer, l.Month, l.Month)
 			if err != nil {
 				x.Fail(err)
 			}
 			if !slices.Contains(due, l) {
-				return state.Refuse(policy.CodeWrongState)
+				return false
 			}
 		}
 	}
-	x.Store(state.KeyClearing, partPledge, &c.Round)
-	return state.Outcome{}
+	return true
 }
 
-func (x *tx) dropRound(_ time.Time, c *DropRound) state.Outcome {
+// endPledge ends the pledge to a round and returns that round, or nil if this region is not pledged to it.
+func (x *tx) endPledge(id string, organizer federation.Region) *Round {
 	old := state.Load[Round](x.Tx, state.KeyClearing, partPledge)
-	if old == nil || old.ID != c.ID || old.Organizer != c.Organizer {
-		return state.Outcome{Replay: true}
+	if old == nil || old.ID != id || old.Organizer != organizer {
+		return nil
 	}
 	x.Delete(state.Key(state.KeyClearing, partPledge))
-	return state.Outcome{}
+	return old
 }
 
+// dropRound remembers the round, because its organizer still has this region's signature.
+func (x *tx) dropRound(_ time.Time, c *DropRound) state.Outcome {
+	old := x.endPledge(c.ID, c.Organizer)
+	if old != nil && x.Format >= FormatAlarms {
+		x.Set(state.Key(state.KeyClearing, droppedPrefix(old)+old.ID), nil)
+	}
+	return state.Outcome{Replay: old == nil}
+}
+
+// keepRound names its objection to a round in the outcome's Detail.
 func (x *tx) keepRound(now time.Time, c *KeepRound) state.Outcome {
 	r := &c.Round
-	pledged := !x.dropRound(now, &DropRound{r.ID, r.Organizer}).Replay
+	pledged := x.endPledge(r.ID, r.Organizer) != nil
+	if old := state.Load[RoundVerdict](x.Tx, state.KeyClearing, partVerdict+r.ID); old != nil &&
+		old.Why == RoundUnverified { // this copy does verify
+		x.Delete(state.Key(state.KeyClearing, partVerdict+r.ID))
+		x.Delete(state.Key(state.KeyClearing, partRound+r.ID))
+		x.resolveAlarm(now, &ResolveAlarm{What: AlarmRoundUnverified, ID: r.ID, Reason: "its signatures now verify"})
+	}
 	if state.Load[Round](x.Tx, state.KeyClearing, partRound+r.ID) != nil {
 		return state.Outcome{Replay: true}
 	}
-	if c.Decides && !pledged {
+	why := x.findObjection(r)
+	if c.Decides && (!pledged || why != "") {
 		return state.Refuse(policy.CodeWrongState)
 	}
+	if why != "" {
+		return x.stopRound(r, RoundVerdict{Why: why, By: r.Organizer})
+	}
 	for _, l := range r.Lines {
-		if peer := l.FindPeer(x.Self); peer != "" {
-			key := pairDayKey(partCleared, peer, l.Month)
-			if old := state.Load[ClearingLine](x.Tx, state.KeyClearing, key); old != nil {
-				l.Days, l.AToB, l.BToA = l.Days|old.Days, l.AToB+old.AToB, l.BToA+old.BToA
-			}
-			x.Store(state.KeyClearing, key, &l)
-		}
+		x.addCleared(l)
 	}
 	x.Store(state.KeyClearing, partRound+r.ID, r)
 	return state.Outcome{}
+}
+
+// addCleared counts a line of this region as cleared. Days that a restore has lost become open days, so that they are
+// compared again and do not hold up their month unseen.
+func (x *tx) addCleared(l ClearingLine) {
+	peer := l.FindPeer(x.Self)
+	if peer == "" {
+		return
+	}
+	for _, day := range l.ListDays() {
+		if d := x.findPairDay(peer, day); !d.Moved && x.Format >= FormatAlarms {
+			d.Moved = true
+			x.keepPairDay(d)
+		}
+	}
+	key := pairDayKey(partCleared, peer, l.Month)
+	if old := state.Load[ClearingLine](x.Tx, state.KeyClearing, key); old != nil {
+		l.Days, l.AToB, l.BToA = l.Days|old.Days, l.AToB+old.AToB, l.BToA+old.BToA
+	}
+	x.Store(state.KeyClearing, key, &l)
 }
 
 // FindMark returns one of a transfer's two marks, or nil.

@@ -95,6 +95,8 @@ var commands = state.Registry[*tx]{
 	state.On(171, (*tx).dropRound).Since(FormatNotices),
 	state.On(172, (*tx).keepRound).Since(FormatNotices),
 	state.On(173, (*tx).markTransfers).Since(FormatNotices),
+	state.On(174, (*tx).judgeRound).Since(FormatAlarms),
+	state.On(175, (*tx).settleIrregular).Since(FormatAlarms),
 
 	state.On(110, (*tx).OrderMembers).Since(FormatNotices),
 	state.On(111, (*tx).EndMembers).Since(FormatNotices),

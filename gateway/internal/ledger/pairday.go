@@ -6,6 +6,7 @@ package ledger
 // ranges, whatever the order in which they learned of its movements.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,6 +37,8 @@ const (
 	partSum      = "s" // range → DaySum
 	partMovement = "m" // place, id → PairMovement without its id
 	partReport   = "r" // → ReportDay
+	partRevision = "v" // → DayRevision
+	partChains   = "c" // followed by the peer alone → nothing: the peer signs hash chains
 )
 
 func pairDayKey(part string, peer federation.Region, day policy.Date) string {
@@ -121,8 +124,12 @@ func (c *ClosedDay) Text() string {
 		return fmt.Sprintf("%s owes %s: movements %d captured %d refunded %d corrections %d\n", from, to, t.Count,
 			t.Captured.Fen(), t.Refunded.Fen(), t.Corrections.Fen())
 	}
-	return fmt.Sprintf("gongji closed day 1\nday %s\n%s%sdigest %x\n", c.Day, line(c.A, c.B, c.Sum.AToB),
-		line(c.B, c.A, c.Sum.BToA), c.Sum.Digest)
+	version, digest := 2, c.Chain
+	if len(digest) == 0 {
+		version, digest = 1, c.Sum.Digest[:]
+	}
+	return fmt.Sprintf("gongji closed day %d\nday %s\n%s%sdigest %x\n", version, c.Day, line(c.A, c.B, c.Sum.AToB),
+		line(c.B, c.A, c.Sum.BToA), digest)
 }
 
 // SignatureOf is where the signature of one of the two regions stands.
@@ -197,6 +204,22 @@ func (v View) PairDays(peer federation.Region, first, last policy.Date) ([]PairD
 	return days, err
 }
 
+// ListPastPeers lists the other regions with which this one has days, whether or not the directory still lists the pair.
+func (v View) ListPastPeers(self federation.Region) []federation.Region {
+	var peers []federation.Region
+	prefix := state.Key(state.KeyPairDay, partDay)
+	for after := ""; ; {
+		keys := state.Keys(v.State, prefix, after, 1)
+		if len(keys) == 0 {
+			return peers
+		}
+		peer := keys[0][len(partDay) : len(keys[0])-4] // the day takes four bytes
+		if after = partDay + peer + "\xff"; peer != string(self) {
+			peers = append(peers, federation.Region(peer))
+		}
+	}
+}
+
 // DayReport reads the last comparison of a day.
 func (v View) DayReport(peer federation.Region, day policy.Date) (ReportDay, error) {
 	return state.Value[ReportDay](v.State, state.KeyPairDay, pairDayKey(partReport, peer, day))
@@ -263,6 +286,41 @@ func (v View) FindObligation(peer federation.Region, m PairMovement) (*Obligatio
 		kind = counterpartKind(kind)
 	}
 	return v.Obligation(peer, kind, id)
+}
+
+// MovementTimes is when a movement can have happened, according to this region's own records.
+type MovementTimes struct {
+	From, Ended time.Time // Ended is zero if there is no record
+	Repeated    time.Time // when the home was last asked for the capture
+}
+
+// FindTimes reads the times of the hold, payment or refund behind a movement.
+func (v View) FindTimes(peer federation.Region, m PairMovement) (MovementTimes, error) {
+	switch home := m.Origin() == peer; {
+	case home && m.IsRefund():
+		r, err := v.Return(returnKey(m.HoldID(), m.refundID()))
+		if r == nil {
+			return MovementTimes{}, err
+		}
+		return MovementTimes{From: r.Asked, Ended: r.Ended}, nil
+	case home:
+		h, err := v.Hold(m.ID)
+		if h == nil {
+			return MovementTimes{}, err
+		}
+		return MovementTimes{From: cmp.Or(h.Placed, h.Ended), Ended: h.Ended}, nil
+	case m.IsRefund():
+		r, err := v.Refund(m.refundID())
+		if r == nil {
+			return MovementTimes{}, err
+		}
+		return MovementTimes{From: r.Created, Ended: lastChange(r.StateChanges, r.Created)}, nil
+	}
+	p, err := v.Payment(m.PaymentID())
+	if p == nil || p.Leg(m.ID) == nil {
+		return MovementTimes{}, err
+	}
+	return MovementTimes{cmp.Or(p.Decided(), p.Created), lastChange(p.StateChanges, p.Created), p.Leg(m.ID).Resend}, nil
 }
 
 func (m *PairMovement) refundID() string {

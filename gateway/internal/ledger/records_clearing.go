@@ -53,10 +53,23 @@ type DropRound struct {
 	Organizer federation.Region
 }
 
-// KeepRound stores a round in force, once. Who proposes it has verified the signatures.
+// KeepRound stores a round once: in force, or as "do not pay". Who proposes it has verified the signatures.
 type KeepRound struct {
 	Round   Round
 	Decides bool // this is the organizer's decision, which fails if it has dropped the round
+}
+
+// RoundVerdict says why a round is not simply in force.
+type RoundVerdict struct {
+	Why string
+	By  federation.Region // that handed the round in, or disputes it
+}
+
+// JudgeRound records a verdict that does not follow from the state alone: the leader's, or that of two operators.
+type JudgeRound struct {
+	Round    Round
+	Verdict  RoundVerdict
+	Operator string
 }
 
 // MarkTransfers adds verified marks to a round, and is their record. The first mark of its kind stays.
@@ -90,4 +103,5 @@ type ClearingTell struct {
 	Signature DaySignature
 	Round     *Round
 	Marks     []TransferMark
+	Stopped   []string `record:"rare"` // rounds of both regions that the responder will not pay
 }

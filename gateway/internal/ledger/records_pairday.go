@@ -28,7 +28,7 @@ type DayTotals struct {
 
 // DaySum sums movements, alike in both regions. A is the region with the lower code.
 type DaySum struct {
-	Digest [32]byte  // the sum of their hashes, which depends on no order
+	Digest [32]byte  // the sum of their hashes: it depends on no order, and is not collision-resistant
 	AToB   DayTotals // what A owes B
 	BToA   DayTotals
 }
@@ -46,7 +46,11 @@ type ClosedDay struct {
 	Day      policy.Date
 	Sum      DaySum
 	ByA, ByB DaySignature
+	Chain    []byte `record:"rare"` // the hash chain of its movements; release 0.2.0 signs days without it
 }
+
+// DayRevision counts how often a movement was taken out of a day.
+type DayRevision struct{ Removals int }
 
 // PairDay is how a day stands with a peer, or with the core system if Peer is the region itself.
 type PairDay struct {
@@ -80,7 +84,10 @@ type ReportDay struct {
 }
 
 // CloseDay closes a day, if it still has that sum. Who proposes it has verified the signatures.
-type CloseDay struct{ Closed ClosedDay }
+type CloseDay struct {
+	Closed   ClosedDay
+	Revision *DayRevision `record:"rare"` // at which the chain was computed
+}
 
 // Amendment replaces a movement, if that is still as it was seen.
 type Amendment struct{ Old, New PairMovement }
@@ -111,6 +118,7 @@ type DayAsk struct {
 	Sides []MovementSide // the asker's, for those of the peer
 	Heal  bool           // the peer does its part to heal Sides
 	Close *ClosedDay     // signed by the asker, for the peer's signature
+	Chain bool           `record:"rare"` // asks for the hash chain of the day
 }
 
 // DayTell answers a DayAsk.
@@ -120,4 +128,5 @@ type DayTell struct {
 	Movements []PairMovement
 	Sides     []MovementSide
 	Signature DaySignature
+	Chain     []byte `record:"rare"` // empty from a region that signs days without one
 }

@@ -16,5 +16,9 @@ func sampleMarks() *MarkTransfers {
 
 func sampleClearingTell() ClearingTell {
 	r := sampleRound()
-	return ClearingTell{"form", []RoundHead{{"r", 1, 2}}, "p", r.Lines, r.Signatures[0], r, sampleMarks().Marks}
+	return ClearingTell{"form", []RoundHead{{"r", 1, 2}}, "p", r.Lines, r.Signatures[0], r, sampleMarks().Marks, []string{"s"}}
+}
+
+func sampleIrregular() Irregular {
+	return Irregular{"h-1", IrregularClaim, "310000", 2, 3, 1, EndPaid, sampleTime(1), "bank"}
 }

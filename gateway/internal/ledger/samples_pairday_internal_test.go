@@ -12,6 +12,7 @@ func sampleClosedDay() ClosedDay {
 		DaySum{[32]byte{1}, DayTotals{1, 2, 3, -4}, DayTotals{5, 6, 7, 8}},
 		DaySignature{"a", sampleTime(1), []byte("A")},
 		DaySignature{"b", sampleTime(2), []byte("B")},
+		[]byte("chain"),
 	}
 }
 
@@ -22,5 +23,6 @@ func sampleDayTell() DayTell {
 		[]PairMovement{sampleSide(4).Movement},
 		[]MovementSide{sampleSide(5)},
 		sampleClosedDay().ByA,
+		[]byte("chain"),
 	}
 }

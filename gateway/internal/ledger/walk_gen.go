@@ -769,6 +769,19 @@ func (r *KeepRound) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *RoundVerdict) Walk(c *record.Coder) {
+	record.Str(c, &r.Why)
+	record.Str(c, &r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *JudgeRound) Walk(c *record.Coder) {
+	c.Sub(&r.Round)
+	c.Sub(&r.Verdict)
+	record.Str(c, &r.Operator)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *MarkTransfers) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	record.List(c, &r.Marks)
@@ -800,6 +813,9 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 	c.Sub(&r.Signature)
 	record.Opt(c, &r.Round)
 	record.List(c, &r.Marks)
+	if len(r.Stopped) > 0 || c.IsReading() {
+		record.Strs(c, &r.Stopped)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -877,6 +893,33 @@ func (r *RebuildRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.After)
 	c.U64(&r.Count)
 	c.Time(&r.Ended)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Irregular) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Kind)
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Day)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.Refunded)
+	record.Str(c, &r.End)
+	c.Time(&r.Ended)
+	record.Str(c, &r.Reference)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SettleIrregular) Walk(c *record.Coder) {
+	c.Sub(&r.Item)
+	record.Str(c, &r.End)
+	record.Str(c, &r.Reference)
+	record.Str(c, &r.Operator)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *keyHistory) Walk(c *record.Coder) {
+	c.U64(&r.Version)
+	c.Time(&r.Revoked)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1024,6 +1067,14 @@ func (r *ClosedDay) Walk(c *record.Coder) {
 	c.Sub(&r.Sum)
 	c.Sub(&r.ByA)
 	c.Sub(&r.ByB)
+	if len(r.Chain) > 0 || c.IsReading() {
+		c.Bytes(&r.Chain)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DayRevision) Walk(c *record.Coder) {
+	record.Int(c, &r.Removals)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1061,6 +1112,9 @@ func (r *ReportDay) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *CloseDay) Walk(c *record.Coder) {
 	c.Sub(&r.Closed)
+	if r.Revision != nil || c.IsReading() {
+		record.Opt(c, &r.Revision)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1095,6 +1149,9 @@ func (r *DayAsk) Walk(c *record.Coder) {
 	record.List(c, &r.Sides)
 	c.Bool(&r.Heal)
 	record.Opt(c, &r.Close)
+	if r.Chain || c.IsReading() {
+		c.Bool(&r.Chain)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1104,6 +1161,9 @@ func (r *DayTell) Walk(c *record.Coder) {
 	record.List(c, &r.Movements)
 	record.List(c, &r.Sides)
 	c.Sub(&r.Signature)
+	if len(r.Chain) > 0 || c.IsReading() {
+		c.Bytes(&r.Chain)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

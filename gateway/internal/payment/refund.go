@@ -22,15 +22,31 @@ func (p *Payment) Refund(amount money.Amount) ([]Share, policy.Code) {
 	if p.State != Captured {
 		return nil, policy.CodeWrongState
 	}
+	return p.shareRefund(amount, func(*Leg) bool { return true })
+}
+
+// RefundUnexpectedFirst is Refund that first returns what a core system captured against the decision. Such money can
+// also be refunded if the payment was cancelled, expired or declined.
+func (p *Payment) RefundUnexpectedFirst(amount money.Amount) ([]Share, policy.Code) {
+	if p.State != Captured && (!p.State.Final() || p.UnexpectedCaptures() == 0) {
+		return nil, policy.CodeWrongState
+	}
+	return p.shareRefund(amount, func(l *Leg) bool { return l.Share == 0 }, func(l *Leg) bool { return l.Share > 0 })
+}
+
+// shareRefund takes the legs of each group in turn, the last used one first.
+func (p *Payment) shareRefund(amount money.Amount, groups ...func(*Leg) bool) ([]Share, policy.Code) {
 	if amount <= 0 {
 		return nil, policy.CodeInvalidAmount
 	}
 	var shares []Share
 	left := amount
-	for i := len(p.Legs) - 1; i >= 0 && left > 0; i-- {
-		if share := min(left, p.Legs[i].Refundable()); share > 0 {
-			shares = append(shares, Share{i, share})
-			left -= share
+	for _, isInGroup := range groups {
+		for i := len(p.Legs) - 1; i >= 0 && left > 0; i-- {
+			if share := min(left, p.Legs[i].Refundable()); share > 0 && isInGroup(&p.Legs[i]) {
+				shares = append(shares, Share{i, share})
+				left -= share
+			}
 		}
 	}
 	if left > 0 {

@@ -39,11 +39,11 @@ func (p *Payment) CashDue() money.Amount {
 func (p *Payment) UsedAmount() money.Amount {
 	switch p.State {
 	case Requested:
-		return p.Amount + p.unexpectedCaptures()
+		return p.Amount + p.UnexpectedCaptures()
 	case Held:
-		return p.Held + p.unexpectedCaptures()
+		return p.Held + p.UnexpectedCaptures()
 	case Capturing:
-		return p.Confirmed + p.unexpectedCaptures()
+		return p.Confirmed + p.UnexpectedCaptures()
 	case Releasing:
 		return max(p.Held, p.CapturedSum())
 	case Captured, Declined, Released, Expired:
@@ -51,8 +51,8 @@ func (p *Payment) UsedAmount() money.Amount {
 	return p.CapturedSum() - p.RefundedSum()
 }
 
-// unexpectedCaptures is what homes have captured of legs that were to be released.
-func (p *Payment) unexpectedCaptures() money.Amount {
+// UnexpectedCaptures is what homes have captured of legs that were to be released.
+func (p *Payment) UnexpectedCaptures() money.Amount {
 	var sum money.Amount
 	for i := range p.Legs {
 		if p.Legs[i].Share == 0 {

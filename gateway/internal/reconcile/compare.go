@@ -93,11 +93,21 @@ type comparison struct {
 	here, there Side
 	split, list []string // ranges that differ; split is a stack, so that it stays short
 	suspects    map[string]bool
+	all         bool // equal sums are not believed
 }
 
 // Compare returns the differences of a day by their ids, at most FoundMax.
 func Compare(ctx context.Context, day policy.Date, here, there Side) ([]ledger.DayDifference, error) {
-	c := comparison{day: day, here: here, there: there, split: []string{""}, suspects: map[string]bool{}}
+	return (&comparison{day: day, here: here, there: there}).findDifferences(ctx)
+}
+
+// CompareAll is Compare that reads every movement, and so also finds differences whose hashes cancel out.
+func CompareAll(ctx context.Context, day policy.Date, here, there Side) ([]ledger.DayDifference, error) {
+	return (&comparison{day: day, here: here, there: there, all: true}).findDifferences(ctx)
+}
+
+func (c *comparison) findDifferences(ctx context.Context) ([]ledger.DayDifference, error) {
+	c.split, c.suspects = []string{""}, map[string]bool{}
 	for len(c.split)+len(c.list) > 0 && len(c.suspects) < FoundMax {
 		if err := c.narrowRanges(ctx); err != nil {
 			return nil, err
@@ -105,7 +115,7 @@ func Compare(ctx context.Context, day policy.Date, here, there Side) ([]ledger.D
 	}
 	var found []ledger.DayDifference
 	for ids := range slices.Chunk(slices.Sorted(maps.Keys(c.suspects)), SidesMax) {
-		named, err := nameMovements(ctx, ids, here, there)
+		named, err := nameMovements(ctx, ids, c.here, c.there)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +153,7 @@ func (c *comparison) narrowRanges(ctx context.Context) error {
 	}
 	for i, our := range ours.Digests {
 		switch within := ask.Split[i/parts] + string(ledger.PlaceDigits[i%parts]); {
-		case our == theirs.Digests[i]:
+		case our == theirs.Digests[i] && (!c.all || our.Count == 0):
 		case max(our.Count, theirs.Digests[i].Count) <= listFrom || len(within) == ledger.PlaceLength-1:
 			c.list = append(c.list, within)
 		default:

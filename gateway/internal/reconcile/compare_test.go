@@ -189,3 +189,36 @@ func BenchmarkTenMillion(b *testing.B) {
 	}
 	b.ReportMetric(float64(traffic/b.N), "peer-B/op")
 }
+
+// TestCompareAllFindsHiddenDifferences: a difference whose hashes cancel out is found by reading every movement.
+func TestCompareAllFindsHiddenDifferences(t *testing.T) {
+	t.Parallel()
+	var views [2]ledger.View
+	for side := range views {
+		s := &store{values: map[string][]byte{}}
+		views[side] = writeMovements(t, s, 500, func(i int) ledger.PairMovement {
+			m := newMovement(i)
+			if i == 7 {
+				m.Amount += money.Amount(side)
+			}
+			return m
+		})
+		s.mergeRows(nil)
+	}
+	here := func(_ context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
+		return reconcile.Describe(views[0], hash, origin, ask)
+	}
+	there := func(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
+		if len(ask.Split) > 0 {
+			return here(ctx, ask)
+		}
+		return reconcile.Describe(views[1], hash, origin, ask)
+	}
+	if found, err := reconcile.Compare(t.Context(), day, here, there); err != nil || len(found) != 0 {
+		t.Fatalf("the sums do not hide it: %+v, %v", found, err)
+	}
+	found, err := reconcile.CompareAll(t.Context(), day, here, there)
+	if err != nil || len(found) != 1 || found[0].Here.Movement != newMovement(7) {
+		t.Errorf("%+v, %v", found, err)
+	}
+}

@@ -64,7 +64,9 @@ func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entr
 		return r.readGently(ctx, func(v ledger.View) error { return c.checkEntries(v, page) })
 	})
 	slices.Sort(c.seen)
-	for _, origin := range r.ListPeers() {
+	origins, unread := r.ListAllPeers()
+	err = errors.Join(err, unread)
+	for _, origin := range origins {
 		for i := 0; i < parts && err == nil; i++ {
 			err = r.readGently(ctx, func(v ledger.View) error { return c.checkLog(v, origin, ledger.PlaceDigits[i:i+1]) })
 		}

@@ -44,6 +44,17 @@ func (r *Reconciler) ListPeers() []federation.Region {
 	return peers
 }
 
+// ListAllPeers is ListPeers with the regions that have days here although their pair has left the directory.
+func (r *Reconciler) ListAllPeers() ([]federation.Region, error) {
+	return leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]federation.Region, error) {
+		listed := r.ListPeers()
+		removed := slices.DeleteFunc(v.ListPastPeers(r.Self), func(p federation.Region) bool {
+			return slices.Contains(listed, p)
+		})
+		return append(listed, removed...), nil
+	})
+}
+
 // NamePeer is what operators call one of ListPeers.
 func (r *Reconciler) NamePeer(peer federation.Region) string {
 	if peer == r.Self {
@@ -70,7 +81,7 @@ func (r *Reconciler) Run(ctx context.Context, overdue *prometheus.GaugeVec) erro
 		work.SetLimit(1 + peersMax)
 		work.Go(func() error {
 			for ; ctx.Err() == nil; leader.Pause(ctx, countEvery) {
-				r.countOverdue(overdue)
+				r.countOverdue(ctx, overdue)
 			}
 			return nil
 		})
@@ -96,12 +107,31 @@ func (r *Reconciler) listDays(peer federation.Region, last policy.Date) ([]ledge
 	})
 }
 
-func (r *Reconciler) countOverdue(gauge *prometheus.GaugeVec) {
-	for _, peer := range r.ListPeers() {
-		if days, err := r.listDays(peer, policy.Day(r.Now())); err == nil {
-			days = slices.DeleteFunc(days, func(d ledger.PairDay) bool { return !r.IsOverdue(&d) })
-			gauge.WithLabelValues(r.NamePeer(peer)).Set(float64(len(days)))
+// countOverdue also raises an alarm for each overdue day that has differences.
+func (r *Reconciler) countOverdue(ctx context.Context, gauge *prometheus.GaugeVec) {
+	peers, _ := r.ListAllPeers() // what fails here is tried again in a minute
+	for _, peer := range peers {
+		days, err := r.listDays(peer, policy.Day(r.Now()))
+		if err != nil {
+			continue
 		}
+		days = slices.DeleteFunc(days, func(d ledger.PairDay) bool { return !r.IsOverdue(&d) })
+		gauge.WithLabelValues(r.NamePeer(peer)).Set(float64(len(days)))
+		for _, d := range days {
+			if d.Differences > 0 && r.Ledger.InForce().Format >= ledger.FormatAlarms {
+				r.raiseDispute(ctx, &d)
+			}
+		}
+	}
+}
+
+func (r *Reconciler) raiseDispute(ctx context.Context, d *ledger.PairDay) {
+	c := &ledger.RaiseAlarm{What: ledger.AlarmDayDisputed, ID: r.NamePeer(d.Peer) + "/" + d.Day.String(), Peer: d.Peer}
+	stored, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (*ledger.AlarmRecord, error) {
+		return v.Alarm(c.What, c.ID)
+	})
+	if stored == nil && err == nil {
+		_ = r.propose(ctx, c)
 	}
 }
 
@@ -115,7 +145,7 @@ func (r *Reconciler) closePastDays(ctx context.Context, peer federation.Region) 
 		// A core system has to give all its entries for a comparison, so only operators repeat one.
 		first, skip[d.Day] = min(first, d.Day), d.Closed != nil || peer == r.Self && policy.Day(d.Compared) > d.Day
 	}
-	for day := last; day >= first && (err == nil || errors.Is(err, ErrChanged)); day-- {
+	for day := last; day >= first && (err == nil || errors.Is(err, ErrChanged) || errors.Is(err, ErrDigest)); day-- {
 		switch {
 		case skip[day]:
 		case peer == r.Self:

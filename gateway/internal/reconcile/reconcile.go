@@ -34,6 +34,7 @@ type Reconciler struct {
 	Now    func() time.Time
 	Audit  func(event string, attrs ...slog.Attr)
 	Logger *slog.Logger
+	Chains *Chains // shared by all Reconcilers of a node
 }
 
 const (
@@ -97,6 +98,9 @@ func (p *pair) askHere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell
 }
 
 func (p *pair) askThere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
+	if !slices.Contains(p.ListPeers(), p.peer) {
+		return nil, ErrRemoved
+	}
 	data, proof, err := p.Ask(ctx, p.peer, record.Encode(ask))
 	tell := new(ledger.DayTell)
 	switch p.proof = proof; {
@@ -134,15 +138,10 @@ func (p *pair) answerQuery(ctx context.Context, query []byte) (*ledger.DayTell, 
 		return nil, ErrForm
 	}
 	if ask.Close != nil {
-		closed, err := p.signDay(ctx, ask.Day)
-		if err != nil {
-			return nil, err
-		}
-		if closed.Sum != ask.Close.Sum {
-			return nil, ErrChanged
-		}
-		tell.Signature = *closed.SignatureOf(p.Self)
-		return tell, p.keepClosed(ctx, closed, *ask.Close.SignatureOf(p.peer))
+		return p.answerClose(ctx, ask.Day, ask.Close)
+	}
+	if ask.Chain {
+		return p.answerChain(ctx, ask.Day)
 	}
 	err := p.readState(ctx, func(v ledger.View) error {
 		var failed error
@@ -153,56 +152,6 @@ func (p *pair) answerQuery(ctx context.Context, query []byte) (*ledger.DayTell, 
 		err = p.healHere(ctx, tell.Sides, ask.Sides)
 	}
 	return tell, err
-}
-
-// mustFollow reports whether a region takes over the other's day. That of the home counts, where the money moved,
-// unless a closed day stands against it.
-func mustFollow(region federation.Region, own, other ledger.MovementSide) bool {
-	return nameDifference(own, other).Kind == Timing && !own.Fixed && (other.Fixed || own.Movement.Origin() == region)
-}
-
-// mustRepeat reports whether the other side still waits for the end of a movement.
-func mustRepeat(own, other ledger.MovementSide) bool {
-	return own.Movement.Amount > 0 && other.Movement.Amount == 0 &&
-		slices.Contains([]string{"requested", "placed", "capturing", "releasing"}, other.State)
-}
-
-func (p *pair) healHere(ctx context.Context, ours, theirs []ledger.MovementSide) error {
-	amend, repeat := &ledger.AmendDays{Peer: p.peer}, &ledger.RepeatMovements{Peer: p.peer}
-	for i, own := range ours {
-		if mustFollow(p.Self, own, theirs[i]) {
-			amend.Amendments = append(amend.Amendments, ledger.Amendment{Old: own.Movement, New: theirs[i].Movement})
-		} else if mustRepeat(own, theirs[i]) {
-			repeat.IDs = append(repeat.IDs, own.Movement.ID)
-		}
-	}
-	var err error
-	if len(amend.Amendments) > 0 {
-		_, err = leader.Propose(ctx, p.Log, amend) // refused if another run was faster; the next round sees that
-	}
-	if len(repeat.IDs) > 0 && err == nil {
-		err = p.propose(ctx, repeat)
-	}
-	return err
-}
-
-// healBoth has both regions do their part, and reports whether there was any.
-func (p *pair) healBoth(ctx context.Context, found []ledger.DayDifference) (bool, error) {
-	var ours, theirs []ledger.MovementSide
-	for _, d := range found {
-		if mustFollow(p.Self, d.Here, d.There) || mustFollow(p.peer, d.There, d.Here) ||
-			mustRepeat(d.Here, d.There) || mustRepeat(d.There, d.Here) {
-			ours, theirs = append(ours, d.Here), append(theirs, d.There)
-		}
-	}
-	for some := range slices.Chunk(ours, SidesMax) {
-		_, err := p.askThere(ctx, &ledger.DayAsk{Sides: some, Heal: true})
-		if err = errors.Join(err, p.healHere(ctx, some, theirs)); err != nil {
-			return false, err
-		}
-		theirs = theirs[len(some):]
-	}
-	return len(ours) > 0, nil
 }
 
 // CompareDay compares a day with a peer, heals what it can, stores the differences that are left and returns them.
@@ -243,61 +192,6 @@ func (r *Reconciler) keepReport(
 		return err
 	}
 	return r.propose(ctx, next)
-}
-
-// CloseDay compares a day that is over, and closes it in both regions unless it returns differences.
-func (r *Reconciler) CloseDay(
-	ctx context.Context, peer federation.Region, day policy.Date,
-) ([]ledger.DayDifference, error) {
-	if day >= policy.Day(r.Now()) {
-		return nil, ErrNotOver
-	}
-	if found, err := r.CompareDay(ctx, peer, day); err != nil || len(found) > 0 {
-		return found, err
-	}
-	p := &pair{Reconciler: r, peer: peer}
-	closed, err := p.signDay(ctx, day)
-	if err != nil {
-		return nil, err
-	}
-	tell, err := p.askThere(ctx, &ledger.DayAsk{Day: day, Close: closed})
-	if err != nil {
-		return nil, err
-	}
-	return nil, p.keepClosed(ctx, closed, tell.Signature)
-}
-
-// signDay signs the day as this region has it: never what a peer hands in.
-func (p *pair) signDay(ctx context.Context, day policy.Date) (*ledger.ClosedDay, error) {
-	if !day.Valid() || day >= policy.Day(p.Now()) {
-		return nil, ErrNotOver
-	}
-	closed := &ledger.ClosedDay{A: min(p.Self, p.peer), B: max(p.Self, p.peer), Day: day}
-	err := p.readState(ctx, func(v ledger.View) error {
-		var failed error
-		closed.Sum, failed = v.SumDay(p.peer, day, "")
-		return failed
-	})
-	if err != nil {
-		return nil, err
-	}
-	return closed, closed.Sign(p.Self, p.Sealer, p.Now())
-}
-
-func (p *pair) keepClosed(ctx context.Context, closed *ledger.ClosedDay, theirs ledger.DaySignature) error {
-	*closed.SignatureOf(p.peer) = theirs
-	if closed.Verify(p.Ledger.InForce().Directory, p.Sealer) != nil {
-		return ErrSignature
-	}
-	out, err := leader.Propose(ctx, p.Log, &ledger.CloseDay{Closed: *closed})
-	if err != nil || out.Replay {
-		return err
-	}
-	if out.Code != "" {
-		return ErrChanged
-	}
-	p.Audit("day_closed", slog.String("peer", string(p.peer)), slog.String("day", closed.Day.String()))
-	return nil
 }
 
 // ExplainMovements returns what both regions know now of at most SidesMax movements, and the proof of the peer's word.

@@ -15,6 +15,10 @@ const (
 	ErrIDs       Error = "ids"
 	ErrNoCore    Error = "no_core"
 	ErrCore      Error = "core"
+	ErrHashing   Error = "hashing"
+	ErrDigest    Error = "digest"
+	ErrDowngrade Error = "downgrade"
+	ErrRemoved   Error = "removed"
 )
 
 var errorWords = map[Error][2]string{
@@ -31,6 +35,19 @@ var errorWords = map[Error][2]string{
 	ErrIDs: {
 		"Name 1 to 128 differing movements as gateway reconcile show lists them.",
 		"请按 gateway reconcile show 所列填写 1 至 128 个差异流水号。",
+	},
+	ErrHashing: {"The day's digest is still being computed. Try again.", "该业务日的摘要仍在计算，请重试。"},
+	ErrDigest: {
+		"The regions have different digests of the day. Try again, then compare both regions' movements.",
+		"双方的业务日摘要不一致，请重试，仍不一致则核对双方流水。",
+	},
+	ErrDowngrade: {
+		"A region that has signed days with the newer digest now uses the older one. Finish its upgrade.",
+		"一方此前已使用新版摘要签署业务日，现改用旧版摘要，请先完成其升级。",
+	},
+	ErrRemoved: {
+		"The directory no longer lists this pair. Ask the federation authority to list it again as a closed pair.",
+		"目录中已无此统筹区对，请联盟管理机构将其作为已关闭的统筹区对重新列入。",
 	},
 	ErrNoCore: {"This region has no core system outside. Name a peer.", "本统筹区未接外部核心系统，请指定对方统筹区。"},
 	ErrCore: {
@@ -61,8 +78,10 @@ func Advise(kind string) (string, string) {
 	case "":
 		return "Both regions count it alike.", "双方记录一致。"
 	case Timing:
-		return "The regions have it on different days. gateway reconcile run heals that.",
-			"双方记入的业务日不同，执行 gateway reconcile run 可自动调整。"
+		return "The regions have it on different days. gateway reconcile run corrects one day around midnight. " +
+				"Otherwise check the times in the evidence: the region that is wrong runs gateway reconcile accept.",
+			"双方记入的业务日不同。gateway reconcile run 只自动调整日切前后一天的差异，其余情况请核对证据中的时间，" +
+				"由有误一方执行 gateway reconcile accept。"
 	}
 	return "If gateway reconcile run does not heal it, compare both regions' evidence of the payment. " +
 			"The side that is wrong corrects its accounts and runs gateway reconcile accept.",
