@@ -18,7 +18,7 @@ import (
 	"gongji/adapters"
 )
 
-// Options say where the adapter's tables are. All but SameName are needed.
+// Options say where the adapter's tables are. The functions are optional.
 type Options struct {
 	Connection  string // as psql takes it: a URL, or key=value words
 	Schema      string // of the adapter's tables, an SQL name in lower case that Migrate was given too
@@ -27,6 +27,8 @@ type Options struct {
 	Logger      *slog.Logger
 	// SameName reports whether a name that the database has is the one that was given; nil compares the bytes.
 	SameName func(known, given string) bool
+	// OnLostCommits is called when a server lacks a commit that this Core has reported. It must not block.
+	OnLostCommits func()
 }
 
 // Core is an adapters.Core whose holds stand in a database.
@@ -39,8 +41,9 @@ type Core struct {
 	accounts *accounts         // the region's statements; nil for a core system outside
 	outside  adapters.Accounts // nil where the accounts stand in the database
 
-	checked          atomic.Bool // the database was found as it must be
-	statementsTested atomic.Bool // take and give were tried on a real account
+	checked          atomic.Bool             // the database was found as it must be
+	statementsTested atomic.Bool             // take and give were tried on a real account
+	lastReceipt      atomic.Pointer[receipt] // of the last confirmed commit that wrote
 	// statementsFault is why the last trial of take and give failed.
 	statementsFault atomic.Pointer[statementError]
 }

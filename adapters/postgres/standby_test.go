@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,7 +19,8 @@ import (
 type cluster struct {
 	primary, standby       *pgtest.Server
 	primaryDir, standbyDir string
-	region                 *region // its connection lists both servers, and its own programs use the primary
+	region                 *region      // its connection lists both servers, and its own programs use the primary
+	losses                 atomic.Int64 // how often a core reported lost commits
 }
 
 func newCluster(t *testing.T, synchronous bool) *cluster {
@@ -38,6 +40,7 @@ func newCluster(t *testing.T, synchronous bool) *cluster {
 	}
 	c.region.options.Connection = fmt.Sprintf("host=%s,%s user=%s dbname=%s", c.primaryDir, c.standbyDir, pgtest.User,
 		c.region.name)
+	c.region.options.OnLostCommits = func() { c.losses.Add(1) }
 	return c
 }
 
@@ -53,6 +56,13 @@ func (c *cluster) configure(t *testing.T, name, value string) {
 func (c *cluster) await(t *testing.T, sql string) {
 	t.Helper()
 	waitUntil(t, sql, func() bool { return c.region.queryNumber(t, sql) > 0 })
+}
+
+func (c *cluster) wantLosses(t *testing.T, want int64) {
+	t.Helper()
+	if got := c.losses.Load(); got != want {
+		t.Errorf("lost commits were reported %d times, want %d", got, want)
+	}
 }
 
 func (c *cluster) awaitReplay(t *testing.T) {
@@ -108,6 +118,7 @@ func TestSwitchover(t *testing.T) {
 	must(t, both.Probe(t.Context()))
 	r.wantBalance(t, 4900)
 	promoted.wantBalance(t, 4877)
+	c.wantLosses(t, 0)
 }
 
 // TestReadOnlyDatabase: ALTER DATABASE and ALTER ROLE do not reach open sessions, and stop the adapter anyway.
@@ -200,6 +211,7 @@ func TestSynchronousStandbyIsDown(t *testing.T) {
 		must(t, captureFen(ctx, core, "h", 1000))
 	}
 	promoted.wantBalance(t, 4000)
+	c.wantLosses(t, 0)
 }
 
 // TestRetryWaitsForTheStandby: the gateway's deadline ends each attempt while the synchronous standby is down.
@@ -229,8 +241,8 @@ func TestRetryWaitsForTheStandby(t *testing.T) {
 	c.promote(t).wantBalance(t, 4000)
 }
 
-// TestFailoverToLaggingStandby: an asynchronous standby lacks commits. A lost hold is never reported as captured
-// or refunded, and a lost capture is carried out once.
+// TestFailoverToLaggingStandby: an asynchronous standby lacks commits. The loss is reported, a lost hold is
+// never captured or refunded, and a lost capture is carried out once.
 func TestFailoverToLaggingStandby(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, false)
@@ -255,4 +267,5 @@ func TestFailoverToLaggingStandby(t *testing.T) {
 		must(t, captureFen(ctx, core, "kept", 700))
 	}
 	promoted.wantBalance(t, 4300)
+	c.wantLosses(t, 1)
 }

@@ -15,7 +15,7 @@ import (
 
 // queries are the adapter's own statements, with the schema's name in them.
 type queries struct {
-	lock, hold, putHold, act, putAct, account, newAccount, putAccount, putMovement, held, entries, barrier string
+	lock, hold, putHold, act, putAct, account, newAccount, putAccount, putMovement, held, entries, barrier, hasRow string
 }
 
 func queriesIn(schema string) queries {
@@ -42,6 +42,8 @@ func queriesIn(schema string) queries {
 			changed = $6, year = $7, opening = $8 where account = $1`),
 		putMovement: fillIn(schema, `insert into {schema}.movement (account, seq, at, kind, ref, amount, balance, held)
 			values ($1, $2, $3, $4, $5, $6, $7, $8)`),
+		hasRow: fillIn(schema, `select exists(select from {schema}.hold where $1::text = '' and ref = $2)
+			or exists(select from {schema}.act where kind = $1 and ref = $2)`),
 		barrier: fillIn(schema, "select from {schema}.migration for key share"),
 		held:    fillIn(schema, "select held, taken, year, opening from {schema}.account where account = $1"),
 		entries: fillIn(schema, `select id, seq, at, kind, ref, amount, balance, held from {schema}.movement
@@ -70,7 +72,7 @@ func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
 }
 
 func (t *tx) writeHold(ctx context.Context, h *holdRow) error {
-	t.wrote = true
+	t.receipt = receipt{ref: h.ref}
 	_, err := t.exec(ctx, t.c.sql.putHold, h.ref, h.account, h.asked, h.floor, h.State, h.Reason, h.Held, h.taken,
 		h.capture, h.Captured, h.Refunded)
 	return err
@@ -136,7 +138,7 @@ func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error
 }
 
 func (t *tx) writeAct(ctx context.Context, a *act) error {
-	t.wrote = true
+	t.receipt = receipt{kind: a.kind, ref: a.ref}
 	done, err := t.exec(ctx, t.c.sql.putAct, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
 	if err == nil && done.RowsAffected() == 0 {
 		return errRetry

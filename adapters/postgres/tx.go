@@ -44,8 +44,8 @@ const (
 type tx struct {
 	pgx.Tx
 
-	c     *Core
-	wrote bool // a row of the adapter's tables was written
+	c       *Core
+	receipt receipt // of the last row that it wrote; without a reference if it only read
 }
 
 // errRetry means that something else was quicker, and the transaction restarts.
@@ -153,9 +153,11 @@ func (c *Core) begin(ctx context.Context, conn *pgxpool.Conn, kind txKind, limit
 	return nil, fmt.Errorf("%w: %s", errRetry, describeError(err))
 }
 
-// serverStateSQL returns whether the server is read-only, and whether a commit waits for a synchronous standby.
+// serverStateSQL returns whether the server is read-only, whether a commit waits for a synchronous standby, and when
+// the server was started.
 const serverStateSQL = "select " + isReadOnlySQL + `,
-	current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') <> 'local'`
+	current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') <> 'local',
+	pg_postmaster_start_time()`
 
 // prepareCommit checks at the last moment that the server is still the primary. It reports whether the commit will wait
 // for a synchronous standby.
@@ -165,16 +167,19 @@ const serverStateSQL = "select " + isReadOnlySQL + `,
 // that it has seen.
 func (t *tx) prepareCommit(ctx context.Context, kind txKind) (bool, error) {
 	var readOnly, standby bool
-	err := t.queryRow(ctx, serverStateSQL).Scan(&readOnly, &standby)
+	err := t.queryRow(ctx, serverStateSQL).Scan(&readOnly, &standby, &t.receipt.server)
 	switch {
 	case err != nil:
 		return false, err
 	case readOnly:
 		return false, errReadOnly
-	case kind == txProbe, kind == txDurable && standby && !t.wrote:
+	case kind == txProbe, kind == txDurable && standby && t.receipt.ref == "":
 		if _, err = t.exec(ctx, t.c.sql.barrier); err != nil {
 			return false, err
 		}
+	}
+	if err = t.checkReceipt(ctx); err != nil {
+		return false, err
 	}
 	return standby, ctx.Err()
 }
@@ -195,6 +200,9 @@ func (t *tx) commit(ctx context.Context, standby bool) error {
 	switch {
 	case notes[keyCanceledWait] != nil, err != nil && standby && ctx.Err() != nil:
 		return &commitError{noStandby}
+	case err == nil && t.receipt.ref != "":
+		t.c.lastReceipt.Store(new(t.receipt))
+		return nil
 	case err == nil, errors.Is(err, pgx.ErrTxCommitRollback), isLostRace(err), isClass(codeOf(err), classIntegrity):
 		return err
 	}

@@ -232,6 +232,12 @@ groups:
         for: 5m
         labels: {severity: warning, cause: daily_work}
         annotations: *core-away
+      - alert: GongjiCoreAway
+        expr: sum by (region) (increase(gongji_core_lost_commits_total[1h])) > 0
+        labels: {severity: critical, cause: lost_commits}
+        annotations:
+          summary: "{{ $labels.region }} 核心数据库丢失了已确认的提交 / the core system's database has lost confirmed commits"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.md
 
       - alert: GongjiMoneyWaits
         expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 15 * 60

@@ -13,6 +13,7 @@ import (
 	"gongji/adapters/postgres"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/metric"
 	"gongji/gateway/internal/person"
 )
 
@@ -25,9 +26,14 @@ func openPostgres(ctx context.Context, c config.Postgres, d Deps, outside adapte
 	if err != nil {
 		return nil, nil, err
 	}
+	set := metric.NewSet(d.Registerer)
+	losses := set.Counter("gongji_core_lost_commits_total", "Times that the database lacked a confirmed commit.")
+	if err = set.Err(); err != nil {
+		return nil, nil, fmt.Errorf("core: %w", err)
+	}
 	o := postgres.Options{
 		Connection: connection, Schema: c.Schema, Connections: c.Connections, Timeout: c.Timeout, Logger: d.Logger,
-		SameName: isSameName,
+		SameName: isSameName, OnLostCommits: losses.Inc,
 	}
 	var opened *postgres.Core
 	if outside != nil {
