@@ -142,10 +142,7 @@ func (n *Node) keepAddresses(ctx context.Context, p *nodeParts) {
 		if err := n.settleMoves(ctx, p); err != nil && ctx.Err() == nil {
 			n.cfg.Logger.Warn("the new addresses are not in the log yet", slog.Any("error", err))
 		}
-		var now []Peer
-		for _, s := range p.members() {
-			now = append(now, Peer{ID: string(s.ID), Addr: string(s.Address)})
-		}
+		now := p.memberPeers()
 		if slices.Equal(sortPeers(now), sortPeers(n.cfg.Peers)) {
 			now = nil
 		}

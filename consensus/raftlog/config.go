@@ -43,6 +43,9 @@ type Config struct {
 	StateMachine consensus.StateMachine
 	Handler      consensus.Handler // for Ask; nil refuses with an empty answer
 	NodeHandler  consensus.Handler // for AskNode, on any node; nil likewise
+	// GuestHandler takes the place of NodeHandler for a node that is not a member, such as a removed one. With a handler,
+	// such a node may also use ProbeNode. Nil refuses both.
+	GuestHandler consensus.Handler
 	// NewKeys are the prefixes of keys that are mostly asked for before they exist, such as the ids of requests. A filter
 	// in memory, of an eighth of Tuning.CacheSize, answers for them without a read. They change no result.
 	NewKeys []string
@@ -65,6 +68,7 @@ type Config struct {
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 	// TLSServer and TLSClient protect the streams between members; the server's has to ask
 	// for client certificates. Both nil means plain streams, which only a simulation may use.
+	// Give each node one certificate of its own for both, or a removed node cannot be told from a member.
 	TLSServer *tls.Config
 	TLSClient *tls.Config
 	// RenewTLSClient returns what replaces a TLSClient for the next stream, as GetConfigForClient does for a server. Nil

@@ -40,6 +40,7 @@ var (
 	errRejoining = errors.New("raftlog: this node does not vote before it has caught up")
 	errNewerTerm = errors.New("raftlog: a heartbeat brings no newer term")
 	errClosed    = errors.New("raftlog: closed")
+	errNoMember  = errors.New("raftlog: the caller is not a member")
 	errFrame     = errors.New("raftlog: malformed frame")
 	// errDamaged: a file does not hold what was written to it. The node ends raft and repairs its files.
 	errDamaged = errors.New("raftlog: the disk is damaged")

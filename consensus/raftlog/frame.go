@@ -32,6 +32,7 @@ const (
 
 	callPresence = 16 // nothing → consensus.Presence as JSON
 	callNode     = 17 // request → answer of Config.NodeHandler
+	callFollows  = 18 // a nodeKey → 1 if that is the leader that this node follows, else nothing
 )
 
 // Outcomes of calls.

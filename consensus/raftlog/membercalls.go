@@ -35,7 +35,7 @@ func (n *Node) AskNode(ctx context.Context, addr string, request []byte) ([]byte
 		return nil, consensus.ErrTooLarge
 	}
 	if addr == n.cfg.Advertise {
-		return n.answerNode(ctx, request)
+		return answerWith(ctx, n.cfg.NodeHandler, request)
 	}
 	return n.callNode(ctx, addr, callNode, request)
 }
@@ -61,11 +61,11 @@ func (n *Node) describePresence() consensus.Presence {
 	}
 }
 
-func (n *Node) answerNode(ctx context.Context, request []byte) ([]byte, error) {
-	if n.cfg.NodeHandler == nil {
+func answerWith(ctx context.Context, handler consensus.Handler, request []byte) ([]byte, error) {
+	if handler == nil {
 		return nil, nil
 	}
-	answer := n.cfg.NodeHandler(ctx, request)
+	answer := handler(ctx, request)
 	if len(answer) > consensus.AskMax {
 		return nil, consensus.ErrTooLarge
 	}

@@ -20,10 +20,13 @@ import (
 
 // Kinds of streams. The first byte of a stream, inside TLS, is its kind.
 const (
+	streamNone = 0x00 // only the handshake is wanted (callers.go)
 	streamRaft = 0x01
 	streamRPC  = 0x02
 	// streamState asks for the whole state (fetch.go).
 	streamState = 0x03
+	// streamNamed comes first where there is no TLS, with the caller's nodeKey and then the real kind.
+	streamNamed = 0x04
 )
 
 const (
@@ -39,6 +42,7 @@ type mux struct {
 	ctx       context.Context //nolint:containedctx // Run's: raft's Dial carries none
 	node      *Node           // answers calls, and sends its state
 	cfg       Config          // the node's
+	client    *client         // for the calls that check a caller
 	listener  net.Listener
 	raftConns chan net.Conn
 
@@ -48,6 +52,9 @@ type mux struct {
 	end       chan struct{}
 	work      sync.WaitGroup // accept loop and handshakes
 	openConns sync.WaitGroup // connections
+
+	keys          map[string]nodeKey // by address: what the node there has presented last
+	refusalLogged time.Time
 }
 
 var _ raft.StreamLayer = (*mux)(nil)
@@ -59,7 +66,7 @@ func newMux(ctx context.Context, n *Node) (*mux, error) {
 	}
 	return &mux{
 		ctx: ctx, node: n, cfg: n.cfg, listener: listener, raftConns: make(chan net.Conn),
-		conns: make(map[*muxConn]struct{}), end: make(chan struct{}),
+		conns: make(map[*muxConn]struct{}), end: make(chan struct{}), keys: make(map[string]nodeKey),
 	}, nil
 }
 
@@ -121,7 +128,8 @@ func (m *mux) run() {
 
 // serveConn does the handshake of an incoming stream and passes it on by its kind.
 func (m *mux) serveConn(c *muxConn) {
-	conn, kind, err := m.acceptHandshake(c)
+	from := &caller{mux: m}
+	conn, kind, err := m.acceptHandshake(c, &from.key)
 	if err != nil {
 		m.cfg.Logger.Debug("incoming stream refused", slog.Any("error", err))
 		c.Close()
@@ -130,20 +138,21 @@ func (m *mux) serveConn(c *muxConn) {
 	switch kind {
 	case streamRaft:
 		select {
-		case m.raftConns <- conn:
+		case m.raftConns <- memberConn{conn, from}:
 		case <-m.end:
 			conn.Close()
 		}
 	case streamRPC:
-		m.node.serveCalls(m.ctx, conn)
+		m.node.serveCalls(m.ctx, conn, from)
 	case streamState:
-		m.node.serveState(m.ctx, conn)
+		m.node.serveState(m.ctx, memberConn{conn, from})
 	default:
 		conn.Close()
 	}
 }
 
-func (m *mux) acceptHandshake(c *muxConn) (net.Conn, byte, error) {
+// acceptHandshake returns the stream and its kind, and sets the key of its caller.
+func (m *mux) acceptHandshake(c *muxConn, key *nodeKey) (net.Conn, byte, error) {
 	if err := c.SetDeadline(time.Now().Add(handshakeLimit)); err != nil {
 		return nil, 0, err
 	}
@@ -153,11 +162,18 @@ func (m *mux) acceptHandshake(c *muxConn) (net.Conn, byte, error) {
 		if err := t.HandshakeContext(m.ctx); err != nil {
 			return nil, 0, err
 		}
-		conn = t
+		conn, *key = t, keyOfCertificate(t)
 	}
 	var kind [1]byte
 	if _, err := io.ReadFull(conn, kind[:]); err != nil {
 		return nil, 0, err
+	}
+	if kind[0] == streamNamed && m.cfg.TLSServer == nil {
+		var rest [len(nodeKey{}) + 1]byte
+		if _, err := io.ReadFull(conn, rest[:]); err != nil {
+			return nil, 0, err
+		}
+		*key, kind[0] = nodeKey(rest[:]), rest[len(key)]
 	}
 	return conn, kind[0], c.SetDeadline(time.Time{})
 }
@@ -188,7 +204,8 @@ func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, kind b
 	if err := c.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
-	conn := net.Conn(c)
+	conn, own := net.Conn(c), keyOfName(m.cfg.NodeID)
+	head := slices.Concat([]byte{streamNamed}, own[:], []byte{kind})
 	cfg := m.cfg.TLSClient
 	if cfg != nil && m.cfg.RenewTLSClient != nil {
 		cfg = m.cfg.RenewTLSClient()
@@ -206,9 +223,12 @@ func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, kind b
 		if err := t.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}
-		conn = t
+		conn, head = t, []byte{kind}
+		m.mu.Lock()
+		m.keys[addr] = keyOfCertificate(t)
+		m.mu.Unlock()
 	}
-	if _, err := conn.Write([]byte{kind}); err != nil {
+	if _, err := conn.Write(head); err != nil {
 		return nil, err
 	}
 	return conn, c.SetDeadline(time.Time{})

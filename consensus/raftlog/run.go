@@ -191,6 +191,7 @@ func (n *Node) withPeerClient(ctx context.Context, do func(*mux, *client) error)
 		return err
 	}
 	c := &client{connect: m.connect, peers: make(map[string]*peerConn)}
+	m.client = c
 	var listener sync.WaitGroup
 	listener.Go(m.run)
 	defer func() {

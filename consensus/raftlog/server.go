@@ -18,6 +18,7 @@ import (
 // callStream is a stream from another member, and its calls under way.
 type callStream struct {
 	node      *Node
+	from      *caller
 	ctx       context.Context //nolint:containedctx // ends with the stream
 	out       *frameWriter
 	work      sync.WaitGroup
@@ -29,9 +30,9 @@ type callStream struct {
 const callsMax = 2048
 
 // serveCalls answers the calls on a stream until it ends.
-func (n *Node) serveCalls(ctx context.Context, conn net.Conn) {
+func (n *Node) serveCalls(ctx context.Context, conn net.Conn, from *caller) {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &callStream{node: n, ctx: ctx, out: newFrameWriter(conn), callSlots: make(chan struct{}, callsMax)}
+	c := &callStream{node: n, from: from, ctx: ctx, out: newFrameWriter(conn), callSlots: make(chan struct{}, callsMax)}
 	c.work.Go(c.out.run)
 	r := bufio.NewReaderSize(conn, streamBuffer)
 	for {
@@ -40,7 +41,14 @@ func (n *Node) serveCalls(ctx context.Context, conn net.Conn) {
 			n.cfg.Logger.Debug("stream of calls ended", slog.Any("error", err))
 			break
 		}
-		if err = c.handleCall(f); err != nil {
+		// Any node gets the status: one that is not added yet must learn that the group exists.
+		if f.kind == callStatus || from.isMember() {
+			err = c.handleCall(f)
+		} else if !c.handleGuest(f) {
+			from.mux.logRefusal(conn)
+			err = consensus.ErrNoLeader // the caller knows that the call had no effect
+		}
+		if err != nil {
 			c.sendAnswer(f.id, nil, err)
 		}
 	}
@@ -85,10 +93,23 @@ func (c *callStream) handleCall(f frame) error {
 		c.startCall(f.id, func() ([]byte, error) { return json.Marshal(c.node.describePresence()) })
 		return nil
 	case callNode:
-		c.startCall(f.id, func() ([]byte, error) { return c.node.answerNode(c.ctx, f.payload) })
+		c.startCall(f.id, func() ([]byte, error) { return answerWith(c.ctx, c.node.cfg.NodeHandler, f.payload) })
+		return nil
+	case callFollows:
+		c.sendAnswer(f.id, c.from.mux.answerFollows(f.payload), nil)
 		return nil
 	}
 	return errFrame
+}
+
+// handleGuest starts a call that a node may make without being a member, and reports whether it is one.
+func (c *callStream) handleGuest(f frame) bool {
+	handler := c.node.cfg.GuestHandler
+	if handler != nil && f.kind == callNode {
+		c.startCall(f.id, func() ([]byte, error) { return answerWith(c.ctx, handler, f.payload) })
+		return true
+	}
+	return handler != nil && f.kind == callPresence && c.handleCall(f) == nil
 }
 
 // handlePropose takes a command that another node forwarded. It is not forwarded again: if this

@@ -36,6 +36,11 @@ func (n *Node) checkFitness(ctx context.Context) []string {
 	return reasons
 }
 
+// answerGuest is for the log, which is made before n.members.
+func (n *Node) answerGuest(ctx context.Context, request []byte) []byte {
+	return n.members.AnswerGuest(ctx, request)
+}
+
 // answerNode is for the log, which is made before n.members.
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if answer, ok := n.answerHandOver(ctx, request); ok {

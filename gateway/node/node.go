@@ -285,6 +285,7 @@ func (n *Node) openLog() error {
 		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
+		GuestHandler: n.answerGuest,
 	}
 	n.log.ledger = n.ledger
 	n.log.Node, err = raftlog.New(cfg)

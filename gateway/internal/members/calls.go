@@ -117,6 +117,16 @@ func (k *Keeper) askNode(ctx context.Context, addr string, q request) (answer, e
 	return a, err
 }
 
+// AnswerGuest answers a node that is not a member. It gets the list of members and nothing else, so that a removed
+// node can show that it was removed.
+func (k *Keeper) AnswerGuest(ctx context.Context, data []byte) []byte {
+	var q request
+	if json.Unmarshal(data, &q) != nil || q.Ask != askCard {
+		return nil // which the caller cannot read
+	}
+	return k.AnswerNode(ctx, data)
+}
+
 // AnswerNode answers another node of the region.
 func (k *Keeper) AnswerNode(ctx context.Context, data []byte) []byte {
 	var q request
