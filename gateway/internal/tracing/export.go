@@ -7,10 +7,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -24,10 +23,13 @@ import (
 const (
 	queueMax    = 1 << 14 // spans, some 12 MB
 	batchMax    = 2048    // spans, some 400 kB
-	answerMax   = 64 << 10
 	exportEvery = 500 * time.Millisecond
 	postWithin  = 5 * time.Second
 	stopWithin  = time.Second // a collector that hangs delays a stop no longer
+
+	backoffFirst = 500 * time.Millisecond
+	backoffMax   = 10 * time.Second
+	retryWithin  = time.Minute // then the batch is dropped, so that newer spans get their turn
 )
 
 // Deps are what a Tracer works with.
@@ -47,6 +49,8 @@ type Tracer struct {
 	queue chan *tracepb.Span
 	lost  atomic.Int64    // spans since the start
 	web   *http.Transport // no http.Client: spans follow no redirect
+
+	quietUntil time.Time // the collector's Retry-After, which also holds for the batches behind a dropped one
 }
 
 // New makes a Tracer and starts nothing.
@@ -73,8 +77,17 @@ func (t *Tracer) Run(ctx context.Context) {
 		case <-ctx.Done():
 			ends = true
 		}
-		err := t.sendQueue(sending)
-		if lost := t.lost.Load(); lost > told {
+		var err error
+		if !time.Now().Before(t.quietUntil) {
+			err = t.sendQueue(sending, ctx.Done())
+		} else if ends {
+			t.lost.Add(int64(len(t.queue)))
+		}
+		lost := t.lost.Load()
+		if lost == told && err != nil {
+			t.Logger.WarnContext(ctx, "the collector has a warning / 采集器返回警告", slog.Any("error", err))
+		}
+		if lost > told {
 			told = lost
 			t.Logger.WarnContext(ctx, "spans are lost: check the collector, or lower traces.percent"+
 				" / 追踪数据丢失：请检查采集器，或调低 traces.percent", slog.Int64("lost_spans", lost), slog.Any("error", err))
@@ -82,22 +95,29 @@ func (t *Tracer) Run(ctx context.Context) {
 	}
 }
 
-// sendQueue sends what waits now.
-func (t *Tracer) sendQueue(ctx context.Context) error {
+// sendQueue sends what waits now. Nothing is retried once stopping is closed.
+func (t *Tracer) sendQueue(ctx context.Context, stopping <-chan struct{}) error {
+	var last error
 	for left := len(t.queue); left > 0; left -= batchMax {
 		spans := make([]*tracepb.Span, min(left, batchMax))
 		for i := range spans {
 			spans[i] = <-t.queue
 		}
-		if err := t.postSpans(ctx, spans); err != nil {
+		r := t.sendBatch(ctx, stopping, spans)
+		if r.err != nil {
 			t.lost.Add(int64(len(spans)))
-			return err
+			return r.err
+		}
+		t.lost.Add(min(r.rejected, int64(len(spans))))
+		if r.rejected > 0 || r.warning != "" {
+			last = fmt.Errorf("tracing: the collector rejected %d spans: %q", r.rejected, r.warning)
 		}
 	}
-	return nil
+	return last
 }
 
-func (t *Tracer) postSpans(ctx context.Context, spans []*tracepb.Span) error {
+// sendBatch posts spans, and retries with exponential backoff and jitter, or after the time that the collector names.
+func (t *Tracer) sendBatch(ctx context.Context, stopping <-chan struct{}, spans []*tracepb.Span) result {
 	// TracesData has the bytes of ExportTraceServiceRequest, whose package would bring gRPC.
 	body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{
 		Resource: &resourcepb.Resource{Attributes: makeAttributes([][2]string{
@@ -106,22 +126,37 @@ func (t *Tracer) postSpans(ctx context.Context, spans []*tracepb.Span) error {
 		ScopeSpans: []*tracepb.ScopeSpans{{Scope: &commonpb.InstrumentationScope{Name: "gongji"}, Spans: spans}},
 	}}})
 	if err != nil {
-		return err
+		return result{err: err}
 	}
+	giveUp := time.Now().Add(retryWithin)
+	for backoff := backoffFirst; ; backoff = min(2*backoff, backoffMax) {
+		r := t.post(ctx, body)
+		t.quietUntil = time.Now().Add(r.retryAfter)
+		wait := max(r.retryAfter, backoff/2+rand.N(backoff/2)) //nolint:gosec // jitter protects nothing
+		if !r.retryable || time.Until(giveUp) < wait {
+			return r
+		}
+		select {
+		case <-time.After(wait):
+		case <-stopping:
+			return r
+		}
+	}
+}
+
+func (t *Tracer) post(ctx context.Context, body []byte) result {
 	ctx, cancel := context.WithTimeout(ctx, postWithin)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, t.Endpoint+"/v1/traces", bytes.NewReader(body))
 	if err != nil {
-		return err
+		return result{err: err}
 	}
-	q.Header.Set("Content-Type", "application/x-protobuf")
-	answer, err := t.web.RoundTrip(q)
+	q.Header.Set("Content-Type", protobufType)
+	q.Header.Set("User-Agent", "gongji-gateway/"+t.Version)
+	response, err := t.web.RoundTrip(q)
 	if err != nil {
-		return err
+		return result{err: err, retryable: true}
 	}
-	_, err = io.Copy(io.Discard, io.LimitReader(answer.Body, answerMax)) // so that the connection is kept
-	if answer.StatusCode >= http.StatusMultipleChoices {
-		err = fmt.Errorf("tracing: the collector answers %d", answer.StatusCode)
-	}
-	return errors.Join(err, answer.Body.Close())
+	defer func() { _ = response.Body.Close() }() // it was only read
+	return readResult(response)
 }
