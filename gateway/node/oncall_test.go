@@ -110,7 +110,10 @@ func TestOnCall(t *testing.T) {
 	n.await("audrey", 0, `"event":"reopened","operator":"li","object":"110000","result":"done","reason":"mended"`,
 		"audit", "export", "--person", "wang", "--output", "json")
 	n.await("audrey", 1, "Give a reason", "audit", "export", "--person", payer.IDNumber)
-	n.await("audrey", 0, "ticket 5", "audit", "export", "--person", payer.IDNumber, "--reason", "x")
+	byPerson := []string{"audit", "export", "--person", payer.IDNumber, "--reason", "x"}
+	if out = n.await("audrey", 0, "ticket 5", byPerson...); strings.Contains(out, "more payments") {
+		t.Error("a complete search is called partial")
+	}
 	if out = n.await("audrey", 0, reason, "audit", "export", "--payment", id); strings.Contains(out, "wrong bills") {
 		t.Error("lines about something else")
 	}
@@ -125,6 +128,7 @@ func TestOnCall(t *testing.T) {
 
 	bj.stop()
 	n.await("li", 3, "Region 110000 did not answer", "payment", "find", "no-such-bill", "--reason", "x")
+	n.await("audrey", 0, "more payments than were searched", byPerson...)
 	n.await("olga", 0, "unreachable", "links", "list")
 	sh[1].stop()
 	sh[2].stop()

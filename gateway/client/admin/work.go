@@ -72,6 +72,8 @@ type AuditLines struct {
 	Lines    []AuditLine `json:"lines"`
 	Next     uint64      `json:"next,omitempty"`     // From of the next page; 0 at the end
 	Archived uint64      `json:"archived,omitempty"` // lines up to this number might match, and are only in the archive
+	// Partial means that not all payments of the person were found, so lines about the others may be missing.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // AuditLine is one line of the audit log.

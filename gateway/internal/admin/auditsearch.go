@@ -42,6 +42,7 @@ type lineFilter struct {
 	payment     string
 	operator    string
 	insured     map[string]bool // the masked number, and the person's payments
+	partial     bool            // the person may have other payments
 }
 
 func (f *lineFilter) matchesLine(l *auditlog.Line) bool {
@@ -110,6 +111,7 @@ func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string,
 		return err
 	}
 	found, err := s.readPayments(ctx, admin.Search{Word: word})
+	f.partial = found.More || len(found.Missing) > 0 || len(f.insured) >= auditPaymentsMax
 	for i := range found.Payments {
 		f.insured[found.Payments[i].PaymentID] = true
 	}
@@ -117,7 +119,7 @@ func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string,
 }
 
 func (f *lineFilter) readPage(v ledger.View, from uint64) (admin.AuditLines, error) {
-	out := admin.AuditLines{Lines: []admin.AuditLine{}}
+	out := admin.AuditLines{Lines: []admin.AuditLine{}, Partial: f.partial}
 	head, err := v.AuditHead()
 	earlier := sort.Search(int(head.Number-head.Forgotten), func(i int) bool { // the log's stamps never go back
 		reached := true

@@ -19,9 +19,8 @@ import (
 	"gongji/gateway/internal/ledger"
 )
 
-// readMax bounds the archives that are searched for one subject: eleven years of daily ones. Each costs some twenty
-// reads of its index.
-const readMax = 4096
+// missingMax bounds the missing archives that are named one by one.
+const missingMax = 1000
 
 // Folder is a node's folder of archives of evidence. The zero value has none.
 type Folder struct {
@@ -69,10 +68,6 @@ func (f Folder) Open(v ledger.View, since time.Time) (*Reader, error) {
 	if err != nil || len(r.list) == 0 {
 		return r, err
 	}
-	if n := len(r.list) - readMax; n > 0 {
-		r.missing = append(r.missing, EvidenceName(r.list[0].No)+" …")
-		r.list = r.list[n:]
-	}
 	r.root, err = os.OpenRoot(f.Dir)
 	if errors.Is(err, os.ErrNotExist) {
 		err = nil // all of them are missing
@@ -92,10 +87,28 @@ func (r *Reader) Close() error {
 	return err
 }
 
-// MissingArchives are the archives that were needed and are not in the folder.
+// MissingArchives are the archives that were needed and are not in the folder, and other parts that were not read.
 func (r *Reader) MissingArchives() []string { return r.missing }
 
-// openFilesAbout opens the archives that have something about a subject.
+func (r *Reader) noteMissing(name string) {
+	switch {
+	case len(r.missing) > missingMax || slices.Contains(r.missing, name):
+	case len(r.missing) == missingMax:
+		r.missing = append(r.missing, "…")
+	default:
+		r.missing = append(r.missing, name)
+	}
+}
+
+// noteCut reports that a part has more records about the subject than are read.
+func (r *Reader) noteCut(part string, read, limit int) {
+	if read >= limit {
+		r.noteMissing(fmt.Sprintf("%s (>%d)", part, limit))
+	}
+}
+
+// openFilesAbout opens the archives that have something about a subject. It searches every archive since the subject
+// began, oldest first, because a refund can come years later. Each costs about twenty reads of its index.
 func (r *Reader) openFilesAbout(subject string) error {
 	if r.subject == subject {
 		return nil
@@ -104,13 +117,14 @@ func (r *Reader) openFilesAbout(subject string) error {
 	for _, a := range r.list {
 		f, err := r.openArchive(a.No)
 		if errors.Is(err, os.ErrNotExist) {
-			r.missing = append(r.missing, EvidenceName(a.No))
+			r.noteMissing(EvidenceName(a.No))
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		if len(f.index.findSubject(r.folder.Hash, subject)) > 0 {
+		if n := len(f.index.findSubject(r.folder.Hash, subject)); n > 0 {
+			r.noteCut(EvidenceName(a.No), n, subjectMax)
 			r.files = append(r.files, f)
 			continue
 		}
@@ -198,6 +212,12 @@ func (r *Reader) Messages(subject string, peer federation.Region) ([]ledger.Mess
 	if err != nil {
 		return nil, err
 	}
+	perLink := map[ledger.MessagePlace]int{}
+	for i := range said {
+		link := ledger.MessagePlace{Sent: said[i].MessagePlace.Sent, Peer: said[i].Peer}
+		perLink[link]++
+		r.noteCut("messages/"+string(link.Peer), perLink[link], ledger.PlacesMax)
+	}
 	err = r.eachLine(subject, func(f *evidenceFile, l *evidenceLine, number uint64) error {
 		s, failed := l.messageEvidence(number)
 		if failed != nil || s == nil || peer != "" && s.Peer != peer {
@@ -245,6 +265,7 @@ func (r *Reader) SignedRequests(subject string) ([]*ledger.SignedRequestRecord, 
 	if err != nil {
 		return nil, err
 	}
+	r.noteCut("requests", len(out), ledger.PlacesMax)
 	err = r.eachLine(subject, func(_ *evidenceFile, l *evidenceLine, _ uint64) error {
 		if l.Kind == lineRequest && l.Asked != nil {
 			out = append(out, l.Asked.Record())

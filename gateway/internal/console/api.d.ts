@@ -47,6 +47,7 @@ declare namespace api {
     lines: AuditLine[];
     next?: number;
     archived?: number;
+    partial?: boolean;
   }
   interface Caller {
     node: string;

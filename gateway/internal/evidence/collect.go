@@ -3,6 +3,7 @@ package evidence
 // This file fills a bundle from the state and the archives.
 
 import (
+	"fmt"
 	"slices"
 
 	"gongji/federation"
@@ -86,6 +87,9 @@ func (b *Bundle) Collect(v Source, h federation.Hash, opening bool) error {
 	asked, err := v.SignedRequests(b.Subject)
 	if err != nil {
 		return err
+	}
+	if len(asked) > requestsMax {
+		b.Missing = append(b.Missing, fmt.Sprintf("requests (>%d)", requestsMax))
 	}
 	for _, a := range asked[:min(len(asked), requestsMax)] {
 		b.Requests = append(b.Requests, RequestOf(a))

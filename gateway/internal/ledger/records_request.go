@@ -102,7 +102,7 @@ func lastSignedRequest(r consensus.Reader) (uint64, error) {
 func (v View) SignedRequests(subject string) ([]*SignedRequestRecord, error) {
 	lo := append(state.Key(state.KeySubject, state.JoinKey(subject)), directionRequest)
 	var out []*SignedRequestRecord
-	for _, key := range state.Keys(v.State, lo, "", placesMax) {
+	for _, key := range state.Keys(v.State, lo, "", PlacesMax) {
 		a, err := state.Read[SignedRequestRecord](v.State, state.KeySignedRequest, key[len(lo)-1:])
 		if err != nil {
 			return nil, err

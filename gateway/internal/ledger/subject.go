@@ -14,9 +14,9 @@ import (
 	"gongji/gateway/internal/wire/wirepb"
 )
 
-// placesMax is how many messages about one subject are looked up for each peer and direction. A payment has a few dozen
+// PlacesMax is how many messages about one subject are looked up for each peer and direction. A payment has a few dozen
 // at most, and a peer that sends more does not crowd out the messages of others.
-const placesMax = 512
+const PlacesMax = 512
 
 // MessagePlace identifies a numbered message by its peer, direction, epoch and number.
 type MessagePlace struct {
@@ -136,7 +136,7 @@ func (v View) Messages(subject string, peer federation.Region) ([]MessageEvidenc
 		if peer != "" && p.Peer != peer {
 			return true
 		}
-		if per[string(rest[:7])]++; per[string(rest[:7])] <= placesMax {
+		if per[string(rest[:7])]++; per[string(rest[:7])] <= PlacesMax {
 			places, firsts = append(places, p), append(firsts, binary.BigEndian.Uint64(value))
 		}
 		return true

@@ -205,7 +205,7 @@ func (s *Service) collectEvidence(v ledger.View, source *archive.Reader, b *evid
 	if err := b.Collect(source, s.Exchange.Sealer.Hash, opening); err != nil {
 		return err
 	}
-	b.Missing = source.MissingArchives()
+	b.Missing = append(b.Missing, source.MissingArchives()...)
 	events, err := s.Exchange.Trace(v, source, b.Subject, "")
 	for _, e := range events {
 		if e.GetMessageId() == "" {

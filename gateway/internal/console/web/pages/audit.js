@@ -50,6 +50,11 @@ function drawLines(page) {
         "warn",
         t(`第 ${page.archived} 条及以前的记录只在归档中。`, `Lines up to ${page.archived} are only in the archive.`),
       ),
+    !!page.partial &&
+      drawNote(
+        "warn",
+        t("此人可能还有未检索的支付，请按支付编号查询。", "This person may have more payments. Search by payment."),
+      ),
     !!page.next &&
       h(
         "div.buttons",
