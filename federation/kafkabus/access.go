@@ -106,7 +106,12 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 	if f.CertFile == "" {
 		return c, nil
 	}
-	cert, err := tls.LoadX509KeyPair(f.CertFile, f.KeyFile)
+	certPEM, certErr := readSecret(f.CertFile)
+	keyPEM, keyErr := readSecret(f.KeyFile)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return nil, err
+	}
+	cert, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", f.CertFile, f.KeyFile, err)
 	}

@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/archive"
 	"gongji/gateway/internal/auditlog"
+	"gongji/gateway/internal/files"
 	"gongji/gateway/internal/policy"
 )
 
@@ -70,6 +71,11 @@ func (e *auditExport) exportSelection(ctx context.Context, p *Program) error {
 			return err
 		}
 		all.Lines, all.Next, all.Archived = append(all.Lines, page.Lines...), page.Next, max(all.Archived, page.Archived)
+		all.Partial = all.Partial || page.Partial
+	}
+	if all.Partial {
+		_, _ = fmt.Fprintln(p.Stderr, "this person may have more payments than were searched: find them with gateway "+
+			"payment find, and use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
 	}
 	if all.Archived != 0 {
 		_, _ = fmt.Fprintf(p.Stderr, "lines up to %d were not searched: gateway audit show reads their archive / "+
@@ -210,7 +216,7 @@ func (a *auditVerify) Run(p *Program) error {
 	var newest *auditlog.Checkpoint
 	if a.Checkpoint != "" {
 		var data []byte
-		if data, err = os.ReadFile(a.Checkpoint); err == nil {
+		if data, err = files.Read(a.Checkpoint, files.SmallMax); err == nil {
 			newest, err = archive.DecodeCheckpoint(data)
 		}
 		if err != nil {

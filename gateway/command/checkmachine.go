@@ -4,7 +4,6 @@ package command
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -92,7 +91,7 @@ func (c *nodeChecker) checkTLS() {
 
 // verifyNodeCertificate checks as the other nodes do, in both directions, and returns the first end in the chain.
 func (c *nodeChecker) verifyNodeCertificate(host string) (time.Time, error) {
-	pair, err := tls.LoadX509KeyPair(c.conf.TLS.CertFile, c.conf.TLS.KeyFile)
+	pair, err := files.ReadKeyPair(c.conf.TLS.CertFile, c.conf.TLS.KeyFile)
 	roots, noRoots := files.ReadCertPool(c.conf.TLS.CAFile)
 	between, noChain := files.ReadCertPool(c.conf.TLS.CertFile)
 	if err = errors.Join(err, noRoots, noChain); err != nil {
@@ -119,7 +118,7 @@ func (c *nodeChecker) checkListenerTLS(section string, t config.APITLS, host str
 	if t.CertFile == "" {
 		return
 	}
-	pair, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile)
+	pair, err := files.ReadKeyPair(t.CertFile, t.KeyFile)
 	if err == nil && host != "" {
 		err = pair.Leaf.VerifyHostname(host)
 	}

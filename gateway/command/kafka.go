@@ -7,12 +7,12 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"time"
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/files"
 )
 
 // kafkaCommands are the commands about the Kafka that a configuration names.
@@ -136,7 +136,7 @@ func principalOf(k config.Kafka) (string, error) {
 	case k.TLS.CertFile == "":
 		return "User:ANONYMOUS", nil
 	}
-	text, err := os.ReadFile(k.TLS.CertFile)
+	text, err := files.Read(k.TLS.CertFile, files.SmallMax)
 	if err != nil {
 		return "", err
 	}

@@ -18,6 +18,7 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/files"
 	"gongji/gateway/internal/operator"
 )
 
@@ -102,7 +103,7 @@ type opAdd struct {
 
 // Run proposes the operator.
 func (a *opAdd) Run(ctx context.Context, p *Program) error {
-	data, err := os.ReadFile(a.File)
+	data, err := files.Read(a.File, files.SmallMax)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUsage, err)
 	}

@@ -224,7 +224,7 @@ func (c *regionInit) makeKeys(p *Program, shared folderContent) (admissionReques
 		names = append(names, filepath.Join("keys", e.Name()))
 	}
 	for i := 0; i < len(names) && err == nil; i++ {
-		shared[names[i]], err = os.ReadFile(filepath.Join(c.Out, names[i]))
+		shared[names[i]], err = files.Read(filepath.Join(c.Out, names[i]), files.SmallMax)
 	}
 	return r, errors.Join(err, os.RemoveAll(flags.Keys), os.Remove(flags.KEK))
 }

@@ -15,6 +15,8 @@ import (
 	"net"
 	"path/filepath"
 	"time"
+
+	"gongji/gateway/internal/files"
 )
 
 const (
@@ -106,7 +108,7 @@ func (c *regionCert) issuePair(p *Program) (folderContent, error) {
 		}
 	}
 	ca = filepath.Join(c.Folder, authorityFolder, ca)
-	issuer, err := tls.LoadX509KeyPair(ca+".crt", ca+".key")
+	issuer, err := files.ReadKeyPair(ca+".crt", ca+".key")
 	if err != nil {
 		return nil, errors.Join(err, refuseRegionFolder(c.Folder))
 	}

@@ -11,13 +11,13 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/files"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/rulebook"
 )
@@ -200,7 +200,7 @@ func (a *rulesApply) Run(ctx context.Context, p *Program) error {
 		p.printProblems(a.File, err)
 		return ErrRefused
 	}
-	doc, err := os.ReadFile(a.File)
+	doc, err := files.Read(a.File, rulebook.DocumentMax)
 	if err != nil {
 		return err
 	}

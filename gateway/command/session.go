@@ -48,7 +48,7 @@ func (r remote) readToken() string {
 	if err != nil {
 		return ""
 	}
-	data, err := os.ReadFile(path)
+	data, err := files.Read(path, files.SmallMax)
 	if err != nil {
 		return ""
 	}
@@ -68,7 +68,7 @@ func (r remote) httpClient() (*http.Client, error) {
 		return nil, fmt.Errorf("%w: --tls-cert and --tls-key go together", ErrUsage)
 	}
 	if r.TLSCert != "" {
-		pair, err := tls.LoadX509KeyPair(r.TLSCert, r.TLSKey)
+		pair, err := files.ReadKeyPair(r.TLSCert, r.TLSKey)
 		if err != nil {
 			return nil, fmt.Errorf("%w: --tls-cert: %w", ErrUsage, err)
 		}

@@ -20,12 +20,12 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/knadh/koanf/parsers/yaml"
-	"github.com/knadh/koanf/providers/file"
 	"github.com/knadh/koanf/v2"
 	yamlv3 "gopkg.in/yaml.v3"
 
 	"gongji/federation"
 	"gongji/gateway/internal/charset"
+	"gongji/gateway/internal/files"
 )
 
 // FileMax is how large a configuration file may be, in bytes.
@@ -299,14 +299,19 @@ func LoadAdapter(path string) (Config, error) {
 	return c, p.err()
 }
 
+// boundedFile gives koanf a file of at most FileMax bytes.
+type boundedFile string
+
+// ReadBytes returns the content.
+func (f boundedFile) ReadBytes() ([]byte, error) { return files.Read(string(f), FileMax) }
+
+// Read is what koanf calls without a parser.
+func (boundedFile) Read() (map[string]any, error) { return nil, errors.ErrUnsupported }
+
 // loadFile reads a file of bounded size, and makes its relative paths absolute.
 func loadFile(path string) (Config, error) {
-	info, err := os.Stat(path)
-	if err != nil {
+	if _, err := os.Stat(path); err != nil {
 		return Config{}, fmt.Errorf("config: %w", err)
-	}
-	if info.Size() > FileMax {
-		return Config{}, fmt.Errorf("%w: %s has more than %d bytes", ErrInvalid, path, FileMax)
 	}
 	c, err := Read(path)
 	if err != nil {
@@ -336,7 +341,7 @@ func (p encodedYAML) Unmarshal(data []byte) (map[string]any, error) {
 // validated. Load is what a node uses.
 func Read(path string) (Config, error) {
 	k := koanf.New("\x00") // no delimiter: names with dots are not paths
-	if err := k.Load(file.Provider(path), encodedYAML{yaml.Parser()}); err != nil {
+	if err := k.Load(boundedFile(path), encodedYAML{yaml.Parser()}); err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
 	c := Default()

@@ -6,15 +6,18 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 
 	"golang.org/x/text/transform"
 
 	"gongji/gateway/internal/charset"
+	"gongji/gateway/internal/files"
 )
 
 // PeopleMax is how many persons one file may hold.
 const PeopleMax = 1_000_000
+
+// peopleBytesMax leaves room for indented JSON in UTF-16.
+const peopleBytesMax = PeopleMax << 10
 
 // People is the content of adapter.people_file: whom the embedded book starts with.
 type People struct {
@@ -38,7 +41,7 @@ type Person struct {
 // the fields is checked where it is imported. No error quotes the file. Errors: ErrInvalid, the
 // file system's.
 func LoadPeople(path string) (People, error) {
-	f, err := os.Open(path)
+	f, err := files.Open(path, peopleBytesMax)
 	if err != nil {
 		return People{}, fmt.Errorf("config: people file: %w", err)
 	}

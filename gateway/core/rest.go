@@ -97,7 +97,7 @@ func readTLS(c config.REST) (*tls.Config, error) {
 		}
 	}
 	if c.CertFile != "" {
-		pair, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
+		pair, err := files.ReadKeyPair(c.CertFile, c.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("core: adapter.rest.cert_file and key_file: %w", err)
 		}

@@ -15,10 +15,7 @@ import (
 	"gongji/gateway/trust"
 )
 
-const (
-	certificateWarningDays = 30
-	authoritiesBytesMax    = 1 << 20 // some hundred certificates
-)
+const certificateWarningDays = 30
 
 // peerCertificates is what the files of the configuration's tls held at one time.
 type peerCertificates struct {
@@ -52,7 +49,7 @@ func (n *Node) peerTLS() (*tls.Config, *tls.Config, error) {
 func (n *Node) renewPeerClient() *tls.Config { return n.peerCerts.get().client }
 
 func (n *Node) readPeerCertificates() (*peerCertificates, error) {
-	pair, err := tls.LoadX509KeyPair(n.cfg.TLS.CertFile, n.cfg.TLS.KeyFile)
+	pair, err := files.ReadKeyPair(n.cfg.TLS.CertFile, n.cfg.TLS.KeyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +94,7 @@ func (n *Node) readPeerCertificates() (*peerCertificates, error) {
 
 // readAuthorities reads the certificates of a PEM file. Like a CertPool, it passes over everything else.
 func readAuthorities(path string) ([]*x509.Certificate, error) {
-	text, err := files.Read(path, authoritiesBytesMax)
+	text, err := files.Read(path, files.SmallMax)
 	if err != nil {
 		return nil, err
 	}

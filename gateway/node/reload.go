@@ -95,7 +95,7 @@ func (n *Node) serverTLS(of config.APITLS, auth tls.ClientAuthType) (*tls.Config
 		paths = append(paths, of.ClientCAFile)
 	}
 	cached, err := newFileCache(n.deps.Clock, n.deps.Logger, func() (*tls.Config, error) {
-		cert, err := tls.LoadX509KeyPair(of.CertFile, of.KeyFile)
+		cert, err := files.ReadKeyPair(of.CertFile, of.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("node: api tls: %w", err)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/evidence"
+	"gongji/gateway/internal/files"
 )
 
 // EvidenceReport is what a good folder has.
@@ -283,7 +285,7 @@ func (x *evidenceCheck) checkReceipt(l *evidenceLine) error {
 }
 
 func (x *evidenceCheck) checkSeal(root *os.Root, no uint64) error {
-	data, err := root.ReadFile(SealName(no))
+	data, err := files.Read(filepath.Join(root.Name(), SealName(no)), files.SmallMax)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package files_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -36,5 +37,22 @@ func TestRead(t *testing.T) {
 	}
 	if _, err := files.ReadPrivate(path, 5); err == nil {
 		t.Error("a secret that the group can read is taken")
+	}
+}
+
+// TestEndlessFileIsRefused: no reader takes more than its limit from a file without an end.
+func TestEndlessFileIsRefused(t *testing.T) {
+	t.Parallel()
+	const endless = "/dev/zero"
+	_, pool := files.ReadCertPool(endless)
+	_, pair := files.ReadKeyPair(endless, endless)
+	if !errors.Is(pool, files.ErrTooLarge) || !errors.Is(pair, files.ErrTooLarge) {
+		t.Errorf("%v; %v", pool, pair)
+	}
+	if _, err := files.Open(endless, 1); err == nil {
+		t.Error("a device is opened")
+	}
+	if _, err := files.Open("files.go", 1); !errors.Is(err, files.ErrTooLarge) {
+		t.Errorf("a large file: %v", err)
 	}
 }

@@ -101,7 +101,7 @@ func (c *checker) makeClient() error {
 		secured.RootCAs, err = files.ReadCertPool(c.CAFile)
 	}
 	if err == nil && c.TLSCertFile != "" {
-		own, err = tls.LoadX509KeyPair(c.TLSCertFile, c.TLSKeyFile)
+		own, err = files.ReadKeyPair(c.TLSCertFile, c.TLSKeyFile)
 	}
 	c.http = &http.Client{
 		Transport: &http.Transport{DialContext: c.Dial, TLSClientConfig: secured, DisableKeepAlives: true},
