@@ -27,26 +27,31 @@ import (
 	"gongji/testnet/topology"
 )
 
-const release = "66d7219"
-
-// TestTwoVersions: under load, the nodes of the release are upgraded one after the other, taken back, and
+// TestTwoVersions: under load, the nodes of each release are upgraded one after the other, taken back, and
 // upgraded for good. One region begins with its followers, one with its leader, and in the third a node also loses its
 // disk and gets the state from the other version. No node stops itself, and the books agree.
 func TestTwoVersions(t *testing.T) {
+	t.Run("0.1.0", func(t *testing.T) { upgradeRelease(t, "66d7219", 1) })
+	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
+}
+
+// upgradeRelease upgrades a release that has an effects version.
+func upgradeRelease(t *testing.T, release string, effects int) {
+	t.Helper()
 	newer, err := program()
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, older := startRelease(t)
+	f, older := startRelease(t, release)
 	stop := f.startPayments()
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version stays 1")
+		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version stays "+strconv.Itoa(effects))
 	}
 	f.replaceAll(older, "")
 	f.replaceAll(newer, "")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 4\n")
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 5\n")
 	}
 	stop()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
@@ -74,7 +79,7 @@ type mixedFederation struct {
 }
 
 // startRelease also returns the release's program.
-func startRelease(t *testing.T) (*mixedFederation, string) {
+func startRelease(t *testing.T, release string) (*mixedFederation, string) {
 	t.Helper()
 	dir := t.TempDir()
 	older, self := filepath.Join(dir, "older"), filepath.Join(dir, "testnet")

@@ -42,11 +42,32 @@ func (w *writeList) Delete(key []byte) {
 	w.Txn.Delete(key)
 }
 
-// TestEffectsOfRelease: until an Upgrade, each command writes the very bytes that release 0.1.0 wrote for it,
-// and no other kind may be proposed. .ci/releases/record made the file with the release's own ledger.
+// TestEffectsOfRelease: at the effects version of a release, each command writes exactly the bytes that the
+// release wrote for it, and no other kind may be proposed. .ci/releases/record made the files with the releases' own
+// ledgers.
 func TestEffectsOfRelease(t *testing.T) {
 	t.Parallel()
-	packed, err := os.ReadFile("testdata/effects-66d7219.txt.gz")
+	for release, format := range map[string]int{"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			released := repeatCommands(t, "testdata/effects-"+release+".txt.gz")
+			released[ledger.EncodeCommand(&ledger.Upgrade{})[1]] = true // package upgrade asks the members before it
+			for kind := range byte(255) {
+				command := []byte{1, kind}
+				for _, c := range [][]byte{command, ledger.EncodeCommand(&office.OperatorCommand{Command: command})} {
+					if needs, err := ledger.FindFormat(c); err == nil && released[kind] != (needs <= format) {
+						t.Errorf("kind %d: known to the release: %t, but it asks for format %d", kind, released[kind], needs)
+					}
+				}
+			}
+		})
+	}
+}
+
+// repeatCommands applies the commands of a recording, compares their writes, and returns the release's kinds.
+func repeatCommands(t *testing.T, path string) map[byte]bool {
+	t.Helper()
+	packed, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,35 +80,38 @@ func TestEffectsOfRelease(t *testing.T) {
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, 4*consensus.CommandMax)
 	for number := uint64(1); lines.Scan(); number++ {
-		words := strings.Fields(lines.Text())
-		if words[0] == "region" {
+		switch words := strings.Fields(lines.Text()); words[0] {
+		case "kinds":
+			for _, word := range words[1:] {
+				kind, _ := strconv.ParseUint(word, 10, 8) // a wrong word shows as a kind that the release lacks
+				released[byte(kind)] = true
+			}
+		case "region":
 			r = newEmptyReplica(t, federation.Region(words[1]), words[2] == "true", words[3])
-			continue
+		default:
+			released[repeatCommand(t, r, number, words)] = true
 		}
-		stamp, stampErr := strconv.ParseInt(words[0], 10, 64)
-		data, dataErr := hex.DecodeString(words[1])
-		txn := &writeList{Txn: r.txn}
-		_, err = r.l.Apply(txn, consensus.Command{Index: number, Stamp: time.UnixMicro(stamp).UTC(), Data: data})
-		r.l.Applied(number)
-		if err = errors.Join(err, stampErr, dataErr); err != nil ||
-			fmt.Sprintf("%.4x", sha256.Sum256(txn.written)) != words[2] {
-			t.Fatalf("line %d: a command of kind %d writes what the release did not (%v):\n%s", number, data[1], err,
-				txn.written)
-		}
-		released[data[1]] = true
 	}
 	if err = lines.Err(); err != nil {
 		t.Fatal(err)
 	}
-	released[ledger.EncodeCommand(&ledger.Upgrade{})[1]] = true // package upgrade asks the members before it
-	for kind := range byte(255) {
-		command := []byte{1, kind}
-		for _, c := range [][]byte{command, ledger.EncodeCommand(&office.OperatorCommand{Command: command})} {
-			if format, err := ledger.FindFormat(c); err == nil && released[kind] != (format == 0) {
-				t.Errorf("kind %d: known to the release: %t, but it asks for format %d", kind, released[kind], format)
-			}
-		}
+	return released
+}
+
+// repeatCommand applies the command of one line, and returns its kind.
+func repeatCommand(t *testing.T, r replica, number uint64, words []string) byte {
+	t.Helper()
+	stamp, stampErr := strconv.ParseInt(words[0], 10, 64)
+	data, dataErr := hex.DecodeString(words[1])
+	txn := &writeList{Txn: r.txn}
+	_, err := r.l.Apply(txn, consensus.Command{Index: number, Stamp: time.UnixMicro(stamp).UTC(), Data: data})
+	r.l.Applied(number)
+	if err = errors.Join(err, stampErr, dataErr); err != nil ||
+		fmt.Sprintf("%.4x", sha256.Sum256(txn.written)) != words[2] {
+		t.Fatalf("line %d: a command of kind %d writes what the release did not (%v):\n%s", number, data[1], err,
+			txn.written)
 	}
+	return data[1]
 }
 
 func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, hashOfNothing string) replica {
