@@ -1,0 +1,40 @@
+package ledger_test
+
+import (
+	"testing"
+
+	"gongji/federation"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/wire/wirepb"
+)
+
+// TestPeerReportsOnlyItsOwnPremiums: a region can neither take nor free a premium with another region's
+// payment, and a home at an older data format ignores the message, as release 0.2.0 does.
+func TestPeerReportsOnlyItsOwnPremiums(t *testing.T) {
+	t.Parallel()
+	f, g := pairOf(t)
+	home, payment := f.mother.home, f.id("p", shanghai)
+	report := func(from federation.Region, grantID, use, want string) {
+		t.Helper()
+		f.says(from, home, &wirepb.Body{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{
+			PaymentId: payment, GrantId: grantID, Purpose: string(premium), State: use, Created: begins.UnixMicro(),
+		}}})
+		index, err := f.view(home).IndexRecord(g)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, failed := f.view(home).PremiumStatus(premium, 2027, index.Beneficiary); failed != nil ||
+			got.PaymentID != want {
+			t.Errorf("after %s from %s: %+v, %v", use, from, got, failed)
+		}
+	}
+	f.must(home, &ledger.Upgrade{Format: ledger.FormatCovers})
+	report(shanghai, g, "taken", "")
+	f.must(home, &ledger.Upgrade{Format: ledger.FormatNewest})
+	report(beijing, g, "taken", "")
+	report(shanghai, "g-110000-unknown", "taken", "")
+	report(shanghai, g, "stolen", "")
+	report(shanghai, g, "taken", payment)
+	report(beijing, g, "released", payment)
+	report(shanghai, g, "released", "")
+}
