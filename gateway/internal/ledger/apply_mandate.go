@@ -189,13 +189,14 @@ const resultYears = 2
 // handleMandateResult stores what became of a year's premium. Only the beneficiary's home can send it, and a result
 // that says paid is final.
 func (x *tx) handleMandateResult(now time.Time, peer federation.Region, m *wirepb.MandateResult) {
-	id, ok := x.Get(mandateKey(m.GetMandateId()))
+	found, ok := x.Get(mandateKey(m.GetMandateId()))
 	if !ok {
 		x.reportViolation(peer, ViolationMandate, m.GetMandateId())
 		return
 	}
-	g := x.grants.Get(string(id))
-	rec := x.mandates.Get(grantMandatesKey(string(id)))
+	id := string(found)
+	g := x.grants.Get(id)
+	rec := x.mandates.Get(grantMandatesKey(id))
 	if g == nil || rec == nil || g.BeneficiaryRegion != string(peer) {
 		x.reportViolation(peer, ViolationMandate, m.GetMandateId())
 		return
@@ -211,7 +212,7 @@ func (x *tx) handleMandateResult(now time.Time, peer federation.Region, m *wirep
 	if rec.List[i].keepResult(r, x.Format >= FormatAlarms); slices.Contains(rec.List[i].Results, r) {
 		x.publishPremium(g, m.GetMandateId(), r)
 	}
-	x.mandates.Put(grantMandatesKey(string(id)), rec)
+	x.mandates.Put(grantMandatesKey(id), rec)
 }
 
 // isPossible reports whether a result has only values that an honest home can send.
