@@ -33,11 +33,11 @@ type remoteOrNone struct {
 
 type bookPost struct {
 	remoteOrNone
+	fileChoice
 
 	File   string `arg:"" help:"CSV, TSV or XLSX, as an office saves it."`
 	DryRun bool   `help:"Check the file and enter nothing; no node is asked."`
 	Kind   string `enum:",credit,spend" default:"" help:"What all rows are, where the file has no such column."`
-	Sheet  string `help:"Sheet of a workbook."`
 }
 
 // Run reads the whole file first and sends nothing if one row is wrong. Every entry has its own number, so a file that
@@ -46,9 +46,12 @@ func (b *bookPost) Run(ctx context.Context, p *Program) error {
 	if !b.DryRun && b.Admin == "" {
 		return fmt.Errorf("%w: --admin URL says which node enters the file; --dry-run checks it without one", ErrUsage)
 	}
-	file := bookentry.File{Path: b.File, Sheet: b.Sheet, Kind: b.Kind}
+	file := bookentry.File{Path: b.File, Choice: b.choice(), Kind: b.Kind}
 	var refusals officefile.Refusals
 	sum, err := file.Each(&refusals, func(int, bookentry.Entry) error { return ctx.Err() })
+	if err == nil {
+		err = p.print("%s", sum.About.Summary())
+	}
 	if err != nil {
 		return err
 	}

@@ -23,12 +23,22 @@ type people struct {
 // peoplePerCall is how many persons one call has.
 const peoplePerCall = 2000
 
+// fileChoice has the flags of all commands that read an office file.
+type fileChoice struct {
+	Sheet        string   `help:"The sheet to read, if a workbook has several lists."`
+	IgnoreColumn []string `placeholder:"COLUMN" sep:"none" help:"Heading or letter of a column to ignore (repeatable)."`
+}
+
+func (c *fileChoice) choice() officefile.Choice {
+	return officefile.Choice{Sheet: c.Sheet, Ignore: c.IgnoreColumn}
+}
+
 type peopleImport struct {
 	remoteOrNone
+	fileChoice
 
 	File   string `arg:"" help:"CSV, TSV or XLSX, as an office saves it."`
 	DryRun bool   `help:"Check the file and import nobody; no node is asked."`
-	Sheet  string `help:"Sheet of a workbook, where several have such columns."`
 	Scheme string `enum:",310,390" default:"" help:"Scheme of all persons, where the file does not say it: 310 or 390."`
 	Status string `enum:",1,2,4" default:"" help:"Insured status of all persons, where the file does not say it."`
 }
@@ -39,9 +49,12 @@ func (i *peopleImport) Run(ctx context.Context, p *Program) error {
 	if !i.DryRun && i.Admin == "" {
 		return fmt.Errorf("%w: --admin URL says which node imports the file; --dry-run checks it without one", ErrUsage)
 	}
-	file := peoplefile.File{Path: i.File, Sheet: i.Sheet, Scheme: i.Scheme, Status: i.Status}
+	file := peoplefile.File{Path: i.File, Choice: i.choice(), Scheme: i.Scheme, Status: i.Status}
 	var refusals officefile.Refusals
 	sum, err := file.Each(&refusals, func(int, config.Person) error { return ctx.Err() })
+	if err == nil {
+		err = p.print("%s", sum.About.Summary())
+	}
 	if err != nil {
 		return err
 	}
@@ -76,10 +89,7 @@ const (
 )
 
 func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
-	a := s.About
 	var text strings.Builder
-	_, _ = fmt.Fprintf(&text, "%s %s%s, header in row %d / 表头在第%d行\n", a.Format, a.Encoding, a.Sheet, a.HeaderRow,
-		a.HeaderRow)
 	_, _ = fmt.Fprintf(&text, "persons / 人数: %d\n", s.People)
 	for _, d := range []struct {
 		what  string
@@ -100,38 +110,90 @@ func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 	return p.print("%s", text.String())
 }
 
+// peopleComparison collects how a list differs from the accounts that the region already has.
+type peopleComparison struct {
+	refusals                     officefile.Refusals
+	balances, openings, standing officefile.Rows
+	existing                     int
+	unsupported                  bool // the node is of a version that compares only names
+}
+
+func (c *peopleComparison) add(rows []int, answer []byte) error {
+	var out admin.RenamedPeople
+	if err := json.Unmarshal(answer, &out); err != nil {
+		return fmt.Errorf("command: the response cannot be read: %w", err)
+	}
+	each := func(places []int, add func(row int)) {
+		for _, at := range places {
+			if at >= 0 && at < len(rows) {
+				add(rows[at])
+			}
+		}
+	}
+	each(out.Renamed, func(row int) {
+		c.refusals.Add(&officefile.RowError{Row: row, Reason: officefile.Words{
+			EN: "the region has this identity number under another name", ZH: "本地区已有该证件号码，但姓名不同",
+		}, Cure: officefile.Words{
+			EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
+		}})
+	})
+	if c.unsupported = c.unsupported || out.Existing == nil; out.Existing != nil {
+		c.existing += out.Existing.Count
+		each(out.Existing.OtherBalance, c.balances.Add)
+		each(out.Existing.OtherOpening, c.openings.Add)
+		each(out.Existing.OtherStanding, c.standing.Add)
+	}
+	return nil
+}
+
+func (c *peopleComparison) summary() string {
+	var text strings.Builder
+	if c.unsupported {
+		text.WriteString("this node's version cannot compare balances: existing accounts keep theirs / " +
+			"该节点的版本不能比对余额：已有账户的余额保持不变\n")
+	}
+	if c.existing > 0 {
+		_, _ = fmt.Fprintf(&text, "persons who already have an account / 已有账户的人数: %d\n", c.existing)
+	}
+	for _, d := range []struct {
+		rows   *officefile.Rows
+		format string
+	}{
+		{&c.balances, "balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s); to change a " +
+			"balance, use gateway book post / %[1]d人的余额与已存余额不同，不予更新（第%[2]s行）；如需调整请用gateway book post\n"},
+		{&c.openings, "opening balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s) / " +
+			"%[1]d人的年初余额与已存数据不同，不予更新（第%[2]s行）\n"},
+		{&c.standing, "persons whose scheme or status changes: %[1]d (rows %[2]s) / %[1]d人的险种或参保状态将更新（第%[2]s行）\n"},
+	} {
+		if d.rows.Count > 0 {
+			_, _ = fmt.Fprintf(&text, d.format, d.rows.Count, d.rows)
+		}
+	}
+	return text.String()
+}
+
 // importPeople checks all persons with the region, and then imports them.
 func (i *peopleImport) importPeople(ctx context.Context, p *Program, file peoplefile.File, total int) error {
 	to := remote(i.remoteOrNone)
-	var refusals officefile.Refusals
+	var compared peopleComparison
 	b := p.newProgressBar("checking with the region / 与本地区核对", total)
 	err := sendPeople(ctx, file, func(rows []int, list config.People) error {
 		answer, err := to.retryPost(ctx, p, "/admin/v1/people/check", list)
 		if err != nil {
 			return err
 		}
-		var out admin.RenamedPeople
-		if err = json.Unmarshal(answer, &out); err != nil {
-			return fmt.Errorf("command: the answer cannot be read: %w", err)
-		}
-		for _, at := range out.Renamed {
-			if at >= 0 && at < len(rows) {
-				refusals.Add(&officefile.RowError{Row: rows[at], Reason: officefile.Words{
-					EN: "the region has this identity number under another name", ZH: "本地区已有该证件号码，但姓名不同",
-				}, Cure: officefile.Words{
-					EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
-				}})
-			}
-		}
 		b.advance(len(rows))
-		return nil
+		return compared.add(rows, answer)
 	})
 	b.end()
 	if err != nil {
 		return err
 	}
-	if refusals.All > 0 {
-		return p.printRefusals(&refusals, nobodyImported, nobodyImportedZH)
+	if compared.refusals.All > 0 {
+		return p.printRefusals(&compared.refusals, nobodyImported, nobodyImportedZH)
+	}
+	if err = p.print("%s", compared.summary()); err != nil {
+		return err
 	}
 	done := 0
 	b = p.newProgressBar("importing / 导入", total)

@@ -111,8 +111,8 @@ func formatDayDifference(d *admin.DayDifference) string {
 
 type reconcileRun struct {
 	dayChoice
-	File  string `placeholder:"FILE" help:"Compare with this daily file of the core system: CSV or XLSX."`
-	Sheet string `help:"The sheet of a workbook that has several."`
+	fileChoice
+	File string `placeholder:"FILE" help:"Compare with this daily file of the core system: CSV or XLSX."`
 }
 
 // Run compares, and fails if differences are left.

@@ -7,44 +7,69 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/officefile"
 )
 
-// readFile takes three columns, so that the persons in any others never leave this machine.
-func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
-	kinds := []officefile.Code{
-		{Value: "capture", Words: []string{"capture", "扣款", "支付"}},
-		{Value: "refund", Words: []string{"refund", "退款", "退费"}},
-		{Value: "hold", Words: []string{"hold", "冻结"}},
-		{Value: "release", Words: []string{"release", "解冻"}},
+// coreColumns are the only columns that are sent, so that the persons in any others never leave this machine.
+func coreColumns() []officefile.Column {
+	return []officefile.Column{
+		{Name: "ref", Headings: []string{"流水号", "业务流水号", "reference"}, Also: []string{"交易流水号", "业务编号", "参考号"}},
+		{Name: "kind", Headings: []string{"类型", "业务类型"}, Also: []string{"交易类型", "type"}, Codes: []officefile.Code{
+			{Value: "capture", Words: []string{"扣款", "支付"}, Sign: -1},
+			{Value: "refund", Words: []string{"退款", "退费"}, Sign: 1, Reverses: true},
+			{Value: "hold", Words: []string{"冻结"}},
+			{Value: "release", Words: []string{"解冻"}, Reverses: true},
+		}},
+		{Name: "amount", Kind: officefile.Amounts, Headings: []string{"金额"}, Also: []string{"交易金额", "发生金额", "发生额"}},
 	}
+}
+
+// changedReference is a reference of the gateway in another case or width, or with text before it.
+var changedReference = regexp.MustCompile(`(?i)[hｈ]\pP[0-9０-９]{6}\pP[0-9a-z０-９ａ-ｚ]{16}`)
+
+// isCoreBusiness reports whether a row is the core system's own, and not a movement of the gateway.
+func isCoreBusiness(row officefile.Row) bool {
+	ref := row.Cell("ref")
+	return !strings.HasPrefix(ref.Text, "h-") && !ref.Lost() && !changedReference.MatchString(ref.Text)
+}
+
+// readFile returns the gateway's movements in the file as JSON lines. The summary goes to standard error, because
+// standard output may be JSON.
+func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 	var body bytes.Buffer
 	var refusals officefile.Refusals
-	others := 0
-	_, err := officefile.Each(c.File, officefile.Options{Sheet: c.Sheet, Columns: []officefile.Column{
-		{Name: "ref", Headings: []string{"ref", "reference", "流水号", "业务流水号"}},
-		{Name: "kind", Headings: []string{"kind", "类型", "业务类型"}},
-		{Name: "amount", Headings: []string{"amount", "金额"}},
-	}}, &refusals, func(row officefile.Row) error {
-		if !strings.HasPrefix(row.Cell("ref").Text, "h-") {
-			others++ // the core's own business, a line of totals, or a wrong column
+	options := officefile.Options{Choice: c.choice(), Columns: coreColumns(), Foreign: isCoreBusiness}
+	about, err := officefile.Each(c.File, options, &refusals, func(row officefile.Row) error {
+		if row.Refused {
 			return nil
 		}
-		kind, wrongKind := row.Cell("kind").Code(kinds)
+		ref := row.Cell("ref")
+		if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
+			return ref.Refuse(officefile.Words{EN: "the reference was changed or has a note", ZH: "流水号被改动或带有附注"},
+				officefile.Words{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
+		}
+		kind, wrongKind := row.Code("kind")
 		amount, wrongAmount := row.Cell("amount").Amount()
 		return cmp.Or(wrongKind, wrongAmount,
-			json.NewEncoder(&body).Encode(admin.CoreEntry{Ref: row.Cell("ref").Text, Kind: kind, Fen: amount.Fen()}))
+			json.NewEncoder(&body).Encode(admin.CoreEntry{Ref: ref.Text, Kind: kind, Fen: amount.Fen()}))
 	})
-	if others > 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "rows left out, since their reference does not begin with h-: %[1]d / "+
-			"有 %[1]d 行的流水号不以 h- 开头，未参与对账\n", others)
+	if err != nil {
+		return nil, err
 	}
-	for _, r := range refusals.Kept {
-		_, _ = fmt.Fprintln(p.Stderr, r.Error())
-		err = cmp.Or(err, ErrRefused)
+	_, _ = fmt.Fprint(p.Stderr, about.Summary())
+	if others := &about.Foreign; others.Count > 0 {
+		_, _ = fmt.Fprintf(p.Stderr, "rows left out, since their reference does not begin with h-: %[1]d (rows %[2]s) / "+
+			"有 %[1]d 行的流水号不以 h- 开头，未参与对账（第%[2]s行）\n", others.Count, others)
 	}
-	return body.Bytes(), err
+	if refusals.All > 0 {
+		onStderr := Program{Stdout: p.Stderr, Stderr: p.Stderr}
+		return nil, onStderr.printRefusals(&refusals, "nothing was compared", "未进行对账")
+	}
+	return body.Bytes(), nil
 }
+
+func isOutsideReference(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("()[]", r) }

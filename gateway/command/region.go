@@ -180,13 +180,16 @@ func (c *regionInit) readInputs(p *Program) (folderContent, error) {
 func (c *regionInit) convertPeople(p *Program) ([]byte, error) {
 	var list config.People
 	var refusals officefile.Refusals
-	_, err := peoplefile.File{Path: c.People}.Each(&refusals, func(_ int, who config.Person) error {
+	sum, err := peoplefile.File{Path: c.People}.Each(&refusals, func(_ int, who config.Person) error {
 		if list.People = append(list.People, who); len(list.People) > config.PeopleMax {
 			return refuseWith("more than %d persons: use gateway people import after the start",
 				"超过 %d 人：请在启动后用 gateway people import 导入", config.PeopleMax)
 		}
 		return nil
 	})
+	if err == nil {
+		err = p.print("%s", sum.About.Summary())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func TestPeopleImport(t *testing.T) {
 		t.Error("a part of a refused list was imported")
 	}
 	send("郑一", "imported 3 persons", false)
-	send("郑一", "imported 3 persons", false)
+	send("郑一", "已有账户的人数: 3\nbalances that differ from the stored ones and are NOT changed: 1 (rows 2)", false)
 	got := books()
 	if strings.Count(got, first.IDNumber) != 1 || !strings.Contains(got, `"4084.10"`) ||
 		!strings.Contains(got, `"100.00"`) || strings.Contains(got, "999") {

@@ -66,7 +66,7 @@ func TestReconcileCommands(t *testing.T) {
 	for amount, want := range map[string]string{
 		"10": "core  closed", "1": "begin with h-: 1", "9.5": "there 9.50", "ten": "金额",
 	} {
-		if err := os.WriteFile(file, []byte("流水号,类型,金额\n"+id+",扣款,"+amount+"\n合计,,10\n"), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte("流水号,类型,金额\n"+id+",扣款,"+amount+"\nX1,扣款,10\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		say(want, "run", day, "--file", file)

@@ -159,7 +159,17 @@ type Account struct {
 
 // RenamedPeople are the persons of a people file who have an account under another name, by their place in the file.
 type RenamedPeople struct {
-	Renamed []int `json:"renamed"`
+	Renamed  []int           `json:"renamed"`
+	Existing *ExistingPeople `json:"existing,omitempty"` // nil from a node of release 0.2.0 or earlier
+}
+
+// ExistingPeople compares the persons of a people file who already have an account with what the region has stored. The
+// lists have their places in the file.
+type ExistingPeople struct {
+	Count         int   `json:"count"`
+	OtherBalance  []int `json:"other_balance,omitempty"`  // an import keeps the stored balance
+	OtherOpening  []int `json:"other_opening,omitempty"`  // an import keeps this year's published opening balance
+	OtherStanding []int `json:"other_standing,omitempty"` // an import changes the scheme or the status
 }
 
 // Standing sets scheme and insured status of one person. The codes are those of the people file.

@@ -34,13 +34,19 @@ func (s *Server) receivePeople(w http.ResponseWriter, r *http.Request) (any, err
 	return noContent, err
 }
 
+// listedPerson is a person of a people file with what the file says about the account.
+type listedPerson struct {
+	who   person.Person
+	facts ledger.Facts
+}
+
 // readPeople reads and checks all persons before the first is imported: if one is wrong, nobody is.
-func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.People, []person.Person, error) {
+func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.People, []listedPerson, error) {
 	people, err := config.ReadPeople(http.MaxBytesReader(w, r.Body, peopleMax))
 	year := policy.Year(s.Now())
-	checked := make([]person.Person, len(people.People))
+	checked := make([]listedPerson, len(people.People))
 	for i := 0; i < len(checked) && err == nil; i++ {
-		checked[i], _, err = s.parseInsured(people.People[i], year)
+		checked[i].who, checked[i].facts, err = s.parseInsured(people.People[i], year)
 	}
 	if err != nil {
 		return people, nil, refuseWith(policy.CodeInvalidRequest, err.Error(), "人员文件不正确："+err.Error())
@@ -48,22 +54,17 @@ func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.Peop
 	return people, checked, nil
 }
 
-// checkPeople returns the indexes of the persons in a people file who have an account here under another name. It
-// changes nothing.
+// checkPeople compares a people file with the accounts that the region has. It changes nothing.
 func (s *Server) checkPeople(w http.ResponseWriter, r *http.Request) (any, error) {
 	_, people, err := s.readPeople(w, r)
 	if err != nil {
 		return nil, err
 	}
-	out := admin.RenamedPeople{Renamed: []int{}}
+	out := admin.RenamedPeople{Renamed: []int{}, Existing: &admin.ExistingPeople{}}
 	err = s.readState(r.Context(), func(v ledger.View) error {
 		for i := range people {
-			renamed, failed := s.isRenamed(v, people[i])
-			if failed != nil {
+			if failed := s.comparePerson(v, &people[i], i, &out); failed != nil {
 				return failed
-			}
-			if renamed {
-				out.Renamed = append(out.Renamed, i)
 			}
 		}
 		return nil
@@ -71,15 +72,32 @@ func (s *Server) checkPeople(w http.ResponseWriter, r *http.Request) (any, error
 	return out, err // no_leader also if a new key came into force meanwhile: the client repeats the call
 }
 
-func (s *Server) isRenamed(v ledger.View, who person.Person) (bool, error) {
-	tokens, err := s.Vault.Tokens(who)
+// comparePerson adds the person's place in the file to each list of differences that applies.
+func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *admin.RenamedPeople) error {
+	tokens, err := s.Vault.Tokens(p.who)
 	if err != nil {
-		return false, err
+		return err
 	}
 	found, err := v.FindPerson(tokens)
 	if err != nil || found.Person == nil || !found.Person.InBook {
-		return false, err
+		return err
 	}
-	named, _, err := s.Vault.IsStored(found, who)
-	return !named, err
+	named, _, err := s.Vault.IsStored(found, p.who)
+	if err != nil || !named {
+		out.Renamed = append(out.Renamed, place)
+		return err
+	}
+	stored, _, err := v.Account(found.No)
+	e, listed := out.Existing, p.facts
+	e.Count++
+	if stored.Balance != listed.Balance {
+		e.OtherBalance = append(e.OtherBalance, place)
+	}
+	if !stored.Provisional && !listed.Provisional && stored.Year == listed.Year && stored.Opening != listed.Opening {
+		e.OtherOpening = append(e.OtherOpening, place)
+	}
+	if stored.Scheme != listed.Scheme || stored.Status != listed.Status {
+		e.OtherStanding = append(e.OtherStanding, place)
+	}
+	return err
 }

@@ -17,25 +17,33 @@ const anyRegion = "100000"
 // fileColumns are those of the daily file, with the headings that offices give them.
 func fileColumns(kind string) []officefile.Column {
 	return []officefile.Column{
-		{Name: "number", Headings: []string{"业务流水号", "流水号", "业务编号", "业务单号", "凭证号", "entry number"}},
-		{Name: "kind", Headings: []string{"业务类型", "类型", "交易类型", "entry kind"}, Optional: kind != ""},
-		{Name: "id_type", Headings: []string{"证件类型", "document"}, Optional: true},
-		{Name: "id_number", Headings: []string{
+		{Name: "number", Kind: officefile.Identifier, Headings: []string{
+			"业务流水号", "流水号", "业务编号", "业务单号", "凭证号", "entry number",
+		}, Also: []string{"交易流水号"}},
+		{Name: "kind", Headings: []string{"业务类型", "类型", "交易类型", "entry kind"}, Codes: kindCodes(), Default: kind},
+		officefile.IDTypeColumn(),
+		{Name: "id_number", Kind: officefile.Identifier, Headings: []string{
 			"证件号码", "身份证号", "身份证号码", "公民身份号码", "社会保障号码", "identity number",
-		}},
+		}, Also: []string{"人员证件号码", "身份证件号码", "证件号", "身份证"}},
 		{Name: "name", Headings: []string{"姓名", "参保人姓名", "人员姓名"}},
-		{Name: "amount", Headings: []string{"金额", "发生金额", "划入金额", "交易金额"}, Optional: true},
-		{Name: "corrects", Headings: []string{"被更正流水号", "原流水号", "原业务流水号", "corrected entry"}, Optional: true},
-		{Name: "reason", Headings: []string{"事由", "原因", "备注", "说明", "remark"}, Optional: true},
+		{Name: "amount", Kind: officefile.Amounts, Optional: true, Headings: []string{"金额", "发生金额", "划入金额", "交易金额"}},
+		{Name: "corrects", Kind: officefile.Identifier, Optional: true, Headings: []string{
+			"被更正流水号", "原流水号", "原业务流水号", "corrected entry",
+		}},
+		{
+			Name: "reason", Kind: officefile.Remarks, Optional: true, Headings: []string{"事由", "原因"},
+			Also: []string{"备注", "说明", "remark"},
+		},
 		{Name: "new_name", Headings: []string{"新姓名", "变更后姓名"}, Optional: true},
 	}
 }
 
 // File is one daily file.
 type File struct {
-	Path  string
-	Sheet string
-	Kind  string // of all rows, where the file has no such column
+	officefile.Choice
+
+	Path string
+	Kind string // of all rows, where the file has no such column
 }
 
 // Summary is what a file holds.
@@ -57,10 +65,10 @@ func (f File) Each(refusals *officefile.Refusals, visit func(row int, e Entry) e
 	s := Summary{Kinds: make(map[ledger.EntryKind]Sum)}
 	seen := map[[16]byte]int{} // digest of a number → its row
 	var err error
-	s.About, err = officefile.Each(f.Path, officefile.Options{Columns: fileColumns(f.Kind), Sheet: f.Sheet}, refusals,
+	s.About, err = officefile.Each(f.Path, officefile.Options{Columns: fileColumns(f.Kind), Choice: f.Choice}, refusals,
 		func(row officefile.Row) error {
 			r := &officefile.RowReader{Row: row, Refusals: refusals}
-			e, amount := readEntry(r, f.Kind)
+			e, amount := readEntry(r)
 			digest := sha256.Sum256([]byte(e.Number))
 			if first := seen[[16]byte(digest[:16])]; first > 0 && e.Number != "" {
 				r.RefuseCell("number", officefile.Words{
@@ -80,24 +88,24 @@ func (f File) Each(refusals *officefile.Refusals, visit func(row int, e Entry) e
 }
 
 // readEntry makes the entry of a row as the operators' API takes it. What the cells themselves refuse is told once.
-func readEntry(r *officefile.RowReader, kind string) (Entry, money.Amount) {
+func readEntry(r *officefile.RowReader) (Entry, money.Amount) {
 	text := func(column string) string { return r.Cell(column).Text }
-	e := Entry{
-		Number: text("number"), Kind: kind, Corrects: text("corrects"), Reason: text("reason"),
-		NewName: text("new_name"),
+	e := Entry{Number: text("number"), Corrects: text("corrects"), Reason: text("reason"), NewName: text("new_name")}
+	kind, err := r.Code("kind")
+	r.Keep(err)
+	idType, number, err := r.Document()
+	r.Keep(err)
+	readName := r.Cell("name").PersonName
+	if kind == string(ledger.EntryRename) {
+		readName = r.Cell("name").StoredName
 	}
-	var err error
-	if c := r.Cell("kind"); kind == "" || !c.Empty() {
-		e.Kind, err = c.Code(kindCodes())
+	name, err := readName()
+	r.Keep(err)
+	if e.NewName != "" {
+		_, err = r.Cell("new_name").PersonName()
 		r.Keep(err)
 	}
-	e.IDType, err = r.Cell("id_type").IDType()
-	r.Keep(err)
-	number, err := r.Cell("id_number").IDNumber(e.IDType)
-	r.Keep(err)
-	name, err := r.Cell("name").PersonName()
-	r.Keep(err)
-	e.IDNumber, e.Name = number.Clear(), name.Clear()
+	e.Kind, e.IDType, e.IDNumber, e.Name = kind, idType, number.Clear(), name.Clear()
 	var amount money.Amount
 	if c := r.Cell("amount"); !c.Empty() {
 		amount, err = c.Amount()
@@ -115,9 +123,16 @@ func readEntry(r *officefile.RowReader, kind string) (Entry, money.Amount) {
 }
 
 func kindCodes() []officefile.Code {
+	signs := map[ledger.EntryKind]int{
+		ledger.EntryCredit: 1, ledger.EntrySpend: -1, ledger.EntryCorrectUp: 1, ledger.EntryCorrectDown: -1,
+		ledger.EntryClose: 0, ledger.EntryRename: 0,
+	}
 	var codes []officefile.Code
 	for _, k := range Kinds() {
-		codes = append(codes, officefile.Code{Value: string(k.Kind), Words: append(k.Words, string(k.Kind))})
+		codes = append(codes, officefile.Code{
+			Value: string(k.Kind), Words: k.Words, Sign: signs[k.Kind],
+			Reverses: k.Kind != ledger.EntryCredit && k.Kind != ledger.EntrySpend,
+		})
 	}
 	return codes
 }

@@ -15,21 +15,33 @@ const officeMax = 40
 // floating point: 512.34 is stored in a workbook as 512.34000000000003.
 const significantDigits = 15
 
+// noisePlaces is the last decimal place of a yuan that counts. A difference keeps the rounding errors of its larger
+// operands: 4084.10 - 4000 is stored as 84.09999999999991.
+const noisePlaces = 7
+
 // ParseOffice reads an amount as offices and spreadsheets write it: 4084, 4084.1, 4,084.10, ¥4084.10, 4084.10元,
 // -12.00, (12.00). It may be below zero. More than two places are ErrForm unless they are zeros, as nobody can tell
 // which fen is meant; ErrRange beyond Max.
-func ParseOffice(s string) (Amount, error) {
+func ParseOffice(s string) (Amount, error) { return ParseOfficeUnit(s, 0) }
+
+// ParseOfficeUnit is ParseOffice for a number in a unit of 10^power yuan: -2 for fen, 4 for 万元. Only an amount in yuan
+// may name its currency.
+func ParseOfficeUnit(s string, power int32) (Amount, error) {
 	text, negative := officeNumber(s)
-	if !isOfficeNumber(text) {
+	if !isOfficeNumber(text) || power != 0 && strings.ContainsAny(s, "元¥￥") {
 		return 0, ErrForm
 	}
 	d, err := decimal.NewFromString(strings.ReplaceAll(text, ",", ""))
 	if err != nil {
 		return 0, ErrForm
 	}
+	d = d.Shift(power)
 	// Round off the digits that are rounding errors.
 	if kept := significantDigits - (d.NumDigits() + int(d.Exponent())); -int(d.Exponent()) > kept && kept >= places {
 		d = d.Round(int32(kept)) //nolint:gosec // from 2 to 15 and the 99 places that isOfficeNumber lets through
+	}
+	if -d.Exponent() > noisePlaces {
+		d = d.Round(noisePlaces)
 	}
 	fen := d.Shift(places)
 	if !fen.IsInteger() {

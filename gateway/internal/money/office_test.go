@@ -17,7 +17,8 @@ func TestParseOffice(t *testing.T) {
 		"¥-12.00": -1200, "-¥12.00": -1200, "−12": -1200, "04084.10": 408410, "12.3400": 1234,
 		// As workbooks keep them.
 		"512.34000000000003": 51234, "1.0000000000000001E-2": 1, "1E-2": 1, "0.30000000000000004": 30, "1.2E3": 120000,
-		"999999999999.99": int64(money.Max), "4084.0999999999999": 408410,
+		"999999999999.99": int64(money.Max), "4084.0999999999999": 408410, "84.09999999999991": 8410,
+		"-4.5474735088646412E-13": 0,
 	} {
 		if got, err := money.ParseOffice(s); err != nil || got.Fen() != want {
 			t.Errorf("%q: %d, %v", s, got.Fen(), err)
@@ -28,7 +29,7 @@ func TestParseOffice(t *testing.T) {
 		"4.084,10": money.ErrForm, "40,84.10": money.ErrForm, "4084,10": money.ErrForm, "1,2345": money.ErrForm,
 		"$12": money.ErrForm, "12 USD": money.ErrForm, "--12": money.ErrForm, "(-12)": money.ErrForm, "1万": money.ErrForm,
 		"NaN": money.ErrForm, "0x10": money.ErrForm, "1E": money.ErrForm, "1E999": money.ErrForm, ".5": money.ErrForm,
-		"5.": money.ErrForm, "1_000": money.ErrForm, "1E+-2": money.ErrForm, "1E-99": money.ErrForm,
+		"5.": money.ErrForm, "1_000": money.ErrForm, "1E+-2": money.ErrForm, "1E-7": money.ErrForm,
 		"1000000000000.00": money.ErrRange, "1E99": money.ErrRange,
 	} {
 		if got, err := money.ParseOffice(s); !errors.Is(err, want) || got != 0 {

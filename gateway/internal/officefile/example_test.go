@@ -47,5 +47,5 @@ func Example() {
 	if err = errors.Join(table.Close(), os.Remove(path)); err != nil {
 		fmt.Println(err)
 	}
-	// Output: 3 B 表格软件把证件号码当作数值，末尾几位已丢失
+	// Output: 3 B 表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失
 }

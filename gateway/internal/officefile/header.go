@@ -1,216 +1,215 @@
 package officefile
 
-// This file finds the header row and the columns of a table.
+// This file finds the header of a table, which may have a title above it and may take several rows.
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
-
-	"github.com/xuri/excelize/v2"
-	"golang.org/x/text/unicode/norm"
 )
 
-// normalizeHeading is a heading or a word without what people write differently: full-width forms, case, blanks, signs,
-// and what stands in brackets ("账户余额（元）", "ID number *").
-func normalizeHeading(s string) string {
-	var b strings.Builder
-	depth := 0
-	for _, r := range norm.NFKC.String(s) {
-		switch {
-		case strings.ContainsRune("([{【〔", r):
-			depth++
-		case strings.ContainsRune(")]}】〕", r):
-			depth = max(depth-1, 0)
-		case depth == 0 && (unicode.IsLetter(r) || unicode.IsDigit(r)):
-			b.WriteRune(unicode.ToLower(r))
-		}
-	}
-	return b.String()
+// readRow is a row that was read ahead, or the error in its place.
+type readRow struct {
+	rawRow
+
+	err error
 }
 
-// columnPlace is where a column of the caller stands in the file.
-type columnPlace struct {
-	Column
-
-	at      int    // from 0; -1: nowhere
-	again   int    // a second column with such a heading; -1: none
-	heading string // as it stands there
-}
-
-// layout is the header row as it was understood.
-type layout struct {
-	places []columnPlace
-	width  int  // columns up to the last one that has a heading
-	cells  int  // cells of the header row, empty ones too
-	strict bool // a cell without a heading is a slip, as a comma too many makes in a text
-}
-
-// findColumns looks for the caller's columns in a row of cells.
-func findColumns(cells []string, columns []Column) layout {
-	l := layout{places: make([]columnPlace, len(columns)), cells: len(cells)}
-	for i, c := range columns {
-		l.places[i] = columnPlace{Column: c, at: -1, again: -1}
-	}
-	for at, text := range cells {
-		if !isBlankText(text) {
-			l.width = at + 1
-		}
-		word := normalizeHeading(text)
-		if word == "" {
-			continue
-		}
-		for i := range l.places {
-			p := &l.places[i]
-			if !p.matchesHeading(word) {
-				continue
-			}
-			if p.at < 0 {
-				p.at, p.heading = at, strings.TrimFunc(text, isBlank)
-			} else if p.again < 0 {
-				p.again = at
-			}
+// readAhead reads the first rows that are not empty.
+func (t *Table) readAhead() error {
+	for size := 0; len(t.ahead) < headerRows && size < aheadMax; {
+		raw, err := t.source.nextRow()
+		if errors.Is(err, io.EOF) {
 			break
 		}
-	}
-	return l
-}
-
-func (p *columnPlace) matchesHeading(word string) bool {
-	matches := func(heading string) bool { return word == normalizeHeading(heading) }
-	return matches(p.Name) || slices.ContainsFunc(p.Headings, matches)
-}
-
-// countFound counts the columns that are there.
-func (l layout) countFound() int { return len(l.columnNames()) }
-
-// isComplete tells whether no column is missing that must be there.
-func (l layout) isComplete() bool {
-	for i := range l.places {
-		if p := &l.places[i]; p.at < 0 && !p.Optional {
-			return false
+		if _, refused := errors.AsType[*RowError](err); err != nil && !refused {
+			return err
 		}
-	}
-	return l.countFound() > 0
-}
-
-func (l layout) columnNames() []string {
-	var names []string
-	for i := range l.places {
-		if l.places[i].at >= 0 {
-			names = append(names, l.places[i].Name)
+		if err == nil && raw.isEmpty() && raw.comment == "" {
+			continue
 		}
-	}
-	return names
-}
-
-// checkAmbiguous refuses a table in which two columns have the same meaning: nobody can tell which one counts.
-func (l layout) checkAmbiguous() error {
-	for i := range l.places {
-		if p := &l.places[i]; p.again >= 0 {
-			a, b := columnLetters(p.at), columnLetters(p.again)
-			return fileError(
-				fmt.Sprintf("columns %s and %s are both %s: delete or rename the one that does not count", a, b, p.Name),
-				fmt.Sprintf("%s列和%s列都是“%s”：请删除或改名不用的一列", a, b, p.heading))
+		raw.cells = slices.Clone(raw.cells)
+		t.ahead = append(t.ahead, readRow{raw, err})
+		size += len(raw.cells)
+		t.hasList = t.hasList || raw.hasRecord()
+		if t.otherUnit.name == "" {
+			t.otherUnit = unitNote{statedUnit(raw.join()), raw.number}
 		}
 	}
 	return nil
 }
 
-// isEmptyRow tells whether nothing stands in the columns of the caller.
-func (l layout) isEmptyRow(cells []string) bool {
-	for i := range l.places {
-		if at := l.places[i].at; at >= 0 && at < len(cells) && !isBlankText(cells[at]) {
-			return false
+// aheadMax is how many cells are kept while looking for the header.
+const aheadMax = 1 << 16
+
+// findHeader finds the header in a source that was just opened. It returns the source's errors. What is wrong with the
+// header is the table's problem.
+func (t *Table) findHeader() error {
+	if err := t.readAhead(); err != nil {
+		return err
+	}
+	v, nearestRow := newVocabulary(t.options), 0
+	t.layout = v.makeLayout(nil)
+	for i := range t.ahead {
+		l, height := v.readHeader(t.ahead[i:])
+		if l.countFound() > 1 && i+height < len(t.ahead) && t.ahead[i+height].hasFigure() {
+			t.hasList = true
+		}
+		if l.isComplete() {
+			t.layout, t.about.HeaderRow = l, t.ahead[i].number
+			t.hasList = i+height < len(t.ahead)
+			t.problem = l.check(t.about.HeaderRow, t.options.Ignore)
+			t.readTitle(t.ahead[:i], t.ahead[i:i+height])
+			t.ahead = t.ahead[i+height:]
+			return nil
+		}
+		if l.countFound() > t.layout.countFound() {
+			t.layout, nearestRow = l, t.ahead[i].number
 		}
 	}
-	return l.width == 0 || !l.strict || areBlank(cells[min(l.width, len(cells)):])
+	t.problem = t.layout.missingError(nearestRow)
+	return nil
 }
 
-// isHeaderRow tells whether the row is the header once more, as on each page of a printed list.
-func (l layout) isHeaderRow(cells []string) bool {
-	for i := range l.places {
-		p := &l.places[i]
-		if p.at >= 0 && (p.at >= len(cells) || strings.TrimFunc(cells[p.at], isBlank) != p.heading) {
-			return false
+// rank orders the sheets of a workbook by how much they look like the list.
+func (t *Table) rank() int {
+	rank := t.layout.countFound()
+	if t.layout.isComplete() {
+		rank += len(t.options.Columns)
+		if t.hasList {
+			rank += 2 * len(t.options.Columns)
 		}
 	}
-	return true
+	return rank
 }
 
-// makeRow makes the row of the caller's columns.
-func (l layout) makeRow(n int, cells []string) (Row, error) {
-	r := Row{Number: n, cells: make([]Cell, 0, len(l.places))}
-	if l.strict && len(cells) > l.width && (!areBlank(cells[l.width:]) || len(cells) > l.cells && hasSplitAmount(cells)) {
-		return r, &RowError{
-			Row: n, Column: columnLetters(l.width), Found: Words{"a cell without a heading", "没有表头的单元格"},
-			Reason: Words{"the row has more cells than the header", "本行的单元格比表头多"},
-			Cure: Words{
-				"an amount with a comma, as 4,084.00, must stand in quotation marks", "含逗号的金额（如4,084.00）须加引号",
-			},
+// readTitle checks the rows above the header, and the notes in the header itself.
+func (t *Table) readTitle(title, header []readRow) {
+	t.known = map[string]bool{}
+	for _, r := range title {
+		switch {
+		case r.hasRecord():
+			t.report(&RowError{
+				Row: r.number, Reason: Words{"a row of the list is above the header", "表头上方有数据行"},
+				Cure: Words{"move it below the header, or delete it", "请移到表头下方，或删除"},
+			})
+		case !t.readTotal(r.rawRow):
+			t.known[r.join()] = true
+			t.readNote(r.rawRow)
 		}
 	}
-	for i := range l.places {
-		p := &l.places[i]
-		if p.at < 0 {
+	for _, r := range header {
+		t.known[r.join()] = true
+		t.report(t.checkComment(r.rawRow, false))
+	}
+	for i := range t.layout.columns {
+		c := &t.layout.columns[i]
+		if c.use != nil || c.ignored || !noteHeading.MatchString(fold(c.heading)) {
 			continue
 		}
-		c := Cell{Row: n, Column: columnLetters(p.at), Heading: p.heading, name: p.Name}
-		if p.at < len(cells) {
-			c.Text = cleanText(cells[p.at])
+		if unit := statedUnit(c.heading); unit != "" && !t.layout.hasUnit(unit) {
+			reason, fix := t.judgeNote(c.heading)
+			t.report(c.rowError(t.about.HeaderRow, reason, fix))
 		}
-		if err := c.checkReadable(); err != nil {
-			return r, err
-		}
-		r.cells = append(r.cells, c)
 	}
-	return r, nil
 }
 
-var (
-	thousands = regexp.MustCompile(`^[-¥￥]*[0-9]{1,3}$`)
-	hundreds  = regexp.MustCompile(`^[0-9]{3}(\.[0-9]{1,2})?元?$`)
-)
+// noteHeading is a note about the table in the header row, as opposed to a column with a unit of its own.
+var noteHeading = regexp.MustCompile(
+	`^\PL*((金额|余额|货币)?单位\s*[:为(]|币种|备?注|说明|units?\b|[分角]\PL*$|[百千万]元)`)
 
-// hasSplitAmount tells whether two neighbours look like one amount that its comma has made two: 4 and 084.00.
-func hasSplitAmount(cells []string) bool {
-	for i := 1; i < len(cells); i++ {
-		if thousands.MatchString(cells[i-1]) && hundreds.MatchString(cells[i]) {
+// readHeader reads the first row as a header, together with the rows of subheadings below it. It also returns the
+// number of these rows.
+func (v *vocabulary) readHeader(rows []readRow) (layout, int) {
+	const heightMax = 3
+	headings := rows[0].texts()
+	l, height := v.makeLayout(headings), 1
+	for ; l.countFound() > 0 && height < min(len(rows), heightMax); height++ {
+		lower := rows[height]
+		if lower.err != nil || lower.hasFigure() {
+			break
+		}
+		joined := v.joinHeadings(headings, lower.texts())
+		next := v.makeLayout(joined)
+		if !l.continuesIn(lower.rawRow, &next) {
+			break
+		}
+		headings, l = joined, next
+	}
+	return l, height
+}
+
+// continuesIn reports whether a row without figures belongs to the header above it; joined is the layout of both.
+func (l *layout) continuesIn(lower rawRow, joined *layout) bool {
+	spanning, refined := 0, 0
+	for _, u := range l.used {
+		switch c := lower.cell(u.at); {
+		case u.at < 0:
+		case c.is(flagRepeated):
 			return true
+		case c.isEmpty():
+			spanning++
+		case u.Kind != Remarks:
+			refined++
 		}
 	}
-	return false
+	if !l.isComplete() {
+		return spanning > 1
+	}
+	return refined > 0 && joined.isComplete() && joined.check(0, nil) == nil
 }
 
-// columnLetters is the name of a column, from 0: A, B, …, AA.
-func columnLetters(at int) string {
-	name, err := excelize.ColumnNumberToName(at + 1)
-	if err != nil {
-		return "?"
+// joinHeadings makes one heading of each heading and its subheading. A heading also covers the subheadings to its right
+// that have none.
+func (v *vocabulary) joinHeadings(upper, lower []string) []string {
+	joined := make([]string, max(len(upper), len(lower)))
+	copy(joined, upper)
+	group := ""
+	for i, sub := range lower {
+		if joined[i] != "" || sub == "" {
+			group = joined[i]
+		}
+		if sub == "" || sub == group {
+			group = ""
+			continue
+		}
+		joined[i] = v.joinHeading(group, sub)
 	}
-	return name
+	return joined
+}
+
+func (v *vocabulary) joinHeading(group, sub string) string {
+	if group == "" {
+		return sub
+	}
+	candidates := []string{group + " " + sub, sub + "（" + group + "）", group + "（" + sub + "）"}
+	for _, heading := range candidates {
+		if m := v.match(heading); m.index >= 0 && !m.doubtful {
+			return heading
+		}
+	}
+	if v.match(sub).index >= 0 {
+		return candidates[1]
+	}
+	return candidates[2]
 }
 
 // missingError says which columns the row lacks, with the headings that would do; row is 0 if none has any.
-func (l layout) missingError(row int) error {
+func (l *layout) missingError(row int) error {
 	var en, zh []string
-	for i := range l.places {
-		p := &l.places[i]
-		if p.at >= 0 || p.Optional {
-			continue
-		}
-		en = append(en, p.Name)
-		if len(p.Headings) > 0 {
-			zh = append(zh, p.Headings[0])
-		} else {
-			zh = append(zh, p.Name)
+	for _, u := range l.used {
+		if u.isMissing() {
+			en, zh = append(en, u.Name), append(zh, append(u.Headings, u.Name)[0])
 		}
 	}
 	where, whereZH := "no row is a header", "没有找到表头"
 	if row > 0 {
 		where, whereZH = fmt.Sprintf("the header in row %d is not complete", row), fmt.Sprintf("第%d行的表头不完整", row)
 	}
-	return fileError(where+": missing "+strings.Join(en, ", "), whereZH+"：缺少"+strings.Join(zh, "、"))
+	names := strings.Join(zh, "、")
+	return fileError(where+": missing "+strings.Join(en, ", ")+"; add the column, or change its heading to "+names,
+		whereZH+"：缺少"+names+"；请添加该列，或改用此表头")
 }

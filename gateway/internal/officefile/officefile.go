@@ -1,13 +1,12 @@
 // Package officefile reads the tables that offices save: CSV and tab-separated text in the encodings of package
 // charset, and XLSX workbooks. It gives them as a stream of rows in bounded memory, however long they are.
 //
-// The caller says which columns it needs and by which headings people know them. The header row is found by these
-// headings, below any title; other columns and empty rows are passed over. Rows and columns are numbered as a
-// spreadsheet shows them, so that somebody who is told "row 17, column C" can go there.
+// The caller says which columns it needs and by which headings people know them. Nothing else in the file is ignored
+// silently: titles, notes, other columns and other sheets are searched for what would change the meaning of a row (a
+// unit, a direction, a mark that voids it), totals are checked, and About lists what was not used.
 //
-// What cannot be taken is a RowError: row, column, what kind of thing stood there, the reason and the cure, in English
-// and Chinese. It never quotes the cell, which may hold somebody's identity. Refusals gathers them, so that all are
-// told at once.
+// A row that cannot be accepted is a RowError with row, column, cause and fix, in English and Chinese. Rows and columns
+// are numbered as a spreadsheet shows them. An error never quotes a cell, which may hold somebody's identity.
 package officefile
 
 import (
@@ -17,6 +16,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -31,58 +31,66 @@ const (
 // ErrFile: the file as a whole cannot be read as a table. The text says why and what to do, in both languages.
 var ErrFile = errors.New("officefile: the file cannot be read as a table")
 
+// ColumnKind says what a column holds.
+type ColumnKind int
+
+// The kinds of columns.
+const (
+	Plain      ColumnKind = iota
+	Amounts               // money: the heading may have a unit, and totals are checked
+	Identifier            // a number of which every digit counts
+	Remarks               // free text, which is searched for marks that void the row
+)
+
 // Column is a column that the caller needs.
 type Column struct {
 	Name     string   // by which Row.Cell finds it
-	Headings []string // how people write it above the column; case, blanks, signs and what stands in brackets do not count
-	Optional bool     // a file without it is good
+	Headings []string // how people write it above the column; case, blanks and punctuation do not count
+	Also     []string // headings that count only if the file has none of Headings
+	Kind     ColumnKind
+	Optional bool   // a file without it is good
+	Codes    []Code // the values that Row.Code accepts
+	Default  string // the code of rows that have none; it makes the column optional
+}
+
+// Choice is what the user has decided about a file.
+type Choice struct {
+	Sheet  string   // of a workbook; "": the only one that has a list
+	Ignore []string // headings or letters of columns that do not affect the rows, whatever they contain
 }
 
 // Options say what to look for.
 type Options struct {
+	Choice
+
 	Columns []Column
-	Sheet   string // the sheet of a workbook; "": the only one that has such columns
+	Foreign func(Row) bool // reports rows that do not concern the caller: they are only added to totals; may be nil
 }
 
-// Row is one row that is not empty.
-type Row struct {
-	Number int // as the spreadsheet shows it
-	cells  []Cell
-}
-
-// Cell gives the cell of a column; an empty one where the file has no such column.
-func (r Row) Cell(name string) Cell {
-	for i := range r.cells {
-		if r.cells[i].name == name {
-			return r.cells[i]
-		}
-	}
-	return Cell{Row: r.Number, name: name, Heading: name}
-}
-
-// About says how a file was read, for a summary.
-type About struct {
-	Format    string // CSV, XLSX
-	Encoding  string // of a text
-	Sheet     string // of a workbook
-	HeaderRow int
-	Columns   []string // names of the columns that were found, in the order of Options
-}
-
-// source gives raw rows one after another: the number of the row and its cells from column A on. io.EOF ends it; a
-// *RowError is about one row, and the next one can be read. The slice is good until the next call.
+// source gives the rows of a file one after another. io.EOF ends it. A *RowError is about one row, and the next one can
+// be read. The cells are valid until the next call.
 type source interface {
-	nextRow() (int, []string, error)
-	io.Closer
+	nextRow() (rawRow, error)
 }
 
 // Table is an open file. Not for concurrent use.
 type Table struct {
-	source source
-	layout layout
-	about  About
+	file    io.Closer
+	source  source
+	options Options
+	layout  layout
+	about   About
 
-	headings int // how many were found in the row that looks most like a header
+	problem   error    // why the table cannot be read
+	hasList   bool     // the first rows look like a list, even if the header is incomplete
+	otherUnit unitNote // the first unit other than yuan in the first rows
+
+	ahead   []readRow       // rows that were read while looking for the header
+	known   map[string]bool // the rows of title and header, which a printed list repeats on each page
+	inNotes bool            // the previous row was a note
+	totals  totals
+	waiting []error // problems that Next has yet to return
+	ended   bool
 }
 
 // Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and cure, the file system's.
@@ -126,6 +134,11 @@ func readHead(path string) ([]byte, error) {
 	return head[:n], errors.Join(err, f.Close())
 }
 
+var (
+	markupStart = regexp.MustCompile(`^<[a-z!?]`)
+	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
+)
+
 // notATable refuses files that have a spreadsheet's name or icon but another format, and names the format.
 func notATable(head []byte) error {
 	text := strings.ToLower(strings.TrimLeft(string(bytes.TrimPrefix(head, []byte("\xef\xbb\xbf"))), " \t\r\n"))
@@ -133,12 +146,12 @@ func notATable(head []byte) error {
 	case bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1")):
 		return fileError("it is an old workbook (.xls, .et) or has a password: save it as .xlsx without a password",
 			"这是旧版工作簿（.xls、.et）或加密文件：请另存为不带密码的.xlsx")
-	case strings.HasPrefix(text, "<"):
+	case markupStart.MatchString(text):
 		return fileError("it is a web page or XML, whatever its name: open it in a spreadsheet and save it as .xlsx",
 			"文件内容是网页或XML（与扩展名不符）：请用表格软件打开并另存为.xlsx")
 	case strings.HasPrefix(text, "%pdf"):
 		return fileError("it is a PDF: ask for the table itself", "这是PDF文件：请索取原始表格")
-	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
+	case jsonStart.MatchString(text):
 		return fileError("it is JSON, not a table", "这是JSON文件，不是表格")
 	}
 	return nil
@@ -147,49 +160,76 @@ func notATable(head []byte) error {
 // fileError is an ErrFile in both languages.
 func fileError(en, zh string) error { return fmt.Errorf("%w: %s / %s", ErrFile, en, zh) }
 
-// findHeader finds the header in the rows of a source that was just opened.
-func (t *Table) findHeader(o Options) error {
-	nearest, row := findColumns(nil, o.Columns), 0 // the row that looks most like a header
-	for range headerRows {
-		n, cells, err := t.source.nextRow()
-		if _, refused := errors.AsType[*RowError](err); refused {
-			continue // a title may hold anything
+// Next returns the next row of the list. Errors: io.EOF at the end; a *RowError for a row that cannot be accepted,
+// after which Next continues; all others end the reading. Some problems, such as a wrong total, are found only after
+// the rows that they concern, so a caller reads the whole file before it acts on any row.
+func (t *Table) Next() (Row, error) {
+	for len(t.waiting) == 0 {
+		if t.ended {
+			return Row{}, io.EOF
 		}
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		l := findColumns(cells, o.Columns)
-		if l.isComplete() {
-			t.layout, t.about.HeaderRow, t.about.Columns = l, n, l.columnNames()
-			return l.checkAmbiguous()
-		}
-		if found := l.countFound(); found > t.headings {
-			nearest, row, t.headings = l, n, found
+		raw, err := t.nextRaw()
+		switch {
+		case errors.Is(err, io.EOF):
+			t.finish()
+		case err != nil:
+			t.totals.spoil()
+			return Row{Number: raw.number}, err
+		case !t.skipRow(raw):
+			row, wrong := t.makeRow(raw)
+			if t.options.Foreign == nil || !t.options.Foreign(row) {
+				t.totals.add(row, wrong == nil)
+				return row, wrong
+			}
+			if !t.hasAmount(raw) {
+				t.report(t.checkNote(raw))
+			}
+			t.totals.add(row, true)
+			t.about.Foreign.Add(raw.number)
 		}
 	}
-	return nearest.missingError(row)
+	err := t.waiting[0]
+	t.waiting = t.waiting[1:]
+	return Row{}, err
 }
 
-// Next gives the next row that has anything in the columns of the caller. Errors: io.EOF at the end; a *RowError for a
-// row that cannot be read, after which Next goes on; all others end the reading.
-func (t *Table) Next() (Row, error) {
-	for {
-		n, cells, err := t.source.nextRow()
-		if err != nil {
-			return Row{Number: n}, err
+func (t *Table) nextRaw() (rawRow, error) {
+	if len(t.ahead) == 0 {
+		return t.source.nextRow()
+	}
+	r := t.ahead[0]
+	t.ahead = t.ahead[1:]
+	return r.rawRow, r.err
+}
+
+// report queues a problem for Next; nil is none.
+func (t *Table) report(err error) {
+	if err != nil {
+		t.waiting = append(t.waiting, err)
+	}
+}
+
+// finish makes the checks that need the whole file.
+func (t *Table) finish() {
+	t.ended = true
+	t.checkLeadingTotal(&t.totals.section)
+	t.checkLeadingTotal(&t.totals.all)
+	for i := range t.layout.columns {
+		if c := &t.layout.columns[i]; c.rounded.Row > 0 && !c.hasExact {
+			t.report(c.rounded.Refuse(Words{
+				"all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
+				"本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",
+			}, Words{
+				fixDigits().EN + "; if the number is right, put an apostrophe (') before it",
+				fixDigits().ZH + "；如号码无误，请在其前面加半角单引号（'）",
+			}))
 		}
-		if t.layout.isEmptyRow(cells) || t.layout.isHeaderRow(cells) {
-			continue
-		}
-		return t.layout.makeRow(n, cells)
 	}
 }
 
 // Each opens a file, visits each of its rows, and closes it. What visit refuses of a row, and rows that cannot be read,
-// go into refusals, so that all is told at once. Other errors of visit end the reading.
+// go into refusals, so that all is reported at once. A row with one unreadable cell is still visited, with Refused
+// set, to find its other errors. Other errors of visit end the reading.
 func Each(path string, o Options, refusals *Refusals, visit func(Row) error) (About, error) {
 	table, err := Open(path, o)
 	if err != nil {
@@ -197,20 +237,17 @@ func Each(path string, o Options, refusals *Refusals, visit func(Row) error) (Ab
 	}
 	for {
 		row, err := table.Next()
-		if err == nil {
+		if err == nil || row.Refused && refusals.Add(err) {
 			err = visit(row)
 		}
 		if errors.Is(err, io.EOF) {
-			return table.about, table.Close()
+			return table.About(), table.Close()
 		}
 		if err != nil && !refusals.Add(err) {
-			return table.about, errors.Join(err, table.Close())
+			return table.About(), errors.Join(err, table.Close())
 		}
 	}
 }
 
-// About says how the file is read.
-func (t *Table) About() About { return t.about }
-
-// Close ends the reading and removes what was unpacked.
-func (t *Table) Close() error { return t.source.Close() }
+// Close ends the reading.
+func (t *Table) Close() error { return t.file.Close() }

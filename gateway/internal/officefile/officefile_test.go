@@ -22,8 +22,8 @@ func listColumns() []officefile.Column {
 	return []officefile.Column{
 		{Name: "name", Headings: []string{"姓名"}},
 		{Name: "id_number", Headings: []string{"身份证号", "证件号码"}},
-		{Name: "balance", Headings: []string{"账户余额"}},
-		{Name: "since", Headings: []string{"参保日期"}, Optional: true},
+		{Name: "balance", Headings: []string{"账户余额"}, Kind: officefile.Amounts},
+		{Name: "since", Headings: []string{"参保日期"}, Optional: true, Kind: officefile.Remarks},
 	}
 }
 
@@ -176,7 +176,7 @@ func TestOtherFiles(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"": "empty", " \r\n": "empty", "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1": ".xls", "<html><table>": "web page",
-		"%PDF-1.7": "PDF", `{"people": []}`: "JSON", "PK\x03\x04": "damaged", "姓名,电话\n张三,1\n": "missing id_number, balance",
+		"%PDF-1.7": "PDF", `{"people": []}`: "JSON", "PK\x03\x04": "corrupted", "姓名,电话\n张三,1\n": "missing id_number, balance",
 		"张三,110101199003070011,1\n": "no row is a header", "姓名,证件号码,身份证号,账户余额\n": "columns B and C are both id_number",
 		"姓名,证件号码,账户余额\n张三,1,\"" + strings.Repeat("x", 2<<20): "1 MiB",
 	} {

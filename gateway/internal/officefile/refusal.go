@@ -27,8 +27,8 @@ func (r *RowError) Error() string {
 	if r.Column != "" {
 		en, zh = en+", column "+r.Column, zh+r.Column+"列"
 	}
-	if r.Heading != "" {
-		en, zh = en+" ("+r.Heading+")", zh+"（"+r.Heading+"）"
+	if heading := printable(r.Heading); heading != "" {
+		en, zh = en+" ("+heading+")", zh+"（"+heading+"）"
 	}
 	en, zh = en+": "+r.Reason.EN, zh+"："+r.Reason.ZH
 	if r.Found.EN != "" {
@@ -77,15 +77,15 @@ type RowReader struct {
 	Row
 
 	Refusals *Refusals
-	Refused  bool // something was wrong
 }
 
 // Keep keeps what a cell has refused; nil is nothing.
 func (r *RowReader) Keep(err error) {
-	if err != nil {
-		r.Refused = true
-		r.Refusals.Add(err)
+	if e, ok := errors.AsType[*RowError](err); err == nil || ok && r.reported != "" && e.Column == r.reported {
+		return
 	}
+	r.Refused = true
+	r.Refusals.Add(err)
 }
 
 // RefuseCell refuses what stands in a column.

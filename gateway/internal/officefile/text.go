@@ -4,6 +4,7 @@ package officefile
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -25,9 +26,9 @@ const (
 
 // textSource reads comma- or tab-separated text.
 type textSource struct {
-	file  *os.File
 	lines *lines
 	csv   *csv.Reader
+	cells []rawCell
 
 	folded int // line breaks inside cells so far: a spreadsheet does not count them as rows
 }
@@ -53,21 +54,21 @@ func readText(file *os.File, o Options) (*Table, error) {
 	if _, err = file.Seek(0, io.SeekStart); err != nil {
 		return nil, fmt.Errorf("officefile: %w", err)
 	}
-	s := &textSource{file: file}
+	s := &textSource{}
 	decoded := bufio.NewReaderSize(transform.NewReader(file, encoded.Decoder()), probeSize)
 	head, err := decoded.Peek(probeSize)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("officefile: %w", err)
 	}
 	s.lines = newLines(decoded)
-	s.csv = newCSV(s.lines, findSeparator(string(head), o.Columns))
-	t := &Table{source: s, about: About{Format: "CSV", Encoding: encoded.String()}}
+	s.csv = newCSV(s.lines, findSeparator(string(head), newVocabulary(o)))
+	t := &Table{file: file, source: s, options: o, about: About{Format: "CSV", Encoding: encoded.String()}}
 	if s.csv.Comma == '\t' {
 		t.about.Format = "TSV"
 	}
-	err = t.findHeader(o)
+	err = t.findHeader()
 	t.layout.strict = true
-	return t, err
+	return t, cmp.Or(err, t.problem)
 }
 
 func newCSV(r io.Reader, comma rune) *csv.Reader {
@@ -80,7 +81,7 @@ func newCSV(r io.Reader, comma rune) *csv.Reader {
 var separators = []rune{',', '\t', ';', '|', '，', '；'}
 
 // findSeparator is the one under which the most headings are found.
-func findSeparator(head string, columns []Column) rune {
+func findSeparator(head string, v *vocabulary) rune {
 	best, most := ',', 0
 	for _, comma := range separators {
 		r := newCSV(newLines(strings.NewReader(head)), comma)
@@ -89,7 +90,7 @@ func findSeparator(head string, columns []Column) rune {
 			if errors.Is(err, io.EOF) {
 				break
 			}
-			if n := findColumns(cells, columns).countFound(); n > most {
+			if n := v.countHeadings(cells); n > most {
 				best, most = comma, n
 			}
 		}
@@ -97,33 +98,33 @@ func findSeparator(head string, columns []Column) rune {
 	return best
 }
 
-func (s *textSource) nextRow() (int, []string, error) {
+func (s *textSource) nextRow() (rawRow, error) {
 	s.lines.budget = lineMax
 	cells, err := s.csv.Read()
 	if form, ok := errors.AsType[*csv.ParseError](err); ok {
 		row := form.StartLine - s.folded
 		s.folded += form.Line - form.StartLine
-		return row, nil, &RowError{
+		return rawRow{number: row}, &RowError{
 			Row: row, Found: Words{"a quotation mark", "引号"},
 			Reason: Words{"a quotation mark stands alone or is not closed", "引号不成对"},
 			Cure:   Words{"delete it, or save the file again from a spreadsheet", "请删除该引号，或用表格软件重新保存"},
 		}
 	}
 	if err != nil {
-		return 0, nil, err
+		return rawRow{}, err
 	}
 	line, _ := s.csv.FieldPos(0)
 	row := line - s.folded
+	s.cells = s.cells[:0]
 	for _, c := range cells {
+		s.cells = append(s.cells, rawCell{text: c})
 		s.folded += strings.Count(c, "\n")
 	}
 	if row > RowsMax {
-		return row, nil, fileError("it has more than 2,000,000 rows: split it", "超过200万行：请拆分")
+		return rawRow{number: row}, fileError("it has more than 2,000,000 rows: split it", "超过200万行：请拆分")
 	}
-	return row, cells, nil
+	return rawRow{number: row, cells: s.cells}, nil
 }
-
-func (s *textSource) Close() error { return s.file.Close() }
 
 // lines passes a text on to package csv, with one kind of line end and with bounds on the length of rows.
 type lines struct {
@@ -168,7 +169,7 @@ func (l *lines) Read(p []byte) (int, error) {
 		}
 		l.rest = append(l.rest[:0], l.scan.Bytes()...)
 		if strings.Contains(l.scan.Text(), `="`) {
-			l.rest = forcedCell.ReplaceAll(l.rest, []byte(`$1$2`))
+			l.rest = forcedCell.ReplaceAll(l.rest, []byte(`$1'$2`))
 		}
 		l.rest = append(l.rest, '\n')
 	}

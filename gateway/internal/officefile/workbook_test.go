@@ -104,11 +104,7 @@ func TestNumberBecomesScientific(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := table.Next()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err = r.Cell("id_number").IDNumber(""); err == nil || !strings.Contains(err.Error(), "last digits are lost") {
+	if r, err := table.Next(); err == nil || !strings.Contains(err.Error(), "last digits are lost") {
 		t.Errorf("%q, %v", r.Cell("id_number").Text, err)
 	}
 	if err = table.Close(); err != nil {

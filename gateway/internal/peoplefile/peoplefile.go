@@ -15,20 +15,22 @@ import (
 func (f File) columns() []officefile.Column {
 	return []officefile.Column{
 		{Name: "name", Headings: []string{"姓名", "人员姓名", "参保人姓名", "参保人员姓名", "psn_name", "full name"}},
-		{Name: "id_type", Headings: []string{"证件类型", "证件类别", "psn_cert_type", "document"}, Optional: true},
-		{Name: "id_number", Headings: []string{
+		officefile.IDTypeColumn(),
+		{Name: "id_number", Kind: officefile.Identifier, Headings: []string{
 			"证件号码", "身份证号", "身份证号码", "公民身份号码", "社会保障号码", "证件号", "身份证", "certno", "identity number", "id no",
-		}},
-		{Name: "scheme", Headings: []string{
+		}, Also: []string{"人员证件号码", "身份证件号码"}},
+		{Name: "scheme", Codes: Schemes(), Default: f.Scheme, Headings: []string{
 			"险种", "险种类型", "参保险种", "医保类型", "参保类型", "insutype", "insurance",
-		}, Optional: f.Scheme != ""},
-		{Name: "status", Headings: []string{
-			"参保状态", "人员参保状态", "参保状况", "状态", "psn_insu_stas", "insured status",
-		}, Optional: f.Status != ""},
-		{Name: "balance", Headings: []string{"账户余额", "个人账户余额", "个账余额", "当前余额", "余额", "balc", "account balance"}},
-		{Name: "year_opening", Headings: []string{
+		}},
+		{Name: "status", Codes: Statuses(), Default: f.Status, Headings: []string{
+			"参保状态", "人员参保状态", "参保状况", "psn_insu_stas", "insured status",
+		}, Also: []string{"状态"}},
+		{Name: "balance", Kind: officefile.Amounts, Headings: []string{
+			"账户余额", "个人账户余额", "个账余额", "当前余额", "余额", "balc", "account balance",
+		}, Also: []string{"个人账户当前余额", "医保账户余额", "医保个人账户余额"}},
+		{Name: "year_opening", Kind: officefile.Amounts, Optional: true, Headings: []string{
 			"年初余额", "本年期初余额", "期初余额", "上年结转", "上年结余", "历年结余", "opening balance",
-		}, Optional: true},
+		}, Also: []string{"个人账户年初余额", "年初账户余额", "年初个人账户余额", "上年结转余额"}},
 	}
 }
 
@@ -48,15 +50,16 @@ func Schemes() []officefile.Code {
 func Statuses() []officefile.Code {
 	return []officefile.Code{
 		{Value: "1", Words: []string{"正常参保", "正常", "参保", "在保", "参保缴费", "正常缴费", "normal", "active"}},
-		{Value: "2", Words: []string{"暂停参保", "暂停", "中断", "停保", "暂停缴费", "suspended", "paused"}},
-		{Value: "4", Words: []string{"终止参保", "终止", "退保", "已终止", "terminated", "ended"}},
+		{Value: "2", Reverses: true, Words: []string{"暂停参保", "暂停", "中断", "停保", "暂停缴费", "suspended", "paused"}},
+		{Value: "4", Reverses: true, Words: []string{"终止参保", "终止", "退保", "已终止", "terminated", "ended"}},
 	}
 }
 
 // File is one list.
 type File struct {
+	officefile.Choice
+
 	Path   string
-	Sheet  string // of a workbook with several
 	Scheme string // of all persons, where the file has no such column
 	Status string // likewise
 }
@@ -77,9 +80,9 @@ func (f File) Each(refusals *officefile.Refusals, visit func(row int, p config.P
 	s := Summary{Schemes: map[string]int{}, Status: map[string]int{}}
 	seen := map[[16]byte]int32{} // digest of an identity number → its row
 	var err error
-	s.About, err = officefile.Each(f.Path, officefile.Options{Columns: f.columns(), Sheet: f.Sheet}, refusals,
+	s.About, err = officefile.Each(f.Path, officefile.Options{Columns: f.columns(), Choice: f.Choice}, refusals,
 		func(row officefile.Row) error {
-			r := reader{officefile.RowReader{Row: row, Refusals: refusals}, &f}
+			r := reader{officefile.RowReader{Row: row, Refusals: refusals}}
 			p := r.readPerson()
 			if p.IDNumber != "" {
 				digest := sha256.Sum256([]byte(p.IDType + "/" + p.IDNumber))
@@ -125,40 +128,20 @@ func (s *Summary) addPerson(p *config.Person) error {
 }
 
 // reader reads one row.
-type reader struct {
-	officefile.RowReader
-
-	file *File
-}
+type reader struct{ officefile.RowReader }
 
 func (r *reader) readPerson() config.Person {
-	idType, err := r.Cell("id_type").IDType()
+	idType, number, err := r.Document()
 	r.Keep(err)
-	number := ""
-	if err == nil {
-		n, wrong := r.Cell("id_number").IDNumber(idType)
-		r.Keep(wrong)
-		number = n.Clear()
-	}
 	name, err := r.Cell("name").PersonName()
 	r.Keep(err)
-	p := config.Person{
-		IDType: idType, IDNumber: number, Name: name.Clear(),
-		Scheme: r.readCode("scheme", r.file.Scheme, Schemes()), Status: r.readCode("status", r.file.Status, Statuses()),
-	}
+	p := config.Person{IDType: idType, IDNumber: number.Clear(), Name: name.Clear()}
+	p.Scheme, err = r.Code("scheme")
+	r.Keep(err)
+	p.Status, err = r.Code("status")
+	r.Keep(err)
 	r.readBalances(&p)
 	return p
-}
-
-// readCode reads a word of a dictionary; where the column is missing or its cell empty, the one that stands for all.
-func (r *reader) readCode(column, all string, dictionary []officefile.Code) string {
-	c := r.Cell(column)
-	if c.Empty() && all != "" {
-		return all
-	}
-	value, err := c.Code(dictionary)
-	r.Keep(err)
-	return value
 }
 
 // readBalances reads both amounts. Who is insured as a resident has no account.
