@@ -70,9 +70,10 @@ func importLimits() []importLimit {
 			why: "only crypto/sm and crypto/cert may",
 		},
 		{
-			path: "github.com/shopspring/decimal", only: []string{"gateway/internal/money"},
+			path:  "github.com/shopspring/decimal",
+			only:  []string{"gateway/internal/money", "gateway/internal/officefile"},
 			tests: []string{"gateway", "adapters", "testnet"},
-			why:   "money is decimal at the border only: gateway/internal/money",
+			why:   "money is decimal at the border only: gateway/internal/money, and the cells of office files",
 		},
 		{
 			path: "github.com/xuri/excelize", only: []string{"gateway/internal/officefile"},

@@ -92,6 +92,7 @@ func Detect(r io.Reader) (Charset, error) {
 }
 
 // detectMark looks for a byte-order mark, and for the zeros that stand in every other byte of UTF-16 without one.
+// A single zero is a stray character.
 func detectMark(head []byte) (Charset, bool) {
 	switch {
 	case bytes.HasPrefix(head, []byte("\xef\xbb\xbf")):
@@ -108,9 +109,9 @@ func detectMark(head []byte) (Charset, bool) {
 		}
 	}
 	switch {
-	case zeros[1] > 0 && zeros[0]*8 < zeros[1]:
+	case zeros[1] > 1 && zeros[0]*8 < zeros[1]:
 		return UTF16LE, true
-	case zeros[0] > 0 && zeros[1]*8 < zeros[0]:
+	case zeros[0] > 1 && zeros[1]*8 < zeros[0]:
 		return UTF16BE, true
 	}
 	return UTF8, false

@@ -4,6 +4,7 @@ package officefile
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -219,12 +220,20 @@ func (c Cell) shownOtherwise() error {
 	}, Words{"set the format to General and check the value", "请把格式设为“常规”并核对数值"})
 }
 
+// placeholders are what programs and people write for a missing value.
+var placeholders = []string{"n/a", "na", "nan", "null", "none", `\n`, "-", "--", "—", "/", "无"}
+
 // checkIdentifier rejects a number that a spreadsheet has changed. A long number that ends in zeros may be rounded or
 // right: the column remembers it, and the other numbers decide at the end of the file.
 func (c Cell) checkIdentifier() error {
 	switch {
 	case c.isNumber():
 		return c.lostDigits()
+	case slices.Contains(placeholders, strings.ToLower(c.Text)):
+		return c.Refuse(Words{"this is a placeholder for a missing number", "这是表示缺失的占位文字，不是号码"},
+			Words{"write the number, or leave the cell empty", "请填写号码，或留空"})
+	case !isDigits(c.Text) && isVoidMark(fold(c.Text), false):
+		return c.Refuse(voidReason(), Words{"delete the row, or the mark", "请删除本行，或删去该标记"})
 	case !c.raw.is(flagText) && strings.ContainsAny(c.Text, "/.,年月JFMASOND") && reformatted.MatchString(c.Text):
 		return c.Refuse(Words{"a spreadsheet has turned the number into a date or an amount", "表格软件已把号码变成日期或金额的形式"},
 			Words{fixDigits().EN + "; if it is right, put an apostrophe (') before it", fixDigits().ZH + "；如无误，请在前面加半角单引号（'）"})
@@ -248,7 +257,7 @@ func (c Cell) Amount() (money.Amount, error) {
 	return a, err
 }
 
-var yuanSigns = strings.NewReplacer("¥", "", "￥", "", "元", "", "人民币", "", "CNY", "", "RMB", "", " ", "", "\u00a0", "")
+var yuanSigns = regexp.MustCompile(`^([¥￥元\s\p{Zs}]|人民币|CNY|RMB)*$`)
 
 func (c Cell) signedAmount() (money.Amount, error) {
 	s, text, shift := c.raw.section(), norm.NFKC.String(c.Text), int32(0)
@@ -282,7 +291,7 @@ func (c Cell) signedAmount() (money.Amount, error) {
 // isOwnUnit reports whether the literal text of a number format only repeats the unit of the column.
 func (c Cell) isOwnUnit(literal string, shift int32) bool {
 	if shift == 0 {
-		return yuanSigns.Replace(literal) == ""
+		return yuanSigns.MatchString(literal)
 	}
 	return isBlankText(strings.Replace(literal, c.column.unit, "", 1))
 }

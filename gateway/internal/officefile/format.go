@@ -110,19 +110,19 @@ func (c rawCell) section() formatSection {
 }
 
 // changesValue reports whether the format hides or scales the value, or shows it in another notation.
-func (s formatSection) changesValue() bool {
+func (s *formatSection) changesValue() bool {
 	return s.complex || s.digits == "" && !s.general || strings.HasSuffix(s.digits, ",") ||
 		strings.Contains(s.digits, ",.")
 }
 
 // places returns the number of decimal places that are shown.
-func (s formatSection) places() int {
+func (s *formatSection) places() int {
 	_, fraction, _ := strings.Cut(s.digits, ".")
 	return len(fraction)
 }
 
 // show returns a whole number or a text with the format's leading zeros and literal text.
-func (s formatSection) show(value string) string {
+func (s *formatSection) show(value string) string {
 	whole, _, _ := strings.Cut(s.digits, ".")
 	zeros := strings.Repeat("0", max(strings.Count(whole, "0")-len(value), 0))
 	return strings.TrimFunc(s.before+zeros+value+s.after, isBlank)

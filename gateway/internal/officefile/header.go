@@ -99,12 +99,32 @@ func (t *Table) readTitle(title, header []readRow) {
 		case !t.readTotal(r.rawRow):
 			t.known[r.join()] = true
 			t.readNote(r.rawRow)
+			t.checkGroupHeadings(r.rawRow)
 		}
 	}
 	for _, r := range header {
 		t.known[r.join()] = true
 		t.report(t.checkComment(r.rawRow, false))
 	}
+	t.checkHeaderNotes()
+}
+
+// otherPeriod says that the amounts below it are not the current ones.
+var otherPeriod = regexp.MustCompile(`^(年初|期初|月初|上[年月期][末度]?|去年|历年|冻结|累计)$`)
+
+// checkGroupHeadings rejects a word above the heading of an amount that changes its meaning.
+func (t *Table) checkGroupHeadings(title rawRow) {
+	for _, u := range t.layout.used {
+		word := normalize(title.cell(u.at).text)
+		if u.Kind == Amounts && otherPeriod.MatchString(word) && !strings.Contains(t.layout.columns[u.at].heading, word) {
+			t.report(t.layout.columns[u.at].rowError(title.number,
+				Words{"the text above the heading may change the meaning of the column", "表头上方的文字可能改变该列的含义"},
+				Words{"write the whole heading in one cell", "请把完整的表头写在一个单元格中"}))
+		}
+	}
+}
+
+func (t *Table) checkHeaderNotes() {
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		if c.use != nil || c.ignored || !noteHeading.MatchString(fold(c.heading)) {

@@ -33,6 +33,7 @@ var roles = []struct {
 	heading *regexp.Regexp
 }{
 	{roleEarlier, regexp.MustCompile(`^(原|被|original)`)},
+	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$`)}, // of the person, not of the row
 	{roleOther, regexp.MustCompile(`婚姻|就业|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|marital|employment`)},
 	{roleVoidFlag, regexp.MustCompile(`作废|冲正|冲销|红冲|撤销|删除|无效|取消|^(is)?(void|cancel|delet|revers)`)},
 	{roleEndFlag, regexp.MustCompile(`^(是否)?已?(死亡|停保|暂停|注销|销户|退保|终止|退费|退款)(参保)?(标[志识记])?\??$`)},
@@ -60,8 +61,8 @@ func roleOf(heading string) columnRole {
 var (
 	saysNo    = regexp.MustCompile(`^(否|无|不|正常|有效|[未非].*|0+|n|no|false|none|null|)$`)
 	saysYes   = regexp.MustCompile(`^(是|有效|成功|正常|[√✓✔]|1|y|yes|true|)$`)
-	saysCount = regexp.MustCompile(`^((已|交易|处理|审核|审批|复核|确认|核对|对账|记账|入账|到账|结算|清算|提交|缴费|划入|支付|扣款|退款|退费|` +
-		`冻结|解冻|正常|有效|生效|成功|完成|办结|通过|在职|退休|在保|参保|启用|无)*|ok|success(ful)?|succeeded|done|completed?|posted|` +
+	saysCount = regexp.MustCompile(`^((已|交易|处理|审核|审批|复核|确认|核对|对账|记账|入账|到账|结算|清算|提交|缴费|划入|支付|扣款|` +
+		`正常|有效|生效|成功|完成|办结|通过|在职|退休|在保|参保|启用|无)*|ok|success(ful)?|succeeded|done|completed?|posted|` +
 		`settled|approved|valid|normal|active)$`)
 	saysYuan = regexp.MustCompile(`^((人民币|cny|rmb|156|元|yuan)*)$`)
 	saysIn   = regexp.MustCompile(`^已?(收入?|贷方?|增加?|正|入|[划转存]入|退款|退费|\+|c|cr|credit|in|refund(ed)?)(成功)?$`)
@@ -174,7 +175,7 @@ func voids(role columnRole, word string, reverses bool) bool {
 // reverses something, and the column that the word contradicts, if any.
 func (r Row) compareCodes(word string, role columnRole) (bool, bool, *usedColumn) {
 	agrees, reverses := false, false
-	word = strings.TrimPrefix(word, "已")
+	word = strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(word, "已"), "成功"), "完成")
 	for _, u := range r.layout.coded {
 		own, isDefault := r.code(u)
 		if own == nil {

@@ -24,14 +24,6 @@ func (r rawRow) cell(at int) rawCell {
 	return r.cells[at]
 }
 
-// grow returns a cell for writing, and adds empty cells up to it.
-func (r *rawRow) grow(at int) *rawCell {
-	for len(r.cells) <= at {
-		r.cells = append(r.cells, rawCell{})
-	}
-	return &r.cells[at]
-}
-
 // isOwn reports whether the cell has a value that does not come from a merged range above.
 func (c rawCell) isOwn() bool { return !c.is(flagRepeated) && !c.isEmpty() }
 

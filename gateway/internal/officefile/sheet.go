@@ -241,9 +241,17 @@ func (s *sheetSource) readCell(e *xml.StartElement) error {
 	}
 	c, err := s.book.makeCell(&s.content, attribute(e, "t"), numberOr(e, "s", 0))
 	if !c.isEmpty() {
-		*s.row.grow(s.column - 1) = c
+		s.setCell(s.column-1, c)
 	}
 	return err
+}
+
+// setCell sets a cell of the current row, and adds empty cells up to it.
+func (s *sheetSource) setCell(at int, c rawCell) {
+	for len(s.row.cells) <= at {
+		s.row.cells = append(s.row.cells, rawCell{})
+	}
+	s.row.cells[at] = c
 }
 
 func (b *workbook) makeCell(content *content, kind string, style int) (rawCell, error) {
@@ -296,12 +304,12 @@ func (s *sheetSource) applyMerges() error {
 		}
 		if m.top < n {
 			m.value.flags |= flagRepeated
-			*s.row.grow(int(m.left)) = m.value
+			s.setCell(int(m.left), m.value)
 		}
 		covered := rawCell{}
 		covered.flags.set(flagCovered, !m.value.isEmpty())
 		for at := int(m.left) + 1; at <= int(m.right) && at < max(len(s.row.cells), coveredMax); at++ {
-			*s.row.grow(at) = covered
+			s.setCell(at, covered)
 		}
 	}
 	return nil

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/shopspring/decimal"
+
 	"gongji/gateway/internal/money"
 )
 
@@ -114,7 +116,7 @@ func (t *Table) readTotal(raw rawRow) bool {
 	}
 	t.report(t.checkNote(raw))
 	all, part, section := &t.totals.all, &t.totals.part, &t.totals.section
-	isSubtotal := subtotalLabel.MatchString(fold(raw.join()))
+	isSubtotal := raw.number > t.about.HeaderRow && subtotalLabel.MatchString(fold(raw.join()))
 	raw.cells = slices.Clone(raw.cells)
 	switch {
 	case isSubtotal && (all.rows == 0 || section.leading != nil):
@@ -133,15 +135,18 @@ func (t *Table) readTotal(raw rawRow) bool {
 	return true
 }
 
-// isTotal reports whether one of the first cells of a row has the label of a total. A row with a document's number and
-// a name is never one, whatever its remark says.
+// isTotal reports whether one of the first cells of a row has the label of a total. A row with all required cells is
+// never one, and a title is one only if it has a figure.
 func (t *Table) isTotal(raw rawRow) bool {
 	const labelWithin = 2
 	texts := strings.SplitN(fold(raw.join()), "\t", labelWithin+1)
 	if !slices.ContainsFunc(texts[:min(len(texts), labelWithin)], totalLabel.MatchString) {
 		return false
 	}
-	return t.about.HeaderRow > raw.number || slices.ContainsFunc(t.layout.used, func(u *usedColumn) bool {
+	if text := fold(raw.join()); raw.number < t.about.HeaderRow {
+		return !strings.Contains(text, "汇总") && (statedCount.MatchString(text) || statedAmount.MatchString(text))
+	}
+	return slices.ContainsFunc(t.layout.used, func(u *usedColumn) bool {
 		c := raw.cell(u.at)
 		return !u.Optional && u.Kind != Amounts && u.Default == "" &&
 			(!c.isOwn() || normalize(c.text) == "" || totalLabel.MatchString(fold(c.text)))
@@ -186,7 +191,7 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 	fix := Words{"look for missing or changed rows, or correct the total", "请检查是否有行缺失或被改动，或更正合计"}
 	cells := t.totalCells(raw, text)
 	for _, c := range cells {
-		a, err := c.signedAmount()
+		a, err := c.totalAmount()
 		if err = cmp.Or(c.checkReadable(), err); err != nil {
 			return true, err
 		}
@@ -208,6 +213,16 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 		}}
 	}
 	return true, nil
+}
+
+// totalAmount rounds to whole fen and disregards the format, because a formula's sum of many rows has rounding errors.
+func (c Cell) totalAmount() (money.Amount, error) {
+	if storedForm.MatchString(c.Text) {
+		if d, err := decimal.NewFromString(c.Text); err == nil {
+			c.Text, c.raw = d.Round(2+unitShifts[c.column.unit]).String(), rawCell{}
+		}
+	}
+	return c.signedAmount()
 }
 
 // totalCells returns the amounts of a total: those in the columns of amounts, or else one in its text, which counts for

@@ -127,7 +127,7 @@ var voidWords = []string{
 // doubtfulWords void a row only as a clause of their own: "无效" does, and "手机号无效" does not.
 var doubtfulWords = []string{
 	"冲正", "冲销", "红冲", "撤销", "撤消", "撤回", "取消", "退回", "重复", "注销", "死亡", "已故", "去世", "有误", "错误", "录错",
-	"reversed", "reversal", "duplicate", "deceased", "cancelled", "canceled",
+	"退费", "退款", "reversed", "reversal", "duplicate", "deceased", "cancelled", "canceled",
 }
 
 // failureWords are like doubtfulWords, but cannot be the reason for a correction or a refund.
