@@ -270,11 +270,11 @@ groups:
         annotations: *money-differs
 
       - alert: GongjiDayOpen
-        expr: max by (region, peer) (gongji_reconcile_overdue) > 0
+        expr: max by (region, peer) (gongji_reconcile_overdue) > 0 or max by (region, peer) (gongji_clearing_overdue) > 0
         for: 15m # a new leader closes days after ten minutes
         labels: {severity: warning, cause: noon}
         annotations:
-          summary: "{{ $labels.region }} 业务日逾期未关账 / a business day is not closed by noon"
+          summary: "{{ $labels.region }} 业务日逾期未关账或月度逾期未清算 / a business day is not closed by noon, or a month is not cleared in time"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/day-open.md
 
       - alert: GongjiNoticesFail

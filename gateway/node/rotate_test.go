@@ -177,7 +177,7 @@ func (p *paymentLoop) waitForMore(t testing.TB, n int64) {
 
 // TestRotation: both regions replace both of their keys while payments go on all the time: a new key is
 // made, published with its certificate beside the old one, used from the day that the directory names, and the old one
-// revoked after. No payment is refused, and no parcel.
+// retired after. No payment is refused, and no parcel.
 func TestRotation(t *testing.T) {
 	t.Parallel()
 	const settled = time.Second
@@ -225,7 +225,9 @@ func TestRotation(t *testing.T) {
 		for i := range data.Members {
 			for j := range data.Members[i].Keys {
 				k := &data.Members[i].Keys[j]
-				k.Revoked = slices.Contains(old, k.ID)
+				if slices.Contains(old, k.ID) {
+					k.NotAfter = time.Now().UTC().Truncate(time.Second).Add(time.Second)
+				}
 			}
 		}
 	}, sh, bj)

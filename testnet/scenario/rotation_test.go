@@ -5,6 +5,7 @@ package scenario_test
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ const (
 
 // TestRotationOfProcesses: nine gateway processes get new signing and encryption keys while families pay.
 // The keys are put into the key folders, published beside the old ones with certificates of another authority, become
-// valid, and the old ones end and are revoked. No payment and no parcel is refused.
+// valid, and the old ones expire and are removed. No payment and no parcel is refused.
 func TestRotationOfProcesses(t *testing.T) {
 	r := startTestnet(t, filepath.Join(t.TempDir(), "net"), "--processes", "--base-port", strconv.Itoa(freeport.Base(t)),
 		"--load-accounts", strconv.Itoa(loadPairs))
@@ -59,10 +60,8 @@ func TestRotationOfProcesses(t *testing.T) {
 	d.awaitCaptured(t, 3*rotationRate)
 	version, _ = o.publishDirectory(t, func(data *federation.DirectoryData) error {
 		for i := range data.Members {
-			for j := range data.Members[i].Keys {
-				k := &data.Members[i].Keys[j]
-				k.Revoked = k.NotBefore.Before(from)
-			}
+			m := &data.Members[i]
+			m.Keys = slices.DeleteFunc(m.Keys, func(k federation.Key) bool { return k.NotBefore.Before(from) })
 		}
 		return nil
 	})

@@ -1,10 +1,11 @@
 package admin
 
-// This file has the call by which security officers set the federation's directory by hand.
+// This file has the calls that read a version of the federation's directory, and that set one by hand.
 
 import (
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 
 	"gongji/federation"
@@ -35,4 +36,25 @@ func (s *Server) setDirectory(w http.ResponseWriter, q *http.Request) (*change, 
 	}
 	issued := d.Data().Issued.Format(time.RFC3339)
 	return &change{"directory_set", issued, &ledger.SetDirectory{Signed: signed}, signed}, nil
+}
+
+// showDirectory returns a signed version of the directory that was in force here, byte for byte.
+func (s *Server) showDirectory(w http.ResponseWriter, q *http.Request) (any, error) {
+	var d *federation.Directory
+	version, _ := strconv.ParseUint(q.PathValue("version"), 10, 64) // no directory has version 0
+	err := s.readState(q.Context(), func(v ledger.View) error {
+		var failed error
+		d, failed = s.Ledger.Directory(v, version)
+		return failed
+	})
+	if err != nil {
+		return nil, err
+	}
+	if d == nil {
+		return nil, refuseWith(policy.CodeNotFound,
+			"This region does not have that version. Ask the federation authority for it.", "本统筹区没有该版本的目录，请向联盟管理机构索取。")
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(d.Signed()) //nolint:gosec // signed JSON, not a page; the caller notices a broken connection
+	return ownAnswer{}, nil
 }

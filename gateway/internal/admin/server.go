@@ -224,6 +224,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET /admin/v1/decisions", needs: dutyAudit, handler: s.listDecisions},
 		{pattern: "GET /admin/v1/holds/in-doubt", needs: dutyOperate, handler: s.listInDoubt},
 		{pattern: "POST /admin/v1/holds/{id}/force-release", needs: dutyOperate, change: s.forceRelease},
+		{pattern: "GET /admin/v1/directory/{version}", needs: dutyObserve, handler: s.showDirectory},
 		{pattern: "POST /admin/v1/directory", needs: dutySecure, change: s.setDirectory},
 		{pattern: "GET /admin/v1/platforms", needs: dutyObserve, handler: s.listPlatforms},
 		{pattern: "POST /admin/v1/platforms", needs: dutySecure, change: s.registerPlatform},

@@ -38,6 +38,11 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 	lost.New.ID = lost.Old.ID
 	entries := []ledger.Entry{{Kind: ledger.EntryCredit, Amount: 100}, {Kind: ledger.EntryCorrectDown, Amount: 250}}
 	key := office.PlatformKey{ID: "k1", Platform: "his", Roles: []string{"payment", "for:all"}}
+	claim := ledger.Irregular{ID: "h-1", Kind: ledger.IrregularClaim, Amount: 100}
+	judge := func(why string) *ledger.JudgeRound {
+		round := ledger.Round{ID: "r1", Transfers: []ledger.Transfer{{From: "110000", To: "310000", Amount: 700}}}
+		return &ledger.JudgeRound{Round: round, Verdict: ledger.RoundVerdict{Why: why}}
+	}
 	return map[string]sampleAct{
 		"operators":                {&office.PutOperator{Role: operator.RoleSecurity}, "the role security officer"},
 		"operators/{name}/unlock":  {&office.SetOperatorState{Name: "li"}, "unlock the operator li"},
@@ -56,6 +61,10 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"members/{id}/remove":      {&office.OrderMembers{Leaves: "n3"}, "remove the node n3"},
 		"pauses/{region}/reopen":   {&ledger.Reopen{Region: "110000"}, "reopen all payments of this region"},
 		"clearing/confirm":         {&ledger.MarkTransfers{ID: "r1"}, "transfer of clearing round r1"},
+		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1 (count 1, sum ¥7.00)"},
+		"clearing/reject":          {judge(ledger.RoundRejected), "reject clearing round r1"},
+		"clearing/close-out":       {judge(ledger.RoundAlone), "¥7.00 from 110000 to 310000"},
+		"clearing/settle":          {&ledger.SettleIrregular{Item: claim, End: ledger.EndWrittenOff}, "h-1 as written off"},
 		"reconcile/{peer}/accept":  {&ledger.AmendDays{Amendments: []ledger.Amendment{lost}}, "receives ¥5.00 less"},
 	}
 }

@@ -67,6 +67,10 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeAmendments(c), nil
 	case *ledger.MarkTransfers:
 		return r.summarizeTransfers(c)
+	case *ledger.JudgeRound:
+		return r.summarizeVerdict(c)
+	case *ledger.SettleIrregular:
+		return summarizeSettlement(c), nil
 	case *ledger.AcceptDifferences:
 		return r.summarizeDifferences(c)
 	case *ledger.BeginEpoch:

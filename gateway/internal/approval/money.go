@@ -180,7 +180,7 @@ func (r Reader) summarizeTransfers(c *ledger.MarkTransfers) (*admin.ActSummary, 
 		items = append(items, item{t.Amount, say("¥%s %s，%s → %s，银行流水号 %q", "¥%s %s, from %s to %s, bank reference %q",
 			t.Amount, how, t.From, t.To, m.Reference)})
 	}
-	return addItems(newSummary(say("确认清算轮次 %s 的转账", "confirm a transfer of clearing round %s", c.ID), say(
+	return addItems(newSummary(say("确认清算批次 %s 的转账", "confirm a transfer of clearing round %s", c.ID), say(
 		"确认经签名后发送给对方，无法撤回。请先与银行回单核对。",
 		"The confirmation is signed and sent to the other region, and cannot be withdrawn. "+
 			"Compare it with the bank's record first.")), items), nil

@@ -31,6 +31,7 @@ const (
 	tableDays
 	tableUncleared
 	tableUnsigned
+	tableLate
 	tableIrregular
 	tableSignatures
 )
@@ -116,8 +117,10 @@ func (t tables) addUncleared(u *admin.ClearingRest) {
 	if u.Removed {
 		notes = append(notes, "已移出目录 pair removed")
 	}
-	t.addSums(tableUncleared, u.Sums, u.Peer, strings.Join(u.Disputed, " "), strings.Join(u.Open, " "),
-		strings.Join(notes, ", "))
+	t.addSums(tableUncleared, u.Sums, u.Peer, strings.Join(u.Disputed, " "), strings.Join(u.Open, " "))
+	if len(notes) > 0 {
+		t.addRow(tableLate, u.Peer, strings.Join(notes, ", "), u.Sums.Net)
+	}
 	if len(u.Disputed)+len(u.Open) > 0 {
 		t.addSums(tableUnsigned, u.OpenSums, u.Peer)
 	}
@@ -146,8 +149,9 @@ func MakeTables(s *admin.Clearing) []officefile.Page {
 		tableNetting:    begin("轧差 netting", 1, round+"方式 way|笔数 transfers|金额 amount"),
 		tablePairs:      begin("往来 pairs", 3, round+"统筹区 region|对方 peer|月份 month"+sums),
 		tableDays:       begin("业务日 days", 3, round+"统筹区 region|对方 peer|日期 day"+sums),
-		tableUncleared:  begin("未清算 uncleared", 3, "对方 peer|有争议 disputed|未关账 open|备注 note"+sums),
+		tableUncleared:  begin("未清算 uncleared", 3, "对方 peer|有争议 disputed|未关账 open"+sums),
 		tableUnsigned:   begin("未关账 not signed", 3, "对方 peer"+sums),
+		tableLate:       begin("逾期或已移出 late or removed", 1, "对方 peer|说明 note|未清算净额 uncleared net"),
 		tableIrregular:  begin("异常项 irregular", 2, "冻结号 hold|对方 peer|日期 day|类型 kind|状态 state|已退 refunded|金额 amount"),
 		tableSignatures: begin("签名 signatures", 0, "对象 of|统筹区 region|密钥 key|原文或签名 text or signature"),
 	}

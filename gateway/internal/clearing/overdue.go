@@ -100,7 +100,7 @@ func (c *Clearer) findLateTransfers(r *storedRound) []ledger.RaiseAlarm {
 	return alarms
 }
 
-// findProblems returns the commands for alarms that are not stored yet, and for rounds that release 0.2.0 stored although
+// findProblems returns the commands for alarms that are new or have grown, and for rounds that release 0.2.0 stored although
 // they overlap.
 func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	alarms, err := c.findLateMonths(v)
@@ -114,7 +114,7 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	var commands []state.Command
 	for _, a := range alarms {
 		stored, failed := v.Alarm(a.What, a.ID)
-		if err = errors.Join(err, failed); stored == nil {
+		if err = errors.Join(err, failed); stored == nil || stored.Amount < a.Amount {
 			commands = append(commands, &a)
 		}
 	}

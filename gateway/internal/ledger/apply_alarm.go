@@ -67,11 +67,10 @@ func (x *tx) raiseFoundAlarm(_ time.Time, c *RaiseAlarm) state.Outcome {
 	if c.What == "" || c.ID == "" || len(c.What) > idMax || len(c.ID) > textMax {
 		return state.Refuse(policy.CodeInvalidRequest)
 	}
-	if _, stored := x.Get(state.Key(state.KeyAlarm, alarmKey(c.What, c.ID))); stored {
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(c.What, c.ID)); a != nil && a.Amount >= c.Amount {
 		return state.Outcome{ID: c.ID, Replay: true}
 	}
-	x.effects.Alarms = appendOnce(x.effects.Alarms, Alarm{c.What, c.ID})
-	x.openAlarm(&AlarmRecord{What: c.What, ID: c.ID, Peer: c.Peer, Amount: c.Amount})
+	x.raiseMoneyAlarm(c.What, c.ID, c.Peer, c.Amount)
 	return state.Outcome{ID: c.ID}
 }
 

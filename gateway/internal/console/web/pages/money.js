@@ -75,12 +75,86 @@ function tabulateDays(days) {
 function tabulateUncleared(c) {
   return {
     title: t("已关账、尚未清算（含本月）", "Closed and not cleared yet, this month included"),
-    header: [t("对方", "With"), ...nameSums(), t("有争议，未计入", "Disputed, not counted")],
-    rows: (c.uncleared ?? []).map((u) => [nameRegion(u.peer), ...listSums(u.sums), u.disputed?.join(", ") ?? "—"]),
+    header: [
+      t("对方", "With"),
+      ...nameSums(),
+      t("未关账日净额", "Net of unsigned days"),
+      t("有争议，未计入", "Disputed, not counted"),
+      t("逾期月份", "Late months"),
+    ],
+    rows: (c.uncleared ?? []).map((u) => [
+      nameRegion(u.peer) + (u.removed ? t("（已移出目录）", " (pair removed)") : ""),
+      ...listSums(u.sums),
+      { yuan: u.open_sums.net },
+      u.disputed?.join(", ") ?? "—",
+      u.late ? { level: "down", text: u.late.join(", ") } : "—",
+    ]),
     below:
       c.waits_for &&
       drawNote("warn", t("有批次等待发起方决定：", "A round waits for its organizer: "), nameRegion(c.waits_for)),
   };
+}
+
+/** @type {(c: api.Clearing) => Table[]} */
+function tabulateStopped(c) {
+  const reasons = new Map([
+    ["dropped", t("发起方已放弃", "Dropped by its organizer")],
+    ["overlaps", t("与已清算日重叠", "Overlaps cleared days")],
+    ["unverified", t("签名无法验证", "Signatures cannot be verified")],
+    ["disputed", t("有争议", "Disputed")],
+    ["rejected", t("已作废", "Rejected by operators")],
+  ]);
+  const next = c.do_not_pay?.find((r) => r.why !== "rejected");
+  const table = {
+    title: t("不得付款的批次", "Do not pay these rounds"),
+    header: [t("批次", "Round"), t("原因", "Reason"), t("发起方", "Organizer"), t("全部划款", "All transfers")],
+    rows: (c.do_not_pay ?? []).map((r) => [
+      r.id,
+      { level: r.why === "rejected" ? "unknown" : "down", text: reasons.get(r.why ?? "") ?? r.why ?? "" },
+      nameRegion(r.organizer),
+      { yuan: r.amount },
+    ]),
+    below: next && drawCommand(`gateway clearing reject ${next.id} --admin URL`),
+  };
+  return c.do_not_pay ? [table] : [];
+}
+
+/** @type {(c: api.Clearing) => Table[]} */
+function tabulateIrregular(c) {
+  const words = new Map([
+    ["shortfall", t("短款", "Shortfall")],
+    ["claim", t("追索", "Claim")],
+    ["cancelled_capture", t("已取消支付的扣款", "Capture of a cancelled payment")],
+    ["open", t("未了结", "Open")],
+    ["refunded", t("已退费", "Refunded")],
+    ["paid", t("已付", "Paid")],
+    ["written_off", t("已核销", "Written off")],
+  ]);
+  const next = c.irregular?.find((i) => i.state === "open" && i.kind !== "cancelled_capture");
+  const table = {
+    title: t("异常项：未了结的及该月的", "Irregular items: open ones, and those of the month"),
+    header: [
+      t("冻结号", "Hold"),
+      t("对方", "With"),
+      t("业务日", "Day"),
+      t("类型", "Kind"),
+      t("金额", "Amount"),
+      t("状态", "State"),
+    ],
+    rows: (c.irregular ?? []).map((i) => [
+      i.id,
+      nameRegion(i.peer),
+      i.day,
+      words.get(i.kind) ?? i.kind,
+      { yuan: i.amount },
+      { level: i.state === "open" ? "down" : "good", text: words.get(i.state) ?? i.state },
+    ]),
+    below: [
+      c.more_irregular && drawNote("warn", t("异常项过多，以上只是一部分。", "There are more items than are listed.")),
+      next && drawCommand(`gateway clearing settle ${next.id} --as paid --admin URL --reference`),
+    ],
+  };
+  return c.irregular ? [table] : [];
 }
 
 /** @type {(c: api.Clearing) => Table} */
@@ -155,7 +229,15 @@ function listTables(o) {
   };
   if (!answer.value) return [held];
   const [{ days }, c] = answer.value;
-  return [tabulateDays(days), tabulateUncleared(c), tabulateTransfers(c), ...(c.rounds ?? []).map(tabulateRound), held];
+  return [
+    ...tabulateStopped(c),
+    tabulateDays(days),
+    ...tabulateIrregular(c),
+    tabulateUncleared(c),
+    tabulateTransfers(c),
+    ...(c.rounds ?? []).map(tabulateRound),
+    held,
+  ];
 }
 
 /** @param {Cell} cell */

@@ -1,0 +1,138 @@
+package node_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/policy"
+)
+
+// runUntil repeats a command until its output matches, and returns the match.
+func (p *testNode) runUntil(t *testing.T, want, line string) string {
+	t.Helper()
+	listener := httptest.NewServer(p.node.Admin())
+	defer listener.Close()
+	var found string
+	until(t, line+": "+want, func() bool {
+		var out strings.Builder
+		program := command.Program{Stdout: &out, Stderr: &out}
+		if err := program.Run(t.Context(), strings.Fields(line+" --admin "+listener.URL)); err != nil {
+			out.WriteString(err.Error())
+		}
+		found = regexp.MustCompile(want).FindString(out.String())
+		return found != ""
+	})
+	return found
+}
+
+// disputeRound clears what is due, and has both regions learn that the round is disputed.
+func disputeRound(t *testing.T, places ...*testNode) string {
+	t.Helper()
+	var s admin.Clearing
+	if err := json.Unmarshal([]byte(places[0].runUntil(t, `(?s)\{.*"rounds".*\}`, "clearing run -o json")), &s); err != nil {
+		t.Fatal(err)
+	}
+	c := &ledger.JudgeRound{
+		Round: ledger.Round{ID: s.Rounds[0].ID}, Verdict: ledger.RoundVerdict{Why: ledger.RoundDisputed, By: beijing},
+	}
+	for _, p := range places {
+		until(t, "the round is disputed", func() bool {
+			out, err := leader.Propose(t.Context(), p.node.Log(), c)
+			return err == nil && !out.Replay
+		})
+		p.runUntil(t, "(?s)do not pay.*"+c.Round.ID+" +有争议 disputed", "clearing show")
+	}
+	return c.Round.ID
+}
+
+// TestClearingRunbook (R-34) runs the commands of docs/operations/clearing.md for rounds that must not be paid, a
+// shortfall and a removed pair. Then the leader changes, and a payment crosses the regions.
+func TestClearingRunbook(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, beijing, shanghai)
+	payer, child := newInsured(beijing, 1, "郑一", "5000.00"), newInsured(shanghai, 2, "郑二", "0.00")
+	child.Scheme = "390"
+	homes, sh := f.newNodes(beijing, 3), f.newNodes(shanghai, 1, child)[0]
+	core := adaptertest.NewCoreWith(adaptertest.SimOptions{
+		Clock: time.Now, Claims: adapters.Capabilities{NativeHolds: true, RemembersRefusals: true},
+	})
+	core.AddPerson(adapters.Person{IDType: client.IDTypeResident, Number: payer.IDNumber, Name: payer.Name},
+		adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: 5000_00})
+	for _, p := range homes {
+		p.deps.Core = core
+	}
+	all, bj := append(slices.Clone(homes), sh), homes[0]
+	startAll(t, all...)
+	day := ledger.FindMonth(policy.Day(time.Now())) - 1
+	owe := func(id string, on policy.Date) {
+		sh.countClaim(t, id, on)
+		bj.runUntil(t, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
+		bj.runUntil(t, "310000  closed", "reconcile close --peer 310000 --day "+on.String())
+	}
+	owe("h-310000-a-1", day)
+	round := disputeRound(t, bj, sh)
+	bj.runUntil(t, "must not be paid", "clearing confirm "+round+" --peer 310000 --amount 1234.50 --reference B-1")
+	for _, p := range []*testNode{bj, sh} {
+		p.runUntil(t, "is rejected", "clearing reject "+round)
+	}
+	round = disputeRound(t, bj, sh)
+	for _, p := range []*testNode{bj, sh} {
+		p.runUntil(t, "is payable", "clearing accept "+round)
+		p.runUntil(t, round+" +110000 +310000 +待付 due +1234.50", "clearing show")
+	}
+
+	m := &household{sh: dial(t, sh), child: personOf(shanghai, child)}
+	m.createGrant(t, dial(t, homes...), personOf(beijing, payer))
+	var held client.Payment
+	until(t, "a hold is placed", func() bool {
+		held, _ = m.sh.CreatePayment(t.Context(), m.newBill(client.NewRequestID()))
+		return held.Status == client.PaymentHeld
+	})
+	hold := held.Legs[0].HoldID
+	if err := core.Release(t.Context(), adapters.Call{Ref: hold + "/r"}, hold); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := m.sh.Confirm(t.Context(), held.PaymentID, client.Confirmation{RequestID: "c"}, 0); err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range []*testNode{bj, sh} {
+		p.runUntil(t, hold+".*短款 shortfall +未了结 open +0.00 +300.00", "clearing show")
+		p.runUntil(t, "has ended in this region|of an open item", "clearing settle "+hold+" --as paid --reference B-2")
+		p.runUntil(t, `shortfall "`+hold+`": 300.00, paid`, "reconcile show")
+	}
+
+	owe("h-310000-b-1", day-1)
+	pairs := f.keys.Data.Pairs
+	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = []federation.Pair{} }, all...)
+	for p, peer := range map[*testNode]string{bj: "310000", sh: "110000"} {
+		p.runUntil(t, "pair removed", "clearing show")
+		p.runUntil(t, "was created|has uncleared signed days", "clearing close-out --peer "+peer)
+		p.runUntil(t, "rounds: 2", "clearing show")
+	}
+	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = pairs }, all...)
+	if status, old := sh.askAdmin(http.MethodGet, "/admin/v1/directory/2"); !strings.Contains(string(old), "signatures") {
+		t.Errorf("the replaced directory: %d %s", status, old)
+	}
+
+	led := slices.IndexFunc(homes, func(p *testNode) bool { lead, _ := p.node.Log().Leadership(); return lead.Leader })
+	homes[max(led, 0)].runUntil(t, "主节点: ", "leadership hand-over --reason drill")
+	until(t, "a payment is captured", func() bool {
+		p, _ := m.sh.CreatePayment(t.Context(), m.newBill(client.NewRequestID()))
+		p, _ = m.sh.Confirm(t.Context(), p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 0)
+		return p.Status == client.PaymentCaptured && p.Shortfall == ""
+	})
+}
