@@ -41,7 +41,9 @@ func (x *tx) storeIrregular(i *Irregular) {
 }
 
 func (x *tx) openIrregular(id, kind, peer string, amount money.Amount) {
-	x.storeIrregular(&Irregular{ID: id, Kind: kind, Peer: federation.Region(peer), Day: policy.Day(x.Now), Amount: amount})
+	d := x.findPairDay(federation.Region(peer), policy.Day(x.Now))
+	x.keepPairDay(d) // the day is listed even if it has no movement
+	x.storeIrregular(&Irregular{ID: id, Kind: kind, Peer: d.Peer, Day: d.Day, Amount: amount})
 }
 
 // noteLegEnd is the origin's side. The leg has just ended.
