@@ -87,7 +87,7 @@ var (
 	harmlessHint = regexp.MustCompile(`^(必填项?|选填项?|可选|可空|非必填|文本|格式|数字|数值|代码|编码|名称|中文|全称|唯一|本人|参保人员?|` +
 		`人员|个人|基本|身份|参保|业务|交易|信息|情况|账户|个账|医保|[0-9]+位|(保留)?[两二2]位小数|精确到分|required|optional|text|code)*$`)
 	// harmlessDate says when a current balance was taken.
-	harmlessDate = regexp.MustCompile(`^(当前|现有|实时|截[至止]到?[0-9年月日]+)$`)
+	harmlessDate = regexp.MustCompile(`^(当前|现有|实时|期末|截[至止]到?[0-9年月日]+)$`)
 )
 
 func (v *vocabulary) match(heading string) headingMatch {

@@ -34,17 +34,18 @@ var roles = []struct {
 }{
 	{roleEarlier, regexp.MustCompile(`^(原|被|original)`)},
 	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$`)}, // of the person, not of the row
-	{roleOther, regexp.MustCompile(`婚姻|就业|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|marital|employment`)},
+	{roleOther, regexp.MustCompile(`婚姻|就业|在职|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|marital|employment`)},
 	{roleVoidFlag, regexp.MustCompile(`作废|冲正|冲销|红冲|撤销|删除|无效|取消|^(is)?(void|cancel|delet|revers)`)},
-	{roleEndFlag, regexp.MustCompile(`^(是否)?已?(死亡|停保|暂停|注销|销户|退保|终止|退费|退款)(参保)?(标[志识记])?\??$`)},
+	{roleEndFlag, regexp.MustCompile(`^(是否)?已?(死亡|停保|暂停|注销|销户|退保|终止|退费|退款)(参保)?(标[志识记])?\??$|^死亡(日期|时间)`)},
 	{roleValidFlag, regexp.MustCompile(
-		`^(是否已?(有效|生效|成功|参保|在保|入账|到账|导入|审核|通过).*|(有效|成功)(标[志识记]|性)?|(is)?valid|valiflag)$`)},
+		`^(是否已?(有效|生效|成功|参保|在保|入账|到账|导入|审核|通过).*|(有效|成功)(标[志识记]|性)?|(入账|到账|审核)标[志识记]|(is)?valid|valiflag)$`)},
 	{roleDirection, regexp.MustCompile(
 		`^(收支|借贷|收付|增减|正负|出入账?)(类[型别]|标[志识记]|号)?$|方向|direction|^(drcr|dc|sign|debitcredit)$`)},
 	{roleIncome, regexp.MustCompile(`^(收入|贷方|划入)(金额|发生额)?元?$`)},
 	{roleExpense, regexp.MustCompile(`^(支出|借方|划出)(金额|发生额)?元?$`)},
 	{roleCurrency, regexp.MustCompile(`币种|币别|货币|(金额|余额|计量)单位|currency|^ccy$`)},
-	{roleState, regexp.MustCompile(`状态|狀態|(处理|交易|审核|审批|复核|支付|扣款|入账|^)结果|(参保|审核|处理)情况|status|^result$`)},
+	{roleState, regexp.MustCompile(
+		`红蓝|(审核|审批|复核)意见|状态|狀態|(处理|交易|审核|审批|复核|支付|扣款|入账|^)结果|(参保|审核|处理)情况|status|^result$`)},
 	{roleRemark, regexp.MustCompile(`^$|类型|类别|种类|险种|摘要|注|说明|事由|原因|用途|附言|type|kind|remark|note|memo|comment`)},
 }
 
@@ -62,7 +63,7 @@ var (
 	saysNo    = regexp.MustCompile(`^(否|无|不|正常|有效|[未非].*|0+|n|no|false|none|null|)$`)
 	saysYes   = regexp.MustCompile(`^(是|有效|成功|正常|[√✓✔]|1|y|yes|true|)$`)
 	saysCount = regexp.MustCompile(`^((已|交易|处理|审核|审批|复核|确认|核对|对账|记账|入账|到账|结算|清算|提交|缴费|划入|支付|扣款|` +
-		`正常|有效|生效|成功|完成|办结|通过|在职|退休|在保|参保|启用|无)*|ok|success(ful)?|succeeded|done|completed?|posted|` +
+		`正常|有效|生效|成功|完成|办结|通过|在职|[退离]休|在保|参保|启用|同意|蓝字?|无)*|ok|success(ful)?|succeeded|done|completed?|posted|` +
 		`settled|approved|valid|normal|active)$`)
 	saysYuan = regexp.MustCompile(`^((人民币|cny|rmb|156|元|yuan)*)$`)
 	saysIn   = regexp.MustCompile(`^已?(收入?|贷方?|增加?|正|入|[划转存]入|退款|退费|\+|c|cr|credit|in|refund(ed)?)(成功)?$`)

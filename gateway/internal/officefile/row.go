@@ -104,6 +104,8 @@ var (
 		`([:(\t)]|$)|第\s*[0-9]+\s*页|共\s*[0-9]+\s*页|以下空白|以下无|[0-9 ]*年[0-9 ]*月[0-9 ]*日$|[-=_—]{3,}$|` +
 		`((prepared|checked|approved|reviewed|signed|printed|exported|generated) (by|on|at)|page [0-9]+)\b|` +
 		`(notes?|signature|date|source|unit)\s*:)`)
+	// signature is a label with a name after a blank, or a place for a seal.
+	signature    = regexp.MustCompile(`^(制表|填表|填报|审核|复核|审批|经办|负责)人? |\((盖章|公章|签章|签字|签名)\)`)
 	numberedNote = regexp.MustCompile(`^\(?[0-9]{1,2}[.、)]\s*[^0-9\t][^\t]*$`)
 )
 
@@ -127,13 +129,17 @@ func (t *Table) skipRow(raw rawRow) bool {
 	case t.known[text]:
 		t.about.Notes.Add(raw.number)
 	case t.readTotal(raw):
-	case !filled, !t.hasAmount(raw) && (noteLabel.MatchString(folded) || inNotes && numberedNote.MatchString(folded)):
+	case !filled, !t.hasAmount(raw) && isNote(folded, inNotes):
 		t.inNotes = true
 		t.readNote(raw)
 	default:
 		return false
 	}
 	return true
+}
+
+func isNote(text string, afterNote bool) bool {
+	return noteLabel.MatchString(text) || signature.MatchString(text) || afterNote && numberedNote.MatchString(text)
 }
 
 func (t *Table) hasAmount(raw rawRow) bool {

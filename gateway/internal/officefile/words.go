@@ -121,34 +121,43 @@ func fixUnit() Words {
 // voidWords void a row wherever they occur in a remark, unless they are negated.
 var voidWords = []string{
 	"作废", "作廢", "废弃", "不导入", "勿导入", "不要导入", "不录入", "勿录入", "不入账", "勿入账", "不予入账", "已冲正", "已冲销", "已红冲",
-	"已撤销", "已删除", "voided", "do not import", "do not post",
+	"不要入账", "不要录入", "已撤销", "已删除", "voided", "do not import", "do not post",
 }
+
+// reversalWords void a row wherever they occur, unless they are negated or the row is itself a reversal.
+var reversalWords = []string{"冲正", "冲销", "红冲", "冲红", "红字", "撤销", "撤消"}
 
 // doubtfulWords void a row only as a clause of their own: "无效" does, and "手机号无效" does not.
 var doubtfulWords = []string{
-	"冲正", "冲销", "红冲", "撤销", "撤消", "撤回", "取消", "退回", "重复", "注销", "死亡", "已故", "去世", "有误", "错误", "录错",
+	"冲正", "红冲", "撤销", "撤回", "取消", "退回", "重复", "注销", "死亡", "已故", "去世", "有误", "错误", "录错",
 	"退费", "退款", "reversed", "reversal", "duplicate", "deceased", "cancelled", "canceled",
 }
 
 // failureWords are like doubtfulWords, but cannot be the reason for a correction or a refund.
 var failureWords = []string{
 	"无效", "删除", "失败", "驳回", "不通过", "未通过", "未成功", "暂缓", "待核", "待审", "未审核", "未入账", "未到账", "不算", "忽略",
-	"void", "invalid", "deleted", "failed", "rejected", "pending", "ignore",
+	"不同意", "void", "invalid", "deleted", "failed", "rejected", "pending", "ignore",
 }
 
 var (
-	negatedVoid = regexp.MustCompile(`(未|无|非|不含|不包[含括]|剔除|没有|not )已?(作废|voided)`)
+	negatedVoid = regexp.MustCompile(`(未|无|非|不含|不包[含括]|剔除|没有|not )已?(作废|冲正|冲销|红冲|撤销|voided)`)
+	spacedVoid  = regexp.MustCompile(`作 +废`)
 	clauseEnd   = regexp.MustCompile(`[,;:.!。、()\[\]【】\n\s]+`)
 	clauseFrame = regexp.MustCompile(`^([此本该这][行笔条人]?|记录|数据|交易|业务|划入|扣款|支付|退款|入账|审核|人员|账户|银行|` +
-		`已经?|被|需要?|请|应)*|(了|处理|记录|数据|交易|录入|实|核|中)*$`)
+		`已经?|被|需要?|请|应)*|(了|处理|记录|数据|交易|录入|划入|扣款|[此本该][行笔条]|实|核|中)*$`)
 )
 
 // isVoidMark reports whether a folded remark says that its row does not count. The remark of a row that reverses
 // something may say so about the earlier row.
 func isVoidMark(text string, reverses bool) bool {
-	void := containsAny(text, voidWords)
-	if void && !reverses && containsAny(negatedVoid.ReplaceAllString(text, ""), voidWords) {
-		return true
+	if strings.Contains(text, " ") {
+		text = spacedVoid.ReplaceAllString(text, "作废")
+	}
+	void := containsAny(text, voidWords) || containsAny(text, reversalWords)
+	if void && !reverses {
+		if rest := negatedVoid.ReplaceAllString(text, ""); containsAny(rest, voidWords) || containsAny(rest, reversalWords) {
+			return true
+		}
 	}
 	if !void && !containsAny(text, doubtfulWords) && !containsAny(text, failureWords) {
 		return false
