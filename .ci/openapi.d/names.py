@@ -23,7 +23,7 @@ def main() -> None:
             names = TYPE.findall(text) + NUMBERED.findall(text)
             made_up |= {f"{file.stem}.{name}" for name in names if name not in schemas and name not in MAPS}
     if made_up != CONSTANTS:
-        sys.exit(f"give these a named schema, x-enum-varnames, or (a nullable enum) a title: {sorted(made_up ^ CONSTANTS)}")
+        sys.exit(f"give these a named schema, a title or x-enum-varnames: {sorted(made_up ^ CONSTANTS)}")
 
 
 if __name__ == "__main__":
