@@ -97,11 +97,15 @@ func TestClearingRunbook(t *testing.T) {
 
 	m := &household{sh: dial(t, sh), child: personOf(shanghai, child)}
 	m.createGrant(t, dial(t, homes...), personOf(beijing, payer))
-	var held client.Payment
-	until(t, "a hold is placed", func() bool {
-		held, _ = m.sh.CreatePayment(t.Context(), m.newBill(client.NewRequestID()))
-		return held.Status == client.PaymentHeld
-	})
+	placeHold := func() client.Payment {
+		var p client.Payment
+		until(t, "a hold is placed", func() bool {
+			p, _ = m.sh.CreatePayment(t.Context(), m.newBill(client.NewRequestID())) // a leader may still be joining
+			return p.Status == client.PaymentHeld
+		})
+		return p
+	}
+	held := placeHold()
 	hold := held.Legs[0].HoldID
 	if err := core.Release(t.Context(), adapters.Call{Ref: hold + "/r"}, hold); err != nil {
 		t.Fatal(err)
@@ -130,9 +134,9 @@ func TestClearingRunbook(t *testing.T) {
 
 	led := slices.IndexFunc(homes, func(p *testNode) bool { lead, _ := p.node.Log().Leadership(); return lead.Leader })
 	homes[max(led, 0)].runUntil(t, "主节点: ", "leadership hand-over --reason drill")
-	until(t, "a payment is captured", func() bool {
-		p, _ := m.sh.CreatePayment(t.Context(), m.newBill(client.NewRequestID()))
-		p, _ = m.sh.Confirm(t.Context(), p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 0)
-		return p.Status == client.PaymentCaptured && p.Shortfall == ""
-	})
+	held = placeHold()
+	if _, err := m.sh.Confirm(t.Context(), held.PaymentID, client.Confirmation{RequestID: "d"}, 0); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the core system has taken the payment", func() bool { return core.Accounts()[0].Account.Balance == 4700_00 })
 }
