@@ -146,7 +146,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.see("main", "没有此类业务")
 
 	t.Log("the second person reads a summary of 100 entries")
-	n.postCorrections("li", aunt, 100)
+	n.postCorrections("li", son, 100)
 	b.see("main", "100 笔，合计 ¥5050.00", "另有 95 项", "无法删除")
 	b.takePictures("work-entries")
 	b.click("[data-act=approve]")

@@ -75,14 +75,13 @@ func ReadPlan(dir string) (Plan, bool, error) {
 // Clear empties the folder if it holds a federation. Errors: ErrForeign, the file system's.
 func Clear(dir string) error {
 	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0 {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("topology: %w", err)
 	}
-	_, err = os.Stat(Layout{dir}.State())
-	if err != nil && len(entries) > 0 {
+	if _, err = os.Stat(Layout{dir}.State()); err != nil {
 		return fmt.Errorf("%w: %s", ErrForeign, dir)
 	}
 	// The file that marks the folder is removed last: a folder that was emptied in part can be emptied again.
@@ -91,10 +90,7 @@ func Clear(dir string) error {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}
-	if len(entries) > 0 {
-		err = errors.Join(err, os.Remove(Layout{dir}.State()))
-	}
-	if err != nil {
+	if err = errors.Join(err, os.Remove(Layout{dir}.State())); err != nil {
 		return fmt.Errorf("topology: %w", err)
 	}
 	return nil
