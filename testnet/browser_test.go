@@ -164,6 +164,19 @@ func (b *browser) takePictures(name string) {
 	b.do(chromedp.EmulateViewport(1280, 800))
 }
 
+// takeDialogPictures opens the dialog of an act in both languages. Without a reason it cannot be sent.
+func (b *browser) takeDialogPictures(name, act string) {
+	b.t.Helper()
+	for _, language := range []string{"zh", "en"} {
+		b.click(`[data-act="` + act + `"]`)
+		b.await(`$("dialog .primary:enabled") && !$("dialog form").checkValidity()`)
+		b.takePicture(name + "-" + language)
+		b.do(chromedp.KeyEvent("\x1b"))
+		b.await(`!$("dialog")`)
+		b.click("#language")
+	}
+}
+
 func (b *browser) takePicture(name string) {
 	b.t.Helper()
 	b.await(`%s`, strings.Join([]string{

@@ -149,10 +149,10 @@ func TestConsoleInBrowser(t *testing.T) {
 	n.postCorrections("li", son, 100)
 	b.see("main", "100 笔，合计 ¥5050.00", "另有 95 项", "无法删除")
 	b.takePictures("work-entries")
+	b.takeDialogPictures("approve", "approve")
 	b.click("[data-act=approve]")
 	b.see("dialog .summary", "¥100.00 更正增加，流水号 C-100", "其余 95 项", "无法删除")
 	b.await(`!$("dialog").textContent.includes('{"')`)
-	b.takePictures("approve")
 	b.fillForm("dialog", "已核对")
 	b.see("main", "已登记 100 笔")
 
@@ -201,14 +201,10 @@ func TestShortfallInBrowser(t *testing.T) {
 		b.see("#alarms", cause, "80.00")
 		b.takePictures("work-alarm-" + region)
 		b.checkExport(cause)
-		b.click("[data-act=resolve_alarm]")
-		b.await(`!$("dialog form").checkValidity()`)
-		b.takePictures("resolve-" + region)
-		b.do(chromedp.KeyEvent("\x1b"))
-		b.await(`!$("dialog")`)
-		b.await(`!$("#alarms table") || !!($("dialog") ? ($("dialog input").value = "已补收现金", $("dialog .primary").click())` +
-			`: $("[data-act=resolve_alarm]").click())`)
-		b.open(findLeader(t, session, region).Admin)
+		b.takeDialogPictures("resolve-"+region, "resolve_alarm")
+		b.act("#alarms", "resolve_alarm", "已补收现金")
+		b.await(`!$("#alarms table")`)
+		b.visit("now")
 		b.await(`$(".hero") && !$("[data-trouble=alarms]") && !$(".hero").innerText.includes("告警")`)
 	}
 }

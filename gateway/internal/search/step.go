@@ -72,7 +72,10 @@ var causes = map[string]cause{
 		admin.OwnerGateway, "保费尚未代缴成功。", "The premium could not be paid so far.",
 		"征缴期内每日自动重试。", "It is tried again on each day of the season.",
 	},
-	admin.KindAlarm: {admin.OwnerOperators, "", "", "处理完毕后填写理由，关闭该告警。", "Afterwards, resolve the alarm with a reason."},
+	admin.KindAlarm: {
+		admin.OwnerOperators, "", "",
+		"如之后告警仍未关闭，请填写理由将其关闭。", "If the alarm is still open afterwards, resolve it with a reason.",
+	},
 	"second_person": {admin.OwnerSecond, "", "", "批准或驳回；逾期作废。", "Approve or reject it before it expires."},
 }
 

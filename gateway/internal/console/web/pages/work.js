@@ -43,7 +43,7 @@ function drawRow(item) {
       say(item.next.cause),
       item.summary && drawSummary(item.summary),
       h("small", {}, say(item.next.what)),
-      item.next.command && drawCommand(item.next.command),
+      !item.payment_id && item.next.command && drawCommand(`${item.next.command} --admin URL`),
       drawOffers(item.next, `${item.id} ${item.amount ? formatMoney(item.amount) : ""}`),
     ],
     [nameOwner(item.next), h("small", {}, drawDeadline(item.next))],
@@ -89,7 +89,7 @@ function drawWork(all) {
         drawSection(t("等待第二人复核", "Waits for a second person"), drawTable(listHeader(), acts.map(drawRow))),
     ),
     drawSection(
-      t("业务，最早的在前", "Oldest first"),
+      t("进行中的业务，最早的在前", "Work in progress, oldest first"),
       drawTable(listHeader(), others.map(drawRow), t("没有此类业务。", "There is nothing.")),
     ),
     all.more && drawNote("warn", t("事项过多，仅列出一部分。", "There is more than this list can show.")),
