@@ -67,6 +67,10 @@ func TestActsBesideRelease(t *testing.T) {
 	id, digest := p.propose(one, "/admin/v1/operators/li/unlock", "")
 	approval, body := "/admin/v1/acts/"+id+"/approve", `{"digest":"`+digest+`"}`
 	p.want(one, http.MethodPost, approval, body, http.StatusForbidden)
+	shown := string(p.want(two, http.MethodGet, "/admin/v1/acts/"+id, "", http.StatusOK))
+	if !strings.Contains(shown, "unlock the operator li") {
+		t.Errorf("an act without a stored command has no summary: %s", shown)
+	}
 	if a := p.approve(two, id, digest); a.Status != http.StatusNoContent || a.State != "done" {
 		t.Errorf("%+v", a)
 	}
