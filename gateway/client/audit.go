@@ -176,15 +176,16 @@ type AuditRefund struct {
 	RequestID string `json:"request_id"`
 }
 
-// AuditDay is a business day with another region. Totals and Digest are what both regions signed, and are empty
-// before that.
+// AuditDay is a business day with another region. Entries, Totals, Digest and Chain are what both regions signed, and
+// are empty before that.
 type AuditDay struct {
 	Peer    string      `json:"peer"`
 	Day     string      `json:"day"`
 	Signed  bool        `json:"signed"`
 	Entries int         `json:"entries"`
 	Totals  AuditTotals `json:"totals"`
-	Digest  string      `json:"digest,omitempty"`
+	Digest  string      `json:"digest,omitempty"` // the sum of the entries' hashes
+	Chain   string      `json:"chain,omitempty"`  // their hash chain; release 0.2.0 signed days without it
 }
 
 // AuditTotals is what this region owes a peer and what the peer owes it: captures less refunds.
@@ -197,6 +198,7 @@ type AuditTotals struct {
 type AuditDayEntry struct {
 	Peer   string `json:"peer"`
 	Day    string `json:"day"`
+	Of     string `json:"of"`     // the day to which it belongs; earlier than Day for a correction
 	ID     string `json:"id"`     // of the hold; for a refund followed by / and the refund's number
 	Origin string `json:"origin"` // region of the payment, to which the payer's home owes the amount
 	Amount int64  `json:"amount"` // negative for a refund
@@ -204,9 +206,11 @@ type AuditDayEntry struct {
 
 // AuditRound is this region's part of a clearing round.
 type AuditRound struct {
-	ID      string           `json:"id"`
-	Payable bool             `json:"payable"` // false if the statement says "do not pay"
-	Lines   []AuditRoundLine `json:"lines"`
+	ID      string `json:"id"`
+	Payable bool   `json:"payable"` // false if the statement says "do not pay"
+	// Disputed marks a round that is not payable but keeps its days out of other rounds until operators decide.
+	Disputed bool             `json:"disputed,omitempty"`
+	Lines    []AuditRoundLine `json:"lines"`
 	// Transfers sums the bank transfers that the round asks this region to send, and to expect.
 	Transfers AuditTotals `json:"transfers"`
 }

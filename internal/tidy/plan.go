@@ -27,6 +27,12 @@ const (
 	leaktest = "internal/leaktest"
 )
 
+// The simulator's tests may import the testnet's check, so that both judge money by the same rules.
+const (
+	simulator    = "gateway/internal/simtest"
+	testnetCheck = "testnet/check"
+)
+
 // importLimit restricts an import path to a few folders.
 type importLimit struct {
 	path  string   // an import path; it covers everything that begins with it and a slash or hyphen
@@ -87,7 +93,10 @@ func importLimits() []importLimit {
 			path: Module + "/" + leaktest, only: []string{leaktest}, tests: []string{"gateway", "testnet"},
 			why: "it hunts through what tests left behind",
 		},
-		{path: Module + "/testnet", only: []string{"testnet"}, why: "nobody imports the testnet"},
+		{
+			path: Module + "/testnet", only: []string{"testnet"}, tests: []string{simulator},
+			why: "nobody imports the testnet, except that the simulator runs its check",
+		},
 		{
 			path: Module + "/gateway/node", only: []string{"gateway/node", "gateway/internal/simtest", "testnet/runner"},
 			why: "only gateway's main, testnet/runner and the simulator may wire nodes",
@@ -164,6 +173,9 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
 	if slices.Contains(allowed[from], to) || target == freeport || target == leaktest {
+		return nil
+	}
+	if target == testnetCheck && f.IsIn(simulator) {
 		return nil
 	}
 	if f.IsIn(leaktest) && (to == "gateway" || to == "crypto") {

@@ -27,6 +27,8 @@ import (
 	"strings"
 	"time"
 
+	"gongji/crypto"
+	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/testnet/poll"
 )
@@ -220,6 +222,7 @@ type checkRun struct {
 	f        Federation
 	report   Report
 	now      time.Time
+	suite    crypto.Suite
 	dir      string // of all spools
 	legs     *spool[legItem]
 	bills    *spool[billItem]
@@ -236,7 +239,8 @@ func newCheckRun(f Federation) (*checkRun, error) {
 		return nil, fmt.Errorf("%w: %w", errBooks, err)
 	}
 	return &checkRun{
-		f: f, now: f.Now(), dir: dir, legs: newSpool[legItem](dir, "legs"), bills: newSpool[billItem](dir, "bills"),
+		f: f, now: f.Now(), suite: emm.New(), dir: dir,
+		legs: newSpool[legItem](dir, "legs"), bills: newSpool[billItem](dir, "bills"),
 		payments: newSpool[paymentItem](dir, "payments"), requests: newSpool[requestItem](dir, "requests"),
 		debts: newSpool[debtItem](dir, "debts"), payers: map[string]string{}, regions: map[string]*regionClearing{},
 	}, nil

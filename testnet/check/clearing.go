@@ -3,6 +3,8 @@ package check
 // This file follows the money between regions from the payer's account into days and clearing rounds (I-10).
 
 import (
+	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -29,7 +31,9 @@ type dayBooks struct {
 
 	entries int
 	totals  client.AuditTotals // of its entries
+	chain   [32]byte           // of its entries
 	round   string             // the payable round that has it
+	dispute string             // the disputed round that has it
 }
 
 // regionClearing has a region's days, rounds and alarms. They are few, so they stay in memory.
@@ -41,7 +45,7 @@ type regionClearing struct {
 	rounds    []*client.AuditRound
 	uncleared map[string]client.AuditUncleared // by peer
 	alarmed   map[string]bool                  // what has an alarm, open or resolved: payments, holds, rounds
-	warned    map[string]bool                  // peer/month or peer/day, if it has an open alarm
+	warned    map[string]bool                  // peer/month, peer/day or a round, if it has an open alarm
 }
 
 func newRegionClearing(r Region) *regionClearing {
@@ -68,7 +72,7 @@ func (c *regionClearing) addLine(l client.AuditLine) {
 		c.uncleared[l.Uncleared.Peer] = *l.Uncleared
 	case l.Alarm != nil:
 		c.alarmed[l.Alarm.ID] = true
-		if l.Alarm.Open && (l.Alarm.What == "clearing_late" || l.Alarm.What == "day_disputed") {
+		if l.Alarm.Open && slices.Contains([]string{"clearing_late", "day_disputed", "round_disputed"}, l.Alarm.What) {
 			c.warned[l.Alarm.ID] = true
 		}
 	}
@@ -114,6 +118,7 @@ func (b *regionBooks) addDebts(h *client.AuditHold) error {
 
 func (b *regionBooks) addDayEntry(e *client.AuditDayEntry) error {
 	d, home := b.clearing.findDay(e.Peer, e.Day), b.region
+	d.chain = b.suite.Sum(d.chain[:], fmt.Appendf(nil, "%s %s %d\n", e.ID, e.Of, max(e.Amount, -e.Amount)))
 	if d.entries++; e.Origin == b.region {
 		d.totals.Receivable, home = d.totals.Receivable+e.Amount, e.Peer
 	} else {
@@ -151,6 +156,10 @@ func (p *checkRun) checkDay(c *regionClearing, key pairDay, d *dayBooks) {
 		p.report.addFailure(Clearing, "%s: day %s with %s was signed with %d entries of %+v, but has %d of %+v", c.Code,
 			key.day, key.peer, d.Entries, d.Totals, d.entries, d.totals)
 	}
+	if d.Chain != "" && d.Chain != hex.EncodeToString(d.chain[:]) {
+		p.report.addFailure(Clearing, "%s: day %s with %s was signed with other entries than it has", c.Code, key.day,
+			key.peer)
+	}
 	peer := p.findJudged(key.peer)
 	if peer == nil {
 		return
@@ -171,9 +180,7 @@ func (p *checkRun) checkRounds(c *regionClearing) {
 	excess := map[pairDay]client.AuditTotals{}
 	for _, r := range c.rounds {
 		if !r.Payable {
-			if !c.alarmed[r.ID] {
-				p.report.addFailure(Clearing, "%s: round %s must not be paid and has no alarm", c.Code, r.ID)
-			}
+			p.checkStoppedRound(c, r)
 			continue
 		}
 		rest := r.Transfers
@@ -191,6 +198,20 @@ func (p *checkRun) checkRounds(c *regionClearing) {
 		if t != (client.AuditTotals{}) {
 			p.report.addFailure(Clearing, "%s: the rounds for %s with %s differ from their signed days by %+v", c.Code,
 				month.day, month.peer, t)
+		}
+	}
+}
+
+func (p *checkRun) checkStoppedRound(c *regionClearing, r *client.AuditRound) {
+	if !c.alarmed[r.ID] {
+		p.report.addFailure(Clearing, "%s: round %s must not be paid and has no alarm", c.Code, r.ID)
+	}
+	if !r.Disputed {
+		return
+	}
+	for _, l := range r.Lines {
+		for _, day := range l.Days {
+			c.findDay(l.Peer, day).dispute = r.ID
 		}
 	}
 }
@@ -218,7 +239,7 @@ func (p *checkRun) checkUncleared(c *regionClearing) {
 		missing[peer] = addTotals(client.AuditTotals{}, listed.Totals, -1)
 	}
 	for key, d := range c.days {
-		if d.Signed && d.round == "" {
+		if d.Signed && d.round == "" && d.dispute == "" { // a disputed round is listed as "do not pay" instead
 			missing[key.peer] = addTotals(missing[key.peer], d.Totals, 1)
 		}
 	}
@@ -264,7 +285,8 @@ func (p *checkRun) checkDebtAt(id string, debt debtItem, region, peer string, it
 		return ""
 	}
 	d, moved := c.findDay(peer, entries[0].Day), formatDay(debt.At)
-	if d.round == "" && p.isOverdue(debt.At) && !c.isWarned(peer, entries[0].Day) && !c.isWarned(peer, moved) {
+	warned := c.warned[d.dispute] || c.isWarned(peer, entries[0].Day) || c.isWarned(peer, moved)
+	if d.round == "" && p.isOverdue(debt.At) && !warned {
 		p.report.addFailure(Clearing, "%s: %s of %d fen from %s is in day %s with %s, is not cleared, and has no alarm",
 			region, id, debt.Amount, moved, entries[0].Day, peer)
 	}

@@ -161,6 +161,11 @@ func (c *cleared) raise(what, id string, open bool) {
 
 func (c *cleared) raiseLate(month string, open bool) { c.raise("clearing_late", home+"/"+month, open) }
 
+func (c *cleared) disputeRound(open bool) {
+	c.sides[origin].round.Payable, c.sides[origin].round.Disputed = false, true
+	c.raise("round_disputed", "r1", open)
+}
+
 func (c *cleared) repeatRound(payable bool) {
 	again := *c.sides[origin].round
 	again.ID, again.Payable = "r2", payable
@@ -270,6 +275,7 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 			}})
 		}},
 		{"other totals are signed", "was signed with", func(c *cleared) { c.sides[home].day.Entries++ }},
+		{"other entries are signed", "other entries", func(c *cleared) { c.sides[home].day.Chain = "00" }},
 		{"other digest", "different versions", func(c *cleared) { c.sides[home].day.Digest = "e" }},
 		{"signed in different days", "is signed in day", func(c *cleared) {
 			s := c.sides[home]
@@ -278,6 +284,8 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 		{"payable twice", "payable twice", func(c *cleared) { c.repeatRound(true) }},
 		{"silent do not pay", "has no alarm", func(c *cleared) { c.repeatRound(false) }},
 		{"do not pay", "", func(c *cleared) { c.repeatRound(false); c.raise("round_overlaps", "r2", true) }},
+		{"disputed round", "", func(c *cleared) { c.disputeRound(true) }},
+		{"dispute is only dismissed", late, func(c *cleared) { c.disputeRound(false) }},
 		{"round of an open day", "which is not signed", func(c *cleared) { c.sides[home].day.Signed = false }},
 		{"round asks for more", "differ from their signed days", func(c *cleared) {
 			c.sides[home].round.Lines[0].Totals.Payable++

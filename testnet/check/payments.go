@@ -110,10 +110,8 @@ func billShare(p *client.AuditPayment) int64 {
 		return p.Held
 	case capturing:
 		return p.Confirmed
-	case captured:
-		return p.Captured - p.Refunded
 	}
-	return 0
+	return p.Captured - p.Refunded // a core system may also have taken money for a cancelled payment
 }
 
 // checkBill checks I-4 for all payments of one bill.

@@ -11,7 +11,6 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
-	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/clearing"
@@ -50,7 +49,6 @@ func (s *Server) exportState(w http.ResponseWriter, r *http.Request) (any, error
 type StateExport struct {
 	c         *clearing.Clearer
 	statement *admin.Clearing // nil while the region's data is being upgraded
-	peers     map[federation.Region]bool
 	write     func(client.AuditLine) error
 	end       client.AuditEnd
 	err       error
@@ -62,7 +60,7 @@ func PrepareExport(ctx context.Context, c *clearing.Clearer) (*StateExport, erro
 	if errors.Is(err, clearing.ErrVersion) {
 		statement, err = nil, nil
 	}
-	return &StateExport{c: c, statement: statement, peers: map[federation.Region]bool{}}, err
+	return &StateExport{c: c, statement: statement}, err
 }
 
 func (a *StateExport) writeLine(l client.AuditLine) bool {
@@ -197,7 +195,6 @@ func (a *StateExport) writeHolds(v ledger.View) error {
 			line.CoreRefunded = found.Refunded
 		}
 		a.end.Holds++
-		a.peers[federation.Region(h.Origin)] = true
 		return a.writeLine(client.AuditLine{Hold: &line})
 	})
 	return cmp.Or(failed, err)
@@ -226,7 +223,6 @@ func (a *StateExport) writePayments(v ledger.View) error {
 		}
 		for i := range p.Legs {
 			l := &p.Legs[i]
-			a.peers[federation.Region(l.Region)] = true
 			line.Legs = append(line.Legs, client.AuditLeg{
 				HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, State: l.State.String(), Asked: l.Asked.Fen(),
 				Amount: l.Amount.Fen(), Share: l.Share.Fen(), Captured: l.Captured.Fen(), GivenUp: l.GivenUp,

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/hex"
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,13 +26,7 @@ func (a *StateExport) writeClearing(v ledger.View) error {
 		return err
 	}
 	a.end.Complete = true
-	if dir := a.c.Ledger.InForce().Directory; dir != nil {
-		for _, lane := range dir.Lanes(a.c.Self) {
-			a.peers[lane.To] = true
-		}
-	}
-	delete(a.peers, a.c.Self)
-	for _, peer := range slices.Sorted(maps.Keys(a.peers)) {
+	for _, peer := range v.ListPastPeers(a.c.Self) {
 		err = errors.Join(err, a.writeDays(v, peer))
 	}
 	return errors.Join(err, a.writeRounds(v), a.writeUncleared(), v.VisitAlarms(func(r *ledger.AlarmRecord) bool {
@@ -56,13 +49,14 @@ func (a *StateExport) writeDays(v ledger.View, peer federation.Region) error {
 	for _, d := range days {
 		line := client.AuditDay{Peer: string(peer), Day: d.Day.String()}
 		if c := d.Closed; c != nil {
-			line.Signed, line.Entries, line.Digest = true, c.Sum.AToB.Count+c.Sum.BToA.Count, hex.EncodeToString(c.Sum.Digest[:])
+			line.Signed, line.Entries = true, c.Sum.AToB.Count+c.Sum.BToA.Count
+			line.Digest, line.Chain = hex.EncodeToString(c.Sum.Digest[:]), hex.EncodeToString(c.Chain)
 			line.Totals = a.describeTotals(peer, c.Sum.AToB.Owed(), c.Sum.BToA.Owed())
 		}
 		a.writeLine(client.AuditLine{Day: &line})
 		err = cmp.Or(err, v.PairMovements(peer, d.Day, "", func(m ledger.PairMovement) bool {
 			return a.writeLine(client.AuditLine{DayEntry: &client.AuditDayEntry{
-				Peer: line.Peer, Day: line.Day, ID: m.ID, Origin: string(m.Origin()), Amount: m.Owed().Fen(),
+				Peer: line.Peer, Day: line.Day, Of: m.Of.String(), ID: m.ID, Origin: string(m.Origin()), Amount: m.Owed().Fen(),
 			}})
 		}))
 	}
@@ -71,13 +65,13 @@ func (a *StateExport) writeDays(v ledger.View, peer federation.Region) error {
 
 func (a *StateExport) writeRounds(v ledger.View) error {
 	return v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
-		a.writeRound(r, verdict.IsPayable())
+		a.writeRound(r, verdict)
 		return a.err
 	})
 }
 
-func (a *StateExport) writeRound(r *ledger.Round, payable bool) bool {
-	line := client.AuditRound{ID: r.ID, Payable: payable}
+func (a *StateExport) writeRound(r *ledger.Round, verdict ledger.RoundVerdict) {
+	line := client.AuditRound{ID: r.ID, Payable: verdict.IsPayable(), Disputed: verdict.Clears() && !verdict.IsPayable()}
 	for _, l := range r.Lines {
 		peer := l.FindPeer(a.c.Self)
 		if peer == "" {
@@ -100,7 +94,7 @@ func (a *StateExport) writeRound(r *ledger.Round, payable bool) bool {
 			line.Transfers.Receivable += t.Amount.Fen()
 		}
 	}
-	return a.writeLine(client.AuditLine{Round: &line})
+	a.writeLine(client.AuditLine{Round: &line})
 }
 
 func (a *StateExport) writeUncleared() error {

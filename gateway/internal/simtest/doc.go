@@ -27,7 +27,19 @@
 // the payer's home has done what the origin recorded, no entry's time runs ahead of the true time, limits and floors
 // hold. When the faults have ended, every payment and every link has to come to rest by itself. Then the invariants
 // I-1 to I-7 are computed over all regions from the nodes' audits, without any code of the testnet's check, and each
-// answer that a platform got is compared with the books.
+// answer that a platform got is compared with the books. I-8 to I-10 are checked by package testnet/check.
+//
+// # Months
+//
+// TestMonths lets four regions work from October to March. Two have outside core systems, and each has one node with
+// its log in memory. The clock jumps between 25 working days, on each of which the leaders' own loops close days, clear
+// months and raise alarms. Platforms pay, cancel and refund, also from virtual limits and across midnight. Mandates and
+// tax offices compete for the same premiums. Core systems lose and repeat calls, and sometimes take a cancelled payment
+// or release a confirmed one. Signing keys expire or are revoked, one pair is closed and one is removed.
+//
+// One member is dishonest. It re-dates, changes, deletes and invents movements, collects signatures for rounds that it
+// then drops, tells only one party that a round is in force, and hands dropped rounds in later. Before every working
+// day, package testnet/check judges all invariants except I-6 for the honest regions.
 //
 // # Drills
 //
@@ -49,7 +61,8 @@
 // file, and TestMutants (with -mutants) runs the simulation with each of them and expects it to fail. Production code
 // has no switches for this: they are generated into one build by go test -overlay. A patch's line "seeds" names the
 // seeds to try first (the test prints the one that found the bug), and its line "flags" another mix of faults. Its
-// line "drill" names the drill that runs in place of TestSim.
+// line "drill" names the drill that runs in place of TestSim. Its line "months" runs TestMonths, and names the
+// invariant that must report the bug.
 //
 // Some bugs are repaired later by the protocol itself, since decisions are sent again until they are answered; only a
 // check while the run goes on finds those. One bug needs a region that has lost its history, which no run of correct
@@ -64,5 +77,5 @@
 //
 // Flags of the test: -seeds N runs seeds 1 to N, -seed S runs that one alone, -story prints all events in any case,
 // -mutants runs the planted bugs, -first begins no further seed after one that failed. -drillseeds N runs each drill
-// with seeds 1 to N.
+// with seeds 1 to N, and -monthseeds N does the same for TestMonths.
 package simtest

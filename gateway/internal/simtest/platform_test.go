@@ -138,7 +138,11 @@ func (w *world) makeGrant(id string, payer, beneficiary *syntheticPerson) error 
 	if got.status != http.StatusCreated && got.status != http.StatusOK {
 		return fmt.Errorf("answered %d: %s", got.status, got.body)
 	}
-	return nil
+	var made client.Grant
+	if err := json.Unmarshal([]byte(got.body), &made); err != nil {
+		return err
+	}
+	return w.outside.journal.AddGrant(home.code, made.GrantID, payer.Person)
 }
 
 // decisionPlan is what a platform plans to do with a payment once it is held.
@@ -267,6 +271,7 @@ func (v *visit) playVisit() {
 	}
 	if got.problem.Code != "" {
 		v.refusalCode = got.problem.Code
+		v.w.outside.expectNoError(v.w.outside.journal.AddRefusal(v.region.code, about, got.problem.Code))
 		return
 	}
 	if !v.recordAnswer(got.body) {
@@ -333,6 +338,7 @@ func (v *visit) recordAnswer(body string) bool {
 	}
 	v.w.events.addEvent("platform", p.PaymentID, "%s is payment %s: %s, held %s, captured %s, cash %s%s", v.form.RequestID,
 		p.PaymentID, p.Status, p.Held, p.Captured, p.CashDue, legsText(p))
+	v.w.outside.expectNoError(v.w.outside.journal.AddPayment(v.region.code, &p))
 	if v.answered {
 		v.compareWithLast(p)
 	}

@@ -57,6 +57,7 @@ func (v *visit) requestRefund(n int, amount int64) {
 	}
 	v.w.events.addEvent("platform", v.id, "%s is refund %s: %s of %s %s", form.RequestID, r.RefundID, r.Amount, r.Status,
 		r.Code)
+	v.w.outside.expectNoError(v.w.outside.journal.AddRefund(v.region.code, &r))
 	v.refunds = append(v.refunds, r)
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/testnet/check"
 )
 
 var (
@@ -80,6 +81,7 @@ func (w *world) runAndReport(t *testing.T, test string, play func()) {
 		t.Log(w.events.formatReport(test, w.seed, true))
 	}
 	w.stop()
+	w.outside.journal.Close()
 }
 
 // runSimulation plays a whole run: payments and faults side by side, then the rest, then the comparison with the
@@ -148,6 +150,7 @@ func (w *world) awaitRest() bool {
 	}
 	w.events.addEvent("world", "", "at rest %v after the faults", time.Since(began).Round(time.Second))
 	w.books.checkInvariants()
+	w.outside.checkFrom(check.Responses)
 	return true
 }
 

@@ -45,6 +45,7 @@ type world struct {
 	lostRegionRing   *keyfile.Ring
 	work             sync.WaitGroup // every goroutine of the simulation
 	books            *bookChecker
+	outside          *outsideCheck
 	shouldStop       func() bool // the run may end early
 	stopped          atomic.Bool // the simulation shuts down: no machine starts any more
 	patience         int         // seconds within which a platform decides, and asks for a refund
@@ -107,6 +108,9 @@ func newWorld(seed uint64, s worldOptions) (*world, error) {
 		w.regions = append(w.regions, r)
 	}
 	if err := w.makePeople(); err != nil {
+		return nil, err
+	}
+	if err := w.prepareOutsideCheck(s.dir); err != nil {
 		return nil, err
 	}
 	return w, w.makeDirectory()
