@@ -5,6 +5,7 @@ package ledger
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"gongji/adapters"
@@ -79,6 +80,9 @@ func (p *entryPoster) postEntry(e *Entry) state.Part {
 		p.Fail(err)
 		return state.Part{}
 	}
+	if known == nil {
+		known = p.findTwin(e, no)
+	}
 	rec := p.persons.Get(no)
 	switch {
 	case known != nil && e.Renamed != nil && (rec == nil || rec.Name != p.nameToken(e.Renamed)):
@@ -93,6 +97,32 @@ func (p *entryPoster) postEntry(e *Entry) state.Part {
 		return state.Part{Refused: string(ReasonTwoNeeded)}
 	}
 	return p.makeEntry(e, no, rec, found)
+}
+
+// paddedEntry precedes an entry's number without its leading zeros, in the key of a copy of the entry.
+const paddedEntry = "\x00"
+
+// trimZeros returns a number of digits without its leading zeros, as a spreadsheet changes it, and else nothing.
+func (p *entryPoster) trimZeros(number string) string {
+	if p.Format < FormatAlarms || strings.Trim(number, "0123456789") != "" {
+		return ""
+	}
+	return strings.TrimLeft(number, "0")
+}
+
+// findTwin finds an entry with the same content whose number differs only in leading zeros. Spreadsheets drop them, and
+// release 0.2.0 read a cell that shows 000123 as 123.
+func (p *entryPoster) findTwin(e *Entry, person string) *EntryRecord {
+	trimmed := p.trimZeros(e.Number)
+	if trimmed == "" || e.Kind == EntryRename {
+		return nil
+	}
+	for _, key := range []string{trimmed, paddedEntry + trimmed} {
+		if twin := state.Load[EntryRecord](p.Tx, state.KeyEntry, key); twin != nil && twin.RepeatResult(e, person).Replay {
+			return twin
+		}
+	}
+	return nil
 }
 
 // RepeatResult is the answer to an entry whose number is already in the book.
@@ -140,6 +170,9 @@ func (p *entryPoster) makeEntry(e *Entry, no string, rec *PersonRecord, found *P
 		p.addUse(spendUseKey(no, policy.Year(p.now)), made.Moved)
 	}
 	p.Store(state.KeyEntry, e.Number, made)
+	if trimmed := p.trimZeros(e.Number); trimmed != "" && trimmed != e.Number {
+		p.Store(state.KeyEntry, paddedEntry+trimmed, made)
+	}
 	if e.Kind == EntryRename || e.Kind.NeedsTwo(e.Amount) {
 		p.WriteAudit(p.now, office.AuditLine(eventEntry, made.By, e.Number, auditlog.ResultDone,
 			office.Attr("second", made.Second),

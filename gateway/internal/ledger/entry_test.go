@@ -203,3 +203,18 @@ func TestNoEntriesOutside(t *testing.T) {
 	f.refuses(beijing, &ledger.PostEntries{Entries: []ledger.Entry{f.entry("1", ledger.EntryCredit, s, "1.00")}},
 		policy.CodeNotSupported)
 }
+
+// TestEntryWithLostZerosIsPostedOnce: a file that is sent again with or without the leading zeros of its numbers changes
+// nothing, also if an earlier release posted it. Another entry with such a number is posted.
+func TestEntryWithLostZerosIsPostedOnce(t *testing.T) {
+	t.Parallel()
+	f := federationOf(t, beijing)
+	s := f.live("王五", beijing, employee(100_00, 100_00))
+	f.enter(beijing, "", f.entry("123", ledger.EntryCredit, s, "1.00"))
+	f.upgrade()
+	for _, number := range []string{"000123", "000456", "456", "0456"} {
+		f.enter(beijing, "", f.entry(number, ledger.EntryCredit, s, "1.00"))
+	}
+	f.enter(beijing, "", f.entry("0123", ledger.EntryCredit, s, "5.00"))
+	f.wantAccount(s, "107.00", "0.00")
+}
