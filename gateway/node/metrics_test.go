@@ -49,7 +49,8 @@ func TestSeriesFromTheStart(t *testing.T) {
 			}
 		}
 	}
-	known := append(metricNames(p.node.Metrics()), "gongji_host_region") // that one is a host's, no node's
+	// The first of these belongs to a host, and the second to a node with PostgreSQL.
+	known := append(metricNames(p.node.Metrics()), "gongji_host_region", "gongji_core_lost_commits_total")
 	for _, name := range sourceWords(t, `[^:]((?:gongji|consensus)_\w+?)(?:_bucket|_count)?\b`,
 		must(filepath.Glob("../../deploy/monitoring/*"))...) {
 		if !slices.Contains(known, name) {
