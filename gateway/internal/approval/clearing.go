@@ -3,6 +3,9 @@ package approval
 // This file summarizes the acts that decide about a clearing round or end an irregular item.
 
 import (
+	"errors"
+	"slices"
+
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/ledger"
 )
@@ -31,6 +34,8 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 			items = append(items, item{t.Amount, say("¥%s，%s → %s", "¥%s from %s to %s", t.Amount, t.From, t.To)})
 		}
 	}
+	facts, unread := r.listRoundFacts(&c.Round)
+	s.Facts = facts
 	err := r.View.JudgedRounds("", func(other *ledger.Round, verdict ledger.RoundVerdict) error {
 		if verdict.Clears() && c.Round.Overlaps(other, r.InForce.Self) {
 			s.Facts = append(s.Facts, say("批次 %s 已清算其中的业务日。两个批次同时生效时，重复部分由下一批次退回。",
@@ -38,7 +43,34 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 		}
 		return nil
 	})
-	return addItems(s, items), err
+	return addItems(s, items), errors.Join(err, unread)
+}
+
+// listRoundFacts sets this region's lines beside its own records, and names the transfers that are confirmed.
+func (r Reader) listRoundFacts(round *ledger.Round) ([]admin.Words, error) {
+	var facts []admin.Words
+	verdict, err := r.View.RoundVerdict(round.ID)
+	for _, l := range round.Lines {
+		peer := l.FindPeer(r.InForce.Self)
+		if peer == "" {
+			continue
+		}
+		due, failed := r.View.ListDue(r.InForce.Self, peer, l.Month, l.Month)
+		err = errors.Join(err, failed)
+		fact := say("%s 月：%s 应付 ¥%s，%s 应付 ¥%s。", "In %s, %s owes ¥%s and %s owes ¥%s.", l.Month.String()[:7], l.A, l.AToB,
+			l.B, l.BToA)
+		if !verdict.Clears() && !slices.Contains(due, l) {
+			fact = say("%s注意：与本统筹区记录的未清算金额不符。", "%s WARNING: this is not what is due in this region's records.", fact)
+		}
+		facts = append(facts, fact)
+	}
+	marks, unread := r.View.TransferMarks(round.ID)
+	for _, m := range marks {
+		t := round.Transfers[m.Transfer]
+		facts = append(facts, say("划款 %s → %s（¥%s）已被确认，流水号 %q。", "The transfer from %s to %s (¥%s) is confirmed under %q.",
+			t.From, t.To, t.Amount, m.Reference))
+	}
+	return facts, errors.Join(err, unread)
 }
 
 func summarizeSettlement(c *ledger.SettleIrregular) *admin.ActSummary {

@@ -44,8 +44,8 @@ func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
 	return absent, err
 }
 
-// listHeads describes the rounds that this region shares with a peer. Only rounds in force are offered to it, because a
-// peer of release 0.2.0 would pay any round that it is given.
+// listHeads describes the rounds that this region shares with a peer. Only payable rounds are among the heads,
+// because a peer of release 0.2.0 would pay any round that it is given.
 func (c *Clearer) listHeads(ctx context.Context, peer federation.Region) (*ledger.ClearingTell, error) {
 	return readState(ctx, c, func(v ledger.View) (*ledger.ClearingTell, error) {
 		tell := new(ledger.ClearingTell)
@@ -54,18 +54,19 @@ func (c *Clearer) listHeads(ctx context.Context, peer federation.Region) (*ledge
 				return
 			}
 			if r.isStopped() && len(tell.Stopped) < stoppedMax {
-				tell.Stopped = append(tell.Stopped, r.ID)
-			}
-			if r.isShared() && len(tell.Heads) < headsMax {
-				seen := map[bool]uint64{}
-				for _, m := range r.marks {
-					seen[m.Received] |= 1 << m.Transfer
-				}
-				tell.Heads = append(tell.Heads, ledger.RoundHead{ID: r.ID, Paid: seen[false], Received: seen[true]})
+				tell.Stopped = append(tell.Stopped, r.makeHead())
+			} else if r.isShared() && len(tell.Heads) < headsMax {
+				tell.Heads = append(tell.Heads, r.makeHead())
 			}
 		})
 		return tell, err
 	})
+}
+
+// roundSide is what one region has of a round. The head has no id if it lacks the round.
+type roundSide struct {
+	head    ledger.RoundHead
+	stopped bool
 }
 
 // exchangeRounds fails only if the peer is unavailable. A round that one side refuses holds up no other round.
@@ -74,37 +75,46 @@ func (c *Clearer) exchangeRounds(ctx context.Context, peer federation.Region, th
 	if err != nil {
 		return err
 	}
-	heads := map[string][2]ledger.RoundHead{}
-	for side, list := range [][]ledger.RoundHead{ours.Heads, theirs.Heads} {
-		for _, h := range list {
-			both := heads[h.ID]
-			both[side] = h
-			heads[h.ID] = both
+	rounds := map[string][2]roundSide{}
+	for side, tell := range []*ledger.ClearingTell{ours, theirs} {
+		for i, h := range slices.Concat(tell.Heads, tell.Stopped) {
+			both := rounds[h.ID]
+			both[side] = roundSide{h, i >= len(tell.Heads)}
+			rounds[h.ID] = both
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(heads)) {
-		here, there := heads[id][0], heads[id][1]
+	for _, id := range slices.Sorted(maps.Keys(rounds)) {
+		err = c.exchangeRound(ctx, peer, id, rounds[id][0], rounds[id][1])
+		refusal, refused := errors.AsType[Error](err)
 		switch {
-		case slices.Contains(theirs.Stopped, id) && here.ID != "":
-			err = c.disputeRound(ctx, peer, id)
-		case here.ID == "" && !slices.Contains(ours.Stopped, id):
-			err = c.copyRound(ctx, id, peer, c.Self)
-		case there.ID == "":
-			err = c.copyRound(ctx, id, c.Self, peer)
-		}
-		if err == nil && here != there {
-			err = c.exchangeMarks(ctx, peer, id)
-		}
-		if refusal, ok := errors.AsType[Error](err); ok && refusal != ErrSilent && refusal != ErrVersion {
+		case err == nil || refusal == ErrTransfer: // one side does not have the round, or does not pass it on
+		case !refused || refusal == ErrSilent || refusal == ErrVersion:
+			return err
+		default:
 			c.Audit("round_refused", slog.String("peer", string(peer)), slog.String("reason", string(refusal)),
 				slog.String("round", id))
-			err = nil
-		}
-		if err != nil {
-			return err
 		}
 	}
 	return nil
+}
+
+func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id string, here, there roundSide) error {
+	var err error
+	switch {
+	case here.head.ID == "" && (!there.stopped || c.keepsVerdicts()):
+		err = c.copyRound(ctx, id, peer, c.Self)
+	case there.head.ID == "" && !here.stopped:
+		err = c.copyRound(ctx, id, c.Self, peer)
+	case here.head.ID == "" || there.head.ID == "":
+		return nil
+	}
+	if err == nil && there.stopped && !here.stopped {
+		err = c.disputeRound(ctx, peer, id)
+	}
+	if err == nil && here.head != there.head {
+		err = c.exchangeMarks(ctx, peer, id)
+	}
+	return err
 }
 
 func (c *Clearer) copyRound(ctx context.Context, id string, from, to federation.Region) error {
@@ -124,7 +134,7 @@ func (c *Clearer) copyRound(ctx context.Context, id string, from, to federation.
 // handOver gives a round to another party, which may respond that it will not pay it.
 func (c *Clearer) handOver(ctx context.Context, to federation.Region, r *ledger.Round) error {
 	tell, err := c.askRegion(ctx, to, &ledger.ClearingAsk{Keep: r})
-	if err == nil && slices.Contains(tell.Stopped, r.ID) {
+	if err == nil && len(tell.Stopped) > 0 && tell.Stopped[0].ID == r.ID {
 		return c.disputeRound(ctx, to, r.ID)
 	}
 	return err

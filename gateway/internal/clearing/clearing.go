@@ -176,9 +176,17 @@ type storedRound struct {
 	marks   []ledger.TransferMark
 }
 
-// isShared reports whether the round is passed on to its other parties.
+// isShared reports whether the round is passed on to its other parties as payable.
 func (r *storedRound) isShared() bool {
-	return r.verdict.Clears() && r.verdict.Why != ledger.RoundAlone
+	return r.verdict.IsPayable() && r.verdict.Why != ledger.RoundAlone
+}
+
+func (r *storedRound) makeHead() ledger.RoundHead {
+	seen := map[bool]uint64{}
+	for _, m := range r.marks {
+		seen[m.Received] |= 1 << m.Transfer
+	}
+	return ledger.RoundHead{ID: r.ID, Paid: seen[false], Received: seen[true]}
 }
 
 // isStopped reports whether the other parties are warned of the round. That this region cannot verify a round says
@@ -228,7 +236,7 @@ func (c *Clearer) shareRound(ctx context.Context, party federation.Region, id st
 	if err != nil {
 		return nil, err
 	}
-	if !r.isShared() {
+	if !r.isShared() && r.verdict.Why != ledger.RoundDisputed {
 		return nil, ErrTransfer
 	}
 	return r.Round, nil
@@ -245,47 +253,48 @@ func (c *Clearer) signRound(ctx context.Context, from federation.Region, r *ledg
 	return ledger.DaySignature{KeyID: id, At: c.Now(), Value: value}, err
 }
 
-// keepRound stores a round that a party hands in. It returns the round's id if this region will not pay it.
-func (c *Clearer) keepRound(ctx context.Context, from federation.Region, r *ledger.Round) ([]string, error) {
+// keepRound stores a round that a party hands in. It returns the round's head if this region will not pay it.
+func (c *Clearer) keepRound(ctx context.Context, from federation.Region, r *ledger.Round) ([]ledger.RoundHead, error) {
 	if !c.isSound(r) || len(r.Signatures) != len(r.ListParties()) || !slices.Contains(r.ListParties(), from) {
 		return nil, ErrForm
 	}
 	stored, err := c.readRound(ctx, c.Self, r.ID)
-	if unverified := err == nil && stored.verdict.Why == ledger.RoundUnverified; unverified || errors.Is(err, ErrTransfer) {
-		if err = c.admitRound(ctx, from, r, unverified); err == nil {
-			stored, err = c.readRound(ctx, c.Self, r.ID)
-		}
+	stopped, unverified := err == nil && stored.isStopped(), err == nil && stored.verdict.Why == ledger.RoundUnverified
+	if unverified || errors.Is(err, ErrTransfer) {
+		stopped, err = c.admitRound(ctx, from, r, unverified)
 	}
-	if err != nil || !stored.isStopped() {
+	if err != nil || !stopped {
 		return nil, err
 	}
-	return []string{r.ID}, nil
+	return []ledger.RoundHead{{ID: r.ID}}, nil
 }
 
-// admitRound verifies a round that is new, or known as unverified, and stores the result.
-func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *ledger.Round, known bool) error {
+// admitRound verifies a round that is new, or known as unverified, and stores the result. It reports whether this region
+// objects to the round.
+func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *ledger.Round, known bool) (bool, error) {
 	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) { return c.verifyRound(v, r) })
 	switch {
 	case err != nil || known && !trusted:
-		return err
+		return false, err
 	case trusted:
 		return c.storeRound(ctx, &ledger.KeepRound{Round: *r})
 	case !c.keepsVerdicts() || r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
-		return ErrSignature
+		return false, ErrSignature
 	}
 	verdict := ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from}
-	return c.propose(ctx, &ledger.JudgeRound{Round: *r, Verdict: verdict})
+	return false, c.propose(ctx, &ledger.JudgeRound{Round: *r, Verdict: verdict})
 }
 
-func (c *Clearer) storeRound(ctx context.Context, keep *ledger.KeepRound) error {
+// storeRound reports whether the ledger objects to the round.
+func (c *Clearer) storeRound(ctx context.Context, keep *ledger.KeepRound) (bool, error) {
 	out, err := leader.Propose(ctx, c.Log, keep)
 	switch r := &keep.Round; {
 	case err != nil || out.Replay:
-		return err
+		return false, err
 	case out.Code != "":
-		return ErrBusy
-	case out.Detail == "": // otherwise the ledger has raised an alarm
+		return false, ErrBusy
+	case out.Detail == "":
 		c.Audit("round_cleared", slog.String("round", r.ID), slog.String("net", sumPositions(r.Lines)[c.Self].String()))
 	}
-	return nil
+	return out.Detail != "", nil
 }

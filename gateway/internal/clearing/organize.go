@@ -173,7 +173,7 @@ func (c *Clearer) organizeRound(ctx context.Context, month policy.Date, absent A
 // decideRound puts a round in force whose signatures this region has just collected. A party that is not reached
 // fetches it later.
 func (c *Clearer) decideRound(ctx context.Context, r *ledger.Round) error {
-	err := c.storeRound(ctx, &ledger.KeepRound{Round: *r, Decides: true})
+	_, err := c.storeRound(ctx, &ledger.KeepRound{Round: *r, Decides: true})
 	if err == nil {
 		Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
 			return c.handOver(ctx, party, r)

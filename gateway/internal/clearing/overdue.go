@@ -3,6 +3,7 @@ package clearing
 // This file finds money that is not cleared or paid in time, and raises alarms about it.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -26,6 +27,34 @@ type rest struct {
 	due  []ledger.ClearingLine // signed days, by month
 	days []ledger.PairDay      // past days that have movements or differences and are not signed
 	open []ledger.ClearingLine // this region's totals of those days
+	held []ledger.ClearingLine // of disputed rounds, which count as cleared and are not paid
+}
+
+// listHeld lists this region's lines of disputed rounds, by peer.
+func (c *Clearer) listHeld(v ledger.View) (map[federation.Region][]ledger.ClearingLine, error) {
+	held := map[federation.Region][]ledger.ClearingLine{}
+	return held, v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+		for _, l := range r.Lines {
+			if verdict.Why == ledger.RoundDisputed {
+				held[l.FindPeer(c.Self)] = append(held[l.FindPeer(c.Self)], l)
+			}
+		}
+		return nil
+	})
+}
+
+// visitRests visits each region with which this one has days.
+func (c *Clearer) visitRests(v ledger.View, visit func(peer federation.Region, r *rest)) error {
+	held, err := c.listHeld(v)
+	for _, peer := range v.ListPastPeers(c.Self) {
+		r, failed := c.readRest(v, peer)
+		if err = cmp.Or(err, failed); err != nil {
+			break
+		}
+		r.held = held[peer]
+		visit(peer, &r)
+	}
+	return err
 }
 
 func (c *Clearer) readRest(v ledger.View, peer federation.Region) (rest, error) {
@@ -54,7 +83,7 @@ func findDeadline(month policy.Date) time.Time {
 // sumLate returns the months that are past their deadline, each with what the two regions owe each other in all.
 func (r *rest) sumLate(now time.Time) map[string]money.Amount {
 	late := map[string]money.Amount{}
-	for _, l := range slices.Concat(r.due, r.open) {
+	for _, l := range slices.Concat(r.due, r.open, r.held) {
 		if !now.Before(findDeadline(l.Month)) {
 			late[formatMonth(l.Month)] += max(l.AToB, -l.AToB) + max(l.BToA, -l.BToA)
 		}
@@ -65,11 +94,7 @@ func (r *rest) sumLate(now time.Time) map[string]money.Amount {
 // findLateMonths also sets the gauge, which stays above zero after an operator has resolved the alarm.
 func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, error) {
 	var alarms []ledger.RaiseAlarm
-	for _, peer := range v.ListPastPeers(c.Self) {
-		r, err := c.readRest(v, peer)
-		if err != nil {
-			return nil, err
-		}
+	err := c.visitRests(v, func(peer federation.Region, r *rest) {
 		late := r.sumLate(c.Now())
 		if c.Overdue != nil {
 			c.Overdue.WithLabelValues(string(peer)).Set(float64(len(late)))
@@ -79,8 +104,8 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, error) {
 				What: ledger.AlarmClearingLate, ID: string(peer) + "/" + month, Peer: peer, Amount: late[month],
 			})
 		}
-	}
-	return alarms, nil
+	})
+	return alarms, err
 }
 
 // findLateTransfers finds this region's transfers that it has not confirmed in time.

@@ -66,8 +66,10 @@ func isMonthUpTo(month, last policy.Date) bool {
 	return month.Valid() && month <= last && month == ledger.FindMonth(month)
 }
 
+// isLineUpTo checks the region codes too: a line feed in one would give two different rounds the same text.
 func isLineUpTo(l ledger.ClearingLine, last policy.Date) bool {
-	return l.A < l.B && isMonthUpTo(l.Month, last) && l.Days < 1<<31 &&
+	return l.A.Valid() && l.B.Valid() && l.A < l.B && isMonthUpTo(l.Month, last) &&
+		l.Days>>(ledger.FindMonthEnd(l.Month)-l.Month+1) == 0 &&
 		min(l.AToB, l.BToA) >= -money.Max && max(l.AToB, l.BToA) <= money.Max
 }
 
@@ -75,8 +77,8 @@ func isLineUpTo(l ledger.ClearingLine, last policy.Date) bool {
 // is the organizer's affair, so versions may differ in that.
 func (c *Clearer) isSound(r *ledger.Round) bool {
 	parties, nets := r.ListParties(), sumPositions(r.Lines)
-	ok := isMonthUpTo(r.Month, c.FindLastMonth()) && len(r.Lines) <= linesMax && len(parties) <= partiesMax &&
-		len(r.Transfers) < len(parties) && slices.Contains(parties, c.Self)
+	ok := r.Organizer.Valid() && isMonthUpTo(r.Month, c.FindLastMonth()) && len(r.Lines) <= linesMax &&
+		len(parties) <= partiesMax && len(r.Transfers) < len(parties) && slices.Contains(parties, c.Self)
 	for i, l := range r.Lines {
 		ok = ok && isLineUpTo(l, r.Month) && (i == 0 || compareLines(r.Lines[i-1], l) < 0)
 	}

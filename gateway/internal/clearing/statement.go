@@ -150,11 +150,7 @@ func (c *Clearer) addDetail(v ledger.View, r *ledger.Round, out *admin.ClearingR
 }
 
 func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
-	for _, peer := range v.ListPastPeers(c.Self) {
-		r, err := c.readRest(v, peer)
-		if err != nil {
-			return err
-		}
+	return c.visitRests(v, func(peer federation.Region, r *rest) {
 		row := admin.ClearingRest{
 			Peer: string(peer), Sums: describeLines(c.Self, r.due...), Removed: !slices.Contains(c.listPeers(), peer),
 			OpenSums: describeLines(c.Self, r.open...), Late: slices.Sorted(maps.Keys(r.sumLate(c.Now()))),
@@ -166,11 +162,10 @@ func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
 				row.Open = append(row.Open, d.Day.String())
 			}
 		}
-		if len(r.due)+len(r.days) > 0 {
+		if len(r.due)+len(r.days)+len(row.Late) > 0 {
 			out.Uncleared = append(out.Uncleared, row)
 		}
-	}
-	return nil
+	})
 }
 
 // addUnpaid adds the rounds that must not be paid, and this region's unconfirmed transfers of other months. Neither

@@ -32,7 +32,8 @@ func roundText(r *ledger.Round) string {
 	text := fmt.Sprintf("gongji clearing 1\nmonth %s organizer %s at %s fewest false\n", name, fuzhou,
 		r.At.UTC().Format(time.RFC3339Nano))
 	for _, l := range r.Lines {
-		text += fmt.Sprintf("%s days %08x: %s owes %d, %s owes %d\n", name, l.Days, l.A, l.AToB.Fen(), l.B, l.BToA.Fen())
+		text += fmt.Sprintf("%s days %08x: %s owes %d, %s owes %d\n", l.Month.String()[:7], l.Days, l.A, l.AToB.Fen(), l.B,
+			l.BToA.Fen())
 	}
 	for _, t := range r.Transfers {
 		text += fmt.Sprintf("%s pays %s %d\n", t.From, t.To, t.Amount.Fen())
@@ -44,16 +45,11 @@ func roundText(r *ledger.Round) string {
 func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 	w.t.Helper()
 	passTime(time.Second)
-	c := w.clearAt(fuzhou)
-	r := &ledger.Round{Month: c.FindLastMonth(), Organizer: fuzhou, At: c.Now().Truncate(time.Second)}
+	var lines []ledger.ClearingLine
 	for _, party := range parties {
-		r.Lines = append(r.Lines, w.askAsFuzhou(party, &ledger.ClearingAsk{Offer: r.Month}).Lines...)
+		lines = append(lines, w.askAsFuzhou(party, &ledger.ClearingAsk{Offer: w.clearAt(fuzhou).FindLastMonth()}).Lines...)
 	}
-	r.Lines = slices.Compact(r.Lines)
-	r.Transfers, _ = clearing.PlanTransfers(r.Lines)
-	text := roundText(r)
-	sum := w.Root.Hash([]byte(text))
-	r.ID = fmt.Sprintf("%s-%x", r.Month.String()[:7], sum[:12])
+	r := w.makeRound(slices.Compact(lines)...)
 	var signatures []ledger.DaySignature
 	for _, party := range parties {
 		tell := w.askAsFuzhou(party, &ledger.ClearingAsk{Sign: r})
@@ -62,7 +58,7 @@ func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 		}
 		signatures = append(signatures, tell.Signature)
 	}
-	id, value, err := w.Regions[fuzhou].Sealer.Sign([]byte(text))
+	id, value, err := w.Regions[fuzhou].Sealer.Sign([]byte(roundText(r)))
 	w.must(err)
 	signatures = append(signatures, ledger.DaySignature{KeyID: id, At: r.At, Value: value})
 	r.Signatures = signatures

@@ -28,7 +28,7 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 	}
 	share := p.Refund
 	if x.Format >= FormatAlarms {
-		share = p.RefundUnexpectedFirst
+		share = p.RefundAny
 	}
 	shares, code := share(c.Amount)
 	if code == policy.CodeWrongState {

@@ -3,6 +3,7 @@ package ledger
 // This file keeps each day payable once: it records which clearing rounds must not be paid, and why.
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -24,10 +25,12 @@ const (
 	RoundAlone      = "alone"      // two operators closed out a removed pair without the peer's signature
 )
 
-// Limits on what one region can make another store for one month.
+// Limits on what one region can cost another in one month.
 const (
-	droppedMax = 4096
-	unpaidMax  = 32
+	unpaidMax = 32
+	// waitMax is the time for which an organizer's dropped rounds may block all other rounds. Each counts at least waitMin.
+	waitMax = 24 * time.Hour
+	waitMin = 20 * time.Second
 )
 
 // IsPayable reports whether the round's transfers are to be paid.
@@ -60,11 +63,11 @@ func (v View) JudgedRounds(prefix string, visit func(*Round, RoundVerdict) error
 	return failed
 }
 
-// Overlaps reports whether two rounds clear the same day of one of a region's pairs, or make the same adjustment.
+// Overlaps reports whether two rounds clear the same day of one of a region's pairs.
 func (r *Round) Overlaps(other *Round, self federation.Region) bool {
 	return r.ID != other.ID && slices.ContainsFunc(r.Lines, func(a ClearingLine) bool {
 		return a.FindPeer(self) != "" && slices.ContainsFunc(other.Lines, func(b ClearingLine) bool {
-			return a == b || a.A == b.A && a.B == b.B && a.Month == b.Month && a.Days&b.Days != 0
+			return a.A == b.A && a.B == b.B && a.Month == b.Month && a.Days&b.Days != 0
 		})
 	})
 }
@@ -95,26 +98,46 @@ func (x *tx) listClearing() []*Round {
 	return all
 }
 
-func droppedPrefix(r *Round) string { return partDropped + r.Month.String() + string(r.Organizer) }
-
 func (x *tx) isDropped(r *Round) bool {
-	_, has := x.Get(state.Key(state.KeyClearing, droppedPrefix(r)+r.ID))
+	_, has := x.Get(state.Key(state.KeyClearing, partDropped+r.ID))
 	return has
 }
 
-// mayPledge refuses a round that was dropped, and an organizer that has dropped too many.
-func (x *tx) mayPledge(r *Round) bool {
-	dropped := state.Keys(x.Txn, state.Key(state.KeyClearing, droppedPrefix(r)), "", droppedMax)
-	return !x.isDropped(r) && len(dropped) < droppedMax
+func (x *tx) readWait(now time.Time, organizer federation.Region) *waitRecord {
+	w := cmp.Or(state.Load[waitRecord](x.Tx, state.KeyClearing, partWaited+string(organizer)), &waitRecord{Pledged: now})
+	if month := FindMonth(policy.Day(now)); w.Month != month {
+		w.Month, w.Waited = month, 0
+	}
+	return w
 }
 
-// findObjection returns the verdict against a round that all parties have signed, or nothing if it is payable.
+// beginWait reports false for an organizer that has used up its time. Other regions can then organize undisturbed.
+func (x *tx) beginWait(now time.Time, organizer federation.Region) bool {
+	w := x.readWait(now, organizer)
+	w.Pledged = now
+	x.Store(state.KeyClearing, partWaited+string(organizer), w)
+	return w.Waited < waitMax || organizer == x.Self
+}
+
+func (x *tx) chargeWait(now time.Time, organizer federation.Region) {
+	w := x.readWait(now, organizer)
+	w.Waited += max(now.Sub(w.Pledged), waitMin)
+	x.Store(state.KeyClearing, partWaited+string(organizer), w)
+}
+
+// findObjection returns the verdict against a round that all parties have signed, or nothing if it is payable. A round
+// that is not exactly what is due may still be genuine, because a restore can have lost its days.
 func (x *tx) findObjection(r *Round) string {
+	repeats := func(other *Round) bool { // an adjustment has no days
+		return r.Overlaps(other, x.Self) || slices.ContainsFunc(r.Lines, func(l ClearingLine) bool {
+			return l.FindPeer(x.Self) != "" && slices.Contains(other.Lines, l)
+		})
+	}
 	switch {
 	case x.Format < FormatAlarms:
 	case x.isDropped(r):
 		return RoundDropped
-	case slices.ContainsFunc(x.listClearing(), func(other *Round) bool { return r.Overlaps(other, x.Self) }):
+	case !x.areDue(r.Lines) && slices.ContainsFunc(x.listClearing(), repeats):
 		return RoundOverlaps
 	}
 	return ""
@@ -125,7 +148,7 @@ var roundAlarms = map[string]string{
 	RoundDisputed: AlarmRoundDisputed,
 }
 
-// stopRound stores a round as "do not pay" and raises its alarm.
+// stopRound stores a round as "do not pay" and raises its alarm. Beyond unpaidMax it only returns the objection.
 func (x *tx) stopRound(r *Round, verdict RoundVerdict) state.Outcome {
 	same, month := 0, r.ID[:min(len(r.ID), len("2026-01"))]
 	if err := state.Each(x.Txn, state.Key(state.KeyClearing, partVerdict+month), func(d *RoundVerdict) bool {
@@ -137,7 +160,7 @@ func (x *tx) stopRound(r *Round, verdict RoundVerdict) state.Outcome {
 		x.Fail(err)
 	}
 	if same >= unpaidMax && verdict.Why != RoundDisputed {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Outcome{ID: r.ID, Detail: verdict.Why}
 	}
 	x.Store(state.KeyClearing, partRound+r.ID, r)
 	x.Store(state.KeyClearing, partVerdict+r.ID, &verdict)
@@ -159,11 +182,11 @@ func (x *tx) judgeRound(now time.Time, c *JudgeRound) state.Outcome {
 		state.Load[Round](x.Tx, state.KeyClearing, partPledge) == nil:
 		r = &c.Round
 		x.Store(state.KeyClearing, partRound+r.ID, r)
-	case why == RoundRejected && old != nil && x.hasMovedMoney(r):
+	case why == RoundRejected && old != nil && x.hasMovedMoney(r, old.Clears()):
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "This region has confirmed a transfer of the round, so rejecting it " +
+			Code: policy.CodeWrongState, Detail: "A transfer of the round has been confirmed, so rejecting it " +
 				"would clear the days twice. Accept it in all its regions: the next round corrects any overlap.",
-			DetailZH: "本统筹区已确认该批次的划款，作废会导致重复清算。请各方均接受该批次，重叠部分由下一批次调整。",
+			DetailZH: "该批次已有划款被确认，作废会导致重复清算。请各方均接受该批次，重叠部分由下一批次调整。",
 		}
 	case old == nil || why != RoundAccepted && why != RoundRejected:
 		return state.Outcome{
@@ -179,12 +202,31 @@ func (x *tx) judgeRound(now time.Time, c *JudgeRound) state.Outcome {
 	return state.Outcome{ID: r.ID}
 }
 
-// hasMovedMoney reports whether this region has confirmed that it paid or received a transfer of a round.
-func (x *tx) hasMovedMoney(r *Round) bool {
+// reopenRejected raises the alarm of a rejected round again when one of its transfers is confirmed after all. If this
+// region has confirmed it, the round's days count as cleared again.
+func (x *tx) reopenRejected(id string) {
+	verdict := state.Load[RoundVerdict](x.Tx, state.KeyClearing, partVerdict+id)
+	if verdict == nil || verdict.Why != RoundRejected {
+		return
+	}
+	r := state.Load[Round](x.Tx, state.KeyClearing, partRound+id)
+	if x.hasMovedMoney(r, false) {
+		x.Store(state.KeyClearing, partVerdict+id, &RoundVerdict{Why: RoundDisputed, By: x.Self})
+		x.recountCleared(r)
+	}
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRoundDisputed, id)); a == nil || !a.IsOpen() {
+		x.effects.Alarms = appendOnce(x.effects.Alarms, Alarm{AlarmRoundDisputed, id})
+		x.openAlarm(&AlarmRecord{What: AlarmRoundDisputed, ID: id, Amount: r.SumTransfers(x.Self)})
+	}
+}
+
+// hasMovedMoney reports whether this region has confirmed a transfer of a round, or with byAny whether any party has.
+// In a netted round, a transfer between two other regions can settle this region's debt.
+func (x *tx) hasMovedMoney(r *Round, byAny bool) bool {
 	all := state.Load[MarkTransfers](x.Tx, state.KeyClearing, partMarks+r.ID)
 	return all != nil && slices.ContainsFunc(all.Marks, func(m TransferMark) bool {
 		t := r.Transfers[m.Transfer]
-		return m.Received && t.To == x.Self || !m.Received && t.From == x.Self
+		return byAny || m.Received && t.To == x.Self || !m.Received && t.From == x.Self
 	})
 }
 

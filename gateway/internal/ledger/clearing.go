@@ -21,7 +21,8 @@ const (
 	partMarks   = "m" // id → MarkTransfers
 	partCleared = "c" // peer, month → ClearingLine, the sum of all rounds
 	partVerdict = "v" // id → RoundVerdict
-	partDropped = "d" // month, organizer, id → nothing: this region had signed the round and was released from it
+	partDropped = "d" // id → nothing: this region had signed the round and was released from it
+	partWaited  = "w" // organizer → waitRecord
 )
 
 // FindMonth returns the first day of a day's month.
@@ -110,9 +111,12 @@ func (l *ClearingLine) addDay(c *ClosedDay) {
 	}
 }
 
-func (x *tx) pledgeRound(_ time.Time, c *PledgeRound) state.Outcome {
+func (x *tx) pledgeRound(now time.Time, c *PledgeRound) state.Outcome {
 	old := state.Load[Round](x.Tx, state.KeyClearing, partPledge)
-	if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || !x.mayPledge(&c.Round) {
+	if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || x.isDropped(&c.Round) {
+		return state.Refuse(policy.CodeWrongState)
+	}
+	if old == nil && x.Format >= FormatAlarms && !x.beginWait(now, c.Round.Organizer) {
 		return state.Refuse(policy.CodeWrongState)
 	}
 	x.Store(state.KeyClearing, partPledge, &c.Round)
@@ -146,10 +150,11 @@ func (x *tx) endPledge(id string, organizer federation.Region) *Round {
 }
 
 // dropRound remembers the round, because its organizer still has this region's signature.
-func (x *tx) dropRound(_ time.Time, c *DropRound) state.Outcome {
+func (x *tx) dropRound(now time.Time, c *DropRound) state.Outcome {
 	old := x.endPledge(c.ID, c.Organizer)
 	if old != nil && x.Format >= FormatAlarms {
-		x.Set(state.Key(state.KeyClearing, droppedPrefix(old)+old.ID), nil)
+		x.Set(state.Key(state.KeyClearing, partDropped+old.ID), nil)
+		x.chargeWait(now, old.Organizer)
 	}
 	return state.Outcome{Replay: old == nil}
 }
@@ -188,8 +193,10 @@ func (x *tx) addCleared(l ClearingLine) {
 	if peer == "" {
 		return
 	}
-	for _, day := range l.ListDays() {
-		if d := x.findPairDay(peer, day); !d.Moved && x.Format >= FormatAlarms {
+	if x.Format >= FormatAlarms {
+		x.keepPairDay(x.findPairDay(peer, l.Month)) // ListDue visits only months that have a day
+		for _, day := range l.ListDays() {
+			d := x.findPairDay(peer, day)
 			d.Moved = true
 			x.keepPairDay(d)
 		}
@@ -216,11 +223,15 @@ func (x *tx) markTransfers(_ time.Time, c *MarkTransfers) state.Outcome {
 	if all == nil {
 		all = &MarkTransfers{ID: c.ID}
 	}
+	before := len(all.Marks)
 	for _, m := range c.Marks {
 		if FindMark(all.Marks, m.Transfer, m.Received) == nil {
 			all.Marks = append(all.Marks, m)
 		}
 	}
 	x.Store(state.KeyClearing, partMarks+c.ID, all)
+	if len(all.Marks) > before {
+		x.reopenRejected(c.ID)
+	}
 	return state.Outcome{ID: c.ID}
 }

@@ -291,7 +291,7 @@ func (v View) FindObligation(peer federation.Region, m PairMovement) (*Obligatio
 // MovementTimes is when a movement can have happened, according to this region's own records.
 type MovementTimes struct {
 	From, Ended time.Time // Ended is zero if there is no record
-	Repeated    time.Time // when the home was last asked for the capture
+	Repeated    time.Time // when a home whose link was restarted was last asked for the capture
 }
 
 // FindTimes reads the times of the hold, payment or refund behind a movement.
@@ -320,7 +320,12 @@ func (v View) FindTimes(peer federation.Region, m PairMovement) (MovementTimes, 
 	if p == nil || p.Leg(m.ID) == nil {
 		return MovementTimes{}, err
 	}
-	return MovementTimes{cmp.Or(p.Decided(), p.Created), lastChange(p.StateChanges, p.Created), p.Leg(m.ID).Resend}, nil
+	times := MovementTimes{From: cmp.Or(p.Decided(), p.Created), Ended: lastChange(p.StateChanges, p.Created)}
+	link, err := v.Link(peer)
+	if link.Recovery != nil && link.Recovery.Since.After(times.Ended) { // which two operators here have approved
+		times.Repeated = p.Leg(m.ID).Resend
+	}
+	return times, err
 }
 
 func (m *PairMovement) refundID() string {

@@ -59,6 +59,13 @@ type KeepRound struct {
 	Decides bool // this is the organizer's decision, which fails if it has dropped the round
 }
 
+// waitRecord says how long an organizer has kept this region waiting for rounds that it then dropped.
+type waitRecord struct {
+	Month   policy.Date // of the calendar, in which Waited has accrued
+	Waited  time.Duration
+	Pledged time.Time // when this region last signed a round of the organizer
+}
+
 // RoundVerdict says why a round is not simply in force.
 type RoundVerdict struct {
 	Why string
@@ -103,5 +110,6 @@ type ClearingTell struct {
 	Signature DaySignature
 	Round     *Round
 	Marks     []TransferMark
-	Stopped   []string `record:"rare"` // rounds of both regions that the responder will not pay
+	// Stopped has the rounds of both regions that the responder will not pay. Release 0.2.0 does not see them.
+	Stopped []RoundHead `record:"rare"`
 }

@@ -16,7 +16,9 @@ func sampleMarks() *MarkTransfers {
 
 func sampleClearingTell() ClearingTell {
 	r := sampleRound()
-	return ClearingTell{"form", []RoundHead{{"r", 1, 2}}, "p", r.Lines, r.Signatures[0], r, sampleMarks().Marks, []string{"s"}}
+	return ClearingTell{
+		"form", []RoundHead{{"r", 1, 2}}, "p", r.Lines, r.Signatures[0], r, sampleMarks().Marks, []RoundHead{{"s", 1, 2}},
+	}
 }
 
 func sampleIrregular() Irregular {

@@ -769,6 +769,13 @@ func (r *KeepRound) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *waitRecord) Walk(c *record.Coder) {
+	record.Int(c, &r.Month)
+	record.Int(c, &r.Waited)
+	c.Time(&r.Pledged)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *RoundVerdict) Walk(c *record.Coder) {
 	record.Str(c, &r.Why)
 	record.Str(c, &r.By)
@@ -814,7 +821,7 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 	record.Opt(c, &r.Round)
 	record.List(c, &r.Marks)
 	if len(r.Stopped) > 0 || c.IsReading() {
-		record.Strs(c, &r.Stopped)
+		record.List(c, &r.Stopped)
 	}
 }
 

@@ -25,13 +25,23 @@ func (p *Payment) Refund(amount money.Amount) ([]Share, policy.Code) {
 	return p.shareRefund(amount, func(*Leg) bool { return true })
 }
 
-// RefundUnexpectedFirst is Refund that first returns what a core system captured against the decision. Such money can
-// also be refunded if the payment was cancelled, expired or declined.
-func (p *Payment) RefundUnexpectedFirst(amount money.Amount) ([]Share, policy.Code) {
+// RefundAny is Refund that also works for money that a core system captured for a cancelled, expired or declined payment.
+// Beside confirmed money, what was captured against the decision is returned by a refund of exactly its amount, or last.
+func (p *Payment) RefundAny(amount money.Amount) ([]Share, policy.Code) {
 	if p.State != Captured && (!p.State.Final() || p.UnexpectedCaptures() == 0) {
 		return nil, policy.CodeWrongState
 	}
-	return p.shareRefund(amount, func(l *Leg) bool { return l.Share == 0 }, func(l *Leg) bool { return l.Share > 0 })
+	unexpected, confirmed := func(l *Leg) bool { return l.Share == 0 }, func(l *Leg) bool { return l.Share > 0 }
+	var left money.Amount
+	for i := range p.Legs {
+		if unexpected(&p.Legs[i]) {
+			left += p.Legs[i].Refundable()
+		}
+	}
+	if amount == left {
+		return p.shareRefund(amount, unexpected)
+	}
+	return p.shareRefund(amount, confirmed, unexpected)
 }
 
 // shareRefund takes the legs of each group in turn, the last used one first.

@@ -32,9 +32,9 @@ func areAdjacent(a, b policy.Date) bool { return max(a-b, b-a) <= 1 }
 // canHaveHappenedOn reports whether this region's own record of a movement allows a day. The record does not change
 // when the movement is moved, so a peer cannot push a debt away one day at a time.
 func canHaveHappenedOn(s ledger.MovementTimes, day policy.Date) bool {
-	last := max(policy.Day(s.Ended.Add(cutOffSlack)), policy.Day(s.Repeated))
+	within := day >= policy.Day(s.From.Add(-cutOffSlack)) && day <= policy.Day(s.Ended.Add(cutOffSlack))
 	return !s.Ended.IsZero() && areAdjacent(day, policy.Day(s.Ended)) &&
-		day >= policy.Day(s.From.Add(-cutOffSlack)) && day <= last
+		(within || !s.Repeated.IsZero() && day == policy.Day(s.Repeated))
 }
 
 // mustRepeat reports whether the other side still waits for the end of a movement.
@@ -53,10 +53,13 @@ func (p *pair) planMoves(ctx context.Context, ours, theirs []ledger.MovementSide
 			}
 			move := ledger.Amendment{Old: own.Movement, New: theirs[i].Movement}
 			times, err := v.FindTimes(p.peer, move.Old)
-			if err != nil {
+			captured, unread := v.FindTimes(p.peer, ledger.PairMovement{ID: move.Old.HoldID()})
+			if err = errors.Join(err, unread); err != nil {
 				return err
 			}
-			if move.New.Day == move.Old.Day || canHaveHappenedOn(times, move.New.Day) {
+			// A refund belongs to the day of its capture.
+			if (move.New.Day == move.Old.Day || canHaveHappenedOn(times, move.New.Day)) &&
+				(move.New.Of == move.Old.Of || canHaveHappenedOn(captured, move.New.Of)) {
 				moves = append(moves, move)
 			}
 		}
