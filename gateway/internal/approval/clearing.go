@@ -84,8 +84,9 @@ func summarizeSettlement(c *ledger.SettleIrregular) *admin.ActSummary {
 	}[c.Item.Kind]
 	left := c.Item.Amount - c.Item.Refunded
 	return addItems(newSummary(say("了结异常项 %s：%s", "settle %s as %s", c.Item.ID, end), say(
-		"该项及其告警将关闭，且不能重新打开。网关不会划转资金，也不会变动账户。",
-		"The item and its alarm are closed and cannot be reopened. The gateway moves no money and changes no account.")),
+		"该项及其告警将关闭，此后只能更正了结方式。网关不会划转资金，也不会变动账户。",
+		"The item and its alarm are closed, and only its end can be corrected later. "+
+			"The gateway moves no money and changes no account.")),
 		[]item{{left, say("¥%s %s，对方 %s，日期 %s，凭证号 %q", "¥%s %s with region %s on %s, reference %q",
 			left, kind, c.Item.Peer, c.Item.Day, c.Reference)}})
 }

@@ -72,19 +72,3 @@ func (c *Clearer) PlanCloseOut(ctx context.Context, peer federation.Region) (*le
 	own.KeyID, own.Value, err = c.Sealer.Sign([]byte(formatRound(&r)))
 	return &ledger.JudgeRound{Round: r, Verdict: ledger.RoundVerdict{Why: ledger.RoundAlone}}, err
 }
-
-// PlanSettlement returns the command that ends a shortfall, a claim or the capture of a cancelled payment.
-func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference string) (*ledger.SettleIrregular, error) {
-	item, err := readState(ctx, c, func(v ledger.View) (*ledger.Irregular, error) { return v.OpenIrregular(holdID) })
-	switch {
-	case err != nil:
-		return nil, err
-	case item == nil:
-		return nil, ErrItem
-	case end != ledger.EndWrittenOff && (end != ledger.EndPaid || item.Kind == ledger.IrregularCancelled):
-		return nil, ErrEnd
-	case !isReference(reference):
-		return nil, ErrReference
-	}
-	return &ledger.SettleIrregular{Item: *item, End: end, Reference: reference}, nil
-}

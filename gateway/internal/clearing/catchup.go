@@ -3,6 +3,7 @@ package clearing
 // This file passes rounds and confirmations between the parties, and tells them which rounds must not be paid.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -20,12 +21,13 @@ const pledgeMax = 24 * time.Hour
 // CatchUp exchanges rounds and marks with all peers, and ends a pledge to a round that has come to nothing.
 func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
 	pledge, err := readState(ctx, c, ledger.View.Pledge)
-	if err != nil {
+	settled, unread := c.listSettled(ctx)
+	if err = cmp.Or(err, unread); err != nil {
 		return nil, err
 	}
 	absent, over := Absent{}, false
 	absent.visitRegions(ctx, c.listPeers(), func(ctx context.Context, peer federation.Region) error {
-		tell, failed := c.askRegion(ctx, peer, &ledger.ClearingAsk{})
+		tell, failed := c.askRegion(ctx, peer, &ledger.ClearingAsk{Settled: settled[peer]})
 		if failed == nil {
 			failed = c.exchangeRounds(ctx, peer, tell)
 		}

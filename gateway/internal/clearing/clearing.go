@@ -145,7 +145,7 @@ func (c *Clearer) answerQuery(
 		tell.Marks, err = c.mergeMarks(ctx, from, ask.Marks)
 	default:
 		if tell, err = c.listHeads(ctx, from); err == nil {
-			tell.Pledged = pledge.ID
+			tell.Pledged, err = pledge.ID, c.compareSettled(ctx, from, ask.Settled)
 		}
 	}
 	return tell, err

@@ -3,12 +3,10 @@ package clearing
 // This file makes a region's statement of a month.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -186,30 +184,4 @@ func (c *Clearer) addUnpaid(v ledger.View, out *admin.Clearing) error {
 			}
 		}
 	})
-}
-
-// IrregularMax is how many irregular items a statement or a day lists.
-const IrregularMax = 10_000
-
-// addIrregular adds all open items, and the month's items that have ended.
-func (c *Clearer) addIrregular(v ledger.View, out *admin.Clearing) error {
-	add := func(i *ledger.Irregular) bool {
-		if out.MoreIrregular = len(out.Irregular) == IrregularMax; !out.MoreIrregular {
-			out.Irregular = append(out.Irregular, DescribeIrregular(i))
-		}
-		return !out.MoreIrregular
-	}
-	err := v.OpenIrregulars(add)
-	slices.SortStableFunc(out.Irregular, func(a, b admin.Irregular) int { return strings.Compare(a.Day, b.Day) })
-	return errors.Join(err, v.Irregulars(out.Month, func(i *ledger.Irregular) bool { return i.End == "" || add(i) }))
-}
-
-// DescribeIrregular converts an irregular item for the operators' API.
-func DescribeIrregular(i *ledger.Irregular) admin.Irregular {
-	m := ledger.PairMovement{ID: i.ID}
-	return admin.Irregular{
-		ID: i.ID, PaymentID: m.PaymentID(), Kind: i.Kind, Peer: string(i.Peer), Origin: string(m.Origin()),
-		Day: i.Day.String(), Amount: i.Amount.String(), Refunded: i.Refunded.String(), State: cmp.Or(i.End, "open"),
-		Ended: i.Ended, Reference: i.Reference,
-	}
 }

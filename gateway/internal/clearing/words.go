@@ -60,8 +60,9 @@ var errorWords = map[Error][2]string{
 		"请指定已从目录移除、且以往月份尚有已关账未清算业务日的统筹区。",
 	},
 	ErrItem: {
-		"Name the hold of an open item that gateway clearing show lists under \"irregular\".",
-		"请指定 gateway clearing show 中“异常项”所列、尚未了结的冻结号。",
+		"Name the hold (h-…) of an open item that gateway clearing show lists under \"irregular\", or of a settled one " +
+			"whose end is to change.",
+		"请指定 gateway clearing show 中“异常项”所列、尚未了结或需更正了结方式的冻结号（h-…）。",
 	},
 	ErrEnd: {
 		"A shortfall or claim ends as paid or written_off. The capture of a cancelled payment is refunded by the " +

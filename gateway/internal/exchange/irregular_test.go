@@ -90,7 +90,8 @@ func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 	})
 }
 
-// TestShortfallIsListedUntilSettled: money that was confirmed and not taken is listed in both regions.
+// TestShortfallIsListedUntilSettled: money that was confirmed and not taken is listed in both regions. If they
+// settle it differently, both raise an alarm, and one can correct its end.
 func TestShortfallIsListedUntilSettled(t *testing.T) {
 	withForeignCore(t, func(t *testing.T, w *days, core *adaptertest.SimCore, id string) {
 		ctx := t.Context()
@@ -98,13 +99,20 @@ func TestShortfallIsListedUntilSettled(t *testing.T) {
 		w.confirmPayment(shanghai, id)
 		passTime(5 * time.Second)
 		w.wantIrregular("shortfall 10.00 open")
-		for _, at := range []federation.Region{shanghai, fuzhou} {
-			c, err := w.clearAt(at).PlanSettlement(ctx, holdOf(id), "written_off", "2000-17")
+		settle := func(at federation.Region, end string) {
+			c, err := w.clearAt(at).PlanSettlement(ctx, holdOf(id), end, "2000-17")
 			w.must(err)
 			_, err = w.Regions[at].Put(ctx, c)
 			w.must(err)
 			w.wantOpenAlarms(at, "")
 		}
+		settle(shanghai, "paid")
+		settle(fuzhou, "written_off")
+		for at, peer := range map[federation.Region]federation.Region{shanghai: fuzhou, fuzhou: shanghai} {
+			w.clearNow(w.clearAt(at))
+			w.wantOpenAlarms(peer, "", "settlement_differs "+holdOf(id))
+		}
+		settle(shanghai, "written_off")
 		w.wantIrregular("shortfall 10.00 written_off")
 	})
 }

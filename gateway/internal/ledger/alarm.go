@@ -48,13 +48,14 @@ const (
 	AlarmPersonTwice  = "person_twice"
 	AlarmRefundFailed = "refund_failed" // at the origin: a leg's money did not come back
 
-	AlarmRoundDropped    = "round_dropped"    // a round was dropped and then handed in; ID is the round
-	AlarmRoundOverlaps   = "round_overlaps"   // a round covers days that are already cleared; ID is the round
-	AlarmRoundUnverified = "round_unverified" // a round's signatures cannot be verified; ID is the round
-	AlarmRoundDisputed   = "round_disputed"   // not all parties of a round count it; ID is the round
-	AlarmTransferLate    = "transfer_late"    // a transfer is not confirmed in time; ID is round/peer
-	AlarmClearingLate    = "clearing_late"    // a month is not cleared in time; ID is peer/month
-	AlarmDayDisputed     = "day_disputed"     // a day has a difference that needs people; ID is peer/day
+	AlarmRoundDropped      = "round_dropped"      // a round was dropped and then handed in; ID is the round
+	AlarmRoundOverlaps     = "round_overlaps"     // a round covers days that are already cleared; ID is the round
+	AlarmRoundUnverified   = "round_unverified"   // a round's signatures cannot be verified; ID is the round
+	AlarmRoundDisputed     = "round_disputed"     // not all parties of a round count it; ID is the round
+	AlarmTransferLate      = "transfer_late"      // a transfer is not confirmed in time; ID is round/peer
+	AlarmSettlementDiffers = "settlement_differs" // the two regions ended an irregular item differently; ID is the hold
+	AlarmClearingLate      = "clearing_late"      // a month is not cleared in time; ID is peer/month
+	AlarmDayDisputed       = "day_disputed"       // a day has a difference that needs people; ID is peer/day
 	// AlarmClaim: one region has a claim against another after a shortfall or a forced release. ID is a hold or payment.
 	AlarmClaim = "claim"
 )

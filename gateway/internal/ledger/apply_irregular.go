@@ -94,7 +94,7 @@ func (x *tx) noteRefunded(holdID string, refunded money.Amount) {
 }
 
 func (x *tx) settleIrregular(now time.Time, c *SettleIrregular) state.Outcome {
-	i := state.Load[Irregular](x.Tx, state.KeyClearing, partUnsettled+c.Item.ID)
+	i := state.Load[Irregular](x.Tx, state.KeyClearing, partIrregular+c.Item.Day.String()+c.Item.ID)
 	if i == nil || *i != c.Item || c.End == "" {
 		return state.Outcome{
 			Code: policy.CodeWrongState, Detail: "The item has ended or changed. See gateway clearing show.",
@@ -109,7 +109,9 @@ func (x *tx) settleIrregular(now time.Time, c *SettleIrregular) state.Outcome {
 		ids = append(ids, id)
 	}
 	for _, id := range ids {
-		for _, what := range []string{AlarmShortfall, AlarmCaptureFailed, AlarmClaim, AlarmCoreWon} {
+		for _, what := range []string{
+			AlarmShortfall, AlarmCaptureFailed, AlarmClaim, AlarmCoreWon, AlarmSettlementDiffers,
+		} {
 			x.resolveAlarm(now, &ResolveAlarm{What: what, ID: id, Reason: c.End + ": " + c.Reference, By: c.Operator})
 		}
 	}

@@ -99,6 +99,8 @@ type ClearingAsk struct {
 	Keep  *Round
 	Fetch string
 	Marks *MarkTransfers // the asker's, for the peer's
+	// Settled comes with the query for heads: the irregular items of the pair that the asker has ended recently.
+	Settled []Irregular `record:"rare"`
 }
 
 // ClearingTell answers a ClearingAsk.

@@ -23,7 +23,8 @@ type Irregular struct {
 	Reference string // of the bank transfer or the written decision
 }
 
-// SettleIrregular ends an irregular item, if it is still as the operators saw it. It changes no account.
+// SettleIrregular ends an irregular item or corrects its end, if it is still as the operators saw it. It changes no
+// account.
 type SettleIrregular struct {
 	Item      Irregular
 	End       string

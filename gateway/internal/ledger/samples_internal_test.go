@@ -272,7 +272,9 @@ func sampleRecords() []sample {
 		of("wait", waitRecord{2, time.Minute, sampleTime(1)}),
 		of("key history", keyHistory{2, sampleTime(1)}),
 		of("day tell", sampleDayTell()),
-		of("clearing ask", ClearingAsk{1, sampleRound(), "d", sampleRound(), "f", sampleMarks()}),
+		of("clearing ask", ClearingAsk{
+			1, sampleRound(), "d", sampleRound(), "f", sampleMarks(), []Irregular{sampleIrregular()},
+		}),
 		of("clearing tell", sampleClearingTell()),
 		of("use", useRecord{money.Amount(5)}),
 		of("bill", billRecord{money.Amount(6)}),

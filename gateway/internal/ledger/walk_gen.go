@@ -809,6 +809,9 @@ func (r *ClearingAsk) Walk(c *record.Coder) {
 	record.Opt(c, &r.Keep)
 	record.Str(c, &r.Fetch)
 	record.Opt(c, &r.Marks)
+	if len(r.Settled) > 0 || c.IsReading() {
+		record.List(c, &r.Settled)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

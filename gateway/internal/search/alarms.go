@@ -84,30 +84,36 @@ var alarmTexts = map[string]alarmText{
 		showPayment,
 	},
 	ledger.AlarmRoundDropped: {
-		"该清算轮次已被放弃，之后又被提交。", "This clearing round was dropped and then handed in.",
+		"该清算批次已被放弃，之后又被提交。", "This clearing round was dropped and then handed in.",
 		"请勿付款。向组织方核实原因，并报告联盟办公室。",
 		"Do not pay. Ask the organizing region why, and report it to the federation's office.", showClearing,
 	},
 	ledger.AlarmRoundOverlaps: {
-		"该清算轮次包含已清算的业务日。", "This clearing round covers days that are already cleared.",
-		"请勿付款。与先前的轮次核对，并联系组织方。",
+		"该清算批次包含已清算的业务日。", "This clearing round covers days that are already cleared.",
+		"请勿付款。与先前的批次核对，并联系组织方。",
 		"Do not pay. Compare it with the earlier round, and contact the organizing region.", showClearing,
 	},
 	ledger.AlarmRoundUnverified: {
-		"该清算轮次的签名无法验证。", "The signatures of this clearing round cannot be verified.",
+		"该清算批次的签名无法验证。", "The signatures of this clearing round cannot be verified.",
 		"请勿付款。核对目录版本及密钥是否已吊销，并联系组织方。",
 		"Do not pay. Check the directory for missing or revoked keys, and contact the organizing region.", showClearing,
 	},
 	ledger.AlarmRoundDisputed: {
-		"该清算轮次未得到全部参与方的认可。", "Not all parties of this clearing round accept it.",
+		"该清算批次未得到全部参与方的认可。", "Not all parties of this clearing round accept it.",
 		"请勿付款。与其他参与方商定后，执行 gateway clearing accept 或 gateway clearing reject。",
 		"Do not pay. Agree with the other parties, then run gateway clearing accept or gateway clearing reject.",
 		showClearing,
 	},
 	ledger.AlarmTransferLate: {
-		"该清算轮次的转账未按时确认。", "A transfer of this clearing round was not confirmed in time.",
+		"该清算批次的转账未按时确认。", "A transfer of this clearing round was not confirmed in time.",
 		"向财务部门及对方核实是否已付款，再执行 gateway clearing confirm。",
 		"Ask the finance office and the other region whether it was paid, then run gateway clearing confirm.",
+		showClearing,
+	},
+	ledger.AlarmSettlementDiffers: {
+		"双方对该异常项的了结方式不一致。", "The two regions have ended this irregular item differently.",
+		"与对方核实款项是否已付，由有误一方再次执行 gateway clearing settle。",
+		"Find out with the other region whether it was paid. The region that is wrong runs gateway clearing settle again.",
 		showClearing,
 	},
 	ledger.AlarmClearingLate: {
