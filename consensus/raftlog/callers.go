@@ -13,10 +13,13 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // recheckInterval is how long a decision that was not made from the log holds for one stream.
@@ -46,19 +49,36 @@ func (c *Config) hasTwoCertificates() bool {
 
 // memberKey returns the key that a member has presented last.
 func (m *mux) memberKey(member Peer) nodeKey {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.memberKeyLocked(member)
+}
+
+func (m *mux) memberKeyLocked(member Peer) nodeKey {
 	if m.cfg.TLSServer == nil {
 		return keyOfName(member.ID)
 	}
+	return m.keys[member.Addr]
+}
+
+// forgetOthers drops the keys and ties of all nodes but these, so that a removed key stays refused when its id or its
+// address is added again.
+func (m *mux) forgetOthers(members []raft.Server) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.keys[member.Addr]
+	maps.DeleteFunc(m.ties, func(id string, _ *Peer) bool {
+		return !slices.ContainsFunc(members, func(s raft.Server) bool { return string(s.ID) == id })
+	})
+	maps.DeleteFunc(m.keys, func(addr string, _ nodeKey) bool {
+		return !slices.ContainsFunc(members, func(s raft.Server) bool { return string(s.Address) == addr })
+	})
 }
 
 // caller is the other end of one incoming stream. It is for the goroutine that reads the stream.
 type caller struct {
 	mux *mux
 	key nodeKey
-	id  string // the member that it was found to be
+	tie *Peer // the member that it was found to be; it stays so when that member renews its key
 
 	admitted bool // the decision that holds until then
 	until    time.Time
@@ -84,14 +104,20 @@ func (c *caller) isMember() bool {
 }
 
 func (c *caller) findAmong(members []Peer) bool {
+	m := c.mux
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for _, p := range members {
-		if c.id != "" && p.ID == c.id {
+		if c.tie != nil && m.ties[p.ID] == c.tie {
 			return true
 		}
 	}
 	for _, p := range members {
-		if c.key != (nodeKey{}) && c.mux.memberKey(p) == c.key {
-			c.id = p.ID
+		if c.key != (nodeKey{}) && m.memberKeyLocked(p) == c.key {
+			if m.ties[p.ID] == nil {
+				m.ties[p.ID] = new(p)
+			}
+			c.tie = m.ties[p.ID]
 			return true
 		}
 	}

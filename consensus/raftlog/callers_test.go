@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +19,7 @@ import (
 const (
 	raftStream, callStream, stateStream = 1, 2, 3
 
-	proposeCall, askCall, indexCall, entryCall, presenceCall, nodeCall = 1, 2, 3, 5, 16, 17
+	proposeCall, askCall, indexCall, statusCall, entryCall, presenceCall, nodeCall = 1, 2, 3, 4, 5, 16, 17
 )
 
 // TestUnnamedCallerCannotWrite: without TLS, a stream that names no member is not served.
@@ -153,6 +154,74 @@ func TestRenewedCertificateIsAccepted(t *testing.T) {
 		g.certs[renewed] = g.certs[3]
 		r.Run(renewed)
 		r.Do(renewed, "set k renewed")
+	})
+}
+
+// TestKeyRenewedInPlaceSurvivesLeaderChange: a follower's key is renewed without a restart. Its stream to the
+// next leader has the old key, and has carried only status calls.
+func TestKeyRenewedInPlaceSurvivesLeaderChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newCertifiedGroup(t, 3)
+		g.tune = func(u *raftlog.Tuning) { u.Heartbeat = time.Second }
+		var current [3]atomic.Pointer[certificates]
+		g.with = func(node int, c *raftlog.Config) {
+			current[node].Store(g.certs[node])
+			c.TLSServer = &tls.Config{
+				MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert,
+				GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current[node].Load().server, nil },
+			}
+			c.RenewTLSClient = func() *tls.Config { return current[node].Load().client }
+			c.TLSClient = c.RenewTLSClient()
+		}
+		r := consensustest.Start(t, g.cluster())
+		leader := r.Leader()
+		renewed, next := (leader+1)%3, (leader+2)%3
+		r.Do(renewed, "set k before")
+		time.Sleep(3 * time.Second)
+		current[renewed].Store(g.certs[3])
+		r.Do(renewed, "set k renewed")
+		err := nodeOf(t, r, leader).PassLeadership(t.Context(), consensus.Member{ID: g.id(next), Addr: g.addrs[next]})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		if r.Leader() != next {
+			t.Fatal("another node leads")
+		}
+		r.Do(renewed, "set k after")
+	})
+}
+
+// TestRemovedKeyIsRefusedWhenItsIDReturns: a node is replaced under the same id and address with a new key. A
+// stream of the old key stays open and silent meanwhile.
+func TestRemovedKeyIsRefusedWhenItsIDReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newCertifiedGroup(t, 3)
+		r := consensustest.Start(t, g.cluster())
+		leader := r.Leader()
+		gone := (leader + 1) % 3
+		old := g.open(gone, leader, callStream)
+		if !isServed(old, indexCall, "") {
+			t.Fatal("not served as a member")
+		}
+		if err := nodeOf(t, r, leader).RemoveNode(t.Context(), g.id(gone)); err != nil {
+			t.Fatal(err)
+		}
+		_ = r.Stop(gone)
+		g.certs[gone] = g.certs[3]
+		r.Run(gone)
+		time.Sleep(5 * time.Second)
+		if err := nodeOf(t, r, leader).AddNode(t.Context(), raftlog.Peer{ID: g.id(gone), Addr: g.addrs[gone]}); err != nil {
+			t.Fatal(err)
+		}
+		r.Do(gone, "set other new")
+		if isServed(old, proposeCall, "set k written") || r.Get(leader, "k") != "" {
+			t.Error("the removed key has written")
+		}
+		time.Sleep(2 * time.Second)
+		if isServed(old, statusCall, "") {
+			t.Error("the refused stream is still open, so a node with a renewed key would never dial again")
+		}
 	})
 }
 

@@ -173,13 +173,14 @@ func SnapshotInReplay(fs vfs.FS, sm consensus.StateMachine) error {
 	f := &fsm{
 		ctx: context.Background(), store: s, sm: sm, digests: &digestHistory{}, metrics: m, logger: logger,
 		onFailure: func(error) {}, nextCheckpointDir: func() string { return fs.PathJoin(d.checkpoints, "cut-1") },
+		onMembers: func([]raft.Server) {},
 	}
 	for i := range uint64(3) {
 		f.Apply(&raft.Log{Index: i + 1, Type: raft.LogCommand, Data: encodePack(1, [][]byte{[]byte("add n 1")})})
 	}
 	again := &fsm{
 		ctx: f.ctx, store: s, sm: sm, digests: &digestHistory{}, metrics: m, logger: logger, onFailure: f.onFailure,
-		nextCheckpointDir: f.nextCheckpointDir,
+		nextCheckpointDir: f.nextCheckpointDir, onMembers: f.onMembers,
 	}
 	again.Apply(&raft.Log{Index: 2, Type: raft.LogCommand, Data: encodePack(1, [][]byte{[]byte("add n 1")})})
 	_, err = again.Snapshot()

@@ -33,8 +33,9 @@ type fsm struct {
 	metrics           *metrics
 	logger            *slog.Logger
 	onFailure         func(error)
-	onRepeat          func()        // told when the same snapshot came again
-	nextCheckpointDir func() string // names a folder for the next checkpoint
+	onMembers         func([]raft.Server) // told the new members, or none if a snapshot may hide changes
+	onRepeat          func()              // told when the same snapshot came again
+	nextCheckpointDir func() string       // names a folder for the next checkpoint
 
 	raftIndex uint64 // last index that raft has handed over; less than the state's while raft replays after a start
 	err       error  // first failure; nothing is applied after it
@@ -82,6 +83,9 @@ func (f *fsm) applyEntry(l *raft.Log) entryResult {
 	m := f.store.currentMark()
 	if l.Index <= m.index {
 		return entryResult{} // replayed after a restart: the state has it already
+	}
+	if l.Type == raft.LogConfiguration {
+		f.onMembers(raft.DecodeConfiguration(l.Data).Servers)
 	}
 	start := time.Now()
 	var p pack
@@ -196,6 +200,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	m := f.store.currentMark()
 	f.raftIndex = m.index
 	f.digests.forgetAfter(m.index)
+	f.onMembers(nil)
 	f.installs.Add(1)
 	f.metrics.installs.Inc()
 	if f.lastSnap == m.index {

@@ -54,6 +54,7 @@ type mux struct {
 	openConns sync.WaitGroup // connections
 
 	keys          map[string]nodeKey // by address: what the node there has presented last
+	ties          map[string]*Peer   // by id: the members that streams are tied to, until their removal
 	refusalLogged time.Time
 }
 
@@ -67,6 +68,7 @@ func newMux(ctx context.Context, n *Node) (*mux, error) {
 	return &mux{
 		ctx: ctx, node: n, cfg: n.cfg, listener: listener, raftConns: make(chan net.Conn),
 		conns: make(map[*muxConn]struct{}), end: make(chan struct{}), keys: make(map[string]nodeKey),
+		ties: make(map[string]*Peer),
 	}, nil
 }
 

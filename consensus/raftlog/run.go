@@ -174,7 +174,7 @@ func (n *Node) runOnce(whole context.Context) (failure error) {
 	}
 	return n.withPeerClient(ctx, func(m *mux, c *client) error {
 		defer cancel()
-		p.mux, p.client = m, c
+		p.mux, p.client, p.fsm.onMembers = m, c, m.forgetOthers
 		if err := n.startRaft(ctx, p); err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 	cuts := 0
 	p.fsm = &fsm{
 		ctx: p.ctx, store: p.store, sm: n.cfg.StateMachine, digests: p.digests, metrics: n.metrics,
-		logger: n.cfg.Logger, onFailure: n.endRun, onRepeat: n.checkLogEnd,
+		logger: n.cfg.Logger, onFailure: n.endRun, onRepeat: n.checkLogEnd, onMembers: func([]raft.Server) {},
 		nextCheckpointDir: func() string {
 			cuts++
 			return fs.PathJoin(d.checkpoints, fmt.Sprintf("%s%d", checkpointPrefix, cuts))

@@ -35,17 +35,24 @@ func (n *Node) serveCalls(ctx context.Context, conn net.Conn, from *caller) {
 	c := &callStream{node: n, from: from, ctx: ctx, out: newFrameWriter(conn), callSlots: make(chan struct{}, callsMax)}
 	c.work.Go(c.out.run)
 	r := bufio.NewReaderSize(conn, streamBuffer)
+	// A refused stream ends, because its node may have renewed its key and must dial again. The delay lets the calls in
+	// progress finish, and limits how often a removed node dials.
+	endSoon := sync.OnceFunc(func() { _ = conn.SetReadDeadline(time.Now().Add(recheckInterval)) })
 	for {
 		f, err := readFrame(r)
 		if err != nil {
 			n.cfg.Logger.Debug("stream of calls ended", slog.Any("error", err))
 			break
 		}
+		if f.kind == callStatus {
+			from.findAmong(n.loggedPeers()) // ties the stream to its member before that member renews its key
+		}
 		// Any node gets the status: one that is not added yet must learn that the group exists.
 		if f.kind == callStatus || from.isMember() {
 			err = c.handleCall(f)
 		} else if !c.handleGuest(f) {
 			from.mux.logRefusal(conn)
+			endSoon()
 			err = consensus.ErrNoLeader // the caller knows that the call had no effect
 		}
 		if err != nil {
