@@ -319,7 +319,9 @@ func (c *Client) readProblem(node string, status int, data []byte) error {
 		c.nodes.leave(node)
 		return errRedirect
 	}
-	if err := json.Unmarshal(data, &p); err != nil || p.Code == "" {
+	// A proxy's own JSON error may have a code too, but only a gateway knows the outcome.
+	if err := json.Unmarshal(data, &p); err != nil || p.Code == "" ||
+		!slices.Contains([]string{OutcomeNone, OutcomeDone, OutcomeUnknown}, p.Outcome) {
 		c.nodes.leave(node)
 		return fmt.Errorf("%w: status %d", ErrAnswer, status)
 	}

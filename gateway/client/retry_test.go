@@ -37,3 +37,24 @@ func TestRefusalAfterLostAnswer(t *testing.T) {
 		}
 	}
 }
+
+// TestProxyErrorIsNoRefusal (R-18): a proxy times out after it has forwarded a payment, and responds with its own JSON.
+func TestProxyErrorIsNoRefusal(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{`{"code":"GatewayTimeout"}`, `{"code":"GatewayTimeout","outcome":"failed"}`} {
+		var tries atomic.Int32
+		n := newNode(t, func(w http.ResponseWriter, _ *http.Request) {
+			if tries.Add(1) == 1 {
+				w.WriteHeader(http.StatusGatewayTimeout)
+				_, _ = io.WriteString(w, text)
+				return
+			}
+			w.WriteHeader(http.StatusUnauthorized)
+			_, _ = io.WriteString(w, `{"code":"unauthenticated","outcome":"none"}`)
+		})
+		_, err := newClient(t, client.Options{Nodes: []string{n.URL}}).Cancel(t.Context(), "p-1", "r-1")
+		if tries.Load() != 2 || !errors.Is(err, client.ErrUnanswered) {
+			t.Errorf("%s: after %d tries: %v", text, tries.Load(), err)
+		}
+	}
+}

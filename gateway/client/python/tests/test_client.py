@@ -133,6 +133,7 @@ def test_the_same_request_goes_to_the_next_node_signed_anew(start: Start, first:
         ([STALE, STALE], RefusedError),
         ([LOST, problem(422, "refund_exceeds_captured")], RefusedError),
         ([LOST, problem(401, "unauthenticated")], UnknownOutcomeError),
+        ([answer(504, '{"code":"GatewayTimeout"}'), BUSY], UnknownOutcomeError),
         ([LOST, BUSY], UnknownOutcomeError),
         ([problem(504, "timeout", "unknown"), BUSY], UnknownOutcomeError),
     ],

@@ -106,7 +106,7 @@ final class Transport {
           followClock(URI.create(node), answer.headers());
           continue;
         }
-        if (!problem.outcome().equals("none")) {
+        if (!"none".equals(problem.outcome())) {
           inDoubt = true;
         } else if (!problem.retryable()) {
           // These two come before the gateway looks for the id: they say nothing of an earlier try.

@@ -153,6 +153,7 @@ class ClientTest {
     ends(GatewayException.Refused.class, LOST, problem(422, "refund_exceeds_captured", "none", ""));
     ends(GatewayException.UnknownOutcome.class, LOST, STRANGER);
     ends(GatewayException.UnknownOutcome.class, LOST, BUSY);
+    ends(GatewayException.UnknownOutcome.class, answer(504, "{\"code\":\"GatewayTimeout\"}", ""), BUSY);
     ends(GatewayException.UnknownOutcome.class, TIMEOUT, BUSY);
   }
 
