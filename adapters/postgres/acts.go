@@ -90,10 +90,14 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 		return none, nil
 	}
 	late, err := t.isLate(ctx, a.notAfter)
+	var done bool
+	if late { // a lost act that was in time is entered again
+		done, err = t.isTransferred(ctx, a)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if late {
+	if late && !done {
 		a.refuse(adapters.ReasonLate)
 		return nil, t.writeAct(ctx, a)
 	}
@@ -143,6 +147,9 @@ func (t *tx) carryOutOnHold(ctx context.Context, a *act) (*act, error) {
 	if err == nil && a.state != actRefused && h.State != adapters.HoldNone {
 		err = t.writeHold(ctx, h)
 	}
+	if err == nil && a.state == actRefused {
+		err = t.recoverTransfer(ctx, a)
+	}
 	if err == nil {
 		err = t.writeAct(ctx, a)
 	}
@@ -154,8 +161,6 @@ func (t *tx) carryOutOnHold(ctx context.Context, a *act) (*act, error) {
 
 func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 	switch {
-	case h.State == adapters.HoldNone && t.c.outside != nil:
-		return t.captureUnknownHold(ctx, a)
 	case h.State == adapters.HoldNone, h.State == adapters.HoldRefused:
 		a.refuse(adapters.ReasonNotHeld)
 	case h.State == adapters.HoldReleased && h.Held == 0:
@@ -298,6 +303,11 @@ func (t *tx) void(ctx context.Context, a *act) (*act, error) {
 	refund, err := t.readAct(ctx, actRefund, a.subject)
 	if err != nil {
 		return nil, err
+	}
+	if refund.state == actNone { // a failover may have lost the refund, and its amount with it
+		if err = t.recoverTransfer(ctx, refund); err != nil {
+			return nil, err
+		}
 	}
 	a.state = actDone
 	switch refund.state {

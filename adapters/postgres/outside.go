@@ -27,21 +27,29 @@ func (c *Core) completeOutside(ctx context.Context, a *act) error {
 	return nil
 }
 
-// captureUnknownHold answers the capture of a hold that the tables do not have. A failover to a lagging standby may
-// have lost the hold after a core system outside took the money, and a refusal would then deny that it was taken.
-func (t *tx) captureUnknownHold(ctx context.Context, a *act) error {
-	state, err := t.c.outside.Transferred(ctx, adapters.Taken, a.ref)
-	if err != nil {
-		return err
+// isTransferred reports whether a core system outside has carried out an act that the tables do not have.
+func (t *tx) isTransferred(ctx context.Context, a *act) (bool, error) {
+	if t.c.outside == nil || a.kind != actCapture && a.kind != actRefund {
+		return false, nil
 	}
-	if state != adapters.TransferDone {
-		a.refuse(adapters.ReasonNotHeld)
-		return nil
+	direction := adapters.Taken
+	if a.kind == actRefund {
+		direction = adapters.Given
 	}
-	t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the database has lost a hold that the core system captured",
-		slog.String("hold", a.subject))
-	a.state = actDone
-	return nil
+	state, err := t.c.outside.Transferred(ctx, direction, a.ref)
+	return err == nil && state == adapters.TransferDone, err
+}
+
+// recoverTransfer marks an act as done if its money has already moved. A failover to a lagging standby may have lost
+// the hold or its capture after a core system outside moved the money, and a refusal would then deny that it did.
+func (t *tx) recoverTransfer(ctx context.Context, a *act) error {
+	done, err := t.isTransferred(ctx, a)
+	if done {
+		t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the database has lost a transfer that the core system carried out",
+			slog.String("hold", a.subject), slog.String("reference", a.ref))
+		a.state, a.reason = actDone, ""
+	}
+	return err
 }
 
 // enterAnswer writes what the core system outside said, unless somebody else has done so.

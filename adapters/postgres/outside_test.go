@@ -7,6 +7,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"time"
 
 	"gongji/adapters"
 	"gongji/adapters/postgres"
@@ -169,6 +170,35 @@ func TestOutsideCaptureAfterLostHold(t *testing.T) {
 	}
 	if got := e.people[anna.Number].Balance; got != 2000 {
 		t.Errorf("the account has %d fen, want 2000", got)
+	}
+}
+
+// TestOutsideRefundAfterFailover: the core system has paid a refund, and the database has lost the hold or only
+// its capture. The retry succeeds, even after its deadline, and a refund that was not paid is refused.
+func TestOutsideRefundAfterFailover(t *testing.T) {
+	t.Parallel()
+	e, ctx := newOutsideCore(), t.Context()
+	before, noHold, noCapture := openOutside(t, e), openOutside(t, e), openOutside(t, e)
+	must(t, holdFen(ctx, before, "h", 3000))
+	must(t, holdFen(ctx, noCapture, "h", 3000))
+	awaitAnswer(t, func() error { return before.Capture(ctx, adapters.Call{Ref: "c"}, "h", 3000) })
+	for _, call := range []adapters.Call{{Ref: "f"}, {Ref: "late", NotAfter: time.Unix(1, 0)}} {
+		awaitAnswer(t, func() error { return before.Refund(ctx, adapters.Call{Ref: call.Ref}, "h", 1000) })
+		for _, core := range []*postgres.Core{noHold, noHold, noCapture} {
+			if reason := awaitAnswer(t, func() error { return core.Refund(ctx, call, "h", 1000) }); reason != "" {
+				t.Errorf("the refund %s was refused with %q", call.Ref, reason)
+			}
+		}
+	}
+	if err := noHold.Refund(ctx, adapters.Call{Ref: "new"}, "h", 1000); adapters.ReasonOf(err) != adapters.ReasonNotHeld {
+		t.Errorf("a refund that was not paid: %v", err)
+	}
+	err := openOutside(t, e).Void(ctx, adapters.Call{Ref: "v"}, "f")
+	if adapters.ReasonOf(err) != adapters.ReasonCaptured {
+		t.Errorf("the void of a refund that was paid: %v", err)
+	}
+	if got := e.people[anna.Number].Balance; got != 4000 {
+		t.Errorf("the account has %d fen, want 4000", got)
 	}
 }
 

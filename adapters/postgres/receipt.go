@@ -17,18 +17,24 @@ type receipt struct {
 }
 
 // checkReceipt looks for the last confirmed row when the adapter meets another server, or the same after a restart. A
-// log loses its end first, so the last row stands for all. A loss is reported once and stops no call.
+// log loses its end first, so the last row stands for all. A loss is reported once and stops no call. It runs
+// before the transaction's own writes, which may create the lost row again.
 func (t *tx) checkReceipt(ctx context.Context) error {
 	last := t.c.lastReceipt.Load()
-	if last == nil || last.server.Equal(t.receipt.server) {
+	if last == nil {
 		return nil
 	}
-	var found bool
-	if err := t.queryRow(ctx, t.c.sql.hasRow, string(last.kind), last.ref).Scan(&found); err != nil {
+	var readOnly, found bool
+	var server time.Time
+	err := t.queryRow(ctx, serverStateSQL).Scan(&readOnly, nil, &server)
+	if err != nil || readOnly || last.server.Equal(server) { // a standby may only be lagging
+		return err
+	}
+	if err = t.queryRow(ctx, t.c.sql.hasRow, string(last.kind), last.ref).Scan(&found); err != nil {
 		return err
 	}
 	if found {
-		t.c.lastReceipt.CompareAndSwap(last, &receipt{last.kind, last.ref, t.receipt.server})
+		t.c.lastReceipt.CompareAndSwap(last, &receipt{last.kind, last.ref, server})
 		return nil
 	}
 	if t.c.lastReceipt.CompareAndSwap(last, nil) {

@@ -269,3 +269,23 @@ func TestFailoverToLaggingStandby(t *testing.T) {
 	promoted.wantBalance(t, 4300)
 	c.wantLosses(t, 1)
 }
+
+// TestLossIsReportedWhenTheNextCallWritesTheLostRow: a failover loses a release and a later hold.
+// The first call afterwards cancels that hold.
+func TestLossIsReportedWhenTheNextCallWritesTheLostRow(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, false)
+	core, ctx := c.region.openCore(t, testStatements()), t.Context()
+	must(t, holdFen(ctx, core, "kept", 1000))
+	c.awaitReplay(t)
+	must(t, c.standby.Stop())
+	must(t, core.Release(ctx, adapters.Call{Ref: "kept/r"}, "kept"))
+	must(t, holdFen(ctx, core, "lost", 50))
+	must(t, c.primary.Stop())
+	c.startStandby(t)
+	promoted := c.promote(t)
+	must(t, core.Release(ctx, adapters.Call{Ref: "lost/r"}, "lost"))
+	must(t, core.Probe(ctx))
+	promoted.wantBalance(t, 4000) // the released 1000 are held again
+	c.wantLosses(t, 1)
+}

@@ -122,7 +122,10 @@ func (c *Core) transactOnce(ctx context.Context, kind txKind, beginMax time.Dura
 		return err
 	}
 	standby := false
-	if err = do(t); err == nil {
+	if err = t.checkReceipt(ctx); err == nil {
+		err = do(t)
+	}
+	if err == nil {
 		standby, err = t.prepareCommit(ctx, kind)
 	}
 	if err == nil {
@@ -177,9 +180,6 @@ func (t *tx) prepareCommit(ctx context.Context, kind txKind) (bool, error) {
 		if _, err = t.exec(ctx, t.c.sql.barrier); err != nil {
 			return false, err
 		}
-	}
-	if err = t.checkReceipt(ctx); err != nil {
-		return false, err
 	}
 	return standby, ctx.Err()
 }
