@@ -5,6 +5,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/wire"
 	"gongji/gateway/internal/wire/wirepb"
 )
 
@@ -37,4 +38,27 @@ func TestPeerReportsOnlyItsOwnPremiums(t *testing.T) {
 	report(shanghai, g, "taken", payment)
 	report(beijing, g, "released", payment)
 	report(shanghai, g, "released", "")
+}
+
+// TestNewFieldsDoNotChangeOldMessage: release 0.2.0 applies these captures, so all nodes of a region must.
+func TestNewFieldsDoNotChangeOldMessage(t *testing.T) {
+	t.Parallel()
+	for name, around := range map[string][2]string{
+		"empty PremiumUse":          {"", "\xe2\x01\x00"},
+		"malformed PremiumAnswer":   {"\xea\x01\x01\xff", ""},
+		"invalid text in a look-up": {"\xc2\x02\x03\x52\x01\xff", ""},
+		"invalid text in a ticket":  {"\xca\x02\x03\x4a\x01\xff", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := family(t)
+			f.must(beijing, &ledger.Upgrade{Format: ledger.FormatCovers})
+			p := f.pays(shanghai, f.mother, "100.00")
+			body := wire.Encode(&wirepb.Body{Kind: &wirepb.Body_Capture{Capture: &wirepb.Capture{
+				HoldId: f.payment(p.ID).Legs[0].HoldID, PaymentId: p.ID, ActId: "a", Amount: 10000,
+			}}})
+			f.raw(shanghai, beijing, []byte(around[0]+string(body)+around[1]), nil)
+			f.wantAccount(f.son, "100.00", "0.00")
+		})
+	}
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"google.golang.org/protobuf/proto"
-
 	"gongji/federation"
 	"gongji/gateway/internal/wire/wirepb"
 )
@@ -28,8 +26,8 @@ func Decode(data []byte) (*wirepb.Body, error) {
 	if b := decodeFrequent(data); b != nil {
 		return b, nil
 	}
-	b := new(wirepb.Body)
-	if err := proto.Unmarshal(data, b); err != nil {
+	b, err := unmarshalBody(data)
+	if err != nil {
 		return nil, fmt.Errorf("%w: not a protobuf", ErrNotUnderstood)
 	}
 	if b.GetVersion() != Version {
