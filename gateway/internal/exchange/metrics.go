@@ -112,7 +112,7 @@ var (
 		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
 		ledger.AlarmLimitUncovered,
-		ledger.AlarmPremiumTwice,
+		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,
 		ledger.AlarmClearingLate, ledger.AlarmDayDisputed, ledger.AlarmClaim, ledger.AlarmRoundDisputed,

@@ -40,6 +40,9 @@ const (
 	AlarmPremiumUndecided = "premium_undecided" // a premium's money is taken though its registration is not known
 	AlarmPremiumOwed      = "premium_owed"      // a premium's registration and its payment disagree
 	AlarmPremiumTwice     = "premium_twice"     // a payment took a premium that another payment has also taken
+	AlarmPremiumPartial   = "premium_partial"   // a mandate is held back by a payment that took part of the premium
+	AlarmPremiumLost      = "premium_lost"      // a restored region has lost a payment that counts as a premium
+	AlarmPremiumRefunded  = "premium_refunded"  // a premium is refunded and still registered in the core system
 
 	// AlarmRefundWaits: a refund has waited longer than refund.AlarmAfter. It is raised at the refund's origin and at the
 	// home that cannot pay.

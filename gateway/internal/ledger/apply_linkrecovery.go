@@ -60,6 +60,7 @@ func (x *tx) restartLink(now time.Time, peer federation.Region, link *LinkRecord
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyDifference, state.JoinKey(string(peer))), "", math.MaxInt) {
 		x.Delete(state.Key(state.KeyDifference, key))
 	}
+	x.queuePremiumPasses(peer)
 	x.raiseAlarm(AlarmLinkAnew, string(peer))
 	x.effects.Peers = appendOnce(x.effects.Peers, peer)
 }

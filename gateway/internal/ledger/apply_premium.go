@@ -134,9 +134,12 @@ func (x *tx) startPremiumAttempt(now time.Time, s *SeasonRecord, premium policy.
 	x.askLeader(now, rec)
 }
 
-// skipPaidPremium ends a premium that somebody else has paid or is paying.
+// skipPaidPremium ends a premium that somebody else has paid or is paying. While that is in doubt, it waits.
 func (x *tx) skipPaidPremium(now time.Time, rec *PremiumRecord) {
-	rec.PaidBefore = true
+	if rec.PaidBefore = !x.checkPremiumDoubt(rec.Key()); !rec.PaidBefore {
+		x.failPremiumAttempt(now, rec, "")
+		return
+	}
 	x.endPremium(now, rec, StateSkipped, "")
 }
 

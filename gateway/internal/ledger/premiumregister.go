@@ -19,17 +19,19 @@ import (
 // Kinds of keys under state.KeyPremium, beside "r" for a PremiumRecord and "s" for a SeasonRecord. A premium is named
 // by the key of its PremiumRecord, whether that exists or not.
 const (
-	keyPremiumUse   = "c" // premium, payment id → nothing: the payment counts
+	keyPremiumUse   = "c" // premium, payment id → nothing, or the alarm for a doubt: the payment counts
 	keyPremiumOf    = "p" // payment id → premium, while the payment counts
-	keyRefundedCore = "b" // premium → nothing: the payment that was registered in the core is refunded
+	keyRefundedCore = "b" // premium → the refunded payment that was registered in the core
 	keyPremiumStage = "o" // payment id → premiumStage, at the origin
-	keyUnreported   = "u" // home, payment id → nothing: that home kept no register yet, at the origin
+	keyUnreported   = "u" // home, payment id → nothing: that home kept no register yet, at the origin; see also passFreed
 )
 
 // States of a wirepb.PremiumUse.
 const (
 	useWanted   = "wanted"   // the payment waits for the answer before it asks for holds
 	useTaken    = "taken"    // the payment has money, or may get it, without having asked
+	usePartial  = "partial"  // it has ended with less money than it asked for
+	useUnknown  = "unknown"  // the origin has no record of it
 	useReleased = "released" // it ended without money
 	useRefunded = "refunded" // all its money was returned
 )
@@ -55,7 +57,7 @@ type PremiumStatus struct {
 	PaymentID  string            // a payment that counts as the premium; empty if there is none
 	Origin     federation.Region // of that payment
 	// RegistrationRefunded means that the core system may have the premium as paid by a payment that is refunded. The
-	// gateway cannot withdraw a registration.
+	// gateway cannot withdraw a registration, so an operator does that and resolves the alarm.
 	RegistrationRefunded bool
 }
 
@@ -66,8 +68,11 @@ func (v View) PremiumStatus(p policy.Purpose, year int, no string) (PremiumStatu
 	s := PremiumStatus{Incomplete: !complete, PaymentID: findPremiumPayment(v.State, key)}
 	s.Origin = regionOfID(s.PaymentID)
 	rec, failed := v.Premium(key)
-	_, refunded := v.State.Get(registerKey(keyRefundedCore, key))
-	s.RegistrationRefunded = refunded || rec != nil && rec.Registered && s.PaymentID == ""
+	s.RegistrationRefunded = rec != nil && rec.Registered && s.PaymentID == ""
+	if id, refunded := v.State.Get(registerKey(keyRefundedCore, key)); refunded {
+		a, unread := v.Alarm(AlarmPremiumRefunded, string(id))
+		s.RegistrationRefunded, err = a != nil && a.IsOpen(), errors.Join(err, unread)
+	}
 	return s, errors.Join(err, failed)
 }
 
@@ -139,8 +144,8 @@ func (x *tx) removePremiumUse(now time.Time, paymentID string, refunded bool) {
 	if rec == nil {
 		return
 	}
-	if refunded && rec.Registered && rec.PaymentID == paymentID {
-		x.Set(registerKey(keyRefundedCore, premium), nil)
+	if refunded {
+		x.raisePremiumRefunded(premium, paymentID)
 	}
 	closed := rec.State == StatePaid && refunded || rec.State == StateSkipped && rec.PaidBefore
 	if !closed || x.isPremiumTaken(premium) {
@@ -164,7 +169,7 @@ func (x *tx) isPremiumMessage(b *wirepb.Body) bool {
 // handlePremiumUse applies what another region reports about one of its own payments.
 func (x *tx) handlePremiumUse(now time.Time, peer federation.Region, m *wirepb.PremiumUse) {
 	id, purpose := m.GetPaymentId(), policy.Purpose(m.GetPurpose())
-	if !isIDOf("p", id, peer) || !purpose.Premium() {
+	if !isIDOf("p", id, peer) || !purpose.Premium() && m.GetState() != useUnknown {
 		x.reportViolation(peer, ViolationPayment, id)
 		return
 	}
@@ -182,6 +187,12 @@ func (x *tx) handlePremiumUse(now time.Time, peer federation.Region, m *wirepb.P
 			return
 		}
 		x.addPremiumUse(premium, id)
+	case usePartial:
+		x.doubtPremiumUse(id, AlarmPremiumPartial)
+	case useUnknown:
+		if x.doubtPremiumUse(id, AlarmPremiumLost) {
+			x.raiseMoneyAlarm(AlarmPremiumLost, id, peer, 0)
+		}
 	case useReleased, useRefunded:
 		x.removePremiumUse(now, id, m.GetState() == useRefunded)
 	default:
@@ -191,6 +202,9 @@ func (x *tx) handlePremiumUse(now time.Time, peer federation.Region, m *wirepb.P
 
 // admitPeerPremium registers another region's new payment, or returns why it is refused.
 func (x *tx) admitPeerPremium(now time.Time, peer federation.Region, premium, paymentID string) policy.Code {
+	if _, known := x.Get(registerKey(keyPremiumOf, paymentID)); known {
+		return "" // a new epoch has repeated the message
+	}
 	if premium == "" {
 		return policy.CodeNotFound
 	}
@@ -233,6 +247,9 @@ func (x *tx) registerOldPremiums() bool {
 	for _, id := range premiums {
 		if p := x.payments.Get(id); p != nil {
 			x.followPremiumUse(p)
+			if p.CapturedSum() > 0 && p.UsedAmount() == 0 {
+				x.raisePremiumRefunded(p.Premium, id)
+			}
 		}
 	}
 	x.Store(state.KeyMeta, metaPremiums, &f)

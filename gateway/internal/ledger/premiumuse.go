@@ -22,6 +22,7 @@ const (
 	stageAsked   premiumStage = 1 // the first hold request waits for the home's answer
 	stageCounted premiumStage = 2
 	stageFree    premiumStage = 3
+	stagePartial premiumStage = 4 // it counts, with less money than it asked for
 )
 
 func (x *tx) hasPremiumUse(p *PaymentRecord) bool {
@@ -81,10 +82,11 @@ func (x *tx) handlePremiumAnswer(now time.Time, peer federation.Region, m *wirep
 	p := x.payments.Get(m.GetPaymentId())
 	if p == nil || p.Beneficiary.Region != string(peer) {
 		x.reportViolation(peer, ViolationPayment, m.GetPaymentId())
+		x.reportLostPremium(peer, m.GetPaymentId())
 		return
 	}
 	switch code := policy.Code(m.GetCode()); {
-	case x.premiumStage(p) != stageAsked: // the answer is late, and the payment is already declined
+	case x.premiumStage(p) != stageAsked: // the answer is late or repeated
 	case code == "":
 		x.setPremiumStage(p.ID, stageCounted)
 		p.Resume(now) // the payers' homes get their full time
@@ -113,18 +115,27 @@ func (x *tx) followPremiumUse(p *PaymentRecord) {
 		return
 	}
 	stage, counts := x.premiumStage(p), p.UsedAmount() > 0
-	switch registered := stage == stageAsked || stage == stageCounted; {
+	switch registered := stage == stageAsked || stage == stageCounted || stage == stagePartial; {
 	case counts == registered:
 	case counts && stage == stageUnknown && p.Beneficiary.Region != string(x.Self):
 		x.Set(registerKey(keyUnreported, p.Beneficiary.Region, p.ID), nil)
 	case counts:
 		x.setPremiumStage(p.ID, stageCounted)
 		x.reportPremiumUse(p, useTaken)
-	case p.CapturedSum() > 0:
-		x.setPremiumStage(p.ID, stageFree)
-		x.reportPremiumUse(p, useRefunded)
 	default:
-		x.setPremiumStage(p.ID, stageFree)
+		x.freePremium(p)
+	}
+	if x.premiumStage(p) == stageCounted && p.State.Final() && p.UsedAmount() < p.Amount {
+		x.setPremiumStage(p.ID, stagePartial)
+		x.reportPremiumUse(p, usePartial)
+	}
+}
+
+func (x *tx) freePremium(p *PaymentRecord) {
+	x.setPremiumStage(p.ID, stageFree)
+	if p.CapturedSum() > 0 {
+		x.reportPremiumUse(p, useRefunded)
+	} else {
 		x.reportPremiumUse(p, useReleased)
 	}
 }
@@ -140,6 +151,8 @@ func (x *tx) reportPremiumUse(p *PaymentRecord, use string) {
 		}}}, nil, nil)
 	case use == useTaken:
 		x.addPremiumUse(x.localPremium(p, p.Created), p.ID)
+	case use == usePartial:
+		x.doubtPremiumUse(p.ID, AlarmPremiumPartial)
 	default:
 		x.removePremiumUse(x.Now, p.ID, use == useRefunded)
 	}
@@ -147,6 +160,12 @@ func (x *tx) reportPremiumUse(p *PaymentRecord, use string) {
 
 func (x *tx) reportPremiums(_ time.Time, c *ReportPremiums) state.Outcome {
 	for _, key := range state.Keys(x.Txn, registerKey(keyUnreported, string(c.Home)), "", PageMax) {
+		if pass := lastPart(key); len(pass) == len(passFreed) {
+			if !x.continuePremiumPass(c.Home, pass) {
+				break
+			}
+			continue
+		}
 		x.Delete(state.Key(state.KeyPremium, key))
 		if p := x.payments.Get(lastPart(key)); p != nil {
 			x.setPremiumStage(p.ID, stageFree)
@@ -156,7 +175,8 @@ func (x *tx) reportPremiums(_ time.Time, c *ReportPremiums) state.Outcome {
 	return state.Outcome{}
 }
 
-// HomesOfUnreportedPremiums lists the regions for whose people premiums were paid here before they kept a register.
+// HomesOfUnreportedPremiums lists the regions for whose people premiums were paid here before they kept a register,
+// and those with which the register is being compared after a restore.
 func (v View) HomesOfUnreportedPremiums() []federation.Region {
 	var homes []federation.Region
 	for after := ""; ; {

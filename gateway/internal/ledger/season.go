@@ -3,6 +3,7 @@ package ledger
 // This file decides the next step in collecting premiums.
 
 import (
+	"cmp"
 	"time"
 
 	"gongji/gateway/internal/policy"
@@ -45,9 +46,12 @@ func NextSeasonStep(rules policy.RuleBook, p policy.Purpose, s *SeasonRecord, no
 // premiumYear is the year that a premium collected now is for: the next one.
 func premiumYear(now time.Time) int { return policy.Year(now) + 1 }
 
+// defaultSeasonFrom is 1 September, on which the insured year changes if the rules have no season.
+const defaultSeasonFrom = 901
+
 // InsuredYear returns the year that a premium paid at a time is for, by the rules of the person's home. It is the year
 // of the latest season that has begun, so a late payment in spring does not use up the coming season's premium. A
-// purpose without a season follows the resident premium's season.
+// purpose without a season follows the resident premium's season, or else defaultSeasonFrom.
 func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 	day := policy.Day(at)
 	inForce, err := rules.At(day)
@@ -58,7 +62,7 @@ func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 	if !ok {
 		premium, _ = inForce.Premium(policy.PurposeResidentPremium)
 	}
-	if day.MonthDay() < premium.SeasonFrom {
+	if day.MonthDay() < cmp.Or(premium.SeasonFrom, defaultSeasonFrom) {
 		return policy.Year(at)
 	}
 	return premiumYear(at)

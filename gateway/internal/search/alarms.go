@@ -71,6 +71,27 @@ var alarmTexts = map[string]alarmText{
 		"同一保费被扣缴两次。", "Two payments have taken the same premium.",
 		"请联系税务部门退回其中一笔。", "Have the tax office refund one of them.", showPayment,
 	},
+	ledger.AlarmPremiumPartial: {
+		"该笔支付只缴纳了部分保费，代缴委托因此暂停。", "This payment took only part of a premium, so the person's mandate waits.",
+		"向税务部门核实余款是否已缴。如未缴，请其补收，或全额退回该笔支付以便代缴。",
+		"Ask the tax office whether the rest is paid. If not, have it collect the rest, " +
+			"or refund the payment in full so that the mandate pays.",
+		showPayment,
+	},
+	ledger.AlarmPremiumLost: {
+		"对方统筹区从备份恢复后丢失了该笔保费支付，该保费仍被其占用。",
+		"The other region lost this payment in a restore, and it still blocks the person's premium.",
+		"向共济人参保地核实是否已扣款。如未扣款，请通知参保人直接向税务部门缴纳本年度保费。",
+		"Ask the payer's region whether the money was taken. " +
+			"If not, tell the person to pay this year's premium directly to the tax office.",
+		showPayment,
+	},
+	ledger.AlarmPremiumRefunded: {
+		"保费已退回，但核心系统中仍登记为已缴。", "A premium was refunded, but the core system still has it as paid.",
+		"请在核心系统中撤销该登记。告警处理后，网关重新以核心系统为准。",
+		"Withdraw the registration in the core system. The gateway trusts the core system again once you resolve this.",
+		showPayment,
+	},
 	ledger.AlarmRefundWaits: {
 		"一笔退费曾等待超过 15 分钟。", "A refund had to wait for more than 15 minutes.",
 		"恢复共济人参保地的网关或核心系统，再核实退费已完成。网关会自动重试。",

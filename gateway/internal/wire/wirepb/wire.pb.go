@@ -2397,7 +2397,7 @@ type PremiumUse struct {
 	PaymentId     string                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
 	GrantId       string                 `protobuf:"bytes,2,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"` // any grant of the beneficiary, which identifies the person
 	Purpose       string                 `protobuf:"bytes,3,opt,name=purpose,proto3" json:"purpose,omitempty"`
-	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`      // wanted, taken, released or refunded
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`      // wanted, taken, partial, released, refunded or unknown
 	Created       int64                  `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // when the payment was made
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
