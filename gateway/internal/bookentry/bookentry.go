@@ -51,8 +51,8 @@ type KindWords struct {
 // Kinds are all kinds of entries.
 func Kinds() []KindWords {
 	return []KindWords{
-		{ledger.EntryCredit, []string{"划入", "个账划入", "缴费划入", "入账", "contribution"}},
-		{ledger.EntrySpend, []string{"本人支出", "个账支出", "支出", "消费", "spending"}},
+		{ledger.EntryCredit, []string{"划入", "个账划入", "个人账户划入", "账户划入", "缴费划入", "入账", "contribution"}},
+		{ledger.EntrySpend, []string{"本人支出", "个账支出", "个人账户支出", "账户支出", "支出", "消费", "spending"}},
 		{ledger.EntryCorrectUp, []string{"更正增加", "调增", "补记", "correction up"}},
 		{ledger.EntryCorrectDown, []string{"更正减少", "调减", "冲减", "冲正", "correction down"}},
 		{ledger.EntryClose, []string{"销户", "清退", "账户注销", "closing"}},

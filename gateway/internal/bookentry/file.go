@@ -5,6 +5,9 @@ package bookentry
 import (
 	"crypto/sha256"
 	"fmt"
+	"regexp"
+
+	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/money"
@@ -26,7 +29,10 @@ func fileColumns(kind string) []officefile.Column {
 			"证件号码", "身份证号", "身份证号码", "公民身份号码", "社会保障号码", "identity number",
 		}, Also: []string{"人员证件号码", "身份证件号码", "证件号", "身份证"}},
 		{Name: "name", Headings: []string{"姓名", "参保人姓名", "人员姓名"}},
-		{Name: "amount", Kind: officefile.Amounts, Optional: true, Headings: []string{"金额", "发生金额", "划入金额", "交易金额"}},
+		{
+			Name: "amount", Kind: officefile.Amounts, Optional: true, Headings: []string{"金额", "发生金额", "划入金额", "交易金额"},
+			Rivals: []string{"金额", "发生额", "划入额", "总额", "净额", "合计", "实划", "实发", "实付", "实际划入", "扣回", "amount"},
+		},
 		{Name: "corrects", Kind: officefile.Identifier, Optional: true, Headings: []string{
 			"被更正流水号", "原流水号", "原业务流水号", "corrected entry",
 		}},
@@ -69,7 +75,7 @@ func (f File) Each(refusals *officefile.Refusals, visit func(row int, e Entry) e
 		func(row officefile.Row) error {
 			r := &officefile.RowReader{Row: row, Refusals: refusals}
 			e, amount := readEntry(r)
-			digest := sha256.Sum256([]byte(e.Number))
+			digest := sha256.Sum256([]byte(norm.NFKC.String(e.Number)))
 			if first := seen[[16]byte(digest[:16])]; first > 0 && e.Number != "" {
 				r.RefuseCell("number", officefile.Words{
 					EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
@@ -87,10 +93,22 @@ func (f File) Each(refusals *officefile.Refusals, visit func(row int, e Entry) e
 	return s, err
 }
 
+// fullWidth characters are rejected and not converted, because the book may have an entry under the number as it is.
+var fullWidth = regexp.MustCompile(`[０-９Ａ-Ｚａ-ｚ－＿／．]`)
+
 // readEntry makes the entry of a row as the operators' API takes it. What the cells themselves refuse is told once.
 func readEntry(r *officefile.RowReader) (Entry, money.Amount) {
 	text := func(column string) string { return r.Cell(column).Text }
 	e := Entry{Number: text("number"), Corrects: text("corrects"), Reason: text("reason"), NewName: text("new_name")}
+	if fullWidth.MatchString(e.Number) {
+		r.Keep(r.Cell("number").Refuse(officefile.Words{
+			EN: "the number has full-width characters, so it differs from the same number in ordinary ones",
+			ZH: "流水号含有全角字符，与半角的同一号码会被当作两笔",
+		}, officefile.Words{
+			EN: "delete the row if it was already posted with this number, or else retype the number",
+			ZH: "如本行已按此号码入账，请删除本行；否则请改用半角字符",
+		}))
+	}
 	kind, err := r.Code("kind")
 	r.Keep(err)
 	idType, number, err := r.Document()
@@ -107,7 +125,7 @@ func readEntry(r *officefile.RowReader) (Entry, money.Amount) {
 	}
 	e.Kind, e.IDType, e.IDNumber, e.Name = kind, idType, number.Clear(), name.Clear()
 	var amount money.Amount
-	if c := r.Cell("amount"); !c.Empty() {
+	if c := r.Cell("amount"); !c.Omitted() {
 		amount, err = c.Amount()
 		r.Keep(err)
 		e.Amount = amount.String()

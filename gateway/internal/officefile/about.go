@@ -27,6 +27,31 @@ type About struct {
 	Comments  Rows // rows with a comment on a cell
 	Red       Rows // rows with an amount in red, which in bookkeeping can mean a negative one
 	Foreign   Rows // see Options.Foreign
+
+	quotes   []*quote // remarks and notes that may matter, in the order of the file
+	unquoted Rows     // rows with further ones
+}
+
+// quote is a text and the rows that have it.
+type quote struct {
+	text string
+	rows Rows
+}
+
+// quote returns the list of the rows that have a remark or note.
+func (a *About) quote(text string) *Rows {
+	text = quoteName(personalNumber.ReplaceAllString(text, "…"))
+	for _, q := range a.quotes {
+		if q.text == text {
+			return &q.rows
+		}
+	}
+	if len(a.quotes) == listedMax {
+		return &a.unquoted
+	}
+	q := &quote{text: text}
+	a.quotes = append(a.quotes, q)
+	return &q.rows
 }
 
 // listedMax is how many rows or names a line of the summary lists.
@@ -117,10 +142,23 @@ func (a *About) Summary() string {
 			_, _ = fmt.Fprintf(&b, "%s: %s\n", line[0], line[1])
 		}
 	}
+	if len(a.quotes) > 0 {
+		b.WriteString("remarks and notes that had no effect, please check / 以下备注和说明未影响处理，请核对:\n")
+	}
+	for _, q := range a.quotes {
+		_, _ = fmt.Fprintf(&b, "  %s, rows / 行: %s\n", q.text, q.rows.String())
+	}
+	if a.unquoted.Count > 0 {
+		_, _ = fmt.Fprintf(&b, "  others / 其他, rows / 行: %s\n", a.unquoted.String())
+	}
 	return b.String()
 }
 
-var longNumber = regexp.MustCompile(`[0-9]{15,}[Xx]?`)
+var (
+	longNumber = regexp.MustCompile(`[0-9]{15,}[Xx]?`)
+	// personalNumber may be the number of a phone, a card or a document.
+	personalNumber = regexp.MustCompile(`\p{Nd}([ -]?\p{Nd}){7,}[Xx]?`)
+)
 
 // printable makes a heading or the name of a sheet safe to print: one short line without an identity number.
 func printable(s string) string {

@@ -93,6 +93,9 @@ func (c Cell) Refuse(reason, cure Words) *RowError {
 // Empty tells whether nothing stands there.
 func (c Cell) Empty() bool { return c.Text == "" }
 
+// Omitted reports whether the cell is empty or has a dash, a slash or 无 in place of a value.
+func (c Cell) Omitted() bool { return isDash(c.Text) || c.Text == "无" }
+
 // Lost reports whether the cell has a formula's error, or a formula without a result, in place of its value.
 func (c Cell) Lost() bool { return c.raw.is(flagNoResult) || c.isError() }
 

@@ -59,6 +59,7 @@ func (t *Table) findHeader() error {
 			t.hasList = true
 		}
 		if l.isComplete() {
+			v.examineUnused(&l)
 			t.layout, t.about.HeaderRow = l, t.ahead[i].number
 			t.hasList = i+height < len(t.ahead)
 			t.problem = l.check(t.about.HeaderRow, t.options.Ignore)

@@ -128,12 +128,18 @@ func (c Cell) PersonName() (person.Name, error) {
 	case strings.ContainsAny(name, openBrackets+closeBrackets+"（）［］｛｝"), containsAny(name, voidWords):
 		return person.Name{}, c.Refuse(Words{"the name has a note in it", "姓名中带有括号或附注"},
 			Words{"write only the name, or delete the row if it does not count", "请只填写姓名；如本行不应处理，请删除"})
+	case strings.ContainsFunc(name, unicode.IsDigit), maskedName.MatchString(fold(name)):
+		return person.Name{}, c.Refuse(Words{"the name has a digit, or a mask such as X or 某", "姓名中含有数字，或X、某等遮盖字符"},
+			Words{"write the name as it is on the document", "请按证件填写姓名"})
 	case isDamagedName(name):
 		return person.Name{}, c.Refuse(Words{"characters of the name are lost, garbled or masked", "姓名中有字符丢失、乱码或被遮盖"},
 			Words{"take the name from the source again, and save as .xlsx or CSV UTF-8", "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”"})
 	}
 	return n, nil
 }
+
+// maskedName has 某, or a single Latin letter or a run of X next to a Chinese character.
+var maskedName = regexp.MustCompile(`某|\p{Han}([a-z]|x+)($|\p{Han})|^([a-z]|x+)\p{Han}`)
 
 // latinGarble is what GBK looks like when it is read as Windows-1252.
 var latinGarble = regexp.MustCompile(`[\x{a1}-\x{ff}]{4}`)

@@ -29,12 +29,16 @@ type column struct {
 	letters, heading string
 	use              *usedColumn // nil if the caller does not need it
 	role             columnRole  // of a column that is not used
+	rivalOf          *usedColumn // the amount that this column must repeat, or nil
+	isFinal          bool        // a rival that claims to be what really counts, so it cannot be zero or empty
 	ignored          bool        // by the user's choice
 	hidden           bool
 	hasValues        bool
+	firstEmpty       int // the first row that a confirming column leaves empty
 
 	accepted   rawCell // the last cell that was found harmless, which the next row often repeats
 	acceptedIn []Cell  // the row of that cell
+	quotedIn   *Rows   // where the summary lists the rows with that cell, or nil
 
 	rounded  Cell // the first identifier that looks rounded
 	hasExact bool // a long identifier was not rounded
@@ -48,6 +52,7 @@ type layout struct {
 	width   int  // columns up to the last one that has a heading
 	cells   int  // cells of the header row, empty ones too
 	strict  bool // a cell without a heading is a mistake, as one comma too many makes in a text
+	commas  bool // commas separate the cells
 }
 
 // headingMatch is what a heading means.
@@ -169,10 +174,38 @@ func (v *vocabulary) makeLayout(headings []string) layout {
 	return l
 }
 
+var (
+	// otherTime is in the heading of an amount of another time than the row's.
+	otherTime   = regexp.MustCompile(`年初|期初|月初|上[年月期]|[去历当本]年|累计`)
+	finalAmount = regexp.MustCompile(`实|净|合计|总|可用|最终|核定|actual|net|total`)
+)
+
+// examineUnused finds out what the headings of the columns that are not used say about the rows.
+func (v *vocabulary) examineUnused(l *layout) {
+	for at := range l.columns {
+		c := &l.columns[at]
+		if c.role = roleOf(c.heading); c.use != nil || c.ignored {
+			continue
+		}
+		heading := normalize(c.heading)
+		// A numbered heading such as 姓名2 belongs to a second list beside the first.
+		if m := v.match(strings.TrimRight(heading, "0123456789二三")); m.index >= 0 && c.index < 0 {
+			if u := l.used[m.index]; u.at >= 0 && u.again < 0 && u.Kind != Remarks {
+				u.again = at
+			}
+		}
+		for _, u := range l.used {
+			if u.at >= 0 && containsAny(heading, u.Rivals) && c.role != roleEarlier && !otherTime.MatchString(heading) {
+				c.rivalOf, c.isFinal, c.unit = u, finalAmount.MatchString(heading), statedUnit(c.heading)
+			}
+		}
+	}
+}
+
 // column returns a column of the file, and adds it if it is beyond the header.
 func (l *layout) column(at int) *column {
 	for len(l.columns) <= at {
-		l.columns = append(l.columns, column{letters: columnLetters(len(l.columns))})
+		l.columns = append(l.columns, column{letters: columnLetters(len(l.columns)), role: roleRemark})
 	}
 	return &l.columns[at]
 }
@@ -228,8 +261,9 @@ func (l *layout) check(row int, ignore []string) error {
 		case u.again >= 0:
 			a, b := c.letters, columnLetters(u.again)
 			return fileError(
-				fmt.Sprintf("columns %s and %s are both %s: delete or rename the one that does not count", a, b, u.Name),
-				fmt.Sprintf("%s列和%s列都是“%s”：请删除或改名不用的一列", a, b, printable(c.heading)))
+				fmt.Sprintf("columns %s and %s are both %s: delete or rename the one that does not count, "+
+					"or move a second list below the first", a, b, u.Name),
+				fmt.Sprintf("%s列和%s列都是“%s”：请删除或改名不用的一列；如为并排的两份名单，请上下排列", a, b, printable(c.heading)))
 		case u.Kind == Amounts && c.unit == "" && slices.ContainsFunc(l.columns, hasOtherUnit):
 			return c.headingError(row, Words{"another amount is not in yuan, and this one has no unit", "另一金额列的单位不是元，而本列未注明单位"},
 				Words{"write the unit in this heading too, as in （元） or （分）", "请在本列表头也注明单位，如（元）或（分）"})

@@ -3,6 +3,7 @@ package officefile
 // This file looks into remarks and into the columns that are not used, for what would change the meaning of a row.
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,40 +14,48 @@ import (
 type columnRole int
 
 const (
-	roleUnknown   columnRole = iota // the heading was not examined yet
-	roleOther                       // a phone number, an address
+	roleOther     columnRole = iota // a phone number, an address
 	roleRemark                      // free text or a category
 	roleEarlier                     // describes another row: 原交易类型
 	roleVoidFlag                    // 是否作废: must say no
 	roleEndFlag                     // 是否停保: must say no, unless the row says so too
 	roleValidFlag                   // 有效标志: must say yes
 	roleState                       // 交易状态: must say that the row counts
+	roleResult                      // 返回码, 失败原因: must report a success or nothing
 	roleDirection                   // 借贷标志: must agree with the kind
 	roleIncome                      // 收入金额: must be zero in a row that takes money out
 	roleExpense
 	roleCurrency
 )
 
+// troubles are words for what keeps a row from counting.
+const troubles = `失败|错误|有误|异常|重复|退回|退票|冻结|欠费|暂缓|缓发|停发|测试`
+
 // roles are tried in this order on a normalized heading.
 var roles = []struct {
 	role    columnRole
 	heading *regexp.Regexp
 }{
-	{roleEarlier, regexp.MustCompile(`^(原|被|original)`)},
+	{roleEarlier, regexp.MustCompile(`^(原[^因]|被|original)`)},
 	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$`)}, // of the person, not of the row
 	{roleOther, regexp.MustCompile(`婚姻|就业|在职|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|marital|employment`)},
 	{roleVoidFlag, regexp.MustCompile(`作废|冲正|冲销|红冲|撤销|删除|无效|取消|^(is)?(void|cancel|delet|revers)`)},
-	{roleEndFlag, regexp.MustCompile(`^(是否)?已?(死亡|停保|暂停|注销|销户|退保|终止|退费|退款)(参保)?(标[志识记])?\??$|^死亡(日期|时间)`)},
+	{roleVoidFlag, regexp.MustCompile(`^是否.*(` + troubles + `)|(` + troubles + `)标[志识记]`)},
+	{roleEndFlag, regexp.MustCompile(`^(是否|参保)?已?(死亡|停保|暂停|中断|注销|销户|退保|终止|转出|迁出|减员|退费|退款)(参保|缴费)?` +
+		`(标[志识记]|日期?|时间|年月|月份|原因)?\??$`)},
+	{roleResult, regexp.MustCompile(`回盘|(返回|响应|应答|结果|反馈)(代?码|信息|说明|描述)|(失败|错误|异常|退回|退票|拒绝|驳回|[不未].{1,2})` +
+		`(原因|代?码|信息|说明|描述)|error|fail|(return|response|result)code`)},
+	{roleOther, regexp.MustCompile(`^是否.*(退休|离休|婚|贫|低保|特困|残|党员|公务员|军|学生|成年|户主|本[地市省人]|异地|慢|农|新增|首次|补[缴划发])`)},
 	{roleValidFlag, regexp.MustCompile(
-		`^(是否已?(有效|生效|成功|参保|在保|入账|到账|导入|审核|通过).*|(有效|成功)(标[志识记]|性)?|(入账|到账|审核)标[志识记]|(is)?valid|valiflag)$`)},
+		`是否|与否|^((有效|成功)(标[志识记]|性)?|(入账|到账|审核|划入|发放|确认)标[志识记]|(is)?valid|valiflag)$`)},
 	{roleDirection, regexp.MustCompile(
 		`^(收支|借贷|收付|增减|正负|出入账?)(类[型别]|标[志识记]|号)?$|方向|direction|^(drcr|dc|sign|debitcredit)$`)},
 	{roleIncome, regexp.MustCompile(`^(收入|贷方|划入)(金额|发生额)?元?$`)},
 	{roleExpense, regexp.MustCompile(`^(支出|借方|划出)(金额|发生额)?元?$`)},
 	{roleCurrency, regexp.MustCompile(`币种|币别|货币|(金额|余额|计量)单位|currency|^ccy$`)},
 	{roleState, regexp.MustCompile(
-		`红蓝|(审核|审批|复核)意见|状态|狀態|(处理|交易|审核|审批|复核|支付|扣款|入账|^)结果|(参保|审核|处理)情况|status|^result$`)},
-	{roleRemark, regexp.MustCompile(`^$|类型|类别|种类|险种|摘要|注|说明|事由|原因|用途|附言|type|kind|remark|note|memo|comment`)},
+		`红蓝|(审核|审批|复核)意见|状态|狀態|结果|(参保|审核|处理|到账|入账|划入|发放)情况|status|^result$`)},
+	{roleRemark, regexp.MustCompile(`^$|类型|类别|种类|险种|摘要|注|註|说明|事由|原因|用途|附言|type|kind|remark|note|memo|comment`)},
 }
 
 func roleOf(heading string) columnRole {
@@ -60,9 +69,10 @@ func roleOf(heading string) columnRole {
 }
 
 var (
-	saysNo    = regexp.MustCompile(`^(否|无|不|正常|有效|[未非].*|0+|n|no|false|none|null|)$`)
-	saysYes   = regexp.MustCompile(`^(是|有效|成功|正常|[√✓✔]|1|y|yes|true|)$`)
-	saysCount = regexp.MustCompile(`^((已|交易|处理|审核|审批|复核|确认|核对|对账|记账|入账|到账|结算|清算|提交|缴费|划入|支付|扣款|` +
+	saysNo    = regexp.MustCompile(`^(否|无|不|正常|有效|[未非].*|0+|n|no|false|none|null|(9999|2999)[0-9]+|)$`)
+	saysYes   = regexp.MustCompile(`^(是|有效|成功|正常|通过|同意|已(划入?|发放?|入账|到账|审核|确认|参保)|[√✓✔]|1|y|yes|true)$`)
+	saysCount = regexp.MustCompile(`^((已|交易|处理|审核|审批|复核|确认|核对|对账|记账|入账|到账|结算|清算|提交|缴费|划入|发放|支付|扣款|` +
+		`一致|相符|` +
 		`正常|有效|生效|成功|完成|办结|通过|在职|[退离]休|在保|参保|启用|同意|蓝字?|无)*|ok|success(ful)?|succeeded|done|completed?|posted|` +
 		`settled|approved|valid|normal|active)$`)
 	saysYuan = regexp.MustCompile(`^((人民币|cny|rmb|156|元|yuan)*)$`)
@@ -96,16 +106,76 @@ func (t *Table) checkOtherCells(raw rawRow, r Row) error {
 		if column.ignored || column.use != nil && column.use.Kind != Remarks {
 			continue
 		}
-		if stored == column.accepted && r.hasCodesOf(column.acceptedIn) {
-			continue
+		if err := t.checkOtherCell(raw, r, at); err != nil {
+			return err
 		}
-		c := t.layout.makeCell(raw, at)
-		if reason := r.judgeCell(c); reason.EN != "" {
-			return c.Refuse(reason, column.fixMeaning())
+	}
+	for at := range t.layout.width {
+		c := &t.layout.columns[at]
+		confirms := c.use == nil && !c.ignored && (c.role == roleValidFlag || c.isFinal && !r.Cell(c.rivalOf.Name).Empty())
+		if confirms && c.firstEmpty == 0 && raw.cell(at).isEmpty() {
+			c.firstEmpty = raw.number
 		}
-		column.accepted, column.acceptedIn = stored, r.cells
 	}
 	return nil
+}
+
+func (t *Table) checkOtherCell(raw rawRow, r Row, at int) error {
+	column := &t.layout.columns[at]
+	if column.rivalOf != nil || raw.cells[at] != column.accepted || !r.hasCodesOf(column.acceptedIn) {
+		c := t.layout.makeCell(raw, at)
+		if reason := cmp.Or(r.judgeCell(c), r.compareRival(c)); reason.EN != "" {
+			return c.Refuse(reason, column.fixMeaning())
+		}
+		column.accepted, column.acceptedIn, column.quotedIn = raw.cells[at], r.cells, nil
+		if column.role == roleRemark && !r.isRoutine(c.Text) {
+			column.quotedIn = t.about.quote(t.layout.hideNames(raw, c.Text))
+		}
+	}
+	if column.quotedIn != nil {
+		column.quotedIn.Add(raw.number)
+	}
+	return nil
+}
+
+// routineRemark is a remark that only names a period or an everyday transaction.
+var routineRemark = regexp.MustCompile(`^([0-9一二三四五六七八九十]+(年度?|月份?|季度)|[本当][月年]|月度|按月|个人|账户|个账|医保|单位|职工|` +
+	`在职|退休|缴费|划入|利息|本人|支出|消费|药店|购药|门诊|住院|正常|无)*$`)
+
+func (r Row) isRoutine(text string) bool {
+	word := normalize(text)
+	agrees, _, _ := r.compareCodes(word, roleOther)
+	return agrees || routineRemark.MatchString(word) && (word != "" || isDash(text))
+}
+
+// hideNames removes the names in a row from a text that the summary quotes.
+func (l *layout) hideNames(raw rawRow, text string) string {
+	for at, name := range raw.texts() {
+		if name != "" && containsAny(normalize(l.column(at).heading), []string{"姓名", "户名", "name"}) {
+			text = strings.ReplaceAll(text, name, "…")
+		}
+	}
+	return text
+}
+
+// compareRival returns a reason if a second column of amounts disagrees with the one that is used.
+func (r Row) compareRival(c Cell) Words {
+	u := c.column.rivalOf
+	if u == nil {
+		return Words{}
+	}
+	own, wrong := r.Cell(u.Name).signedAmount()
+	other, err := c.totalAmount()
+	if capitals := capitalAmount.FindString(c.Text); capitals != "" {
+		other, err = parseCapitals(capitals), nil
+	}
+	switch {
+	case wrong != nil, err == nil && other == own:
+	case err != nil && strings.ContainsFunc(c.Text, unicode.IsDigit), other != 0, c.column.isFinal:
+		used := r.layout.columns[u.at].letters
+		return Words{"this amount differs from the one in column " + used + ", which is used", "该金额与实际采用的" + used + "列金额不一致"}
+	}
+	return Words{}
 }
 
 // hasCodesOf reports whether the row has the same codes as the row with these cells.
@@ -130,8 +200,8 @@ func (c *column) fixMeaning() Words {
 
 // judgeCell returns how a cell that is not used changes the meaning of its row, or nothing.
 func (r Row) judgeCell(c Cell) Words {
-	if c.column.role == roleUnknown {
-		c.column.role = roleOf(c.Heading)
+	if c.Heading == "" && recordKey.MatchString(c.Text) {
+		return Words{"a second list seems to be beside the first", "名单旁边似乎还有另一份名单"}
 	}
 	role := c.column.role
 	free := role == roleOther || role == roleRemark
@@ -146,7 +216,7 @@ func (r Row) judgeCell(c Cell) Words {
 
 func (r Row) judgeText(role columnRole, text string) Words {
 	word := normalize(text)
-	if word == "" && strings.Trim(text, `-—/\`) != "" {
+	if word == "" && !isDash(text) {
 		word = text // a tick or another sign
 	}
 	agrees, reverses, conflict := r.compareCodes(word, role)
@@ -155,9 +225,14 @@ func (r Row) judgeText(role columnRole, text string) Words {
 		return Words{"this contradicts the row's " + conflict.Name, "与本行的“" + conflict.Headings[0] + "”不一致"}
 	case role == roleState && agrees:
 		return Words{}
-	case role != roleVoidFlag && isVoidMark(text, reverses), voids(role, word, reverses):
+	case role != roleVoidFlag && isVoidMark(text, reverses):
 		return voidReason()
-	case role == roleState && !saysCount.MatchString(word):
+	case voids(role, word, reverses):
+		return Words{"this does not confirm the row, which may be void or outdated", "该值未确认本行有效，本行可能已作废或已过时"}
+	case !reverses && outflow.MatchString(text) && r.sign() >= 0:
+		return Words{"this says that money has left the account or is taken back", "此处表示资金已转出或被扣回"}
+	case role == roleState && !saysCount.MatchString(word),
+		role == roleResult && !saysCount.MatchString(strings.TrimLeft(word, "0")):
 		return Words{"this status is not known to mean that the row counts", "无法确定该状态是否表示本行有效"}
 	case r.contradictsSign(role, text, word):
 		return Words{"this direction is unknown or contradicts the row's kind", "该收支方向无法识别，或与本行的业务类型不一致"}
@@ -166,6 +241,11 @@ func (r Row) judgeText(role columnRole, text string) Words {
 	}
 	return Words{}
 }
+
+// outflow is a clause that ends with money leaving the account.
+var outflow = regexp.MustCompile(`([扣追收冲]回|扣减|[转划迁]出)(款|金额)?[0-9.元]*($|\PL)`)
+
+func isDash(text string) bool { return strings.Trim(text, `-—–－/／\`) == "" }
 
 func voids(role columnRole, word string, reverses bool) bool {
 	mustSayNo := role == roleVoidFlag || role == roleEndFlag && !reverses
@@ -256,4 +336,7 @@ func (r Row) contradictsUnit(role columnRole, text, word string) bool {
 }
 
 // unitHints spare most cells the search for a unit.
-var unitHints = []string{"元", "分", "角", "万", "千", "币", "金", "镑", "fen", "cent", "usd", "hkd", "mop", "eur"}
+var unitHints = []string{
+	"元", "分", "角", "万", "千", "币", "金", "镑", "小数", "乘", "倍",
+	"fen", "cent", "usd", "hkd", "mop", "eur",
+}

@@ -47,6 +47,7 @@ type Column struct {
 	Name     string   // by which Row.Cell finds it
 	Headings []string // how people write it above the column; case, blanks and punctuation do not count
 	Also     []string // headings that count only if the file has none of Headings
+	Rivals   []string // of an amount: a column with one of these words in its heading must repeat the amount
 	Kind     ColumnKind
 	Optional bool   // a file without it is good
 	Codes    []Code // the values that Row.Code accepts
@@ -177,7 +178,7 @@ func (t *Table) Next() (Row, error) {
 			return Row{Number: raw.number}, err
 		case !t.skipRow(raw):
 			row, wrong := t.makeRow(raw)
-			if t.options.Foreign == nil || !t.options.Foreign(row) {
+			if !t.isForeign(row) {
 				t.totals.add(row, wrong == nil)
 				return row, wrong
 			}
@@ -215,7 +216,12 @@ func (t *Table) finish() {
 	t.checkLeadingTotal(&t.totals.section)
 	t.checkLeadingTotal(&t.totals.all)
 	for i := range t.layout.columns {
-		if c := &t.layout.columns[i]; c.rounded.Row > 0 && !c.hasExact {
+		c := &t.layout.columns[i]
+		if c.firstEmpty > 0 && c.hasValues {
+			t.report(c.rowError(c.firstEmpty,
+				Words{"the cell is empty, although the column confirms other rows", "该列确认了其他行，本行却为空"}, c.fixMeaning()))
+		}
+		if c.rounded.Row > 0 && !c.hasExact {
 			t.report(c.rounded.Refuse(Words{
 				"all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
 				"本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",

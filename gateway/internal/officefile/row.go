@@ -156,7 +156,15 @@ func (t *Table) hasAmount(raw rawRow) bool {
 func (t *Table) readNote(raw rawRow) {
 	t.about.Notes.Add(raw.number)
 	t.report(t.checkNote(raw))
+	for _, c := range raw.cells {
+		if text := fold(c.text); c.isOwn() && notable.MatchString(text) && parseUnit(normalize(text)) == "" {
+			t.about.quote(c.text).Add(raw.number)
+		}
+	}
 }
+
+// notable is a note that explains something or speaks of amounts, as opposed to a plain title or a signature.
+var notable = regexp.MustCompile(`^\PL*(备?注|附注|说明|notes?\b).*\pL|金额|数值|小数|倍|年[初末]|amount`)
 
 func (t *Table) checkNote(raw rawRow) error {
 	for at, c := range raw.cells {
@@ -204,8 +212,13 @@ func (t *Table) makeRow(raw rawRow) (Row, error) {
 		}
 		t.about.noteCell(c, u)
 	}
+	if t.isForeign(r) {
+		return r, cmp.Or(err, t.checkComment(raw, true))
+	}
 	return r, cmp.Or(err, t.checkOtherCells(raw, r), t.checkComment(raw, true))
 }
+
+func (t *Table) isForeign(r Row) bool { return t.options.Foreign != nil && t.options.Foreign(r) }
 
 // readAs returns the text that the cell shows, and an error if its meaning is not certain.
 func (c Cell) readAs(kind ColumnKind) (string, error) {
@@ -242,10 +255,11 @@ func (l *layout) checkShape(raw rawRow) error {
 	beyond := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}
 	for at := 1; at < len(raw.cells) && beyond.isEmpty(); at++ {
 		u, next := l.column(min(at-1, l.width)).use, raw.cells[at].text
-		afterAmount := u != nil && u.Kind == Amounts && len(next) > len("000") && next[0] == '0' && next[1] != '.'
+		afterAmount := l.commas && u != nil && u.Kind == Amounts && !l.column(at).expectsNumber(next)
 		if (afterAmount || len(raw.cells) > l.cells) && isSplitAmount(raw.cells[at-1].text, next) {
 			if len(raw.cells) <= l.cells {
-				return l.columns[at-1].rowError(raw.number, Words{"a comma seems to have split the amount", "金额似被逗号分成了两格"}, fix)
+				return l.columns[at-1].rowError(raw.number, Words{"a comma seems to have split the amount", "金额似被逗号分成了两格"},
+					Words{fix.EN + "; if the amount is right, write it with two decimal places", fix.ZH + "；如金额无误，请写成两位小数"})
 			}
 			beyond = raw
 		}
@@ -260,9 +274,23 @@ func (l *layout) checkShape(raw rawRow) error {
 }
 
 var (
-	thousands = regexp.MustCompile(`^[-¥￥]*[0-9]{1,3}$`)
-	hundreds  = regexp.MustCompile(`^[0-9]{3}(\.[0-9]{1,2})?元?$`)
+	thousands     = regexp.MustCompile(`^[-¥￥ ]*[1-9][0-9]{0,2}$`)
+	numberHeading = regexp.MustCompile(`[额数费号码率龄缴金元币]|划入|合计|险种|amount|balance|number|code`)
+	hundreds      = regexp.MustCompile(`^[0-9]{3}(\.[0-9]{1,2})?元?$`)
 )
+
+// expectsNumber reports whether a number can be the column's own, rather than the end of the amount to its left. No
+// program writes 084.10, or 200.00 beside an amount without decimal places.
+func (c *column) expectsNumber(text string) bool {
+	isAmount, hasPoint := c.use != nil && c.use.Kind == Amounts, strings.Contains(text, ".")
+	if strings.HasPrefix(text, "0") && (isAmount || hasPoint) {
+		return false
+	}
+	if !hundreds.MatchString(text) || c.ignored || c.use != nil && !isAmount && c.use.Kind != Remarks {
+		return true
+	}
+	return (isAmount || numberHeading.MatchString(fold(c.heading))) && (!hasPoint || !strings.HasSuffix(text, "0"))
+}
 
 // isSplitAmount reports whether two neighbours look like one amount that its comma has split: 4 and 084.00.
 func isSplitAmount(left, right string) bool {

@@ -102,6 +102,12 @@ func TestUnitsAreConvertedOrRejected(t *testing.T) {
 	for _, title := range []string{"单位：元", "填报单位：分中心", "余额1万元以上人员", "金额精确到分", "<附件1>（第一部分）", "不含作废记录"} {
 		cases[title+"\n"+head+one] = "READ 01 1 12.00.…跳过的行: 1"
 	}
+	for _, note := range []string{"金额精确到分，不带小数点", "注：金额均已乘以100", "金额×100", "余额已扩大一百倍"} {
+		cases[note+"\n"+head+one] = "row 1, column A: a note gives the unit 分"
+		cases[note+"\n"+head+"（分）"+one] = "READ 01 1 0.12."
+	}
+	cases["金额已除以100\n"+head+"（分）"+one] = "row 1, column A: a note gives the unit"
+	cases["注：按基数乘以100%计算\n"+head+one] = `READ 01 1 12.00.…"注：按基数乘以100%计算", rows / 行: 1`
 	expectAll(t, readPeople, cases)
 }
 
@@ -226,6 +232,8 @@ func TestChangedNumbersAreRejected(t *testing.T) {
 		entries("11月3日"):                                  "row 2, column A…date",
 		entries("N/A"):                                    "row 2, column A…placeholder",
 		entries("A1（作废）"):                                 "row 2, column A…void",
+		entries("Ａ-1"):                                    "row 2, column A…full-width…already posted",
+		entries("A(1)", "A（1）"):                           "row 3, column A…row 2 has this number",
 		entries("3-Nov"):                                  "row 2, column A…date",
 		entries("2026/11/3"):                              "row 2, column A…date",
 		entries("2026-11-3", "3E10", "007"):               "READ 2026-11-3 credit 5.00; 3E10 credit 5.00; 007 credit",
@@ -238,12 +246,15 @@ func TestNamesAndDocuments(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{
 		"林？峰", "林*峰", "林□峰", "鏋楁檽宄", "寮犱笁", "锟斤拷", "ÁÖÏþ·å", "JosÃ©", "刘&#19886;", "林峰（已故）", "123",
+		"林晓峰1", "林X峰", "林ｘｘ", "林某",
 	} {
 		if _, err := (officefile.Cell{Text: name}).PersonName(); err == nil {
 			t.Errorf("%s is accepted", name)
 		}
 	}
-	for _, name := range []string{"刘䶮", "𠮷田", "濮存斌", "José O'Neil-Müller", "Nguyễn Được", "阿依●古丽", "J. Smith, Jr."} {
+	for _, name := range []string{
+		"刘䶮", "𠮷田", "濮存斌", "José O'Neil-Müller", "Nguyễn Được", "阿依●古丽", "J. Smith, Jr.", "刘YAN", "陈大文 CHAN Tai Man",
+	} {
 		if _, err := (officefile.Cell{Text: name}).PersonName(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -67,7 +67,7 @@ func readText(file *os.File, o Options) (*Table, error) {
 		t.about.Format = "TSV"
 	}
 	err = t.findHeader()
-	t.layout.strict = true
+	t.layout.strict, t.layout.commas = true, s.csv.Comma == ','
 	return t, cmp.Or(err, t.problem)
 }
 

@@ -52,7 +52,7 @@ func (t *totals) spoil() {
 func (t *totals) add(r Row, good bool) {
 	spans, sign := t.spans(), r.sign()
 	for i, u := range r.layout.used {
-		if u.Kind != Amounts || r.cells[i].Empty() {
+		if u.Kind != Amounts || r.cells[i].Omitted() {
 			continue
 		}
 		a, err := r.cells[i].signedAmount()
@@ -102,7 +102,8 @@ func (s *sum) accepted(sign int) []money.Amount {
 
 var (
 	totalLabel = regexp.MustCompile(`^[^\t]{0,20}?(合\s*计|合計|总\s*计|總計|小\s*计|共\s*计|累\s*计|汇\s*总|总金?额|总[人笔]数)` +
-		`(金额|余额|人数|笔数)?\s*($|[:(\t0-9¥共])|^(grand |sub-?|page )?(totals?|sum)\s*($|[:(\t])|^共\s*[0-9]+\s*[人笔条户]`)
+		`(金额|余额|人数|笔数)?\s*($|[:(\t0-9¥共])|^(grand |sub-?|page )?(totals?|sum)\s*($|[:(\t])|^共\s*[0-9]+\s*[人笔条户]|` +
+		`^(合计|金额|人民币|[\s(])*大写`)
 	subtotalLabel = regexp.MustCompile(`小\s*计|本页|汇\s*总|sub-?total|page total`)
 	statedCount   = regexp.MustCompile(`([0-9][0-9,]*)\s*[人笔条户]|[人笔条]数[:\s]*([0-9]+)`)
 	statedAmount  = regexp.MustCompile(`(?:^|[^0-9.,-])(-?[0-9][0-9,]*(?:\.[0-9]{1,2}(?:\s*元)?|\s*元))(?:$|[^0-9.])`)
@@ -144,7 +145,8 @@ func (t *Table) isTotal(raw rawRow) bool {
 		return false
 	}
 	if text := fold(raw.join()); raw.number < t.about.HeaderRow {
-		return !strings.Contains(text, "汇总") && (statedCount.MatchString(text) || statedAmount.MatchString(text))
+		return !strings.Contains(text, "汇总") &&
+			(statedCount.MatchString(text) || statedAmount.MatchString(text) || capitalAmount.MatchString(text))
 	}
 	return slices.ContainsFunc(t.layout.used, func(u *usedColumn) bool {
 		c := raw.cell(u.at)
@@ -189,7 +191,7 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 		sign = direction(words[0])
 	}
 	fix := Words{"look for missing or changed rows, or correct the total", "请检查是否有行缺失或被改动，或更正合计"}
-	cells := t.totalCells(raw, text)
+	cells := append(t.totalCells(raw, text), t.capitalCells(raw)...)
 	for _, c := range cells {
 		a, err := c.totalAmount()
 		if err = cmp.Or(c.checkReadable(), err); err != nil {

@@ -91,6 +91,11 @@ var unitStatements = []*regexp.Regexp{
 	regexp.MustCompile(`(?:\bunits?\W*|\bin |\()(fen|jiao|cent|wan)\b`),
 }
 
+// scaled finds a statement that amounts have no decimal point, or were multiplied or divided by a power of ten.
+var scaled = regexp.MustCompile(`(?:不带|不含|不加|不写|没有|无|省略|去掉|去除)小数点|(?:隐含|[后末]两位[为是]).{0,4}(?:小数|角分)|` +
+	`no decimal point|implied decimal|(乘[以上]?|[扩放]大|除以|缩小|(?:金额|余额|amounts?)[均已 (]*[×*x÷]|multiplied by|divided by)` +
+	`了?\s*(10+|一?[十百千万])(?:$|[^0-9.%分])`)
+
 // statedUnit returns a unit or currency other than yuan that a title or a note gives, or "".
 func statedUnit(text string) string {
 	text = fold(text)
@@ -102,7 +107,15 @@ func statedUnit(text string) string {
 			return m[1]
 		}
 	}
-	return ""
+	switch m := scaled.FindStringSubmatch(text); {
+	case m == nil:
+		return ""
+	case m[1] == "",
+		(m[2] == "100" || strings.HasSuffix(m[2], "百")) && !containsAny(m[1], []string{"除", "缩", "÷", "divided"}):
+		return "分"
+	default:
+		return m[1] + m[2]
+	}
 }
 
 // unitNote is a unit and the row that gives it.
@@ -130,12 +143,14 @@ var reversalWords = []string{"冲正", "冲销", "红冲", "冲红", "红字", "
 // doubtfulWords void a row only as a clause of their own: "无效" does, and "手机号无效" does not.
 var doubtfulWords = []string{
 	"冲正", "红冲", "撤销", "撤回", "取消", "退回", "重复", "注销", "死亡", "已故", "去世", "有误", "错误", "录错",
+	"不符", "不对", "已划过", "已发过",
 	"退费", "退款", "reversed", "reversal", "duplicate", "deceased", "cancelled", "canceled",
 }
 
 // failureWords are like doubtfulWords, but cannot be the reason for a correction or a refund.
 var failureWords = []string{
 	"无效", "删除", "失败", "驳回", "不通过", "未通过", "未成功", "暂缓", "待核", "待审", "未审核", "未入账", "未到账", "不算", "忽略",
+	"缓发", "缓划", "停发", "停划", "待定", "待确认", "示例", "样例", "范例", "例", "example", "sample",
 	"不同意", "void", "invalid", "deleted", "failed", "rejected", "pending", "ignore",
 }
 
@@ -144,14 +159,27 @@ var (
 	spacedVoid  = regexp.MustCompile(`作 +废`)
 	clauseEnd   = regexp.MustCompile(`[,;:.!。、()\[\]【】\n\s]+`)
 	clauseFrame = regexp.MustCompile(`^([此本该这][行笔条人]?|记录|数据|交易|业务|划入|扣款|支付|退款|入账|审核|人员|账户|银行|` +
-		`已经?|被|需要?|请|应)*|(了|处理|记录|数据|交易|录入|划入|扣款|[此本该][行笔条]|实|核|中)*$`)
+		`金额|余额|户名|本[次月期]|填写|已经?|被|需要?|请|应)*|(了|处理|记录|数据|交易|录入|划入|扣款|[此本该][行笔条]|实|核|中|行)*$`)
+	// withheld is a clause that tells the reader not to process a row.
+	withheld = regexp.MustCompile(`(不|不予|不再|不要|不用|无需|勿|暂缓|暂停|停止)(划[入拨账款]?|发放?|扣款?|入账|记账|处理|导入?|录入?)了?($|\PL)`)
+	// amended gives another amount than the row has.
+	amended = regexp.MustCompile(`(^|\PL|金额|余额)(应该?[为是]|应?改为|更正为|实际?为)[\s:¥]*[0-9]{1,7}(\.[0-9]+)?($|元|[^\pL0-9])`)
 )
+
+// isOverruled reports whether a folded text withholds a row or changes its amount.
+func isOverruled(text string) bool {
+	return strings.ContainsAny(text, "不无勿暂停") && withheld.MatchString(text) ||
+		strings.ContainsAny(text, "为是") && amended.MatchString(text)
+}
 
 // isVoidMark reports whether a folded remark says that its row does not count. The remark of a row that reverses
 // something may say so about the earlier row.
 func isVoidMark(text string, reverses bool) bool {
 	if strings.Contains(text, " ") {
 		text = spacedVoid.ReplaceAllString(text, "作废")
+	}
+	if !reverses && isOverruled(text) {
+		return true
 	}
 	void := containsAny(text, voidWords) || containsAny(text, reversalWords)
 	if void && !reverses {
@@ -185,6 +213,10 @@ func (t *Table) judgeNote(text string) (Words, Words) {
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)) {
 		return Words{"a note says that rows are void", "说明文字表示有记录已作废"},
 			Words{"delete the rows that do not count, and the note", "请删除不应处理的行和该说明"}
+	}
+	if amended.MatchString(text) || aboutRows.MatchString(text) && withheld.MatchString(text) {
+		return Words{"a note withholds a row or changes its amount", "说明文字表示某行暂不处理或金额有变"},
+			Words{"correct or delete the row, and delete the note", "请更正或删除该行，并删除说明"}
 	}
 	for _, u := range t.layout.coded {
 		own := u.codes[normalize(u.Default)]

@@ -27,7 +27,7 @@ func (f File) columns() []officefile.Column {
 		}, Also: []string{"状态"}},
 		{Name: "balance", Kind: officefile.Amounts, Headings: []string{
 			"账户余额", "个人账户余额", "个账余额", "当前余额", "余额", "balc", "account balance",
-		}, Also: []string{"个人账户当前余额", "医保账户余额", "医保个人账户余额"}},
+		}, Also: []string{"个人账户当前余额", "医保账户余额", "医保个人账户余额"}, Rivals: []string{"余额", "balance"}},
 		{Name: "year_opening", Kind: officefile.Amounts, Optional: true, Headings: []string{
 			"年初余额", "本年期初余额", "期初余额", "上年结转", "上年结余", "历年结余", "opening balance",
 		}, Also: []string{"个人账户年初余额", "年初账户余额", "年初个人账户余额", "上年结转余额"}},
@@ -149,7 +149,7 @@ func (r *reader) readBalances(p *config.Person) {
 	balance, opening := r.Cell("balance"), r.Cell("year_opening")
 	if p.Scheme == "390" {
 		for _, c := range []officefile.Cell{balance, opening} {
-			if a, err := c.Amount(); !c.Empty() && (err != nil || a != 0) {
+			if a, err := c.Amount(); !c.Omitted() && (err != nil || a != 0) {
 				r.Keep(c.Refuse(officefile.Words{
 					EN: "residents' insurance has no personal account, and here is a balance", ZH: "居民医保没有个人账户，此处却有余额",
 				}, officefile.Words{EN: "check the scheme, or leave it empty", ZH: "请核对险种，或留空"}))
@@ -161,7 +161,7 @@ func (r *reader) readBalances(p *config.Person) {
 	a, err := balance.Amount()
 	r.Keep(err)
 	p.Balance = a.String()
-	if opening.Empty() {
+	if opening.Omitted() {
 		return
 	}
 	a, err = opening.Amount()
