@@ -26,7 +26,7 @@ func (l *alarmList) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	return l.printWork(p, &work)
+	return l.printWork(p, &work, l.Admin)
 }
 
 type alarmName struct {
@@ -54,7 +54,7 @@ func (s *alarmShow) Run(ctx context.Context, p *Program) error {
 	}
 	rows := [][]string{{"告警 alarm", a.What + " " + a.ID + " " + a.Amount}, {"发生 raised", beijingTime(a.Raised)}}
 	if a.Next != nil {
-		rows = append(rows, explainStep(a.Next)...)
+		rows = append(rows, explainStep(a.Next, s.Admin)...)
 	} else {
 		rows = append(rows, []string{"原因 cause", sayBoth(a.Cause)},
 			[]string{"已处理 resolved", beijingTime(a.Resolved) + " " + a.By}, []string{"理由 reason", a.Reason})

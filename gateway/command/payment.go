@@ -54,7 +54,7 @@ func (f *paymentFind) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	return f.printFindings(p, &found)
+	return f.printFindings(p, &found, f.Admin)
 }
 
 type paymentShow struct {
@@ -81,7 +81,7 @@ func (s *paymentShow) Run(ctx context.Context, p *Program) error {
 		}
 		unmaskCase(&found.Payments[0], opened.Persons)
 	}
-	return s.printFindings(p, &found)
+	return s.printFindings(p, &found, s.Admin)
 }
 
 func unmaskCase(c *admin.Case, persons []admin.Person) {
@@ -97,7 +97,7 @@ func unmaskCase(c *admin.Case, persons []admin.Person) {
 	}
 }
 
-func (o outputFlag) printFindings(p *Program, found *admin.Findings) error {
+func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string) error {
 	var verdict error
 	switch {
 	case len(found.Payments) > 0:
@@ -112,7 +112,7 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings) error {
 	}
 	var b strings.Builder
 	for i := range found.Payments {
-		b.WriteString(formatCase(&found.Payments[i]) + "\n")
+		b.WriteString(formatCase(&found.Payments[i], node) + "\n")
 	}
 	notes := noteStale(found.Stale, found.AsOf)
 	for _, g := range found.Missing {
@@ -138,18 +138,24 @@ func formatDeadline(s *admin.Step) string {
 	return beijingTime(s.By)
 }
 
-func explainStep(s *admin.Step) [][]string {
+// explainStep lists cause, remedy and commands. The commands have the flags that they require, and call the same node.
+func explainStep(s *admin.Step, node string) [][]string {
 	rows := [][]string{{"", s.Cause.ZH + " → " + s.What.ZH}, {"", s.Cause.EN + " → " + s.What.EN}}
-	if s.Command != "" {
-		rows = append(rows, []string{"", "$ " + s.Command})
+	for _, command := range []string{s.Settle, s.Command} {
+		if command != "" {
+			rows = append(rows, []string{"", "$ " + command + " --admin " + node})
+		}
 	}
 	for _, o := range s.Offers {
+		if !strings.HasPrefix(o.Command, "gateway acts ") { // scripts read these lines, which end with the digest
+			o.Command += " --reason TEXT --admin " + node
+		}
 		rows = append(rows, []string{"", "$ " + o.Command})
 	}
 	return rows
 }
 
-func formatCase(c *admin.Case) string {
+func formatCase(c *admin.Case, node string) string {
 	rows := [][]string{
 		{"支付 payment", fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, beijingTime(c.Created))},
 		{"单据 bill", fmt.Sprintf("%s  visit %s  at %s (%s)", cmp.Or(c.BillID, "?"), c.VisitID, c.Institution, c.Origin)},
@@ -166,7 +172,7 @@ func formatCase(c *admin.Case) string {
 		rows = append(rows, []string{"下一步 next", "无已知待办 / nothing is known to be open"})
 	} else {
 		rows = append(rows, []string{"下一步 next", sayBoth(c.Next.Who) + ", 期限 by " + formatDeadline(c.Next)})
-		rows = append(rows, explainStep(c.Next)...)
+		rows = append(rows, explainStep(c.Next, node)...)
 	}
 	for _, g := range c.Missing {
 		rows = append(rows, []string{"缺失 missing", sayBoth(g.Why)})
@@ -198,10 +204,10 @@ func (s *paymentStuck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	return s.printWork(p, &work)
+	return s.printWork(p, &work, s.Admin)
 }
 
-func (o outputFlag) printWork(p *Program, work *admin.Work) error {
+func (o outputFlag) printWork(p *Program, work *admin.Work, node string) error {
 	var verdict error
 	switch {
 	case work.Alarms > 0:
@@ -219,7 +225,7 @@ func (o outputFlag) printWork(p *Program, work *admin.Work) error {
 		}
 		rows = append(rows, []string{x.Kind, x.ID, x.State, x.Amount, beijingTime(x.Since), formatDeadline(&x.Next)},
 			[]string{"", "责任方 owner: " + sayBoth(x.Next.Who)})
-		rows = append(append(rows, explainStep(&x.Next)...), explainSummary(x.Summary)...)
+		rows = append(append(rows, explainStep(&x.Next, node)...), explainSummary(x.Summary)...)
 	}
 	notes := noteStale(work.Stale, work.AsOf)
 	if work.More {

@@ -127,7 +127,7 @@ func (c *regionWatch) followEvents(ctx context.Context, p *Program) error {
 // printOverview draws a terminal anew; a file or pipe gets only what differs from the last.
 func (c *regionWatch) printOverview(p *Program, o *admin.Overview) error {
 	screen, before := !c.Once && isScreen(p.Stdout), c.shown
-	c.shown = formatOverview(o, screen)
+	c.shown = formatOverview(o, screen) + formatAlarms(o, screen, c.Admin)
 	head := dropControls(fmt.Sprintf("%s %s, %s, %s", o.Region, o.Name, o.Node, o.At.Format(time.RFC3339)))
 	switch {
 	case c.Output == "json":
@@ -192,10 +192,10 @@ func formatOverview(o *admin.Overview, screen bool) string {
 			line("      → %s  %s", t.Do.EN, t.Command)
 		}
 	}
-	return b.String() + formatAlarms(o, screen)
+	return b.String()
 }
 
-func formatAlarms(o *admin.Overview, screen bool) string {
+func formatAlarms(o *admin.Overview, screen bool, node string) string {
 	shown := o.OldestAlarms
 	if screen {
 		shown = shown[:min(len(shown), watchAlarms)]
@@ -204,7 +204,7 @@ func formatAlarms(o *admin.Overview, screen bool) string {
 	for i := range shown {
 		a := &shown[i]
 		rows = append(rows, []string{levelMarks[admin.LevelWarn], a.State + " " + a.ID + " " + a.Amount})
-		rows = append(rows, explainStep(&a.Next)...)
+		rows = append(rows, explainStep(&a.Next, node)...)
 	}
 	if more := o.Alarms - len(shown); more > 0 {
 		rows = append(rows, []string{"", fmt.Sprintf("+%d: gateway alarms list", more)})

@@ -49,7 +49,7 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 
 	n.await("olga", 3, "gateway clearing show --month 2026-11", "payment", "stuck")
 	n.await("olga", 3, "与对方的该月清算未按时完成", "payment", "stuck", "--overdue")
-	n.await("olga", 3, `gateway alarms resolve a_later_kind 'x'\''; y'`, "alarms", "list")
+	n.await("olga", 3, `gateway alarms resolve a_later_kind 'x'\''; y' --reason TEXT --admin `+n.url, "alarms", "list")
 	out := n.await("olga", 0, "Open money alarms: 2", "watch", "--once")
 	if !strings.Contains(out, "clearing_late "+month+" 600.00") || !strings.Contains(out, "not cleared in time") {
 		t.Errorf("watch lacks the alarm or its cause:\n%s", out)
@@ -71,6 +71,16 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 	n.await("li", 0, "resolved", "alarms", "resolve", "a_later_kind", "x'; y", "--reason", "x")
 	n.await("olga", 0, "0 open", "payment", "stuck")
 	n.await("olga", 0, `"alarms":0`, "watch", "--once", "--output", "json")
+}
+
+// TestFirstWatchKnowsTheCoreSystem (R-27): a single look reports the result of the probe that it has caused.
+func TestFirstWatchKnowsTheCoreSystem(t *testing.T) {
+	t.Parallel()
+	p, people := newStaffedNode(t)
+	seen := string(p.want(people["olga"], http.MethodGet, "/admin/v1/overview", "", http.StatusOK))
+	if !strings.Contains(seen, `"core":{"level":"good"`) {
+		t.Error(seen)
+	}
 }
 
 // TestSecondApproverReadsASummaryOfManyEntries (R-28): count, sum, the largest entries and a warning replace the raw

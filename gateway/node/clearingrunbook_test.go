@@ -59,6 +59,26 @@ func disputeRound(t *testing.T, places ...*testNode) string {
 	return c.Round.ID
 }
 
+// settleAsPrinted runs the commands that a shortfall's alarm prints. It resolves the alarm first, which must not hide
+// the item.
+func (p *testNode) settleAsPrinted(t *testing.T, hold string) {
+	t.Helper()
+	printed := func(verb, by string) string {
+		line, _, _ := strings.Cut(p.runUntil(t, verb+" .* --admin http", by), " --admin")
+		return line
+	}
+	p.runUntil(t, hold+".*短款 shortfall +未了结 open +0.00 +300.00", "clearing show")
+	settle, show := printed("clearing settle "+hold, "alarms list"), printed("payment show", "alarms list")
+	resolve := printed("alarms resolve", show)
+	p.runUntil(t, settle, "alarms show "+strings.Join(strings.Fields(resolve)[2:4], " "))
+	p.runUntil(t, "resolved", resolve)
+	p.runUntil(t, "(?s)irregular +"+hold+".*"+settle, "payment stuck")
+	p.runUntil(t, "(?s)has not been settled.*"+settle, show)
+	p.runUntil(t, "has ended in this region|of an open item", settle)
+	p.runUntil(t, `shortfall "`+hold+`": 300.00, paid`, "reconcile show")
+	p.runUntil(t, "/ 0 open", "payment stuck")
+}
+
 // TestClearingRunbook (R-34) runs the commands of docs/operations/clearing.md for rounds that must not be paid, a
 // shortfall and a removed pair. Then the leader changes, and a payment crosses the regions.
 func TestClearingRunbook(t *testing.T) {
@@ -114,9 +134,7 @@ func TestClearingRunbook(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range []*testNode{bj, sh} {
-		p.runUntil(t, hold+".*短款 shortfall +未了结 open +0.00 +300.00", "clearing show")
-		p.runUntil(t, "has ended in this region|of an open item", "clearing settle "+hold+" --as paid --reference B-2")
-		p.runUntil(t, `shortfall "`+hold+`": 300.00, paid`, "reconcile show")
+		p.settleAsPrinted(t, hold)
 	}
 
 	owe("h-310000-b-1", day-1)

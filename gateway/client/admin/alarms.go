@@ -17,6 +17,10 @@ import "time"
 // Later versions may add kinds of alarms.
 const KindAlarm = "alarm"
 
+// KindIrregular is the Kind of a WorkItem that is an open irregular item without an open alarm. Its ID is the hold, and
+// its State is the item's kind.
+const KindIrregular = "irregular"
+
 // Alarm is a money alarm. It names no insured person.
 type Alarm struct {
 	What     string    `json:"what"`

@@ -124,7 +124,8 @@ type Step struct {
 	By      time.Time `json:"by"`
 	Overdue bool      `json:"overdue"`
 	Offers  []Offer   `json:"offers,omitempty"`
-	Command string    `json:"command,omitempty"` // that shows more, without --admin and --reason
+	Command string    `json:"command,omitempty"` // that shows more, without --admin
+	Settle  string    `json:"settle,omitempty"`  // the command that ends an open irregular item, without --admin
 }
 
 // Offer is an act that helps, in this region: a POST of Body to Path, with a reason in ReasonHeader.

@@ -33,7 +33,7 @@ type Work struct {
 
 // WorkItem is one thing that is not finished.
 type WorkItem struct {
-	Kind      string    `json:"kind"` // payment, hold, refund, premium, notice, act or alarm
+	Kind      string    `json:"kind"` // payment, hold, refund, premium, notice, act, alarm or irregular
 	ID        string    `json:"id"`
 	PaymentID string    `json:"payment_id,omitempty"`
 	State     string    `json:"state"`
@@ -41,7 +41,7 @@ type WorkItem struct {
 	Since     time.Time `json:"since"`
 	Next      Step      `json:"next"`
 
-	Peer    string      `json:"peer,omitempty"`    // of an alarm: the other region
+	Peer    string      `json:"peer,omitempty"`    // of an alarm or irregular item: the other region
 	Summary *ActSummary `json:"summary,omitempty"` // of an act
 }
 

@@ -302,7 +302,12 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	if a != nil && a.State == office.ActPending && a.Change == nil {
+	pending := a != nil && a.State == office.ActPending
+	if pending && a.By == c.By {
+		return nil, refuseWith(policy.CodeForbidden, "You cannot approve your own act. A second person has to approve it.",
+			"不能批准本人发起的操作，须由另一人批准。")
+	}
+	if pending && a.Change == nil {
 		if c.Change, err = s.changeOf(w, q, a); c.Change == nil {
 			return ownAnswer{}, err
 		}

@@ -5,6 +5,7 @@ package admin
 import (
 	"net/http"
 
+	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/policy"
@@ -46,7 +47,13 @@ func (s *Server) showAlarm(_ http.ResponseWriter, q *http.Request) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.newJudge().DescribeAlarm(a), nil
+	var out admin.Alarm
+	err = s.Log.ReadStale(func(r consensus.Reader) error {
+		var failed error
+		out, failed = s.newJudge().ExplainAlarm(s.Ledger.View(r), a)
+		return failed
+	})
+	return out, err
 }
 
 // resolveAlarm needs one operator, because it moves no money. It looks the alarm up first, so that nothing which the

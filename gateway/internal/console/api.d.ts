@@ -338,6 +338,7 @@ declare namespace api {
     by: string;
     overdue: boolean;
     offers?: Offer[];
+    settle?: string;
     command?: string;
   }
   interface Told {

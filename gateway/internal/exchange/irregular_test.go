@@ -10,9 +10,11 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/clearing"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/search"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -86,6 +88,36 @@ func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 		w.clearNow(w.clearAt(shanghai))
 		if s := w.wantTransfers("", fuzhou, shanghai); len(s.Rounds) != 1 {
 			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestShortfallStaysOpenWorkAfterItsAlarm: each region lists it once, as an alarm or else as an item, with
+// the command that settles it. The item is overdue ten days after its day.
+func TestShortfallStaysOpenWorkAfterItsAlarm(t *testing.T) {
+	withForeignCore(t, func(t *testing.T, w *days, core *adaptertest.SimCore, id string) {
+		w.must(core.Release(t.Context(), adapters.Call{Ref: holdOf(id) + "/r"}, holdOf(id)))
+		w.confirmPayment(shanghai, id)
+		passTime(5 * time.Second)
+		want := func(at federation.Region, now time.Time, kind string, overdue int) admin.WorkItem {
+			var work admin.Work
+			w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+				var err error
+				work, err = search.Judge{Self: string(at), Now: now}.ListWork(v, false, nil)
+				return err
+			}))
+			if len(work.Items) != 1 || work.Items[0].Kind != kind || work.Overdue != overdue ||
+				work.Items[0].Next.Settle != "gateway clearing settle "+holdOf(id)+" --as paid --reference TEXT" {
+				t.Fatalf("%s lists %+v", at, work)
+			}
+			return work.Items[0]
+		}
+		for _, at := range []federation.Region{shanghai, fuzhou} {
+			alarm, due := want(at, time.Now(), admin.KindAlarm, 0), w.first.AddDays(11).Start()
+			_, err := w.Regions[at].Put(t.Context(), &ledger.ResolveAlarm{What: alarm.State, ID: alarm.ID, Reason: "x"})
+			w.must(err)
+			want(at, due, admin.KindIrregular, 0)
+			want(at, due.Add(time.Second), admin.KindIrregular, 1)
 		}
 	})
 }

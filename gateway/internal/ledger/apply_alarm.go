@@ -9,6 +9,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/money"
+	"gongji/gateway/internal/payment"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/state"
 )
@@ -119,6 +120,22 @@ func (v View) VisitOpenAlarms(visit func(Alarm) bool) {
 		parts := state.SplitKey(key[len(prefix):])
 		return visit(Alarm{What: parts[1], ID: parts[2]})
 	})
+}
+
+// FindOpenIrregular returns the first open irregular item of a hold or a payment that match accepts, or nil.
+func (v View) FindOpenIrregular(id string, match func(*Irregular) bool) (*Irregular, error) {
+	prefix := id
+	if strings.HasPrefix(id, "p-") {
+		prefix = strings.TrimSuffix(payment.HoldID(id, 0), "0")
+	}
+	var found *Irregular
+	err := state.Each(v.State, state.Key(state.KeyClearing, partUnsettled+prefix), func(i *Irregular) bool {
+		if of, _ := payment.OfHold(i.ID); (i.ID == id || of == id) && match(i) {
+			found = i
+		}
+		return found == nil
+	})
+	return found, err
 }
 
 // OpenAlarms lists at most limit open alarms, oldest first.

@@ -59,10 +59,11 @@ type Watch struct {
 
 	coreWanted chan struct{} // buffered 1
 
-	mu    sync.Mutex
-	since map[string]time.Time // see Report.Since
-	core  admin.Core
-	diary Diary
+	mu     sync.Mutex
+	since  map[string]time.Time // see Report.Since
+	core   admin.Core
+	probed chan struct{} // closed and replaced whenever core is set
+	diary  Diary
 
 	looking sync.Mutex // guards the rest, and is held while the members are asked
 	last    admin.Overview
@@ -73,7 +74,9 @@ type Watch struct {
 }
 
 // New makes a watch, and starts nothing.
-func New(d Deps) *Watch { return &Watch{Deps: d, coreWanted: make(chan struct{}, 1)} }
+func New(d Deps) *Watch {
+	return &Watch{Deps: d, coreWanted: make(chan struct{}, 1), probed: make(chan struct{})}
+}
 
 // DescribeRegion returns the overview, which callers share and do not change.
 func (w *Watch) DescribeRegion(ctx context.Context) admin.Overview {
@@ -145,7 +148,7 @@ func (w *Watch) makeReport() *Report {
 	lead, _ := w.Log.Leadership()
 	r.Leads, r.Leader, r.Log, r.Signs = lead.Leader, lead.LeaderID, w.Log.Status(), w.Signs()
 	if r.Leads {
-		w.wantProbe()
+		w.awaitProbe()
 	}
 	w.noteSigns()
 	w.mu.Lock()

@@ -14,6 +14,7 @@ import (
 const (
 	noteEvery  = 5 * time.Second
 	probeEvery = 10 * time.Second // the core system is not tried more often
+	probeWait  = time.Second      // well below answerWithin: a slow core system must not hide the leader
 )
 
 // Run works until ctx ends.
@@ -51,6 +52,21 @@ func (w *Watch) wantProbe() {
 	}
 }
 
+// awaitProbe asks for a probe. If there is no recent result, it waits briefly for one, because a caller may look only
+// once.
+func (w *Watch) awaitProbe() {
+	w.mu.Lock()
+	known, probed := w.core.State != "", w.probed
+	w.mu.Unlock()
+	if w.wantProbe(); known {
+		return
+	}
+	select {
+	case <-probed:
+	case <-time.After(probeWait):
+	}
+}
+
 func (w *Watch) probeWhenWanted(ctx context.Context) {
 	for ctx.Err() == nil {
 		var core admin.Core
@@ -61,7 +77,8 @@ func (w *Watch) probeWhenWanted(ctx context.Context) {
 		case <-ctx.Done():
 		}
 		w.mu.Lock()
-		w.core = core
+		close(w.probed)
+		w.core, w.probed = core, make(chan struct{})
 		w.mu.Unlock()
 		if core.State != "" {
 			leader.Pause(ctx, probeEvery)

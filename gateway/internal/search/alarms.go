@@ -18,7 +18,7 @@ import (
 type alarmText struct{ whyZH, whyEN, whatZH, whatEN, command string }
 
 const (
-	showPayment  = "gateway payment show {id}"
+	showPayment  = "gateway payment show {id} --reason TEXT"
 	showClearing = "gateway clearing show"
 )
 
@@ -209,7 +209,10 @@ func (w *workList) addAlarms() error {
 		if stored, err = w.view.Alarm(name.What, name.ID); stored == nil {
 			return err == nil
 		}
-		a := w.DescribeAlarm(stored)
+		var a admin.Alarm
+		if a, err = w.ExplainAlarm(w.view, stored); err != nil {
+			return false
+		}
 		return w.addItem(admin.WorkItem{
 			Kind: admin.KindAlarm, ID: a.ID, PaymentID: PaymentOf(a.ID), State: a.What, Peer: a.Peer, Amount: a.Amount,
 			Since: a.Raised,
@@ -218,8 +221,8 @@ func (w *workList) addAlarms() error {
 	return err
 }
 
-// AddAlarms makes this region's open alarm about a payment its next step, unless the payment waits for
-// somebody. A shortfall whose alarm is resolved needs no further step.
+// AddAlarms makes this region's open alarm or irregular item the next step of its payment, unless the payment waits
+// for somebody. A shortfall that has neither needs no further step once its alarm is resolved.
 func (j Judge) AddAlarms(v ledger.View, cases []admin.Case) error {
 	open, seen := map[string]ledger.Alarm{}, 0
 	v.VisitOpenAlarms(func(a ledger.Alarm) bool {
@@ -235,15 +238,28 @@ func (j Judge) AddAlarms(v ledger.View, cases []admin.Case) error {
 		if c.Next != nil && !slices.Contains(ended, c.Next.Code) {
 			continue
 		}
-		name, isOpen := open[c.PaymentID]
-		if !isOpen && (c.Next == nil || c.Next.Code != ledger.AlarmShortfall) {
-			continue
-		}
-		name = cmp.Or(name, ledger.Alarm{What: ledger.AlarmShortfall, ID: c.PaymentID})
-		a, err := v.Alarm(name.What, name.ID)
-		if all = errors.Join(all, err); a != nil {
-			c.Next = j.DescribeAlarm(a).Next
-		}
+		all = errors.Join(all, j.addAlarm(v, c, open[c.PaymentID]))
 	}
 	return all
+}
+
+// addAlarm sets the next step of one payment. The name is empty if the payment has no open alarm.
+func (j Judge) addAlarm(v ledger.View, c *admin.Case, name ledger.Alarm) error {
+	if name.ID == "" {
+		item, err := v.FindOpenIrregular(c.PaymentID, func(*ledger.Irregular) bool { return true })
+		if item != nil {
+			c.Next = j.judgeIrregular(item)
+		}
+		if err != nil || c.Next == nil || c.Next.Code != ledger.AlarmShortfall {
+			return err
+		}
+		name = ledger.Alarm{What: ledger.AlarmShortfall, ID: c.PaymentID}
+	}
+	stored, err := v.Alarm(name.What, name.ID)
+	if stored == nil {
+		return err
+	}
+	a, err := j.ExplainAlarm(v, stored)
+	c.Next = a.Next
+	return err
 }

@@ -76,7 +76,8 @@ var causes = map[string]cause{
 		admin.OwnerOperators, "", "",
 		"如之后告警仍未关闭，请填写理由将其关闭。", "If the alarm is still open afterwards, resolve it with a reason.",
 	},
-	"second_person": {admin.OwnerSecond, "", "", "批准或驳回；逾期作废。", "Approve or reject it before it expires."},
+	admin.KindIrregular: {admin.OwnerOperators, "该异常项尚未了结。", "This irregular item has not been settled.", "", ""},
+	"second_person":     {admin.OwnerSecond, "", "", "批准或驳回；逾期作废。", "Approve or reject it before it expires."},
 }
 
 var ownerWords = map[string][2]string{

@@ -39,7 +39,7 @@ type ActDescriber func(*office.ActRecord) (admin.Words, *admin.ActSummary)
 // ListWork lists open work, oldest first. Money alarms are listed even if they are not overdue.
 func (j Judge) ListWork(v ledger.View, overdueOnly bool, describeAct ActDescriber) (admin.Work, error) {
 	w := &workList{Judge: j, view: v, overdueOnly: overdueOnly, out: admin.Work{Items: []admin.WorkItem{}}}
-	err := errors.Join(w.addAlarms(), w.addActs(describeAct), w.addAddresses(), w.addMoney())
+	err := errors.Join(w.addAlarms(), w.addActs(describeAct), w.addAddresses(), w.addMoney(), w.addIrregulars())
 	for _, purpose := range policy.PremiumPurposes() {
 		err = errors.Join(err, w.addPremiums(purpose))
 	}

@@ -2,7 +2,7 @@
 
 import { callNode, explainRefusal } from "./api.js";
 import { h } from "./dom.js";
-import { drawForm, drawNote, drawReason } from "./parts.js";
+import { drawCommand, drawForm, drawNote, drawReason } from "./parts.js";
 import { hasRole, state } from "./state.js";
 import { formatTime, say, t } from "./words.js";
 
@@ -67,6 +67,9 @@ export function drawOffers(step, subject) {
     ),
   );
 }
+
+/** @param {api.Step} step */
+export const drawSettle = (step) => step.settle && drawCommand(`${step.settle} --admin URL`);
 
 const itemsShown = 5;
 

@@ -124,6 +124,8 @@ const terms = new Map(
     refund_retried: "重试退款",
     alarm: "告警",
     alarm_resolved: "关闭告警",
+    irregular: "异常项",
+    cancelled_capture: "已取消支付的扣款",
     shortfall: "短款",
     core_won: "取消后仍被扣款",
     claim: "应收款待结清",

@@ -1,6 +1,6 @@
 // Find a payment: was money taken, what was the hospital told, and who owns the next step.
 
-import { drawDeadline, drawOffers } from "../acts.js";
+import { drawDeadline, drawOffers, drawSettle } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import {
@@ -194,7 +194,12 @@ function drawCase(c, alone) {
         [
           t("下一步", "Next step"),
           c.next
-            ? [say(c.next.what), h("small", {}, say(c.next.cause)), drawOffers(c.next, c.payment_id)]
+            ? [
+                say(c.next.what),
+                h("small", {}, say(c.next.cause)),
+                drawSettle(c.next),
+                drawOffers(c.next, c.payment_id),
+              ]
             : t("无需处理", "Nothing is left to do"),
         ],
         [

@@ -151,7 +151,7 @@ function tabulateIrregular(c) {
     ]),
     below: [
       c.more_irregular && drawNote("warn", t("异常项过多，以上只是一部分。", "There are more items than are listed.")),
-      next && drawCommand(`gateway clearing settle ${next.id} --as paid --admin URL --reference`),
+      next && drawCommand(`gateway clearing settle ${next.id} --as paid --reference TEXT --admin URL`),
     ],
   };
   return c.irregular ? [table] : [];

@@ -1,6 +1,6 @@
 // Open work: all that is not finished, oldest first.
 
-import { drawDeadline, drawOffers, drawSummary } from "../acts.js";
+import { drawDeadline, drawOffers, drawSettle, drawSummary } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import { drawAsOf, drawCommand, drawNote, drawProgress, drawSection, drawTable, linkPayment } from "../parts.js";
@@ -43,6 +43,7 @@ function drawRow(item) {
       say(item.next.cause),
       item.summary && drawSummary(item.summary),
       h("small", {}, say(item.next.what)),
+      drawSettle(item.next),
       !item.payment_id && item.next.command && drawCommand(`${item.next.command} --admin URL`),
       drawOffers(item.next, `${item.id} ${item.amount ? formatMoney(item.amount) : ""}`),
     ],
