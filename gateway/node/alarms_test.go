@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"gongji/gateway/internal/ledger"
+	"gongji/internal/freeport"
 )
 
 // raiseAlarm has the leader among nodes store an alarm, and returns the leader's index.
@@ -76,7 +77,10 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 // TestFirstWatchKnowsTheCoreSystem (R-27): a single look reports the result of the probe that it has caused.
 func TestFirstWatchKnowsTheCoreSystem(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	f := newTestbed(t, shanghai)
+	p := f.newNodes(shanghai, 1)[0]
+	p.deps.Silent, p.cfg.Listen.API, p.cfg.Listen.Admin = false, freeport.Addr(t), freeport.Addr(t)
+	people := f.startWithStaff(p)
 	seen := string(p.want(people["olga"], http.MethodGet, "/admin/v1/overview", "", http.StatusOK))
 	if !strings.Contains(seen, `"core":{"level":"good"`) {
 		t.Error(seen)

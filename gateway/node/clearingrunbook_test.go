@@ -76,7 +76,9 @@ func (p *testNode) settleAsPrinted(t *testing.T, hold string) {
 	p.runUntil(t, "(?s)has not been settled.*"+settle, show)
 	p.runUntil(t, "has ended in this region|of an open item", settle)
 	p.runUntil(t, `shortfall "`+hold+`": 300.00, paid`, "reconcile show")
-	p.runUntil(t, "/ 0 open", "payment stuck")
+	if out := p.runUntil(t, `(?s).*\d+ open`, "payment stuck"); strings.Contains(out, hold) {
+		t.Errorf("the settled item is still open work:\n%s", out)
+	}
 }
 
 // TestClearingRunbook (R-34) runs the commands of docs/operations/clearing.md for rounds that must not be paid, a

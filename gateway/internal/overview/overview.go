@@ -62,7 +62,7 @@ type Watch struct {
 	mu     sync.Mutex
 	since  map[string]time.Time // see Report.Since
 	core   admin.Core
-	probed chan struct{} // closed and replaced whenever core is set
+	probed chan struct{} // closed and replaced whenever core is set; nil before Run
 	diary  Diary
 
 	looking sync.Mutex // guards the rest, and is held while the members are asked
@@ -74,9 +74,7 @@ type Watch struct {
 }
 
 // New makes a watch, and starts nothing.
-func New(d Deps) *Watch {
-	return &Watch{Deps: d, coreWanted: make(chan struct{}, 1), probed: make(chan struct{})}
-}
+func New(d Deps) *Watch { return &Watch{Deps: d, coreWanted: make(chan struct{}, 1)} }
 
 // DescribeRegion returns the overview, which callers share and do not change.
 func (w *Watch) DescribeRegion(ctx context.Context) admin.Overview {

@@ -58,7 +58,7 @@ func (w *Watch) awaitProbe() {
 	w.mu.Lock()
 	known, probed := w.core.State != "", w.probed
 	w.mu.Unlock()
-	if w.wantProbe(); known {
+	if w.wantProbe(); known || probed == nil {
 		return
 	}
 	select {
@@ -68,6 +68,9 @@ func (w *Watch) awaitProbe() {
 }
 
 func (w *Watch) probeWhenWanted(ctx context.Context) {
+	w.mu.Lock()
+	w.probed = make(chan struct{})
+	w.mu.Unlock()
 	for ctx.Err() == nil {
 		var core admin.Core
 		select {
