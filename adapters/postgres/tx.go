@@ -57,7 +57,7 @@ var errRetry = errors.New("postgres: the account or the connection changed meanw
 func (c *Core) beginStatement(kind txKind) string {
 	mode := "read committed"
 	if kind == txLookup {
-		mode = "repeatable read read only"
+		mode = "repeatable read, read only"
 	}
 	ms := max(c.o.Timeout.Milliseconds(), 1)
 	return fmt.Sprintf("begin isolation level %s; set local statement_timeout = %d; "+

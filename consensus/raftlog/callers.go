@@ -40,7 +40,7 @@ func keyOfName(id string) nodeKey { return sha256.Sum256([]byte(id)) }
 
 // hasTwoCertificates reports whether this node dials with another certificate than it serves. In such a group a caller
 // cannot be matched with a member.
-func (c *Config) hasTwoCertificates() bool {
+func (c Config) hasTwoCertificates() bool {
 	if c.TLSServer == nil || len(c.TLSServer.Certificates) == 0 || len(c.TLSClient.Certificates) == 0 {
 		return false
 	}

@@ -27,7 +27,7 @@ type clearingCommands struct {
 	Confirm  clearingConfirm  `cmd:"" help:"Say that this region has paid a transfer, or received it (two persons)."`
 	Clear    clearingRun      `cmd:"" name:"run" help:"Clear the closed days of past months now."`
 	Accept   clearingAccept   `cmd:"" help:"Make a round payable that is marked do not pay (two persons)."`
-	Reject   clearingReject   `cmd:"" help:"Give up a round that is marked do not pay; its days are cleared again (two persons)."`
+	Reject   clearingReject   `cmd:"" help:"Give up a round marked do not pay; its days fall due again (two persons)."`
 	CloseOut clearingCloseOut `cmd:"" help:"Clear a pair that has left the directory, without the peer (two persons)."`
 	Settle   clearingSettle   `cmd:"" help:"End a shortfall, a claim or the capture of a cancelled payment (two persons)."`
 }

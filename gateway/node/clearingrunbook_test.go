@@ -43,7 +43,8 @@ func (p *testNode) runUntil(t *testing.T, want, line string) string {
 func disputeRound(t *testing.T, places ...*testNode) string {
 	t.Helper()
 	var s admin.Clearing
-	if err := json.Unmarshal([]byte(places[0].runUntil(t, `(?s)\{.*"rounds".*\}`, "clearing run -o json")), &s); err != nil {
+	statement := places[0].runUntil(t, `(?s)\{.*"rounds".*\}`, "clearing run -o json")
+	if err := json.Unmarshal([]byte(statement), &s); err != nil {
 		t.Fatal(err)
 	}
 	c := &ledger.JudgeRound{

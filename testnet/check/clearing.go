@@ -98,8 +98,9 @@ func mirrorTotals(t client.AuditTotals) client.AuditTotals {
 type debtItem struct {
 	Home, Origin string
 	Amount       int64     // negative for a refund
-	At           time.Time `json:",omitzero"`  // when the account changed
-	Region, Day  string    `json:",omitempty"` // whose entry it is, and in which day; empty for the account's side
+	At           time.Time `json:"at,omitzero"` // when the account changed
+	Region       string    `json:"region,omitempty"`
+	Day          string    `json:"day,omitempty"` // whose entry it is, and in which day; empty for the account's side
 }
 
 func (b *regionBooks) addDebts(h *client.AuditHold) error {

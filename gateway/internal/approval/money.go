@@ -28,7 +28,7 @@ func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, erro
 		"批准后余额立即变动。已登记的账务无法删除，只能另行更正。",
 		"Balances change immediately. A posted entry cannot be deleted, only corrected by another entry."))
 	items := make([]item, 0, len(c.Entries))
-	counts, sums := map[ledger.EntryKind]int{}, map[ledger.EntryKind]money.Amount{}
+	counts, sums := make(map[ledger.EntryKind]int), make(map[ledger.EntryKind]money.Amount)
 	accounts := map[string]money.Amount{}
 	for i := range c.Entries {
 		e := &c.Entries[i]

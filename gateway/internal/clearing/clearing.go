@@ -269,8 +269,8 @@ func (c *Clearer) keepRound(ctx context.Context, from federation.Region, r *ledg
 	return []ledger.RoundHead{{ID: r.ID}}, nil
 }
 
-// admitRound verifies a round that is new, or known as unverified, and stores the result. It reports whether this region
-// objects to the round.
+// admitRound verifies a round that is new, or known as unverified, and stores the result. It reports whether this
+// region objects to the round.
 func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *ledger.Round, known bool) (bool, error) {
 	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) { return c.verifyRound(v, r) })
 	switch {

@@ -125,8 +125,8 @@ func (c *Clearer) findLateTransfers(r *storedRound) []ledger.RaiseAlarm {
 	return alarms
 }
 
-// findProblems returns the commands for alarms that are new or have grown, and for rounds that release 0.2.0 stored although
-// they overlap.
+// findProblems returns the commands for alarms that are new or have grown, and for rounds that release 0.2.0 stored
+// although they overlap.
 func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	alarms, err := c.findLateMonths(v)
 	var rounds []*storedRound
@@ -153,7 +153,8 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	return commands, err
 }
 
-// RaiseAlarms raises an alarm for each month that is not cleared in time and each transfer that is not confirmed in time.
+// RaiseAlarms raises an alarm for each month that is not cleared in time and each transfer that is not confirmed in
+// time.
 func (c *Clearer) RaiseAlarms(ctx context.Context) error {
 	commands, err := readState(ctx, c, c.findProblems)
 	if err == nil && !c.keepsVerdicts() {

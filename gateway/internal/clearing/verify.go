@@ -29,8 +29,8 @@ func (c *Clearer) isFresh(r *ledger.Round) bool {
 	return now.Sub(r.At).Abs() <= signWithin && dir != nil && (!r.At.Before(dir.Issued()) || dir.Issued().After(now))
 }
 
-// verifyRound reports whether all signatures of a round are trusted. It returns ErrSignature if one is forged, and false
-// without an error if a key is unknown or was not trusted at the round's time.
+// verifyRound reports whether all signatures of a round are trusted. It returns ErrSignature if one is forged, and
+// false without an error if a key is unknown or was not trusted at the round's time.
 func (c *Clearer) verifyRound(v ledger.View, r *ledger.Round) (bool, error) {
 	pledge, err := v.Pledge()
 	if err != nil {

@@ -267,7 +267,7 @@ func (w *days) askToHeal(side ledger.MovementSide) {
 
 // TestRepeatedCaptureKeepsItsDay: a debtor cannot move a capture by claiming that it still waits for it.
 func TestRepeatedCaptureKeepsItsDay(t *testing.T) {
-	withDays(t, func(t *testing.T, w *days) {
+	withDays(t, func(_ *testing.T, w *days) {
 		m := ledger.PairMovement{ID: holdOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
 		passTime(time.Second)
 		w.jumpHours(24 * 45)

@@ -55,8 +55,8 @@ func (w *days) wantIrregular(want string) {
 	}
 }
 
-// TestCaptureOfCancelledPaymentIsRefunded: money that a core took for a cancelled payment raises an alarm in
-// both regions and is listed. The platform refunds it to the account, and nothing is left to pay.
+// TestCaptureOfCancelledPaymentIsRefunded: money that a core took for a cancelled payment raises an alarm
+// in both regions and is listed. The platform refunds it to the account, and nothing is left to pay.
 func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 	withForeignCore(t, func(t *testing.T, w *days, core *adaptertest.SimCore, id string) {
 		ctx := t.Context()
@@ -71,7 +71,8 @@ func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 			t.Error(err)
 		}
 		refund := func(key string) error {
-			_, _, failed := w.Regions[shanghai].Service.CreateRefund(ctx, regiontest.RequestKey(key), id, client.RefundRequest{}, 10_00)
+			_, _, failed := w.Regions[shanghai].Service.CreateRefund(ctx, regiontest.RequestKey(key), id,
+				client.RefundRequest{}, 10_00)
 			passTime(5 * time.Second)
 			return failed
 		}

@@ -63,8 +63,8 @@ func (w *days) countMoves(at federation.Region, id string) int {
 	return moves
 }
 
-// TestDebtorCannotMoveItsDebtAway: the debtor re-dates a capture of the morning in its own log. The creditor does
-// not follow, does not sign the day, and raises alarms for the day and the month.
+// TestDebtorCannotMoveItsDebtAway: the debtor re-dates a capture of the morning in its own log. The creditor
+// does not follow, does not sign the day, and raises alarms for the day and the month.
 func TestDebtorCannotMoveItsDebtAway(t *testing.T) {
 	t.Parallel()
 	for _, by := range []policy.Date{-500, -1, 1, 20} {
@@ -94,8 +94,8 @@ func TestDebtorCannotMoveItsDebtAway(t *testing.T) {
 	}
 }
 
-// TestMoveAtCutOffIsAuditedAndLimited: a capture shortly before midnight follows the home to the next day, with an
-// audit line. It does not follow a second step.
+// TestMoveAtCutOffIsAuditedAndLimited: a capture shortly before midnight follows the home to the next day, with
+// an audit line. It does not follow a second step.
 func TestMoveAtCutOffIsAuditedAndLimited(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.ahead.Add(int64(time.Until((w.first + 1).Start()) - 10*time.Minute))

@@ -97,8 +97,8 @@ func (w *days) restoreAlone(region federation.Region, backup consensustest.Backu
 	passTime(joining)
 }
 
-// TestDroppedRoundIsNotPayable: the creditor has the same day signed three times, drops each round, and then hands
-// in all three. None is payable, each raises an alarm, and the debt is cleared once.
+// TestDroppedRoundIsNotPayable: the creditor has the same day signed three times, drops each round, and then
+// hands in all three. None is payable, each raises an alarm, and the debt is cleared once.
 func TestDroppedRoundIsNotPayable(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweOn(w.first-1, beijing, fuzhou, 10_00)
@@ -129,7 +129,7 @@ func TestDroppedRoundIsNotPayable(t *testing.T) {
 
 // TestOverlappingRoundIsNotPayable: a restore has lost the memory of a dropped round, whose days are cleared.
 func TestOverlappingRoundIsNotPayable(t *testing.T) {
-	withDays(t, func(t *testing.T, w *days) {
+	withDays(t, func(_ *testing.T, w *days) {
 		w.oweOn(w.first-1, beijing, fuzhou, 10_00)
 		backup := w.Regions[beijing].Group.Backup()
 		kept := w.signAsFuzhou(beijing)
@@ -142,8 +142,8 @@ func TestOverlappingRoundIsNotPayable(t *testing.T) {
 	})
 }
 
-// TestRoundDroppedForOnePartyStopsAll: the organizer decides a round for one party and drops it for another. Nobody
-// pays it, and whether the operators accept or reject it, each debt is paid once.
+// TestRoundDroppedForOnePartyStopsAll: the organizer decides a round for one party and drops it for another.
+// Nobody pays it, and whether the operators accept or reject it, each debt is paid once.
 func TestRoundDroppedForOnePartyStopsAll(t *testing.T) {
 	t.Parallel()
 	for _, why := range []string{ledger.RoundAccepted, ledger.RoundRejected} {
@@ -233,13 +233,13 @@ func (w *days) clearNextMonth(want string) {
 	w.wantTransfers(want, fuzhou, shanghai)
 }
 
-// TestClearingSurvivesKeyChange: a region that missed a round, or lost it in a restore, takes it back after another
-// region's key was retired, removed or revoked. Later months are cleared.
+// TestClearingSurvivesKeyChange: a region that missed a round, or lost it in a restore, takes it back after
+// another region's key was retired, removed or revoked. Later months are cleared.
 func TestClearingSurvivesKeyChange(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"missed revoked", "missed removed", "restored retired", "restored revoked"} {
 		t.Run(name, func(t *testing.T) {
-			withDays(t, func(t *testing.T, w *days) {
+			withDays(t, func(_ *testing.T, w *days) {
 				w.oweInChain()
 				backup := w.Regions[fuzhou].Group.Backup()
 				w.clearNow(w.loseQueries(func(to federation.Region, a *ledger.ClearingAsk) bool {
@@ -259,8 +259,8 @@ func TestClearingSurvivesKeyChange(t *testing.T) {
 	}
 }
 
-// TestUnverifiableRoundExcludesNobody: a restored region whose own key was revoked cannot verify a round. It does
-// not pay it, raises an alarm, takes part in later rounds, and its operators can accept the round.
+// TestUnverifiableRoundExcludesNobody: a restored region whose own key was revoked cannot verify a round. It
+// does not pay it, raises an alarm, takes part in later rounds, and its operators can accept the round.
 func TestUnverifiableRoundExcludesNobody(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweInChain()
@@ -293,7 +293,8 @@ func TestRevokedKeySignsNoNewRound(t *testing.T) {
 		early.At = w.Directory.Issued().Add(-time.Second)
 		sum := w.Root.Hash([]byte(roundText(&early)))
 		early.ID = fmt.Sprintf("%s-%x", r.ID[:7], sum[:12])
-		if refusal := w.askAsFuzhou(beijing, &ledger.ClearingAsk{Sign: &early}).Refusal; refusal != string(clearing.ErrForm) {
+		refusal := w.askAsFuzhou(beijing, &ledger.ClearingAsk{Sign: &early}).Refusal
+		if refusal != string(clearing.ErrForm) {
 			t.Errorf("a round that is dated back: %q", refusal)
 		}
 		value, err := w.Regions[fuzhou].Ring.Sign(stolen, []byte(roundText(r)))

@@ -1,6 +1,7 @@
 package ledger
 
-// This file records shortfalls, claims and captures for cancelled payments in both regions, until each has ended.
+// This file records shortfalls, claims and captures for cancelled payments in both regions, until each has ended
+//
 
 import (
 	"strings"

@@ -28,19 +28,20 @@ const (
 // Limits on what one region can cost another in one month.
 const (
 	unpaidMax = 32
-	// waitMax is the time for which an organizer's dropped rounds may block all other rounds. Each counts at least waitMin.
+	// waitMax is the time for which an organizer's dropped rounds may block all other rounds. Each counts at least
+	// waitMin.
 	waitMax = 24 * time.Hour
 	waitMin = 20 * time.Second
 )
 
 // IsPayable reports whether the round's transfers are to be paid.
-func (d RoundVerdict) IsPayable() bool {
+func (d *RoundVerdict) IsPayable() bool {
 	return d.Why == "" || d.Why == RoundAccepted || d.Why == RoundAlone
 }
 
 // Clears reports whether the round's days count as cleared. Those of a disputed round do until operators reject it,
 // because one of its transfers may already have been paid.
-func (d RoundVerdict) Clears() bool { return d.IsPayable() || d.Why == RoundDisputed }
+func (d *RoundVerdict) Clears() bool { return d.IsPayable() || d.Why == RoundDisputed }
 
 // RoundVerdict reads the verdict on a round.
 func (v View) RoundVerdict(id string) (RoundVerdict, error) {

@@ -2,8 +2,9 @@ package ledger
 
 // This file computes the digest that a signed day commits to.
 //
-// The sums of hashes in DaySum only help two regions find differences quickly. They are not collision-resistant, because
-// whoever chooses the ids can find two sets of movements with one sum. A signature therefore covers a hash chain.
+// The sums of hashes in DaySum only help two regions find differences quickly. They are not collision-resistant,
+// because whoever chooses the ids can find two sets of movements with one sum. A signature therefore covers a hash
+// chain.
 
 import (
 	"errors"
@@ -37,7 +38,8 @@ func (v View) DayRevision(peer federation.Region, day policy.Date) (DayRevision,
 	return state.Value[DayRevision](v.State, state.KeyPairDay, pairDayKey(partRevision, peer, day))
 }
 
-// ExtendChain adds at most limit movements to a chain. It restarts the chain if the day has changed since the last page.
+// ExtendChain adds at most limit movements to a chain. It restarts the chain if the day has changed since the last
+// page.
 func (v View) ExtendChain(
 	hash federation.Hash, peer federation.Region, day policy.Date, c DayChain, limit int,
 ) (DayChain, error) {

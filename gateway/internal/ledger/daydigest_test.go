@@ -128,19 +128,22 @@ func TestTwoDaysHaveTwoDigests(t *testing.T) {
 			sums[side].Add(m.Digest(hash))
 			chain = m.Chain(hash, chain)
 		}
-		texts[side] = (&ledger.ClosedDay{Day: 20800, Sum: ledger.DaySum{Digest: sums[side].Digest}, Chain: chain[:]}).Text()
+		day := ledger.ClosedDay{Day: 20800, Sum: ledger.DaySum{Digest: sums[side].Digest}, Chain: chain[:]}
+		texts[side] = day.Text()
 	}
 	if sums[0] != sums[1] || texts[0] == texts[1] {
 		t.Errorf("the sums are %x, and the signed texts %q", sums, texts)
 	}
 }
 
-// TestDayOfEarlierReleaseKeepsItsText: a day that release 0.2.0 stored has the bytes and the text that it signed.
+// TestDayOfEarlierReleaseKeepsItsText: a day that release 0.2.0 stored has the bytes and the text that it
+// signed.
 func TestDayOfEarlierReleaseKeepsItsText(t *testing.T) {
 	t.Parallel()
-	stored, err := hex.DecodeString("06333130303030040182809296a896a206060100005e06313130303030063331303030300400002e0100000000" +
-		"000000000000000000000000000000000000000000000000000000000004020406070000040a0c0e1000000c01" +
-		"6182809296a896a206014100000c016284809296a896a2060142")
+	stored, err := hex.DecodeString(
+		"06333130303030040182809296a896a206060100005e06313130303030063331303030300400002e0100000000" +
+			"000000000000000000000000000000000000000000000000000000000004020406070000040a0c0e1000000c01" +
+			"6182809296a896a206014100000c016284809296a896a2060142")
 	var d ledger.PairDay
 	if err != nil || record.Decode(stored, &d) != nil || !slices.Equal(record.Encode(&d), stored) {
 		t.Fatalf("%+v, %v", d, err)

@@ -204,8 +204,8 @@ func TestNoEntriesOutside(t *testing.T) {
 		policy.CodeNotSupported)
 }
 
-// TestEntryWithLostZerosIsPostedOnce: a file that is sent again with or without the leading zeros of its numbers changes
-// nothing, also if an earlier release posted it. Another entry with such a number is posted.
+// TestEntryWithLostZerosIsPostedOnce: a file that is sent again with or without the leading zeros of its numbers
+// changes nothing, also if an earlier release posted it. Another entry with such a number is posted.
 func TestEntryWithLostZerosIsPostedOnce(t *testing.T) {
 	t.Parallel()
 	f := federationOf(t, beijing)

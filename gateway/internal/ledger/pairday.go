@@ -204,7 +204,8 @@ func (v View) PairDays(peer federation.Region, first, last policy.Date) ([]PairD
 	return days, err
 }
 
-// ListPastPeers lists the other regions with which this one has days, whether or not the directory still lists the pair.
+// ListPastPeers lists the other regions with which this one has days, whether or not the directory still lists the
+// pair.
 func (v View) ListPastPeers(self federation.Region) []federation.Region {
 	var peers []federation.Region
 	prefix := state.Key(state.KeyPairDay, partDay)

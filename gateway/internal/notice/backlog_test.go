@@ -31,7 +31,7 @@ func (r *receivers) judgeCall(q *http.Request) (*http.Response, error) {
 	decide := r.judge
 	r.mu.Unlock()
 	if decide == nil || q.URL.Host != "alive" {
-		return nil, nil //nolint:nilnil // the call is not refused
+		return nil, nil
 	}
 	var list client.NoticeList
 	body, err := io.ReadAll(q.Body)

@@ -25,8 +25,9 @@ func (p *Payment) Refund(amount money.Amount) ([]Share, policy.Code) {
 	return p.shareRefund(amount, func(*Leg) bool { return true })
 }
 
-// RefundAny is Refund that also works for money that a core system captured for a cancelled, expired or declined payment.
-// Beside confirmed money, what was captured against the decision is returned by a refund of exactly its amount, or last.
+// RefundAny is Refund that also works for money that a core system captured for a cancelled, expired or declined
+// payment. Beside confirmed money, what was captured against the decision is returned by a refund of exactly its
+// amount, or last.
 func (p *Payment) RefundAny(amount money.Amount) ([]Share, policy.Code) {
 	if p.State != Captured && (!p.State.Final() || p.UnexpectedCaptures() == 0) {
 		return nil, policy.CodeWrongState
