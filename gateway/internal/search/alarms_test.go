@@ -46,10 +46,6 @@ func TestManyAlarmsOfOneKindHideNoOther(t *testing.T) {
 	if _, err = l.Apply(txn, consensus.Command{Stamp: now, Data: upgrade}); err != nil {
 		t.Fatal(err)
 	}
-	upgrade := ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatAlarms})
-	if _, err = l.Apply(txn, consensus.Command{Stamp: now, Data: upgrade}); err != nil {
-		t.Fatal(err)
-	}
 	for i := range 1002 {
 		c := &ledger.RaiseAlarm{What: ledger.AlarmRefundWaits, ID: strconv.Itoa(i)}
 		if now = now.Add(time.Second); i == 1001 {
