@@ -338,8 +338,8 @@ declare namespace api {
     by: string;
     overdue: boolean;
     offers?: Offer[];
-    settle?: string;
     command?: string;
+    settle?: string;
   }
   interface Told {
     platform: string;
