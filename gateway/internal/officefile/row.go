@@ -251,7 +251,7 @@ func (l *layout) checkShape(raw rawRow) error {
 	if !l.strict {
 		return nil
 	}
-	fix := Words{"an amount with a comma, as 4,084.00, must stand in quotation marks", "含逗号的金额（如4,084.00）须加引号"}
+	fix := Words{"an amount with a comma, as 4,084.00, must be in quotation marks", "含逗号的金额（如4,084.00）须加引号"}
 	beyond := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}
 	for at := 1; at < len(raw.cells) && beyond.isEmpty(); at++ {
 		u, next := l.column(min(at-1, l.width)).use, raw.cells[at].text

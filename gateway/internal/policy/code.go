@@ -82,7 +82,7 @@ var declineCodes = []Code{
 // MayDecline tells whether a grant may be declined with the code.
 func (c Code) MayDecline() bool { return slices.Contains(declineCodes, c) }
 
-// DeclineCodes are all that may stand in a payment's declines; the slice is the caller's. The last one declines a whole
+// DeclineCodes are all that may appear in a payment's declines; the slice is the caller's. The last one declines a whole
 // payment that has lost a premium to another.
 func DeclineCodes() []Code { return append(slices.Clone(declineCodes), CodePremiumPaid) }
 

@@ -114,7 +114,17 @@ function tabulateStopped(c) {
       nameRegion(r.organizer),
       { yuan: r.amount },
     ]),
-    below: next && drawCommand(`gateway clearing reject ${next.id} --admin URL`),
+    below: next && [
+      h(
+        "p.muted",
+        {},
+        t(
+          "请先与批次内各统筹区核实。无人付款则作废，已有人付款或批次属实则接受。",
+          "Check with all regions of the round first. Reject it if nobody has paid. Accept it if somebody has, or if it is genuine.",
+        ),
+      ),
+      ["reject", "accept"].map((verb) => drawCommand(`gateway clearing ${verb} ${next.id} --admin URL`)),
+    ],
   };
   return c.do_not_pay ? [table] : [];
 }
