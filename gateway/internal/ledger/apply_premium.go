@@ -250,6 +250,8 @@ func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
 		}
 	case rec.State == StateAsking && c.Finding == PremiumBlocked:
 		x.failPremiumAttempt(now, rec, c.Code)
+	case c.Finding == PremiumPaidBefore && c.Code != "" && x.Format >= FormatAlarms:
+		// A late response to the check before the payment may have seen this payment's own registration.
 	case rec.State == StatePaying && c.Finding == PremiumRegistered:
 		rec.Registered = true
 		x.captureRegisteredPremium(now, rec)

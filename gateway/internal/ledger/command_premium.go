@@ -48,5 +48,7 @@ type PremiumReport struct {
 	Key     string // of the PremiumRecord
 	Attempt int
 	Finding PremiumFinding
-	Code    policy.Code // of PremiumBlocked and PremiumDenied
+	// Code is the reason of PremiumBlocked and PremiumDenied. PremiumPaidBefore has one if it is the response to the
+	// check before the payment, and none if the core has refused the registration.
+	Code policy.Code
 }

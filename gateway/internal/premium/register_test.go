@@ -185,6 +185,32 @@ func TestCoreAway(t *testing.T) {
 	}
 }
 
+// TestLateCheckReleasesNoPremium: a slow check whether the premium is paid can see the payment's own
+// registration. Its report must not release the money.
+func TestLateCheckReleasesNoPremium(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegistry(t)
+		r.core.SetPremiumsDown(true)
+		r.makeMandate(r.grant)
+		time.Sleep(20 * time.Second)
+		late := &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: policy.CodePremiumPaid}
+		err := r.Regions[home].ReadState(func(v ledger.View) error {
+			return v.Premiums(policy.PurposeResidentPremium, 2001, func(p *ledger.PremiumRecord) bool {
+				late.Key, late.Attempt = p.Key(), p.Attempt
+				return false
+			})
+		})
+		if _, failed := r.Regions[home].Put(t.Context(), late); err != nil || failed != nil || late.Key == "" {
+			t.Fatal(late, err, failed)
+		}
+		r.core.SetPremiumsDown(false)
+		time.Sleep(6 * time.Minute)
+		r.wantResults(r.grant, "2001 paid 400.00 ;")
+		r.wantBalance(2600_00)
+	})
+}
+
 // refuseDecisions: no platform decides on a premium's payment.
 func (r *registry) refuseDecisions() {
 	r.t.Helper()

@@ -113,7 +113,7 @@ func (t *term) checkPaid(ctx context.Context, o *service.PremiumOrder) (*ledger.
 	case err != nil:
 		return nil, err
 	case paid:
-		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore}, nil
+		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: policy.CodePremiumPaid}, nil
 	}
 	return nil, nil //nolint:nilnil // it is not paid
 }
