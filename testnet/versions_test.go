@@ -49,6 +49,10 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version stays "+strconv.Itoa(effects))
 	}
 	f.replaceAll(older, "")
+	if effects > 1 { // release 0.1.0 closes no days
+		f.replaceRegions(f.session.Regions[:1], newer, "")
+		f.closeDaysAcrossVersions(f.session.Regions[0], f.session.Regions[1])
+	}
 	f.replaceAll(newer, "")
 	for _, r := range f.session.Regions {
 		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 5\n")
@@ -105,10 +109,37 @@ func (f *mixedFederation) must(err error) {
 	}
 }
 
+// closeDaysAcrossVersions has an upgraded region and one of the release each close a day and run the clearing.
+func (f *mixedFederation) closeDaysAcrossVersions(newer, older topology.SessionRegion) {
+	f.awaitPage(newer.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 5\n")
+	post := func(at topology.SessionRegion, path string) string {
+		response, err := http.Post(at.Nodes[0].Admin+"/admin/v1/"+path, "", http.NoBody)
+		f.must(err)
+		defer func() { f.must(response.Body.Close()) }()
+		body, err := io.ReadAll(response.Body)
+		f.must(err)
+		return string(body)
+	}
+	for i, pair := range [][2]topology.SessionRegion{{newer, older}, {older, newer}} {
+		day := time.Now().AddDate(0, 0, -3-i).Format(time.DateOnly)
+		f.await(pair[0].Code+" closes a day with the other version", func() bool {
+			return strings.Contains(post(pair[0], "reconcile/"+pair[1].Code+"/"+day+"/close"), "gongji closed day 1")
+		})
+		f.await(pair[0].Code+" clears with the other version", func() bool {
+			statement := post(pair[0], "clearing/run")
+			return strings.Contains(statement, `"month"`) && !strings.Contains(statement, "left_out")
+		})
+	}
+}
+
 // replaceAll gives all nodes another program, one of each region at a time.
 func (f *mixedFederation) replaceAll(path, settings string) {
+	f.replaceRegions(f.session.Regions, path, settings)
+}
+
+func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path, settings string) {
 	var orders [][]*topology.SessionNode
-	for i, r := range f.session.Regions {
+	for i, r := range regions {
 		leader := slices.Index(r.Nodes, findLeader(f.t, f.session, r.Code))
 		order := []*topology.SessionNode{&r.Nodes[(leader+1)%3], &r.Nodes[(leader+2)%3], &r.Nodes[leader]}
 		if i == 1 {
