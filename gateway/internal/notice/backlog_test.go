@@ -31,7 +31,7 @@ func (r *receivers) judgeCall(q *http.Request) (*http.Response, error) {
 	decide := r.judge
 	r.mu.Unlock()
 	if decide == nil || q.URL.Host != "alive" {
-		return nil, nil
+		return nil, nil //nolint:nilnil // the call is not refused
 	}
 	var list client.NoticeList
 	body, err := io.ReadAll(q.Body)
@@ -53,7 +53,7 @@ func refuseIf(status int, err error, refuses func(size int, list client.NoticeLi
 	return func(q *http.Request, size int, list client.NoticeList) (*http.Response, error) {
 		switch {
 		case !refuses(size, list):
-			return nil, nil //nolint:nilnil // the call is not refused
+			return nil, nil
 		case status != 0:
 			return &http.Response{StatusCode: status, Body: http.NoBody}, nil
 		case err != nil:

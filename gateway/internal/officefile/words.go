@@ -221,10 +221,14 @@ func (t *Table) judgeNote(text string) (Words, Words) {
 	for _, u := range t.layout.coded {
 		own := u.codes[normalize(u.Default)]
 		if said := u.mentioned(text, own); u.at < 0 && own != nil && said != nil && said != own {
-			return Words{"a note speaks of " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
-					"说明文字提到“" + said.Words[0] + "”，与 --" + u.Name + " " + u.Default + " 不一致"},
-				Words{"add the column " + u.Headings[0] + ", or correct the flag or the note",
-					"请添加“" + u.Headings[0] + "”列，或更正该参数或说明"}
+			return Words{
+					"a note speaks of " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
+					"说明文字提到“" + said.Words[0] + "”，与 --" + u.Name + " " + u.Default + " 不一致",
+				},
+				Words{
+					"add the column " + u.Headings[0] + ", or correct the flag or the note",
+					"请添加“" + u.Headings[0] + "”列，或更正该参数或说明",
+				}
 		}
 	}
 	return Words{}, Words{}

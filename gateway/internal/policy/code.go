@@ -82,8 +82,8 @@ var declineCodes = []Code{
 // MayDecline tells whether a grant may be declined with the code.
 func (c Code) MayDecline() bool { return slices.Contains(declineCodes, c) }
 
-// DeclineCodes are all that may appear in a payment's declines; the slice is the caller's. The last one declines a whole
-// payment that has lost a premium to another.
+// DeclineCodes are all that may appear in a payment's declines; the slice is the caller's. The last one declines a
+// whole payment that has lost a premium to another.
 func DeclineCodes() []Code { return append(slices.Clone(declineCodes), CodePremiumPaid) }
 
 // Codes are all codes, by HTTP status and then in the order in which they are published; the slice is the caller's.
