@@ -14,7 +14,7 @@ import (
 type fieldSet map[protowire.Number]fieldSet
 
 // newFields were added after release 0.2.0: the two premium kinds, and the premium fields of LookUp and Ticket.
-var newFields = fieldSet{28: nil, 29: nil, 40: {10: nil}, 41: {8: nil, 9: nil}} //nolint:exhaustive // the keys are field numbers
+var newFields = fieldSet{28: nil, 29: nil, 40: {10: nil}, 41: {8: nil, 9: nil}} //nolint:exhaustive,gochecknoglobals // a table of field numbers
 
 // unmarshalBody ignores the new fields if they would replace the body's kind or make it invalid.
 func unmarshalBody(data []byte) (*wirepb.Body, error) {
