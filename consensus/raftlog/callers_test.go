@@ -130,6 +130,7 @@ func TestRemovedCertificateIsRefused(t *testing.T) {
 				t.Errorf("raft: want served %t", want)
 			}
 		}
+		r.Do(other, "set k v") // a follower has no state to serve until it has applied a command
 		check(true)
 		if err := nodeOf(t, r, leader).RemoveNode(t.Context(), g.id(gone)); err != nil {
 			t.Fatal(err)

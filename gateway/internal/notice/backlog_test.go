@@ -151,7 +151,7 @@ func TestRefusedNoticeIsNamedAndKept(t *testing.T) {
 		r.setJudge(refuseIf(http.StatusUnprocessableEntity, nil, func(_ int, list client.NoticeList) bool {
 			return list.Notices[0].Number <= 77 && list.NextAfter >= 77
 		}))
-		r.letPass(10 * time.Minute)
+		r.letPass(20 * time.Minute) // the list is shortened after two refusals, and each can be 7.5 minutes away
 		a := r.address()
 		if a.Taken != 76 || !strings.Contains(a.Failure, "422") || !strings.Contains(a.Failure, "Notice 77") {
 			t.Errorf("%+v", a)
