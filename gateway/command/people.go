@@ -133,7 +133,7 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 	each(out.Renamed, func(row int) {
 		c.refusals.Add(&officefile.RowError{Row: row, Reason: officefile.Words{
 			EN: "the region has this identity number under another name", ZH: "本地区已有该证件号码，但姓名不同",
-		}, Cure: officefile.Words{
+		}, Fix: officefile.Words{
 			EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
 		}})
 	})

@@ -86,8 +86,8 @@ func cleanText(text string) (string, bool) {
 }
 
 // Refuse makes the RowError of this cell.
-func (c Cell) Refuse(reason, cure Words) *RowError {
-	return &RowError{Row: c.Row, Column: c.Column, Heading: c.Heading, Found: c.valueKind(), Reason: reason, Cure: cure}
+func (c Cell) Refuse(reason, fix Words) *RowError {
+	return &RowError{Row: c.Row, Column: c.Column, Heading: c.Heading, Found: c.valueKind(), Reason: reason, Fix: fix}
 }
 
 // Empty tells whether nothing stands there.

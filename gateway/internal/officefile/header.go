@@ -95,7 +95,7 @@ func (t *Table) readTitle(title, header []readRow) {
 		case r.hasRecord():
 			t.report(&RowError{
 				Row: r.number, Reason: Words{"a row of the list is above the header", "表头上方有数据行"},
-				Cure: Words{"move it below the header, or delete it", "请移到表头下方，或删除"},
+				Fix: Words{"move it below the header, or delete it", "请移到表头下方，或删除"},
 			})
 		case !t.readTotal(r.rawRow):
 			t.known[r.join()] = true

@@ -281,7 +281,7 @@ func (l *layout) check(row int, ignore []string) error {
 func hasOtherUnit(c column) bool { return c.use != nil && unitShifts[c.unit] != 0 }
 
 func (c *column) rowError(row int, reason, fix Words) *RowError {
-	return &RowError{Row: row, Column: c.letters, Heading: c.heading, Reason: reason, Cure: fix}
+	return &RowError{Row: row, Column: c.letters, Heading: c.heading, Reason: reason, Fix: fix}
 }
 
 func (c *column) headingError(row int, reason, fix Words) error {

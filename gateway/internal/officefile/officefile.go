@@ -94,7 +94,7 @@ type Table struct {
 	ended   bool
 }
 
-// Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and cure, the file system's.
+// Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and fix, the file system's.
 func Open(path string, o Options) (*Table, error) {
 	info, err := os.Stat(path)
 	if err != nil {

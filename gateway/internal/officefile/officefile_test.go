@@ -133,7 +133,7 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// Each line that cannot be taken is told with row, column, reason and cure; the next ones are read.
+// Each line that cannot be taken is told with row, column, reason and fix; the next ones are read.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
 	text := "姓名,证件号码,账户余额,参保日期\n" +
@@ -167,7 +167,7 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 	if !strings.Contains(rows[0], " / 第2行C列（账户余额）：") || !strings.Contains(rows[0], "4084.00") {
-		t.Errorf("not in Chinese, or without a cure: %s", rows[0])
+		t.Errorf("not in Chinese, or without a fix: %s", rows[0])
 	}
 }
 

@@ -18,7 +18,7 @@ type RowError struct {
 	Heading string // above the column
 	Found   Words  // what kind of value stood there
 	Reason  Words
-	Cure    Words // "" where the reason says it
+	Fix     Words // "" where the reason says it
 }
 
 // Error is one line in English and Chinese.
@@ -34,8 +34,8 @@ func (r *RowError) Error() string {
 	if r.Found.EN != "" {
 		en, zh = en+" (found: "+r.Found.EN+")", zh+"（现为："+r.Found.ZH+"）"
 	}
-	if r.Cure.EN != "" {
-		en, zh = en+"; "+r.Cure.EN, zh+"；"+r.Cure.ZH
+	if r.Fix.EN != "" {
+		en, zh = en+"; "+r.Fix.EN, zh+"；"+r.Fix.ZH
 	}
 	return en + " / " + zh
 }

@@ -172,7 +172,7 @@ func (t *Table) checkNote(raw rawRow) error {
 			continue
 		}
 		if reason, fix := t.judgeNote(c.text); reason.EN != "" {
-			return &RowError{Row: raw.number, Column: columnLetters(at), Reason: reason, Cure: fix}
+			return &RowError{Row: raw.number, Column: columnLetters(at), Reason: reason, Fix: fix}
 		}
 	}
 	return t.checkComment(raw, false)
@@ -191,7 +191,7 @@ func (t *Table) checkComment(raw rawRow, isRecord bool) error {
 	if reason.EN == "" {
 		return nil
 	}
-	return &RowError{Row: raw.number, Found: Words{"a comment on a cell", "单元格批注"}, Reason: reason, Cure: fix}
+	return &RowError{Row: raw.number, Found: Words{"a comment on a cell", "单元格批注"}, Reason: reason, Fix: fix}
 }
 
 // makeRow returns the row with all its cells, even if there is an error.
@@ -245,7 +245,7 @@ func (l *layout) checkShape(raw rawRow) error {
 	if raw.hidden {
 		return &RowError{
 			Row: raw.number, Reason: Words{"the row is hidden or filtered out", "本行已被隐藏或筛选掉"},
-			Cure: Words{"show all rows, and delete those that do not count", "请取消隐藏和筛选，并删除不应处理的行"},
+			Fix: Words{"show all rows, and delete those that do not count", "请取消隐藏和筛选，并删除不应处理的行"},
 		}
 	}
 	if !l.strict {
@@ -269,7 +269,7 @@ func (l *layout) checkShape(raw rawRow) error {
 	}
 	return &RowError{
 		Row: raw.number, Column: columnLetters(l.width), Found: Words{"a cell without a heading", "没有表头的单元格"},
-		Reason: Words{"the row has more cells than the header", "本行的单元格比表头多"}, Cure: fix,
+		Reason: Words{"the row has more cells than the header", "本行的单元格比表头多"}, Fix: fix,
 	}
 }
 

@@ -107,7 +107,7 @@ func (s *textSource) nextRow() (rawRow, error) {
 		return rawRow{number: row}, &RowError{
 			Row: row, Found: Words{"a quotation mark", "引号"},
 			Reason: Words{"a quotation mark stands alone or is not closed", "引号不成对"},
-			Cure:   Words{"delete it, or save the file again from a spreadsheet", "请删除该引号，或用表格软件重新保存"},
+			Fix:    Words{"delete it, or save the file again from a spreadsheet", "请删除该引号，或用表格软件重新保存"},
 		}
 	}
 	if err != nil {

@@ -209,7 +209,7 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 		return len(cells) > 0, nil
 	}
 	if count := strings.ReplaceAll(m[1]+m[2], ",", ""); count != strconv.Itoa(s.rows) {
-		return true, &RowError{Row: raw.number, Cure: fix, Reason: Words{
+		return true, &RowError{Row: raw.number, Fix: fix, Reason: Words{
 			fmt.Sprintf("the total counts %s rows, but there are %d", printable(count), s.rows),
 			fmt.Sprintf("合计为%s条，但实际有%d条", printable(count), s.rows),
 		}}
