@@ -108,6 +108,10 @@ var commands = state.Registry[*tx]{
 
 	state.On(190, (*tx).raiseFoundAlarm).Since(FormatAlarms),
 	state.On(191, (*tx).resolveAlarm).Since(FormatAlarms),
+
+	state.On(200, (*tx).nameHistory).Since(FormatRecovery),
+	state.On(201, (*tx).markRestored).Since(FormatRecovery),
+	state.On(202, (*tx).supersede).Since(FormatRecovery),
 }
 
 // EncodeCommand writes a command as it stands in the log.

@@ -95,6 +95,7 @@ type InForce struct {
 	Keys         KeysRecord
 	Destructions map[string]*KeyDestruction // by key id: what no node may have any more
 	Pauses       []Pause
+	History      History
 }
 
 // DirectoryExpired reports whether the directory has expired. Then no new hold begins, also within the region, since it

@@ -14,8 +14,10 @@ const (
 	// FormatAlarms keeps money alarms until they are resolved, and adds the checks of days, rounds and premiums that
 	// need new records. No older record changes.
 	FormatAlarms = 5
+	// FormatRecovery adds the region's history, and the recovery after a restore. No older record changes.
+	FormatRecovery = 6
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatAlarms
+	FormatNewest = FormatRecovery
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -114,6 +114,9 @@ func (x *tx) reset(r consensus.Reader) error {
 	if x.Pauses, err = (View{View: office.View{State: r}}).Pauses(); err != nil {
 		return err
 	}
+	if x.History, err = state.Value[History](r, state.KeyMeta, metaHistory); err != nil {
+		return err
+	}
 	x.Destructions, err = state.ReadAll[KeyDestruction](r, state.KeyDestruction)
 	x.effects, x.local = Effects{}, nil
 	return err

@@ -1278,6 +1278,32 @@ func (r *SeasonRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *NameHistory) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Restored) Walk(c *record.Coder) {
+	c.Bool(&r.Practice)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Supersede) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+	record.Str(c, &r.Source)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *History) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	c.U64(&r.Generation)
+	record.Int(c, &r.Stage)
+	c.Bool(&r.Practice)
+	c.Time(&r.LostFrom)
+	record.Opt(c, &r.Superseded)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *RefundRecord) Walk(c *record.Coder) {
 	walkRefund(c, &r.Refund)
 	c.Sub(&r.Request)

@@ -1,0 +1,56 @@
+package ledger
+
+// This file keeps the id and the generation of a region's history.
+
+import (
+	"time"
+
+	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/state"
+)
+
+const metaHistory = "history"
+
+// InRecovery reports whether the region was restored and its recovery is not finished.
+func (h History) InRecovery() bool { return h.Stage != StageOpen }
+
+// History returns which cluster of the region this state belongs to.
+func (v View) History() (History, error) {
+	return state.Value[History](v.State, state.KeyMeta, metaHistory)
+}
+
+func (x *tx) storeHistory() {
+	x.Store(state.KeyMeta, metaHistory, &x.History)
+	x.inForceChanged = true
+}
+
+func (x *tx) nameHistory(_ time.Time, c *NameHistory) state.Outcome {
+	if x.History.ID != "" {
+		return state.Outcome{Replay: true, ID: x.History.ID}
+	}
+	if c.ID == "" || len(c.ID) > idMax {
+		return state.Refuse(policy.CodeInvalidRequest)
+	}
+	x.History.ID = c.ID
+	x.storeHistory()
+	return state.Outcome{ID: c.ID}
+}
+
+func (x *tx) markRestored(now time.Time, c *Restored) state.Outcome {
+	h := &x.History
+	if !h.InRecovery() {
+		h.LostFrom = now
+	}
+	h.Stage, h.Practice, h.Superseded = StageRestored, c.Practice, nil
+	x.storeHistory()
+	return state.Outcome{}
+}
+
+func (x *tx) supersede(_ time.Time, c *Supersede) state.Outcome {
+	if x.History.Superseded != nil {
+		return state.Outcome{Replay: true}
+	}
+	x.History.Superseded = c
+	x.storeHistory()
+	return state.Outcome{}
+}
