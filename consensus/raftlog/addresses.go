@@ -48,7 +48,7 @@ func MoveOffline(fs vfs.FS, dir string, peers []Peer) error {
 	if there, err := pathExists(fs, newDirs(fs, dir).wal); err != nil || !there {
 		return errors.Join(err, fmt.Errorf("%w: %s", ErrNoState, dir))
 	}
-	lock, err := fs.Lock(fs.PathJoin(dir, "LOCK"))
+	lock, err := fs.Lock(fs.PathJoin(dir, lockName))
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrInUse, dir, err)
 	}

@@ -140,16 +140,7 @@ func fillFolder(fs vfs.FS, from, dir string, saved Saved, peers []Peer) (Saved, 
 	if err != nil {
 		return Saved{}, err
 	}
-	if err = d.prepareFolders(fs); err != nil {
-		return Saved{}, err
-	}
-	// raft has to start with the term of the snapshot, or new entries would look older than the snapshot's last one.
-	// The term is written first: if a crash comes before the snapshot is there, the term alone does no harm.
-	meta, err := openWALMeta(fs, d.wal)
-	if err == nil {
-		err = meta.raiseTerm(saved.Term)
-	}
-	if err != nil {
+	if err = startLog(fs, d, saved.Term); err != nil {
 		return Saved{}, err
 	}
 	temporary := fs.PathJoin(d.checkpoints, saved.ID+tmpSuffix)
@@ -160,6 +151,19 @@ func fillFolder(fs vfs.FS, from, dir string, saved Saved, peers []Peer) (Saved, 
 		return Saved{}, err
 	}
 	return saved, moveDir(fs, temporary, fs.PathJoin(d.checkpoints, saved.ID))
+}
+
+// startLog makes the folders of a restored node. raft has to start with the term of the snapshot, or new entries would
+// look older than the snapshot's last one. If a crash comes before the snapshot is there, the term alone does no harm.
+func startLog(fs vfs.FS, d dirs, term uint64) error {
+	if err := d.prepareFolders(fs); err != nil {
+		return err
+	}
+	meta, err := openWALMeta(fs, d.wal)
+	if err != nil {
+		return err
+	}
+	return meta.raiseTerm(term)
 }
 
 // replaceMembers writes the voters into the snapshot in a folder: without a log, raft takes them from there.

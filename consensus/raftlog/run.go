@@ -224,7 +224,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 	if err := makeDir(fs, d.root); err != nil {
 		return err
 	}
-	lock, err := fs.Lock(fs.PathJoin(d.root, "LOCK"))
+	lock, err := fs.Lock(fs.PathJoin(d.root, lockName))
 	if err != nil {
 		return fmt.Errorf("folder %s is in use: %w", d.root, err)
 	}

@@ -6,16 +6,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"gongji/adapters/embedded"
+	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
+	"gongji/federation"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/backup"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/state"
 )
 
 // backup has the commands about backups.
@@ -175,6 +181,32 @@ type restore struct {
 	backupChoice
 	Config     string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node that does not run."`
 	Incomplete bool   `help:"Go on without archives that are missing or damaged."`
+	Practice   bool   `help:"The nodes will contact neither peers nor the core system, and write no backups."`
+}
+
+// fillNode restores the snapshot in a folder, and replays entries on top of it.
+func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter.Seq2[consensus.Entry, error]) error {
+	if entries == nil && !r.Practice && p.Restore != nil {
+		_, err := p.Restore(c, dir)
+		return err
+	}
+	cfg := ledger.Config{Self: federation.Region(c.Region), Hash: emm.New().Sum}
+	if c.Adapter.Kind == config.AdapterEmbedded {
+		cfg.Book = embedded.New(state.KeyBook)
+	}
+	machine, err := ledger.New(cfg)
+	if err != nil {
+		return err
+	}
+	replay := raftlog.Replay{
+		From: dir, Dir: c.DataDir, Machine: machine, Entries: entries,
+		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
+	}
+	for _, peer := range c.Peers {
+		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
+	}
+	_, err = raftlog.RestoreWith(replay)
+	return err
 }
 
 // Run fills them.
@@ -184,15 +216,15 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	const cure = "%w\nA restore needs an empty data_dir, and room / 恢复需要空的 data_dir 和足够的空间"
-	if entries, failed := os.ReadDir(c.DataDir); failed == nil && len(entries) > 0 { // before hours of verifying
-		return fmt.Errorf(cure, fmt.Errorf("%w: %s", raftlog.ErrOccupied, c.DataDir))
+	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
+		return fmt.Errorf(cure, err)
 	}
 	target, m, err := r.findBackup(ctx, p)
 	if err != nil {
 		return err
 	}
 	err = target.Restore(ctx, m, c, func(dir string) error {
-		if _, failed := p.Restore(c, dir); failed != nil {
+		if failed := r.fillNode(p, c, dir, nil); failed != nil {
 			return fmt.Errorf(cure, failed)
 		}
 		return nil

@@ -7,13 +7,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"gongji/adapters/embedded"
+	"gongji/consensus"
 	"gongji/consensus/raftlog"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/state"
 )
 
 // Backup copies the newest snapshot of a node's state into a new folder; the node may be running. The copy has no
@@ -28,13 +35,42 @@ func Backup(c config.Config, to string) (string, error) {
 }
 
 // Restore fills the empty data folder of a node with a backup, for a region that has lost all its nodes: each of them
-// is restored from the same one. Errors: raftlog.ErrNoBackup, raftlog.ErrOccupied, the file system's.
+// is restored from the same one. The region then starts in recovery. Errors: raftlog.ErrNoBackup, raftlog.ErrOccupied,
+// raftlog.ErrInUse, the file system's.
 func Restore(c config.Config, from string) (string, error) {
-	saved, err := raftlog.RestoreAs(vfs.Default, from, c.DataDir, listPeers(c))
+	saved, err := RestoreWith(c, from, RestoreOptions{})
 	if err != nil {
-		return "", fmt.Errorf("node: restore: %w", err)
+		return "", err
 	}
 	return describeBackup(saved), nil
+}
+
+// RestoreOptions add to a restore. All are optional, and all nodes of the region need the same, except for FS.
+type RestoreOptions struct {
+	FS          vfs.FS                            // of the backup and of the node's folder
+	Entries     iter.Seq2[consensus.Entry, error] // are replayed on top of the snapshot; see raftlog.Replay
+	Practice    bool                              // the region will contact neither peers nor its core system
+	OutsideCore bool                              // the node will run with Deps.Core, whatever its configuration says
+}
+
+// RestoreWith is Restore with options. The index of the result is one above that of the last restored entry.
+func RestoreWith(c config.Config, from string, o RestoreOptions) (raftlog.Saved, error) {
+	cfg := ledger.Config{Self: federation.Region(c.Region), Hash: emm.New().Sum}
+	if !o.OutsideCore && c.Adapter.Kind == config.AdapterEmbedded {
+		cfg.Book = embedded.New(state.KeyBook)
+	}
+	machine, err := ledger.New(cfg)
+	if err != nil {
+		return raftlog.Saved{}, err
+	}
+	saved, err := raftlog.RestoreWith(raftlog.Replay{
+		FS: o.FS, From: from, Dir: c.DataDir, Peers: listPeers(c), Machine: machine, Entries: o.Entries,
+		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}),
+	})
+	if err != nil {
+		return saved, fmt.Errorf("node: restore: %w", err)
+	}
+	return saved, nil
 }
 
 func describeBackup(s raftlog.Saved) string {

@@ -16,6 +16,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/backup"
+	"gongji/gateway/node"
 )
 
 // transitFolder is where a snapshot stands on a machine's disk, on its way to or from a backup.
@@ -112,15 +113,11 @@ func (m *machine) restoreBackup(target *backup.Target) error {
 		return err
 	}
 	c := m.nodeConfig()
-	peers := make([]raftlog.Peer, 0, len(c.Peers))
-	for _, p := range c.Peers {
-		peers = append(peers, raftlog.Peer{ID: p.ID, Addr: p.Addr})
-	}
 	return target.Restore(context.Background(), saved, c, func(from string) error {
 		if _, err := vfs.Clone(vfs.Default, m.disk, from, transitFolder); err != nil {
 			return err
 		}
-		_, err := raftlog.RestoreAs(m.disk, transitFolder, c.DataDir, peers)
+		_, err := node.RestoreWith(c, transitFolder, node.RestoreOptions{FS: m.disk})
 		return err
 	}, false)
 }
