@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,7 +62,7 @@ const (
 
 // Check is one line of a report.
 type Check struct {
-	Rule    string // 1 to 5, or money, person, late, entries, input, premium
+	Rule    string // 1 to 5, or money, person, late, entries, input, premium, recover
 	Name    string
 	Verdict Verdict
 	Detail  string // what was seen, if it is not Kept; without identities
@@ -155,7 +156,7 @@ func Conform(ctx context.Context, core adapters.Core, o ConformOptions) (Report,
 	if start.Balance-start.Held < ConformBalance {
 		return Report{}, fmt.Errorf("adaptertest: the test account has less than %d fen free", ConformBalance)
 	}
-	checks := append(conformChecks(), premiumChecks()...)
+	checks := slices.Concat(conformChecks(), premiumChecks(), recoveryChecks())
 	r.of = len(checks) + 1
 	for number, c := range checks {
 		if err := ctx.Err(); err != nil {
@@ -252,7 +253,7 @@ func (r *conformRun) runCheck(number int, c conformCheck, claims adapters.Capabi
 		out.Verdict = Kept
 	case errors.Is(r.err, errNotRun):
 		out.Verdict = NotRun
-	case !c.needs.isClaimed(claims):
+	case !c.needs.isClaimed(claims), errors.Is(r.err, errNotOffered):
 		out.Verdict = Absent
 	default:
 		out.Verdict = Broken

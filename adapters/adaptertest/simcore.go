@@ -59,6 +59,8 @@ type SimOptions struct {
 	Claims adapters.Capabilities
 	Flaws  Flaw // what it does wrong beside
 	Page   int  // entries in a page of Entries; EntriesMax if zero
+	// NoRecovery makes the calls of adapters.HoldLister and adapters.Fence return ErrUnsupported.
+	NoRecovery bool
 }
 
 // SimCore is a core system outside, simulated: a correct book behind a line with faults that are
@@ -81,6 +83,8 @@ type SimCore struct {
 	last    time.Time
 
 	premiumsDown bool
+	noRecovery   bool
+	generation   adapters.Generation
 }
 
 // delivery is a call on its way to the core.
@@ -110,7 +114,7 @@ func NewCoreWith(o SimOptions) *SimCore {
 	}
 	return &SimCore{
 		clock: o.Clock, page: page, faults: o.Faults, ledger: newSimLedger(o.Claims, o.Flaws),
-		rng: rand.New(rand.NewPCG(o.Seed, 0x67_6f_6e_67)),
+		rng: rand.New(rand.NewPCG(o.Seed, 0x67_6f_6e_67)), noRecovery: o.NoRecovery,
 	}
 }
 

@@ -30,7 +30,7 @@ type Migration struct {
 	Nodes      string // the connection of the nodes, whose user gets the rights that it needs; empty: Connection
 }
 
-// Migrate makes the adapter's tables or brings them up to date, in one transaction, and says between which versions. A
+// Migrate makes the adapter's tables or brings them up to date, and returns the versions before and after. A
 // repeat changes nothing.
 func Migrate(ctx context.Context, m Migration) (int, int, error) {
 	grant, err := grantSQL(m.Schema, m.Nodes)
@@ -59,10 +59,31 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 		}
 		return failed
 	})
+	if err == nil {
+		err = indexOpenHolds(ctx, conn, m.Schema)
+	}
 	if err = errors.Join(err, conn.Close(context.WithoutCancel(ctx))); err != nil {
 		return 0, 0, fmt.Errorf("postgres: migration: %w", err)
 	}
 	return from, version, nil
+}
+
+// openHoldsIndex speeds up OpenHolds. It is optional and raises no version, because earlier releases stop working
+// with tables of a higher version.
+const openHoldsIndex = `if not exists hold_open on {schema}.hold (ref collate "C") where state = 1;` + "\n"
+
+// indexOpenHolds builds the index without blocking payments, and replaces one whose build was interrupted.
+func indexOpenHolds(ctx context.Context, conn *pgx.Conn, schema string) error {
+	var valid bool
+	err := conn.QueryRow(ctx, fillIn(schema, `select exists(select from pg_index
+		where indexrelid = to_regclass('{schema}.hold_open') and indisvalid)`)).Scan(&valid)
+	if err != nil || valid {
+		return err
+	}
+	if _, err = conn.Exec(ctx, fillIn(schema, "drop index concurrently if exists {schema}.hold_open")); err == nil {
+		_, err = conn.Exec(ctx, fillIn(schema, "create index concurrently "+openHoldsIndex))
+	}
+	return err
 }
 
 // openSchema makes the schema, keeps others from migrating it at the same time, and returns its version.
@@ -88,6 +109,7 @@ create table if not exists {schema}.migration (version integer primary key, at t
 // MigrationSQL is what Migrate does to an empty database, for those who run SQL by hand.
 func MigrationSQL(schema, nodes string) (string, error) {
 	sql, err := migrationSQL(schema, 0)
+	sql += fillIn(schema, "create index "+openHoldsIndex)
 	grant, failed := grantSQL(schema, nodes)
 	return "begin;\n" + fillIn(schema, prepareSchema) + sql + grant + "commit;\n", errors.Join(err, failed)
 }

@@ -46,6 +46,7 @@ type Core struct {
 	lastReceipt      atomic.Pointer[receipt] // of the last confirmed commit that wrote
 	// statementsFault is why the last trial of take and give failed.
 	statementsFault atomic.Pointer[statementError]
+	ownGeneration   atomic.Pointer[func() uint64] // see ActAs
 }
 
 var (

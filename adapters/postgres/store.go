@@ -86,6 +86,8 @@ const (
 	actRelease actKind = "release"
 	actRefund  actKind = "refund"
 	actVoid    actKind = "void"
+	// actGeneration is the one row whose subject is the region's history and whose amount is its generation.
+	actGeneration actKind = "generation"
 )
 
 // actState is how far an act came. The numbers are stored.

@@ -36,7 +36,7 @@ const (
 	txCheck
 	// txDurable may write. When it commits, all that it wrote or read is on the synchronous standbys.
 	txDurable
-	// txProbe is a txDurable that always writes.
+	// txProbe is a txDurable that always writes, and does not share generationLock.
 	txProbe
 )
 
@@ -59,11 +59,15 @@ func (c *Core) beginStatement(kind txKind) string {
 	if kind == txLookup {
 		mode = "repeatable read, read only"
 	}
+	lock := ""
+	if kind == txDurable {
+		lock = fillIn(c.o.Schema, "select pg_advisory_xact_lock_shared("+generationLock+"); ")
+	}
 	ms := max(c.o.Timeout.Milliseconds(), 1)
 	return fmt.Sprintf("begin isolation level %s; set local statement_timeout = %d; "+
 		"set local idle_in_transaction_session_timeout = %d; set local client_min_messages = warning; "+
 		"select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off'; %s",
-		mode, ms, 2*ms, plainBytesSQL)
+		mode, ms, 2*ms, lock+plainBytesSQL)
 }
 
 // run runs a call's transaction until it is committed. Its error is adapters.ErrUnavailable when nothing was done, and
@@ -124,6 +128,9 @@ func (c *Core) transactOnce(ctx context.Context, kind txKind, beginMax time.Dura
 	standby := false
 	if err = t.checkReceipt(ctx); err == nil {
 		err = do(t)
+	}
+	if err == nil {
+		err = t.checkGeneration(ctx)
 	}
 	if err == nil {
 		standby, err = t.prepareCommit(ctx, kind)

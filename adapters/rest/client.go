@@ -179,6 +179,9 @@ func (c *Client) callWithRetries(ctx context.Context, call string, question any,
 
 // attemptWithBreaker is an attempt behind the circuit breaker.
 func (c *Client) attemptWithBreaker(ctx context.Context, call string, body []byte, read func([]byte) error) error {
+	if call == callFindGeneration || call == callRaiseGeneration { // their polling must not open or close the breaker
+		return c.attempt(ctx, call, body, read)
+	}
 	_, err := c.breaker.Execute(func() (struct{}, error) {
 		err := c.attempt(ctx, call, body, read)
 		if isAway(err) {

@@ -166,7 +166,17 @@ func exampleCalls() map[string]func(ctx context.Context, c *rest.Client) (any, e
 		page, next, err := core(c).Entries(ctx, day, cursor)
 		return []any{page, next}, err
 	}
+	holds := func(ctx context.Context, c client, cursor string) (any, error) {
+		page, next, err := core(c).OpenHolds(ctx, cursor)
+		return []any{page, next}, err
+	}
 	return map[string]func(ctx context.Context, c client) (any, error){
+		"/holds/open first":    func(ctx context.Context, c client) (any, error) { return holds(ctx, c, "") },
+		"/holds/open next":     func(ctx context.Context, c client) (any, error) { return holds(ctx, c, "h-1") },
+		"/generation/find ask": func(ctx context.Context, c client) (any, error) { return core(c).Generation(ctx) },
+		"/generation/raise ask": func(ctx context.Context, c client) (any, error) {
+			return nil, core(c).RaiseGeneration(ctx, adapters.Generation{History: "5f0c1e7a", Number: 2})
+		},
 		"/capabilities ask": func(ctx context.Context, c client) (any, error) { return c.Capabilities(ctx) },
 		"/person ask":       func(ctx context.Context, c client) (any, error) { return core(c).Person(ctx, payer) },
 		"/hold ask": func(ctx context.Context, c client) (any, error) {
@@ -255,6 +265,13 @@ func exampleAnswers() map[string]playResult {
 		"/premiums/find open": {value: false},
 		"/premiums/pay done":  {},
 		"/premiums/pay twice": {reason: adapters.ReasonPaid},
+
+		"/holds/open page":          {value: []any{[]adapters.OpenHold{{Ref: "h-1", Held: 6000, At: movement.At}}, "h-1"}},
+		"/holds/open end":           {value: []any{[]adapters.OpenHold{}, ""}},
+		"/generation/find recorded": {value: adapters.Generation{History: "5f0c1e7a", Number: 2}},
+		"/generation/find none":     {value: adapters.Generation{}},
+		"/generation/raise done":    {},
+		"/generation/raise other":   {reason: adapters.ReasonConflict},
 	}
 }
 
@@ -304,7 +321,7 @@ func playExample(
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.RequestURI == "/core/v1/capabilities" && path != "/capabilities" {
-			_, _ = io.WriteString(w, promisesNothing)
+			_, _ = io.WriteString(w, strings.Replace(promisesNothing, "{", `{"open_holds":true,"generations":true,`, 1))
 			return
 		}
 		body, err := io.ReadAll(r.Body)
@@ -342,4 +359,28 @@ func canonical(t *testing.T, document []byte) string {
 		t.Error(err)
 	}
 	return string(out)
+}
+
+// TestOptionalCallsOfACoreWithoutThem (R-25): a core system that does not announce the optional calls never gets one.
+func TestOptionalCallsOfACoreWithoutThem(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.RequestURI != "/capabilities" {
+			t.Errorf("%s was called", r.RequestURI)
+		}
+		_, _ = io.WriteString(w, promisesNothing)
+	}))
+	defer server.Close()
+	client, err := rest.NewClient(rest.Options{URL: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	core := rest.NewCore(client, adapters.Capabilities{})
+	_, _, listing := core.OpenHolds(t.Context(), "")
+	_, reading := core.Generation(t.Context())
+	for _, got := range []error{listing, reading, core.RaiseGeneration(t.Context(), adapters.Generation{History: "h"})} {
+		if !errors.Is(got, adapters.ErrUnsupported) {
+			t.Errorf("got %v, want ErrUnsupported", got)
+		}
+	}
 }

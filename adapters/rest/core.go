@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"gongji/adapters"
@@ -16,6 +17,7 @@ import (
 type Core struct {
 	client   *Client
 	promises promises
+	offers   atomic.Pointer[optionalCalls] // nil until the core system was asked
 }
 
 var (

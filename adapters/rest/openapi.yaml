@@ -2,7 +2,7 @@ openapi: 3.1.0
 jsonSchemaDialect: https://json-schema.org/draft/2020-12/schema
 info:
   title: Core system behind a Gongji Gateway / 共济网关核心系统接口
-  version: 1.0.0
+  version: 1.1.0
   summary: >-
     What a region's core system offers to its gateway, which then pays from the accounts that stand there. /
     统筹区核心系统向网关提供的接口，网关据此从个人账户支付。
@@ -439,6 +439,96 @@ paths:
                   value: {result: done, ref: t-1, state: none}
         '503': {$ref: '#/components/responses/Busy'}
         default: {$ref: '#/components/responses/Unknown'}
+  /holds/open:
+    post:
+      operationId: holds-open
+      summary: List the open holds (optional) / 未了结的冻结（可选）
+      description: >-
+        For core systems that announce open_holds. Lists the holds that are neither captured nor released, in the byte order of
+        their references, at most 1000 in a response. / 仅适用于声明 open_holds 的系统。按流水号的字节顺序列出既未扣款也未解冻的冻结，每页至多 1000 条。
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/OpenHoldsQuestion'}
+            examples:
+              first:
+                value: {}
+              next:
+                value: {cursor: h-1}
+      responses:
+        '200':
+          description: Done, or refused. / 已办理，或拒绝。
+          content:
+            application/json:
+              schema:
+                oneOf: [{$ref: '#/components/schemas/OpenHolds'}, {$ref: '#/components/schemas/Refused'}]
+              examples:
+                page:
+                  value: {result: done, holds: [{ref: h-1, held: "60.00", time: "2026-12-18T10:00:01.250+08:00"}], next: h-1}
+                end:
+                  value: {result: done, holds: [], next: ""}
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Unknown'}
+  /generation/find:
+    post:
+      operationId: generation-find
+      summary: Read the generation (optional) / 查询代次（可选）
+      description: >-
+        For core systems that announce generations. The gateway calls it about once a second. /
+        仅适用于声明 generations 的系统。网关约每秒调用一次。
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Nothing'}
+            examples:
+              ask:
+                value: {}
+      responses:
+        '200':
+          description: Done, or refused. / 已办理，或拒绝。
+          content:
+            application/json:
+              schema:
+                oneOf: [{$ref: '#/components/schemas/GenerationState'}, {$ref: '#/components/schemas/Refused'}]
+              examples:
+                recorded:
+                  value: {result: done, history: 5f0c1e7a, number: 2}
+                none:
+                  value: {result: done, history: "", number: 0}
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Unknown'}
+  /generation/raise:
+    post:
+      operationId: generation-raise
+      summary: Record a generation (optional) / 登记代次（可选）
+      description: >-
+        For core systems that announce generations. Keep the first history and the highest number. A lower number is done and
+        changes nothing. Another history is refused with conflict. / 仅适用于声明 generations 的系统。保存首个历史编号和最大代次；较小的代次返回 done
+        但不作改动；其他历史编号以 conflict 拒绝。
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Generation'}
+            examples:
+              ask:
+                value: {history: 5f0c1e7a, number: 2}
+      responses:
+        '200':
+          description: Done, or refused. / 已办理，或拒绝。
+          content:
+            application/json:
+              schema:
+                oneOf: [{$ref: '#/components/schemas/Recorded'}, {$ref: '#/components/schemas/Refused'}]
+              examples:
+                done:
+                  value: {result: done}
+                other:
+                  value: {result: refused, reason: conflict}
+        '503': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Unknown'}
 components:
   securitySchemes:
     mutualTLS: {type: mutualTLS, description: The gateway shows a certificate of an authority that you name. / 双向 TLS。}
@@ -561,6 +651,8 @@ components:
         remembers_refusals: {type: boolean, description: Rule 1 holds for refusals too. / 规则一对拒绝同样成立。}
         release_is_final: {type: boolean, description: Rule 2 holds. / 规则二成立。}
         premiums: {type: boolean, default: false}
+        open_holds: {type: boolean, default: false, description: The system offers holds/open. / 提供 holds/open。}
+        generations: {type: boolean, default: false, description: The system offers both generation calls. / 提供两个代次接口。}
     PersonQuestion:
       type: object
       required: [person]
@@ -700,3 +792,40 @@ components:
         result: {const: done}
         ref: {$ref: '#/components/schemas/Ref'}
         state: {enum: [none, done, refused]}
+    OpenHoldsQuestion:
+      type: object
+      properties:
+        cursor: {type: string, description: The next of the previous response. / 上一页的 next。}
+    OpenHolds:
+      type: object
+      required: [result, holds, next]
+      properties:
+        result: {const: done}
+        holds:
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            required: [ref, held, time]
+            properties:
+              ref: {$ref: '#/components/schemas/Ref'}
+              held: {$ref: '#/components/schemas/Amount'}
+              time: {$ref: '#/components/schemas/Time', description: When the hold was placed. / 冻结时间。}
+        next: {type: string, description: Empty at the end. / 末页为空。}
+    Generation:
+      type: object
+      required: [history, number]
+      properties:
+        history: {$ref: '#/components/schemas/Ref', description: The random id of the region's history. / 统筹区的随机历史编号。}
+        number: {type: integer, minimum: 0, maximum: 9007199254740991, description: Rises with each recovery. / 每次恢复后递增。}
+    GenerationState:
+      type: object
+      required: [result, history, number]
+      properties:
+        result: {const: done}
+        history: {type: string, maxLength: 64, description: Empty if nothing is recorded. / 尚未登记时为空。}
+        number: {type: integer, minimum: 0, maximum: 9007199254740991}
+    Recorded:
+      type: object
+      required: [result]
+      properties: {result: {const: done}}

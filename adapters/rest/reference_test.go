@@ -204,6 +204,7 @@ func TestReferenceServers(t *testing.T) {
 					t.Errorf("only %d examples were answered", asked)
 				}
 			})
+			t.Run("generation", func(t *testing.T) { keepGeneration(t, command) })
 			t.Run("guarded", func(t *testing.T) { callGuarded(t, command) })
 		})
 	}
@@ -235,6 +236,21 @@ func conformKilled(t *testing.T, command []string) {
 		if last, err := b.lastBalance(a.Account); err != nil || last != a.Balance+" "+a.Held {
 			t.Errorf("%s has %s %s, its last movement says %s (%v)", a.Account, a.Balance, a.Held, last, err)
 		}
+	}
+}
+
+// keepGeneration checks the fence, and that its record survives a kill.
+func keepGeneration(t *testing.T, command []string) {
+	t.Helper()
+	p := startServer(t, command, 0)
+	core := rest.NewCore(p.newClient(rest.Options{}), allPromises())
+	adaptertest.RunFenceContract(t, core)
+	p.mu.Lock()
+	p.kill()
+	p.start()
+	p.mu.Unlock()
+	if g, err := core.Generation(t.Context()); g.Number != 10 || err != nil {
+		t.Errorf("after a restart: %v, %v", g, err)
 	}
 }
 

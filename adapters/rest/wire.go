@@ -84,6 +84,8 @@ type question struct {
 	Day       string      `json:"day,omitempty"`
 	Cursor    string      `json:"cursor,omitempty"`
 	Direction string      `json:"direction,omitempty"`
+	History   string      `json:"history,omitempty"`
+	Number    *uint64     `json:"number,omitempty"`
 }
 
 // newQuestion begins the question of a call that changes something.

@@ -12,7 +12,7 @@ func declareCalls(seconds *prometheus.HistogramVec) {
 	outcomes := []string{rest.OutcomeDone, rest.OutcomeRefused, rest.OutcomeUnavailable, rest.OutcomeUnknown}
 	for _, call := range []string{
 		"capabilities", "person", "hold", "capture", "release", "refund", "void", "status", "entries", "premiums/find",
-		"premiums/pay", "take", "give", "transfer",
+		"premiums/pay", "take", "give", "transfer", "holds/open", "generation/find", "generation/raise",
 	} {
 		metric.Declare(seconds, outcomes, call)
 	}

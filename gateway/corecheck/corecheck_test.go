@@ -118,7 +118,7 @@ func TestConforms(t *testing.T) {
 				t.Errorf("speed %+v", s)
 			}
 		}
-		if len(r.Speed) != 10 {
+		if len(r.Speed) != 12 {
 			t.Errorf("the speed of %d kinds of call", len(r.Speed))
 		}
 		a, err := core.Person(t.Context(), personOf(who.Account))

@@ -60,6 +60,10 @@ var reportRules = []struct {
 	{"input", Text{"无效请求一律拒绝", "Bad input is refused"}, Text{"拒绝时不得改动任何账户。", "A refusal changes no account."}},
 	{"entries", Text{"明细完整", "The day's entries are complete"}, Text{"对账以明细为准。", "Reconciliation goes by them."}},
 	{"premium", Text{"代缴保费", "Premiums"}, Text{"同一人同一年度只缴一次。", "The premium of a person and year is paid once."}},
+	{"recover", Text{"灾难恢复（可选）", "Recovery (optional)"}, Text{
+		"从备份恢复后，网关据此找回遗留的冻结，并停止旧节点。",
+		"After a restore, the gateway uses these calls to find forgotten holds and to stop old nodes.",
+	}},
 }
 
 // promises are the checks of adaptertest in plain words. An id never changes, because reports are compared by it.
@@ -167,6 +171,8 @@ var promises = []struct {
 		"premium-input", "unknown persons, wrong names and bad input are refused",
 		"保费：查无此人、姓名不符和无效请求被拒绝", "Premiums of unknown persons, wrong names and bad input are refused",
 	},
+	{"open-holds", "the list of open holds has every open hold and no ended one", "未了结冻结的列表完整，且不含已了结的冻结", ""},
+	{"generation", "a recorded generation is never lowered or replaced", "已登记的代次不会降低，也不会被替换", ""},
 	{"balanced", "the account ends as it began", "测试账户结束时与开始时一致", "The test account ends as it began"},
 }
 

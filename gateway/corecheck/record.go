@@ -5,6 +5,7 @@ package corecheck
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -14,7 +15,8 @@ import (
 
 // Exchange is one call to the core and what it answered. Amounts are fen.
 type Exchange struct {
-	// Call is person, hold, capture, release, refund, void, status, entries, premium_paid or pay_premium.
+	// Call is person, hold, capture, release, refund, void, status, entries, premium_paid, pay_premium, open_holds,
+	// generation or raise_generation.
 	Call     string  `json:"call"`
 	Request  Request `json:"request"`
 	Answer   Answer  `json:"answer"`
@@ -35,6 +37,8 @@ type Request struct {
 	Cursor   string     `json:"cursor,omitempty"`
 	Purpose  string     `json:"purpose,omitempty"`
 	Year     int        `json:"year,omitempty"`
+	// Generation is the history and the number, with a slash between them.
+	Generation string `json:"generation,omitempty"`
 }
 
 // Outcomes of a call.
@@ -58,6 +62,8 @@ type Answer struct {
 	Entries  *int           `json:"entries,omitempty"` // how many
 	Next     string         `json:"next,omitempty"`
 	Paid     *bool          `json:"paid,omitempty"`
+	// Generation is the history and the number, with a slash between them.
+	Generation string `json:"generation,omitempty"`
 }
 
 // AccountAnswer is what a core says of a person.
@@ -131,6 +137,9 @@ func (r *recorder) markDecisive() {
 func (r *recorder) beginCall(call string, q Request) func(err error, values Answer) error {
 	began := r.clock()
 	return func(err error, values Answer) error {
+		if errors.Is(err, adapters.ErrUnsupported) { // no call was made
+			return err
+		}
 		took := r.clock().Sub(began)
 		a := r.answerOf(err, values)
 		r.mu.Lock()
@@ -235,6 +244,39 @@ func (r *recorder) Entries(
 	end := r.beginCall("entries", Request{Day: day.In(adapters.Beijing()).Format(time.DateOnly), Cursor: cursor})
 	page, next, err := r.core.Entries(ctx, day, cursor)
 	return page, next, end(err, Answer{Entries: new(len(page)), Next: r.mask.Replace(next)})
+}
+
+func (r *recorder) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHold, string, error) {
+	lister, ok := r.core.(adapters.HoldLister)
+	if !ok {
+		return nil, "", adapters.ErrUnsupported
+	}
+	end := r.beginCall("open_holds", Request{Cursor: r.mask.Replace(cursor)})
+	page, next, err := lister.OpenHolds(ctx, cursor)
+	return page, next, end(err, Answer{Entries: new(len(page)), Next: r.mask.Replace(next)})
+}
+
+func (r *recorder) Generation(ctx context.Context) (adapters.Generation, error) {
+	fence, ok := r.core.(adapters.Fence)
+	if !ok {
+		return adapters.Generation{}, adapters.ErrUnsupported
+	}
+	end := r.beginCall("generation", Request{})
+	g, err := fence.Generation(ctx)
+	return g, end(err, Answer{Generation: r.formatGeneration(g)})
+}
+
+func (r *recorder) RaiseGeneration(ctx context.Context, g adapters.Generation) error {
+	fence, ok := r.core.(adapters.Fence)
+	if !ok {
+		return adapters.ErrUnsupported
+	}
+	end := r.beginCall("raise_generation", Request{Generation: r.formatGeneration(g)})
+	return end(fence.RaiseGeneration(ctx, g), Answer{})
+}
+
+func (r *recorder) formatGeneration(g adapters.Generation) string {
+	return fmt.Sprintf("%s/%d", r.mask.Replace(g.History), g.Number)
 }
 
 // premiumRecorder is the recorder of a core that also registers premiums.

@@ -22,7 +22,7 @@ const (
 	Kept       Verdict = "kept"
 	Broken     Verdict = "broken"
 	Absent     Verdict = "absent"      // not kept, but not claimed either: the gateway does without it
-	NotOffered Verdict = "not_offered" // premiums, where the core registers none
+	NotOffered Verdict = "not_offered" // premiums and the calls for recovery, where the core has none
 	NotRun     Verdict = "not_run"     // a test person was not given
 )
 
@@ -83,7 +83,7 @@ func milliseconds(d time.Duration) float64 {
 }
 
 func verdictOf(c adaptertest.Check, claims adapters.Capabilities) Verdict {
-	if c.Verdict == adaptertest.Absent && c.Rule == "premium" && !claims.Premiums {
+	if c.Verdict == adaptertest.Absent && (c.Rule == "premium" && !claims.Premiums || c.Rule == "recover") {
 		return NotOffered
 	}
 	return map[adaptertest.Verdict]Verdict{
@@ -129,6 +129,7 @@ func (r *recorder) measureSpeed() []Speed {
 	var all []Speed
 	for _, call := range []string{
 		"person", "hold", "capture", "release", "refund", "void", "status", "entries", "premium_paid", "pay_premium",
+		"open_holds", "generation", "raise_generation",
 	} {
 		took := slices.Sorted(slices.Values(r.took[call]))
 		if len(took)+r.noReply[call] == 0 {

@@ -80,7 +80,7 @@ func Run(ctx context.Context, core adapters.Core, o Options) (Report, error) {
 // references.
 func refPrefix(at time.Time) string {
 	const random = 8
-	return "check-" + at.UTC().Format("060102") + "-" + strings.ToLower(rand.Text()[:random]) + "-"
+	return adapters.CheckRefPrefix + at.UTC().Format("060102") + "-" + strings.ToLower(rand.Text()[:random]) + "-"
 }
 
 func optionalPerson(p *Person) *adapters.Person {

@@ -80,7 +80,7 @@ public final class Core {
     static final class Hold {
         Account account;
         String state, reason;
-        long held, captured, refunded;
+        long held, captured, refunded, placed;
     }
 
     record Answer(Map<String, Object> content, Map<String, Object> said) {}
@@ -100,24 +100,29 @@ public final class Core {
         final Map<String, Act> changing = new HashMap<>(), asking = new HashMap<>();
         final Journal journal;
         final boolean hasHolds;
+        String history = ""; // of the gateway's region, with its highest generation
+        long generation;
         long at; // of the call that is carried out, in milliseconds; it never runs backwards
 
         Book(Path folder, boolean hasHolds, boolean toRead) throws IOException {
             this.hasHolds = hasHolds;
             asking.putAll(Map.of("capabilities", this::capabilities, "person", this::person, "entries", this::entries,
-                "premiums/find", this::findPremium, "status", this::status, "transfer", this::transfer));
+                "premiums/find", this::findPremium, "status", this::status, "transfer", this::transfer,
+                "holds/open", this::openHolds, "generation/find", q -> map("history", history, "number", generation),
+                "generation/raise", this::raiseGeneration));
             changing.putAll(Map.of("hold", this::hold, "capture", this::capture, "release", this::release, "refund",
                 this::refund, "void", this::makeVoid, "take", this::take, "give", this::give, "premiums/pay",
                 this::payPremium, "open", this::open));
             journal = new Journal(folder, toRead);
             for (Map<String, Object> line : journal.read()) {
                 at = (Long) line.get("at");
-                change((String) line.get("call"), object(line.get("body")));
+                carryOut((String) line.get("call"), object(line.get("body")));
             }
         }
 
         boolean offers(String call) {
             if (Set.of("hold", "capture", "release", "refund", "void", "status").contains(call)) return hasHolds;
+            if (Set.of("holds/open", "generation/find", "generation/raise").contains(call)) return hasHolds;
             if (Set.of("take", "give", "transfer").contains(call)) return !hasHolds;
             return !call.equals("open") && (asking.containsKey(call) || changing.containsKey(call));
         }
@@ -128,13 +133,18 @@ public final class Core {
             long end;
             synchronized (this) {
                 at = Math.max(at, System.currentTimeMillis());
-                int before = answers.size();
-                said = changing.containsKey(call) ? change(call, q) : ask(call, q);
-                if (answers.size() > before) journal.write(map("at", at, "call", call, "body", q));
+                List<?> before = List.of(answers.size(), history, generation);
+                said = carryOut(call, q);
+                boolean changed = !before.equals(List.of(answers.size(), history, generation));
+                if (changed) journal.write(map("at", at, "call", call, "body", q));
                 end = journal.written;
             }
             journal.sync(end);
             return said;
+        }
+
+        Map<String, Object> carryOut(String call, Map<String, Object> q) {
+            return changing.containsKey(call) ? change(call, q) : ask(call, q);
         }
 
         Map<String, Object> ask(String call, Map<String, Object> q) {
@@ -242,7 +252,29 @@ public final class Core {
 
         Map<String, Object> capabilities(Map<String, Object> q) {
             return map("contract", 1L, "native_holds", hasHolds, "remembers_refusals", true,
-                "release_is_final", hasHolds, "premiums", true);
+                "release_is_final", hasHolds, "premiums", true, "open_holds", hasHolds, "generations", hasHolds);
+        }
+
+        Map<String, Object> openHolds(Map<String, Object> q) {
+            if (!(q.getOrDefault("cursor", "") instanceof String cursor)) throw new Refused("invalid");
+            List<Map<String, Object>> page = holds.entrySet().stream()
+                .filter(h -> "open".equals(h.getValue().state) && h.getKey().compareTo(cursor) > 0)
+                .sorted(Map.Entry.comparingByKey()).limit(PAGE)
+                .map(h -> map("ref", h.getKey(), "held", yuan(h.getValue().held), "time", moment(h.getValue().placed)))
+                .toList();
+            return map("holds", page, "next", page.size() == PAGE ? page.get(PAGE - 1).get("ref") : "");
+        }
+
+        /** Keeps the first history and the highest number. It has no reference, because a retry changes nothing. */
+        Map<String, Object> raiseGeneration(Map<String, Object> q) {
+            String given = name(q, "history");
+            if (!(q.get("number") instanceof Long number) || number < 0 || number >= 1L << 53) {
+                throw new Refused("invalid");
+            }
+            if (!history.isEmpty() && !history.equals(given)) throw new Refused("conflict");
+            history = given;
+            generation = Math.max(generation, number);
+            return map();
         }
 
         Map<String, Object> person(Map<String, Object> q) {
@@ -260,6 +292,7 @@ public final class Core {
             if (!a.status.equals("1")) throw new Refused("insured_status");
             Hold h = new Hold();
             h.account = a;
+            h.placed = at;
             h.state = "open"; // Rule 5: nothing here ever ends a hold by its age.
             h.held = Math.min(amount, a.balance - a.held - floor);
             if (h.held < 1) throw new Refused("balance");

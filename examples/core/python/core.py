@@ -45,6 +45,9 @@ CREATE TABLE IF NOT EXISTS premiums (account TEXT, purpose TEXT, year INTEGER, r
 CREATE TABLE IF NOT EXISTS movements (
   id INTEGER PRIMARY KEY AUTOINCREMENT, account TEXT, seq INTEGER, time INTEGER, kind TEXT, ref TEXT,
   amount INTEGER, balance INTEGER, held INTEGER);
+CREATE TABLE IF NOT EXISTS generation (history TEXT PRIMARY KEY, number INTEGER);
+CREATE INDEX IF NOT EXISTS open_holds ON holds (ref) WHERE state = 'open';
+CREATE INDEX IF NOT EXISTS movements_by_ref ON movements (ref);
 CREATE INDEX IF NOT EXISTS movements_by_time ON movements (time, id);
 CREATE INDEX IF NOT EXISTS movements_by_account ON movements (account, seq);
 """
@@ -108,7 +111,8 @@ class Book:
         if has_holds:
             self.changing |= {"hold": self.hold, "capture": self.capture, "release": self.release,
                               "refund": self.refund, "void": self.void}
-            self.asking["status"] = self.status
+            self.asking |= {"status": self.status, "holds/open": self.open_holds,
+                            "generation/find": self.find_generation, "generation/raise": self.raise_generation}
         else:
             self.changing |= {"take": self.take, "give": self.give}
             self.asking["transfer"] = self.transfer
@@ -226,7 +230,8 @@ class Book:
 
     def capabilities(self, _):
         return {"contract": 1, "native_holds": self.has_holds, "remembers_refusals": True,
-                "release_is_final": self.has_holds, "premiums": True}
+                "release_is_final": self.has_holds, "premiums": True, "open_holds": self.has_holds,
+                "generations": self.has_holds}
 
     def person(self, q):
         self.begin_year(self.find(q)["account"])
@@ -324,6 +329,29 @@ class Book:
         rows = self.db.execute("SELECT * FROM movements WHERE time >= ? AND time < ? AND id > ? ORDER BY id LIMIT ?",
                                (start, start + 86_400_000, int(cursor), PAGE)).fetchall()
         return {"entries": [movement(m) for m in rows], "next": str(rows[-1]["id"]) if len(rows) == PAGE else ""}
+
+    def open_holds(self, q):
+        cursor = q.get("cursor", "")
+        if not isinstance(cursor, str):
+            raise Refused("invalid")
+        rows = self.db.execute("SELECT h.ref, h.held, m.time FROM holds h JOIN movements m USING (ref) WHERE "
+                               "h.state = 'open' AND m.kind = 'hold' AND h.ref > ? ORDER BY h.ref LIMIT ?",
+                               (cursor, PAGE)).fetchall()
+        return {"holds": [{"ref": h["ref"], "held": yuan(h["held"]), "time": moment(h["time"])} for h in rows],
+                "next": rows[-1]["ref"] if len(rows) == PAGE else ""}
+
+    def find_generation(self, _):
+        return dict(self.one("SELECT history, number FROM generation") or {"history": "", "number": 0})
+
+    def raise_generation(self, q):
+        """Keeps the first history and the highest number. It has no reference, because a retry changes nothing."""
+        history, number, known = name(q.get("history")), q.get("number"), self.find_generation(q)
+        if type(number) is not int or not 0 <= number < 1 << 53:
+            raise Refused("invalid")
+        if known["history"] not in ("", history):
+            raise Refused("conflict")
+        self.db.execute("INSERT OR REPLACE INTO generation VALUES (?, ?)", (history, max(number, known["number"])))
+        return {}
 
     def premium(self, q):
         purpose, year = q.get("purpose"), q.get("year")
