@@ -197,7 +197,7 @@ groups:
         annotations: *ends-soon
 
       - alert: GongjiKeysTrouble
-        expr: gongji_keys_reached == 0 or gongji_keys_missing > 0
+        expr: gongji_keys_reached == 0 or gongji_keys_missing > 0 or gongji_directory_keys_missing{kind="current"} > 0
         for: 1m
         labels: {severity: critical, cause: away}
         annotations: &keys-trouble
@@ -206,6 +206,7 @@ groups:
       - alert: GongjiKeysTrouble
         expr: |
           gongji_key_rotation_stalled == 1 or gongji_keys_to_destroy > 0
+          or gongji_directory_keys_missing{kind="upcoming"} > 0
           or increase(gongji_alarms_total{what="person_twice"}[1h]) > 0
         for: 2m
         labels: {severity: warning, cause: rotation}

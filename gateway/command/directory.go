@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -220,6 +221,8 @@ type dirRotate struct {
 
 	Offer   string `required:"" placeholder:"FILE" help:"What the region offers now, with its new keys."`
 	Overlap int    `default:"30" help:"Days for which the old keys of the same use stay valid; 0: until their own end."`
+
+	NotBefore string `placeholder:"WHEN" help:"When the new keys become valid: 24h from now, or 2027-01-05T10:00:00+08:00."`
 }
 
 // Run lists new keys.
@@ -228,11 +231,62 @@ func (c *dirRotate) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
+	start, err := c.applyStart(p.now(), m.Keys)
+	if err != nil {
+		return err
+	}
 	var end time.Time
 	if c.Overlap > 0 {
-		end = p.now().AddDate(0, 0, c.Overlap)
+		end = start.AddDate(0, 0, c.Overlap)
 	}
-	return c.changeDraft(p, func(d *federation.DirectoryData) error { return root.Rotate(d, m.Code, m.Keys, end) })
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		if c.NotBefore != "" {
+			if failed := requireKeysUntil(d, m, p.now(), start); failed != nil {
+				return failed
+			}
+		}
+		return root.Rotate(d, m.Code, m.Keys, end)
+	})
+}
+
+// applyStart gives the offered keys the start that --not-before names, and returns it. Without the flag it returns now.
+func (c *dirRotate) applyStart(now time.Time, keys []federation.Key) (time.Time, error) {
+	if c.NotBefore == "" {
+		return now, nil
+	}
+	start, err := time.Parse(time.RFC3339, c.NotBefore)
+	if wait, failed := time.ParseDuration(c.NotBefore); failed == nil {
+		start, err = now.Add(wait), nil
+	}
+	if err != nil || start.Before(now) {
+		return now, fmt.Errorf("%w: --not-before is a wait such as 24h, or a future time such as 2027-01-05T10:00:00+08:00"+
+			" / --not-before 应为时长（如 24h）或将来的时间", ErrUsage)
+	}
+	for i := range keys {
+		if !start.Before(keys[i].NotAfter) {
+			return now, refuseWith("key %s expires before --not-before: choose an earlier time",
+				"密钥 %s 在 --not-before 之前到期：请选择更早的时间", keys[i].ID)
+		}
+		keys[i].NotBefore = start.UTC().Truncate(time.Second)
+	}
+	return start, nil
+}
+
+// requireKeysUntil refuses a start before which the region would have no valid key of an offered use.
+func requireKeysUntil(d *federation.DirectoryData, offer federation.Member, now, start time.Time) error {
+	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == offer.Code })
+	if at < 0 || !start.After(now) {
+		return nil // root.Rotate refuses an unknown region
+	}
+	for _, k := range offer.Keys {
+		if !slices.ContainsFunc(d.Members[at].Keys, func(old federation.Key) bool {
+			return old.Use == k.Use && !old.Revoked && !old.NotAfter.Before(start)
+		}) {
+			return refuseWith("%s has no %s key that lasts until --not-before: choose an earlier time, or 0s",
+				"%s 没有可用至 --not-before 的 %s 密钥：请选择更早的时间或 0s", offer.Code, k.Use)
+		}
+	}
+	return nil
 }
 
 type dirRegion struct {
@@ -340,7 +394,7 @@ type dirCertify struct {
 	draftFile
 
 	Region      string `arg:"" help:"Region code."`
-	Key         string `required:"" placeholder:"ID" help:"The key."`
+	Key         string `placeholder:"ID" help:"The key; by default the one that the certificate is for."`
 	Certificate string `required:"" placeholder:"FILE" help:"Its certificate, PEM or DER."`
 }
 
@@ -351,10 +405,15 @@ func (c *dirCertify) Run(p *Program) error {
 		return err
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
-		if failed := root.Certify(d, federation.Region(c.Region), c.Key, der); failed != nil {
+		region := federation.Region(c.Region)
+		id, failed := c.findKey(d, der)
+		if failed == nil {
+			failed = root.Certify(d, region, id, der)
+		}
+		if failed != nil {
 			return failed
 		}
-		return limitKeyValidity(d, federation.Region(c.Region), c.Key, der)
+		return limitKeyValidity(d, region, id, der)
 	})
 }
 

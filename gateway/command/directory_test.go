@@ -19,6 +19,7 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/federation/root"
 	"gongji/gateway/command"
 )
 
@@ -230,6 +231,39 @@ func TestDirectoryStory(t *testing.T) {
 	want, err := os.ReadFile(path)
 	if err != nil || got != string(want) {
 		t.Errorf("%v\n%s", err, got)
+	}
+}
+
+// TestRotateWithNotBefore: the new keys begin at --not-before and the overlap counts from then. A start that is
+// malformed, past, or later than the old keys' end is refused.
+func TestRotateWithNotBefore(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2026, 12, 30, 2, 0, 0, 0, time.UTC)
+	for _, when := range []string{"960h", "2026-12-30T10:00:00+08:00"} {
+		o := newTestOffice(t)
+		o.must("init --draft @v1.json", "add-region --draft @v1.json --offer @110000.json")
+		o.makeKeys("110000", crypto.UseSign)
+		fresh := o.names[len(o.names)-2]
+		o.now = o.now.AddDate(0, 0, 10) // the new key ends ten days after the old one
+		o.writeOffer("110000")
+		o.now = o.now.AddDate(0, 0, -10)
+		const rotate = "rotate --draft @v1.json --offer @110000.json --not-before="
+		o.mustRefuse(rotate+"soon", rotate+"-1h", rotate+"2026-01-01T00:00:00Z", rotate+"17600h", rotate+"20000h")
+		o.must(rotate + when)
+		text, err := os.ReadFile(o.path("v1.json"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, err := root.Decode(text)
+		if err != nil || len(d.Members[0].Keys) != 3 {
+			t.Fatalf("%v: %s", err, text)
+		}
+		for _, k := range d.Members[0].Keys {
+			replaced := k.Use == federation.UseSign && k.ID != fresh
+			if k.NotBefore.Equal(start) != (k.ID == fresh) || k.NotAfter.Equal(start.AddDate(0, 0, 30)) != replaced {
+				t.Errorf("%s: key %s is valid from %s to %s", when, k.ID, k.NotBefore, k.NotAfter)
+			}
+		}
 	}
 }
 

@@ -35,6 +35,26 @@ func (p *Program) checkCertificates(file string, d *federation.Directory, before
 	return nil
 }
 
+// findKey returns the id that --key names, or else the id of the region's key that the certificate is for.
+func (c *dirCertify) findKey(d *federation.DirectoryData, der []byte) (string, error) {
+	if c.Key != "" {
+		return c.Key, nil
+	}
+	parsed, err := cert.Parse(der)
+	if err != nil {
+		return "", err
+	}
+	for _, m := range d.Members {
+		for _, k := range m.Keys {
+			if string(m.Code) == c.Region && bytes.Equal(k.Public, parsed.Public) {
+				return k.ID, nil
+			}
+		}
+	}
+	return "", refuseWith("the draft lists no key of %s for %s: run gateway directory rotate first",
+		"草稿中 %s 没有与 %s 对应的密钥：请先执行 gateway directory rotate", c.Region, c.Certificate)
+}
+
 // limitKeyValidity limits the validity of a key in a draft to that of its certificate, which is issued after the region
 // has named the key.
 func limitKeyValidity(d *federation.DirectoryData, region federation.Region, id string, der []byte) error {

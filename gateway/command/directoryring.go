@@ -61,6 +61,10 @@ func (c *dirOffer) Run(p *Program) error {
 	if len(m.Keys) == 0 {
 		return fmt.Errorf("the ring %s has no signing and no decryption key", c.Keys)
 	}
+	if len(m.Keys) > 2 { // more than one of each use: keys are being replaced
+		_, _ = fmt.Fprintln(p.Stderr, "warning: this does not check that every node has the keys; for a running region use "+
+			"gateway keyring offer / 提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keyring offer")
+	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 // keyring are the commands about the keys of a running region. They show ids, never keys.
 type keyring struct {
 	List      keyringList         `cmd:"" help:"The keys that a node works with, and what each is needed for."`
+	Nodes     keyringNodes        `cmd:"" help:"List the signing and encryption keys, and the nodes that lack each."`
+	Offer     keyringOffer        `cmd:"" help:"Write the offer of the newest keys for the office, if every node has them."`
 	Destroy   keyringDestroy      `cmd:"" help:"Destroy a key on every node of the region, for good (two officers)."`
 	Destroyed keyringDestructions `cmd:"" help:"Destructions that were ordered, and which nodes have carried them out."`
 }
@@ -40,6 +43,50 @@ func (l *keyringList) Run(ctx context.Context, p *Program) error {
 		err = errors.Join(err, p.print("%q %s %s\n", k.ID, k.Use, needed))
 	}
 	return err
+}
+
+const nodeKeysPath = "/admin/v1/keyring/nodes"
+
+type keyringNodes struct{ remoteList }
+
+// Run prints a line for each key that any node has.
+func (l *keyringNodes) Run(ctx context.Context, p *Program) error {
+	if l.wantsJSON() {
+		return l.copyAnswer(ctx, p, nodeKeysPath)
+	}
+	all, err := fetchAnswer[admin.RegionKeys](ctx, p, l.remote, http.MethodGet, nodeKeysPath, nil)
+	if err != nil {
+		return err
+	}
+	var printed []string
+	for _, n := range all.Nodes {
+		for _, k := range n.Keys {
+			if slices.Contains(printed, k.ID) {
+				continue
+			}
+			printed = append(printed, k.ID)
+			where := "on all nodes"
+			if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
+				where = "not on " + nodes
+			}
+			err = errors.Join(err, p.print("%q %s\n", k.ID, where))
+		}
+	}
+	return err
+}
+
+// listNodesWithout names the nodes that are not known to have a key. It returns an empty text if all have it.
+func listNodesWithout(all admin.RegionKeys, id string, public []byte) string {
+	var nodes []string
+	for _, n := range all.Nodes {
+		switch {
+		case n.State != admin.KeysListed:
+			nodes = append(nodes, n.Node+" ("+n.State+")")
+		case !n.Has(id, public):
+			nodes = append(nodes, n.Node)
+		}
+	}
+	return strings.Join(nodes, ", ")
 }
 
 type keyringDestroy struct {

@@ -169,6 +169,20 @@ func (s *statusPrinter) reportNodes() {
 	for _, m := range members {
 		s.report("node", s.judgeNode(m))
 	}
+	for _, n := range s.nodes {
+		s.reportMissingKeys(n)
+	}
+}
+
+func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
+	const zh, en = "请用 gateway keys backup 和 restore 复制密钥，见 docs/operations/keys.md。",
+		"Copy the keys with gateway keys backup and restore: docs/operations/keys.md."
+	if ids := strings.Join(n.MissingKeys.Current, " "); ids != "" {
+		s.report("keys", finding.Fail("缺少现行密钥", "current keys are missing").Show(n.Log.ID+": "+ids).Cure(zh, en))
+	}
+	if ids := strings.Join(n.MissingKeys.Upcoming, " "); ids != "" {
+		s.report("keys", finding.Warn("缺少即将生效的密钥", "upcoming keys are missing").Show(n.Log.ID+": "+ids).Cure(zh, en))
+	}
 }
 
 func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {

@@ -60,10 +60,15 @@ func (n *Node) SetDraining(ctx context.Context, on bool) error {
 }
 
 func (n *Node) setLeaving(why *atomic.Bool, on bool) {
+	why.Store(on)
+	n.announceLeaving()
+}
+
+// announceLeaving tells the other members whether they may hand leadership to this node.
+func (n *Node) announceLeaving() {
 	n.relief.mu.Lock()
 	defer n.relief.mu.Unlock()
-	why.Store(on)
-	n.log.SetLeaving(n.IsDraining())
+	n.log.SetLeaving(n.IsDraining() || n.leavesLeadership())
 }
 
 func (n *Node) listDrainReasons() []string {

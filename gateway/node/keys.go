@@ -93,6 +93,7 @@ func (n *Node) registerKeyMetrics(chosen crypto.Suite) error {
 	n.keyWatch.reachable = set.Gauge("gongji_keys_reached",
 		"1 if this node can work with the region's keys, 0 if their module is away.")
 	n.keyWatch.reachable.Set(1)
+	n.registerListedKeys(set)
 	return set.Err()
 }
 

@@ -29,6 +29,7 @@ func (n *Node) openMembers() error {
 
 // checkFitness returns why this node should get no vote. It may have got its state since the last look at the keys.
 func (n *Node) checkFitness(ctx context.Context) []string {
+	n.checkListedKeys(ctx)
 	reasons := n.notReady(ctx)
 	if len(reasons) == 0 && len(n.rotator.TryKeys()) > 0 {
 		return []string{"keys in force are missing here"}
@@ -44,6 +45,9 @@ func (n *Node) answerGuest(ctx context.Context, request []byte) []byte {
 // answerNode is for the log, which is made before n.members.
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if answer, ok := n.answerHandOver(ctx, request); ok {
+		return answer
+	}
+	if answer, ok := n.answerKeys(request); ok {
 		return answer
 	}
 	if string(request) == overview.Question {

@@ -18,7 +18,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -117,6 +116,7 @@ type Node struct {
 	closers          []io.Closer // opened by New
 	keys             crypto.KeyKeeper
 	keyWatch         keyWatch
+	listed           listedKeys
 	sealer           *sealer
 	vault            *vault.Vault
 	rotator          *rotate.Rotator
@@ -344,7 +344,7 @@ func (n *Node) openAdmin() error {
 		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
-		Relief: n,
+		Relief: n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys,
 	})
 	return err
 }
@@ -373,13 +373,7 @@ func (n *Node) notReady(ctx context.Context) []string {
 		reasons = append(reasons, "the leader has not begun the newest data format yet")
 	}
 	reasons = append(reasons, n.admin.MissingImports(ctx)...)
-	if lacking := n.rotator.MissingKeys(); len(lacking) > 0 {
-		reasons = append(reasons, "keys in force are missing here: "+strings.Join(lacking, " "))
-	}
-	if _, err := n.keys.Current(crypto.UseSign); err != nil {
-		reasons = append(reasons, "the keys cannot be worked with")
-	}
-	return reasons
+	return append(reasons, n.listKeyFaults()...)
 }
 
 // Ready is closed when the node serves and knows a leader, the rules, the directory and the bus.
@@ -426,6 +420,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.runSnapshots(gctx) })
 	g.Go(func() error { return n.admin.RunImport(gctx) })
 	g.Go(func() error { return n.monitorKeys(gctx) })
+	g.Go(func() error { return n.watchListedKeys(gctx) })
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })

@@ -41,6 +41,7 @@ func (n *Node) makeReport() overview.Report {
 	r := overview.Report{Backup: backup.Last(n.cfg.DataDir), Expiries: n.expiries.Expiries(), Facts: wire.NodeFacts{
 		Version: version.String(), DiskPercent: int(math.Round(100 * n.log.Room().Used)), Draining: n.IsDraining(),
 	}}
+	r.MissingKeys = n.missingKeys()
 	r.NotReady, _ = n.service.Ready()
 	var err error
 	if r.Links, err = n.exchange.Peers(); err != nil {

@@ -2,7 +2,11 @@ package admin
 
 // This file has the types of the calls about the region's keys. They have ids, never keys.
 
-import "time"
+import (
+	"bytes"
+	"slices"
+	"time"
+)
 
 // Keyring are the keys that a node works with.
 type Keyring struct {
@@ -15,6 +19,43 @@ type Key struct {
 	Use string `json:"use"`
 	// NeededFor says why the key cannot be destroyed; empty if it can.
 	NeededFor string `json:"needed_for,omitempty"`
+}
+
+// MissingKeys are the ids of keys that the directory lists for the region and that a node lacks.
+type MissingKeys struct {
+	Current  []string `json:"current,omitempty"`  // valid now, or within the tolerance for clocks
+	Upcoming []string `json:"upcoming,omitempty"` // valid later
+}
+
+// RegionKeys is the response of GET /admin/v1/keyring/nodes.
+type RegionKeys struct {
+	Region string     `json:"region"`
+	Nodes  []NodeKeys `json:"nodes"`
+}
+
+// The states of NodeKeys.
+const (
+	KeysListed      = "listed"
+	KeysUnavailable = "unavailable" // the node or its key module does not respond
+	KeysOlder       = "older"       // it runs a release that cannot list its keys
+)
+
+// NodeKeys are the signing and encryption keys that one member has.
+type NodeKeys struct {
+	Node  string      `json:"node"`
+	State string      `json:"state"`
+	Keys  []PublicKey `json:"keys"` // empty unless the state is KeysListed
+}
+
+// Has reports whether the node has listed a key with this id and this public half.
+func (n NodeKeys) Has(id string, public []byte) bool {
+	return slices.ContainsFunc(n.Keys, func(k PublicKey) bool { return k.ID == id && bytes.Equal(k.Public, public) })
+}
+
+// PublicKey is the public half of a key.
+type PublicKey struct {
+	ID     string `json:"id"`
+	Public []byte `json:"public"`
 }
 
 // DestructionOrder orders the destruction of a key. It repeats the id, because a destruction cannot be undone.

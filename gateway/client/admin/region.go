@@ -22,6 +22,8 @@ type Status struct {
 	Version   string           `json:"version"` // of the node's program
 
 	Paused bool `json:"paused,omitempty"` // operators have paused the whole region
+
+	MissingKeys MissingKeys `json:"missing_keys,omitzero"` // on this node
 }
 
 // Directory is the federation's directory in force.

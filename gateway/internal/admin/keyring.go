@@ -36,6 +36,15 @@ func (s *Server) listKeys(http.ResponseWriter, *http.Request) (any, error) {
 	return out, nil
 }
 
+// listNodeKeys lists the signing and encryption keys of every member.
+func (s *Server) listNodeKeys(_ http.ResponseWriter, q *http.Request) (any, error) {
+	// An up-to-date read shows that this node knows all members.
+	if _, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Keys); err != nil {
+		return nil, err
+	}
+	return s.NodeKeys(q.Context()), nil
+}
+
 // neededCurrent: the key is the newest of its use at this node. All other reasons come from the region's state.
 const neededCurrent = "current"
 

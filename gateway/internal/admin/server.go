@@ -68,6 +68,9 @@ type Deps struct {
 	Keys     crypto.KeyKeeper
 	Sealer   federation.Sealer
 	Roots    federation.Roots
+	// NodeKeys asks all members for their keys. MissingKeys returns the listed keys that this node lacks.
+	NodeKeys    func(ctx context.Context) admin.RegionKeys
+	MissingKeys func() admin.MissingKeys
 	// JudgeDirectory returns what is wrong with a directory's certificates; present is the one in force, or nil.
 	JudgeDirectory func(next, present *federation.Directory) []trust.Problem
 	// Platform converts a platform's key for the API; an error means that it cannot be used.
@@ -237,6 +240,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST /admin/v1/keys/rotate", needs: dutySecure, handler: s.startRotation},
 		{pattern: "POST /admin/v1/keys/rotation/cancel", needs: dutySecure, handler: s.cancelRotation},
 		{pattern: "GET /admin/v1/keyring", needs: dutySecure, leaderless: true, handler: s.listKeys},
+		{pattern: "GET /admin/v1/keyring/nodes", needs: dutySecure, handler: s.listNodeKeys},
 		{pattern: "POST /admin/v1/keyring/{id}/destroy", needs: dutySecure, change: s.destroyKey},
 		{pattern: "GET /admin/v1/keyring/destroyed", needs: dutySecure, handler: s.listDestructions},
 		{pattern: "GET /admin/v1/links", needs: dutyObserve, handler: s.listLinks},
@@ -300,7 +304,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: links.Links, Expiries: []admin.Expiry{}}
 	out.Paused = s.Ledger.InForce().IsPaused(federation.Region(s.Config.Region))
 	lead, _ := s.Log.Leadership()
-	out.Leader, out.Core = lead.LeaderID, s.describeCore(q)
+	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(q), s.MissingKeys()
 	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory = admin.Directory{Version: d.Version(), Expires: d.Expires()}

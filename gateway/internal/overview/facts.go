@@ -41,6 +41,8 @@ type Report struct {
 	Core     admin.Core       `json:"core"`  // on the leader; without a state until it has been tried
 	Backup   *admin.Backup    `json:"backup"`
 	Expiries []trust.Expiry   `json:"expiries"`
+	// MissingKeys are those of the directory.
+	MissingKeys admin.MissingKeys `json:"missing_keys,omitzero"`
 	// Since has for each lasting condition when this node first saw it.
 	Since map[string]time.Time `json:"since"`
 }

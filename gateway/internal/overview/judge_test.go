@@ -62,6 +62,9 @@ func TestJudge(t *testing.T) {
 			a.Links, a.Signs.Kafka, b.Signs.Kafka, c.Signs.Kafka = b.Links, away, away, away
 		},
 		"good down/unclear good link_stopped": func() { a.Links[1].Stopped = "forked" },
+		"good good/ good key_missing_at_leader key_missing key_upcoming": func() {
+			a.MissingKeys.Current, b.MissingKeys.Current, c.MissingKeys.Upcoming = away, away, away
+		},
 		"good warn/unclear good peer_slow": func() {
 			f.Counts.Traffic = map[string]admin.Traffic{"310000": {AnswerMS: 1500, LastWeekMS: 90}}
 		},

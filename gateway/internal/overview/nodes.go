@@ -37,6 +37,9 @@ func (j *judge) reportMachine(r *Report) {
 	if days := r.Facts.DiskDays; r.Signs.DiskLow || days != nil && *days < diskDaysMin {
 		j.report("disk", r.Log.ID, "", time.Time{})
 	}
+	if ids := r.MissingKeys.Upcoming; len(ids) > 0 {
+		j.report("key_upcoming", r.Log.ID, strings.Join(ids, " "), time.Time{})
+	}
 	if ms := r.Facts.ClockOffsetMS; max(ms, -ms) > driftMaxMS {
 		j.report("clock", r.Log.ID, strconv.FormatInt(ms, 10)+" ms", time.Time{})
 	}
@@ -61,6 +64,10 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 		return j.report("draining", m.ID, "", time.Time{})
 	case j.out.Leader == "":
 		return rate(admin.LevelWarn, "运行中，等待主节点", "Runs, and waits for a leader")
+	case len(r.MissingKeys.Current) > 0 && r.Leads:
+		return j.report("key_missing_at_leader", m.ID, strings.Join(r.MissingKeys.Current, " "), time.Time{})
+	case len(r.MissingKeys.Current) > 0:
+		return j.report("key_missing", m.ID, strings.Join(r.MissingKeys.Current, " "), time.Time{})
 	case len(r.NotReady) > 0 && r.Leads:
 		return j.report("leader_not_ready", m.ID, strings.Join(r.NotReady, "; "), time.Time{})
 	case len(r.NotReady) > 0:

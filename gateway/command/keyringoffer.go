@@ -1,0 +1,67 @@
+package command
+
+// This file has the command gateway keyring offer, by which a running region offers new keys to the directory.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+
+	"gongji/crypto/keyfile"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+)
+
+type keyringOffer struct {
+	remote
+	ringFlags
+
+	Days int    `default:"730" help:"Days for which the keys are to be valid."`
+	Out  string `required:"" placeholder:"FILE" help:"The offer, for gateway directory rotate."`
+}
+
+// Run writes the offer of the ring's newest signing and encryption key, which are the keys that gateway cert csr
+// takes. It writes nothing unless every member of the region has both.
+func (c *keyringOffer) Run(ctx context.Context, p *Program) error {
+	end, err := p.daysFromNow(c.Days, 10*yearDays)
+	if err != nil {
+		return err
+	}
+	m := federation.Member{Aliases: []string{}, State: federation.MemberPilot, Protocol: 1}
+	if err = c.withRing(func(ring *keyfile.Ring) error { return addKeys(ring, &m, p.now().Add(-skew), end) }); err != nil {
+		return err
+	}
+	m.Keys = slices.CompactFunc(m.Keys, func(a, b federation.Key) bool { return a.Use == b.Use }) // the newest is first
+	if len(m.Keys) == 0 {
+		return refuseWith("%s has no signing and no encryption key: check --keys", "%s 中没有签名密钥和加密密钥：请核对 --keys", c.Keys)
+	}
+	all, err := fetchAnswer[admin.RegionKeys](ctx, p, c.remote, http.MethodGet, nodeKeysPath, nil)
+	if err != nil {
+		return err
+	}
+	for _, k := range m.Keys {
+		if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
+			err = errors.Join(err, refuseWith(
+				"key %s is not on %s: copy it with gateway keys backup and restore; start a node that is unavailable, "+
+					"and upgrade an older one",
+				"密钥 %s 不在节点 %s 上：请用 gateway keys backup 和 restore 复制；不可用的节点须先启动，旧版本节点须先升级", k.ID, nodes))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	m.Code, m.Name = federation.Region(all.Region), all.Region // a rotation keeps the name that the directory has
+	text, err := json.MarshalIndent(m, "", "  ")
+	if err == nil {
+		err = replaceFile(c.Out, append(text, '\n'), publicMode)
+	}
+	if err != nil {
+		return err
+	}
+	for _, k := range m.Keys {
+		err = errors.Join(err, p.print("%s: on all %d nodes / 所有节点均已持有\n", k.ID, len(all.Nodes)))
+	}
+	return errors.Join(err, p.print("%s: send it to the office / 请交给联盟办公室\n", c.Out))
+}
