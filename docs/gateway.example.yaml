@@ -34,11 +34,13 @@ kafka:
     password_file: ""       # read again when changed
 
 directory:
-  file: directory.json      # signed by the federation's root
-  roots:
+  file: directory.json      # the first version; later ones arrive through Kafka
+  threshold: 2              # how many of the roots must have signed. Always set it: if it is left out, 1 is enough
+  roots:                    # copy threshold and roots from the office's roots.yaml
     - {id: root-1, public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="}
+    - {id: root-2, public: "BPzQSW4Z+CG93OIeOmax+GRavH7qB3vDH120xYY0V2eF/F0+U9oErknVb8oxymX0e19+M2ob9f3NbS2tk2edKGc="}
+    - {id: root-3, public: "BI5tPDLd4a0xIzlVHFvH3EY/y2NMreZ+hINLFpE2PRIMn09wpPhtn267d976j+y117V3ifw+zJuNPynY2Hsozzs="}
   # defaults
-  threshold: 1              # how many of the roots must have signed
   require_certificates: true # a directory whose keys have no certificates is refused; false: a pilot without an authority
 
 keys:
@@ -67,7 +69,7 @@ tls:
 unsigned: false             # true: unsigned requests speak for the region's platform; loopback only
 listen_anywhere: false      # true: the plain API and the admin listener may leave loopback: something guards them
 core_dumps: false           # true: the system may write this process's memory to disk; for developers only
-rules_file: ""              # a document of rules for a region that has none yet (gateway rules check FILE); empty: the built-in one
+rules_file: ""              # a document of rules for a region that has none yet (gateway rules check FILE); empty: a pilot region's invented sample
 
 crypto:
   engine: emm               # emm or gmsm

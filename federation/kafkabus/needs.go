@@ -41,6 +41,13 @@ func NeedsOf(self federation.Region, lanes []federation.Lane, principal string, 
 	return n
 }
 
+// NeedsOfOffice are the needs of the federation's office, which reads the directory topic before it publishes there.
+func NeedsOfOffice(principal string, replicas int) Needs {
+	n := NeedsOf("", nil, principal, replicas)
+	n.Write = []string{federation.DirectoryTopic}
+	return n
+}
+
 // shellQuote is a word for a shell.
 func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
@@ -92,9 +99,9 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 
 func (g *generation) createACLs(ctx context.Context, n Needs) error {
 	req := &kafka.CreateACLsRequest{}
-	for _, t := range slices.Concat(n.Write, n.Read) {
+	for i, t := range slices.Concat(n.Write, n.Read) {
 		operation := kafka.ACLOperationTypeRead
-		if slices.Contains(n.Write, t) {
+		if i < len(n.Write) {
 			operation = kafka.ACLOperationTypeWrite
 		}
 		req.ACLs = append(req.ACLs, kafka.ACLEntry{

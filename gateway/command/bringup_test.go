@@ -16,8 +16,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"gongji/federation"
+	"gongji/federation/kafkabus"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/files"
 	"gongji/internal/freeport"
 )
@@ -27,6 +30,8 @@ type trial struct {
 	t     *testing.T
 	dir   string
 	ahead time.Duration // of the commands' clock
+
+	brokers string // set by joinRegion
 }
 
 const (
@@ -194,6 +199,7 @@ func (r *trial) joinRegion() {
 		kfake.Superuser("PLAIN", "admin", "the first passphrase"), kfake.User("PLAIN", "bj", "the second passphrase"))
 	r.check(err)
 	r.t.Cleanup(brokers.Close)
+	r.brokers = brokers.ListenAddrs()[0]
 	r.write("one", "the first passphrase")
 	r.write("two", "the second passphrase")
 	for _, who := range []string{"chen", "lin"} {
@@ -225,7 +231,17 @@ func TestNodeCheck(t *testing.T) {
 	r.must("kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good)
 	// Not must: the disk of this machine may be full.
 	_, _ = r.want("check"+good, "ok +files", "ok +tls", "ok +directory", "ok +keys", "ok +officers",
-		"ok +kafka", "ok +core")
+		"ok +kafka", "ok +core", "ok +roots .*n1, 2 of 2", "warn +rules .*invented test data.*built-in")
+	r.write("copied.yaml", builtInRules(t, "110000", `"0.60"`, `"0.55"`))
+	r.write("own.yaml", strings.ReplaceAll(builtInRules(t, "110000", "", ""), "北京示例", "第一"))
+	for _, c := range [][3]string{
+		{"  threshold: 2\n", "", "warn +roots .*one root key alone.*1 of 2\n.*roots.yaml"},
+		{`rules_file: ""`, "rules_file: ../../copied.yaml", "warn +rules .*invented test data.*copied.yaml"},
+		{`rules_file: ""`, "rules_file: ../../own.yaml", "ok +rules"},
+	} {
+		r.copyChanged("110000/n1/gateway.yaml", "110000/n1/other.yaml", c[0], c[1])
+		_, _ = r.want("check --config @110000/n1/other.yaml", c[2])
+	}
 
 	r.must("region cert @110000 n1 --host 192.0.2.1 --out @moved")
 	r.write("open", "the second passphrase")
@@ -258,6 +274,50 @@ func TestNodeCheck(t *testing.T) {
 	r.mustRefuse("check"+good, "warn +tls .*ends soon", "FAIL +directory")
 }
 
+// TestCommandsUseDirectoryInForce (R-25): kafka needs, kafka check and check see a region that was added after the
+// node's directory.json was written, and pass after that file has expired. They find the newer version on the topic, or
+// in the node's copy if the topic cannot be read.
+func TestCommandsUseDirectoryInForce(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	r.joinRegion()
+	const good = " --config @110000/n1/gateway.yaml"
+	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good
+	r.must("kafka needs"+good, "gongji.directory cannot be read", "gongji.110000.310000")
+	r.must(create, "3 topics")
+
+	r.ahead = 100 * 24 * time.Hour
+	r.initRegion("350100")
+	r.must("office admit @350100/request.json --region 350100 --with all" + asAuthority)
+	r.must("directory renew --draft @office/draft.json --previous @office/directory.json")
+	r.must(signAs("a"))
+	r.must(signAs("b"))
+	r.must(publishLine, "version 2")
+	second, err := os.ReadFile(r.path("office/directory.json"))
+	r.check(err)
+	bus, err := kafkabus.New(kafkabus.Options{
+		Brokers: []string{r.brokers}, Login: kafkabus.Login{Mechanism: "plain", User: "admin", PasswordFile: r.path("one")},
+	})
+	r.check(err)
+	t.Cleanup(func() { _ = bus.Close() })
+	r.check(bus.Post(t.Context(), federation.DirectoryKey(2), second))
+
+	r.ahead = 200 * 24 * time.Hour
+	r.must("kafka needs"+good, "Write --topic gongji.110000.310000 --topic gongji.110000.350100")
+	r.mustRefuse("kafka check"+good, "right: .*gongji.350100.110000")
+	r.mustRefuse("check"+good, "ok +directory .*version 2", "ok +keys", "FAIL +kafka.*right\n.*gongji.350100.110000")
+	r.must(create, "5 topics")
+	r.must("kafka check"+good, "4 lanes")
+
+	r.copyChanged("110000/n1/gateway.yaml", "110000/n1/cut.yaml", "kafka-password", "../../one")
+	const cut = " --config @110000/n1/cut.yaml"
+	r.mustRefuse("check"+cut, "FAIL +directory .*version 1.*expired")
+	r.check(os.Mkdir(r.path("110000/n1/data"), 0o700))
+	r.write(directorywatch.CopyPath("110000/n1/data"), string(second))
+	r.mustRefuse("check"+cut, "ok +directory .*version 2", "FAIL +kafka")
+	r.must("kafka needs"+cut, "gongji.110000.350100")
+}
+
 // serveStatus is a node that tells a status to the session "token".
 func serveStatus(t *testing.T, status string) string {
 	t.Helper()
@@ -279,6 +339,7 @@ func TestRegionStatus(t *testing.T) {
 	r.write("session", "token")
 	day := func(n int) string { return time.Now().AddDate(0, 0, n).Format(time.RFC3339) }
 	leader := serveStatus(t, `{"version":"v2","log":{"id":"a","state":"leader","lag":{"b":7},"peers":["a","b","c"]},
+		"directory":{"threshold":1,"roots":3},
 		"core":{"kind":"rest","state":"away","cause":"timeout"},"expiries":[{"name":"k1","not_after":"`+day(9)+`"}],
 		"peers":[{"region":"310000","reachable":true},{"region":"350100","stopped":"restored"},{"region":"440100"}]}`)
 	follower := func(lead, address string) string {
@@ -290,7 +351,8 @@ func TestRegionStatus(t *testing.T) {
 	}
 	r.mustRefuse(follower("a", leader), "ok +leader .*: a", "ok +node .*a, leader, version v2", "version v1.*lag 7",
 		"does not answer the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
-		"FAIL +core .*timeout", "warn +backup .*there", "ends soon.*k1", "ends soon.*node b", "warn +ready .*a quota")
+		"FAIL +core .*timeout", "warn +backup .*there", "ends soon.*k1", "ends soon.*node b", "warn +ready .*a quota",
+		"warn +roots .*: a, 1 of 3")
 	otherHost := strings.Replace(leader, "127.0.0.1", "localhost", 1) // gets no token in clear
 	r.must(follower("a", otherHost), "could not be asked: a", "link .*not known")
 	r.mustRefuse(follower("", ""), "FAIL +leader")

@@ -5,6 +5,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,6 @@ import (
 	"gongji/gateway/internal/admin"
 	"gongji/gateway/internal/finding"
 	"gongji/gateway/internal/rulebook"
-	trusted "gongji/gateway/trust"
 )
 
 // findingPrinter prints findings as they come.
@@ -81,6 +81,7 @@ type nodeChecker struct {
 
 	conf      config.Config
 	directory *federation.Directory // nil if there is none that the node would take
+	newest    *federation.Directory // correctly signed, but possibly rejected; may be nil
 }
 
 // Run goes on after a failure, so that one run finds all. It leaves nothing behind, on the disk or at the brokers.
@@ -100,7 +101,7 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	c.checkFiles(k.Config)
 	c.checkTLS()
 	c.checkAddresses(ctx)
-	c.checkDirectory()
+	c.checkDirectory(ctx)
 	c.report("keys", c.checkKeys()) //nolint:contextcheck // calls to a key module have their own time limit
 	c.report("officers", c.checkOfficers())
 	c.checkKafka(ctx)
@@ -134,34 +135,32 @@ func (c *nodeChecker) checkSettings() finding.Finding {
 	return finding.Pass("配置有效", "valid").Show(c.conf.Region + " " + c.conf.NodeID)
 }
 
-// readValidDirectory reads a directory as a new node does: signatures, expiry, certificates.
-func (p *Program) readValidDirectory(file string, r federation.Roots, certified bool) (*federation.Directory, error) {
-	return parseFile(file, federation.DirectoryMax, func(signed []byte) (*federation.Directory, error) {
-		d, err := federation.ParseDirectory(checker{emm.New()}, r, bytes.TrimSpace(signed), nil, p.now())
-		if err != nil {
-			return nil, err
-		}
-		problems := trusted.CheckDirectory(emm.New(), d.Data(), nil, p.now())
-		if certified {
-			problems = append(problems, trusted.Require(d.Data())...)
-		}
-		if err = trusted.Refused(problems); err != nil {
-			return nil, err
-		}
-		return d, nil
-	})
+// judgeThreshold judges how many root keys a node requires under a directory.
+func judgeThreshold(nodeID string, threshold, roots int) finding.Finding {
+	seen := fmt.Sprintf("%s, %d of %d", nodeID, threshold, roots)
+	if threshold < twoPersons {
+		return finding.Warn("单个根密钥即可签发本节点接受的目录", "one root key alone can sign a directory that this node accepts").
+			Show(seen).Cure("请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。",
+			"Copy directory.threshold (at least 2) and directory.roots from the office's roots.yaml, and restart the node.")
+	}
+	return finding.Pass("目录所需的根签名数", "root signatures required for a directory").Show(seen)
 }
 
-func (c *nodeChecker) checkDirectory() {
-	roots, err := c.conf.Directory.TrustedRoots()
-	if err == nil {
-		c.directory, err = c.p.readValidDirectory(c.conf.Directory.File, roots, c.conf.Directory.RequireCertificates)
-	}
-	if err != nil {
-		c.report("directory", finding.Fail("联盟目录不可用", "the directory is refused").Show(err).Cure(
-			"请向联盟办公室索取最新的 directory.json，并按其 roots.yaml 核对 directory.roots。",
-			"Get the office's newest directory.json, and compare directory.roots with its roots.yaml."))
+func (c *nodeChecker) checkDirectory(ctx context.Context) {
+	c.report("roots", judgeThreshold(c.conf.NodeID, c.conf.Directory.Threshold, len(c.conf.Directory.Roots)))
+	found := c.p.findDirectory(ctx, c.conf) // checkKafka reports a topic that cannot be read
+	c.directory, c.newest = found.inForce, found.newest
+	const (
+		zh = "请向联盟办公室索取最新的 directory.json，并按其 roots.yaml 核对 directory.roots。"
+		en = "Get the office's newest directory.json, and compare directory.roots with its roots.yaml."
+	)
+	if c.directory == nil {
+		c.report("directory", finding.Fail("联盟目录不可用", "the directory is refused").Show(found.rejected).Cure(zh, en))
 		return
+	}
+	if found.rejected != nil {
+		c.report("directory", finding.Warn("节点不会接受另一份目录", "the node rejects another directory").
+			Show(found.rejected).Cure(zh, en))
 	}
 	c.reportDirectoryEnd(c.directory.Version(), c.directory.Expires())
 	self, open := federation.Region(c.conf.Region), false
@@ -305,8 +304,11 @@ func (c *nodeChecker) checkRules() finding.Finding {
 		return finding.Fail("规则属于其他统筹区", "the rules are another region's").Show(r.Region).Cure(zh, en)
 	case r.EffectiveFrom.String() > c.p.chinaDay(0):
 		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Cure(zh, en)
-	case c.conf.RulesFile == "":
-		return finding.Warn("内置规则，其定点机构为虚构", "built-in rules, whose institutions are invented").Cure(zh, en)
+	case rulebook.IsSample(r):
+		return finding.Warn("初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策",
+			"the first rules are a sample: its shares, limits and institutions are invented test data, not the region's policy").
+			Show(cmp.Or(c.conf.RulesFile, "built-in")).Cure(zh+"已运行的统筹区还须执行 gateway rules apply。",
+			en+" A region that has already run also needs gateway rules apply.")
 	}
 	return finding.Pass("规则有效", "valid").Show(from)
 }

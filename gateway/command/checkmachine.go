@@ -182,8 +182,7 @@ func checkListeners(ctx context.Context, at config.Listen) finding.Finding {
 func (c *nodeChecker) checkClock() finding.Finding {
 	const zh, en = "请启用时间同步服务（如 chrony）。", "Run a time service, as chrony."
 	now := c.p.now().UTC().Format(time.RFC3339)
-	// Read again without its signatures: a wrong clock may be why it was refused.
-	if d, err := readDirectory(c.conf.Directory.File); err == nil && d.Issued().Sub(c.p.now()) > federation.ClockSkewMax {
+	if c.newest != nil && c.newest.Issued().Sub(c.p.now()) > federation.ClockSkewMax {
 		return finding.Fail("时钟早于目录的签发时间", "the clock is behind the issue of the directory").Show(now).Cure(zh, en)
 	}
 	if !isClockSynchronized() {

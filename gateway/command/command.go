@@ -4,7 +4,7 @@
 //	gateway --config FILE                          run one node (also: gateway serve --config FILE)
 //	gateway host --dir DIR                         run nodes of many regions in one process
 //	gateway region init, join, cert                a new region: the folders of its nodes
-//	gateway office key, init, admit, sign, publish   the federation's office
+//	gateway office key, init, needs, admit, sign, publish   the federation's office
 //	gateway check --config FILE, gateway status    whether a node can start; how a running region is
 //	gateway backup, gateway restore                the state of a region that has lost all its nodes
 //	gateway members list|add|replace|move|remove|cancel --admin URL   the nodes of a region

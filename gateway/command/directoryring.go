@@ -100,7 +100,7 @@ func addKeys(ring *keyfile.Ring, m *federation.Member, from, to time.Time) error
 type kafkaFlags struct {
 	Brokers      []string `placeholder:"HOST:PORT" help:"Brokers of the topic."`
 	CreateTopic  bool     `help:"Make the topic if it is missing."`
-	Replicas     int      `default:"1" help:"Replicas of a topic that is made."`
+	Replicas     int      `default:"${replicas=1}" help:"Replicas of a topic that is made."`
 	BrokerCA     string   `name:"broker-ca" placeholder:"FILE" help:"CA of the brokers' certificates, PEM: TLS is spoken."`
 	BrokerCert   string   `name:"broker-cert" placeholder:"FILE" help:"Own certificate, for brokers that ask for one."`
 	BrokerKey    string   `name:"broker-key" placeholder:"FILE" help:"Its key."`

@@ -36,7 +36,7 @@ type evidenceCommands struct {
 // rootFlags name the roots of the federation.
 type rootFlags struct {
 	Root      []string `placeholder:"ID=KEY" help:"Root key that the directories are signed with, base64 of 04|x|y."`
-	Threshold int      `default:"1" help:"How many of the roots must have signed."`
+	Threshold int      `default:"1" help:"How many of the roots must have signed: use the threshold in roots.yaml."`
 }
 
 // readDirectories reads directories that the roots have signed; without roots they are taken as given. refused is the

@@ -3,6 +3,7 @@ package command
 // This file has the commands by which an administrator of Kafka learns what a region needs there, and checks it.
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/pem"
@@ -24,35 +25,60 @@ type kafkaCommands struct {
 // kafkaTimeout bounds the time for making topics and rights.
 const kafkaTimeout = 30 * time.Second
 
-type kafkaNeeds struct {
-	Config    string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node."`
+// needsFlags are the flags that gateway kafka needs and gateway office needs share.
+type needsFlags struct {
 	Principal string `placeholder:"USER" help:"Whom the ACLs are for, as User:NAME; left out: who logs in."`
-	Replicas  int    `default:"3" help:"Replicas of each topic."`
+	Make      bool   `help:"Create what is missing, instead of printing it."`
+	AdminUser string `placeholder:"NAME" help:"With --make: a Kafka user who may create topics and ACLs."`
+}
 
-	Make         bool   `help:"Make what is missing, instead of printing it."`
-	AdminUser    string `placeholder:"NAME" help:"With --make: a user who may; the configuration's if left out."`
-	PasswordFile string `placeholder:"FILE" help:"That user's password."`
+// resolve checks the flags, and derives the principal from the login of the user whom the ACLs are for.
+func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile string) error {
+	if replicas < 1 || f.AdminUser != "" && (!f.Make || passwordFile == "") {
+		return fmt.Errorf("%w: --replicas is at least 1; --admin-user needs --make and a password file / "+
+			"--replicas 至少为 1；--admin-user 须与 --make 和密码文件同用", ErrUsage)
+	}
+	var err error
+	if f.Principal == "" {
+		f.Principal, err = principalOf(user)
+	}
+	return err
+}
+
+func (p *Program) printNeeds(needs kafkabus.Needs, brokers []string) error {
+	return p.print("# ADMIN: %s\n%s", "a file of client settings for a user who may do this / 有权限的管理员用户的客户端配置文件",
+		needs.Script(brokers))
+}
+
+// createNeeds creates topics and ACLs, and closes the bus.
+func (p *Program) createNeeds(ctx context.Context, needs kafkabus.Needs, bus *kafkabus.Bus) error {
+	defer func() { _ = bus.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
+	defer cancel()
+	if err := bus.Make(ctx, needs); err != nil {
+		return err
+	}
+	return p.print("%s: %d topics, %d to write, %d to read / 已就绪：主题 %[2]d 个，可写 %d 个，可读 %d 个\n", needs.Principal,
+		len(needs.Topics), len(needs.Write), len(needs.Read))
+}
+
+type kafkaNeeds struct {
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node, which may be running."`
+	needsFlags
+
+	Replicas     int    `default:"3" help:"Replicas of each topic."`
+	PasswordFile string `aliases:"admin-password-file" placeholder:"FILE" help:"The password of --admin-user."`
 	Mechanism    string `enum:"plain,scram-sha-256,scram-sha-512" default:"scram-sha-512" help:"Of that login: ${enum}."`
 }
 
-// Run prints or makes what the region needs.
+// Run prints or creates what the region needs.
 func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
-	if c.Replicas < 1 || c.AdminUser != "" && (!c.Make || c.PasswordFile == "") {
-		return fmt.Errorf("%w: --replicas is at least 1; --admin-user goes with --make and --password-file", ErrUsage)
-	}
-	conf, lanes, err := kafkaLanes(c.Config)
+	conf, err := config.Load(c.Config)
 	if err != nil {
 		return err
 	}
-	if c.Principal == "" {
-		if c.Principal, err = principalOf(conf.Kafka); err != nil {
-			return err
-		}
-	}
-	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
-	if !c.Make {
-		return p.print("# ADMIN: %s\n%s", "a file of client settings for a user who may do this / 有权限的管理员用户的客户端配置文件",
-			needs.Script(conf.Kafka.Brokers))
+	if err = c.resolve(conf.Kafka, c.Replicas, c.PasswordFile); err != nil {
+		return err
 	}
 	if c.AdminUser != "" {
 		conf.Kafka.SASL = config.KafkaSASL{Mechanism: c.Mechanism, User: c.AdminUser, PasswordFile: c.PasswordFile}
@@ -60,18 +86,55 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 			return err
 		}
 	}
+	found := p.findDirectory(ctx, conf)
+	lanes, err := found.lanesOf(conf)
+	if err != nil {
+		return err
+	}
+	if found.topicErr != nil {
+		_, _ = fmt.Fprintf(p.Stderr, "%s cannot be read, so a newer directory may need more: repeat this command when "+
+			"it can / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n", federation.DirectoryTopic, found.topicErr)
+	}
+	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
+	if !c.Make {
+		return p.printNeeds(needs, conf.Kafka.Brokers)
+	}
 	bus, err := openKafka(conf)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = bus.Close() }()
-	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
-	defer cancel()
-	if err = bus.Make(ctx, needs); err != nil {
+	return p.createNeeds(ctx, needs, bus)
+}
+
+// officeNeeds takes the Kafka flags of gateway office publish. It needs no directory, so it can run before the first.
+type officeNeeds struct {
+	kafkaFlags `set:"replicas=3"`
+	needsFlags
+
+	AdminPasswordFile string `placeholder:"FILE" help:"The password of --admin-user."`
+}
+
+// Run prints or creates the directory topic and the office's ACLs.
+func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
+	if len(c.Brokers) == 0 {
+		return fmt.Errorf("%w: name the brokers with --brokers / 请用 --brokers 指定 Kafka 地址", ErrUsage)
+	}
+	office := config.Kafka{SASL: config.KafkaSASL{User: c.User}, TLS: config.KafkaTLS{CertFile: c.BrokerCert}}
+	if err := c.resolve(office, c.Replicas, c.AdminPasswordFile); err != nil {
 		return err
 	}
-	return p.print("%s: %d topics, %d to write, %d to read / 已就绪：主题 %d 个，可写 %d 个，可读 %d 个\n", c.Principal,
-		len(needs.Topics), len(needs.Write), len(needs.Read), len(needs.Topics), len(needs.Write), len(needs.Read))
+	needs := kafkabus.NeedsOfOffice(c.Principal, c.Replicas)
+	if !c.Make {
+		return p.printNeeds(needs, c.Brokers)
+	}
+	if c.AdminUser != "" {
+		c.User, c.PasswordFile = c.AdminUser, c.AdminPasswordFile
+	}
+	bus, err := c.openBus()
+	if err != nil {
+		return err
+	}
+	return p.createNeeds(ctx, needs, bus)
 }
 
 type kafkaCheck struct {
@@ -80,7 +143,11 @@ type kafkaCheck struct {
 
 // Run checks Kafka with the login of the region.
 func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
-	conf, lanes, err := kafkaLanes(c.Config)
+	conf, err := config.Load(c.Config)
+	if err != nil {
+		return err
+	}
+	lanes, err := p.findDirectory(ctx, conf).lanesOf(conf)
 	if err != nil {
 		return err
 	}
@@ -89,7 +156,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	defer func() { _ = bus.Close() }()
-	troubles, err := bus.Look(ctx, lanes)
+	troubles, err := bus.Look(ctx, append(lanes, federation.Lane{})) // the empty lane is the directory topic
 	if err != nil {
 		return err
 	}
@@ -102,22 +169,22 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	return p.print("Kafka is well: %d lanes / Kafka 正常：通道 %d 条\n", len(lanes), len(lanes))
 }
 
-// kafkaLanes reads a configuration, and the region's lanes from the directory that it names.
-func kafkaLanes(file string) (config.Config, []federation.Lane, error) {
-	conf, err := config.Load(file)
-	if err != nil {
-		return conf, nil, err
-	}
-	d, err := readDirectory(conf.Directory.File)
-	if err != nil {
-		return conf, nil, err
+// lanesOf returns the region's lanes. Topics do not depend on trust, so a directory that the node would reject is used
+// if there is no other.
+func (s directorySearch) lanesOf(conf config.Config) ([]federation.Lane, error) {
+	d := cmp.Or(s.inForce, s.newest)
+	if d == nil {
+		var err error
+		if d, err = readDirectory(conf.Directory.File); err != nil {
+			return nil, err
+		}
 	}
 	lanes := d.Lanes(federation.Region(conf.Region))
 	if len(lanes) == 0 {
-		return conf, nil, fmt.Errorf("%w: region %s has no pair in %s / 该目录中没有与本统筹区互通的统筹区", ErrRefused, conf.Region,
-			conf.Directory.File)
+		return nil, refuseWith("region %s has no pair in version %d of the directory: ask the office to open one",
+			"统筹区 %s 在第 %d 版目录中未与任何统筹区互通：请联盟办公室开通", conf.Region, d.Version())
 	}
-	return conf, lanes, nil
+	return lanes, nil
 }
 
 func openKafka(c config.Config) (*kafkabus.Bus, error) {

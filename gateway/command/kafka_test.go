@@ -20,7 +20,8 @@ func kafkaRegion(t *testing.T) (*testOffice, []string) {
 		"add-region --draft @d.json --offer @310000.json", "open-pair --draft @d.json 110000 310000",
 		o.signLine("d.json", "a", "d.signed", ""), o.signLine("d.signed", "b", "d.signed", ""))
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.EnableACLs(),
-		kfake.Superuser("SCRAM-SHA-512", "admin", "a"), kfake.User("SCRAM-SHA-512", "gongji-110000", "b"))
+		kfake.Superuser("SCRAM-SHA-512", "admin", "a"), kfake.User("SCRAM-SHA-512", "gongji-110000", "b"),
+		kfake.User("SCRAM-SHA-512", "office", "b"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,4 +97,22 @@ func TestPublishWithLogin(t *testing.T) {
 	login := "publish @d.signed --roots @roots.yaml --create-topic --mechanism scram-sha-512 --brokers " + brokers[0]
 	o.mustRefuse(login + " --user admin --password-file @password")
 	o.must(login + " --user admin --password-file @admin")
+}
+
+// TestOfficeNeedsBeforeFirstDirectory: the office prints and creates its topic and ACLs without any region, and
+// can then publish with its own login.
+func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
+	t.Parallel()
+	o, brokers := kafkaRegion(t)
+	r := &trial{t: t, dir: o.dir}
+	login := " --mechanism scram-sha-512 --user office --brokers " + brokers[0]
+	publish := "publish @d.signed --roots @roots.yaml --password-file @password" + login
+	o.mustRefuse(publish)
+	r.must("office needs"+login, "--topic gongji.directory --partitions 1 --replication-factor 3",
+		"'User:office' --operation Write --topic gongji.directory\n",
+		"'User:office' --operation Read --topic gongji.directory\n")
+	r.mustRefuse("office needs", "--brokers")
+	r.mustRefuse("office needs --admin-user admin"+login, "needs --make")
+	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "1 topics")
+	o.must(publish)
 }

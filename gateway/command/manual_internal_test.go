@@ -44,9 +44,10 @@ func TestTypedCommands(t *testing.T) {
 }
 
 // commandLines finds the calls of the gateway in a piece of shell, split into words. The output of another command is
-// replaced by a 1.
+// replaced by a 1, and the Kafka flags of docs/operations/bring-up.md by an example.
 func commandLines(text string) [][]string {
 	text = regexp.MustCompile(`\\\n\s*`).ReplaceAllString(text, "")
+	text = regexp.MustCompile(`\$\(kafka \w+\)|\$kafka_admin`).ReplaceAllString(text, "--replicas 1")
 	text = regexp.MustCompile(`\$\([^)]*\)`).ReplaceAllString(text, "1")
 	call := regexp.MustCompile(`(?m)(?:^|[;({])\s*(?:\./)?gateway ([^|;&<>)\n]*)`)
 	var lines [][]string

@@ -21,6 +21,7 @@ import (
 type officeCommands struct {
 	Key     officeKey     `cmd:"" help:"Make one key of the root: each holder does, on a machine of their own."`
 	Init    officeInit    `cmd:"" help:"Make the office's folder, its authority and the first draft."`
+	Needs   officeNeeds   `cmd:"" help:"Print the Kafka topic and ACLs that the office needs to publish; or create them."`
 	Admit   officeAdmit   `cmd:"" help:"Issue the certificates of regions, and take them into the draft."`
 	Sign    officeSign    `cmd:"" help:"Say what the draft changes, and sign it with one key of the root."`
 	Publish officePublish `cmd:"" help:"Bring the signed draft into force: in the folder, and on the topic."`

@@ -59,7 +59,7 @@ type regionInit struct {
 	Out      string   `placeholder:"DIR" help:"The folder to make (default: the code)."`
 	DataDir  string   `placeholder:"DIR" help:"Nodes keep their data in DIR/ID (default: in their own folders)."`
 	Shared   string   `placeholder:"DIR" help:"For gateway host: folder of the CA that regions share; made if missing."`
-	Rules    string   `placeholder:"FILE" help:"The first rules; pilot regions have built-in ones."`
+	Rules    string   `placeholder:"FILE" help:"The first rules; without it a pilot region gets invented sample rules."`
 	People   string   `placeholder:"FILE" help:"An office's list of insured persons, for the embedded book."`
 	Platform []string `placeholder:"FILE" help:"Public key of a first platform, whose id is the file's name."`
 }

@@ -67,7 +67,10 @@ func (c *regionJoin) readAnswer(p *Program) (federation.Roots, *federation.Direc
 	if err != nil {
 		return roots, nil, err
 	}
-	d, err := p.readValidDirectory(c.path(directoryName), roots, true)
+	d, err := readSignedBy(checker{emm.New()}, roots, c.path(directoryName))
+	if err == nil {
+		err = p.acceptDirectory(d, nil, true)
+	}
 	if err != nil {
 		return roots, nil, errors.Join(err, refuseWith("ask the office for both files again", "请向联盟办公室重新索取两个文件"))
 	}

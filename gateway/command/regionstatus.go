@@ -80,6 +80,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	}
 	s.report("leader", s.judgeLeader())
 	s.reportNodes()
+	s.reportThresholds()
 	for _, l := range s.best.Peers {
 		s.report("link", s.judgeLink(l))
 	}
@@ -182,6 +183,15 @@ func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 	}
 	if ids := strings.Join(n.MissingKeys.Upcoming, " "); ids != "" {
 		s.report("keys", finding.Warn("缺少即将生效的密钥", "upcoming keys are missing").Show(n.Log.ID+": "+ids).Cure(zh, en))
+	}
+}
+
+// reportThresholds warns of each node that accepts a directory with one signature. Older nodes report no threshold.
+func (s *statusPrinter) reportThresholds() {
+	for _, n := range s.nodes {
+		if d := n.Directory; d.Threshold > 0 && d.Threshold < twoPersons {
+			s.report("roots", judgeThreshold(n.Log.ID, d.Threshold, d.Roots))
+		}
 	}
 }
 

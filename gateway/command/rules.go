@@ -22,7 +22,7 @@ type rules struct {
 	Check    rulesCheck    `cmd:"" help:"Say everything that is wrong with documents; status 1 if anything is."`
 	Diff     rulesDiff     `cmd:"" help:"Say what the second document changes in the first."`
 	Explain  rulesExplain  `cmd:"" help:"Say in words why a payment got what it got, from the recorded facts."`
-	Show     rulesShow     `cmd:"" help:"Print a built-in document; 100000 is the national default to begin from."`
+	Show     rulesShow     `cmd:"" help:"Print a built-in sample (invented test data); 100000 is the template."`
 	Schema   rulesSchema   `cmd:"" help:"Print the JSON Schema of a document, for editors."`
 	List     rulesList     `cmd:"" help:"List the versions of a running region."`
 	Apply    rulesApply    `cmd:"" help:"Bring a document into a running region's log."`

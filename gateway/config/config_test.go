@@ -36,6 +36,10 @@ func TestSampleShowsDefaults(t *testing.T) {
 	}
 	c.Region, c.NodeID, c.DataDir = "", "", ""
 	c.Listen, c.Peers, c.Platforms, c.TLS = config.Listen{}, nil, nil, config.TLS{}
+	if c.Directory.Threshold != 2 || len(c.Directory.Roots) != 3 {
+		t.Errorf("the sample asks for %d of %d roots, want 2 of 3", c.Directory.Threshold, len(c.Directory.Roots))
+	}
+	c.Directory.Threshold = 1 // the default, which existing configurations rely on
 	c.Kafka.Brokers, c.Directory.File, c.Directory.Roots = nil, "", nil
 	c.Keys.Dir, c.Keys.KEKFile, c.Operators.File = "", "", ""
 	got, want := encodeConfig(t, c), encodeConfig(t, config.Default())
@@ -151,7 +155,7 @@ func TestValidate(t *testing.T) {
 		{"peers[2].api", func(c *config.Config) { c.Peers[2].API = "10.0.0.3:18000" }},
 		{"kafka.brokers", func(c *config.Config) { c.Kafka.Brokers = nil }},
 		{"directory.roots", func(c *config.Config) { c.Directory.Roots = nil }},
-		{"directory.threshold", func(c *config.Config) { c.Directory.Threshold = 2 }},
+		{"directory.threshold", func(c *config.Config) { c.Directory.Threshold = 4 }},
 		{"directory.roots[0].public", func(c *config.Config) { c.Directory.Roots[0].Public = "AAAA" }},
 		{"keys", func(c *config.Config) { c.Keys.PassphraseFile = "x" }},
 		{"keys", func(c *config.Config) { c.Keys.Module, c.Keys.PINFile = "unix:///run/keys", "pin" }},

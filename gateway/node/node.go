@@ -422,6 +422,9 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.monitorKeys(gctx) })
 	g.Go(func() error { return n.watchListedKeys(gctx) })
 	g.Go(func() error { return n.directoryWatch.Run(gctx) })
+	if n.deps.FS == nil { // a simulation writes nothing to the real disk
+		g.Go(func() error { return n.directoryWatch.KeepCopy(gctx, n.cfg.DataDir) })
+	}
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })
 	g.Go(func() error { return n.runDrain(gctx) })

@@ -18,6 +18,8 @@ type Guard struct {
 	KeyStore string            // PEM: the broker's key (PKCS #8) and certificate
 	Trusted  string            // PEM: authorities of the clients' certificates and of the broker's
 	Users    map[string]string // names and passwords; Admin must be one
+
+	NoClientCertificate bool // clients identify themselves by their login alone
 }
 
 // StartGuarded is Start of a broker that asks every client for what Guard says.
@@ -33,6 +35,10 @@ func StartGuarded(ctx context.Context, dir string, g Guard) (*Broker, error) {
 // properties replace those of an open broker.
 func (g *Guard) properties(port, controller int) []string {
 	const login = "org.apache.kafka.common.security.scram.ScramLoginModule"
+	clientAuth := "required"
+	if g.NoClientCertificate {
+		clientAuth = "none"
+	}
 	return []string{
 		fmt.Sprintf("listeners=GUARDED://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", port, controller),
 		fmt.Sprintf("advertised.listeners=GUARDED://127.0.0.1:%d", port),
@@ -45,7 +51,7 @@ func (g *Guard) properties(port, controller int) []string {
 			login, Admin, g.Users[Admin]),
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + g.KeyStore,
 		"ssl.truststore.type=PEM", "ssl.truststore.location=" + g.Trusted,
-		"listener.name.guarded.ssl.client.auth=required",
+		"listener.name.guarded.ssl.client.auth=" + clientAuth,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		// Nobody but the broker itself speaks to the controller, without a name.
 		"super.users=User:" + Admin + ";User:ANONYMOUS",

@@ -30,6 +30,10 @@ type Status struct {
 type Directory struct {
 	Version uint64    `json:"version"` // 0 while there is none
 	Expires time.Time `json:"expires"`
+
+	// This node accepts a directory that Threshold of its Roots root keys have signed. Older nodes report neither.
+	Threshold int `json:"threshold,omitempty"`
+	Roots     int `json:"roots,omitempty"`
 }
 
 // Expiry is when a key, an authority or a revocation list of the directory ends.

@@ -306,8 +306,9 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(q), s.MissingKeys()
 	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
+	out.Directory = admin.Directory{Threshold: s.Roots.Threshold, Roots: len(s.Roots.Keys)}
 	if d := s.Ledger.InForce().Directory; d != nil {
-		out.Directory = admin.Directory{Version: d.Version(), Expires: d.Expires()}
+		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
 	}
 	now := s.Now()
 	for _, e := range s.Expiries.Expiries() {

@@ -121,3 +121,17 @@ func LoadBuiltIn(region string) (policy.Rules, error) {
 	}
 	return Read(data)
 }
+
+// IsSample reports whether rules are a built-in document or an unfinished copy of one: they list one of its invented
+// institutions.
+func IsSample(r policy.Rules) bool {
+	for _, region := range append(Regions(), National) {
+		sample, _ := LoadBuiltIn(region) // the tests read every built-in document
+		for _, invented := range sample.Institutions {
+			if slices.ContainsFunc(r.Institutions, func(i policy.Institution) bool { return i.Name == invented.Name }) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,4 +1,4 @@
-# Rules of Shanghai (上海市) for the sharing of personal accounts. One file is one version.
+# Sample rules for Shanghai (上海市): invented test data, not its policy. / 示例规则：虚构的测试数据，并非当地政策。
 # Check it: gateway rules check FILE. Amounts, shares and codes stand in quotes: they are text, never floating point.
 
 region: "310000"
