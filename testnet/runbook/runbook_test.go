@@ -1,0 +1,176 @@
+//go:build integration && linux
+
+package runbook_test
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/adapters/postgres/pgtest"
+	"gongji/testnet/topology"
+)
+
+// TestRunbooks (R-24, R-25, R-33) runs the manual's procedures one after the other on one federation, with Apache Kafka
+// (TLS, SCRAM, ACLs) and with Beijing's accounts in PostgreSQL. After each procedure it changes every leader, pays
+// between all regions, and checks I-1 to I-10.
+func TestRunbooks(t *testing.T) {
+	f := newFederation(t)
+	firstDay := f.today()
+	f.startKafka()
+	server := f.startPostgres()
+	f.stopAtEnd()
+
+	f.setUp(func() { f.connectPostgres(server) })
+	f.enrollStaff()
+	f.addStaff(f.beijing)
+	f.addStaff(f.shanghai)
+	f.addFamily(f.shanghai)
+	f.verify("set-up")
+
+	f.addRegion()
+	f.verify("adding a region")
+
+	f.closeDays(firstDay)
+	f.verify("closing the day")
+}
+
+// TestTrialOnOneMachine (R-25) runs docs/operations/bring-up.md as written, with the testnet's broker and no login.
+func TestTrialOnOneMachine(t *testing.T) {
+	f := newFederation(t)
+	trial := readSection(t, bringUp, "Try it on one machine")
+	f.definitions = trial.blocks(2)[1]
+	t.Cleanup(func() { f.kill("broker.pid") })
+	f.run("", "exec > broker.log 2>&1\n"+trial.command("testnet broker")+" echo $! > broker.pid")
+	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
+	f.stopAtEnd()
+	f.setUp(func() {})
+}
+
+// setUp runs the 15 steps of docs/operations/bring-up.md. configure runs before the nodes are checked and started.
+func (f *federation) setUp(configure func()) {
+	f.t.Helper()
+	block := func(heading string) string { return readSection(f.t, bringUp, heading).blocks(1)[0] }
+	f.run("", block("The office")+block("The regions ask")+block("The office answers"),
+		"2 of 2 signatures", "version 1 is on the topic")
+	join, start, _ := strings.Cut(block("The regions start"), "# 11.")
+	f.run("", join)
+	configure()
+	f.run("", "#"+start, `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
+	pay, look, _ := strings.Cut(block("The first payment"), "# 15.")
+	f.run("", pay, `"status":"captur(ed|ing)".*"held":"200.00"`)
+	out := f.retry("", "#"+look)
+	if !regexp.MustCompile(`(?s)leader .*: bj\d.*link .*: 310000.*ok +core`).MatchString(out) {
+		f.t.Fatalf("the status of Beijing:\n%s", out)
+	}
+}
+
+// connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-postgres.md says.
+func (f *federation) connectPostgres(server *pgtest.Server) {
+	f.t.Helper()
+	blocks := readSection(f.t, "core-postgres.md", "1. Connect").blocks(4)
+	payer, child := f.beijing.payer, f.beijing.child
+	// The check of the books needs the two opening balances.
+	must(f.t, pgtest.Exec(f.t.Context(), f.database, blocks[0]+blocks[1]+fmt.Sprintf(`
+		ALTER TABLE insured ADD opened numeric, ADD year_balc numeric;
+		INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
+		payer.number, payer.name, child.number, child.name)))
+	for _, n := range f.beijing.nodes {
+		file := filepath.Join(n.folder, "gateway.yaml")
+		f.write(file, regexp.MustCompile(`(?m)^adapter:\n(  .*\n)+`).
+			ReplaceAllLiteralString(readFile(f.t, f.path(file)), blocks[2]))
+		f.write(filepath.Join(n.folder, "core.connection"), server.Connection("gateway", "postgres"))
+	}
+	f.write(filepath.Join(f.beijing.nodes[0].folder, "owner.connection"), f.database)
+	f.run(f.beijing.nodes[0].folder, blocks[3])
+}
+
+// addFamily imports a region's payer and child into its embedded account store, and creates their grant.
+func (f *federation) addFamily(r *region) {
+	f.t.Helper()
+	f.write("people.csv", fmt.Sprintf("name,id_number,scheme,status,balance\n%s,%s,310,1,5000.00\n%s,%s,390,1,\n",
+		r.payer.name, r.payer.number, r.child.name, r.child.number))
+	page := readSection(f.t, "people.md", "People: bringing an office's list into a region")
+	f.run("", f.as(operator, r.nodes[0], page.blocks(2)[0]))
+	f.grant(r, "child", r.child)
+}
+
+// addRegion adds Fuzhou. The other regions' directory.json files stay at version 1.
+func (f *federation) addRegion() {
+	f.t.Helper()
+	f.run("", readSection(f.t, bringUp, "Add a region").blocks(1)[0],
+		`User:gongji-110000: 5 topics`, `(?s)(Kafka is well: 4 lanes.*){3}`)
+	version := f.status(f.beijing.nodes[0]).Directory.Version
+	for _, n := range f.beijing.nodes {
+		f.run(n.folder, "gateway check", fmt.Sprint(`ok +directory .*version `, version), `ok +keys`, `ok +kafka .*: 5`)
+		f.retry(n.folder, "cmp data/directory-in-force.json ../../office/directory.json")
+	}
+	f.addStaff(f.fuzhou)
+	f.addFamily(f.fuzhou)
+}
+
+// closeDays lets midnight pass, and closes every day of the test with all peers and with the core system.
+func (f *federation) closeDays(first string) {
+	f.t.Helper()
+	last := f.today()
+	f.passMidnight(last)
+	page := readSection(f.t, "operations/reconcile.md", "Reconcile and close business days")
+	for _, r := range f.regions {
+		for day := range map[string]bool{first: true, last: true} { // they differ if the test ran at midnight
+			f.retry("", f.as(operator, r.nodes[0], fill(f.t, page.command("reconcile close"), "2026-12-24", day)))
+		}
+		peers := len(f.regions) - 1
+		if r == f.beijing {
+			peers++ // its core system
+		}
+		f.t.Log(f.run("", f.as(operator, r.nodes[0], page.command("reconcile show --day yesterday")),
+			fmt.Sprintf(`(?s)(closed.*){%d}`, peers)))
+	}
+}
+
+// passMidnight restarts all nodes with clocks that show the day after. The program gateway cannot be given a clock, so
+// from here on the testnet's program runs the same nodes from the same folders.
+func (f *federation) passMidnight(day string) {
+	f.t.Helper()
+	began, err := time.ParseInLocation(time.DateOnly, day, topology.Beijing())
+	must(f.t, err)
+	f.ahead = max(0, time.Until(began.AddDate(0, 0, 1)))
+	for _, r := range f.regions {
+		for _, n := range r.nodes {
+			f.kill(filepath.Join(n.folder, "gateway.pid"))
+		}
+	}
+	for _, r := range f.regions {
+		for _, n := range r.nodes {
+			f.startAhead(n)
+		}
+	}
+	for _, r := range f.regions {
+		f.awaitReady(r)
+		f.logIn(r, operator, auditor)
+	}
+}
+
+func (f *federation) startAhead(n node) {
+	f.t.Helper()
+	log, err := os.OpenFile(f.path(n.folder, "gateway.log"), os.O_APPEND|os.O_WRONLY, 0o600)
+	must(f.t, err)
+	defer func() { _ = log.Close() }()
+	process := exec.CommandContext(f.t.Context(), filepath.Join(programs, "testnet"), "node", "--hooks",
+		"--config", f.path(n.folder, "gateway.yaml"))
+	process.Stderr = log
+	var input io.Writer
+	input, err = process.StdinPipe()
+	must(f.t, err)
+	_, err = fmt.Fprintf(input, `{"clock_ahead":%d}`, f.ahead)
+	must(f.t, err)
+	must(f.t, process.Start())
+	f.t.Cleanup(func() { _ = process.Wait() }) // the end of the test's context kills it
+}
