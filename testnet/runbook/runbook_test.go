@@ -35,6 +35,10 @@ func TestRunbooks(t *testing.T) {
 	f.addFamily(f.shanghai)
 	f.verify("set-up")
 
+	f.replaceKeys()
+	f.verify("replacing keys")
+	f.verify("replacing keys, with the third node as the leader")
+
 	f.addRegion()
 	f.verify("adding a region")
 
@@ -102,17 +106,37 @@ func (f *federation) addFamily(r *region) {
 	f.grant(r, "child", r.child)
 }
 
-// addRegion adds Fuzhou. The other regions' directory.json files stay at version 1.
+// replaceKeys replaces Beijing's signing and encryption keys. Peers encrypt to the new key immediately. Beijing signs
+// with the new key five minutes later, so at the latest when the test lets midnight pass.
+func (f *federation) replaceKeys() {
+	f.t.Helper()
+	blocks := readSection(f.t, "operations/keys.md", "Replace signing and encryption keys").blocks(3)
+	f.run("", blocks[0]+blocks[1], "version 2 is on the topic")
+	f.awaitDirectory()
+	f.run("", blocks[2], `ok +directory .*version 2`)
+}
+
+// awaitDirectory waits until the office's newest directory is in force on every node. It then runs gateway check on
+// a running node, whose directory.json is still version 1.
+func (f *federation) awaitDirectory() {
+	f.t.Helper()
+	for _, r := range f.regions {
+		for _, n := range r.nodes {
+			f.retry(n.folder, "cmp data/directory-in-force.json ../../office/directory.json")
+		}
+	}
+	n := f.beijing.nodes[2]
+	f.run(n.folder, "gateway check", fmt.Sprint(`ok +directory .*version `, f.status(n).Directory.Version),
+		`ok +keys`, fmt.Sprint(`ok +kafka .*: `, 2*len(f.regions)-1))
+}
+
+// addRegion adds Fuzhou.
 func (f *federation) addRegion() {
 	f.t.Helper()
 	f.run("", readSection(f.t, bringUp, "Add a region").blocks(1)[0],
 		`User:gongji-110000: 5 topics`, `(?s)(Kafka is well: 4 lanes.*){3}`)
-	version := f.status(f.beijing.nodes[0]).Directory.Version
-	for _, n := range f.beijing.nodes {
-		f.run(n.folder, "gateway check", fmt.Sprint(`ok +directory .*version `, version), `ok +keys`, `ok +kafka .*: 5`)
-		f.retry(n.folder, "cmp data/directory-in-force.json ../../office/directory.json")
-	}
 	f.addStaff(f.fuzhou)
+	f.awaitDirectory()
 	f.addFamily(f.fuzhou)
 }
 
@@ -130,8 +154,8 @@ func (f *federation) closeDays(first string) {
 		if r == f.beijing {
 			peers++ // its core system
 		}
-		f.t.Log(f.run("", f.as(operator, r.nodes[0], page.command("reconcile show --day yesterday")),
-			fmt.Sprintf(`(?s)(closed.*){%d}`, peers)))
+		f.run("", f.as(operator, r.nodes[0], page.command("reconcile show --day yesterday")),
+			fmt.Sprintf(`(  closed  .*0 differences\n.*){%d}`, peers))
 	}
 }
 
