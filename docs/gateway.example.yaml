@@ -170,6 +170,14 @@ sweep:                      # the leader's daily look at the insurance of everyb
   grants_per_second: 700    # at most: ten million grants, seen from both sides, in eight hours
 rotation:                   # the leader's walk while a key at rest is replaced
   records_per_second: 1000  # at most: ten million persons in three hours
+backup:                     # continuous backup by the leader, the same on all nodes; docs/operations/backup.md
+  target: ""                # a folder that all nodes share, or s3://BUCKET/PREFIX; empty: off
+  s3_file: ""               # private file with the endpoint and keys, for s3://
+  snapshot_every: 1h        # the log is shipped twice a second, an incremental snapshot this often
+  keep_last: 3              # newest snapshots that are kept, with the log after them
+  keep_days: 7              # days whose newest snapshot is kept
+  keep_months: 6            # months whose newest snapshot is kept
+  keep_all: false           # true removes nothing, for a store that forbids deleting
 upgrade:                    # when the region takes a newer effects version; docs/operations/upgrade.md
   hold: false               # true: not yet, so that all nodes can still go back
   without: []               # members that are lost for good, and are not waited for

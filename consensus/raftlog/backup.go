@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus"
 )
 
 // Saved says what a backup holds.
@@ -175,6 +177,9 @@ func replaceMembers(fs vfs.FS, dir string, peers []Peer) error {
 	meta.Configuration = raft.EncodeConfiguration(makeVoters(sortPeers(peers)))
 	data, err := meta.encode()
 	if err != nil {
+		return err
+	}
+	if err = removeTree(fs, fs.PathJoin(dir, consensus.SignatureName)); err != nil { // it covers the old members
 		return err
 	}
 	return replaceFile(fs, fs.PathJoin(dir, snapMetaName), data)

@@ -24,9 +24,10 @@ func ViewBackup(from string, view func(r consensus.Reader, index uint64, stamp t
 	if _, err := ReadBackup(fs, from); err != nil {
 		return err
 	}
+	show := func(s consensus.Snapshot) error { return view(s.State, s.Index, s.Stamp) }
 	packed, err := fs.Open(fs.PathJoin(from, tarName))
 	if isNotExist(err) {
-		return viewCheckpoint(fs.PathJoin(from, dbName), view)
+		return viewCheckpoint(fs, fs.PathJoin(from, dbName), show)
 	}
 	if err != nil {
 		return fmt.Errorf("open a snapshot: %w", err)
@@ -36,15 +37,15 @@ func ViewBackup(from string, view func(r consensus.Reader, index uint64, stamp t
 		return errors.Join(err, packed.Close())
 	}
 	if err = errors.Join(untar(fs, dir, packed), packed.Close()); err == nil {
-		err = viewCheckpoint(dir, view)
+		err = viewCheckpoint(fs, dir, show)
 	}
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
-func viewCheckpoint(dir string, view func(consensus.Reader, uint64, time.Time) error) (err error) {
+func viewCheckpoint(fs vfs.FS, dir string, view func(consensus.Snapshot) error) (err error) {
 	defer recoverAs(&err, "%w", ErrSnapshot) // Pebble and stateReader, on files that make no sense
 	db, err := pebble.Open(dir, &pebble.Options{
-		FS: locklessFS{vfs.Default}, ReadOnly: true, Logger: pebbleLogger{slog.New(slog.DiscardHandler)},
+		FS: locklessFS{fs}, ReadOnly: true, Logger: pebbleLogger{slog.New(slog.DiscardHandler)},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the reader is told
 	})
 	if err != nil {
@@ -56,7 +57,8 @@ func viewCheckpoint(dir string, view func(consensus.Reader, uint64, time.Time) e
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	d := new(store).newDatabase(db, m) // without memory of its own
-	return view(&stateReader{source: source{d, d.top, 0, db}}, m.index, m.stampTime())
+	state := &stateReader{source: source{d, d.top, 0, db}}
+	return view(consensus.Snapshot{State: state, Index: m.index, Stamp: m.stampTime()})
 }
 
 // locklessFS keeps Pebble from making its lock file, as it does even to read: the file would change the snapshot's

@@ -82,6 +82,9 @@ type Config struct {
 	// ExpectsCommands reports whether more commands are on their way. Then the leader leaves time between its entries, so
 	// that commands share them: up to three times Tuning.Linger. It must not block. Nil means never.
 	ExpectsCommands func() bool
+	// SignSnapshot returns the content of consensus.SignatureName for the other files of a new snapshot. Nil, or an empty
+	// result, leaves the snapshot unsigned. It may be called from two goroutines at once.
+	SignSnapshot func(files []consensus.SnapshotFile) []byte
 
 	Logger     *slog.Logger          // nil discards
 	Registerer prometheus.Registerer // nil keeps the metrics unregistered

@@ -12,6 +12,7 @@ import (
 //	state/damaged          exists while the state has to be checked for damage (staterepair.go)
 //	rejoining              exists while the node does not vote (rejoin.go)
 //	moved, members         addresses of members beside the log (addresses.go)
+//	restored               to what the node was restored (restorepoint.go)
 //	wal/                   raft's log and its metadata
 //	wal.new/               the repaired log while it is written; removed after a crash
 //	wal.ready/             the repaired log, about to replace wal/

@@ -33,6 +33,8 @@ const (
 	callPresence = 16 // nothing → consensus.Presence as JSON
 	callNode     = 17 // request → answer of Config.NodeHandler
 	callFollows  = 18 // a nodeKey → 1 if that is the leader that this node follows, else nothing
+
+	callRestorePoint = 19 // nothing → to what the node was restored, or nothing (restorepoint.go)
 )
 
 // Outcomes of calls.

@@ -139,12 +139,12 @@ func (r Replay) fillLocked() (Saved, error) {
 	if err := errors.Join(writeSynced(fs, marker, nil), removeTree(fs, work)); err != nil {
 		return Saved{}, err
 	}
-	meta, err := r.buildSnapshot(work)
+	meta, reached, err := r.buildSnapshot(work)
 	if err == nil {
 		err = setAside(fs, r.Dir)
 	}
 	if err == nil {
-		err = startLog(fs, d, meta.Term)
+		err = errors.Join(startLog(fs, d, meta.Term), writeRestorePoint(fs, r.Dir, reached, meta.Configuration))
 	}
 	if err == nil {
 		err = moveDir(fs, fs.PathJoin(work, meta.ID), fs.PathJoin(d.checkpoints, meta.ID))
@@ -180,11 +180,11 @@ func setAside(fs vfs.FS, dir string) error {
 }
 
 // buildSnapshot opens a copy of the backup in the folder work, applies the entries, and writes a snapshot there.
-func (r Replay) buildSnapshot(work string) (snapMeta, error) {
+func (r Replay) buildSnapshot(work string) (snapMeta, mark, error) {
 	fs, quiet := r.FS, slog.New(slog.DiscardHandler)
 	base, err := readSnapMeta(fs, r.From)
 	if err != nil {
-		return snapMeta{}, err
+		return snapMeta{}, mark{}, err
 	}
 	failures := make(chan error, 1)
 	fail := func(err error) {
@@ -198,10 +198,10 @@ func (r Replay) buildSnapshot(work string) (snapMeta, error) {
 		logger: quiet, onFailure: fail, onDamage: fail,
 	}
 	if err = unpackSnapshot(fs, r.From, s.dirs.live, base.Tar); err != nil {
-		return snapMeta{}, err
+		return snapMeta{}, mark{}, err
 	}
 	if err = s.openLive(); err != nil {
-		return snapMeta{}, err
+		return snapMeta{}, mark{}, err
 	}
 	checkpoint := fs.PathJoin(work, checkpointPrefix)
 	last, err := r.applyEntries(&fsm{ctx: context.Background(), store: s, sm: r.Machine, logger: quiet}, base)
@@ -214,7 +214,7 @@ func (r Replay) buildSnapshot(work string) (snapMeta, error) {
 		}
 	}
 	if err = errors.Join(err, s.close()); err != nil {
-		return snapMeta{}, err
+		return snapMeta{}, mark{}, err
 	}
 	snapshots := newSnapshotStore(fs, work, quiet)
 	sink := &snapshotSink{store: snapshots, meta: snapMeta{
@@ -223,12 +223,12 @@ func (r Replay) buildSnapshot(work string) (snapMeta, error) {
 		ConfigurationIndex: last.Index,
 	}, dir: fs.PathJoin(work, "snapshot"+tmpSuffix)}
 	if err = makeDir(fs, sink.dir); err != nil {
-		return snapMeta{}, err
+		return snapMeta{}, mark{}, err
 	}
 	if err = sink.adoptCheckpoint(checkpoint, last.Index); err != nil {
-		return snapMeta{}, err
+		return snapMeta{}, mark{}, err
 	}
-	return sink.meta, sink.Close()
+	return sink.meta, s.currentMark(), sink.Close()
 }
 
 // unpackSnapshot copies the database of the snapshot in a folder into a new folder.

@@ -254,6 +254,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 	p.digests = &digestHistory{}
 	p.snapshots = newSnapshotStore(fs, d.checkpoints, n.cfg.Logger)
 	p.snapshots.onDamage = func(err error) { n.reportStateDamage(p, err) }
+	p.snapshots.sign = func(dir string, tar bool) error { return n.signSnapshot(p.ctx, dir, tar) }
 	if p.rejoin, err = newRejoinState(fs, d.root, n.cfg.Logger); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (n *Node) serveCalls(ctx context.Context, conn net.Conn, from *caller) {
 			from.findAmong(n.loggedPeers()) // ties the stream to its member before that member renews its key
 		}
 		// Any node gets the status: one that is not added yet must learn that the group exists.
-		if f.kind == callStatus || from.isMember() {
+		if f.kind == callStatus || f.kind == callRestorePoint || from.isMember() {
 			err = c.handleCall(f)
 		} else if !c.handleGuest(f) {
 			from.mux.logRefusal(conn)
@@ -101,6 +101,9 @@ func (c *callStream) handleCall(f frame) error {
 		return nil
 	case callNode:
 		c.startCall(f.id, func() ([]byte, error) { return answerWith(c.ctx, c.node.cfg.NodeHandler, f.payload) })
+		return nil
+	case callRestorePoint:
+		c.startCall(f.id, c.node.readRestorePoint)
 		return nil
 	case callFollows:
 		c.sendAnswer(f.id, c.from.mux.answerFollows(f.payload), nil)

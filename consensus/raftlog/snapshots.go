@@ -56,6 +56,8 @@ type snapshotStore struct {
 	dir      string
 	logger   *slog.Logger
 	onDamage func(error) // told when a snapshot that is opened is damaged
+	// sign adds the signature to a finished snapshot in a folder. It may be nil.
+	sign func(dir string, tar bool) error
 
 	mu           sync.Mutex
 	readerCounts map[string]int // readers of each snapshot; it is not removed while it has any
@@ -233,6 +235,13 @@ func (r *snapReader) Close() error {
 	return err
 }
 
+// holdSnapshot keeps a snapshot from being removed until releaseSnapshot.
+func (s *snapshotStore) holdSnapshot(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.readerCounts[id]++
+}
+
 func (s *snapshotStore) releaseSnapshot(id string) {
 	s.mu.Lock()
 	if s.readerCounts[id]--; s.readerCounts[id] <= 0 {
@@ -254,9 +263,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 }
 
 func (s *snapshotStore) openReader(id string) (*snapReader, error) {
-	s.mu.Lock()
-	s.readerCounts[id]++
-	s.mu.Unlock()
+	s.holdSnapshot(id)
 	meta, err := s.readMeta(id)
 	if err != nil {
 		s.releaseSnapshot(id)
@@ -382,6 +389,11 @@ func (k *snapshotSink) Close() error {
 	}
 	if err := writeSynced(fs, fs.PathJoin(k.dir, snapMetaName), data); err != nil {
 		return err
+	}
+	if k.store.sign != nil {
+		if err := k.store.sign(k.dir, k.meta.Tar); err != nil {
+			return err
+		}
 	}
 	if err := syncDir(fs, k.dir); err != nil {
 		return err

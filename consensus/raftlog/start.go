@@ -18,6 +18,9 @@ import (
 
 // startRaft builds raft on the parts; it forms the group if there is none.
 func (n *Node) startRaft(ctx context.Context, p *nodeParts) error {
+	if err := n.awaitRestoredMajority(ctx, p); err != nil {
+		return err
+	}
 	form, err := n.formsGroup(ctx, p)
 	if err != nil {
 		return err

@@ -1,27 +1,25 @@
 package command
 
-// This file has the commands gateway backup and gateway restore, for a region that has lost all its nodes.
+// This file has the commands that make and list backups.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
-	"gongji/adapters/embedded"
-	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
-	"gongji/federation"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/backup"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/finding"
 )
 
 // backup has the commands about backups.
@@ -115,21 +113,41 @@ func (b *backupTake) thinTarget(ctx context.Context, p *Program, target *backups
 // backupSource names a target that is read.
 type backupSource struct {
 	backupStore
-	From string `required:"" placeholder:"DIR" help:"What gateway backup had as --out."`
+	From   *string `placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX; without it, backup.target of the configuration."`
+	Config string  `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node of the region."`
 }
 
-func (s backupSource) openSource(p *Program) (*backups.Target, error) {
-	if _, err := os.Stat(kong.ExpandPath(s.From)); err != nil && !strings.Contains(s.From, "://") {
+// loadOptionalConfig returns the zero value if --from is given, and the file has the default name and does not exist.
+func (s backupSource) loadOptionalConfig() (config.Config, error) {
+	if _, err := os.Stat(s.Config); errors.Is(err, fs.ErrNotExist) && s.From != nil && s.Config == "gateway.yaml" {
+		return config.Config{}, nil
+	}
+	return config.Load(s.Config)
+}
+
+func (s backupSource) openSource(p *Program, c config.Config) (*backups.Target, error) {
+	from, store := c.Backup.Target, backupStore{cmp.Or(s.S3File, c.Backup.S3File)}
+	if s.From != nil && *s.From != from {
+		from, store = *s.From, s.backupStore
+	}
+	if _, err := os.Stat(kong.ExpandPath(from)); err != nil && !strings.Contains(from, "://") {
 		return nil, fmt.Errorf("%w: --from: %w: name the folder of the backups / 请指定备份所在的目录", ErrUsage, err)
 	}
-	return s.openTarget(p, s.From)
+	return store.openTarget(p, from)
 }
 
 type backupList struct{ backupSource }
 
 // Run prints a line for each backup.
 func (b *backupList) Run(ctx context.Context, p *Program) error {
-	target, err := b.openSource(p)
+	var c config.Config
+	if b.From == nil {
+		var err error
+		if c, err = config.Load(b.Config); err != nil {
+			return err
+		}
+	}
+	target, err := b.openSource(p, c)
 	if err != nil {
 		return err
 	}
@@ -140,102 +158,24 @@ func (b *backupList) Run(ctx context.Context, p *Program) error {
 	for _, name := range names {
 		m, failed := target.ReadManifest(ctx, name)
 		if failed == nil {
-			failed = p.print("%s, %d missing; node %s\n", describeBackup(m, p.now()), len(m.Missing), m.Node)
+			failed = p.print("%s, %d missing; node %s; generation %d\n", describeBackup(m, p.now()), len(m.Missing), m.Node,
+				m.Generation)
 		}
 		err = errors.Join(err, failed)
 	}
 	return errors.Join(err, p.print("%d backups\n", len(names)))
 }
 
-// backupChoice names one backup.
-type backupChoice struct {
-	backupSource
-	Name string `help:"A name from gateway backup list; without it, the newest backup."`
-}
+// backupLagMax is the lag of continuous backup above which the status warns. The alert has the same limit.
+const backupLagMax = 30 * time.Second
 
-func (b backupChoice) findBackup(ctx context.Context, p *Program) (*backups.Target, *backups.Manifest, error) {
-	target, err := b.openSource(p)
-	if err != nil {
-		return nil, nil, err
+func judgeContinuousBackup(c *admin.ContinuousBackup) finding.Finding {
+	lag := time.Duration(c.LagMS) * time.Millisecond
+	seen := fmt.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
+	if c.Problem == "" && lag <= backupLagMax {
+		return finding.Pass("持续备份", "continuous backup").Show(seen)
 	}
-	m, err := target.Find(ctx, b.Name)
-	return target, m, err
-}
-
-type backupVerify struct{ backupChoice }
-
-// Run verifies a backup.
-func (b *backupVerify) Run(ctx context.Context, p *Program) error {
-	target, m, err := b.findBackup(ctx, p)
-	if err != nil {
-		return err
-	}
-	if err = target.Verify(ctx, m); err != nil {
-		return err
-	}
-	return p.print("good: %s\n", describeBackup(m, p.now()))
-}
-
-// restore fills the folders of a node with a backup.
-type restore struct {
-	backupChoice
-	Config     string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node that does not run."`
-	Incomplete bool   `help:"Go on without archives that are missing or damaged."`
-	Practice   bool   `help:"The nodes will contact neither peers nor the core system, and write no backups."`
-}
-
-// fillNode restores the snapshot in a folder, and replays entries on top of it.
-func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter.Seq2[consensus.Entry, error]) error {
-	if entries == nil && !r.Practice && p.Restore != nil {
-		_, err := p.Restore(c, dir)
-		return err
-	}
-	cfg := ledger.Config{Self: federation.Region(c.Region), Hash: emm.New().Sum}
-	if c.Adapter.Kind == config.AdapterEmbedded {
-		cfg.Book = embedded.New(state.KeyBook)
-	}
-	machine, err := ledger.New(cfg)
-	if err != nil {
-		return err
-	}
-	replay := raftlog.Replay{
-		From: dir, Dir: c.DataDir, Machine: machine, Entries: entries,
-		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
-	}
-	for _, peer := range c.Peers {
-		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
-	}
-	_, err = raftlog.RestoreWith(replay)
-	return err
-}
-
-// Run fills them.
-func (r *restore) Run(ctx context.Context, p *Program) error {
-	c, err := config.Load(r.Config)
-	if err != nil {
-		return err
-	}
-	const cure = "%w\nA restore needs an empty data_dir, and room / 恢复需要空的 data_dir 和足够的空间"
-	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
-		return fmt.Errorf(cure, err)
-	}
-	target, m, err := r.findBackup(ctx, p)
-	if err != nil {
-		return err
-	}
-	err = target.Restore(ctx, m, c, func(dir string) error {
-		if failed := r.fillNode(p, c, dir, nil); failed != nil {
-			return fmt.Errorf(cure, failed)
-		}
-		return nil
-	}, r.Incomplete)
-	if err != nil {
-		return err
-	}
-	for _, name := range m.Missing {
-		err = errors.Join(err, p.print("missing, copy it by hand / 缺失，请手工复制: %s\n", name))
-	}
-	return errors.Join(err, p.print("%s: %s\nRestore every node of the region from this same backup before the first "+
-		"one starts; then\nbegin every link anew: gateway links begin PEER (docs/operations/backup.md).\n", c.DataDir,
-		describeBackup(m, p.now())))
+	return finding.Warn("持续备份滞后或失败", "continuous backup is behind or failing").
+		Show(strings.TrimSuffix(seen+": "+c.Problem, ": ")).
+		Cure("请参阅 docs/operations/alerts/backup-lags.md。", "See docs/operations/alerts/backup-lags.md.")
 }

@@ -255,7 +255,10 @@ func failCore(cause any) finding.Finding {
 
 // judgeBackup judges the backup with the newest state that any node knows of.
 func (s *statusPrinter) judgeBackup() finding.Finding {
-	const zh, en = "请定时执行 gateway backup。", "Run gateway backup by a timer."
+	if c := s.best.ContinuousBackup; c != nil {
+		return judgeContinuousBackup(c)
+	}
+	const zh, en = "请配置 backup.target，或定时执行 gateway backup。", "Set backup.target, or run gateway backup by a timer."
 	last := s.best.Backup
 	for _, n := range s.nodes {
 		if n.Backup != nil && (last == nil || n.Backup.StateAt.After(last.StateAt)) {

@@ -75,6 +75,8 @@ type Config struct {
 	Notices Notices `yaml:"notices"` // how platforms are called
 
 	Upgrade Upgrade `yaml:"upgrade"` // when the region takes a newer effects version
+
+	Backup Backup `yaml:"backup"` // continuous backup
 }
 
 // Listen is where a node listens, as host:port.
@@ -270,6 +272,7 @@ func Default() Config {
 			Drain:            5 * time.Second,
 			Shutdown:         5 * time.Second,
 		},
+		Backup:   Backup{SnapshotEvery: time.Hour, KeepLast: 3, KeepDays: 7, KeepMonths: 6},
 		Audit:    Audit{KeepDays: 183},
 		Evidence: Evidence{KeepDays: 90, ArchiveMessages: 50_000}, // about 50 MB a file
 		Rotation: Rotation{RecordsPerSecond: 1000},                // ten million persons in three hours
@@ -382,7 +385,11 @@ func (c Config) Peer(id string) (Peer, bool) {
 
 // makePathsAbsolute makes relative paths absolute, from the folder of the configuration file.
 func makePathsAbsolute(c *Config, dir string) {
+	if b := &c.Backup; b.Target != "" && b.isFolder() && !filepath.IsAbs(b.Target) {
+		b.Target = filepath.Join(dir, b.Target)
+	}
 	for _, p := range []*string{
+		&c.Backup.S3File,
 		&c.DataDir, &c.Directory.File, &c.Keys.Dir, &c.Keys.KEKFile, &c.Keys.PassphraseFile,
 		&c.Keys.PINFile, &c.Keys.OfficerPINFile,
 		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File, &c.Traces.CAFile,

@@ -83,6 +83,7 @@ func (c Config) Validate() error {
 		"is allowed only where listen.admin is a loopback address")
 	p.check(c.Operators.None == (c.Operators.File == ""), "operators.file",
 		"must name the first security officers; or, on a testnet, operators.none instead")
+	c.Backup.validate(&p)
 	c.Tuning.validate(&p)
 	c.Timing.validate(&p)
 	checkRange(&p, "sweep.from_hour", c.Sweep.FromHour, 0, 23)

@@ -6,12 +6,14 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"gongji/adapters"
 	"gongji/adapters/embedded"
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
@@ -84,7 +86,54 @@ func (n *Node) newSnapshots() *backup.Snapshots {
 	}
 }
 
-func (n *Node) openBackups() error { return n.newSnapshots().RegisterMetrics(n.registry) }
+// openBackupTarget prepares continuous backup. It connects to nothing, so an unavailable target does not stop a start.
+func (n *Node) openBackupTarget() error {
+	if c := n.cfg.Backup; c.Target != "" {
+		var err error
+		n.backupTarget, err = backup.Open(c.Target, c.S3File, backup.Deps{Hash: n.sealer.Hash, Now: n.deps.Clock})
+		if err != nil {
+			return fmt.Errorf("node: backup.target: %w", err)
+		}
+	}
+	n.shipper = &backup.Shipper{
+		Target: n.backupTarget, Config: n.cfg, Logger: n.deps.Logger, Record: n.recordBackup,
+		History:  func() ledger.History { return n.ledger.InForce().History },
+		MayWrite: func() bool { return true },
+		Signer: &backup.Signer{
+			Region: n.cfg.Region, Sign: n.sealer.Sign, Logger: n.deps.Logger,
+			Directory: func() *federation.Directory { return n.ledger.InForce().Directory },
+		},
+	}
+	return nil
+}
+
+// backupFence returns the backup target as a fence, or nil without one.
+func (n *Node) backupFence() adapters.Fence {
+	if n.backupTarget == nil {
+		return nil
+	}
+	return n.backupTarget
+}
+
+// chooseSnapshotSigner returns nil in a simulation, whose snapshots gateway backup cannot reach.
+func (n *Node) chooseSnapshotSigner() func([]consensus.SnapshotFile) []byte {
+	if n.deps.FS != nil {
+		return nil
+	}
+	return n.shipper.Signer.SignSnapshot
+}
+
+func (n *Node) recordBackup(m *backup.Manifest) error {
+	if n.deps.FS != nil { // the data folder of a simulation is not on the real disk
+		return nil
+	}
+	return n.backupTarget.Record(n.cfg, m)
+}
+
+func (n *Node) openBackups() error {
+	n.shipper.Log = n.log
+	return errors.Join(n.shipper.RegisterMetrics(n.registry), n.newSnapshots().RegisterMetrics(n.registry))
+}
 
 // runSnapshots keeps the newest snapshot fresh; not in a simulation, which writes nothing to the real disk.
 func (n *Node) runSnapshots(ctx context.Context) error {

@@ -42,6 +42,7 @@ import (
 	"gongji/gateway/internal/api"
 	"gongji/gateway/internal/archive"
 	"gongji/gateway/internal/auditor"
+	"gongji/gateway/internal/backup"
 	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/exchange"
@@ -99,6 +100,8 @@ type Node struct {
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
 	auditor          *auditor.Auditor
+	backupTarget     *backup.Target // nil without backup.target
+	shipper          *backup.Shipper
 	archives         []*archive.Archivist // of evidence and of the audit log, if hasArchives
 	admin            *admin.Server
 	members          *members.Keeper
@@ -145,7 +148,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	}
 	for _, step := range []func() error{
 		n.openTelemetry,
-		n.openCrypto, n.openBus, n.openCore, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
+		n.openCrypto, n.openBus, n.openCore, n.openBackupTarget, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion, n.registerDays, n.registerCoreFault, n.openUpgrade,
 	} {
@@ -285,7 +288,7 @@ func (n *Node) openLog() error {
 		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
-		GuestHandler: n.answerGuest,
+		GuestHandler: n.answerGuest, SignSnapshot: n.chooseSnapshotSigner(),
 	}
 	n.log.ledger = n.ledger
 	n.log.Node, err = raftlog.New(cfg)
@@ -344,7 +347,7 @@ func (n *Node) openAdmin() error {
 		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
-		Relief: n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys,
+		Relief: n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
 	})
 	return err
 }
@@ -418,6 +421,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })
+	g.Go(func() error { return n.shipper.Run(gctx) })
 	g.Go(func() error { return n.admin.RunImport(gctx) })
 	g.Go(func() error { return n.monitorKeys(gctx) })
 	g.Go(func() error { return n.watchListedKeys(gctx) })

@@ -8,3 +8,11 @@ type Backup struct {
 	StateAt time.Time `json:"state_at"` // it has all that the region did before this time
 	Target  string    `json:"target"`   // a folder, or s3://bucket/prefix
 }
+
+// ContinuousBackup is how the leader's backup to backup.target is doing.
+type ContinuousBackup struct {
+	Target  string `json:"target"`
+	Index   uint64 `json:"index"`             // a restore would reach this entry; 0 if that is not known yet
+	LagMS   int64  `json:"lag_ms"`            // a restore would lose this much time
+	Problem string `json:"problem,omitempty"` // why the last attempt failed
+}

@@ -24,6 +24,8 @@ type Status struct {
 	Paused bool `json:"paused,omitempty"` // operators have paused the whole region
 
 	MissingKeys MissingKeys `json:"missing_keys,omitzero"` // on this node
+
+	ContinuousBackup *ContinuousBackup `json:"continuous_backup,omitempty"` // on the leader, with backup.target
 }
 
 // Directory is the federation's directory in force.

@@ -62,6 +62,7 @@ type Deps struct {
 	Rotator  *rotate.Rotator
 	Members  *members.Keeper
 	Relief   Relief
+	Shipper  *backup.Shipper // may be nil
 	Overview *overview.Watch
 	Expiries *trust.Watch
 	Suite    crypto.Suite
@@ -307,6 +308,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(q), s.MissingKeys()
 	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
 	out.Directory = admin.Directory{Threshold: s.Roots.Threshold, Roots: len(s.Roots.Keys)}
+	out.ContinuousBackup = s.Shipper.Status()
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
 	}

@@ -1,11 +1,16 @@
 // Package backup keeps the backups of one region in a target: a folder, or a prefix in an S3-compatible store.
 //
-//	NAME/state/…               a snapshot of the state
-//	NAME/backup.json           every file of the backup with its checksum; written last, removed first
+//	NAME/state/…               a snapshot that gateway backup copied
+//	NAME/backup.json           every file of that backup with its checksum; written last, removed first
+//	snapshots/NAME.json        the same for a snapshot that the leader shipped
+//	tables/SUM                 the files of shipped snapshots, by content
+//	log/GENERATION/…           signed segments of the log
+//	directories/VERSION.json   the federation's newest directories, which list the signing keys
+//	generations/NUMBER-ID      the history that the target holds, and its generations; never removed
 //	archives/KIND/FILE.SUM     archives of evidence and of the audit log; shared by all backups, never removed
 //
 // So a backup is there whole or not at all, and several nodes may write to one target without a lock. take.go makes a
-// backup, restore.go verifies and restores one, thin.go removes old ones; snapshots.go is the running node's part.
+// backup, restore.go verifies and restores one, thin.go removes old ones. ship.go and snapshots.go run in the node.
 package backup
 
 import (
@@ -19,6 +24,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -57,13 +64,21 @@ const (
 	missingShown    = 10        // names in an error
 	stateFolder     = "state"
 	archivesFolder  = "archives"
+
+	shippedVersion    = 2 // of the manifest of a snapshot that the leader shipped
+	snapshotsFolder   = "snapshots"
+	tablesFolder      = "tables"
+	logFolder         = "log"
+	generationsFolder = "generations"
+	directoriesFolder = "directories"
+	directoriesKept   = 4 // the newest lists all keys; the others are spares
+	warningsMax       = 16
 )
 
 // namePattern matches what newName makes; its group is the time of the making.
 var namePattern = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-([0-9a-f]{11})[A-Z2-7]{4}$`)
 
-// newName names a backup. Names sort by the time of the state first: a late copy of a node that has long been stopped
-// must not pass for the newest backup.
+// newName names a backup for people. The order of backups does not depend on it: see compareBackups.
 func newName(stateAt, at time.Time) string {
 	return fmt.Sprintf("%s-%011x%s", stateAt.UTC().Format("20060102T150405.000Z"), at.UnixMilli(), rand.Text()[:4])
 }
@@ -80,6 +95,37 @@ type Manifest struct {
 	State    []File    `json:"state"`
 	Archives []File    `json:"archives"`
 	Missing  []string  `json:"missing,omitempty"` // archives that the state needs and nobody had
+
+	History    string `json:"history,omitempty"` // empty for a state of the first two releases
+	Generation uint64 `json:"generation,omitempty"`
+
+	// Warnings are what Verify, Restore and the log have found and accepted.
+	Warnings []string `json:"-"`
+
+	// What the state itself says, and the directories that its signatures are checked with.
+	history     ledger.History
+	stamp       time.Time
+	directories []*federation.Directory
+}
+
+func (m *Manifest) warn(text string) {
+	if len(m.Warnings) < warningsMax && !slices.Contains(m.Warnings, text) {
+		m.Warnings = append(m.Warnings, text)
+	}
+}
+
+// compareBackups orders backups by generation and index, the oldest first. A wrong clock must not decide what is
+// restored or removed. Names only order copies of the same state.
+func compareBackups(a, b *Manifest) int {
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(min(len(a.History), 1), min(len(b.History), 1)),
+		cmp.Compare(a.Index, b.Index), strings.Compare(a.Name, b.Name))
+}
+
+func manifestKey(name string) string {
+	if shippedPattern.MatchString(name) {
+		return path.Join(snapshotsFolder, name+".json")
+	}
+	return path.Join(name, manifestName)
 }
 
 // File is one file of a backup.
@@ -88,7 +134,7 @@ type File struct {
 
 	Name   string `json:"name"` // begins with state/, evidence/ or audit/
 	Size   int64  `json:"size"`
-	SHA256 string `json:"sha256"` // against damage, not against forgery
+	SHA256 string `json:"sha256"`
 }
 
 // manifestFile is the content of backup.json.
@@ -103,10 +149,13 @@ func wrapManifest(body []byte) []byte {
 
 // keyOf returns where a file stands in the target.
 func (m *Manifest) keyOf(f File) string {
-	if strings.HasPrefix(f.Name, stateFolder+"/") {
-		return path.Join(m.Name, f.Name)
+	switch {
+	case !strings.HasPrefix(f.Name, stateFolder+"/"):
+		return fmt.Sprintf("%s/%s.%.16s", archivesFolder, f.Name, f.SHA256)
+	case m.Version == shippedVersion:
+		return path.Join(tablesFolder, f.SHA256)
 	}
-	return fmt.Sprintf("%s/%s.%.16s", archivesFolder, f.Name, f.SHA256)
+	return path.Join(m.Name, f.Name)
 }
 
 // fileNamePattern keeps the names in a manifest from leading out of their folders.
@@ -134,8 +183,8 @@ func (m *Manifest) checkComplete() error {
 
 // store holds files under keys with slashes.
 type store interface {
-	// listFiles returns the sizes of all files for whose keys isOurs holds.
-	listFiles(ctx context.Context) (map[string]int64, error)
+	// listFiles returns the sizes of all files with from <= key < until for whose keys isOurs holds.
+	listFiles(ctx context.Context, from, until string) (map[string]int64, error)
 	// putFile stores a file durably, whole or not at all.
 	putFile(ctx context.Context, key string, in io.Reader, size int64) error
 	// getFile writes at most limit bytes of a file. Error: fs.ErrNotExist, among others.
@@ -145,50 +194,85 @@ type store interface {
 
 func isOurs(key string) bool {
 	top, _, _ := strings.Cut(key, "/")
-	return top == archivesFolder || namePattern.MatchString(top)
+	return namePattern.MatchString(top) || slices.Contains(
+		[]string{archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder}, top)
+}
+
+// pastSlash is the character after the slash: a folder's name with it sorts right after the folder's files.
+const pastSlash = "0"
+
+func (t *Target) listFolder(ctx context.Context, name string) (map[string]int64, error) {
+	return t.store.listFiles(ctx, name+"/", name+pastSlash)
+}
+
+// listBackupFiles leaves out the log, which has by far the most files.
+func (t *Target) listBackupFiles(ctx context.Context) (map[string]int64, error) {
+	sizes, err := t.store.listFiles(ctx, "", logFolder+"/")
+	if err != nil {
+		return nil, err
+	}
+	rest, err := t.store.listFiles(ctx, logFolder+pastSlash, "~")
+	maps.Copy(sizes, rest)
+	return sizes, err
 }
 
 var errTooMany = errors.New("the target has too many files: begin a new one / 备份位置的文件过多：请改用新的位置")
 
-// Deps are what a Target works with; all are needed.
+// Deps are what a Target works with.
 type Deps struct {
 	// View checks the snapshot in a folder and shows its state, last index and last stamp.
 	View func(dir string, view func(consensus.Reader, uint64, time.Time) error) error
 	Hash federation.Hash // of the archives
 	Now  func() time.Time
+	// Trust is for Verify and Restore. If it is nil they check no signature, and warn.
+	Trust *Trust
 }
 
 // Target is where the backups of a region stand.
 type Target struct {
 	Deps
 
-	address string
-	dir     string // empty for S3
-	store   store
+	address  string
+	dir      string // empty for S3
+	store    store
+	detached chan struct{} // one for each call of callDetached that has not ended
 }
 
 // Open returns the target at a folder, or at s3://bucket/prefix with the settings in s3File. It connects to nothing.
 func Open(address, s3File string, d Deps) (*Target, error) {
+	t := &Target{Deps: d, address: address, detached: make(chan struct{}, detachedMax)}
 	if !strings.Contains(address, "://") && s3File == "" {
-		return &Target{Deps: d, address: address, dir: address, store: folder(address)}, nil
+		t.dir, t.store = address, folder(address)
+		return t, nil
 	}
 	b, err := openBucket(address, s3File)
 	if err != nil {
 		return nil, err
 	}
-	return &Target{Deps: d, address: address, store: b}, nil
+	t.store = b
+	return t, nil
 }
 
-// List returns the names of the backups, that with the newest state first.
+// List returns the names of the backups, the newest first, and then those whose manifest is damaged.
 func (t *Target) List(ctx context.Context) ([]string, error) {
-	sizes, err := t.store.listFiles(ctx)
-	return backupNames(sizes), err
+	sizes, err := t.listBackupFiles(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, damaged, err := t.readManifests(ctx, sizes)
+	names := make([]string, 0, len(all))
+	for _, m := range all {
+		names = append(names, m.Name)
+	}
+	return append(names, damaged...), err
 }
 
+// backupNames returns the names of backups in descending order. Those of shipped snapshots come first.
 func backupNames(sizes map[string]int64) []string {
 	var names []string
 	for key := range sizes {
-		if name, ok := strings.CutSuffix(key, "/"+manifestName); ok && namePattern.MatchString(name) {
+		name := strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(key, snapshotsFolder+"/"), "/"+manifestName), ".json")
+		if key == manifestKey(name) && (namePattern.MatchString(name) || shippedPattern.MatchString(name)) {
 			names = append(names, name)
 		}
 	}
@@ -197,9 +281,29 @@ func backupNames(sizes map[string]int64) []string {
 	return names
 }
 
+// readManifests returns the backups among some files, the newest first, and the names of those that are damaged.
+func (t *Target) readManifests(ctx context.Context, sizes map[string]int64) ([]*Manifest, []string, error) {
+	var (
+		all     []*Manifest
+		damaged []string
+	)
+	for _, name := range backupNames(sizes) {
+		switch m, err := t.ReadManifest(ctx, name); {
+		case err == nil:
+			all = append(all, m)
+		case errors.Is(err, ErrDamaged):
+			damaged = append(damaged, name)
+		case !errors.Is(err, fs.ErrNotExist): // another node may be thinning
+			return nil, nil, err
+		}
+	}
+	slices.SortFunc(all, func(a, b *Manifest) int { return compareBackups(b, a) })
+	return all, damaged, nil
+}
+
 // ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, the store's.
 func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, error) {
-	key := path.Join(name, manifestName)
+	key := manifestKey(name)
 	var text bytes.Buffer
 	if err := t.store.getFile(ctx, key, &text, manifestMax); err != nil {
 		return nil, err
@@ -210,7 +314,7 @@ func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, erro
 		json.Unmarshal(file.Backup, m) != nil {
 		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
 	}
-	if m.Version != manifestVersion {
+	if m.Version != manifestVersion && m.Version != shippedVersion {
 		return nil, fmt.Errorf("%s is of a later version: use that program / 备份由更新的版本生成：请使用该版本", key)
 	}
 	if m.Name != name || !m.hasPlainNames() {
@@ -229,16 +333,26 @@ func archivePath(c config.Config, name string) string {
 	return filepath.Join(ArchiveDir(c, path.Dir(name)), path.Base(name))
 }
 
-// inspectState fills in what the snapshot in dir says of itself, and which of its archives find does not have.
-func (t *Target) inspectState(dir string, m *Manifest, names []string, find archive.Finder) error {
+// viewState shows the snapshot in a folder.
+func (t *Target) viewState(dir string, view func(consensus.Snapshot) error) error {
 	return t.View(dir, func(r consensus.Reader, index uint64, stamp time.Time) error {
-		if m.Index = index; stamp.After(m.StateAt) {
-			m.StateAt = stamp
-		}
-		var err error
-		m.Missing, err = archive.FindFiles(ledger.View{View: office.View{State: r}}, names, find)
-		return err
+		return view(consensus.Snapshot{State: r, Index: index, Stamp: stamp})
 	})
+}
+
+// inspectState fills in what a snapshot says of itself, and which of its archives find does not have.
+func (m *Manifest) inspectState(s consensus.Snapshot, names []string, find archive.Finder) error {
+	if m.Index, m.stamp = s.Index, s.Stamp; s.Stamp.After(m.StateAt) {
+		m.StateAt = s.Stamp
+	}
+	v := ledger.View{View: office.View{State: s.State}}
+	var err error
+	if m.history, err = v.History(); err != nil {
+		return err
+	}
+	m.History, m.Generation = m.history.ID, m.history.Generation
+	m.Missing, err = archive.FindFiles(v, names, find)
+	return err
 }
 
 func filesByName(all []File) map[string]File {

@@ -142,18 +142,30 @@ func (b *bucket) explainError(key string, err error) error {
 		" / 请检查 --s3-file、存储桶及其权限和时钟", b.name, b.prefix, key, err)
 }
 
-func (b *bucket) listFiles(ctx context.Context) (map[string]int64, error) {
+func (b *bucket) listFiles(ctx context.Context, from, until string) (map[string]int64, error) {
 	ctx, cancel := limitCall(ctx, 0)
 	defer cancel()
 	sizes := map[string]int64{}
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix, Recursive: true}) {
+	shared := 0
+	for shared < min(len(from), len(until)) && from[shared] == until[shared] {
+		shared++
+	}
+	options := minio.ListObjectsOptions{Prefix: b.prefix + from[:shared], Recursive: true}
+	if len(from) > shared+1 { // no key equals from, which is only the beginning of one
+		options.StartAfter = b.prefix + from
+	}
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
 		if o.Err != nil {
 			return nil, b.explainError("", o.Err)
 		}
 		if len(sizes) == filesMax {
 			return nil, errTooMany
 		}
-		if key, ok := strings.CutPrefix(o.Key, b.prefix); ok && isOurs(key) {
+		key, ok := strings.CutPrefix(o.Key, b.prefix)
+		if ok && key >= until { // S3 lists keys in ascending order
+			break
+		}
+		if ok && key >= from && isOurs(key) {
 			sizes[key] = o.Size
 		}
 	}

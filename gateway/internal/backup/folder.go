@@ -21,16 +21,16 @@ type folder string
 
 func (d folder) pathOf(key string) string { return filepath.Join(string(d), filepath.FromSlash(key)) }
 
-func (d folder) listFiles(context.Context) (map[string]int64, error) {
+func (d folder) listFiles(_ context.Context, from, until string) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	err := fs.WalkDir(os.DirFS(string(d)), ".", func(key string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil || key == ".":
 		case len(sizes) == filesMax:
 			return errTooMany
-		case e.IsDir() && !isOurs(key):
+		case e.IsDir() && (!isOurs(key) || key+pastSlash <= from || key+"/" >= until):
 			return fs.SkipDir
-		case e.Type().IsRegular() && isOurs(key):
+		case e.Type().IsRegular() && key >= from && key < until && isOurs(key):
 			var info fs.FileInfo
 			if info, err = e.Info(); err == nil {
 				sizes[key] = info.Size()
@@ -58,7 +58,10 @@ func (d folder) getFile(ctx context.Context, key string, out io.Writer, limit in
 }
 
 // removeFile removes the folders above the file too, as far as they are empty.
-func (d folder) removeFile(_ context.Context, key string) error {
+func (d folder) removeFile(ctx context.Context, key string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	if err := ignoreMissing(os.Remove(d.pathOf(key))); err != nil {
 		return explainDisk(string(d), err)
 	}

@@ -12,9 +12,11 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 
+	"gongji/consensus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/archive"
 )
@@ -30,31 +32,70 @@ func (t *Target) isBareSnapshot() bool {
 	return err == nil
 }
 
-// Find returns the backup of a name; without one, that with the newest state. It never falls back to an older one,
-// since all nodes must be restored from the same. A bare snapshot has a manifest of version 0, without region and
-// files. Errors: ErrNone, ErrDamaged, the store's.
+// Find returns the backup of a name, or without one the newest. A bare snapshot has a manifest of version 0, without
+// region and files. Errors: ErrNone, ErrDamaged, the store's.
 func (t *Target) Find(ctx context.Context, name string) (*Manifest, error) {
+	return t.FindBefore(ctx, name, 0)
+}
+
+// FindBefore is Find among the backups of the newest generation that do not go beyond an index; 0 is no limit. It does
+// not silently fall back to an older backup if the one that seems to be the newest is damaged.
+func (t *Target) FindBefore(ctx context.Context, name string, index uint64) (*Manifest, error) {
 	if name == "" && t.isBareSnapshot() {
 		return &Manifest{Name: t.dir}, nil
 	}
-	names, err := t.List(ctx)
+	sizes, err := t.listBackupFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if name == "" && len(names) > 0 {
-		name = names[0]
+	names := backupNames(sizes)
+	if name != "" {
+		sizes = nil
+		if slices.Contains(names, name) {
+			names, sizes = []string{name}, map[string]int64{manifestKey(name): 0}
+		}
 	}
-	if !slices.Contains(names, name) {
-		return nil, fmt.Errorf("%s/%s: %w", t.address, name, ErrNone)
+	all, damaged, err := t.readManifests(ctx, sizes)
+	if err != nil {
+		return nil, err
 	}
-	return t.ReadManifest(ctx, name)
+	if len(damaged) > 0 && damaged[0] == names[0] {
+		return nil, fmt.Errorf("%s: %w", manifestKey(damaged[0]), ErrDamaged)
+	}
+	for _, m := range all {
+		if m.Generation == all[0].Generation && m.History == all[0].History && (index == 0 || m.Index <= index) {
+			return m, t.checkHistory(ctx, m)
+		}
+	}
+	if len(all) > 0 {
+		name = fmt.Sprintf("%s (--index %d)", name, index)
+	}
+	return nil, fmt.Errorf("%s/%s: %w", t.address, name, ErrNone)
+}
+
+// checkHistory refuses a backup that was copied in from another history, and warns of one of an earlier generation.
+func (t *Target) checkHistory(ctx context.Context, m *Manifest) error {
+	g, err := t.Generation(ctx)
+	if m.History != "" && g.History != "" && g.History != m.History {
+		return fmt.Errorf("%s: %w", m.Name, ErrOtherHistory)
+	}
+	if g.Number > m.Generation {
+		m.warn(fmt.Sprintf("the backup is of generation %[1]d, and lacks what the region did in generation %[2]d / "+
+			"该备份属于第 %[1]d 代，不含第 %[2]d 代的业务", m.Generation, g.Number))
+	}
+	return err
 }
 
 // Verify reads every byte of a backup, opens its state and asks it which archives it needs. It writes nothing into the
-// target. Errors: ErrDamaged, ErrIncomplete, those of View and of the store.
+// target. Errors: ErrDamaged, ErrIncomplete, ErrUnsigned, ErrUntrusted, ErrOtherRegion, those of View and of the store.
 func (t *Target) Verify(ctx context.Context, m *Manifest) error {
-	if err := t.checkFiles(ctx, m, m.Archives); err != nil {
-		return err
+	if t.Trust != nil && m.Version != 0 && m.Region != t.Trust.Region {
+		return fmt.Errorf("%s: %s: %w", t.address, m.Region, ErrOtherRegion)
+	}
+	for _, f := range m.Archives {
+		if err := t.checkArchive(ctx, m, f); err != nil {
+			return err
+		}
 	}
 	return t.useState(ctx, m, func(string) error { return m.checkComplete() })
 }
@@ -71,7 +112,7 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		if err := checkPlace(f, archivePath(c, f.Name)); err != nil {
 			return err
 		}
-		if err := t.fetchFile(ctx, m, f, io.Discard); err == nil {
+		if err := t.checkArchive(ctx, m, f); err == nil {
 			good = append(good, f)
 		} else if !incomplete || !errors.Is(err, ErrDamaged) {
 			return fmt.Errorf("%w\n--incomplete goes on without damaged archives / --incomplete 可跳过损坏的归档", err)
@@ -87,6 +128,23 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		}
 		return t.restoreArchives(ctx, m, c)
 	})
+}
+
+// checkArchive reads an archive, and checks that it has the digests by which the signed state refers to it. The
+// manifest alone does not prove that. Seals and indexes have no such digests.
+func (t *Target) checkArchive(ctx context.Context, m *Manifest, f File) error {
+	if path.Dir(f.Name) == archive.KindEvidence && archive.Companions(f.Name) == nil {
+		return t.fetchFile(ctx, m, f, io.Discard)
+	}
+	in, out := io.Pipe()
+	fetched := make(chan error, 1)
+	go func() { fetched <- errors.Join(t.fetchFile(ctx, m, f, out), out.Close()) }()
+	found, wrong := archive.Identify(f.Name, in, t.Hash)
+	_, _ = io.Copy(io.Discard, in) // a pipe that is closed without an error does not fail
+	if err := <-fetched; err != nil || wrong == nil && found == f.Identity {
+		return err
+	}
+	return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
 }
 
 // checkPlace refuses to go over another file: a folder of archives outside data_dir may have outlived its node.
@@ -109,27 +167,46 @@ func (t *Target) restoreArchives(ctx context.Context, m *Manifest, c config.Conf
 
 // useState checks the state of a backup, sets m.Missing by it, and calls use with a folder that has it.
 func (t *Target) useState(ctx context.Context, m *Manifest, use Mover) error {
-	have := filesByName(m.Archives)
 	inspect := func(dir string) error {
-		err := t.inspectState(dir, m, slices.Collect(maps.Keys(have)), func(name, digest string) (archive.Identity, bool) {
-			f, ok := have[name]
-			return f.Identity, ok && f.hasDigest(digest)
-		})
-		if err != nil {
-			return fmt.Errorf("%w\nThe state cannot be read: use another backup / 无法读取状态：请改用其他备份", err)
+		if err := t.checkState(ctx, m, dir); err != nil {
+			return err
 		}
 		return use(dir)
 	}
 	if m.Version == 0 {
+		var err error
+		if m.State, err = describeState(t.dir); err != nil {
+			return explainDisk(t.dir, err)
+		}
+		// The archives were copied by hand, perhaps into this folder.
+		m.State = slices.DeleteFunc(m.State, func(f File) bool { return !leftoverPattern.MatchString(f.Name) })
 		return inspect(t.dir)
 	}
-	if t.dir == "" {
+	if t.dir == "" || m.Version == shippedVersion {
 		return t.downloadState(ctx, m, inspect)
 	}
 	if err := t.checkFiles(ctx, m, m.State); err != nil {
 		return err
 	}
 	return inspect(filepath.Join(t.dir, m.Name, stateFolder))
+}
+
+// checkState checks that the snapshot in a folder is signed, and is the one that its manifest describes.
+func (t *Target) checkState(ctx context.Context, m *Manifest, dir string) error {
+	have, claimed := filesByName(m.Archives), *m
+	err := t.viewState(dir, func(s consensus.Snapshot) error {
+		return m.inspectState(s, slices.Collect(maps.Keys(have)), func(name, digest string) (archive.Identity, bool) {
+			f, ok := have[name]
+			return f.Identity, ok && f.hasDigest(digest)
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("%w\nThe state cannot be read: use another backup / 无法读取状态：请改用其他备份", err)
+	}
+	if m.Version != 0 && (compareBackups(m, &claimed) != 0 || m.History != claimed.History) {
+		return fmt.Errorf("%s: %w", manifestKey(m.Name), ErrDamaged)
+	}
+	return t.checkStateSignature(ctx, m, dir)
 }
 
 // downloadState calls use with a temporary copy of the state.

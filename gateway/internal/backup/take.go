@@ -19,6 +19,7 @@ import (
 	"slices"
 	"time"
 
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
@@ -32,11 +33,13 @@ type Mover func(dir string) error
 type job struct {
 	*Target
 
-	node  config.Config
-	m     *Manifest
-	sizes map[string]int64 // of the target's files
-	known map[string]File  // archives of the backup before, which the target still has
-	fresh []File           // archives that come from the node
+	node    config.Config
+	m       *Manifest
+	sizes   map[string]int64 // of the target's files
+	before  *Manifest        // the target's newest backup, if it has one
+	vouched map[string]bool  // checksums of the files that a shipped snapshot has read back
+	known   map[string]File  // archives of the backup before, which the target still has
+	fresh   []File           // archives that come from the node
 }
 
 // Take adds a backup of a node to the target, and reads back all that it has written. It returns how many files of
@@ -71,21 +74,22 @@ func (t *Target) Record(c config.Config, m *Manifest) error {
 // readTarget learns which archives need not be read again.
 func (j *job) readTarget(ctx context.Context) error {
 	var err error
-	if j.sizes, err = j.store.listFiles(ctx); err != nil {
+	if j.sizes, err = j.listBackupFiles(ctx); err != nil {
 		return err
 	}
-	for _, name := range backupNames(j.sizes) {
-		before, err := j.ReadManifest(ctx, name)
-		switch {
-		case errors.Is(err, ErrDamaged), errors.Is(err, fs.ErrNotExist):
-			continue
-		case err != nil:
-			return err
-		case before.Region != j.m.Region:
-			return fmt.Errorf("%s: %s: %w", j.address, before.Region, ErrOtherRegion)
+	all, _, err := j.readManifests(ctx, j.sizes)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if j.before = all[0]; j.before.Region != j.m.Region {
+		return fmt.Errorf("%s: %s: %w", j.address, j.before.Region, ErrOtherRegion)
+	}
+	j.known = filesByName(slices.DeleteFunc(j.before.Archives, func(f File) bool { return !j.isStored(f) }))
+	j.vouched = map[string]bool{}
+	for _, m := range all {
+		for _, f := range m.State {
+			j.vouched[f.SHA256] = j.vouched[f.SHA256] || m.Version == shippedVersion
 		}
-		j.known = filesByName(slices.DeleteFunc(before.Archives, func(f File) bool { return !j.isStored(f) }))
-		return nil
 	}
 	return nil
 }
@@ -112,6 +116,37 @@ func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) er
 	if err := copyState(state); err != nil {
 		return err
 	}
+	err := j.viewState(state, func(s consensus.Snapshot) error { return j.collectArchives(ctx, s) })
+	if err == nil {
+		err = j.claimFor(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if proof != nil && proof.Index <= j.m.Index && proof.At.After(j.m.StateAt) && !proof.At.After(j.Now()) {
+		j.m.StateAt = proof.At
+	}
+	j.m.Name = newName(j.m.StateAt, j.m.At)
+	j.m.State, err = describeState(state)
+	return err
+}
+
+// describeState reads the files of the snapshot in a folder.
+func describeState(dir string) ([]File, error) {
+	var state []File
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		f, err := describeFile(path.Join(stateFolder, name), filepath.Join(dir, name), nil)
+		state = append(state, f)
+		return err
+	})
+	return state, err
+}
+
+// collectArchives fills the manifest with what a snapshot says of itself, and with its archives.
+func (j *job) collectArchives(ctx context.Context, s consensus.Snapshot) error {
 	entries, err := os.ReadDir(ArchiveDir(j.node, archive.KindAudit))
 	if ignoreMissing(err) != nil {
 		return explainDisk(archive.KindAudit, err)
@@ -120,27 +155,13 @@ func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) er
 	for _, e := range entries {
 		names = append(names, path.Join(archive.KindAudit, e.Name()))
 	}
-	err = j.inspectState(state, j.m, names, func(name, digest string) (archive.Identity, bool) {
+	err = j.m.inspectState(s, names, func(name, digest string) (archive.Identity, bool) {
 		if ctx.Err() != nil {
 			return archive.Identity{}, false
 		}
 		return j.addArchive(name, digest)
 	})
-	if err = errors.Join(err, ctx.Err()); err != nil {
-		return err
-	}
-	if proof != nil && proof.Index <= j.m.Index && proof.At.After(j.m.StateAt) {
-		j.m.StateAt = proof.At
-	}
-	j.m.Name = newName(j.m.StateAt, j.m.At)
-	return fs.WalkDir(os.DirFS(work), stateFolder, func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		f, err := describeFile(name, filepath.Join(work, name), nil)
-		j.m.State = append(j.m.State, f)
-		return err
-	})
+	return errors.Join(err, ctx.Err())
 }
 
 // addArchive adds an archive to the manifest, if the target or the node has it undamaged.
@@ -197,20 +218,35 @@ func describeFile(name, source string, h federation.Hash) (File, error) {
 }
 
 func (j *job) storeFiles(ctx context.Context, work string) error {
-	for _, f := range j.fresh {
-		if err := j.storeFile(ctx, f, archivePath(j.node, f.Name)); err != nil {
-			return err
-		}
+	if err := j.storeArchives(ctx); err != nil {
+		return err
 	}
 	if err := j.storeState(ctx, work); err != nil {
 		return err
 	}
+	return j.storeManifest(ctx)
+}
+
+func (j *job) storeArchives(ctx context.Context) error {
+	for _, f := range j.fresh {
+		if err := j.storeFile(ctx, f, openLater(archivePath(j.node, f.Name))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func openLater(name string) func() (io.ReadCloser, error) {
+	return func() (io.ReadCloser, error) { return os.Open(filepath.Clean(name)) }
+}
+
+func (j *job) storeManifest(ctx context.Context) error {
 	body, err := json.Marshal(j.m)
 	if err != nil {
 		return err
 	}
 	text := wrapManifest(body)
-	err = j.store.putFile(ctx, path.Join(j.m.Name, manifestName), bytes.NewReader(text), int64(len(text)))
+	err = j.store.putFile(ctx, manifestKey(j.m.Name), bytes.NewReader(text), int64(len(text)))
 	if err == nil {
 		_, err = j.ReadManifest(ctx, j.m.Name)
 	}
@@ -222,7 +258,7 @@ func (j *job) storeState(ctx context.Context, work string) error {
 		return errors.Join(os.Rename(work, filepath.Join(j.dir, j.m.Name)), syncFolder(j.dir))
 	}
 	for _, f := range j.m.State {
-		if err := j.storeFile(ctx, f, filepath.Join(work, f.Name)); err != nil {
+		if err := j.storeFile(ctx, f, openLater(filepath.Join(work, f.Name))); err != nil {
 			return err
 		}
 	}
@@ -230,15 +266,15 @@ func (j *job) storeState(ctx context.Context, work string) error {
 }
 
 // storeFile stores a file, unless a backup that broke off has done so, and reads it back.
-func (j *job) storeFile(ctx context.Context, f File, source string) error {
+func (j *job) storeFile(ctx context.Context, f File, open func() (io.ReadCloser, error)) error {
 	if j.isStored(f) && j.fetchFile(ctx, j.m, f, io.Discard) == nil {
 		return nil
 	}
-	in, err := os.Open(filepath.Clean(source))
+	in, err := open()
 	if err != nil {
 		return err
 	}
-	err = j.store.putFile(ctx, j.m.keyOf(f), io.NewSectionReader(in, 0, f.Size), f.Size)
+	err = j.store.putFile(ctx, j.m.keyOf(f), io.LimitReader(in, f.Size), f.Size)
 	if err = errors.Join(err, in.Close()); err != nil {
 		return err
 	}

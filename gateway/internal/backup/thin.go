@@ -5,7 +5,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"path"
 	"regexp"
 	"slices"
@@ -41,29 +40,29 @@ func (s *sieve) keepBackup(stateAt time.Time) bool {
 }
 
 // Thin removes backups that keep does not name, and returns their names. It removes only those older than good, which
-// Take has just made: so two nodes that thin at once cannot remove each other's. A backup whose manifest is damaged
-// stays. Errors: ErrIncomplete and ErrDamaged, both about good; the store's.
+// has just been made: so two nodes that thin at once cannot remove each other's. Shipped snapshots and copied ones are
+// thinned separately. A backup whose manifest is damaged stays. Errors: ErrIncomplete and ErrDamaged, both about good;
+// the store's.
 func (t *Target) Thin(ctx context.Context, good *Manifest, keep Keep) ([]string, error) {
-	sizes, err := t.store.listFiles(ctx)
+	sizes, err := t.listBackupFiles(ctx)
 	if err = errors.Join(err, good.checkComplete()); err != nil {
+		return nil, err
+	}
+	all, _, err := t.readManifests(ctx, sizes)
+	if err != nil {
 		return nil, err
 	}
 	var removed []string
 	s := sieve{left: keep}
-	for _, name := range backupNames(sizes) {
-		m, err := t.ReadManifest(ctx, name)
-		switch {
-		case errors.Is(err, ErrDamaged), errors.Is(err, fs.ErrNotExist):
-			continue
-		case err != nil:
-			return removed, err
-		case m.Region != good.Region, len(m.Missing) == 0 && s.keepBackup(m.StateAt), name >= good.Name:
+	for _, m := range all {
+		foreign := m.Region != good.Region || m.Version != good.Version || m.History != "" && m.History != good.History
+		if foreign || len(m.Missing) == 0 && s.keepBackup(m.StateAt) || compareBackups(m, good) >= 0 {
 			continue
 		}
 		if err = t.removeBackup(ctx, m, good); err != nil {
 			return removed, err
 		}
-		removed = append(removed, name)
+		removed = append(removed, m.Name)
 	}
 	return removed, t.removeLeftovers(ctx, sizes)
 }
@@ -76,8 +75,8 @@ func (t *Target) removeBackup(ctx context.Context, old, good *Manifest) error {
 	if err := t.checkFiles(ctx, good, newer); err != nil {
 		return err
 	}
-	if err := t.store.removeFile(ctx, path.Join(old.Name, manifestName)); err != nil {
-		return err
+	if err := t.store.removeFile(ctx, manifestKey(old.Name)); err != nil || old.Version == shippedVersion {
+		return err // the files of shipped snapshots are shared
 	}
 	for _, f := range old.State {
 		if err := t.store.removeFile(ctx, old.keyOf(f)); err != nil {
@@ -92,7 +91,7 @@ const leftoverAge = 7 * 24 * time.Hour
 
 // leftoverPattern matches the files of a snapshot, for backups that have no manifest to name them.
 var leftoverPattern = regexp.MustCompile(
-	`^state(\.tmp)?/(meta\.json|state\.tar|db/(\d+\.(sst|log)|(MANIFEST|OPTIONS)-\d+|marker\.[\w.-]+))$`)
+	`^state(\.tmp)?/((meta|signature)\.json|state\.tar|db/(\d+\.(sst|log)|(MANIFEST|OPTIONS)-\d+|marker\.[\w.-]+))$`)
 
 func (t *Target) removeLeftovers(ctx context.Context, sizes map[string]int64) error {
 	for key := range sizes {

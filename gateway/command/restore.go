@@ -1,0 +1,198 @@
+package command
+
+// This file has the commands gateway backup verify and gateway restore.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"gongji/adapters/embedded"
+	"gongji/consensus"
+	"gongji/consensus/raftlog"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/gateway/config"
+	backups "gongji/gateway/internal/backup"
+	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/state"
+)
+
+// backupChoice names one backup, and how far its log is read.
+type backupChoice struct {
+	backupSource
+	Name      string   `help:"A name from gateway backup list; without it, the newest backup."`
+	Index     uint64   `placeholder:"N" help:"The last entry of the shipped log to use; without it, the newest."`
+	Directory []string `placeholder:"FILE" help:"A newer signed directory, which may revoke the signing key."`
+	Unsigned  bool     `help:"Accept a backup that is not signed, or whose key is not trusted."`
+}
+
+// findBackup checks signatures against the roots of c, unless c is the zero value.
+func (b backupChoice) findBackup(ctx context.Context, p *Program, c config.Config) (
+	*backups.Target, *backups.Manifest, error,
+) {
+	target, err := b.openSource(p, c)
+	if err == nil && c.Region != "" {
+		target.Trust, err = b.readTrust(c)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := target.FindBefore(ctx, b.Name, b.Index)
+	if err == nil && m.Version == 0 && b.Index != 0 {
+		err = fmt.Errorf("%w: --index: this backup has no log / 该备份不含日志", ErrUsage)
+	}
+	return target, m, err
+}
+
+func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
+	roots, err := c.Directory.TrustedRoots()
+	if err != nil {
+		return nil, err
+	}
+	t := &backups.Trust{
+		Region: c.Region, Roots: roots, Checker: checker{emm.New()},
+		NeedsSignature: c.Backup.Target != "", AcceptsUnsigned: b.Unsigned,
+	}
+	// The file that a node starts with only adds to what the target has, so it may be missing.
+	if signed, failed := files.ReadInput(c.Directory.File, federation.DirectoryMax); failed == nil {
+		t.Directories = append(t.Directories, bytes.TrimSpace(signed))
+	}
+	for _, path := range b.Directory {
+		signed, failed := files.ReadInput(path, federation.DirectoryMax)
+		if signed = bytes.TrimSpace(signed); failed == nil {
+			_, failed = federation.ReadDirectory(t.Checker, roots, signed, nil)
+		}
+		if failed != nil {
+			return nil, fmt.Errorf("%w: --directory %s: %w: give a directory that the roots have signed"+
+				" / 请提供根密钥签署的目录", ErrUsage, path, failed)
+		}
+		t.Directories = append(t.Directories, signed)
+	}
+	return t, nil
+}
+
+func printBackupWarnings(p *Program, m *backups.Manifest) error {
+	var err error
+	for _, warning := range m.Warnings {
+		err = errors.Join(err, p.print("warning / 警告: %s\n", warning))
+	}
+	return err
+}
+
+type backupVerify struct{ backupChoice }
+
+// Run verifies a backup and the log after it.
+func (b *backupVerify) Run(ctx context.Context, p *Program) error {
+	c, err := b.loadOptionalConfig()
+	if err != nil {
+		return err
+	}
+	target, m, err := b.findBackup(ctx, p, c)
+	if err != nil {
+		return err
+	}
+	log, err := target.OpenLog(ctx, m, b.Index, false)
+	if err == nil {
+		err = target.Verify(ctx, m)
+	}
+	if err != nil {
+		return err
+	}
+	if entries := log.Entries(ctx); entries != nil {
+		for _, failed := range entries {
+			if failed != nil {
+				return failed
+			}
+		}
+	}
+	return errors.Join(printBackupWarnings(p, m),
+		p.print("good: %s\nA restore reaches entry %d.\n", describeBackup(m, p.now()), max(log.Last, m.Index)))
+}
+
+// restore fills the folders of a node with a backup.
+type restore struct {
+	backupChoice
+	Incomplete bool `help:"Go on without archives that are missing or damaged, and stop at a gap in the log."`
+	Practice   bool `help:"The nodes will contact neither peers nor the core system, and write no backups."`
+}
+
+// fillNode restores the snapshot in a folder, and replays entries on top of it.
+func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter.Seq2[consensus.Entry, error]) error {
+	if entries == nil && !r.Practice && p.Restore != nil {
+		_, err := p.Restore(c, dir)
+		return err
+	}
+	cfg := ledger.Config{Self: federation.Region(c.Region), Hash: emm.New().Sum}
+	if c.Adapter.Kind == config.AdapterEmbedded {
+		cfg.Book = embedded.New(state.KeyBook)
+	}
+	machine, err := ledger.New(cfg)
+	if err != nil {
+		return err
+	}
+	replay := raftlog.Replay{
+		From: dir, Dir: c.DataDir, Machine: machine, Entries: entries,
+		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
+	}
+	for _, peer := range c.Peers {
+		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
+	}
+	_, err = raftlog.RestoreWith(replay)
+	return err
+}
+
+func explainRestore(err error) error {
+	switch {
+	case errors.Is(err, raftlog.ErrInUse):
+		return fmt.Errorf("%w\nStop the node that uses this data_dir / 请先停止使用该 data_dir 的节点", err)
+	case err == nil, errors.Is(err, backups.ErrGap), errors.Is(err, backups.ErrDamaged),
+		errors.Is(err, backups.ErrUntrusted):
+		return err
+	}
+	return fmt.Errorf("%w\nA restore needs an empty data_dir, and room / 恢复需要空的 data_dir 和足够的空间", err)
+}
+
+// Run fills them.
+func (r *restore) Run(ctx context.Context, p *Program) error {
+	c, err := config.Load(r.Config)
+	if err != nil {
+		return err
+	}
+	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
+		return explainRestore(err)
+	}
+	target, m, err := r.findBackup(ctx, p, c)
+	if err != nil {
+		return err
+	}
+	log, err := target.OpenLog(ctx, m, r.Index, r.Incomplete)
+	if err != nil {
+		return err
+	}
+	fill := func(dir string) error { return explainRestore(r.fillNode(p, c, dir, log.Entries(ctx))) }
+	if err = target.Restore(ctx, m, c, fill, r.Incomplete); err != nil {
+		return err
+	}
+	err = printBackupWarnings(p, m)
+	for _, name := range m.Missing {
+		err = errors.Join(err, p.print("missing, copy it by hand / 缺失，请手工复制: %s\n", name))
+	}
+	same := fmt.Sprintf("--index %d", max(log.Last, m.Index))
+	if m.Version == 0 {
+		same = "--from " + m.Name
+	}
+	next := "Then start the nodes and run gateway recovery begin / 然后启动节点并执行 gateway recovery begin"
+	if r.Name != "" {
+		same += " --name " + m.Name
+	}
+	if r.Practice {
+		same, next = same+" --practice", "This practice region serves reads only / 该演练统筹区仅提供查询"
+	}
+	return errors.Join(err, p.print("%s: %s\nRestored up to entry %d.\nRestore every other node with the same / "+
+		"请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n", c.DataDir, describeBackup(m, p.now()),
+		max(log.Last, m.Index), same, next))
+}

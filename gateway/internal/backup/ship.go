@@ -1,0 +1,353 @@
+package backup
+
+// This file has the leader back up its region continuously. It only reads the node's log and snapshots, so nothing in
+// the node ever waits for the target. ADR 22 has the reasons.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/metric"
+)
+
+const (
+	shipEvery   = 500 * time.Millisecond
+	shipWithin  = time.Minute     // for one segment; then it is retried
+	stopWithin  = 2 * time.Second // a node that stops does not wait longer for a target that hangs
+	retryMax    = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
+	logEvery    = time.Minute     // between two lines about a lasting failure
+)
+
+var (
+	errNoHistory = errors.New("the region has no history id yet: finish the upgrade of all nodes, or see why they are " +
+		"not ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
+
+	errDiverged = errors.New("the target has entries that these nodes do not have, as if their disks had been rolled " +
+		"back: restore the region from the target / 备份位置含有这些节点没有的日志（如磁盘被回滚）：请从备份恢复本统筹区")
+
+	// errBeginAgain ends a session whose generation has changed, or whose target has lost its content.
+	errBeginAgain = errors.New("backup: the target must be surveyed again")
+)
+
+// ShipLog is what a Shipper needs of a node's log.
+type ShipLog interface {
+	consensus.Log
+	Snapshot() error
+	ReadCommitted(from uint64, bytesMax int) ([]consensus.Entry, error)
+	ViewSnapshot(ctx context.Context, view func(consensus.Snapshot) error) error
+}
+
+// Shipper ships log and snapshots while its node leads. All exported fields are needed, but Target may be nil.
+type Shipper struct {
+	Target   *Target // nil: continuous backup is off
+	Config   config.Config
+	Log      ShipLog
+	Signer   *Signer
+	History  func() ledger.History // in force
+	MayWrite func() bool           // false while the node doubts that it is the region's current cluster
+	Record   func(*Manifest) error // is told each complete snapshot
+	Logger   *slog.Logger
+
+	gaps prometheus.Counter
+
+	mu       sync.Mutex
+	leads    bool
+	safeAt   time.Time // a restore would have all that the region did before this time
+	index    uint64    // a restore would reach this entry
+	troubles [2]error  // of the log and of the snapshots
+	loggedAt time.Time
+}
+
+// What a trouble is about.
+const (
+	ofLog = iota
+	ofSnapshots
+)
+
+// RegisterMetrics registers the lag and the count of gaps. It must be called before Run.
+func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
+	set := metric.NewSet(registry)
+	set.GaugeFunc("gongji_backup_lag_seconds",
+		"On the leader: how much time a restore from backup.target would lose. 0 on other nodes, and without a target.",
+		func() float64 {
+			if status := s.Status(); status != nil {
+				return float64(status.LagMS) / 1000
+			}
+			return 0
+		})
+	s.gaps = set.Counter("gongji_backup_gaps_total", "Times that the log was truncated before it was shipped.")
+	return set.Err()
+}
+
+// Status returns how continuous backup is doing. It is nil without a target, and on a node that does not lead.
+func (s *Shipper) Status() *admin.ContinuousBackup {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.leads {
+		return nil
+	}
+	out := &admin.ContinuousBackup{
+		Target: s.Target.address, Index: s.index, LagMS: max(s.Target.Now().Sub(s.safeAt).Milliseconds(), 0),
+	}
+	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofSnapshots]); err != nil {
+		out.Problem = err.Error()
+	}
+	return out
+}
+
+// Run works until ctx ends. Failures are retried, and never end the node.
+func (s *Shipper) Run(ctx context.Context) error {
+	if s.Target == nil {
+		return nil
+	}
+	done := make(chan error, 1)
+	go func() { done <- leader.Run(ctx, s.Log, s.lead) }()
+	<-ctx.Done()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(stopWithin):
+		return nil
+	}
+}
+
+func (s *Shipper) lead(ctx context.Context) error {
+	s.setLeading(true)
+	defer s.setLeading(false)
+	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
+		err := s.runSession(ctx)
+		if errors.Is(err, ErrRestored) { // there is nothing to lose yet
+			s.markSafe(s.Target.Now(), 0)
+		}
+		if !errors.Is(err, errBeginAgain) {
+			s.report(ctx, ofLog, err)
+		}
+	}
+	return nil
+}
+
+func (s *Shipper) setLeading(leads bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leads, s.safeAt, s.index, s.troubles = leads, s.Target.Now(), 0, [2]error{}
+}
+
+func (s *Shipper) markSafe(at time.Time, index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.safeAt, s.index = at, index
+}
+
+// report records the result of an attempt for the status, and logs a failure.
+func (s *Shipper) report(ctx context.Context, of int, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	now := s.Target.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.troubles[of] = err
+	expected := errors.Is(err, ErrRestored) || errors.Is(err, errNoHistory) && now.Sub(s.safeAt) < logEvery
+	if err != nil && !expected && now.Sub(s.loggedAt).Abs() >= logEvery {
+		s.loggedAt = now
+		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed and is retried", slog.String("error", err.Error()))
+	}
+}
+
+// session is one leader's work for one generation.
+type session struct {
+	*Shipper
+
+	place     Manifest // region, history and generation
+	next      uint64   // the first entry that is not shipped
+	directory uint64   // the newest version that was stored
+	due       time.Time
+
+	// A restore needs a snapshot at or after this index, because the target has none yet or the log has a gap.
+	needed, stored atomic.Uint64
+}
+
+// runSession ships until ctx ends, or until the target must be surveyed again.
+func (s *Shipper) runSession(ctx context.Context) error {
+	h := s.History()
+	x := &session{Shipper: s, place: Manifest{Region: s.Config.Region, History: h.ID, Generation: h.Generation}}
+	if err := x.surveyTarget(ctx); err != nil {
+		return err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return x.runLog(ctx) })
+	g.Go(func() error { return x.runSnapshots(ctx) })
+	return g.Wait()
+}
+
+// checkAllowed returns why this node must not write now, whatever the target says.
+func (x *session) checkAllowed() error {
+	h := x.History()
+	switch err := checkWritable(h); {
+	case err != nil:
+		return err
+	case h.ID == "" || !x.MayWrite():
+		return errNoHistory
+	case h.ID != x.place.History || h.Generation != x.place.Generation:
+		return errBeginAgain
+	}
+	return nil
+}
+
+// claim is called before each write. It reports whether the target did not know this generation.
+func (x *session) claim(ctx context.Context) (bool, error) {
+	if err := x.checkAllowed(); err != nil {
+		return false, err
+	}
+	return x.Target.claimTarget(ctx, adapters.Generation{History: x.place.History, Number: x.place.Generation})
+}
+
+// surveyTarget finds where the log continues, and when a snapshot is due.
+func (x *session) surveyTarget(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, shipWithin)
+	defer cancel()
+	if _, err := x.claim(ctx); err != nil {
+		return err
+	}
+	index, at, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
+	if err != nil {
+		return err
+	}
+	segments, err := x.Target.listSegments(ctx, x.place.Generation, index+1)
+	if err != nil {
+		return err
+	}
+	reach, end := findReach(index, segments)
+	applied := x.Log.Status().AppliedIndex
+	if end > applied {
+		return errDiverged
+	}
+	if end == 0 {
+		end = applied
+	}
+	x.stored.Store(index)
+	if x.next, x.due = end+1, at.Add(x.snapshotEvery()); reach < end {
+		x.needed.Store(end)
+	}
+	if len(segments) == 0 {
+		return nil
+	}
+	return x.compareEnd(ctx, segments[len(segments)-1])
+}
+
+// compareEnd checks that the shipped log is this node's log, where this node still has its end.
+func (x *session) compareEnd(ctx context.Context, s segment) error {
+	f, err := x.Target.readSegment(ctx, x.place.Generation, s)
+	if errors.Is(err, ErrDamaged) {
+		x.needed.Store(x.next - 1)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	own, err := x.Log.ReadCommitted(s.last, 1)
+	if errors.Is(err, consensus.ErrCompacted) {
+		return nil
+	}
+	shipped := f.entries[len(f.entries)-1]
+	if len(own) == 1 && (own[0].Term != shipped.Term || !bytes.Equal(own[0].Data, shipped.Data)) {
+		return errDiverged
+	}
+	return err
+}
+
+func (x *session) runLog(ctx context.Context) error {
+	ticks := time.NewTicker(shipEvery)
+	defer ticks.Stop()
+	for ctx.Err() == nil {
+		err := x.shipEntries(ctx)
+		if errors.Is(err, errBeginAgain) {
+			return err
+		}
+		x.report(ctx, ofLog, err)
+		select {
+		case <-ticks.C:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// shipEntries ships all entries that are applied.
+func (x *session) shipEntries(ctx context.Context) error {
+	for more := true; more; {
+		began := x.Target.Now()
+		var err error
+		if more, err = x.shipSegment(ctx); err != nil {
+			return err
+		}
+		if !more && x.stored.Load() >= x.needed.Load() {
+			x.markSafe(began, x.next-1)
+		}
+	}
+	return nil
+}
+
+// shipSegment ships the next entries, and reports whether there may be more. It asks the target also when there are
+// none, so that an idle region notices a target that is unavailable.
+func (x *session) shipSegment(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, shipWithin)
+	defer cancel()
+	if unknown, err := x.claim(ctx); err != nil {
+		return false, err
+	} else if unknown {
+		return false, errBeginAgain
+	}
+	entries, err := x.Log.ReadCommitted(x.next, segmentBytes)
+	if errors.Is(err, consensus.ErrCompacted) {
+		x.skipGap(ctx)
+		return true, nil
+	}
+	if err != nil || len(entries) == 0 {
+		return false, err
+	}
+	if d := x.Signer.Directory(); d != nil && d.Version() != x.directory {
+		if err = x.Target.storeDirectory(ctx, d); err != nil {
+			return false, err
+		}
+		x.directory = d.Version()
+	}
+	if err = x.Target.storeSegment(ctx, &x.place, entries, x.Signer.Sign); err != nil {
+		return false, err
+	}
+	x.next += uint64(len(entries))
+	size := 0
+	for _, e := range entries {
+		size += entryHead + len(e.Data)
+	}
+	return size >= segmentBytes/2, nil
+}
+
+// skipGap continues behind entries that the node no longer has, and asks for a snapshot that covers them.
+func (x *session) skipGap(ctx context.Context) {
+	applied := x.Log.Status().AppliedIndex
+	x.gaps.Inc()
+	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the log was truncated before it was backed up: a snapshot is shipped instead",
+		slog.String("detail", fmt.Sprintf("entries %d to %d", x.next, applied)))
+	x.next = applied + 1
+	x.needed.Store(applied)
+}
