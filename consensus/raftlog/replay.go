@@ -71,6 +71,8 @@ type Replay struct {
 	Entries iter.Seq2[consensus.Entry, error]
 	// Last is a command that is applied after them as one more entry, one microsecond after the last stamp.
 	Last []byte
+	// Markers are the names of empty files that are made in Dir as a part of the restore.
+	Markers []string
 }
 
 // RestoreWith is RestoreAs, but first applies entries to the state of the backup. The result describes the new
@@ -145,6 +147,11 @@ func (r Replay) fillLocked() (Saved, error) {
 	}
 	if err == nil {
 		err = errors.Join(startLog(fs, d, meta.Term), writeRestorePoint(fs, r.Dir, reached, meta.Configuration))
+	}
+	for _, name := range r.Markers {
+		if err == nil {
+			err = replaceFile(fs, fs.PathJoin(r.Dir, name), nil)
+		}
 	}
 	if err == nil {
 		err = moveDir(fs, fs.PathJoin(work, meta.ID), fs.PathJoin(d.checkpoints, meta.ID))

@@ -138,6 +138,9 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 		From: dir, Dir: c.DataDir, Machine: machine, Entries: entries,
 		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
 	}
+	if r.Practice {
+		replay.Markers = []string{"practice"}
+	}
 	for _, peer := range c.Peers {
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
 	}

@@ -276,15 +276,20 @@ func TestBackupDrill(t *testing.T) {
 	p.stop()
 	d.take(backup.ErrNoSnapshot, "--now", "--wait=1ms")
 
+	original := t.TempDir() // a restored region is not backed up before its recovery has begun
+	d.must(os.CopyFS(original, os.DirFS(p.cfg.DataDir)))
+	putBack := func() { d.must(os.RemoveAll(p.cfg.DataDir), os.CopyFS(p.cfg.DataDir, os.DirFS(original))) }
 	d.useFolder()
 	d.checkTarget()
+	putBack()
 	d.useBucket()
 	d.checkTarget()
 	startAll(t, p)
 	_, bundle := p.askAdmin(http.MethodGet, "/admin/v1/evidence?payment="+payment)
 	d.wantText(string(bundle), `"/v1/payments`)
-	d.take(nil, "--now")
+	d.take(backup.ErrRestored, "--now")
 	p.stop()
+	putBack()
 
 	d.useFolder()
 	_, err := node.Backup(p.cfg, d.dir)

@@ -344,10 +344,10 @@ func (x *session) shipSegment(ctx context.Context) (bool, error) {
 
 // skipGap continues behind entries that the node no longer has, and asks for a snapshot that covers them.
 func (x *session) skipGap(ctx context.Context) {
-	applied := x.Log.Status().AppliedIndex
+	covered := max(x.Log.Status().Snapshot, x.next)
 	x.gaps.Inc()
 	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the log was truncated before it was backed up: a snapshot is shipped instead",
-		slog.String("detail", fmt.Sprintf("entries %d to %d", x.next, applied)))
-	x.next = applied + 1
-	x.needed.Store(applied)
+		slog.String("detail", fmt.Sprintf("entries %d to %d", x.next, covered)))
+	x.next = covered + 1
+	x.needed.Store(covered)
 }
