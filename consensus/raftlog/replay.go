@@ -24,10 +24,14 @@ func (n *Node) ReadCommitted(from uint64, bytesMax int) ([]consensus.Entry, erro
 	if err != nil {
 		return nil, err
 	}
+	first, _, err := p.log.indexRange() // raft-wal still returns removed entries while they are in its newest file
+	if err != nil {
+		return nil, err
+	}
 	var entries []consensus.Entry
 	for index, last := from, p.store.currentMark().index; index <= last && bytesMax > 0; index++ {
 		var l raft.Log
-		if err = p.log.readEntry(index, &l); errors.Is(err, raft.ErrLogNotFound) {
+		if err = p.log.readEntry(index, &l); index < first || errors.Is(err, raft.ErrLogNotFound) {
 			return nil, fmt.Errorf("%w: entry %d", consensus.ErrCompacted, index)
 		}
 		if errors.Is(err, errDamaged) {
