@@ -14,6 +14,7 @@ listen:
   peer: 10.0.0.1:18002      # the region's other nodes, TLS 1.3 with certificates of the cluster's CA
 
 peers:                      # all nodes of the region, this one too; three lose nothing when one is lost
+                            # each may name its data centre, as in site: east (docs/operations/sites.md)
   - {id: "110000-1", addr: "10.0.0.1:18002", api: "http://10.0.0.1:18000"}
   - {id: "110000-2", addr: "10.0.0.2:18002", api: "http://10.0.0.2:18000"}
   - {id: "110000-3", addr: "10.0.0.3:18002", api: "http://10.0.0.3:18000"}

@@ -13,8 +13,8 @@ import (
 	"gongji/testnet/chaos"
 )
 
-// TestDrill: faults of a process, the network, a disk and the broker take effect, and no money is lost. It needs root.
-// Declines depend on how busy the machine is: of them it only asks that the exit status tells.
+// TestDrill: faults of a process, a site, the network, a disk and the broker take effect, and no money is lost. It
+// needs root. Declines depend on how busy the machine is: of them it only asks that the exit status tells.
 func TestDrill(t *testing.T) {
 	if _, err := program(); err != nil { // it outlives this test's folder
 		t.Fatal(err)
@@ -22,8 +22,8 @@ func TestDrill(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	path := filepath.Join(dir, "report.json")
-	out, failed := runTestnet(t, "chaos", "--faults", "freeze,flip,cut,disk_full,kafka_empty", "--lasting", "1s",
-		"--report", path)
+	out, failed := runTestnet(t, "chaos", "--faults", "freeze,flip,cut,disk_full,kafka_empty,lose_site",
+		"--lasting", "1s", "--report", path)
 	raw, err := os.ReadFile(path)
 	var report chaos.DrillReport
 	if err = errors.Join(err, json.Unmarshal(raw, &report)); err != nil {
@@ -31,7 +31,7 @@ func TestDrill(t *testing.T) {
 	}
 	verdict := report.Judge()
 	if errors.Is(verdict, chaos.ErrMoney) || (verdict == nil) != (failed == nil) || !strings.Contains(out, allOK) ||
-		len(report.Steps) != 5 {
+		len(report.Steps) != 6 {
 		t.Errorf("%v, %v\n%s", failed, verdict, out)
 	}
 	for _, s := range report.Steps {

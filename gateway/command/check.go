@@ -101,6 +101,7 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	c.checkFiles(k.Config)
 	c.checkTLS()
 	c.checkAddresses(ctx)
+	c.checkSites()
 	c.checkDirectory(ctx)
 	c.report("keys", c.checkKeys()) //nolint:contextcheck // calls to a key module have their own time limit
 	c.report("officers", c.checkOfficers())

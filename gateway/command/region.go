@@ -52,6 +52,7 @@ type regionInit struct {
 	Code  string   `arg:"" help:"The region's code, as 110000."`
 	Name  string   `required:"" help:"Its name."`
 	Nodes []string `required:"" placeholder:"ID[=HOST]" help:"Its nodes; an id alone is also the name of the host."`
+	Sites []string `placeholder:"SITE" help:"The data centre of each node, in the order of --nodes."`
 	Host  string   `help:"One host for all nodes, as 127.0.0.1 for a trial."`
 	Port  int      `default:"18000" help:"Of the API; admin and peer follow. The next node on a host has 10 more."`
 	kafkaFlags
@@ -67,6 +68,7 @@ type regionInit struct {
 // nodePlan is where a new node will run.
 type nodePlan struct {
 	ID, Host      string
+	Site          string
 	Local         bool // on loopback, where the API and the operators' listener need no TLS
 	Listen, Reach config.Listen
 }
@@ -128,6 +130,9 @@ func (c *regionInit) Run(p *Program) error {
 	}
 	c.Out = cmp.Or(c.Out, c.Code)
 	nodes, err := c.planNodes()
+	if err == nil {
+		err = assignSites(nodes, c.Sites)
+	}
 	if err != nil {
 		return err
 	}

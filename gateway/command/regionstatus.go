@@ -80,6 +80,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	}
 	s.report("leader", s.judgeLeader())
 	s.reportNodes()
+	s.reportSites(s.best.Members)
 	s.reportThresholds()
 	for _, l := range s.best.Peers {
 		s.report("link", s.judgeLink(l))

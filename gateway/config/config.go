@@ -93,6 +93,8 @@ type Peer struct {
 	ID   string `yaml:"id"`
 	Addr string `yaml:"addr"` // host:port of its peer listener
 	API  string `yaml:"api"`  // base address of its API, as http://10.0.0.1:18000: what Gongji-Leader tells
+	// Site names the data centre in which the node runs. It is optional, and only used for warnings.
+	Site string `yaml:"site,omitempty"`
 }
 
 // Directory is where the signed directory comes from, and who signs it.

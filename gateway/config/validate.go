@@ -139,6 +139,9 @@ func (c Config) validateAddresses(p *problems) {
 	}
 }
 
+// siteForm allows Chinese names too.
+var siteForm = regexp.MustCompile(`^[\p{L}\p{N}._-]{0,64}$`)
+
 func (c Config) validatePeers(p *problems) {
 	p.check(len(c.Peers) > 0 && len(c.Peers) <= peersMax, "peers", fmt.Sprintf("must be 1 to %d nodes", peersMax))
 	ids, addrs := map[string]bool{}, map[string]bool{}
@@ -149,6 +152,7 @@ func (c Config) validatePeers(p *problems) {
 		p.check(isHostPort(peer.Addr), field+".addr", "must be host:port")
 		p.check(!addrs[peer.Addr], field+".addr", "stands twice")
 		p.check(isBaseURL(peer.API), field+".api", "must be http://host:port or https://host:port")
+		p.check(siteForm.MatchString(peer.Site), field+".site", "must be at most 64 letters, digits and . _ -")
 		ids[peer.ID], addrs[peer.Addr] = true, true
 	}
 	p.check(ids[c.NodeID], "peers", "must contain node_id")

@@ -20,6 +20,7 @@ const (
 	needsFirewall
 	needsMounts
 	needsCores
+	needsSites // the region has five nodes in three sites
 )
 
 // method says how one fault of a drill is made.
@@ -39,8 +40,13 @@ const (
 var methods = []method{
 	{"kill", "SIGKILL to a leader, which is started again afterwards", othersGoOn, needsNothing, (*drill).killLeader},
 	{
-		"kill_region", "SIGKILL to all three nodes of a region", "the region comes back with all that it has answered",
+		"kill_region", "SIGKILL to all nodes of a region", "the region comes back with all that it has answered",
 		needsNothing, (*drill).killRegion,
+	},
+	{
+		"lose_site", "SIGKILL to both nodes of the leader's site. For the whole run that region has five nodes in " +
+			"three sites",
+		"a node of another site leads; nothing is lost", needsSites, (*drill).loseSite,
 	},
 	{"freeze", "SIGSTOP to a leader, then SIGCONT", othersGoOn, needsNothing, (*drill).freezeLeader},
 	{

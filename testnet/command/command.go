@@ -39,6 +39,7 @@ type commandLine struct {
 	Load  loadCommand  `cmd:"" help:"Drive two-phase payments between the regions, and report."`
 	Bench benchCommand `cmd:"" help:"Measure a new federation against the skeleton of its data path."`
 	Chaos chaosCommand `cmd:"" help:"Drive payments under faults, or beside a hostile member."`
+	Sites sitesCommand `cmd:"" help:"Measure what the distance between the sites of a region costs."`
 	Node  nodeCommand  `cmd:"" hidden:"" help:"Run one node in this process."`
 
 	Broker brokerCommand `cmd:"" help:"Run the embedded Kafka alone, for regions that you bring up yourself."`

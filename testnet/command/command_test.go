@@ -46,6 +46,7 @@ func TestUsage(t *testing.T) {
 		{"load", "--rate", "0"},
 		{"load", "--rate", "many"},
 		{"load", "--duration", "soon"},
+		{"sites", "--rounds", "0"},
 		{"chaos", "--faults", "rain"},
 		{"chaos", "--faults", "kill", "--hostile"},
 		{"chaos", "--faults", "kill", "--lasting", "0s"},

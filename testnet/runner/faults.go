@@ -23,6 +23,9 @@ import (
 type Disturbance struct {
 	ClockAhead time.Duration `json:"clock_ahead"`
 	SyncDelay  time.Duration `json:"sync_delay"` // of each sync of log and state; the next disturbance ends it early
+	// CityDelay is the round trip between the two sites in one city, and RemoteDelay that to topology.RemoteSite.
+	CityDelay   time.Duration `json:"city_delay"`
+	RemoteDelay time.Duration `json:"remote_delay"`
 }
 
 // DelayedSync stands in a node's log for each sync that was delayed.

@@ -81,6 +81,7 @@ func RunNodeWithHooks(ctx context.Context, path string, log io.Writer) error {
 	if err != nil {
 		return err
 	}
+	deps.Dial = h.delayBetweenSites(c, deps.Dial)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() { // ends with the process, as in RunNode

@@ -13,6 +13,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -261,15 +262,13 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
 	for _, r := range topology.Regions() {
-		for _, n := range f.plan.Nodes() {
-			if n.Region != r.Code {
-				continue
-			}
+		nodes := slices.DeleteFunc(f.plan.Nodes(), func(n topology.Node) bool { return n.Region != r.Code })
+		for _, n := range nodes {
 			if err := awaitNode(ctx, n); err != nil {
 				return err
 			}
 		}
-		err := f.printProgress("%s %s %s: %d nodes ready after %.1f s.", r.Code, r.NameZH, r.Name, topology.NodesPerRegion,
+		err := f.printProgress("%s %s %s: %d nodes ready after %.1f s.", r.Code, r.NameZH, r.Name, len(nodes),
 			time.Since(start).Seconds())
 		if err != nil {
 			return err

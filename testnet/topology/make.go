@@ -32,6 +32,8 @@ type Plan struct {
 	LoadAccounts int    `json:"load_accounts"`
 	Cores        bool   `json:"cores,omitempty"`   // the regions have their own core systems
 	Sandbox      bool   `json:"sandbox,omitempty"` // it has the magic bills of package sandbox
+	// Sites has the codes of the regions that have five nodes in three sites, separated by commas.
+	Sites string `json:"sites,omitempty"`
 }
 
 // Brokers are the addresses of the bus.
@@ -41,9 +43,6 @@ func (p Plan) Brokers() []string {
 	}
 	return []string{KafkaAddress(p.BasePort)}
 }
-
-// Nodes are the plan's nodes.
-func (p Plan) Nodes() []Node { return Nodes(p.BasePort) }
 
 // Validate returns an error that names the setting that is not valid.
 func (p Plan) Validate() error {
@@ -298,7 +297,7 @@ func (m *folderMaker) nodeConfig(n Node) config.Config {
 	c.Listen = config.Listen{API: n.API, Admin: n.Admin, Peer: n.Peer}
 	for _, peer := range m.plan.Nodes() {
 		if peer.Region == n.Region {
-			c.Peers = append(c.Peers, config.Peer{ID: peer.ID, Addr: peer.Peer, API: peer.APIURL()})
+			c.Peers = append(c.Peers, config.Peer{ID: peer.ID, Addr: peer.Peer, API: peer.APIURL(), Site: peer.Site})
 		}
 	}
 	c.Kafka.Brokers, c.Kafka.CreateTopics = m.plan.Brokers(), true

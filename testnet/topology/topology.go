@@ -10,6 +10,7 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -118,6 +119,7 @@ type Node struct {
 	API    string // host:port
 	Admin  string // host:port
 	Peer   string // host:port
+	Site   string // empty in a region of three nodes
 }
 
 // APIURL is the base address of the node's API.
@@ -128,13 +130,23 @@ func (n Node) AdminURL() string { return "http://" + n.Admin }
 
 // Nodes returns all nodes, region by region. The node n of region r (both from 1) has its API on
 // base + 100 r + 10 n, the operators' listener one above, the peers' two above.
-func Nodes(base int) []Node {
+func Nodes(base int) []Node { return Plan{BasePort: base}.Nodes() }
+
+// RemoteSite is the site in the second city, in a region with sites. It has one node, and the other two sites have two.
+const RemoteSite = "remote"
+
+// Nodes are the plan's nodes.
+func (p Plan) Nodes() []Node {
 	var out []Node
 	for i, r := range Regions() {
-		for n := 1; n <= NodesPerRegion; n++ {
-			port := base + 100*(i+1) + 10*n
+		sites := make([]string, NodesPerRegion)
+		if strings.Contains(p.Sites, r.Code) {
+			sites = []string{"east", "east", "west", "west", RemoteSite}
+		}
+		for n, site := range sites {
+			port := p.BasePort + 100*(i+1) + 10*(n+1)
 			out = append(out, Node{
-				ID: fmt.Sprintf("%s-%d", r.Code, n), Region: r.Code,
+				ID: fmt.Sprintf("%s-%d", r.Code, n+1), Region: r.Code, Site: site,
 				API: loopbackAddress(port), Admin: loopbackAddress(port + 1), Peer: loopbackAddress(port + 2),
 			})
 		}

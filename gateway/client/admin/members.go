@@ -10,6 +10,7 @@ type Member struct {
 	Peer  string `json:"peer,omitempty"`  // host:port for the other nodes
 	Admin string `json:"admin,omitempty"` // URL of its operators' listener
 	API   string `json:"api,omitempty"`   // URL for platforms
+	Site  string `json:"site,omitempty"`  // the data centre in which it runs
 	Voter bool   `json:"voter"`           // false while a new member catches up
 }
 

@@ -104,6 +104,7 @@ type Decline struct {
 type NodeState struct {
 	ID      string     `json:"id"`
 	Admin   string     `json:"admin,omitempty"`
+	Site    string     `json:"site,omitempty"`
 	State   Judgement  `json:"state"`
 	Restart Judgement  `json:"restart"` // whether it is safe to restart it now
 	Lag     uint64     `json:"lag"`     // in entries

@@ -267,6 +267,7 @@ declare namespace api {
   interface NodeState {
     id: string;
     admin?: string;
+    site?: string;
     state: Judgement;
     restart: Judgement;
     lag: number;

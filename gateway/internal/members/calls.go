@@ -43,6 +43,7 @@ type card struct {
 	ID     string `json:"id"`
 	API    string `json:"api"`
 	Admin  string `json:"admin"`
+	Site   string `json:"site,omitempty"`
 	// Effects is the highest effects version that the node agrees to.
 	Effects int `json:"effects"`
 
@@ -55,7 +56,7 @@ func (k *Keeper) makeCard() card {
 	self, _ := k.Config.Peer(k.Config.NodeID)
 	lead, _ := k.Log.Leadership()
 	return card{
-		Region: k.Config.Region, ID: self.ID, API: self.API, Admin: k.findAdminURL(self.Addr),
+		Region: k.Config.Region, ID: self.ID, API: self.API, Admin: k.findAdminURL(self.Addr), Site: self.Site,
 		Leads: lead.Leader, Change: k.describeChange(), Members: k.ListMembers(), Effects: k.announceEffects(),
 	}
 }

@@ -158,8 +158,10 @@ func (k *Keeper) FindAPI(id string) string {
 func (k *Keeper) ListMembers() []admin.Member {
 	out := []admin.Member{}
 	for _, m := range k.Group.Members() {
+		c := k.findCard(m.ID)
+		configured, _ := k.Config.Peer(m.ID)
 		out = append(out, admin.Member{
-			ID: m.ID, Peer: m.Addr, Admin: k.findCard(m.ID).Admin, API: k.FindAPI(m.ID), Voter: m.Voter,
+			ID: m.ID, Peer: m.Addr, Admin: c.Admin, API: k.FindAPI(m.ID), Site: cmp.Or(c.Site, configured.Site), Voter: m.Voter,
 		})
 	}
 	return out

@@ -53,6 +53,7 @@ func Judge(f *Facts) admin.Overview {
 		j.addNeighbour(l)
 	}
 	j.addNodes()
+	j.reportSites()
 	j.addEnds()
 	j.reportWork()
 	slices.SortStableFunc(j.out.Troubles, func(a, b admin.Trouble) int {

@@ -21,6 +21,7 @@ func (j *judge) addNodes() {
 	backedUp := false
 	for _, m := range j.Members {
 		n := admin.NodeState{ID: m.ID, Admin: m.Admin, State: j.judgeNode(m), Restart: j.judgeRestart(m), Lag: j.findLag(m)}
+		n.Site = m.Site
 		if r := m.Report; r != nil {
 			n.Facts = &r.Facts
 			backedUp = backedUp || r.Backup != nil && j.Now.Sub(r.Backup.StateAt) < backupOld

@@ -265,6 +265,20 @@ var troubles = []admin.Trouble{
 		Do:    say("维护结束后恢复服务。", "Put it back into service when the work on it is done."),
 	},
 	{
+		Code: "site_critical", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "sites.md",
+		Title: say("机房 {} 故障将使本统筹区停止服务", "Losing site {} would stop the region"),
+		Means: say("其余机房的节点未过半数。", "The nodes in the other sites are not a majority."),
+		Do: say("将节点分布到三个机房，使每个机房的节点都少于半数。",
+			"Spread the nodes over three sites, so that each site has fewer than half of them."),
+		Command: "gateway status --admin URL",
+	},
+	{
+		Code: "site_unknown", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "sites.md",
+		Title: say("节点 {} 未设置机房", "No site is set for {}"),
+		Means: say("无法判断本统筹区能否承受单个机房故障。", "It is not known whether the region survives the loss of a site."),
+		Do:    say("在配置的 peers 中为每个节点设置 site。", "Set site for every entry of peers in the configuration."),
+	},
+	{
 		Code: "ends", Level: admin.LevelWarn, Who: owners["security"], Page: "ends",
 		Manual: "alerts/ends-soon.md",
 		Title:  say("{} 项即将到期", "Things that end soon: {}"),

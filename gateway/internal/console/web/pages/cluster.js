@@ -12,8 +12,9 @@ function formatDays(days) {
 }
 
 /** @type {(n: api.NodeState) => [string, string][]} */
-function listFacts({ facts: f, lag }) {
+function listFacts({ facts: f, lag, site }) {
   return [
+    [t("机房", "Site"), site ?? "—"],
     [t("版本", "Version"), f ? f.version : "—"],
     [t("滞后条目", "Lag, entries"), f ? String(lag) : "—"],
     [

@@ -1,0 +1,186 @@
+package chaos
+
+// This file has the fault lose_site, and measures what the distance between a region's sites costs.
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/gateway/client"
+	"gongji/testnet/load"
+	"gongji/testnet/runner"
+	"gongji/testnet/topology"
+)
+
+// listSiteRegions returns the regions that need sites, as topology.Plan has them.
+func listSiteRegions(steps []Step) string {
+	var codes []string
+	for _, s := range steps {
+		if s.method.need == needsSites {
+			codes = append(codes, s.Region)
+		}
+	}
+	return strings.Join(codes, ",")
+}
+
+// leadFromCity returns the leader of a region, after it has moved the leadership out of the remote site.
+func (d *drill) leadFromCity(ctx context.Context, region string) (topology.Node, error) {
+	var leader topology.Node
+	err := await(ctx, "a leader of "+region+" outside the remote site", func() bool {
+		var failed error
+		if leader, failed = d.awaitLeader(ctx, region, ""); failed != nil || leader.Site != topology.RemoteSite {
+			return failed == nil
+		}
+		if operator, unusable := client.New(client.Options{Nodes: []string{leader.AdminURL()}}); unusable == nil {
+			// The next look shows whether it worked.
+			_, _ = operator.Do(ctx, client.Request{Method: http.MethodPost, Path: "/admin/v1/leadership/hand-over"})
+		}
+		return false
+	})
+	return leader, err
+}
+
+// loseSite kills the worst site to lose: one with two nodes, of which one leads. It keeps them down until payments
+// that began afterwards have succeeded. Every payment of the load needs all three regions.
+func (d *drill) loseSite(ctx context.Context, s *Step) (string, error) {
+	var err error
+	if s.victim, err = d.leadFromCity(ctx, s.Region); err != nil {
+		return "", err
+	}
+	s.Began = time.Now()
+	site := slices.DeleteFunc(d.listNodes(s.Region, ""), func(n topology.Node) bool { return n.Site != s.victim.Site })
+	return d.killNodes(ctx, site, func() (string, error) {
+		lost := time.Now()
+		proof, failed := d.awaitSuccessor(ctx, s)
+		if failed == nil {
+			failed = await(ctx, "payments succeed without the site", func() bool { return d.countPaidSince(lost) >= drillRate })
+		}
+		s.Lasted = time.Since(s.Began).Seconds()
+		return fmt.Sprintf("%d nodes of site %s ended; %s; payments succeeded without them", len(site), s.victim.Site,
+			proof), failed
+	})
+}
+
+func (d *drill) countPaidSince(from time.Time) int {
+	return len(slices.DeleteFunc(d.journal.Outcomes(), func(o load.Outcome) bool {
+		return o.Began.Before(from) || o.Ended.IsZero() || o.Err != nil
+	}))
+}
+
+// The two loads of a measurement: a light one shows the latency, and a full one the throughput.
+const (
+	lightRate   = 20
+	fullClients = 256
+)
+
+// siteDelays are the round trips that are measured. The others are compared with the first.
+var siteDelays = []runner.Disturbance{
+	{},
+	{CityDelay: 5 * time.Millisecond, RemoteDelay: 5 * time.Millisecond},
+	{CityDelay: 5 * time.Millisecond, RemoteDelay: 30 * time.Millisecond},
+	{CityDelay: 30 * time.Millisecond, RemoteDelay: 30 * time.Millisecond},
+}
+
+// SiteOptions says how the cost of distance is measured.
+type SiteOptions struct {
+	Runner  runner.Options // with an empty folder, the base port, the accounts, Progress and Self
+	Rounds  int            // each round measures every delay once
+	Window  time.Duration  // of each load
+	Connect func() (load.Options, func(), error)
+}
+
+// siteSample is one round's result for one delay.
+type siteSample struct{ latency, throughput float64 }
+
+// MeasureSites starts three regions of five processes in three sites, pays between them with each delay in turn, and
+// writes a table in Markdown. It checks the invariants after each load.
+func MeasureSites(ctx context.Context, o SiteOptions, table io.Writer) error {
+	o.Runner.Processes, o.Runner.Hooks = true, true
+	var codes []string
+	for _, r := range topology.Regions() {
+		codes = append(codes, r.Code)
+	}
+	o.Runner.Plan.Sites = strings.Join(codes, ",")
+	d := &drill{DrillOptions: DrillOptions{Runner: o.Runner}, federation: runner.New(o.Runner)}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	group, running := errgroup.WithContext(running)
+	group.Go(func() error { return d.federation.Run(running) })
+	group.Go(func() error {
+		defer stop()
+		select {
+		case <-d.federation.Ready():
+		case <-running.Done():
+			return running.Err()
+		}
+		samples := make([][]siteSample, len(siteDelays))
+		for turn := range o.Rounds * len(siteDelays) {
+			i := turn % len(siteDelays)
+			sample, err := d.measureDelay(running, o, siteDelays[i])
+			if err != nil {
+				return err
+			}
+			samples[i] = append(samples[i], sample)
+		}
+		return writeSiteTable(table, samples)
+	})
+	return group.Wait()
+}
+
+func (d *drill) measureDelay(ctx context.Context, o SiteOptions, delay runner.Disturbance) (siteSample, error) {
+	for _, n := range d.Runner.Plan.Nodes() {
+		if err := d.federation.Disturb(n.ID, delay); err != nil {
+			return siteSample{}, err
+		}
+	}
+	for _, r := range topology.Regions() {
+		if _, err := d.leadFromCity(ctx, r.Code); err != nil {
+			return siteSample{}, err
+		}
+	}
+	l, done, err := o.Connect()
+	if err != nil {
+		return siteSample{}, err
+	}
+	defer done()
+	l.Duration, l.Clients, l.Probe, l.Rate = o.Window, fullClients, nil, lightRate
+	light, err := load.Run(ctx, l)
+	if err != nil {
+		return siteSample{}, err
+	}
+	l.Rate = 0
+	full, err := load.Run(ctx, l)
+	return siteSample{light.Latency.P50, full.PaymentsPerSecond}, err
+}
+
+// writeSiteTable writes the medians of the rounds. A ratio compares with the case without delay of the same round.
+func writeSiteTable(w io.Writer, samples [][]siteSample) error {
+	text := fmt.Sprintf("| round trip in the city | to the remote site | median latency at %d payments/s | ratio "+
+		"| payments/s with %d clients | ratio |\n| --- | --- | --- | --- | --- | --- |\n", lightRate, fullClients)
+	for i, rounds := range samples {
+		var latency, slower, throughput, share []float64
+		for round, s := range rounds {
+			base := samples[0][round]
+			latency, slower = append(latency, s.latency), append(slower, s.latency/base.latency)
+			throughput, share = append(throughput, s.throughput), append(share, s.throughput/base.throughput)
+		}
+		text += fmt.Sprintf("| %d ms | %d ms | %.0f ms | %s | %.0f | %s |\n", siteDelays[i].CityDelay.Milliseconds(),
+			siteDelays[i].RemoteDelay.Milliseconds(), medianOf(latency), describeRatios(slower), medianOf(throughput),
+			describeRatios(share))
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}
+
+func medianOf(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+func describeRatios(ratios []float64) string {
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", medianOf(ratios), slices.Min(ratios), slices.Max(ratios))
+}
