@@ -61,6 +61,17 @@ const (
 	AlarmDayDisputed       = "day_disputed"       // a day has a difference that needs people; ID is peer/day
 	// AlarmClaim: one region has a claim against another after a shortfall or a forced release. ID is a hold or payment.
 	AlarmClaim = "claim"
+
+	// AlarmUnattributed means that a hold was recovered and its payer's account is not known. ID is the hold.
+	AlarmUnattributed = "hold_unattributed"
+	// AlarmRecoveryIncomplete means that a recovered payment or hold may differ from what the platform was told.
+	AlarmRecoveryIncomplete = "recovery_incomplete"
+	// AlarmPossibleDuplicate means that requests are refused because they resemble a recovered payment or refund.
+	AlarmPossibleDuplicate = "possible_duplicate"
+	// AlarmPaidTwice means that a recovered payment has the same request as a later one. ID is the recovered one.
+	AlarmPaidTwice = "paid_twice"
+	// AlarmEvidenceRejected means that a peer returned forged or incomplete messages. ID is peer/generation.
+	AlarmEvidenceRejected = "evidence_rejected"
 )
 
 // Alarm is an event that operators have to look at.

@@ -54,3 +54,18 @@ func (x *tx) supersede(_ time.Time, c *Supersede) state.Outcome {
 	x.storeHistory()
 	return state.Outcome{}
 }
+
+// Sources lists the peers and the core system of the last recovery, in the order of their codes.
+func (v View) Sources() ([]Source, error) {
+	var list []Source
+	err := state.Each(v.State, state.Key(state.KeyRecovery, partSource), func(s *Source) bool {
+		list = append(list, *s)
+		return true
+	})
+	return list, err
+}
+
+// The parts of state.KeyRecovery.
+const (
+	partSource = "s" // region → Source
+)

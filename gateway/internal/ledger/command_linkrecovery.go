@@ -27,7 +27,8 @@ type LinkRecovery struct {
 	PeerCompared    bool
 	DifferenceCount int // of all pages
 	Accepted        bool
-	Ended           time.Time // from then on new holds are allowed again
+	Ended           time.Time     // from then on new holds are allowed again
+	Auto            *AutoRecovery `record:"rare"` // nil if only operators have restarted the link
 }
 
 // IsRecovering reports whether the link is recovering: no new hold may be asked of the peer, or taken from it.

@@ -35,7 +35,8 @@ type PaymentRecord struct {
 	// DecideWithin is how long the platform may think, by its request; a completion without its own has the same.
 	DecideWithin time.Duration
 	StateChanges []StateChange
-	Listing      *Listing `record:"rare"` // nil until the payment stands in its platform's lists
+	Listing      *Listing         `record:"rare"` // nil until the payment stands in its platform's lists
+	Recovery     *PaymentRecovery `record:"rare"`
 }
 
 // HoldRecord is a hold as the payer's home keeps it.

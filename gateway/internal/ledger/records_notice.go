@@ -22,6 +22,8 @@ const (
 	NoticeGrant   = "grant"
 	NoticeMandate = "mandate"
 	NoticePremium = "premium"
+	// NoticeRecovery says that the region was restored. Changes between LostFrom and At may be lost.
+	NoticeRecovery = "recovery"
 )
 
 // PlatformNotice is one change that a platform is told of. It names no person.
@@ -36,8 +38,9 @@ type PlatformNotice struct {
 	GrantID   string
 	RequestID string
 	BillID    string
-	Amount    money.Amount // held while a payment is held; else captured, refunded or paid so far
-	Year      int          // that a premium insures
+	Amount    money.Amount  // held while a payment is held; else captured, refunded or paid so far
+	Year      int           // that a premium insures
+	Lost      *LostInterval `record:"rare"`
 }
 
 // NoticeFeed counts the notices of one platform.
@@ -94,3 +97,6 @@ type RetryNotices struct {
 	URL      string // empty: all
 	From     uint64 // they get the notices from this number on again; 0: those that they have not taken
 }
+
+// LostInterval is the time from which a restored region may lack changes.
+type LostInterval struct{ From, Until time.Time }

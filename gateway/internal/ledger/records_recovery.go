@@ -2,7 +2,11 @@ package ledger
 
 // This file has the commands and records of a region's history, and of its recovery after a restore.
 
-import "time"
+import (
+	"time"
+
+	"gongji/federation"
+)
 
 // NameHistory gives the region's history its random id. Only the first one has an effect.
 type NameHistory struct{ ID string }
@@ -17,6 +21,7 @@ type Restored struct {
 type Supersede struct {
 	Generation uint64
 	Source     string // where it was seen
+	Epoch      uint64 // of the announcement, if a peer has returned one
 }
 
 // History says which cluster of a region a state belongs to.
@@ -27,6 +32,14 @@ type History struct {
 	Practice   bool
 	LostFrom   time.Time // the time of the last entry that was restored
 	Superseded *Supersede
+	Began      time.Time // of the last recovery; the lost interval ends before it
+	Finished   time.Time
+	Epoch      uint64 // with which the last recovery began
+	Untagged   bool   // the restored state had no id, so the ids of lost payments may have no tag
+	// Pending lists the sources that have not been read yet, and Unsettled the peers whose link has not been compared.
+	// The slices are replaced and never changed, because InForce shares them.
+	Pending   []federation.Region
+	Unsettled []federation.Region
 }
 
 // Stage is how far the recovery after the last restore has come. The numbers are stored.

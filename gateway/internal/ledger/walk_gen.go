@@ -482,6 +482,9 @@ func (r *LinkRecovery) Walk(c *record.Coder) {
 	record.Int(c, &r.DifferenceCount)
 	c.Bool(&r.Accepted)
 	c.Time(&r.Ended)
+	if r.Auto != nil || c.IsReading() {
+		record.Opt(c, &r.Auto)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -607,8 +610,11 @@ func (r *PaymentRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunds)
 	record.Int(c, &r.DecideWithin)
 	record.List(c, &r.StateChanges)
-	if r.Listing != nil || c.IsReading() {
+	if r.Listing != nil || r.Recovery != nil || c.IsReading() {
 		record.Opt(c, &r.Listing)
+	}
+	if r.Recovery != nil || c.IsReading() {
+		record.Opt(c, &r.Recovery)
 	}
 }
 
@@ -983,6 +989,9 @@ func (r *PlatformNotice) Walk(c *record.Coder) {
 	record.Str(c, &r.BillID)
 	record.Int(c, &r.Amount)
 	record.Int(c, &r.Year)
+	if r.Lost != nil || c.IsReading() {
+		record.Opt(c, &r.Lost)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1037,6 +1046,12 @@ func (r *RetryNotices) Walk(c *record.Coder) {
 	record.Str(c, &r.Platform)
 	record.Str(c, &r.URL)
 	c.U64(&r.From)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *LostInterval) Walk(c *record.Coder) {
+	c.Time(&r.From)
+	c.Time(&r.Until)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1278,6 +1293,178 @@ func (r *SeasonRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *BeginRecovery) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+	c.U64(&r.Epoch)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *FinishRecovery) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AttributeHold) Walk(c *record.Coder) {
+	record.Str(c, &r.HoldID)
+	record.Str(c, &r.GrantID)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Source) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	walkFederationOut(c, &r.Out)
+	walkFederationIn(c, &r.In)
+	record.Str(c, &r.Waits)
+	c.Time(&r.Rebuilt)
+	c.Bool(&r.Unproven)
+	record.Int(c, &r.Rejected)
+	c.Sub(&r.Counts)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RebuildCounts) Walk(c *record.Coder) {
+	record.Int(c, &r.Holds)
+	record.Int(c, &r.Legs)
+	record.Int(c, &r.Refunds)
+	record.Int(c, &r.Grants)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Rebuild) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+	record.Str(c, &r.Source)
+	record.List(c, &r.Holds)
+	record.List(c, &r.Legs)
+	record.List(c, &r.Refunds)
+	record.Strs(c, &r.Grants)
+	record.List(c, &r.Covers)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ReportSource) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+	record.Str(c, &r.Source)
+	record.Str(c, &r.Waits)
+	c.Bool(&r.Unproven)
+	record.Int(c, &r.Rejected)
+	c.Bool(&r.Removed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Visit) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	record.Int(c, &r.Asked)
+	c.Time(&r.DecideBy)
+	record.Str(c, &r.Purpose)
+	record.Str(c, &r.Institution)
+	record.Str(c, &r.VisitID)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *HoldFacts) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	c.Sub(&r.Visit)
+	record.Int(c, &r.Placed)
+	c.Time(&r.PlacedAt)
+	record.Int(c, &r.Take)
+	c.Bool(&r.Void)
+	record.Str(c, &r.End)
+	record.Int(c, &r.Captured)
+	c.Bool(&r.Forced)
+	record.Str(c, &r.Act)
+	c.Time(&r.EndedAt)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *LegFacts) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	c.Sub(&r.Visit)
+	c.Time(&r.AskedAt)
+	record.Int(c, &r.Placed)
+	record.Str(c, &r.Payer)
+	record.Str(c, &r.PayerName)
+	record.Int(c, &r.Share)
+	c.Bool(&r.Release)
+	c.Bool(&r.Hidden)
+	record.Str(c, &r.End)
+	record.Int(c, &r.Captured)
+	c.Bool(&r.Forced)
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RefundFacts) Walk(c *record.Coder) {
+	record.Str(c, &r.RefundID)
+	record.Str(c, &r.HoldID)
+	record.Int(c, &r.Amount)
+	record.Str(c, &r.State)
+	record.Str(c, &r.Code)
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CoverFacts) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	record.List(c, &r.Open)
+	record.Int(c, &r.Number)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *FollowRecovery) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	c.U64(&r.Began)
+	c.Time(&r.LostFrom)
+	c.U64(&r.OwnEpoch)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AutoRecovery) Walk(c *record.Coder) {
+	c.Time(&r.LostFrom)
+	c.U64(&r.Followed)
+	c.Time(&r.Resumed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RecoveryAsk) Walk(c *record.Coder) {
+	c.Sub(&r.Announcement)
+	c.Time(&r.LostFrom)
+	c.Bool(&r.Own)
+	c.U64(&r.Epoch)
+	c.U64(&r.Number)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Announcement) Walk(c *record.Coder) {
+	c.U64(&r.Epoch)
+	record.Str(c, &r.KeyID)
+	c.Bytes(&r.Signature)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RecoveryTell) Walk(c *record.Coder) {
+	c.Sub(&r.Announcement)
+	record.Str(c, &r.Waits)
+	record.List(c, &r.Messages)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeptMessage) Walk(c *record.Coder) {
+	c.U64(&r.Epoch)
+	c.U64(&r.Number)
+	c.Bytes(&r.Data)
+	c.Array(r.PersonsDigest[:])
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PaymentRecovery) Walk(c *record.Coder) {
+	c.Bool(&r.Unsettled)
+	c.Bool(&r.Lost)
+	c.Bool(&r.Untagged)
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *NameHistory) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 }
@@ -1291,6 +1478,7 @@ func (r *Restored) Walk(c *record.Coder) {
 func (r *Supersede) Walk(c *record.Coder) {
 	c.U64(&r.Generation)
 	record.Str(c, &r.Source)
+	c.U64(&r.Epoch)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1301,6 +1489,12 @@ func (r *History) Walk(c *record.Coder) {
 	c.Bool(&r.Practice)
 	c.Time(&r.LostFrom)
 	record.Opt(c, &r.Superseded)
+	c.Time(&r.Began)
+	c.Time(&r.Finished)
+	c.U64(&r.Epoch)
+	c.Bool(&r.Untagged)
+	record.Strs(c, &r.Pending)
+	record.Strs(c, &r.Unsettled)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -60,6 +60,7 @@ const (
 	CodeRefundExceedsCaptured    Code = "refund_exceeds_captured"
 	CodeAccountClosed            Code = "account_closed"
 	CodePremiumPaid              Code = "premium_paid"
+	CodePossibleDuplicate        Code = "possible_duplicate"
 )
 
 // The machine itself (429, 501, 502, 503, 504).
@@ -68,6 +69,7 @@ const (
 	CodeNotSupported      Code = "not_supported"
 	CodeCoreUnavailable   Code = "core_unavailable"
 	CodeRegionUnreachable Code = "region_unreachable"
+	CodeRegionRecovering  Code = "region_recovering"
 	CodeNoLeader          Code = "no_leader"
 	CodeTimeout           Code = "timeout"
 )

@@ -116,10 +116,20 @@ var codeFacts = []codeFact{
 		"This person's premium for the insured year is already paid or being paid.",
 		"该参保人本参保年度的保费已缴纳或正在缴纳。",
 	},
+	{
+		CodePossibleDuplicate, 422, false,
+		"This request may have been carried out before the region was restored. Ask the region's operators to check it.",
+		"该请求可能在统筹区恢复之前已经办理，请联系统筹区运维人员核实。",
+	},
 	{CodeRateLimited, 429, true, "Too many requests.", "请求过于频繁。"},
 	{CodeNotSupported, 501, false, "This part is not built yet.", "该功能尚未开通。"},
 	{CodeCoreUnavailable, 502, true, "The region's core system cannot be reached.", "参保地核心业务系统暂不可用。"},
 	{CodeRegionUnreachable, 502, true, "The region did not answer.", "相关统筹区暂无响应。"},
+	{
+		CodeRegionRecovering, 503, true,
+		"The region is recovering after a restore. Retry the same request later.",
+		"统筹区正在进行灾后恢复，请稍后用同一请求重试。",
+	},
 	{CodeNoLeader, 503, true, "The region has no leader at the moment.", "系统正在切换主节点。"},
 	{CodeTimeout, 504, true, "There was no answer in time.", "处理超时。"},
 }

@@ -67,6 +67,7 @@ const (
 	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
 	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/apply_alarm.go
 	KeyDirectory    = '%' // old versions of the directory, and keys that have ended; see ledger/keyhistory.go
+	KeyRecovery     = '&' // sources of a recovery, and what it has rebuilt; see ledger/apply_history.go
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription

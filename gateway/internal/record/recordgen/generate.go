@@ -193,10 +193,7 @@ func (s *source) writeFields(b *bytes.Buffer, t types.Type) error {
 			fmt.Fprintln(b, call)
 			continue
 		}
-		if i != declared.NumFields()-1 {
-			return fmt.Errorf("field %s: only the last field can be rare", field.Name())
-		}
-		has, err := hasValue(field)
+		has, err := hasRareValue(declared, i)
 		if err != nil {
 			return err
 		}
@@ -212,7 +209,23 @@ func recordTag(tag string) string {
 	return strings.TrimSuffix(value, `"`)
 }
 
-// hasValue is the condition under which a rare field is written.
+// hasRareValue is the condition under which a rare field is written: it or a later one has a value.
+func hasRareValue(declared *types.Struct, first int) (string, error) {
+	var conditions []string
+	for i := first; i < declared.NumFields(); i++ {
+		if recordTag(declared.Tag(i)) != "rare" {
+			return "", fmt.Errorf("field %s: only the last fields can be rare", declared.Field(first).Name())
+		}
+		has, err := hasValue(declared.Field(i))
+		if err != nil {
+			return "", err
+		}
+		conditions = append(conditions, has)
+	}
+	return strings.Join(conditions, " || "), nil
+}
+
+// hasValue is the condition under which a rare field has a value.
 func hasValue(field *types.Var) (string, error) {
 	switch t := field.Type().Underlying().(type) {
 	case *types.Basic:
