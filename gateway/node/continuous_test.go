@@ -51,7 +51,7 @@ func newShippingRegion(t *testing.T, size int, useTarget func(*backupDrill)) *sh
 	until(t, "the history is named", func() bool { return r.propose(&ledger.NameHistory{ID: "drill"}) })
 	r.family = household{payer: personOf(shanghai, payer), child: personOf(shanghai, child)}
 	r.family.createGrant(t, dial(t, r.nodes...), r.family.payer)
-	r.awaitShipped(r.nodes)
+	awaitShipped(t, r.nodes)
 	return r
 }
 
@@ -77,8 +77,8 @@ func readShipping(nodes []*testNode) (*testNode, *admin.ContinuousBackup) {
 }
 
 // awaitShipped waits until a restore would have all that is applied now, and returns the leader.
-func (r *shippingRegion) awaitShipped(nodes []*testNode) *testNode {
-	r.t.Helper()
+func awaitShipped(t testing.TB, nodes []*testNode) *testNode {
+	t.Helper()
 	var (
 		applied uint64
 		leads   *testNode
@@ -86,7 +86,7 @@ func (r *shippingRegion) awaitShipped(nodes []*testNode) *testNode {
 	for _, p := range nodes {
 		applied = max(applied, p.node.Log().Status().AppliedIndex)
 	}
-	until(r.t, "the log is shipped", func() bool {
+	until(t, "the log is shipped", func() bool {
 		var status *admin.ContinuousBackup
 		leads, status = readShipping(nodes)
 		return status != nil && status.Index >= applied
@@ -145,14 +145,14 @@ func TestShippedLogSurvivesLeaderChangeAndLossOfAllNodes(t *testing.T) {
 	t.Parallel()
 	r := newShippingRegion(t, 3, (*backupDrill).useFolder)
 	r.pay(r.nodes)
-	first := r.awaitShipped(r.nodes)
+	first := awaitShipped(t, r.nodes)
 	r.restoreNode(first, raftlog.ErrInUse)
 	r.pay(r.nodes)
 	first.stop()
 	r.restoreNode(first, raftlog.ErrOccupied)
 	rest := slices.DeleteFunc(slices.Clone(r.nodes), func(p *testNode) bool { return p == first })
 	r.pay(rest)
-	r.wantText(string(r.awaitShipped(rest).askAPI("/metrics")), "gongji_backup_gaps_total 0")
+	r.wantText(string(awaitShipped(t, rest).askAPI("/metrics")), "gongji_backup_gaps_total 0")
 	r.loseAll()
 	r.checkRestore()
 	until(t, "the status says why nothing is shipped", func() bool {
@@ -166,9 +166,9 @@ func TestNodeRestoredToAnotherIndexDoesNotStart(t *testing.T) {
 	t.Parallel()
 	r := newShippingRegion(t, 3, (*backupDrill).useBucket)
 	r.pay(r.nodes)
-	earlier := r.awaitShipped(r.nodes).node.Log().Status().AppliedIndex
+	earlier := awaitShipped(t, r.nodes).node.Log().Status().AppliedIndex
 	r.pay(r.nodes)
-	r.awaitShipped(r.nodes)
+	awaitShipped(t, r.nodes)
 	r.loseAll()
 	odd := r.nodes[2]
 	r.restoreNode(odd, nil, "--index", fmt.Sprint(earlier))
@@ -200,7 +200,7 @@ func TestUnavailableTargetStopsNoPayment(t *testing.T) {
 		return status != nil && status.Problem != "" && status.LagMS > time.Second.Milliseconds()
 	})
 	r.must(os.Remove(above), os.Rename(above+".away", above))
-	if !regexp.MustCompile(`gongji_backup_gaps_total [1-9]`).Match(r.awaitShipped(r.nodes).askAPI("/metrics")) {
+	if !regexp.MustCompile(`gongji_backup_gaps_total [1-9]`).Match(awaitShipped(t, r.nodes).askAPI("/metrics")) {
 		t.Error("the gap is not counted")
 	}
 	r.loseAll()
@@ -213,7 +213,7 @@ func TestRestoreRefusesBadLogAndLeavesFolderUsable(t *testing.T) {
 	r := newShippingRegion(t, 1, (*backupDrill).useFolder)
 	for range 3 {
 		r.pay(r.nodes)
-		r.awaitShipped(r.nodes)
+		awaitShipped(t, r.nodes)
 	}
 	r.loseAll()
 	segments, err := filepath.Glob(r.dir + "/log/*/*/*-*-????????????????")

@@ -1,0 +1,203 @@
+//go:build unix
+
+package node_test
+
+// This file measures continuous backup (R-24). docs/operations/backup.md has the results.
+
+import (
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sort"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"gongji/gateway/internal/backup"
+)
+
+var backupGrantsFlag = flag.Int("backup-grants", 20_000, "of BenchmarkBackupSize, with ten payments each")
+
+// restartWithBackup restarts a node with a target.
+func (h *history) restartWithBackup(b *testing.B, target string, snapshotEvery time.Duration) {
+	b.Helper()
+	h.stop()
+	h.cfg.Backup.Target, h.cfg.Backup.SnapshotEvery = target, snapshotEvery
+	startAll(b, h.testNode)
+	awaitShipped(b, []*testNode{h.testNode})
+}
+
+// BenchmarkBackupLoss prints how much of the log a region of three nodes would lose if all died under full load. At
+// random moments it compares what the target has with what the leader has applied: "lost-ms" is the age of the oldest
+// entry that the target lacks. At the last moment the target is cut off, and a real restore checks the method.
+func BenchmarkBackupLoss(b *testing.B) {
+	const moments = 40
+	f, people, target := newTestbed(b, beijing, shanghai), newFamilies(2*benchPayers), b.TempDir()+"/target"
+	nodes := f.newNodes(shanghai, 3, people...)
+	for _, p := range nodes {
+		setTuning(p).cfg.Backup.Target = target
+	}
+	startAll(b, nodes...)
+	var families []*household
+	for i := range benchPayers {
+		h := &household{sh: dial(b, nodes...), payer: personOf(shanghai, people[2*i]), child: personOf(shanghai, people[2*i+1])}
+		h.createGrant(b, h.sh, h.payer)
+		families = append(families, h)
+	}
+	leads := awaitShipped(b, nodes)
+	var (
+		times      []time.Time
+		applied    []uint64
+		worst, sum time.Duration
+		reach      uint64
+	)
+	rate := payDuring(b, families, func() {
+		for moment := range moments {
+			for end := time.Now().Add(rand.N(time.Second)); time.Now().Before(end); <-time.After(5 * time.Millisecond) {
+				times, applied = append(times, time.Now()), append(applied, leads.node.Log().Status().AppliedIndex)
+			}
+			if moment == moments-1 {
+				if err := os.Rename(target, target+".lost"); err != nil {
+					b.Error(err)
+				}
+				target += ".lost"
+			}
+			reach = findLastShipped(b, target)
+			if i := sort.Search(len(applied), func(i int) bool { return applied[i] > reach }); i < len(applied) {
+				lost := time.Since(times[max(i-1, 0)])
+				worst, sum = max(worst, lost), sum+lost
+			}
+		}
+	})
+	for _, p := range nodes {
+		p.stop()
+	}
+	leads.cfg.DataDir = b.TempDir()
+	out, err := leads.runOnMachine("restore", "--from", target)
+	if err != nil || reach > 0 && !strings.Contains(out, fmt.Sprintf("Restored up to entry %d.", reach)) {
+		b.Errorf("want entry %d: %v\n%s", reach, err, out)
+	}
+	b.ReportMetric(rate, "payments/s")
+	b.ReportMetric(float64(worst.Milliseconds()), "worst-lost-ms")
+	b.ReportMetric(float64(sum.Milliseconds())/moments, "mean-lost-ms")
+}
+
+// findLastShipped returns the highest index in the names of a target's segments.
+func findLastShipped(b *testing.B, target string) uint64 {
+	b.Helper()
+	names, err := filepath.Glob(target + "/log/*/*/*-*-????????????????")
+	var last uint64
+	if len(names) > 0 {
+		_, err = fmt.Sscanf(filepath.Base(names[len(names)-1]), "%d-", &last)
+	}
+	if err != nil {
+		b.Error(err)
+	}
+	return last
+}
+
+func readProcessorTime(b *testing.B) time.Duration {
+	b.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// BenchmarkBackupCPU prints the processor time that continuous backup to a folder adds to a payment at full load, in
+// percent. Two regions of one node take turns, and one of them has a target. Only the leader ships, so a region of
+// three nodes pays a smaller share. The hourly snapshot is not part of it.
+func BenchmarkBackupCPU(b *testing.B) {
+	const turns, payments = 12, 4000
+	regions := []*history{makeHistory(b, loadFamilies), makeHistory(b, loadFamilies)}
+	regions[0].stop()
+	startAll(b, regions[0].testNode)
+	regions[1].restartWithBackup(b, b.TempDir(), time.Hour)
+	var used [2]float64
+	for turn := range 1 + turns {
+		for i, h := range regions {
+			before := readProcessorTime(b)
+			h.timePayments(b, payments, loadFamilies)
+			if i == 1 {
+				awaitShipped(b, []*testNode{h.testNode})
+			}
+			if turn > 0 { // the first turn only fills the caches
+				used[i] += (readProcessorTime(b) - before).Seconds()
+			}
+		}
+	}
+	b.ReportMetric(1e6*used[0]/(turns*payments), "µs/payment")
+	b.ReportMetric(100*(used[1]/used[0]-1), "added-%")
+}
+
+func measureFolder(b *testing.B, dir string) map[string]int64 {
+	b.Helper()
+	sizes := map[string]int64{}
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		info, err := e.Info()
+		if err == nil {
+			sizes[name] = info.Size()
+		}
+		return err
+	})
+	if err != nil {
+		b.Fatal(err)
+	}
+	return sizes
+}
+
+// BenchmarkBackupSize prints what a target grows by, log included, when a region has made 1% more payments and ships
+// its next snapshot, in percent of the state. It takes many rounds, because merges of tables come only now and then.
+func BenchmarkBackupSize(b *testing.B) {
+	const rounds = 20
+	h, dir := makeHistory(b, *backupGrantsFlag), b.TempDir()
+	h.cfg.Backup.KeepAll = true
+	target, err := backup.Open(dir, "", backup.Deps{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	shipSnapshot := func() (int64, int64) {
+		applied := h.node.Log().Status().AppliedIndex
+		h.restartWithBackup(b, dir, time.Second)
+		var state, all int64
+		until(b, "a snapshot is shipped", func() bool {
+			m, failed := target.Find(b.Context(), "")
+			if failed != nil || m.Index < applied {
+				return false
+			}
+			for _, f := range m.State {
+				state += f.Size
+			}
+			return true
+		})
+		h.restartWithBackup(b, dir, time.Hour)
+		for _, size := range measureFolder(b, dir) {
+			all += size
+		}
+		return state, all
+	}
+	state, before := shipSnapshot()
+	var (
+		worst, sum float64
+		each       []string
+	)
+	for range rounds {
+		h.timePayments(b, len(h.grants)*paymentsOfGrant/100, len(h.grants))
+		_, after := shipSnapshot()
+		percent := 100 * float64(after-before) / float64(state)
+		worst, sum, before = max(worst, percent), sum+percent, after
+		each = append(each, fmt.Sprintf("%.1f", percent))
+	}
+	b.Log("percent in each round: ", strings.Join(each, " "))
+	b.ReportMetric(float64(state>>20), "state-MiB")
+	b.ReportMetric(sum/rounds, "mean-%")
+	b.ReportMetric(worst, "worst-%")
+}
