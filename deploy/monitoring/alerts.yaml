@@ -108,6 +108,18 @@ groups:
         labels: {severity: warning, cause: snapshot}
         annotations: *backup-old
 
+      - alert: GongjiBackupLags
+        expr: max by (region) (gongji_backup_lag_seconds) > 30
+        for: 2m
+        labels: {severity: warning, cause: lag}
+        annotations: &backup-lags
+          summary: "{{ $labels.region }} 持续备份滞后 / continuous backup is behind"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-lags.md
+      - alert: GongjiBackupLags
+        expr: sum by (region) (increase(gongji_backup_gaps_total[1h])) > 0
+        labels: {severity: warning, cause: gap}
+        annotations: *backup-lags
+
       - alert: GongjiKafkaTrouble
         expr: min by (region) (gongji_kafka_reachable) == 0
         for: 1m

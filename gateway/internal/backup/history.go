@@ -68,7 +68,7 @@ func (t *Target) RaiseGeneration(ctx context.Context, g adapters.Generation) err
 	if g.History == "" || len(g.History) > adapters.RefMax {
 		return &adapters.RefusedError{Reason: adapters.ReasonInvalid}
 	}
-	_, err := callDetached(ctx, t, func() (bool, error) { return t.claimTarget(ctx, g) })
+	_, err := callDetached(ctx, t, func() (struct{}, error) { return struct{}{}, t.claimTarget(ctx, g) })
 	switch {
 	case errors.Is(err, ErrSuperseded):
 		return nil
@@ -111,22 +111,22 @@ func callDetached[T any](ctx context.Context, t *Target, call func() (T, error))
 	}
 }
 
-// claimTarget checks that a generation may write to the target, and records it. It reports whether the record is new.
-// Errors: ErrOtherHistory, ErrSuperseded, the store's.
-func (t *Target) claimTarget(ctx context.Context, g adapters.Generation) (bool, error) {
+// claimTarget checks that a generation may write to the target, and records it. Errors: ErrOtherHistory,
+// ErrSuperseded, the store's.
+func (t *Target) claimTarget(ctx context.Context, g adapters.Generation) error {
 	all, err := t.listGenerations(ctx)
 	switch {
 	case err != nil:
-		return false, err
+		return err
 	case slices.ContainsFunc(all, func(o adapters.Generation) bool { return o.History != g.History }):
-		return false, fmt.Errorf("%s: %w", t.address, ErrOtherHistory)
+		return fmt.Errorf("%s: %w", t.address, ErrOtherHistory)
 	case len(all) > 0 && all[len(all)-1].Number > g.Number:
-		return false, fmt.Errorf("%s has generation %d: %w", t.address, all[len(all)-1].Number, ErrSuperseded)
+		return fmt.Errorf("%s has generation %d: %w", t.address, all[len(all)-1].Number, ErrSuperseded)
 	case g.History == "" || slices.Contains(all, g):
-		return false, nil
+		return nil
 	}
 	key, text := fmt.Sprintf("%s/%020d-%x", generationsFolder, g.Number, g.History), g.History+"\n"
-	return true, t.store.putFile(ctx, key, strings.NewReader(text), int64(len(text)))
+	return t.store.putFile(ctx, key, strings.NewReader(text), int64(len(text)))
 }
 
 // checkWritable returns why a state of this history must not be written to any target.
@@ -153,6 +153,5 @@ func (j *job) claimFor(ctx context.Context) error {
 	if before != nil && before.History != "" && before.History != m.History {
 		return fmt.Errorf("%s: %w", j.address, ErrOtherHistory)
 	}
-	_, err := j.claimTarget(ctx, adapters.Generation{History: m.History, Number: m.Generation})
-	return err
+	return j.claimTarget(ctx, adapters.Generation{History: m.History, Number: m.Generation})
 }

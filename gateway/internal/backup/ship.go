@@ -41,7 +41,7 @@ var (
 	errDiverged = errors.New("the target has entries that these nodes do not have, as if their disks had been rolled " +
 		"back: restore the region from the target / 备份位置含有这些节点没有的日志（如磁盘被回滚）：请从备份恢复本统筹区")
 
-	// errBeginAgain ends a session whose generation has changed, or whose target has lost its content.
+	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be surveyed again")
 )
 
@@ -213,19 +213,39 @@ func (x *session) checkAllowed() error {
 	return nil
 }
 
-// claim is called before each write. It reports whether the target did not know this generation.
-func (x *session) claim(ctx context.Context) (bool, error) {
+// claim is called before each write.
+func (x *session) claim(ctx context.Context) error {
 	if err := x.checkAllowed(); err != nil {
-		return false, err
+		return err
 	}
 	return x.Target.claimTarget(ctx, adapters.Generation{History: x.place.History, Number: x.place.Generation})
+}
+
+// checkOlderBackups looks at the backups in a target that has recorded no history yet.
+func (x *session) checkOlderBackups(ctx context.Context) error {
+	if err := x.checkAllowed(); err != nil {
+		return err
+	}
+	if all, err := x.Target.listGenerations(ctx); err != nil || len(all) > 0 {
+		return err
+	}
+	m := x.place
+	m.Index = x.Log.Status().AppliedIndex
+	j := &job{Target: x.Target, m: &m}
+	if err := j.readTarget(ctx); err != nil {
+		return err
+	}
+	return j.claimFor(ctx)
 }
 
 // surveyTarget finds where the log continues, and when a snapshot is due.
 func (x *session) surveyTarget(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, shipWithin)
 	defer cancel()
-	if _, err := x.claim(ctx); err != nil {
+	if err := x.checkOlderBackups(ctx); err != nil {
+		return err
+	}
+	if err := x.claim(ctx); err != nil {
 		return err
 	}
 	index, at, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
@@ -312,10 +332,8 @@ func (x *session) shipEntries(ctx context.Context) error {
 func (x *session) shipSegment(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, shipWithin)
 	defer cancel()
-	if unknown, err := x.claim(ctx); err != nil {
+	if err := x.claim(ctx); err != nil {
 		return false, err
-	} else if unknown {
-		return false, errBeginAgain
 	}
 	entries, err := x.Log.ReadCommitted(x.next, segmentBytes)
 	if errors.Is(err, consensus.ErrCompacted) {

@@ -59,17 +59,26 @@ func (s *Shipper) snapshotEvery() time.Duration {
 	return cmp.Or(s.Config.Backup.SnapshotEvery, config.Default().Backup.SnapshotEvery)
 }
 
+// lookAtTargetEvery is how soon the leader notices that the target was emptied, or that a mount is gone.
+const lookAtTargetEvery = 5 * time.Second
+
+func (x *session) hasLostSnapshot(ctx context.Context) bool {
+	index, _, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
+	return err == nil && index < x.stored.Load()
+}
+
 func (x *session) runSnapshots(ctx context.Context) error {
-	every, pause := x.snapshotEvery(), shipEvery
+	every, pause, looked := x.snapshotEvery(), shipEvery, x.Target.Now()
 	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
 		now := x.Target.Now()
-		if left := x.due.Sub(now); x.stored.Load() >= x.needed.Load() && left > 0 && left <= every { // more: a wrong clock
-			continue
+		if now.Sub(looked).Abs() >= lookAtTargetEvery {
+			if looked = now; x.hasLostSnapshot(ctx) {
+				return errBeginAgain
+			}
 		}
-		if unknown, err := x.claim(ctx); err != nil {
-			continue // runLog reports it
-		} else if unknown {
-			return errBeginAgain
+		left := x.due.Sub(now) // more than the interval means a wrong clock
+		if x.stored.Load() >= x.needed.Load() && left > 0 && left <= every || x.claim(ctx) != nil { // runLog reports that
+			continue
 		}
 		m, err := x.shipSnapshot(ctx)
 		if err != nil {

@@ -5,6 +5,7 @@ package alerts_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -352,6 +353,25 @@ func TestNobodyLooksAfterIt(t *testing.T) {
 		w.expectAfter(8, ending...)
 		w.skip(3 * day)
 		w.expectAfter(1, append(ending, "bj EndsSoon last_days", "sh EndsSoon last_days")...)
+	})
+}
+
+// TestBackupTargetFails: the target is unavailable until the log is truncated, and then it comes back.
+func TestBackupTargetFails(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		above := filepath.Join(w.t.TempDir(), "mount")
+		w.bj.cfg.Backup.Target, w.bj.deps.Tuning.TrailingLogs = filepath.Join(above, "bj"), 100
+		w.start()
+		w.paying = true
+		w.expectAfter(3)
+		check(errors.Join(os.Rename(above, above+".away"), os.WriteFile(above, nil, 0o600)))
+		for range 50 {
+			w.pay(makeBill(client.ConfirmAuto))
+		}
+		w.expectAfter(4, "bj BackupLags lag")
+		check(errors.Join(w.bj.node.Log().Snapshot(), os.Remove(above), os.Rename(above+".away", above)))
+		w.expectAfter(2, "bj BackupLags gap")
 	})
 }
 
