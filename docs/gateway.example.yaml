@@ -70,6 +70,7 @@ tls:
 unsigned: false             # true: unsigned requests speak for the region's platform; loopback only
 listen_anywhere: false      # true: the plain API and the admin listener may leave loopback: something guards them
 core_dumps: false           # true: the system may write this process's memory to disk; for developers only
+fresh_start: ""             # a day, as "2026-12-01", on which empty nodes may discard the region's history (operations/generations.md)
 rules_file: ""              # a document of rules for a region that has none yet (gateway rules check FILE); empty: a pilot region's invented sample
 
 crypto:

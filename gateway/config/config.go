@@ -77,6 +77,10 @@ type Config struct {
 	Upgrade Upgrade `yaml:"upgrade"` // when the region takes a newer effects version
 
 	Backup Backup `yaml:"backup"` // continuous backup
+
+	// FreshStart is a day in Beijing, as 2026-12-01. On that day only, nodes with empty folders become a new region
+	// although the core system or a peer shows an earlier history.
+	FreshStart string `yaml:"fresh_start"`
 }
 
 // Listen is where a node listens, as host:port.

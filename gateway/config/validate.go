@@ -71,6 +71,8 @@ func (c Config) Validate() error {
 	p.check(regionForm.MatchString(c.Region), "region", "must be a six-digit code in quotes")
 	p.checkName("node_id", c.NodeID)
 	p.check(c.DataDir != "", "data_dir", "is missing")
+	_, notDay := time.Parse(time.DateOnly, c.FreshStart)
+	p.check(c.FreshStart == "" || notDay == nil, "fresh_start", `must be a day in quotes, as "2026-12-01"`)
 	c.validateAddresses(&p)
 	c.validatePeers(&p)
 	c.Traces.validate(&p)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"gongji/adapters"
 	"gongji/adapters/embedded"
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
@@ -21,6 +20,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/state"
 )
@@ -29,6 +29,9 @@ import (
 // secret key in it, and all persons are sealed: it can only be read together with the region's keys, and then
 // completely. The text says what was copied. Errors: raftlog.ErrNoBackup, raftlog.ErrOccupied, the file system's.
 func Backup(c config.Config, to string) (string, error) {
+	if err := markersOf(nil, c.DataDir).CheckMayBackUp(); err != nil {
+		return "", fmt.Errorf("node: backup: %w", err)
+	}
 	saved, err := raftlog.Backup(vfs.Default, c.DataDir, to)
 	if err != nil {
 		return "", fmt.Errorf("node: backup: %w", err)
@@ -65,9 +68,13 @@ func RestoreWith(c config.Config, from string, o RestoreOptions) (raftlog.Saved,
 	if err != nil {
 		return raftlog.Saved{}, err
 	}
+	var markers []string
+	if o.Practice {
+		markers = []string{generation.PracticeFile}
+	}
 	saved, err := raftlog.RestoreWith(raftlog.Replay{
 		FS: o.FS, From: from, Dir: c.DataDir, Peers: listPeers(c), Machine: machine, Entries: o.Entries,
-		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}),
+		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}), Markers: markers,
 	})
 	if err != nil {
 		return saved, fmt.Errorf("node: restore: %w", err)
@@ -98,21 +105,13 @@ func (n *Node) openBackupTarget() error {
 	n.shipper = &backup.Shipper{
 		Target: n.backupTarget, Config: n.cfg, Logger: n.deps.Logger, Record: n.recordBackup,
 		History:  func() ledger.History { return n.ledger.InForce().History },
-		MayWrite: func() bool { return true },
+		MayWrite: func() bool { return n.generations.MayWrite() },
 		Signer: &backup.Signer{
 			Region: n.cfg.Region, Sign: n.sealer.Sign, Logger: n.deps.Logger,
 			Directory: func() *federation.Directory { return n.ledger.InForce().Directory },
 		},
 	}
 	return nil
-}
-
-// backupFence returns the backup target as a fence, or nil without one.
-func (n *Node) backupFence() adapters.Fence {
-	if n.backupTarget == nil {
-		return nil
-	}
-	return n.backupTarget
 }
 
 // chooseSnapshotSigner returns nil in a simulation, whose snapshots gateway backup cannot reach.

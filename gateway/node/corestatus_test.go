@@ -20,10 +20,14 @@ import (
 func TestCoreInStatus(t *testing.T) {
 	t.Parallel()
 	var away atomic.Bool
-	core := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	core := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if away.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		if r.URL.Path == "/capabilities" {
+			_, _ = io.WriteString(w, `{"result":"done"}`)
 			return
 		}
 		_, _ = io.WriteString(w, `{"result":"done","ref":"gongji-probe","state":"none"}`)

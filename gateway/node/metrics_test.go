@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"gongji/gateway/config"
-	"gongji/internal/freeport"
 )
 
 // TestSeriesFromTheStart (R-27): each event and reason that the source names has its series before it happens, and the
@@ -17,7 +16,7 @@ func TestSeriesFromTheStart(t *testing.T) {
 	t.Parallel()
 	p := newTestbed(t, beijing, shanghai).newNodes(beijing, 1)[0]
 	p.cfg.Adapter = config.Default().Adapter
-	p.cfg.Adapter.Kind, p.cfg.Adapter.REST.URL = config.AdapterREST, "http://"+freeport.Addr(t)
+	p.cfg.Adapter.Kind, p.cfg.Adapter.REST.URL = config.AdapterREST, serveIdleCore(t)
 	startAll(t, p)
 	until(t, "the peer is known", func() bool { return strings.Contains(string(p.askAPI("/metrics")), `home="310000"`) })
 	text := string(p.askAPI("/metrics"))

@@ -46,6 +46,7 @@ import (
 	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/evidence"
 	"gongji/gateway/internal/exchange"
+	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/members"
 	"gongji/gateway/internal/notice"
@@ -82,6 +83,8 @@ type Deps struct {
 	Settled time.Duration
 	// ArchiveEvery is how often a node checks its archives; 0 is archive.DefaultInterval.
 	ArchiveEvery time.Duration
+	// PeerWait is how long a new region listens for peers that know an earlier history; 0 is 5 s, or no wait with Bus.
+	PeerWait time.Duration
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
 	// Host is the process, if it runs nodes of other regions too.
@@ -97,6 +100,8 @@ type Node struct {
 	self             federation.Region
 	log              versionedLog
 	upgrader         *upgrade.Upgrader
+	generations      *generation.Keeper
+	practice         bool // a practice restore, which contacts no other system
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
 	auditor          *auditor.Auditor
@@ -147,8 +152,8 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
 	for _, step := range []func() error{
-		n.openTelemetry,
-		n.openCrypto, n.openBus, n.openCore, n.openBackupTarget, n.openLog, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
+		n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
+		n.openLog, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion, n.registerDays, n.registerCoreFault, n.openUpgrade,
 	} {
@@ -269,6 +274,7 @@ func (n *Node) openLog() error {
 			n.exchange.Notify(e)
 			n.premiums.Notify(e)
 			n.notices.Notify(e)
+			n.generations.Notify(e)
 		},
 	})
 	if err != nil {
@@ -290,7 +296,7 @@ func (n *Node) openLog() error {
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 		GuestHandler: n.answerGuest, SignSnapshot: n.chooseSnapshotSigner(),
 	}
-	n.log.ledger = n.ledger
+	n.log.ledger, n.log.serves = n.ledger, func() bool { return n.generations.Serves() }
 	n.log.Node, err = raftlog.New(cfg)
 	return err
 }
@@ -332,8 +338,8 @@ func (n *Node) openAPI() error {
 		Region: n.cfg.Region, Service: d, Log: n.log, Hasher: n.sealer.suite, Keys: n.platforms.findKey,
 		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
-		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.exchange.IsWorking,
-		FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
+		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.serves,
+		Objection: n.generations.Objection, FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
 	})
 	return err
 }
@@ -368,7 +374,7 @@ func (n *Node) openPremiums(d *service.Service) error {
 func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	reasons := append(n.listDrainReasons(), n.listDiskFaults()...)
+	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons())
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the state cannot be read up to date")
 	}
@@ -406,17 +412,18 @@ func (n *Node) Run(ctx context.Context) error {
 		return n.log.Run(logCtx)
 	})
 	g, gctx := errgroup.WithContext(work)
-	g.Go(func() error { return n.exchange.Run(gctx) })
+	g.Go(func() error { return n.generations.Run(gctx) })
+	g.Go(n.runOutward(gctx, n.exchange.Run))
 	g.Go(func() error { return n.auditor.Run(gctx) })
 	g.Go(func() error { return n.auditor.RunCheckpoints(gctx) })
 	for _, a := range n.archives {
 		g.Go(func() error { return a.Run(gctx) })
 	}
 	g.Go(func() error { return n.members.Run(gctx) })
-	g.Go(func() error { return n.premiums.Run(gctx) })
-	g.Go(func() error { return n.exchange.Reconciler().Run(gctx, n.overdueDays) })
-	g.Go(func() error { return n.runClearing(gctx) })
-	g.Go(func() error { return n.notices.Run(gctx) })
+	g.Go(n.runOutward(gctx, n.premiums.Run))
+	g.Go(n.runOutward(gctx, n.runReconciler))
+	g.Go(n.runOutward(gctx, n.runClearing))
+	g.Go(n.runOutward(gctx, n.runNotices))
 	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })

@@ -3,6 +3,7 @@ package node
 // This file connects what posts notices to platforms.
 
 import (
+	"context"
 	"crypto/x509"
 	"fmt"
 	"net/http"
@@ -26,6 +27,13 @@ func (n *Node) openNotices() error {
 		Registerer: n.registry,
 	})
 	return err
+}
+
+func (n *Node) runNotices(ctx context.Context) error {
+	if n.practice {
+		return nil
+	}
+	return n.notices.Run(ctx)
 }
 
 // idleConnections are those that a transport keeps open.

@@ -10,6 +10,7 @@ import (
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/admin"
 	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/metric"
 	"gongji/gateway/internal/overview"
 	"gongji/gateway/version"
@@ -43,6 +44,9 @@ func (n *Node) makeReport() overview.Report {
 	}}
 	r.MissingKeys = n.missingKeys()
 	r.NotReady, _ = n.service.Ready()
+	if n.practice { // it is ready for reads, but nobody can pay
+		r.NotReady = append(r.NotReady, generation.PracticeNotice)
+	}
 	var err error
 	if r.Links, err = n.exchange.Peers(); err != nil {
 		r.NotReady = append(r.NotReady, err.Error())

@@ -33,3 +33,7 @@ func (n *Node) runClearing(ctx context.Context) error {
 	c.Overdue = n.overdueMonths
 	return c.Run(ctx)
 }
+
+func (n *Node) runReconciler(ctx context.Context) error {
+	return n.exchange.Reconciler().Run(ctx, n.overdueDays)
+}

@@ -17,10 +17,15 @@ type versionedLog struct {
 	*raftlog.Node
 
 	ledger *ledger.Ledger
+	serves func() bool // see generation.Keeper.Serves
 }
 
-// Propose refuses a command that not every member knows.
+// Propose refuses a command that not every member knows. It also refuses new business while the node does not serve,
+// because an empty region with a first grant would pass for an old one.
 func (l versionedLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	if ledger.BeginsBusiness(command) && !l.serves() {
+		return nil, consensus.ErrNoLeader
+	}
 	return upgrade.Propose(ctx, l.Node, l.ledger, command)
 }
 

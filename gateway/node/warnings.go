@@ -12,7 +12,7 @@ import (
 // listWarnings returns what operators should know though this node may be ready.
 func (n *Node) listWarnings() []string {
 	return slices.Concat(n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
-		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings())
+		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings())
 }
 
 // listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.

@@ -91,6 +91,11 @@ func (g *gate) noteLeader(known bool) {
 
 // performIfServing performs an operation unless this node is handing over, or has not taken over yet.
 func (s *Server) performIfServing(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
+	if s.objection != nil {
+		if en, zh := s.objection(); en != "" { // waiting would not help
+			return s.refusalAnswer(&Error{Code: policy.CodeNoLeader, Detail: en, DetailZH: zh})
+		}
+	}
 	if s.gate.admitRequest() {
 		defer s.gate.endRequest()
 		if l, _ := s.log.Leadership(); l.Leader && (s.serves == nil || s.serves()) {

@@ -49,6 +49,8 @@ type Deps struct {
 	HoldBack time.Duration
 	// Serves reports whether Service can work, on a node that leads; nil: it always can.
 	Serves func() bool
+	// Objection returns why the node serves no platform until operators act, in English and Chinese. It may be nil.
+	Objection func() (string, string)
 	// FetchReads returns HandOnReads of the node that led a term, or nothing, in a bounded time; nil: nobody is asked.
 	FetchReads func(term uint64) []byte
 }
@@ -81,9 +83,10 @@ type Server struct {
 
 	nationalKeys *NationalKeys
 
-	gate     gate
-	patience time.Duration // Deps.HoldBack
-	serves   func() bool
+	gate      gate
+	patience  time.Duration // Deps.HoldBack
+	serves    func() bool
+	objection func() (string, string)
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -113,6 +116,7 @@ func New(d Deps) (*Server, error) {
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
+		objection: d.Objection,
 	}
 	f.addRoutes(d.Gatherer)
 	l, _ := d.Log.Leadership()

@@ -111,7 +111,7 @@ var (
 	alarmKinds = []string{
 		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
-		ledger.AlarmLimitUncovered,
+		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten,
 		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,

@@ -22,6 +22,8 @@ const (
 
 	// AlarmCaptureFailed, at the payer's home: what was promised to another region could not be taken from the account.
 	AlarmCaptureFailed = "capture_failed"
+	// AlarmHoldForgotten: a hold is open in the core system, and unknown or ended here. ID is its reference.
+	AlarmHoldForgotten = "hold_forgotten"
 	// AlarmLimitUncovered: the core system holds less than is left of a virtual limit. ID is the grant.
 	AlarmLimitUncovered = "limit_uncovered"
 

@@ -31,6 +31,15 @@ func (c *Cover) FindCalledHold() (CoverHold, string) {
 	return last, formatReserveRef(c.GrantID, last.Number)
 }
 
+// ListRefs returns the references of the holds that the core may be holding.
+func (c *Cover) ListRefs() []string {
+	refs := make([]string, len(c.Holds))
+	for i, h := range c.Holds {
+		refs[i] = formatReserveRef(c.GrantID, h.Number)
+	}
+	return refs
+}
+
 // sumHolds returns the most that the core may be holding.
 func (c *Cover) sumHolds() money.Amount {
 	var sum money.Amount

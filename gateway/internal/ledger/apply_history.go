@@ -31,7 +31,7 @@ func (x *tx) nameHistory(_ time.Time, c *NameHistory) state.Outcome {
 	if c.ID == "" || len(c.ID) > idMax {
 		return state.Refuse(policy.CodeInvalidRequest)
 	}
-	x.History.ID = c.ID
+	x.History.ID, x.History.Generation = c.ID, max(x.History.Generation, c.Generation)
 	x.storeHistory()
 	return state.Outcome{ID: c.ID}
 }

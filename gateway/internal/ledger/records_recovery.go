@@ -9,7 +9,10 @@ import (
 )
 
 // NameHistory gives the region's history its random id. Only the first one has an effect.
-type NameHistory struct{ ID string }
+type NameHistory struct {
+	ID         string
+	Generation uint64 // above 0 for a deliberate fresh start, which replaces the nodes before it
+}
 
 // Restored is the last entry of every restored log. The restore command applies it on each node, with the stamp of the
 // entry before it, so the region is in recovery before any deadline can pass.

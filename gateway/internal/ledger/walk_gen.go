@@ -1467,6 +1467,7 @@ func (r *PaymentRecovery) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *NameHistory) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
+	c.U64(&r.Generation)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -48,7 +48,7 @@ type coreComparison struct {
 }
 
 // CompareCore compares a day with a file's entries, or without one with the adapter's. It stores the differences and
-// returns them, at most FoundMax.
+// returns them, at most FoundMax. Forgotten holds become alarms.
 func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entries) ([]ledger.DayDifference, error) {
 	if r.Core == nil {
 		return nil, ErrNoCore
@@ -76,6 +76,9 @@ func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entr
 	}
 	if err != nil {
 		return nil, err
+	}
+	if file == nil && day >= policy.Day(r.Now())-1 { // the list is not that of a day, so older days do not repeat it
+		r.compareOpenHolds(ctx)
 	}
 	found := slices.SortedFunc(maps.Values(c.found), func(a, b ledger.DayDifference) int {
 		return strings.Compare(a.Here.Movement.ID, b.Here.Movement.ID)

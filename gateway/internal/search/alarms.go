@@ -51,6 +51,12 @@ var alarmTexts = map[string]alarmText{
 			"If the money is settled in another way, record that with gateway clearing settle.",
 		showPayment,
 	},
+	ledger.AlarmHoldForgotten: {
+		"核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。",
+		"This hold is still open in the core system, but the gateway does not know it or has ended it.",
+		"向就医地核实该笔支付是否已确认，再在核心系统中扣款或解冻。",
+		"Ask the visit region whether the payment was confirmed, then capture or release the hold in the core system.", "",
+	},
 	ledger.AlarmLimitUncovered: {
 		"核心系统冻结的金额少于该授权剩余的虚拟额度。", "The core system holds less than is left of this grant's virtual limit.",
 		"告知共济人该授权下的支付可能不足额。网关每小时重试冻结。",

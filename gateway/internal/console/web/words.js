@@ -141,6 +141,7 @@ const terms = new Map(
     transfer_late: "清算转账逾期",
     premium_twice: "保费重复扣缴",
     premium_partial: "保费未缴足",
+    hold_forgotten: "核心系统遗留冻结",
     premium_lost: "保费支付记录丢失",
     premium_refunded: "已退保费仍有登记",
     clearing_late: "清算逾期",

@@ -1,0 +1,68 @@
+package generation
+
+// This file has the marker files of a data folder. They tell what the state says to programs that have not opened it.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+)
+
+const (
+	awaitingFile   = "awaiting-restore" // the restore command accepts a folder that has it
+	supersededFile = "superseded"
+)
+
+// PracticeFile marks the folder of a practice restore.
+const PracticeFile = "practice"
+
+// Folder is a node's data folder.
+type Folder interface {
+	Has(name string) bool
+	Write(name, text string) error // durably
+	Remove(name string) error
+}
+
+// Markers are the marker files of a data folder.
+type Markers struct{ Folder Folder }
+
+// IsPractice reports whether the folder has a practice restore.
+func (m Markers) IsPractice() bool { return m.Folder.Has(PracticeFile) }
+
+// CheckMayStart returns ErrSuperseded for the folder of a superseded node.
+func (m Markers) CheckMayStart() error {
+	if m.Folder.Has(supersededFile) {
+		return ErrSuperseded
+	}
+	return nil
+}
+
+// CheckMayBackUp returns why a backup of the folder must not displace the region's real backups.
+func (m Markers) CheckMayBackUp() error {
+	switch {
+	case m.Folder.Has(awaitingFile):
+		return errors.New("this node started with an empty folder and is waiting for gateway restore, so it is not " +
+			"backed up / 本节点以空目录启动，正在等待 gateway restore，因此不予备份")
+	case m.IsPractice():
+		return errors.New("this node is a practice restore: back up a real node / 本节点用于恢复演练：请备份正式节点")
+	}
+	return m.CheckMayStart()
+}
+
+func (m Markers) remove(name string) error {
+	if err := m.Folder.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("delete the file %[1]s in data_dir / 请删除 data_dir 中的 %[1]s 文件: %[2]w", name, err)
+	}
+	return nil
+}
+
+func (k *Keeper) setMarker(ctx context.Context, name, text string) {
+	if k.Markers.Folder.Has(name) {
+		return
+	}
+	if err := k.Markers.Folder.Write(name, text+"\n"); err != nil {
+		k.Logger.ErrorContext(ctx, "failed to write a marker file", slog.String("error", err.Error()))
+	}
+}
