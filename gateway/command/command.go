@@ -7,6 +7,7 @@
 //	gateway office key, init, needs, admit, sign, publish   the federation's office
 //	gateway check --config FILE, gateway status    whether a node can start; how a running region is
 //	gateway backup, gateway restore                the state of a region that has lost all its nodes
+//	gateway recovery begin|show|finish --admin URL   after a restore: rebuild what is missing, and reopen
 //	gateway members list|add|replace|move|remove|cancel --admin URL   the nodes of a region
 //	gateway rules check FILE...                    say everything that is wrong with documents of rules
 //	gateway rules diff A B                         what B changes
@@ -92,6 +93,8 @@ type commandLine struct {
 
 	Backup  backup  `cmd:"" help:"Back up state and archives to a folder or an S3 store; list, verify."`
 	Restore restore `cmd:"" help:"Fill the empty folder of a node with a backup, after the loss of a whole region."`
+
+	Recovery recoveryCommands `cmd:"" help:"After a restore: rebuild what the backup lacks, and reopen the region."`
 
 	Keys  keys  `cmd:"" help:"The region's secret keys: make, list, back up, restore, destroy, verify, serve."`
 	Rules rules `cmd:"" help:"Regional rules as documents: check, compare, explain, bring into force."`

@@ -14,7 +14,7 @@ import (
 // links are the commands about the links with other regions.
 type links struct {
 	List        linkList        `cmd:"" help:"Say how every link stands: numbers, epochs, why nothing new is agreed."`
-	Begin       linkBegin       `cmd:"" help:"After a restore from a backup: begin a new epoch with a peer (two persons)."`
+	Begin       linkBegin       `cmd:"" help:"Begin a new epoch with a peer; after a restore, the recovery (two persons)."`
 	Resume      linkResume      `cmd:"" help:"Go along with a peer that has begun anew (two persons)."`
 	Differences linkDifferences `cmd:"" help:"Name every hold, leg and refund that both sides do not know alike."`
 	Accept      linkAccept      `cmd:"" help:"Say that the differences are dealt with: new holds again (two persons)."`
@@ -41,7 +41,8 @@ type linkBegin struct{ linkPeer }
 
 // Run begins a new epoch.
 func (l *linkBegin) Run(ctx context.Context, p *Program) error {
-	return l.changeLink(ctx, p, "epoch", "a new epoch has begun; its operators have to resume the link")
+	return l.changeLink(ctx, p, "epoch",
+		"a new epoch has begun; see gateway links list, or after a restore gateway recovery show")
 }
 
 type linkResume struct{ linkPeer }

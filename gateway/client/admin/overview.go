@@ -47,6 +47,8 @@ type Overview struct {
 	// Sampled: not all payments were read for Traffic. HeldCut: not all holds were added up.
 	Sampled bool `json:"sampled"`
 	HeldCut bool `json:"held_cut"`
+
+	Recovery *RecoveryState `json:"recovery,omitempty"` // nil if the region has never been restored
 }
 
 // Trouble is something that wants a person.

@@ -26,6 +26,8 @@ type Status struct {
 	MissingKeys MissingKeys `json:"missing_keys,omitzero"` // on this node
 
 	ContinuousBackup *ContinuousBackup `json:"continuous_backup,omitempty"` // on the leader, with backup.target
+
+	Recovery *RecoveryState `json:"recovery,omitempty"` // nil if the region has never been restored
 }
 
 // Directory is the federation's directory in force.

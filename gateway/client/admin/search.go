@@ -125,7 +125,7 @@ type Step struct {
 	Overdue bool      `json:"overdue"`
 	Offers  []Offer   `json:"offers,omitempty"`
 	Command string    `json:"command,omitempty"` // that shows more, without --admin
-	Settle  string    `json:"settle,omitempty"`  // the command that ends an open irregular item, without --admin
+	Settle  string    `json:"settle,omitempty"`  // the command that ends the item, without --admin
 }
 
 // Offer is an act that helps, in this region: a POST of Body to Path, with a reason in ReasonHeader.

@@ -32,6 +32,7 @@ import (
 	"gongji/gateway/internal/overview"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/rotate"
+	"gongji/gateway/internal/search"
 	"gongji/gateway/internal/service"
 	"gongji/gateway/internal/vault"
 	"gongji/gateway/trust"
@@ -72,6 +73,8 @@ type Deps struct {
 	// NodeKeys asks all members for their keys. MissingKeys returns the listed keys that this node lacks.
 	NodeKeys    func(ctx context.Context) admin.RegionKeys
 	MissingKeys func() admin.MissingKeys
+	// HighestGeneration returns the highest generation that the state, the core system or the backup target knows.
+	HighestGeneration func(ctx context.Context) (uint64, error)
 	// JudgeDirectory returns what is wrong with a directory's certificates; present is the one in force, or nil.
 	JudgeDirectory func(next, present *federation.Directory) []trust.Problem
 	// Platform converts a platform's key for the API; an error means that it cannot be used.
@@ -189,7 +192,6 @@ const (
 
 // routes are all calls of the operators' API.
 func (s *Server) routes() []route {
-	begin := s.linkChange("link_epoch_begun", s.beginEpoch)
 	resume := s.linkChange("link_resumed", s.resumeLink)
 	accept := s.linkChange("differences_accepted", acceptDifferences)
 	return slices.Concat([]route{
@@ -246,7 +248,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET /admin/v1/keyring/destroyed", needs: dutySecure, handler: s.listDestructions},
 		{pattern: "GET /admin/v1/links", needs: dutyObserve, handler: s.listLinks},
 		{pattern: "GET /admin/v1/links/{peer}/differences", needs: dutyObserve, handler: s.listDifferences},
-		{pattern: "POST /admin/v1/links/{peer}/epoch", needs: dutyOperate, change: begin},
+		{pattern: "POST /admin/v1/links/{peer}/epoch", needs: dutyOperate, change: s.beginLinkOrRecovery},
 		{pattern: "POST /admin/v1/links/{peer}/resume", needs: dutyOperate, change: resume},
 		{pattern: "POST /admin/v1/links/{peer}/accept", needs: dutyOperate, change: accept},
 		{pattern: "GET /admin/v1/evidence", needs: dutyAudit, handler: s.sendEvidence},
@@ -257,7 +259,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
 	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes(), s.listConsoleRoutes(), s.listDayRoutes(),
-		s.listClearingRoutes())
+		s.listClearingRoutes(), s.listRecoveryRoutes())
 }
 
 // plainHandler is the handler for one of package http.
@@ -304,6 +306,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	}
 	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: links.Links, Expiries: []admin.Expiry{}}
 	out.Paused = s.Ledger.InForce().IsPaused(federation.Region(s.Config.Region))
+	out.Recovery = search.DescribeHistory(s.Ledger.InForce().History, federation.Region(s.Config.Region))
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(q), s.MissingKeys()
 	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()

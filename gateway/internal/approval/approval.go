@@ -77,6 +77,12 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return summarizeLink(say("重建与统筹区 %s 的链路", "restart the link with region %s", c.Peer)), nil
 	case *ledger.ResumeLink:
 		return summarizeLink(say("接续与统筹区 %s 的链路", "resume the link that region %s has restarted", c.Peer)), nil
+	case *ledger.BeginRecovery:
+		return r.summarizeBeginning(c), nil
+	case *ledger.FinishRecovery:
+		return r.summarizeFinish()
+	case *ledger.AttributeHold:
+		return r.summarizeAttribution(c)
 	case *ledger.Reopen:
 		return r.summarizeReopening(c), nil
 	case *ledger.SetDirectory:

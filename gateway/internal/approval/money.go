@@ -200,6 +200,13 @@ func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSum
 		"批准后恢复新的支付，且无法撤回。网关不会纠正这些差异，须另行结清。",
 		"New payments resume, and the acceptance cannot be withdrawn. The gateway does not correct these differences, "+
 			"so they must be settled separately."))
+	if slices.Contains(r.InForce.History.Unsettled, c.Peer) {
+		s.Irreversible = say("批准后恢复新的支付，且无法撤回。对方声称已从其账户扣除或退回的款项将在本统筹区入账并参与清算，"+
+			"尽管没有本方签名可以佐证。请先与医院的记录核对。其他差异须另行结清。",
+			"New payments resume, and the acceptance cannot be withdrawn. What the peer claims to have captured from or "+
+				"refunded to its accounts is recorded here and cleared, although no signature of this region proves it. "+
+				"Compare it with the hospitals' records first. Other differences must be settled separately.")
+	}
 	link, err := r.View.Link(c.Peer)
 	if link.Recovery != nil && link.Recovery.DifferenceCount > len(items) {
 		s.Facts = []admin.Words{say("共发现 %d 项差异，仅保存并合计了其中一部分。",

@@ -155,6 +155,41 @@ var alarmTexts = map[string]alarmText{
 		"Look at the difference, and agree with the other region which record is right.",
 		"gateway reconcile show --day {period}",
 	},
+	ledger.AlarmUnattributed: {
+		"该笔冻结已重建，但共济人不明，因此未计入任何明细和额度。",
+		"This hold was recovered, but its payer is not known, so it counts in no statement or quota.",
+		"通过核心系统或就医地查明共济关系，再由两名操作员执行 gateway recovery attribute。",
+		"Find its grant in the core system or with the visit region. Then two operators run gateway recovery attribute.",
+		showPayment,
+	},
+	ledger.AlarmRecoveryIncomplete: {
+		"重建的支付或冻结可能与平台当时得到的结果不一致。",
+		"This recovered payment or hold may differ from what the platform was told.",
+		"与医院的记录核对。多扣的款项由医院平台发起退费，不足部分与对方统筹区商定。",
+		"Compare it with the hospital's record. Have the platform refund what was taken in excess, " +
+			"and agree with the other region on what is missing.",
+		showPayment,
+	},
+	ledger.AlarmPossibleDuplicate: {
+		"有请求与这笔重建的支付或退费相似，已被拒绝。",
+		"Requests are rejected because they resemble this recovered payment or refund.",
+		"向医院核实是否为同一笔业务。如是，请其采用重建的记录且不再重试。告警关闭后，相似请求将作为新业务办理。",
+		"Ask the hospital whether it is the same bill or refund. If so, it uses the recovered one and stops retrying. " +
+			"Once you resolve this alarm, such a request is carried out as a new one.",
+		showPayment,
+	},
+	ledger.AlarmPaidTwice: {
+		"这笔重建的支付与之后的另一笔支付来自同一请求。", "This recovered payment has the same request as a later payment.",
+		"请医院平台对其中一笔全额退费。", "Have the hospital's platform refund one of the two in full.", showPayment,
+	},
+	ledger.AlarmEvidenceRejected: {
+		"恢复处理中，对方返回的消息无效或不完整，这些消息未被采用。",
+		"During the recovery, a peer returned invalid or incomplete messages. They were not used.",
+		"确认与对方的差异之前，请先与医院的记录核对，并报告联盟办公室。",
+		"Check that peer's differences against the hospitals' records before you accept them, " +
+			"and report it to the federation's office.",
+		"gateway recovery show",
+	},
 }
 
 func findAlarmText(what string) alarmText {
@@ -185,6 +220,9 @@ func (j Judge) DescribeAlarm(a *ledger.AlarmRecord) admin.Alarm {
 	s.Code, s.Cause, s.What = a.What, out.Cause, joinWords(admin.Words{ZH: text.whatZH, EN: text.whatEN}, s.What)
 	_, period, _ := strings.Cut(a.ID, "/")
 	s.Command = strings.NewReplacer("{id}", quoteWord(a.ID), "{period}", quoteWord(period)).Replace(text.command)
+	if a.What == ledger.AlarmUnattributed {
+		s.Settle = "gateway recovery attribute " + quoteWord(a.ID) + " GRANT"
+	}
 	s.Offers = []admin.Offer{{
 		Act: "resolve_alarm", Label: say("标记为已处理", "Resolve"),
 		Path:    "/admin/v1/alarms/" + url.PathEscape(a.What) + "/" + url.PathEscape(a.ID) + "/resolve",
@@ -211,20 +249,27 @@ func (w *workList) addAlarms() error {
 			w.out.Total, w.out.More = w.out.Total+1, true
 			return w.out.Alarms < openMax
 		}
-		var stored *ledger.AlarmRecord
-		if stored, err = w.view.Alarm(name.What, name.ID); stored == nil {
-			return err == nil
-		}
-		var a admin.Alarm
-		if a, err = w.ExplainAlarm(w.view, stored); err != nil {
-			return false
-		}
-		return w.addItem(admin.WorkItem{
-			Kind: admin.KindAlarm, ID: a.ID, PaymentID: PaymentOf(a.ID), State: a.What, Peer: a.Peer, Amount: a.Amount,
-			Since: a.Raised,
-		}, a.Next)
+		var more bool
+		more, err = w.addAlarmItem(name)
+		return more
 	})
 	return err
+}
+
+// addAlarmItem adds an open alarm, and reports whether more can be looked at.
+func (w *workList) addAlarmItem(name ledger.Alarm) (bool, error) {
+	stored, err := w.view.Alarm(name.What, name.ID)
+	if stored == nil {
+		return err == nil, err
+	}
+	a, err := w.ExplainAlarm(w.view, stored)
+	if err != nil {
+		return false, err
+	}
+	return w.addItem(admin.WorkItem{
+		Kind: admin.KindAlarm, ID: a.ID, PaymentID: PaymentOf(a.ID), State: a.What, Peer: a.Peer, Amount: a.Amount,
+		Since: a.Raised,
+	}, a.Next), nil
 }
 
 // AddAlarms makes this region's open alarm or irregular item the next step of its payment, unless the payment waits

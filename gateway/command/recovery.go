@@ -1,0 +1,249 @@
+package command
+
+// This file has the commands of the recovery after a restore.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/leader"
+)
+
+const (
+	recoveryPath = "/admin/v1/recovery"
+	recoveryPoll = 250 * time.Millisecond
+	peersShown   = 20 // without --all
+)
+
+type recoveryCommands struct {
+	Begin     recoveryBegin     `cmd:"" help:"Fetch what peers and the core system know, and rebuild it (two operators)."`
+	Show      recoveryShow      `cmd:"" help:"Show the lost interval, progress by peer, and what needs a person."`
+	Finish    recoveryFinish    `cmd:"" help:"Reopen the region for payments (two operators)."`
+	Attribute recoveryAttribute `cmd:"" help:"Name the grant of a recovered hold with an unknown payer (two operators)."`
+}
+
+// recoveryCall has the flags that all recovery commands share.
+type recoveryCall struct {
+	remoteList
+
+	JSON bool `help:"The same as --output json."`
+}
+
+func (c *recoveryCall) chooseOutput() outputFlag {
+	if c.JSON {
+		return outputFlag{Output: "json"}
+	}
+	return c.outputFlag
+}
+
+type recoveryStep struct {
+	recoveryCall
+	reasonFlag
+}
+
+func (s *recoveryStep) postStep(ctx context.Context, p *Program, path string, body any, done string) error {
+	act := remoteAct{remote: s.remote, outputFlag: s.chooseOutput(), Reason: s.Reason}
+	return act.postAct(ctx, p, path, body, done)
+}
+
+type recoveryBegin struct{ recoveryStep }
+
+// Run proposes to begin the recovery.
+func (b *recoveryBegin) Run(ctx context.Context, p *Program) error {
+	return b.postStep(ctx, p, recoveryPath+"/begin", nil, "恢复处理已开始 / the recovery has begun: gateway recovery show")
+}
+
+type recoveryFinish struct{ recoveryStep }
+
+// Run proposes to reopen the region.
+func (f *recoveryFinish) Run(ctx context.Context, p *Program) error {
+	return f.postStep(ctx, p, recoveryPath+"/finish", nil, "已恢复支付 / the region takes payments again")
+}
+
+type recoveryAttribute struct {
+	recoveryStep
+
+	Hold  string `arg:"" help:"The hold, as the alarm hold_unattributed names it."`
+	Grant string `arg:"" help:"The grant under which it was placed."`
+}
+
+// Run proposes the attribution.
+func (a *recoveryAttribute) Run(ctx context.Context, p *Program) error {
+	return a.postStep(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/attribute", admin.Attribution{GrantID: a.Grant},
+		"冻结已归入该共济关系 / the hold is attributed to the grant")
+}
+
+type recoveryShow struct {
+	recoveryCall
+
+	Wait time.Duration `help:"Wait up to this long for all peers. Status 3: some are left. Status 1: cannot finish."`
+	All  bool          `help:"List every peer, not only the first 20."`
+}
+
+// Run prints the report. Only with --wait does the exit status depend on it.
+func (s *recoveryShow) Run(ctx context.Context, p *Program) error {
+	if s.Wait < 0 {
+		return fmt.Errorf("%w: --wait cannot be negative / --wait 不能为负数", ErrUsage)
+	}
+	r, err := s.awaitReport(ctx, p)
+	if err != nil {
+		return err
+	}
+	if s.chooseOutput().wantsJSON() {
+		err = p.encodeJSON(r)
+	} else {
+		err = p.print("%s", s.formatReport(&r))
+	}
+	if s.Wait > 0 {
+		err = errors.Join(err, judgeRecovery(r.State))
+	}
+	return err
+}
+
+// awaitReport polls until waiting cannot change the report, or the time is over. It keeps polling while the node is
+// unreachable or has no leader, because the nodes of a restored region may still be starting.
+func (s *recoveryShow) awaitReport(ctx context.Context, p *Program) (admin.Recovery, error) {
+	for end := time.Now().Add(s.Wait); time.Now().Before(end) && ctx.Err() == nil; leader.Pause(ctx, recoveryPoll) {
+		a, err := s.exchangeCall(ctx, call{method: http.MethodGet, path: recoveryPath})
+		if errors.Is(err, ErrUsage) || err == nil && a.code != http.StatusOK && a.code < http.StatusInternalServerError {
+			break // the call below reports it
+		}
+		var r admin.Recovery
+		if a.code == http.StatusOK && json.Unmarshal(a.body, &r) == nil && !isAdvancing(&r) {
+			return r, nil
+		}
+	}
+	return fetchAnswer[admin.Recovery](ctx, p, s.remote, http.MethodGet, recoveryPath, nil)
+}
+
+// isAdvancing reports whether the recovery can get further without this region's operators.
+func isAdvancing(r *admin.Recovery) bool {
+	isOpen := func(s admin.RecoverySource) bool {
+		return s.State != admin.SourceDone && s.State != admin.SourceDifferences
+	}
+	return r.Stale || r.Core != nil && isOpen(*r.Core) || slices.ContainsFunc(r.Peers, isOpen)
+}
+
+func judgeRecovery(s admin.RecoveryState) error {
+	switch {
+	case s.Stage == admin.RecoveryRestored, s.Stage == admin.RecoveryComparing && !s.MayFinish:
+		return refuseWith("the recovery cannot be finished yet", "目前还不能结束恢复处理")
+	case s.Uncompared > 0:
+		return doubtError(fmt.Sprintf("peers left to compare: %d / 尚有 %[1]d 个统筹区未完成比对", s.Uncompared))
+	}
+	return nil
+}
+
+func describeLostInterval(s *admin.RecoveryState) string {
+	until := "现在 now"
+	if !s.LostUntil.IsZero() {
+		until = beijingTime(s.LostUntil)
+	}
+	return beijingTime(s.LostFrom) + " → " + until
+}
+
+func (s *recoveryShow) formatReport(r *admin.Recovery) string {
+	rows := [][]string{{"阶段 stage", r.State.Stage}, {"", r.Summary.ZH}, {"", r.Summary.EN}}
+	if r.State.Stage != admin.RecoveryNone {
+		rows = append(rows, []string{"可能丢失 may be lost", describeLostInterval(&r.State)})
+	}
+	if r.Core != nil {
+		n := r.Rebuilt
+		rows = append(rows, []string{"代次 generation", strconv.FormatUint(r.State.Generation, 10)},
+			[]string{"核心系统 core system", sayBoth(r.Core.Status.Why)},
+			[]string{"已重建 rebuilt", fmt.Sprintf("冻结 holds %d, 分笔 legs %d, 退费 refunds %d, 共济关系 grants %d",
+				n.Holds, n.Legs, n.Refunds, n.Grants)})
+	}
+	parts := []string{
+		formatTable(append(rows, noteStale(r.Stale, r.AsOf)...)), s.formatPeers(r.Peers), s.formatTasks(r.Tasks),
+		s.formatAlarms(r),
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n")
+}
+
+func (s *recoveryShow) countShown(all int) int {
+	if s.All {
+		return all
+	}
+	return min(all, peersShown)
+}
+
+func (s *recoveryShow) formatPeers(peers []admin.RecoverySource) string {
+	if len(peers) == 0 {
+		return ""
+	}
+	rows := [][]string{{"统筹区 PEER", "状态 STATE", "已重建 REBUILT", "差异 DIFFERENCES", "备注 REMARK"}}
+	shown := s.countShown(len(peers))
+	for _, x := range peers[:shown] {
+		remark := "-"
+		if x.Rejected > 0 {
+			remark = fmt.Sprintf("%d 条消息无效或缺失 / invalid or missing messages: %[1]d", x.Rejected)
+		} else if x.Unproven {
+			remark = "旧版本，不返回签名消息 / older release, returns no signed messages"
+		}
+		n := x.Rebuilt
+		rows = append(rows, []string{
+			strings.TrimSpace(x.Region + " " + x.Name), sayBoth(x.Status.Why),
+			strconv.Itoa(n.Holds + n.Legs + n.Refunds + n.Grants), strconv.Itoa(x.Differences), remark,
+		})
+	}
+	var others [][]string
+	for rest := peers[shown:]; len(rest) > 0; { // they are sorted by state
+		next := slices.IndexFunc(rest, func(x admin.RecoverySource) bool { return x.State != rest[0].State })
+		count := cmp.Or(max(next, 0), len(rest))
+		others = append(others, []string{fmt.Sprintf("另有 %d 个 / %[1]d more (--all):", count), sayBoth(rest[0].Status.Why)})
+		rest = rest[count:]
+	}
+	return formatTable(rows) + formatTable(others)
+}
+
+func (s *recoveryShow) formatTasks(tasks []admin.RecoveryTask) string {
+	if len(tasks) == 0 {
+		return ""
+	}
+	var rows [][]string
+	differing := 0
+	for i, t := range tasks {
+		if t.Code == admin.SourceDifferences {
+			if differing++; differing > s.countShown(differing) { // the table of peers has counted the others
+				continue
+			}
+		}
+		rows = append(rows, []string{strconv.Itoa(i+1) + ".", t.What.ZH}, []string{"", t.What.EN})
+		if shown := s.countShown(len(t.Regions)); shown < len(t.Regions) {
+			rows = append(rows, []string{"", fmt.Sprintf("%s … (%d)", strings.Join(t.Regions[:shown], " "), len(t.Regions))})
+		} else if shown > 0 {
+			rows = append(rows, []string{"", strings.Join(t.Regions, " ")})
+		}
+		for _, command := range t.Commands {
+			rows = append(rows, []string{"", "$ " + command + " --admin " + s.Admin})
+		}
+	}
+	return "待办事项 / What needs a person\n" + formatTable(rows)
+}
+
+func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
+	if r.AlarmCount == 0 {
+		return ""
+	}
+	var rows [][]string
+	for i := range r.Alarms {
+		a := &r.Alarms[i]
+		rows = append(rows, []string{"-", strings.TrimSpace(a.State + " " + a.ID + " " + a.Amount)})
+		rows = append(rows, explainStep(&a.Next, s.Admin)...)
+	}
+	if more := r.AlarmCount - len(r.Alarms); more > 0 {
+		rows = append(rows, []string{"-", fmt.Sprintf("另有 %d 项 / %[1]d more: gateway alarms list", more)})
+	}
+	return "资金告警 / Money alarms\n" + formatTable(rows)
+}
