@@ -164,6 +164,18 @@ groups:
         labels: {severity: warning, cause: history}
         annotations: *link-stopped
 
+      - alert: GongjiRecovery
+        expr: max by (region) (gongji_recovery_stage) > 0
+        labels: {severity: critical, cause: closed}
+        annotations: &recovery
+          summary: "{{ $labels.region }} 灾后恢复尚未完成 / the recovery after a restore is not complete"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/recovery.md
+      - alert: GongjiRecovery
+        expr: max by (region) (gongji_recovery_uncompared_peers) > 0 and max by (region) (gongji_recovery_stage) == 0
+        for: 15m
+        labels: {severity: warning, cause: peers}
+        annotations: *recovery
+
       - alert: GongjiInputRefused
         expr: |
           sum by (region, peer, reason) (increase(gongji_parcels_refused_total{reason!="replayed"}[10m])) > 0

@@ -17,9 +17,9 @@ import (
 
 // Notice tells of one change. It may come twice, with the same number and time.
 type Notice struct {
-	Number    uint64 `json:"number"`         // 1, 2, 3, … of one platform at one region
+	Number    uint64 `json:"number"`         // rises for one platform at one region, and jumps after a restore
 	Time      string `json:"time"`           // FormatTime
-	Kind      string `json:"kind"`           // payment, refund, grant, mandate, premium
+	Kind      string `json:"kind"`           // payment, refund, grant, mandate, premium, recovery; skip other kinds
 	Status    string `json:"status"`         // from then on
 	Code      string `json:"code,omitempty"` // why a refund or premium has failed or waits, or a grant has ended
 	PaymentID string `json:"payment_id,omitempty"`
@@ -30,6 +30,10 @@ type Notice struct {
 	BillID    string `json:"bill_id,omitempty"`
 	Amount    string `json:"amount,omitempty"` // held while a payment is held; else captured, refunded or paid so far
 	Year      int    `json:"year,omitempty"`   // that a premium insures
+
+	// LostFrom and LostUntil bound what a restored region may have lost, in a notice of the kind recovery (FormatTime).
+	LostFrom  string `json:"lost_from,omitempty"`
+	LostUntil string `json:"lost_until,omitempty"`
 }
 
 // NoticeList is what a region posts to a platform's address, and answers to GET /v1/notices.

@@ -129,6 +129,9 @@ type Payment struct {
 	Purpose     string      `json:"purpose,omitempty"`
 	Created     string      `json:"created,omitempty"` // FormatTime
 	Decided     string      `json:"decided,omitempty"` // when it was confirmed, cancelled, declined or expired
+
+	// Recovered marks a payment that was rebuilt or changed after a restore. Fields of its request may be empty.
+	Recovered bool `json:"recovered,omitempty"`
 }
 
 // PaymentSearch is the body of POST /v1/payments/search. Exactly one of VisitID and BillID, or RequestID alone.

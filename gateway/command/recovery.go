@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/finding"
 	"gongji/gateway/internal/leader"
 )
 
@@ -80,7 +81,7 @@ type recoveryAttribute struct {
 // Run proposes the attribution.
 func (a *recoveryAttribute) Run(ctx context.Context, p *Program) error {
 	return a.postStep(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/attribute", admin.Attribution{GrantID: a.Grant},
-		"冻结已归入该共济关系 / the hold is attributed to the grant")
+		"冻结已归入该授权 / the hold is attributed to the grant")
 }
 
 type recoveryShow struct {
@@ -161,7 +162,7 @@ func (s *recoveryShow) formatReport(r *admin.Recovery) string {
 		n := r.Rebuilt
 		rows = append(rows, []string{"代次 generation", strconv.FormatUint(r.State.Generation, 10)},
 			[]string{"核心系统 core system", sayBoth(r.Core.Status.Why)},
-			[]string{"已重建 rebuilt", fmt.Sprintf("冻结 holds %d, 分笔 legs %d, 退费 refunds %d, 共济关系 grants %d",
+			[]string{"已重建 rebuilt", fmt.Sprintf("冻结 holds %d, 分项 legs %d, 退费 refunds %d, 授权 grants %d",
 				n.Holds, n.Legs, n.Refunds, n.Grants)})
 	}
 	parts := []string{
@@ -246,4 +247,20 @@ func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
 		rows = append(rows, []string{"-", fmt.Sprintf("另有 %d 项 / %[1]d more: gateway alarms list", more)})
 	}
 	return "资金告警 / Money alarms\n" + formatTable(rows)
+}
+
+// reportRecovery is the first line of gateway status while a recovery needs anything.
+func (s *statusPrinter) reportRecovery() {
+	const zh, en = "请执行 gateway recovery show，见 docs/operations/recovery.md。",
+		"Run gateway recovery show: docs/operations/recovery.md."
+	switch r := s.best.Recovery; {
+	case r == nil:
+	case r.Practice:
+		s.report("recovery", finding.Warn("这是恢复演练", "this is a practice restore").Show(beijingTime(r.LostFrom)))
+	case r.Stage != admin.RecoveryFinished:
+		s.report("recovery", finding.Fail("正在进行灾后恢复，不受理支付", "the region is in recovery and takes no payments").
+			Show(r.Stage+", may be lost: "+describeLostInterval(r)).Cure(zh, en))
+	case r.Uncompared > 0:
+		s.report("recovery", finding.Warn("尚有统筹区未完成比对", "peers are left to compare").Show(r.Uncompared).Cure(zh, en))
+	}
 }

@@ -74,6 +74,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 		}
 		s.p = &Program{Stdout: io.Discard, Stderr: p.Stderr, Now: p.Now}
 	}
+	s.reportRecovery()
 	s.reportReadiness(ctx, c.remote)
 	if s.best.Paused {
 		s.report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Cure(seePausesZH, seePauses))
@@ -83,7 +84,9 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	s.reportSites(s.best.Members)
 	s.reportThresholds()
 	for _, l := range s.best.Peers {
-		s.report("link", s.judgeLink(l))
+		if r := s.best.Recovery; r == nil || r.Stage == admin.RecoveryFinished { // a recovery stops all links
+			s.report("link", s.judgeLink(l))
+		}
 	}
 	if s.best.Core.State != "" {
 		s.report("core", judgeCore(s.best.Core))
@@ -229,7 +232,8 @@ func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	switch {
 	case l.Stopped != "":
 		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
-			Cure("请执行 gateway links list，并查阅 docs/operations/backup.md。", "See gateway links list, docs/operations/backup.md.")
+			Cure("请执行 gateway links list，并查阅 docs/operations/recovery.md。",
+				"See gateway links list and docs/operations/recovery.md.")
 	case l.Paused:
 		return finding.Warn("已暂停", "paused").Show(seen).Cure(seePausesZH, seePauses)
 	case !s.best.isLeader():

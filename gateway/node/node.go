@@ -155,7 +155,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
 		n.openLog, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion, n.registerDays, n.registerCoreFault, n.openUpgrade,
+		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -353,7 +353,8 @@ func (n *Node) openAdmin() error {
 		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
 		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
-		Relief: n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
+		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
+		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
 	})
 	return err
 }

@@ -11,7 +11,8 @@ import (
 
 // listWarnings returns what operators should know though this node may be ready.
 func (n *Node) listWarnings() []string {
-	return slices.Concat(n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
+	return slices.Concat(n.listRecoveryWarnings(),
+		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
 		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings())
 }
 

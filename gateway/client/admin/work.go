@@ -43,6 +43,7 @@ type WorkItem struct {
 
 	Peer    string      `json:"peer,omitempty"`    // of an alarm or irregular item: the other region
 	Summary *ActSummary `json:"summary,omitempty"` // of an act
+	Target  string      `json:"target,omitempty"`  // of an act: the path of its call
 }
 
 // Pauses are those that this region's operators have ordered.

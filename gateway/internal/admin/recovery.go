@@ -132,7 +132,7 @@ func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change,
 	var in admin.Attribution
 	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
 		return nil, refuseWith(policy.CodeInvalidRequest, `Name the grant in the body: {"grant_id": "g-…"}.`,
-			`请在请求体中指明共济关系：{"grant_id": "g-…"}。`)
+			`请在请求体中指明授权：{"grant_id": "g-…"}。`)
 	}
 	c := &ledger.AttributeHold{HoldID: q.PathValue("id"), GrantID: in.GrantID}
 	if err := s.readState(q.Context(), func(v ledger.View) error { return checkAttribution(v, c) }); err != nil {
@@ -154,11 +154,9 @@ func checkAttribution(v ledger.View, c *ledger.AttributeHold) error {
 	case h == nil:
 		return refuseWith(policy.CodeNotFound, "This region has no such hold. See gateway recovery show.",
 			"本统筹区没有该笔冻结，请用 gateway recovery show 核对。")
-	case h.Account != "":
-		return refuseStep("The payer of this hold is already known.", "该笔冻结的共济人已经明确。")
 	case g == nil:
 		return refuseWith(policy.CodeNotFound, "This region has no such grant. If it was lost, the payer creates it again.",
-			"本统筹区没有该共济关系。如已丢失，请共济人重新建立。")
+			"本统筹区没有该授权。如已丢失，请共济人重新建立。")
 	}
 	return nil
 }

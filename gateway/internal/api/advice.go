@@ -87,6 +87,20 @@ var fieldAdvice = map[string]advice{
 	"version":     {"Write the version that GET /v1/commitment has.", "请填写 GET /v1/commitment 返回的版本。"},
 }
 
+// recoveryAdvice keeps a clerk from collecting money that was already paid before a restore.
+var recoveryAdvice = map[policy.Code]advice{
+	policy.CodeRegionRecovering: {
+		"The region is recovering after a restore. If you have sent this request before, it may have been carried out: " +
+			"do not treat it as failed. Retry it later with the same request id.",
+		"统筹区正在进行灾后恢复。如此前发送过该请求，可能已经办理，请勿按失败处理。请稍后用同一请求号重试。",
+	},
+	policy.CodePossibleDuplicate: {
+		"A similar payment or refund was made before the region was restored. Do not settle this one in another way " +
+			"until the region's operators have checked it.",
+		"统筹区恢复之前已办理过相似的支付或退费。请联系统筹区运维人员核实，核实之前请勿以其他方式结算。",
+	},
+}
+
 // refuseEncoding says what a body is that is not UTF-8.
 func refuseEncoding(body []byte) error {
 	if bytes.HasPrefix(body, []byte{0x1f, 0x8b}) {

@@ -85,6 +85,9 @@ func (s *Server) sendBill(w http.ResponseWriter, r *http.Request, allowed []byte
 		w.Header().Set("Content-Length", strconv.Itoa(int(length)))
 	}
 	w.Header().Set("Gongji-Day-Over", strconv.FormatBool(file.first.Over))
+	if file.first.Recovered {
+		w.Header().Set("Gongji-Recovered", "true")
+	}
 	w.Header().Set("Content-Disposition", `attachment; filename="gongji-`+s.region+"-"+day.String()+`.csv"`)
 	s.sendAnswer(w, answer{status: http.StatusOK, contentType: "text/csv; charset=utf-8"})
 	if _, err = file.write(w); err != nil {
@@ -172,9 +175,13 @@ func (r BillRow) cells(words billWords) []string {
 	if r.Refund != nil {
 		kind, refundID, request, reason = words.refund, r.Refund.ID, r.Refund.Request.ID, r.Refund.Reason
 	}
+	visitDate, total, selfBorne := p.VisitDate.String(), p.Bill.Total.String(), p.Bill.SelfBorne.String()
+	if p.Recovery != nil && p.Recovery.Lost { // unknown, which is not the same as zero
+		visitDate, total, selfBorne = "", "", ""
+	}
 	return []string{
 		kind, r.Entry.At.In(policy.Beijing()).Format(time.DateTime), r.Entry.Captured.String(), r.Entry.Refunded.String(),
 		p.ID, refundID, sheet.Text(request), sheet.Text(p.Institution), sheet.Text(p.VisitID), sheet.Text(p.Bill.ID),
-		p.VisitDate.String(), string(p.Purpose), p.Bill.Total.String(), p.Bill.SelfBorne.String(), sheet.Text(reason),
+		visitDate, string(p.Purpose), total, selfBorne, sheet.Text(reason),
 	}
 }

@@ -20,6 +20,10 @@ func getRules(ctx context.Context, s *Server, c *call) (answer, error) {
 	return answerInfo(ctx, c, s.service.Rules)
 }
 
+func getInfo(ctx context.Context, s *Server, c *call) (answer, error) {
+	return answerInfo(ctx, c, s.service.Info)
+}
+
 func getGrant(ctx context.Context, s *Server, c *call) (answer, error) {
 	return answerRead(ctx, c, s.service.Grant)
 }

@@ -468,6 +468,10 @@ func (*fakeService) Rules(context.Context) (client.Rules, error) {
 	}, nil
 }
 
+func (*fakeService) Info(context.Context) (client.Info, error) {
+	return client.Info{Region: region}, nil
+}
+
 func (*fakeService) Member(r string) bool { return r == "110000" || r == "310000" || r == "350100" }
 
 func (d *fakeService) Ready() ([]string, []string) { return d.ready, d.warned }

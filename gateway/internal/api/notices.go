@@ -40,7 +40,7 @@ func (c Caller) mayRead(n client.Notice) bool {
 	if n.Kind == ledger.NoticePayment || n.Kind == ledger.NoticeRefund {
 		read.ID = "getPayment"
 	}
-	return c.Unsigned || mayAsk(c.key.Roles, read)
+	return c.Unsigned || n.Kind == ledger.NoticeRecovery || mayAsk(c.key.Roles, read)
 }
 
 func getNoticeKeys(ctx context.Context, s *Server, c *call) (answer, error) {

@@ -78,6 +78,7 @@ func operations() []operation {
 	return []operation{
 		read("getCommitment", get, "/v1/commitment", getCommitment),
 		read("getRules", get, "/v1/rules", getRules),
+		read("getInfo", get, "/v1/info", getInfo),
 		createGrant,
 		read("getGrant", get, grant, getGrant),
 		read("searchGrants", post, "/v1/grants/search", searchGrants),

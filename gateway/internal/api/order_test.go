@@ -121,6 +121,7 @@ func TestClient(t *testing.T) {
 	for name, call := range map[string]func() error{
 		"commitment": func() error { _, err := c.Commitment(ctx); return err },
 		"rules":      func() error { _, err := c.Rules(ctx); return err },
+		"info":       func() error { _, err := c.Info(ctx); return err },
 		"create grant": func() error {
 			_, err := c.CreateGrant(ctx, client.GrantRequest{
 				RequestID: client.NewRequestID(), Payer: payer, Beneficiary: beneficiary, Relation: "parent",

@@ -25,6 +25,8 @@ const (
 	typePrefix = "urn:gongji:problem:"
 	// retryAfterSeconds stands in Retry-After of what may be tried again soon.
 	retryAfterSeconds = "1"
+	// recoverySeconds replaces it during a recovery, which waits for people.
+	recoverySeconds = "5"
 )
 
 // apiError turns an error of the service, the log or a context into an *Error. effect says whether the request could
@@ -34,6 +36,14 @@ func apiError(err error, effect bool) *Error {
 	if effect {
 		unknown = client.OutcomeUnknown
 	}
+	e := classifyError(err, unknown)
+	if e.Code == policy.CodeRegionRecovering { // the region may have carried out the same request before it was lost
+		e.Outcome = unknown
+	}
+	return e
+}
+
+func classifyError(err error, unknown string) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
@@ -71,6 +81,9 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 	}
 	if e.Code.Status() == http.StatusBadRequest {
 		explainField(&p)
+	}
+	if a, ok := recoveryAdvice[e.Code]; ok && p.Detail == "" {
+		p.Detail, p.DetailZH = a.en, a.zh
 	}
 	if p.Detail == "" {
 		p.Detail = p.Title
@@ -141,6 +154,9 @@ func (s *Server) sendAnswer(w http.ResponseWriter, a answer) {
 	}
 	if a.retryAfter {
 		h.Set("Retry-After", retryAfterSeconds)
+	}
+	if a.code == policy.CodeRegionRecovering {
+		h.Set("Retry-After", recoverySeconds)
 	}
 	w.WriteHeader(a.status)
 	if _, err := w.Write(a.body); err != nil {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"path"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -304,6 +305,11 @@ func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer
 		return a
 	}
 	refused := apiError(err, op.Write)
+	if refused.Code == policy.CodeNotFound && strings.Contains(op.Path, "{payment_id}") {
+		if info, failed := s.service.Info(ctx); failed == nil && info.Recovering { // the payment may still be recovered
+			refused = apiError(&Error{Code: policy.CodeRegionRecovering}, op.Write)
+		}
+	}
 	if refused.Code == codeInternal {
 		c.subject.fault = err
 	}

@@ -72,6 +72,8 @@ type DayPage[T any] struct {
 	More   bool
 	Totals *client.Totals // on the first page of payments or refunds
 	Over   bool           // the day had ended before the page was read; of a bill only the first page says so
+	// Recovered is set if the day overlaps the interval that the last restore may have lost.
+	Recovered bool
 }
 
 // BillRow is money that was paid or refunded.
@@ -198,6 +200,8 @@ type Info interface {
 	Commitment(ctx context.Context) (client.Commitment, error)
 	// Rules are those in force. The API asks for them where a form depends on one.
 	Rules(ctx context.Context) (client.Rules, error)
+	// Info says whether the region is recovering after a restore, and what it may have lost.
+	Info(ctx context.Context) (client.Info, error)
 	// Member tells whether the directory knows the region; it is cheap.
 	Member(region string) bool
 	// Ready returns the reasons why this node is not ready, none if it is, and warnings that take nothing away from it.

@@ -46,7 +46,7 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 			open = append(open, string(x.Region))
 		}
 	}
-	s.Facts = append(s.Facts, say("已重建：冻结 %d 笔，分笔 %d 笔，退费 %d 笔，共济关系 %d 个",
+	s.Facts = append(s.Facts, say("已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个",
 		"Rebuilt: holds %d, legs %d, refunds %d, grants %d", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
 	if len(open) > 0 {
 		s.Facts = append(s.Facts, say("尚有 %d 个统筹区未完成比对，其中有 %v。可能已由其支付的请求仍将被拒绝。",
@@ -57,7 +57,7 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 }
 
 func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {
-	s := newSummary(say("将冻结 %s 归入共济关系 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID), say(
+	s := newSummary(say("将冻结 %s 归入授权 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID), say(
 		"归入后无法撤销。该款项将计入共济人的明细和额度；使用内置账本时，还将从其账户扣除。请先与核心系统或就医地核对。",
 		"This cannot be undone. The money counts in the payer's statement and quotas, and an embedded book debits "+
 			"the payer's account. Check it with the core system or the visit region first."))
@@ -74,7 +74,7 @@ func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary
 	g, err := r.View.Grant(c.GrantID)
 	if g != nil {
 		s.Facts = append(s.Facts,
-			say("共济关系当前状态：%s，使用人参保地 %s", "The grant is %s, and its beneficiary is insured in region %s",
+			say("授权当前状态：%s，使用人参保地 %s", "The grant is %s, and its beneficiary is insured in region %s",
 				g.Status, g.BeneficiaryRegion))
 	}
 	return s, err

@@ -302,6 +302,7 @@ declare namespace api {
     oldest_alarms?: WorkItem[];
     sampled: boolean;
     held_cut: boolean;
+    recovery?: RecoveryState | null;
   }
   interface Payer {
     hold_id: string;
@@ -328,6 +329,51 @@ declare namespace api {
     at: string;
     answer_ms: number;
     last_week_ms: number;
+  }
+  interface RebuiltCounts {
+    holds: number;
+    legs: number;
+    refunds: number;
+    grants: number;
+  }
+  interface Recovery {
+    region: string;
+    state: RecoveryState;
+    summary: Words;
+    core?: RecoverySource | null;
+    peers: RecoverySource[];
+    rebuilt: RebuiltCounts;
+    tasks: RecoveryTask[];
+    alarms: WorkItem[];
+    alarm_count: number;
+    as_of: string;
+    stale: boolean;
+  }
+  interface RecoverySource {
+    region: string;
+    name?: string;
+    state: string;
+    status: Judgement;
+    rebuilt: RebuiltCounts;
+    differences: number;
+    unproven?: boolean;
+    rejected?: number;
+  }
+  interface RecoveryState {
+    stage: string;
+    practice?: boolean;
+    generation: number;
+    lost_from?: string;
+    lost_until?: string;
+    finished?: string;
+    may_finish: boolean;
+    uncompared: number;
+  }
+  interface RecoveryTask {
+    code: string;
+    what: Words;
+    regions?: string[];
+    commands?: string[];
   }
   interface Step {
     owner: string;
@@ -400,5 +446,6 @@ declare namespace api {
     next: Step;
     peer?: string;
     summary?: ActSummary | null;
+    target?: string;
   }
 }

@@ -26,7 +26,7 @@ func TestTypes(t *testing.T) {
 	t.Parallel()
 	known, all := readTypes(t, "../../client", "../../client/admin"), map[string]string{}
 	for _, name := range []string{
-		"Overview", "Caller", "Findings", "Persons", "Work", "AuditLines", "Act", "Days", "Clearing",
+		"Overview", "Caller", "Findings", "Persons", "Work", "AuditLines", "Act", "Days", "Clearing", "Recovery",
 	} {
 		known.declareType(ast.NewIdent(name), all)
 	}

@@ -30,6 +30,24 @@ func (x *tx) feedOf(platform string) *NoticeFeed {
 	return new(NoticeFeed)
 }
 
+// SkipTo makes the next notice's number higher than last.
+func (f *NoticeFeed) SkipTo(last uint64) {
+	if last > f.Last {
+		f.Skipped, f.Last = append(slices.Clip(f.Skipped), SkippedNumbers{f.Last, last}), last
+	}
+}
+
+// Count returns how many notices there have been with a number above after, up to last.
+func (f *NoticeFeed) Count(after, last uint64) uint64 {
+	n := max(after, last) - after
+	for _, s := range f.Skipped {
+		if lo, hi := max(after, s.After), min(last, s.Last); lo < hi {
+			n -= hi - lo
+		}
+	}
+	return n
+}
+
 func (x *tx) notifyPlatform(platform string, n PlatformNotice) {
 	if platform == "" || platform == PremiumPlatform {
 		return

@@ -106,7 +106,7 @@ func (x *tx) recordDelivery(now time.Time, c *Delivery) state.Outcome {
 	case r == nil || !r.Begun.Equal(c.Begun) || c.Last <= r.Taken:
 		return state.Refuse(policy.CodeWrongState)
 	case c.Failure == "":
-		r.Missed += max(c.First-1, r.Taken) - r.Taken
+		r.Missed += x.feedOf(c.Platform).Count(r.Taken, c.First-1)
 		r.Taken, r.FailsSince = c.Last, time.Time{}
 	case r.Failure == "":
 		r.FailsSince = now

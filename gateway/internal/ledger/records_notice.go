@@ -48,7 +48,12 @@ type NoticeFeed struct {
 	Forgotten uint64 // number of the last one that is deleted
 	Last      uint64
 	Due       time.Time // the deadline that stands in the state
+	// Skipped has one range for each recovery. The slice is replaced and never changed.
+	Skipped []SkippedNumbers `record:"rare"`
 }
+
+// SkippedNumbers are the numbers above After, up to Last, that no notice has.
+type SkippedNumbers struct{ After, Last uint64 }
 
 // Subscription says where the notices of one platform may go, and where they do.
 type Subscription struct {

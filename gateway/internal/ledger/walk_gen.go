@@ -999,6 +999,15 @@ func (r *NoticeFeed) Walk(c *record.Coder) {
 	c.U64(&r.Forgotten)
 	c.U64(&r.Last)
 	c.Time(&r.Due)
+	if len(r.Skipped) > 0 || c.IsReading() {
+		record.List(c, &r.Skipped)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SkippedNumbers) Walk(c *record.Coder) {
+	c.U64(&r.After)
+	c.U64(&r.Last)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -26,18 +26,29 @@ func Read(v ledger.View, region, platform string, after uint64, limit int) (clie
 		return list, err
 	}
 	if after > feed.Last {
-		return list, policy.RefuseWith(policy.CodeWrongState, "/after", fmt.Sprintf("The newest notice is number %d. If you "+
-			"have had later ones from this region, it was restored from a backup: read again from 0.", feed.Last),
-			fmt.Sprintf("最新通知的序号为 %d。如已从本统筹区收到更大的序号，说明其曾从备份恢复，请从 0 重新读取。", feed.Last))
+		list.NextAfter = after
+		return list, checkAhead(v, feed.Last)
 	}
 	list.NextAfter = max(after, feed.Forgotten)
-	list.Missed = list.NextAfter - after
+	list.Missed = feed.Count(after, list.NextAfter)
 	page, err := v.Notices(platform, list.NextAfter, limit)
 	for _, n := range page {
 		list.Notices, list.NextAfter = append(list.Notices, clientNotice(n)), n.Number
 	}
 	list.More = list.NextAfter < feed.Last
 	return list, err
+}
+
+// checkAhead judges a platform that is ahead of the newest notice. After a restore it has had notices that are lost, and
+// it keeps its place, because the recovery continues with higher numbers.
+func checkAhead(v ledger.View, newest uint64) error {
+	h, err := v.History()
+	if err != nil || !h.LostFrom.IsZero() && (h.InRecovery() || newest == 0) {
+		return err
+	}
+	return policy.RefuseWith(policy.CodeWrongState, "/after",
+		fmt.Sprintf("The newest notice is number %d. Check that this is the right region, or read again from 0.", newest),
+		fmt.Sprintf("最新通知的序号为 %d。请核对统筹区是否正确，或从 0 重新读取。", newest))
 }
 
 func clientNotice(n *ledger.PlatformNotice) client.Notice {
@@ -56,6 +67,11 @@ func clientNotice(n *ledger.PlatformNotice) client.Notice {
 		out.GrantID, out.Amount = n.ID, ""
 	case ledger.NoticeMandate:
 		out.MandateID, out.Amount = n.ID, ""
+	case ledger.NoticeRecovery:
+		out.Amount = ""
+	}
+	if n.Lost != nil {
+		out.LostFrom, out.LostUntil = client.FormatTime(n.Lost.From), client.FormatTime(n.Lost.Until)
 	}
 	return out
 }
@@ -87,8 +103,8 @@ func ReadAddresses(v ledger.View, platform string) (client.AddressList, error) {
 	for _, r := range s.Receivers {
 		after := max(r.Taken, feed.Forgotten)
 		out.Addresses = append(out.Addresses, client.NoticeAddress{
-			URL: r.URL, Taken: r.Taken, Waiting: feed.Last - after, Missed: r.Missed + after - r.Taken, Failure: r.Failure,
-			FailsSince: client.FormatTime(r.FailsSince),
+			URL: r.URL, Taken: r.Taken, Waiting: feed.Count(after, feed.Last),
+			Missed: r.Missed + feed.Count(r.Taken, after), Failure: r.Failure, FailsSince: client.FormatTime(r.FailsSince),
 		})
 	}
 	return out, errors.Join(err, failed)

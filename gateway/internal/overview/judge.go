@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/search"
 )
 
 // A neighbour is slow from slowMS on, if that is slowFactor times last week's.
@@ -45,6 +46,7 @@ func Judge(f *Facts) admin.Overview {
 		Troubles: []admin.Trouble{}, Neighbours: []admin.Neighbour{}, Ends: []admin.End{},
 	}}
 	j.findLeader()
+	j.out.Recovery = search.DescribeHistory(f.InForce.History, f.InForce.Self)
 	j.out.Name, j.out.StateAt = j.findName(j.out.Region), j.own.Log.LastStamp
 	_, j.out.Paused = j.findPause(j.out.Region)
 	j.out.Kafka, j.out.Core = j.judgeKafka(), j.judgeCore()
@@ -138,6 +140,8 @@ func (j *judge) judgeRegion() admin.Judgement {
 	switch {
 	case j.out.Leader == "":
 		return j.report("no_leader", j.Node, "", j.own.Since[sinceNoLeader])
+	case j.InForce.History.InRecovery():
+		return j.reportRecovery()
 	case j.InForce.DirectoryExpired(j.Now):
 		return j.report("directory_expired", "", "", j.InForce.Directory.Expires())
 	case j.out.Paused:
@@ -153,6 +157,14 @@ func (j *judge) judgeRegion() admin.Judgement {
 		return j.out.Core
 	}
 	return rate(admin.LevelGood, "可以支付", "Payments work")
+}
+
+func (j *judge) reportRecovery() admin.Judgement {
+	code := "recovery_" + j.out.Recovery.Stage
+	if j.out.Recovery.Practice {
+		code = "recovery_practice"
+	}
+	return j.report(code, "", "", j.out.Recovery.LostFrom)
 }
 
 func (j *judge) addNeighbour(l admin.Link) {
@@ -174,6 +186,10 @@ func (j *judge) addNeighbour(l admin.Link) {
 
 func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, string) {
 	switch here, t := j.out.Pay, n.Traffic; {
+	case j.InForce.History.InRecovery(): // every link is stopped, and for that one reason
+		return here, faultUs
+	case l.Stopped != "" && slices.Contains(j.InForce.History.Unsettled, federation.Region(l.Region)):
+		return rate(admin.LevelDown, "恢复后尚未完成比对", "Not compared since the restore"), faultUnclear
 	case l.Stopped != "":
 		return j.report("link_stopped", n.Name, l.Stopped, time.Time{}), faultUnclear
 	case here.Level == admin.LevelUnknown:
@@ -215,6 +231,9 @@ func (j *judge) judgeSilence(n *admin.Neighbour) (admin.Judgement, string) {
 func (j *judge) reportWork() {
 	if err := j.Counts.Err; err != nil {
 		j.report("state_unread", j.Node, err.Error(), time.Time{})
+	}
+	if r := j.out.Recovery; r != nil && r.Stage == admin.RecoveryFinished && r.Uncompared > 0 {
+		j.report("recovery_peers", strconv.Itoa(r.Uncompared), "", r.LostUntil)
 	}
 	if oldest := j.Counts.OldestAlarms; len(oldest) > 0 {
 		j.report("alarms", strconv.Itoa(j.Counts.Alarms), "", oldest[0].Since)

@@ -158,7 +158,7 @@ var alarmTexts = map[string]alarmText{
 	ledger.AlarmUnattributed: {
 		"该笔冻结已重建，但共济人不明，因此未计入任何明细和额度。",
 		"This hold was recovered, but its payer is not known, so it counts in no statement or quota.",
-		"通过核心系统或就医地查明共济关系，再由两名操作员执行 gateway recovery attribute。",
+		"通过核心系统或就医地查明对应的授权，再由两名操作员执行 gateway recovery attribute。",
 		"Find its grant in the core system or with the visit region. Then two operators run gateway recovery attribute.",
 		showPayment,
 	},

@@ -157,7 +157,7 @@ func (w *workList) addActs(describe ActDescriber) error {
 			return true
 		}
 		s, digest := w.newStep("second_person", w.Self, a.Due), hex.EncodeToString(a.Digest[:])
-		item := admin.WorkItem{Kind: "act", ID: a.ID, State: string(a.State), Since: a.Proposed}
+		item := admin.WorkItem{Kind: "act", ID: a.ID, State: string(a.State), Since: a.Proposed, Target: a.Act.Target}
 		if s.Cause, item.Summary = describe(a); a.Needs == operator.Secure {
 			s.Who = say("%s 的另一名安全管理员", "a second security officer of %s", w.Self)
 		}

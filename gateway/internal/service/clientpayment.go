@@ -28,7 +28,22 @@ func clientPayment(p *ledger.PaymentRecord) client.Payment {
 	if s := p.Shortfall(); s > 0 {
 		out.Shortfall = s.String()
 	}
+	if p.Recovery != nil {
+		markRecovered(&out)
+	}
 	return out
+}
+
+// markRecovered keeps a payment with unknown fields valid for clients that check the API's schema.
+func markRecovered(p *client.Payment) {
+	p.Recovered, p.DecideBy = true, cmp.Or(p.DecideBy, p.Decided, p.Created)
+	if p.Institution.Code == "" || p.Institution.Kind == "" {
+		p.Institution = client.Institution{}
+	}
+	for i := range p.Legs {
+		payer := &p.Legs[i].Payer
+		payer.IDNumber, payer.Name = cmp.Or(payer.IDNumber, "******"), cmp.Or(payer.Name, "*")
+	}
 }
 
 // clientLegs shows who pays. Legs of a declined payment, legs that were given up, and legs of before a completion are

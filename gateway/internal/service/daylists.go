@@ -60,7 +60,9 @@ func readDayPage[T any](
 ) (api.DayPage[T], error) {
 	page := api.DayPage[T]{Items: []T{}}
 	withTotals := q.After.ID == "" && q.List != ledger.ListBill
-	if q.After.ID == "" || q.List != ledger.ListBill {
+	h := s.Ledger.InForce().History
+	page.Recovered = mayHaveLost(h, q.Day, s.Now())
+	if (q.After.ID == "" || q.List != ledger.ListBill) && (!page.Recovered || !isIncomplete(h)) {
 		var err error
 		if page.Over, err = s.isDayOver(ctx, q.Day); err != nil {
 			return page, err
@@ -93,6 +95,15 @@ func readDayPage[T any](
 		}
 	}
 	return page, err
+}
+
+// mayHaveLost reports whether a day overlaps the interval that the last restore may have lost.
+func mayHaveLost(h ledger.History, day policy.Date, now time.Time) bool {
+	until := h.Began
+	if h.Stage == ledger.StageRestored {
+		until = now
+	}
+	return !h.LostFrom.IsZero() && h.LostFrom.Before(day.Start().Add(24*time.Hour)) && !until.Before(day.Start())
 }
 
 // isDayOver reports whether nothing more can be added to a day, and refuses a day that has not begun. A clock cannot

@@ -1,6 +1,6 @@
 package service
 
-// This file reads the commitment text and the rules in force.
+// This file reads the commitment text, the rules in force, and the state of a recovery.
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/ledger"
 )
 
 // Commitment is the text in force.
@@ -31,4 +32,22 @@ func (s *Service) Rules(_ context.Context) (client.Rules, error) {
 	}
 	var out client.Rules
 	return out, json.Unmarshal(r.PublicJSON(), &out)
+}
+
+// Info says whether the region is recovering after a restore, and what it may have lost.
+func (s *Service) Info(ctx context.Context) (client.Info, error) {
+	h, err := read(ctx, s, ledger.View.History)
+	out := client.Info{
+		Region: string(s.Self), Recovering: h.InRecovery(), Incomplete: isIncomplete(h),
+		LostFrom: client.FormatTime(h.LostFrom),
+	}
+	if h.Stage != ledger.StageRestored {
+		out.LostUntil = client.FormatTime(h.Began)
+	}
+	return out, err
+}
+
+// isIncomplete reports whether records of the lost interval may still be recovered.
+func isIncomplete(h ledger.History) bool {
+	return h.InRecovery() || len(h.Pending)+len(h.Unsettled) > 0
 }

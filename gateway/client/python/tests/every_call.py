@@ -29,6 +29,7 @@ def emergency() -> PaymentRequest:
 def test_every_call() -> None:
     c = Client(os.environ["GONGJI_NODES"].split(","), Key("example-1", Path(os.environ["GONGJI_KEY"]).read_bytes()))
     assert c.rules().annual_share == Decimal("0.7")
+    assert not c.info().recovering
     g = grant(c)
     assert g
     assert c.patch_grant(g, request_id=new(), valid_until=TODAY + timedelta(9)).valid_until

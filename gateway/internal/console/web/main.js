@@ -9,13 +9,14 @@ import { find } from "./pages/find.js";
 import { money } from "./pages/money.js";
 import { neighbours } from "./pages/neighbours.js";
 import { now } from "./pages/now.js";
+import { recovery } from "./pages/recovery.js";
 import { work } from "./pages/work.js";
 import { drawCommand, drawMark, drawNote, drawTrouble, linkNode } from "./parts.js";
 import { saveSheet } from "./sheet.js";
 import { hasRole, readAddress, state } from "./state.js";
 import { formatSpan, formatTime, nameTerm, say, t } from "./words.js";
 
-const pages = [now, find, work, neighbours, cluster, money, ends, audit];
+const pages = [now, recovery, find, work, neighbours, cluster, money, ends, audit];
 const oldAfter = 8e3; // an event may wait some seconds for a node that hangs
 const touchEvery = 60e3;
 const sessionIdle = 15 * 60e3;
@@ -66,7 +67,7 @@ function drawSide(o) {
       h("img", { src: "icon.svg", alt: true }),
       h("div", {}, h("b", {}, t("共济网关", "Gongji Gateway")), h("small", {}, o && `${o.name} · ${o.node}`)),
     ),
-    h("nav", {}, o && pages.map((page) => drawLink(page, o))),
+    h("nav", {}, o && pages.filter((page) => page !== recovery || o.recovery).map((page) => drawLink(page, o))),
     h(
       "div.settings",
       {},
@@ -191,6 +192,16 @@ function drawAlert(o) {
       ),
       o.nodes.filter((n) => n.id !== o.node).map((n) => [" ", linkNode(n, n.id) || n.id]),
       h("small", {}, state.refusal),
+    );
+  }
+  if (o.leader && o.recovery && o.recovery.stage !== "finished" && ![now, recovery].includes(findPage())) {
+    return drawNote(
+      "down",
+      t(
+        "本统筹区正在进行灾后恢复，不受理支付，此处的数据可能不完整。",
+        "The region is in recovery. It takes no payments, and what you see may be incomplete. ",
+      ),
+      h("a", { href: "#/recovery" }, recovery.title()),
     );
   }
   return (

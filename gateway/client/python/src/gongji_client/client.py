@@ -63,6 +63,10 @@ class Client:
         """Read what the region allows."""
         return self._ask(m.Rules, "GET", "/v1/rules")
 
+    def info(self) -> m.Info:
+        """Read whether the region is recovering after a restore, and what it may have lost."""
+        return self._ask(m.Info, "GET", "/v1/info")
+
     def create_grant(self, request: m.GrantRequest, *, request_id: str) -> m.Grant:
         """Make a grant, at the payer's home."""
         return self._ask(m.Grant, "POST", "/v1/grants", request_id=request_id, **asdict(request))

@@ -128,6 +128,16 @@ class Rules(Struct, frozen=True, kw_only=True):
     hotline: str
 
 
+class Info(Struct, frozen=True, kw_only=True):
+    """Whether the region is recovering after a restore, and what it may have lost."""
+
+    region: str
+    recovering: bool
+    incomplete: bool
+    lost_from: datetime | None = None
+    lost_until: datetime | None = None
+
+
 class Grant(Struct, frozen=True, kw_only=True):
     """A payer lets a relative use the account."""
 
@@ -243,6 +253,7 @@ class Payment(Struct, frozen=True, kw_only=True):
     purpose: str | None = None
     created: datetime | None = None
     decided: datetime | None = None
+    recovered: bool = False
 
 
 class Quote(Struct, frozen=True, kw_only=True):
@@ -430,6 +441,8 @@ class Notice(Struct, frozen=True, kw_only=True):
     bill_id: str | None = None
     amount: Decimal | None = None
     year: int | None = None
+    lost_from: datetime | None = None
+    lost_until: datetime | None = None
 
 
 class NoticeList(Struct, frozen=True, kw_only=True):

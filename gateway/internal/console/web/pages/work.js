@@ -15,7 +15,7 @@ const answer = new Answer();
 let loaded = 0;
 
 const isFiltered = () => readAddress().query.has("overdue");
-const isAttended = () =>
+export const isAttended = () =>
   state.caller?.role === "observer" || !state.caller?.role || Date.now() - state.used < attendedFor;
 const listHeader = () => [
   t("已等待", "Waiting"),

@@ -57,6 +57,11 @@ public final class Client {
     return ask(Commitment.class, new Call("GET", "/v1/commitment"));
   }
 
+  /** Reads whether the region is recovering after a restore, and what it may have lost. */
+  public Info info() {
+    return ask(Info.class, new Call("GET", "/v1/info"));
+  }
+
   /** Reads what the region allows. */
   public Rules rules() {
     return ask(Rules.class, new Call("GET", "/v1/rules"));

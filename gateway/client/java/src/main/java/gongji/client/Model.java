@@ -102,7 +102,17 @@ public final class Model {
       BigDecimal cashDue, @Nullable BigDecimal shortfall, @Nullable OffsetDateTime decideBy, List<Leg> legs,
       List<Decline> declines, @Nullable OffsetDateTime completableUntil, @Nullable String requestId,
       @Nullable String visitId, @Nullable String billId, @Nullable Institution institution, @Nullable String purpose,
-      @Nullable OffsetDateTime created, @Nullable OffsetDateTime decided) {}
+      @Nullable OffsetDateTime created, @Nullable OffsetDateTime decided, @Nullable boolean recovered) {
+    /** A payment that was not recovered after a restore. */
+    public Payment(
+        String paymentId, String status, BigDecimal amount, BigDecimal held, BigDecimal captured, BigDecimal refunded,
+        BigDecimal cashDue, BigDecimal shortfall, OffsetDateTime decideBy, List<Leg> legs, List<Decline> declines,
+        OffsetDateTime completableUntil, String requestId, String visitId, String billId, Institution institution,
+        String purpose, OffsetDateTime created, OffsetDateTime decided) {
+      this(paymentId, status, amount, held, captured, refunded, cashDue, shortfall, decideBy, legs, declines,
+          completableUntil, requestId, visitId, billId, institution, purpose, created, decided, false);
+    }
+  }
 
   /** What a payment would be answered. */
   public record Quote(
@@ -182,7 +192,21 @@ public final class Model {
   public record Notice(
       long number, OffsetDateTime time, String kind, String status, @Nullable String code, @Nullable String paymentId,
       @Nullable String refundId, @Nullable String grantId, @Nullable String mandateId, @Nullable String requestId,
-      @Nullable String billId, @Nullable BigDecimal amount, @Nullable int year) {}
+      @Nullable String billId, @Nullable BigDecimal amount, @Nullable int year, @Nullable OffsetDateTime lostFrom,
+      @Nullable OffsetDateTime lostUntil) {
+    /** A notice without a lost interval. */
+    public Notice(
+        long number, OffsetDateTime time, String kind, String status, String code, String paymentId, String refundId,
+        String grantId, String mandateId, String requestId, String billId, BigDecimal amount, int year) {
+      this(number, time, kind, status, code, paymentId, refundId, grantId, mandateId, requestId, billId, amount, year,
+          null, null);
+    }
+  }
+
+  /** Whether the region is recovering after a restore, and what it may have lost. */
+  public record Info(
+      String region, boolean recovering, boolean incomplete, @Nullable OffsetDateTime lostFrom,
+      @Nullable OffsetDateTime lostUntil) {}
 
   /** Notices, posted or fetched. */
   public record NoticeList(

@@ -44,6 +44,7 @@ class EveryCallIT {
     var key = new Key("example-1", Files.readString(Path.of(System.getenv("GONGJI_KEY"))));
     c = new Client(List.of(System.getenv("GONGJI_NODES").split(",")), key);
     assertEquals(new BigDecimal("0.70"), c.rules().annualShare());
+    assertEquals(false, c.info().recovering());
     var consent = new Consent(c.commitment().version(), c.commitment().digest(), "c2lnbmVk");
     var request = new GrantRequest(PAYER, PATIENT, "parent", "portal", consent, TODAY).annualLimit(ONE);
     String g = c.createGrant(id(), request).grantId();
