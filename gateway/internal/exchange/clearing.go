@@ -25,6 +25,13 @@ func (s *Exchange) Clearer() *clearing.Clearer {
 }
 
 func (s *Exchange) answerBooks(ctx context.Context, from federation.Region, query []byte) ([]byte, error) {
+	if ask, ok := bytes.CutPrefix(query, []byte(recoveryMark)); ok {
+		tell, err := s.makeRebuilder().Answer(ctx, from, ask)
+		return append([]byte(recoveryMark), tell...), err
+	}
+	if !s.maySign(from) {
+		return nil, errRecovering
+	}
 	if ask, ok := bytes.CutPrefix(query, []byte(clearingMark)); ok {
 		return s.Clearer().Answer(ctx, from, ask)
 	}

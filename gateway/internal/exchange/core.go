@@ -20,7 +20,7 @@ import (
 // queueCall queues the call to the core that a hold or return waits for. If the queue is full it is dropped: the ledger
 // asks for it again.
 func (t *term) queueCall(id string) {
-	if t.s.Core == nil {
+	if t.s.Core == nil || t.s.isPending(t.s.Self) {
 		return
 	}
 	t.mu.Lock()

@@ -26,6 +26,9 @@ func (s *Exchange) Reconciler() *reconcile.Reconciler {
 }
 
 func (s *Exchange) askDay(ctx context.Context, peer federation.Region, ask []byte) ([]byte, []byte, error) {
+	if !s.maySign(peer) {
+		return nil, nil, errRecovering
+	}
 	request := append([]byte(relayedDay+peer), ask...)
 	var answer []byte
 	var err error

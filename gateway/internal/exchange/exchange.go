@@ -6,7 +6,7 @@
 // outcomes take effect only through the log. A node that loses leadership stops all of it; the next leader begins from
 // the state. Nothing here decides about money.
 //
-// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and linkrecovery.go for links after a restore.
+// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and recovery.go and linkrecovery.go after a restore.
 // Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go, cover.go,
 // refund.go, sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see: alarm.go,
 // metrics.go.
@@ -192,6 +192,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	g.Go(func() error { return t.updateGauges(work) })
 	g.Go(func() error { return t.sweepGrants(work) })
 	g.Go(func() error { return t.compareLinks(work) })
+	g.Go(func() error { return s.makeRebuilder().Run(work) })
 	if s.Core != nil {
 		g.Go(func() error { return t.callCore(work) })
 		g.Go(func() error { return t.queueOpenCalls(work) })
@@ -207,7 +208,7 @@ func (t *term) joinPeers(ctx context.Context) error {
 	for ; ctx.Err() == nil; leader.Pause(ctx, joinEvery) {
 		t.presence.noteTime(t.s.Now())
 		dir := t.s.Ledger.InForce().Directory
-		if dir == nil {
+		if dir == nil || t.s.Ledger.InForce().History.Stage == ledger.StageRestored {
 			continue
 		}
 		for _, lane := range dir.Lanes(t.s.Self) {

@@ -79,7 +79,9 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	}
 	age := seen.Note(&opened.Header, now)
 	p.noteLife(age, &opened.Header, now)
-	if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
+	if t.s.isPending(p.region) {
+		dropOldMessages(opened, now)
+	} else if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
 		p.budget.spend(now, costRecord+costSignature)
 	}
 	p.ackTimer.noteAck(opened.Header.Ack.Epoch, opened.Header.Ack.Number)
@@ -120,9 +122,9 @@ func (t *term) dispatch(ctx context.Context, p *peer, o *federation.Opened, age 
 				queries = append(queries, peerQuery{m, ask})
 			}
 		case federation.Answer:
-			t.receiveAnswer(p, m, prove(i))
+			t.receiveAnswer(ctx, p, m, prove(i))
 		case federation.Numbered:
-			if unsure {
+			if unsure || t.s.isPending(p.region) {
 				continue
 			}
 			in, sure := t.prepareInbound(ctx, p, m)

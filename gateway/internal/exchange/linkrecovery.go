@@ -50,7 +50,7 @@ func (t *term) compareLinks(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if !link.IsRecovering() || link.NewEpoch != 0 {
+			if !link.IsRecovering() || link.NewEpoch != 0 || t.s.isPending(p.region) {
 				continue
 			}
 			if err := t.compareLink(ctx, p.region); err != nil && ctx.Err() == nil {
@@ -131,6 +131,9 @@ func (t *term) comparePage(ctx context.Context, peer federation.Region, link *le
 	}
 	if err != nil {
 		return false, err
+	}
+	if r.Auto != nil {
+		c.Differences = slices.DeleteFunc(c.Differences, func(d ledger.Difference) bool { return d.IsExplained() })
 	}
 	if patient && len(c.Differences) > 0 {
 		after, err := t.s.readLink(peer)
@@ -271,6 +274,10 @@ func (t *term) describeLink(from federation.Region, ask *wirepb.LinkAsk) (*wirep
 			return err
 		}
 		tell.Numbers = linkNumbers(&link)
+		if t.s.isPending(from) {
+			tell.Numbers.InEpoch = 0 // the peer waits with its comparison until this region has rebuilt its records
+			return nil
+		}
 		if link.Recovery == nil {
 			return nil // nothing is compared on a link without a restore
 		}

@@ -106,6 +106,10 @@ func (t *term) lookUp(
 		ticket.Code = string(policy.CodeRegionPairClosed)
 		return ticket, nil
 	}
+	if t.s.Ledger.InForce().History.InRecovery() {
+		ticket.Code = string(policy.CodeRegionUnreachable) // older releases know no better code
+		return ticket, nil
+	}
 	if who.Region != string(t.s.Self) {
 		ticket.Code = string(policy.CodeIdentityMismatch)
 		return ticket, nil

@@ -123,7 +123,7 @@ func (t *term) registerQuery(id [federation.IDSize]byte, a pendingQuery) bool {
 
 // receiveAnswer hands an answer to the query that waits for it. It drops answers that come late, or from another region
 // than the one that was asked.
-func (t *term) receiveAnswer(p *peer, m *federation.Message, proof federation.Proof) {
+func (t *term) receiveAnswer(ctx context.Context, p *peer, m *federation.Message, proof federation.Proof) {
 	body, err := wire.Decode(m.Body)
 	if err != nil || !isAnswer(body) {
 		t.refuseMessage(p, refusedClass, "")
@@ -134,6 +134,7 @@ func (t *term) receiveAnswer(p *peer, m *federation.Message, proof federation.Pr
 	t.mu.Unlock()
 	switch {
 	case a.c == nil:
+		t.checkAnnouncement(ctx, p, body)
 		// A query that was asked twice is answered twice, so this is counted and not audited.
 		t.s.Metrics.countRefusedMessage(p.region, refusedUnasked)
 		p.budget.spend(t.s.Now(), costMessage)

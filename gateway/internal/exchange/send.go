@@ -176,7 +176,7 @@ func (t *term) gatherOutbox(p *peer, now time.Time, l *senderState) (outboxBatch
 		if l.window > 0 {
 			g.last = min(g.last, g.link.Out.Acked+l.window)
 		}
-		if from > g.last || g.link.Differs() {
+		if from > g.last || g.link.Differs() || t.s.isPending(p.region) {
 			return nil // to a peer with another history everything new looks like a repeat
 		}
 		size := 0

@@ -6,6 +6,7 @@ package ledger
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"gongji/gateway/internal/hold"
@@ -21,14 +22,22 @@ const (
 	coverRetry = time.Hour
 )
 
-func formatReserveRef(grantID string, number int) string {
+// FormatReserveRef is the reference of one hold of a virtual limit.
+func FormatReserveRef(grantID string, number int) string {
 	return grantID + "/v" + strconv.Itoa(number)
+}
+
+// ParseReserveRef reverses FormatReserveRef, and reports whether a reference has that form.
+func ParseReserveRef(ref string) (string, int, bool) {
+	grantID, text, _ := strings.Cut(ref, "/v")
+	number, err := strconv.Atoi(text)
+	return grantID, number, err == nil && strings.HasPrefix(grantID, "g-")
 }
 
 // FindCalledHold returns the hold that the call under way is about, and its reference.
 func (c *Cover) FindCalledHold() (CoverHold, string) {
 	last := c.Holds[len(c.Holds)-1]
-	return last, formatReserveRef(c.GrantID, last.Number)
+	return last, FormatReserveRef(c.GrantID, last.Number)
 }
 
 // ListRefs returns the references of the holds that the core may be holding.

@@ -205,7 +205,9 @@ func (x *tx) indexRecord(grantID string) *IndexRecord {
 // handleGrantNotice adds a grant to the beneficiary's index, or updates it. Only the payer's home can send it: the id
 // names that region.
 func (x *tx) handleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in *InMessage) {
-	if !isIDOf("g", m.GetGrantId(), peer) || in.Person == nil {
+	// A home that has lost a grant cannot name its beneficiary any more, and still has to end it.
+	lost := x.Format >= FormatRecovery && grant.Status(m.GetStatus()).Final() && x.indexRecord(m.GetGrantId()) != nil
+	if !isIDOf("g", m.GetGrantId(), peer) || in.Person == nil && !lost {
 		x.reportViolation(peer, ViolationGrant, m.GetGrantId())
 		return
 	}
@@ -228,9 +230,14 @@ func (x *tx) handleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in
 		rec = &IndexRecord{Beneficiary: no, PayerRegion: string(peer)}
 		x.Set(state.Key(state.KeyIndexID, m.GetGrantId()), []byte(no))
 	}
-	if m.GetRevision() <= rec.Revision {
+	if m.GetRevision() <= rec.Revision ||
+		x.Format >= FormatRecovery && rec.Entry.Status.Final() && !grant.Status(m.GetStatus()).Final() {
 		return
 	}
+	x.updateIndexRecord(rec, m, from, until)
+}
+
+func (x *tx) updateIndexRecord(rec *IndexRecord, m *wirepb.GrantNotice, from, until policy.Date) {
 	rec.Entry = grant.Entry{
 		ID: m.GetGrantId(), Status: grant.Status(m.GetStatus()), ValidFrom: from, ValidUntil: until,
 		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),

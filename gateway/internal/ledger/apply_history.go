@@ -38,8 +38,8 @@ func (x *tx) nameHistory(_ time.Time, c *NameHistory) state.Outcome {
 
 func (x *tx) markRestored(now time.Time, c *Restored) state.Outcome {
 	h := &x.History
-	if !h.InRecovery() {
-		h.LostFrom = now
+	if !h.InRecovery() && len(h.Unsettled) == 0 {
+		h.LostFrom, h.Untagged = now, h.ID == ""
 	}
 	h.Stage, h.Practice, h.Superseded = StageRestored, c.Practice, nil
 	x.storeHistory()
@@ -50,22 +50,10 @@ func (x *tx) supersede(_ time.Time, c *Supersede) state.Outcome {
 	if x.History.Superseded != nil {
 		return state.Outcome{Replay: true}
 	}
+	if c.Epoch != 0 && c.Epoch <= x.History.Epoch { // the proposer's state was behind
+		return state.Refuse(policy.CodeWrongState)
+	}
 	x.History.Superseded = c
 	x.storeHistory()
 	return state.Outcome{}
 }
-
-// Sources lists the peers and the core system of the last recovery, in the order of their codes.
-func (v View) Sources() ([]Source, error) {
-	var list []Source
-	err := state.Each(v.State, state.Key(state.KeyRecovery, partSource), func(s *Source) bool {
-		list = append(list, *s)
-		return true
-	})
-	return list, err
-}
-
-// The parts of state.KeyRecovery.
-const (
-	partSource = "s" // region → Source
-)

@@ -66,7 +66,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		x.runHoldActions(now, h, h.Check(now, 0, "", code))
 		return
 	}
-	if x.noRoom {
+	if x.noRoom || x.History.InRecovery() {
 		h.State = hold.Requested
 		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
 		return

@@ -63,6 +63,9 @@ func (x *tx) noteLegEnd(p *PaymentRecord, l *payment.Leg) {
 
 // noteHoldEnd is the home's side. The hold has just ended.
 func (x *tx) noteHoldEnd(h *HoldRecord) {
+	if h.Account == "" && h.Checked {
+		x.noteUnattributedEnd(h)
+	}
 	switch {
 	case x.Format < FormatAlarms:
 	case h.Take > h.Captured:

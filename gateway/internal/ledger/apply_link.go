@@ -75,6 +75,10 @@ func (x *tx) deliverParcels(now time.Time, c *Deliver) state.Outcome {
 		if x.rejectUntrusted(c.Peer, p) {
 			continue // an ack under a stolen key would make this region forget what the peer does not have
 		}
+		if x.History.IsPending(c.Peer) { // the peer repeats what is still needed, once the lost messages are rebuilt
+			x.recordNewEpoch(link, p.Epoch)
+			continue
+		}
 		receipt := x.applyAck(now, c.Peer, link, p)
 		if p.Protocol > link.Protocol {
 			link.Protocol = p.Protocol
@@ -144,7 +148,7 @@ func (m *InMessage) forEvidence() InMessage {
 // and does not hold up the messages behind it.
 func (x *tx) receiveMessage(now time.Time, peer federation.Region, m *InMessage, first uint64) {
 	body, err := wire.Decode(m.Body)
-	if err != nil || !isWellFormed(body) && !x.isPremiumMessage(body) {
+	if err != nil || !IsWellFormed(body) && !x.isPremiumMessage(body) {
 		x.reportViolation(peer, ViolationNotUnderstood, strconv.FormatUint(m.Number, 10))
 		x.Set(state.Key(state.KeyRejected, peerKey(peer, x.peerLink(peer).In.Epoch, m.Number)), m.Body)
 		x.sendTo(peer, &wirepb.Body{Kind: &wirepb.Body_Rejected{Rejected: &wirepb.Rejected{
@@ -156,9 +160,9 @@ func (x *tx) receiveMessage(now time.Time, peer federation.Region, m *InMessage,
 	x.handleMessage(now, peer, body, m)
 }
 
-// isWellFormed reports whether a body may travel on the link (queries and their answers may not), and whether its texts
+// IsWellFormed reports whether a body may travel on the link (queries and their answers may not), and whether its texts
 // are short enough: they become keys of the state, and are repeated in answers.
-func isWellFormed(b *wirepb.Body) bool {
+func IsWellFormed(b *wirepb.Body) bool {
 	switch k := b.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
 		m := k.HoldRequest
@@ -273,6 +277,9 @@ func (x *tx) handleMessage(now time.Time, peer federation.Region, body *wirepb.B
 // resumeLink accepts a peer's new epoch, in which its numbers begin at 1 again.
 func (x *tx) resumeLink(now time.Time, c *ResumeLink) state.Outcome {
 	link := x.peerLink(c.Peer)
+	if link.NewEpoch == 0 && link.Recovery != nil && link.Recovery.Auto != nil && link.Recovery.Auto.Followed != 0 {
+		return state.Outcome{Replay: true}
+	}
 	if c.Epoch <= link.In.Epoch || c.Epoch != link.NewEpoch {
 		return state.Refuse(policy.CodeWrongState)
 	}

@@ -6,7 +6,7 @@ package ledger
 import (
 	"errors"
 	"math"
-	"strings"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -35,10 +35,11 @@ func (x *tx) beginEpoch(now time.Time, c *BeginEpoch) state.Outcome {
 // restartLink restarts the numbers of sent messages. Messages that wait for the peer get new numbers, so that none is
 // lost. One that the peer applied in the old epoch arrives once more; every act has an id, so that it changes nothing.
 func (x *tx) restartLink(now time.Time, peer federation.Region, link *LinkRecord, epoch uint64) {
-	old := link.Out
+	old, before := link.Out, link.Recovery
 	link.Recovery = &LinkRecovery{
 		Since: now, OldOutLast: old.Last, OldOutAcked: old.Acked, OldInApplied: link.In.Applied,
 	}
+	x.carryOver(peer, before, link.Recovery)
 	link.Out = federation.Out{Epoch: epoch}
 	for n := old.Acked + 1; n <= old.Last; n++ {
 		m, err := state.Read[OutMessage](x.Txn, state.KeyOut, peerKey(peer, old.Epoch, n))
@@ -57,12 +58,27 @@ func (x *tx) restartLink(now time.Time, peer federation.Region, link *LinkRecord
 		m.Chain = link.Out.Chain
 		x.Store(state.KeyOut, peerKey(peer, epoch, link.Out.Last), m)
 	}
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyDifference, state.JoinKey(string(peer))), "", math.MaxInt) {
-		x.Delete(state.Key(state.KeyDifference, key))
-	}
 	x.queuePremiumPasses(peer)
 	x.raiseAlarm(AlarmLinkAnew, string(peer))
 	x.effects.Peers = appendOnce(x.effects.Peers, peer)
+}
+
+// carryOver keeps what a new epoch must not clear: differences that nobody has accepted, and an unfinished recovery.
+func (x *tx) carryOver(peer federation.Region, before, next *LinkRecovery) {
+	if before != nil && before.Auto != nil {
+		if next.Auto = before.Auto; before.Ended.IsZero() {
+			next.Restored = before.Restored
+		} else {
+			next.Auto.LostFrom = time.Time{}
+		}
+	}
+	if x.Format >= FormatRecovery && before != nil && before.hasOpenDifferences() {
+		next.DifferenceCount = before.DifferenceCount
+		return
+	}
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyDifference, state.JoinKey(string(peer))), "", math.MaxInt) {
+		x.Delete(state.Key(state.KeyDifference, key))
+	}
 }
 
 // recordNewEpoch records that a peer has begun a new epoch. A region that was restored itself accepts it at once, since
@@ -87,14 +103,7 @@ func (x *tx) keepDifferences(now time.Time, c *ReportDifferences) state.Outcome 
 	}
 	r.Listed, r.After = r.Listed || c.Listed, c.After
 	for i := range c.Differences {
-		d := &c.Differences[i]
-		key := state.Key(state.KeyDifference, state.JoinKey(string(c.Peer), d.Kind, d.ID))
-		if _, twice := x.Get(key); twice {
-			continue
-		}
-		if r.DifferenceCount++; r.DifferenceCount <= DifferencesMax {
-			x.Set(key, record.Encode(d))
-		}
+		x.keepDifference(c.Peer, r, &c.Differences[i])
 	}
 	if c.Compared && !r.Compared {
 		r.Compared = true
@@ -103,25 +112,45 @@ func (x *tx) keepDifferences(now time.Time, c *ReportDifferences) state.Outcome 
 		}
 	}
 	r.PeerCompared = r.PeerCompared || c.PeerCompared
-	x.endLinkRecovery(now, r)
+	x.endLinkRecovery(now, c.Peer, r)
 	x.links.Put(string(c.Peer), link)
 	return state.Outcome{}
 }
 
+func (x *tx) keepDifference(peer federation.Region, r *LinkRecovery, d *Difference) {
+	key := state.Key(state.KeyDifference, state.JoinKey(string(peer), d.Kind, d.ID))
+	_, twice := x.Get(key)
+	if !twice {
+		r.DifferenceCount++
+	}
+	if twice && x.Format >= FormatRecovery || !twice && r.DifferenceCount <= DifferencesMax {
+		x.Set(key, record.Encode(d))
+	}
+}
+
 // endLinkRecovery allows new holds again when both sides have compared and operators have accepted the differences.
-func (x *tx) endLinkRecovery(now time.Time, r *LinkRecovery) {
-	if r.Compared && r.PeerCompared && (r.DifferenceCount == 0 || r.Accepted) && r.Ended.IsZero() {
-		r.Ended = now
+func (x *tx) endLinkRecovery(now time.Time, peer federation.Region, r *LinkRecovery) {
+	if !r.Compared || !r.PeerCompared || r.hasOpenDifferences() || !r.Ended.IsZero() {
+		return
+	}
+	r.Ended = now
+	if h := &x.History; slices.Contains(h.Unsettled, peer) {
+		x.acceptClaims(peer)
+		h.Unsettled = without(h.Unsettled, peer)
+		x.thaw()
 	}
 }
 
 func (x *tx) acceptDifferences(now time.Time, c *AcceptDifferences) state.Outcome {
 	link := x.peerLink(c.Peer)
+	if r := link.Recovery; r != nil && r.Auto != nil && !link.IsRecovering() && c.Epoch == link.Out.Epoch {
+		return state.Outcome{ID: string(c.Peer), Replay: true}
+	}
 	if !link.IsRecovering() || !link.Recovery.Compared || c.Epoch != link.Out.Epoch {
 		return state.Refuse(policy.CodeWrongState)
 	}
 	link.Recovery.Accepted = true
-	x.endLinkRecovery(now, link.Recovery)
+	x.endLinkRecovery(now, c.Peer, link.Recovery)
 	x.links.Put(string(c.Peer), link)
 	return state.Outcome{ID: string(c.Peer)}
 }
@@ -132,13 +161,18 @@ const (
 	obligationsScanMax = 4096 // records looked at for one
 )
 
-// compareWindow is how long ago an item may have ended to be compared still. No backup that is restored is older.
+// compareWindow is how long ago an item may have ended to be compared still. After the restore of an older backup the
+// comparison reaches back to a day before it.
 const compareWindow = 30 * 24 * time.Hour
 
 // Obligations is a page, from behind a cursor, of the holds, legs and refunds that this region shares with a peer:
 // those that are open, and those that ended lately. An empty cursor is the end.
 func (v View) Obligations(peer federation.Region, after string, now time.Time) ([]Obligation, string, error) {
-	s := &obligationScan{v: v, peer: string(peer), since: now.Add(-compareWindow)}
+	link, err := v.Link(peer)
+	if err != nil {
+		return nil, "", err
+	}
+	s := &obligationScan{v: v, peer: string(peer), since: link.Recovery.comparedSince(now)}
 	prefixes := []struct {
 		lo   []byte
 		take func(value []byte) error
@@ -157,7 +191,7 @@ func (v View) Obligations(peer federation.Region, after string, now time.Time) (
 			lo = append([]byte(after), 0)
 		}
 		after = ""
-		if err := s.scanRange(lo, state.PrefixEnd(p.lo), p.take); err != nil {
+		if err = s.scanRange(lo, state.PrefixEnd(p.lo), p.take); err != nil {
 			return nil, "", err
 		}
 		if s.isFull() {
@@ -166,6 +200,14 @@ func (v View) Obligations(peer federation.Region, after string, now time.Time) (
 		s.last = string(p.lo)
 	}
 	return s.out, "", nil
+}
+
+func (r *LinkRecovery) comparedSince(now time.Time) time.Time {
+	since := now.Add(-compareWindow)
+	if r == nil || r.Auto == nil || r.Auto.LostFrom.IsZero() || r.Auto.LostFrom.AddDate(0, 0, -1).After(since) {
+		return since
+	}
+	return r.Auto.LostFrom.AddDate(0, 0, -1)
 }
 
 type obligationScan struct {
@@ -238,7 +280,7 @@ func (s *obligationScan) addRefund(r *RefundRecord) {
 func (v View) Obligation(peer federation.Region, kind, id string) (*Obligation, error) {
 	var found Obligation
 	var owner string // the other region
-	refundID, holdID, _ := strings.Cut(id, "/")
+	refundID, holdID := splitRefundLegID(id)
 	switch kind {
 	case ObligationHold:
 		h, err := v.Hold(id)

@@ -53,6 +53,9 @@ func (x *tx) notifyPlatform(platform string, n PlatformNotice) {
 		return
 	}
 	f := x.feedOf(platform)
+	if began := x.History.Began; !began.IsZero() {
+		f.Last = max(f.Last, uint64(max(began.UnixMilli(), 0))*noticesPerMilli)
+	}
 	f.Last++
 	n.Number, n.At = f.Last, x.Now
 	x.Store(state.KeyNotice, noticeKey(platform, n.Number), &n)

@@ -9,7 +9,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/auditlog"
 	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/payment"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/refund"
@@ -131,7 +130,7 @@ func (x *tx) closeDay(now time.Time, c *CloseDay) state.Outcome {
 		peer = c.Closed.B
 	}
 	d := x.findPairDay(peer, c.Closed.Day)
-	sum, err := View{View: office.View{State: x.Txn}}.SumDay(peer, d.Day, "")
+	sum, err := x.view().SumDay(peer, d.Day, "")
 	if err != nil {
 		x.Fail(err)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/hold"
-	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/refund"
 	"gongji/gateway/internal/state"
@@ -95,7 +94,7 @@ func (x *tx) retryRefund(now time.Time, c *RetryRefund) state.Outcome {
 		x.actOnRefund(r, tell)
 	}
 	open := len(tell) > 0
-	holds, err := View{View: office.View{State: x.Txn}}.HoldsOf(paymentOfRefund(c.RefundID))
+	holds, err := x.view().HoldsOf(paymentOfRefund(c.RefundID))
 	x.Fail(err)
 	for _, h := range holds {
 		if r := x.returns.Get(returnKey(h.ID, c.RefundID)); r != nil && !r.State.Final() {

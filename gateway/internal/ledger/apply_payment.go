@@ -49,6 +49,9 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	if out, done := x.checkRequest(c.Request); done {
 		return out
 	}
+	if out, done := x.checkRetry(now, c); done {
+		return out
+	}
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
 		return state.Refuse(policy.CodeRegionUnreachable) // too long for any message, or its key is refused
 	}
@@ -153,16 +156,11 @@ func (x *tx) actOnPayment(p *PaymentRecord, effects []payment.Effect) {
 	for _, e := range effects {
 		x.sendLegMessage(p, e)
 	}
-	key := billKey(p.Institution, p.Bill.ID)
-	if counts := p.UsedAmount(); counts != p.Counted {
-		b := x.bills.Get(key)
-		if b == nil {
-			b = new(billRecord)
-		}
-		b.Used += counts - p.Counted
-		p.Counted = counts
-		x.bills.Put(key, b)
+	if p.Recovery != nil && p.Recovery.Unsettled {
+		x.markUnsettled(p, p.Created)
+		return
 	}
+	x.updateBillUse(p)
 	if p.State != payment.Requested {
 		// No hold is requested with this ticket any more. What only hold requests need is not stored any longer: the payers'
 		// homes have it as evidence, and a completion brings its own ticket, for the same person.
@@ -184,6 +182,22 @@ func (x *tx) actOnPayment(p *PaymentRecord, effects []payment.Effect) {
 	if p.Premium != "" {
 		x.followPremiumPayment(p)
 	}
+}
+
+// updateBillUse updates what a payment takes of its bill. A recovered payment has no bill until its request is retried.
+func (x *tx) updateBillUse(p *PaymentRecord) {
+	counts := p.UsedAmount()
+	if counts == p.Counted || p.Recovery != nil && p.Recovery.Lost {
+		return
+	}
+	key := billKey(p.Institution, p.Bill.ID)
+	b := x.bills.Get(key)
+	if b == nil {
+		b = new(billRecord)
+	}
+	b.Used += counts - p.Counted
+	p.Counted = counts
+	x.bills.Put(key, b)
 }
 
 // actID names the origin's decision on one leg, the same on every repeat. A decision that a home could not understand
@@ -276,6 +290,9 @@ func (x *tx) checkPaymentRequest(r Request, paymentID string) (*PaymentRecord, s
 	if p == nil {
 		return nil, state.Refuse(policy.CodeNotFound), true
 	}
+	if x.awaitsRecovery(p) {
+		return nil, state.Refuse(policy.CodeRegionRecovering), true
+	}
 	return p, state.Outcome{}, false
 }
 
@@ -285,11 +302,14 @@ func (x *tx) expirePayment(now time.Time, item state.Deadline) bool {
 	if p == nil || !p.Due.Equal(item.At) {
 		return false
 	}
-	if x.premiumStage(p) == stageAsked {
+	switch {
+	case x.History.needsSettling(p):
+		x.settlePayment(now, p)
+	case x.premiumStage(p) == stageAsked:
 		x.declinePremium(now, p, policy.CodeRegionUnreachable)
-		return true
+	default:
+		x.actOnPayment(p, p.Expire(now))
 	}
-	x.actOnPayment(p, p.Expire(now))
 	return true
 }
 
@@ -310,6 +330,10 @@ func (x *tx) findPaymentOfHold(peer federation.Region, holdID string) *PaymentRe
 func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.HoldAnswer) {
 	p := x.findPaymentOfHold(peer, m.GetHoldId())
 	if p == nil {
+		return
+	}
+	if x.History.needsSettling(p) {
+		x.rebuildLeg(peer, new(LegFacts{ID: m.GetHoldId()}).AddAnswer(m, now))
 		return
 	}
 	if m.GetCode() != "" {
@@ -336,6 +360,10 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outcome) {
 	p := x.findPaymentOfHold(peer, m.GetHoldId())
 	if p == nil {
+		return
+	}
+	if x.History.needsSettling(p) {
+		x.rebuildLeg(peer, new(LegFacts{ID: m.GetHoldId()}).AddOutcome(m, now))
 		return
 	}
 	before, wasOpen := p.State, !p.Leg(m.GetHoldId()).State.Final()
@@ -365,9 +393,12 @@ func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 func (x *tx) handleEnquiry(now time.Time, peer federation.Region, m *wirepb.Enquiry) {
 	answer := &wirepb.EnquiryAnswer{HoldId: m.GetHoldId()}
 	p := x.findPaymentOfHold(peer, m.GetHoldId())
-	if p == nil {
+	switch {
+	case p == nil:
 		answer.Unknown = true
-	} else {
+	case x.awaitsRecovery(p):
+		answer.Undecided = true
+	default:
 		effects, undecided := p.OnEnquiry(now, m.GetHoldId())
 		x.actOnPayment(p, effects)
 		if !undecided {

@@ -236,7 +236,7 @@ func (x *tx) capturePremium(at time.Time, p *PaymentRecord) {
 // applyPremiumReport applies the leader's report about a premium.
 func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
 	rec := x.premiums.Get(c.Key)
-	if rec == nil || rec.Attempt != c.Attempt {
+	if rec == nil || rec.Attempt != c.Attempt || x.isPremiumFrozen(rec) {
 		return state.Outcome{}
 	}
 	switch {

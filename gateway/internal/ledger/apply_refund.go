@@ -26,6 +26,9 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}
+	if code := x.checkRefundRetry(c, p); code != "" {
+		return state.Refuse(code)
+	}
 	share := p.Refund
 	if x.Format >= FormatAlarms {
 		share = p.RefundAny
@@ -37,7 +40,7 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 	if code != "" {
 		return state.Outcome{Code: code, Field: "/amount"}
 	}
-	p.Refunds++
+	p.Refunds = x.nextRefundNumber(p)
 	r := &RefundRecord{
 		Refund: refund.Refund{
 			ID: refund.ID(p.ID, p.Refunds), PaymentID: p.ID, Amount: c.Amount, Reason: c.Reason,
@@ -89,7 +92,12 @@ func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 		return
 	}
 	before := r.State()
-	if ended := r.OnAnswer(l.HoldID, said, policy.Code(m.GetCode())); ended != nil {
+	x.storeRefundAnswer(p, r, r.OnAnswer(l.HoldID, said, policy.Code(m.GetCode())), before)
+}
+
+// storeRefundAnswer stores a refund after a home's response. ended is the leg that the response has ended, or nil.
+func (x *tx) storeRefundAnswer(p *PaymentRecord, r *RefundRecord, ended *refund.Leg, before refund.State) {
+	if ended != nil {
 		var back money.Amount
 		if ended.State == refund.Done {
 			back = ended.Amount

@@ -14,7 +14,7 @@ import (
 )
 
 // ReserveRef is the reference under which the Book holds what is left of a grant's virtual limit.
-func (g *GrantRecord) ReserveRef() string { return formatReserveRef(g.ID, g.Reserve.Number) }
+func (g *GrantRecord) ReserveRef() string { return FormatReserveRef(g.ID, g.Reserve.Number) }
 
 // hasReserve reports whether payments under the grant draw from a reserve.
 func (g *GrantRecord) hasReserve() bool { return g.Terms.Funding == grant.FundingVirtualLimit }

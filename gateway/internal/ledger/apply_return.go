@@ -20,7 +20,7 @@ import (
 func (x *tx) handleRefund(now time.Time, peer federation.Region, m *wirepb.Refund) {
 	r := x.returns.Get(returnKey(m.GetHoldId(), m.GetRefundId()))
 	if r != nil && r.Origin == string(peer) {
-		x.sendRefundAnswer(&r.Return)
+		x.repeatRefundAnswer(r, money.Amount(m.GetAmount()))
 		return
 	}
 	paymentID, _, ok := refund.OfID(m.GetRefundId())
@@ -36,6 +36,17 @@ func (x *tx) handleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 		return
 	}
 	x.runReturnActions(now, h, r, r.Request(now, h.Refundable()))
+}
+
+// repeatRefundAnswer responds to a refund whose id is known. With another amount it is another refund, from an origin
+// that has lost the first one, and it fails.
+func (x *tx) repeatRefundAnswer(r *ReturnRecord, amount money.Amount) {
+	answer := r.Return
+	if x.Format >= FormatRecovery && amount != r.Amount && r.State != refund.ReturnFailed {
+		x.reportViolation(federation.Region(r.Origin), ViolationRefund, r.RefundID)
+		answer.State, answer.Code = refund.ReturnFailed, policy.CodeConflict
+	}
+	x.sendRefundAnswer(&answer)
 }
 
 // runReturnActions carries out a return's actions: in this entry with a Book, by a call that the leader makes with a

@@ -54,6 +54,9 @@ func (x *tx) addUse(key string, by money.Amount) {
 
 // updateHoldUse updates the records of use to what the hold counts now.
 func (x *tx) updateHoldUse(h *HoldRecord) {
+	if h.Account == "" {
+		return
+	}
 	if by := h.UsedAmount() - h.Counted; by != 0 {
 		x.addUse(yearUseKey(h.Account, h.Year), by)
 		x.addUse(visitUseKey(h.Account, h.Origin, h.VisitID), by)

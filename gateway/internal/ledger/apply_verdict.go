@@ -9,7 +9,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/state"
 )
@@ -87,7 +86,7 @@ func (r *Round) SumTransfers(region federation.Region) money.Amount {
 // listClearing lists the rounds whose days count as cleared.
 func (x *tx) listClearing() []*Round {
 	var all []*Round
-	err := View{View: office.View{State: x.Txn}}.JudgedRounds("", func(r *Round, verdict RoundVerdict) error {
+	err := x.view().JudgedRounds("", func(r *Round, verdict RoundVerdict) error {
 		if verdict.Clears() {
 			all = append(all, r)
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/office"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/state"
 )
@@ -127,7 +126,7 @@ func (x *tx) pledgeRound(now time.Time, c *PledgeRound) state.Outcome {
 func (x *tx) areDue(lines []ClearingLine) bool {
 	for _, l := range lines {
 		if peer := l.FindPeer(x.Self); peer != "" {
-			due, err := View{View: office.View{State: x.Txn}}.ListDue(x.Self, peer, l.Month, l.Month)
+			due, err := x.view().ListDue(x.Self, peer, l.Month, l.Month)
 			if err != nil {
 				x.Fail(err)
 			}

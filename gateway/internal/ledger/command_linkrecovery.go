@@ -3,6 +3,7 @@ package ledger
 // This file has the commands and records by which two regions compare their holds and refunds after one was restored.
 
 import (
+	"strings"
 	"time"
 
 	"gongji/federation"
@@ -33,6 +34,8 @@ type LinkRecovery struct {
 
 // IsRecovering reports whether the link is recovering: no new hold may be asked of the peer, or taken from it.
 func (l *LinkRecord) IsRecovering() bool { return l.Recovery != nil && l.Recovery.Ended.IsZero() }
+
+func (r *LinkRecovery) hasOpenDifferences() bool { return r.DifferenceCount > 0 && !r.Accepted }
 
 // DifferencesMax is how many differences with one peer are kept; beyond it they are only counted.
 const DifferencesMax = 20_000
@@ -84,6 +87,28 @@ func CompareObligations(here, there *Obligation) *Difference {
 		return nil
 	}
 	return &d
+}
+
+// IsExplained reports whether a difference needs nobody. Either no money is involved, or the origin repeats a message
+// that will end it.
+func (d *Difference) IsExplained() bool {
+	origin, home := d.Here, d.There
+	if d.Kind == ObligationHold || d.Kind == ObligationReturn {
+		origin, home = home, origin
+	}
+	if d.Kind == ObligationRefundLeg || d.Kind == ObligationReturn {
+		return origin == wordRequested && (home == "" || d.AmountHere == d.AmountThere) ||
+			origin+home == refund.Failed.String()
+	}
+	switch origin {
+	case wordRequested, wordReleasing:
+		return home != wordCapturing && home != wordCaptured
+	case wordCapturing:
+		return home == wordPlaced || (home == wordCapturing || home == wordCaptured) && d.AmountHere == d.AmountThere
+	case "", wordReleased:
+		return home == "" || home == wordReleased || home == wordReleasing
+	}
+	return false
 }
 
 // Words for the states of both sides of a hold.
@@ -138,6 +163,11 @@ func holdObligation(h *HoldRecord) Obligation {
 }
 
 func refundLegID(refundID, holdID string) string { return refundID + "/" + holdID }
+
+func splitRefundLegID(id string) (string, string) {
+	refundID, holdID, _ := strings.Cut(id, "/")
+	return refundID, holdID
+}
 
 func refundObligation(r *RefundRecord, l *refund.Leg) Obligation {
 	return Obligation{

@@ -112,6 +112,12 @@ var commands = state.Registry[*tx]{
 	state.On(200, (*tx).nameHistory).Since(FormatRecovery),
 	state.On(201, (*tx).markRestored).Since(FormatRecovery),
 	state.On(202, (*tx).supersede).Since(FormatRecovery),
+	state.On(210, (*tx).beginRecovery).Since(FormatRecovery),
+	state.On(211, (*tx).rebuild).Since(FormatRecovery),
+	state.On(212, (*tx).reportSource).Since(FormatRecovery),
+	state.On(213, (*tx).finishRecovery).Since(FormatRecovery),
+	state.On(214, (*tx).followRecovery).Since(FormatRecovery),
+	state.On(215, (*tx).attributeHold).Since(FormatRecovery),
 }
 
 // EncodeCommand writes a command as it stands in the log.
@@ -124,14 +130,15 @@ func DecodeCommand(data []byte) (state.Command, error) { return commands.Decode(
 //
 //nolint:gochecknoglobals // a table that nothing changes
 var deadlines = state.Deadlines[*tx]{
-	state.DuePayment:  (*tx).expirePayment,
-	state.DueHold:     (*tx).expireHold,
-	state.DuePremium:  (*tx).expirePremium,
-	state.DueRefund:   (*tx).expireRefund,
-	state.DueReturn:   (*tx).expireReturn,
-	state.DueGrant:    (*tx).expireGrant,
-	state.DueCover:    (*tx).expireCover,
-	state.DueDoubt:    (*tx).expireDoubt,
-	state.DueNotices:  (*tx).forgetNotices,
-	state.DueOperator: (*tx).ExpireSessionOrAct,
+	state.DuePayment:      unlessFrozen((*tx).expirePayment),
+	state.DueHold:         unlessFrozen((*tx).expireHold),
+	state.DuePremium:      unlessFrozen((*tx).expirePremium),
+	state.DueRefund:       unlessFrozen((*tx).expireRefund),
+	state.DueReturn:       unlessFrozen((*tx).expireReturn),
+	state.DueGrant:        unlessFrozen((*tx).expireGrant),
+	state.DueCover:        unlessFrozen((*tx).expireCover),
+	state.DueDoubt:        unlessFrozen((*tx).expireDoubt),
+	state.DueUnattributed: unlessFrozen((*tx).raiseUnattributed),
+	state.DueNotices:      (*tx).forgetNotices,
+	state.DueOperator:     (*tx).ExpireSessionOrAct,
 }

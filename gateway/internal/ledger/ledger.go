@@ -182,7 +182,9 @@ func (l *Ledger) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
 	x := l.x
 	x.Begin(txn, c.Stamp)
 	x.ForgetNonces(c.Stamp)
-	if _, resumes := cmd.(*ResumePayments); !resumes {
+	switch cmd.(type) {
+	case *ResumePayments, *Restored: // they decide which deadlines may pass
+	default:
 		deadlines.Fire(x.Tx, x)
 	}
 	out := x.applyCommand(c.Stamp, cmd)

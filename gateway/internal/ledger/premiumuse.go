@@ -26,7 +26,7 @@ const (
 )
 
 func (x *tx) hasPremiumUse(p *PaymentRecord) bool {
-	return x.Format >= FormatAlarms && p.Purpose.Premium()
+	return x.Format >= FormatAlarms && p.Purpose.Premium() && p.Beneficiary.Region != ""
 }
 
 func (x *tx) premiumStage(p *PaymentRecord) premiumStage {
@@ -86,7 +86,7 @@ func (x *tx) handlePremiumAnswer(now time.Time, peer federation.Region, m *wirep
 		return
 	}
 	switch code := policy.Code(m.GetCode()); {
-	case x.premiumStage(p) != stageAsked: // the answer is late or repeated
+	case x.premiumStage(p) != stageAsked, x.History.needsSettling(p): // the answer is late or repeated
 	case code == "":
 		x.setPremiumStage(p.ID, stageCounted)
 		p.Resume(now) // the payers' homes get their full time

@@ -99,7 +99,6 @@ type HoldFacts struct {
 type LegFacts struct {
 	ID        string
 	Visit     Visit
-	AskedAt   time.Time
 	Placed    money.Amount
 	Payer     string
 	PayerName string

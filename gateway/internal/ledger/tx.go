@@ -126,8 +126,14 @@ func (x *tx) applyCommand(now time.Time, c state.Command) state.Outcome {
 	if x.hasStaleKeys(c) {
 		return state.Refuse(CodeStaleKeys)
 	}
+	if x.isHeldBack(c) {
+		return state.Refuse(policy.CodeRegionRecovering)
+	}
 	return commands.Apply(x, now, c)
 }
+
+// view reads the state inside a command. It does not see what the command has changed in tables.
+func (x *tx) view() View { return View{office.View{State: x.Txn}, x.cfg.Book} }
 
 // tick deletes a few old requests; the deadlines that have passed were handled before it.
 func (x *tx) tick(now time.Time, _ *Tick) state.Outcome {

@@ -1388,7 +1388,6 @@ func (r *HoldFacts) Walk(c *record.Coder) {
 func (r *LegFacts) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	c.Sub(&r.Visit)
-	c.Time(&r.AskedAt)
 	record.Int(c, &r.Placed)
 	record.Str(c, &r.Payer)
 	record.Str(c, &r.PayerName)

@@ -182,3 +182,14 @@ func (r *Return) startWait(now time.Time) {
 	r.Wait = CallWait
 	r.WakeAt = now.Add(r.Wait)
 }
+
+// RecoverEnd records how the return ended in a part of the log that a restore has lost.
+func (r *Return) RecoverEnd(at time.Time, said State, code policy.Code) {
+	switch said {
+	case Done:
+		r.end(at, ReturnDone, "")
+	case Failed:
+		r.end(at, ReturnFailed, code)
+	case Requested:
+	}
+}

@@ -188,21 +188,23 @@ func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusa
 func (s *Service) paymentCommand(
 	ctx context.Context, key ledger.Request, o *payment.Order,
 ) (*ledger.CreatePayment, error) {
+	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key)
+	switch lost, err := s.isLostRequest(ctx, key, id, o); {
+	case err != nil:
+		return nil, err
+	case lost:
+		return s.retryCommand(key, id, o)
+	}
 	if err := s.checkBillBeforeLog(ctx, o); err != nil {
 		return nil, err
 	}
 	if err := s.checkOrder(o); err != nil {
 		return nil, err
 	}
-	c := &ledger.CreatePayment{
-		Request: key, PaymentID: s.Vault.IDAt("p-"+string(s.Self), s.Now()), Credential: o.Credential,
-		Institution: o.Institution, InstKind: string(o.InstitutionKind), Purpose: o.Purpose, VisitID: o.VisitID,
-		VisitDate: o.VisitDate, Bill: o.Bill, Amount: o.Amount, AllowPartial: o.AllowPartial, AutoConfirm: o.AutoConfirm,
-		DecideWithin: o.DecideWithin,
-	}
+	c := newPaymentCommand(key, id, o)
 	ticket, proof, err := s.lookUp(ctx, o, c.PaymentID)
 	if err != nil {
-		return nil, err
+		return nil, s.doubtRefusal(o, err)
 	}
 	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); err != nil {
 		return nil, err
@@ -211,6 +213,15 @@ func (s *Service) paymentCommand(
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
 	return c, err
+}
+
+func newPaymentCommand(key ledger.Request, id string, o *payment.Order) *ledger.CreatePayment {
+	return &ledger.CreatePayment{
+		Request: key, PaymentID: id, Credential: o.Credential,
+		Institution: o.Institution, InstKind: string(o.InstitutionKind), Purpose: o.Purpose, VisitID: o.VisitID,
+		VisitDate: o.VisitDate, Bill: o.Bill, Amount: o.Amount, AllowPartial: o.AllowPartial, AutoConfirm: o.AutoConfirm,
+		DecideWithin: o.DecideWithin,
+	}
 }
 
 // commitTicket makes the ticket without its salt and the sealed person, with the salted digest that the ticket has of

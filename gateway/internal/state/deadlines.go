@@ -91,6 +91,9 @@ func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
 	return failed
 }
 
+// ReloadDeadlines brings back the deadlines that have passed without effect and are still in the state.
+func (x *Tx) ReloadDeadlines() { x.Fail(x.readDeadlines(x.Txn)) }
+
 // readDeadlines replaces the deadlines in memory by those of a state.
 func (x *Tx) readDeadlines(r consensus.Reader) error {
 	x.deadlines, x.deadlineItems = nil, nil

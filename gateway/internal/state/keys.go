@@ -67,7 +67,7 @@ const (
 	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
 	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/apply_alarm.go
 	KeyDirectory    = '%' // old versions of the directory, and keys that have ended; see ledger/keyhistory.go
-	KeyRecovery     = '&' // sources of a recovery, and what it has rebuilt; see ledger/apply_history.go
+	KeyRecovery     = '&' // sources of a recovery, and what it has rebuilt; see ledger/apply_recovery.go
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription
@@ -77,16 +77,17 @@ const (
 
 // Kinds of records that have a deadline. The letters stand in the state.
 const (
-	DuePayment  byte = 'p'
-	DueHold     byte = 'h'
-	DuePremium  byte = 'm'
-	DueRefund   byte = 'r'
-	DueReturn   byte = 'f'
-	DueGrant    byte = 'g'
-	DueCover    byte = '#'
-	DueDoubt    byte = 'L'
-	DueNotices  byte = 'X' // the oldest notices of a platform
-	DueOperator byte = 'O' // a session, or an act of two persons
+	DuePayment      byte = 'p'
+	DueHold         byte = 'h'
+	DuePremium      byte = 'm'
+	DueRefund       byte = 'r'
+	DueReturn       byte = 'f'
+	DueGrant        byte = 'g'
+	DueCover        byte = '#'
+	DueDoubt        byte = 'L'
+	DueUnattributed byte = '&' // a recovered hold without an account
+	DueNotices      byte = 'X' // the oldest notices of a platform
+	DueOperator     byte = 'O' // a session, or an act of two persons
 )
 
 // Key is the key of a record under a letter.

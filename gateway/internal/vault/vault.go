@@ -157,23 +157,17 @@ func (v *Vault) SealBundle(i person.Person) (ledger.PersonBundle, error) {
 // NewPersonNumber is a random person number.
 func (v *Vault) NewPersonNumber() string { return v.ID("n") }
 
-// letters are the 32 characters of an id, in ascending order.
-const letters = "0123456789abcdefghjkmnpqrstvwxyz"
-
 // ID is a random id of 100 bits behind a prefix: prefix, hyphen, 20 characters.
 func (v *Vault) ID(prefix string) string { return prefix + "-" + v.randomLetters(20) }
-
-// timeLetters hold the milliseconds since 1970, until the year 3084.
-const timeLetters = 9
 
 // IDAt is an id that sorts by the time of its making, to the millisecond: prefix, hyphen, 9 characters of time, 13
 // random ones (65 bits). Records that are made one after another stand one after another in the state: what is written
 // now does not touch what was written long ago.
 func (v *Vault) IDAt(prefix string, now time.Time) string {
-	var b [timeLetters]byte
+	var b [ledger.TimeLetters]byte
 	ms := now.UnixMilli()
 	for i := len(b) - 1; i >= 0; i-- {
-		b[i] = letters[ms&31]
+		b[i] = ledger.IDLetters[ms&31]
 		ms >>= 5
 	}
 	return prefix + "-" + string(b[:]) + v.randomLetters(13)
@@ -183,7 +177,7 @@ func (v *Vault) randomLetters(n int) string {
 	b := make([]byte, n)
 	v.random(b)
 	for i := range b {
-		b[i] = letters[b[i]&31]
+		b[i] = ledger.IDLetters[b[i]&31]
 	}
 	return string(b)
 }

@@ -1,0 +1,254 @@
+package ledger
+
+// This file recognizes the retry of a request that a restore has lost, so that no money moves twice.
+//
+// The last 13 characters of a payment's id are a tag: digests of the platform, the request id and the content, keyed
+// with the id of the region's history. Peers and core systems keep the id, so they keep the tag.
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/payment"
+	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/refund"
+	"gongji/gateway/internal/state"
+)
+
+// IDLetters are the 32 characters of an id, in ascending order.
+const IDLetters = "0123456789abcdefghjkmnpqrstvwxyz"
+
+// The lengths of the parts of a payment's id.
+const (
+	idPrefix    = len("p-110000-")
+	TimeLetters = 9 // the milliseconds since 1970, until the year 3084
+	tagPlatform = 2
+	tagRequest  = 9
+	tagContent  = 2
+	tagLetters  = tagPlatform + tagRequest + tagContent
+)
+
+// A payment's refund numbers skip at least refundSkip after a recovery, because nobody may know of a lost refund. The
+// generation adds to that, so that two restores of one backup rarely skip to the same number.
+const (
+	refundSkip       = 16
+	refundSkipSpread = 32
+)
+
+func tagPart(hash federation.Hash, n int, parts ...string) string {
+	sum := hash([]byte(state.JoinKey(parts...)))
+	for i := range n {
+		sum[i] = IDLetters[sum[i]&31]
+	}
+	return string(sum[:n])
+}
+
+// TagID replaces the random end of a new payment's id by the tag of its request. A history without an id has no tags.
+func (l *Ledger) TagID(id string, r Request) string {
+	key, hash := l.InForce().History.ID, l.x.cfg.Hash
+	if key == "" {
+		return id
+	}
+	return id[:len(id)-tagLetters] + tagPart(hash, tagPlatform, key, r.Platform) +
+		tagPart(hash, tagRequest, key, r.Platform, r.ID) +
+		tagPart(hash, tagContent, key, r.Platform, r.ID, string(r.Digest[:]))
+}
+
+func tagOf(paymentID string) string { return paymentID[max(len(paymentID)-tagLetters, 0):] }
+
+func tagKey(paymentID string) []byte {
+	tag := tagOf(paymentID)
+	return state.Key(state.KeyRecovery, partTag+tag[:min(len(tag), tagLetters-tagContent)])
+}
+
+func lostKey(p *PaymentRecord) []byte {
+	return state.Key(state.KeyRecovery, partLost+state.JoinKey(p.VisitID, p.ID))
+}
+
+// idTime reads when a payment was made from its id, or from that of one of its holds.
+func idTime(id string) time.Time {
+	var ms int64
+	for i := idPrefix; i < min(len(id), idPrefix+TimeLetters); i++ {
+		ms = ms<<5 | int64(max(strings.IndexByte(IDLetters, id[i]), 0))
+	}
+	return time.UnixMilli(ms).UTC()
+}
+
+// findTaggedPlatform returns the only platform that fits a payment's tag, or "".
+func (x *tx) findTaggedPlatform(paymentID string) string {
+	fitting := slices.DeleteFunc(x.listPlatforms(), func(name string) bool {
+		return !strings.HasPrefix(tagOf(paymentID), tagPart(x.cfg.Hash, tagPlatform, x.History.ID, name))
+	})
+	if len(fitting) != 1 || x.History.Untagged {
+		return ""
+	}
+	return fitting[0]
+}
+
+func (x *tx) indexLostPayment(p *PaymentRecord) {
+	if _, taken := x.Get(tagKey(p.ID)); !taken {
+		x.Set(tagKey(p.ID), []byte(p.ID))
+	}
+	if p.Recovery.Untagged {
+		x.Set(lostKey(p), nil)
+	}
+}
+
+// MayBeRetry reports whether a request for a visit can have been made before the last recovery began.
+func (h History) MayBeRetry(visit policy.Date) bool {
+	return h.InRecovery() || !h.Began.IsZero() && visit <= policy.Day(h.Began)
+}
+
+// FindLostPayment returns the recovered payment whose tag has the same platform and request id as a new id, or nil.
+func (v View) FindLostPayment(newID string) (*PaymentRecord, error) {
+	id, _ := v.State.Get(tagKey(newID))
+	p, err := v.Payment(string(id))
+	if p == nil || p.Recovery == nil || !p.Recovery.Lost {
+		return nil, err
+	}
+	return p, nil
+}
+
+// checkRetry handles a new payment request that may repeat a lost one. true means that the Outcome is its response.
+func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
+	h := &x.History
+	if !h.MayBeRetry(c.VisitDate) && (!c.Purpose.Premium() || len(h.Unsettled) == 0) {
+		return state.Outcome{}, false
+	}
+	id, _ := x.Get(tagKey(c.PaymentID))
+	if p := x.payments.Get(string(id)); p != nil && p.Recovery != nil && p.Recovery.Lost && c.Premium == "" {
+		return x.adoptPayment(now, c, p), true
+	}
+	if x.hasUnsettledOffer(c.Offers) {
+		return state.Refuse(policy.CodeRegionRecovering), true
+	}
+	if x.isBlockedAsDuplicate(c, c.VisitID) || x.isBlockedAsDuplicate(c, "") {
+		return state.Refuse(policy.CodePossibleDuplicate), true
+	}
+	if len(h.Unsettled) > 0 { // if a peer still returns the same request, that raises an alarm
+		x.Set(tagKey(c.PaymentID), []byte(c.PaymentID))
+	}
+	return state.Outcome{}, false
+}
+
+func (x *tx) hasUnsettledOffer(offers []Offer) bool {
+	return slices.ContainsFunc(offers, func(o Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
+}
+
+// adoptPayment gives a recovered payment the request that has been retried.
+func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) state.Outcome {
+	if tagOf(p.ID) != tagOf(c.PaymentID) || c.Amount < p.Confirmed ||
+		p.Purpose != "" && (p.Institution != c.Institution || p.VisitID != c.VisitID) ||
+		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
+		return state.Refuse(policy.CodeConflict)
+	}
+	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && len(x.History.Unsettled) > 0 {
+		return state.Refuse(policy.CodeRegionRecovering)
+	}
+	x.Delete(lostKey(p))
+	if p.Request.Platform != c.Request.Platform {
+		p.Listing = nil
+	}
+	p.Request, p.Beneficiary, p.Credential = c.Request.withoutAuth(), x.storedBeneficiary(&c.Beneficiary), c.Credential
+	p.Institution, p.InstKind, p.Purpose = c.Institution, c.InstKind, c.Purpose
+	p.VisitID, p.VisitDate, p.Bill = c.VisitID, c.VisitDate, c.Bill
+	p.Amount, p.AllowPartial, p.AutoConfirm, p.Recovery.Lost = c.Amount, c.AllowPartial, c.AutoConfirm, false
+	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
+	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, idWithTime(p.Created, p.ID))), nil)
+	x.Set(state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, idWithTime(p.Created, p.ID))), nil)
+	billed := dayListKey(ListBill, p.Request.Platform, lastChange(p.StateChanges, p.Created), p.ID)
+	if row := state.Load[DayEntry](x.Tx, state.KeyDayList, billed); row != nil {
+		row.Amount = p.Amount
+		x.storeDayEntry(ListBill, p, *row)
+	}
+	x.actOnPayment(p, p.ApplyTerms(now))
+	if x.cfg.Book != nil && p.Confirmed > 0 && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
+	}
+	return state.Outcome{ID: p.ID, Replay: true}
+}
+
+// isBlockedAsDuplicate looks at the recovered payments of a visit. Those without a tag whose visit is unknown are
+// listed under the empty one.
+func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
+	prefix := state.Key(state.KeyRecovery, partLost+state.JoinKey(visit))
+	for after := ""; ; {
+		keys := state.Keys(x.Txn, prefix, after, PageMax)
+		for _, key := range keys {
+			p := x.payments.Get(state.SplitKey([]byte(key[len(partLost):]))[1])
+			if p != nil && x.resembles(c, p) && x.blockDuplicate(p.ID, p) {
+				return true
+			}
+			after = key
+		}
+		if len(keys) < PageMax {
+			return false
+		}
+	}
+}
+
+// resembles reports whether a request can be for the same bill as a recovered payment.
+func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
+	if p.UsedAmount() == 0 {
+		return false
+	}
+	if p.Purpose != "" {
+		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged)
+	}
+	return (p.Amount == c.Amount || p.Amount < c.Amount && (c.AllowPartial || len(c.Offers) > 1)) &&
+		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return x.mayBeOffered(&l, c.Offers) })
+}
+
+// mayBeOffered reports whether a leg can be from one of the offered grants. A leg without a grant does not count after
+// operators have resolved its alarm.
+func (x *tx) mayBeOffered(l *payment.Leg, offers []Offer) bool {
+	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, l.HoldID))
+	return l.Amount > 0 && slices.ContainsFunc(offers, func(o Offer) bool {
+		return o.GrantID == l.GrantID || l.GrantID == "" && o.Region == l.Region && (a == nil || a.IsOpen())
+	})
+}
+
+// blockDuplicate raises the alarm for a recovered payment or refund that a request resembles. It returns false once
+// operators have resolved that alarm.
+func (x *tx) blockDuplicate(id string, p *PaymentRecord) bool {
+	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, id))
+	if a == nil {
+		x.raiseMoneyAlarm(AlarmPossibleDuplicate, id, "", p.CapturedSum())
+	}
+	return a == nil || a.IsOpen()
+}
+
+// checkRefundRetry returns why a refund cannot be made now. A refund has no tag, so one that resembles a recovered
+// refund needs operators.
+func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) policy.Code {
+	if x.hasUnsettledLeg(p) && p.Created.Before(x.History.Began) {
+		return policy.CodeRegionRecovering
+	}
+	if p.Recovery == nil || c.Amount > p.CapturedSum()-p.RefundedSum() {
+		return ""
+	}
+	for n := 1; n <= p.Refunds; n++ {
+		r := x.refunds.Get(refund.ID(p.ID, n))
+		if r != nil && r.Request.ID == "" && r.failedSum() < r.Amount &&
+			(r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)) && x.blockDuplicate(r.ID, p) {
+			return policy.CodePossibleDuplicate
+		}
+	}
+	return ""
+}
+
+// nextRefundNumber skips ahead for the first refund after a recovery of a payment that is older than that.
+func (x *tx) nextRefundNumber(p *PaymentRecord) int {
+	h := &x.History
+	if !p.Created.Before(h.Began) {
+		return p.Refunds + 1
+	}
+	if last := x.refunds.Get(refund.ID(p.ID, p.Refunds)); last != nil && last.Request.ID != "" &&
+		last.Created.After(h.Began) {
+		return p.Refunds + 1
+	}
+	skip := refundSkip + int(h.Generation%refundSkipSpread)
+	return max(p.Refunds+1, min(p.Refunds+skip, refund.Max-refundSkip))
+}

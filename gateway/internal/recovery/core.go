@@ -1,0 +1,191 @@
+package recovery
+
+// This file reads what the core system has done since the backup. Its entries and its list of open holds say which
+// references to look at, and the status of each says what became of it.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/gateway/internal/hold"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/money"
+	"gongji/gateway/internal/payment"
+	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/refund"
+)
+
+// coreClockSlack is how far the core system's clock may be behind the log's.
+const coreClockSlack = time.Hour
+
+var errCursor = errors.New("recovery: the core system repeats a cursor of its entries")
+
+// coreReading is one reading of the core system.
+type coreReading struct {
+	*Rebuilder
+
+	found *facts
+	refs  map[string]*holdTimes // the references to look at
+}
+
+type holdTimes struct{ placed, ended time.Time }
+
+func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found *facts) error {
+	if r.Core == nil {
+		return nil
+	}
+	leader.Pause(ctx, min(oldNodesWait, history.Began.Add(oldNodesWait).Sub(r.Now())))
+	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}}
+	since := history.LostFrom.Add(-coreClockSlack)
+	for day := policy.Day(since); day <= policy.Day(r.Now()); day++ {
+		if err := c.readEntries(ctx, day, since); err != nil {
+			return err
+		}
+	}
+	err := adapters.WalkOpenHolds(ctx, r.Core, func(page []adapters.OpenHold) error {
+		for _, h := range page {
+			c.note(h.Ref).placed = h.At
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, adapters.ErrUnsupported) {
+		return err
+	}
+	if err = r.Log.ReadStale(func(s consensus.Reader) error { return c.selectRefs(r.Ledger.View(s)) }); err != nil {
+		return err
+	}
+	for _, ref := range slices.Sorted(maps.Keys(c.refs)) {
+		if err = c.readStatus(ctx, ref); err != nil {
+			return fmt.Errorf("recovery: %s: %w", ref, err)
+		}
+	}
+	return nil
+}
+
+func (c *coreReading) note(ref string) *holdTimes {
+	if c.refs[ref] == nil {
+		c.refs[ref] = new(holdTimes)
+	}
+	return c.refs[ref]
+}
+
+func (c *coreReading) readEntries(ctx context.Context, day policy.Date, since time.Time) error {
+	for cursor := ""; ; {
+		within, cancel := context.WithTimeout(ctx, c.CoreCall)
+		page, next, err := c.Core.Entries(within, day.Start(), cursor)
+		cancel()
+		if err != nil {
+			return err
+		}
+		for i := range page {
+			if !page[i].At.Before(since) {
+				c.readEntry(&page[i])
+			}
+		}
+		switch next {
+		case "":
+			return nil
+		case cursor:
+			return errCursor
+		}
+		cursor = next
+	}
+}
+
+func (c *coreReading) readEntry(e *adapters.Movement) {
+	holdID, number, _ := strings.Cut(e.Ref, "/")
+	n, err := strconv.Atoi(number)
+	paymentID, isHold := payment.OfHold(holdID)
+	switch {
+	case e.Kind == adapters.KindHold:
+		c.note(e.Ref).placed = e.At
+	case e.Kind == adapters.KindCapture || e.Kind == adapters.KindRelease:
+		c.note(e.Ref).ended = e.At
+	case e.Kind == adapters.KindRefund && isHold && err == nil:
+		c.note(holdID)
+		f := c.found.refund(refund.ID(paymentID, n), holdID)
+		f.Amount, f.State, f.At = money.Amount(e.Amount), refund.Done.String(), e.At
+	}
+}
+
+// selectRefs adds the holds that are open in the backup, and drops what is not the gateway's or has ended in the backup.
+func (c *coreReading) selectRefs(v ledger.View) error {
+	failed := v.VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
+		c.note(h.ID)
+		return true
+	}})
+	for _, ref := range slices.Collect(maps.Keys(c.refs)) {
+		grantID, _, isCover := ledger.ParseReserveRef(ref)
+		if isCover && ledger.RegionOfID(grantID) == c.Self {
+			cover, err := v.Cover(grantID)
+			for i := 0; cover != nil && i < len(cover.Holds); i++ {
+				c.note(ledger.FormatReserveRef(grantID, cover.Holds[i].Number))
+			}
+			failed = errors.Join(failed, err)
+			continue
+		}
+		h, err := v.Hold(ref)
+		if _, isHold := payment.OfHold(ref); !isHold || !ledger.RegionOfID(ref).Valid() || h != nil && h.State.Final() {
+			delete(c.refs, ref)
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}
+
+func (c *coreReading) readStatus(ctx context.Context, ref string) error {
+	ctx, cancel := context.WithTimeout(ctx, c.CoreCall)
+	defer cancel()
+	status, err := c.Core.Status(ctx, ref)
+	if err != nil {
+		return err
+	}
+	if grantID, number, isCover := ledger.ParseReserveRef(ref); isCover {
+		return c.addCoverHold(ctx, grantID, number, status)
+	}
+	if status.State == adapters.HoldNone || status.State == adapters.HoldRefused {
+		return nil // a call that was under way is repeated
+	}
+	f, times := c.found.hold(ref), c.refs[ref]
+	f.Placed, f.PlacedAt, f.Captured, f.EndedAt = money.Amount(status.Held), times.placed, money.Amount(status.Captured), times.ended
+	if f.PlacedAt.IsZero() {
+		f.PlacedAt = times.ended
+	}
+	if status.State == adapters.HoldCaptured {
+		f.End = hold.Captured.String()
+	} else if status.State == adapters.HoldReleased {
+		f.End = hold.Released.String()
+	}
+	if ledger.RegionOfID(ref) == c.Self {
+		*c.found.leg(ref) = ledger.LegFacts{
+			ID: ref, Visit: ledger.Visit{Asked: f.Placed}, Placed: f.Placed, Share: f.Captured, End: f.End,
+			Release: status.State == adapters.HoldReleased, Captured: f.Captured, At: cmp.Or(f.EndedAt, f.PlacedAt),
+		}
+	}
+	return nil
+}
+
+// addCoverHold notes a hold of a virtual limit. If its grant is lost, no payment can draw from it, so it is released.
+func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number int, status adapters.Hold) error {
+	cover, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (*ledger.Cover, error) {
+		return v.Cover(grantID)
+	})
+	if ref := ledger.FormatReserveRef(grantID, number); err == nil && cover == nil && status.State == adapters.HoldOpen {
+		return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
+	}
+	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
+	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {
+		f.Open = append(f.Open, ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
+	}
+	return err
+}

@@ -1,0 +1,129 @@
+// Package recovery rebuilds what a restored region has lost, from its core system and from its peers.
+//
+// The leader reads each source, turns it into facts, and writes those to the log. The ledger decides what they change.
+// Every step can be repeated, so a new leader starts an unfinished source again. ADR 23 has the reasons.
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/state"
+)
+
+const (
+	retryEvery = time.Second
+	// oldNodesWait gives nodes from before the restore time to see the new generation, and their last calls to the core
+	// system time to end.
+	oldNodesWait = 3 * time.Second
+	peersMax     = 4 // peers that are read at the same time, which bounds the memory
+)
+
+// Errors of Rebuilder.Ask.
+var (
+	ErrNotResumed = errors.New("recovery: the peer's operators have not resumed the link")
+	ErrOldPeer    = errors.New("recovery: the peer has resumed the link, and its release cannot return messages")
+)
+
+// Rebuilder works for one node. It is safe for concurrent use.
+type Rebuilder struct {
+	Self   federation.Region
+	Log    consensus.Log
+	Ledger *ledger.Ledger
+	Sealer federation.Sealer
+	Core   adapters.Core // nil with a Book
+	// Ask brings a query to the peer's Answer, and returns the response.
+	Ask      func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
+	Now      func() time.Time
+	NewEpoch func() uint64
+	CoreCall time.Duration // the time limit of one call to the core system
+	Logger   *slog.Logger
+}
+
+// Run reads the pending sources until ctx ends: first the core system, and then the peers. The leader calls it.
+func (r *Rebuilder) Run(ctx context.Context) error {
+	for ; ctx.Err() == nil; leader.Pause(ctx, retryEvery) {
+		switch history := r.Ledger.InForce().History; {
+		case history.Stage == ledger.StageRestored || len(history.Pending) == 0:
+		case history.IsPending(r.Self):
+			r.rebuildFrom(ctx, &history, r.Self)
+		default:
+			var work errgroup.Group
+			work.SetLimit(peersMax)
+			for _, peer := range history.Pending {
+				work.Go(func() error {
+					r.rebuildFrom(ctx, &history, peer)
+					return nil
+				})
+			}
+			_ = work.Wait() // no goroutine returns an error
+		}
+	}
+	return nil
+}
+
+// rebuildFrom makes one attempt to read a source, and records the result.
+func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, region federation.Region) {
+	source, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (ledger.Source, error) {
+		return v.Source(region)
+	})
+	found := &facts{self: r.Self, ambiguous: map[string]bool{}}
+	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
+	switch {
+	case err != nil:
+	case region == r.Self:
+		err = r.readCore(ctx, history, found)
+	case !slices.Contains(r.Ledger.InForce().Directory.Lanes(r.Self), federation.Lane{From: r.Self, To: region}):
+		report.Removed = true
+	default:
+		report.Rejected, err = r.readPeer(ctx, history, &source, found)
+	}
+	if err == nil {
+		err = r.proposeFacts(ctx, report, found)
+	}
+	switch {
+	case errors.Is(err, ErrOldPeer):
+		report.Unproven = true
+	case errors.Is(err, ErrNotResumed):
+		report.Waits = ledger.WaitsOperators
+	case err != nil:
+		report.Waits = ledger.WaitsUnreachable
+	}
+	if ctx.Err() != nil || report.Waits != "" && report.Waits == source.Waits {
+		return
+	}
+	if report.Waits != "" {
+		r.Logger.LogAttrs(ctx, slog.LevelWarn, "the recovery is waiting for a source, and will retry",
+			slog.String("source", string(region)), slog.String("error", err.Error()))
+	}
+	_ = r.propose(ctx, report) // the next attempt repeats it
+}
+
+func (r *Rebuilder) proposeFacts(ctx context.Context, report *ledger.ReportSource, found *facts) error {
+	for _, page := range found.makePages() {
+		page.Generation, page.Source = report.Generation, report.Source
+		if err := r.propose(ctx, page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Rebuilder) propose(ctx context.Context, c state.Command) error {
+	out, err := leader.Propose(ctx, r.Log, c)
+	if err == nil && out.Code != "" {
+		return fmt.Errorf("recovery: the log has refused %T: %s", c, out.Code)
+	}
+	return err
+}
