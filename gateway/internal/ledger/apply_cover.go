@@ -44,7 +44,7 @@ func (c *Cover) FindCalledHold() (CoverHold, string) {
 func (c *Cover) ListRefs() []string {
 	refs := make([]string, len(c.Holds))
 	for i, h := range c.Holds {
-		refs[i] = formatReserveRef(c.GrantID, h.Number)
+		refs[i] = FormatReserveRef(c.GrantID, h.Number)
 	}
 	return refs
 }
