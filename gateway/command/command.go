@@ -19,7 +19,7 @@
 //	gateway directory …                            the federation's directory: drafts, the root's signatures, publication
 //	gateway rules list, apply, withdraw --admin URL   the versions of a running region
 //	gateway rotation start USE --admin URL         replace a key at rest of a running region; also show, cancel
-//	gateway keyring list, destroy, destroyed --admin URL   a running region's keys, by two officers on every node
+//	gateway keyring list, nodes, offer, destroy --admin URL   the keys on the nodes of a running region
 //	gateway platforms list, register, revoke --admin URL   the keys of platforms
 //	gateway platform check --url URL --key FILE    for integrators: what is wrong with key, address or signature
 //	gateway notices list, retry, allow, withdraw --admin URL   where platforms are told of changes
@@ -82,6 +82,7 @@ const description = "One node of one region's gateway, and its rules. docs/opera
 type commandLine struct {
 	Serve serve     `cmd:"" default:"withargs" help:"Run one node."`
 	Host  hostServe `cmd:"" help:"Run nodes of many regions in one process."`
+	Idle  idle      `cmd:"" help:"Run no node, and wait for a stop signal: keeps a container up for maintenance."`
 
 	Region regionCommands `cmd:"" help:"Bring up a region: keys, certificates and configurations of its nodes."`
 	Office officeCommands `cmd:"" help:"The federation's office: admit regions, sign and publish the directory."`
@@ -108,7 +109,7 @@ type commandLine struct {
 
 	Cert certificates `cmd:"" help:"SM2 certificates: ask, issue, check, revoke."`
 
-	Keyring keyring `cmd:"" help:"The keys of a running region: list, destroy on every node (two officers)."`
+	Keyring keyring `cmd:"" help:"The keys of a running region: list, offer new ones, destroy on every node."`
 
 	Platforms platforms `cmd:"" help:"Keys of platforms that may ask a running region: list, register, revoke."`
 	Notices   notices   `cmd:"" help:"Notices to platforms: list, retry, allow and withdraw addresses."`

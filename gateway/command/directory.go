@@ -222,7 +222,7 @@ type dirRotate struct {
 	Offer   string `required:"" placeholder:"FILE" help:"What the region offers now, with its new keys."`
 	Overlap int    `default:"30" help:"Days for which the old keys of the same use stay valid; 0: until their own end."`
 
-	NotBefore string `placeholder:"WHEN" help:"When the new keys become valid: 24h from now, or 2027-01-05T10:00:00+08:00."`
+	NotBefore string `placeholder:"WHEN" help:"When the new keys become valid: 24h, or 2027-01-05T10:00:00+08:00."`
 }
 
 // Run lists new keys.

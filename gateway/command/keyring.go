@@ -19,7 +19,7 @@ import (
 type keyring struct {
 	List      keyringList         `cmd:"" help:"The keys that a node works with, and what each is needed for."`
 	Nodes     keyringNodes        `cmd:"" help:"List the signing and encryption keys, and the nodes that lack each."`
-	Offer     keyringOffer        `cmd:"" help:"Write the offer of the newest keys for the office, if every node has them."`
+	Offer     keyringOffer        `cmd:"" help:"Write the offer of the newest keys, if every node has them."`
 	Destroy   keyringDestroy      `cmd:"" help:"Destroy a key on every node of the region, for good (two officers)."`
 	Destroyed keyringDestructions `cmd:"" help:"Destructions that were ordered, and which nodes have carried them out."`
 }

@@ -5,3 +5,27 @@
 {{- define "gongji.confinement" -}}
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
+
+{{- define "gongji.mounts" -}}
+- {name: config, mountPath: /etc/gongji/config, readOnly: true}
+- {name: files, mountPath: /etc/gongji/files, readOnly: true}
+- {name: private, mountPath: /run/gongji, readOnly: true}
+- {name: data, mountPath: /var/lib/gongji}
+- {name: tmp, mountPath: /tmp}
+{{- range .Values.extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Replaces each plain file name in a section of the configuration by its path in the pod. */}}
+{{- define "gongji.placeFiles" -}}
+{{- $section := . }}
+{{- range $key, $value := $section }}
+  {{- if kindIs "map" $value }}
+    {{- include "gongji.placeFiles" $value }}
+  {{- else if and (regexMatch "(^|_)file$" $key) $value (not (isAbs (toString $value))) }}
+    {{- $public := has $key (list "file" "ca_file" "client_ca_file" "cert_file" "key_file") }}
+    {{- $_ := set $section $key (print (ternary "/etc/gongji/files/" "/run/gongji/private/" $public) $value) }}
+  {{- end }}
+{{- end }}
+{{- end }}

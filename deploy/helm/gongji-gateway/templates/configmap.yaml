@@ -1,4 +1,14 @@
-{{- $given := .Values.config }}
+{{- $made := fromYaml (.Values.regionConfig | default "") }}
+{{- if and .Values.regionConfig (not $made.peers) }}
+  {{- fail "regionConfig: 应为节点的 gateway.yaml，请使用 --set-file / must be a node's gateway.yaml: use --set-file" }}
+{{- end }}
+{{- $shared := omit $made "node_id" "data_dir" "listen" "peers" "tls" }}
+{{- range list "api_tls" "admin_tls" }}
+  {{- $tls := get $shared . }}
+  {{- if and $tls (eq (toString $tls.cert_file) "node.crt") }}{{ $_ := set $shared . (omit $tls "cert_file" "key_file") }}{{ end }}
+{{- end }}
+{{- $given := merge (deepCopy .Values.config) $shared }}
+{{- include "gongji.placeFiles" $given }}
 {{- range $name, $value := dict "image" .Values.image "filesSecret" .Values.filesSecret "keysSecret" .Values.keysSecret "config.region" $given.region "config.kafka.brokers" $given.kafka.brokers "config.directory.roots" $given.directory.roots }}
   {{- if not $value }}{{ fail (printf "%s: 缺少此值，请在 values 中设置 / is missing: set it in your values" $name) }}{{ end }}
 {{- end }}
@@ -7,11 +17,29 @@
 {{- end }}
 {{- $replicas := int .Values.replicas }}
 {{- if or (lt $replicas 3) (gt $replicas 9) }}{{ fail "replicas: 应为 3 至 9 / must be 3 to 9" }}{{ end }}
+{{- $target := dig "backup" "target" "" $given }}
+{{- $mounted := or (not $target) (contains "://" $target) }}
+{{- range .Values.extraVolumeMounts }}
+  {{- $mounted = or $mounted (hasPrefix (print (clean .mountPath) "/") (print (clean $target) "/")) }}
+{{- end }}
+{{- if not $mounted }}
+  {{- fail "config.backup.target: 目录须位于 extraVolumeMounts 的共享卷上 / a folder must be on a shared volume of extraVolumeMounts" }}
+{{- end }}
 {{- $peers := list }}
+{{- $wanted := list }}
 {{- range until $replicas }}
   {{- $id := printf "%s-%d" $.Release.Name . }}
   {{- $host := printf "%s.%s-nodes.%s.svc.%s" $id $.Release.Name $.Release.Namespace $.Values.clusterDomain }}
   {{- $peers = append $peers (dict "id" $id "addr" (print $host ":18002") "api" (print "https://" $host ":18000")) }}
+  {{- $wanted = append $wanted (print $id "=" $host) }}
+{{- end }}
+{{- with $made.peers }}
+  {{- $named := list }}
+  {{- range . }}{{ $named = append $named (print .id "=" (trimSuffix ":18002" .addr)) }}{{ end }}
+  {{- if ne (toJson (sortAlpha $named)) (toJson $wanted) }}
+    {{- fail (printf "regionConfig: 节点与此 release 不符，应为 / its nodes differ from this release's, which are --nodes %s" (join "," $wanted)) }}
+  {{- end }}
+  {{- $peers = . }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap

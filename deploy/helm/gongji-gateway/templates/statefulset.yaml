@@ -53,13 +53,14 @@ spec:
       containers:
         - name: gateway
           image: {{ quote .Values.image }}
-          args: [--config, /etc/gongji/config/$(POD).yaml]
+          args: {{ if .Values.maintenance }}[idle]{{ else }}[--config, /etc/gongji/config/$(POD).yaml]{{ end }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           ports:
             - {name: api, containerPort: 18000}
             - {name: admin, containerPort: 18001}
             - {name: peer, containerPort: 18002}
+          {{- if not .Values.maintenance }}
           # The operators' listener answers these without a client certificate. A node that is not ready needs the
           # others, not a restart.
           startupProbe:
@@ -75,19 +76,31 @@ spec:
             httpGet: {path: /readyz, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 5
+          {{- end }}
           securityContext: {{ include "gongji.confinement" . }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            - {name: config, mountPath: /etc/gongji/config, readOnly: true}
-            - {name: files, mountPath: /etc/gongji/files, readOnly: true}
-            - {name: private, mountPath: /run/gongji, readOnly: true}
-            - {name: data, mountPath: /var/lib/gongji}
+            {{- include "gongji.mounts" . | nindent 12 }}
+        {{- if .Values.maintenance }}
+        # The gateway's image has no shell.
+        - name: shell
+          image: {{ quote .Values.initImage }}
+          command: [sh, -c, "trap exit TERM; while true; do sleep 1; done"]
+          securityContext: {{ include "gongji.confinement" . }}
+          resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: 500m, memory: 256Mi}}
+          volumeMounts:
+            {{- include "gongji.mounts" . | nindent 12 }}
+        {{- end }}
       volumes:
         - {name: config, configMap: {name: {{ .Release.Name }}}}
         - {name: files, secret: {secretName: {{ quote .Values.filesSecret }}, defaultMode: 0440}}
         - {name: keys, secret: {secretName: {{ quote .Values.keysSecret }}, defaultMode: 0440}}
         # In memory, so that the KEK never lies on the disk that has the keys.
         - {name: private, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
+        - {{ merge (dict "name" "tmp") (.Values.tmpVolume | default (dict "emptyDir" dict)) | toJson }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

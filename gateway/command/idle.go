@@ -1,0 +1,16 @@
+package command
+
+import "context"
+
+// idle keeps a container running without a node. The image has no other program that could, and a restore needs the
+// node's volume while the node is stopped.
+type idle struct{}
+
+// Run returns when ctx ends.
+func (*idle) Run(ctx context.Context, p *Program) error {
+	if err := p.print("maintenance: no node runs here / 维护模式：此处未运行节点\n"); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return nil
+}
