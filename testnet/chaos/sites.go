@@ -96,9 +96,6 @@ type SiteOptions struct {
 	Connect func() (load.Options, func(), error)
 }
 
-// siteSample is one round's result for one delay.
-type siteSample struct{ latency, throughput float64 }
-
 // MeasureSites starts three regions of five processes in three sites, pays between them with each delay in turn, and
 // writes a table in Markdown. It checks the invariants after each load.
 func MeasureSites(ctx context.Context, o SiteOptions, table io.Writer) error {
@@ -120,67 +117,80 @@ func MeasureSites(ctx context.Context, o SiteOptions, table io.Writer) error {
 		case <-running.Done():
 			return running.Err()
 		}
-		samples := make([][]siteSample, len(siteDelays))
-		for turn := range o.Rounds * len(siteDelays) {
-			i := turn % len(siteDelays)
-			sample, err := d.measureDelay(running, o, siteDelays[i])
-			if err != nil {
-				return err
-			}
-			samples[i] = append(samples[i], sample)
+		// The light load comes first, because nodes keep compacting for a while after a full one.
+		latency, err := d.measureDelays(running, o, lightRate, func(r load.Report) float64 { return r.Latency.P50 })
+		if err != nil {
+			return err
 		}
-		return writeSiteTable(table, samples)
+		throughput, err := d.measureDelays(running, o, 0, func(r load.Report) float64 { return r.PaymentsPerSecond })
+		if err != nil {
+			return err
+		}
+		return writeSiteTable(table, latency, throughput)
 	})
 	return group.Wait()
 }
 
-func (d *drill) measureDelay(ctx context.Context, o SiteOptions, delay runner.Disturbance) (siteSample, error) {
+// measureDelays returns one figure of a load for each delay and round. The rate 0 is a full load.
+func (d *drill) measureDelays(
+	ctx context.Context, o SiteOptions, rate int, figure func(load.Report) float64,
+) ([][]float64, error) {
+	l, done, err := o.Connect()
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	l.Duration, l.Clients, l.Probe, l.Rate = o.Window, fullClients, nil, rate
+	figures := make([][]float64, len(siteDelays))
+	for turn := range o.Rounds * len(siteDelays) {
+		i := turn % len(siteDelays)
+		if err = d.setDelay(ctx, siteDelays[i]); err != nil {
+			return nil, err
+		}
+		report, failed := load.Run(ctx, l)
+		if failed != nil {
+			return nil, failed
+		}
+		figures[i] = append(figures[i], figure(report))
+	}
+	return figures, nil
+}
+
+func (d *drill) setDelay(ctx context.Context, delay runner.Disturbance) error {
 	for _, n := range d.Runner.Plan.Nodes() {
 		if err := d.federation.Disturb(n.ID, delay); err != nil {
-			return siteSample{}, err
+			return err
 		}
 	}
 	for _, r := range topology.Regions() {
 		if _, err := d.leadFromCity(ctx, r.Code); err != nil {
-			return siteSample{}, err
+			return err
 		}
 	}
-	l, done, err := o.Connect()
-	if err != nil {
-		return siteSample{}, err
-	}
-	defer done()
-	l.Duration, l.Clients, l.Probe, l.Rate = o.Window, fullClients, nil, lightRate
-	light, err := load.Run(ctx, l)
-	if err != nil {
-		return siteSample{}, err
-	}
-	l.Rate = 0
-	full, err := load.Run(ctx, l)
-	return siteSample{light.Latency.P50, full.PaymentsPerSecond}, err
+	return nil
 }
 
-// writeSiteTable writes the medians of the rounds. A ratio compares with the case without delay of the same round.
-func writeSiteTable(w io.Writer, samples [][]siteSample) error {
-	text := fmt.Sprintf("| round trip in the city | to the remote site | median latency at %d payments/s | ratio "+
+// writeSiteTable writes the medians of the rounds.
+func writeSiteTable(w io.Writer, latency, throughput [][]float64) error {
+	var text strings.Builder
+	fmt.Fprintf(&text, "| round trip in the city | to the remote site | median latency at %d payments/s | ratio "+
 		"| payments/s with %d clients | ratio |\n| --- | --- | --- | --- | --- | --- |\n", lightRate, fullClients)
-	for i, rounds := range samples {
-		var latency, slower, throughput, share []float64
-		for round, s := range rounds {
-			base := samples[0][round]
-			latency, slower = append(latency, s.latency), append(slower, s.latency/base.latency)
-			throughput, share = append(throughput, s.throughput), append(share, s.throughput/base.throughput)
-		}
-		text += fmt.Sprintf("| %d ms | %d ms | %.0f ms | %s | %.0f | %s |\n", siteDelays[i].CityDelay.Milliseconds(),
-			siteDelays[i].RemoteDelay.Milliseconds(), medianOf(latency), describeRatios(slower), medianOf(throughput),
-			describeRatios(share))
+	for i, delay := range siteDelays {
+		fmt.Fprintf(&text, "| %d ms | %d ms | %.0f ms | %s | %.0f | %s |\n", delay.CityDelay.Milliseconds(),
+			delay.RemoteDelay.Milliseconds(), medianOf(latency[i]), describeRatios(latency[i], latency[0]),
+			medianOf(throughput[i]), describeRatios(throughput[i], throughput[0]))
 	}
-	_, err := io.WriteString(w, text)
+	_, err := io.WriteString(w, text.String())
 	return err
 }
 
 func medianOf(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
-func describeRatios(ratios []float64) string {
+// describeRatios compares each round with the same round of base, and returns the median and the range.
+func describeRatios(rounds, base []float64) string {
+	ratios := make([]float64, len(rounds))
+	for i := range rounds {
+		ratios[i] = rounds[i] / base[i]
+	}
 	return fmt.Sprintf("%.2f (%.2f to %.2f)", medianOf(ratios), slices.Min(ratios), slices.Max(ratios))
 }

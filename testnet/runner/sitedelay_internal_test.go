@@ -20,7 +20,10 @@ func TestRoundTripBetweenSites(t *testing.T) {
 		h := newHooks(io.Discard)
 		h.present.Store(&Disturbance{CityDelay: 6 * time.Millisecond, RemoteDelay: 30 * time.Millisecond})
 		dial := h.delayBetweenSites(config.Config{NodeID: "1", Peers: []config.Peer{
-			{ID: "1", Site: "east"}, {Addr: "2", Site: "east"}, {Addr: "3", Site: "west"}, {Addr: "5", Site: topology.RemoteSite},
+			{ID: "1", Site: "east"},
+			{Addr: "2", Site: "east"},
+			{Addr: "3", Site: "west"},
+			{Addr: "5", Site: topology.RemoteSite},
 		}}, func(context.Context, string, string) (net.Conn, error) {
 			near, far := net.Pipe()
 			go func() { _, _ = io.Copy(far, far) }()
