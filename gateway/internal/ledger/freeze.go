@@ -79,6 +79,9 @@ func (x *tx) isFrozen(p *PaymentRecord) bool {
 	if len(h.Unsettled) == 0 || !h.needsSettling(p) && !lastChange(p.StateChanges, p.Created).Before(h.Began) {
 		return false
 	}
+	if h.InRecovery() && len(h.Pending) > 0 && p.mayLackLegs() { // or it would end with only some of its legs
+		return true
+	}
 	waits := h.Pending
 	if p.IsUndecided() {
 		if waits = h.Unsettled; p.mayLackLegs() {

@@ -50,6 +50,9 @@ func (x *tx) rebuildHold(source federation.Region, f *HoldFacts) bool {
 	if h.Year == 0 {
 		h.Year = policy.Year(cmp.Or(h.Placed, x.Now))
 	}
+	if h.Checked && h.CheckedAt.IsZero() {
+		h.CheckedAt = h.Placed
+	}
 	switch {
 	case h.Account == "":
 		x.attribute(h, h.GrantID)
