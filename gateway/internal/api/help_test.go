@@ -81,6 +81,7 @@ type fakeService struct {
 	warned     []string
 	list       int // things that a search returns at most
 	spendFails error
+	recovering bool
 	block      chan struct{} // calls tell entered and wait for it, if it is not nil
 	entered    chan struct{}
 }
@@ -468,8 +469,8 @@ func (*fakeService) Rules(context.Context) (client.Rules, error) {
 	}, nil
 }
 
-func (*fakeService) Info(context.Context) (client.Info, error) {
-	return client.Info{Region: region}, nil
+func (d *fakeService) Info(context.Context) (client.Info, error) {
+	return client.Info{Region: region, Recovering: d.recovering, Incomplete: d.recovering}, nil
 }
 
 func (*fakeService) Member(r string) bool { return r == "110000" || r == "310000" || r == "350100" }

@@ -306,8 +306,8 @@ func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer
 	}
 	refused := apiError(err, op.Write)
 	if refused.Code == policy.CodeNotFound && strings.Contains(op.Path, "{payment_id}") {
-		if info, failed := s.service.Info(ctx); failed == nil && info.Recovering { // the payment may still be recovered
-			refused = apiError(&Error{Code: policy.CodeRegionRecovering}, op.Write)
+		if info, failed := s.service.Info(ctx); failed == nil && info.Recovering && info.Incomplete {
+			refused = apiError(&Error{Code: policy.CodeRegionRecovering}, op.Write) // it may still be recovered
 		}
 	}
 	if refused.Code == codeInternal {

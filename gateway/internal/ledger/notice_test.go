@@ -224,3 +224,21 @@ func TestAllowedAddresses(t *testing.T) {
 		t.Errorf("%+v, %v", s, err)
 	}
 }
+
+// TestSkippedNumbersAreNotCountedAsNotices: a recovery's jump shows up neither as waiting nor as missed.
+func TestSkippedNumbersAreNotCountedAsNotices(t *testing.T) {
+	t.Parallel()
+	f := ledger.NoticeFeed{Last: 30}
+	f.SkipTo(1000)
+	f.Last += 5
+	f.SkipTo(1000)
+	f.SkipTo(2000)
+	f.Last += 2
+	for _, c := range []struct{ after, last, want uint64 }{
+		{0, f.Last, 37}, {25, 1000, 5}, {37, 1003, 3}, {1005, 2000, 0}, {1004, f.Last, 3}, {f.Last, 0, 0},
+	} {
+		if got := f.Count(c.after, c.last); got != c.want {
+			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}

@@ -38,7 +38,7 @@ func (s *Service) Rules(_ context.Context) (client.Rules, error) {
 func (s *Service) Info(ctx context.Context) (client.Info, error) {
 	h, err := read(ctx, s, ledger.View.History)
 	out := client.Info{
-		Region: string(s.Self), Recovering: h.InRecovery(), Incomplete: isIncomplete(h),
+		Region: string(s.Self), Recovering: h.InRecovery(), Incomplete: isIncomplete(h) && !h.Practice,
 		LostFrom: client.FormatTime(h.LostFrom),
 	}
 	if h.Stage != ledger.StageRestored {

@@ -20,6 +20,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/consensus/raftlog"
 	"gongji/federation"
 	"gongji/federation/membus"
 	"gongji/gateway/client"
@@ -27,6 +28,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/archive"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/node"
 	"gongji/internal/freeport"
 )
 
@@ -316,6 +318,27 @@ func (m *machine) resolveAlarms() {
 	for i := range open.Items {
 		m.askAdmin(http.MethodPost, open.Items[i].Next.Offers[0].Path, "")
 	}
+}
+
+// TestRecoveryWaitsForPeople: Beijing is restored, and reopens while Shanghai is down.
+func TestRecoveryWaitsForPeople(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		w.start()
+		w.stop()
+		must(raftlog.Backup(w.bj.disk, w.bj.cfg.DataDir, "/backup"))
+		w.bj.cfg.DataDir += "-restored"
+		must(node.RestoreWith(w.bj.cfg, "/backup", node.RestoreOptions{FS: w.bj.disk}))
+		w.bj.start()
+		down := []string{"sh NodeDown down", "sh NoLeader no_leader"}
+		w.expectAfter(6, append(down, "bj Recovery closed")...)
+		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/begin", "")
+		time.Sleep(time.Minute)
+		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/finish", "")
+		w.expectAfter(17, append(down, "bj Recovery peers", "bj PeerUnreachable silent")...)
+		w.start()
+		w.expectAfter(3)
+	})
 }
 
 func TestHistoryIsLost(t *testing.T) {

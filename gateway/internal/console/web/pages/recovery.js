@@ -89,7 +89,11 @@ function drawSteps(r) {
       r.core
         ? [
             h("p", {}, t("核心系统：", "Core system: "), say(r.core.status.why)),
-            h("p", {}, t(`已比对的统筹区：${done} / ${r.peers.length}`, `Peers compared: ${done} of ${r.peers.length}`)),
+            h(
+              "p",
+              {},
+              t(`已比对的统筹区：${done} / ${r.peers.length}`, `Peers compared: ${done} of ${r.peers.length}`),
+            ),
           ]
         : h("p", {}, t("开始后自动进行。", "It runs automatically after step 1.")),
     ),

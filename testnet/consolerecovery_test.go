@@ -1,0 +1,71 @@
+//go:build integration && unix
+
+package main_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gongji/gateway/client"
+	"gongji/gateway/config"
+	"gongji/gateway/node"
+	"gongji/testnet/topology"
+)
+
+// TestRecoveryInBrowser (R-33): two operators take a restored region back to payments in the console, while one peer
+// is down.
+func TestRecoveryInBrowser(t *testing.T) {
+	n := startNight(t)
+	n.admitStaff()
+	saved := filepath.Join(t.TempDir(), "backup")
+	n.runGateway("", "backup", "--now", "--config", n.layout.Config(n.desk.ID), "--out", saved)
+	PAY
+	n.kill["350100-1"]()
+	nodes := append(n.listOthers(), n.desk.ID)
+	for _, id := range nodes {
+		n.kill[id]()
+	}
+	for _, id := range nodes {
+		c, err := config.Load(n.layout.Config(id))
+		must(t, err)
+		must(t, os.RemoveAll(c.DataDir))
+		n.runGateway("", "restore", "--config", n.layout.Config(id), "--from", saved)
+	}
+	for _, id := range nodes {
+		n.startNode(id)
+	}
+	n.awaitReady(n.desk)
+
+	b := startBrowser(t)
+	n.enter(b, "li")
+	b.see(".hero.down", "恢复处理尚未开始")
+	b.takePicture("now-restored")
+	b.visit("work")
+	b.see("[role=alert]", "灾后恢复")
+	takeStep := func(step string) {
+		b.visit("recovery")
+		b.await(`$("#step-%s button")`, step)
+		b.takePictures("recovery-" + step)
+		b.act("#step-"+step, step+"_recovery", "机房火灾")
+		b.see("#step-"+step, "li 申请")
+		n.enter(b, "wang")
+		b.visit("recovery")
+		b.takeDialogPictures("approve-"+step, "approve")
+		b.act("#step-"+step, "approve", "已核实")
+		b.await(`$("#step-%s.good")`, step)
+		n.enter(b, "li")
+	}
+	takeStep("begin")
+	b.visit("recovery")
+	b.see("#peers tbody tr:first-child", "350100", "无响应")
+	b.see("#peers tbody tr:last-child", "310000", "已完成", "冻结 1")
+	b.checkExport("310000")
+	takeStep("finish")
+	b.see("[data-trouble=recovery_peers]", "尚有 1 个统筹区")
+	b.takePicture("now-peers-left")
+	n.startNode("350100-1")
+	b.visit("recovery")
+	b.await(`$("#summary.good")`)
+	b.takePicture("recovery-done")
+}
