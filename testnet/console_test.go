@@ -262,16 +262,21 @@ func startNight(t *testing.T) *night {
 		}
 	}
 	for _, node := range all {
-		retryStep(t, func() error {
-			body, err := poll.Get(t.Context(), http.DefaultClient, node.API+"/readyz")
-			if err != nil {
-				return err
-			}
-			return body.Close()
-		})
+		n.awaitReady(node)
 	}
 	n.desk = findLeader(t, n.session, "110000")
 	return n
+}
+
+func (n *night) awaitReady(node topology.SessionNode) {
+	n.t.Helper()
+	retryStep(n.t, func() error {
+		body, err := poll.Get(n.t.Context(), http.DefaultClient, node.API+"/readyz")
+		if err != nil {
+			return err
+		}
+		return body.Close()
+	})
 }
 
 func (n *night) startNode(id string) {

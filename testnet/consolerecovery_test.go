@@ -9,7 +9,6 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/config"
-	"gongji/gateway/node"
 	"gongji/testnet/topology"
 )
 
@@ -20,7 +19,10 @@ func TestRecoveryInBrowser(t *testing.T) {
 	n.admitStaff()
 	saved := filepath.Join(t.TempDir(), "backup")
 	n.runGateway("", "backup", "--now", "--config", n.layout.Config(n.desk.ID), "--out", saved)
-	PAY
+	family := topology.People()
+	n.pay(topology.Pair{Payer: family[4], Beneficiary: family[3], Visit: "110000"}, func(q *client.PaymentRequest) {
+		q.Confirm = client.ConfirmAuto
+	})
 	n.kill["350100-1"]()
 	nodes := append(n.listOthers(), n.desk.ID)
 	for _, id := range nodes {
@@ -59,7 +61,7 @@ func TestRecoveryInBrowser(t *testing.T) {
 	takeStep("begin")
 	b.visit("recovery")
 	b.see("#peers tbody tr:first-child", "350100", "无响应")
-	b.see("#peers tbody tr:last-child", "310000", "已完成", "冻结 1")
+	b.see("#peers tbody tr:last-child", "310000", "已完成", "分项 1")
 	b.checkExport("310000")
 	takeStep("finish")
 	b.see("[data-trouble=recovery_peers]", "尚有 1 个统筹区")

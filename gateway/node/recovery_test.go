@@ -1,8 +1,9 @@
+//go:build integration
+
 package node_test
 
 import (
 	"encoding/json"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -133,9 +134,9 @@ func (r *lostRegion) checkPlatform(bill client.PaymentRequest, lost string, noti
 	}
 }
 
-// TestRestoredRegionRecoversByThreeCommands: a region loses all its disks and is restored from
+// TestRestoredFromDisks: a region loses all its disks and is restored from
 // an older backup. Two of its operators bring back every payment, and the peer's operators do nothing.
-func TestRestoredRegionRecoversByThreeCommands(t *testing.T) { //nolint:paralleltest // sessions use the environment
+func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use the environment
 	r := newLostRegion(t)
 	r.operate(nil, "recovery show", "has not been restored")
 	r.operate(command.ErrRefused, "recovery begin", "not in recovery")
@@ -169,7 +170,7 @@ func TestRestoredRegionRecoversByThreeCommands(t *testing.T) { //nolint:parallel
 		report.Rebuilt.Holds < 3 || report.Rebuilt.Legs != 1 {
 		t.Fatalf("%+v, %v", report, err)
 	}
-	t.Log(r.operate(nil, "recovery show", "$ gateway recovery finish"))
+	r.operate(nil, "recovery show", "Everything is compared", "$ gateway recovery finish")
 	r.operate(command.ErrRefused, "recovery attribute h-310000-1-1 g-110000-1", "no such hold")
 	r.staff.proposeAndApprove(r.staff.operators, "recovery", "finish")
 	r.awaitLinkWarning(false)
@@ -182,9 +183,5 @@ func TestRestoredRegionRecoversByThreeCommands(t *testing.T) { //nolint:parallel
 	}
 	r.confirmPayment(shanghai, r.placeHoldSoon(beijing), client.PaymentCaptured)
 	r.confirmPayment(beijing, r.placeHoldSoon(shanghai), client.PaymentCaptured)
-	lines, err := r.staff.auditor.run(r.staff.adminArgs("audit", "export")...)
-	if errors.Is(err, command.ErrUsage) {
-		t.Fatal(err)
-	}
-	r.wantText(lines, "recovery_begun", "recovery_finished")
+	r.wantText(r.staff.auditor.must(nil, r.staff.adminArgs("audit", "export")...), "recovery_begun", "recovery_finished")
 }

@@ -54,7 +54,7 @@ func (x *tx) notifyPlatform(platform string, n PlatformNotice) {
 	}
 	f := x.feedOf(platform)
 	if began := x.History.Began; !began.IsZero() {
-		f.Last = max(f.Last, uint64(max(began.UnixMilli(), 0))*noticesPerMilli)
+		f.SkipTo(uint64(max(began.UnixMilli(), 0)) * noticesPerMilli)
 	}
 	f.Last++
 	n.Number, n.At = f.Last, x.Now

@@ -97,6 +97,9 @@ func sumUpRecovery(s admin.RecoveryState) admin.Words {
 	case s.Stage == admin.RecoveryRestored:
 		return say("已从备份恢复，恢复处理尚未开始。目前不受理支付。",
 			"The region is restored, and its recovery has not begun. It takes no payments.")
+	case s.MayFinish && s.Uncompared == 0:
+		return say("比对已全部完成。结束恢复处理后即可受理支付。",
+			"Everything is compared. The region takes payments again when you finish the recovery.")
 	case s.Stage == admin.RecoveryComparing:
 		return say("恢复处理已开始，尚有 %s 个统筹区未完成比对。目前不受理支付。",
 			"The recovery has begun, and the region takes no payments. Peers left to compare: %s.", strconv.Itoa(s.Uncompared))
@@ -182,12 +185,12 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 			"gateway status")
 	}
 	tasks = append(tasks, listPeerTasks(r)...)
-	add("reenter", say("请安全管理员重新执行丢失时段内对平台密钥和操作员的吊销、锁定和移除。"+
-		"请操作员重新录入该时段的规则变更、暂停和账务登记。网关无法重建这些内容，也无法核实是否已补录。",
-		"Security officers: repeat every revocation of a platform key, and every locking or removal of an operator, "+
-			"from the lost interval. Operators: enter its rule changes, pauses and book entries again. "+
-			"The gateway can neither rebuild these nor tell whether you have entered them."),
-		"gateway platforms list", "gateway operators list", "gateway rules list", "gateway pause list")
+	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销，以及对操作员的锁定和移除。网关无法重建或核实这些操作。",
+		"Security officers repeat each revocation of a platform key or an operator from the lost interval. "+
+			"The gateway can neither rebuild nor check this."), "gateway platforms list", "gateway operators list")
+	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停和账务登记。",
+		"Operators enter the lost interval's rule changes, pauses and book entries again."),
+		"gateway rules list", "gateway pause list")
 	if r.State.MayFinish {
 		add("finish", say("由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。",
 			"Two operators finish the recovery, which reopens the region. Peers that are not compared yet do not block it."),
