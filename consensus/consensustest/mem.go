@@ -484,3 +484,9 @@ func (m *Mem) Status() consensus.Status {
 	}
 	return s
 }
+
+// Then returns the backup with one more command, stamped just after its last one.
+func (b Backup) Then(command []byte) Backup {
+	n := len(b.entries)
+	return Backup{entries: append(b.entries[:n:n], memEntry{b.last + 1, [][]byte{command}}), last: b.last + 1}
+}

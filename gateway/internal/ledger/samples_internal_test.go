@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -116,7 +117,7 @@ func sampleParcel() Parcel {
 // sampleCommands are one of each kind.
 func sampleCommands() []state.Command {
 	facts := sampleFacts()
-	return append(append(append(sampleArchiveCommands(), operatorCommands()...), keysCommands()...), []state.Command{
+	return slices.Concat(sampleArchiveCommands(), operatorCommands(), keysCommands(), []state.Command{
 		&Tick{},
 		&CreatePayment{
 			sampleRequest(), "p-1", samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient", "visit",
@@ -191,7 +192,7 @@ func sampleCommands() []state.Command {
 		&RetryRefund{"r-1"},
 		&RaiseAlarm{AlarmShortfall, "p-1", "310000", 5},
 		&ResolveAlarm{AlarmShortfall, "p-1", "why", "li"},
-	}...)
+	}, sampleRecoveryCommands())
 }
 
 func samplePayment() payment.Payment {
@@ -257,6 +258,7 @@ func sampleRecords() []sample {
 			time.Minute,
 			[]StateChange{{sampleTime(1), 2}},
 			&Listing{140, []string{"g-1", "g-2"}},
+			&PaymentRecovery{true, true, true, sampleTime(2)},
 		}),
 		of("hold", HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,
@@ -287,6 +289,7 @@ func sampleRecords() []sample {
 			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
 			77, 3, 4, 1, &LinkRecovery{
 				sampleTime(1), true, 3, 4, 5, true, "k", true, true, 6, true, sampleTime(2),
+				&AutoRecovery{sampleTime(3), 4, sampleTime(4)},
 			},
 		}),
 		of("doubt", DoubtRecord{"h-1", 2, sampleTime(1)}),
@@ -333,6 +336,7 @@ func sampleRecords() []sample {
 	out = append(out, operatorRecords()...)
 	out = append(out, sampleArchives()...)
 	out = append(append(out, sampleEntry()), sampleNotices()...)
+	out = append(out, sampleRecoveryRecords()...)
 	for _, c := range sampleCommands() {
 		k := commands.Find(c)
 		out = append(out, sample{fmt.Sprintf("command %02d", k.Number), c, k.Empty})
@@ -366,11 +370,14 @@ func sampleNotices() []sample {
 	return []sample{
 		of("format", FormatRecord{FormatNotices, "key", true}),
 		of("day entry", DayEntry{"p-1", sampleTime(1), "H1", "captured", 3, 2, 1}),
-		of("notice", PlatformNotice{1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027}),
+		of("notice", PlatformNotice{
+			1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027,
+			&LostInterval{sampleTime(1), sampleTime(2)},
+		}),
 		of("cover", Cover{"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1)}),
 		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
-		of("feed", NoticeFeed{1, 2, sampleTime(1)}),
+		of("feed", NoticeFeed{1, 2, sampleTime(1), []SkippedNumbers{{3, 4}}}),
 		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}}),
 	}
 }
