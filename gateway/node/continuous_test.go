@@ -48,7 +48,6 @@ func newShippingRegion(t *testing.T, size int, useTarget func(*backupDrill)) *sh
 		}
 	}
 	startAll(t, r.nodes...)
-	until(t, "the history is named", func() bool { return r.propose(&ledger.NameHistory{ID: "drill"}) })
 	r.family = household{payer: personOf(shanghai, payer), child: personOf(shanghai, child)}
 	r.family.createGrant(t, dial(t, r.nodes...), r.family.payer)
 	awaitShipped(t, r.nodes)
