@@ -40,7 +40,7 @@ const (
 type backupDrill struct {
 	*testNode
 
-	t           *testing.T
+	t           testing.TB
 	dir, target string
 	flags       []string
 }

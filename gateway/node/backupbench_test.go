@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"gongji/gateway/command"
 	"gongji/gateway/internal/backup"
 )
 
@@ -77,9 +78,11 @@ func BenchmarkBackupLoss(b *testing.B) {
 		p.stop()
 	}
 	leads.cfg.DataDir = b.TempDir()
-	out, err := leads.runOnMachine("restore", "--from", target)
-	if err != nil || reach > 0 && !strings.Contains(out, fmt.Sprintf("Restored up to entry %d.", reach)) {
-		b.Errorf("want entry %d: %v\n%s", reach, err, out)
+	var out strings.Builder
+	program, file := command.Program{Stdout: &out, Stderr: &out}, (&backupDrill{testNode: leads, t: b}).saveConfig()
+	err := program.Run(b.Context(), []string{"restore", "--config", file, "--from", target})
+	if err != nil || reach > 0 && !strings.Contains(out.String(), fmt.Sprintf("Restored up to entry %d.", reach)) {
+		b.Errorf("want entry %d: %v\n%s", reach, err, &out)
 	}
 	b.ReportMetric(rate, "payments/s")
 	b.ReportMetric(float64(worst.Milliseconds()), "worst-lost-ms")
