@@ -38,6 +38,13 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 没有领导者，无法支付 / no leader, nobody can pay"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
+      - alert: GongjiNoLeader
+        expr: max by (region) (gongji_history_blocked) == 1
+        for: 30s
+        labels: {severity: critical, cause: history}
+        annotations:
+          summary: "{{ $labels.region }} 节点以空目录启动或已被取代，无法支付 / the nodes started empty or were replaced, nobody can pay"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
 
       - alert: GongjiNodeDown
         expr: up{job="gongji"} == 0 or sum by (region, instance) (gongji_host_region{state!="running"})

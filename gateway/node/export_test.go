@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+	"gongji/gateway/internal/generation"
 
 	"gongji/gateway/internal/service"
 )
@@ -14,3 +15,6 @@ func (n *Node) Metrics() prometheus.Collector { return n.registry }
 
 // AdminCalls are the calls of the operators' listener, as method and path.
 func (n *Node) AdminCalls() []string { return n.admin.Calls() }
+
+// Generations returns the keeper of the node's history.
+func (n *Node) Generations() *generation.Keeper { return n.generations }

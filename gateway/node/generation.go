@@ -14,6 +14,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/generation"
+	"gongji/gateway/internal/metric"
 	"gongji/gateway/internal/policy"
 )
 
@@ -45,7 +46,15 @@ func (n *Node) openGenerations() error {
 	if core, ok := n.deps.Core.(adapters.Fenced); ok {
 		core.ActAs(func() uint64 { return n.ledger.InForce().History.Generation })
 	}
-	return nil
+	set := metric.NewSet(n.registry)
+	set.GaugeFunc("gongji_history_blocked", "1 while the node takes no payments because it started empty or was replaced.",
+		func() float64 {
+			if why, _ := n.generations.Objection(); why != "" {
+				return 1
+			}
+			return 0
+		})
+	return set.Err()
 }
 
 // listFences returns the places that know the region's history. The first one's name for it is preferred.

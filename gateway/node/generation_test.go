@@ -246,6 +246,38 @@ func TestOldNodesStopAtHigherGeneration(t *testing.T) {
 	payAtHome(t, beijing, fresh...)
 }
 
+// TestRestoredStateAdoptsTheFencesHistory: a backup from before histories had names gets the name that the core
+// system knows. The restored node finds the highest generation there, is not stopped by it, and records nothing.
+func TestRestoredStateAdoptsTheFencesHistory(t *testing.T) {
+	t.Parallel()
+	nodes, core := newCoreNodes(t, 1)
+	p := nodes[0]
+	p.cfg.Upgrade.Hold = true
+	startAll(t, p)
+	payAtHome(t, beijing, p)
+	saved := p.copySnapshot()
+	p.loseFolder()
+	recorded := adapters.Generation{History: "earlier", Number: 3}
+	if err := core.RaiseGeneration(t.Context(), recorded); err != nil {
+		t.Fatal(err)
+	}
+	p.cfg.Upgrade.Hold = false
+	must(node.RestoreWith(p.cfg, saved, node.RestoreOptions{OutsideCore: true}))
+	p.start()
+	k := p.node.Generations()
+	until(t, "the history is named", func() bool { return k.Ledger.InForce().History.ID != "" })
+	if id := k.Ledger.InForce().History.ID; id != recorded.History {
+		t.Errorf("the history is %q", id)
+	}
+	if highest, err := k.Highest(t.Context()); highest != recorded.Number || err != nil || k.MayWrite() {
+		t.Errorf("highest %d, %v; may write: %v", highest, err, k.MayWrite())
+	}
+	core.SetFaults(adaptertest.Faults{Down: true})
+	if _, err := k.Highest(t.Context()); !errors.Is(err, adapters.ErrUnavailable) {
+		t.Errorf("without a reachable fence: %v", err)
+	}
+}
+
 // silentFence is a core system whose calls for the generation never return.
 type silentFence struct{ *adaptertest.SimCore }
 

@@ -28,6 +28,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/archive"
 	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/policy"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"
 )
@@ -348,6 +349,11 @@ func TestHistoryIsLost(t *testing.T) {
 		w.pay(makeBill(client.ConfirmAuto))
 		w.bj.stop()
 		w.bj.deps.FS = vfs.NewMem()
+		w.bj.start()
+		w.expectAfter(2, "bj NoLeader history", "bj LinkStopped history", "bj InputRefused traffic",
+			"sh PeerUnreachable silent")
+		w.bj.stop()
+		w.bj.cfg.FreshStart = policy.Day(time.Now()).String()
 		w.start()
 		w.expectAfter(1, "bj LinkStopped stopped", "bj LinkStopped history", "bj InputRefused traffic")
 	})
