@@ -69,6 +69,11 @@ func (p *PaymentRecord) mayLackLegs() bool {
 	return p.Recovery != nil && p.Recovery.Lost && (p.Purpose == "" || p.HasGap() || p.CoveredSum() < p.Amount)
 }
 
+// IsIncomplete reports whether a payment's record may lack facts that a source is yet to return.
+func (h History) IsIncomplete(p *PaymentRecord) bool {
+	return p.Recovery != nil && p.Recovery.Unsettled || len(h.Pending) > 0 && p.mayLackLegs()
+}
+
 // isFrozen reports whether a payment waits for a source. An undecided one waits for the whole comparison, because a
 // peer that cannot prove a decision may still know of it.
 func (x *tx) isFrozen(p *PaymentRecord) bool {

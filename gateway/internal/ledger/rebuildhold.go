@@ -68,15 +68,21 @@ func (x *tx) rebuildHold(source federation.Region, f *HoldFacts) bool {
 	return h.State != before.State || h.Account != account
 }
 
-// findOrAddHold returns nil if the source cannot speak about the hold, or if nothing was ever placed for an unknown one.
+// findOrAddHold returns nil if the source cannot speak about the hold, or if an unknown one was only declined.
 func (x *tx) findOrAddHold(source federation.Region, f *HoldFacts) *HoldRecord {
 	origin := regionOfID(f.ID)
 	paymentID, ok := payment.OfHold(f.ID)
 	if !ok || !origin.Valid() || source != x.Self && source != origin {
 		return nil
 	}
-	if h := x.holds.Get(f.ID); h != nil || f.Placed <= 0 && f.Captured <= 0 {
+	if h := x.holds.Get(f.ID); h != nil {
 		return h
+	}
+	if f.Placed <= 0 && f.Captured <= 0 {
+		if end := hold.ParseEnd(f.End); end != hold.Released && (end != hold.Declined || !f.Void) {
+			return nil
+		}
+		f.End = hold.Released.String() // the origin has given it up, and has a released leg for it
 	}
 	return &HoldRecord{
 		Hold: hold.Hold{

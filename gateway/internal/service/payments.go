@@ -294,6 +294,9 @@ func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error
 	if err != nil {
 		return client.Payment{}, err
 	}
+	if s.Ledger.InForce().History.IsIncomplete(p) {
+		return client.Payment{}, s.newRefusal(policy.CodeRegionRecovering)
+	}
 	return clientPayment(p), nil
 }
 
