@@ -166,7 +166,7 @@ func (s *Server) decisionOf(h *ledger.HoldRecord) rulebook.Decision {
 		CheckedAt: h.CheckedAt, Year: h.Year, Status: h.State.API(), Asked: h.Asked.String(), Held: h.Amount.String(),
 		Captured: h.Captured.String(), Code: string(h.Code), LimitedBy: string(h.LimitedBy),
 	}
-	if v := h.Verdict; v != nil {
+	if v := h.Verdict; v != nil && v.Rules != 0 { // a recovered hold has no decision of the rules
 		d.Facts = factsOf(v)
 	}
 	return d

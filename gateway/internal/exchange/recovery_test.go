@@ -579,6 +579,25 @@ func TestRefundIDWithAnotherAmountFails(t *testing.T) {
 	})
 }
 
+// TestForgottenHoldIsReleasedByForce: a call of the lost nodes reaches the core system after the recovery has read
+// it. The daily comparison finds the hold, and two operators release it.
+func TestForgottenHoldIsReleasedByForce(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, true, true, func(w *lostRegion) {
+		const late = "h-110000-late-1"
+		w.takeBackup()
+		w.recoverFully()
+		_, err := w.sim.Hold(w.t.Context(), adapters.Call{Ref: late}, corePersonOf(w.father), 25_00, 0)
+		w.must(err)
+		w.wantDayAgrees()
+		w.wantAlarms("hold_forgotten " + late)
+		w.put(beijing, &ledger.ForceRelease{HoldID: late, Operator: "li", Second: "wang", Reason: "nobody decides"})
+		passTime(time.Second)
+		w.wantSpent(beijing, 0, 0)
+		w.wantAlarms()
+	})
+}
+
 func (w *lostRegion) hasAuditLine(at federation.Region, event string) bool {
 	found := false
 	w.must(w.Regions[at].ReadState(func(v ledger.View) error {

@@ -438,6 +438,9 @@ func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 func (x *tx) forceRelease(now time.Time, c *ForceRelease) state.Outcome {
 	h := x.holds.Get(c.HoldID)
 	if h == nil {
+		h = x.adoptForgottenHold(c.HoldID)
+	}
+	if h == nil {
 		return state.Refuse(policy.CodeNotFound)
 	}
 	if c.Second != "" && c.Second == c.Operator || !x.BothHaveRight(c.Operator, c.Second, operator.Operate) {

@@ -323,7 +323,7 @@ func (v View) FindTimes(peer federation.Region, m PairMovement) (MovementTimes, 
 	}
 	times := MovementTimes{From: cmp.Or(p.Decided(), p.Created), Ended: lastChange(p.StateChanges, p.Created)}
 	link, err := v.Link(peer)
-	if link.Recovery != nil && link.Recovery.Since.After(times.Ended) { // which two operators here have approved
+	if r := link.Recovery; r != nil && r.Since.After(times.Ended) && (r.Auto == nil || r.Accepted) { // by two operators
 		times.Repeated = p.Leg(m.ID).Resend
 	}
 	return times, err

@@ -80,6 +80,12 @@ func (x *tx) askPremiumHome(c *CreatePayment, p *PaymentRecord, effects []paymen
 // handlePremiumAnswer lets a payment ask for its holds, or declines it.
 func (x *tx) handlePremiumAnswer(now time.Time, peer federation.Region, m *wirepb.PremiumAnswer) {
 	p := x.payments.Get(m.GetPaymentId())
+	if p != nil && p.Beneficiary.Region == "" && p.Purpose.Premium() && m.GetCode() == "" {
+		// Only the beneficiary's home knows whose premium a recovered payment is.
+		p.Beneficiary.Region = string(peer)
+		x.setPremiumStage(p.ID, stageCounted)
+		x.actOnPayment(p, nil)
+	}
 	if p == nil || p.Beneficiary.Region != string(peer) {
 		x.reportViolation(peer, ViolationPayment, m.GetPaymentId())
 		x.reportLostPremium(peer, m.GetPaymentId())

@@ -256,6 +256,7 @@ func (x *tx) raiseUnattributed(_ time.Time, d state.Deadline) bool {
 // noteUnattributedEnd resolves the alarm of a hold that has ended without taking money, and opens it again for one that
 // has been captured since operators looked at it.
 func (x *tx) noteUnattributedEnd(h *HoldRecord) {
+	x.resolveAlarm(x.Now, &ResolveAlarm{What: AlarmHoldForgotten, ID: h.ID, Reason: h.State.String(), By: byGateway})
 	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID))
 	switch {
 	case a == nil:
@@ -264,6 +265,21 @@ func (x *tx) noteUnattributedEnd(h *HoldRecord) {
 	case !a.IsOpen():
 		x.openAlarm(&AlarmRecord{What: a.What, ID: a.ID, Peer: a.Peer, Amount: h.Captured})
 	}
+}
+
+// adoptForgottenHold makes a hold in doubt of one that the daily comparison has found open in the core system. It returns
+// nil for any other id.
+func (x *tx) adoptForgottenHold(id string) *HoldRecord {
+	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmHoldForgotten, id))
+	if x.Format < FormatRecovery || a == nil || !a.IsOpen() {
+		return nil
+	}
+	h := x.findOrAddHold(x.Self, &HoldFacts{ID: id, Placed: a.Amount, PlacedAt: x.Now})
+	if h != nil {
+		h.RecoverPlaced(x.Now, a.Amount)
+		h.State = hold.InDoubt
+	}
+	return h
 }
 
 func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {

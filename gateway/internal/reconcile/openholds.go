@@ -63,7 +63,7 @@ func (r *Reconciler) listSuspects(ctx context.Context, page []adapters.OpenHold)
 
 // isForgotten reports whether a reference is the gateway's, and nothing in the log will ever end its hold.
 func isForgotten(v ledger.View, ref string) (bool, error) {
-	if grant, _, isCover := strings.Cut(ref, "/v"); isCover && strings.HasPrefix(ref, "g-") {
+	if grant, _, isCover := ledger.ParseReserveRef(ref); isCover {
 		c, err := v.Cover(grant)
 		return c == nil || !slices.Contains(c.ListRefs(), ref), err
 	}

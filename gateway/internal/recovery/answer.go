@@ -49,7 +49,7 @@ func (r *Rebuilder) follow(ctx context.Context, peer federation.Region, ask *led
 	link, err := leader.ReadState(ctx, r.Log, r.Ledger, func(v ledger.View) (ledger.LinkRecord, error) {
 		return v.Link(peer)
 	})
-	if err != nil || link.HasFollowed(began) {
+	if err != nil || link.HasFollowed(began) && link.IsRecovering() {
 		return "", err
 	}
 	if waits := link.CheckFollow(r.Now(), began); waits != "" {

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cenkalti/backoff/v4"
+
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/gateway/internal/hold"
@@ -27,6 +29,12 @@ import (
 
 // coreClockSlack is how far the core system's clock may be behind the log's.
 const coreClockSlack = time.Hour
+
+// Retries of one call before the whole reading starts again.
+const (
+	coreRetries    = 8
+	coreRetryFirst = 50 * time.Millisecond
+)
 
 var errCursor = errors.New("recovery: the core system repeats a cursor of its entries")
 
@@ -52,7 +60,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 			return err
 		}
 	}
-	err := adapters.WalkOpenHolds(ctx, r.Core, func(page []adapters.OpenHold) error {
+	within, cancel := context.WithTimeout(ctx, readMax)
+	defer cancel()
+	err := adapters.WalkOpenHolds(within, r.Core, func(page []adapters.OpenHold) error {
 		for _, h := range page {
 			c.note(h.Ref).placed = h.At
 		}
@@ -65,11 +75,21 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 		return err
 	}
 	for _, ref := range slices.Sorted(maps.Keys(c.refs)) {
-		if err = c.readStatus(ctx, ref); err != nil {
+		if err = c.callCore(ctx, func(ctx context.Context) error { return c.readStatus(ctx, ref) }); err != nil {
 			return fmt.Errorf("recovery: %s: %w", ref, err)
 		}
 	}
 	return nil
+}
+
+// callCore retries a call, so that a reading of many holds also ends when some calls fail.
+func (c *coreReading) callCore(ctx context.Context, call func(ctx context.Context) error) error {
+	wait := backoff.NewExponentialBackOff(backoff.WithInitialInterval(coreRetryFirst))
+	return backoff.Retry(func() error {
+		within, cancel := context.WithTimeout(ctx, c.CoreCall)
+		defer cancel()
+		return call(within)
+	}, backoff.WithContext(backoff.WithMaxRetries(wait, coreRetries), ctx))
 }
 
 func (c *coreReading) note(ref string) *holdTimes {
@@ -81,10 +101,13 @@ func (c *coreReading) note(ref string) *holdTimes {
 
 func (c *coreReading) readEntries(ctx context.Context, day policy.Date, since time.Time) error {
 	for cursor := ""; ; {
-		within, cancel := context.WithTimeout(ctx, c.CoreCall)
-		page, next, err := c.Core.Entries(within, day.Start(), cursor)
-		cancel()
-		if err != nil {
+		var page []adapters.Movement
+		var next string
+		if err := c.callCore(ctx, func(ctx context.Context) error {
+			var failed error
+			page, next, failed = c.Core.Entries(ctx, day.Start(), cursor)
+			return failed
+		}); err != nil {
 			return err
 		}
 		for i := range page {
@@ -144,8 +167,6 @@ func (c *coreReading) selectRefs(v ledger.View) error {
 }
 
 func (c *coreReading) readStatus(ctx context.Context, ref string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.CoreCall)
-	defer cancel()
 	status, err := c.Core.Status(ctx, ref)
 	if err != nil {
 		return err
@@ -157,10 +178,8 @@ func (c *coreReading) readStatus(ctx context.Context, ref string) error {
 		return nil // a call that was under way is repeated
 	}
 	f, times := c.found.hold(ref), c.refs[ref]
-	f.Placed, f.PlacedAt, f.Captured, f.EndedAt = money.Amount(status.Held), times.placed, money.Amount(status.Captured), times.ended
-	if f.PlacedAt.IsZero() {
-		f.PlacedAt = times.ended
-	}
+	f.Placed, f.PlacedAt = money.Amount(status.Held), cmp.Or(times.placed, times.ended)
+	f.Captured, f.EndedAt = money.Amount(status.Captured), times.ended
 	if status.State == adapters.HoldCaptured {
 		f.End = hold.Captured.String()
 	} else if status.State == adapters.HoldReleased {
@@ -180,12 +199,15 @@ func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number i
 	cover, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (*ledger.Cover, error) {
 		return v.Cover(grantID)
 	})
-	if ref := ledger.FormatReserveRef(grantID, number); err == nil && cover == nil && status.State == adapters.HoldOpen {
+	if err != nil {
+		return err
+	}
+	if ref := ledger.FormatReserveRef(grantID, number); cover == nil && status.State == adapters.HoldOpen {
 		return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
 	}
 	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
 	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {
 		f.Open = append(f.Open, ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
 	}
-	return err
+	return nil
 }

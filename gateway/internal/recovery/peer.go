@@ -8,6 +8,7 @@ package recovery
 import (
 	"context"
 	"errors"
+	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/leader"
@@ -22,6 +23,9 @@ const (
 	messagesMax = 1 << 20
 	bytesMax    = 512 << 20
 )
+
+// readMax bounds one attempt, so that a peer that responds slowly cannot keep the others waiting.
+const readMax = 20 * time.Minute
 
 // askAttempts is how often a page is requested before the whole attempt is given up.
 const askAttempts = 3
@@ -45,6 +49,8 @@ type peerReading struct {
 func (r *Rebuilder) readPeer(
 	ctx context.Context, history *ledger.History, source *ledger.Source, found *facts,
 ) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, readMax)
+	defer cancel()
 	keyID, signature, err := r.Sealer.Sign(r.announcementText(history.Epoch))
 	if err != nil {
 		return 0, err

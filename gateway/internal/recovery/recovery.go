@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -53,24 +54,29 @@ type Rebuilder struct {
 
 // Run reads the pending sources until ctx ends: first the core system, and then the peers. The leader calls it.
 func (r *Rebuilder) Run(ctx context.Context) error {
+	var work errgroup.Group
+	var busy sync.Map
+	work.SetLimit(peersMax)
 	for ; ctx.Err() == nil; leader.Pause(ctx, retryEvery) {
-		switch history := r.Ledger.InForce().History; {
-		case history.Stage == ledger.StageRestored || len(history.Pending) == 0:
-		case history.IsPending(r.Self):
+		history := r.Ledger.InForce().History
+		if history.Stage == ledger.StageRestored {
+			continue
+		}
+		if history.IsPending(r.Self) {
 			r.rebuildFrom(ctx, &history, r.Self)
-		default:
-			var work errgroup.Group
-			work.SetLimit(peersMax)
-			for _, peer := range history.Pending {
+			continue
+		}
+		for _, peer := range history.Pending {
+			if _, running := busy.LoadOrStore(peer, true); !running {
 				work.Go(func() error {
+					defer busy.Delete(peer)
 					r.rebuildFrom(ctx, &history, peer)
 					return nil
 				})
 			}
-			_ = work.Wait() // no goroutine returns an error
 		}
 	}
-	return nil
+	return work.Wait()
 }
 
 // rebuildFrom makes one attempt to read a source, and records the result.
@@ -82,6 +88,8 @@ func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, re
 	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
 	switch {
 	case err != nil:
+	case !source.Rebuilt.IsZero():
+		return // another attempt has just finished
 	case region == r.Self:
 		err = r.readCore(ctx, history, found)
 	case !slices.Contains(r.Ledger.InForce().Directory.Lanes(r.Self), federation.Lane{From: r.Self, To: region}):
