@@ -8,7 +8,7 @@ import "time"
 //
 // Lines come in this order: rules, accounts, grants, movements (per account, in the order of their
 // numbers), holds, payments, bills, refunds, days with their entries, rounds, uncleared amounts,
-// alarms, and one end. Days are written as 2026-12-31, in Beijing time.
+// alarms, recoveries, and one end. Days are written as 2026-12-31, in Beijing time.
 
 // AuditLine is one line; exactly one field is set.
 type AuditLine struct {
@@ -27,6 +27,7 @@ type AuditLine struct {
 	Round     *AuditRound     `json:"round,omitempty"`
 	Uncleared *AuditUncleared `json:"uncleared,omitempty"`
 	Alarm     *AuditAlarm     `json:"alarm,omitempty"`
+	Recovery  *AuditRecovery  `json:"recovery,omitempty"`
 }
 
 // AuditAccount is a personal account, as the gateway's record and the core system have it.
@@ -75,6 +76,8 @@ type AuditHold struct {
 	VisitID     string `json:"visit_id"`
 	LimitedBy   string `json:"limited_by,omitempty"`
 	Code        string `json:"code,omitempty"` // why it was declined
+	// Unattributed marks a hold that a recovery has rebuilt without its payer's account.
+	Unattributed bool `json:"unattributed,omitempty"`
 
 	Checked   bool      `json:"checked"`             // its limits were checked: it counts from CheckedAt
 	CheckedAt time.Time `json:"checked_at,omitzero"` // stamp of that entry
@@ -118,6 +121,8 @@ type AuditPayment struct {
 	Legs           []AuditLeg `json:"legs"`
 	Platform       string     `json:"platform,omitempty"`
 	RequestID      string     `json:"request_id,omitempty"` // of the request that made it
+	// RequestLost marks a payment that a recovery has rebuilt. It has no request and no bill until the platform retries.
+	RequestLost bool `json:"request_lost,omitempty"`
 }
 
 // AuditLeg is the origin's record of one payer.
@@ -236,6 +241,13 @@ type AuditAlarm struct {
 	ID   string `json:"id"`
 	Peer string `json:"peer,omitempty"`
 	Open bool   `json:"open"` // false once an operator has resolved it
+}
+
+// AuditRecovery is the interval that a restore may have lost. Changes from that interval exist only if a peer or the
+// core system knew them.
+type AuditRecovery struct {
+	LostFrom  time.Time `json:"lost_from"`  // the time of the last entry that was restored
+	LostUntil time.Time `json:"lost_until"` // when the recovery began
 }
 
 // AuditEnd closes the lines; an audit without it was cut off.

@@ -18,6 +18,9 @@ type regionBooks struct {
 	clearing *regionClearing
 	end      *client.AuditEnd
 	counts   client.AuditEnd
+
+	unattributed []string              // holds with money and without a payer, each of which needs an alarm
+	rebuilt      []client.AuditPayment // without a request; each has to be from a lost interval
 }
 
 // accountItem is one line about an account; one field is set.
@@ -91,6 +94,9 @@ func (b *regionBooks) addLine(l client.AuditLine) error {
 
 func (b *regionBooks) addHold(h *client.AuditHold) error {
 	b.counts.Holds++
+	if h.Unattributed {
+		return b.addUnattributedHold(h)
+	}
 	b.checkHold(h)
 	return errors.Join(
 		b.accounts.addItem(h.Account, accountItem{Hold: h}),
@@ -105,8 +111,12 @@ func (b *regionBooks) addPayment(p *client.AuditPayment) error {
 	b.checkPayment(p)
 	short := *p
 	short.Legs = nil
-	err := b.bills.addItem(b.region+" "+p.BillKey, billItem{Payment: &short})
-	err = errors.Join(err, b.addOutcome(p))
+	err := b.addOutcome(p)
+	if p.RequestLost {
+		b.rebuilt = append(b.rebuilt, short)
+	} else {
+		err = errors.Join(err, b.bills.addItem(b.region+" "+p.BillKey, billItem{Payment: &short}))
+	}
 	for i := range p.Legs {
 		err = errors.Join(err, b.legs.addItem(p.Legs[i].HoldID, legItem{Region: b.region, Leg: &p.Legs[i]}))
 	}
@@ -120,6 +130,7 @@ func (b *regionBooks) checkCollected() error {
 		got.Payments != want.Payments {
 		b.report.addFailure(Balances, "region %s: the audit has other counts than its end says", b.region)
 	}
+	b.checkRebuilt()
 	sortRules(b.rules)
 	if len(b.rules) == 0 {
 		b.report.addFailure(Limits, "region %s: no rules", b.region)

@@ -13,6 +13,9 @@
 //   - I-9 the core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts
 //   - I-10 money between regions is in one signed day and one payable round, or listed as uncleared with an alarm
 //
+// A restored region reports the interval that it may have lost. I-8 then exempts the responses from that interval, but
+// only in what no peer and no core system knew. I-9 accepts a hold without a payer if recovery has raised an alarm.
+//
 // The audits are streamed. Records of different regions that belong together are sorted by key into files, and one
 // file is read at a time. So a check needs memory for one part in spoolParts of the books.
 package check

@@ -46,12 +46,15 @@ type regionClearing struct {
 	uncleared map[string]client.AuditUncleared // by peer
 	alarmed   map[string]bool                  // what has an alarm, open or resolved: payments, holds, rounds
 	warned    map[string]bool                  // peer/month, peer/day or a round, if it has an open alarm
+
+	lost      []client.AuditRecovery
+	recovered map[string]bool // the payments and holds that a recovery has handed to operators with an alarm
 }
 
 func newRegionClearing(r Region) *regionClearing {
 	return &regionClearing{
 		Region: r, days: map[pairDay]*dayBooks{}, uncleared: map[string]client.AuditUncleared{},
-		alarmed: map[string]bool{}, warned: map[string]bool{},
+		alarmed: map[string]bool{}, warned: map[string]bool{}, recovered: map[string]bool{},
 	}
 }
 
@@ -70,6 +73,11 @@ func (c *regionClearing) addLine(l client.AuditLine) {
 		c.rounds = append(c.rounds, l.Round)
 	case l.Uncleared != nil:
 		c.uncleared[l.Uncleared.Peer] = *l.Uncleared
+	case l.Recovery != nil:
+		c.lost = append(c.lost, *l.Recovery)
+	case l.Alarm != nil && slices.Contains([]string{"hold_unattributed", "recovery_incomplete", "possible_duplicate"},
+		l.Alarm.What):
+		c.recovered[l.Alarm.ID] = true
 	case l.Alarm != nil:
 		c.alarmed[l.Alarm.ID] = true
 		if l.Alarm.Open && slices.Contains([]string{"clearing_late", "day_disputed", "round_disputed"}, l.Alarm.What) {

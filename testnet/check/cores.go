@@ -48,7 +48,9 @@ func (j *auditJoin) read(ctx context.Context, f Federation) error {
 				j.withoutCore = append(j.withoutCore, line)
 				return nil
 			}
-			j.checkOwner(h.ID, h.GrantID, payer, h.Account)
+			if !h.Unattributed {
+				j.checkOwner(h.ID, h.GrantID, payer, h.Account)
+			}
 		case line.End != nil:
 			return j.finishRegion(line)
 		}

@@ -22,9 +22,10 @@ import (
 
 // response is one line of the journal: a payment, a refund, a grant, or a refusal. Amounts are in fen.
 type response struct {
-	Region    string `json:"region"`
-	RequestID string `json:"request,omitempty"` // that made the payment or refund, or that was refused
-	Refusal   string `json:"refusal,omitempty"` // the code of a problem whose outcome was "none"
+	At        time.Time `json:"at,omitzero"` // when it was received
+	Region    string    `json:"region"`
+	RequestID string    `json:"request,omitempty"` // that made the payment or refund, or that was refused
+	Refusal   string    `json:"refusal,omitempty"` // the code of a problem whose outcome was "none"
 
 	PaymentID   string `json:"payment,omitempty"`
 	RefundID    string `json:"refund,omitempty"`
@@ -34,8 +35,19 @@ type response struct {
 	Refunded    int64  `json:"refunded,omitempty"`
 	Completable bool   `json:"completable,omitempty"` // a declined emergency, which may still be paid
 
+	Legs []toldLeg `json:"legs,omitempty"`
+
 	GrantID string `json:"grant,omitempty"`
 	Payer   string `json:"payer,omitempty"` // see digestNumber
+}
+
+// toldLeg is one payer's part of a payment, or of a refund, where only Refunded is set.
+type toldLeg struct {
+	HoldID   string `json:"hold"`
+	Region   string `json:"region"`
+	Amount   int64  `json:"amount,omitempty"`
+	Captured int64  `json:"captured,omitempty"`
+	Refunded int64  `json:"refunded,omitempty"`
 }
 
 // digestNumber keeps identity numbers out of the journal. The numbers are synthetic, so the digest needs no key.
@@ -69,6 +81,7 @@ func OpenJournal(path string) (*Journal, error) {
 func (j *Journal) Close() { _ = j.file.Close() }
 
 func (j *Journal) add(r *response) error {
+	r.At = time.Now()
 	line, err := json.Marshal(r)
 	if err == nil {
 		_, err = j.file.Write(append(line, '\n')) // one write, so that lines do not mix
@@ -81,18 +94,29 @@ func (j *Journal) add(r *response) error {
 
 // AddPayment records a payment as a region showed it.
 func (j *Journal) AddPayment(region string, p *client.Payment) error {
-	return j.add(&response{
+	told := &response{
 		Region: region, RequestID: p.RequestID, PaymentID: p.PaymentID, Status: p.Status, Amount: parseFen(p.Amount),
 		Captured: parseFen(p.Captured), Refunded: parseFen(p.Refunded), Completable: p.CompletableUntil != "",
-	})
+	}
+	for _, l := range p.Legs {
+		told.Legs = append(told.Legs,
+			toldLeg{l.HoldID, l.Region, parseFen(l.Amount), parseFen(l.Captured), parseFen(l.Refunded)})
+	}
+	return j.add(told)
 }
 
 // AddRefund records a refund as a region showed it.
 func (j *Journal) AddRefund(region string, r *client.Refund) error {
-	return j.add(&response{
+	told := &response{
 		Region: region, RequestID: r.RequestID, PaymentID: r.PaymentID, RefundID: r.RefundID, Status: r.Status,
 		Amount: parseFen(r.Amount),
-	})
+	}
+	for _, l := range r.Legs {
+		if l.Status == refundDone {
+			told.Legs = append(told.Legs, toldLeg{HoldID: l.HoldID, Region: l.Region, Refunded: parseFen(l.Amount)})
+		}
+	}
+	return j.add(told)
 }
 
 // AddGrant records whose account a grant may use.
@@ -102,6 +126,9 @@ func (j *Journal) AddGrant(region, grantID string, payer client.Person) error {
 
 // AddRefusal records that a region refused a request for a payment or refund and said that nothing had happened.
 func (j *Journal) AddRefusal(region, requestID, code string) error {
+	if code == "possible_duplicate" || code == "region_recovering" { // an attempt before the restore may have had an effect
+		return nil
+	}
 	return j.add(&response{Region: region, RequestID: requestID, Refusal: code})
 }
 

@@ -91,7 +91,7 @@ func (b *regionBooks) checkPayment(p *client.AuditPayment) {
 		b.report.addFailure(Bounds, "payment %s: refunded %d fen, its legs %d", p.ID, p.Refunded, back)
 	}
 	if sum != p.Captured || p.Captured > p.Held || p.Confirmed > p.Held || p.Held > p.Amount ||
-		p.Amount > p.SelfBorne-p.OwnAccountPaid {
+		p.Amount > p.SelfBorne-p.OwnAccountPaid && !p.RequestLost {
 		b.report.addFailure(Bounds,
 			"payment %s: self-borne %d of which %d by the own account, asked %d, held %d, confirmed %d, "+
 				"captured %d, its legs %d fen", p.ID, p.SelfBorne, p.OwnAccountPaid, p.Amount, p.Held, p.Confirmed, p.Captured, sum)
@@ -191,7 +191,14 @@ func (p *checkRun) checkLegHold(leg, hold legItem) {
 		p.report.addFailure(LegsAndHolds, "leg %s: refunded %d fen, %d on their way; its hold: refunded %d", l.HoldID,
 			l.Refunded, l.Refunding, h.Refunded)
 	}
-	if l.Captured != h.Captured || (l.Amount != h.Amount && !unheard) || l.GrantID != h.GrantID {
+	// A restored region may know a hold only from its release, or from a source that does not name grants.
+	isUnnamed := func(grant, region string) bool { return grant == "" && p.wasRestored(region) }
+	if l.GrantID != h.GrantID && !isUnnamed(l.GrantID, leg.Region) && !isUnnamed(h.GrantID, hold.Region) {
+		p.report.addFailure(LegsAndHolds, "leg %s is of grant %q, its hold of grant %q", l.HoldID, l.GrantID, h.GrantID)
+	}
+	// A capture that operators have accepted from the home's list does not say how much was held.
+	isClaimed := isUnnamed(l.GrantID, leg.Region) && l.Amount == l.Captured && l.Amount < h.Amount
+	if l.Captured != h.Captured || (l.Amount != h.Amount && !unheard && !isClaimed) {
 		p.report.addFailure(LegsAndHolds, "leg %s: held %d, captured %d fen; its hold: held %d, captured %d fen", l.HoldID,
 			l.Amount, l.Captured, h.Amount, h.Captured)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"gongji/gateway/client"
 )
@@ -37,6 +38,9 @@ type requestItem struct {
 	Made     string `json:"m,omitempty"` // a payment or refund in the books that moved money
 	Told     string `json:"t,omitempty"` // the payment or refund that a response named
 	Refusal  string `json:"r,omitempty"`
+
+	Region string    `json:"g,omitempty"`
+	At     time.Time `json:"a,omitzero"` // of the response; zero if what it named has moved money
 }
 
 func (p *checkRun) addResponse(r *response) error {
@@ -44,7 +48,9 @@ func (p *checkRun) addResponse(r *response) error {
 		p.payers[r.GrantID] = r.Payer
 		return nil
 	}
-	err := p.addRequest(r.Region, r.RequestID, requestItem{Told: cmp.Or(r.RefundID, r.PaymentID), Refusal: r.Refusal})
+	err := p.addRequest(r.Region, r.RequestID, requestItem{
+		Told: cmp.Or(r.RefundID, r.PaymentID), Refusal: r.Refusal, Region: r.Region, At: r.At,
+	})
 	if r.Refusal != "" {
 		return err
 	}
@@ -87,6 +93,9 @@ func (b *regionBooks) addTaken(h *client.AuditHold) error {
 func (p *checkRun) checkRequest(request string, items []requestItem) error {
 	made, told, refusal := map[string]string{}, "", ""
 	for _, item := range items {
+		if p.hasLost(item.Region, item.At) { // checkResponses has added it again if it has moved money
+			continue
+		}
 		if first := made[item.Platform]; item.Made != "" && first != "" {
 			p.report.addFailure(Responses, "request %s moved money twice, as %s and %s", request, first, item.Made)
 		} else if item.Made != "" {
@@ -111,6 +120,7 @@ type paymentFacts struct {
 	*outcome
 
 	refunds            map[string]*client.AuditRefund // nil if the origin's release does not export them
+	taken              map[string]taken               // by hold
 	captured, refunded int64                          // on the payers' accounts
 	alarmed            bool                           // operators at the origin were told that its money went wrong
 }
@@ -122,7 +132,7 @@ func (p *checkRun) checkResponses(key string, items []paymentItem) error {
 	if origin == nil { // it could not be read, which is reported already, or it is not part of the federation
 		return nil
 	}
-	now := paymentFacts{alarmed: origin.alarmed[id]}
+	now := paymentFacts{alarmed: origin.alarmed[id], taken: map[string]taken{}}
 	if origin.complete {
 		now.refunds = map[string]*client.AuditRefund{}
 	}
@@ -133,19 +143,39 @@ func (p *checkRun) checkResponses(key string, items []paymentItem) error {
 		case item.Refund != nil && origin.complete:
 			now.refunds[item.Refund.ID] = item.Refund
 		case item.Taken != nil:
+			now.taken[item.Taken.HoldID] = *item.Taken
 			now.captured, now.refunded = now.captured+item.Taken.Captured, now.refunded+item.Taken.Refunded
 			now.alarmed = now.alarmed || origin.alarmed[item.Taken.HoldID]
 		}
 	}
 	p.compareResponses(id, &now, items)
-	return nil
+	return p.keepLostRequests(&now, items)
+}
+
+// keepLostRequests links recovered payments and refunds that have moved money to their requests, which the books no
+// longer name.
+func (p *checkRun) keepLostRequests(now *paymentFacts, items []paymentItem) error {
+	var err error
+	for _, item := range items {
+		r := item.Told
+		if r == nil || !p.hasLost(r.Region, r.At) {
+			continue
+		}
+		if refund := now.refunds[r.RefundID]; r.RefundID == "" && now.captured > 0 ||
+			refund != nil && refund.State != refundFailed {
+			err = errors.Join(err, p.addRequest(r.Region, r.RequestID, requestItem{Told: cmp.Or(r.RefundID, r.PaymentID)}))
+		}
+	}
+	return err
 }
 
 func (p *checkRun) compareResponses(id string, now *paymentFacts, items []paymentItem) {
-	done, back := map[string]bool{}, int64(0)
+	done := map[string]int64{} // by refund
 	for _, item := range items {
 		switch r := item.Told; {
 		case r == nil:
+		case p.hasLost(r.Region, r.At):
+			done[r.RefundID] = max(done[r.RefundID], p.compareLostResponse(r, now))
 		case now.outcome == nil:
 			p.report.addFailure(Responses, "payment %s was shown to a platform and no longer exists", id)
 			return
@@ -154,14 +184,18 @@ func (p *checkRun) compareResponses(id string, now *paymentFacts, items []paymen
 				p.report.addFailure(Responses, "refund %s of %d fen was shown as %s, but the books have %+v", r.RefundID,
 					r.Amount, r.Status, now.refunds[r.RefundID])
 			}
-			if r.Status == refundDone && !done[r.RefundID] {
-				done[r.RefundID], back = true, back+r.Amount
+			if r.Status == refundDone {
+				done[r.RefundID] = r.Amount
 			}
 		case !now.isPaymentTrue(r):
 			p.report.addFailure(Responses, "payment %s was shown as %s with %d fen captured and %d refunded, but it is %s, "+
 				"and the accounts have %d captured and %d refunded", id, r.Status, r.Captured, r.Refunded, now.State,
 				now.captured, now.refunded)
 		}
+	}
+	var back int64
+	for _, amount := range done {
+		back += amount
 	}
 	if back > now.refunded {
 		p.report.addFailure(Responses, "payment %s: refunds of %d fen were shown as done, but the accounts got %d back", id,
@@ -178,7 +212,8 @@ func (now *paymentFacts) isRefundTrue(told *response) bool {
 // isPaymentTrue reports whether a response still holds. A core system can take less than was confirmed, or take money
 // for a cancelled payment. The gateway cannot prevent either, so they pass if the origin has raised an alarm.
 func (now *paymentFacts) isPaymentTrue(told *response) bool {
-	if told.Amount != now.Amount || told.Refunded > now.refunded {
+	// A rebuilt payment has only the amount that its legs prove, until a retry brings its request back.
+	if told.Amount != now.Amount && (told.RequestID != "" || told.Amount > now.Amount) || told.Refunded > now.refunded {
 		return false
 	}
 	unpaid := now.captured == now.refunded || now.alarmed

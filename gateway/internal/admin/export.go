@@ -77,6 +77,7 @@ func (a *StateExport) WriteAll(r consensus.Reader, write func(client.AuditLine) 
 	a.writeRules()
 	for _, step := range []func(ledger.View) error{
 		a.writeAccounts, a.writeGrants, a.writeHolds, a.writePayments, a.writeBills, a.writeRefunds, a.writeClearing,
+		a.writeRecoveries,
 	} {
 		if err := step(v); err != nil || a.err != nil {
 			return cmp.Or(err, a.err)
@@ -179,7 +180,7 @@ func (a *StateExport) writeHolds(v ledger.View) error {
 			Captured: h.Captured.Fen(), Year: h.Year, Purpose: string(h.Purpose), VisitRegion: h.Origin, VisitID: h.VisitID,
 			LimitedBy: string(h.LimitedBy), Code: string(h.Code), Checked: h.Checked, CheckedAt: h.CheckedAt,
 			PlacedAt: h.Placed, EndedAt: h.Ended, DecideBy: h.DecideBy,
-			Refunded: h.Refunded.Fen(), Refunding: h.Refunding.Fen(),
+			Refunded: h.Refunded.Fen(), Refunding: h.Refunding.Fen(), Unattributed: h.Account == "" && h.Amount > 0,
 		}
 		if h.State == hold.Captured {
 			if line.Returns, failed = returnsOf(v, h.ID); failed != nil {
@@ -219,7 +220,7 @@ func (a *StateExport) writePayments(v ledger.View) error {
 			Confirmed: p.Confirmed.Fen(), Captured: p.CapturedSum().Fen(), Refunded: p.RefundedSum().Fen(),
 			BillKey:     p.Institution + "/" + p.Bill.ID,
 			Institution: p.Institution, VisitID: p.VisitID, Created: p.Created, DecideBy: p.DecideBy,
-			Platform: p.Request.Platform, RequestID: p.Request.ID,
+			Platform: p.Request.Platform, RequestID: p.Request.ID, RequestLost: p.Recovery != nil && p.Recovery.Lost,
 		}
 		for i := range p.Legs {
 			l := &p.Legs[i]
@@ -246,6 +247,12 @@ func (a *StateExport) writeRefunds(v ledger.View) error {
 			ID: r.ID, PaymentID: r.PaymentID, State: r.State().String(), Amount: r.Amount.Fen(),
 			Platform: r.Request.Platform, RequestID: r.Request.ID,
 		}})
+	})
+}
+
+func (a *StateExport) writeRecoveries(v ledger.View) error {
+	return v.LostIntervals(func(l *ledger.LostInterval) bool {
+		return a.writeLine(client.AuditLine{Recovery: &client.AuditRecovery{LostFrom: l.From, LostUntil: l.Until}})
 	})
 }
 

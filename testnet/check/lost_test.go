@@ -1,0 +1,98 @@
+package check_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/testnet/check"
+)
+
+// lose makes a region report an interval of two hours as lost. The journal's responses are in it if ago is zero.
+func (c *cleared) lose(region string, ago time.Duration) {
+	middle := time.Now().Add(-ago)
+	c.add(region, client.AuditLine{
+		Recovery: &client.AuditRecovery{LostFrom: middle.Add(-time.Hour), LostUntil: middle.Add(time.Hour)},
+	})
+}
+
+// tellCaptured shows a payment whose only leg has captured 7.00.
+func (c *cleared) tellCaptured(id, request, hold, region string) {
+	c.must(c.journal.AddPayment(origin, &client.Payment{
+		PaymentID: id, RequestID: request, Status: "captured", Amount: "7.00", Captured: "7.00", Refunded: "0.00",
+		Legs: []client.Leg{{HoldID: hold, Region: region, Amount: "7.00", Captured: "7.00", Refunded: "0.00"}},
+	}))
+}
+
+// TestOnlyUnknownResponsesAreLost (R-33, I-8): a recovery excuses a response only if it is from the lost interval and
+// no survivor knew it.
+func TestOnlyUnknownResponsesAreLost(t *testing.T) {
+	runTamperings(t, check.Responses, []tampering{
+		{"a local payment of an embedded book", "", func(c *cleared) {
+			c.lose(origin, 0)
+			c.tellCaptured("p3", "third", "h3-1", origin)
+		}},
+		{"the same after the interval", "no longer exists", func(c *cleared) {
+			c.lose(origin, 2*time.Hour)
+			c.tellCaptured("p3", "third", "h3-1", origin)
+		}},
+		{"the same in another region's interval", "no longer exists", func(c *cleared) {
+			c.lose(home, 0)
+			c.tellCaptured("p3", "third", "h3-1", origin)
+		}},
+		{"a payment that a peer knew", "before a restore", func(c *cleared) {
+			c.lose(origin, 0)
+			c.tellCaptured("p3", "third", "h3-1", home)
+		}},
+		{"a payment that the lost peer's core system knew", "before a restore", func(c *cleared) {
+			c.lose(origin, 0)
+			c.lose(home, 0)
+			c.tellCaptured("p3", "third", "h3-1", home)
+		}},
+		{"a cancelled payment is captured", "before a restore", func(c *cleared) {
+			c.lose(origin, 0)
+			c.raise("recovery_incomplete", "p1", true)
+			c.tell("p1", "first", "released", "200.00", "0.00")
+		}},
+		{"a refund that a peer has made", "before a restore", func(c *cleared) {
+			c.lose(origin, 0)
+			c.must(c.journal.AddRefund(origin, &client.Refund{
+				RefundID: "r1-1", PaymentID: "p1", Status: "done", Amount: "3.00",
+				Legs: []client.RefundLeg{{HoldID: "h1-1", Region: home, Status: "done", Amount: "3.00"}},
+			}))
+		}},
+		{"the retry of a lost payment pays", "", func(c *cleared) {
+			c.lose(origin, 0)
+			c.tellCaptured("p3", "first", "h3-1", origin)
+		}},
+		{"the retry of a recovered refund pays again", "moved money as", func(c *cleared) {
+			c.lose(origin, 0)
+			c.tellRefund("requested")
+			c.add(origin, client.AuditLine{Refund: &client.AuditRefund{ID: "r1-1", PaymentID: "p1", State: "done", Amount: 300}})
+			c.addRefund("r1-17", "done")
+		}},
+		{"a request is missing without a restore", "from no lost interval", func(c *cleared) { c.payment.RequestLost = true }},
+	})
+}
+
+// TestHoldWithoutPayerNeedsAlarm (R-33, I-9): such a hold passes only as open work, and with the core system's amounts.
+func TestHoldWithoutPayerNeedsAlarm(t *testing.T) {
+	forgetPayer := func(c *cleared, alarm bool) {
+		for _, l := range c.world.lines[home] {
+			if h := l.Hold; h != nil && h.ID == "h1-1" {
+				h.Account, h.Unattributed = "", true
+			}
+		}
+		if alarm {
+			c.add(home, client.AuditLine{Alarm: &client.AuditAlarm{What: "hold_unattributed", ID: "h1-1", Open: true}})
+		}
+	}
+	runTamperings(t, check.CoreTables, []tampering{
+		{"with an alarm", "", func(c *cleared) { forgetPayer(c, true) }},
+		{"without an alarm", "no payer and no alarm", func(c *cleared) { forgetPayer(c, false) }},
+		{"with other amounts", "the core system has", func(c *cleared) {
+			forgetPayer(c, true)
+			c.move(0, "refund", "h1-1/1", 300, 0)
+		}},
+	})
+}
