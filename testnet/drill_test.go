@@ -13,8 +13,8 @@ import (
 	"gongji/testnet/chaos"
 )
 
-// TestDrill: faults of a process, a site, the network, a disk and the broker take effect, and no money is lost. It
-// needs root. Declines depend on how busy the machine is: of them it only asks that the exit status tells.
+// TestDrill: faults of a process, a site, a region, the network, a disk and the broker take effect, and no money is
+// lost. It needs root. Declines depend on how busy the machine is: of them it only asks that the exit status tells.
 func TestDrill(t *testing.T) {
 	if _, err := program(); err != nil { // it outlives this test's folder
 		t.Fatal(err)
@@ -22,7 +22,7 @@ func TestDrill(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	path := filepath.Join(dir, "report.json")
-	out, failed := runTestnet(t, "chaos", "--faults", "freeze,flip,cut,disk_full,kafka_empty,lose_site",
+	out, failed := runTestnet(t, "chaos", "--faults", "freeze,flip,cut,disk_full,kafka_empty,lose_site,lose_region",
 		"--lasting", "1s", "--report", path)
 	raw, err := os.ReadFile(path)
 	var report chaos.DrillReport
@@ -31,11 +31,12 @@ func TestDrill(t *testing.T) {
 	}
 	verdict := report.Judge()
 	if errors.Is(verdict, chaos.ErrMoney) || (verdict == nil) != (failed == nil) || !strings.Contains(out, allOK) ||
-		len(report.Steps) != 6 {
+		len(report.Steps) != 7 {
 		t.Errorf("%v, %v\n%s", failed, verdict, out)
 	}
 	for _, s := range report.Steps {
-		if s.Proof == "" || s.Payments <= s.Refused.Payments || (s.LeaderAfter > 0) == (s.Fault == "kafka_empty") {
+		changesLeader := s.Fault != "kafka_empty" && s.Fault != "lose_region"
+		if s.Proof == "" || s.Payments <= s.Refused.Payments || (s.LeaderAfter > 0) != changesLeader {
 			t.Errorf("%+v", s)
 		}
 	}

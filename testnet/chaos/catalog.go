@@ -20,7 +20,8 @@ const (
 	needsFirewall
 	needsMounts
 	needsCores
-	needsSites // the region has five nodes in three sites
+	needsSites  // the region has five nodes in three sites
+	needsBackup // the region has continuous backup
 )
 
 // method says how one fault of a drill is made.
@@ -47,6 +48,12 @@ var methods = []method{
 		"lose_site", "SIGKILL to both nodes of the leader's site. For the whole run that region has five nodes in " +
 			"three sites",
 		"a node of another site leads; nothing is lost", needsSites, (*drill).loseSite,
+	},
+	{
+		"lose_region", "SIGKILL to all nodes of a region, whose data folders are then deleted. `gateway restore` fills them " +
+			"from the continuous backup, and `gateway recovery begin`, `show` and `finish` reopen the region",
+		"every captured payment is rebuilt; the other regions' operators have nothing to do", needsBackup,
+		(*drill).loseRegion,
 	},
 	{"freeze", "SIGSTOP to a leader, then SIGCONT", othersGoOn, needsNothing, (*drill).freezeLeader},
 	{
@@ -123,6 +130,17 @@ func PlanDrill(seed uint64, names []string) ([]Step, error) {
 	}
 	r.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
 	return steps, nil
+}
+
+// listRegions returns the regions whose faults have a need, as topology.Plan has them.
+func listRegions(steps []Step, n need) string {
+	var codes []string
+	for _, s := range steps {
+		if s.method.need == n {
+			codes = append(codes, s.Region)
+		}
+	}
+	return strings.Join(codes, ",")
 }
 
 func hasNeed(steps []Step, n need) bool {

@@ -58,7 +58,8 @@ func RunDrill(ctx context.Context, o DrillOptions) (DrillReport, error) {
 	o.Runner.Continue, o.Runner.Processes, o.Runner.Hooks = true, true, true
 	plan := &o.Runner.Plan
 	plan.Kafka, plan.LoadAccounts = topology.KafkaAddress(plan.BasePort), drillAccounts
-	plan.Cores, plan.Sites = hasNeed(o.Steps, needsCores), listSiteRegions(o.Steps)
+	plan.Cores = hasNeed(o.Steps, needsCores)
+	plan.Sites, plan.Backups = listRegions(o.Steps, needsSites), listRegions(o.Steps, needsBackup)
 	d := &drill{DrillOptions: o, layout: topology.Layout{Dir: o.Runner.Dir}, federation: runner.New(o.Runner)}
 	defer d.stopBroker()
 	report := DrillReport{Lasting: o.Lasting.Seconds(), Day: time.Now().UTC().Format(time.DateOnly)}

@@ -51,7 +51,7 @@ func checkNeed(ctx context.Context, n need) (string, error) {
 		return "Linux, root, util-linux, iproute2", err
 	case needsCores: // a missing PostgreSQL says so itself, before any node starts
 		return "JDK 17, PostgreSQL", cores.CheckServer()
-	case needsNothing:
+	case needsNothing, needsSites, needsBackup:
 	}
 	return "", nil
 }

@@ -19,17 +19,6 @@ import (
 	"gongji/testnet/topology"
 )
 
-// listSiteRegions returns the regions that need sites, as topology.Plan has them.
-func listSiteRegions(steps []Step) string {
-	var codes []string
-	for _, s := range steps {
-		if s.method.need == needsSites {
-			codes = append(codes, s.Region)
-		}
-	}
-	return strings.Join(codes, ",")
-}
-
 // leadFromCity returns the leader of a region, after it has moved the leadership out of the remote site.
 func (d *drill) leadFromCity(ctx context.Context, region string) (topology.Node, error) {
 	var leader topology.Node

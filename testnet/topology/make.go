@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"gongji/crypto/sm/emm"
@@ -34,6 +36,8 @@ type Plan struct {
 	Sandbox      bool   `json:"sandbox,omitempty"` // it has the magic bills of package sandbox
 	// Sites has the codes of the regions that have five nodes in three sites, separated by commas.
 	Sites string `json:"sites,omitempty"`
+	// Backups has the codes of the regions that have continuous backup, separated by commas.
+	Backups string `json:"backups,omitempty"`
 }
 
 // Brokers are the addresses of the bus.
@@ -308,6 +312,9 @@ func (m *folderMaker) nodeConfig(n Node) config.Config {
 	c.Adapter = m.adapterConfig(n, region)
 	c.RulesFile = filepath.Join(region, rulesName)
 	c.TLS = config.TLS{CertFile: certName, KeyFile: keyName, CAFile: filepath.Join(region, caName)}
+	if slices.Contains(strings.Split(m.plan.Backups, ","), n.Region) {
+		c.Backup.Target = filepath.Join(region, "backups")
+	}
 	c.Unsigned, c.Operators.None, c.Notices.AllowLocal = true, true, true
 	c.Tuning.SegmentBytes = 8 << 20 // raft-wal allocates each file in full
 	// raft-wal also keeps the write buffer of each file until the log is cut, and small files are many.
