@@ -29,8 +29,10 @@ type regionAudit struct {
 	holds     map[string]*client.AuditHold
 	payments  map[string]*client.AuditPayment
 	bills     map[string]int64
+	alarms    []client.AuditAlarm
+	refunds   []client.AuditRefund
 	end       client.AuditEnd
-	raw       string // the audit's lines as text, without the last one, whose index differs from node to node
+	raw       string // the audit's lines as text, without recoveries and the last one, whose index differs by node
 }
 
 // bookChecker reads the audits of all regions. It remembers the last reading of each payment, so that a payment whose
@@ -76,7 +78,7 @@ func (b *bookChecker) readNode(m *machine) (*regionAudit, error) {
 		}
 		p.addLine(&l)
 		ended = l.End != nil
-		if !ended {
+		if !ended && l.Recovery == nil {
 			raw.WriteString(lines.Text() + "\n")
 		}
 	}
@@ -103,6 +105,10 @@ func (p *regionAudit) addLine(l *client.AuditLine) {
 		p.payments[l.Payment.ID] = l.Payment
 	case l.Bill != nil:
 		p.bills[l.Bill.Key] += l.Bill.Used
+	case l.Refund != nil:
+		p.refunds = append(p.refunds, *l.Refund)
+	case l.Alarm != nil:
+		p.alarms = append(p.alarms, *l.Alarm)
 	case l.End != nil:
 		p.end = *l.End
 	}

@@ -114,6 +114,9 @@ func (w *world) newBus(end *endpoint, logger *slog.Logger, seed uint64) (*faulty
 
 // Publish publishes a message, or applies the faults that are drawn for it.
 func (b *faultyBus) Publish(ctx context.Context, l federation.Lane, value []byte) error {
+	if r := b.w.findRegion(string(l.From)); r != nil && r.liar.Load() != nil {
+		value = r.liar.Load().falsifyParcel(l, value)
+	}
 	b.mu.Lock()
 	lose, repeat, late, spoil, by := b.w.busFaults.drawFaults(b.rng)
 	b.mu.Unlock()

@@ -54,6 +54,20 @@
 //     same books and the same evidence, and payments go on.
 //   - reads, without payments: leadership is handed over while the leader hears the others late, or not at all. It
 //     answers no read that has begun after the next one was elected.
+//   - recovery: see below.
+//
+// # Lost regions
+//
+// The drill recovery loses a region at a random moment under load, and restores it from a snapshot of a random age,
+// with or without the log after it. The region has an embedded book, or a core system with or without the optional
+// calls for recovery. Some runs lose two regions at once, lose one around midnight, or restore a backup from before a
+// month was cleared. In some, the old nodes stay connected or come back later, and have to stop. In others, a peer
+// forges, alters, replays and withholds messages.
+//
+// Operators use only the three steps of the recovery, and name the payers of unattributed holds. Platforms then retry
+// every payment and refund with its request id. Package testnet/check judges all invariants, and the drill checks
+// grants, notices, quotas, refunds of recovered payments, new payments, and that every day is closed and cleared. If
+// the peer withholds messages, the run checks only that every missing capture is listed as a difference.
 //
 // # Planted bugs
 //
@@ -72,8 +86,9 @@
 //
 // One process cannot show what happens when a process is killed, nor what a real disk does when it is full or hangs;
 // the testnet's tests with processes do. There is no TLS, and the nodes of a region share one key ring. Archives and
-// backups exist in drills only, in a real folder that loses nothing in a crash. The drill restores a backup that has
-// the whole history; gateway/node tests the restore of an older one.
+// backups exist in drills only, in a real folder that loses nothing in a crash. The drill recovery copies snapshots
+// and log entries itself: the fault lose_region of the testnet uses the real continuous backup. It has no premiums and
+// no virtual limits.
 //
 // Flags of the test: -seeds N runs seeds 1 to N, -seed S runs that one alone, -story prints all events in any case,
 // -mutants runs the planted bugs, -first begins no further seed after one that failed. -drillseeds N runs each drill

@@ -92,6 +92,9 @@ func (d *drill) loseAndRestore(target *backup.Target) error {
 	if err == nil {
 		err = d.start()
 	}
+	if err == nil {
+		err = d.recoverRegions(d.subject)
+	}
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
@@ -117,7 +120,7 @@ func (m *machine) restoreBackup(target *backup.Target) error {
 		if _, err := vfs.Clone(vfs.Default, m.disk, from, transitFolder); err != nil {
 			return err
 		}
-		_, err := node.RestoreWith(c, transitFolder, node.RestoreOptions{FS: m.disk})
+		_, err := node.RestoreWith(c, transitFolder, node.RestoreOptions{FS: m.disk, OutsideCore: m.region.core != nil})
 		return err
 	}, false)
 }

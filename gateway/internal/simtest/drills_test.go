@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gongji/gateway/client"
 )
 
 var drillSeedsFlag = flag.Uint64("drillseeds", 0, "so many seeds of each drill, from 1 on; 0: the usual few")
@@ -34,13 +36,17 @@ var errReported = errors.New("a check has failed")
 type drill struct {
 	*world
 
-	subject  *region
-	dir      string
-	visits   []*visit
-	evidence map[string][]string // by payment: what the subject could prove while all was in its state
+	subject      *region
+	dir          string
+	visits       []*visit
+	evidence     map[string][]string // by payment: what the subject could prove while all was in its state
+	loss         lossPlan
+	lostGrants   map[string]string               // by hold: its grant, as a lost region knew it
+	lostPayments map[string]*client.AuditPayment // the same, by request id
 }
 
-// TestDrills upgrades a region, replaces a member, restores a backup, and hands leadership over.
+// TestDrills upgrades a region, replaces a member, restores a backup, hands leadership over, and recovers
+// lost regions.
 func TestDrills(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
@@ -52,6 +58,7 @@ func TestDrills(t *testing.T) {
 		{"members", memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
 		{"backup", 1, (*drill).makeArchiveFolder, (*drill).playRestore},
 		{"reads", 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
+		{"recovery", uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
 	} {
 		for seed := cmp.Or(*seedFlag, 1); seed <= cmp.Or(*seedFlag, *drillSeedsFlag, x.seeds); seed++ {
 			t.Run(fmt.Sprintf("%s/seed=%d", x.name, seed), func(t *testing.T) {
@@ -65,7 +72,7 @@ func TestDrills(t *testing.T) {
 func runDrill(t *testing.T, name string, seed uint64, prepare, play func(*drill) error) {
 	t.Helper()
 	dir := t.TempDir()
-	w, err := newWorld(seed, worldOptions{dir: dir, nodes: nodesEach})
+	w, err := newWorld(seed, worldOptions{dir: dir, nodes: nodesEach, allPresent: name == "recovery"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,10 +173,13 @@ func (d *drill) shuffleMachines() []*machine {
 	return all
 }
 
-// cutPower crashes a machine. How many numbers a crash draws depends on the disk, so they are not those of the plans.
+// newRandom returns random numbers for work whose timing decides how many it draws, so that the plans stay the same.
+func (d *drill) newRandom() *rand.Rand { return rand.New(rand.NewPCG(d.seed, 0)) }
+
+// cutPower crashes a machine.
 func (d *drill) cutPower(m *machine) {
 	d.events.addEvent("FAULT", "", "%s loses its power", m.id)
-	m.crash(0, rand.New(rand.NewPCG(d.seed, 0)))
+	m.crash(0, d.newRandom())
 }
 
 // askAdmin calls the operators' API, and reads the answer into out unless that is nil.

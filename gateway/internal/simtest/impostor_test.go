@@ -274,6 +274,10 @@ func (s *regionSealer) Seal(public, content, additional []byte) ([]byte, []byte,
 
 func (s *regionSealer) Open(keyID string, wrapped, sealed, additional []byte) ([]byte, error) {
 	key, err := s.ring.Unwrap(keyID, wrapped)
+	if salt := 16; len(key) == 2*crypto.KeySize && len(sealed) > salt { // see federation.ProtocolLaneSecrets
+		derived := s.suite.MAC(key, []byte("gongji-lane-key-v1\x00"), sealed[:salt])
+		key, sealed = derived[:crypto.KeySize], sealed[salt:]
+	}
 	if err != nil || len(key) != crypto.KeySize {
 		return nil, errSealer
 	}

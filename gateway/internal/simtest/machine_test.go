@@ -33,6 +33,10 @@ type machine struct {
 	addr   string
 	offset atomic.Int64 // how far its clock is ahead of the true time, in nanoseconds
 	older  atomic.Bool  // its node stands for the program before; changed only while it is down
+	// isLost is set when its region has been given up. Platforms no longer reach it, and it may stop as superseded.
+	isLost atomic.Bool
+	// isCutOff is set while it cannot reach its core system.
+	isCutOff atomic.Bool
 
 	mu      sync.Mutex
 	disk    *vfs.MemFS
@@ -50,6 +54,7 @@ type nodeRun struct {
 	cancel       context.CancelFunc
 	done         chan struct{} // closed when Run has returned
 	stopExpected atomic.Bool   // the simulation ended it: an error of Run is no failure
+	superseded   atomic.Bool   // it has stopped because its region was restored elsewhere
 }
 
 // clockTime is the time on the machine's clock.
@@ -125,7 +130,10 @@ func (m *machine) start() error {
 		deps.WatchCommand = m.checkOlderCommand
 	}
 	if m.region.core != nil {
-		deps.Core = &coreLink{Core: m.region.core, run: l}
+		link := &coreLink{Core: m.region.core, run: l}
+		if deps.Core = link; !m.region.plainCore {
+			deps.Core = recoveryCoreLink{link}
+		}
 	}
 	if l.node, err = node.New(m.nodeConfig(), deps); err != nil {
 		return errors.Join(err, bus.Close())
@@ -153,7 +161,9 @@ func (l *nodeRun) runNode(ctx context.Context) {
 	fallen := l.stopExpected.Load()
 	l.m.w.net.killEndpoint(l.end)
 	closing := l.bus.Close()
-	if !fallen {
+	if l.m.isLost.Load() && errors.Is(err, node.ErrSuperseded) {
+		l.superseded.Store(true)
+	} else if !fallen {
 		l.m.w.events.reportFailure("node %s stopped by itself: %v", l.m.id, errors.Join(err, closing))
 		l.m.mu.Lock()
 		if l.m.current == l {
@@ -273,8 +283,24 @@ type coreLink struct {
 	run *nodeRun
 }
 
+func (c *coreLink) isDown() bool { return c.run.end.isDown() || c.run.m.isCutOff.Load() }
+
+func (c *coreLink) Refund(ctx context.Context, call adapters.Call, hold string, amount int64) error {
+	if c.isDown() {
+		return adapters.ErrUnavailable
+	}
+	return c.Core.Refund(ctx, call, hold, amount)
+}
+
+func (c *coreLink) Void(ctx context.Context, call adapters.Call, ref string) error {
+	if c.isDown() {
+		return adapters.ErrUnavailable
+	}
+	return c.Core.Void(ctx, call, ref)
+}
+
 func (c *coreLink) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
-	if c.run.end.isDown() {
+	if c.isDown() {
 		return adapters.Account{}, adapters.ErrUnavailable
 	}
 	return c.Core.Person(ctx, p)
@@ -283,7 +309,7 @@ func (c *coreLink) Person(ctx context.Context, p adapters.Person) (adapters.Acco
 func (c *coreLink) Hold(ctx context.Context, call adapters.Call, p adapters.Person, amount, floor int64) (int64,
 	error,
 ) {
-	if c.run.end.isDown() {
+	if c.isDown() {
 		return 0, adapters.ErrUnavailable
 	}
 	held, err := c.Core.Hold(ctx, call, p, amount, floor)
@@ -291,7 +317,7 @@ func (c *coreLink) Hold(ctx context.Context, call adapters.Call, p adapters.Pers
 }
 
 func (c *coreLink) Capture(ctx context.Context, call adapters.Call, hold string, amount int64) error {
-	if c.run.end.isDown() {
+	if c.isDown() {
 		return adapters.ErrUnavailable
 	}
 	err := c.Core.Capture(ctx, call, hold, amount)
@@ -299,7 +325,7 @@ func (c *coreLink) Capture(ctx context.Context, call adapters.Call, hold string,
 }
 
 func (c *coreLink) Release(ctx context.Context, call adapters.Call, hold string) error {
-	if c.run.end.isDown() {
+	if c.isDown() {
 		return adapters.ErrUnavailable
 	}
 	err := c.Core.Release(ctx, call, hold)
@@ -318,10 +344,34 @@ func (c *coreLink) finishCall(what, hold, more string, err error) error {
 	if err == nil {
 		w.reportEvent(c.run.m.region, coreEventPrefix+what)
 	}
-	if c.run.end.isDown() {
+	if c.isDown() {
 		return adapters.ErrUnknown
 	}
 	return err
+}
+
+// recoveryCoreLink is a coreLink with the optional calls for recovery.
+type recoveryCoreLink struct{ *coreLink }
+
+func (c recoveryCoreLink) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHold, string, error) {
+	if c.isDown() {
+		return nil, "", adapters.ErrUnavailable
+	}
+	return c.run.m.region.core.OpenHolds(ctx, cursor)
+}
+
+func (c recoveryCoreLink) Generation(ctx context.Context) (adapters.Generation, error) {
+	if c.isDown() {
+		return adapters.Generation{}, adapters.ErrUnavailable
+	}
+	return c.run.m.region.core.Generation(ctx)
+}
+
+func (c recoveryCoreLink) RaiseGeneration(ctx context.Context, g adapters.Generation) error {
+	if c.isDown() {
+		return adapters.ErrUnavailable
+	}
+	return c.run.m.region.core.RaiseGeneration(ctx, g)
 }
 
 // paymentOf is the payment that a hold belongs to.

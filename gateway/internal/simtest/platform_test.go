@@ -47,7 +47,7 @@ func (w *world) requestUntilAnswered(rng *rand.Rand, r *region, about, method, p
 	var out platformReply
 	began := time.Now()
 	for time.Since(began) < requestTimeout {
-		m := r.machines[rng.IntN(len(r.machines))]
+		m := r.pickMachine(rng)
 		status, text, err := w.requestOnce(m, method, path, string(raw))
 		out.status, out.body, out.problem = status, text, client.Problem{}
 		switch {
@@ -81,7 +81,14 @@ func (w *world) requestUntilAnswered(rng *rand.Rand, r *region, about, method, p
 func (w *world) requestOnce(m *machine, method, path, body string) (int, string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 	defer cancel()
-	return m.callNode(ctx, false, method, path, body)
+	if m.isLost.Load() {
+		return 0, "", errDown
+	}
+	status, text, err := m.callNode(ctx, false, method, path, body)
+	if m.isLost.Load() {
+		return 0, "", errDown
+	}
+	return status, text, err
 }
 
 // makeGrants makes the grants between relatives before any fault begins.
@@ -142,6 +149,7 @@ func (w *world) makeGrant(id string, payer, beneficiary *syntheticPerson) error 
 	if err := json.Unmarshal([]byte(got.body), &made); err != nil {
 		return err
 	}
+	w.grants = append(w.grants, grantFacts{made.GrantID, payer, beneficiary})
 	return w.outside.journal.AddGrant(home.code, made.GrantID, payer.Person)
 }
 
@@ -166,16 +174,19 @@ type visit struct {
 	wait     time.Duration // between hold and decision
 	rng      *rand.Rand
 	form     client.PaymentRequest
+	// atRisk is set if its region is restored meanwhile. Its responses are then judged only through the journal.
+	atRisk bool
 
 	id                 string
-	last               client.Payment  // newest answer
-	answered           bool            // last is an answer
-	refusalCode        string          // code of the problem with which the first request was refused
-	unansweredAttempts int             // attempts of the first request without an answer
-	confirmed          int64           // the amount of a confirmation that was accepted; 0: none was
-	decisionCode       string          // "done", or the code of the problem with which the decision was refused
-	answeredDecision   decisionPlan    // the decision that was accepted
-	refunds            []client.Refund // that were accepted
+	last               client.Payment         // newest answer
+	answered           bool                   // last is an answer
+	refusalCode        string                 // code of the problem with which the first request was refused
+	unansweredAttempts int                    // attempts of the first request without an answer
+	confirmed          int64                  // the amount of a confirmation that was accepted; 0: none was
+	decisionCode       string                 // "done", or the code of the problem with which the decision was refused
+	answeredDecision   decisionPlan           // the decision that was accepted
+	refunds            []client.Refund        // that were accepted
+	refundForms        []client.RefundRequest // that were sent
 }
 
 // planVisits draws the payments.
@@ -261,21 +272,29 @@ func (w *world) planBursts(visits []*visit) {
 // playVisit plays the payment from the first request to the last refund.
 func (v *visit) playVisit() {
 	time.Sleep(v.at)
+	if v.requestPayment() {
+		v.requestRefunds()
+	}
+}
+
+// requestPayment requests the payment and decides it. It reports whether there is a payment.
+func (v *visit) requestPayment() bool {
+	v.refusalCode = ""
 	about := v.form.RequestID
 	got, err := v.w.requestUntilAnswered(v.rng, v.region, about, http.MethodPost, "/v1/payments", v.form)
 	v.unansweredAttempts = got.unknowns
 	if err != nil {
 		v.refusalCode = "gave_up"
 		v.w.events.addEvent("platform", about, "%s: %v", about, err)
-		return
+		return false
 	}
 	if got.problem.Code != "" {
 		v.refusalCode = got.problem.Code
 		v.w.outside.expectNoError(v.w.outside.journal.AddRefusal(v.region.code, about, got.problem.Code))
-		return
+		return false
 	}
 	if !v.recordAnswer(got.body) {
-		return
+		return false
 	}
 	if v.last.Status == client.PaymentRequested {
 		time.Sleep(12 * time.Second)
@@ -285,7 +304,7 @@ func (v *visit) playVisit() {
 		time.Sleep(v.wait)
 		v.sendDecision()
 	}
-	v.requestRefunds()
+	return true
 }
 
 // sendDecision confirms or cancels the payment and remembers the answer.
@@ -322,6 +341,9 @@ func (v *visit) sendDecision() {
 // readPayment reads the payment.
 func (v *visit) readPayment() bool {
 	got, err := v.w.requestUntilAnswered(v.rng, v.region, v.id, http.MethodGet, "/v1/payments/"+v.id, nil)
+	if v.atRisk && got.problem.Code == "not_found" {
+		return false
+	}
 	if err != nil || got.problem.Code != "" {
 		v.w.events.reportFailure("payment %s of %s cannot be read: %v %s", v.id, v.form.RequestID, err, got.problem.Code)
 		return false
@@ -339,7 +361,7 @@ func (v *visit) recordAnswer(body string) bool {
 	v.w.events.addEvent("platform", p.PaymentID, "%s is payment %s: %s, held %s, captured %s, cash %s%s", v.form.RequestID,
 		p.PaymentID, p.Status, p.Held, p.Captured, p.CashDue, legsText(p))
 	v.w.outside.expectNoError(v.w.outside.journal.AddPayment(v.region.code, &p))
-	if v.answered {
+	if v.answered && !v.atRisk {
 		v.compareWithLast(p)
 	}
 	v.id, v.last, v.answered = p.PaymentID, p, true

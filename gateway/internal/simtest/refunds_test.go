@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"gongji/gateway/client"
@@ -38,11 +39,19 @@ func (v *visit) requestRefund(n int, amount int64) {
 	form := client.RefundRequest{
 		RequestID: fmt.Sprintf("%s.r%d", v.form.RequestID, n), Amount: formatYuan(amount), Reason: "simulated",
 	}
+	v.refundForms = append(v.refundForms, form)
+	v.sendRefund(form)
+}
+
+func (v *visit) sendRefund(form client.RefundRequest) {
+	amount := parseFen(form.Amount)
 	got, err := v.w.requestUntilAnswered(v.rng, v.region, v.id, http.MethodPost, "/v1/payments/"+v.id+"/refunds", form)
 	switch {
 	case err != nil:
 		return // the outcome is unknown: verifyRefunds reads the list in the end
 	case got.problem.Code == "refund_exceeds_captured":
+		return
+	case v.atRisk && slices.Contains([]string{"possible_duplicate", "not_found", "wrong_state"}, got.problem.Code):
 		return
 	case got.problem.Code != "":
 		v.w.events.reportFailure("refund %s of payment %s was refused as %s", form.RequestID, v.id, got.problem.Code)

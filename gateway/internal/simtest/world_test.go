@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,10 +47,11 @@ type world struct {
 	work             sync.WaitGroup // every goroutine of the simulation
 	books            *bookChecker
 	outside          *outsideCheck
-	shouldStop       func() bool // the run may end early
-	stopped          atomic.Bool // the simulation shuts down: no machine starts any more
-	patience         int         // seconds within which a platform decides, and asks for a refund
-	visitCount       int         // payments that have been planned
+	shouldStop       func() bool  // the run may end early
+	stopped          atomic.Bool  // the simulation shuts down: no machine starts any more
+	patience         int          // seconds within which a platform decides, and asks for a refund
+	visitCount       int          // payments that have been planned
+	grants           []grantFacts // that makeGrant has made
 }
 
 // region is one region: its machines, keys, people, and its core system if it has one.
@@ -61,6 +63,23 @@ type region struct {
 	archives   string // folder on the real disk for the archives of its machines; empty: they have none
 	trigger    atomic.Pointer[crashTrigger]
 	core       *adaptertest.SimCore // nil where the region has a Book
+	plainCore  bool                 // its core system has neither a list of open holds nor a fence
+	liar       atomic.Pointer[liar] // changes the parcels that it publishes
+
+	mu sync.Mutex // held to replace machines while platforms use them
+}
+
+// pickMachine returns any of the machines that platforms can be routed to.
+func (r *region) pickMachine(rng *rand.Rand) *machine {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.machines[rng.IntN(len(r.machines))]
+}
+
+// grantFacts says whose grant an id is.
+type grantFacts struct {
+	id                 string
+	payer, beneficiary *syntheticPerson
 }
 
 // syntheticPerson is one synthetic person.
@@ -86,6 +105,8 @@ const (
 type worldOptions struct {
 	dir   string
 	nodes int
+	// allPresent leaves out the pair with the fourth member, which never responds to a region in recovery.
+	allPresent bool
 }
 
 func newWorld(seed uint64, s worldOptions) (*world, error) {
@@ -95,15 +116,10 @@ func newWorld(seed uint64, s worldOptions) (*world, error) {
 	}
 	w.broker = &broker{w: w}
 	w.books = newBookChecker(w)
-	for i, code := range regionCodes() {
+	for _, code := range regionCodes() {
 		r := &region{code: code, peopleFile: filepath.Join(s.dir, code+".json")}
 		for n := range s.nodes {
-			m := &machine{
-				w: w, region: r, id: fmt.Sprintf("%s-%d", code, n+1), addr: fmt.Sprintf("10.%d.0.%d:7000", i, n+1),
-				disk: vfs.NewCrashableMem(),
-			}
-			m.offset.Store(int64(time.Duration(w.rng.IntN(160)-80) * time.Millisecond))
-			r.machines = append(r.machines, m)
+			r.machines = append(r.machines, w.newMachine(r, n+1))
 		}
 		w.regions = append(w.regions, r)
 	}
@@ -113,7 +129,17 @@ func newWorld(seed uint64, s worldOptions) (*world, error) {
 	if err := w.prepareOutsideCheck(s.dir); err != nil {
 		return nil, err
 	}
-	return w, w.makeDirectory()
+	return w, w.makeDirectory(s.allPresent)
+}
+
+// newMachine makes a region's n-th machine, with an empty disk.
+func (w *world) newMachine(r *region, n int) *machine {
+	m := &machine{
+		w: w, region: r, id: fmt.Sprintf("%s-%d", r.code, n), disk: vfs.NewCrashableMem(),
+		addr: fmt.Sprintf("10.%d.0.%d:7000", slices.Index(regionCodes(), r.code), n),
+	}
+	m.offset.Store(int64(time.Duration(w.rng.IntN(160)-80) * time.Millisecond))
+	return m
 }
 
 // makePeople draws the persons of each region and their balances, writes the people files, and fills the core system.
@@ -184,7 +210,7 @@ func identityNumber(code string, region, k int) string {
 func formatYuan(fen int64) string { return fmt.Sprintf("%d.%02d", fen/100, fen%100) }
 
 // makeDirectory makes every region's keys, and the directory that lists them.
-func (w *world) makeDirectory() error {
+func (w *world) makeDirectory(allPresent bool) error {
 	now := time.Now()
 	root, err := emm.New().Generate()
 	if err != nil {
@@ -211,7 +237,9 @@ func (w *world) makeDirectory() error {
 		return err
 	}
 	data.Members = append(data.Members, directoryMember(lostRegionCode, keys))
-	data.Pairs = append(data.Pairs, federation.Pair{A: lostRegionPayerHome, B: lostRegionCode, From: "1999-01-01"})
+	if !allPresent {
+		data.Pairs = append(data.Pairs, federation.Pair{A: lostRegionPayerHome, B: lostRegionCode, From: "1999-01-01"})
+	}
 	w.root = config.Root{ID: "root", Public: base64.StdEncoding.EncodeToString(root.Public())}
 	w.directory, err = federation.SignDirectory(data, func(message []byte) (string, []byte, error) {
 		signature, err := root.Sign(message)
