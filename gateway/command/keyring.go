@@ -67,7 +67,7 @@ func (l *keyringNodes) Run(ctx context.Context, p *Program) error {
 			printed = append(printed, k.ID)
 			where := "on all nodes"
 			if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
-				where = "not on " + nodes
+				where = "missing or unconfirmed on " + nodes
 			}
 			err = errors.Join(err, p.print("%q %s\n", k.ID, where))
 		}

@@ -44,9 +44,10 @@ func (c *keyringOffer) Run(ctx context.Context, p *Program) error {
 	for _, k := range m.Keys {
 		if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
 			err = errors.Join(err, refuseWith(
-				"key %s is not on %s: copy it with gateway keys backup and restore; start a node that is unavailable, "+
-					"and upgrade an older one",
-				"密钥 %s 不在节点 %s 上：请用 gateway keys backup 和 restore 复制；不可用的节点须先启动，旧版本节点须先升级", k.ID, nodes))
+				"key %s is missing or unconfirmed on %s: copy it with gateway keys backup and restore; "+
+					"start a node that is unavailable, and upgrade an older one",
+				"密钥 %s 在节点 %s 上缺失或未确认：请用 gateway keys backup 和 restore 复制；不可用的节点须先启动，旧版本节点须先升级",
+				k.ID, nodes))
 		}
 	}
 	if err != nil {

@@ -81,7 +81,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	}
 	s.report("leader", s.judgeLeader())
 	s.reportNodes()
-	s.reportSites(s.best.Members)
+	s.reportSites(first.Members) // a leader of an older release knows no sites
 	s.reportThresholds()
 	for _, l := range s.best.Peers {
 		if r := s.best.Recovery; r == nil || r.Stage == admin.RecoveryFinished { // a recovery stops all links

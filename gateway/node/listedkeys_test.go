@@ -183,8 +183,8 @@ func TestPaymentsAfterKeyRotationWithEveryLeader(t *testing.T) {
 	c.generateKeys(first)
 	offer := []string{"keyring", "offer", "--keys", c.rings[first].Dir, "--kek", c.rings[first].KEKFile, "--out", file}
 	for i, lacking := range []string{"110000-2, 110000-3", "110000-3"} {
-		_ = c.await(first, "not on "+lacking+"\n", "keyring", "nodes")
-		err := c.await(first, "is not on "+lacking+":", offer...)
+		_ = c.await(first, "unconfirmed on "+lacking+"\n", "keyring", "nodes")
+		err := c.await(first, "unconfirmed on "+lacking+":", offer...)
 		if _, missing := os.Stat(file); !errors.Is(err, command.ErrRefused) || missing == nil {
 			t.Fatalf("the keys were offered although %s lacked them: %v", lacking, err)
 		}

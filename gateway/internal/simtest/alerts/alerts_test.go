@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -382,6 +383,23 @@ func TestNobodyLooksAfterIt(t *testing.T) {
 		w.expectAfter(8, ending...)
 		w.skip(3 * day)
 		w.expectAfter(1, append(ending, "bj EndsSoon last_days", "sh EndsSoon last_days")...)
+	})
+}
+
+// TestDirectoryListsMissingKey: a key that no node has is a warning at first, and critical once it is valid.
+func TestDirectoryListsMissingKey(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		data := w.fed.Directory.Data()
+		at := slices.IndexFunc(data.Members, func(m federation.Member) bool { return m.Code == beijing })
+		data.Members[at].Keys = append(slices.Clone(data.Members[at].Keys), federation.Key{
+			ID: "sign-zz", Use: federation.UseSign, Public: w.fed.Roots.Keys[0].Public,
+			NotBefore: time.Now().UTC().Truncate(time.Second).Add(11 * time.Minute), NotAfter: data.Expires,
+		})
+		w.bj.deps.Directory = must(federation.SignDirectory(data, w.fed.Root.Sign))
+		w.start()
+		w.expectAfter(4, "bj KeysTrouble rotation")
+		w.expectAfter(5, "bj KeysTrouble away")
 	})
 }
 
