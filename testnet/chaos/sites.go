@@ -130,6 +130,7 @@ func (d *drill) measureDelays(
 	}
 	defer done()
 	l.Duration, l.Clients, l.Probe, l.Rate = o.Window, fullClients, nil, rate
+	l.Tolerant = true // an overloaded region declines some payments; only captured ones count
 	figures := make([][]float64, len(siteDelays))
 	for turn := range o.Rounds * len(siteDelays) {
 		i := turn % len(siteDelays)
