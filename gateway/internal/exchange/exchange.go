@@ -6,10 +6,10 @@
 // outcomes take effect only through the log. A node that loses leadership stops all of it; the next leader begins from
 // the state. Nothing here decides about money.
 //
-// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and recovery.go and linkrecovery.go after a restore.
-// Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go, cover.go,
-// refund.go, sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see: alarm.go,
-// metrics.go.
+// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and recovery.go and linkrecovery.go after a
+// restore. Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go,
+// cover.go, refund.go, sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see:
+// alarm.go, metrics.go.
 package exchange
 
 import (

@@ -274,11 +274,11 @@ func (t *term) describeLink(from federation.Region, ask *wirepb.LinkAsk) (*wirep
 			return err
 		}
 		tell.Numbers = linkNumbers(&link)
-		if t.s.isPending(from) {
+		switch {
+		case t.s.isPending(from):
 			tell.Numbers.InEpoch = 0 // the peer waits with its comparison until this region has rebuilt its records
 			return nil
-		}
-		if link.Recovery == nil {
+		case link.Recovery == nil:
 			return nil // nothing is compared on a link without a restore
 		}
 		var list []ledger.Obligation

@@ -66,7 +66,10 @@ func withBothLostRegions(t *testing.T, act func(w *lostRegion)) {
 	t.Helper()
 	t.Parallel()
 	for name, core := range map[string]bool{"book": false, "core": true} {
-		t.Run(name, func(t *testing.T) { withLostRegion(t, core, true, act) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withLostRegion(t, core, true, act)
+		})
 	}
 }
 
@@ -79,7 +82,8 @@ func (w *lostRegion) addPeople() {
 			adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: openingBalance.Fen()})
 		w.sim.AddPerson(corePersonOf(w.son), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})
 	}
-	w.must(errors.Join(w.Regions[shanghai].OpenAccounts(ctx, w.aunt), w.Regions[fuzhou].OpenAccounts(ctx, w.child, w.niece)))
+	w.must(w.Regions[shanghai].OpenAccounts(ctx, w.aunt))
+	w.must(w.Regions[fuzhou].OpenAccounts(ctx, w.child, w.niece))
 	passTime(time.Second)
 	var first, second error
 	w.toChild, first = w.Regions[beijing].MakeGrant(ctx, w.father, w.child)
@@ -142,9 +146,9 @@ func (w *lostRegion) wantSettled() {
 	}
 }
 
-func (w *lostRegion) cutPeer(peer federation.Region, change func(federation.Lane)) {
-	change(federation.Lane{From: beijing, To: peer})
-	change(federation.Lane{From: peer, To: beijing})
+func (w *lostRegion) changeShanghaiLanes(change func(federation.Lane)) {
+	change(federation.Lane{From: beijing, To: shanghai})
+	change(federation.Lane{From: shanghai, To: beijing})
 }
 
 // request makes an automatically confirmed payment, or repeats it.
@@ -242,8 +246,8 @@ func (w *lostRegion) wantDayAgrees() {
 	}
 }
 
-// TestRecoveredHomeKeepsWhatItPaid: holds, captures and refunds for another region's hospital come back, count in
-// the payer's statement, and can be finished. Nobody has to do anything in the other regions.
+// TestRecoveredHomeKeepsWhatItPaid: holds, captures and refunds for another region's hospital come back, count
+// in the payer's statement, and can be finished. Nobody has to do anything in the other regions.
 func TestRecoveredHomeKeepsWhatItPaid(t *testing.T) {
 	withBothLostRegions(t, func(w *lostRegion) {
 		decided := w.payAndHold(shanghai, w.child)
@@ -272,7 +276,8 @@ func TestRecoveredHomeKeepsWhatItPaid(t *testing.T) {
 	})
 }
 
-// TestRetryAfterRecoveryTakesNothing: the origin has lost a payment and a refund that another region carried out.
+// TestRetryAfterRecoveryTakesNothing: the origin has lost a payment and a refund that another region carried
+// out.
 func TestRetryAfterRecoveryTakesNothing(t *testing.T) {
 	withBothLostRegions(t, func(w *lostRegion) {
 		w.takeBackup()
@@ -368,7 +373,7 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		w.takeBackup()
 		w.confirmPayment(beijing, held)
 		paid := w.pay(beijing, w.son, "lost", "70.00")
-		w.cutPeer(shanghai, w.Bus.Cut)
+		w.changeShanghaiLanes(w.Bus.Cut)
 		w.restore()
 		w.begin()
 		w.finish()
@@ -378,7 +383,7 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		w.wantCode(err, policy.CodeRegionRecovering)
 		w.pay(fuzhou, w.child, "elsewhere", "1.00")
 
-		w.cutPeer(shanghai, w.Bus.Mend)
+		w.changeShanghaiLanes(w.Bus.Mend)
 		passTime(30 * time.Second)
 		w.wantSettled()
 		w.wantStatus(held, client.PaymentCaptured)
@@ -491,10 +496,10 @@ func TestClaimsOfOldPeerNeedOperators(t *testing.T) {
 		paid := w.pay(beijing, w.niece, "lost", "70.00")
 		w.wantRefunded(beijing, paid, "first", 3_00)
 		w.restore()
-		w.cutPeer(shanghai, w.Bus.Cut)
+		w.changeShanghaiLanes(w.Bus.Cut)
 		w.begin()
 		w.put(beijing, &ledger.ReportSource{Generation: 1, Source: shanghai, Unproven: true})
-		w.cutPeer(shanghai, w.Bus.Mend)
+		w.changeShanghaiLanes(w.Bus.Mend)
 		passTime(5 * time.Second)
 		w.put(shanghai, &ledger.ResumeLink{
 			Peer: beijing, Epoch: w.linkRecord(shanghai, beijing).NewEpoch, OwnEpoch: w.Regions[shanghai].Exchange.NewEpoch(),
@@ -579,8 +584,8 @@ func TestRefundIDWithAnotherAmountFails(t *testing.T) {
 	})
 }
 
-// TestForgottenHoldIsReleasedByForce: a call of the lost nodes reaches the core system after the recovery has read
-// it. The daily comparison finds the hold, and two operators release it.
+// TestForgottenHoldIsReleasedByForce: a call of the lost nodes reaches the core system after the recovery has
+// read it. The daily comparison finds the hold, and two operators release it.
 func TestForgottenHoldIsReleasedByForce(t *testing.T) {
 	t.Parallel()
 	withLostRegion(t, true, true, func(w *lostRegion) {

@@ -187,17 +187,6 @@ func (k *Keeper) Highest(ctx context.Context) (uint64, error) {
 	return highest, err
 }
 
-// Record records the state's generation at all fences now, and returns the errors of those that failed. Run retries
-// them. It does nothing before the history is named, or before a recovery has begun.
-func (k *Keeper) Record(ctx context.Context) error {
-	h := k.Ledger.InForce().History
-	if !isActive(h) {
-		return nil
-	}
-	_, err := k.callAll(func(_ int, f *fence) error { return f.raiseGeneration(ctx, h) })
-	return err
-}
-
 // callAll calls all fences at the same time and counts the successes. ErrUnsupported is neither success nor failure.
 func (k *Keeper) callAll(call func(i int, f *fence) error) (int, error) {
 	errs := make([]error, len(k.fences))

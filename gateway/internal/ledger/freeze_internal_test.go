@@ -8,8 +8,8 @@ import (
 	"gongji/gateway/internal/payment"
 )
 
-// TestParkedDeadlineIsTheSameAfterARestart: a node that restarts finds parked deadlines in its memory again.
-// It must leave them parked, even if their payment no longer looks frozen, and fire them with the other nodes.
+// TestParkedDeadlineIsTheSameAfterARestart: a node that restarts finds parked deadlines in its memory
+// again. It must leave them parked, even if their payment no longer looks frozen, and fire them with the other nodes.
 func TestParkedDeadlineIsTheSameAfterARestart(t *testing.T) {
 	t.Parallel()
 	const id = "p-310000-0001"

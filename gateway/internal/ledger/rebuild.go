@@ -81,7 +81,8 @@ func (x *tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 	return true
 }
 
-// rebuildMandate ends a mandate that was ended or made in the lost interval, and moves the revisions past the lost ones.
+// rebuildMandate ends a mandate that was ended or made in the lost interval, and moves the revisions past the lost
+// ones.
 func (x *tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) bool {
 	g := x.grants.Get(n.GetGrantId())
 	if g == nil || g.BeneficiaryRegion != string(home) {

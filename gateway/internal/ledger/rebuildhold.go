@@ -267,8 +267,8 @@ func (x *tx) noteUnattributedEnd(h *HoldRecord) {
 	}
 }
 
-// adoptForgottenHold makes a hold in doubt of one that the daily comparison has found open in the core system. It returns
-// nil for any other id.
+// adoptForgottenHold makes a hold in doubt of one that the daily comparison has found open in the core system. It
+// returns nil for any other id.
 func (x *tx) adoptForgottenHold(id string) *HoldRecord {
 	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmHoldForgotten, id))
 	if x.Format < FormatRecovery || a == nil || !a.IsOpen() {

@@ -28,7 +28,7 @@ type Supersede struct {
 }
 
 // History says which cluster of a region a state belongs to.
-type History struct {
+type History struct { //nolint:recvcheck // InForce returns it by value, and only the generated Walk changes it
 	ID         string // empty before NameHistory
 	Generation uint64 // rises when a recovery begins
 	Stage      Stage

@@ -39,8 +39,8 @@ func Read(v ledger.View, region, platform string, after uint64, limit int) (clie
 	return list, err
 }
 
-// checkAhead judges a platform that is ahead of the newest notice. After a restore it has had notices that are lost, and
-// it keeps its place, because the recovery continues with higher numbers.
+// checkAhead judges a platform that is ahead of the newest notice. After a restore it has had notices that are lost,
+// and it keeps its place, because the recovery continues with higher numbers.
 func checkAhead(v ledger.View, newest uint64) error {
 	h, err := v.History()
 	if err != nil || !h.LostFrom.IsZero() && (h.InRecovery() || newest == 0) {

@@ -26,7 +26,9 @@ type LostLeg struct {
 func (l *Leg) isGap() bool { return l.Asked == 0 }
 
 // HasGap reports whether a leg is missing between those that are known.
-func (p *Payment) HasGap() bool { return slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.isGap() }) }
+func (p *Payment) HasGap() bool {
+	return slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.isGap() })
+}
 
 // MergeLeg adds facts to a leg, and reports whether they changed it. A missing leg before it is filled in as a declined
 // one of the region self, so that its id is never used again.

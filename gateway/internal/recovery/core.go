@@ -141,7 +141,8 @@ func (c *coreReading) readEntry(e *adapters.Movement) {
 	}
 }
 
-// selectRefs adds the holds that are open in the backup, and drops what is not the gateway's or has ended in the backup.
+// selectRefs adds the holds that are open in the backup, and drops what is not the gateway's or has ended in the
+// backup.
 func (c *coreReading) selectRefs(v ledger.View) error {
 	failed := v.VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
 		c.note(h.ID)
@@ -180,10 +181,12 @@ func (c *coreReading) readStatus(ctx context.Context, ref string) error {
 	f, times := c.found.hold(ref), c.refs[ref]
 	f.Placed, f.PlacedAt = money.Amount(status.Held), cmp.Or(times.placed, times.ended)
 	f.Captured, f.EndedAt = money.Amount(status.Captured), times.ended
-	if status.State == adapters.HoldCaptured {
+	switch status.State {
+	case adapters.HoldCaptured:
 		f.End = hold.Captured.String()
-	} else if status.State == adapters.HoldReleased {
+	case adapters.HoldReleased:
 		f.End = hold.Released.String()
+	case adapters.HoldNone, adapters.HoldOpen, adapters.HoldRefused:
 	}
 	if ledger.RegionOfID(ref) == c.Self {
 		*c.found.leg(ref) = ledger.LegFacts{
