@@ -172,6 +172,12 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 	}
 	r.operate(nil, "recovery show", "Everything is compared", "$ gateway recovery finish")
 	r.operate(command.ErrRefused, "recovery attribute h-310000-1-1 g-110000-1", "no such hold")
+	paid, err := r.clients[shanghai].Payment(t.Context(), taken)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leg := paid.Legs[0] // the recovery has attributed it, so this changes nothing
+	r.staff.proposeAndApprove(r.staff.operators, "recovery", "attribute", leg.HoldID, leg.GrantID)
 	r.staff.proposeAndApprove(r.staff.operators, "recovery", "finish")
 	r.awaitLinkWarning(false)
 

@@ -4,6 +4,7 @@ package approval
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/gateway/client/admin"
@@ -49,9 +50,9 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 	s.Facts = append(s.Facts, say("已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个",
 		"Rebuilt: holds %d, legs %d, refunds %d, grants %d", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
 	if len(open) > 0 {
-		s.Facts = append(s.Facts, say("尚有 %d 个统筹区未完成比对，其中有 %v。可能已由其支付的请求仍将被拒绝。",
-			"Peers left to compare: %d, among them %v. Requests that they might have paid are still rejected.",
-			len(open), open[:min(len(open), itemsShown)]))
+		s.Facts = append(s.Facts, say("尚有 %d 个统筹区未完成比对，其中有 %s。可能已由其支付的请求仍将被拒绝。",
+			"Peers left to compare: %d, among them %s. Requests that they might have paid are still rejected.",
+			len(open), strings.Join(open[:min(len(open), itemsShown)], ", ")))
 	}
 	return s, err
 }

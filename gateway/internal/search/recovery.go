@@ -222,7 +222,7 @@ func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 	}
 	if peers := byState[admin.SourceUnreachable]; len(peers) > 0 {
 		tasks = append(tasks, admin.RecoveryTask{
-			Code: admin.SourceUnreachable, Regions: peers, Commands: []string{"gateway status"}, What: say(
+			Code: admin.SourceUnreachable, Regions: peers, Commands: []string{"gateway links list"}, What: say(
 				"这些统筹区无响应。请检查 Kafka 并联系对方。对方恢复后自动比对。",
 				"These peers do not respond. Check Kafka, and call them. Each is compared automatically when it is back."),
 		})

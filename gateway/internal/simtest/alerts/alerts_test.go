@@ -327,6 +327,7 @@ func TestRecoveryWaitsForPeople(t *testing.T) {
 	t.Parallel()
 	play(t, 1, func(w *world) {
 		w.start()
+		check(w.bj.node.Log().Snapshot())
 		w.stop()
 		must(raftlog.Backup(w.bj.disk, w.bj.cfg.DataDir, "/backup"))
 		w.bj.cfg.DataDir += "-restored"

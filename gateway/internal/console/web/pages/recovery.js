@@ -1,6 +1,6 @@
 // Recovery: the three steps from a restored region to payments.
 
-import { drawAct, drawOffers, drawSettle, drawSummary } from "../acts.js";
+import { drawAct, drawOffers, drawSettle } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import {
@@ -45,13 +45,7 @@ const formatRebuilt = (n) =>
 function drawProposal(act) {
   const waiting = work.value?.items.find((item) => item.kind === "act" && item.target === act.path);
   if (!waiting) return h("div.buttons", {}, drawAct({ ...act, two: true }));
-  return h(
-    "div",
-    {},
-    h("p", {}, say(waiting.next.cause)),
-    act.name === "accept_differences" && waiting.summary && drawSummary(waiting.summary),
-    drawOffers(waiting.next, act.subject),
-  );
+  return [h("p", {}, say(waiting.next.cause)), drawOffers(waiting.next, act.subject)];
 }
 
 /** @type {(id: string, level: string, title: string, ...body: import("../dom.js").Child[]) => HTMLElement} */
@@ -64,7 +58,7 @@ function drawSteps(r) {
   const restored = stage === "restored";
   const finished = stage === "finished";
   const done = r.peers.length - uncompared;
-  /** @type {(code: string, label: string) => HTMLElement} */
+  /** @type {(code: string, label: string) => import("../dom.js").Child} */
   const propose = (code, label) => {
     const what = r.tasks.find((task) => task.code === code)?.what;
     const path = `/admin/v1/recovery/${code}`;
