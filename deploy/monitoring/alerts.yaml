@@ -145,7 +145,7 @@ groups:
         annotations: *kafka-trouble
 
       - alert: GongjiPeerUnreachable
-        expr: max by (region, peer) (gongji_peer_unreachable == 1 unless on (region, instance) gongji_kafka_reachable == 0)
+        expr: max by (region, peer) (gongji_peer_unreachable == 1 unless on (region, instance) gongji_kafka_reachable == 0) unless on (region) gongji_recovery_stage == 1
         for: 1m
         labels: {severity: warning, cause: silent}
         annotations: &peer-unreachable
@@ -161,11 +161,19 @@ groups:
         annotations: *peer-unreachable
 
       - alert: GongjiLinkStopped
-        expr: max by (region, peer, reason) (gongji_link_stopped) == 1
+        expr: max by (region, peer, reason) (gongji_link_stopped{reason!~"new_epoch|reuniting"}) == 1
         labels: {severity: critical, cause: stopped}
         annotations: &link-stopped
           summary: "{{ $labels.region }} 链路已停止，需人工处理 / a link has stopped and waits for people"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/link-stopped.md
+      # A link usually resumes automatically after a restore, and GongjiRecovery covers the links of the restored region.
+      - alert: GongjiLinkStopped
+        expr: |
+          max by (region, peer, reason) (gongji_link_stopped{reason=~"new_epoch|reuniting"}) == 1
+          unless on (region) gongji_recovery_uncompared_peers > 0
+        for: 5m
+        labels: {severity: critical, cause: stopped}
+        annotations: *link-stopped
       - alert: GongjiLinkStopped
         expr: sum by (region, what) (increase(gongji_alarms_total{what=~"receipt_forked|history_lost|link_anew|differences|member_revoked"}[1h])) > 0
         labels: {severity: warning, cause: history}

@@ -111,7 +111,8 @@ var (
 	alarmKinds = []string{
 		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
-		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten,
+		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten, ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete,
+		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected,
 		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,

@@ -17,7 +17,7 @@ const recoveryAlarmsMax = 50
 
 var recoveryAlarms = []string{
 	ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete, ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice,
-	ledger.AlarmEvidenceRejected,
+	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten,
 }
 
 type sourceText struct {

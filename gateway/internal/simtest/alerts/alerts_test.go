@@ -338,9 +338,9 @@ func TestRecoveryWaitsForPeople(t *testing.T) {
 		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/begin", "")
 		time.Sleep(time.Minute)
 		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/finish", "")
-		w.expectAfter(17, append(down, "bj Recovery peers", "bj PeerUnreachable silent")...)
+		w.expectAfter(17, append(down, "bj Recovery peers", "bj PeerUnreachable silent", "bj LinkStopped history")...)
 		w.start()
-		w.expectAfter(3)
+		w.expectAfter(3, "bj LinkStopped history", "sh LinkStopped history")
 	})
 }
 
