@@ -21,7 +21,6 @@ import (
 	"gongji/gateway/client"
 	gateway "gongji/gateway/command"
 	"gongji/gateway/config"
-	gatewaynode "gongji/gateway/node"
 	"gongji/internal/freeport"
 	"gongji/testnet/broker"
 	"gongji/testnet/poll"
@@ -329,7 +328,7 @@ func (n *night) runGateway(who string, args ...string) string {
 		args = append(args, "--admin", n.desk.Admin, "--session", filepath.Join(n.staff, who+".session"))
 	}
 	var out, diagnosis strings.Builder
-	p := gateway.Program{Stdout: &out, Stderr: &diagnosis, Backup: gatewaynode.Backup}
+	p := gateway.Program{Stdout: &out, Stderr: &diagnosis, Backup: copySnapshot}
 	if err := p.Run(n.t.Context(), args); err != nil && !errors.Is(err, gateway.ErrWaits) {
 		n.t.Fatalf("%q: %v: %s", args, err, &diagnosis)
 	}

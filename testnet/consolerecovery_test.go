@@ -7,10 +7,19 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"gongji/consensus/raftlog"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
 	"gongji/testnet/topology"
 )
+
+// copySnapshot replaces node.Backup, which these tests may not import.
+func copySnapshot(c config.Config, to string) (string, error) {
+	_, err := raftlog.Backup(vfs.Default, c.DataDir, to)
+	return "", err
+}
 
 // TestRecoveryInBrowser: two operators take a restored region back to payments in the console, while one peer
 // is down.

@@ -172,7 +172,7 @@ groups:
           max by (region, peer, reason) (gongji_link_stopped{reason=~"new_epoch|reuniting"}) == 1
           unless on (region) gongji_recovery_uncompared_peers > 0
         for: 5m
-        labels: {severity: critical, cause: stopped}
+        labels: {severity: critical, cause: restarted}
         annotations: *link-stopped
       - alert: GongjiLinkStopped
         expr: sum by (region, what) (increase(gongji_alarms_total{what=~"receipt_forked|history_lost|link_anew|differences|member_revoked"}[1h])) > 0
