@@ -357,7 +357,7 @@ func TestHistoryIsLost(t *testing.T) {
 		w.bj.stop()
 		w.bj.cfg.FreshStart = policy.Day(time.Now()).String()
 		w.start()
-		w.expectAfter(6, "bj LinkStopped restarted", "bj LinkStopped history", "bj InputRefused traffic")
+		w.expectAfter(1, "bj LinkStopped stopped", "bj LinkStopped history", "bj InputRefused traffic")
 	})
 }
 
