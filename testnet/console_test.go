@@ -328,7 +328,7 @@ func (n *night) runGateway(who string, args ...string) string {
 		args = append(args, "--admin", n.desk.Admin, "--session", filepath.Join(n.staff, who+".session"))
 	}
 	var out, diagnosis strings.Builder
-	p := gateway.Program{Stdout: &out, Stderr: &diagnosis, Backup: copySnapshot}
+	p := gateway.Program{Stdout: &out, Stderr: &diagnosis}
 	if err := p.Run(n.t.Context(), args); err != nil && !errors.Is(err, gateway.ErrWaits) {
 		n.t.Fatalf("%q: %v: %s", args, err, &diagnosis)
 	}

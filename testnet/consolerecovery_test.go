@@ -4,22 +4,14 @@ package main_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"gongji/consensus/raftlog"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
 	"gongji/testnet/topology"
 )
-
-// copySnapshot replaces node.Backup, which these tests may not import.
-func copySnapshot(c config.Config, to string) (string, error) {
-	_, err := raftlog.Backup(vfs.Default, c.DataDir, to)
-	return "", err
-}
 
 // TestRecoveryInBrowser: two operators take a restored region back to payments in the console, while one peer
 // is down.
@@ -27,7 +19,11 @@ func TestRecoveryInBrowser(t *testing.T) {
 	n := startNight(t)
 	n.admitStaff()
 	saved := filepath.Join(t.TempDir(), "backup")
-	n.runGateway("", "backup", "--now", "--config", n.layout.Config(n.desk.ID), "--out", saved)
+	backup := exec.CommandContext(t.Context(), "go", "run", "../gateway", // only the program can read a node's folder
+		"backup", "--now", "--config", n.layout.Config(n.desk.ID), "--out", saved)
+	if out, err := backup.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 	family := topology.People()
 	n.pay(topology.Pair{Payer: family[4], Beneficiary: family[3], Visit: "110000"}, func(q *client.PaymentRequest) {
 		q.Confirm = client.ConfirmAuto

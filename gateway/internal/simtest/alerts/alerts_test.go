@@ -322,17 +322,25 @@ func (m *machine) resolveAlarms() {
 	}
 }
 
-// TestRecoveryWaitsForPeople: Beijing is restored, and reopens while Shanghai is down.
+// restore replaces the node by one that is restored from its present state.
+func (m *machine) restore() {
+	check(m.node.Log().Snapshot())
+	m.stop()
+	saved := m.cfg.DataDir + "-backup"
+	must(raftlog.Backup(m.disk, m.cfg.DataDir, saved))
+	m.cfg.DataDir += "-restored"
+	must(node.RestoreWith(m.cfg, saved, node.RestoreOptions{FS: m.disk}))
+	m.start()
+}
+
+// TestRecoveryWaitsForPeople: Beijing is restored, and reopens while Shanghai is down. Its second recovery
+// within a day needs Shanghai's operators.
 func TestRecoveryWaitsForPeople(t *testing.T) {
 	t.Parallel()
 	play(t, 1, func(w *world) {
 		w.start()
-		check(w.bj.node.Log().Snapshot())
-		w.stop()
-		must(raftlog.Backup(w.bj.disk, w.bj.cfg.DataDir, "/backup"))
-		w.bj.cfg.DataDir += "-restored"
-		must(node.RestoreWith(w.bj.cfg, "/backup", node.RestoreOptions{FS: w.bj.disk}))
-		w.bj.start()
+		w.sh.stop()
+		w.bj.restore()
 		down := []string{"sh NodeDown down", "sh NoLeader no_leader"}
 		w.expectAfter(6, append(down, "bj Recovery closed")...)
 		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/begin", "")
@@ -340,7 +348,12 @@ func TestRecoveryWaitsForPeople(t *testing.T) {
 		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/finish", "")
 		w.expectAfter(17, append(down, "bj Recovery peers", "bj PeerUnreachable silent", "bj LinkStopped history")...)
 		w.start()
-		w.expectAfter(3, "bj LinkStopped history", "sh LinkStopped history")
+		history := []string{"bj LinkStopped history", "sh LinkStopped history"}
+		w.expectAfter(3, history...)
+		w.bj.restore()
+		time.Sleep(time.Minute)
+		w.bj.askAdmin(http.MethodPost, "/admin/v1/recovery/begin", "")
+		w.expectAfter(7, append(history, "bj Recovery closed", "sh LinkStopped restarted")...)
 	})
 }
 
