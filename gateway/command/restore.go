@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/backup"
 	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/state"
 )
@@ -139,7 +140,7 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
 	}
 	if r.Practice {
-		replay.Markers = []string{"practice"}
+		replay.Markers = []string{generation.PracticeFile}
 	}
 	for _, peer := range c.Peers {
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})

@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/node"
 )
@@ -153,6 +154,18 @@ func TestShippedLogSurvivesLeaderChangeAndLossOfAllNodes(t *testing.T) {
 	r.pay(rest)
 	r.wantText(string(awaitShipped(t, rest).askAPI("/metrics")), "gongji_backup_gaps_total 0")
 	r.loseAll()
+	for _, p := range r.nodes { // a supervisor starts them with empty folders
+		p.start()
+	}
+	for _, p := range r.nodes {
+		until(t, "an empty node is held back", func() bool {
+			_, err := os.Stat(filepath.Join(p.cfg.DataDir, raftlog.AwaitsRestoreName))
+			return err == nil
+		})
+	}
+	for _, p := range r.nodes {
+		p.stop()
+	}
 	r.checkRestore()
 	until(t, "the status says why nothing is shipped", func() bool {
 		_, status := readShipping(r.nodes)
@@ -226,6 +239,12 @@ func TestRestoreRefusesBadLogAndLeavesFolderUsable(t *testing.T) {
 	r.restoreNode(r.testNode, backup.ErrGap)
 	r.wantText(r.restoreNode(r.testNode, nil, "--incomplete"), "the log ends at entry")
 	r.must(os.Rename(r.dir+"/aside", middle), os.RemoveAll(r.cfg.DataDir))
+	r.restoreNode(r.testNode, nil, "--practice")
+	_, err = os.Stat(filepath.Join(r.cfg.DataDir, generation.PracticeFile))
+	if _, h := r.readSnapshot(r.cfg.DataDir + "/state/checkpoints/*"); err != nil || !h.Practice {
+		t.Errorf("a practice is not marked: %v, %+v", err, h)
+	}
+	r.must(os.RemoveAll(r.cfg.DataDir))
 	r.restoreNode(r.testNode, backup.ErrGap, "--index=1000000")
 	r.cfg.Region = string(beijing)
 	r.restoreNode(r.testNode, backup.ErrOtherRegion)
