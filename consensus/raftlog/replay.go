@@ -43,7 +43,8 @@ func (n *Node) ReadCommitted(from uint64, bytesMax int) ([]consensus.Entry, erro
 		e := consensus.Entry{Index: index, Term: l.Term}
 		if l.Type == raft.LogCommand {
 			e.Data = l.Data
-		} else if l.Type == raft.LogConfiguration { // it moves the digest as an empty pack does
+		}
+		if l.Type == raft.LogConfiguration { // it moves the digest as an empty pack does
 			e.Data = encodePack(0, nil)
 		}
 		entries, bytesMax = append(entries, e), bytesMax-packHeader-len(e.Data)

@@ -29,7 +29,8 @@ const (
 // writeRestorePoint records the last entry that was restored, and a digest of state and members.
 func writeRestorePoint(fs vfs.FS, dir string, m mark, members []byte) error {
 	digest := sha256.Sum256(slices.Concat(m.digest[:], members))
-	return replaceFile(fs, fs.PathJoin(dir, restorePointName), fmt.Appendf(nil, restorePointFormat, m.index-1, digest[:16]))
+	point := fmt.Appendf(nil, restorePointFormat, m.index-1, digest[:16])
+	return replaceFile(fs, fs.PathJoin(dir, restorePointName), point)
 }
 
 // readRestorePoint returns nothing for a node that was never restored.

@@ -113,7 +113,7 @@ func (b *backupTake) thinTarget(ctx context.Context, p *Program, target *backups
 // backupSource names a target that is read.
 type backupSource struct {
 	backupStore
-	From   *string `placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX; without it, backup.target of the configuration."`
+	From   *string `placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX; the default is backup.target."`
 	Config string  `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node of the region."`
 }
 

@@ -21,7 +21,7 @@ import (
 	"gongji/gateway/internal/backup"
 )
 
-var backupGrantsFlag = flag.Int("backup-grants", 20_000, "of BenchmarkBackupSize, with ten payments each")
+var backupGrantsFlag = flag.Int("backup-grants", 10_000, "of BenchmarkBackupSize, with ten payments each")
 
 // restartWithBackup restarts a node with a target.
 func (h *history) restartWithBackup(b *testing.B, target string, snapshotEvery time.Duration) {
@@ -45,7 +45,8 @@ func BenchmarkBackupLoss(b *testing.B) {
 	startAll(b, nodes...)
 	var families []*household
 	for i := range benchPayers {
-		h := &household{sh: dial(b, nodes...), payer: personOf(shanghai, people[2*i]), child: personOf(shanghai, people[2*i+1])}
+		h := &household{payer: personOf(shanghai, people[2*i]), child: personOf(shanghai, people[2*i+1])}
+		h.sh = dial(b, nodes...)
 		h.createGrant(b, h.sh, h.payer)
 		families = append(families, h)
 	}

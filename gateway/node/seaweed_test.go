@@ -110,7 +110,8 @@ func TestRealS3KeepsContinuousAndManualBackups(t *testing.T) {
 		t.Errorf("a refused restore has made the data folder: %v", err)
 	}
 	var keys []string
-	for o := range store.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "sh/log/", Recursive: true}) {
+	segments := minio.ListObjectsOptions{Prefix: "sh/log/", Recursive: true}
+	for o := range store.ListObjectsIter(t.Context(), "backups", segments) {
 		keys = append(keys, o.Key)
 	}
 	move := func(from, to string) {

@@ -271,7 +271,8 @@ func (t *Target) List(ctx context.Context) ([]string, error) {
 func backupNames(sizes map[string]int64) []string {
 	var names []string
 	for key := range sizes {
-		name := strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(key, snapshotsFolder+"/"), "/"+manifestName), ".json")
+		name := strings.TrimSuffix(strings.TrimPrefix(key, snapshotsFolder+"/"), "/"+manifestName)
+		name = strings.TrimSuffix(name, ".json")
 		if key == manifestKey(name) && (namePattern.MatchString(name) || shippedPattern.MatchString(name)) {
 			names = append(names, name)
 		}

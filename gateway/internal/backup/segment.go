@@ -100,7 +100,9 @@ func (t *Target) listSegments(ctx context.Context, generation, from uint64) ([]s
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b segment) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.key, b.key)) })
+	slices.SortFunc(all, func(a, b segment) int {
+		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.key, b.key))
+	})
 	return all, err
 }
 

@@ -130,7 +130,7 @@ func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile,
 	if err != nil {
 		return err
 	}
-	j.m.State = append(state, File{
+	j.m.State = append(slices.Clip(state), File{
 		Name: signatureFile, Size: int64(len(signature)), SHA256: fmt.Sprintf("%x", sha256.Sum256(signature)),
 	})
 	files = append(slices.Clone(files), consensus.SnapshotFile{

@@ -52,7 +52,8 @@ type stateSignature struct {
 // stateMessage returns what is signed for a snapshot. History, generation and index are part of the signed files.
 func stateMessage(region string, state []File) []byte {
 	sum := sha256.New()
-	for _, f := range slices.SortedFunc(slices.Values(state), func(a, b File) int { return strings.Compare(a.Name, b.Name) }) {
+	byName := func(a, b File) int { return strings.Compare(a.Name, b.Name) }
+	for _, f := range slices.SortedFunc(slices.Values(state), byName) {
 		if f.Name != signatureFile {
 			sum.Write(fmt.Appendf(nil, "%s %d %s\n", f.Name, f.Size, f.SHA256))
 		}
