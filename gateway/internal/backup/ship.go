@@ -27,11 +27,11 @@ import (
 )
 
 const (
-	shipEvery   = 500 * time.Millisecond
-	shipWithin  = time.Minute     // for one segment; then it is retried
-	stopWithin  = 2 * time.Second // a node that stops does not wait longer for a target that hangs
-	retryMax    = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
-	logEvery    = time.Minute     // between two lines about a lasting failure
+	shipEvery  = 500 * time.Millisecond
+	shipWithin = time.Minute     // for one segment; then it is retried
+	stopWithin = 2 * time.Second // a node that stops does not wait longer for a target that hangs
+	retryMax   = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
+	logEvery   = time.Minute     // between two lines about a lasting failure
 )
 
 var (

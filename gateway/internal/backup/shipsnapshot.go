@@ -76,7 +76,7 @@ func (x *session) runSnapshots(ctx context.Context) error {
 				return errBeginAgain
 			}
 		}
-		left := x.due.Sub(now) // more than the interval means a wrong clock
+		left := x.due.Sub(now)                                                                      // more than the interval means a wrong clock
 		if x.stored.Load() >= x.needed.Load() && left > 0 && left <= every || x.claim(ctx) != nil { // runLog reports that
 			continue
 		}
