@@ -4,16 +4,15 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"gongji/gateway/client"
 	"gongji/testnet/load"
 	"gongji/testnet/runner"
 	"gongji/testnet/topology"
@@ -22,18 +21,15 @@ import (
 // leadFromCity returns the leader of a region, after it has moved the leadership out of the remote site.
 func (d *drill) leadFromCity(ctx context.Context, region string) (topology.Node, error) {
 	var leader topology.Node
+	var failed error
 	err := await(ctx, "a leader of "+region+" outside the remote site", func() bool {
-		var failed error
 		if leader, failed = d.awaitLeader(ctx, region, ""); failed != nil || leader.Site != topology.RemoteSite {
 			return failed == nil
 		}
-		if operator, unusable := client.New(client.Options{Nodes: []string{leader.AdminURL()}}); unusable == nil {
-			// The next look shows whether it worked.
-			_, _ = operator.Do(ctx, client.Request{Method: http.MethodPost, Path: "/admin/v1/leadership/hand-over"})
-		}
+		failed = d.Runner.Gateway(ctx, "leadership", "hand-over", "--admin", leader.AdminURL(), "--reason", "drill")
 		return false
 	})
-	return leader, err
+	return leader, errors.Join(err, failed)
 }
 
 // loseSite kills the worst site to lose: one with two nodes, of which one leads. It keeps them down until payments
@@ -79,7 +75,7 @@ var siteDelays = []runner.Disturbance{
 
 // SiteOptions says how the cost of distance is measured.
 type SiteOptions struct {
-	Runner  runner.Options // with an empty folder, the base port, the accounts, Progress and Self
+	Runner  runner.Options // with an empty folder, the base port, the accounts, Progress, Self and Gateway
 	Rounds  int            // each round measures every delay once
 	Window  time.Duration  // of each load
 	Connect func() (load.Options, func(), error)

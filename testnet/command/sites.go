@@ -40,7 +40,8 @@ func (c *sitesCommand) Run(ctx context.Context, s outputStreams) error {
 		return err
 	}
 	err = chaos.MeasureSites(ctx, chaos.SiteOptions{
-		Runner: runner.Options{Dir: dir, Plan: plan, Progress: s.err, Self: self}, Rounds: c.Rounds, Window: c.Window,
+		Runner: runner.Options{Dir: dir, Plan: plan, Progress: s.err, Self: self, Gateway: runGateway},
+		Rounds: c.Rounds, Window: c.Window,
 		Connect: func() (load.Options, func(), error) { return loadOptions(dir, s) },
 	}, s.out)
 	if err != nil {
