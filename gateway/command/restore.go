@@ -16,6 +16,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/backup"
+	"gongji/gateway/internal/directorywatch"
 	"gongji/gateway/internal/files"
 	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/ledger"
@@ -58,9 +59,11 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 		Region: c.Region, Roots: roots, Checker: checker{emm.New()},
 		NeedsSignature: c.Backup.Target != "", AcceptsUnsigned: b.Unsigned,
 	}
-	// The file that a node starts with only adds to what the target has, so it may be missing.
-	if signed, failed := files.ReadInput(c.Directory.File, federation.DirectoryMax); failed == nil {
-		t.Directories = append(t.Directories, bytes.TrimSpace(signed))
+	// The node's own directories only add to what the target has, so they may be missing.
+	for _, path := range []string{c.Directory.File, directorywatch.CopyPath(c.DataDir)} {
+		if signed, failed := files.ReadInput(path, federation.DirectoryMax); failed == nil {
+			t.Directories = append(t.Directories, bytes.TrimSpace(signed))
+		}
 	}
 	for _, path := range b.Directory {
 		signed, failed := files.ReadInput(path, federation.DirectoryMax)
