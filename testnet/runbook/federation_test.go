@@ -77,8 +77,8 @@ func (f *federation) newRegion(code, prefix string, port int, family string) *re
 func (f *federation) stopAtEnd() {
 	f.t.Cleanup(func() {
 		for _, r := range []*region{f.beijing, f.shanghai, f.fuzhou} {
+			f.killRegion(r)
 			for _, n := range r.nodes {
-				f.kill(filepath.Join(n.folder, "gateway.pid"))
 				if log, err := os.ReadFile(f.path(n.folder, "gateway.log")); err == nil && f.t.Failed() {
 					lines := regexp.MustCompile(`(?m)^(.*"(WARN|ERROR)"|[^{\n]).*$`).FindAllString(string(log), -1)
 					f.t.Logf("%s:\n%s", n.id, strings.Join(lines[max(0, len(lines)-8):], "\n"))
@@ -86,6 +86,12 @@ func (f *federation) stopAtEnd() {
 			}
 		}
 	})
+}
+
+func (f *federation) killRegion(r *region) {
+	for _, n := range r.nodes {
+		f.kill(filepath.Join(n.folder, "gateway.pid"))
+	}
 }
 
 // kill ends the process of a pid file as a power cut would, if it still runs in the test's folder.
@@ -162,15 +168,16 @@ func (f *federation) logIn(r *region, staff ...string) {
 	}
 }
 
-// withApproval runs a command that needs two persons. The second types the line that the first one's command prints.
-func (f *federation) withApproval(r *region, first, second, command string) string {
+// withApproval runs a command that needs two persons. The second runs approve, with the act that the first one's
+// command prints in place of ACT and DIGEST.
+func (f *federation) withApproval(r *region, first, second, command, approve string) {
 	f.t.Helper()
 	out, err := f.try("", f.as(first, r.nodes[0], command))
-	approve := regexp.MustCompile(`gateway acts approve \S+ --digest [0-9a-f]+`).FindString(out)
-	if approve == "" {
+	act := regexp.MustCompile(`gateway acts approve (\S+) --digest ([0-9a-f]+)`).FindStringSubmatch(out)
+	if act == nil {
 		f.t.Fatalf("%s does not wait for a second person: %v\n%s", command, err, out)
 	}
-	return f.run("", f.as(second, r.nodes[0], approve+" --admin URL"))
+	f.run("", f.as(second, r.nodes[0], fill(f.t, approve, "ACT", act[1], "DIGEST", act[2])))
 }
 
 // The staff of every region, in addition to the security officers chen and lin of docs/operations/bring-up.md.
@@ -197,7 +204,8 @@ func (f *federation) addStaff(r *region) {
 	add := readSection(f.t, "operations/operators.md", "Take in, lock, remove").command("gateway operators add")
 	for who, role := range map[string]string{operator: "operator", secondOperator: "operator", auditor: "auditor"} {
 		f.withApproval(r, "chen", "lin",
-			fill(f.t, add, "card.json", filepath.Join("staff", who, "card.json"), "--role operator", "--role "+role))
+			fill(f.t, add, "card.json", filepath.Join("staff", who, "card.json"), "--role operator", "--role "+role),
+			"gateway acts approve ACT --digest DIGEST --admin URL")
 	}
 	f.logIn(r, operator, secondOperator, auditor)
 	f.regions = append(f.regions, r)

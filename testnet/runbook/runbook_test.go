@@ -28,7 +28,10 @@ func TestRunbooks(t *testing.T) {
 	server := f.startPostgres()
 	f.stopAtEnd()
 
-	f.setUp(func() { f.connectPostgres(server) })
+	f.setUp(func() {
+		f.connectPostgres(server)
+		f.configureBackup()
+	})
 	f.enrollStaff()
 	f.addStaff(f.beijing)
 	f.addStaff(f.shanghai)
@@ -41,6 +44,12 @@ func TestRunbooks(t *testing.T) {
 
 	f.addRegion()
 	f.verify("adding a region")
+
+	lost := f.loseBeijing()
+	f.restoreBeijing()
+	f.recoverBeijing(lost.local.Legs[0])
+	f.judgeRecovery(lost)
+	f.verify("recovering a region")
 
 	f.closeDays(firstDay)
 	f.verify("closing the day")
@@ -99,11 +108,16 @@ func (f *federation) connectPostgres(server *pgtest.Server) {
 // addFamily imports a region's payer and child into its embedded account store, and creates their grant.
 func (f *federation) addFamily(r *region) {
 	f.t.Helper()
-	f.write("people.csv", fmt.Sprintf("name,id_number,scheme,status,balance\n%s,%s,310,1,5000.00\n%s,%s,390,1,\n",
+	f.importPeople(r, fmt.Sprintf("%s,%s,310,1,5000.00\n%s,%s,390,1,\n",
 		r.payer.name, r.payer.number, r.child.name, r.child.number))
+	f.grant(r, "child", r.child)
+}
+
+func (f *federation) importPeople(r *region, rows string) {
+	f.t.Helper()
+	f.write("people.csv", "name,id_number,scheme,status,balance\n"+rows)
 	page := readSection(f.t, "people.md", "People: bringing an office's list into a region")
 	f.run("", f.as(operator, r.nodes[0], page.blocks(2)[0]))
-	f.grant(r, "child", r.child)
 }
 
 // replaceKeys replaces Beijing's signing and encryption keys. Peers encrypt to the new key immediately. Beijing signs
@@ -167,9 +181,7 @@ func (f *federation) passMidnight(day string) {
 	must(f.t, err)
 	f.ahead = max(0, time.Until(began.AddDate(0, 0, 1)))
 	for _, r := range f.regions {
-		for _, n := range r.nodes {
-			f.kill(filepath.Join(n.folder, "gateway.pid"))
-		}
+		f.killRegion(r)
 	}
 	for _, r := range f.regions {
 		for _, n := range r.nodes {
