@@ -23,7 +23,8 @@ const backupPage = "operations/backup.md"
 // configureBackup turns on Beijing's continuous backup.
 func (f *federation) configureBackup() {
 	f.t.Helper()
-	settings := fill(f.t, readSection(f.t, backupPage, "Continuous backup").blocks(1)[0], "/backup/110000", f.path("backup"))
+	example := readSection(f.t, backupPage, "Continuous backup").blocks(1)[0]
+	settings := fill(f.t, example, "/backup/110000", f.path("backup"))
 	for _, n := range f.beijing.nodes {
 		file := filepath.Join(n.folder, "gateway.yaml")
 		f.write(file, readFile(f.t, f.path(file))+settings)
