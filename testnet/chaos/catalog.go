@@ -50,8 +50,8 @@ var methods = []method{
 		"a node of another site leads; nothing is lost", needsSites, (*drill).loseSite,
 	},
 	{
-		"lose_region", "SIGKILL to all nodes of a region, whose data folders are then deleted. `gateway restore` fills them " +
-			"from the continuous backup, and `gateway recovery begin`, `show` and `finish` reopen the region",
+		"lose_region", "SIGKILL to all nodes of a region, whose data folders are then deleted. `gateway restore` fills " +
+			"them from the continuous backup, and `gateway recovery begin`, `show` and `finish` reopen the region",
 		"every captured payment is rebuilt; the other regions' operators have nothing to do", needsBackup,
 		(*drill).loseRegion,
 	},

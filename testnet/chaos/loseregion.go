@@ -46,7 +46,7 @@ func (d *drill) loseRegion(ctx context.Context, s *Step) (string, error) {
 	if r.State.Stage != admin.RecoveryFinished || r.State.LostUntil.Before(s.Began) {
 		return "", errNoEffect
 	}
-	return fmt.Sprintf("the restored log of %s ended %.1f s before the kill; %d holds and %d legs were rebuilt", s.Region,
+	return fmt.Sprintf("the restored log of %s ended %.1f s before the kill; rebuilt holds: %d, legs: %d", s.Region,
 		max(0, s.Began.Sub(r.State.LostFrom).Seconds()), r.Rebuilt.Holds, r.Rebuilt.Legs), nil
 }
 

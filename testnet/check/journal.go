@@ -126,8 +126,8 @@ func (j *Journal) AddGrant(region, grantID string, payer client.Person) error {
 
 // AddRefusal records that a region refused a request for a payment or refund and said that nothing had happened.
 func (j *Journal) AddRefusal(region, requestID, code string) error {
-	if code == "possible_duplicate" || code == "region_recovering" { // an attempt before the restore may have had an effect
-		return nil
+	if code == "possible_duplicate" || code == "region_recovering" {
+		return nil // an attempt before the restore may have had an effect
 	}
 	return j.add(&response{Region: region, RequestID: requestID, Refusal: code})
 }

@@ -231,7 +231,8 @@ func (l *liar) inventAnswer() *wirepb.Body {
 func (l *liar) forgeMessage(m ledger.KeptMessage) ledger.KeptMessage {
 	code := federation.Region(l.peer.code)
 	proof, err := federation.SignSingle(l.dir, l.sealer, code, federation.Content{
-		To: federation.Region(l.victim.code), Epoch: m.Epoch, Time: time.Now(), ParcelID: [federation.IDSize]byte{1}, Protocol: federation.Version,
+		To: federation.Region(l.victim.code), Epoch: m.Epoch, Time: time.Now(), ParcelID: [federation.IDSize]byte{1},
+		Protocol: federation.Version,
 		Messages: []federation.Message{{
 			Class: federation.Numbered, Number: m.Number, Chain: [federation.HashSize]byte{1},
 			Body: wire.Encode(l.inventAnswer()),

@@ -230,7 +230,7 @@ func (d *drill) runUntilLoss(lost []*lostCluster) (*grantChanges, error) {
 	for _, c := range lost {
 		snapshots[c], c.shipping = draw(end/2), end-step-draw(pickOne(d.rng, []time.Duration{2 * time.Second, end / 2}))
 	}
-	changeAt := end/2 + draw(end/4)
+	changeAt := (end / 2).Truncate(step) + draw(end/4)
 	began := time.Now()
 	for at := time.Duration(0); at < end; at += step {
 		var err error

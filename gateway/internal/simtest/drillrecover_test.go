@@ -260,7 +260,8 @@ func (d *drill) refundRecovered(c *lostCluster) error {
 
 func (d *drill) readDoneRefund(c *lostCluster, refund *client.Refund) error {
 	path := "/v1/payments/" + refund.PaymentID + "/refunds/" + refund.RefundID
-	if err := d.askPlatform(c.region, http.MethodGet, path, nil, refund); err != nil || refund.Status != client.RefundDone {
+	err := d.askPlatform(c.region, http.MethodGet, path, nil, refund)
+	if err != nil || refund.Status != client.RefundDone {
 		return errors.Join(err, fmt.Errorf("it is %s %s", refund.Status, refund.Code))
 	}
 	if slices.ContainsFunc(c.truth.refunds, func(r client.AuditRefund) bool { return r.ID == refund.RefundID }) {
