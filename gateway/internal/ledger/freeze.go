@@ -151,7 +151,10 @@ func unlessFrozen(pass func(*tx, time.Time, state.Deadline) bool) func(*tx, time
 			return pass(x, now, d)
 		}
 		mark := state.Key(state.KeyRecovery, partParked+string(d.Kind)+idWithTime(d.At, d.ID))
-		if _, parked := x.Get(mark); parked || x.isDeadlineFrozen(d) {
+		if _, parked := x.Get(mark); parked { // only a restarted node gets here, and a write would change its digest
+			return false
+		}
+		if x.isDeadlineFrozen(d) {
 			x.Set(mark, nil)
 			return false
 		}
