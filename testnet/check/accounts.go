@@ -209,7 +209,7 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 		visit := h.VisitRegion + " " + h.VisitID
 		years[h.Year] += e.gain
 		visits[visit] += e.gain
-		if !e.begin {
+		if !e.begin || b.isCheckLost(h) {
 			continue
 		}
 		rules := rulesAt(b.rules, e.at)
@@ -262,7 +262,7 @@ func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 	for _, e := range limitEvents(holds) {
 		h := e.hold
 		years[h.Year] += e.gain
-		if !e.begin || h.CheckedAt.Before(grant.Since) {
+		if !e.begin || h.CheckedAt.Before(grant.Since) || b.isCheckLost(h) {
 			continue
 		}
 		switch {

@@ -15,6 +15,7 @@
 //
 // A restored region reports the interval that it may have lost. I-8 then exempts the responses from that interval, but
 // only in what no peer and no core system knew. I-9 accepts a hold without a payer if recovery has raised an alarm.
+// I-7 cannot repeat the checks of that interval in an embedded book, whose local releases and refunds are lost.
 //
 // The audits are streamed. Records of different regions that belong together are sorted by key into files, and one
 // file is read at a time. So a check needs memory for one part in spoolParts of the books.

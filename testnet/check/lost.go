@@ -16,7 +16,7 @@ const clockSkew = 250 * time.Millisecond
 
 func isLost(lost []client.AuditRecovery, at time.Time) bool {
 	return slices.ContainsFunc(lost, func(l client.AuditRecovery) bool {
-		return at.After(l.LostFrom.Add(-clockSkew)) && at.Before(l.LostUntil)
+		return at.After(l.LostFrom.Add(-clockSkew)) && at.Before(l.LostUntil.Add(clockSkew))
 	})
 }
 
@@ -62,6 +62,12 @@ func (b *regionBooks) checkRebuilt() {
 			b.report.addFailure(Responses, "payment %s has no request, and is from no lost interval", p.ID)
 		}
 	}
+}
+
+// isCheckLost reports whether the limits of a hold were checked against entries of an embedded book that are lost. A
+// lost release or refund may have left room for it.
+func (b *regionBooks) isCheckLost(h *client.AuditHold) bool {
+	return b.f.Cores[b.region] == nil && isLost(b.clearing.lost, h.CheckedAt)
 }
 
 // isLostPaymentTrue reports whether a payment still has everything that a survivor knew.

@@ -224,6 +224,9 @@ func (a *StateExport) writePayments(v ledger.View) error {
 		}
 		for i := range p.Legs {
 			l := &p.Legs[i]
+			if l.Asked == 0 && p.Recovery != nil { // it only keeps the place of a leg that is lost
+				continue
+			}
 			line.Legs = append(line.Legs, client.AuditLeg{
 				HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, State: l.State.String(), Asked: l.Asked.Fen(),
 				Amount: l.Amount.Fen(), Share: l.Share.Fen(), Captured: l.Captured.Fen(), GivenUp: l.GivenUp,

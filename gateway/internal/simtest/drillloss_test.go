@@ -190,7 +190,11 @@ func (d *drill) startVisits(load *sync.WaitGroup, count int, during time.Duratio
 
 func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) error {
 	d.startVisits(load, lossPayments, lossLoad, true)
-	for _, f := range d.planFaults(roundFaults, 2*lossLoad, []faultKind{kindLane, kindCore}) {
+	kinds := []faultKind{kindCore}
+	if d.loss.lie == lieNone { // the checks of a lie need it to arrive
+		kinds = append(kinds, kindLane)
+	}
+	for _, f := range d.planFaults(roundFaults, 2*lossLoad, kinds) {
 		f.length = min(f.length, roundLength/2)
 		load.Go(func() { d.injectFault(f) })
 	}

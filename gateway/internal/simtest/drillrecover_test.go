@@ -106,6 +106,7 @@ func (d *drill) noteTruth(c *lostCluster) error {
 	if c.truth, err = d.books.readNode(c.old[0]); err != nil {
 		return err
 	}
+	d.books.checkLimits(c.truth) // after the restore, I-7 can no longer be checked for an embedded book
 	for id, h := range c.truth.holds {
 		d.lostGrants[id] = h.GrantID
 	}
