@@ -23,7 +23,8 @@ func (d *drill) recoverRegions(regions ...*region) error {
 		if err := d.repeatAct(r, "/recovery/begin", ""); err != nil {
 			return err
 		}
-		if time.Sleep(time.Duration(d.rng.IntN(1500)) * time.Millisecond); d.rng.IntN(3) == 0 {
+		time.Sleep(time.Duration(d.rng.IntN(1500)) * time.Millisecond)
+		if d.rng.IntN(3) == 0 || len(r.machines) > 1 {
 			m := (&fault{region: r}).leaderMachine()
 			d.cutPower(m)
 			d.startMachine(m)
