@@ -115,6 +115,7 @@ type peer struct {
 	budget     budget // for what it costs this region for nothing
 	queryLimit budget
 	ackTimer   ackTimer
+	leftovers  leftovers
 	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
 
 	lastExcused time.Time // see excuseHeartbeat; only the lane's reader uses it

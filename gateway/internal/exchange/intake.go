@@ -62,6 +62,10 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 		Directory: dir, Sealer: p.sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
 		Epoch: p.inEpoch.Load(), Seen: seen,
 	}
+	history := t.s.Ledger.InForce().History
+	if history.IsPending(p.region) {
+		r.Epoch = 0 // parcels of old epochs are read as evidence, and never applied
+	}
 	done := t.s.Metrics.timeStage("crypto")
 	opened, err := r.Unpack(rec.Value)
 	done()
@@ -69,6 +73,9 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 		why := federation.Refusal("fault")
 		if refusal, ok := errors.AsType[*federation.RefusedError](err); ok {
 			why = refusal.Why
+		}
+		if why != federation.RefusedReplayed {
+			p.leftovers.noteGap()
 		}
 		p.budget.spend(now, costOf(why, len(rec.Value)))
 		t.s.Metrics.countRefused(p.region, why)
@@ -79,8 +86,8 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 	}
 	age := seen.Note(&opened.Header, now)
 	p.noteLife(age, &opened.Header, now)
-	if t.s.isPending(p.region) {
-		dropOldMessages(opened, now)
+	if history.IsPending(p.region) {
+		p.leftovers.takeMessages(opened, t.s.Self, history.Began, now)
 	} else if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
 		p.budget.spend(now, costRecord+costSignature)
 	}

@@ -40,7 +40,10 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 		return err
 	}
 	p.inEpoch.Store(link.In.Epoch)
-	offset := link.NextOffset
+	offset, err := t.s.findFirstOffset(p.region, &link)
+	if err != nil {
+		return err
+	}
 	var seen federation.Seen
 	failing := false
 	for ctx.Err() == nil {
@@ -50,6 +53,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 			t.s.Logger.LogAttrs(ctx, slog.LevelError, "the bus has lost what it had; the lane is read from its start",
 				slog.String("peer", string(p.region)), slog.Int64("offset", offset))
 			t.s.Metrics.rewinds.WithLabelValues(string(p.region)).Inc()
+			p.leftovers.noteGap()
 			offset = 0
 			continue
 		case ctx.Err() != nil:
@@ -64,6 +68,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 			continue
 		}
 		failing = false
+		p.leftovers.noteFetch(offset, records, next)
 		for i := range records {
 			t.waitForBudget(ctx, p)
 			t.openRecord(ctx, p, &seen, records[i])

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/person"
@@ -34,7 +33,7 @@ func (s *Exchange) maySign(peer federation.Region) bool {
 func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
 	return &recovery.Rebuilder{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askRecovery, Now: s.Now,
-		NewEpoch: s.NewEpoch, CoreCall: s.Timing.CoreCall, Logger: s.Logger,
+		NewEpoch: s.NewEpoch, CoreCall: s.Timing.CoreCall, Logger: s.Logger, Leftovers: s.listLeftovers,
 	}
 }
 
@@ -59,13 +58,6 @@ func (s *Exchange) askRecovery(ctx context.Context, peer federation.Region, quer
 		return nil, recovery.ErrNotResumed
 	}
 	return nil, recovery.ErrOldPeer
-}
-
-// dropOldMessages empties a parcel that has been left in the lane since before a restore.
-func dropOldMessages(o *federation.Opened, now time.Time) {
-	if now.Sub(o.Header.Time) >= queryWindow {
-		o.Messages = nil
-	}
 }
 
 // checkAnnouncement looks at a response that nobody here has asked for. It may be meant for the cluster that has

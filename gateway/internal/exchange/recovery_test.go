@@ -146,9 +146,9 @@ func (w *lostRegion) wantSettled() {
 	}
 }
 
-func (w *lostRegion) changeShanghaiLanes(change func(federation.Lane)) {
-	change(federation.Lane{From: beijing, To: shanghai})
-	change(federation.Lane{From: shanghai, To: beijing})
+func (w *lostRegion) changeLanes(peer federation.Region, change func(federation.Lane)) {
+	change(federation.Lane{From: beijing, To: peer})
+	change(federation.Lane{From: peer, To: beijing})
 }
 
 // request makes an automatically confirmed payment, or repeats it.
@@ -222,14 +222,7 @@ func (w *lostRegion) wantSpent(at federation.Region, spent, held money.Amount) {
 
 func (w *lostRegion) wantAlarms(want ...string) {
 	w.t.Helper()
-	var got []string
-	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-		v.VisitOpenAlarms(func(a ledger.Alarm) bool {
-			got = append(got, a.What+" "+a.ID)
-			return true
-		})
-		return nil
-	}))
+	got := w.openAlarms()
 	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		w.t.Fatalf("alarms %q, want %q", got, want)
 	}
@@ -373,7 +366,7 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		w.takeBackup()
 		w.confirmPayment(beijing, held)
 		paid := w.pay(beijing, w.son, "lost", "70.00")
-		w.changeShanghaiLanes(w.Bus.Cut)
+		w.changeLanes(shanghai, w.Bus.Cut)
 		w.restore()
 		w.begin()
 		w.finish()
@@ -383,7 +376,7 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		w.wantCode(err, policy.CodeRegionRecovering)
 		w.pay(fuzhou, w.child, "elsewhere", "1.00")
 
-		w.changeShanghaiLanes(w.Bus.Mend)
+		w.changeLanes(shanghai, w.Bus.Mend)
 		passTime(30 * time.Second)
 		w.wantSettled()
 		w.wantStatus(held, client.PaymentCaptured)
@@ -496,10 +489,10 @@ func TestClaimsOfOldPeerNeedOperators(t *testing.T) {
 		paid := w.pay(beijing, w.niece, "lost", "70.00")
 		w.wantRefunded(beijing, paid, "first", 3_00)
 		w.restore()
-		w.changeShanghaiLanes(w.Bus.Cut)
+		w.changeLanes(shanghai, w.Bus.Cut)
 		w.begin()
 		w.put(beijing, &ledger.ReportSource{Generation: 1, Source: shanghai, Unproven: true})
-		w.changeShanghaiLanes(w.Bus.Mend)
+		w.changeLanes(shanghai, w.Bus.Mend)
 		passTime(5 * time.Second)
 		w.put(shanghai, &ledger.ResumeLink{
 			Peer: beijing, Epoch: w.linkRecord(shanghai, beijing).NewEpoch, OwnEpoch: w.Regions[shanghai].Exchange.NewEpoch(),

@@ -32,7 +32,7 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 	if code := p.CheckCompletable(now); code != "" {
 		return state.Refuse(code)
 	}
-	if x.hasUnsettledOffer(c.Offers) && p.Created.Before(x.History.Began) {
+	if p.Created.Before(x.History.Began) && x.mayBePaid(p.ID, c.Offers) {
 		return state.Refuse(policy.CodeRegionRecovering)
 	}
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {

@@ -252,6 +252,9 @@ func (x *tx) updateIndexRecord(rec *IndexRecord, m *wirepb.GrantNotice, from, un
 		rec.Cause = cause
 	}
 	x.keepIndexRecord(rec)
+	if !x.History.Began.IsZero() {
+		x.registerLostPremiums(rec)
+	}
 	x.effects.Grants = appendOnce(x.effects.Grants, rec.Entry.ID)
 }
 

@@ -24,7 +24,7 @@ func (x *tx) storeHistory() {
 	x.inForceChanged = true
 }
 
-func (x *tx) nameHistory(_ time.Time, c *NameHistory) state.Outcome {
+func (x *tx) nameHistory(now time.Time, c *NameHistory) state.Outcome {
 	if x.History.ID != "" {
 		return state.Outcome{Replay: true, ID: x.History.ID}
 	}
@@ -32,6 +32,9 @@ func (x *tx) nameHistory(_ time.Time, c *NameHistory) state.Outcome {
 		return state.Refuse(policy.CodeInvalidRequest)
 	}
 	x.History.ID, x.History.Generation = c.ID, max(x.History.Generation, c.Generation)
+	if c.Generation > 0 { // announcements of the history before a fresh start must not stop it
+		x.History.Epoch = uint64(max(now.UnixMicro(), 0))
+	}
 	x.storeHistory()
 	return state.Outcome{ID: c.ID}
 }

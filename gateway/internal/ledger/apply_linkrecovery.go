@@ -134,10 +134,9 @@ func (x *tx) endLinkRecovery(now time.Time, peer federation.Region, r *LinkRecov
 		return
 	}
 	r.Ended = now
-	if h := &x.History; slices.Contains(h.Unsettled, peer) {
+	if slices.Contains(x.History.Unsettled, peer) {
 		x.acceptClaims(peer)
-		h.Unsettled = without(h.Unsettled, peer)
-		x.thaw()
+		x.settlePeer(peer)
 	}
 }
 

@@ -287,11 +287,11 @@ func (x *tx) checkPaymentRequest(r Request, paymentID string) (*PaymentRecord, s
 		return nil, out, true
 	}
 	p := x.payments.Get(paymentID)
-	if p == nil {
-		return nil, state.Refuse(policy.CodeNotFound), true
-	}
-	if x.awaitsRecovery(p) {
+	switch {
+	case p != nil && x.awaitsRecovery(p), x.view().IsIncomplete(&x.History, paymentID, p):
 		return nil, state.Refuse(policy.CodeRegionRecovering), true
+	case p == nil:
+		return nil, state.Refuse(policy.CodeNotFound), true
 	}
 	return p, state.Outcome{}, false
 }

@@ -18,11 +18,13 @@ import (
 
 // The parts of state.KeyRecovery.
 const (
-	partSource = "s" // region → Source
-	partParked = "z" // kind, time and id of a deadline → nothing
-	partPeriod = "i" // time when a recovery began → LostInterval
-	partTag    = "t" // request part of a tag → payment id
-	partLost   = "v" // visit id, payment id → nothing
+	partSource  = "s" // region → Source
+	partParked  = "z" // kind, time and id of a deadline → nothing
+	partPeriod  = "i" // time when a recovery began → LostInterval
+	partSuspect = "u" // request part of a tag, peer → nothing
+	partPremium = "p" // grant id, payment id → nothing: a recovered premium whose beneficiary is not known
+	partTag     = "t" // request part of a tag → payment id
+	partLost    = "v" // visit id, payment id → nothing
 )
 
 // followEvery is how often a peer's recovery is followed without operators.
@@ -101,7 +103,7 @@ func (x *tx) beginRecovery(now time.Time, c *BeginRecovery) state.Outcome {
 		x.beginLink(now, peer, epoch)
 	}
 	h.Stage, h.Generation, h.Epoch, h.Began, h.Finished = StageComparing, c.Generation, epoch, now, time.Time{}
-	h.Pending, h.Unsettled = append([]federation.Region{x.Self}, peers...), peers
+	h.Pending, h.Unsettled, h.Opaque = append([]federation.Region{x.Self}, peers...), peers, peers
 	x.storeHistory()
 	x.Store(state.KeyRecovery, partPeriod+idWithTime(now, ""), &LostInterval{h.LostFrom, now})
 	for _, platform := range x.listPlatforms() {
@@ -137,19 +139,24 @@ func (x *tx) listPlatforms() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// resetSources notes where each link stood. A source that an earlier recovery has not read keeps its older place.
+// resetSources notes where each link stood. A source that an earlier recovery has not finished keeps its older place.
 func (x *tx) resetSources(peers []federation.Region) {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partSource), "", math.MaxInt) {
-		if r := federation.Region(key[len(partSource):]); !slices.Contains(x.History.Pending, r) ||
+		if r := federation.Region(key[len(partSource):]); !slices.Contains(x.History.Unsettled, r) ||
 			!slices.Contains(peers, r) {
 			x.Delete(state.Key(state.KeyRecovery, key))
 		}
 	}
 	x.storeSource(&Source{Region: x.Self})
 	for _, peer := range peers {
-		if link := x.peerLink(peer); !slices.Contains(x.History.Pending, peer) {
-			x.storeSource(&Source{Region: peer, Out: link.Out, In: link.In})
+		link := x.peerLink(peer)
+		s := &Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset}
+		if old := state.Load[Source](x.Tx, state.KeyRecovery, partSource+string(peer)); old != nil {
+			if s.Offset = old.Offset; old.Rebuilt.IsZero() {
+				s.Out, s.In = old.Out, old.In
+			}
 		}
+		x.storeSource(s)
 	}
 }
 
@@ -177,8 +184,15 @@ func (r *LinkRecovery) reachBack(from time.Time) {
 
 func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 	s := x.findPendingSource(c.Generation, c.Source)
+	if s == nil && c.Removed && slices.Contains(x.History.Unsettled, c.Source) && c.Generation == x.History.Generation {
+		s = state.Load[Source](x.Tx, state.KeyRecovery, partSource+string(c.Source))
+	}
 	if s == nil {
 		return state.Outcome{Replay: true}
+	}
+	if c.Scanned && !s.Scanned {
+		s.Scanned = true
+		x.keepSuspects(c.Source, c.Suspects)
 	}
 	if s.Waits = c.Waits; s.Waits != "" {
 		x.storeSource(s)
@@ -192,7 +206,7 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 	}
 	switch {
 	case c.Removed:
-		x.History.Unsettled = without(x.History.Unsettled, c.Source)
+		x.settlePeer(c.Source)
 	case c.Source != x.Self:
 		x.requestIndexPage(&RebuildRecord{Peer: c.Source, Began: now})
 	}

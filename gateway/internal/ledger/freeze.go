@@ -64,18 +64,8 @@ func (h History) needsSettling(p *PaymentRecord) bool {
 		p.State == payment.Requested && lastChange(p.StateChanges, p.Created).Before(h.Began)
 }
 
-// mayLackLegs reports whether a recovered payment may have further legs at peers that it does not name.
-func (p *PaymentRecord) mayLackLegs() bool {
-	return p.Recovery != nil && p.Recovery.Lost && (p.Purpose == "" || p.HasGap() || p.CoveredSum() < p.Amount)
-}
-
-// IsIncomplete reports whether a payment's record may lack facts that a source is yet to return.
-func (h History) IsIncomplete(p *PaymentRecord) bool {
-	return p.Recovery != nil && p.Recovery.Unsettled || len(h.Pending) > 0 && p.mayLackLegs()
-}
-
-// isFrozen reports whether a payment waits for a source. An undecided one waits for the whole comparison, because a
-// peer that cannot prove a decision may still know of it.
+// isFrozen reports whether a payment waits for a source. One with an undecided leg waits for the whole comparison,
+// because a peer that cannot prove a decision may still know of it.
 func (x *tx) isFrozen(p *PaymentRecord) bool {
 	h := &x.History
 	if h.IsPending(x.Self) {
@@ -84,14 +74,12 @@ func (x *tx) isFrozen(p *PaymentRecord) bool {
 	if len(h.Unsettled) == 0 || !h.needsSettling(p) && !lastChange(p.StateChanges, p.Created).Before(h.Began) {
 		return false
 	}
-	if h.InRecovery() && len(h.Pending) > 0 && p.mayLackLegs() { // or it would end with only some of its legs
+	if (h.InRecovery() || p.HasUndecidedLeg()) && x.view().mayLackLegs(h, p) {
 		return true
 	}
 	waits := h.Pending
-	if p.IsUndecided() {
-		if waits = h.Unsettled; p.mayLackLegs() {
-			return true
-		}
+	if p.HasUndecidedLeg() {
+		waits = h.Unsettled
 	}
 	isAwaited := func(region string) bool { return slices.Contains(waits, federation.Region(region)) }
 	return slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return isAwaited(l.Region) }) ||
@@ -100,7 +88,7 @@ func (x *tx) isFrozen(p *PaymentRecord) bool {
 
 // awaitsRecovery reports whether nothing may be decided about a payment yet.
 func (x *tx) awaitsRecovery(p *PaymentRecord) bool {
-	return x.History.needsSettling(p) || x.isFrozen(p)
+	return x.History.needsSettling(p) || x.isFrozen(p) || x.view().mayLackLegs(&x.History, p)
 }
 
 // hasUnsettledLeg reports whether a peer may know of a refund of the payment that this region has lost.

@@ -8,7 +8,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/grant"
-	"gongji/gateway/internal/hold"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/state"
 	"gongji/gateway/internal/wire"
@@ -34,6 +33,11 @@ func (x *tx) rebuild(_ time.Time, c *Rebuild) state.Outcome {
 	}
 	for i := range c.Holds {
 		count(&s.Counts.Holds, x.rebuildHold(c.Source, &c.Holds[i]))
+		for j := range c.Refunds { // the next hold may need the money that came back
+			if c.Refunds[j].HoldID == c.Holds[i].ID {
+				count(&s.Counts.Refunds, x.rebuildReturn(c.Source, &c.Refunds[j]))
+			}
+		}
 	}
 	for i := range c.Legs {
 		count(&s.Counts.Legs, x.rebuildLeg(c.Source, &c.Legs[i]))
@@ -116,33 +120,6 @@ func (x *tx) rebuildCover(f *CoverFacts) {
 	c.Holds, c.Number = f.Open, max(c.Number, f.Number)+coverNumberSkip
 	c.Drawn = max(c.Drawn, c.sumHolds().Less(g.Reserve.Left))
 	x.planCoverCall(c, g.Reserve.Left)
-}
-
-// acceptClaims records what a payer's home says about this region's payments, once two operators have accepted the
-// differences with it. It changes no account here.
-func (x *tx) acceptClaims(home federation.Region) {
-	var list []*Difference
-	x.Fail(x.view().Differences(home, func(d *Difference) bool {
-		list = append(list, d)
-		return true
-	}))
-	for _, d := range list { // in the order of their keys, legs come before refunds
-		f := LegFacts{ID: d.ID, Visit: Visit{Asked: d.AmountThere}, Placed: d.AmountThere, At: idTime(d.ID)}
-		switch refundID, holdID := splitRefundLegID(d.ID); {
-		case d.AmountThere <= 0:
-		case d.Kind == ObligationRefundLeg:
-			x.rebuildRefund(home, &RefundFacts{RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There})
-		case d.Kind != ObligationLeg:
-		case d.There == wordCaptured:
-			f.Share, f.Captured, f.End = f.Placed, f.Placed, hold.Captured.String()
-			x.rebuildLeg(home, &f)
-		case d.There == wordCapturing:
-			f.Share = f.Placed
-			x.rebuildLeg(home, &f)
-		case d.There == wordPlaced:
-			x.rebuildLeg(home, &f)
-		}
-	}
 }
 
 // RegionOfID returns the region that has made an id, or "".

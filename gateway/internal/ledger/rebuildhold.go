@@ -284,6 +284,9 @@ func (x *tx) adoptForgottenHold(id string) *HoldRecord {
 
 func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
 	h := x.holds.Get(c.HoldID)
+	if h == nil {
+		h = x.adoptClaimedHold(c.HoldID)
+	}
 	switch {
 	case h == nil || x.grants.Get(c.GrantID) == nil:
 		return state.Outcome{
@@ -307,6 +310,9 @@ func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
 		l := p.Leg(h.ID)
 		l.GrantID, l.Payer, l.PayerName = h.GrantID, h.Payer, h.PayerName
 		x.payments.Put(p.ID, p)
+		if p.Recovery != nil && p.Purpose == "" {
+			x.Set(state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownTagged+h.GrantID, p.ID)), nil)
+		}
 	}
 	return state.Outcome{ID: h.ID}
 }

@@ -3,7 +3,7 @@ package ledger
 // This file rebuilds the origin's side after a restore: payments and their refunds.
 
 import (
-	"cmp"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -106,9 +106,27 @@ func (x *tx) describeLostPayment(p *PaymentRecord, v *Visit) {
 	x.Set(lostKey(p), nil)
 	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, idWithTime(p.Created, p.ID))), nil)
 	if rec := x.indexRecord(v.GrantID); rec != nil {
-		p.Beneficiary = Person{Number: rec.Beneficiary, Region: string(x.Self)}
-		if who := x.persons.Get(rec.Beneficiary); who != nil {
-			p.Beneficiary.MaskedNumber, p.Beneficiary.MaskedName = who.MaskedNumber, who.MaskedName
+		x.nameBeneficiary(p, rec)
+	} else if p.Purpose.Premium() {
+		x.Set(state.Key(state.KeyRecovery, partPremium+state.JoinKey(v.GrantID, p.ID)), nil)
+	}
+}
+
+func (x *tx) nameBeneficiary(p *PaymentRecord, rec *IndexRecord) {
+	p.Beneficiary = Person{Number: rec.Beneficiary, Region: string(x.Self)}
+	if who := x.persons.Get(rec.Beneficiary); who != nil {
+		p.Beneficiary.MaskedNumber, p.Beneficiary.MaskedName = who.MaskedNumber, who.MaskedName
+	}
+}
+
+// registerLostPremiums enters the recovered premiums of a grant in the register, when the index gets that grant back.
+func (x *tx) registerLostPremiums(rec *IndexRecord) {
+	prefix := state.Key(state.KeyRecovery, partPremium+state.JoinKey(rec.Entry.ID))
+	for _, key := range state.Keys(x.Txn, prefix, "", PageMax) {
+		x.Delete(state.Key(state.KeyRecovery, key))
+		if p := x.payments.Get(state.SplitKey([]byte(key[len(partPremium):]))[1]); p != nil && p.Beneficiary.Region == "" {
+			x.nameBeneficiary(p, rec)
+			x.actOnPayment(p, nil)
 		}
 	}
 }
@@ -137,22 +155,52 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	if last := lastChange(p.StateChanges, p.Created); last.After(at) {
 		at = last
 	}
-	effects, doubt := p.Settle(now, at)
+	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed)
 	p.Recovery.Unsettled = false
 	for _, e := range effects {
 		x.sendLegMessage(p, e)
 	}
 	x.atTime(at, func() { x.actOnPayment(p, nil) })
 	x.raiseShortfall(before, p)
+	x.raiseDoubts(p, doubt)
+}
+
+// raiseDoubts raises the alarms of a settled payment that may differ from what happened in the lost interval.
+func (x *tx) raiseDoubts(p *PaymentRecord, released money.Amount) {
 	// A missing leg of the region's own Book may have been captured. A core system would have shown it.
-	if doubt > 0 || p.Confirmed > 0 && p.HasGap() && x.cfg.Book != nil {
-		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", doubt)
+	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.cfg.Book != nil || x.mayLackRefundLeg(p) {
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", released)
+	}
+	// The collection registers a premium in the core system while its money is held. Nobody will capture this one.
+	collected := x.fitsPlatform(p.ID, PremiumPlatform) && (p.Purpose == "" || p.Purpose.Premium()) ||
+		p.Recovery.Untagged && p.Purpose.Premium()
+	if p.Recovery.Lost && p.State == payment.Held && x.cfg.Book == nil && collected {
+		x.raiseMoneyAlarm(AlarmPremiumOwed, p.ID, "", p.Held)
 	}
 	if twin, _ := x.Get(tagKey(p.ID)); p.Recovery.Lost && string(twin) != p.ID && p.UsedAmount() > 0 {
 		if other := x.payments.Get(string(twin)); other != nil && other.UsedAmount() > 0 {
 			x.raiseMoneyAlarm(AlarmPaidTwice, p.ID, "", min(p.UsedAmount(), other.UsedAmount()))
 		}
 	}
+}
+
+// mayLackRefundLeg reports whether a recovered refund may have had a part that never reached its home. A refund takes
+// from the last leg first, and goes on to the one before when that is used up.
+func (x *tx) mayLackRefundLeg(p *PaymentRecord) bool {
+	for n := 1; n <= p.Refunds; n++ {
+		r := x.refunds.Get(refund.ID(p.ID, n))
+		if r == nil || r.Request.ID != "" {
+			continue
+		}
+		stopped := false // a leg of the refund still has money, so the refund has ended there
+		for _, l := range slices.Backward(p.Legs) {
+			if l.Refundable() > 0 && r.Leg(l.HoldID) == nil && !stopped {
+				return true
+			}
+			stopped = stopped || l.Refundable() > 0
+		}
+	}
+	return false
 }
 
 // rebuildRefund adds facts to the part of a refund that a home has, and reports whether they changed it.
@@ -177,8 +225,10 @@ func (x *tx) rebuildRefund(home federation.Region, f *RefundFacts) bool {
 		})
 		r.Amount, paid.Refunding, p.Refunds = r.Amount+f.Amount, paid.Refunding+f.Amount, max(p.Refunds, n)
 	}
-	said, _ := refund.ParseState(f.State)
-	ended := r.OnAnswer(f.HoldID, cmp.Or(said, refund.Requested), policy.Code(f.Code))
+	var ended *refund.Leg
+	if said, _ := refund.ParseState(f.State); said.Final() {
+		ended = r.OnAnswer(f.HoldID, said, policy.Code(f.Code))
+	}
 	if ended == nil && !added {
 		return false
 	}

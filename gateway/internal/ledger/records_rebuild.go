@@ -37,6 +37,8 @@ type Source struct {
 	Unproven bool
 	Rejected int // messages that the peer returned and that failed verification, or were missing
 	Counts   RebuildCounts
+	Scanned  bool  // its lane has been read from Offset to its end
+	Offset   int64 // of the first record in the peer's lane that the backup does not have
 }
 
 // RebuildCounts counts the records that were created or changed.
@@ -67,6 +69,9 @@ type ReportSource struct {
 	Unproven   bool
 	Rejected   int
 	Removed    bool // the pair has left the directory, so there is nothing to compare
+	// Scanned is set if the peer's lane has been read from the backup to its end. Suspects are the holds that it shows.
+	Scanned  bool
+	Suspects []string
 }
 
 // Visit is what a hold request says about its payment.
@@ -181,4 +186,5 @@ type PaymentRecovery struct {
 	Lost      bool      // its request is not known, until the platform retries it
 	Untagged  bool      // its id may be older than tags, so that a retry cannot be recognized
 	At        time.Time // of the last fact
+	Claimed   bool      // a peer's claim has changed a leg, so the legs prove nothing about each other
 }

@@ -43,6 +43,7 @@ type History struct { //nolint:recvcheck // InForce returns it by value, and onl
 	// The slices are replaced and never changed, because InForce shares them.
 	Pending   []federation.Region
 	Unsettled []federation.Region
+	Opaque    []federation.Region // the unsettled peers that may have paid any request; see suspects.go
 }
 
 // Stage is how far the recovery after the last restore has come. The numbers are stored.

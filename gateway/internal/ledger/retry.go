@@ -58,13 +58,29 @@ func (l *Ledger) TagID(id string, r Request) string {
 
 func tagOf(paymentID string) string { return paymentID[max(len(paymentID)-tagLetters, 0):] }
 
-func tagKey(paymentID string) []byte {
+// requestTagOf is the part of a tag that all requests with one platform and request id share.
+func requestTagOf(paymentID string) string {
 	tag := tagOf(paymentID)
-	return state.Key(state.KeyRecovery, partTag+tag[:min(len(tag), tagLetters-tagContent)])
+	return tag[:min(len(tag), tagLetters-tagContent)]
 }
 
+func tagKey(paymentID string) []byte {
+	return state.Key(state.KeyRecovery, partTag+requestTagOf(paymentID))
+}
+
+// Recovered payments are listed by their visit. These two names stand for a visit that is not known. A payment with a
+// tag is also listed under unknownTagged and a grant's id, once operators have named that grant.
+const (
+	unknownUntagged = ""
+	unknownTagged   = "\x00"
+)
+
 func lostKey(p *PaymentRecord) []byte {
-	return state.Key(state.KeyRecovery, partLost+state.JoinKey(p.VisitID, p.ID))
+	visit := p.VisitID
+	if visit == "" && !p.Recovery.Untagged {
+		visit = unknownTagged
+	}
+	return state.Key(state.KeyRecovery, partLost+state.JoinKey(visit, p.ID))
 }
 
 // idTime reads when a payment was made from its id, or from that of one of its holds.
@@ -78,22 +94,22 @@ func idTime(id string) time.Time {
 
 // findTaggedPlatform returns the only platform that fits a payment's tag, or "".
 func (x *tx) findTaggedPlatform(paymentID string) string {
-	fitting := slices.DeleteFunc(x.listPlatforms(), func(name string) bool {
-		return !strings.HasPrefix(tagOf(paymentID), tagPart(x.cfg.Hash, tagPlatform, x.History.ID, name))
-	})
+	fitting := slices.DeleteFunc(x.listPlatforms(), func(name string) bool { return !x.fitsPlatform(paymentID, name) })
 	if len(fitting) != 1 || x.History.Untagged {
 		return ""
 	}
 	return fitting[0]
 }
 
+func (x *tx) fitsPlatform(paymentID, platform string) bool {
+	return strings.HasPrefix(tagOf(paymentID), tagPart(x.cfg.Hash, tagPlatform, x.History.ID, platform))
+}
+
 func (x *tx) indexLostPayment(p *PaymentRecord) {
 	if _, taken := x.Get(tagKey(p.ID)); !taken {
 		x.Set(tagKey(p.ID), []byte(p.ID))
 	}
-	if p.Recovery.Untagged {
-		x.Set(lostKey(p), nil)
-	}
+	x.Set(lostKey(p), nil)
 }
 
 // MayBeRetry reports whether a request for a visit can have been made before the last recovery began.
@@ -114,17 +130,24 @@ func (v View) FindLostPayment(newID string) (*PaymentRecord, error) {
 // checkRetry handles a new payment request that may repeat a lost one. true means that the Outcome is its response.
 func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	h := &x.History
-	if !h.MayBeRetry(c.VisitDate) && (!c.Purpose.Premium() || len(h.Unsettled) == 0) {
+	if !h.MayBeRetry(c.VisitDate) && (!c.Purpose.Premium() || h.Began.IsZero()) { // a premium is due for a whole season
 		return state.Outcome{}, false
 	}
 	id, _ := x.Get(tagKey(c.PaymentID))
 	if p := x.payments.Get(string(id)); p != nil && p.Recovery != nil && p.Recovery.Lost && c.Premium == "" {
 		return x.adoptPayment(now, c, p), true
 	}
-	if x.hasUnsettledOffer(c.Offers) {
+	if x.mayBePaid(c.PaymentID, c.Offers) {
 		return state.Refuse(policy.CodeRegionRecovering), true
 	}
-	if x.isBlockedAsDuplicate(c, c.VisitID) || x.isBlockedAsDuplicate(c, "") {
+	visits := []string{c.VisitID, unknownUntagged}
+	if c.Purpose.Premium() {
+		visits = append(visits, unknownTagged)
+	}
+	for _, o := range c.Offers {
+		visits = append(visits, unknownTagged+o.GrantID)
+	}
+	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) {
 		return state.Refuse(policy.CodePossibleDuplicate), true
 	}
 	if len(h.Unsettled) > 0 { // if a peer still returns the same request, that raises an alarm
@@ -133,8 +156,10 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	return state.Outcome{}, false
 }
 
-func (x *tx) hasUnsettledOffer(offers []Offer) bool {
-	return slices.ContainsFunc(offers, func(o Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
+// mayBePaid reports whether a peer that has not been compared may already have paid a request.
+func (x *tx) mayBePaid(paymentID string, offers []Offer) bool {
+	return x.view().isSuspect(&x.History, paymentID) ||
+		slices.ContainsFunc(offers, func(o Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
 }
 
 // adoptPayment gives a recovered payment the request that has been retried.
@@ -144,7 +169,7 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
 		return state.Refuse(policy.CodeConflict)
 	}
-	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && len(x.History.Unsettled) > 0 {
+	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().isSuspect(&x.History, p.ID) {
 		return state.Refuse(policy.CodeRegionRecovering)
 	}
 	x.Delete(lostKey(p))
@@ -170,8 +195,7 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	return state.Outcome{ID: p.ID, Replay: true}
 }
 
-// isBlockedAsDuplicate looks at the recovered payments of a visit. Those without a tag whose visit is unknown are
-// listed under the empty one.
+// isBlockedAsDuplicate looks at the recovered payments of a visit.
 func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 	prefix := state.Key(state.KeyRecovery, partLost+state.JoinKey(visit))
 	for after := ""; ; {
@@ -191,13 +215,17 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 
 // resembles reports whether a request can be for the same bill as a recovered payment.
 func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
-	if p.UsedAmount() == 0 {
+	if p.UsedAmount() == 0 || !p.Recovery.Lost {
 		return false
 	}
 	if p.Purpose != "" {
 		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged)
 	}
-	return (p.Amount == c.Amount || p.Amount < c.Amount && (c.AllowPartial || len(c.Offers) > 1)) &&
+	mayBePart := p.Recovery.Untagged && !c.Purpose.Premium() && (c.AllowPartial || len(c.Offers) > 1)
+	if c.Purpose.Premium() && InsuredYear(x.Rules, c.Purpose, p.Created) != InsuredYear(x.Rules, c.Purpose, x.Now) {
+		return false
+	}
+	return (p.Amount == c.Amount || p.Amount < c.Amount && mayBePart) &&
 		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return x.mayBeOffered(&l, c.Offers) })
 }
 

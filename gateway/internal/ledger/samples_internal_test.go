@@ -258,7 +258,7 @@ func sampleRecords() []sample {
 			time.Minute,
 			[]StateChange{{sampleTime(1), 2}},
 			&Listing{140, []string{"g-1", "g-2"}},
-			&PaymentRecovery{true, true, true, sampleTime(2)},
+			&PaymentRecovery{true, true, true, sampleTime(2), true},
 		}),
 		of("hold", HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,

@@ -10,7 +10,7 @@ func sampleRecoveryCommands() []state.Command {
 	return []state.Command{
 		&NameHistory{"history", 2}, &Restored{true}, &Supersede{3, "core", 4}, &BeginRecovery{3, 4}, &FinishRecovery{3},
 		&AttributeHold{"h-1", "g-1"}, &FollowRecovery{"310000", 4, sampleTime(1), 5},
-		&ReportSource{3, "310000", WaitsOperators, true, 2, true},
+		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},
 		&Rebuild{
 			3, "310000",
 			[]HoldFacts{{"h-1", visit, 180, sampleTime(2), 150, true, "captured", 140, true, "act", sampleTime(3)}},
@@ -27,7 +27,7 @@ func sampleRecoveryRecords() []sample {
 	return []sample{
 		of("history", History{
 			"history", 3, StageComparing, true, sampleTime(1), &Supersede{4, "core", 5}, sampleTime(2), sampleTime(3), 4, true,
-			peers, peers,
+			peers, peers, peers,
 		}),
 		of("source", Source{
 			"310000",
@@ -35,6 +35,7 @@ func sampleRecoveryRecords() []sample {
 			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
 			WaitsOperators, sampleTime(1), true, 2,
 			RebuildCounts{1, 2, 3, 4},
+			true, 77,
 		}),
 		of("recovery ask", RecoveryAsk{announced, sampleTime(1), true, 1, 2}),
 		of("recovery tell", RecoveryTell{

@@ -1328,6 +1328,8 @@ func (r *Source) Walk(c *record.Coder) {
 	c.Bool(&r.Unproven)
 	record.Int(c, &r.Rejected)
 	c.Sub(&r.Counts)
+	c.Bool(&r.Scanned)
+	record.Int(c, &r.Offset)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1357,6 +1359,8 @@ func (r *ReportSource) Walk(c *record.Coder) {
 	c.Bool(&r.Unproven)
 	record.Int(c, &r.Rejected)
 	c.Bool(&r.Removed)
+	c.Bool(&r.Scanned)
+	record.Strs(c, &r.Suspects)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1470,6 +1474,7 @@ func (r *PaymentRecovery) Walk(c *record.Coder) {
 	c.Bool(&r.Lost)
 	c.Bool(&r.Untagged)
 	c.Time(&r.At)
+	c.Bool(&r.Claimed)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1504,6 +1509,7 @@ func (r *History) Walk(c *record.Coder) {
 	c.Bool(&r.Untagged)
 	record.Strs(c, &r.Pending)
 	record.Strs(c, &r.Unsettled)
+	record.Strs(c, &r.Opaque)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -121,10 +121,9 @@ func (p *Payment) wasReleased() bool {
 	})
 }
 
-// IsUndecided reports whether a leg is held or requested, and nothing shows how the payment was decided.
-func (p *Payment) IsUndecided() bool {
-	return p.lastShared() < 0 && !p.wasReleased() &&
-		slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.State == LegRequested || l.State == LegPlaced })
+// HasUndecidedLeg reports whether a leg is held or requested.
+func (p *Payment) HasUndecidedLeg() bool {
+	return slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.State == LegRequested || l.State == LegPlaced })
 }
 
 // CoveredSum is what the known legs of the present attempt have held.
@@ -148,13 +147,14 @@ func (p *Payment) InferAmount() {
 }
 
 // Settle derives the payment's state from its legs, and repeats every open decision. It asks no further payer. at is
-// the time of the last fact. The amount that it returns is released although the platform may have confirmed it.
-func (p *Payment) Settle(now, at time.Time) ([]Effect, money.Amount) {
+// the time of the last fact. A captured leg has others captured only if proven is set. The amount that it returns is
+// released although the platform may have confirmed it.
+func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount) {
 	p.Candidates = nil
 	var doubt money.Amount
 	switch last := p.lastShared(); {
 	case last >= 0:
-		doubt = p.settleCapture(last)
+		doubt = p.settleCapture(last, proven)
 	case p.mayStayHeld():
 		p.State, p.Cause, p.Held = Held, CauseNone, p.PlacedSum()
 	default:
@@ -172,7 +172,7 @@ func (p *Payment) Settle(now, at time.Time) ([]Effect, money.Amount) {
 }
 
 // settleCapture relies on the order of captureLegs: every leg before one with a share was captured in full.
-func (p *Payment) settleCapture(last int) money.Amount {
+func (p *Payment) settleCapture(last int, proven bool) money.Amount {
 	var doubt money.Amount
 	partial := p.Legs[last].Share < p.Legs[last].Amount
 	p.State, p.Cause, p.Confirmed = Capturing, CauseNone, 0
@@ -180,10 +180,10 @@ func (p *Payment) settleCapture(last int) money.Amount {
 		switch l := &p.Legs[i]; {
 		case l.State == LegRequested:
 			l.State, l.GivenUp = LegReleasing, true
-		case l.State == LegPlaced && (i < last || p.AutoConfirm):
+		case l.State == LegPlaced && proven && (i < last || p.AutoConfirm):
 			l.State, l.Share = LegCapturing, l.Amount
 		case l.State == LegPlaced:
-			if l.State = LegReleasing; !partial {
+			if l.State = LegReleasing; !partial || i < last {
 				doubt += l.Amount
 			}
 		case i < last && l.Share == 0 && l.Amount > 0 && !l.Earlier:

@@ -38,7 +38,7 @@ func TestLostPaymentIsRebuiltInAnyOrder(t *testing.T) {
 			}
 		}
 		p.InferAmount()
-		_, doubt := p.Settle(now, now)
+		_, doubt := p.Settle(now, now, true)
 		for i, l := range p.Legs {
 			if l.Share > lost.Legs[i].Share {
 				t.Fatalf("leg %d pays %s, and had to pay %s", i, l.Share, lost.Legs[i].Share)

@@ -27,7 +27,7 @@ import (
 	"gongji/gateway/internal/refund"
 )
 
-// coreClockSlack is how far the core system's clock may be behind the log's.
+// coreClockSlack is how far the core system's clock may differ from the log's.
 const coreClockSlack = time.Hour
 
 // Retries of one call before the whole reading starts again.
@@ -55,8 +55,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	leader.Pause(ctx, min(oldNodesWait, history.Began.Add(oldNodesWait).Sub(r.Now())))
 	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}}
 	since := history.LostFrom.Add(-coreClockSlack)
-	for day := policy.Day(since); day <= policy.Day(r.Now()); day++ {
-		if err := c.readEntries(ctx, day, since); err != nil {
+	for day := policy.Day(since); day <= policy.Day(r.Now().Add(coreClockSlack)); day++ {
+		err := c.readEntries(ctx, day, since)
+		if err != nil && day <= policy.Day(r.Now()) { // a core system may refuse a day that has not begun there
 			return err
 		}
 	}

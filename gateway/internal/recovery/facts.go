@@ -49,13 +49,34 @@ func (f *facts) refund(refundID, holdID string) *ledger.RefundFacts {
 	return f.refunds.find(refundID+"/"+holdID, ledger.RefundFacts{RefundID: refundID, HoldID: holdID})
 }
 
-// makePages orders the facts as they depend on each other. Grants come last, so that holds still find their limits.
+// makePages orders the facts as they depend on each other. Money that came back to an account is booked before later
+// holds. Grants come last, so that holds still find their limits.
 func (f *facts) makePages() []*ledger.Rebuild {
+	refundsOf := map[string][]ledger.RefundFacts{}
+	var earlier ordered[ledger.RefundFacts] // of holds that had ended before the backup
+	for _, r := range f.refunds.list {
+		if refundsOf[r.HoldID] = append(refundsOf[r.HoldID], *r); f.holds.byID[r.HoldID] == nil &&
+			ledger.RegionOfID(r.HoldID) != f.self {
+			earlier.list = append(earlier.list, r)
+		}
+	}
+	var holds []*ledger.Rebuild
+	for _, h := range f.holds.list {
+		if n := len(holds); n == 0 || len(holds[n-1].Holds)+len(holds[n-1].Refunds) >= pageMax {
+			holds = append(holds, new(ledger.Rebuild))
+		}
+		page := holds[len(holds)-1]
+		if page.Holds = append(page.Holds, *h); ledger.RegionOfID(h.ID) != f.self {
+			page.Refunds = append(page.Refunds, refundsOf[h.ID][:min(len(refundsOf[h.ID]), pageMax)]...)
+		}
+	}
+	refunds := func(c *ledger.Rebuild) *[]ledger.RefundFacts { return &c.Refunds }
 	return slices.Concat(
 		cutPages(&f.covers, func(c *ledger.Rebuild) *[]ledger.CoverFacts { return &c.Covers }),
-		cutPages(&f.holds, func(c *ledger.Rebuild) *[]ledger.HoldFacts { return &c.Holds }),
+		cutPages(&earlier, refunds),
+		holds,
 		cutPages(&f.legs, func(c *ledger.Rebuild) *[]ledger.LegFacts { return &c.Legs }),
-		cutPages(&f.refunds, func(c *ledger.Rebuild) *[]ledger.RefundFacts { return &c.Refunds }),
+		cutPages(&f.refunds, refunds),
 		cutPages(&f.grants, func(c *ledger.Rebuild) *[]string { return &c.Grants }),
 	)
 }

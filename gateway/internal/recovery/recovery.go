@@ -45,11 +45,13 @@ type Rebuilder struct {
 	Sealer federation.Sealer
 	Core   adapters.Core // nil with a Book
 	// Ask brings a query to the peer's Answer, and returns the response.
-	Ask      func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
-	Now      func() time.Time
-	NewEpoch func() uint64
-	CoreCall time.Duration // the time limit of one call to the core system
-	Logger   *slog.Logger
+	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
+	// Leftovers returns the holds that a peer's lane shows since the backup, and whether all of it has been read.
+	Leftovers func(peer federation.Region) ([]string, bool)
+	Now       func() time.Time
+	NewEpoch  func() uint64
+	CoreCall  time.Duration // the time limit of one call to the core system
+	Logger    *slog.Logger
 }
 
 // Run reads the pending sources until ctx ends: first the core system, and then the peers. The leader calls it.
@@ -66,7 +68,10 @@ func (r *Rebuilder) Run(ctx context.Context) error {
 			r.rebuildFrom(ctx, &history, r.Self)
 			continue
 		}
-		for _, peer := range history.Pending {
+		for _, peer := range history.Unsettled {
+			if !history.IsPending(peer) && r.isListed(peer) {
+				continue
+			}
 			if _, running := busy.LoadOrStore(peer, true); !running {
 				work.Go(func() error {
 					defer busy.Delete(peer)
@@ -88,18 +93,30 @@ func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, re
 	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
 	switch {
 	case err != nil:
+	case region != r.Self && !r.isListed(region):
+		report.Removed = true
 	case !source.Rebuilt.IsZero():
 		return // another attempt has just finished
 	case region == r.Self:
 		err = r.readCore(ctx, history, found)
-	case !slices.Contains(r.Ledger.InForce().Directory.Lanes(r.Self), federation.Lane{From: r.Self, To: region}):
-		report.Removed = true
 	default:
 		report.Rejected, err = r.readPeer(ctx, history, &source, found)
 	}
 	if err == nil {
 		err = r.proposeFacts(ctx, report, found)
 	}
+	if slices.Contains(history.Opaque, region) {
+		report.Suspects, report.Scanned = r.Leftovers(region)
+	}
+	r.reportResult(ctx, report, &source, err)
+}
+
+func (r *Rebuilder) isListed(peer federation.Region) bool {
+	return slices.Contains(r.Ledger.InForce().Directory.Lanes(r.Self), federation.Lane{From: r.Self, To: peer})
+}
+
+// reportResult writes the result of an attempt to the log, unless the log already has it.
+func (r *Rebuilder) reportResult(ctx context.Context, report *ledger.ReportSource, source *ledger.Source, err error) {
 	switch {
 	case errors.Is(err, ErrOldPeer):
 		report.Unproven = true
@@ -108,12 +125,12 @@ func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, re
 	case err != nil:
 		report.Waits = ledger.WaitsUnreachable
 	}
-	if ctx.Err() != nil || report.Waits != "" && report.Waits == source.Waits {
+	if ctx.Err() != nil || report.Waits != "" && report.Waits == source.Waits && (!report.Scanned || source.Scanned) {
 		return
 	}
 	if report.Waits != "" {
 		r.Logger.LogAttrs(ctx, slog.LevelWarn, "the recovery is waiting for a source, and will retry",
-			slog.String("source", string(region)), slog.String("error", err.Error()))
+			slog.String("source", string(report.Source)), slog.String("error", err.Error()))
 	}
 	_ = r.propose(ctx, report) // the next attempt repeats it
 }

@@ -290,12 +290,16 @@ func (s *Service) findPayment(ctx context.Context, id string) (*ledger.PaymentRe
 
 // Payment reads a payment.
 func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error) {
-	p, err := s.findPayment(ctx, id)
+	history := s.Ledger.InForce().History
+	p, err := orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) {
+		found, failed := v.Payment(id)
+		if failed == nil && v.IsIncomplete(&history, id, found) {
+			return nil, s.newRefusal(policy.CodeRegionRecovering)
+		}
+		return found, failed
+	}))
 	if err != nil {
 		return client.Payment{}, err
-	}
-	if s.Ledger.InForce().History.IsIncomplete(p) {
-		return client.Payment{}, s.newRefusal(policy.CodeRegionRecovering)
 	}
 	return clientPayment(p), nil
 }

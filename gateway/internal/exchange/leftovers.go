@@ -1,0 +1,88 @@
+package exchange
+
+// This file reads what a peer's lane has kept from the time that a restore has lost. Those messages are never applied.
+// They only show which requests the peer may have paid.
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/wire"
+)
+
+// leftovers is what one leader has read of a lane while the peer is pending.
+type leftovers struct {
+	mu    sync.Mutex
+	holds map[string]bool // of this region's payments, which the peer has placed
+	ended bool            // the reader has reached the present
+	gap   bool            // records were deleted or unreadable, or there are too many holds
+}
+
+// findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
+func (s *Exchange) findFirstOffset(peer federation.Region, link *ledger.LinkRecord) (int64, error) {
+	if !s.isPending(peer) {
+		return link.NextOffset, nil
+	}
+	source, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (ledger.Source, error) {
+		return v.Source(peer)
+	})
+	if source.Scanned {
+		return link.NextOffset, err
+	}
+	return source.Offset, err
+}
+
+// noteFetch records the result of a fetch that started at an offset.
+func (l *leftovers) noteFetch(offset int64, records []federation.Record, next int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.gap = l.gap || next-int64(len(records)) != offset
+	l.ended = l.ended || len(records) == 0
+}
+
+func (l *leftovers) noteGap() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.gap = true
+}
+
+// takeMessages notes the holds that a parcel reports as placed, and empties the parcel if it is from before the restore.
+func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, began, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range o.Messages {
+		body, _ := wire.Decode(o.Messages[i].Body) // a nil body has no response
+		if a := body.GetHoldAnswer(); a.GetAmount() > 0 && ledger.IsWellFormed(body) &&
+			ledger.RegionOfID(a.GetHoldId()) == self && !l.gap {
+			if l.holds == nil {
+				l.holds = map[string]bool{}
+			}
+			l.holds[a.GetHoldId()] = true
+			l.gap = len(l.holds) > ledger.SuspectsMax
+		}
+	}
+	if now.Sub(o.Header.Time) >= queryWindow {
+		o.Messages = nil
+	}
+	l.ended = l.ended || o.Header.Time.After(began)
+}
+
+// listLeftovers implements recovery.Rebuilder.Leftovers.
+func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
+	t := s.term.Load()
+	if t == nil || t.peer(region) == nil {
+		return nil, false
+	}
+	l := &t.peer(region).leftovers
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.ended || l.gap {
+		return nil, false
+	}
+	return slices.Sorted(maps.Keys(l.holds)), true
+}

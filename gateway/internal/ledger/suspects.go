@@ -1,0 +1,84 @@
+package ledger
+
+// This file knows which requests a peer may have paid while that peer has not been compared.
+//
+// A payer's home captures nothing before it has responded to the hold request, and those responses are still in its
+// lane. Their payments are suspects. A peer whose lane cannot be read from the backup to its end is opaque: it may have
+// paid any request.
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/payment"
+	"gongji/gateway/internal/state"
+)
+
+// SuspectsMax is how many holds of one lane are listed. A peer with more stays opaque.
+const SuspectsMax = 4096
+
+// idTimeSlack is how long before its first log entry a payment's id may have been made.
+const idTimeSlack = time.Minute
+
+func suspectKey(paymentID string) []byte {
+	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey(requestTagOf(paymentID)))
+}
+
+// keepSuspects stores the holds that a peer's lane shows, except those whose end is known.
+func (x *tx) keepSuspects(peer federation.Region, holdIDs []string) {
+	recognizable := true
+	for _, holdID := range holdIDs {
+		id, _ := payment.OfHold(holdID)
+		p := x.payments.Get(id)
+		if p != nil && p.Leg(holdID) != nil && p.Leg(holdID).Asked > 0 && p.Leg(holdID).State != payment.LegRequested {
+			continue // the payment waits for that peer by its own legs
+		}
+		recognizable = recognizable && (p != nil || !x.History.Untagged)
+		x.Set(append(suspectKey(id), peer...), nil)
+	}
+	if recognizable {
+		x.History.Opaque = without(x.History.Opaque, peer)
+		x.thaw()
+	}
+}
+
+// settlePeer records that a peer knows of nothing more that this region has lost.
+func (x *tx) settlePeer(peer federation.Region) {
+	h := &x.History
+	h.Unsettled, h.Opaque = without(h.Unsettled, peer), without(h.Opaque, peer)
+	if len(h.Unsettled) == 0 {
+		for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partSuspect), "", math.MaxInt) {
+			x.Delete(state.Key(state.KeyRecovery, key))
+		}
+	}
+	x.thaw()
+}
+
+// isSuspect reports whether a peer that has not been compared may have a leg that this region does not know, of a
+// payment or of another one with the same request.
+func (v View) isSuspect(h *History, paymentID string) bool {
+	if len(h.Opaque) > 0 || len(h.Unsettled) == 0 {
+		return len(h.Opaque) > 0
+	}
+	prefix := suspectKey(paymentID)
+	return slices.ContainsFunc(state.Keys(v.State, prefix, "", federation.MembersMax), func(key string) bool {
+		return h.IsUnsettled(federation.Region(key[len(prefix)-1:]))
+	})
+}
+
+// mayLackLegs reports whether a recovered payment may have further legs at peers that have not been compared.
+func (v View) mayLackLegs(h *History, p *PaymentRecord) bool {
+	return p.Recovery != nil && p.Recovery.Lost && (p.Purpose == "" || p.HasGap() || p.CoveredSum() < p.Amount) &&
+		v.isSuspect(h, p.ID)
+}
+
+// IsIncomplete reports whether the recovery may still add facts to a payment. p is nil if the payment is not known.
+func (v View) IsIncomplete(h *History, id string, p *PaymentRecord) bool {
+	if p != nil {
+		return p.Recovery != nil && p.Recovery.Unsettled || v.mayLackLegs(h, p)
+	}
+	return idTime(id).After(h.LostFrom.Add(-idTimeSlack)) &&
+		(h.Stage == StageRestored || h.IsPending(regionOfID(id)) || v.isSuspect(h, id))
+}
