@@ -51,7 +51,8 @@ func (l *leftovers) noteGap() {
 	l.gap = true
 }
 
-// takeMessages notes the holds that a parcel reports as placed, and empties the parcel if it is from before the restore.
+// takeMessages notes the holds that a parcel reports as placed, and empties the parcel if it is from before the
+// restore.
 func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, began, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

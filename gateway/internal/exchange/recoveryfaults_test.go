@@ -18,7 +18,8 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// coldReplica gives Beijing two nodes. Once cold is set, node 0 forgets its memory after every command, as in a restart.
+// coldReplica gives Beijing two nodes. Once cold is set, node 0 forgets its memory after every command, as in a
+// restart.
 type coldReplica struct {
 	*lostRegion
 
