@@ -142,7 +142,7 @@ func (t *tx) carryOutOnHold(ctx context.Context, a *act) (*act, error) {
 		err = t.release(ctx, h, a)
 	case actRefund:
 		err = t.refund(ctx, h, a)
-	case actVoid:
+	case actVoid, actGeneration:
 	}
 	if err == nil && a.state != actRefused && h.State != adapters.HoldNone {
 		err = t.writeHold(ctx, h)

@@ -180,6 +180,7 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
+	//nolint:contextcheck // local files are checked without a context
 	fill := func(dir string) error { return explainRestore(r.fillNode(p, c, dir, log.Entries(ctx))) }
 	if err = target.Restore(ctx, m, c, fill, r.Incomplete); err != nil {
 		return err

@@ -2,8 +2,8 @@ package node
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"gongji/gateway/internal/generation"
 
+	"gongji/gateway/internal/generation"
 	"gongji/gateway/internal/service"
 )
 

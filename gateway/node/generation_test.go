@@ -94,7 +94,7 @@ func TestEmptyNodesWaitForRestore(t *testing.T) {
 	t.Parallel()
 	nodes, core := newCoreNodes(t, 3)
 	startAll(t, nodes...)
-	paid := payAtHome(t, beijing, nodes...)
+	paid := payAtHome(t, nodes...)
 	before := awaitGeneration(t, core, 0)
 	nodes[0].loseFolder()
 	startAll(t, nodes[0])
@@ -214,7 +214,7 @@ func (p *testNode) runUntilFailure() <-chan error {
 	}()
 	p.f.t.Cleanup(func() {
 		cancel()
-		<-ended
+		<-ended //nolint:errcheck // the test has already judged how the node ended
 	})
 	return ended
 }
@@ -243,7 +243,7 @@ func TestOldNodesStopAtHigherGeneration(t *testing.T) {
 			t.Errorf("the next start of %s: %v", p.cfg.NodeID, err)
 		}
 	}
-	payAtHome(t, beijing, fresh...)
+	payAtHome(t, fresh...)
 }
 
 // TestRestoredStateAdoptsTheFencesHistory: a backup from before histories had names gets the name that the core
@@ -254,7 +254,7 @@ func TestRestoredStateAdoptsTheFencesHistory(t *testing.T) {
 	p := nodes[0]
 	p.cfg.Upgrade.Hold = true
 	startAll(t, p)
-	payAtHome(t, beijing, p)
+	payAtHome(t, p)
 	saved := p.copySnapshot()
 	p.loseFolder()
 	recorded := adapters.Generation{History: "earlier", Number: 3}
@@ -295,7 +295,7 @@ func TestPaymentsWithUnavailableFence(t *testing.T) {
 	nodes[0].stop()
 	nodes[0].deps.Core = silentFence{core}
 	startAll(t, nodes...)
-	payAtHome(t, beijing, nodes...)
+	payAtHome(t, nodes...)
 }
 
 // countConnections listens on loopback, and counts connections. It never responds, so a call stays due.

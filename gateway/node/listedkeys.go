@@ -150,7 +150,7 @@ func (n *Node) checkListedKeys(ctx context.Context) []string {
 	}
 	ids := slices.Concat(gap.Current, gap.Upcoming)
 	if len(ids) > 0 && !slices.Equal(ids, slices.Concat(before.Current, before.Upcoming)) {
-		n.queueAudit("key_missing", slog.String("keys", strings.Join(ids, " ")))
+		n.queueAudit("key_missing", slog.String("keys", strings.Join(ids, " "))) //nolint:contextcheck // it only queues
 	}
 	return gap.better
 }

@@ -60,7 +60,7 @@ func (c *keyChange) serveKeys(p *testNode) {
 	if err = errors.Join(err, os.WriteFile(pin, []byte(modulePIN), 0o600)); err != nil {
 		c.t.Fatal(err)
 	}
-	c.run(nil, "keys", "pin", "--dir", p.cfg.Keys.Dir, "--role", "user", "--pin-file", pin)
+	c.run("keys", "pin", "--dir", p.cfg.Keys.Dir, "--role", "user", "--pin-file", pin)
 	args := append([]string{"keys", "serve", "--core-dumps", "--socket", socket}, c.ringFlags(p)...)
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
@@ -87,10 +87,10 @@ func (c *keyChange) ringFlags(p *testNode) []string {
 	return []string{"--dir", c.rings[p].Dir, "--kek-file", c.rings[p].KEKFile}
 }
 
-func (c *keyChange) run(want error, args ...string) string {
+func (c *keyChange) run(args ...string) string {
 	c.t.Helper()
 	var out strings.Builder
-	if err := (&command.Program{Stdout: &out, Stderr: io.Discard}).Run(c.t.Context(), args); !errors.Is(err, want) {
+	if err := (&command.Program{Stdout: &out, Stderr: io.Discard}).Run(c.t.Context(), args); err != nil {
 		c.t.Fatalf("%q: %v, %s", args, err, &out)
 	}
 	return out.String()
@@ -113,14 +113,14 @@ func (c *keyChange) await(p *testNode, text string, args ...string) error {
 
 func (c *keyChange) generateKeys(p *testNode) {
 	for _, use := range []string{"sign", "decrypt"} {
-		c.run(nil, append([]string{"keys", "generate", "--use", use, "--reason", "yearly"}, c.ringFlags(p)...)...)
+		c.run(append([]string{"keys", "generate", "--use", use, "--reason", "yearly"}, c.ringFlags(p)...)...)
 	}
-	c.run(nil, append([]string{"keys", "backup", "--out", c.path("backup"), "--backup-kek-file", c.path("backup.kek")},
+	c.run(append([]string{"keys", "backup", "--out", c.path("backup"), "--backup-kek-file", c.path("backup.kek")},
 		c.ringFlags(p)...)...)
 }
 
 func (c *keyChange) restoreKeys(p *testNode) {
-	c.run(nil, append([]string{"keys", "restore", "--in", c.path("backup"), "--backup-kek-file", c.path("backup.kek")},
+	c.run(append([]string{"keys", "restore", "--in", c.path("backup"), "--backup-kek-file", c.path("backup.kek")},
 		c.ringFlags(p)...)...)
 }
 
@@ -220,7 +220,7 @@ func TestNodeWithoutCurrentKeyDoesNotLead(t *testing.T) {
 	lacking, holder := c.bj[0], c.bj[1]
 	c.makeLeader(lacking)
 	c.generateKeys(holder)
-	offer := must(root.DecodeMember([]byte(c.run(nil, "directory", "offer", "--code", "110000", "--name", "北京市",
+	offer := must(root.DecodeMember([]byte(c.run("directory", "offer", "--code", "110000", "--name", "北京市",
 		"--keys", c.rings[holder].Dir, "--kek", c.rings[holder].KEKFile))))
 	setStart := func(d *federation.DirectoryData, start time.Time) {
 		for i := range d.Members {

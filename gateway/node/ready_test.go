@@ -42,9 +42,10 @@ func (p *testNode) readReadiness() readiness {
 	return r
 }
 
-// payAtHome makes a grant and a payment between two persons of one region.
-func payAtHome(t *testing.T, code federation.Region, places ...*testNode) client.Payment {
+// payAtHome makes a grant and a payment between two persons of Beijing.
+func payAtHome(t *testing.T, places ...*testNode) client.Payment {
 	t.Helper()
+	const code = beijing
 	payer, child := newInsured(code, 1, "张一", "4084.00"), newInsured(code, 2, "张二", "0.00")
 	c := dial(t, places...)
 	text, err := c.Commitment(t.Context())
@@ -87,7 +88,7 @@ func TestReadyWithoutKafka(t *testing.T) {
 			t.Errorf("%s: %+v", n.cfg.NodeID, r)
 		}
 	}
-	if p := payAtHome(t, beijing, bj...); p.Status != client.PaymentHeld {
+	if p := payAtHome(t, bj...); p.Status != client.PaymentHeld {
 		t.Errorf("payment inside the region: %s", p.Status)
 	}
 }

@@ -127,10 +127,10 @@ func (k *crossPayers) newBill(home federation.Region) (federation.Region, client
 	}
 }
 
-// placeHold places a hold of 10.00 on the account of a region's payer, and returns the payment's id.
-func (k *crossPayers) placeHold(home federation.Region) string {
+// placeHold places a hold of 10.00 on the account of Beijing's payer, and returns the payment's id.
+func (k *crossPayers) placeHold() string {
 	k.f.t.Helper()
-	at, bill := k.newBill(home)
+	at, bill := k.newBill(beijing)
 	p, err := k.clients[at].CreatePayment(k.f.t.Context(), bill)
 	if err != nil || p.Status != client.PaymentHeld {
 		k.f.t.Fatalf("%+v, %v", p, err)

@@ -135,7 +135,7 @@ func (f *federation) startKafka() {
 // startPostgres starts an empty PostgreSQL.
 func (f *federation) startPostgres() *pgtest.Server {
 	f.t.Helper()
-	home, err := os.MkdirTemp("", "pg") //nolint:usetesting // a socket needs a short name
+	home, err := os.MkdirTemp("", "pg") // a socket needs a short name
 	must(f.t, err)
 	f.t.Cleanup(func() { _ = os.RemoveAll(home) })
 	server, err := pgtest.Start(f.t.Context(), home)

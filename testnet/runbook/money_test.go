@@ -168,7 +168,7 @@ func (f *federation) checkInvariants() {
 				q.SetURL(target)
 				q.Out.Header.Set("Authorization", "Bearer "+token)
 			}})
-			defer proxy.Close()
+			f.t.Cleanup(proxy.Close)
 			listed.Nodes, addresses[n.id] = append(listed.Nodes, n.id), proxy.URL
 		}
 		books.Regions = append(books.Regions, listed)

@@ -88,7 +88,7 @@ var fieldAdvice = map[string]advice{
 }
 
 // recoveryAdvice keeps a clerk from collecting money that was already paid before a restore.
-var recoveryAdvice = map[policy.Code]advice{
+var recoveryAdvice = map[policy.Code]advice{ //nolint:exhaustive // other codes need none
 	policy.CodeRegionRecovering: {
 		"The region is recovering after a restore. If you have sent this request before, it may have been carried out: " +
 			"do not treat it as failed. Retry it later with the same request id.",

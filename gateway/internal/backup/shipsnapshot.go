@@ -76,8 +76,9 @@ func (x *session) runSnapshots(ctx context.Context) error {
 				return errBeginAgain
 			}
 		}
-		left := x.due.Sub(now)                                                                      // more than the interval means a wrong clock
-		if x.stored.Load() >= x.needed.Load() && left > 0 && left <= every || x.claim(ctx) != nil { // runLog reports that
+		// More than the interval means a wrong clock. runLog reports a failed claim.
+		left := x.due.Sub(now)
+		if x.stored.Load() >= x.needed.Load() && left > 0 && left <= every || x.claim(ctx) != nil {
 			continue
 		}
 		m, err := x.shipSnapshot(ctx)

@@ -256,7 +256,8 @@ func TestRecoveryOfTwoRegions(t *testing.T) {
 		if again := w.pay(shanghai, w.child, "lost", "70.00"); again != paid {
 			w.t.Errorf("%s and %s", again, paid)
 		}
-		if p, err := w.Regions[shanghai].Service.Payment(w.t.Context(), held); err != nil || p.Status != client.PaymentCaptured {
+		p, err := w.Regions[shanghai].Service.Payment(w.t.Context(), held)
+		if err != nil || p.Status != client.PaymentCaptured {
 			w.t.Errorf("%+v, %v", p, err)
 		}
 		w.wantSpent(beijing, 75_00, 0)

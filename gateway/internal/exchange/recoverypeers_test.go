@@ -8,7 +8,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -339,18 +338,15 @@ func TestHalfOfARefundRaisesAnAlarm(t *testing.T) {
 		paid := w.pay(beijing, w.niece, "paid", "100.00")
 		w.takeBackup()
 		w.changeLanes(shanghai, w.Bus.Cut)
-		asked, err := w.refund(beijing, paid, "back", money.Amount(100_00))
+		_, err := w.refund(beijing, paid, "back", 100_00)
 		w.must(err)
 		w.restore()
 		w.changeLanes(shanghai, w.Bus.Mend)
 		w.begin()
 		w.finish()
 		w.wantSettled()
-		r, err := w.Regions[beijing].Service.Refund(w.t.Context(), asked.RefundID)
-		_, retry := w.refund(beijing, paid, "back", 100_00)
-		if r.Status == "done" && r.Amount != asked.Amount && len(w.openAlarms()) == 0 {
-			w.t.Errorf("%s was %s, and is done with %s (%v); no alarm; retry: %v", asked.Amount, asked.Status, r.Amount, err, retry)
-		}
+		w.wantSpent(shanghai, 70_00, 0)
+		w.wantAlarms("recovery_incomplete " + paid)
 	})
 }
 

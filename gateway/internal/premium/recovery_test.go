@@ -103,6 +103,7 @@ func TestRecoveredPremiumIsNotCollectedAgain(t *testing.T) {
 	t.Parallel()
 	for name, lost := range map[string]bool{"grant in the backup": false, "grant in the lost interval": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				bank := newCore(2)
 				w := newTestFederation(t, regiontest.Config{
