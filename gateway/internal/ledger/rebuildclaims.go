@@ -67,7 +67,9 @@ func (x *tx) acceptRefundClaim(home federation.Region, d *Difference) {
 		}
 		return
 	}
-	x.rebuildRefund(home, &RefundFacts{RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There})
+	x.rebuildRefund(home, &RefundFacts{
+		RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: idTime(holdID),
+	})
 }
 
 // adoptClaimedHold makes the record of a capture from the Book that only its origin knows. It returns nil unless

@@ -227,8 +227,10 @@ func (p *Payment) settleRelease(at time.Time) {
 // ApplyTerms decides a held payment as its request would have, once a retry has shown that request.
 func (p *Payment) ApplyTerms(now time.Time) []Effect {
 	switch {
-	case p.checkDecidable(now) != "":
-	case !p.AllowPartial && p.Held < p.Amount:
+	case p.State != Held:
+		p.Held = min(p.Held, p.Amount) // it may have counted a leg that was given up
+	case p.Held <= p.Amount && p.checkDecidable(now) != "":
+	case p.Held > p.Amount, !p.AllowPartial && p.Held < p.Amount: // no source shows which leg was given up
 		p.declineUnderfunded()
 		p.Held = 0
 		return p.releaseLegs(now, CauseShort)
