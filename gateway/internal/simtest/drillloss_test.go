@@ -359,6 +359,6 @@ func (r *region) askAnyAdmin(method, path, body string, out any) error {
 	return err
 }
 
-func (d *drill) repeatAct(r *region, path, body string) error {
-	return d.repeatStep(r.code+" has done "+path, func() error { return r.askAnyAdmin(http.MethodPost, path, body, nil) })
+func (d *drill) repeatAct(r *region, path string) error {
+	return d.repeatStep(r.code+" has done "+path, func() error { return r.askAnyAdmin(http.MethodPost, path, "", nil) })
 }

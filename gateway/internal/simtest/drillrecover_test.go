@@ -20,7 +20,7 @@ import (
 // peer lies or another region was lost too.
 func (d *drill) recoverRegions(regions ...*region) error {
 	for _, r := range regions {
-		if err := d.repeatAct(r, "/recovery/begin", ""); err != nil {
+		if err := d.repeatAct(r, "/recovery/begin"); err != nil {
 			return err
 		}
 		time.Sleep(time.Duration(d.rng.IntN(1500)) * time.Millisecond)
@@ -34,7 +34,8 @@ func (d *drill) recoverRegions(regions ...*region) error {
 		if err := d.repeatStep(r.code+" has compared its sources", func() error { return d.workOnSources(r) }); err != nil {
 			return err
 		}
-		if err := errors.Join(d.attributeHolds(r), d.repeatAct(r, "/recovery/finish", "")); err != nil {
+		if err := errors.Join(d.repeatStep("holds are attributed", func() error { return d.attributeHolds(r) }),
+			d.repeatAct(r, "/recovery/finish")); err != nil {
 			return err
 		}
 	}
@@ -94,7 +95,8 @@ func (d *drill) attributeHolds(r *region) error {
 	for _, a := range books.alarms {
 		grant := d.lostGrants[a.ID]
 		if _, exists := books.grants[grant]; a.What == "hold_unattributed" && a.Open && exists {
-			err = errors.Join(err, d.repeatAct(r, "/holds/"+a.ID+"/attribute", `{"grant_id":"`+grant+`"}`))
+			body := `{"grant_id":"` + grant + `"}`
+			err = errors.Join(err, r.askAnyAdmin(http.MethodPost, "/holds/"+a.ID+"/attribute", body, nil))
 		}
 	}
 	return err
