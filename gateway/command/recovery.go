@@ -30,6 +30,7 @@ type recoveryCommands struct {
 	Begin     recoveryBegin     `cmd:"" help:"Fetch what peers and the core system know, and rebuild it (two operators)."`
 	Show      recoveryShow      `cmd:"" help:"Show the lost interval, progress by peer, and what needs a person."`
 	Finish    recoveryFinish    `cmd:"" help:"Reopen the region for payments (two operators)."`
+	Ignore    recoveryIgnore    `cmd:"" help:"Stop holding back all requests for a peer that is not compared (two operators)."`
 	Attribute recoveryAttribute `cmd:"" help:"Name the grant of a recovered hold with an unknown payer (two operators)."`
 }
 
@@ -69,6 +70,18 @@ type recoveryFinish struct{ recoveryStep }
 // Run proposes to reopen the region.
 func (f *recoveryFinish) Run(ctx context.Context, p *Program) error {
 	return f.postStep(ctx, p, recoveryPath+"/finish", nil, "已恢复支付 / the region takes payments again")
+}
+
+type recoveryIgnore struct {
+	recoveryStep
+
+	Peer string `arg:"" help:"The peer, as gateway recovery show names it."`
+}
+
+// Run proposes to stop waiting for the peer.
+func (i *recoveryIgnore) Run(ctx context.Context, p *Program) error {
+	return i.postStep(ctx, p, "/admin/v1/links/"+url.PathEscape(i.Peer)+"/ignore", nil,
+		"不再因该统筹区暂缓全部请求 / the peer no longer holds back all requests")
 }
 
 type recoveryAttribute struct {

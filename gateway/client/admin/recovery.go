@@ -8,6 +8,7 @@ package admin
 //
 //	POST /admin/v1/recovery/begin
 //	POST /admin/v1/recovery/finish
+//	POST /admin/v1/links/{peer}/ignore
 //	POST /admin/v1/holds/{id}/attribute   Attribution
 
 import "time"
@@ -69,7 +70,9 @@ type RecoverySource struct {
 	Rebuilt     RebuiltCounts `json:"rebuilt"`
 	Differences int           `json:"differences"`
 	Unproven    bool          `json:"unproven,omitempty"` // its release cannot return signed messages
-	Rejected    int           `json:"rejected,omitempty"` // messages that failed verification or were missing
+	// BlocksAll is set while the peer might have paid any request, so that all requests of the lost interval's days wait.
+	BlocksAll bool `json:"blocks_all,omitempty"`
+	Rejected  int  `json:"rejected,omitempty"` // messages that failed verification or were missing
 }
 
 // RebuiltCounts counts the records that a recovery has created or changed.

@@ -4,6 +4,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -13,11 +14,13 @@ import (
 	"gongji/gateway/internal/leader"
 	"gongji/gateway/internal/ledger"
 	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/state"
 )
 
 const (
 	eventRecoveryBegun    = "recovery_begun"
 	eventRecoveryFinished = "recovery_finished"
+	eventPeerIgnored      = "peer_ignored"
 	eventHoldAttributed   = "hold_attributed"
 
 	attributionMax = 1 << 10 // bytes of a body
@@ -28,6 +31,10 @@ func (s *Server) listRecoveryRoutes() []route {
 		{pattern: "GET /admin/v1/recovery", needs: dutyObserve, leaderless: true, handler: s.showRecovery},
 		{pattern: "POST /admin/v1/recovery/begin", needs: dutyOperate, change: s.beginRecovery},
 		{pattern: "POST /admin/v1/recovery/finish", needs: dutyOperate, change: s.finishRecovery},
+		{
+			pattern: "POST /admin/v1/links/{peer}/ignore", needs: dutyOperate,
+			change: s.linkChange(eventPeerIgnored, s.ignorePeer),
+		},
 		{pattern: "POST /admin/v1/holds/{id}/attribute", needs: dutyOperate, change: s.attributeHold},
 	}
 }
@@ -128,6 +135,10 @@ func (s *Server) finishRecovery(_ http.ResponseWriter, q *http.Request) (*change
 	return &change{event: eventRecoveryFinished, object: strconv.FormatUint(c.Generation, 10), command: c}, nil
 }
 
+func (s *Server) ignorePeer(peer federation.Region, _ *ledger.LinkRecord) state.Command {
+	return &ledger.IgnorePeer{Generation: s.Ledger.InForce().History.Generation, Peer: peer}
+}
+
 func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change, error) {
 	var in admin.Attribution
 	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
@@ -148,10 +159,11 @@ func checkAttribution(v ledger.View, c *ledger.AttributeHold) error {
 		return err
 	}
 	g, err := v.Grant(c.GrantID)
+	claim, unread := v.Alarm(ledger.AlarmUnattributed, c.HoldID)
 	switch {
-	case err != nil:
-		return err
-	case h == nil:
+	case err != nil || unread != nil:
+		return errors.Join(err, unread)
+	case h == nil && claim == nil:
 		return refuseWith(policy.CodeNotFound, "This region has no such hold. See gateway recovery show.",
 			"本统筹区没有该笔冻结，请用 gateway recovery show 核对。")
 	case g == nil:

@@ -56,6 +56,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"links/{peer}/accept":      {&ledger.AcceptDifferences{Peer: "310000"}, "differences with region 310000"},
 		"recovery/begin":           {&ledger.BeginRecovery{Generation: 7}, "New generation: 7"},
 		"recovery/finish":          {&ledger.FinishRecovery{}, "revocations of platform keys"},
+		"links/{peer}/ignore":      {&ledger.IgnorePeer{Peer: "310000"}, "may be paid twice"},
 		"holds/{id}/attribute":     {&ledger.AttributeHold{HoldID: "h-1", GrantID: "g-2"}, "hold h-1 to grant g-2"},
 		"book/reviewed-entries":    {&ledger.PostEntries{Entries: entries}, "count 2, sum ¥3.50"},
 		"members":                  {&office.OrderMembers{ID: "n4", Peer: "d:1"}, "add the node n4 at d:1"},

@@ -81,6 +81,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeBeginning(c), nil
 	case *ledger.FinishRecovery:
 		return r.summarizeFinish()
+	case *ledger.IgnorePeer:
+		return summarizeIgnoring(c), nil
 	case *ledger.AttributeHold:
 		return r.summarizeAttribution(c)
 	case *ledger.Reopen:

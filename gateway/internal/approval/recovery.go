@@ -3,6 +3,7 @@ package approval
 // This file summarizes the steps of a recovery after a restore.
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -54,7 +55,19 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 			"Peers left to compare: %d, among them %s. Requests that they might have paid are still rejected.",
 			len(open), strings.Join(open[:min(len(open), itemsShown)], ", ")))
 	}
+	if len(h.Opaque) > 0 {
+		s.Facts = append(s.Facts, say("有 %d 个统筹区可能已支付任何请求，就诊日期不晚于今日的请求全部仍将被拒绝。",
+			"Peers that might have paid any request: %d. All requests for visits up to today are still rejected.",
+			len(h.Opaque)))
+	}
 	return s, err
+}
+
+func summarizeIgnoring(c *ledger.IgnorePeer) *admin.ActSummary {
+	return newSummary(say("不再因统筹区 %s 暂缓全部请求", "stop holding back all requests for region %s", c.Peer), say(
+		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付。",
+		"This cannot be withdrawn. A request that this peer paid in the lost interval may be paid twice when it is "+
+			"retried, if the grant that paid is no longer offered."))
 }
 
 func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {
@@ -65,7 +78,13 @@ func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary
 	h, err := r.View.Hold(c.HoldID)
 	if h == nil {
 		s.Facts = []admin.Words{say("本统筹区没有该笔冻结。", "This region has no such hold.")}
-		return s, err
+		claim, unread := r.View.Alarm(ledger.AlarmUnattributed, c.HoldID)
+		if claim != nil {
+			s.Count, s.Sum = 1, claim.Amount.String()
+			s.Facts = append(s.Facts, say("统筹区 %s 称已扣款 ¥%s，但没有证据。",
+				"Region %s claims a capture of ¥%s, without proof.", claim.Peer, claim.Amount))
+		}
+		return s, errors.Join(err, unread)
 	}
 	s.Title, s.Count, s.Sum = say("%s（¥%s）", "%s (¥%s)", s.Title, h.Amount), 1, h.Amount.String()
 	s.Facts = []admin.Words{

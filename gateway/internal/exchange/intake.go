@@ -74,9 +74,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, r
 		if refusal, ok := errors.AsType[*federation.RefusedError](err); ok {
 			why = refusal.Why
 		}
-		if why != federation.RefusedReplayed {
-			p.leftovers.noteGap()
-		}
+		p.leftovers.noteRefusal(why)
 		p.budget.spend(now, costOf(why, len(rec.Value)))
 		t.s.Metrics.countRefused(p.region, why)
 		t.s.Audit("parcel_refused", slog.String("peer", string(p.region)), slog.String("reason", string(why)),

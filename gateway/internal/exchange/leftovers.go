@@ -51,6 +51,16 @@ func (l *leftovers) noteGap() {
 	l.gap = true
 }
 
+// noteRefusal counts a parcel as missing if the nodes before the restore may have been able to read it.
+func (l *leftovers) noteRefusal(why federation.Refusal) {
+	if slices.Contains([]federation.Refusal{
+		federation.RefusedDowngrade, federation.RefusedKeyUnknown, federation.RefusedKeyRevoked,
+		federation.RefusedDisagreement, federation.RefusedSeal, "fault",
+	}, why) {
+		l.noteGap()
+	}
+}
+
 // takeMessages notes the holds that a parcel reports as placed, and empties the parcel if it is from before the
 // restore.
 func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, began, now time.Time) {

@@ -118,7 +118,7 @@ func (w *lostRegion) begin() {
 	w.t.Helper()
 	w.restores++
 	w.put(beijing, &ledger.BeginRecovery{Generation: w.restores, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
-	passTime(20 * time.Second)
+	passTime(30 * time.Second)
 }
 
 func (w *lostRegion) finish() {

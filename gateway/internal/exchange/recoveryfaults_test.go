@@ -180,7 +180,7 @@ func TestLeaderChangesDuringRecovery(t *testing.T) {
 // recovery.
 func TestSecondLossDuringRecovery(t *testing.T) {
 	t.Parallel()
-	for _, wait := range []time.Duration{time.Second, 4 * time.Second, 5 * time.Second, 10 * time.Second} {
+	for _, wait := range []time.Duration{time.Second, 13 * time.Second, 14 * time.Second, 20 * time.Second} {
 		withLostRegion(t, true, true, func(w *lostRegion) {
 			w.loseMuch()
 			w.restore()
@@ -188,7 +188,7 @@ func TestSecondLossDuringRecovery(t *testing.T) {
 			w.put(beijing, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
 			passTime(wait)
 			w.backup = w.Regions[beijing].Group.Backup()
-			passTime(10 * time.Second)
+			passTime(20 * time.Second)
 			w.restore()
 			w.begin()
 			for _, peer := range []federation.Region{shanghai, fuzhou} {

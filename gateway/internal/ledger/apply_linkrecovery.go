@@ -133,11 +133,17 @@ func (x *tx) endLinkRecovery(now time.Time, peer federation.Region, r *LinkRecov
 	if !r.Compared || !r.PeerCompared || r.hasOpenDifferences() || !r.Ended.IsZero() {
 		return
 	}
-	r.Ended = now
-	if slices.Contains(x.History.Unsettled, peer) {
-		x.acceptClaims(peer)
-		x.settlePeer(peer)
+	if !slices.Contains(x.History.Unsettled, peer) {
+		r.Ended = now
+		return
 	}
+	x.acceptClaims(peer)
+	if r.DifferenceCount > DifferencesMax { // compare again: the stored ones are not counted twice, so the rest appear
+		r.Listed, r.After, r.Compared, r.DifferenceCount, r.Accepted = false, "", false, 0, false
+		return
+	}
+	r.Ended = now
+	x.settlePeer(peer)
 }
 
 func (x *tx) acceptDifferences(now time.Time, c *AcceptDifferences) state.Outcome {

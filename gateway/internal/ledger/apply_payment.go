@@ -88,6 +88,9 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	if code := x.admitPremium(now, c, p); code != "" {
 		return state.Refuse(code)
 	}
+	if len(x.History.Unsettled) > 0 && x.History.MayBeRetry(c.VisitDate) {
+		x.keepTag(c.PaymentID)
+	}
 	x.rememberRequest(now, c.Request, RequestResultPayment, c.PaymentID)
 	x.Set(state.Key(state.KeyByVisit, state.JoinKey(c.VisitID, idWithTime(now, c.PaymentID))), nil)
 	x.Set(state.Key(state.KeyByBill, state.JoinKey(c.Bill.ID, idWithTime(now, c.PaymentID))), nil)

@@ -118,6 +118,7 @@ var commands = state.Registry[*tx]{
 	state.On(213, (*tx).finishRecovery).Since(FormatRecovery),
 	state.On(214, (*tx).followRecovery).Since(FormatRecovery),
 	state.On(215, (*tx).attributeHold).Since(FormatRecovery),
+	state.On(216, (*tx).ignorePeer).Since(FormatRecovery),
 }
 
 // EncodeCommand writes a command as it stands in the log.

@@ -55,7 +55,11 @@ func (x *tx) acceptLegClaim(home federation.Region, d *Difference) {
 
 // mayGetLegs reports whether a payment can have asked further payers in the lost interval.
 func (p *PaymentRecord) mayGetLegs() bool {
-	return p.Recovery != nil || p.State == payment.Requested || !p.CompletableUntil().IsZero()
+	if p.Recovery != nil && (p.Purpose == "" || p.HasGap()) {
+		return true
+	}
+	return p.CoveredSum() < p.Amount && (p.Recovery != nil || p.State == payment.Requested) ||
+		!p.CompletableUntil().IsZero()
 }
 
 func (x *tx) acceptRefundClaim(home federation.Region, d *Difference) {

@@ -67,7 +67,8 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 		return false
 	}
 	if isNew {
-		x.indexLostPayment(p)
+		x.keepTag(p.ID)
+		x.Set(lostKey(p), nil)
 	}
 	at, l := x.markUnsettled(p, f.At), p.Leg(f.ID)
 	if p.Recovery.Lost {

@@ -18,6 +18,12 @@ type BeginRecovery struct {
 // FinishRecovery reopens the region. Two operators have to approve it.
 type FinishRecovery struct{ Generation uint64 }
 
+// IgnorePeer stops holding back all requests for an opaque peer. Two operators have to approve it.
+type IgnorePeer struct {
+	Generation uint64
+	Peer       federation.Region
+}
+
 // AttributeHold names the grant of a recovered hold whose payer is not known. Two operators have to approve it.
 type AttributeHold struct {
 	HoldID  string

@@ -105,13 +105,6 @@ func (x *tx) fitsPlatform(paymentID, platform string) bool {
 	return strings.HasPrefix(tagOf(paymentID), tagPart(x.cfg.Hash, tagPlatform, x.History.ID, platform))
 }
 
-func (x *tx) indexLostPayment(p *PaymentRecord) {
-	if _, taken := x.Get(tagKey(p.ID)); !taken {
-		x.Set(tagKey(p.ID), []byte(p.ID))
-	}
-	x.Set(lostKey(p), nil)
-}
-
 // MayBeRetry reports whether a request for a visit can have been made before the last recovery began.
 func (h History) MayBeRetry(visit policy.Date) bool {
 	return h.InRecovery() || !h.Began.IsZero() && visit <= policy.Day(h.Began)
@@ -150,15 +143,19 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) {
 		return state.Refuse(policy.CodePossibleDuplicate), true
 	}
-	if len(h.Unsettled) > 0 { // if a peer still returns the same request, that raises an alarm
-		x.Set(tagKey(c.PaymentID), []byte(c.PaymentID))
-	}
 	return state.Outcome{}, false
+}
+
+// keepTag remembers a payment's request, so that a second payment with the same one raises an alarm.
+func (x *tx) keepTag(paymentID string) {
+	if _, taken := x.Get(tagKey(paymentID)); !taken {
+		x.Set(tagKey(paymentID), []byte(paymentID))
+	}
 }
 
 // mayBePaid reports whether a peer that has not been compared may already have paid a request.
 func (x *tx) mayBePaid(paymentID string, offers []Offer) bool {
-	return x.view().isSuspect(&x.History, paymentID) ||
+	return x.view().IsSuspect(&x.History, paymentID) ||
 		slices.ContainsFunc(offers, func(o Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
 }
 
@@ -169,7 +166,7 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
 		return state.Refuse(policy.CodeConflict)
 	}
-	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().isSuspect(&x.History, p.ID) {
+	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().IsSuspect(&x.History, p.ID) {
 		return state.Refuse(policy.CodeRegionRecovering)
 	}
 	x.Delete(lostKey(p))
@@ -226,15 +223,17 @@ func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
 		return false
 	}
 	return (p.Amount == c.Amount || p.Amount < c.Amount && mayBePart) &&
-		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return x.mayBeOffered(&l, c.Offers) })
+		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
+			return x.mayBeOffered(&l, c.Offers, p.Recovery.Untagged && p.Amount == c.Amount)
+		})
 }
 
-// mayBeOffered reports whether a leg can be from one of the offered grants. A leg without a grant does not count after
-// operators have resolved its alarm.
-func (x *tx) mayBeOffered(l *payment.Leg, offers []Offer) bool {
+// mayBeOffered reports whether a leg can be from one of the offered grants. With anywhere, a leg without a grant
+// counts even if its region is no longer offered. It does not count after operators have resolved its alarm.
+func (x *tx) mayBeOffered(l *payment.Leg, offers []Offer, anywhere bool) bool {
 	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, l.HoldID))
 	return l.Amount > 0 && slices.ContainsFunc(offers, func(o Offer) bool {
-		return o.GrantID == l.GrantID || l.GrantID == "" && o.Region == l.Region && (a == nil || a.IsOpen())
+		return o.GrantID == l.GrantID || l.GrantID == "" && (anywhere || o.Region == l.Region) && (a == nil || a.IsOpen())
 	})
 }
 

@@ -10,6 +10,7 @@ func sampleRecoveryCommands() []state.Command {
 	return []state.Command{
 		&NameHistory{"history", 2}, &Restored{true}, &Supersede{3, "core", 4}, &BeginRecovery{3, 4}, &FinishRecovery{3},
 		&AttributeHold{"h-1", "g-1"}, &FollowRecovery{"310000", 4, sampleTime(1), 5},
+		&IgnorePeer{3, "310000"},
 		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},
 		&Rebuild{
 			3, "310000",

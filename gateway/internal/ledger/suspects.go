@@ -44,6 +44,17 @@ func (x *tx) keepSuspects(peer federation.Region, holdIDs []string) {
 	}
 }
 
+func (x *tx) ignorePeer(_ time.Time, c *IgnorePeer) state.Outcome {
+	h := &x.History
+	if c.Generation != h.Generation || !slices.Contains(h.Opaque, c.Peer) {
+		return refuseState("That peer does not hold back all requests. See gateway recovery show.",
+			"该统筹区并未导致全部请求暂缓办理，请查看 gateway recovery show。")
+	}
+	h.Opaque = without(h.Opaque, c.Peer)
+	x.thaw()
+	return state.Outcome{ID: string(c.Peer)}
+}
+
 // settlePeer records that a peer knows of nothing more that this region has lost.
 func (x *tx) settlePeer(peer federation.Region) {
 	h := &x.History
@@ -56,9 +67,9 @@ func (x *tx) settlePeer(peer federation.Region) {
 	x.thaw()
 }
 
-// isSuspect reports whether a peer that has not been compared may have a leg that this region does not know, of a
+// IsSuspect reports whether a peer that has not been compared may have a leg that this region does not know, of a
 // payment or of another one with the same request.
-func (v View) isSuspect(h *History, paymentID string) bool {
+func (v View) IsSuspect(h *History, paymentID string) bool {
 	if len(h.Opaque) > 0 || len(h.Unsettled) == 0 {
 		return len(h.Opaque) > 0
 	}
@@ -71,7 +82,7 @@ func (v View) isSuspect(h *History, paymentID string) bool {
 // mayLackLegs reports whether a recovered payment may have further legs at peers that have not been compared.
 func (v View) mayLackLegs(h *History, p *PaymentRecord) bool {
 	return p.Recovery != nil && p.Recovery.Lost && (p.Purpose == "" || p.HasGap() || p.CoveredSum() < p.Amount) &&
-		v.isSuspect(h, p.ID)
+		v.IsSuspect(h, p.ID)
 }
 
 // IsIncomplete reports whether the recovery may still add facts to a payment. p is nil if the payment is not known.
@@ -80,5 +91,5 @@ func (v View) IsIncomplete(h *History, id string, p *PaymentRecord) bool {
 		return p.Recovery != nil && p.Recovery.Unsettled || v.mayLackLegs(h, p)
 	}
 	return idTime(id).After(h.LostFrom.Add(-idTimeSlack)) &&
-		(h.Stage == StageRestored || h.IsPending(regionOfID(id)) || v.isSuspect(h, id))
+		(h.Stage == StageRestored || h.IsPending(regionOfID(id)) || v.IsSuspect(h, id))
 }

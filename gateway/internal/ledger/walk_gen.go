@@ -1313,6 +1313,12 @@ func (r *FinishRecovery) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *IgnorePeer) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+	record.Str(c, &r.Peer)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *AttributeHold) Walk(c *record.Coder) {
 	record.Str(c, &r.HoldID)
 	record.Str(c, &r.GrantID)

@@ -52,18 +52,22 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	if r.Core == nil {
 		return nil
 	}
-	leader.Pause(ctx, min(oldNodesWait, history.Began.Add(oldNodesWait).Sub(r.Now())))
+	wait, err := r.fenceCore(ctx, history)
+	if err != nil {
+		return err
+	}
+	leader.Pause(ctx, wait)
 	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}}
 	since := history.LostFrom.Add(-coreClockSlack)
 	for day := policy.Day(since); day <= policy.Day(r.Now().Add(coreClockSlack)); day++ {
-		err := c.readEntries(ctx, day, since)
+		err = c.readEntries(ctx, day, since)
 		if err != nil && day <= policy.Day(r.Now()) { // a core system may refuse a day that has not begun there
 			return err
 		}
 	}
 	within, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
-	err := adapters.WalkOpenHolds(within, r.Core, func(page []adapters.OpenHold) error {
+	err = adapters.WalkOpenHolds(within, r.Core, func(page []adapters.OpenHold) error {
 		for _, h := range page {
 			c.note(h.Ref).placed = h.At
 		}
@@ -81,6 +85,30 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 		}
 	}
 	return nil
+}
+
+// fenceCore records the generation at the core system. It returns how long old nodes may still move money after that.
+// What they move after the reading would be missing, and its retry would pay again.
+func (r *Rebuilder) fenceCore(ctx context.Context, history *ledger.History) (time.Duration, error) {
+	fence, ok := r.Core.(adapters.Fence)
+	if !ok {
+		return lastCallsWait, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.CoreCall)
+	defer cancel()
+	known, err := fence.Generation(ctx)
+	switch {
+	case errors.Is(err, adapters.ErrUnsupported), err == nil && known.History == "" && history.ID == "":
+		return lastCallsWait, nil
+	case err != nil:
+		return 0, err
+	}
+	// This fails while a backup of an earlier release has not taken over the core system's id of the history.
+	err = fence.RaiseGeneration(ctx, adapters.Generation{History: history.ID, Number: history.Generation})
+	if _, enforces := r.Core.(adapters.Fenced); enforces {
+		return lastCallsWait, err
+	}
+	return oldNodesWait, err
 }
 
 // callCore retries a call, so that a reading of many holds also ends when some calls fail.

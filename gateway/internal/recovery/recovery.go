@@ -25,9 +25,10 @@ import (
 
 const (
 	retryEvery = time.Second
-	// oldNodesWait gives nodes from before the restore time to see the new generation, and their last calls to the core
-	// system time to end.
-	oldNodesWait = 3 * time.Second
+	// lastCallsWait lets the last calls of old nodes to the core system end.
+	lastCallsWait = 3 * time.Second
+	// oldNodesWait lets old nodes see the new generation, even if one of their calls for it fails.
+	oldNodesWait = 12 * time.Second
 	peersMax     = 4 // peers that are read at the same time, which bounds the memory
 )
 

@@ -148,7 +148,7 @@ func describeSource(v ledger.View, h ledger.History, s *ledger.Source) (admin.Re
 	}
 	link, err := v.Link(s.Region)
 	r := cmp.Or(link.Recovery, new(ledger.LinkRecovery))
-	out.Differences = r.DifferenceCount
+	out.Differences, out.BlocksAll = r.DifferenceCount, slices.Contains(h.Opaque, s.Region)
 	switch pending := slices.Contains(h.Pending, s.Region); {
 	case pending && s.Waits == ledger.WaitsOperators:
 		out.State = admin.SourceOperators
@@ -199,11 +199,16 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 	return tasks
 }
 
+const taskBlocksAll = "blocks_all"
+
 // listPeerTasks has one task for each peer with differences, and one for all peers that wait for the same reason.
 func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 	var tasks []admin.RecoveryTask
 	byState := map[string][]string{}
 	for _, p := range r.Peers {
+		if p.BlocksAll && p.State != admin.SourceReading {
+			byState[taskBlocksAll] = append(byState[taskBlocksAll], p.Region)
+		}
 		if byState[p.State] = append(byState[p.State], p.Region); p.State != admin.SourceDifferences {
 			continue
 		}
@@ -211,6 +216,14 @@ func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 			Code: p.State, Regions: []string{p.Region}, What: say("与对方核对 %s 项差异，再由两名操作员确认。",
 				"Check the differences (%s) with this peer. Then two operators accept them.", strconv.Itoa(p.Differences)),
 			Commands: []string{"gateway links differences " + p.Region, "gateway links accept " + p.Region},
+		})
+	}
+	if peers := byState[taskBlocksAll]; len(peers) > 0 {
+		tasks = append(tasks, admin.RecoveryTask{
+			Code: taskBlocksAll, Regions: peers, Commands: []string{"gateway recovery ignore " + peers[0]}, What: say(
+				"无法判断这些统筹区已支付哪些请求，因此就诊日期不晚于恢复当日的请求全部暂缓办理。请先完成比对；如无法等待，可由两名操作员承担重复支付的风险并解除暂缓。",
+				"It is not known which requests these peers have paid, so all requests for visits up to the day of the "+
+					"recovery wait. Get them compared. If you cannot wait, two operators can accept the risk of paying twice."),
 		})
 	}
 	if peers := byState[admin.SourceOperators]; len(peers) > 0 {

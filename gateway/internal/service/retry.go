@@ -12,7 +12,8 @@ import (
 	"gongji/gateway/internal/policy"
 )
 
-// isLostRequest reports whether a recovered payment has the tag of a new id. During a recovery it refuses the request.
+// isLostRequest reports whether a recovered payment has the tag of a new id. It refuses the request during a
+// recovery, and if a peer that has not been compared may have paid it.
 func (s *Service) isLostRequest(ctx context.Context, key ledger.Request, id string, o *payment.Order) (bool, error) {
 	history := s.Ledger.InForce().History
 	if history.InRecovery() {
@@ -21,8 +22,13 @@ func (s *Service) isLostRequest(ctx context.Context, key ledger.Request, id stri
 	if !history.MayBeRetry(o.VisitDate) || key.Platform == ledger.PremiumPlatform {
 		return false, nil
 	}
-	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.FindLostPayment(id) })
-	return p != nil, err
+	return read(ctx, s, func(v ledger.View) (bool, error) {
+		p, err := v.FindLostPayment(id)
+		if p == nil && err == nil && v.IsSuspect(&history, id) {
+			err = s.newRefusal(policy.CodeRegionRecovering)
+		}
+		return p != nil, err
+	})
 }
 
 // retryCommand makes the command that gives a recovered payment its request. It has no offers, so it asks no payer.

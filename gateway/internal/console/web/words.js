@@ -122,6 +122,7 @@ const terms = new Map(
     persons_opened: "查看完整身份",
     recovery_begun: "开始恢复处理",
     recovery_finished: "结束恢复处理",
+    peer_ignored: "不再等待统筹区",
     hold_attributed: "冻结归入授权",
     hold_unattributed: "共济人不明",
     recovery_incomplete: "重建不完整",
