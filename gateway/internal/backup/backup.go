@@ -7,6 +7,7 @@
 //	log/GENERATION/…           signed segments of the log
 //	directories/VERSION.json   the federation's newest directories, which list the signing keys
 //	generations/NUMBER-ID      the history that the target holds, and its generations; never removed
+//	generations/NUMBER.…       what leaders found when they compared their log; see continuity.go
 //	archives/KIND/FILE.SUM     archives of evidence and of the audit log; shared by all backups, never removed
 //
 // So a backup is there whole or not at all, and several nodes may write to one target without a lock. take.go makes a
@@ -98,6 +99,11 @@ type Manifest struct {
 
 	History    string `json:"history,omitempty"` // empty for a state of the first two releases
 	Generation uint64 `json:"generation,omitempty"`
+
+	// For the next leader, in a shipped snapshot: the sum of the entry at Index, and the revoked keys that have signed
+	// neither the snapshot nor the log after it.
+	EntrySum string   `json:"entry_sum,omitempty"`
+	Revoked  []string `json:"revoked,omitempty"`
 
 	// Warnings are what Verify, Restore and the log have found and accepted.
 	Warnings []string `json:"-"`

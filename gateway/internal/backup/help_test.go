@@ -50,6 +50,8 @@ type site struct {
 	t   *testing.T
 	dir string
 	fed *regiontest.Federation
+
+	incomplete bool // the flag of a restore
 }
 
 // withSite runs a test in virtual time.
@@ -88,6 +90,7 @@ type fakeNode struct {
 	state    fakeState
 	snapshot fakeState
 	first    uint64 // of the log
+	pending  uint64 // entries that are committed, and applied only by the next read
 }
 
 func (s *site) newNode(tag string, index uint64, h ledger.History) *fakeNode {
@@ -144,7 +147,10 @@ func (*fakeNode) Leadership() (consensus.Leadership, <-chan struct{}) {
 	return consensus.Leadership{Leader: true}, nil
 }
 
-func (*fakeNode) Read(context.Context, func(consensus.Reader) error) error { return nil }
+func (n *fakeNode) Read(context.Context, func(consensus.Reader) error) error {
+	n.change(func() { n.state.Index, n.pending = n.state.Index+n.pending, 0 })
+	return nil
+}
 
 func (n *fakeNode) Status() consensus.Status {
 	n.mu.Lock()
@@ -219,7 +225,7 @@ func (s *site) restore(name string, index uint64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	log, err := s.OpenLog(ctx, m, index, false)
+	log, err := s.OpenLog(ctx, m, index, s.incomplete)
 	if err != nil {
 		return "", err
 	}

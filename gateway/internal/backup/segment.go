@@ -220,9 +220,8 @@ func (l *ShippedLog) walkSegments(ctx context.Context, visit func(consensus.Entr
 			break
 		}
 		f, err := l.readSigned(ctx, s)
-		if errors.Is(err, ErrDamaged) { // another leader may have shipped the same entries
+		if l.skipSegment(s, err) { // another leader may have shipped the same entries
 			damage = err
-			l.m.warn("skipped a damaged segment / 已跳过损坏的日志段: " + s.key)
 			continue
 		}
 		if err == nil {
@@ -244,6 +243,19 @@ func (l *ShippedLog) walkSegments(ctx context.Context, visit func(consensus.Entr
 		return l.reportGap(l.Last, damage)
 	}
 	return nil
+}
+
+// skipSegment reports whether the log counts a segment as missing because of an error, and warns if so.
+func (l *ShippedLog) skipSegment(s segment, err error) bool {
+	switch {
+	case errors.Is(err, ErrDamaged):
+		l.m.warn("skipped a damaged segment / 已跳过损坏的日志段: " + s.key)
+	case l.incomplete && errors.Is(err, ErrUntrusted):
+		l.m.warn("skipped a segment whose key is not trusted / 已跳过密钥不受信任的日志段: " + s.key)
+	default:
+		return false
+	}
+	return true
 }
 
 func (l *ShippedLog) readSigned(ctx context.Context, s segment) (*segmentFile, error) {

@@ -4,7 +4,6 @@ package backup
 // the node ever waits for the target. ADR 22 has the reasons.
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -27,19 +26,17 @@ import (
 )
 
 const (
-	shipEvery  = 500 * time.Millisecond
-	shipWithin = time.Minute     // for one segment; then it is retried
-	stopWithin = 2 * time.Second // a node that stops does not wait longer for a target that hangs
-	retryMax   = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
-	logEvery   = time.Minute     // between two lines about a lasting failure
+	shipEvery   = 500 * time.Millisecond
+	shipWithin  = time.Minute     // for one segment; then it is retried
+	stopWithin  = 2 * time.Second // a node that stops does not wait longer for a target that hangs
+	retryMax    = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
+	firstWithin = time.Second     // a new leader has this long to ship before it reports the lag that it inherited
+	logEvery    = time.Minute     // between two lines about a lasting failure
 )
 
 var (
 	errNoHistory = errors.New("the region has no history id yet: finish the upgrade of all nodes, or see why they are " +
 		"not ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
-
-	errDiverged = errors.New("the target has entries that these nodes do not have, as if their disks had been rolled " +
-		"back: restore the region from the target / 备份位置含有这些节点没有的日志（如磁盘被回滚）：请从备份恢复本统筹区")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be surveyed again")
@@ -64,11 +61,14 @@ type Shipper struct {
 	Record   func(*Manifest) error // is told each complete snapshot
 	Logger   *slog.Logger
 
-	gaps prometheus.Counter
+	gaps     prometheus.Counter
+	diverged string // the key of the marker, in case the target cannot store it
 
 	mu       sync.Mutex
 	leads    bool
+	ledAt    time.Time
 	safeAt   time.Time // a restore would have all that the region did before this time
+	proven   bool      // otherwise safeAt is only the start of this node
 	index    uint64    // a restore would reach this entry
 	troubles [2]error  // of the log and of the snapshots
 	loggedAt time.Time
@@ -105,8 +105,12 @@ func (s *Shipper) Status() *admin.ContinuousBackup {
 	if !s.leads {
 		return nil
 	}
+	now, since := s.Target.Now(), s.safeAt
+	if now.Sub(s.ledAt) < firstWithin && since.Before(s.ledAt) {
+		since = s.ledAt
+	}
 	out := &admin.ContinuousBackup{
-		Target: s.Target.address, Index: s.index, LagMS: max(s.Target.Now().Sub(s.safeAt).Milliseconds(), 0),
+		Target: s.Target.address, Index: s.index, LagMS: max(now.Sub(since).Milliseconds(), 0),
 	}
 	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofSnapshots]); err != nil {
 		out.Problem = err.Error()
@@ -119,6 +123,9 @@ func (s *Shipper) Run(ctx context.Context) error {
 	if s.Target == nil {
 		return nil
 	}
+	s.mu.Lock()
+	s.safeAt = s.Target.Now()
+	s.mu.Unlock()
 	done := make(chan error, 1)
 	go func() { done <- leader.Run(ctx, s.Log, s.lead) }()
 	<-ctx.Done()
@@ -148,13 +155,22 @@ func (s *Shipper) lead(ctx context.Context) error {
 func (s *Shipper) setLeading(leads bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.leads, s.safeAt, s.index, s.troubles = leads, s.Target.Now(), 0, [2]error{}
+	s.leads, s.ledAt, s.index, s.troubles = leads, s.Target.Now(), 0, [2]error{}
 }
 
 func (s *Shipper) markSafe(at time.Time, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.safeAt, s.index = at, index
+	s.safeAt, s.index, s.proven = at, index, true
+}
+
+// inheritLag takes the time of the target's newest snapshot, unless this node knows of a later safe time.
+func (s *Shipper) inheritLag(at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !at.IsZero() && !at.After(s.Target.Now()) && (!s.proven || at.After(s.safeAt)) {
+		s.safeAt, s.proven = at, true
+	}
 }
 
 // report records the result of an attempt for the status, and logs a failure.
@@ -166,7 +182,7 @@ func (s *Shipper) report(ctx context.Context, of int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.troubles[of] = err
-	expected := errors.Is(err, ErrRestored) || errors.Is(err, errNoHistory) && now.Sub(s.safeAt) < logEvery
+	expected := errors.Is(err, ErrRestored) || errors.Is(err, errNoHistory) && now.Sub(s.ledAt) < logEvery
 	if err != nil && !expected && now.Sub(s.loggedAt).Abs() >= logEvery {
 		s.loggedAt = now
 		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed and is retried", slog.String("error", err.Error()))
@@ -181,6 +197,9 @@ type session struct {
 	next      uint64   // the first entry that is not shipped
 	directory uint64   // the newest version that was stored
 	due       time.Time
+	revoked   []string // Manifest.Revoked of the newest snapshot
+
+	awaitsSnapshot bool // the next segment would join a log that could not be compared
 
 	// A restore needs a snapshot at or after this index, because the target has none yet or the log has a gap.
 	needed, stored atomic.Uint64
@@ -248,51 +267,26 @@ func (x *session) surveyTarget(ctx context.Context) error {
 	if err := x.claim(ctx); err != nil {
 		return err
 	}
-	index, at, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
+	newest, err := x.Target.readShippedSnapshot(ctx, x.place.Generation)
 	if err != nil {
 		return err
 	}
-	segments, err := x.Target.listSegments(ctx, x.place.Generation, index+1)
+	x.inheritLag(newest.At)
+	segments, err := x.Target.listSegments(ctx, x.place.Generation, newest.Index+1)
 	if err != nil {
 		return err
 	}
-	reach, end := findReach(index, segments)
-	applied := x.Log.Status().AppliedIndex
-	if end > applied {
-		return errDiverged
-	}
-	if end == 0 {
-		end = applied
-	}
-	x.stored.Store(index)
-	if x.next, x.due = end+1, at.Add(x.snapshotEvery()); reach < end {
+	reach, end := findReach(newest.Index, segments)
+	x.stored.Store(newest.Index)
+	if x.due, x.revoked = newest.At.Add(x.snapshotEvery()), newest.Revoked; reach < end {
 		x.needed.Store(end)
 	}
-	if len(segments) == 0 {
-		return nil
-	}
-	return x.compareEnd(ctx, segments[len(segments)-1])
-}
-
-// compareEnd checks that the shipped log is this node's log, where this node still has its end.
-func (x *session) compareEnd(ctx context.Context, s segment) error {
-	f, err := x.Target.readSegment(ctx, x.place.Generation, s)
-	if errors.Is(err, ErrDamaged) {
-		x.needed.Store(x.next - 1)
-		return nil
-	}
+	found := span{x.place.Generation, newest.Index, end}
+	shipped, err := x.Target.sumShippedEntry(ctx, found, newest, segments)
 	if err != nil {
 		return err
 	}
-	own, err := x.Log.ReadCommitted(s.last, 1)
-	if errors.Is(err, consensus.ErrCompacted) {
-		return nil
-	}
-	shipped := f.entries[len(f.entries)-1]
-	if len(own) == 1 && (own[0].Term != shipped.Term || !bytes.Equal(own[0].Data, shipped.Data)) {
-		return errDiverged
-	}
-	return err
+	return x.continueSpan(ctx, found, shipped)
 }
 
 func (x *session) runLog(ctx context.Context) error {
@@ -332,7 +326,7 @@ func (x *session) shipEntries(ctx context.Context) error {
 func (x *session) shipSegment(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, shipWithin)
 	defer cancel()
-	if err := x.claim(ctx); err != nil {
+	if err := x.claim(ctx); err != nil || x.awaitsSnapshot && x.stored.Load() == 0 {
 		return false, err
 	}
 	entries, err := x.Log.ReadCommitted(x.next, segmentBytes)

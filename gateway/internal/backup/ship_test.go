@@ -102,6 +102,8 @@ func TestOtherClustersChangeNothing(t *testing.T) {
 				n.stop()
 			})
 		}
+		// The first leader records the divergence.
+		s.newNode("b", 12, generation(1)).start().stop()
 		s.wantUnchanged(func() { // disks that were rolled back, before and after they pass the end of the shipped log
 			n := s.newNode("b", 12, generation(1)).start()
 			n.wantProblem("rolled back")

@@ -44,15 +44,28 @@ func parseShippedName(name string) *Manifest {
 	return m
 }
 
-// findShippedSnapshot returns index and time of a generation's newest shipped snapshot, or zero values.
-func (t *Target) findShippedSnapshot(ctx context.Context, generation uint64) (uint64, time.Time, error) {
+// findShippedSnapshot returns what the name of a generation's newest shipped snapshot says, or an empty manifest.
+func (t *Target) findShippedSnapshot(ctx context.Context, generation uint64) (*Manifest, error) {
 	sizes, err := t.listFolder(ctx, snapshotsFolder)
 	for _, name := range backupNames(sizes) {
 		if m := parseShippedName(name); m != nil && m.Generation == generation {
-			return m.Index, m.At, err
+			return m, err
 		}
 	}
-	return 0, time.Time{}, err
+	return new(Manifest), err
+}
+
+// readShippedSnapshot also reads the manifest. If that is damaged, the result has no time, so a snapshot is due.
+func (t *Target) readShippedSnapshot(ctx context.Context, generation uint64) (*Manifest, error) {
+	named, err := t.findShippedSnapshot(ctx, generation)
+	if err != nil || named.Name == "" {
+		return named, err
+	}
+	m, err := t.ReadManifest(ctx, named.Name)
+	if errors.Is(err, ErrDamaged) {
+		return &Manifest{Index: named.Index}, nil
+	}
+	return m, err
 }
 
 func (s *Shipper) snapshotEvery() time.Duration {
@@ -63,8 +76,8 @@ func (s *Shipper) snapshotEvery() time.Duration {
 const lookAtTargetEvery = 5 * time.Second
 
 func (x *session) hasLostSnapshot(ctx context.Context) bool {
-	index, _, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
-	return err == nil && index < x.stored.Load()
+	m, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
+	return err == nil && m.Index < x.stored.Load()
 }
 
 func (x *session) runSnapshots(ctx context.Context) error {
@@ -74,6 +87,9 @@ func (x *session) runSnapshots(ctx context.Context) error {
 		if now.Sub(looked).Abs() >= lookAtTargetEvery {
 			if looked = now; x.hasLostSnapshot(ctx) {
 				return errBeginAgain
+			}
+			if len(x.Signer.listRevoked(x.revoked)) > 0 { // a restore would refuse what such a key has signed
+				x.due = now
 			}
 		}
 		// More than the interval means a wrong clock. runLog reports a failed claim.
@@ -89,7 +105,7 @@ func (x *session) runSnapshots(ctx context.Context) error {
 			continue
 		}
 		x.stored.Store(m.Index)
-		x.due, pause = now.Add(every), shipEvery
+		x.due, x.revoked, pause = now.Add(every), m.Revoked, shipEvery
 		if err = m.checkComplete(); err == nil {
 			err = errors.Join(x.Record(m), x.thinTarget(ctx, m))
 		}
@@ -106,6 +122,7 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 	if err := j.readTarget(ctx); err != nil {
 		return nil, err
 	}
+	m.Revoked = x.Signer.listRevoked(nil)
 	applied := x.Log.Status().AppliedIndex
 	if err := x.Log.Snapshot(); err != nil {
 		return nil, err
@@ -114,6 +131,9 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 		err := j.collectArchives(ctx, s)
 		if err == nil && (s.Index < applied || m.Generation != x.place.Generation) {
 			err = fmt.Errorf("the snapshot is at entry %d, the state at %d", s.Index, applied)
+		}
+		if err == nil {
+			m.EntrySum, err = x.sumOwnEntry(s.Index)
 		}
 		if err == nil {
 			err = j.claimFor(ctx)
@@ -219,10 +239,15 @@ func (t *Target) removeUnused(ctx context.Context, keys []string, oldest *Manife
 	if err != nil {
 		return err
 	}
+	unchecked, err := t.listUnchecked(ctx)
+	if err != nil {
+		return err
+	}
 	versions := slices.Sorted(maps.Keys(directories))
 	keys = slices.Concat(keys, slices.Sorted(maps.Keys(segments)), versions[:max(len(versions)-directoriesKept, 0)])
 	for _, key := range keys {
-		if !removablePattern.MatchString(key) {
+		kept := slices.ContainsFunc(unchecked, func(s span) bool { return s.hasSegment(key) })
+		if kept || !removablePattern.MatchString(key) {
 			continue
 		}
 		if err = t.store.removeFile(ctx, key); err != nil {

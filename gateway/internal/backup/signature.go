@@ -38,6 +38,7 @@ var (
 const (
 	signatureFile = stateFolder + "/" + consensus.SignatureName
 	signatureMax  = 2*federation.DirectoryMax + 4096 // the directory is in base64
+	probeMessage  = "gongji-backup-probe-v1\x00"     // is signed only to learn which key signs
 	stateContext  = "gongji-backup-state-v1\x00"
 )
 
@@ -101,6 +102,29 @@ func (s *Signer) signFiles(snapshot []consensus.SnapshotFile) ([]File, []byte, e
 	}
 	text, err := json.Marshal(signed)
 	return state, text, err
+}
+
+// listRevoked returns the region's revoked signing keys that the node no longer signs with, except the known ones.
+func (s *Signer) listRevoked(known []string) []string {
+	d := s.Directory()
+	if d == nil {
+		return nil
+	}
+	member, ok := d.Member(federation.Region(s.Region))
+	if !ok {
+		return nil
+	}
+	var ids []string
+	for _, k := range member.Keys {
+		if k.Use == federation.UseSign && k.Revoked && !slices.Contains(known, k.ID) {
+			ids = append(ids, k.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	current, _, err := s.Sign([]byte(probeMessage))
+	return slices.DeleteFunc(ids, func(id string) bool { return err != nil || id == current })
 }
 
 func (s *Signer) hashFiles(snapshot []consensus.SnapshotFile) ([]File, error) {

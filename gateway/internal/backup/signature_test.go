@@ -144,10 +144,40 @@ func TestKeyFromTheTargetAloneIsNotTrusted(t *testing.T) {
 		if _, err = s.restore("", 0); !errors.Is(err, backup.ErrUntrusted) {
 			s.t.Errorf("a key of other roots: %v", err)
 		}
+		s.incomplete = true
+		s.wantRestore("snapshot 10")
+		s.incomplete = false
 		shipWith(12, s.signDirectory(func(keys []federation.Key) []federation.Key {
 			return append(keys, other.Directory.Members()[0].Keys...)
 		}))
 		s.wantRestore("a 12")
+	})
+}
+
+// TestRevokedKeyIsReplacedByASnapshot: one is shipped as soon as another key signs, and only one (R-24).
+func TestRevokedKeyIsReplacedByASnapshot(t *testing.T) {
+	withSite(t, func(s *site) {
+		other, err := regiontest.New(regiontest.Config{Absent: []federation.Region{region}})
+		must(s.t, err, other.Bus.Close())
+		revoking := s.signDirectory(func(keys []federation.Key) []federation.Key {
+			for i := range keys {
+				keys[i].Revoked = true
+			}
+			return append(keys, other.Directory.Members()[0].Keys...)
+		})
+		s.newNode("a", 10, generation(0)).start().stop()
+		for i, signing := range []*regiontest.Federation{s.fed, other, other} {
+			n := s.newNode("a", 11+uint64(i), generation(0))
+			n.shipper.Config.Backup.KeepAll = true
+			n.shipper.Signer.Sign = signing.Regions[region].Sealer.Sign
+			n.shipper.Signer.Directory = func() *federation.Directory { return revoking }
+			n.start()
+			<-time.After(20 * time.Second)
+			n.stop()
+		}
+		if s.wantRestore("a 13"); len(s.glob("snapshots/*")) != 2 {
+			s.t.Errorf("snapshots: %q", s.glob("snapshots/*"))
+		}
 	})
 }
 

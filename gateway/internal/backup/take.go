@@ -120,6 +120,9 @@ func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) er
 	if err == nil {
 		err = j.claimFor(ctx)
 	}
+	if err == nil {
+		err = j.checkNotDiverged(ctx, j.m.Generation)
+	}
 	if err != nil {
 		return err
 	}

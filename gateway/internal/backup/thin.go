@@ -52,11 +52,16 @@ func (t *Target) Thin(ctx context.Context, good *Manifest, keep Keep) ([]string,
 	if err != nil {
 		return nil, err
 	}
+	unchecked, err := t.listUnchecked(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var removed []string
 	s := sieve{left: keep}
 	for _, m := range all {
 		foreign := m.Region != good.Region || m.Version != good.Version || m.History != "" && m.History != good.History
-		if foreign || len(m.Missing) == 0 && s.keepBackup(m.StateAt) || compareBackups(m, good) >= 0 {
+		kept := slices.ContainsFunc(unchecked, func(u span) bool { return u.hasSnapshot(m) })
+		if foreign || len(m.Missing) == 0 && s.keepBackup(m.StateAt) || compareBackups(m, good) >= 0 || kept {
 			continue
 		}
 		if err = t.removeBackup(ctx, m, good); err != nil {
