@@ -30,7 +30,7 @@ type recoveryCommands struct {
 	Begin     recoveryBegin     `cmd:"" help:"Fetch what peers and the core system know, and rebuild it (two operators)."`
 	Show      recoveryShow      `cmd:"" help:"Show the lost interval, progress by peer, and what needs a person."`
 	Finish    recoveryFinish    `cmd:"" help:"Reopen the region for payments (two operators)."`
-	Ignore    recoveryIgnore    `cmd:"" help:"Stop holding back all requests for a peer that is not compared (two operators)."`
+	Ignore    recoveryIgnore    `cmd:"" help:"Stop holding back all requests for one peer (two operators)."`
 	Attribute recoveryAttribute `cmd:"" help:"Name the grant of a recovered hold with an unknown payer (two operators)."`
 }
 

@@ -65,9 +65,9 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 
 func summarizeIgnoring(c *ledger.IgnorePeer) *admin.ActSummary {
 	return newSummary(say("不再因统筹区 %s 暂缓全部请求", "stop holding back all requests for region %s", c.Peer), say(
-		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付。",
+		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付；内置账本的账户可能透支。",
 		"This cannot be withdrawn. A request that this peer paid in the lost interval may be paid twice when it is "+
-			"retried, if the grant that paid is no longer offered."))
+			"retried, if the grant that paid is no longer offered. Accounts of an embedded book may be overdrawn."))
 }
 
 func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {

@@ -357,6 +357,7 @@ declare namespace api {
     rebuilt: RebuiltCounts;
     differences: number;
     unproven?: boolean;
+    blocks_all?: boolean;
     rejected?: number;
   }
   interface RecoveryState {

@@ -1,7 +1,7 @@
 package exchange
 
 // This file reads what a peer's lane has kept from the time that a restore has lost. Those messages are never applied.
-// They only show which requests the peer may have paid.
+// They only show which requests the peer may have paid, and from which accounts it may have taken money.
 
 import (
 	"maps"
@@ -18,9 +18,9 @@ import (
 // leftovers is what one leader has read of a lane while the peer is pending.
 type leftovers struct {
 	mu    sync.Mutex
-	holds map[string]bool // of this region's payments, which the peer has placed
+	ids   map[string]bool // of the holds that the peer has placed, and of the grants that it has asked to use
 	ended bool            // the reader has reached the present
-	gap   bool            // records were deleted or unreadable, or there are too many holds
+	gap   bool            // records were deleted or unreadable, or there are too many ids
 }
 
 // findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
@@ -61,20 +61,23 @@ func (l *leftovers) noteRefusal(why federation.Refusal) {
 	}
 }
 
-// takeMessages notes the holds that a parcel reports as placed, and empties the parcel if it is from before the
+// takeMessages notes the holds and grants that a parcel names, and empties the parcel if it is from before the
 // restore.
 func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, began, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range o.Messages {
 		body, _ := wire.Decode(o.Messages[i].Body) // a nil body has no response
-		if a := body.GetHoldAnswer(); a.GetAmount() > 0 && ledger.IsWellFormed(body) &&
-			ledger.RegionOfID(a.GetHoldId()) == self && !l.gap {
-			if l.holds == nil {
-				l.holds = map[string]bool{}
+		id := body.GetHoldRequest().GetGrantId()
+		if a := body.GetHoldAnswer(); a.GetAmount() > 0 {
+			id = a.GetHoldId()
+		}
+		if ledger.RegionOfID(id) == self && ledger.IsWellFormed(body) && !l.gap {
+			if l.ids == nil {
+				l.ids = map[string]bool{}
 			}
-			l.holds[a.GetHoldId()] = true
-			l.gap = len(l.holds) > ledger.SuspectsMax
+			l.ids[id] = true
+			l.gap = len(l.ids) > ledger.SuspectsMax
 		}
 	}
 	if now.Sub(o.Header.Time) >= queryWindow {
@@ -95,5 +98,5 @@ func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
 	if !l.ended || l.gap {
 		return nil, false
 	}
-	return slices.Sorted(maps.Keys(l.holds)), true
+	return slices.Sorted(maps.Keys(l.ids)), true
 }

@@ -301,6 +301,8 @@ func TestRetryAfterRecoveryTakesNothing(t *testing.T) {
 		}
 		w.wantSpent(shanghai, 62_00, 0)
 		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: first, Reason: "new", By: "li"})
+		_, err = w.refund(beijing, paid, "first", 3_00)
+		w.wantCode(err, policy.CodePossibleDuplicate)
 		w.wantRefunded(beijing, paid, "third", 3_00)
 		w.wantSpent(shanghai, 59_00, 0)
 		w.wantDayAgrees()
@@ -323,6 +325,10 @@ func TestRecoveryFromTheCoreAlone(t *testing.T) {
 		w.wantRefunded(beijing, paid, "back", 20_00)
 		w.wantSpent(beijing, 120_00, 10_00)
 
+		out, err := w.Regions[beijing].Put(w.t.Context(), &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: w.toChild})
+		if out.Code != policy.CodeIdentityMismatch {
+			w.t.Fatalf("the grant of another patient: %+v, %v", out, err)
+		}
 		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: w.toSon})
 		q, err := w.Regions[beijing].Service.Quota(w.t.Context(), client.QuotaRequest{Person: w.father.Person, Limit: 10})
 		if err != nil || q.Used != "120.00" {
@@ -374,7 +380,6 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		w.wantStatus(held, client.PaymentHeld)
 		_, err = w.request(beijing, w.son, "lost", "70.00")
 		w.wantCode(err, policy.CodeRegionRecovering)
-		w.pay(fuzhou, w.child, "elsewhere", "1.00")
 
 		w.changeLanes(shanghai, w.Bus.Mend)
 		passTime(30 * time.Second)
@@ -383,7 +388,7 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		if again := w.pay(beijing, w.son, "lost", "70.00"); again != paid {
 			w.t.Errorf("the retry made %s, and the original is %s", again, paid)
 		}
-		w.wantSpent(beijing, 1_00, 0)
+		w.wantSpent(beijing, 0, 0)
 		w.wantSpent(shanghai, 80_00, 0)
 	})
 }

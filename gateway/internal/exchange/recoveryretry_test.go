@@ -40,8 +40,8 @@ func TestRetryIsNotRefusedWhileItsPayerIsUncompared(t *testing.T) {
 	})
 }
 
-// TestDifferencesBeyondTheLimitAreComparedAgain: an old peer has more differences than are kept. The filler stands
-// for what the leader logs for 20,000 other items; the lost payment and its difference are real.
+// TestDifferencesBeyondTheLimitAreComparedAgain: an old peer has more differences than are kept. The filler
+// stands for what the leader logs for 20,000 other items; the lost payment and its difference are real.
 func TestDifferencesBeyondTheLimitAreComparedAgain(t *testing.T) {
 	t.Parallel()
 	withLostRegion(t, true, true, func(w *lostRegion) {
@@ -92,8 +92,8 @@ func TestClaimReleasesNoOtherRegionsLeg(t *testing.T) {
 	})
 }
 
-// TestUntaggedRetryDoesNotMoveToTheNextPayer: the backup is from before the upgrade. The aunt paid through an old peer
-// and then revoked her grant, so the retry is offered the father's.
+// TestUntaggedRetryDoesNotMoveToTheNextPayer: the backup is from before the upgrade. The aunt paid through an
+// old peer and then revoked her grant, so the retry is offered the father's.
 func TestUntaggedRetryDoesNotMoveToTheNextPayer(t *testing.T) {
 	t.Parallel()
 	withLostRegion(t, true, false, func(w *lostRegion) {
@@ -136,7 +136,8 @@ func TestOperatorsCanIgnoreAnOpaquePeer(t *testing.T) {
 }
 
 // TestPaymentMadeTwiceRaisesAlarm: the bus has lost the records of the lost interval, as after a failover of
-// a broker, and has grown since. The payer has revoked her grant, so the look-up does not name her region. The retry pays again.
+// a broker, and has grown since. The payer has revoked her grant, so the look-up does not name her region. The retry
+// pays again.
 func TestPaymentMadeTwiceRaisesAlarm(t *testing.T) {
 	t.Parallel()
 	withLostRegion(t, true, true, func(w *lostRegion) {
@@ -159,5 +160,42 @@ func TestPaymentMadeTwiceRaisesAlarm(t *testing.T) {
 		w.changeLanes(shanghai, w.Bus.Mend)
 		passTime(30 * time.Second)
 		w.wantAlarms("paid_twice " + paid)
+	})
+}
+
+// TestAccountWaitsForThePeerThatHasUsedIt: Shanghai's hospital has been paid from the father's account, which
+// the backup does not show. He must not spend that money again while Shanghai is unreachable.
+func TestAccountWaitsForThePeerThatHasUsedIt(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		lane := federation.Lane{From: beijing, To: shanghai}
+		w.takeBackup()
+		w.pay(shanghai, w.child, "lost", "300.00")
+		w.Bus.Cut(lane)
+		w.restore()
+		w.begin()
+		w.finish()
+		if p := w.payVisit(beijing, w.son); p.Status != "declined" {
+			w.t.Errorf("%+v", p)
+		}
+		w.Bus.Mend(lane)
+		passTime(30 * time.Second)
+		w.pay(beijing, w.son, "after", "5.00")
+		w.wantSpent(beijing, 305_00, 0)
+	})
+}
+
+// TestUnattributedHoldOfTheBookCanBeRefunded: the grant is lost, so no account is debited, and none is credited.
+func TestUnattributedHoldOfTheBookCanBeRefunded(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		w.takeBackup()
+		w.fatherPaysFirst()
+		paid := w.pay(shanghai, w.niece, "lost", "30.00")
+		w.recoverFully()
+		w.wantAlarms("hold_unattributed " + holdOf(paid))
+		w.wantRefunded(shanghai, paid, "back", 30_00)
+		w.wantSpent(beijing, 0, 0)
+		w.wantDayAgrees()
 	})
 }

@@ -66,7 +66,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		x.runHoldActions(now, h, h.Check(now, 0, "", code))
 		return
 	}
-	if x.noRoom || x.History.InRecovery() {
+	if x.noRoom || x.History.InRecovery() || len(x.History.Unsettled) > 0 && x.mayHaveSpent(string(g.Payer)) {
 		h.State = hold.Requested
 		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
 		return

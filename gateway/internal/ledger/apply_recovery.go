@@ -21,7 +21,8 @@ const (
 	partSource  = "s" // region → Source
 	partParked  = "z" // kind, time and id of a deadline → nothing
 	partPeriod  = "i" // time when a recovery began → LostInterval
-	partSuspect = "u" // request part of a tag, peer → nothing
+	partSuspect = "u" // request part of a tag or an account, peer → nothing
+	partRefused = "r" // platform, request id → nothing: it was refused as a possible duplicate
 	partPremium = "p" // grant id, payment id → nothing: a recovered premium whose beneficiary is not known
 	partTag     = "t" // request part of a tag → payment id
 	partLost    = "v" // visit id, payment id → nothing
@@ -193,6 +194,9 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 	if c.Scanned && !s.Scanned {
 		s.Scanned = true
 		x.keepSuspects(c.Source, c.Suspects)
+		if c.Waits != "" || c.Unproven || c.Rejected > 0 {
+			x.keepSuspectAccounts(c.Source, c.Suspects)
+		}
 	}
 	if s.Waits = c.Waits; s.Waits != "" {
 		x.storeSource(s)

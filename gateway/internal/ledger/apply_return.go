@@ -59,7 +59,7 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 		switch a {
 		case refund.CallRefund, refund.CallVoid:
 			if !h.InCore {
-				actions = append(x.refundInBook(now, r), actions...)
+				actions = append(x.refundInBook(now, h, r), actions...)
 			}
 		case refund.Tell:
 			x.sendRefundAnswer(&r.Return)
@@ -67,7 +67,7 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 			x.raiseMoneyAlarm(AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
 		}
 	}
-	if !h.InCore && x.cfg.Book != nil {
+	if !h.InCore && x.cfg.Book != nil && h.Account != "" {
 		x.refillReserve(now, h, r.ReturnedAmount()-r.BackInHold)
 	}
 	h.Refunding += r.OpenAmount() - r.OpenInHold
@@ -88,9 +88,12 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 
 // refundInBook refunds in the region's own Book, whose refusal is final. If the region has no Book any more, the return
 // waits.
-func (x *tx) refundInBook(now time.Time, r *ReturnRecord) []refund.Action {
+func (x *tx) refundInBook(now time.Time, h *HoldRecord, r *ReturnRecord) []refund.Action {
 	if x.cfg.Book == nil {
 		return nil
+	}
+	if h.Account == "" { // a recovered hold that no account was debited for
+		return r.OnCoreRefunded(now)
 	}
 	err := x.cfg.Book.Refund(x, now, r.Ref(), r.HoldID, r.Amount.Fen())
 	if reason := x.bookRefusal(err); reason != "" {

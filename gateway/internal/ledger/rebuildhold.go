@@ -282,6 +282,12 @@ func (x *tx) adoptForgottenHold(id string) *HoldRecord {
 	return h
 }
 
+// isForAnotherPerson reports whether a retry has shown that a hold's patient is not the beneficiary of a grant.
+func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
+	p := x.payments.Get(h.PaymentID)
+	return p != nil && p.Beneficiary.Number != "" && p.Beneficiary.Number != string(g.Beneficiary)
+}
+
 func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
 	h := x.holds.Get(c.HoldID)
 	if h == nil {
@@ -298,11 +304,17 @@ func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
 	case !h.IsUnattributed():
 		return refuseState("The hold needs no attribution. See gateway alarms list.",
 			"该笔冻结无需指定归属，请查看 gateway alarms list。")
+	case x.isForAnotherPerson(h, x.grants.Get(c.GrantID)):
+		return state.Outcome{
+			Code: policy.CodeIdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
+			DetailZH: "该授权的使用人不是这笔支付的患者，请核对授权编号。",
+		}
 	case !x.attribute(h, c.GrantID):
 		return state.Outcome{
-			Code:     policy.CodeBalanceInsufficient,
-			Detail:   "The payer's account cannot pay this hold. Post the credits that were lost, and try again.",
-			DetailZH: "共济人账户不足以承担该笔冻结，请先补记丢失的入账后重试。",
+			Code: policy.CodeBalanceInsufficient,
+			Detail: "The payer's account has too little for this hold. If credits were lost, post them and try again. " +
+				"Otherwise have the payment refunded, or collect the money from the payer.",
+			DetailZH: "共济人账户不足以承担该笔冻结，如有入账丢失，请补记后重试；否则请办理退费或向共济人追缴。",
 		}
 	}
 	x.runHoldActions(now, h, nil)

@@ -75,7 +75,8 @@ type ReportSource struct {
 	Unproven   bool
 	Rejected   int
 	Removed    bool // the pair has left the directory, so there is nothing to compare
-	// Scanned is set if the peer's lane has been read from the backup to its end. Suspects are the holds that it shows.
+	// Scanned is set if the peer's lane has been read from the backup to its end. Suspects are the holds and grants that
+	// it names.
 	Scanned  bool
 	Suspects []string
 }

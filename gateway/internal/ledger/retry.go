@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/money"
 	"gongji/gateway/internal/payment"
 	"gongji/gateway/internal/policy"
 	"gongji/gateway/internal/refund"
@@ -199,7 +200,7 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 		keys := state.Keys(x.Txn, prefix, after, PageMax)
 		for _, key := range keys {
 			p := x.payments.Get(state.SplitKey([]byte(key[len(partLost):]))[1])
-			if p != nil && x.resembles(c, p) && x.blockDuplicate(p.ID, p) {
+			if p != nil && x.resembles(c, p) && x.blockDuplicate(c.Request, p.ID, p.UsedAmount()) {
 				return true
 			}
 			after = key
@@ -237,14 +238,19 @@ func (x *tx) mayBeOffered(l *payment.Leg, offers []Offer, anywhere bool) bool {
 	})
 }
 
-// blockDuplicate raises the alarm for a recovered payment or refund that a request resembles. It returns false once
-// operators have resolved that alarm.
-func (x *tx) blockDuplicate(id string, p *PaymentRecord) bool {
-	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, id))
-	if a == nil {
-		x.raiseMoneyAlarm(AlarmPossibleDuplicate, id, "", p.CapturedSum())
+// blockDuplicate raises the alarm for a recovered payment or refund that a request resembles, and reports whether the
+// request is refused. After operators have resolved the alarm, only requests that were never refused go through. So a
+// late retry cannot move money.
+func (x *tx) blockDuplicate(r Request, id string, amount money.Amount) bool {
+	refused := state.Key(state.KeyRecovery, partRefused+state.JoinKey(r.Platform, r.ID))
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, id)); a == nil {
+		x.raiseMoneyAlarm(AlarmPossibleDuplicate, id, "", amount)
+	} else if !a.IsOpen() {
+		_, before := x.Get(refused)
+		return before
 	}
-	return a == nil || a.IsOpen()
+	x.Set(refused, nil)
+	return true
 }
 
 // checkRefundRetry returns why a refund cannot be made now. A refund has no tag, so one that resembles a recovered
@@ -259,7 +265,8 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) policy.Code {
 	for n := 1; n <= p.Refunds; n++ {
 		r := x.refunds.Get(refund.ID(p.ID, n))
 		if r != nil && r.Request.ID == "" && r.failedSum() < r.Amount &&
-			(r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)) && x.blockDuplicate(r.ID, p) {
+			(r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)) &&
+			x.blockDuplicate(c.Request, r.ID, r.Amount) {
 			return policy.CodePossibleDuplicate
 		}
 	}

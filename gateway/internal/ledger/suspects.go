@@ -5,6 +5,9 @@ package ledger
 // A payer's home captures nothing before it has responded to the hold request, and those responses are still in its
 // lane. Their payments are suspects. A peer whose lane cannot be read from the backup to its end is opaque: it may have
 // paid any request.
+//
+// The lane also has the hold requests of the peer's own hospitals. The accounts that they name may have less money or
+// quota than the restored state shows, so they take no new holds.
 
 import (
 	"math"
@@ -16,7 +19,7 @@ import (
 	"gongji/gateway/internal/state"
 )
 
-// SuspectsMax is how many holds of one lane are listed. A peer with more stays opaque.
+// SuspectsMax is how many holds and grants of one lane are listed. A peer with more stays opaque.
 const SuspectsMax = 4096
 
 // idTimeSlack is how long before its first log entry a payment's id may have been made.
@@ -26,11 +29,34 @@ func suspectKey(paymentID string) []byte {
 	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey(requestTagOf(paymentID)))
 }
 
+func suspectAccountKey(account string) []byte {
+	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("account "+account))
+}
+
+// keepSuspectAccounts stores the payers of the grants that a peer's lane names.
+func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) {
+	for _, id := range grantIDs {
+		if g := x.grants.Get(id); g != nil {
+			x.Set(append(suspectAccountKey(string(g.Payer)), peer...), nil)
+		}
+	}
+}
+
+// mayHaveSpent reports whether a peer that has not been compared may have taken money from an account. A core system
+// protects its balances itself, so an opaque peer stops only the accounts of a Book.
+func (x *tx) mayHaveSpent(account string) bool {
+	h := &x.History
+	return len(h.Opaque) > 0 && x.cfg.Book != nil || x.view().hasUnsettledSuspect(h, suspectAccountKey(account))
+}
+
 // keepSuspects stores the holds that a peer's lane shows, except those whose end is known.
 func (x *tx) keepSuspects(peer federation.Region, holdIDs []string) {
 	recognizable := true
 	for _, holdID := range holdIDs {
-		id, _ := payment.OfHold(holdID)
+		id, isHold := payment.OfHold(holdID)
+		if !isHold {
+			continue
+		}
 		p := x.payments.Get(id)
 		if p != nil && p.Leg(holdID) != nil && p.Leg(holdID).Asked > 0 && p.Leg(holdID).State != payment.LegRequested {
 			continue // the payment waits for that peer by its own legs
@@ -70,10 +96,10 @@ func (x *tx) settlePeer(peer federation.Region) {
 // IsSuspect reports whether a peer that has not been compared may have a leg that this region does not know, of a
 // payment or of another one with the same request.
 func (v View) IsSuspect(h *History, paymentID string) bool {
-	if len(h.Opaque) > 0 || len(h.Unsettled) == 0 {
-		return len(h.Opaque) > 0
-	}
-	prefix := suspectKey(paymentID)
+	return len(h.Opaque) > 0 || len(h.Unsettled) > 0 && v.hasUnsettledSuspect(h, suspectKey(paymentID))
+}
+
+func (v View) hasUnsettledSuspect(h *History, prefix []byte) bool {
 	return slices.ContainsFunc(state.Keys(v.State, prefix, "", federation.MembersMax), func(key string) bool {
 		return h.IsUnsettled(federation.Region(key[len(prefix)-1:]))
 	})

@@ -47,7 +47,8 @@ type Rebuilder struct {
 	Core   adapters.Core // nil with a Book
 	// Ask brings a query to the peer's Answer, and returns the response.
 	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
-	// Leftovers returns the holds that a peer's lane shows since the backup, and whether all of it has been read.
+	// Leftovers returns the holds and grants that a peer's lane names since the backup, and whether all of it has been
+	// read.
 	Leftovers func(peer federation.Region) ([]string, bool)
 	Now       func() time.Time
 	NewEpoch  func() uint64

@@ -156,8 +156,8 @@ var alarmTexts = map[string]alarmText{
 		"gateway reconcile show --day {period}",
 	},
 	ledger.AlarmUnattributed: {
-		"该笔冻结已重建，但共济人不明，因此未计入任何明细和额度。",
-		"This hold was recovered, but its payer is not known, so it counts in no statement or quota.",
+		"该笔冻结已重建，但共济人不明或其账户余额不足，因此未计入任何明细和额度。",
+		"This hold was recovered, but its payer is not known or has too little, so it counts in no statement or quota.",
 		"通过核心系统或就医地查明对应的授权，再由两名操作员执行 gateway recovery attribute。",
 		"Find its grant in the core system or with the visit region. Then two operators run gateway recovery attribute.",
 		showPayment,
@@ -173,9 +173,9 @@ var alarmTexts = map[string]alarmText{
 	ledger.AlarmPossibleDuplicate: {
 		"有请求与这笔重建的支付或退费相似，已被拒绝。",
 		"Requests are rejected because they resemble this recovered payment or refund.",
-		"向医院核实是否为同一笔业务。如是，请其采用重建的记录且不再重试。告警关闭后，相似请求将作为新业务办理。",
-		"Ask the hospital whether it is the same bill or refund. If so, it uses the recovered one and stops retrying. " +
-			"Once you resolve this alarm, such a request is carried out as a new one.",
+		"向医院核实是否为同一笔业务。如是，请其采用重建的记录；如否，请关闭告警，再由其使用新的请求号办理。",
+		"Ask the hospital whether it is the same bill or refund. If so, it uses the recovered one. " +
+			"If not, resolve this alarm, and have it send a new request id.",
 		showPayment,
 	},
 	ledger.AlarmPaidTwice: {
