@@ -24,11 +24,12 @@ var codeTable = map[int][]policy.Code{
 		"own_account_first", "credential_mismatch", "remote_use_required", "purpose_forbidden", "purpose_not_open",
 		"institution_not_designated", "balance_insufficient", "annual_quota", "retained_floor", "visit_limit",
 		"payment_limit", "grant_annual_limit", "refund_exceeds_captured", "account_closed", "premium_paid",
+		"possible_duplicate",
 	},
 	429: {"rate_limited"},
 	501: {"not_supported"},
 	502: {"core_unavailable", "region_unreachable"},
-	503: {"no_leader"},
+	503: {"no_leader", "region_recovering"},
 	504: {"timeout"},
 }
 
