@@ -42,6 +42,8 @@ var (
 	errClosed    = errors.New("raftlog: closed")
 	errNoMember  = errors.New("raftlog: the caller is not a member")
 	errFrame     = errors.New("raftlog: malformed frame")
+	errOtherEra  = errors.New("raftlog: only one of the two nodes was restored: stop the old one and move its data " +
+		"folder away / 两个节点中只有一个经过恢复：请停止旧节点并移走其数据目录")
 	// errDamaged: a file does not hold what was written to it. The node ends raft and repairs its files.
 	errDamaged = errors.New("raftlog: the disk is damaged")
 	// errDisagrees: raft remembers another end of the log than the disk has. The node starts raft again, which reads it.

@@ -12,7 +12,7 @@ import (
 // it must not. A node that has lost its disk and has not caught up does neither (mustNotVote). A
 // node whose disk hangs votes but does not stand (mustNotStand): it may have the longest log, win
 // every election, and lose its leadership at the first write. Heartbeats of newer terms are refused,
-// see SetHeartbeatHandler.
+// see SetHeartbeatHandler. So are all calls between an old group and the one that was restored from it.
 type voteGuard struct {
 	*raft.NetworkTransport
 	mustNotVote  func() bool
@@ -29,14 +29,11 @@ var (
 	_ raft.WithClose   = (*voteGuard)(nil)
 )
 
-// newVoteGuard wraps t. A node that may vote at its start may always vote; then raft reads incoming
-// calls from t directly.
+// newVoteGuard wraps t.
 func newVoteGuard(t *raft.NetworkTransport, silent, weak func() bool, term func() uint64) *voteGuard {
-	g := &voteGuard{NetworkTransport: t, mustNotVote: silent, mustNotStand: weak, currentTerm: term}
-	if silent() {
-		g.consumer = make(chan raft.RPC)
+	return &voteGuard{
+		NetworkTransport: t, mustNotVote: silent, mustNotStand: weak, currentTerm: term, consumer: make(chan raft.RPC),
 	}
-	return g
 }
 
 // SetHeartbeatHandler takes raft's shortcut for heartbeats, which does not go through its main loop. A heartbeat of a
@@ -44,6 +41,10 @@ func newVoteGuard(t *raft.NetworkTransport, silent, weak func() bool, term func(
 // leader's term without being the new leader's (raft issue 695). So the new term has to come with another call.
 func (g *voteGuard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(call raft.RPC) {
+		if err := g.checkCall(call); err != nil {
+			call.Respond(nil, err)
+			return
+		}
 		if a, ok := call.Command.(*raft.AppendEntriesRequest); ok && a.Term > g.currentTerm() {
 			call.Respond(nil, errNewerTerm)
 			return
@@ -53,23 +54,18 @@ func (g *voteGuard) SetHeartbeatHandler(handle func(raft.RPC)) {
 }
 
 // Consumer is where raft reads incoming calls.
-func (g *voteGuard) Consumer() <-chan raft.RPC {
-	if g.consumer == nil {
-		return g.NetworkTransport.Consumer()
-	}
-	return g.consumer
-}
+func (g *voteGuard) Consumer() <-chan raft.RPC { return g.consumer }
 
-// run passes incoming calls to raft until ctx ends, except requests for a vote that must not be given.
+// run passes incoming calls to raft until ctx ends, except those that checkCall refuses.
 func (g *voteGuard) run(ctx context.Context) {
-	if g.consumer == nil {
-		return
-	}
 	for {
 		select {
 		case call := <-g.NetworkTransport.Consumer():
-			if g.mustNotVote() && asksForVote(call) {
-				call.Respond(nil, errRejoining)
+			if err := g.checkCall(call); err != nil {
+				if call.Reader != nil { // a snapshot, which the transport would take for the next call
+					_, _ = io.Copy(io.Discard, call.Reader)
+				}
+				call.Respond(nil, err)
 				continue
 			}
 			select {
@@ -81,6 +77,31 @@ func (g *voteGuard) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// checkCall returns why raft must not see a call. A refusal has no term, so an old group never learns the new era.
+func (g *voteGuard) checkCall(call raft.RPC) error {
+	if term, ok := termOf(call); ok && isOtherEra(g.currentTerm(), term) {
+		return errOtherEra
+	}
+	if asksForVote(call) && g.mustNotVote() {
+		return errRejoining
+	}
+	return nil
+}
+
+func termOf(call raft.RPC) (uint64, bool) {
+	switch c := call.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		return c.Term, true
+	case *raft.InstallSnapshotRequest:
+		return c.Term, true
+	case *raft.RequestVoteRequest:
+		return c.Term, true
+	case *raft.RequestPreVoteRequest:
+		return c.Term, true
+	}
+	return 0, false
 }
 
 func asksForVote(call raft.RPC) bool {

@@ -74,7 +74,8 @@ type Replay struct {
 	Machine consensus.StateMachine
 	// Entries continue the snapshot's log without a gap. Those that the snapshot already has are skipped. Nil means none.
 	Entries iter.Seq2[consensus.Entry, error]
-	// Last is a command that is applied after them as one more entry, one microsecond after the last stamp.
+	// Last is a command that is applied after them as one more entry, one microsecond after the last stamp. Its term
+	// is far above those of the old log, and members of the old group cannot join the restored one.
 	Last []byte
 	// Markers are the names of empty files that are made in Dir as a part of the restore.
 	Markers []string
@@ -282,7 +283,8 @@ func (r Replay) applyEntries(f *fsm, base snapMeta) (consensus.Entry, error) {
 		}
 		last = e
 	}
-	last.Index, last.Data = last.Index+1, encodePack(0, [][]byte{r.Last}) // applyPack raises the stamp
+	last.Index, last.Term = last.Index+1, (last.Term/termsPerEra+1)*termsPerEra
+	last.Data = encodePack(0, [][]byte{r.Last}) // applyPack raises the stamp
 	return last, f.replayEntry(last)
 }
 

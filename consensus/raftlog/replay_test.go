@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -81,6 +82,37 @@ func TestRestoreReplaysEntriesAndLastCommand(t *testing.T) {
 		}
 		if _, err := nodeOf(t, r, 0).ReadCommitted(1, 1); !errors.Is(err, consensus.ErrCompacted) {
 			t.Errorf("an entry before the snapshot: %v", err)
+		}
+		r.StopAll()
+	})
+}
+
+// TestOldMemberCannotJoinRestoredGroup: its log is longer and its term higher than the backup's. It neither leads nor
+// loses its state, and it joins once its disk is empty.
+func TestOldMemberCannotJoinRestoredGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, r, _ := newShippedGroup(t)
+		r.Run(2)
+		for i := range 2 {
+			mustRestore(t, g.newReplay(t, i, nil))
+			r.Run(i)
+		}
+		for range 20 {
+			r.Do(r.Leader(), "add n 1")
+			<-time.After(time.Second)
+		}
+		if got := r.Get(0, "n"); got != "125" {
+			t.Errorf("the restored group has n %s, want 125", got)
+		}
+		old := nodeOf(t, r, 2)
+		if lead, _ := old.Leadership(); lead.LeaderID != "" || lead.Term >= nodeOf(t, r, 0).Status().Term/2 {
+			t.Errorf("the old member has joined: %+v", lead)
+		}
+		r.Stop(2)
+		g.setDisk(2, consensustest.NewCrashFS())
+		r.Run(2)
+		if got := r.Get(2, "n"); got != "125" {
+			t.Errorf("the emptied member has n %s, want 125", got)
 		}
 		r.StopAll()
 	})

@@ -26,6 +26,14 @@ const (
 	restorePointFormat = "entry %d, state %x"
 )
 
+// termsPerEra divides raft's terms into eras. A restore begins the next era, and elections never reach it. So no entry
+// of the old log has the term of an entry that follows the restore.
+const termsPerEra = 1 << 32
+
+// isOtherEra reports whether a restore separates a node from its caller. A node that is still in the first term has no
+// log of its own, and may join any era.
+func isOtherEra(own, caller uint64) bool { return own > 1 && own/termsPerEra != caller/termsPerEra }
+
 // writeRestorePoint records the last entry that was restored, and a digest of state and members.
 func writeRestorePoint(fs vfs.FS, dir string, m mark, members []byte) error {
 	digest := sha256.Sum256(slices.Concat(m.digest[:], members))

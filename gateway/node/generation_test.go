@@ -246,6 +246,33 @@ func TestOldNodesStopAtHigherGeneration(t *testing.T) {
 	payAtHome(t, fresh...)
 }
 
+// TestLoneOldNodeStopsAtHigherGeneration: it has no majority, so its log cannot record anything.
+func TestLoneOldNodeStopsAtHigherGeneration(t *testing.T) {
+	t.Parallel()
+	nodes, core := newCoreNodes(t, 3)
+	startAll(t, nodes...)
+	g, p := awaitGeneration(t, core, 0), nodes[2]
+	until(t, "the history is named", func() bool { return p.node.Generations().Ledger.InForce().History.ID != "" })
+	nodes[0].stop()
+	nodes[1].stop()
+	if err := p.node.Log().Snapshot(); err != nil {
+		t.Fatal(err)
+	}
+	p.stop()
+	if err := core.RaiseGeneration(t.Context(), adapters.Generation{History: g.History, Number: 1}); err != nil {
+		t.Fatal(err)
+	}
+	p.deps.Listen = net.Listen
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if err := must(node.New(p.cfg, p.deps)).Run(ctx); !errors.Is(err, node.ErrSuperseded) {
+		t.Errorf("the node ended with %v", err)
+	}
+	if _, err := node.New(p.cfg, p.deps); !errors.Is(err, node.ErrSuperseded) {
+		t.Errorf("the next start: %v", err)
+	}
+}
+
 // TestRestoredStateAdoptsTheFencesHistory: a backup from before histories had names gets the name that the core
 // system knows. The restored node finds the highest generation there, is not stopped by it, and records nothing.
 func TestRestoredStateAdoptsTheFencesHistory(t *testing.T) {

@@ -127,12 +127,12 @@ func (k *Keeper) look(ctx context.Context, f *fence) error {
 	return err
 }
 
-// judgeFences stops all work when a fence has a higher generation. A node that only lags behind its own cluster
-// resumes when it has caught up.
-func (k *Keeper) judgeFences(ctx context.Context, h ledger.History) verdict {
+// judgeFences returns ErrSuperseded when a fence has a higher generation. Lagging cannot explain that: an active state
+// never changes its generation, because a cluster gets its own in the entry that makes its history active.
+func (k *Keeper) judgeFences(ctx context.Context, h ledger.History) (verdict, error) {
 	v := verdict{works: true}
 	if !isActive(h) {
-		return v
+		return v, nil
 	}
 	if k.lookUntil.IsZero() {
 		k.lookUntil = time.Now().Add(firstLookMax)
@@ -140,29 +140,34 @@ func (k *Keeper) judgeFences(ctx context.Context, h ledger.History) verdict {
 	}
 	for _, f := range k.fences {
 		if g := f.seen.Load(); g != nil && g.History == h.ID && g.Number > h.Generation {
-			v = verdict{reason: fmt.Sprintf(higherGeneration, f.name(), f.nameZH()), alarm: true}
-			k.publish(ctx, v)
-			k.supersede(ctx, &ledger.Supersede{Generation: g.Number, Source: f.name()})
-			return v
+			c := &ledger.Supersede{Generation: g.Number, Source: f.name()}
+			err := k.markSuperseded(ctx, c)
+			k.tellCluster(ctx, c)
+			return verdict{}, err
 		}
 		if !f.looked.Load() && !k.hasServed && time.Now().Before(k.lookUntil) {
 			v = verdict{reason: starting}
 		}
 	}
-	return v
+	return v, nil
 }
 
-// supersede stops the cluster, unless its newest state has that generation: a cluster raises its own before a fence's.
-func (k *Keeper) supersede(ctx context.Context, c *ledger.Supersede) {
+// markSuperseded stops all work, keeps the node from starting again, and returns the error with which it ends.
+func (k *Keeper) markSuperseded(ctx context.Context, c *ledger.Supersede) error {
+	err := fmt.Errorf("%w (generation %d, %s)", ErrSuperseded, c.Generation, c.Source)
+	k.publish(ctx, verdict{reason: err.Error(), alarm: true})
+	k.setMarker(ctx, supersededFile, err.Error())
+	return err
+}
+
+// tellCluster has a leader stop the other nodes too, which may not reach the fence.
+func (k *Keeper) tellCluster(ctx context.Context, c *ledger.Supersede) {
 	if !k.isLeader() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
-	h, err := leader.ReadState(ctx, k.Log, k.Ledger, ledger.View.History)
-	if err == nil && isActive(h) && h.Generation < c.Generation {
-		_, _ = leader.Propose(ctx, k.Log, c) // the state shows whether it worked
-	}
+	_, _ = leader.Propose(ctx, k.Log, c) // after a failure they have no leader, and read the fences themselves
 }
 
 // Highest returns the highest generation of this history at any reachable fence, and at least the state's own. It

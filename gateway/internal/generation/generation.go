@@ -1,7 +1,7 @@
 // Package generation makes sure that only one cluster acts for a region, and that it is the one with the region's
 // history.
 //
-// The leader names the history and records its generation at every fence (fence.go). A cluster that finds a higher
+// The leader names the history and records its generation at every fence (fence.go). A node that finds a higher
 // generation there stops. A cluster that started with empty folders waits for a restore if anything shows an earlier
 // history (guard.go). Files in the data folder keep these findings for the next start and for commands (marker.go).
 package generation
@@ -124,7 +124,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 		if err != nil {
 			k.publish(ctx, verdict{reason: err.Error(), alarm: true})
 			cancel()
-			leader.Pause(context.WithoutCancel(ctx), linger)
+			if k.isLeader() || k.Ledger.InForce().History.Superseded != nil {
+				leader.Pause(context.WithoutCancel(ctx), linger)
+			}
 			return err
 		}
 		k.publish(ctx, v)
@@ -149,9 +151,7 @@ func (k *Keeper) judge(ctx context.Context) (verdict, error) {
 	case unread != nil:
 		return verdict{reason: starting}, nil //nolint:nilerr // the log reports its own faults
 	case s.Superseded != nil:
-		err := fmt.Errorf("%w (generation %d, %s)", ErrSuperseded, s.Superseded.Generation, s.Superseded.Source)
-		k.setMarker(ctx, supersededFile, err.Error())
-		return verdict{}, err
+		return verdict{}, k.markSuperseded(ctx, s.Superseded)
 	case s.Practice && !k.Practice:
 		k.setMarker(ctx, PracticeFile, PracticeNotice)
 		return verdict{}, errJoinedPractice
@@ -167,7 +167,7 @@ func (k *Keeper) judge(ctx context.Context) (verdict, error) {
 		k.publish(ctx, verdict{works: true}) // payments do not wait for the name
 		k.nameOldHistory(ctx, s)
 	}
-	return k.judgeFences(ctx, s.History), nil
+	return k.judgeFences(ctx, s.History)
 }
 
 func (k *Keeper) publish(ctx context.Context, v verdict) {

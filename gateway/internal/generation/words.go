@@ -29,8 +29,6 @@ const (
 		"节点以空目录启动，但%s表明本统筹区已有历史：请停止各节点，并在每个节点上执行 gateway restore"
 	unchecked = "the nodes started with empty folders, and %s cannot be checked for an earlier history: make it " +
 		"available; the node's log names the cause / 节点以空目录启动，且无法通过%s核对是否已有历史：请恢复其连接，原因见节点日志"
-	higherGeneration = "%s has recorded a higher generation: the region was restored on other nodes, so stop this one; " +
-		"see docs/operations/generations.md / %s记录了更高的代次：本统筹区已在其他节点上恢复，请停止本节点"
 	otherHistory = "%s belongs to another history of this region: check the configuration; see " +
 		"docs/operations/generations.md / %s属于本统筹区的另一段历史：请检查配置"
 )
