@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -23,6 +24,8 @@ type Saved struct {
 	Term  uint64
 	Bytes int64  // of all files
 	Peers []Peer // the group that it was taken of
+
+	Stamp time.Time // of the last command; only RestoreWith sets it
 }
 
 // Errors of backups.

@@ -165,7 +165,10 @@ func (r Replay) fillLocked() (Saved, error) {
 	if err = errors.Join(err, removeTree(fs, work)); err != nil {
 		return Saved{}, err
 	}
-	saved := Saved{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size, Peers: sortPeers(r.Peers)}
+	saved := Saved{
+		ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size, Peers: sortPeers(r.Peers),
+		Stamp: reached.stampTime(),
+	}
 	return saved, removeTree(fs, marker)
 }
 

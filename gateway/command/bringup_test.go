@@ -332,7 +332,7 @@ func serveStatus(t *testing.T, status string) string {
 	return node.URL
 }
 
-// TestStatusShowsContinuousBackup: it warns of a lag and of a failure (R-24).
+// TestStatusShowsContinuousBackup: it warns of a lag and of a failure, but not in a practice (R-24).
 func TestStatusShowsContinuousBackup(t *testing.T) {
 	t.Parallel()
 	r := &trial{t: t, dir: t.TempDir()}
@@ -340,6 +340,8 @@ func TestStatusShowsContinuousBackup(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"lag_ms":400`: "ok +backup .*lag 400ms, entry 7, there", `"lag_ms":90000`: "warn +backup .*lag 1m30s",
 		`"problem":"no space left"`: "warn +backup .*no space left",
+
+		`"problem":"never"},"recovery":{"practice":true`: "ok +backup .*practice",
 	} {
 		r.must("status --session @session --admin "+serveStatus(t, `{"leader":"a","log":{"id":"a","state":"leader"},
 			"core":{"kind":"rest","state":"answers"},"continuous_backup":{"target":"there","index":7,`+fields+`}}`), want)

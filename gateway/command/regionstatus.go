@@ -260,6 +260,9 @@ func failCore(cause any) finding.Finding {
 
 // judgeBackup judges the backup with the newest state that any node knows of.
 func (s *statusPrinter) judgeBackup() finding.Finding {
+	if r := s.best.Recovery; r != nil && r.Practice {
+		return finding.Pass("恢复演练不做备份", "a practice restore is not backed up")
+	}
 	if c := s.best.ContinuousBackup; c != nil {
 		return judgeContinuousBackup(c)
 	}

@@ -4,10 +4,12 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
+	"time"
 
 	"gongji/adapters/embedded"
 	"gongji/consensus"
@@ -124,11 +126,14 @@ type restore struct {
 	Practice   bool `help:"The nodes will contact neither peers nor the core system, and write no backups."`
 }
 
-// fillNode restores the snapshot in a folder, and replays entries on top of it.
-func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter.Seq2[consensus.Entry, error]) error {
+// fillNode restores the snapshot in a folder, and replays entries on top of it. It returns the time of the last entry,
+// or the zero time if the program's own function has restored the snapshot alone.
+func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter.Seq2[consensus.Entry, error]) (
+	time.Time, error,
+) {
 	if entries == nil && !r.Practice && p.Restore != nil {
 		_, err := p.Restore(c, dir)
-		return err
+		return time.Time{}, err
 	}
 	cfg := ledger.Config{Self: federation.Region(c.Region), Hash: emm.New().Sum}
 	if c.Adapter.Kind == config.AdapterEmbedded {
@@ -136,7 +141,7 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 	}
 	machine, err := ledger.New(cfg)
 	if err != nil {
-		return err
+		return time.Time{}, err
 	}
 	replay := raftlog.Replay{
 		From: dir, Dir: c.DataDir, Machine: machine, Entries: entries,
@@ -148,8 +153,23 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 	for _, peer := range c.Peers {
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
 	}
-	_, err = raftlog.RestoreWith(replay)
-	return err
+	saved, err := raftlog.RestoreWith(replay)
+	return saved.Stamp, err
+}
+
+// compareWithTarget checks a backup from another place against backup.target. A practice replaces no region.
+func (r *restore) compareWithTarget(ctx context.Context, p *Program, c config.Config, m *backups.Manifest,
+	log *backups.ShippedLog,
+) error {
+	if r.Practice || c.Backup.Target == "" || r.From == nil || *r.From == c.Backup.Target {
+		return nil
+	}
+	configured, err := backupStore{c.Backup.S3File}.openTarget(p, c.Backup.Target)
+	if err != nil {
+		m.WarnNotCompared(err)
+		return nil
+	}
+	return log.CompareWith(ctx, configured)
 }
 
 func explainRestore(err error) error {
@@ -180,8 +200,16 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	//nolint:contextcheck // local files are checked without a context
-	fill := func(dir string) error { return explainRestore(r.fillNode(p, c, dir, log.Entries(ctx))) }
+	var reached time.Time
+	fill := func(dir string) error {
+		failed := r.compareWithTarget(ctx, p, c, m, log) // only now is the backup's history verified
+		if failed != nil {
+			return failed
+		}
+		//nolint:contextcheck // local files are checked without a context
+		reached, failed = r.fillNode(p, c, dir, log.Entries(ctx))
+		return explainRestore(failed)
+	}
 	if err = target.Restore(ctx, m, c, fill, r.Incomplete); err != nil {
 		return err
 	}
@@ -200,7 +228,8 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	if r.Practice {
 		same, next = same+" --practice", "This practice region serves reads only / 该演练统筹区仅提供查询"
 	}
-	return errors.Join(err, p.print("%s: %s\nRestored up to entry %d.\nRestore every other node with the same / "+
-		"请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n", c.DataDir, describeBackup(m, p.now()),
-		max(log.Last, m.Index), same, next))
+	return errors.Join(err, p.print("%s: %s\nRestored up to entry %d. Its time / 该条日志的时间: %s\n"+
+		"Restore every other node with the same / 请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n",
+		c.DataDir, describeBackup(m, p.now()), max(log.Last, m.Index),
+		cmp.Or(reached, m.Stamp()).UTC().Format(time.RFC3339), same, next))
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/client"
@@ -219,6 +220,32 @@ func TestUnavailableTargetStopsNoPayment(t *testing.T) {
 	r.checkRestore()
 }
 
+// TestRestoreFromElsewhereIsComparedWithTheTarget: it reaches further, is missing, or has another history (R-24).
+func TestRestoreFromElsewhereIsComparedWithTheTarget(t *testing.T) {
+	t.Parallel()
+	began := time.Now().Add(-time.Second)
+	r := newShippingRegion(t, 1, (*backupDrill).useFolder)
+	elsewhere := t.TempDir()
+	r.run(nil, "backup", "--now", "--config", r.saveConfig(), "--out", elsewhere)
+	r.pay(r.nodes)
+	awaitShipped(t, r.nodes)
+	restore := func(want error, more ...string) string {
+		r.loseAll()
+		return r.restoreNode(r.testNode, want, more...)
+	}
+	for _, text := range []string{restore(nil), restore(nil, "--from", elsewhere)} {
+		shown := regexp.MustCompile(`Its time .*: (\S+Z)`).FindStringSubmatch(text)
+		if len(shown) == 0 || must(time.Parse(time.RFC3339, shown[1])).Before(began) {
+			t.Errorf("the time of the last entry is missing or wrong: %s", text)
+		}
+	}
+	r.wantText(restore(nil, "--from", elsewhere), "backup.target reaches further")
+	r.must(os.RemoveAll(r.dir))
+	r.wantText(restore(nil, "--from", elsewhere), "not compared with backup.target")
+	r.must(must(backup.Open(r.dir, "", backup.Deps{})).RaiseGeneration(t.Context(), adapters.Generation{History: "x"}))
+	restore(backup.ErrNotOfTarget, "--from", elsewhere)
+}
+
 // TestRestoreRefusesBadLogAndLeavesFolderUsable: a changed or missing segment, and another region (R-24).
 func TestRestoreRefusesBadLogAndLeavesFolderUsable(t *testing.T) {
 	t.Parallel()
@@ -245,7 +272,7 @@ func TestRestoreRefusesBadLogAndLeavesFolderUsable(t *testing.T) {
 		t.Errorf("a practice is not marked: %v, %+v", err, h)
 	}
 	r.must(os.RemoveAll(r.cfg.DataDir))
-	r.restoreNode(r.testNode, backup.ErrGap, "--index=1000000")
+	r.restoreNode(r.testNode, backup.ErrBeyondEnd, "--index=1000000")
 	r.cfg.Region = string(beijing)
 	r.restoreNode(r.testNode, backup.ErrOtherRegion)
 	r.cfg.Region = string(shanghai)

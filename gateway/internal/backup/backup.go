@@ -114,6 +114,9 @@ type Manifest struct {
 	directories []*federation.Directory
 }
 
+// Stamp returns the time of the last command in the state. It is known after Verify or Restore.
+func (m *Manifest) Stamp() time.Time { return m.stamp }
+
 func (m *Manifest) warn(text string) {
 	if len(m.Warnings) < warningsMax && !slices.Contains(m.Warnings, text) {
 		m.Warnings = append(m.Warnings, text)

@@ -30,6 +30,10 @@ import (
 var ErrGap = errors.New("the shipped log has a gap: --incomplete restores up to it, and the recovery looks for the " +
 	"rest / 已备份的日志有缺口：--incomplete 可恢复到缺口之前，其余由恢复流程找回")
 
+// ErrBeyondEnd means that the index to restore is higher than that of any shipped entry.
+var ErrBeyondEnd = errors.New("--index is beyond the end of the shipped log: check the number and --from, or omit " +
+	"--index / --index 超出已备份日志的末尾：请检查该数值和 --from，或省略 --index")
+
 const (
 	segmentContext = "gongji-backup-log-v1\x00"
 	segmentBytes   = 4 << 20 // a segment ends with the entry that reaches this size
@@ -171,7 +175,8 @@ type ShippedLog struct {
 }
 
 // OpenLog finds the entries after a backup up to an index, or with 0 up to the last one. Only the backup's own
-// generation counts. If incomplete is set, the log ends at a gap, with a warning in m. Errors: ErrGap, the store's.
+// generation counts. If incomplete is set, the log ends at a gap, with a warning in m. Errors: ErrGap,
+// ErrBeyondEnd, the store's.
 func (t *Target) OpenLog(ctx context.Context, m *Manifest, index uint64, incomplete bool) (*ShippedLog, error) {
 	l := &ShippedLog{Last: m.Index, target: t, m: m, until: index, incomplete: incomplete, seed: maphash.MakeSeed()}
 	if m.Version == 0 { // a bare snapshot, whose index is not known yet
@@ -184,6 +189,9 @@ func (t *Target) OpenLog(ctx context.Context, m *Manifest, index uint64, incompl
 		}
 	}
 	reach, end := findReach(m.Index, l.segments)
+	if reach == end && index > end && !incomplete {
+		return nil, fmt.Errorf("the last entry is %[1]d / 最后一条为第 %[1]d 条: %[2]w", end, ErrBeyondEnd)
+	}
 	if l.until = cmp.Or(index, end); reach < l.until {
 		return l, l.reportGap(reach, nil)
 	}

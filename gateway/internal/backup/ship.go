@@ -32,11 +32,15 @@ const (
 	retryMax    = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
 	firstWithin = time.Second     // a new leader has this long to ship before it reports the lag that it inherited
 	logEvery    = time.Minute     // between two lines about a lasting failure
+	lossShown   = time.Hour       // how long the status shows that the target lost its backups; the alert lasts as long
 )
 
 var (
 	errNoHistory = errors.New("the region has no history id yet: finish the upgrade of all nodes, or see why they are " +
 		"not ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
+
+	errTargetLost = errors.New("backups have disappeared from the target, which is being filled again: check that it " +
+		"is still mounted / 备份位置中的备份已消失，正在重新写入：请检查该位置是否仍已挂载")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be surveyed again")
@@ -72,6 +76,7 @@ type Shipper struct {
 	index    uint64    // a restore would reach this entry
 	troubles [2]error  // of the log and of the snapshots
 	loggedAt time.Time
+	lostAt   time.Time // when the target was last found to have lost backups
 }
 
 // What a trouble is about.
@@ -91,7 +96,8 @@ func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
 			}
 			return 0
 		})
-	s.gaps = set.Counter("gongji_backup_gaps_total", "Times that the log was truncated before it was shipped.")
+	s.gaps = set.Counter("gongji_backup_gaps_total",
+		"Times that the log was truncated before it was shipped, or that the target lost its backups.")
 	return set.Err()
 }
 
@@ -114,6 +120,8 @@ func (s *Shipper) Status() *admin.ContinuousBackup {
 	}
 	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofSnapshots]); err != nil {
 		out.Problem = err.Error()
+	} else if now.Sub(s.lostAt) < lossShown {
+		out.Problem = errTargetLost.Error()
 	}
 	return out
 }
@@ -187,6 +195,21 @@ func (s *Shipper) report(ctx context.Context, of int, err error) {
 		s.loggedAt = now
 		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed and is retried", slog.String("error", err.Error()))
 	}
+}
+
+// reportLoss raises the alert, because a folder whose share is no longer mounted accepts writes as before. Findings
+// within a minute count as one.
+func (s *Shipper) reportLoss(ctx context.Context) {
+	now := s.Target.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.lostAt).Abs() < logEvery {
+		return
+	}
+	s.lostAt = now
+	s.gaps.Inc()
+	s.Logger.LogAttrs(ctx, slog.LevelError, "the backup target has lost backups",
+		slog.String("error", errTargetLost.Error()))
 }
 
 // session is one leader's work for one generation.
@@ -270,6 +293,9 @@ func (x *session) surveyTarget(ctx context.Context) error {
 	newest, err := x.Target.readShippedSnapshot(ctx, x.place.Generation)
 	if err != nil {
 		return err
+	}
+	if newest.Index == 0 && x.hasLostAllBackups(ctx) {
+		x.reportLoss(ctx)
 	}
 	x.inheritLag(newest.At)
 	segments, err := x.Target.listSegments(ctx, x.place.Generation, newest.Index+1)

@@ -173,7 +173,7 @@ func TestFailingWritesRaiseTheLagAndDeleteNothing(t *testing.T) {
 	})
 }
 
-// TestEmptiedTargetIsFilledAgain: a log alone would restore nothing.
+// TestEmptiedTargetIsFilledAgain: a log alone would restore nothing. The status shows the loss for an hour.
 func TestEmptiedTargetIsFilledAgain(t *testing.T) {
 	withSite(t, func(s *site) {
 		n := s.newNode("a", 10, generation(0)).start().advance(1)
@@ -181,5 +181,36 @@ func TestEmptiedTargetIsFilledAgain(t *testing.T) {
 		must(s.t, s.RaiseGeneration(s.t.Context(), adapters.Generation{History: "one"})) // the node's guard is first
 		n.advance(0).advance(1)
 		s.wantRestore("a 12")
+		n.wantProblem("still mounted")
+		<-time.After(time.Hour)
+		if status := n.shipper.Status(); status.Problem != "" {
+			s.t.Errorf("after an hour: %+v", status)
+		}
+	})
+}
+
+// TestTargetThatVanishedDuringARestartIsReported: the share was not mounted again.
+func TestTargetThatVanishedDuringARestartIsReported(t *testing.T) {
+	withSite(t, func(s *site) {
+		n := s.newNode("a", 10, generation(0))
+		n.shipper.Record = func(m *backup.Manifest) error { return s.Record(n.shipper.Config, m) }
+		n.start().stop()
+		must(s.t, os.RemoveAll(s.dir))
+		n.start().wantProblem("still mounted")
+	})
+}
+
+// TestBackupIntoTheDataFolderIsRefused: also through a symbolic link.
+func TestBackupIntoTheDataFolderIsRefused(t *testing.T) {
+	withSite(t, func(s *site) {
+		c := s.newNode("a", 10, generation(0)).shipper.Config
+		must(s.t, os.Mkdir(c.DataDir+"/sub", 0o700), os.Symlink(c.DataDir+"/sub", s.dir+"/link"))
+		for _, dir := range []string{c.DataDir, c.DataDir + "/new/backups", s.dir + "/link/backups"} {
+			target, err := backup.Open(dir, "", s.Deps)
+			must(s.t, err)
+			if _, _, err = target.Take(s.t.Context(), c, nil); !errors.Is(err, backup.ErrInDataDir) {
+				s.t.Errorf("%s: %v", dir, err)
+			}
+		}
 	})
 }

@@ -75,18 +75,32 @@ func (s *Shipper) snapshotEvery() time.Duration {
 // lookAtTargetEvery is how soon the leader notices that the target was emptied, or that a mount is gone.
 const lookAtTargetEvery = 5 * time.Second
 
-func (x *session) hasLostSnapshot(ctx context.Context) bool {
-	m, err := x.Target.findShippedSnapshot(ctx, x.place.Generation)
-	return err == nil && m.Index < x.stored.Load()
+// checkSnapshotKept reports a loss and returns errBeginAgain if the target no longer has its newest snapshot.
+func (x *session) checkSnapshotKept(ctx context.Context) error {
+	if m, err := x.Target.findShippedSnapshot(ctx, x.place.Generation); err == nil && m.Index < x.stored.Load() {
+		x.reportLoss(ctx)
+		return errBeginAgain
+	}
+	return nil
+}
+
+// hasLostAllBackups reports whether the target is empty although this node has once stored a backup there.
+func (x *session) hasLostAllBackups(ctx context.Context) bool {
+	if last := Last(x.Config.DataDir); last == nil || last.Target != x.Target.address {
+		return false
+	}
+	has, err := x.Target.HasBackups(ctx)
+	return err == nil && !has
 }
 
 func (x *session) runSnapshots(ctx context.Context) error {
 	every, pause, looked := x.snapshotEvery(), shipEvery, x.Target.Now()
 	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
 		now := x.Target.Now()
-		if now.Sub(looked).Abs() >= lookAtTargetEvery {
-			if looked = now; x.hasLostSnapshot(ctx) {
-				return errBeginAgain
+		if now.Sub(looked).Abs() >= lookAtTargetEvery || !now.Before(x.due) { // a new snapshot would hide a loss
+			looked = now
+			if err := x.checkSnapshotKept(ctx); err != nil {
+				return err
 			}
 			if len(x.Signer.listRevoked(x.revoked)) > 0 { // a restore would refuse what such a key has signed
 				x.due = now
