@@ -141,7 +141,7 @@ func TestWrongQueries(t *testing.T) {
 			day + "&state=held": "/state status", day + "&status=done": "/status captured", day + "&limit=0": "/limit 1000",
 			day + "&limit=e1": "/limit whole", day + "&cursor=1.p": "/cursor next_cursor", day + "&%zz": "/ percent",
 			"/v1/daily-bills/today": "/day YYYY-MM-DD", "/v1/daily-bills/2000-01-01?headings=cn": "/headings zh",
-			"/v1/notices?after=-1": "/after from 0", "/v1/notices?after=9": "/after restored",
+			"/v1/notices?after=-1": "/after from 0", "/v1/notices?after=9": "/after newest",
 		} {
 			var p client.Problem
 			field, word, _ := strings.Cut(want, " ")
