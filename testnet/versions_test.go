@@ -55,7 +55,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 	}
 	f.replaceAll(newer, "")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 5\n")
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 6\n")
 	}
 	stop()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
@@ -111,7 +111,7 @@ func (f *mixedFederation) must(err error) {
 
 // closeDaysAcrossVersions has an upgraded region and one of the release each close a day and run the clearing.
 func (f *mixedFederation) closeDaysAcrossVersions(newer, older topology.SessionRegion) {
-	f.awaitPage(newer.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 5\n")
+	f.awaitPage(newer.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 6\n")
 	post := func(at topology.SessionRegion, path string) string {
 		response, err := http.Post(at.Nodes[0].Admin+"/admin/v1/"+path, "", http.NoBody)
 		f.must(err)

@@ -108,7 +108,9 @@ func TestOldMemberCannotJoinRestoredGroup(t *testing.T) {
 		if lead, _ := old.Leadership(); lead.LeaderID != "" || lead.Term >= nodeOf(t, r, 0).Status().Term/2 {
 			t.Errorf("the old member has joined: %+v", lead)
 		}
-		r.Stop(2)
+		if err := r.Stop(2); err != nil {
+			t.Fatal(err)
+		}
 		g.setDisk(2, consensustest.NewCrashFS())
 		r.Run(2)
 		if got := r.Get(2, "n"); got != "125" {

@@ -17,10 +17,10 @@ func (c *cleared) lose(region string, ago time.Duration) {
 }
 
 // tellCaptured shows a payment whose only leg has captured 7.00.
-func (c *cleared) tellCaptured(request, hold, region string) {
+func (c *cleared) tellCaptured(request, region string) {
 	c.must(c.journal.AddPayment(origin, &client.Payment{
 		PaymentID: "p3", RequestID: request, Status: "captured", Amount: "7.00", Captured: "7.00", Refunded: "0.00",
-		Legs: []client.Leg{{HoldID: hold, Region: region, Amount: "7.00", Captured: "7.00", Refunded: "0.00"}},
+		Legs: []client.Leg{{HoldID: "h3-1", Region: region, Amount: "7.00", Captured: "7.00", Refunded: "0.00"}},
 	}))
 }
 
@@ -30,24 +30,24 @@ func TestOnlyUnknownResponsesAreLost(t *testing.T) {
 	runTamperings(t, check.Responses, []tampering{
 		{"a local payment of an embedded book", "", func(c *cleared) {
 			c.lose(origin, 0)
-			c.tellCaptured("third", "h3-1", origin)
+			c.tellCaptured("third", origin)
 		}},
 		{"the same after the interval", "no longer exists", func(c *cleared) {
 			c.lose(origin, 2*time.Hour)
-			c.tellCaptured("third", "h3-1", origin)
+			c.tellCaptured("third", origin)
 		}},
 		{"the same in another region's interval", "no longer exists", func(c *cleared) {
 			c.lose(home, 0)
-			c.tellCaptured("third", "h3-1", origin)
+			c.tellCaptured("third", origin)
 		}},
 		{"a payment that a peer knew", "before a restore", func(c *cleared) {
 			c.lose(origin, 0)
-			c.tellCaptured("third", "h3-1", home)
+			c.tellCaptured("third", home)
 		}},
 		{"a payment that the lost peer's core system knew", "before a restore", func(c *cleared) {
 			c.lose(origin, 0)
 			c.lose(home, 0)
-			c.tellCaptured("third", "h3-1", home)
+			c.tellCaptured("third", home)
 		}},
 		{"a cancelled payment is captured", "before a restore", func(c *cleared) {
 			c.lose(origin, 0)
@@ -63,7 +63,7 @@ func TestOnlyUnknownResponsesAreLost(t *testing.T) {
 		}},
 		{"the retry of a lost payment pays", "", func(c *cleared) {
 			c.lose(origin, 0)
-			c.tellCaptured("first", "h3-1", origin)
+			c.tellCaptured("first", origin)
 		}},
 		{"the retry of a recovered refund pays again", "moved money as", func(c *cleared) {
 			c.lose(origin, 0)

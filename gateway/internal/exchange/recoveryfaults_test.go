@@ -251,7 +251,7 @@ func TestRecoveryOfTwoRegions(t *testing.T) {
 		w.finish()
 		w.put(shanghai, &ledger.FinishRecovery{Generation: 1})
 		passTime(20 * time.Minute)
-		w.acceptBoth(shanghai)
+		w.acceptBoth()
 		w.wantSettled()
 		if again := w.pay(shanghai, w.child, "lost", "70.00"); again != paid {
 			w.t.Errorf("%s and %s", again, paid)

@@ -66,8 +66,8 @@ func (w *lostRegion) recoverWithOldPeer(peer federation.Region) {
 	passTime(20 * time.Second)
 }
 
-func (w *lostRegion) acceptBoth(other federation.Region) {
-	for at, peer := range map[federation.Region]federation.Region{beijing: other, other: beijing} {
+func (w *lostRegion) acceptBoth() {
+	for at, peer := range map[federation.Region]federation.Region{beijing: shanghai, shanghai: beijing} {
 		if l := w.linkRecord(at, peer); l.IsRecovering() {
 			w.put(at, &ledger.AcceptDifferences{Peer: peer, Epoch: l.Out.Epoch})
 		}
@@ -194,7 +194,7 @@ func TestLegOfOldPeerIsNotReleased(t *testing.T) {
 		w.takeBackup()
 		before := w.confirmPayment(beijing, held.PaymentID)
 		w.recoverWithOldPeer(shanghai)
-		w.acceptBoth(shanghai)
+		w.acceptBoth()
 		w.wantSettled()
 		w.wantSpent(shanghai, 70_00, 0)
 		if p := w.readPayment(held.PaymentID); p.CashDue != before.CashDue {
@@ -242,7 +242,7 @@ func TestCaptureClaimedByOldOriginIsOpenWork(t *testing.T) {
 		w.takeBackup()
 		paid := w.pay(shanghai, w.child, "lost", "70.00")
 		w.recoverWithOldPeer(shanghai)
-		w.acceptBoth(shanghai)
+		w.acceptBoth()
 		w.wantSettled()
 		w.wantAlarms("hold_unattributed " + holdOf(paid))
 		w.wantSpent(beijing, 0, 0)

@@ -67,11 +67,11 @@ func TestDifferencesBeyondTheLimitAreComparedAgain(t *testing.T) {
 		})
 		w.finish()
 		passTime(20 * time.Second)
-		w.acceptBoth(shanghai)
+		w.acceptBoth()
 		if n := w.linkRecord(beijing, shanghai).Recovery.DifferenceCount; n != 1 {
 			w.t.Fatalf("the second comparison has %d differences, want the lost payment", n)
 		}
-		w.acceptBoth(shanghai)
+		w.acceptBoth()
 		w.wantSettled()
 		w.pay(beijing, w.niece, "lost", "70.00")
 		w.wantSpent(shanghai, 70_00, 0)
@@ -106,7 +106,7 @@ func TestUntaggedRetryDoesNotMoveToTheNextPayer(t *testing.T) {
 			w.readPayment(paid).Legs[0].GrantID)
 		w.must(err)
 		w.recoverWithOldPeer(shanghai)
-		w.acceptBoth(shanghai)
+		w.acceptBoth()
 		w.wantSettled()
 		_, err = w.request(beijing, w.niece, "lost", "70.00")
 		w.wantCode(err, policy.CodePossibleDuplicate)
