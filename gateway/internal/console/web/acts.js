@@ -122,7 +122,7 @@ async function confirmAct(act) {
   const submit = async (values) => {
     button.toggleAttribute("disabled", true);
     await performAct(act, values.reason).then(() => dialog.close(), showFailure);
-    button.toggleAttribute("disabled", false);
+    button.toggleAttribute("disabled", !dialog.open); // a closed dialog stays in the page for a moment
     dispatchEvent(new Event("refresh"));
   };
   dialog.append(
