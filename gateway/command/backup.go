@@ -86,6 +86,7 @@ func (b *backupTake) Run(ctx context.Context, p *Program) error {
 	}
 	err = p.print("%s: %s, %d of them new\nThe keys are not in it: gateway keys backup.\n", b.Out,
 		describeBackup(m, p.now()), fresh)
+	err = errors.Join(err, printBackupWarnings(p, m))
 	if err = errors.Join(err, b.thinTarget(ctx, p, target, m)); errors.Is(err, backups.ErrDamaged) {
 		return err
 	}

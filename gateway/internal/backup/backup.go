@@ -105,7 +105,7 @@ type Manifest struct {
 	EntrySum string   `json:"entry_sum,omitempty"`
 	Revoked  []string `json:"revoked,omitempty"`
 
-	// Warnings are what Verify, Restore and the log have found and accepted.
+	// Warnings are what Take, Verify, Restore and the log have found and accepted.
 	Warnings []string `json:"-"`
 
 	// What the state itself says, and the directories that its signatures are checked with.

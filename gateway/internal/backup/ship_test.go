@@ -200,16 +200,20 @@ func TestTargetThatVanishedDuringARestartIsReported(t *testing.T) {
 	})
 }
 
-// TestBackupIntoTheDataFolderIsRefused: also through a symbolic link.
-func TestBackupIntoTheDataFolderIsRefused(t *testing.T) {
+// TestBackupIntoTheDataFolderWarns: also through a symbolic link.
+func TestBackupIntoTheDataFolderWarns(t *testing.T) {
 	withSite(t, func(s *site) {
-		c := s.newNode("a", 10, generation(0)).shipper.Config
+		n := s.newNode("a", 10, generation(0))
+		c := n.shipper.Config
 		must(s.t, os.Mkdir(c.DataDir+"/sub", 0o700), os.Symlink(c.DataDir+"/sub", s.dir+"/link"))
 		for _, dir := range []string{c.DataDir, c.DataDir + "/new/backups", s.dir + "/link/backups"} {
 			target, err := backup.Open(dir, "", s.Deps)
 			must(s.t, err)
-			if _, _, err = target.Take(s.t.Context(), c, nil); !errors.Is(err, backup.ErrInDataDir) {
-				s.t.Errorf("%s: %v", dir, err)
+			s.Target = target
+			m, err := n.take(true)
+			must(s.t, err)
+			if !strings.Contains(strings.Join(m.Warnings, ""), "inside the node's data_dir") {
+				s.t.Errorf("%s: %q", dir, m.Warnings)
 			}
 		}
 	})

@@ -26,9 +26,9 @@ import (
 	"gongji/gateway/internal/archive"
 )
 
-// ErrInDataDir means that a backup would be lost together with the node's data.
-var ErrInDataDir = errors.New("the folder is inside the node's data_dir, and would be lost with it: name a folder " +
-	"elsewhere / 该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录")
+// inDataDir is only a warning, because earlier releases accepted such a folder.
+const inDataDir = "the folder is inside the node's data_dir, and would be lost with it: name a folder " +
+	"elsewhere / 该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录"
 
 // Mover copies a snapshot from a node into a new folder, or from a folder into an empty node.
 type Mover func(dir string) error
@@ -52,9 +52,6 @@ func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*M
 	if t.isBareSnapshot() {
 		return nil, 0, fmt.Errorf("%s is a snapshot itself: name another folder / 该目录本身是一份快照：请指定其他目录", t.dir)
 	}
-	if t.dir != "" && isInside(t.dir, c.DataDir) {
-		return nil, 0, fmt.Errorf("%s: %w", t.dir, ErrInDataDir)
-	}
 	m := &Manifest{Version: manifestVersion, Region: c.Region, Node: c.NodeID, At: t.Now().UTC()}
 	j := &job{Target: t, node: c, m: m}
 	if err := j.readTarget(ctx); err != nil {
@@ -69,6 +66,9 @@ func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*M
 	}
 	if err = errors.Join(err, os.RemoveAll(work)); err != nil {
 		return nil, 0, err
+	}
+	if t.dir != "" && isInside(t.dir, c.DataDir) {
+		m.warn(inDataDir)
 	}
 	return m, len(j.fresh), m.checkComplete()
 }
