@@ -6,7 +6,7 @@ package client
 import (
 	"time"
 
-	"gongji/gateway/internal/person"
+	"gongji/gateway/internal/domain/person"
 )
 
 // Words of a payment's status.

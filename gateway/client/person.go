@@ -5,7 +5,7 @@ package client
 import (
 	"fmt"
 
-	"gongji/gateway/internal/person"
+	"gongji/gateway/internal/domain/person"
 )
 
 // The kinds of documents.

@@ -15,7 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/approval"
+	"gongji/gateway/internal/ops/approval"
 )
 
 const actsPath = "/admin/v1/acts"

@@ -23,10 +23,10 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/archive"
-	"gongji/gateway/internal/auditlog"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/support/files"
 )
 
 type audit struct {

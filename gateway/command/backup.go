@@ -18,8 +18,8 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	backups "gongji/gateway/internal/backup"
-	"gongji/gateway/internal/finding"
+	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/support/finding"
 )
 
 // backup has the commands about backups.

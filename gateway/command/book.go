@@ -8,8 +8,8 @@ import (
 	"errors"
 	"fmt"
 
-	"gongji/gateway/internal/bookentry"
-	"gongji/gateway/internal/officefile"
+	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/ops/bookentry"
 )
 
 // book are the commands about the embedded book of a region without a core system.

@@ -12,7 +12,7 @@ import (
 	"os"
 	"time"
 
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"gongji/federation/kafkabus"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/directorywatch"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/support/files"
 	"gongji/internal/freeport"
 )
 

@@ -14,7 +14,7 @@ import (
 	"gongji/crypto/cert"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // certificates are the commands about the federation's certificates: a region requests its two, and an authority

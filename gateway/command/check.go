@@ -23,9 +23,9 @@ import (
 	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
 	"gongji/gateway/core"
-	"gongji/gateway/internal/admin"
-	"gongji/gateway/internal/finding"
-	"gongji/gateway/internal/rulebook"
+	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/support/finding"
 )
 
 // findingPrinter prints findings as they come.

@@ -19,8 +19,8 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/finding"
+	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/finding"
 )
 
 func (c *nodeChecker) checkFiles(configFile string) {

@@ -16,8 +16,8 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/clearing"
-	"gongji/gateway/internal/officefile"
+	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/settlement/clearing"
 )
 
 // clearingCommands are the commands about the monthly clearing.

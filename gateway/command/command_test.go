@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"gongji/gateway/command"
-	"gongji/gateway/internal/rulebook"
+	"gongji/gateway/internal/formats/rulebook"
 )
 
 // run runs a command line and returns what it printed on both outputs.

@@ -16,8 +16,8 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/root"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/files"
 )
 
 // draftMax bounds a draft, in bytes: the longest text of a directory, with indentation.

@@ -20,7 +20,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // readDirectory reads a directory without checking its signatures.

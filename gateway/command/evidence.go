@@ -13,9 +13,9 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
-	"gongji/gateway/internal/evidence"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/person"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/support/files"
 )
 
 // Errors of the checks of evidence.

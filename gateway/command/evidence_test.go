@@ -14,7 +14,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/archive"
+	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

@@ -8,8 +8,8 @@ import (
 	"os"
 
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/archive"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/support/files"
 )
 
 const sealMax = 1 << 16 // bytes

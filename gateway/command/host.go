@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 type hostServe struct {

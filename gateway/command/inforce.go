@@ -15,7 +15,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/directorywatch"
+	"gongji/gateway/internal/cluster/directorywatch"
 	trusted "gongji/gateway/trust"
 )
 

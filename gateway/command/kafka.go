@@ -13,7 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // kafkaCommands are the commands about the Kafka that a configuration names.

@@ -10,7 +10,7 @@ import (
 
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // backupFlags name what the backup is encrypted with. It should differ from what opens the ring: otherwise one secret

@@ -14,8 +14,8 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/leader"
-	"gongji/gateway/internal/office"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/office"
 )
 
 const (

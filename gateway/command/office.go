@@ -15,7 +15,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 type officeCommands struct {

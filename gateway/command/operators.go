@@ -18,8 +18,8 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/support/files"
 )
 
 type operators struct {

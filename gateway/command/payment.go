@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/search"
+	"gongji/gateway/internal/serving/search"
 )
 
 type paymentCommands struct {

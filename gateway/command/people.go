@@ -11,8 +11,8 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/officefile"
-	"gongji/gateway/internal/peoplefile"
+	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/peoplefile"
 )
 
 // people are the commands about the insured persons of a region with the embedded book.

@@ -9,8 +9,8 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/platformcheck"
+	"gongji/gateway/internal/ops/platformcheck"
+	"gongji/gateway/internal/support/files"
 )
 
 // platformCall is one call of the platforms' API by hand, as for a region's first payment.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/platformcheck"
+	"gongji/gateway/internal/ops/platformcheck"
 )
 
 // platformCommands are those of a platform's own staff.

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/reconcile"
+	"gongji/gateway/internal/settlement/reconcile"
 )
 
 // reconcileCommands are the commands about business days.

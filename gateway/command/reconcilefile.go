@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/officefile"
+	"gongji/gateway/internal/formats/officefile"
 )
 
 // coreColumns are the only columns that are sent, so that the persons in any others never leave this machine.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/finding"
-	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/finding"
 )
 
 const (

@@ -25,10 +25,10 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/officefile"
-	"gongji/gateway/internal/peoplefile"
-	"gongji/gateway/internal/platformcheck"
+	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/peoplefile"
+	"gongji/gateway/internal/ops/platformcheck"
+	"gongji/gateway/internal/support/files"
 )
 
 type regionCommands struct {

@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 const (

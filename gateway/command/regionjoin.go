@@ -16,8 +16,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/support/files"
 )
 
 type regionJoin struct {

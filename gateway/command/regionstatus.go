@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/finding"
+	"gongji/gateway/internal/support/finding"
 	trusted "gongji/gateway/trust"
 )
 

@@ -17,9 +17,9 @@ import (
 	"github.com/cenkalti/backoff/v4"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/rulebook"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/support/files"
 )
 
 const (

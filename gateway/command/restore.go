@@ -17,12 +17,12 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	backups "gongji/gateway/internal/backup"
-	"gongji/gateway/internal/directorywatch"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/generation"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/state"
+	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/files"
 )
 
 // backupChoice names one backup, and how far its log is read.

@@ -9,9 +9,9 @@ import (
 	"fmt"
 	"strings"
 
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/rulebook"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/support/files"
 )
 
 // decisionsMax bounds a file of decisions, in bytes: a payment has at most eight holds, each about a KiB.

@@ -22,8 +22,8 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/support/files"
 )
 
 // ErrWaits: the act was stored and waits for a second person.

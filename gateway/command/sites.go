@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/finding"
-	"gongji/gateway/internal/overview"
+	"gongji/gateway/internal/ops/overview"
+	"gongji/gateway/internal/support/finding"
 )
 
 // assignSites gives new nodes the sites of --sites. The validation of their configuration checks the names.

@@ -16,7 +16,7 @@ import (
 	"unicode"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/fsm/leader"
 )
 
 const (

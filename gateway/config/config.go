@@ -24,8 +24,8 @@ import (
 	yamlv3 "gopkg.in/yaml.v3"
 
 	"gongji/federation"
-	"gongji/gateway/internal/charset"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/charset"
+	"gongji/gateway/internal/support/files"
 )
 
 // FileMax is how large a configuration file may be, in bytes.

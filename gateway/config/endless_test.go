@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // TestEndlessConfigurationIsRefused: a device has the size 0, so the limit must apply to what is read.

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/text/transform"
 
-	"gongji/gateway/internal/charset"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/charset"
+	"gongji/gateway/internal/support/files"
 )
 
 // PeopleMax is how many persons one file may hold.

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/adapters/rest"
-	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/support/metric"
 )
 
 // declareCalls makes the series of the HTTP contract's calls before their first event.

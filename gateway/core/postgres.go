@@ -12,9 +12,9 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/postgres"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/person"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/metric"
 )
 
 // openPostgres opens a core system whose accounts are in a database; or, if outside has them, adds holds in a database

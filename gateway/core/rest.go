@@ -16,7 +16,7 @@ import (
 	"gongji/adapters/rest"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // openREST opens a core system that implements the HTTP contract.

@@ -14,8 +14,8 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"gongji/adapters"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/person"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/support/files"
 )
 
 // ErrPeople: the file of test persons cannot be used. The text says why and quotes no person.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/office"
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
 )
 
 // awaitQuiet waits until the log has rested for longer than the lines of the audit log are gathered, and returns its

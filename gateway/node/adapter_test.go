@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gongji/adapters/adaptertest"
-	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/node"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/person"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/vault"
 )
 
 // entriesAnswer is the answer to a call with entries.

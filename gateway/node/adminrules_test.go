@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/rulebook"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/rulebook"
 )
 
 // postRules posts a document of rules to the operators' listener.

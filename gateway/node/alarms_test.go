@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/internal/freeport"
 )
 

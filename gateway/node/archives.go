@@ -6,8 +6,8 @@ import (
 	"cmp"
 	"time"
 
-	"gongji/gateway/internal/archive"
-	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/cluster/backup"
 )
 
 // hasArchives is false in a simulation that names no folders on the real disk: there all stays in the state.

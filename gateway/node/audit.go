@@ -6,7 +6,7 @@ import (
 	"context"
 	"log/slog"
 
-	"gongji/gateway/internal/auditor"
+	"gongji/gateway/internal/audit/auditor"
 )
 
 func (n *Node) openAudit() error {

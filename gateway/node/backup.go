@@ -19,10 +19,10 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/backup"
-	"gongji/gateway/internal/generation"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // Backup copies the newest snapshot of a node's state into a new folder; the node may be running. The copy has no

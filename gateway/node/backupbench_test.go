@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"gongji/gateway/command"
-	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/cluster/backup"
 )
 
 var backupGrantsFlag = flag.Int("backup-grants", 10_000, "of BenchmarkBackupSize, with ten payments each")

@@ -17,10 +17,10 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/leader"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/reconcile"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/reconcile"
 )
 
 var movementsFlag = flag.Int("movements", 10_000_000, "in the day of BenchmarkBigDay")

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"gongji/gateway/command"
-	"gongji/gateway/internal/officefile"
+	"gongji/gateway/internal/formats/officefile"
 )
 
 // TestBookFile: an office's daily file, in GBK as its spreadsheet saves it, is entered once however often it is sent.

@@ -13,9 +13,9 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/rulebook"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/rulebook"
 )
 
 type booksAnswer struct {

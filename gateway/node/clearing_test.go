@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gongji/gateway/command"
-	"gongji/gateway/internal/leader"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // TestClearingCommands follows docs/operations/clearing.md.

@@ -16,9 +16,9 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/leader"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // runUntil repeats a command until its output matches, and returns the match.

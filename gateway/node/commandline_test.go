@@ -13,7 +13,7 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/domain/operator"
 )
 
 // console is the command line of one operator, with a home folder of its own.

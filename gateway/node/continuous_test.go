@@ -20,9 +20,9 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/backup"
-	"gongji/gateway/internal/generation"
-	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/node"
 )
 

@@ -20,8 +20,8 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // holderDir is the environment variable that tells the child process which node's log and state to open.

@@ -19,8 +19,8 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/archive"
-	"gongji/gateway/internal/auditlog"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/internal/freeport"
 )
 

@@ -8,8 +8,8 @@ import (
 	"log/slog"
 
 	"gongji/federation"
-	"gongji/gateway/internal/directorywatch"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/support/files"
 	"gongji/gateway/trust"
 )
 

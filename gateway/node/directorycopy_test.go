@@ -8,9 +8,9 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/root"
-	"gongji/gateway/internal/backup"
-	"gongji/gateway/internal/directorywatch"
-	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // TestVerifyUsesDirectoryInForce: the node copies a directory that never was in its configured file, and backup

@@ -8,8 +8,8 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/person"
-	"gongji/gateway/internal/vault"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/internal/leaktest"
 )
 

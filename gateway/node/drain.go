@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gongji/gateway/internal/admin"
-	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/ops/admin"
 )
 
 const (

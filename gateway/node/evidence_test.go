@@ -12,7 +12,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/evidence"
+	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

@@ -3,8 +3,8 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"gongji/gateway/internal/generation"
-	"gongji/gateway/internal/service"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/serving/service"
 )
 
 // Service is what stands behind the API.

@@ -13,7 +13,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/auditlog"
+	"gongji/gateway/internal/fsm/auditlog"
 )
 
 // movableClock is a clock that a test can put forward.

@@ -13,9 +13,9 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/generation"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/metric"
 )
 
 // ErrSuperseded is returned by Run, and by New at every later start, when the region was restored on other nodes.

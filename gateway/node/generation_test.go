@@ -23,7 +23,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/node"
 )
 

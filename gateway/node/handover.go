@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/admin"
-	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/ops/admin"
 )
 
 const (

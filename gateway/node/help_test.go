@@ -26,7 +26,7 @@ import (
 	"gongji/federation/membus"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/exchange"
+	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/payment"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

@@ -17,8 +17,8 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/rotate"
+	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/support/metric"
 )
 
 const (

@@ -57,7 +57,7 @@ func newLeakScenario(t testing.TB) *leakScenario {
 // allYear writes Beijing's rules with a season for premiums that lasts all year.
 func allYear(t testing.TB, dir string) string {
 	t.Helper()
-	rules, err := os.ReadFile("../internal/rulebook/regions/110000.yaml")
+	rules, err := os.ReadFile("../internal/formats/rulebook/regions/110000.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,8 +22,8 @@ import (
 	"gongji/crypto"
 	"gongji/federation"
 	wire "gongji/gateway/client/admin"
-	"gongji/gateway/internal/admin"
-	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/support/metric"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/admin"
+	"gongji/gateway/internal/ops/admin"
 )
 
 // keyChange is Beijing with three nodes that each have their own key folder, and a hospital in Shanghai that a payer in

@@ -25,7 +25,7 @@ func TestManual(t *testing.T) {
 
 	metrics := metricNames(p.node.Metrics())
 	alarms := readText(t, manual+"alarms.md")
-	checkWords(t, "alarms.md", alarms, sourceWords(t, `\bAlarm\w+\s+= "([a-z_]+)"`, "../internal/ledger/alarm.go"), 13)
+	checkWords(t, "alarms.md", alarms, sourceWords(t, `\bAlarm\w+\s+= "([a-z_]+)"`, "../internal/fsm/ledger/alarm.go"), 13)
 	checkWords(t, "alarms.md or health.md", alarms+readText(t, manual+"health.md"), metrics, 60)
 
 	checkWords(t, "operators-api.md", readText(t, manual+"operators-api.md"), p.node.AdminCalls(), 50)
@@ -103,7 +103,7 @@ func sourceWords(t *testing.T, pattern string, files ...string) []string {
 // pattern, too.
 func auditEvents(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob("../internal/*/*.go")
+	files, err := filepath.Glob("../internal/*/*/*.go")
 	own, failed := filepath.Glob("*.go")
 	if err != nil || failed != nil {
 		t.Fatal(err, failed)

@@ -11,8 +11,8 @@ import (
 
 	"gongji/consensus/raftlog"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/members"
-	"gongji/gateway/internal/overview"
+	"gongji/gateway/internal/cluster/members"
+	"gongji/gateway/internal/ops/overview"
 )
 
 func (n *Node) openMembers() error {

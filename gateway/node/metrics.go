@@ -7,7 +7,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
-	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/support/metric"
 )
 
 // declarePeers makes the series of a directory's peers. Followers do so too, since each may lead before the next

@@ -30,12 +30,12 @@ func TestSeriesFromTheStart(t *testing.T) {
 		words        []string
 	}{
 		{"audit_events_total", "auditor", auditEvents(t)},
-		{"alarms_total", "exchange", find("../internal/ledger", `\bAlarm\w+ += "(\w+)"`)},
-		{"messages_refused_total", "exchange", find("../internal/ledger", `\bViolation\w+ += "(\w+)"`)},
-		{"messages_refused_total", "exchange", find("../internal/exchange", `\brefused\w+ += "(\w+)"`)},
+		{"alarms_total", "exchange", find("../internal/fsm/ledger", `\bAlarm\w+ += "(\w+)"`)},
+		{"messages_refused_total", "exchange", find("../internal/fsm/ledger", `\bViolation\w+ += "(\w+)"`)},
+		{"messages_refused_total", "exchange", find("../internal/serving/exchange", `\brefused\w+ += "(\w+)"`)},
 		{"(parcels|directories)_refused_total", "exchange", find("../../federation", ` Refusal = "(\w+)"`)},
 		{"core_call_seconds_count", "core", find("../../adapters/rest", `(?:callCon\w+|moveMoney)\(ctx, "(.+?)"`)},
-		{"api_refused_total", "api", find("../internal/api",
+		{"api_refused_total", "api", find("../internal/serving/api",
 			`(?:(?:wrong\(|claimRefusal\{|return )policy\.Code\w+, |wrong\(|auditRefusal\("\w+", )"(\w+)"`)},
 	} {
 		if len(c.words) < 10 {

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/notice"
+	"gongji/gateway/internal/serving/notice"
+	"gongji/gateway/internal/support/files"
 )
 
 func (n *Node) openNotices() error {

@@ -11,8 +11,8 @@ import (
 
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
-	"gongji/gateway/internal/backup"
-	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // readSnapshot returns all records of the only snapshot that matches a pattern, and its history.

@@ -13,7 +13,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
 )
 
 // nightShift is the staff of a region at the command line.

@@ -12,9 +12,9 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/archive"
-	"gongji/gateway/internal/auditlog"
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/auditlog"
 )
 
 // member is an operator with key and passphrase.

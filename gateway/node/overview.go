@@ -8,11 +8,11 @@ import (
 
 	"gongji/adapters"
 	wire "gongji/gateway/client/admin"
-	"gongji/gateway/internal/admin"
-	"gongji/gateway/internal/backup"
-	"gongji/gateway/internal/generation"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/overview"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/ops/overview"
+	"gongji/gateway/internal/support/metric"
 	"gongji/gateway/version"
 )
 

@@ -11,7 +11,7 @@ import (
 	"net"
 	"time"
 
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 	"gongji/gateway/trust"
 )
 

@@ -10,11 +10,11 @@ import (
 	"sync"
 
 	"gongji/crypto"
-	"gongji/gateway/internal/api"
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/national"
-	"gongji/gateway/internal/office"
+	"gongji/gateway/internal/formats/national"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/support/files"
 )
 
 // platforms converts the platforms' keys in the region's state for package api, and keeps the results.

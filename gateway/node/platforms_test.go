@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/auditlog"
+	"gongji/gateway/internal/fsm/auditlog"
 )
 
 // caller is a platform with a key of its own.

@@ -11,7 +11,7 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/leader"
+	"gongji/gateway/internal/fsm/leader"
 )
 
 func (n *Node) isolate() {

@@ -5,7 +5,7 @@ package node
 import (
 	"context"
 
-	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/support/metric"
 )
 
 // answerRelayed answers what a fellow node hands to its leader: a query about a day, a search, a platform's request.

@@ -11,9 +11,9 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/leader"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // TestReconcileCommands follows docs/operations/reconcile.md at a node that does not lead.

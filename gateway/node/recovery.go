@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"gongji/federation"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/search"
+	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/support/metric"
 )
 
 func (n *Node) countUncompared() int {

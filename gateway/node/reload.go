@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
+	"gongji/gateway/internal/support/files"
 )
 
 // reloadEvery is the shortest time between two checks of a file.

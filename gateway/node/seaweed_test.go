@@ -16,7 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"gongji/adapters/adaptertest"
-	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/cluster/backup"
 	"gongji/internal/freeport"
 )
 

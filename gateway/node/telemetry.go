@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"gongji/gateway/internal/files"
-	"gongji/gateway/internal/logline"
-	"gongji/gateway/internal/tracing"
+	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/logline"
+	"gongji/gateway/internal/support/tracing"
 	"gongji/gateway/version"
 )
 

@@ -28,7 +28,7 @@ import (
 	gmx509 "github.com/tjfoc/gmsm/x509"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/api"
+	"gongji/gateway/internal/serving/api"
 	"gongji/internal/freeport"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/upgrade"
+	"gongji/gateway/internal/cluster/upgrade"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/metric"
 )
 
 // versionedLog is the log as all parts of a node get it, so that none can go round the effects version.

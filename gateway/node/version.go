@@ -5,7 +5,7 @@ package node
 import (
 	"runtime"
 
-	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/support/metric"
 	"gongji/gateway/version"
 )
 

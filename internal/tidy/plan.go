@@ -21,6 +21,12 @@ func folderPlan() map[string][]string {
 	}
 }
 
+// layers returns the groups of gateway/internal from the top down. A group may import only itself and the groups after
+// it. Tests are exempt, because they use the simulator's fixtures and the layers above.
+func layers() []string {
+	return []string{"simtest", "ops", "serving", "settlement", "cluster", "audit", "fsm", "formats", "domain", "support"}
+}
+
 // Two packages that tests of all folders may import. fences says which.
 const (
 	freeport = "internal/freeport"
@@ -77,13 +83,13 @@ func importLimits() []importLimit {
 		},
 		{
 			path:  "github.com/shopspring/decimal",
-			only:  []string{"gateway/internal/money", "gateway/internal/officefile"},
+			only:  []string{"gateway/internal/domain/money", "gateway/internal/formats/officefile"},
 			tests: []string{"gateway", "adapters", "testnet"},
-			why:   "money is decimal at the border only: gateway/internal/money, and the cells of office files",
+			why:   "money is decimal at the border only: gateway/internal/domain/money, and the cells of office files",
 		},
 		{
-			path: "github.com/xuri/excelize", only: []string{"gateway/internal/officefile"},
-			why: "tables of offices are read by gateway/internal/officefile",
+			path: "github.com/xuri/excelize", only: []string{"gateway/internal/formats/officefile"},
+			why: "tables of offices are read by gateway/internal/formats/officefile",
 		},
 		{
 			path: Module + "/" + freeport, only: []string{freeport, "federation/federationtest"},
@@ -123,8 +129,8 @@ func importBans() []importBan {
 			why: "take the contract; gateway/node wires the implementation",
 		},
 		{
-			in: []string{"gateway/internal/api"}, tests: true,
-			deny: []string{Module + "/gateway/internal/exchange", Module + "/gateway/internal/wire"},
+			in: []string{"gateway/internal/serving/api"}, tests: true,
+			deny: []string{Module + "/gateway/internal/serving/exchange", Module + "/gateway/internal/formats/wire"},
 			why:  "the APIs propose and read; they move no money and do not speak to other regions",
 		},
 		{
@@ -157,7 +163,7 @@ func checkImports(t *Tree) []Finding {
 		for _, spec := range f.Syntax.Imports {
 			imported := importPath(spec)
 			for _, why := range slices.Concat(checkFolderImport(f, imported, allowed), checkRestricted(f, imported),
-				checkForbidden(f, imported)) {
+				checkForbidden(f, imported), checkLayers(f, imported)) {
 				found = append(found, t.newFinding(f, spec.Pos(), "imports %s: %s", imported, why))
 			}
 		}
@@ -182,6 +188,21 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 		return nil // it uses the gateway's client, configuration and ciphers
 	}
 	return []string{from + " may import only " + strings.Join(allowed[from], ", ")}
+}
+
+func checkLayers(f *File, imported string) []string {
+	const root = "gateway/internal/"
+	importer, inside := strings.CutPrefix(f.Path, root)
+	target, ours := strings.CutPrefix(imported, Module+"/"+root)
+	if !inside || !ours || f.IsTest() {
+		return nil
+	}
+	from, _, _ := strings.Cut(importer, "/")
+	to, _, _ := strings.Cut(target, "/")
+	if order := layers(); !slices.Contains(order, from) || slices.Index(order, to) < slices.Index(order, from) {
+		return []string{"a group may import only the groups after it: " + strings.Join(order, ", ")}
+	}
+	return nil
 }
 
 func checkRestricted(f *File, imported string) []string {
@@ -251,27 +272,19 @@ type allowList struct {
 }
 
 func allowLists() []allowList {
-	domain := []string{
-		"gateway/internal/money", "gateway/internal/person", "gateway/internal/grant",
-		"gateway/internal/hold", "gateway/internal/payment", "gateway/internal/policy", "gateway/internal/refund",
-		"gateway/internal/jsonstring",
-	}
-	ours := make([]string, len(domain))
-	for i, d := range domain {
-		ours[i] = Module + "/" + d
-	}
 	return []allowList{
 		{
-			in: domain,
-			exact: slices.Concat(ours, []string{
-				Module + "/gateway/internal/record",
+			in: []string{"gateway/internal/domain", "gateway/internal/support/jsonstring"},
+			exact: []string{
+				Module + "/gateway/internal/support/record", Module + "/gateway/internal/support/jsonstring",
 				"cmp", "errors", "fmt", "iter", "maps", "math", "math/bits", "slices", "strconv", "strings", "time",
 				"unicode", "unicode/utf16", "unicode/utf8", "github.com/shopspring/decimal",
-			}),
-			why: "the domain is pure: no I/O, no goroutine, no clock, no randomness",
+			},
+			under: []string{Module + "/gateway/internal/domain"},
+			why:   "the domain is pure: no I/O, no goroutine, no clock, no randomness",
 		},
 		{
-			in: []string{"gateway/internal/ledger", "gateway/internal/office", "gateway/internal/state"},
+			in: []string{"gateway/internal/fsm/ledger", "gateway/internal/fsm/office", "gateway/internal/fsm/state"},
 			exact: []string{
 				"bytes", "cmp", "container/heap", "errors", "fmt", "io", "iter", "maps", "math", "math/bits", "slices",
 				"strconv", "strings", "sync/atomic", "time", "unicode/utf8",

@@ -17,22 +17,22 @@ const tested = "package x_test\n\nimport \"testing\"\n\n// TestPlain (R-01, R-02
 func cleanTree() map[string]string {
 	const module = "module gongji\n\nrequire (\n\texample.org/a v1.0.0\n\texample.org/b v1.0.0 // indirect\n)\n"
 	files := map[string]string{
-		".gitignore":                    "/.testnet/\n*.out\n",
-		"go.mod":                        module,
-		"CHANGELOG.md":                  "# Changelog\n\n## Unreleased\n\n- something\n\n## 0.1.0\n",
-		"docs/adr/0006-dependencies.md": "example.org/a: because.\n",
-		"docs/requirements.md":          "| id | test |\n",
-		"docs/threat-model.md":          "shown by `TestPlain`\n",
-		"docs/compliance.md":            "shown by `TestPlain`\n",
-		"gateway/main.go":               "// Command gateway serves.\npackage main\n\nimport _ \"gongji/gateway/node\"\n",
-		"gateway/node/node.go":          fileWithImport("node", "gongji/consensus/raftlog"),
-		"gateway/internal/api/x.go":     fileWithImport("api", "gongji/consensus") + "\nvar gauge = float64(1)\n",
-		"gateway/internal/money/x.go":   fileWithImport("money", "github.com/shopspring/decimal"),
-		"consensus/consensus_test.go":   fmt.Sprintf(tested, "Parallel()"),
-		"testnet/testdata/broken.go":    "this is no Go",
-		".testnet/state/x.go":           "this is no Go either",
-		"tools/go.mod":                  "module gongji/tools\n",
-		"tools/tools.go":                "package tools\n\nimport _ \"log\"\n",
+		".gitignore":                         "/.testnet/\n*.out\n",
+		"go.mod":                             module,
+		"CHANGELOG.md":                       "# Changelog\n\n## Unreleased\n\n- something\n\n## 0.1.0\n",
+		"docs/adr/0006-dependencies.md":      "example.org/a: because.\n",
+		"docs/requirements.md":               "| id | test |\n",
+		"docs/threat-model.md":               "shown by `TestPlain`\n",
+		"docs/compliance.md":                 "shown by `TestPlain`\n",
+		"gateway/main.go":                    "// Command gateway serves.\npackage main\n\nimport _ \"gongji/gateway/node\"\n",
+		"gateway/node/node.go":               fileWithImport("node", "gongji/consensus/raftlog"),
+		"gateway/internal/serving/api/x.go":  fileWithImport("api", "gongji/consensus") + "\nvar gauge = float64(1)\n",
+		"gateway/internal/domain/money/x.go": fileWithImport("money", "github.com/shopspring/decimal"),
+		"consensus/consensus_test.go":        fmt.Sprintf(tested, "Parallel()"),
+		"testnet/testdata/broken.go":         "this is no Go",
+		".testnet/state/x.go":                "this is no Go either",
+		"tools/go.mod":                       "module gongji/tools\n",
+		"tools/tools.go":                     "package tools\n\nimport _ \"log\"\n",
 	}
 	for _, folder := range []string{"consensus", "federation", "crypto", "adapters", "gateway", "testnet"} {
 		files[folder+"/DESIGN.md"] = "# It\n\n## Purpose\n\n## Background\n\n## Limits\n"
@@ -92,26 +92,28 @@ func importFaults() []faultCase {
 		{file: "crypto/sm/x.go", text: fileWithImport("sm", "gongji/adapters")},
 		{file: "adapters/rest/x.go", text: fileWithImport("rest", "gongji/consensus")},
 		{file: "gateway/config/x.go", text: fileWithImport("config", "gongji/testnet/story")},
+		{file: "gateway/internal/audit/archive/x.go", text: fileWithImport("archive", "gongji/gateway/internal/ops/admin")},
+		{file: "gateway/internal/loose/x.go", text: fileWithImport("loose", "gongji/gateway/internal/domain/money")},
 		{file: "internal/other/x.go", text: fileWithImport("other", "gongji/gateway/client")},
 		{file: "newfolder/x.go", text: fileWithImport("newfolder", "gongji/consensus")},
 		{file: "gateway/node/x.go", text: fileWithImport("node", raft)},
 		{file: "consensus/consensustest/x_test.go", text: fileWithImport("consensustest", raft)},
 		{file: "gateway/node/x.go", text: fileWithImport("node", kafka)},
-		{file: "gateway/internal/exchange/x.go", text: fileWithImport("exchange", "github.com/cockroachdb/pebble/v2")},
+		{file: "gateway/internal/serving/exchange/x.go", text: fileWithImport("exchange", "github.com/cockroachdb/pebble/v2")},
 		{file: "gateway/node/x.go", text: fileWithImport("node", "github.com/twmb/franz-go/pkg/kfake")},
 		{file: "crypto/keyfile/x.go", text: fileWithImport("keyfile", "github.com/tjfoc/gmsm/sm2")},
 		{file: "crypto/cryptotest/x.go", text: fileWithImport("cryptotest", "github.com/emmansun/gmsm/sm2")},
-		{file: "gateway/internal/wire/x.go", text: fileWithImport("wire", "github.com/shopspring/decimal")},
+		{file: "gateway/internal/formats/wire/x.go", text: fileWithImport("wire", "github.com/shopspring/decimal")},
 		{file: "testnet/story/x.go", text: fileWithImport("story", "gongji/gateway/node")},
 		{file: "gateway/client/x.go", text: fileWithImport("client", "gongji/gateway/node")},
 		{file: "testnet/story/x.go", text: fileWithImport("story", "gongji/consensus")},
 		{file: "gateway/node/x.go", text: fileWithImport("node", "gongji/internal/freeport")},
 		{file: "gateway/node/x.go", text: fileWithImport("node", "gongji/internal/leaktest")},
 		{file: "consensus/raftlog/x_test.go", text: fileWithImport("raftlog", "gongji/internal/tidy")},
-		{file: "gateway/internal/exchange/x.go", text: fileWithImport("exchange", "gongji/federation/kafkabus")},
-		{file: "gateway/internal/ledger/x.go", text: fileWithImport("ledger", "gongji/adapters/embedded")},
-		{file: "gateway/internal/api/y.go", text: fileWithImport("api", "gongji/gateway/internal/exchange")},
-		{file: "gateway/internal/api/y_test.go", text: fileWithImport("api", "gongji/gateway/internal/wire")},
+		{file: "gateway/internal/serving/exchange/x.go", text: fileWithImport("exchange", "gongji/federation/kafkabus")},
+		{file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "gongji/adapters/embedded")},
+		{file: "gateway/internal/serving/api/y.go", text: fileWithImport("api", "gongji/gateway/internal/serving/exchange")},
+		{file: "gateway/internal/serving/api/y_test.go", text: fileWithImport("api", "gongji/gateway/internal/formats/wire")},
 	}
 	for i := range plan {
 		plan[i].rule = "import-plan"
@@ -121,12 +123,12 @@ func importFaults() []faultCase {
 			rule: "contracts-use-the-standard-library", file: "federation/x.go",
 			text: fileWithImport("federation", "golang.org/x/sync/errgroup"),
 		},
-		{rule: "allow-lists", file: "gateway/internal/hold/x.go", text: fileWithImport("hold", "sync")},
-		{rule: "allow-lists", file: "gateway/internal/policy/x.go", text: fileWithImport("policy",
-			"gongji/gateway/internal/vault")},
-		{rule: "allow-lists", file: "gateway/internal/payment/x.go", text: fileWithImport("payment", "gongji/federation")},
-		{rule: "allow-lists", file: "gateway/internal/ledger/x.go", text: fileWithImport("ledger", "net/http")},
-		{rule: "allow-lists", file: "gateway/internal/ledger/x.go", text: fileWithImport("ledger", "gongji/crypto")},
+		{rule: "allow-lists", file: "gateway/internal/domain/hold/x.go", text: fileWithImport("hold", "sync")},
+		{rule: "allow-lists", file: "gateway/internal/domain/policy/x.go", text: fileWithImport("policy",
+			"gongji/gateway/internal/fsm/vault")},
+		{rule: "allow-lists", file: "gateway/internal/domain/payment/x.go", text: fileWithImport("payment", "gongji/federation")},
+		{rule: "allow-lists", file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "net/http")},
+		{rule: "allow-lists", file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "gongji/crypto")},
 		{rule: "secrets-in-constant-time", file: "crypto/x.go", text: fileWithImport("crypto", "bytes") +
 			"\nfunc f(mac, want []byte) bool { return bytes.Equal(mac, want) }\n"},
 		{rule: "secrets-in-constant-time", file: "gateway/node/x.go", text: fileWithImport("node", "fmt") +
@@ -158,15 +160,15 @@ func callFaults() []faultCase {
 func otherFaults() []faultCase {
 	const (
 		doc      = "// Package x is planted.\npackage x\n\n"
-		domain   = "gateway/internal/policy/x.go"
-		api      = "gateway/internal/api/x.go"
+		domain   = "gateway/internal/domain/policy/x.go"
+		api      = "gateway/internal/serving/api/x.go"
 		audit    = "gateway/internal/audit"
 		table    = "docs/requirements.md"
 		sleeping = "package x\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"
 	)
 	return []faultCase{
 		{rule: "source-parses", file: "gateway/x.go", text: "package"},
-		{rule: "file-length", file: "gateway/internal/exchange/x.go", text: doc + strings.Repeat("// a\n", 500)},
+		{rule: "file-length", file: "gateway/internal/serving/exchange/x.go", text: doc + strings.Repeat("// a\n", 500)},
 		{rule: "file-length", file: "gateway/main.go", text: "package main\n" + strings.Repeat("// a\n", 60)},
 		{rule: "package-doc", file: audit + "/x.go", text: "package audit\n", at: audit},
 		{rule: "package-doc", file: audit + "/x.go", text: "// Audits.\npackage audit\n", at: audit},
@@ -271,26 +273,26 @@ func TestAllowed(t *testing.T) {
 		"// PostgreSQL has none.\nfunc f() {}\n\n// b and a are two.\nvar (\n\ta = 1\n\tb = 2\n)\n"
 	files := cleanTree()
 	maps.Copy(files, map[string]string{
-		"consensus/raftlog/store.go":               fileWithImport("raftlog", "github.com/hashicorp/raft-wal"),
-		"federation/kafkabus/bus.go":               fileWithImport("kafkabus", "github.com/segmentio/kafka-go"),
-		"federation/kafkabus/doc.go":               "// Package kafkabus: DESIGN.md.\npackage kafkabus\n",
-		"federation/kafkabus/words.go":             words,
-		"docs/x.md":                                links,
-		"federation/kafkabus/broker_test.go":       fileWithImport("kafkabus", "github.com/twmb/franz-go/pkg/kfake"),
-		"crypto/sm/gmsm/x.go":                      fileWithCall("github.com/tjfoc/gmsm/sm4", "lib.NewCipher"),
-		"crypto/sm/emm/x.go":                       digest,
-		"gateway/internal/ledger/x.go":             fileWithImport("ledger", "container/heap"),
-		"gateway/internal/ledger/y.go":             fileWithImport("ledger", "gongji/adapters"),
-		"gateway/internal/ledger/x_test.go":        fileWithImport("ledger", "gongji/consensus/consensustest"),
-		"gateway/internal/ledger/ledgerpb/x.pb.go": fileWithImport("ledgerpb", "reflect"),
-		"gateway/internal/exchange/x.go":           fileWithImport("exchange", "gongji/adapters"),
-		"gateway/internal/simtest/x_test.go":       fileWithImport("simtest", "gongji/gateway/node"),
-		"testnet/runner/x.go":                      fileWithImport("runner", "gongji/gateway/node"),
-		"testnet/runner/y.go":                      fileWithImport("runner", "gongji/consensus/raftlog"),
-		"gateway/internal/exchange/sleep_test.go": fileWithImport("exchange",
+		"consensus/raftlog/store.go":                   fileWithImport("raftlog", "github.com/hashicorp/raft-wal"),
+		"federation/kafkabus/bus.go":                   fileWithImport("kafkabus", "github.com/segmentio/kafka-go"),
+		"federation/kafkabus/doc.go":                   "// Package kafkabus: DESIGN.md.\npackage kafkabus\n",
+		"federation/kafkabus/words.go":                 words,
+		"docs/x.md":                                    links,
+		"federation/kafkabus/broker_test.go":           fileWithImport("kafkabus", "github.com/twmb/franz-go/pkg/kfake"),
+		"crypto/sm/gmsm/x.go":                          fileWithCall("github.com/tjfoc/gmsm/sm4", "lib.NewCipher"),
+		"crypto/sm/emm/x.go":                           digest,
+		"gateway/internal/fsm/ledger/x.go":             fileWithImport("ledger", "container/heap"),
+		"gateway/internal/fsm/ledger/y.go":             fileWithImport("ledger", "gongji/adapters"),
+		"gateway/internal/fsm/ledger/x_test.go":        fileWithImport("ledger", "gongji/consensus/consensustest"),
+		"gateway/internal/fsm/ledger/ledgerpb/x.pb.go": fileWithImport("ledgerpb", "reflect"),
+		"gateway/internal/serving/exchange/x.go":       fileWithImport("exchange", "gongji/adapters"),
+		"gateway/internal/simtest/x_test.go":           fileWithImport("simtest", "gongji/gateway/node"),
+		"testnet/runner/x.go":                          fileWithImport("runner", "gongji/gateway/node"),
+		"testnet/runner/y.go":                          fileWithImport("runner", "gongji/consensus/raftlog"),
+		"gateway/internal/serving/exchange/sleep_test.go": fileWithImport("exchange",
 			"testing/synctest") + "\nfunc f() { time.Sleep(1) }\n",
-		"gateway/internal/exchange/testdata/x.go":     "package x\n\nimport _ \"unsafe\"\n",
-		"gateway/internal/exchange/testdata/fuzz/F/1": "[]byte(\" /ro" + "ot/x\")\n",
+		"gateway/internal/serving/exchange/testdata/x.go":     "package x\n\nimport _ \"unsafe\"\n",
+		"gateway/internal/serving/exchange/testdata/fuzz/F/1": "[]byte(\" /ro" + "ot/x\")\n",
 	})
 	tree := loadTree(t, files)
 	for _, rule := range tidy.Rules() {

@@ -96,9 +96,9 @@ func bigNumbers() []string {
 
 func checkBigNumbers(t *Tree) []Finding {
 	files := []string{
-		"crypto/sm/point.go",                         // points of public keys and ciphertexts
-		"gateway/command/certissue.go",               // serial numbers of certificates
-		"gateway/internal/platformcheck/mistakes.go", // public keys and signatures
+		"crypto/sm/point.go",                             // points of public keys and ciphertexts
+		"gateway/command/certissue.go",                   // serial numbers of certificates
+		"gateway/internal/ops/platformcheck/mistakes.go", // public keys and signatures
 	}
 	var found []Finding
 	for _, f := range t.GoFiles() {

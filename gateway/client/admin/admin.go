@@ -8,7 +8,7 @@ package admin
 import (
 	"time"
 
-	"gongji/gateway/internal/operator"
+	"gongji/gateway/internal/domain/operator"
 )
 
 // Challenge is what an operator signs to log in. It is good for one login at the node that gave it.

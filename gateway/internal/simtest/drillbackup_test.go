@@ -15,7 +15,7 @@ import (
 
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/node"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/evidence"
+	"gongji/gateway/internal/audit/evidence"
 )
 
 func (d *drill) makeArchiveFolder() error {

@@ -20,10 +20,10 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/record"
-	"gongji/gateway/internal/wire"
-	"gongji/gateway/internal/wire/wirepb"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/record"
 )
 
 // lieKind says how a peer lies.

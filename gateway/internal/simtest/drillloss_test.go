@@ -16,7 +16,7 @@ import (
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/node"
 )
 

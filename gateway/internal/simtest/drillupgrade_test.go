@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/office"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
 )
 
 func (d *drill) installOlderProgram() error {

@@ -12,10 +12,10 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
-	"gongji/gateway/internal/person"
-	"gongji/gateway/internal/vault"
-	"gongji/gateway/internal/wire"
-	"gongji/gateway/internal/wire/wirepb"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/vault"
 )
 
 // A fourth region that has lost its history. It asks for a hold as every visit region does, with a genuine ticket, and

@@ -21,7 +21,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/exchange"
+	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/node"
 )
 

@@ -24,12 +24,12 @@ import (
 	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/admin"
-	"gongji/gateway/internal/exchange"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/metric"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/support/metric"
 	"gongji/testnet/check"
 )
 

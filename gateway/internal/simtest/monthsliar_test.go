@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/record"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/record"
 )
 
 // playLiar plays the dishonest member's part of a working day.

@@ -12,9 +12,9 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/api"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

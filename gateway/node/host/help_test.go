@@ -28,8 +28,8 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/files"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/support/files"
 	"gongji/gateway/node/host"
 	"gongji/internal/freeport"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
-	"gongji/gateway/internal/metric"
+	"gongji/gateway/internal/support/metric"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"gongji/gateway/internal/admin"
+	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/node"
 )
 

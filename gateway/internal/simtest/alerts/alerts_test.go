@@ -27,9 +27,9 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/archive"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"
 )

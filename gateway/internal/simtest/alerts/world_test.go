@@ -24,7 +24,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/backup"
+	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/node"
 )

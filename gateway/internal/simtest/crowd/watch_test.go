@@ -7,10 +7,10 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
-	"gongji/gateway/internal/hold"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/payment"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/secondopinion"
 )
 

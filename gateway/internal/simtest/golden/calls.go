@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
 )
 
 // playCommand plays one command and returns the lines that describe its answer.

@@ -18,10 +18,10 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
-	"gongji/gateway/internal/api"
-	"gongji/gateway/internal/ledger"
-	amounts "gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	amounts "gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

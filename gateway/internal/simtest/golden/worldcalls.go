@@ -14,9 +14,9 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/ledger"
-	amounts "gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	amounts "gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

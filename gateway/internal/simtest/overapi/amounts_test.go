@@ -8,8 +8,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

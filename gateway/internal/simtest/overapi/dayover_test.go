@@ -15,7 +15,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/policy"
 )
 
 const firstBill = "/v1/daily-bills/2000-01-01"

@@ -20,10 +20,10 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/api"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -31,7 +31,7 @@ import (
 const (
 	manualEnglish = "../../../../docs/api.md"
 	manualChinese = "../../../../docs/api.zh-CN.md"
-	openAPI       = "../../api/openapi.json"
+	openAPI       = "../../serving/api/openapi.json"
 )
 
 // ellipsis marks what an answer in the manual leaves out: the rest of a text, or further fields.

@@ -15,9 +15,9 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/api"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 

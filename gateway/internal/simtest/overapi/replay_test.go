@@ -17,10 +17,10 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/api"
-	"gongji/gateway/internal/office"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/state"
 )
 
 // region is one region of three nodes, each with its API, and a platform that signs its requests.

@@ -9,10 +9,10 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/grant"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/secondopinion"
 )

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"gongji/gateway/internal/archive"
+	"gongji/gateway/internal/audit/archive"
 )
 
 // ArchiveDir is the folder in which a node keeps its archives of evidence.

@@ -10,7 +10,7 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/keyfile"
-	"gongji/gateway/internal/rotate"
+	"gongji/gateway/internal/cluster/rotate"
 )
 
 // ringOf is the key ring of a further node of a region.

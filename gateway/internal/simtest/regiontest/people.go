@@ -8,10 +8,10 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/person"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // Person is a synthetic person with an account.

@@ -10,8 +10,8 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/office"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
 )
 
 // Platform is a platform with a signing key, registered at a region.

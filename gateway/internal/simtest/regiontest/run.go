@@ -14,10 +14,10 @@ import (
 	"gongji/consensus"
 	"gongji/consensus/consensustest"
 	"gongji/federation"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/rulebook"
-	"gongji/gateway/internal/state"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // Run runs every region until ctx ends.

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/grant"
-	"gongji/gateway/internal/ledger"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/payment"
-	"gongji/gateway/internal/person"
-	"gongji/gateway/internal/policy"
-	"gongji/gateway/internal/service"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/service"
 )
 
 // Service is a node's service, asked with what platforms write: it reads the texts as package api does.

@@ -3,7 +3,7 @@ package regiontest
 import (
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/ledger"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // ledgerWithWatch is a ledger that shows its state after every command, before the next one is applied.

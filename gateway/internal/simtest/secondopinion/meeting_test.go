@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/simtest/secondopinion"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"gongji/gateway/internal/grant"
-	"gongji/gateway/internal/hold"
-	"gongji/gateway/internal/money"
-	"gongji/gateway/internal/payment"
-	"gongji/gateway/internal/policy"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/simtest/secondopinion"
 )
 

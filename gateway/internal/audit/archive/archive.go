@@ -1,0 +1,336 @@
+// Package archive moves what has to be provable for years from the state into files: the evidence of what regions and
+// platforms have signed, and the lines of the audit log.
+//
+// Both are archived in the same way. The log says where a file ends, so every node writes the same file from its own
+// state, and the region signs its digest. Each node confirms in the log which files it has on its disk. When a majority
+// has a file and its time in the state is over, the leader deletes the content from the state. So the state stays
+// bounded, and a minority of disks may be lost. After a crash at any point a file is written again, whole.
+//
+// Evidence: evidence.go says when a file closes, pace.go how fast it is written; evidencefile.go has its form,
+// evidenceindex.go the index beside it, evidencereader.go reads it for bundles and traces, evidenceverify.go checks a
+// folder. Audit lines: audit.go, auditfile.go, auditverify.go.
+package archive
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Times and bounds.
+const (
+	// DefaultInterval is how often a node looks whether something is to be done.
+	DefaultInterval = 10 * time.Second
+
+	dropsAtOnce = 16 // commands that take content out of the state, in one look
+	writeChunk  = 256 << 10
+	folderMode  = 0o700
+)
+
+// partSuffix is that of a file which is being written.
+const partSuffix = ".part"
+
+// errDropped: the content of a file is leaving the state, or has left it. That can begin after the files were listed.
+var errDropped = errors.New("archive: the state does not have the file any more")
+
+// Deps are what an Archivist is made of; all are needed.
+type Deps struct {
+	Region   federation.Region
+	Log      consensus.Log
+	Ledger   *ledger.Ledger
+	Sealer   federation.Sealer
+	Dir      string          // the folder of the files
+	Keep     time.Duration   // the content of a file stays in the state at least that long
+	Interval time.Duration   // between two looks, DefaultInterval mostly
+	Node     string          // this node's name
+	Members  func() []string // the region's voters: content leaves the state only when a majority of them has its file
+	Now      func() time.Time
+	Logger   *slog.Logger
+	Audit    func(event string, attrs ...slog.Attr)
+}
+
+func (d *Deps) readState(read func(v ledger.View) error) error {
+	return d.Log.ReadStale(func(r consensus.Reader) error { return read(d.Ledger.View(r)) })
+}
+
+// series is one kind of content. Its files have ascending numbers.
+type series interface {
+	// closeNext closes the next file if it is due. Only the leader calls it.
+	closeNext(ctx context.Context, root *os.Root) error
+	// visitFiles visits the closed files behind a number, oldest first, until visit returns false.
+	visitFiles(v ledger.View, behind uint64, visit func(*file) bool) error
+	// confirmations returns for each node the number up to which it has all files.
+	confirmations(v ledger.View) (map[string]uint64, error)
+	// confirm is the command by which a node says so.
+	confirm(through uint64) state.Command
+	// drop is the command that takes content of a file out of the state, if at least need nodes have the file.
+	drop(number uint64, need int) state.Command
+}
+
+// file is a closed file, as the state describes it.
+type file struct {
+	name   string
+	mode   fs.FileMode
+	number uint64
+	closed time.Time
+	whole  bool // the state has all of its content
+	gone   bool // the state has nothing of it
+	// write writes the content from the state, and isGood reports whether a file has that content.
+	write  func(ctx context.Context, out io.Writer) error
+	isGood func(in io.Reader) (bool, error)
+	// finish writes what stands beside the file; nil: nothing does.
+	finish func(root *os.Root) error
+}
+
+// Archivist keeps one node's folder of one kind of content. Run it on every node.
+type Archivist struct {
+	Deps
+
+	series    series
+	newest    prometheus.Gauge
+	missing   prometheus.Gauge
+	written   uint64 // this process has written or found all files up to that number
+	dropped   uint64 // all files up to that number have left the state
+	confirmed bool   // this process has written into the log what is in its folder
+
+	copied atomic.Bool // a file has come from another node since the last look
+}
+
+func newArchivist(d Deps, s series) (*Archivist, error) {
+	if !d.Region.Valid() || d.Log == nil || d.Ledger == nil || d.Sealer == nil || d.Dir == "" || d.Keep <= 0 ||
+		d.Interval <= 0 || d.Node == "" || d.Members == nil || d.Now == nil || d.Logger == nil || d.Audit == nil {
+		return nil, errors.New("archive: something is missing in Deps")
+	}
+	return &Archivist{
+		Deps: d, series: s,
+		newest: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "gongji_archive_newest", Help: "Number of the newest archive of evidence that stands on this node's disk.",
+		}),
+		missing: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "gongji_archives_missing", Help: "Archives that this node's folder misses and the state no longer has.",
+		}),
+	}, nil
+}
+
+// Run works until ctx ends. If a file cannot be written, that is logged and tried again; until then this node confirms
+// nothing.
+func (a *Archivist) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if err := a.Update(ctx); err != nil && ctx.Err() == nil {
+			level := leader.JudgeError(err)
+			if errors.Is(err, consensus.ErrNoLeader) { // so at every start; there are other alarms if it lasts
+				level = slog.LevelDebug
+			}
+			a.Logger.LogAttrs(ctx, level, "archives could not be brought up to date", slog.String("folder", a.Dir),
+				slog.String("error", err.Error()))
+		}
+		leader.Pause(ctx, a.Interval)
+	}
+	return nil
+}
+
+// Update writes the files that are missing, and the leader closes and drops what is due.
+func (a *Archivist) Update(ctx context.Context) error {
+	if err := os.MkdirAll(a.Dir, folderMode); err != nil {
+		return fmt.Errorf("archive: %w", err)
+	}
+	root, err := os.OpenRoot(a.Dir)
+	if err != nil {
+		return fmt.Errorf("archive: %w", err)
+	}
+	return errors.Join(a.updateFolder(ctx, root), root.Close())
+}
+
+func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
+	lead, _ := a.Log.Leadership()
+	if lead.Leader {
+		if err := a.series.closeNext(ctx, root); err != nil {
+			return err
+		}
+	}
+	if a.copied.Swap(false) { // it needs its seal and index, and is not missing any more
+		a.written = 0
+		a.missing.Set(0)
+	}
+	var files []*file
+	err := a.readState(func(v ledger.View) error {
+		return a.series.visitFiles(v, a.written, func(f *file) bool {
+			files = append(files, f)
+			return true
+		})
+	})
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		if err = a.ensureFile(ctx, root, f); err != nil {
+			return err
+		}
+		a.written = f.number
+		a.newest.Set(float64(f.number))
+	}
+	if err = a.confirmFiles(ctx); err != nil || !lead.Leader {
+		return err
+	}
+	return a.dropOldest(ctx)
+}
+
+// ensureFile sees to it that a file is on the disk. If neither disk nor state has it any more, that is reported, to be
+// copied from another node, and the next ones are written.
+func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) error {
+	there, err := a.findFile(root, f)
+	if err == nil && !there {
+		if err = errDropped; f.whole {
+			err = writeFile(root, f.name, f.mode, func(out io.Writer) error { return f.write(ctx, out) })
+		}
+	}
+	if errors.Is(err, errDropped) {
+		a.missing.Inc()
+		a.Logger.LogAttrs(ctx, slog.LevelWarn, "an archive is missing; copy it from another node",
+			slog.String("file", f.name), slog.String("folder", a.Dir))
+		return nil
+	}
+	if err != nil || f.finish == nil {
+		return err
+	}
+	return f.finish(root)
+}
+
+// findFile reports whether a file is on the disk. One with other content is renamed while the state can still write the
+// right one.
+func (a *Archivist) findFile(root *os.Root, f *file) (bool, error) {
+	in, err := root.Open(f.name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("archive: %w", err)
+	}
+	good := true
+	if f.whole {
+		if good, err = f.isGood(in); errors.Is(err, errDropped) {
+			good, err = true, nil // there is nothing left to compare it with
+		}
+	}
+	if err = errors.Join(err, in.Close()); err != nil || good {
+		return good, err
+	}
+	a.Audit("archive_differs", slog.Uint64("archive", f.number), slog.String("reason", "file"))
+	return false, root.Rename(f.name, f.name+".bad")
+}
+
+// confirmFiles writes into the log up to which file this node has them all, if that has changed. A new process writes
+// it again, since its disk may be another.
+func (a *Archivist) confirmFiles(ctx context.Context) error {
+	all, err := leader.ReadOwnState(a.Log, a.Ledger, a.series.confirmations)
+	said := all[a.Node]
+	if err != nil || said == a.written || said > a.written && a.confirmed {
+		return err
+	}
+	_, err = leader.Propose(ctx, a.Log, a.series.confirm(a.written))
+	a.confirmed = a.confirmed || err == nil
+	return err
+}
+
+// dropOldest takes content of the oldest file out of the state, if its time is over and a majority of the nodes has
+// it; the state counts them again.
+func (a *Archivist) dropOldest(ctx context.Context) error {
+	var due *file
+	members := a.Members()
+	have, need := 0, len(members)/2+1
+	err := a.readState(func(v ledger.View) error {
+		err := a.series.visitFiles(v, a.dropped, func(f *file) bool {
+			if f.gone {
+				a.dropped = f.number
+				return true
+			}
+			if f.number <= a.written && a.Now().Sub(f.closed) > a.Keep {
+				due = f
+			}
+			return false
+		})
+		if err != nil || due == nil {
+			return err
+		}
+		have, err = a.countConfirmed(v, members, due.number)
+		return err
+	})
+	if err != nil || have < need {
+		return err
+	}
+	for range dropsAtOnce {
+		o, err := leader.Propose(ctx, a.Log, a.series.drop(due.number, need))
+		if err != nil || o.Code != "" { // refused: there is nothing left of it
+			return err
+		}
+	}
+	return nil
+}
+
+// countConfirmed returns how many of the region's nodes have the files up to a number. The state also knows what nodes
+// have confirmed that were replaced since; their disks are gone.
+func (a *Archivist) countConfirmed(v ledger.View, members []string, number uint64) (int, error) {
+	n := 0
+	all, err := a.series.confirmations(v)
+	for _, member := range members {
+		if all[member] >= number {
+			n++
+		}
+	}
+	return n, err
+}
+
+// writeFile writes a file so that it is there with all of its content or not at all, also after a crash.
+func writeFile(root *os.Root, name string, mode fs.FileMode, write func(out io.Writer) error) error {
+	part := name + partSuffix
+	f, err := root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return fmt.Errorf("archive: %w", err)
+	}
+	out := bufio.NewWriterSize(f, writeChunk)
+	if err = write(out); err == nil {
+		err = errors.Join(out.Flush(), f.Sync())
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, root.Remove(part))
+	}
+	return renameFile(root, part, name)
+}
+
+func renameFile(root *os.Root, from, to string) error {
+	if err := root.Rename(from, to); err != nil {
+		return fmt.Errorf("archive: %w", err)
+	}
+	dir, err := root.Open(".")
+	if err != nil {
+		return fmt.Errorf("archive: %w", err)
+	}
+	return errors.Join(dir.Sync(), dir.Close()) // the name is on the disk too before anybody is told so
+}
+
+// parseRow reads JSON in the one form that json.Marshal gives it, and reports whether it was in that form. So a file
+// cannot be changed without changing what it says.
+func parseRow(data []byte, into any) bool {
+	if json.Unmarshal(data, into) != nil {
+		return false
+	}
+	again, err := json.Marshal(into)
+	return err == nil && bytes.Equal(again, data)
+}

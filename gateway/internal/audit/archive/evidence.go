@@ -1,0 +1,231 @@
+package archive
+
+// This file closes archives of evidence: by a cut, which fixes what belongs to the next one, and a seal, by which the
+// leader signs the digest of its file. Every node compares its own file with that digest.
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// evidenceMode is that of the files; their folder is for the gateway alone, unless an operator has made it.
+const evidenceMode = 0o666
+
+// evidenceSeries is the series of the archives of evidence.
+type evidenceSeries struct {
+	Deps
+
+	messagesMax uint64
+	// fresh wrote the newest file, whose index is not on the disk yet. Reading the file again for its digest and its index
+	// would cost more than writing it did.
+	fresh *evidenceWriter
+}
+
+// NewEvidence makes the Archivist of evidence. It closes an archive each day, and earlier after messagesMax messages.
+func NewEvidence(d Deps, messagesMax uint64, reg prometheus.Registerer) (*Archivist, error) {
+	a, err := newArchivist(d, &evidenceSeries{Deps: d, messagesMax: max(messagesMax, 1)})
+	if err != nil || reg == nil {
+		return a, err
+	}
+	return a, errors.Join(reg.Register(a.newest), reg.Register(a.missing))
+}
+
+func (s *evidenceSeries) closeNext(ctx context.Context, root *os.Root) error {
+	newest, due, err := s.readNewest()
+	if err == nil && due {
+		if _, err = leader.Propose(ctx, s.Log, &ledger.CutArchive{No: newest.No + 1}); err == nil {
+			newest, _, err = s.readNewest()
+		}
+	}
+	if err != nil || newest.No == 0 || newest.IsSealed() {
+		return err
+	}
+	// The leader keeps what it writes for the digest. If its disk fails it still seals, so that the others can write.
+	name := EvidenceName(newest.No)
+	if _, err = root.Stat(name); errors.Is(err, fs.ErrNotExist) &&
+		writeFile(root, name, evidenceMode, func(out io.Writer) error { return s.seal(ctx, out, newest) }) == nil {
+		return nil
+	}
+	err = s.seal(ctx, io.Discard, newest)
+	s.fresh = nil
+	return err
+}
+
+// readNewest returns the newest archive, with number 0 before the first, and whether the next one is due: when the day
+// of the last cut is over, or enough messages have come since.
+func (s *evidenceSeries) readNewest() (*ledger.ArchiveRecord, bool, error) {
+	newest, due := new(ledger.ArchiveRecord), false
+	err := s.readState(func(v ledger.View) error {
+		found, err := v.Archive(0)
+		if err != nil {
+			return err
+		}
+		if found != nil {
+			newest = found
+		}
+		n, last, err := v.ArchiveBacklog()
+		due = (newest.No == 0 || newest.IsSealed()) && n > 0 &&
+			(n >= s.messagesMax || policy.Day(last) != policy.Day(s.Now()))
+		return err
+	})
+	return newest, due, err
+}
+
+// seal signs the digest of what the state has, and not of what somebody may have put on the disk, into the log.
+func (s *evidenceSeries) seal(ctx context.Context, out io.Writer, a *ledger.ArchiveRecord) error {
+	entries, digest, err := s.writeLines(ctx, out, a)
+	if err != nil {
+		return err
+	}
+	now := s.Now().UTC().Truncate(time.Microsecond)
+	id, signature, err := s.Sealer.Sign(sealMessage(s.Region, a.No, entries, digest, now))
+	if err != nil {
+		return fmt.Errorf("archive: seal: %w", err)
+	}
+	_, err = leader.Propose(ctx, s.Log, &ledger.SealArchive{
+		No: a.No, Entries: entries, Digest: digest, Time: now, KeyID: id, Signature: signature,
+	})
+	return err
+}
+
+// writeLines writes an archive from the state, and returns the number of its records and its digest.
+func (s *evidenceSeries) writeLines(
+	ctx context.Context, out io.Writer, a *ledger.ArchiveRecord,
+) (uint64, [federation.HashSize]byte, error) {
+	previous := new(ledger.ArchiveRecord)
+	var err error
+	if a.No > 1 {
+		previous, err = leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
+			return v.Archive(a.No - 1)
+		})
+	}
+	if err != nil {
+		return 0, [federation.HashSize]byte{}, err
+	}
+	w, err := newEvidenceWriter(out, s.Sealer.Hash, s.Region, a.No, previous.Digest)
+	var cursor ledger.ArchiveCursor
+	for pace := newPace(a); err == nil && !cursor.IsAtEnd(a); {
+		if err = pace.awaitPage(ctx); err == nil {
+			err = s.writePage(w, a, &cursor)
+		}
+	}
+	if err != nil {
+		return 0, [federation.HashSize]byte{}, err
+	}
+	s.fresh = w
+	return w.writeEnd()
+}
+
+// writePage writes about pageMessages, from a view of their own: what was cut never changes until it is dropped.
+func (s *evidenceSeries) writePage(w *evidenceWriter, a *ledger.ArchiveRecord, cursor *ledger.ArchiveCursor) error {
+	return s.readState(func(v ledger.View) error {
+		now, err := v.Archive(a.No)
+		if err != nil || now == nil || now.Gone || now.Dropping {
+			return cmp.Or(err, errDropped)
+		}
+		left := pageMessages
+		failed := v.ArchiveItems(a, cursor, func(item *ledger.ArchiveItem) bool {
+			if left--; item.Received != nil {
+				left -= len(item.Received.Parcel.Messages) - 1
+			}
+			err = w.addItem(item)
+			return err == nil && left > 0
+		})
+		return errors.Join(err, failed)
+	})
+}
+
+func (s *evidenceSeries) visitFiles(v ledger.View, behind uint64, visit func(*file) bool) error {
+	return v.Archives(behind+1, func(a *ledger.ArchiveRecord) bool { return a.IsSealed() && visit(s.fileOf(a)) })
+}
+
+func (s *evidenceSeries) fileOf(a *ledger.ArchiveRecord) *file {
+	return &file{
+		name: EvidenceName(a.No), mode: evidenceMode, number: a.No, closed: a.Cut, whole: !a.Gone && !a.Dropping,
+		gone: a.Gone,
+		write: func(ctx context.Context, out io.Writer) error {
+			_, digest, err := s.writeLines(ctx, out, a)
+			if err != nil || digest == a.Digest {
+				return err
+			}
+			s.Audit("archive_differs", slog.Uint64("archive", a.No), slog.String("reason", "digest"))
+			return fmt.Errorf("archive: %s is another file here than on the node that sealed it", EvidenceName(a.No))
+		},
+		isGood: func(in io.Reader) (bool, error) {
+			if s.isFresh(a) {
+				return true, nil
+			}
+			digest, err := fileDigest(in, s.Sealer.Hash)
+			return err == nil && digest == a.Digest, nil
+		},
+		finish: func(root *os.Root) error { return s.writeIndexAndSeal(root, a) },
+	}
+}
+
+func (s *evidenceSeries) isFresh(a *ledger.ArchiveRecord) bool {
+	return s.fresh != nil && s.fresh.last == a.Digest
+}
+
+// indexOf returns the index of an archive that is on the disk.
+func (s *evidenceSeries) indexOf(root *os.Root, a *ledger.ArchiveRecord) ([]byte, error) {
+	if s.isFresh(a) {
+		return s.fresh.index.encodeIndex(), nil
+	}
+	in, err := root.Open(EvidenceName(a.No))
+	if err != nil {
+		return nil, err
+	}
+	data, err := makeIndex(in, s.Sealer.Hash)
+	return data, errors.Join(err, in.Close())
+}
+
+// writeIndexAndSeal writes what stands beside an archive: the index, unless it is there, and the seal.
+func (s *evidenceSeries) writeIndexAndSeal(root *os.Root, a *ledger.ArchiveRecord) error {
+	defer func() { s.fresh = nil }()
+	if _, missing := root.Stat(indexName(a.No)); errors.Is(missing, fs.ErrNotExist) {
+		err := writeFile(root, indexName(a.No), evidenceMode, func(out io.Writer) error {
+			data, err := s.indexOf(root, a)
+			if err == nil {
+				_, err = out.Write(data)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return writeFile(root, SealName(a.No), evidenceMode, func(out io.Writer) error {
+		return json.NewEncoder(out).Encode(Seal{
+			string(s.Region), a.No, a.Entries, hex.EncodeToString(a.Digest[:]), a.Time, a.KeyID, a.Signature,
+		})
+	})
+}
+
+func (*evidenceSeries) confirmations(v ledger.View) (map[string]uint64, error) {
+	return v.ArchiveNodes()
+}
+
+func (s *evidenceSeries) confirm(through uint64) state.Command {
+	return &ledger.ConfirmArchives{Node: s.Node, Through: through}
+}
+
+func (*evidenceSeries) drop(number uint64, need int) state.Command {
+	return &ledger.DropArchive{No: number, Need: need}
+}

@@ -1,0 +1,223 @@
+package archive
+
+// Beside each archive of evidence stands an index, by which the lines about one subject are found without reading the
+// whole file. It is made from the archive alone, can be made again at any time, and proves nothing: a wrong place in it
+// leads to a line that does not verify.
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sort"
+
+	"gongji/federation"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/formats/wire"
+)
+
+const (
+	indexMagic   = "gongji-archive-index-v1\n"
+	indexHead    = len(indexMagic) + 3*8
+	indexLine    = 1 + 6 + 8 + 8 + 8 // kind, peer, epoch, number, offset
+	indexSubject = 16 + 4 + 8        // digest of the subject, place among the lines, number of the message
+	subjectMax   = 4096              // places of one subject that are looked up in one archive
+)
+
+// errIndex: an index is not that of its archive. It is made again.
+var errIndex = errors.New("archive: index")
+
+// lineKey is what a line is found by: kind, peer, epoch and number. The index is sorted by it.
+func lineKey(kind string, peer federation.Region, epoch, number uint64) []byte {
+	b := append(make([]byte, 0, indexLine), kindLetters[kind])
+	b = append(b, (string(peer) + "      ")[:6]...)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, epoch), number)
+}
+
+// kindLetters stand for the kinds of lines that are looked up.
+var kindLetters = map[string]byte{lineReceived: 'e', lineSent: 'o', lineReceipt: 'v', lineRequest: 'w'}
+
+// subjectKey is what a subject is found by: half of its digest.
+func subjectKey(h federation.Hash, subject string) []byte {
+	sum := h([]byte(subject))
+	return sum[:16]
+}
+
+// indexBuilder is an index that is being made.
+type indexBuilder struct {
+	h        federation.Hash
+	lines    [][indexLine]byte
+	subjects [][indexSubject]byte
+	size     uint64 // of the archive so far
+}
+
+// makeIndex reads an archive and returns its index. What it costs is bounded by the archive: one pass, and some 60
+// bytes of memory for each line.
+func makeIndex(in io.Reader, h federation.Hash) ([]byte, error) {
+	x := &indexBuilder{h: h}
+	err := scanLines(in, func(_ uint64, raw []byte) error {
+		var l evidenceLine
+		if len(raw) <= lineDigits || json.Unmarshal(raw[lineDigits+1:], &l) != nil {
+			return fmt.Errorf("%w: a line is damaged", ErrArchive)
+		}
+		x.addLine(&l, len(raw)+1)
+		return nil
+	})
+	return x.encodeIndex(), err
+}
+
+// addLine takes the next line in. Subjects refer to it by its place in x.lines until the lines are put in order.
+func (x *indexBuilder) addLine(l *evidenceLine, length int) {
+	offset := x.size
+	x.size += uint64(length) //nolint:gosec // a length
+	if kindLetters[l.Kind] == 0 {
+		return
+	}
+	line := binary.BigEndian.AppendUint64(lineKey(l.Kind, l.Peer, l.Epoch, l.Number), offset)
+	x.lines = append(x.lines, [indexLine]byte(line))
+	about := func(subject string, number uint64) {
+		if subject != "" {
+			b := append(make([]byte, 0, indexSubject), subjectKey(x.h, subject)...)
+			b = binary.BigEndian.AppendUint32(b, uint32(len(x.lines)-1)) //nolint:gosec // an archive has far fewer lines
+			x.subjects = append(x.subjects, [indexSubject]byte(binary.BigEndian.AppendUint64(b, number)))
+		}
+	}
+	switch l.Kind {
+	case lineReceived:
+		for i := range l.Messages {
+			about(subjectOfBody(l.Messages[i].Body), l.Messages[i].Number)
+		}
+	case lineSent:
+		about(subjectOfBody(l.Body), l.Number)
+	case lineRequest:
+		if l.Asked != nil {
+			about(l.Asked.Subject, l.Number)
+		}
+	}
+}
+
+func subjectOfBody(data []byte) string {
+	body, err := wire.Decode(data)
+	if err != nil {
+		return ""
+	}
+	return evidence.Subject(body)
+}
+
+// encodeIndex sorts the lines and subjects and encodes them.
+func (x *indexBuilder) encodeIndex() []byte {
+	order := make([]int, len(x.lines))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(x.lines[a][:], x.lines[b][:]) }) // offsets differ
+	place := make([]uint32, len(order))
+	out := append(make([]byte, 0, indexHead+len(x.lines)*indexLine+len(x.subjects)*indexSubject), indexMagic...)
+	out = binary.BigEndian.AppendUint64(out, x.size)
+	out = binary.BigEndian.AppendUint64(out, uint64(len(x.lines)))
+	out = binary.BigEndian.AppendUint64(out, uint64(len(x.subjects)))
+	for at, i := range order {
+		place[i] = uint32(at) //nolint:gosec // see addLine
+		out = append(out, x.lines[i][:]...)
+	}
+	for i := range x.subjects {
+		s := &x.subjects[i]
+		binary.BigEndian.PutUint32(s[16:], place[binary.BigEndian.Uint32(s[16:])])
+	}
+	slices.SortFunc(x.subjects, compareSubjects)
+	for i := range x.subjects {
+		out = append(out, x.subjects[i][:]...)
+	}
+	return out
+}
+
+// compareSubjects is the order of their bytes; the first eight mostly decide.
+func compareSubjects(a, b [indexSubject]byte) int {
+	if first := cmp.Compare(binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:])); first != 0 {
+		return first
+	}
+	return bytes.Compare(a[:], b[:])
+}
+
+// index reads an index where it stands, a few records at a time.
+type index struct {
+	in              io.ReaderAt
+	lines, subjects int
+	err             error
+}
+
+// openIndex reads the head of an index; size is that of its archive.
+func openIndex(in io.ReaderAt, length, size int64) (*index, error) {
+	head := make([]byte, indexHead)
+	if _, err := in.ReadAt(head, 0); err != nil || string(head[:len(indexMagic)]) != indexMagic {
+		return nil, fmt.Errorf("%w: its head", errIndex)
+	}
+	n := head[len(indexMagic):]
+	of, lines, subjects := binary.BigEndian.Uint64(n), binary.BigEndian.Uint64(n[8:]), binary.BigEndian.Uint64(n[16:])
+	most := uint64(length)                                      //nolint:gosec // a file's size
+	if of != uint64(size) || lines > most || subjects > most || //nolint:gosec // a file's size
+		uint64(indexHead)+lines*uint64(indexLine)+subjects*uint64(indexSubject) != most {
+		return nil, fmt.Errorf("%w: of another file", errIndex)
+	}
+	return &index{in: in, lines: int(lines), subjects: int(subjects)}, nil //nolint:gosec // bounded by the length
+}
+
+func (x *index) readAt(offset, size int) []byte {
+	b := make([]byte, size)
+	if x.err == nil {
+		if _, err := x.in.ReadAt(b, int64(offset)); err != nil {
+			x.err = fmt.Errorf("%w: %w", errIndex, err)
+		}
+	}
+	return b
+}
+
+func (x *index) lineAt(i int) []byte { return x.readAt(indexHead+i*indexLine, indexLine) }
+
+func (x *index) subjectAt(i int) []byte {
+	return x.readAt(indexHead+x.lines*indexLine+i*indexSubject, indexSubject)
+}
+
+// firstFrom returns the key and offset of the first line that is not before a key; nil at the end.
+func (x *index) firstFrom(key []byte) ([]byte, int64) {
+	at := sort.Search(x.lines, func(i int) bool { return bytes.Compare(x.lineAt(i)[:len(key)], key) >= 0 })
+	if x.err != nil || at == x.lines {
+		return nil, 0
+	}
+	b := x.lineAt(at)
+	return b[:len(key)], int64(binary.BigEndian.Uint64(b[len(key):])) //nolint:gosec // read with an error if it is beyond
+}
+
+// mention is a message about a subject: the offset of its line, and its number.
+type mention struct {
+	offset int64
+	number uint64
+}
+
+// findSubject are the places of a subject, in the order of their lines.
+func (x *index) findSubject(h federation.Hash, subject string) []mention {
+	key := subjectKey(h, subject)
+	at := sort.Search(x.subjects, func(i int) bool { return bytes.Compare(x.subjectAt(i)[:16], key) >= 0 })
+	var out []mention
+	for ; at < x.subjects && len(out) < subjectMax && x.err == nil; at++ {
+		s := x.subjectAt(at)
+		if !bytes.Equal(s[:16], key) {
+			break
+		}
+		i := int(binary.BigEndian.Uint32(s[16:]))
+		if i >= x.lines {
+			x.err = fmt.Errorf("%w: a line that is not there", errIndex)
+			break
+		}
+		offset := binary.BigEndian.Uint64(x.lineAt(i)[indexLine-8:])
+		out = append(out, mention{int64(offset), binary.BigEndian.Uint64(s[20:])}) //nolint:gosec // as in behind
+	}
+	slices.SortFunc(out, func(a, b mention) int {
+		return cmp.Or(cmp.Compare(a.offset, b.offset), cmp.Compare(a.number, b.number))
+	})
+	return out
+}

@@ -1,0 +1,345 @@
+package archive
+
+// This file reads evidence from the state and, where it has left the state, from this node's archives.
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// missingMax bounds the missing archives that are named one by one.
+const missingMax = 1000
+
+// Folder is a node's folder of archives of evidence. The zero value has none.
+type Folder struct {
+	Dir  string
+	Hash federation.Hash
+}
+
+// Reader reads the state and, for what has left it, the archives of a folder. Close it. It is for one goroutine and
+// one subject: read its messages or requests first, since that finds the archives in which the other methods look.
+type Reader struct {
+	ledger.View
+
+	folder  Folder
+	root    *os.Root
+	list    []*ledger.ArchiveRecord // what has left the state, in whole or in part, oldest first
+	subject string
+	files   []*evidenceFile // that have something about the subject
+	missing []string
+	places  map[ledger.MessagePlace]*evidenceFile
+}
+
+var _ evidence.Source = (*Reader)(nil)
+
+// evidenceFile is an open archive with its index.
+type evidenceFile struct {
+	no    uint64
+	data  *os.File
+	index *index
+	close func() error
+}
+
+// Open makes a Reader of what was said since a moment; zero: since the first archive. Archives that the state still has
+// whole are not looked at, so that a young payment costs nothing.
+func (f Folder) Open(v ledger.View, since time.Time) (*Reader, error) {
+	r := &Reader{View: v, folder: f, places: map[ledger.MessagePlace]*evidenceFile{}}
+	if f.Dir == "" {
+		return r, nil
+	}
+	err := v.Archives(0, func(a *ledger.ArchiveRecord) bool {
+		if (a.Gone || a.Dropping) && !a.Cut.Before(since) {
+			r.list = append(r.list, a)
+		}
+		return true
+	})
+	if err != nil || len(r.list) == 0 {
+		return r, err
+	}
+	r.root, err = os.OpenRoot(f.Dir)
+	if errors.Is(err, os.ErrNotExist) {
+		err = nil // all of them are missing
+	}
+	return r, err
+}
+
+// Close closes the files.
+func (r *Reader) Close() error {
+	var err error
+	for _, f := range r.files {
+		err = errors.Join(err, f.close())
+	}
+	if r.root != nil {
+		err = errors.Join(err, r.root.Close())
+	}
+	return err
+}
+
+// MissingArchives are the archives that were needed and are not in the folder, and other parts that were not read.
+func (r *Reader) MissingArchives() []string { return r.missing }
+
+func (r *Reader) noteMissing(name string) {
+	switch {
+	case len(r.missing) > missingMax || slices.Contains(r.missing, name):
+	case len(r.missing) == missingMax:
+		r.missing = append(r.missing, "…")
+	default:
+		r.missing = append(r.missing, name)
+	}
+}
+
+// noteCut reports that a part has more records about the subject than are read.
+func (r *Reader) noteCut(part string, read, limit int) {
+	if read >= limit {
+		r.noteMissing(fmt.Sprintf("%s (>%d)", part, limit))
+	}
+}
+
+// openFilesAbout opens the archives that have something about a subject. It searches every archive since the subject
+// began, oldest first, because a refund can come years later. Each costs about twenty reads of its index.
+func (r *Reader) openFilesAbout(subject string) error {
+	if r.subject == subject {
+		return nil
+	}
+	r.subject = subject
+	for _, a := range r.list {
+		f, err := r.openArchive(a.No)
+		if errors.Is(err, os.ErrNotExist) {
+			r.noteMissing(EvidenceName(a.No))
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if n := len(f.index.findSubject(r.folder.Hash, subject)); n > 0 {
+			r.noteCut(EvidenceName(a.No), n, subjectMax)
+			r.files = append(r.files, f)
+			continue
+		}
+		if err = errors.Join(f.index.err, f.close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openArchive opens an archive with its index, which is made in memory where it is not there or not the archive's.
+func (r *Reader) openArchive(no uint64) (*evidenceFile, error) {
+	if r.root == nil {
+		return nil, os.ErrNotExist
+	}
+	data, err := r.root.Open(EvidenceName(no))
+	if err != nil {
+		return nil, err
+	}
+	f := &evidenceFile{no: no, data: data, close: data.Close}
+	st, err := data.Stat()
+	if err != nil {
+		return nil, errors.Join(err, f.close())
+	}
+	if beside, failed := r.root.Open(indexName(no)); failed == nil {
+		length := int64(0)
+		if s, e := beside.Stat(); e == nil {
+			length = s.Size()
+		}
+		if f.index, err = openIndex(beside, length, st.Size()); err == nil {
+			f.close = func() error { return errors.Join(data.Close(), beside.Close()) }
+			return f, nil
+		}
+		_ = beside.Close() // it is made again
+	}
+	made, err := makeIndex(data, r.folder.Hash)
+	if err == nil {
+		f.index, err = openIndex(bytes.NewReader(made), int64(len(made)), st.Size())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", EvidenceName(no), errors.Join(err, f.close()))
+	}
+	return f, nil
+}
+
+// lineAt reads the line at an offset.
+func (f *evidenceFile) lineAt(offset int64) (*evidenceLine, error) {
+	in := bufio.NewReaderSize(io.NewSectionReader(f.data, offset, lineMax), 16<<10)
+	raw, err := in.ReadBytes('\n')
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s at %d: %w", ErrArchive, EvidenceName(f.no), offset, err)
+	}
+	l, err := parseLine(raw[:len(raw)-1])
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s at %d %w", ErrArchive, EvidenceName(f.no), offset, err)
+	}
+	return l, nil
+}
+
+// eachLine visits the lines of the archives about a subject, with the number of the message that is about it.
+func (r *Reader) eachLine(subject string, visit func(f *evidenceFile, l *evidenceLine, number uint64) error) error {
+	if err := r.openFilesAbout(subject); err != nil {
+		return err
+	}
+	for _, f := range r.files {
+		for _, m := range f.index.findSubject(r.folder.Hash, subject) {
+			l, err := f.lineAt(m.offset)
+			if err == nil {
+				err = visit(f, l, m.number)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if f.index.err != nil {
+			return f.index.err
+		}
+	}
+	return nil
+}
+
+// Messages is what was said, in the state and in the archives. Error: what a damaged archive gives.
+func (r *Reader) Messages(subject string, peer federation.Region) ([]ledger.MessageEvidence, error) {
+	said, err := r.View.Messages(subject, peer)
+	if err != nil {
+		return nil, err
+	}
+	perLink := map[ledger.MessagePlace]int{}
+	for i := range said {
+		link := ledger.MessagePlace{Sent: said[i].MessagePlace.Sent, Peer: said[i].Peer}
+		perLink[link]++
+		r.noteCut("messages/"+string(link.Peer), perLink[link], ledger.PlacesMax)
+	}
+	err = r.eachLine(subject, func(f *evidenceFile, l *evidenceLine, number uint64) error {
+		s, failed := l.messageEvidence(number)
+		if failed != nil || s == nil || peer != "" && s.Peer != peer {
+			return failed
+		}
+		r.places[s.MessagePlace] = f
+		said = slices.DeleteFunc(said, func(x ledger.MessageEvidence) bool { return x.MessagePlace == s.MessagePlace })
+		said = append(said, *s)
+		return nil
+	})
+	slices.SortFunc(said, func(a, b ledger.MessageEvidence) int {
+		way := map[bool]int{true: 1}
+		return cmp.Or(cmp.Compare(way[a.Sent != nil], way[b.Sent != nil]), cmp.Compare(a.Peer, b.Peer),
+			cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Number, b.Number))
+	})
+	return said, err
+}
+
+// messageEvidence is the message of a line with a number; nil for a line that is no message.
+func (l *evidenceLine) messageEvidence(number uint64) (*ledger.MessageEvidence, error) {
+	s := &ledger.MessageEvidence{MessagePlace: ledger.MessagePlace{
+		Sent: l.Kind == lineSent, Peer: l.Peer, Epoch: l.Epoch, Number: number,
+	}}
+	var err error
+	switch l.Kind {
+	case lineSent:
+		s.Sent, err = l.sentMessage()
+		return s, err
+	case lineReceived:
+		if s.Evidence, err = l.receivedParcel(); err != nil {
+			return nil, err
+		}
+		s.Index = slices.IndexFunc(s.Evidence.Parcel.Messages, func(x ledger.InMessage) bool { return x.Number == number })
+		if s.Index < 0 {
+			return nil, fmt.Errorf("%w: there is no message %d of %s where the index says", ErrArchive, number, l.Peer)
+		}
+		return s, nil
+	}
+	return nil, nil //nolint:nilnil // nothing of this kind is an answer here
+}
+
+// SignedRequests are the requests of platforms, oldest first.
+func (r *Reader) SignedRequests(subject string) ([]*ledger.SignedRequestRecord, error) {
+	out, err := r.View.SignedRequests(subject)
+	if err != nil {
+		return nil, err
+	}
+	r.noteCut("requests", len(out), ledger.PlacesMax)
+	err = r.eachLine(subject, func(_ *evidenceFile, l *evidenceLine, _ uint64) error {
+		if l.Kind == lineRequest && l.Asked != nil {
+			out = append(out, l.Asked.Record())
+		}
+		return nil
+	})
+	order := func(a, b *ledger.SignedRequestRecord) int {
+		return cmp.Or(a.At.Compare(b.At), bytes.Compare(a.Request.Signature, b.Request.Signature))
+	}
+	slices.SortStableFunc(out, order)
+	// One may stand in the state and in an archive.
+	return slices.CompactFunc(out, func(a, b *ledger.SignedRequestRecord) bool { return order(a, b) == 0 }), err
+}
+
+// Receipt is found where the message is: an archive has the receipts for all that it has.
+func (r *Reader) Receipt(peer federation.Region, epoch, number uint64) (uint64, *ledger.Receipt, error) {
+	f := r.places[ledger.MessagePlace{Sent: true, Peer: peer, Epoch: epoch, Number: number}]
+	if f == nil {
+		return r.View.Receipt(peer, epoch, number)
+	}
+	for {
+		from := lineKey(lineReceipt, peer, epoch, number)
+		key, offset := f.index.firstFrom(from)
+		if f.index.err != nil || key == nil || !bytes.Equal(key[:15], from[:15]) {
+			return 0, nil, f.index.err
+		}
+		l, err := f.lineAt(offset)
+		if err != nil {
+			return 0, nil, err
+		}
+		if !l.Forked {
+			return l.Number, l.receipt(), nil
+		}
+		number = binary.BigEndian.Uint64(key[15:]) + 1 // one of another content covers nothing
+	}
+}
+
+// SentMessage reads a message, also the last one of the archive before.
+func (r *Reader) SentMessage(peer federation.Region, epoch, number uint64) (*ledger.OutMessage, error) {
+	m, err := r.View.SentMessage(peer, epoch, number)
+	if err != nil || m != nil {
+		return m, err
+	}
+	l, err := r.findLine(lineSent, peer, epoch, number)
+	if err != nil || l == nil {
+		return nil, err
+	}
+	return l.sentMessage()
+}
+
+// EvidenceAt reads a parcel.
+func (r *Reader) EvidenceAt(peer federation.Region, epoch, first uint64) (*ledger.Evidence, error) {
+	e, err := r.View.EvidenceAt(peer, epoch, first)
+	if err != nil || e != nil {
+		return e, err
+	}
+	l, err := r.findLine(lineReceived, peer, epoch, first)
+	if err != nil || l == nil {
+		return nil, err
+	}
+	return l.receivedParcel()
+}
+
+// findLine finds the line of a place in the archives that were opened; nil where none has it.
+func (r *Reader) findLine(kind string, peer federation.Region, epoch, number uint64) (*evidenceLine, error) {
+	key := lineKey(kind, peer, epoch, number)
+	for _, f := range r.files {
+		found, offset := f.index.firstFrom(key)
+		if f.index.err != nil {
+			return nil, f.index.err
+		}
+		if bytes.Equal(found, key) {
+			return f.lineAt(offset)
+		}
+	}
+	return nil, nil //nolint:nilnil // as ledger.View
+}

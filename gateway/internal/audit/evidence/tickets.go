@@ -1,0 +1,111 @@
+// Package evidence proves what regions and platforms have signed: by tickets for holds (tickets.go), and by bundles of
+// all that was said about one payment, grant or mandate (bundle.go, collect.go, verify.go). Package archive has what
+// has left the state.
+//
+// A ticket is the answer of a beneficiary's home to a look-up: it saw the credential, and it offers these grants for
+// this payment. Every hold request carries the ticket as a federation.Proof, and the payer's home checks it here, so a
+// visit region cannot invent a visit for somebody else's relative. A refused one is answered like an unknown
+// grant, so that nobody learns of grants by asking.
+package evidence
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/vault"
+)
+
+// rootsMax is how many verified signatures are remembered: all tickets of one parcel cost one verification, however
+// many holds they are shown for.
+const rootsMax = 4096
+
+// ErrTicket: the ticket does not allow this hold. The text says why; it names no person.
+var ErrTicket = errors.New("evidence: ticket refused")
+
+// Tickets checks tickets. Safe for concurrent use.
+type Tickets struct {
+	roots *federation.RootCache
+	hash  federation.Hash
+	self  federation.Region
+}
+
+// NewTickets makes a Tickets of a region.
+func NewTickets(self federation.Region, s federation.Sealer) *Tickets {
+	return &Tickets{roots: federation.NewRootCache(s, rootsMax), hash: s.Hash, self: self}
+}
+
+// Beneficiary is the beneficiary whom a hold request names, with the salt of the request's own commitment to them.
+type Beneficiary struct {
+	Who  person.Person
+	Salt [federation.SaltSize]byte
+}
+
+// Check returns nil if the hold request that origin sent is allowed by its ticket: signed by the home of the person
+// that the request is for, for this payment, this visit region, this grant, this person, at least this amount, and
+// not expired. A ticket is shown without the salt of its persons, so that it can be evidence for third parties: then
+// the salt is that of the request.
+func (t *Tickets) Check(
+	dir *federation.Directory, origin federation.Region, h *wirepb.HoldRequest, shown Beneficiary, now time.Time,
+) error {
+	who := shown.Who
+	if len(h.GetTicket()) == 0 {
+		return fmt.Errorf("%w: there is none", ErrTicket)
+	}
+	if dir == nil {
+		return fmt.Errorf("%w: no directory", ErrTicket)
+	}
+	proof, err := federation.DecodeProof(h.GetTicket())
+	if err != nil {
+		return fmt.Errorf("%w: not a proof", ErrTicket)
+	}
+	header, err := t.roots.VerifyProof(dir, proof)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrTicket, err)
+	}
+	body, err := wire.Decode(proof.Body)
+	if err != nil || body.GetTicket() == nil || proof.Class != federation.Answer {
+		return fmt.Errorf("%w: the proof is of something else", ErrTicket)
+	}
+	ticket := body.GetTicket()
+	salt := proof.PersonsSalt
+	if salt == ([federation.SaltSize]byte{}) {
+		salt = shown.Salt
+	}
+	switch {
+	case string(header.From) != who.Region:
+		return fmt.Errorf("%w: not signed by the home of the person", ErrTicket)
+	case federation.PersonsDigest(t.hash, salt, vault.EncodeClear(who)) != proof.PersonsDigest:
+		return fmt.Errorf("%w: of another person", ErrTicket)
+	case header.To != origin || ticket.GetVisitRegion() != string(origin):
+		return fmt.Errorf("%w: for another visit region", ErrTicket)
+	case ticket.GetCode() != "":
+		return fmt.Errorf("%w: the look-up was refused", ErrTicket)
+	case ticket.GetPaymentId() == "" || ticket.GetPaymentId() != h.GetPaymentId():
+		return fmt.Errorf("%w: for another payment", ErrTicket)
+	case ticket.GetAmount() < h.GetAmount():
+		return fmt.Errorf("%w: for a smaller amount", ErrTicket)
+	case now.UnixMicro() > ticket.GetExpires():
+		return fmt.Errorf("%w: expired", ErrTicket)
+	}
+	for _, o := range ticket.GetOffers() {
+		if o.GetGrantId() == h.GetGrantId() && o.GetRegion() == string(t.self) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: for other grants", ErrTicket)
+}
+
+// BlindTicket takes the salt of its persons out of a ticket, and returns it with the commitment, for the hold requests
+// that show the ticket. Bytes that are no proof are returned unchanged: the payer's home refuses them.
+func BlindTicket(ticket []byte) ([]byte, [federation.SaltSize]byte, [federation.HashSize]byte) {
+	p, err := federation.DecodeProof(ticket)
+	if err != nil {
+		return ticket, [federation.SaltSize]byte{}, [federation.HashSize]byte{}
+	}
+	return federation.EncodeProof(p.Blind()), p.PersonsSalt, p.PersonsDigest
+}

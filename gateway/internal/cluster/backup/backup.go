@@ -1,0 +1,374 @@
+// Package backup keeps the backups of one region in a target: a folder, or a prefix in an S3-compatible store.
+//
+//	NAME/state/…               a snapshot that gateway backup copied
+//	NAME/backup.json           every file of that backup with its checksum; written last, removed first
+//	snapshots/NAME.json        the same for a snapshot that the leader shipped
+//	tables/SUM                 the files of shipped snapshots, by content
+//	log/GENERATION/…           signed segments of the log
+//	directories/VERSION.json   the federation's newest directories, which list the signing keys
+//	generations/NUMBER-ID      the history that the target holds, and its generations; never removed
+//	generations/NUMBER.…       what leaders found when they compared their log; see continuity.go
+//	archives/KIND/FILE.SUM     archives of evidence and of the audit log; shared by all backups, never removed
+//
+// So a backup is there whole or not at all, and several nodes may write to one target without a lock. take.go makes a
+// backup, restore.go verifies and restores one, thin.go removes old ones. ship.go and snapshots.go run in the node.
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+)
+
+// Errors of backups.
+var (
+	ErrNone = errors.New("no such backup: see gateway backup list / 没有该备份：请查看 gateway backup list")
+
+	ErrDamaged = errors.New("a file of the backup is missing or changed: move it away and back up again, or use " +
+		"another backup (--name) / 备份文件缺失或损坏：请移走该文件后重新备份，或改用其他备份（--name）")
+
+	ErrIncomplete = errors.New("the backup lacks archives that its state needs: copy good ones from another node and " +
+		"back up again; gateway restore --incomplete goes on without them / 备份缺少状态所需的归档：" +
+		"请从其他节点复制完好的归档后重新备份；gateway restore --incomplete 可在缺少归档时恢复")
+
+	ErrOtherRegion = errors.New("these backups are another region's: give each region a target of its own" +
+		" / 此处是其他统筹区的备份：请为每个统筹区使用单独的位置")
+)
+
+const (
+	manifestName    = "backup.json"
+	manifestVersion = 1
+	manifestMax     = 256 << 20 // bytes: about a million files
+	filesMax        = 1 << 22   // in a target: their names are held in memory
+	missingShown    = 10        // names in an error
+	stateFolder     = "state"
+	archivesFolder  = "archives"
+
+	shippedVersion    = 2 // of the manifest of a snapshot that the leader shipped
+	snapshotsFolder   = "snapshots"
+	tablesFolder      = "tables"
+	logFolder         = "log"
+	generationsFolder = "generations"
+	directoriesFolder = "directories"
+	directoriesKept   = 4 // the newest lists all keys; the others are spares
+	warningsMax       = 16
+)
+
+// namePattern matches what newName makes; its group is the time of the making.
+var namePattern = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-([0-9a-f]{11})[A-Z2-7]{4}$`)
+
+// newName names a backup for people. The order of backups does not depend on it: see compareBackups.
+func newName(stateAt, at time.Time) string {
+	return fmt.Sprintf("%s-%011x%s", stateAt.UTC().Format("20060102T150405.000Z"), at.UnixMilli(), rand.Text()[:4])
+}
+
+// Manifest says what a backup holds.
+type Manifest struct {
+	Version  int       `json:"version"`
+	Name     string    `json:"name"`
+	Region   string    `json:"region"`
+	Node     string    `json:"node"`
+	At       time.Time `json:"at"`
+	StateAt  time.Time `json:"state_at"` // it has all that the region did before this time
+	Index    uint64    `json:"index"`    // of the last entry in the state
+	State    []File    `json:"state"`
+	Archives []File    `json:"archives"`
+	Missing  []string  `json:"missing,omitempty"` // archives that the state needs and nobody had
+
+	History    string `json:"history,omitempty"` // empty for a state of the first two releases
+	Generation uint64 `json:"generation,omitempty"`
+
+	// For the next leader, in a shipped snapshot: the sum of the entry at Index, and the revoked keys that have signed
+	// neither the snapshot nor the log after it.
+	EntrySum string   `json:"entry_sum,omitempty"`
+	Revoked  []string `json:"revoked,omitempty"`
+
+	// Warnings are what Take, Verify, Restore and the log have found and accepted.
+	Warnings []string `json:"-"`
+
+	// What the state itself says, and the directories that its signatures are checked with.
+	history     ledger.History
+	stamp       time.Time
+	directories []*federation.Directory
+}
+
+// Stamp returns the time of the last command in the state. It is known after Verify or Restore.
+func (m *Manifest) Stamp() time.Time { return m.stamp }
+
+func (m *Manifest) warn(text string) {
+	if len(m.Warnings) < warningsMax && !slices.Contains(m.Warnings, text) {
+		m.Warnings = append(m.Warnings, text)
+	}
+}
+
+// compareBackups orders backups by generation and index, the oldest first. A wrong clock must not decide what is
+// restored or removed. Names only order copies of the same state.
+func compareBackups(a, b *Manifest) int {
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(min(len(a.History), 1), min(len(b.History), 1)),
+		cmp.Compare(a.Index, b.Index), strings.Compare(a.Name, b.Name))
+}
+
+func manifestKey(name string) string {
+	if shippedPattern.MatchString(name) {
+		return path.Join(snapshotsFolder, name+".json")
+	}
+	return path.Join(name, manifestName)
+}
+
+// File is one file of a backup.
+type File struct {
+	archive.Identity
+
+	Name   string `json:"name"` // begins with state/, evidence/ or audit/
+	Size   int64  `json:"size"`
+	SHA256 string `json:"sha256"`
+}
+
+// manifestFile is the content of backup.json.
+type manifestFile struct {
+	SHA256 string          `json:"sha256"`
+	Backup json.RawMessage `json:"backup"`
+}
+
+func wrapManifest(body []byte) []byte {
+	return fmt.Appendf(nil, `{"sha256":"%x","backup":%s}`+"\n", sha256.Sum256(body), body)
+}
+
+// keyOf returns where a file stands in the target.
+func (m *Manifest) keyOf(f File) string {
+	switch {
+	case !strings.HasPrefix(f.Name, stateFolder+"/"):
+		return fmt.Sprintf("%s/%s.%.16s", archivesFolder, f.Name, f.SHA256)
+	case m.Version == shippedVersion:
+		return path.Join(tablesFolder, f.SHA256)
+	}
+	return path.Join(m.Name, f.Name)
+}
+
+// fileNamePattern keeps the names in a manifest from leading out of their folders.
+var fileNamePattern = regexp.MustCompile(`^(state|state/db|evidence|audit)/\w[\w.-]*$`)
+
+func (m *Manifest) hasPlainNames() bool {
+	for i, f := range slices.Concat(m.State, m.Archives) {
+		_, err := hex.DecodeString(f.SHA256)
+		isState := strings.HasPrefix(f.Name, stateFolder+"/")
+		if err != nil || !fileNamePattern.MatchString(f.Name) || isState != (i < len(m.State)) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkComplete returns ErrIncomplete if archives are missing.
+func (m *Manifest) checkComplete() error {
+	if len(m.Missing) == 0 {
+		return nil
+	}
+	shown := strings.Join(m.Missing[:min(len(m.Missing), missingShown)], ", ")
+	return fmt.Errorf("%s: %d missing or damaged: %s: %w", m.Name, len(m.Missing), shown, ErrIncomplete)
+}
+
+// store holds files under keys with slashes.
+type store interface {
+	// listFiles returns the sizes of all files with from <= key < until for whose keys isOurs holds.
+	listFiles(ctx context.Context, from, until string) (map[string]int64, error)
+	// putFile stores a file durably, whole or not at all.
+	putFile(ctx context.Context, key string, in io.Reader, size int64) error
+	// getFile writes at most limit bytes of a file. Error: fs.ErrNotExist, among others.
+	getFile(ctx context.Context, key string, out io.Writer, limit int64) error
+	removeFile(ctx context.Context, key string) error
+}
+
+func isOurs(key string) bool {
+	top, _, _ := strings.Cut(key, "/")
+	return namePattern.MatchString(top) || slices.Contains(
+		[]string{archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder}, top)
+}
+
+// pastSlash is the character after the slash: a folder's name with it sorts right after the folder's files.
+const pastSlash = "0"
+
+func (t *Target) listFolder(ctx context.Context, name string) (map[string]int64, error) {
+	return t.store.listFiles(ctx, name+"/", name+pastSlash)
+}
+
+// listBackupFiles leaves out the log, which has by far the most files.
+func (t *Target) listBackupFiles(ctx context.Context) (map[string]int64, error) {
+	sizes, err := t.store.listFiles(ctx, "", logFolder+"/")
+	if err != nil {
+		return nil, err
+	}
+	rest, err := t.store.listFiles(ctx, logFolder+pastSlash, "~")
+	maps.Copy(sizes, rest)
+	return sizes, err
+}
+
+var errTooMany = errors.New("the target has too many files: begin a new one / 备份位置的文件过多：请改用新的位置")
+
+// Deps are what a Target works with.
+type Deps struct {
+	// View checks the snapshot in a folder and shows its state, last index and last stamp.
+	View func(dir string, view func(consensus.Reader, uint64, time.Time) error) error
+	Hash federation.Hash // of the archives
+	Now  func() time.Time
+	// Trust is for Verify and Restore. If it is nil they check no signature, and warn.
+	Trust *Trust
+}
+
+// Target is where the backups of a region stand.
+type Target struct {
+	Deps
+
+	address  string
+	dir      string // empty for S3
+	store    store
+	detached chan struct{} // one for each call of callDetached that has not ended
+}
+
+// Open returns the target at a folder, or at s3://bucket/prefix with the settings in s3File. It connects to nothing.
+func Open(address, s3File string, d Deps) (*Target, error) {
+	t := &Target{Deps: d, address: address, detached: make(chan struct{}, detachedMax)}
+	if !strings.Contains(address, "://") && s3File == "" {
+		t.dir, t.store = address, folder(address)
+		return t, nil
+	}
+	b, err := openBucket(address, s3File)
+	if err != nil {
+		return nil, err
+	}
+	t.store = b
+	return t, nil
+}
+
+// List returns the names of the backups, the newest first, and then those whose manifest is damaged.
+func (t *Target) List(ctx context.Context) ([]string, error) {
+	sizes, err := t.listBackupFiles(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, damaged, err := t.readManifests(ctx, sizes)
+	names := make([]string, 0, len(all))
+	for _, m := range all {
+		names = append(names, m.Name)
+	}
+	return append(names, damaged...), err
+}
+
+// backupNames returns the names of backups in descending order. Those of shipped snapshots come first.
+func backupNames(sizes map[string]int64) []string {
+	var names []string
+	for key := range sizes {
+		name := strings.TrimSuffix(strings.TrimPrefix(key, snapshotsFolder+"/"), "/"+manifestName)
+		name = strings.TrimSuffix(name, ".json")
+		if key == manifestKey(name) && (namePattern.MatchString(name) || shippedPattern.MatchString(name)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	slices.Reverse(names)
+	return names
+}
+
+// readManifests returns the backups among some files, the newest first, and the names of those that are damaged.
+func (t *Target) readManifests(ctx context.Context, sizes map[string]int64) ([]*Manifest, []string, error) {
+	var (
+		all     []*Manifest
+		damaged []string
+	)
+	for _, name := range backupNames(sizes) {
+		switch m, err := t.ReadManifest(ctx, name); {
+		case err == nil:
+			all = append(all, m)
+		case errors.Is(err, ErrDamaged):
+			damaged = append(damaged, name)
+		case !errors.Is(err, fs.ErrNotExist): // another node may be thinning
+			return nil, nil, err
+		}
+	}
+	slices.SortFunc(all, func(a, b *Manifest) int { return compareBackups(b, a) })
+	return all, damaged, nil
+}
+
+// ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, the store's.
+func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, error) {
+	key := manifestKey(name)
+	var text bytes.Buffer
+	if err := t.store.getFile(ctx, key, &text, manifestMax); err != nil {
+		return nil, err
+	}
+	var file manifestFile
+	m := new(Manifest)
+	if json.Unmarshal(text.Bytes(), &file) != nil || !bytes.Equal(wrapManifest(file.Backup), text.Bytes()) ||
+		json.Unmarshal(file.Backup, m) != nil {
+		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
+	}
+	if m.Version != manifestVersion && m.Version != shippedVersion {
+		return nil, fmt.Errorf("%s is of a later version: use that program / 备份由更新的版本生成：请使用该版本", key)
+	}
+	if m.Name != name || !m.hasPlainNames() {
+		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
+	}
+	return m, nil
+}
+
+// ArchiveDir returns a node's folder for a kind of archives.
+func ArchiveDir(c config.Config, kind string) string {
+	own := map[string]string{archive.KindEvidence: c.Evidence.ArchiveDir, archive.KindAudit: c.Audit.ArchiveDir}
+	return cmp.Or(own[kind], filepath.Join(c.DataDir, kind))
+}
+
+func archivePath(c config.Config, name string) string {
+	return filepath.Join(ArchiveDir(c, path.Dir(name)), path.Base(name))
+}
+
+// viewState shows the snapshot in a folder.
+func (t *Target) viewState(dir string, view func(consensus.Snapshot) error) error {
+	return t.View(dir, func(r consensus.Reader, index uint64, stamp time.Time) error {
+		return view(consensus.Snapshot{State: r, Index: index, Stamp: stamp})
+	})
+}
+
+// inspectState fills in what a snapshot says of itself, and which of its archives find does not have.
+func (m *Manifest) inspectState(s consensus.Snapshot, names []string, find archive.Finder) error {
+	if m.Index, m.stamp = s.Index, s.Stamp; s.Stamp.After(m.StateAt) {
+		m.StateAt = s.Stamp
+	}
+	v := ledger.View{View: office.View{State: s.State}}
+	var err error
+	if m.history, err = v.History(); err != nil {
+		return err
+	}
+	m.History, m.Generation = m.history.ID, m.history.Generation
+	m.Missing, err = archive.FindFiles(v, names, find)
+	return err
+}
+
+func filesByName(all []File) map[string]File {
+	out := make(map[string]File, len(all))
+	for _, f := range all {
+		out[f.Name] = f
+	}
+	return out
+}

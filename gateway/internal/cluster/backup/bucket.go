@@ -1,0 +1,199 @@
+package backup
+
+// This file has the S3-compatible store. Address and credentials come from one private file and from nowhere else: no
+// environment, no proxy, no metadata service, no default endpoint. minio-go follows no redirect.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"gopkg.in/yaml.v3"
+
+	"gongji/gateway/internal/support/files"
+)
+
+const (
+	settingsMax  = 16 << 10
+	callAttempts = 4
+	// A call may take callTime, and a second more for each slowestRate bytes: a store that hangs must not pile up the
+	// jobs of cron.
+	callTime    = 10 * time.Minute
+	slowestRate = 256 << 10
+	connectTime = 15 * time.Second
+	// signingRegion is what stores without regions expect in signatures. It chooses no address.
+	signingRegion = "us-east-1"
+)
+
+// ErrSettings: the address of a store or its file of settings cannot be used.
+var ErrSettings = errors.New("S3 settings / S3 设置")
+
+type bucketSettings struct {
+	Endpoint    string `yaml:"endpoint"`
+	Region      string `yaml:"region"`
+	AccessKey   string `yaml:"access_key"`
+	SecretKey   string `yaml:"secret_key"`
+	CAFile      string `yaml:"ca_file"`
+	VirtualHost bool   `yaml:"virtual_host"`
+}
+
+type bucket struct {
+	client *minio.Client
+	name   string
+	prefix string // empty, or ends with a slash
+}
+
+func openBucket(address, file string) (*bucket, error) {
+	rest, ok := strings.CutPrefix(address, "s3://")
+	rest = strings.TrimRight(rest, "/")
+	if !ok || file == "" || !fs.ValidPath(rest) || strings.ContainsAny(rest, "@:?#") {
+		return nil, fmt.Errorf("%w: give s3://BUCKET/PREFIX together with --s3-file / 请同时给出 s3://桶/前缀 和 --s3-file",
+			ErrSettings)
+	}
+	client, err := newClient(file)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrSettings, file, err)
+	}
+	name, prefix, _ := strings.Cut(rest+"/", "/")
+	return &bucket{client: client, name: name, prefix: prefix}, nil
+}
+
+func readSettings(file string) (bucketSettings, error) {
+	var s bucketSettings
+	text, err := files.ReadPrivate(file, settingsMax)
+	if err != nil {
+		return s, err
+	}
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder.KnownFields(true)
+	// The decoder's own words would quote the file.
+	if decoder.Decode(&s) != nil || s.Endpoint == "" || s.AccessKey == "" || s.SecretKey == "" {
+		return s, errors.New("write YAML with endpoint, access_key, secret_key, and at most region, ca_file, virtual_host" +
+			" / 请用 YAML 写明前三项，后三项可选")
+	}
+	if s.CAFile != "" && !filepath.IsAbs(s.CAFile) {
+		s.CAFile = filepath.Join(filepath.Dir(file), s.CAFile)
+	}
+	return s, nil
+}
+
+func newClient(file string) (*minio.Client, error) {
+	s, err := readSettings(file)
+	if err != nil {
+		return nil, err
+	}
+	u, err := url.Parse(s.Endpoint)
+	if err != nil || !isSafeEndpoint(u) {
+		return nil, errors.New("write endpoint as https://HOST[:PORT]; http is for loopback only" +
+			" / endpoint 应写作 https://主机[:端口]；http 仅限本机回环地址")
+	}
+	secure := &tls.Config{MinVersion: tls.VersionTLS12}
+	if s.CAFile != "" {
+		if secure.RootCAs, err = files.ReadCertPool(s.CAFile); err != nil {
+			return nil, err
+		}
+	}
+	lookup := minio.BucketLookupPath
+	if s.VirtualHost {
+		lookup = minio.BucketLookupDNS
+	}
+	return minio.New(u.Host, &minio.Options{
+		Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Secure: u.Scheme == "https",
+		Region: cmp.Or(s.Region, signingRegion), BucketLookup: lookup, MaxRetries: callAttempts,
+		Transport: &http.Transport{
+			DialContext: (&net.Dialer{Timeout: connectTime}).DialContext, TLSClientConfig: secure,
+			TLSHandshakeTimeout: connectTime, ResponseHeaderTimeout: time.Minute, IdleConnTimeout: time.Minute,
+			DisableCompression: true,
+		},
+	})
+}
+
+func isSafeEndpoint(u *url.URL) bool {
+	loopback := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+	return u.Hostname() != "" && u.User == nil && u.RequestURI() == "/" &&
+		(u.Scheme == "https" || u.Scheme == "http" && loopback)
+}
+
+func limitCall(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, callTime+time.Duration(size/slowestRate)*time.Second)
+}
+
+func (b *bucket) explainError(key string, err error) error {
+	if _, local := errors.AsType[*fs.PathError](err); err == nil || local {
+		return err
+	}
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		err = fs.ErrNotExist
+	}
+	return fmt.Errorf("s3://%s/%s%s: %w: check --s3-file, the bucket, its rights and the clock"+
+		" / 请检查 --s3-file、存储桶及其权限和时钟", b.name, b.prefix, key, err)
+}
+
+func (b *bucket) listFiles(ctx context.Context, from, until string) (map[string]int64, error) {
+	ctx, cancel := limitCall(ctx, 0)
+	defer cancel()
+	sizes := map[string]int64{}
+	shared := 0
+	for shared < min(len(from), len(until)) && from[shared] == until[shared] {
+		shared++
+	}
+	options := minio.ListObjectsOptions{Prefix: b.prefix + from[:shared], Recursive: true}
+	if len(from) > shared+1 { // no key equals from, which is only the beginning of one
+		options.StartAfter = b.prefix + from
+	}
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
+		if o.Err != nil {
+			return nil, b.explainError("", o.Err)
+		}
+		if len(sizes) == filesMax {
+			return nil, errTooMany
+		}
+		key, ok := strings.CutPrefix(o.Key, b.prefix)
+		if ok && key >= until { // S3 lists keys in ascending order
+			break
+		}
+		if ok && key >= from && isOurs(key) {
+			sizes[key] = o.Size
+		}
+	}
+	return sizes, b.explainError("", ctx.Err()) // a list that was broken off must not pass for a whole one
+}
+
+func (b *bucket) putFile(ctx context.Context, key string, in io.Reader, size int64) error {
+	ctx, cancel := limitCall(ctx, size)
+	defer cancel()
+	// Content-MD5 is what all stores understand, and buckets with object lock demand; signed chunks are neither.
+	options := minio.PutObjectOptions{SendContentMd5: true, DisableContentSha256: true}
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+key, in, size, options)
+	return b.explainError(key, err)
+}
+
+func (b *bucket) getFile(ctx context.Context, key string, out io.Writer, limit int64) error {
+	ctx, cancel := limitCall(ctx, limit)
+	defer cancel()
+	in, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
+	if err != nil {
+		return b.explainError(key, err)
+	}
+	_, err = io.Copy(out, io.LimitReader(in, limit))
+	return b.explainError(key, errors.Join(err, in.Close()))
+}
+
+func (b *bucket) removeFile(ctx context.Context, key string) error {
+	ctx, cancel := limitCall(ctx, 0)
+	defer cancel()
+	return b.explainError(key, b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{}))
+}

@@ -1,0 +1,247 @@
+package backup
+
+// This file verifies a backup, and restores a node from it.
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"gongji/consensus"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/audit/archive"
+)
+
+const temporaryPrefix = "gongji-backup-"
+
+// isBareSnapshot reports whether the target is a snapshot and nothing else, as the first release wrote its backups.
+func (t *Target) isBareSnapshot() bool {
+	if t.dir == "" {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(t.dir, "meta.json"))
+	return err == nil
+}
+
+// Find returns the backup of a name, or without one the newest. A bare snapshot has a manifest of version 0, without
+// region and files. Errors: ErrNone, ErrDamaged, the store's.
+func (t *Target) Find(ctx context.Context, name string) (*Manifest, error) {
+	return t.FindBefore(ctx, name, 0)
+}
+
+// FindBefore is Find among the backups of the newest generation that do not go beyond an index; 0 is no limit. It does
+// not silently fall back to an older backup if the one that seems to be the newest is damaged.
+func (t *Target) FindBefore(ctx context.Context, name string, index uint64) (*Manifest, error) {
+	if name == "" && t.isBareSnapshot() {
+		return &Manifest{Name: t.dir}, nil
+	}
+	sizes, err := t.listBackupFiles(ctx)
+	if err != nil {
+		return nil, err
+	}
+	names := backupNames(sizes)
+	if name != "" {
+		sizes = nil
+		if slices.Contains(names, name) {
+			names, sizes = []string{name}, map[string]int64{manifestKey(name): 0}
+		}
+	}
+	all, damaged, err := t.readManifests(ctx, sizes)
+	if err != nil {
+		return nil, err
+	}
+	if len(damaged) > 0 && damaged[0] == names[0] {
+		return nil, fmt.Errorf("%s: %w", manifestKey(damaged[0]), ErrDamaged)
+	}
+	for _, m := range all {
+		if m.Generation == all[0].Generation && m.History == all[0].History && (index == 0 || m.Index <= index) {
+			return m, t.checkHistory(ctx, m)
+		}
+	}
+	if len(all) > 0 {
+		name = fmt.Sprintf("%s (--index %d)", name, index)
+	}
+	return nil, fmt.Errorf("%s/%s: %w", t.address, name, ErrNone)
+}
+
+// checkHistory refuses a backup that was copied in from another history, and warns of one of an earlier generation.
+func (t *Target) checkHistory(ctx context.Context, m *Manifest) error {
+	g, err := t.Generation(ctx)
+	if m.History != "" && g.History != "" && g.History != m.History {
+		return fmt.Errorf("%s: %w", m.Name, ErrOtherHistory)
+	}
+	if g.Number > m.Generation {
+		m.warn(fmt.Sprintf("the backup is of generation %[1]d, and lacks what the region did in generation %[2]d / "+
+			"该备份属于第 %[1]d 代，不含第 %[2]d 代的业务", m.Generation, g.Number))
+	}
+	return err
+}
+
+// Verify reads every byte of a backup, opens its state and asks it which archives it needs. It writes nothing into the
+// target. Errors: ErrDamaged, ErrIncomplete, ErrUnsigned, ErrUntrusted, ErrOtherRegion, those of View and of the store.
+func (t *Target) Verify(ctx context.Context, m *Manifest) error {
+	if t.Trust != nil && m.Version != 0 && m.Region != t.Trust.Region {
+		return fmt.Errorf("%s: %s: %w", t.address, m.Region, ErrOtherRegion)
+	}
+	for _, f := range m.Archives {
+		if err := t.checkArchive(ctx, m, f); err != nil {
+			return err
+		}
+	}
+	return t.useState(ctx, m, func(string) error { return m.checkComplete() })
+}
+
+// Restore fills a node that does not run, after verifying the backup. If incomplete is set, it goes on without archives
+// that are missing or damaged, and m.Missing names those that the state needs. Errors: Verify's, ErrOtherRegion.
+func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill Mover, incomplete bool) error {
+	bare := m.Version == 0 // its archives were always copied by hand
+	if !bare && m.Region != c.Region {
+		return fmt.Errorf("%s: %s: %w", t.address, m.Region, ErrOtherRegion)
+	}
+	var good []File
+	for _, f := range m.Archives {
+		if err := checkPlace(f, archivePath(c, f.Name)); err != nil {
+			return err
+		}
+		if err := t.checkArchive(ctx, m, f); err == nil {
+			good = append(good, f)
+		} else if !incomplete || !errors.Is(err, ErrDamaged) {
+			return fmt.Errorf("%w\n--incomplete goes on without damaged archives / --incomplete 可跳过损坏的归档", err)
+		}
+	}
+	m.Archives = good
+	return t.useState(ctx, m, func(dir string) error {
+		if err := m.checkComplete(); err != nil && !incomplete && !bare {
+			return err
+		}
+		if err := fill(dir); err != nil {
+			return err
+		}
+		return t.restoreArchives(ctx, m, c)
+	})
+}
+
+// checkArchive reads an archive, and checks that it has the digests by which the signed state refers to it. The
+// manifest alone does not prove that. Seals and indexes have no such digests.
+func (t *Target) checkArchive(ctx context.Context, m *Manifest, f File) error {
+	if path.Dir(f.Name) == archive.KindEvidence && archive.Companions(f.Name) == nil {
+		return t.fetchFile(ctx, m, f, io.Discard)
+	}
+	in, out := io.Pipe()
+	fetched := make(chan error, 1)
+	go func() { fetched <- errors.Join(t.fetchFile(ctx, m, f, out), out.Close()) }()
+	found, wrong := archive.Identify(f.Name, in, t.Hash)
+	_, _ = io.Copy(io.Discard, in) // a pipe that is closed without an error does not fail
+	if err := <-fetched; err != nil || wrong == nil && found == f.Identity {
+		return err
+	}
+	return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+}
+
+// checkPlace refuses to go over another file: a folder of archives outside data_dir may have outlived its node.
+func checkPlace(f File, place string) error {
+	there, err := describeFile(f.Name, place, nil)
+	if err == nil && there.SHA256 != f.SHA256 {
+		return fmt.Errorf("%s: %w with other content: move its folder away / 已有内容不同的文件：请先移走该目录", place, fs.ErrExist)
+	}
+	return explainDisk(place, ignoreMissing(err))
+}
+
+func (t *Target) restoreArchives(ctx context.Context, m *Manifest, c config.Config) error {
+	for _, f := range m.Archives {
+		if err := t.saveFile(ctx, m, f, archivePath(c, f.Name)); err != nil {
+			return fmt.Errorf("%w\nThe restore is half done: empty data_dir and repeat it / 恢复未完成：请清空 data_dir 后重试", err)
+		}
+	}
+	return nil
+}
+
+// useState checks the state of a backup, sets m.Missing by it, and calls use with a folder that has it.
+func (t *Target) useState(ctx context.Context, m *Manifest, use Mover) error {
+	inspect := func(dir string) error {
+		if err := t.checkState(ctx, m, dir); err != nil {
+			return err
+		}
+		return use(dir)
+	}
+	if m.Version == 0 {
+		var err error
+		if m.State, err = describeState(t.dir); err != nil {
+			return explainDisk(t.dir, err)
+		}
+		// The archives were copied by hand, perhaps into this folder.
+		m.State = slices.DeleteFunc(m.State, func(f File) bool { return !leftoverPattern.MatchString(f.Name) })
+		return inspect(t.dir)
+	}
+	if t.dir == "" || m.Version == shippedVersion {
+		return t.downloadState(ctx, m, inspect)
+	}
+	if err := t.checkFiles(ctx, m, m.State); err != nil {
+		return err
+	}
+	return inspect(filepath.Join(t.dir, m.Name, stateFolder))
+}
+
+// checkState checks that the snapshot in a folder is signed, and is the one that its manifest describes.
+func (t *Target) checkState(ctx context.Context, m *Manifest, dir string) error {
+	have, claimed := filesByName(m.Archives), *m
+	err := t.viewState(dir, func(s consensus.Snapshot) error {
+		return m.inspectState(s, slices.Collect(maps.Keys(have)), func(name, digest string) (archive.Identity, bool) {
+			f, ok := have[name]
+			return f.Identity, ok && f.hasDigest(digest)
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("%w\nThe state cannot be read: use another backup / 无法读取状态：请改用其他备份", err)
+	}
+	if m.Version != 0 && (compareBackups(m, &claimed) != 0 || m.History != claimed.History) {
+		return fmt.Errorf("%s: %w", manifestKey(m.Name), ErrDamaged)
+	}
+	return t.checkStateSignature(ctx, m, dir)
+}
+
+// downloadState calls use with a temporary copy of the state.
+func (t *Target) downloadState(ctx context.Context, m *Manifest, use Mover) error {
+	work, err := os.MkdirTemp("", temporaryPrefix)
+	if err != nil {
+		return explainDisk("TMPDIR", err)
+	}
+	for _, f := range m.State {
+		if err = t.saveFile(ctx, m, f, filepath.Join(work, f.Name)); err != nil {
+			return errors.Join(err, os.RemoveAll(work))
+		}
+	}
+	return errors.Join(use(filepath.Join(work, stateFolder)), os.RemoveAll(work))
+}
+
+func (t *Target) saveFile(ctx context.Context, m *Manifest, f File, place string) error {
+	return explainDisk(place, writeFile(place, fileMode, func(out io.Writer) error { return t.fetchFile(ctx, m, f, out) }))
+}
+
+func (t *Target) checkFiles(ctx context.Context, m *Manifest, all []File) error {
+	for _, f := range all {
+		if err := t.fetchFile(ctx, m, f, io.Discard); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fetchFile writes a file of a backup to out, and compares its checksum.
+func (t *Target) fetchFile(ctx context.Context, m *Manifest, f File, out io.Writer) error {
+	sum := sha256.New()
+	err := t.store.getFile(ctx, m.keyOf(f), io.MultiWriter(sum, out), f.Size+1)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && hex.EncodeToString(sum.Sum(nil)) != f.SHA256 {
+		return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+	}
+	return err
+}

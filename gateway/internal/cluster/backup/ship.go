@@ -1,0 +1,391 @@
+package backup
+
+// This file has the leader back up its region continuously. It only reads the node's log and snapshots, so nothing in
+// the node ever waits for the target. ADR 22 has the reasons.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/metric"
+)
+
+const (
+	shipEvery   = 500 * time.Millisecond
+	shipWithin  = time.Minute     // for one segment; then it is retried
+	stopWithin  = 2 * time.Second // a node that stops does not wait longer for a target that hangs
+	retryMax    = 5 * time.Minute // between attempts at a snapshot, each of which reads the whole state
+	firstWithin = time.Second     // a new leader has this long to ship before it reports the lag that it inherited
+	logEvery    = time.Minute     // between two lines about a lasting failure
+	lossShown   = time.Hour       // how long the status shows that the target lost its backups; the alert lasts as long
+)
+
+var (
+	errNoHistory = errors.New("the region has no history id yet: finish the upgrade of all nodes, or see why they are " +
+		"not ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
+
+	errTargetLost = errors.New("backups have disappeared from the target, which is being filled again: check that it " +
+		"is still mounted / 备份位置中的备份已消失，正在重新写入：请检查该位置是否仍已挂载")
+
+	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
+	errBeginAgain = errors.New("backup: the target must be surveyed again")
+)
+
+// ShipLog is what a Shipper needs of a node's log.
+type ShipLog interface {
+	consensus.Log
+	Snapshot() error
+	ReadCommitted(from uint64, bytesMax int) ([]consensus.Entry, error)
+	ViewSnapshot(ctx context.Context, view func(consensus.Snapshot) error) error
+}
+
+// Shipper ships log and snapshots while its node leads. All exported fields are needed, but Target may be nil.
+type Shipper struct {
+	Target   *Target // nil: continuous backup is off
+	Config   config.Config
+	Log      ShipLog
+	Signer   *Signer
+	History  func() ledger.History // in force
+	MayWrite func() bool           // false while the node doubts that it is the region's current cluster
+	Record   func(*Manifest) error // is told each complete snapshot
+	Logger   *slog.Logger
+
+	gaps     prometheus.Counter
+	diverged string // the key of the marker, in case the target cannot store it
+
+	mu       sync.Mutex
+	leads    bool
+	ledAt    time.Time
+	safeAt   time.Time // a restore would have all that the region did before this time
+	proven   bool      // otherwise safeAt is only the start of this node
+	index    uint64    // a restore would reach this entry
+	troubles [2]error  // of the log and of the snapshots
+	loggedAt time.Time
+	lostAt   time.Time // when the target was last found to have lost backups
+}
+
+// What a trouble is about.
+const (
+	ofLog = iota
+	ofSnapshots
+)
+
+// RegisterMetrics registers the lag and the count of gaps. It must be called before Run.
+func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
+	set := metric.NewSet(registry)
+	set.GaugeFunc("gongji_backup_lag_seconds",
+		"On the leader: how much time a restore from backup.target would lose. 0 on other nodes, and without a target.",
+		func() float64 {
+			if status := s.Status(); status != nil {
+				return float64(status.LagMS) / 1000
+			}
+			return 0
+		})
+	s.gaps = set.Counter("gongji_backup_gaps_total",
+		"Times that the log was truncated before it was shipped, or that the target lost its backups.")
+	return set.Err()
+}
+
+// Status returns how continuous backup is doing. It is nil without a target, and on a node that does not lead.
+func (s *Shipper) Status() *admin.ContinuousBackup {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.leads {
+		return nil
+	}
+	now, since := s.Target.Now(), s.safeAt
+	if now.Sub(s.ledAt) < firstWithin && since.Before(s.ledAt) {
+		since = s.ledAt
+	}
+	out := &admin.ContinuousBackup{
+		Target: s.Target.address, Index: s.index, LagMS: max(now.Sub(since).Milliseconds(), 0),
+	}
+	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofSnapshots]); err != nil {
+		out.Problem = err.Error()
+	} else if now.Sub(s.lostAt) < lossShown {
+		out.Problem = errTargetLost.Error()
+	}
+	return out
+}
+
+// Run works until ctx ends. Failures are retried, and never end the node.
+func (s *Shipper) Run(ctx context.Context) error {
+	if s.Target == nil {
+		return nil
+	}
+	s.mu.Lock()
+	s.safeAt = s.Target.Now()
+	s.mu.Unlock()
+	done := make(chan error, 1)
+	go func() { done <- leader.Run(ctx, s.Log, s.lead) }()
+	<-ctx.Done()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(stopWithin):
+		return nil
+	}
+}
+
+func (s *Shipper) lead(ctx context.Context) error {
+	s.setLeading(true)
+	defer s.setLeading(false)
+	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
+		err := s.runSession(ctx)
+		if errors.Is(err, ErrRestored) { // there is nothing to lose yet
+			s.markSafe(s.Target.Now(), 0)
+		}
+		if !errors.Is(err, errBeginAgain) {
+			s.report(ctx, ofLog, err)
+		}
+	}
+	return nil
+}
+
+func (s *Shipper) setLeading(leads bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leads, s.ledAt, s.index, s.troubles = leads, s.Target.Now(), 0, [2]error{}
+}
+
+func (s *Shipper) markSafe(at time.Time, index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.safeAt, s.index, s.proven = at, index, true
+}
+
+// inheritLag takes the time of the target's newest snapshot, unless this node knows of a later safe time.
+func (s *Shipper) inheritLag(at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !at.IsZero() && !at.After(s.Target.Now()) && (!s.proven || at.After(s.safeAt)) {
+		s.safeAt, s.proven = at, true
+	}
+}
+
+// report records the result of an attempt for the status, and logs a failure.
+func (s *Shipper) report(ctx context.Context, of int, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	now := s.Target.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.troubles[of] = err
+	expected := errors.Is(err, ErrRestored) || errors.Is(err, errNoHistory) && now.Sub(s.ledAt) < logEvery
+	if err != nil && !expected && now.Sub(s.loggedAt).Abs() >= logEvery {
+		s.loggedAt = now
+		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed and is retried", slog.String("error", err.Error()))
+	}
+}
+
+// reportLoss raises the alert, because a folder whose share is no longer mounted accepts writes as before. Findings
+// within a minute count as one.
+func (s *Shipper) reportLoss(ctx context.Context) {
+	now := s.Target.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.lostAt).Abs() < logEvery {
+		return
+	}
+	s.lostAt = now
+	s.gaps.Inc()
+	s.Logger.LogAttrs(ctx, slog.LevelError, "the backup target has lost backups",
+		slog.String("error", errTargetLost.Error()))
+}
+
+// session is one leader's work for one generation.
+type session struct {
+	*Shipper
+
+	place     Manifest // region, history and generation
+	next      uint64   // the first entry that is not shipped
+	directory uint64   // the newest version that was stored
+	due       time.Time
+	revoked   []string // Manifest.Revoked of the newest snapshot
+
+	awaitsSnapshot bool // the next segment would join a log that could not be compared
+
+	// A restore needs a snapshot at or after this index, because the target has none yet or the log has a gap.
+	needed, stored atomic.Uint64
+}
+
+// runSession ships until ctx ends, or until the target must be surveyed again.
+func (s *Shipper) runSession(ctx context.Context) error {
+	h := s.History()
+	x := &session{Shipper: s, place: Manifest{Region: s.Config.Region, History: h.ID, Generation: h.Generation}}
+	if err := x.surveyTarget(ctx); err != nil {
+		return err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return x.runLog(ctx) })
+	g.Go(func() error { return x.runSnapshots(ctx) })
+	return g.Wait()
+}
+
+// checkAllowed returns why this node must not write now, whatever the target says.
+func (x *session) checkAllowed() error {
+	h := x.History()
+	switch err := checkWritable(h); {
+	case err != nil:
+		return err
+	case h.ID == "" || !x.MayWrite():
+		return errNoHistory
+	case h.ID != x.place.History || h.Generation != x.place.Generation:
+		return errBeginAgain
+	}
+	return nil
+}
+
+// claim is called before each write.
+func (x *session) claim(ctx context.Context) error {
+	if err := x.checkAllowed(); err != nil {
+		return err
+	}
+	return x.Target.claimTarget(ctx, adapters.Generation{History: x.place.History, Number: x.place.Generation})
+}
+
+// checkOlderBackups looks at the backups in a target that has recorded no history yet.
+func (x *session) checkOlderBackups(ctx context.Context) error {
+	if err := x.checkAllowed(); err != nil {
+		return err
+	}
+	if all, err := x.Target.listGenerations(ctx); err != nil || len(all) > 0 {
+		return err
+	}
+	m := x.place
+	m.Index = x.Log.Status().AppliedIndex
+	j := &job{Target: x.Target, m: &m}
+	if err := j.readTarget(ctx); err != nil {
+		return err
+	}
+	return j.claimFor(ctx)
+}
+
+// surveyTarget finds where the log continues, and when a snapshot is due.
+func (x *session) surveyTarget(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, shipWithin)
+	defer cancel()
+	if err := x.checkOlderBackups(ctx); err != nil {
+		return err
+	}
+	if err := x.claim(ctx); err != nil {
+		return err
+	}
+	newest, err := x.Target.readShippedSnapshot(ctx, x.place.Generation)
+	if err != nil {
+		return err
+	}
+	if newest.Index == 0 && x.hasLostAllBackups(ctx) {
+		x.reportLoss(ctx)
+	}
+	x.inheritLag(newest.At)
+	segments, err := x.Target.listSegments(ctx, x.place.Generation, newest.Index+1)
+	if err != nil {
+		return err
+	}
+	reach, end := findReach(newest.Index, segments)
+	x.stored.Store(newest.Index)
+	if x.due, x.revoked = newest.At.Add(x.snapshotEvery()), newest.Revoked; reach < end {
+		x.needed.Store(end)
+	}
+	found := span{x.place.Generation, newest.Index, end}
+	shipped, err := x.Target.sumShippedEntry(ctx, found, newest, segments)
+	if err != nil {
+		return err
+	}
+	return x.continueSpan(ctx, found, shipped)
+}
+
+func (x *session) runLog(ctx context.Context) error {
+	ticks := time.NewTicker(shipEvery)
+	defer ticks.Stop()
+	for ctx.Err() == nil {
+		err := x.shipEntries(ctx)
+		if errors.Is(err, errBeginAgain) {
+			return err
+		}
+		x.report(ctx, ofLog, err)
+		select {
+		case <-ticks.C:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// shipEntries ships all entries that are applied.
+func (x *session) shipEntries(ctx context.Context) error {
+	for more := true; more; {
+		began := x.Target.Now()
+		var err error
+		if more, err = x.shipSegment(ctx); err != nil {
+			return err
+		}
+		if !more && x.stored.Load() >= x.needed.Load() {
+			x.markSafe(began, x.next-1)
+		}
+	}
+	return nil
+}
+
+// shipSegment ships the next entries, and reports whether there may be more. It asks the target also when there are
+// none, so that an idle region notices a target that is unavailable.
+func (x *session) shipSegment(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, shipWithin)
+	defer cancel()
+	if err := x.claim(ctx); err != nil || x.awaitsSnapshot && x.stored.Load() == 0 {
+		return false, err
+	}
+	entries, err := x.Log.ReadCommitted(x.next, segmentBytes)
+	if errors.Is(err, consensus.ErrCompacted) {
+		x.skipGap(ctx)
+		return true, nil
+	}
+	if err != nil || len(entries) == 0 {
+		return false, err
+	}
+	if d := x.Signer.Directory(); d != nil && d.Version() != x.directory {
+		if err = x.Target.storeDirectory(ctx, d); err != nil {
+			return false, err
+		}
+		x.directory = d.Version()
+	}
+	if err = x.Target.storeSegment(ctx, &x.place, entries, x.Signer.Sign); err != nil {
+		return false, err
+	}
+	x.next += uint64(len(entries))
+	size := 0
+	for _, e := range entries {
+		size += entryHead + len(e.Data)
+	}
+	return size >= segmentBytes/2, nil
+}
+
+// skipGap continues behind entries that the node no longer has, and asks for a snapshot that covers them.
+func (x *session) skipGap(ctx context.Context) {
+	covered := max(x.Log.Status().Snapshot, x.next)
+	x.gaps.Inc()
+	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the log was truncated before it was backed up: a snapshot is shipped instead",
+		slog.String("detail", fmt.Sprintf("entries %d to %d", x.next, covered)))
+	x.next = covered + 1
+	x.needed.Store(covered)
+}

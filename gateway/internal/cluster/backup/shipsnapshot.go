@@ -1,0 +1,276 @@
+package backup
+
+// This file has the leader ship incremental snapshots, and remove what no restore needs any more.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"gongji/consensus"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/fsm/leader"
+)
+
+// shippedPattern matches the name of a shipped snapshot: generation, index, and the time of its making. The names sort
+// in the order of the backups.
+var shippedPattern = regexp.MustCompile(`^g(\d{16})-i(\d{16})-([0-9a-f]{11})[A-Z2-7]{4}$`)
+
+func newShippedName(m *Manifest) string {
+	return fmt.Sprintf("g%016d-i%016d-%011x%s", m.Generation, m.Index, m.At.UnixMilli(), rand.Text()[:4])
+}
+
+// parseShippedName returns as much of a manifest as its name says, or nil if the name is of another kind.
+func parseShippedName(name string) *Manifest {
+	parts := shippedPattern.FindStringSubmatch(name)
+	if parts == nil {
+		return nil
+	}
+	m := &Manifest{Version: shippedVersion, Name: name}
+	m.Generation, _ = strconv.ParseUint(parts[1], 10, 64) // the pattern has checked the numbers
+	m.Index, _ = strconv.ParseUint(parts[2], 10, 64)
+	millis, _ := strconv.ParseInt(parts[3], 16, 64)
+	m.At = time.UnixMilli(millis)
+	return m
+}
+
+// findShippedSnapshot returns what the name of a generation's newest shipped snapshot says, or an empty manifest.
+func (t *Target) findShippedSnapshot(ctx context.Context, generation uint64) (*Manifest, error) {
+	sizes, err := t.listFolder(ctx, snapshotsFolder)
+	for _, name := range backupNames(sizes) {
+		if m := parseShippedName(name); m != nil && m.Generation == generation {
+			return m, err
+		}
+	}
+	return new(Manifest), err
+}
+
+// readShippedSnapshot also reads the manifest. If that is damaged, the result has no time, so a snapshot is due.
+func (t *Target) readShippedSnapshot(ctx context.Context, generation uint64) (*Manifest, error) {
+	named, err := t.findShippedSnapshot(ctx, generation)
+	if err != nil || named.Name == "" {
+		return named, err
+	}
+	m, err := t.ReadManifest(ctx, named.Name)
+	if errors.Is(err, ErrDamaged) {
+		return &Manifest{Index: named.Index}, nil
+	}
+	return m, err
+}
+
+func (s *Shipper) snapshotEvery() time.Duration {
+	return cmp.Or(s.Config.Backup.SnapshotEvery, config.Default().Backup.SnapshotEvery)
+}
+
+// lookAtTargetEvery is how soon the leader notices that the target was emptied, or that a mount is gone.
+const lookAtTargetEvery = 5 * time.Second
+
+// checkSnapshotKept reports a loss and returns errBeginAgain if the target no longer has its newest snapshot.
+func (x *session) checkSnapshotKept(ctx context.Context) error {
+	if m, err := x.Target.findShippedSnapshot(ctx, x.place.Generation); err == nil && m.Index < x.stored.Load() {
+		x.reportLoss(ctx)
+		return errBeginAgain
+	}
+	return nil
+}
+
+// hasLostAllBackups reports whether the target is empty although this node has once stored a backup there.
+func (x *session) hasLostAllBackups(ctx context.Context) bool {
+	if last := Last(x.Config.DataDir); last == nil || last.Target != x.Target.address {
+		return false
+	}
+	has, err := x.Target.HasBackups(ctx)
+	return err == nil && !has
+}
+
+func (x *session) runSnapshots(ctx context.Context) error {
+	every, pause, looked := x.snapshotEvery(), shipEvery, x.Target.Now()
+	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
+		now := x.Target.Now()
+		if now.Sub(looked).Abs() >= lookAtTargetEvery || !now.Before(x.due) { // a new snapshot would hide a loss
+			looked = now
+			if err := x.checkSnapshotKept(ctx); err != nil {
+				return err
+			}
+			if len(x.Signer.listRevoked(x.revoked)) > 0 { // a restore would refuse what such a key has signed
+				x.due = now
+			}
+		}
+		// More than the interval means a wrong clock. runLog reports a failed claim.
+		left := x.due.Sub(now)
+		if x.stored.Load() >= x.needed.Load() && left > 0 && left <= every || x.claim(ctx) != nil {
+			continue
+		}
+		m, err := x.shipSnapshot(ctx)
+		if err != nil {
+			x.report(ctx, ofSnapshots, err)
+			leader.Pause(ctx, pause)
+			pause = min(2*pause, retryMax)
+			continue
+		}
+		x.stored.Store(m.Index)
+		x.due, x.revoked, pause = now.Add(every), m.Revoked, shipEvery
+		if err = m.checkComplete(); err == nil {
+			err = errors.Join(x.Record(m), x.thinTarget(ctx, m))
+		}
+		x.report(ctx, ofSnapshots, err)
+	}
+	return nil
+}
+
+// shipSnapshot takes a snapshot, and stores those of its files and archives that the target lacks.
+func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
+	now := x.Target.Now().UTC()
+	m := &Manifest{Version: shippedVersion, Region: x.Config.Region, Node: x.Config.NodeID, At: now, StateAt: now}
+	j := &job{Target: x.Target, node: x.Config, m: m}
+	if err := j.readTarget(ctx); err != nil {
+		return nil, err
+	}
+	m.Revoked = x.Signer.listRevoked(nil)
+	applied := x.Log.Status().AppliedIndex
+	if err := x.Log.Snapshot(); err != nil {
+		return nil, err
+	}
+	return m, x.Log.ViewSnapshot(ctx, func(s consensus.Snapshot) error {
+		err := j.collectArchives(ctx, s)
+		if err == nil && (s.Index < applied || m.Generation != x.place.Generation) {
+			err = fmt.Errorf("the snapshot is at entry %d, the state at %d", s.Index, applied)
+		}
+		if err == nil {
+			m.EntrySum, err = x.sumOwnEntry(s.Index)
+		}
+		if err == nil {
+			err = j.claimFor(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		m.Name = newShippedName(m)
+		return j.storeSnapshot(ctx, s.Files, x.Signer)
+	})
+}
+
+func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile, signer *Signer) error {
+	state, signature, err := signer.signFiles(files)
+	if err != nil {
+		return err
+	}
+	j.m.State = append(slices.Clip(state), File{
+		Name: signatureFile, Size: int64(len(signature)), SHA256: fmt.Sprintf("%x", sha256.Sum256(signature)),
+	})
+	files = append(slices.Clone(files), consensus.SnapshotFile{
+		Open: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(signature)), nil },
+	})
+	for i, f := range j.m.State {
+		if j.isStored(f) && j.vouched[f.SHA256] {
+			continue
+		}
+		if err = j.storeFile(ctx, f, files[i].Open); err != nil {
+			return err
+		}
+	}
+	if err = j.storeArchives(ctx); err != nil {
+		return err
+	}
+	// An upload can take hours. Meanwhile the region may have been replaced, or a deposed leader may have thinned.
+	if j.sizes, err = j.listFolder(ctx, tablesFolder); err == nil {
+		err = j.claimFor(ctx)
+	}
+	if err == nil && slices.ContainsFunc(j.m.State, func(f File) bool { return !j.isStored(f) }) {
+		err = fmt.Errorf("%s/%s: %w", j.address, tablesFolder, ErrDamaged)
+	}
+	if err != nil {
+		return err
+	}
+	return j.storeManifest(ctx)
+}
+
+// thinTarget removes old shipped snapshots, and then the files and segments that the remaining ones do not need.
+func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
+	c, t := x.Config.Backup, x.Target
+	if c.KeepAll {
+		return nil
+	}
+	// The list comes before the proof of leadership, so it has no file that a later leader is uploading.
+	unused, err := t.listFolder(ctx, tablesFolder)
+	if err == nil {
+		err = x.proveLeadership(ctx)
+	}
+	if err == nil {
+		_, err = t.Thin(ctx, good, Keep{Last: c.KeepLast, Days: c.KeepDays, Months: c.KeepMonths})
+	}
+	if err != nil {
+		return err
+	}
+	sizes, err := t.listFolder(ctx, snapshotsFolder)
+	if err != nil {
+		return err
+	}
+	kept, _, err := t.readManifests(ctx, sizes)
+	if err != nil {
+		return err
+	}
+	oldest := good // of those that keep their log
+	for i, m := range kept {
+		for _, f := range m.State {
+			delete(unused, m.keyOf(f))
+		}
+		if i < c.KeepLast && compareBackups(m, oldest) < 0 {
+			oldest = m
+		}
+	}
+	if !slices.ContainsFunc(kept, func(m *Manifest) bool { return m.Name == good.Name }) {
+		return fmt.Errorf("%s: %w", good.Name, ErrDamaged)
+	}
+	return t.removeUnused(ctx, slices.Collect(maps.Keys(unused)), oldest)
+}
+
+func (x *session) proveLeadership(ctx context.Context) error {
+	err := x.Log.Read(ctx, func(consensus.Reader) error { return nil })
+	if lead, _ := x.Log.Leadership(); err == nil && !lead.Leader {
+		return consensus.ErrNoLeader
+	}
+	return err
+}
+
+// removeUnused removes some tables, all segments that end before a snapshot, and old directories.
+func (t *Target) removeUnused(ctx context.Context, keys []string, oldest *Manifest) error {
+	segments, err := t.store.listFiles(ctx, logFolder+"/", segmentPrefix(oldest.Generation, oldest.Index))
+	if err != nil {
+		return err
+	}
+	directories, err := t.listFolder(ctx, directoriesFolder)
+	if err != nil {
+		return err
+	}
+	unchecked, err := t.listUnchecked(ctx)
+	if err != nil {
+		return err
+	}
+	versions := slices.Sorted(maps.Keys(directories))
+	keys = slices.Concat(keys, slices.Sorted(maps.Keys(segments)), versions[:max(len(versions)-directoriesKept, 0)])
+	for _, key := range keys {
+		kept := slices.ContainsFunc(unchecked, func(s span) bool { return s.hasSegment(key) })
+		if kept || !removablePattern.MatchString(key) {
+			continue
+		}
+		if err = t.store.removeFile(ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removablePattern matches what a leader writes, and its unfinished copies. Other files are never removed.
+var removablePattern = regexp.MustCompile(
+	`^(tables/[0-9a-f]{64}|log/\d{20}/\d{15}/\d{20}-\d{20}-[0-9a-f]{16}|directories/\d{20}\.json)(\.\d+\.part)?$`)

@@ -1,0 +1,263 @@
+package backup
+
+// This file signs snapshots, and checks the signatures of snapshots and segments against the federation's roots.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/support/files"
+)
+
+// Errors of signatures. A signature that is wrong is ErrDamaged.
+var (
+	ErrUnsigned = errors.New("the backup is not signed, so anyone who can write to the target may have changed it" +
+		" / 备份没有签名，任何能写入备份位置的人都可能改动过它")
+
+	ErrUntrusted = errors.New("no directory signed by the roots lists this key as valid; a newer one can be given with " +
+		"--directory / 根密钥签署的目录均未将该密钥列为有效；可用 --directory 提供更新的目录")
+)
+
+const (
+	signatureFile = stateFolder + "/" + consensus.SignatureName
+	signatureMax  = 2*federation.DirectoryMax + 4096 // the directory is in base64
+	probeMessage  = "gongji-backup-probe-v1\x00"     // is signed only to learn which key signs
+	stateContext  = "gongji-backup-state-v1\x00"
+)
+
+// stateSignature is the content of a snapshot's signature file.
+type stateSignature struct {
+	Region    string `json:"region"`
+	KeyID     string `json:"key_id"`
+	Signature []byte `json:"signature"`
+	Directory []byte `json:"directory,omitempty"` // in force at that time, as the roots signed it
+}
+
+// stateMessage returns what is signed for a snapshot. History, generation and index are part of the signed files.
+func stateMessage(region string, state []File) []byte {
+	sum := sha256.New()
+	byName := func(a, b File) int { return strings.Compare(a.Name, b.Name) }
+	for _, f := range slices.SortedFunc(slices.Values(state), byName) {
+		if f.Name != signatureFile {
+			sum.Write(fmt.Appendf(nil, "%s %d %s\n", f.Name, f.Size, f.SHA256))
+		}
+	}
+	return sum.Sum([]byte(stateContext + region + "\x00"))
+}
+
+// Signer signs the snapshots of a node. All exported fields are needed. It is safe for concurrent use.
+type Signer struct {
+	Region    string
+	Sign      federation.SignFunc
+	Directory func() *federation.Directory // in force; nil before the first
+	Logger    *slog.Logger
+
+	mu   sync.Mutex
+	sums map[fileVersion]string // of the last snapshot: most of its tables are also in the next one
+}
+
+type fileVersion struct {
+	name           string
+	size, modified int64
+}
+
+// SignSnapshot returns the signature file for a snapshot. If that fails it returns nil, because a node needs its
+// snapshots even while its keys are unavailable.
+func (s *Signer) SignSnapshot(snapshot []consensus.SnapshotFile) []byte {
+	_, signature, err := s.signFiles(snapshot)
+	if err != nil && !errors.Is(err, context.Canceled) {
+		s.Logger.Warn("a snapshot could not be signed", slog.String("error", err.Error()))
+	}
+	return signature
+}
+
+func (s *Signer) signFiles(snapshot []consensus.SnapshotFile) ([]File, []byte, error) {
+	state, err := s.hashFiles(snapshot)
+	if err != nil {
+		return nil, nil, err
+	}
+	signed := stateSignature{Region: s.Region}
+	if signed.KeyID, signed.Signature, err = s.Sign(stateMessage(s.Region, state)); err != nil {
+		return nil, nil, fmt.Errorf("sign a snapshot: %w", err)
+	}
+	if d := s.Directory(); d != nil {
+		signed.Directory = d.Signed()
+	}
+	text, err := json.Marshal(signed)
+	return state, text, err
+}
+
+// listRevoked returns the region's revoked signing keys that the node no longer signs with, except the known ones.
+func (s *Signer) listRevoked(known []string) []string {
+	d := s.Directory()
+	if d == nil {
+		return nil
+	}
+	member, ok := d.Member(federation.Region(s.Region))
+	if !ok {
+		return nil
+	}
+	var ids []string
+	for _, k := range member.Keys {
+		if k.Use == federation.UseSign && k.Revoked && !slices.Contains(known, k.ID) {
+			ids = append(ids, k.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	current, _, err := s.Sign([]byte(probeMessage))
+	return slices.DeleteFunc(ids, func(id string) bool { return err != nil || id == current })
+}
+
+func (s *Signer) hashFiles(snapshot []consensus.SnapshotFile) ([]File, error) {
+	s.mu.Lock()
+	known := s.sums
+	s.mu.Unlock()
+	state, sums := make([]File, 0, len(snapshot)), make(map[fileVersion]string, len(snapshot))
+	for _, f := range snapshot {
+		version := fileVersion{f.Name, f.Size, f.Modified.UnixNano()}
+		sum, ok := known[version]
+		if !ok || !strings.HasSuffix(f.Name, ".sst") { // only tables are never rewritten
+			in, err := f.Open()
+			if err != nil {
+				return nil, err
+			}
+			hash := sha256.New()
+			_, err = io.Copy(hash, in)
+			if err = errors.Join(err, in.Close()); err != nil {
+				return nil, err
+			}
+			sum = hex.EncodeToString(hash.Sum(nil))
+		}
+		sums[version] = sum
+		state = append(state, File{Name: path.Join(stateFolder, f.Name), Size: f.Size, SHA256: sum})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sums = sums
+	return state, nil
+}
+
+// Trust says which backups are accepted.
+type Trust struct {
+	Region  string
+	Roots   federation.Roots
+	Checker federation.Sealer // needs Hash and Verify only
+	// Directories are used besides those in the target, so that a key that was revoked later is known as revoked.
+	Directories [][]byte
+	// NeedsSignature refuses an unsigned backup. Otherwise it gets a warning.
+	NeedsSignature bool
+	// AcceptsUnsigned turns ErrUnsigned and ErrUntrusted into warnings. A wrong signature is never accepted.
+	AcceptsUnsigned bool
+}
+
+// checkStateSignature checks the signature of the snapshot in dir, whose files are known to be those of the manifest.
+func (t *Target) checkStateSignature(ctx context.Context, m *Manifest, dir string) error {
+	if t.Trust == nil {
+		m.warn("signatures were not checked: give --config / 未校验签名：请提供 --config")
+		return nil
+	}
+	var signed stateSignature
+	text, err := files.Read(filepath.Join(dir, consensus.SignatureName), signatureMax)
+	isSigned := !errors.Is(err, fs.ErrNotExist)
+	if isSigned && (err != nil || json.Unmarshal(text, &signed) != nil) {
+		return errors.Join(err, fmt.Errorf("%s/%s: %w", m.Name, signatureFile, ErrDamaged))
+	}
+	if isSigned && signed.Region != t.Trust.Region {
+		return fmt.Errorf("%s: %s: %w", t.address, signed.Region, ErrOtherRegion)
+	}
+	if m.directories, err = t.readDirectories(ctx, signed.Directory); err != nil {
+		return err
+	}
+	if isSigned {
+		return t.checkSignature(m, m.Name, signed.KeyID, stateMessage(signed.Region, m.State), signed.Signature)
+	}
+	if !t.Trust.NeedsSignature {
+		m.warn(ErrUnsigned.Error())
+		return nil
+	}
+	return t.excuse(m, fmt.Errorf("%s: %w", m.Name, ErrUnsigned))
+}
+
+// excuse turns an error into a warning if the operator has accepted unsigned backups.
+func (t *Target) excuse(m *Manifest, err error) error {
+	if !t.Trust.AcceptsUnsigned {
+		return fmt.Errorf("%w\n--unsigned accepts the backup anyway / --unsigned 可仍然接受该备份", err)
+	}
+	m.warn(err.Error())
+	return nil
+}
+
+// checkSignature judges a key by the newest directory that lists it. A key that has ended since is good for the states
+// of its time, so the yearly change of keys leaves old backups valid.
+func (t *Target) checkSignature(m *Manifest, name, keyID string, message, signature []byte) error {
+	for _, d := range m.directories {
+		key, ok := d.Key(federation.Region(t.Trust.Region), keyID)
+		switch {
+		case !ok || key.Use != federation.UseSign:
+			continue
+		case t.Trust.Checker.Verify(key.Public, message, signature) != nil:
+			return fmt.Errorf("%s: wrong signature / 签名不符: %w", name, ErrDamaged)
+		case key.Revoked:
+			return t.excuse(m, fmt.Errorf("key %q is revoked / 密钥已吊销: %w", keyID, ErrUntrusted))
+		case !m.stamp.Before(key.NotAfter):
+			return t.excuse(m, fmt.Errorf("key %q had expired / 密钥当时已过期: %w", keyID, ErrUntrusted))
+		}
+		return nil
+	}
+	return t.excuse(m, fmt.Errorf("key %q is unknown / 密钥未知: %w", keyID, ErrUntrusted))
+}
+
+// readDirectories returns the directories that the roots have signed, the newest first. Expired ones count: a backup
+// may be older than a directory lasts.
+func (t *Target) readDirectories(ctx context.Context, inSnapshot []byte) ([]*federation.Directory, error) {
+	sizes, err := t.listFolder(ctx, directoriesFolder)
+	if err != nil {
+		return nil, err
+	}
+	all := append(slices.Clone(t.Trust.Directories), inSnapshot)
+	keys := slices.Sorted(maps.Keys(sizes))
+	for _, key := range keys[max(len(keys)-directoriesKept, 0):] {
+		var text bytes.Buffer
+		if err = t.store.getFile(ctx, key, &text, federation.DirectoryMax); ignoreMissing(err) != nil {
+			return nil, err
+		}
+		all = append(all, text.Bytes())
+	}
+	var good []*federation.Directory
+	for _, signed := range all {
+		if d, refused := federation.ReadDirectory(t.Trust.Checker, t.Trust.Roots, signed, nil); refused == nil {
+			good = append(good, d)
+		}
+	}
+	slices.SortFunc(good, func(a, b *federation.Directory) int { return cmp.Compare(b.Version(), a.Version()) })
+	return good, nil
+}
+
+// storeDirectory puts a directory into the target, for segments that are signed with a key newer than their snapshot.
+func (t *Target) storeDirectory(ctx context.Context, d *federation.Directory) error {
+	sizes, err := t.listFolder(ctx, directoriesFolder)
+	key := fmt.Sprintf("%s/%020d.json", directoriesFolder, d.Version())
+	if err != nil || sizes[key] > 0 {
+		return err
+	}
+	return t.store.putFile(ctx, key, bytes.NewReader(d.Signed()), int64(len(d.Signed())))
+}

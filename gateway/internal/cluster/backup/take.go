@@ -1,0 +1,309 @@
+package backup
+
+// This file makes a backup.
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/audit/archive"
+)
+
+// inDataDir is only a warning, because earlier releases accepted such a folder.
+const inDataDir = "the folder is inside the node's data_dir, and would be lost with it: name a folder " +
+	"elsewhere / 该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录"
+
+// Mover copies a snapshot from a node into a new folder, or from a folder into an empty node.
+type Mover func(dir string) error
+
+// job is a backup that is being made.
+type job struct {
+	*Target
+
+	node    config.Config
+	m       *Manifest
+	sizes   map[string]int64 // of the target's files
+	before  *Manifest        // the target's newest backup, if it has one
+	vouched map[string]bool  // checksums of the files that a shipped snapshot has read back
+	known   map[string]File  // archives of the backup before, which the target still has
+	fresh   []File           // archives that come from the node
+}
+
+// Take adds a backup of a node to the target, and reads back all that it has written. It returns how many files of
+// archives were new. With ErrIncomplete the backup is there all the same: a lost archive must not cost the state too.
+func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*Manifest, int, error) {
+	if t.isBareSnapshot() {
+		return nil, 0, fmt.Errorf("%s is a snapshot itself: name another folder / 该目录本身是一份快照：请指定其他目录", t.dir)
+	}
+	m := &Manifest{Version: manifestVersion, Region: c.Region, Node: c.NodeID, At: t.Now().UTC()}
+	j := &job{Target: t, node: c, m: m}
+	if err := j.readTarget(ctx); err != nil {
+		return nil, 0, err
+	}
+	work, err := j.makeWorkFolder()
+	if err != nil {
+		return nil, 0, explainDisk(work, err)
+	}
+	if err = j.collectFiles(ctx, work, copyState); err == nil {
+		err = j.storeFiles(ctx, work)
+	}
+	if err = errors.Join(err, os.RemoveAll(work)); err != nil {
+		return nil, 0, err
+	}
+	if t.dir != "" && isInside(t.dir, c.DataDir) {
+		m.warn(inDataDir)
+	}
+	return m, len(j.fresh), m.checkComplete()
+}
+
+// isInside reports whether a folder, which need not exist, is another one or below it. It follows symbolic links.
+func isInside(dir, outer string) bool {
+	want, err := os.Stat(outer)
+	if err == nil {
+		dir, err = filepath.Abs(dir)
+	}
+	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if resolved, failed := filepath.EvalSymlinks(dir); failed == nil {
+			dir = resolved
+		}
+		if info, failed := os.Stat(dir); failed == nil && os.SameFile(info, want) {
+			return true
+		}
+	}
+	return false
+}
+
+// Record tells the node of a backup, for its status and metrics.
+func (t *Target) Record(c config.Config, m *Manifest) error {
+	return writeNote(c.DataDir, backupNote, admin.Backup{At: m.At, StateAt: m.StateAt, Target: t.address})
+}
+
+// readTarget learns which archives need not be read again.
+func (j *job) readTarget(ctx context.Context) error {
+	var err error
+	if j.sizes, err = j.listBackupFiles(ctx); err != nil {
+		return err
+	}
+	all, _, err := j.readManifests(ctx, j.sizes)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if j.before = all[0]; j.before.Region != j.m.Region {
+		return fmt.Errorf("%s: %s: %w", j.address, j.before.Region, ErrOtherRegion)
+	}
+	j.known = filesByName(slices.DeleteFunc(j.before.Archives, func(f File) bool { return !j.isStored(f) }))
+	j.vouched = map[string]bool{}
+	for _, m := range all {
+		for _, f := range m.State {
+			j.vouched[f.SHA256] = j.vouched[f.SHA256] || m.Version == shippedVersion
+		}
+	}
+	return nil
+}
+
+func (j *job) isStored(f File) bool {
+	size, ok := j.sizes[j.m.keyOf(f)]
+	return ok && size == f.Size
+}
+
+// makeWorkFolder makes the folder for the copy of the state: inside a target that is a folder, so that it is copied
+// only once, and under a name that Thin knows after a crash.
+func (j *job) makeWorkFolder() (string, error) {
+	if j.dir == "" {
+		return os.MkdirTemp("", temporaryPrefix)
+	}
+	work := filepath.Join(j.dir, newName(time.Time{}, j.m.At))
+	return work, makeFolder(work)
+}
+
+// collectFiles copies the state into the folder work, and fills the manifest.
+func (j *job) collectFiles(ctx context.Context, work string, copyState Mover) error {
+	proof := readNote[freshness](j.node.DataDir, snapshotNote) // first: the copy is then at least as new
+	state := filepath.Join(work, stateFolder)
+	if err := copyState(state); err != nil {
+		return err
+	}
+	err := j.viewState(state, func(s consensus.Snapshot) error { return j.collectArchives(ctx, s) })
+	if err == nil {
+		err = j.claimFor(ctx)
+	}
+	if err == nil {
+		err = j.checkNotDiverged(ctx, j.m.Generation)
+	}
+	if err != nil {
+		return err
+	}
+	if proof != nil && proof.Index <= j.m.Index && proof.At.After(j.m.StateAt) && !proof.At.After(j.Now()) {
+		j.m.StateAt = proof.At
+	}
+	j.m.Name = newName(j.m.StateAt, j.m.At)
+	j.m.State, err = describeState(state)
+	return err
+}
+
+// describeState reads the files of the snapshot in a folder.
+func describeState(dir string) ([]File, error) {
+	var state []File
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		f, err := describeFile(path.Join(stateFolder, name), filepath.Join(dir, name), nil)
+		state = append(state, f)
+		return err
+	})
+	return state, err
+}
+
+// collectArchives fills the manifest with what a snapshot says of itself, and with its archives.
+func (j *job) collectArchives(ctx context.Context, s consensus.Snapshot) error {
+	entries, err := os.ReadDir(ArchiveDir(j.node, archive.KindAudit))
+	if ignoreMissing(err) != nil {
+		return explainDisk(archive.KindAudit, err)
+	}
+	names := slices.Collect(maps.Keys(j.known))
+	for _, e := range entries {
+		names = append(names, path.Join(archive.KindAudit, e.Name()))
+	}
+	err = j.m.inspectState(s, names, func(name, digest string) (archive.Identity, bool) {
+		if ctx.Err() != nil {
+			return archive.Identity{}, false
+		}
+		return j.addArchive(name, digest)
+	})
+	return errors.Join(err, ctx.Err())
+}
+
+// addArchive adds an archive to the manifest, if the target or the node has it undamaged.
+func (j *job) addArchive(name, digest string) (archive.Identity, bool) {
+	f, ok := j.known[name]
+	if !ok || !f.hasDigest(digest) {
+		var err error
+		if f, err = describeFile(name, archivePath(j.node, name), j.Hash); err != nil || !f.hasDigest(digest) {
+			return archive.Identity{}, false
+		}
+		j.fresh = append(j.fresh, f)
+	}
+	j.m.Archives = append(j.m.Archives, f)
+	for _, beside := range archive.Companions(name) {
+		j.addCompanion(beside, f.Identity)
+	}
+	return f.Identity, true
+}
+
+func (j *job) addCompanion(name string, of archive.Identity) {
+	f, ok := j.known[name]
+	if !ok || f.Identity != of {
+		var err error
+		if f, err = describeFile(name, archivePath(j.node, name), nil); err != nil {
+			return // a restored node makes it again
+		}
+		f.Identity = of
+		j.fresh = append(j.fresh, f)
+	}
+	j.m.Archives = append(j.m.Archives, f)
+}
+
+func (f File) hasDigest(digest string) bool { return digest == "" || f.Digest == digest }
+
+// describeFile reads a file on this machine. With a hash it checks it as an archive, in the same pass: so the checksum
+// is that of the bytes that were found good.
+func describeFile(name, source string, h federation.Hash) (File, error) {
+	f := File{Name: name}
+	in, err := os.Open(filepath.Clean(source))
+	if err != nil {
+		return f, err
+	}
+	sum := sha256.New()
+	if h != nil {
+		f.Identity, err = archive.Identify(name, io.TeeReader(in, sum), h)
+	} else {
+		_, err = io.Copy(sum, in)
+	}
+	if err == nil {
+		f.Size, err = in.Seek(0, io.SeekCurrent)
+	}
+	f.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	return f, errors.Join(err, in.Close())
+}
+
+func (j *job) storeFiles(ctx context.Context, work string) error {
+	if err := j.storeArchives(ctx); err != nil {
+		return err
+	}
+	if err := j.storeState(ctx, work); err != nil {
+		return err
+	}
+	return j.storeManifest(ctx)
+}
+
+func (j *job) storeArchives(ctx context.Context) error {
+	for _, f := range j.fresh {
+		if err := j.storeFile(ctx, f, openLater(archivePath(j.node, f.Name))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func openLater(name string) func() (io.ReadCloser, error) {
+	return func() (io.ReadCloser, error) { return os.Open(filepath.Clean(name)) }
+}
+
+func (j *job) storeManifest(ctx context.Context) error {
+	body, err := json.Marshal(j.m)
+	if err != nil {
+		return err
+	}
+	text := wrapManifest(body)
+	err = j.store.putFile(ctx, manifestKey(j.m.Name), bytes.NewReader(text), int64(len(text)))
+	if err == nil {
+		_, err = j.ReadManifest(ctx, j.m.Name)
+	}
+	return err
+}
+
+func (j *job) storeState(ctx context.Context, work string) error {
+	if j.dir != "" {
+		return errors.Join(os.Rename(work, filepath.Join(j.dir, j.m.Name)), syncFolder(j.dir))
+	}
+	for _, f := range j.m.State {
+		if err := j.storeFile(ctx, f, openLater(filepath.Join(work, f.Name))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// storeFile stores a file, unless a backup that broke off has done so, and reads it back.
+func (j *job) storeFile(ctx context.Context, f File, open func() (io.ReadCloser, error)) error {
+	if j.isStored(f) && j.fetchFile(ctx, j.m, f, io.Discard) == nil {
+		return nil
+	}
+	in, err := open()
+	if err != nil {
+		return err
+	}
+	err = j.store.putFile(ctx, j.m.keyOf(f), io.LimitReader(in, f.Size), f.Size)
+	if err = errors.Join(err, in.Close()); err != nil {
+		return err
+	}
+	return j.fetchFile(ctx, j.m, f, io.Discard)
+}

@@ -1,0 +1,245 @@
+package recovery
+
+// This file reads what the core system has done since the backup. Its entries and its list of open holds say which
+// references to look at, and the status of each says what became of it.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cenkalti/backoff/v4"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// coreClockSlack is how far the core system's clock may differ from the log's.
+const coreClockSlack = time.Hour
+
+// Retries of one call before the whole reading starts again.
+const (
+	coreRetries    = 8
+	coreRetryFirst = 50 * time.Millisecond
+)
+
+var errCursor = errors.New("recovery: the core system repeats a cursor of its entries")
+
+// coreReading is one reading of the core system.
+type coreReading struct {
+	*Rebuilder
+
+	found *facts
+	refs  map[string]*holdTimes // the references to look at
+}
+
+type holdTimes struct{ placed, ended time.Time }
+
+func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found *facts) error {
+	if r.Core == nil {
+		return nil
+	}
+	wait, err := r.fenceCore(ctx, history)
+	if err != nil {
+		return err
+	}
+	leader.Pause(ctx, wait)
+	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}}
+	since := history.LostFrom.Add(-coreClockSlack)
+	for day := policy.Day(since); day <= policy.Day(r.Now().Add(coreClockSlack)); day++ {
+		err = c.readEntries(ctx, day, since)
+		if err != nil && day <= policy.Day(r.Now()) { // a core system may refuse a day that has not begun there
+			return err
+		}
+	}
+	within, cancel := context.WithTimeout(ctx, readMax)
+	defer cancel()
+	err = adapters.WalkOpenHolds(within, r.Core, func(page []adapters.OpenHold) error {
+		for _, h := range page {
+			c.note(h.Ref).placed = h.At
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, adapters.ErrUnsupported) {
+		return err
+	}
+	if err = r.Log.ReadStale(func(s consensus.Reader) error { return c.selectRefs(r.Ledger.View(s)) }); err != nil {
+		return err
+	}
+	for _, ref := range slices.Sorted(maps.Keys(c.refs)) {
+		if err = c.callCore(ctx, func(ctx context.Context) error { return c.readStatus(ctx, ref) }); err != nil {
+			return fmt.Errorf("recovery: %s: %w", ref, err)
+		}
+	}
+	return nil
+}
+
+// fenceCore records the generation at the core system. It returns how long old nodes may still move money after that.
+// What they move after the reading would be missing, and its retry would pay again.
+func (r *Rebuilder) fenceCore(ctx context.Context, history *ledger.History) (time.Duration, error) {
+	fence, ok := r.Core.(adapters.Fence)
+	if !ok {
+		return lastCallsWait, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.CoreCall)
+	defer cancel()
+	known, err := fence.Generation(ctx)
+	switch {
+	case errors.Is(err, adapters.ErrUnsupported), err == nil && known.History == "" && history.ID == "":
+		return lastCallsWait, nil
+	case err != nil:
+		return 0, err
+	}
+	// This fails while a backup of an earlier release has not taken over the core system's id of the history.
+	err = fence.RaiseGeneration(ctx, adapters.Generation{History: history.ID, Number: history.Generation})
+	if _, enforces := r.Core.(adapters.Fenced); enforces {
+		return lastCallsWait, err
+	}
+	return oldNodesWait, err
+}
+
+// callCore retries a call, so that a reading of many holds also ends when some calls fail.
+func (c *coreReading) callCore(ctx context.Context, call func(ctx context.Context) error) error {
+	wait := backoff.NewExponentialBackOff(backoff.WithInitialInterval(coreRetryFirst))
+	return backoff.Retry(func() error {
+		within, cancel := context.WithTimeout(ctx, c.CoreCall)
+		defer cancel()
+		return call(within)
+	}, backoff.WithContext(backoff.WithMaxRetries(wait, coreRetries), ctx))
+}
+
+func (c *coreReading) note(ref string) *holdTimes {
+	if c.refs[ref] == nil {
+		c.refs[ref] = new(holdTimes)
+	}
+	return c.refs[ref]
+}
+
+func (c *coreReading) readEntries(ctx context.Context, day policy.Date, since time.Time) error {
+	for cursor := ""; ; {
+		var page []adapters.Movement
+		var next string
+		if err := c.callCore(ctx, func(ctx context.Context) error {
+			var failed error
+			page, next, failed = c.Core.Entries(ctx, day.Start(), cursor)
+			return failed
+		}); err != nil {
+			return err
+		}
+		for i := range page {
+			if !page[i].At.Before(since) {
+				c.readEntry(&page[i])
+			}
+		}
+		switch next {
+		case "":
+			return nil
+		case cursor:
+			return errCursor
+		}
+		cursor = next
+	}
+}
+
+func (c *coreReading) readEntry(e *adapters.Movement) {
+	holdID, number, _ := strings.Cut(e.Ref, "/")
+	n, err := strconv.Atoi(number)
+	paymentID, isHold := payment.OfHold(holdID)
+	switch {
+	case e.Kind == adapters.KindHold:
+		c.note(e.Ref).placed = e.At
+	case e.Kind == adapters.KindCapture || e.Kind == adapters.KindRelease:
+		c.note(e.Ref).ended = e.At
+	case e.Kind == adapters.KindRefund && isHold && err == nil:
+		c.note(holdID)
+		f := c.found.refund(refund.ID(paymentID, n), holdID)
+		f.Amount, f.State, f.At = money.Amount(e.Amount), refund.Done.String(), e.At
+	}
+}
+
+// selectRefs adds the holds that are open in the backup, and drops what is not the gateway's or has ended in the
+// backup.
+func (c *coreReading) selectRefs(v ledger.View) error {
+	failed := v.VisitOpen(ledger.OpenVisitors{Holds: func(h *ledger.HoldRecord) bool {
+		c.note(h.ID)
+		return true
+	}})
+	for _, ref := range slices.Collect(maps.Keys(c.refs)) {
+		grantID, _, isCover := ledger.ParseReserveRef(ref)
+		if isCover && ledger.RegionOfID(grantID) == c.Self {
+			cover, err := v.Cover(grantID)
+			for i := 0; cover != nil && i < len(cover.Holds); i++ {
+				c.note(ledger.FormatReserveRef(grantID, cover.Holds[i].Number))
+			}
+			failed = errors.Join(failed, err)
+			continue
+		}
+		h, err := v.Hold(ref)
+		if _, isHold := payment.OfHold(ref); !isHold || !ledger.RegionOfID(ref).Valid() || h != nil && h.State.Final() {
+			delete(c.refs, ref)
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}
+
+func (c *coreReading) readStatus(ctx context.Context, ref string) error {
+	status, err := c.Core.Status(ctx, ref)
+	if err != nil {
+		return err
+	}
+	if grantID, number, isCover := ledger.ParseReserveRef(ref); isCover {
+		return c.addCoverHold(ctx, grantID, number, status)
+	}
+	if status.State == adapters.HoldNone || status.State == adapters.HoldRefused {
+		return nil // a call that was under way is repeated
+	}
+	f, times := c.found.hold(ref), c.refs[ref]
+	f.Placed, f.PlacedAt = money.Amount(status.Held), cmp.Or(times.placed, times.ended)
+	f.Captured, f.EndedAt = money.Amount(status.Captured), times.ended
+	switch status.State {
+	case adapters.HoldCaptured:
+		f.End = hold.Captured.String()
+	case adapters.HoldReleased:
+		f.End = hold.Released.String()
+	case adapters.HoldNone, adapters.HoldOpen, adapters.HoldRefused:
+	}
+	if ledger.RegionOfID(ref) == c.Self {
+		*c.found.leg(ref) = ledger.LegFacts{
+			ID: ref, Visit: ledger.Visit{Asked: f.Placed}, Placed: f.Placed, Share: f.Captured, End: f.End,
+			Release: status.State == adapters.HoldReleased, Captured: f.Captured, At: cmp.Or(f.EndedAt, f.PlacedAt),
+		}
+	}
+	return nil
+}
+
+// addCoverHold notes a hold of a virtual limit. If its grant is lost, no payment can draw from it, so it is released.
+func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number int, status adapters.Hold) error {
+	cover, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (*ledger.Cover, error) {
+		return v.Cover(grantID)
+	})
+	if err != nil {
+		return err
+	}
+	if ref := ledger.FormatReserveRef(grantID, number); cover == nil && status.State == adapters.HoldOpen {
+		return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
+	}
+	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
+	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {
+		f.Open = append(f.Open, ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
+	}
+	return nil
+}

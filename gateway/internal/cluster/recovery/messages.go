@@ -1,0 +1,122 @@
+package recovery
+
+// This file turns verified messages into facts. Only this region's own messages create facts about a record. The peer's
+// messages can only add to them.
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+func visitOf(m *wirepb.HoldRequest) ledger.Visit {
+	return ledger.Visit{
+		GrantID: m.GetGrantId(), Asked: money.Amount(m.GetAmount()), DecideBy: time.UnixMicro(m.GetDecideBy()).UTC(),
+		Purpose: m.GetPurpose(), Institution: m.GetInstitution(), VisitID: m.GetVisitId(),
+	}
+}
+
+// addOwnMessage adds a message that this region has signed at a time.
+func (f *facts) addOwnMessage(body *wirepb.Body, at time.Time) {
+	switch k := body.GetKind().(type) {
+	case *wirepb.Body_HoldRequest:
+		l := f.leg(k.HoldRequest.GetHoldId())
+		l.Visit, l.At = visitOf(k.HoldRequest), at
+	case *wirepb.Body_Capture:
+		l := f.leg(k.Capture.GetHoldId())
+		l.Share, l.At = money.Amount(k.Capture.GetAmount()), at
+	case *wirepb.Body_Release:
+		l := f.leg(k.Release.GetHoldId())
+		l.Release, l.Hidden, l.At = true, k.Release.GetDeclined(), at
+	case *wirepb.Body_Refund:
+		if r := f.refund(k.Refund.GetRefundId(), k.Refund.GetHoldId()); r.Amount == 0 {
+			r.Amount, r.At = money.Amount(k.Refund.GetAmount()), at
+		}
+	case *wirepb.Body_HoldAnswer:
+		f.addOwnAnswer(k.HoldAnswer, at)
+	case *wirepb.Body_Outcome:
+		if h, m := f.hold(k.Outcome.GetHoldId()), k.Outcome; h.End == "" {
+			h.End, h.Captured, h.EndedAt = m.GetState(), money.Amount(m.GetCaptured()), at
+			h.Forced, h.Act = m.GetForced(), m.GetActId()
+		}
+	case *wirepb.Body_RefundAnswer:
+		addRefundAnswer(f.refund(k.RefundAnswer.GetRefundId(), k.RefundAnswer.GetHoldId()), k.RefundAnswer, at)
+	case *wirepb.Body_GrantNotice:
+		*f.grants.find(k.GrantNotice.GetGrantId(), "") = string(wire.Encode(body))
+	case *wirepb.Body_MandateNotice:
+		*f.grants.find(k.MandateNotice.GetMandateId(), "") = string(wire.Encode(body))
+	}
+}
+
+// addOwnAnswer ignores a decline after a placed hold: it refuses a malformed repeat of the request.
+func (f *facts) addOwnAnswer(m *wirepb.HoldAnswer, at time.Time) {
+	switch h := f.hold(m.GetHoldId()); {
+	case h.Placed > 0:
+	case m.GetCode() == "":
+		h.Placed, h.PlacedAt, h.End = money.Amount(m.GetAmount()), at, ""
+	case h.End == "":
+		h.End, h.EndedAt = hold.Declined.String(), at
+	}
+}
+
+func addRefundAnswer(r *ledger.RefundFacts, m *wirepb.RefundAnswer, at time.Time) {
+	said, _ := refund.ParseState(m.GetState())
+	if r != nil && said.Final() && r.State != refund.Done.String() {
+		r.State, r.Code, r.At = m.GetState(), m.GetCode(), at
+	}
+}
+
+// addResponse adds what the peer says as a payer's home. It needs no proof, because the peer could send it again now.
+func (f *facts) addResponse(body *wirepb.Body, at time.Time) {
+	switch k := body.GetKind().(type) {
+	case *wirepb.Body_HoldAnswer:
+		f.leg(k.HoldAnswer.GetHoldId()).AddAnswer(k.HoldAnswer, at)
+	case *wirepb.Body_Outcome:
+		f.leg(k.Outcome.GetHoldId()).AddOutcome(k.Outcome, at)
+	case *wirepb.Body_RefundAnswer:
+		if m := k.RefundAnswer; ledger.RegionOfID(m.GetHoldId()) == f.self {
+			addRefundAnswer(f.refund(m.GetRefundId(), m.GetHoldId()), m, at)
+		}
+	}
+}
+
+// addProvenRequest adds what the peer has asked of this region's accounts. A dishonest peer may have sent several
+// requests with one id, of which only one was carried out. None of them counts then.
+func (f *facts) addProvenRequest(body *wirepb.Body) {
+	switch k := body.GetKind().(type) {
+	case *wirepb.Body_HoldRequest:
+		if h := f.holds.byID[k.HoldRequest.GetHoldId()]; h != nil {
+			h.Visit = agree(f, h.ID, h.Visit, visitOf(k.HoldRequest))
+		}
+	case *wirepb.Body_Capture:
+		if h := f.holds.byID[k.Capture.GetHoldId()]; h != nil && h.Take == 0 {
+			h.Take = money.Amount(k.Capture.GetAmount())
+		}
+	case *wirepb.Body_Release:
+		if h := f.holds.byID[k.Release.GetHoldId()]; h != nil {
+			h.Void = h.Void || k.Release.GetDeclined()
+		}
+	case *wirepb.Body_Refund:
+		id := k.Refund.GetRefundId() + "/" + k.Refund.GetHoldId()
+		if r := f.refunds.byID[id]; r != nil && ledger.RegionOfID(r.HoldID) != f.self {
+			r.Amount = agree(f, id, r.Amount, money.Amount(k.Refund.GetAmount()))
+		}
+	}
+}
+
+// agree returns the value that all requests with an id have had so far, or the zero value.
+func agree[T comparable](f *facts, id string, known, next T) T {
+	var none T
+	if known != none && known != next {
+		f.ambiguous[id] = true
+	}
+	if f.ambiguous[id] {
+		return none
+	}
+	return next
+}

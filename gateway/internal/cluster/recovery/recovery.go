@@ -1,0 +1,156 @@
+// Package recovery rebuilds what a restored region has lost, from its core system and from its peers.
+//
+// The leader reads each source, turns it into facts, and writes those to the log. The ledger decides what they change.
+// Every step can be repeated, so a new leader starts an unfinished source again. ADR 23 has the reasons.
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	retryEvery = time.Second
+	// lastCallsWait lets the last calls of old nodes to the core system end.
+	lastCallsWait = 3 * time.Second
+	// oldNodesWait lets old nodes see the new generation, even if one of their calls for it fails.
+	oldNodesWait = 12 * time.Second
+	peersMax     = 4 // peers that are read at the same time, which bounds the memory
+)
+
+// Errors of Rebuilder.Ask.
+var (
+	ErrNotResumed = errors.New("recovery: the peer's operators have not resumed the link")
+	ErrOldPeer    = errors.New("recovery: the peer has resumed the link, and its release cannot return messages")
+)
+
+// Rebuilder works for one node. It is safe for concurrent use.
+type Rebuilder struct {
+	Self   federation.Region
+	Log    consensus.Log
+	Ledger *ledger.Ledger
+	Sealer federation.Sealer
+	Core   adapters.Core // nil with a Book
+	// Ask brings a query to the peer's Answer, and returns the response.
+	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
+	// Leftovers returns the holds and grants that a peer's lane names since the backup, and whether all of it has been
+	// read.
+	Leftovers func(peer federation.Region) ([]string, bool)
+	Now       func() time.Time
+	NewEpoch  func() uint64
+	CoreCall  time.Duration // the time limit of one call to the core system
+	Logger    *slog.Logger
+}
+
+// Run reads the pending sources until ctx ends: first the core system, and then the peers. The leader calls it.
+func (r *Rebuilder) Run(ctx context.Context) error {
+	var work errgroup.Group
+	var busy sync.Map
+	work.SetLimit(peersMax)
+	for ; ctx.Err() == nil; leader.Pause(ctx, retryEvery) {
+		history := r.Ledger.InForce().History
+		if history.Stage == ledger.StageRestored {
+			continue
+		}
+		if history.IsPending(r.Self) {
+			r.rebuildFrom(ctx, &history, r.Self)
+			continue
+		}
+		for _, peer := range history.Unsettled {
+			if !history.IsPending(peer) && r.isListed(peer) {
+				continue
+			}
+			if _, running := busy.LoadOrStore(peer, true); !running {
+				work.Go(func() error {
+					defer busy.Delete(peer)
+					r.rebuildFrom(ctx, &history, peer)
+					return nil
+				})
+			}
+		}
+	}
+	return work.Wait()
+}
+
+// rebuildFrom makes one attempt to read a source, and records the result.
+func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, region federation.Region) {
+	source, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (ledger.Source, error) {
+		return v.Source(region)
+	})
+	found := &facts{self: r.Self, ambiguous: map[string]bool{}}
+	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
+	switch {
+	case err != nil:
+	case region != r.Self && !r.isListed(region):
+		report.Removed = true
+	case !source.Rebuilt.IsZero():
+		return // another attempt has just finished
+	case region == r.Self:
+		err = r.readCore(ctx, history, found)
+	default:
+		report.Rejected, err = r.readPeer(ctx, history, &source, found)
+	}
+	if err == nil {
+		err = r.proposeFacts(ctx, report, found)
+	}
+	if slices.Contains(history.Opaque, region) {
+		report.Suspects, report.Scanned = r.Leftovers(region)
+	}
+	r.reportResult(ctx, report, &source, err)
+}
+
+func (r *Rebuilder) isListed(peer federation.Region) bool {
+	return slices.Contains(r.Ledger.InForce().Directory.Lanes(r.Self), federation.Lane{From: r.Self, To: peer})
+}
+
+// reportResult writes the result of an attempt to the log, unless the log already has it.
+func (r *Rebuilder) reportResult(ctx context.Context, report *ledger.ReportSource, source *ledger.Source, err error) {
+	switch {
+	case errors.Is(err, ErrOldPeer):
+		report.Unproven = true
+	case errors.Is(err, ErrNotResumed):
+		report.Waits = ledger.WaitsOperators
+	case err != nil:
+		report.Waits = ledger.WaitsUnreachable
+	}
+	if ctx.Err() != nil || report.Waits != "" && report.Waits == source.Waits && (!report.Scanned || source.Scanned) {
+		return
+	}
+	if report.Waits != "" {
+		r.Logger.LogAttrs(ctx, slog.LevelWarn, "the recovery is waiting for a source, and will retry",
+			slog.String("source", string(report.Source)), slog.String("error", err.Error()))
+	}
+	_ = r.propose(ctx, report) // the next attempt repeats it
+}
+
+func (r *Rebuilder) proposeFacts(ctx context.Context, report *ledger.ReportSource, found *facts) error {
+	for _, page := range found.makePages() {
+		page.Generation, page.Source = report.Generation, report.Source
+		if err := r.propose(ctx, page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Rebuilder) propose(ctx context.Context, c state.Command) error {
+	out, err := leader.Propose(ctx, r.Log, c)
+	if err == nil && out.Code != "" {
+		return fmt.Errorf("recovery: the log has refused %T: %s", c, out.Code)
+	}
+	return err
+}

@@ -1,0 +1,106 @@
+package rotate
+
+// This file destroys the keys that two officers have ordered destroyed, so that no node has them any more. The order
+// is an entry of the log. Each node carries it out when it has applied the entry, at its start if it was down, and
+// again if the key comes back with an old backup of its folder. Doing it twice changes nothing.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"gongji/crypto"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// destroyEvery is how often a node looks for keys that have come back, or that it could not destroy.
+const destroyEvery = 10 * time.Second
+
+// runOrders destroys the keys that were ordered destroyed and are still on this node, and writes the result into the
+// log.
+func (r *Rotator) runOrders(ctx context.Context, gone map[string]*ledger.KeyDestruction) error {
+	now := r.Now()
+	if len(gone) == 0 || len(gone) == r.ordersSeen && now.Sub(r.ordersSeenAt) < destroyEvery {
+		return nil
+	}
+	if err := r.Ring.Reload(); err != nil {
+		return err
+	}
+	here, err := r.keyIDs()
+	if err != nil {
+		return err
+	}
+	waits := 0
+	var failed error
+	for _, id := range slices.Sorted(maps.Keys(gone)) {
+		d := gone[id]
+		before, has := d.ResultAt(r.Node), slices.Contains(here, id)
+		if !has && before.IsGone() {
+			continue
+		}
+		if has && before.IsGone() {
+			r.Audit("key_came_back", slog.String("key", id))
+		}
+		end := r.destroyKey(ctx, d)
+		if !end.IsGone() {
+			waits++
+		}
+		if before != end {
+			_, told := leader.Propose(ctx, r.Log, &ledger.DestructionReport{ID: id, Node: r.Node, Result: end})
+			failed = errors.Join(failed, told)
+		}
+	}
+	r.Metrics.toDestroy.Set(float64(waits))
+	if failed == nil {
+		r.ordersSeen, r.ordersSeenAt = len(gone), now
+	}
+	return failed
+}
+
+// KeyUses are the uses of all keys of a node.
+func KeyUses() []crypto.Use {
+	return []crypto.Use{crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseData, crypto.UseEvidence}
+}
+
+// keyIDs are the ids of all keys of this node.
+func (r *Rotator) keyIDs() ([]string, error) {
+	var all []string
+	for _, use := range KeyUses() {
+		ids, err := r.Ring.IDs(use)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, ids...)
+	}
+	return all, nil
+}
+
+// destroyKey destroys one key and returns the result. The key ring's own journal records the order before and the
+// result after.
+func (r *Rotator) destroyKey(ctx context.Context, d *ledger.KeyDestruction) ledger.DestructionResult {
+	err := r.Ring.Destroy(d.ID, orderOf(d))
+	switch {
+	case err == nil:
+		return ledger.DestructionDone
+	case errors.Is(err, crypto.ErrNoKey), errors.Is(err, crypto.ErrDestroyed):
+		return ledger.DestructionKeyAbsent
+	case errors.Is(err, crypto.ErrAccess):
+		return ledger.DestructionNoRight
+	}
+	r.Logger.LogAttrs(ctx, slog.LevelError, "a key that was to be destroyed was not", slog.String("key", d.ID),
+		slog.String("error", err.Error()))
+	return ledger.DestructionFailed
+}
+
+// orderOf names the two officers, for the journal of the key ring.
+func orderOf(d *ledger.KeyDestruction) crypto.Order {
+	o := crypto.Order{Who: d.Operator + " and " + d.Second, Reason: d.Reason}
+	if d.Operator == "" || !o.Valid() { // a region whose operators' API asks for no names
+		o = crypto.Order{Who: "operators' API", Reason: "ordered in the region's log"}
+	}
+	return o
+}

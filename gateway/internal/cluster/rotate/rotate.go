@@ -1,0 +1,335 @@
+// Package rotate replaces the keys at rest of a running region: the key of the tokens by which persons are found, the
+// data key under which persons are encrypted, and the evidence key of the leaves' salts.
+//
+// The state says which keys are in force and how far a rotation is (ledger, apply_keys.go). Every node confirms that
+// it has the new key. Then the leader brings it into force and goes through all that the old key made: it decrypts
+// each person, makes the token or the seal anew, and proposes the results page by page. Everything may be done twice
+// and by two leaders: a page counts only if it continues the one before.
+package rotate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"gongji/consensus"
+	"gongji/crypto"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
+)
+
+// Timing are the waits and the rate of a rotation.
+type Timing struct {
+	Look    time.Duration // how often a node looks whether something is to be done
+	Rate    int           // records that the leader goes through in a second
+	Stalled time.Duration // a rotation without progress for so long is reported to operators
+}
+
+// DefaultTiming suits a region that is busy with payments.
+func DefaultTiming() Timing {
+	return Timing{Look: 250 * time.Millisecond, Rate: 1000, Stalled: 5 * time.Minute}
+}
+
+// Waits that cannot be configured.
+const (
+	checkEvery    = 10 * time.Second // how often a node tries the keys in force when nothing has changed
+	reloadEvery   = time.Second      // how often a missing key is looked for
+	handOverEvery = 10 * time.Second // how often a leader without a key tries to find another one
+)
+
+// Deps are what a Rotator works with.
+type Deps struct {
+	Node     string // this node's id
+	Log      consensus.Log
+	Ledger   *ledger.Ledger
+	Vault    *vault.Vault
+	Ring     crypto.KeyKeeper
+	HandOver func(ctx context.Context)       // gives leadership to another node
+	Forget   func(ctx context.Context) error // removes from this node's disk what the state has deleted
+	Now      func() time.Time
+	Logger   *slog.Logger
+	Metrics  *Metrics
+	Audit    func(event string, attrs ...slog.Attr)
+	Timing   Timing
+}
+
+// Rotator is one node's part of the rotations. Safe for concurrent use.
+type Rotator struct {
+	Deps
+	keyCheck
+	purged       uint64 // the newest rotation after which Forget was called
+	pending      bool   // a rotation was under way since the last Forget
+	stalled      uint64 // the newest rotation that was reported as stalled
+	pageError    error  // why the last page could not be made; nil if it was
+	ordersSeen   int    // how many orders to destroy a key were carried out, at ordersSeenAt
+	ordersSeenAt time.Time
+}
+
+// New checks Deps and makes a Rotator. It starts nothing.
+func New(d Deps) (*Rotator, error) {
+	if d.Node == "" || d.Log == nil || d.Ledger == nil || d.Vault == nil || d.Ring == nil || d.HandOver == nil ||
+		d.Forget == nil || d.Now == nil || d.Logger == nil || d.Metrics == nil || d.Audit == nil || d.Timing.Look <= 0 ||
+		d.Timing.Rate <= 0 || d.Timing.Stalled <= 0 {
+		return nil, errors.New("rotate: something is missing in Deps")
+	}
+	return &Rotator{Deps: d}, nil
+}
+
+// Run does this node's part until ctx ends.
+func (r *Rotator) Run(ctx context.Context) error {
+	ticker := time.NewTicker(r.Timing.Look)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return nil
+		}
+		if err := r.runDueSteps(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, consensus.ErrNoLeader) {
+			r.Logger.LogAttrs(ctx, slog.LevelWarn, "the rotation of a key waits", slog.String("error", err.Error()))
+		}
+	}
+}
+
+// runDueSteps does what is due now, on this node and, if it leads, for the region.
+func (r *Rotator) runDueSteps(ctx context.Context) error {
+	state := r.Ledger.InForce()
+	k := state.Keys
+	r.Metrics.showRotation(&k)
+	if err := r.runOrders(ctx, state.Destructions); err != nil && !errors.Is(err, consensus.ErrNoLeader) &&
+		ctx.Err() == nil {
+		r.Logger.LogAttrs(ctx, slog.LevelWarn, "a destruction of keys waits", slog.String("error", err.Error()))
+	}
+	r.checkKeys(ctx, &k)
+	lead, _ := r.Log.Leadership()
+	under, on := k.ActiveRotation()
+	if !on && under.Stage == ledger.RotationDone {
+		if err := r.purgeOldKey(ctx, &under); err != nil {
+			return err
+		}
+	}
+	r.pending = r.pending || on
+	if under.Stage == ledger.RotationPreparing && !slices.Contains(under.Confirmed, r.Node) {
+		if err := r.confirmKey(ctx, &under); err != nil {
+			return err
+		}
+	}
+	if !lead.Leader {
+		r.Metrics.stalled.Set(0)
+		return nil
+	}
+	r.reportStalled(&under, on)
+	if on {
+		return r.advanceRotation(ctx, &under)
+	}
+	return r.nameKeys(ctx, &k)
+}
+
+// nameKeys writes the leader's newest keys into the state where it names none yet. From then on a newer key in the ring
+// is used only after a rotation.
+func (r *Rotator) nameKeys(ctx context.Context, k *ledger.KeysRecord) error {
+	n := &ledger.NameKeys{}
+	for use, at := range map[ledger.KeyUse]*string{
+		ledger.KeyToken: &n.Token, ledger.KeyData: &n.Data, ledger.KeyEvidence: &n.Evidence,
+	} {
+		if k.InForce(use) != "" {
+			continue
+		}
+		id, err := r.Ring.Current(crypto.Use(use))
+		if err == nil {
+			*at = id
+		}
+	}
+	if *n == (ledger.NameKeys{}) {
+		return nil
+	}
+	_, err := leader.Propose(ctx, r.Log, n)
+	return err
+}
+
+// confirmKey writes into the log that this node has the new key, if it does.
+func (r *Rotator) confirmKey(ctx context.Context, under *ledger.RotationRecord) error {
+	err := r.Vault.CheckProbe(crypto.Use(under.Use), under.New, under.Probe)
+	if errors.Is(err, crypto.ErrNoKey) && r.reloadKeys() {
+		err = r.Vault.CheckProbe(crypto.Use(under.Use), under.New, under.Probe)
+	}
+	if err != nil {
+		return fmt.Errorf("rotate: %s: %w", under.New, err)
+	}
+	_, err = leader.Propose(ctx, r.Log, &ledger.ConfirmKey{Rotation: under.Number, Node: r.Node})
+	return err
+}
+
+// advanceRotation does the leader's next step: it brings the key into force when every node has it, then goes through
+// the records.
+func (r *Rotator) advanceRotation(ctx context.Context, under *ledger.RotationRecord) error {
+	if under.Stage == ledger.RotationMoving {
+		return r.walkRecords(ctx)
+	}
+	members := r.members()
+	if len(notConfirmed(members, under.Confirmed)) > 0 {
+		return nil
+	}
+	o, err := leader.Propose(ctx, r.Log, &ledger.StageRotation{Rotation: under.Number, Nodes: members})
+	if err == nil && o.Code == "" {
+		r.Audit("rotation_key_in_force", slog.String("use", string(under.Use)), slog.String("key", under.New),
+			slog.Uint64("rotation", under.Number))
+	}
+	return err
+}
+
+// members are the nodes of the group, this one included.
+func (r *Rotator) members() []string {
+	members := r.Log.Status().Peers
+	if !slices.Contains(members, r.Node) {
+		members = append(slices.Clone(members), r.Node)
+	}
+	return members
+}
+
+// notConfirmed returns the members that have not confirmed.
+func notConfirmed(members, confirmed []string) []string {
+	return slices.DeleteFunc(slices.Clone(members), func(m string) bool { return slices.Contains(confirmed, m) })
+}
+
+// purgeOldKey removes from this node's disk what the old key had made, once after each rotation. A node that has just
+// started does it only if the rotation ended within Timing.Stalled.
+func (r *Rotator) purgeOldKey(ctx context.Context, done *ledger.RotationRecord) error {
+	if r.purged == done.Number || done.Use == ledger.KeyEvidence {
+		return nil
+	}
+	if !r.pending && r.Now().Sub(done.Ended) > r.Timing.Stalled {
+		r.purged = done.Number
+		return nil
+	}
+	if err := r.Forget(ctx); err != nil {
+		return err
+	}
+	r.purged, r.pending = done.Number, false
+	r.Audit("rotation_forgotten", slog.Uint64("rotation", done.Number), slog.String("old", done.Old))
+	return nil
+}
+
+// reportStalled reports a rotation without progress to operators, once.
+func (r *Rotator) reportStalled(under *ledger.RotationRecord, on bool) {
+	now := r.Now()
+	late := on && min(now.Sub(under.Started), now.Sub(under.Moved)) > r.Timing.Stalled
+	r.Metrics.setStalled(late)
+	if !late || r.stalled == under.Number {
+		return
+	}
+	r.stalled = under.Number
+	why := ""
+	if under.Stage == ledger.RotationPreparing {
+		why = fmt.Sprintf("not confirmed by %v", notConfirmed(r.members(), under.Confirmed))
+	} else if r.pageError != nil {
+		why = r.pageError.Error()
+	}
+	r.Audit("rotation_stalled", slog.Uint64("rotation", under.Number), slog.String("use", string(under.Use)),
+		slog.String("stage", under.Stage.String()), slog.String("reason", why))
+}
+
+// Errors of Start, Cancel and MayDestroy.
+var (
+	// ErrUnderWay: one rotation after the other.
+	ErrUnderWay = errors.New("rotate: a rotation is under way")
+	// ErrNone: there is no rotation that could be given up; one that moves records goes on to its end.
+	ErrNone = errors.New("rotate: no rotation is being prepared")
+	// ErrUse: there is no such use of a key at rest.
+	ErrUse = errors.New("rotate: a key is for token, data or evidence")
+	// ErrNeeded: a key is in force, or something in the state can only be read with it.
+	ErrNeeded = errors.New("rotate: the key is needed")
+)
+
+// Start begins a rotation. The new key is the ring's newest if it is newer than the one in force: so it can be made and
+// copied to every node beforehand. Else this node makes one, and the rotation waits until every node has it.
+func (r *Rotator) Start(ctx context.Context, use ledger.KeyUse, operator string) error {
+	if !use.IsValid() {
+		return ErrUse
+	}
+	k, err := r.readKeys(ctx)
+	if err != nil {
+		return err
+	}
+	if _, on := k.ActiveRotation(); on {
+		return ErrUnderWay
+	}
+	old := k.InForce(use)
+	if old == "" {
+		return fmt.Errorf("%w: the state names no key yet", consensus.ErrNoLeader)
+	}
+	id, err := r.newestKey(crypto.Use(use), old)
+	if err != nil {
+		return err
+	}
+	probe, err := r.Vault.MakeProbe(crypto.Use(use), id)
+	if err != nil {
+		return err
+	}
+	o, err := leader.Propose(ctx, r.Log, &ledger.StartRotation{Use: use, New: id, Probe: probe, Operator: operator})
+	switch {
+	case err != nil:
+		return err
+	case o.Code != "":
+		return fmt.Errorf("%w: %s", ErrUnderWay, o.Code)
+	}
+	r.Audit("rotation_started", slog.String("use", string(use)), slog.String("old", old), slog.String("new", id),
+		slog.String("operator", operator))
+	return nil
+}
+
+// newestKey is the ring's newest key, or a new one if that is the old key.
+func (r *Rotator) newestKey(use crypto.Use, old string) (string, error) {
+	if err := r.Ring.Reload(); err != nil {
+		return "", err
+	}
+	ids, err := r.Ring.IDs(use)
+	if err != nil {
+		return "", err
+	}
+	if len(ids) > 0 && ids[0] != old {
+		return ids[0], nil
+	}
+	return r.Ring.Generate(use)
+}
+
+// Cancel gives up a rotation that is still being prepared.
+func (r *Rotator) Cancel(ctx context.Context, operator string) error {
+	k, err := r.readKeys(ctx)
+	if err != nil {
+		return err
+	}
+	o, err := leader.Propose(ctx, r.Log, &ledger.StageRotation{Rotation: k.Rotation.Number, Cancel: true})
+	switch {
+	case err != nil:
+		return err
+	case o.Code == policy.CodeWrongState:
+		return ErrNone
+	}
+	r.Audit("rotation_cancelled", slog.Uint64("rotation", k.Rotation.Number), slog.String("operator", operator))
+	return nil
+}
+
+// readKeys reads the state, up to date.
+func (r *Rotator) readKeys(ctx context.Context) (ledger.KeysRecord, error) {
+	return leader.ReadState(ctx, r.Log, r.Ledger, ledger.View.Keys)
+}
+
+// MayDestroy returns nil if nothing in this region needs a key any more, else ErrNeeded with the reason. Afterwards
+// the persons in old evidence can no longer be read; their digests stay.
+func (r *Rotator) MayDestroy(ctx context.Context, use crypto.Use, id string) error {
+	state := r.Ledger.InForce()
+	var err error
+	if state.Keys, err = r.readKeys(ctx); err != nil {
+		return err
+	}
+	if why := state.KeyNeededFor(string(use), id, r.Now()); why != "" {
+		return fmt.Errorf("%w: %s: %s", ErrNeeded, id, why)
+	}
+	return nil
+}

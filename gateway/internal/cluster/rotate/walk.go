@@ -1,0 +1,100 @@
+package rotate
+
+// This file is the leader's part of a rotation once the new key is in force: it makes anew what the old key made.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// walkRecords goes through as many records as the rate allows until the next look.
+func (r *Rotator) walkRecords(ctx context.Context) error {
+	left := max(int(float64(r.Timing.Rate)*r.Timing.Look.Seconds()), 1)
+	for left > 0 && ctx.Err() == nil {
+		c, err := r.makePage(left)
+		if err != nil || c == nil {
+			r.pageError = err
+			return err
+		}
+		o, err := leader.Propose(ctx, r.Log, c)
+		if err != nil {
+			return err
+		}
+		if o.Code == policy.CodeWrongState {
+			return nil // another leader was faster: the next look sees where the walk stands
+		}
+		r.Metrics.records.WithLabelValues(c.Step.String()).Add(float64(len(c.Tokens) + len(c.Sealed)))
+		left -= max(int(c.Seen), 1)
+	}
+	return nil
+}
+
+// makePage makes the command of the next page; nil when all records are done.
+func (r *Rotator) makePage(limit int) (*ledger.RotatePage, error) {
+	var k ledger.KeysRecord
+	page, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (ledger.WalkPage, error) {
+		var err error
+		if k, err = v.Keys(); err != nil || k.Rotation.Stage != ledger.RotationMoving {
+			return ledger.WalkPage{}, err
+		}
+		return v.WalkPage(&k, limit)
+	})
+	if err != nil || k.Rotation.Stage != ledger.RotationMoving {
+		return nil, err
+	}
+	under := &k.Rotation
+	c := &ledger.RotatePage{
+		Rotation: under.Number, Step: under.Step, After: under.After, Next: page.Next, Last: page.Last, Seen: page.Seen,
+	}
+	for _, i := range page.Tokens {
+		m, err := r.moveToken(under, &i)
+		if err != nil {
+			return nil, err
+		}
+		c.Tokens = append(c.Tokens, m)
+	}
+	for _, i := range page.Sealed {
+		who, err := r.Vault.Open(i.Sealed)
+		if err != nil {
+			return nil, fmt.Errorf("rotate: a person of the %s: %w", under.Step, err)
+		}
+		fresh, err := r.Vault.SealUnder(under.New, who)
+		if err != nil {
+			return nil, err
+		}
+		c.Sealed = append(c.Sealed, ledger.SealReplacement{
+			Key: i.Key, Place: i.Place, Old: r.Vault.Hash(i.Sealed), New: fresh,
+		})
+	}
+	return c, nil
+}
+
+// errUnsealed: the persons of the index have no record. It is a fault of the state.
+var errUnsealed = errors.New("rotate: a person of the index has no record")
+
+// moveToken makes a person's tokens under the new key. The old token must belong to the same identity: otherwise a
+// record with another person's sealed identity would take over that person's token.
+func (r *Rotator) moveToken(under *ledger.RotationRecord, i *ledger.TokenItem) (ledger.TokenReplacement, error) {
+	none := ledger.TokenReplacement{}
+	if len(i.Sealed) == 0 {
+		return none, errUnsealed
+	}
+	who, err := r.Vault.Open(i.Sealed)
+	if err != nil {
+		return none, fmt.Errorf("rotate: person %s: %w", i.Person, err)
+	}
+	old, err := r.Vault.TokensUnder(under.Old, who)
+	if err != nil {
+		return none, err
+	}
+	if old.Token != i.Token {
+		return none, fmt.Errorf("rotate: person %s: the sealed identity is not the one of the token", i.Person)
+	}
+	fresh, err := r.Vault.TokensUnder(under.New, who)
+	return ledger.TokenReplacement{Old: i.Token, New: fresh.Token, Name: fresh.Name}, err
+}

@@ -1,0 +1,51 @@
+package payment_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+)
+
+// TestLostPaymentIsRebuiltInAnyOrder: a payment with several payers is confirmed and lost. Some of its decisions
+// have reached their homes. Whatever the order of the facts, the rebuilt payment takes no more from any payer than the
+// lost one, takes all that is known as captured, and reports any amount that it cannot be sure of.
+func TestLostPaymentIsRebuiltInAnyOrder(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 1, 2, 0, 0, 0, time.UTC)
+	rapid.Check(t, func(t *rapid.T) {
+		lost := &payment.Payment{ID: "p-110000-a", Amount: 100, AllowPartial: true, DecideBy: now.Add(time.Hour)}
+		lost.Candidates = slices.Repeat([]payment.Candidate{{GrantID: "g", Region: "310000"}}, 4)
+		for lost.Start(now); lost.State == payment.Requested; {
+			placed := money.Amount(rapid.IntRange(1, 60).Draw(t, "placed"))
+			lost.OnLegPlaced(now, lost.Legs[len(lost.Legs)-1].HoldID, placed, "")
+		}
+		lost.Confirm(now, money.Amount(rapid.Int64Range(1, lost.Held.Fen()).Draw(t, "confirmed")))
+
+		p := &payment.Payment{ID: lost.ID, State: payment.Requested, AllowPartial: true, DecideBy: lost.DecideBy}
+		var known money.Amount
+		for _, l := range rapid.Permutation(lost.Legs).Draw(t, "order") {
+			f := &payment.LostLeg{Leg: payment.Leg{HoldID: l.HoldID, Region: l.Region, Asked: l.Asked, Amount: l.Amount}}
+			if rapid.Bool().Draw(t, "decision arrived") {
+				f.Share, f.Release, known = l.Share, l.Share == 0, known+l.Share
+			}
+			if !p.MergeLeg(f, "110000") || p.MergeLeg(f, "110000") {
+				t.Fatal("a fact changes the payment exactly once")
+			}
+		}
+		p.InferAmount()
+		_, doubt := p.Settle(now, now, true)
+		for i, l := range p.Legs {
+			if l.Share > lost.Legs[i].Share {
+				t.Fatalf("leg %d pays %s, and had to pay %s", i, l.Share, lost.Legs[i].Share)
+			}
+		}
+		if p.Amount != lost.Amount || p.Confirmed < known || known > 0 && p.Confirmed+doubt < lost.Confirmed {
+			t.Fatalf("rebuilt %+v with a doubt of %s, lost %+v", p, doubt, lost)
+		}
+	})
+}

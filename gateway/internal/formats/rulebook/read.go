@@ -1,0 +1,336 @@
+package rulebook
+
+// This file reads a document of rules, field by field.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/charset"
+)
+
+// Read reads a document, in canonical order and valid, in whatever encoding it was saved. The error is a *ProblemsError
+// (an ErrDocument) with everything that is wrong. The YAML tree is walked, and not decoded into a struct: so each fault
+// is told with its line.
+func Read(data []byte) (policy.Rules, error) {
+	r := &reader{}
+	if len(data) > DocumentMax {
+		r.addProblem(&yaml.Node{}, "", fmt.Sprintf("has more than %d bytes", DocumentMax), fmt.Sprintf("超过%d字节", DocumentMax))
+		return policy.Rules{}, r.err()
+	}
+	text, err := charset.DecodeText(data)
+	if err != nil {
+		r.addProblem(&yaml.Node{}, "", "is neither UTF-8 nor GBK: save it as UTF-8", "既不是UTF-8也不是GBK编码：请另存为UTF-8")
+		return policy.Rules{}, r.err()
+	}
+	root := r.parseYAML(text)
+	if root == nil {
+		return policy.Rules{}, r.err()
+	}
+	d := &document{reader: r, lines: map[string]*yaml.Node{}}
+	r.readMapping("", root, d.fields())
+	d.checkSources(root)
+	if err := r.err(); err != nil {
+		return policy.Rules{}, err
+	}
+	rules := d.rules.Normalize()
+	if _, err := policy.EncodeRules(rules); err != nil { // a fault: the checks above missed it
+		reason := strings.TrimPrefix(err.Error(), policy.ErrRules.Error()+": ")
+		r.addProblem(root, reason, "is not valid", "无效")
+		return policy.Rules{}, r.err()
+	}
+	return rules, nil
+}
+
+// document is a document being read, with the rules read so far.
+type document struct {
+	*reader
+	rules policy.Rules
+	lines map[string]*yaml.Node // figures in the document, with their nodes
+}
+
+// fields are the keys of a document, in the order in which Write writes them.
+func (d *document) fields() []field {
+	x := &d.rules
+	of := func(name string, required bool, read func(at string, n *yaml.Node)) field {
+		return field{name, required, func(at string, n *yaml.Node) { d.lines[name] = n; read(at, n) }}
+	}
+	return []field{
+		of("region", true, func(at string, n *yaml.Node) { x.Region = d.regionCode(at, n) }),
+		of("effective_from", true, func(at string, n *yaml.Node) { x.EffectiveFrom = d.date(at, n) }),
+		of("annual_share", true, func(at string, n *yaml.Node) { x.AnnualShare, _ = d.share(at, n) }),
+		of("retained_floor", true, func(at string, n *yaml.Node) { x.RetainedFloor, _ = d.amount(at, n) }),
+		of("visit_limits", false, d.readVisitLimits),
+		of("decide_within_seconds_max", true, func(at string, n *yaml.Node) {
+			x.DecideWithinSecondsMax = d.integer(at, n, policy.DecideWithinSecondsMin, 24*60*60)
+		}),
+		of("purposes", true, func(at string, n *yaml.Node) { x.Purposes = readWords(d.reader, at, n, policy.Purposes()) }),
+		of("relations", true, func(at string, n *yaml.Node) { x.Relations = readWords(d.reader, at, n, policy.Relations()) }),
+		of("hotline", true, d.readHotline),
+		of("purpose_shares", false, d.readPurposeShares),
+		of("carried_over_only", false, func(at string, n *yaml.Node) { x.CarriedOver = d.boolean(at, n) }),
+		of("purposes_by_scope", false, d.readScopes),
+		of("own_account", false, func(at string, n *yaml.Node) {
+			x.OwnAccount = readWord(d.reader, at, n, []policy.OwnAccount{policy.OwnExhaust, policy.OwnZeroOnly})
+		}),
+		of("consent", true, func(at string, n *yaml.Node) {
+			x.Consent = readWord(d.reader, at, n, []policy.Consent{policy.ConsentPayer, policy.ConsentBoth, policy.ConsentCross})
+		}),
+		of("commitment", true, d.readCommitment),
+		of("pairs", false, d.readPairs),
+		of("emergency_days", false, func(at string, n *yaml.Node) {
+			x.EmergencyDays = d.integer(at, n, 0, policy.EmergencyDaysMax)
+		}),
+		of("premiums", false, d.readPremiums),
+		of("institutions", true, d.readInstitutions),
+		of("sources", true, d.readSources),
+	}
+}
+
+func (d *document) regionCode(at string, n *yaml.Node) string {
+	s, ok := d.readScalar(at, n, "a region code of six digits", "六位医保区划代码", tagText)
+	if ok && !person.ValidRegion(s) {
+		d.addProblem(n, at, quoteText(s)+" is not a region code of six digits", quoteText(s)+"不是六位医保区划代码")
+		return ""
+	}
+	return s
+}
+
+func (d *document) readHotline(at string, n *yaml.Node) {
+	s, ok := d.readScalar(at, n, "a hotline", "热线", tagText)
+	d.rules.Hotline = s
+	if ok && !policy.ValidHotline(s) {
+		d.addProblem(n, at, `must be the area code, a hyphen and 12393, like "0591-12393" (R-09)`,
+			"应为区号、连字符和12393，如\"0591-12393\"（R-09）")
+	}
+}
+
+// readByPurpose reads a mapping whose keys are purposes.
+func (d *document) readByPurpose(at string, n *yaml.Node, only []policy.Purpose,
+	entry func(policy.Purpose, *yaml.Node),
+) {
+	d.readEntries(at, n, len(policy.Purposes())*2, func(key string, k, v *yaml.Node) {
+		if !slices.Contains(only, policy.Purpose(key)) {
+			d.unknownWord(joinPath(at, safeText(key)), k, key, joinWords(only))
+			return
+		}
+		d.lines[joinPath(at, key)] = k
+		entry(policy.Purpose(key), v)
+	})
+}
+
+func (d *document) readVisitLimits(at string, n *yaml.Node) {
+	d.readByPurpose(at, n, policy.Purposes(), func(p policy.Purpose, v *yaml.Node) {
+		d.rules.VisitLimits = append(d.rules.VisitLimits, policy.VisitLimit{
+			Purpose: p, Limit: d.positive(joinPath(at, string(p)), v),
+		})
+	})
+}
+
+func (d *document) readPurposeShares(at string, n *yaml.Node) {
+	general := d.lines["annual_share"]
+	d.readByPurpose(at, n, policy.Purposes(), func(p policy.Purpose, v *yaml.Node) {
+		s, ok := d.share(joinPath(at, string(p)), v)
+		if ok && general != nil && s < d.rules.AnnualShare {
+			d.addProblem(v, joinPath(at, string(p)), "is lower than annual_share: a purpose may only raise the share (R-16)",
+				"低于annual_share：特定用途只能提高比例（R-16）")
+		}
+		d.rules.PurposeShares = append(d.rules.PurposeShares, policy.PurposeShare{Purpose: p, Share: s})
+	})
+}
+
+func (d *document) readScopes(at string, n *yaml.Node) {
+	d.readEntries(at, n, len(policy.Scopes())*2, func(key string, k, v *yaml.Node) {
+		if !slices.Contains(policy.Scopes(), policy.Scope(key)) {
+			d.unknownWord(joinPath(at, safeText(key)), k, key, joinWords(policy.Scopes()))
+			return
+		}
+		d.lines[joinPath(at, key)] = k
+		d.rules.ScopePurposes = append(d.rules.ScopePurposes, policy.ScopePurposes{
+			Scope: policy.Scope(key), Purposes: readWords(d.reader, joinPath(at, key), v, policy.Purposes()),
+		})
+	})
+}
+
+func (d *document) readCommitment(at string, n *yaml.Node) {
+	c := &d.rules.Commitment
+	d.readMapping(at, n, []field{
+		{"version", true, func(at string, n *yaml.Node) {
+			if c.Version = d.text(at, n, DocumentMax); c.Version != "" && !policy.ValidVersion(c.Version) {
+				d.addProblem(n, at, "must be 1 to 64 of A-Z a-z 0-9 . _ -", "应为1至64个字符，可用A-Z a-z 0-9 . _ -")
+			}
+		}},
+		{"text", true, func(at string, n *yaml.Node) { c.Text = d.commitmentText(at, n) }},
+		{"text_zh", true, func(at string, n *yaml.Node) { c.TextZH = d.commitmentText(at, n) }},
+	})
+}
+
+// commitmentText reads a text that persons sign.
+func (d *document) commitmentText(at string, n *yaml.Node) string {
+	s, ok := d.readScalar(at, n, "a text", "文本", tagText)
+	if ok && !policy.ValidText(s) {
+		d.addProblem(n, at, "must be 1 to 20000 bytes without control or invisible characters",
+			"应为1至20000字节，不得含控制字符或不可见字符")
+	}
+	return s
+}
+
+func (d *document) readPairs(at string, n *yaml.Node) {
+	if n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
+		d.addProblem(n, at, "is empty: leave it out to go by the federation's directory; to close other provinces set "+
+			"purposes_by_scope.cross_province to []", "为空：不设名单请删除该项；不开放外省请将purposes_by_scope.cross_province设为[]")
+	}
+	lines := make(map[string][]policy.Pair)
+	d.readList(at, n, policy.PairsMax, func(at string, n *yaml.Node) {
+		p := policy.Pair{}
+		before := len(d.problems)
+		d.readMapping(at, n, []field{
+			{"region", true, func(at string, n *yaml.Node) { p.Region = d.regionCode(at, n) }},
+			{"from", true, func(at string, n *yaml.Node) { p.From = d.date(at, n) }},
+			{"until", false, func(at string, n *yaml.Node) { p.Until = d.date(at, n) }},
+		})
+		if len(d.problems) > before {
+			return
+		}
+		d.checkPair(at, n, p, lines[p.Region])
+		lines[p.Region] = append(lines[p.Region], p)
+		d.rules.Pairs = append(d.rules.Pairs, p)
+	})
+}
+
+// checkPair checks one pair against those of the same region before it.
+func (d *document) checkPair(at string, n *yaml.Node, p policy.Pair, others []policy.Pair) {
+	if policy.ScopeOf(d.rules.Region, p.Region) != policy.ScopeCrossProvince {
+		d.addProblem(n, at, "is a region of the same province, which needs no pair (R-04)", "是同省统筹区，无需列入（R-04）")
+	}
+	if p.Until != 0 && p.Until < p.From {
+		d.addProblem(n, at, "ends before it begins", "结束日期早于开始日期")
+	}
+	for _, o := range others {
+		if (o.Until == 0 || o.Until >= p.From) && (p.Until == 0 || p.Until >= o.From) {
+			d.addProblem(n, at, "overlaps another entry of the same region", "与同一统筹区的其他条目日期重叠")
+			return
+		}
+	}
+}
+
+func (d *document) readPremiums(at string, n *yaml.Node) {
+	d.readByPurpose(at, n, policy.PremiumPurposes(), func(purpose policy.Purpose, v *yaml.Node) {
+		p := policy.Premium{Purpose: purpose}
+		day := func(into *int) func(at string, n *yaml.Node) {
+			return func(at string, n *yaml.Node) {
+				*into, _ = parseScalar(d.reader, at, n, `a day of the year MM-DD, like "09-01"`, "日期MM-DD，如\"09-01\"",
+					policy.ParseMonthDay)
+			}
+		}
+		d.readMapping(joinPath(at, string(purpose)), v, []field{
+			{"amount", true, func(at string, n *yaml.Node) { p.Amount = d.positive(at, n) }},
+			{"season_from", true, day(&p.SeasonFrom)},
+			{"season_to", true, day(&p.SeasonTo)},
+		})
+		if p.SeasonFrom > 0 && p.SeasonTo > 0 && p.SeasonTo < p.SeasonFrom {
+			d.addProblem(v, joinPath(at, string(purpose)), "its season ends before it begins; a season lies within one year",
+				"缴费期结束早于开始；缴费期应在同一年内")
+		}
+		d.rules.Premiums = append(d.rules.Premiums, p)
+	})
+}
+
+func (d *document) readInstitutions(at string, n *yaml.Node) {
+	first := map[string]int{}
+	kinds := policy.InstitutionKinds()
+	d.readList(at, n, policy.InstitutionsMax, func(at string, n *yaml.Node) {
+		var i policy.Institution
+		d.readMapping(at, n, []field{
+			{"code", true, func(at string, n *yaml.Node) {
+				if i.Code = d.text(at, n, DocumentMax); i.Code != "" && !policy.ValidInstitutionCode(i.Code) {
+					d.addProblem(n, at, "must be 1 to 32 of A-Z a-z 0-9", "应为1至32个字母或数字")
+				}
+			}},
+			{"name", true, func(at string, n *yaml.Node) {
+				if i.Name = d.text(at, n, DocumentMax); i.Name != "" && !policy.ValidInstitutionName(i.Name) {
+					d.addProblem(n, at, "must be 1 to 100 characters on one line", "应为一行、1至100个字符")
+				}
+			}},
+			{"kind", true, func(at string, n *yaml.Node) { i.Kind = readWord(d.reader, at, n, kinds) }},
+			{"purposes", true, func(at string, n *yaml.Node) {
+				if i.Purposes = readWords(d.reader, at, n, policy.Purposes()); len(i.Purposes) == 0 {
+					d.addProblem(n, at, "must name at least one purpose", "至少应有一种用途")
+				}
+			}},
+		})
+		if line, twice := first[i.Code]; twice && i.Code != "" {
+			d.addProblem(n, at+".code", fmt.Sprintf("%s stands twice (first in line %d)", i.Code, line),
+				fmt.Sprintf("%s重复出现（首次在第%d行）", i.Code, line))
+		}
+		first[i.Code] = n.Line
+		d.rules.Institutions = append(d.rules.Institutions, i)
+	})
+}
+
+func (d *document) readSources(at string, n *yaml.Node) {
+	d.readEntries(at, n, policy.SourcesMax, func(key string, k, v *yaml.Node) {
+		if !policy.ValidFigure(key) {
+			d.addProblem(k, joinPath(at, safeText(key)), "is not a figure of the rules", "不是规则中的项目")
+			return
+		}
+		text, ok := d.readScalar(joinPath(at, key), v, "a text", "文本", tagText)
+		if ok && !policy.ValidSource(text) {
+			d.addProblem(v, joinPath(at, key), "must be 1 to 300 characters", "应为1至300个字符")
+		}
+		d.rules.Sources = append(d.rules.Sources, policy.Source{Figure: key, Text: text})
+	})
+}
+
+// needSource are the figures that must say where they come from, and whether each of their entries may say it alone.
+var needSource = []string{
+	"annual_share", "purpose_shares", "carried_over_only", "retained_floor", "visit_limits", "purposes",
+	"purposes_by_scope", "relations", "own_account", "consent", "hotline", "pairs", "decide_within_seconds_max",
+	"emergency_days", "premiums",
+}
+
+// checkSources reports figures without a source. A figure with entries needs one for the whole, or one for each entry.
+func (d *document) checkSources(root *yaml.Node) {
+	if root.Kind != yaml.MappingNode || d.lines["sources"] == nil {
+		return
+	}
+	named := func(figure string) bool {
+		return slices.ContainsFunc(d.rules.Sources, func(s policy.Source) bool { return s.Figure == figure })
+	}
+	for _, figure := range needSource {
+		n, stands := d.lines[figure]
+		if !stands || named(figure) || n.Kind == yaml.MappingNode && len(n.Content) == 0 { // {} counts as absent
+			continue
+		}
+		entries := d.entriesOf(figure)
+		if len(entries) == 0 {
+			d.addMissingSource(n, figure)
+		}
+		for _, e := range entries {
+			if !named(e) {
+				d.addMissingSource(d.lines[e], e)
+			}
+		}
+	}
+}
+
+func (d *document) entriesOf(figure string) []string {
+	var out []string
+	for name := range d.lines {
+		if strings.HasPrefix(name, figure+".") {
+			out = append(out, name)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+func (d *document) addMissingSource(n *yaml.Node, figure string) {
+	d.addProblem(n, figure, "has no entry under sources: say where it comes from, or that it is invented",
+		"在sources中没有对应条目：请注明依据，或注明为虚构")
+}

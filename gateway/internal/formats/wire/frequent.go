@@ -1,0 +1,153 @@
+package wire
+
+// This file reads and writes the four messages that every payment has without reflection, which is half of what they
+// would cost each node. Anything unusual is left to the general code, so results never depend on which one has run.
+
+import (
+	"encoding/binary"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"gongji/gateway/internal/formats/wire/wirepb"
+)
+
+// Their numbers in a body.
+const (
+	numberHoldRequest = 10
+	numberHoldAnswer  = 11
+	numberCapture     = 12
+	numberOutcome     = 14
+)
+
+// versionBytes is what a body of this Version begins with.
+const versionBytes = "\x08\x01"
+
+// frequent is such a message with pointers to its fields, whose numbers begin at 1 and leave none out.
+// TestAllFieldsEncode fails if wire.proto has more.
+type frequent struct {
+	number  uint64 // 0: the body has another kind
+	message proto.Message
+	fields  [9]any
+}
+
+func findFrequent(b *wirepb.Body) frequent {
+	if m := b.GetHoldRequest(); m != nil {
+		return frequent{numberHoldRequest, m, [9]any{
+			&m.HoldId, &m.PaymentId, &m.GrantId, &m.Amount, &m.DecideBy, &m.Purpose, &m.Institution, &m.VisitId, &m.Ticket,
+		}}
+	}
+	if m := b.GetHoldAnswer(); m != nil {
+		return frequent{numberHoldAnswer, m, [9]any{
+			&m.HoldId, &m.Amount, &m.LimitedBy, &m.Code, &m.Payer, &m.PayerName, &m.Unsecured,
+		}}
+	}
+	if m := b.GetCapture(); m != nil {
+		return frequent{numberCapture, m, [9]any{&m.HoldId, &m.PaymentId, &m.ActId, &m.Amount}}
+	}
+	if m := b.GetOutcome(); m != nil {
+		return frequent{numberOutcome, m, [9]any{&m.HoldId, &m.ActId, &m.State, &m.Captured, &m.Forced}}
+	}
+	return frequent{}
+}
+
+// appendBody writes the body that has the message.
+func (f *frequent) appendBody(out []byte) []byte {
+	out = binary.AppendUvarint(append(out, versionBytes...), f.number<<tagBits|tagLength)
+	at, tag := len(out), uint64(0)
+	for _, field := range f.fields {
+		tag += 1 << tagBits
+		switch v := field.(type) {
+		case *string:
+			if *v != "" {
+				out = appendText(out, tag, *v)
+			}
+		case *[]byte:
+			if len(*v) > 0 {
+				out = appendText(out, tag, *v)
+			}
+		case *int64:
+			if *v != 0 {
+				out = appendInteger(out, tag, uint64(*v))
+			}
+		case *bool:
+			if *v {
+				out = appendInteger(out, tag, 1)
+			}
+		}
+	}
+	return insertLength(append(out, f.message.ProtoReflect().GetUnknown()...), at)
+}
+
+// decodeFrequent reads a body that has its version, one such message with known fields, and nothing else; nil for any
+// other.
+func decodeFrequent(data []byte) *wirepb.Body {
+	const head = len(versionBytes) + 1
+	if len(data) < head || string(data[:head-1]) != versionBytes {
+		return nil
+	}
+	b := newFrequentBody(data[head-1])
+	fields, n := protowire.ConsumeBytes(data[head:])
+	if b == nil || head+n != len(data) {
+		return nil
+	}
+	f := findFrequent(b)
+	for len(fields) > 0 {
+		number := int(fields[0] >> tagBits)
+		if number < 1 || number > len(f.fields) {
+			return nil
+		}
+		if n = readField(f.fields[number-1], fields[0]&(1<<tagBits-1), fields[1:]); n < 0 {
+			return nil
+		}
+		fields = fields[1+n:]
+	}
+	return b
+}
+
+func newFrequentBody(tag byte) *wirepb.Body {
+	b := &wirepb.Body{Version: Version}
+	switch tag {
+	case numberHoldRequest<<tagBits | tagLength:
+		b.Kind = &wirepb.Body_HoldRequest{HoldRequest: new(wirepb.HoldRequest)}
+	case numberHoldAnswer<<tagBits | tagLength:
+		b.Kind = &wirepb.Body_HoldAnswer{HoldAnswer: new(wirepb.HoldAnswer)}
+	case numberCapture<<tagBits | tagLength:
+		b.Kind = &wirepb.Body_Capture{Capture: new(wirepb.Capture)}
+	case numberOutcome<<tagBits | tagLength:
+		b.Kind = &wirepb.Body_Outcome{Outcome: new(wirepb.Outcome)}
+	default:
+		return nil
+	}
+	return b
+}
+
+// readField sets a field to the value that data begins with. It returns the length of that; below 0 if it is none for
+// this field.
+func readField(field any, form byte, data []byte) int {
+	if form == tagInteger {
+		integer, n := protowire.ConsumeVarint(data)
+		switch v := field.(type) {
+		case *int64:
+			*v = int64(integer) //nolint:gosec // as protobuf has negative numbers
+			return n
+		case *bool:
+			*v = integer != 0
+			return n
+		}
+	}
+	if form == tagLength {
+		text, n := protowire.ConsumeBytes(data)
+		switch v := field.(type) {
+		case *string:
+			if *v = string(text); utf8.Valid(text) {
+				return n
+			}
+		case *[]byte:
+			*v = append([]byte(nil), text...)
+			return n
+		}
+	}
+	return -1
+}

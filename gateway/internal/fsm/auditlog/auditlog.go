@@ -1,0 +1,91 @@
+// Package auditlog is the audit log of a region as data: lines, the chain of digests that binds them, and the signed
+// checkpoints over the chain. Package archive has its files.
+//
+// A line is numbered, dated and chained by the region's state machine: digest = SM3(0x04 ‖ digest before ‖ number ‖
+// line). Whoever changes, removes or moves a line breaks the chain behind it; whoever makes the whole chain anew
+// lacks the region's signing key for the checkpoints. No line names a person in the clear: masked numbers are the most
+// that stands here.
+package auditlog
+
+//go:generate go run ../../support/record/recordgen .
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"gongji/gateway/internal/support/record"
+)
+
+// HashSize is the size of an SM3 digest in bytes.
+const HashSize = 32
+
+// Digest is an SM3 digest.
+type Digest = [HashSize]byte
+
+// Hash is SM3 of the concatenation of parts.
+type Hash = func(parts ...[]byte) Digest
+
+// Bounds of a line. What is longer is cut, at the end of a character; what is more is left out.
+const (
+	WordMax  = 64  // bytes of node, event, operator, result and the name of an attribute
+	TextMax  = 256 // bytes of the object and the value of an attribute
+	AttrsMax = 16
+)
+
+// chainTag stands in front of what a link of the chain is the digest of; 0x00 to 0x03 are the federation's.
+const chainTag = 4
+
+// Results of what a line tells.
+const (
+	ResultDone     = "done"
+	ResultRefused  = "refused"
+	ResultIntended = "intended" // written before an act outside of the log; the outcome has a line of its own
+)
+
+// Truncate is the line within the bounds: what an outsider sends may stand in it.
+func (l *Line) Truncate() Line {
+	out := *l
+	for _, s := range []*string{&out.Node, &out.Event, &out.Operator, &out.Result} {
+		*s = truncateText(*s, WordMax)
+	}
+	out.Object = truncateText(out.Object, TextMax)
+	out.Attrs = slices.Clone(l.Attrs[:min(len(l.Attrs), AttrsMax)])
+	for i := range out.Attrs {
+		a := &out.Attrs[i]
+		a.Name, a.Value = truncateText(a.Name, WordMax), truncateText(a.Value, TextMax)
+	}
+	return out
+}
+
+// truncateText keeps at most limit bytes of valid UTF-8, without half a character at the end.
+func truncateText(s string, limit int) string {
+	s = strings.ToValidUTF8(s, "\uFFFD")
+	if len(s) <= limit {
+		return s
+	}
+	end := limit
+	for end > 0 && !utf8.RuneStart(s[end]) {
+		end--
+	}
+	return s[:end]
+}
+
+// ChainDigest is the digest of the line with that number, behind the digest of the line before; the first line stands
+// behind zeros.
+func ChainDigest(hash Hash, before Digest, number uint64, l *Line) Digest {
+	return hash([]byte{chainTag}, before[:], binary.BigEndian.AppendUint64(nil, number), record.Encode(l))
+}
+
+// checkpointTag begins what is signed, so that no signature over anything else is one over a checkpoint.
+const checkpointTag = "gongji audit checkpoint 1\n"
+
+// Message is what is signed: the tag, then region, number, digest and time.
+func (p *Checkpoint) Message() []byte {
+	b := append([]byte(checkpointTag), p.Region...)
+	b = append(b, '\n')
+	b = binary.BigEndian.AppendUint64(b, p.Number)
+	b = append(b, p.Digest[:]...)
+	return binary.BigEndian.AppendUint64(b, uint64(p.At.UnixMicro())) //nolint:gosec // times are after 1970
+}

@@ -1,0 +1,68 @@
+package ledger
+
+// This file completes emergency payments: one that was declined asks for its holds once more.
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// completeBy is until when the emergency payment of a visit can be completed: the end of the last day that the rules in
+// force when it is made allow. Zero: not at all.
+func (x *tx) completeBy(visit, today policy.Date) time.Time {
+	rules, err := x.Rules.At(today)
+	if err != nil || rules.EmergencyDays <= 0 {
+		return time.Time{}
+	}
+	return visit.AddDays(rules.EmergencyDays + 1).Start().UTC()
+}
+
+// completePayment moves a declined emergency payment back to requested. It stays the same payment, with one bill, one
+// request and one trace. Earlier legs stay in it, marked, since their homes may still have to release money; the new
+// attempt does not wait for that. The bill is checked as for a new payment, since other payments may have used it
+// meanwhile.
+func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
+	p, out, done := x.checkPaymentRequest(c.Request, c.PaymentID)
+	if done {
+		return out
+	}
+	if code := p.CheckCompletable(now); code != "" {
+		return state.Refuse(code)
+	}
+	if p.Created.Before(x.History.Began) && x.mayBePaid(p.ID, c.Offers) {
+		return state.Refuse(policy.CodeRegionRecovering)
+	}
+	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
+		return state.Refuse(policy.CodeRegionUnreachable)
+	}
+	others := -p.Counted
+	if b := x.bills.Get(billKey(p.Institution, p.Bill.ID)); b != nil {
+		others += b.Used
+	}
+	if others+p.Amount+p.CapturedSum() > p.Bill.SelfBorne-p.Bill.OwnPaid {
+		return state.Outcome{Code: policy.CodeAmountExceedsSelfBorne}
+	}
+	again := payment.Completion{
+		DecideBy:    now.Add(c.DecideWithin.Truncate(time.Microsecond)), // the state stores microseconds
+		AutoConfirm: c.AutoConfirm,
+	}
+	again.Candidates, again.Declines = x.sortOffers(now, c.Offers)
+	effects, code := p.Complete(now, again)
+	if code != "" {
+		return state.Refuse(code)
+	}
+	p.Ticket = c.Ticket
+	if c.Persons != nil {
+		p.Persons = *c.Persons
+	}
+	if c.Beneficiary != nil {
+		p.Beneficiary = x.storedBeneficiary(c.Beneficiary)
+	}
+	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
+	x.actOnPayment(p, effects)
+	p.keepGrantOrder(c.Offers)
+	return state.Outcome{ID: p.ID}
+}

@@ -1,0 +1,168 @@
+package ledger
+
+// This file keeps virtual limits where a core system outside has the accounts. The log says what is left of a
+// limit, and holds in the core follow it, one call at a time. A core cannot change a hold: to hold less, the newest
+// holds are released and the rest is held anew; to hold more, another hold is added.
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	// CoverHoldsMax is how many holds a Cover has; then the newest is replaced by a larger one.
+	CoverHoldsMax = 8
+	// coverRetry is how often a core is asked again for what the account did not have.
+	coverRetry = time.Hour
+)
+
+// FormatReserveRef is the reference of one hold of a virtual limit.
+func FormatReserveRef(grantID string, number int) string {
+	return grantID + "/v" + strconv.Itoa(number)
+}
+
+// ParseReserveRef reverses FormatReserveRef, and reports whether a reference has that form.
+func ParseReserveRef(ref string) (string, int, bool) {
+	grantID, text, _ := strings.Cut(ref, "/v")
+	number, err := strconv.Atoi(text)
+	return grantID, number, err == nil && strings.HasPrefix(grantID, "g-")
+}
+
+// FindCalledHold returns the hold that the call under way is about, and its reference.
+func (c *Cover) FindCalledHold() (CoverHold, string) {
+	last := c.Holds[len(c.Holds)-1]
+	return last, FormatReserveRef(c.GrantID, last.Number)
+}
+
+// ListRefs returns the references of the holds that the core may be holding.
+func (c *Cover) ListRefs() []string {
+	refs := make([]string, len(c.Holds))
+	for i, h := range c.Holds {
+		refs[i] = FormatReserveRef(c.GrantID, h.Number)
+	}
+	return refs
+}
+
+// sumHolds returns the most that the core may be holding.
+func (c *Cover) sumHolds() money.Amount {
+	var sum money.Amount
+	for _, h := range c.Holds {
+		sum += h.Amount
+	}
+	return sum
+}
+
+// Cover reads the cover of a grant; nil if it has none.
+func (v View) Cover(grantID string) (*Cover, error) {
+	return state.Read[Cover](v.State, state.KeyCover, grantID)
+}
+
+// IsDrawn reports whether the hold's money comes from a virtual limit.
+func (h *HoldRecord) IsDrawn() bool { return h.Verdict != nil && h.Verdict.LimitFacts.Reserved }
+
+// drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back.
+func (x *tx) drawFromCover(grantID string, amount money.Amount) {
+	g := x.grants.Get(grantID)
+	if g == nil || g.EffectiveStatus(policy.Day(x.Now)).Final() {
+		return
+	}
+	x.resizeCover(g, max(0, g.Reserve.Left-amount))
+	x.grants.Put(g.ID, g)
+}
+
+// resizeCover counts what is to be left among the account's open holds, so that no other payment takes it while the
+// core does not hold it.
+func (x *tx) resizeCover(g *GrantRecord, left money.Amount) {
+	c, by := x.covers.Get(g.ID), left-g.Reserve.Left
+	if c == nil || by == 0 {
+		return
+	}
+	g.Reserve.Left = left
+	c.Drawn += max(0, -by)
+	x.addUse(yearUseKey(string(g.Payer), g.Reserve.Year), by)
+	x.addUse(openUseKey(string(g.Payer)), by)
+	if c.Call == 0 {
+		x.planCoverCall(c, left)
+	}
+	x.covers.Put(g.ID, c)
+}
+
+// planCoverCall begins the call that brings a cover nearer to what is left, if it needs one.
+func (x *tx) planCoverCall(c *Cover, left money.Amount) {
+	held := c.sumHolds()
+	switch c.Drawn = min(c.Drawn, held); {
+	case c.Drawn > 0 || held < left && len(c.Holds) == CoverHoldsMax:
+		x.keepCover(c, hold.CallRelease, hold.CallWait)
+	case held >= left:
+		c.Short = false
+		x.keepCover(c, 0, 0)
+	default:
+		c.Number++
+		c.Holds = append(c.Holds, CoverHold{c.Number, left - held})
+		x.keepCover(c, hold.CallHold, hold.CallWait)
+	}
+}
+
+// keepCover stores a cover with its call, and wakes it after a wait; with none, never.
+func (x *tx) keepCover(c *Cover, call hold.Action, wait time.Duration) {
+	var due time.Time
+	if c.Call, c.Wait = call, wait; wait > 0 {
+		due = x.Now.Add(wait)
+	}
+	x.keepCall(c.GrantID, call != 0)
+	x.SetDeadline(state.DueCover, c.GrantID, &c.Due, due)
+	x.covers.Put(c.GrantID, c)
+	x.effects.Grants = appendOnce(x.effects.Grants, c.GrantID)
+}
+
+// applyCoverResult applies the core's answer, if the cover still waits for that call. A limit that the core does not
+// hold in full stays granted: its payments get what the account has.
+func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
+	c, g := x.covers.Get(r.GrantID), x.grants.Get(r.GrantID)
+	if c == nil || g == nil || c.Call == 0 || c.Call != r.Call {
+		return state.Outcome{}
+	}
+	asked, _ := c.FindCalledHold()
+	if asked.Number != r.Number {
+		return state.Outcome{}
+	}
+	c.Holds = c.Holds[:len(c.Holds)-1]
+	if r.Call == hold.CallRelease {
+		c.Drawn = c.Drawn.Less(asked.Amount)
+	} else if r.Held > 0 {
+		c.Holds = append(c.Holds, CoverHold{asked.Number, min(r.Held, asked.Amount)})
+	}
+	switch {
+	case r.Call == hold.CallRelease || r.Held >= asked.Amount || c.Drawn > 0:
+		x.planCoverCall(c, g.Reserve.Left)
+	case r.Stale:
+		x.keepCover(c, 0, hold.CallWait)
+	default:
+		if !c.Short {
+			x.raiseAlarm(AlarmLimitUncovered, g.ID)
+		}
+		c.Short = true
+		x.keepCover(c, 0, coverRetry)
+	}
+	return state.Outcome{}
+}
+
+// expireCover repeats a call or asks for what is missing, and reports whether the deadline was still the cover's own.
+func (x *tx) expireCover(_ time.Time, item state.Deadline) bool {
+	c, g := x.covers.Get(item.ID), x.grants.Get(item.ID)
+	switch {
+	case c == nil || g == nil || !c.Due.Equal(item.At):
+		return false
+	case c.Call == 0:
+		x.planCoverCall(c, g.Reserve.Left)
+	default:
+		x.keepCover(c, c.Call, min(2*c.Wait, hold.CallMax))
+	}
+	return true
+}

@@ -1,0 +1,458 @@
+package ledger
+
+// This file is the payer's side of a payment: holds on accounts, captures and releases.
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"gongji/adapters"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// isIDOf reports whether a region made an id: ids name their region, so that none can act on another's payments.
+func isIDOf(letter, id string, region federation.Region) bool {
+	return strings.HasPrefix(id, letter+"-"+string(region)+"-")
+}
+
+// handleHoldRequest begins a hold or refuses it; the peer gets an answer in any case.
+func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.HoldRequest, in *InMessage) {
+	latest := now.Add(hold.DecideMax).UnixMicro()
+	if !isIDOf("h", m.GetHoldId(), peer) || !isIDOf("p", m.GetPaymentId(), peer) ||
+		m.GetAmount() <= 0 || m.GetAmount() > money.Max.Fen() || m.GetDecideBy() > latest {
+		x.reportViolation(peer, holdViolation(m, peer), m.GetHoldId())
+		x.sendTo(peer, newHoldAnswer(m.GetHoldId(), 0, "", policy.CodeNotFound, nil), nil, nil)
+		return
+	}
+	if h := x.holds.Get(m.GetHoldId()); h != nil {
+		x.answerAgain(peer, h)
+		return
+	}
+	h := &HoldRecord{
+		Hold: hold.Hold{
+			ID: m.GetHoldId(), PaymentID: m.GetPaymentId(), Origin: string(peer), GrantID: m.GetGrantId(),
+			Asked: money.Amount(m.GetAmount()), DecideBy: time.UnixMicro(m.GetDecideBy()).UTC(),
+		},
+		Purpose: policy.Purpose(m.GetPurpose()), Institution: m.GetInstitution(), VisitID: m.GetVisitId(),
+		InCore: x.cfg.Book == nil,
+	}
+	if !now.Before(h.DecideBy) {
+		x.countPeerCost(peer)
+		x.runHoldActions(now, h, h.DeclineLate(now))
+		return
+	}
+	if link := x.links.Get(string(peer)); link != nil && link.IsRecovering() {
+		x.reportViolation(peer, ViolationBeforeReconciling, h.ID)
+		h.State = hold.Requested
+		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
+		return
+	}
+	g := x.grants.Get(m.GetGrantId())
+	if code := x.holdRefusal(g, in, m.GetTicket()); code != "" {
+		if in.Ticket == "" { // a ticket that was refused is audited as such
+			x.reportViolation(peer, ViolationHoldRefused, h.ID)
+		} else {
+			x.countPeerCost(peer)
+		}
+		h.State = hold.Requested
+		x.runHoldActions(now, h, h.Check(now, 0, "", code))
+		return
+	}
+	if x.noRoom || x.History.InRecovery() || len(x.History.Unsettled) > 0 && x.mayHaveSpent(string(g.Payer)) {
+		h.State = hold.Requested
+		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
+		return
+	}
+	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
+	if p := x.persons.Get(h.Account); p != nil {
+		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName
+	}
+	x.runHoldActions(now, h, h.Request(now))
+}
+
+// holdRefusal returns why a hold is refused before any rule is checked: no such grant, another person's, or no valid
+// ticket. All get the same code, so that nobody learns of other people's grants by asking.
+func (x *tx) holdRefusal(g *GrantRecord, in *InMessage, ticket []byte) policy.Code {
+	if g == nil || in.Person == nil || in.Ticket != "" || x.isTicketUntrusted(ticket) {
+		return policy.CodeNotFound
+	}
+	// The ticket was signed by the home that the message names for the person. It must be the home that the grant
+	// knows: the number alone would let any region sign for anybody.
+	no := in.Person.Number // a message of this region to itself names the person by number
+	if in.Person.Tokens() != nil {
+		no, _ = x.findPerson(in.Person)
+	}
+	if no == "" || no != string(g.Beneficiary) || in.Person.Region != g.BeneficiaryRegion {
+		return policy.CodeNotFound
+	}
+	return ""
+}
+
+// runHoldActions carries out a hold's actions: in this entry with a Book, by a call that the leader makes with a core
+// outside. It stores the hold and what follows from its state: limits used, deadline, call under way.
+func (x *tx) runHoldActions(now time.Time, h *HoldRecord, actions []hold.Action) {
+	wasOpen := !hold.State(lastState(h.StateChanges)).Final()
+	for len(actions) > 0 && x.Err == nil {
+		a := actions[0]
+		actions = actions[1:]
+		switch a {
+		case hold.CallPerson, hold.CallHold, hold.CallCapture, hold.CallRelease:
+			if !h.InCore {
+				actions = append(actions, x.callBook(now, h, a)...)
+			}
+		case hold.SendAnswer:
+			x.sendHoldAnswer(h)
+		case hold.SendOutcome:
+			x.sendOutcome(h, false)
+		case hold.SendForced:
+			x.sendOutcome(h, true)
+		case hold.AskOrigin:
+			x.sendTo(federation.Region(h.Origin), &wirepb.Body{Kind: &wirepb.Body_Enquiry{Enquiry: &wirepb.Enquiry{
+				HoldId: h.ID, PaymentId: h.PaymentID,
+			}}}, nil, nil)
+		case hold.Free:
+		}
+		x.updateHoldUse(h)
+		h.StateChanges = addStateChange(h.StateChanges, now, uint8(h.State))
+	}
+	h.StateChanges = addStateChange(h.StateChanges, now, uint8(h.State))
+	x.updateHoldUse(h)
+	x.postMovements(h)
+	x.countHold(h)
+	if wasOpen && h.State.Final() {
+		x.noteHoldEnd(h)
+	}
+	if h.InCore {
+		x.keepCall(h.ID, h.PendingCall() != 0)
+	}
+	x.SetDeadline(state.DueHold, h.ID, &h.Due, h.WakeAt)
+	x.holds.Put(h.ID, h)
+}
+
+// keepCall records whether a call to a core outside is under way, so that this leader or the next one makes it.
+func (x *tx) keepCall(key string, pending bool) {
+	if !pending {
+		x.Delete(state.Key(state.KeyCall, key))
+		return
+	}
+	x.Set(state.Key(state.KeyCall, key), nil)
+	x.effects.Calls = appendOnce(x.effects.Calls, key)
+}
+
+// callBook calls the region's own Book, which answers at once. If the region has no Book any more, the hold waits: the
+// call is repeated when it wakes.
+func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action {
+	book := x.cfg.Book
+	if book == nil {
+		return nil
+	}
+	switch a {
+	case hold.CallPerson:
+		facts := FactsOf(x.bookAccount(h.Account))
+		return x.checkHold(now, h, &facts)
+	case hold.CallHold:
+		return x.holdInBook(now, h)
+	case hold.CallCapture:
+		err := book.Capture(x, now, h.ID, h.Take.Fen())
+		if reason := x.bookRefusal(err); reason != "" {
+			return h.OnCoreRefusedCapture(now)
+		}
+		x.refillReserve(now, h, h.Amount-h.Take)
+		return h.OnCoreCaptured(now, h.Take)
+	case hold.CallRelease:
+		err := book.Release(x, now, h.ID)
+		if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok && refusal.Reason == adapters.ReasonCaptured {
+			x.raiseCoreWon(h, money.Amount(refusal.Captured))
+			return h.OnCoreCaptured(now, money.Amount(refusal.Captured))
+		}
+		if x.bookRefusal(err) == "" && !h.Placed.IsZero() {
+			x.refillReserve(now, h, h.Amount)
+		}
+		return h.OnCoreReleased(now)
+	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
+	}
+	return nil
+}
+
+// bookRefusal is the Book's refusal in an error; any other error means that the state is damaged.
+func (x *tx) bookRefusal(err error) adapters.Reason {
+	if err == nil {
+		return ""
+	}
+	if reason := adapters.ReasonOf(err); reason != "" {
+		return reason
+	}
+	x.Fail(err)
+	return ""
+}
+
+// holdRefusalCode is the code with which a hold is declined when the core refuses.
+func holdRefusalCode(r adapters.Reason) policy.Code {
+	switch r {
+	case adapters.ReasonBalance:
+		return policy.CodeBalanceInsufficient
+	case adapters.ReasonStatus:
+		return policy.CodePayerNotInsured
+	case adapters.ReasonScheme:
+		return policy.CodePayerScheme
+	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity:
+		return policy.CodeNotFound
+	case adapters.ReasonClosed, adapters.ReasonReleased, adapters.ReasonCaptured, adapters.ReasonNotHeld,
+		adapters.ReasonAbove, adapters.ReasonLate, adapters.ReasonConflict, adapters.ReasonInvalid,
+		adapters.ReasonPaid, adapters.ReasonOpenHolds, adapters.ReasonNoEntry:
+	}
+	return policy.CodeCoreUnavailable
+}
+
+// CorePerson is a person as core systems are asked about one.
+func CorePerson(who person.Person) adapters.Person {
+	return adapters.Person{IDType: who.IDType, Number: who.Number.Clear(), Name: who.Name.Clear()}
+}
+
+// FactsOf is what a core system or the Book says of an account; known is whether there is one.
+func FactsOf(a adapters.Account, known bool) Facts {
+	return Facts{
+		Known: known, Scheme: a.Scheme, Status: a.Status, Balance: money.Amount(a.Balance), Held: money.Amount(a.Held),
+		Year: a.Year, Opening: money.Amount(a.Opening), Provisional: a.Provisional, Credited: money.Amount(a.Credited),
+	}
+}
+
+func (f *Facts) account() adapters.Account {
+	return adapters.Account{
+		Scheme: f.Scheme, Status: f.Status, Balance: f.Balance.Fen(), Held: f.Held.Fen(),
+		Year: f.Year, Opening: f.Opening.Fen(), Provisional: f.Provisional, Credited: f.Credited.Fen(),
+	}
+}
+
+// checkHold checks a hold against the rules: who may pay, and how much.
+func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
+	if h.State != hold.Requested || h.Checked {
+		return nil
+	}
+	h.Year, h.CheckedAt = policy.Year(now), now
+	g := x.grants.Get(h.GrantID)
+	if g == nil || !f.Known {
+		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
+		return h.Check(now, 0, "", policy.CodeNotFound)
+	}
+	g = x.limitByMandate(g, h.Purpose)
+	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.amountUsed)
+	h.Verdict = verdict
+	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
+	if refused != "" {
+		return h.Check(now, 0, "", refused)
+	}
+	return h.Check(now, verdict.Given, verdict.LimitedBy, "")
+}
+
+// judgeHold is the rules' verdict on a hold (nil without rules), and the code of the refusal if nothing is given.
+func judgeHold(
+	now time.Time, h *HoldRecord, g *GrantRecord, f *Facts, in InForce, used func(key string) money.Amount,
+) (*Verdict, policy.Code) {
+	day := policy.Day(now)
+	rules, err := in.Rules.At(day)
+	if err != nil {
+		return nil, policy.CodePurposeNotOpen
+	}
+	v := &Verdict{
+		Rules: rules.EffectiveFrom, Scheme: f.Scheme, Status: f.Status, Provisional: f.account().InYear(h.Year).Provisional,
+		GrantUsable: g.Usable(day), PairOpen: in.PairOpen(now, federation.Region(h.Origin)),
+	}
+	err = policy.CheckEligible(policy.Use{
+		GrantUsable: v.GrantUsable, Scheme: policy.Scheme(f.Scheme), Status: policy.InsuredStatus(f.Status),
+		Relation: g.Terms.Relation, PairOpen: v.PairOpen, Scope: policy.ScopeOf(string(in.Self), h.Origin),
+		Purpose: h.Purpose, Rules: rules,
+	})
+	if err != nil {
+		return v, policy.CodeOf(err)
+	}
+	v.setDecision(gatherLimitFacts(h, g, f, rules, used))
+	if v.Given <= 0 {
+		return v, v.LimitedBy
+	}
+	return v, ""
+}
+
+// gatherLimitFacts gathers what the limits depend on; used reads a record of use.
+func gatherLimitFacts(
+	h *HoldRecord, g *GrantRecord, f *Facts, rules *policy.Rules, used func(key string) money.Amount,
+) policy.LimitFacts {
+	open := f.Held
+	if h.InCore {
+		open = max(used(openUseKey(h.Account)), f.Held)
+	}
+	account := f.account().InYear(h.Year)
+	in := policy.LimitFacts{
+		Amount: h.Asked, Balance: f.Balance, OpenHolds: open,
+		Opening:          money.Amount(account.Opening),
+		Credited:         money.Amount(account.Credited),
+		UsedYear:         used(yearUseKey(h.Account, h.Year)),
+		UsedVisit:        used(visitUseKey(h.Account, h.Origin, h.VisitID)),
+		UsedGrant:        used(grantUseKey(h.GrantID, h.Year)),
+		PaymentLimit:     g.Terms.PerPaymentLimit,
+		GrantAnnualLimit: g.Terms.AnnualLimit,
+		Terms:            rules.Terms(h.Purpose),
+	}
+	if g.hasReserve() { // the account was checked when the limit was set; its quota is checked again in another year
+		in.Balance, in.OpenHolds = g.Reserve.Left, 0
+		in.Reserved, in.QuotaCounted = true, g.Reserve.Year == h.Year
+	}
+	return in
+}
+
+func newHoldAnswer(holdID string, amount money.Amount, limitedBy, code policy.Code, h *HoldRecord) *wirepb.Body {
+	a := &wirepb.HoldAnswer{HoldId: holdID, Amount: amount.Fen(), LimitedBy: string(limitedBy), Code: string(code)}
+	if h != nil && code == "" {
+		a.Payer, a.PayerName, a.Unsecured = h.Payer, h.PayerName, h.Unsecured
+	}
+	return &wirepb.Body{Kind: &wirepb.Body_HoldAnswer{HoldAnswer: a}}
+}
+
+func (x *tx) sendHoldAnswer(h *HoldRecord) {
+	code := h.Code
+	if h.State == hold.Declined && code == "" {
+		code = policy.CodeCoreUnavailable
+	}
+	x.sendTo(federation.Region(h.Origin), newHoldAnswer(h.ID, h.Amount, h.LimitedBy, code, h), nil, nil)
+}
+
+func (x *tx) sendOutcome(h *HoldRecord, forced bool) {
+	state := h.State.String()
+	x.sendTo(federation.Region(h.Origin), &wirepb.Body{Kind: &wirepb.Body_Outcome{Outcome: &wirepb.Outcome{
+		HoldId: h.ID, ActId: h.Act, State: state, Captured: h.Captured.Fen(), Forced: forced || h.ByForce,
+	}}}, nil, nil)
+}
+
+// findHoldForDecision finds the hold that an origin decides on. An unknown one is recorded as ended, so that a hold
+// request that arrives later changes nothing.
+func (x *tx) findHoldForDecision(
+	now time.Time, peer federation.Region, holdID, paymentID, act string, end hold.State,
+) *HoldRecord {
+	if !isIDOf("h", holdID, peer) || !isIDOf("p", paymentID, peer) {
+		x.reportViolation(peer, ViolationHold, holdID)
+		return nil
+	}
+	h := x.holds.Get(holdID)
+	if h == nil || h.State.Final() {
+		x.countPeerCost(peer)
+	}
+	if h == nil {
+		h = &HoldRecord{Hold: hold.Hold{
+			ID: holdID, PaymentID: paymentID, Origin: string(peer), State: end, Act: act, Ended: now,
+		}}
+	}
+	return h
+}
+
+func (x *tx) handleCapture(now time.Time, peer federation.Region, m *wirepb.Capture) {
+	h := x.findHoldForDecision(now, peer, m.GetHoldId(), m.GetPaymentId(), m.GetActId(), hold.CaptureFailed)
+	if h == nil {
+		return
+	}
+	if m.GetAmount() <= 0 {
+		x.reportViolation(peer, ViolationImpossible, h.ID)
+		return
+	}
+	x.noteClaim(h, m.GetActId(), money.Amount(m.GetAmount()))
+	x.runHoldActions(now, h, h.Capture(now, m.GetActId(), money.Amount(m.GetAmount())))
+}
+
+func (x *tx) handleRelease(now time.Time, peer federation.Region, m *wirepb.Release) {
+	h := x.findHoldForDecision(now, peer, m.GetHoldId(), m.GetPaymentId(), m.GetActId(), hold.Released)
+	if h == nil {
+		return
+	}
+	h.Void = h.Void || m.GetDeclined()
+	x.runHoldActions(now, h, h.Release(now, m.GetActId()))
+}
+
+// expireHold acts on a hold's deadline, and reports whether the deadline was still the hold's own.
+func (x *tx) expireHold(now time.Time, item state.Deadline) bool {
+	h := x.holds.Get(item.ID)
+	if h == nil || !h.Due.Equal(item.At) {
+		return false
+	}
+	x.runHoldActions(now, h, h.Expire(now))
+	return true
+}
+
+// applyCoreResult applies the answer of a core outside, if the hold still waits for that call.
+func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
+	h := x.holds.Get(c.HoldID)
+	if h == nil || !h.InCore || h.PendingCall() != c.Call {
+		return state.Outcome{}
+	}
+	var next []hold.Action
+	switch c.Call {
+	case hold.CallPerson:
+		if c.Refused != "" {
+			if adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
+				x.endForPayer(now, h.GrantID)
+			}
+			next = h.Check(now, 0, "", holdRefusalCode(adapters.Reason(c.Refused)))
+		} else {
+			next = x.checkHold(now, h, &c.Facts)
+		}
+	case hold.CallHold:
+		if c.Refused != "" {
+			next = h.OnCoreRefusedHold(now, holdRefusalCode(adapters.Reason(c.Refused)))
+		} else {
+			h.Unsecured = x.maskNewFlag(c.Unsecured)
+			next = h.OnCoreHeld(now, c.Amount)
+		}
+	case hold.CallCapture:
+		if c.Refused != "" {
+			next = h.OnCoreRefusedCapture(now)
+		} else {
+			next = h.OnCoreCaptured(now, h.Take)
+		}
+	case hold.CallRelease:
+		switch c.Refused {
+		case string(adapters.ReasonCaptured):
+			x.raiseCoreWon(h, c.Amount)
+			next = h.OnCoreCaptured(now, c.Amount)
+		case "":
+			if h.State == hold.Undoing { // its capture was refused
+				x.raiseMoneyAlarm(AlarmCaptureFailed, h.ID, federation.Region(h.Origin), h.Take)
+			}
+			next = h.OnCoreReleased(now)
+		default:
+			return state.Outcome{} // not confirmed: the call is repeated when the hold wakes
+		}
+	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
+		return state.Outcome{}
+	}
+	x.runHoldActions(now, h, next)
+	return state.Outcome{}
+}
+
+// forceRelease releases a hold in doubt, whose origin does not decide any more, when two operators agree.
+func (x *tx) forceRelease(now time.Time, c *ForceRelease) state.Outcome {
+	h := x.holds.Get(c.HoldID)
+	if h == nil {
+		h = x.adoptForgottenHold(c.HoldID)
+	}
+	if h == nil {
+		return state.Refuse(policy.CodeNotFound)
+	}
+	if c.Second != "" && c.Second == c.Operator || !x.BothHaveRight(c.Operator, c.Second, operator.Operate) {
+		return state.Refuse(policy.CodeForbidden)
+	}
+	actions, code := h.ForceRelease(now, c.Operator)
+	if code == "" && c.Second != "" && len(actions) == 0 {
+		actions, code = h.ForceRelease(now, c.Second)
+	}
+	if code != "" {
+		return state.Refuse(code)
+	}
+	x.runHoldActions(now, h, actions)
+	return state.Outcome{ID: h.ID}
+}

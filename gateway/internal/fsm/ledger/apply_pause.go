@@ -1,0 +1,113 @@
+package ledger
+
+// This file pauses and reopens payments, and repeats at once what would be repeated later. None of it moves money that
+// would not move anyway.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const metaPauses = "pauses"
+
+// IsPaused reports whether operators have stopped new holds with a region, or with all.
+func (f InForce) IsPaused(with federation.Region) bool {
+	return slices.ContainsFunc(f.Pauses, func(p Pause) bool { return p.Region == with || p.Region == f.Self })
+}
+
+// Pauses lists those in force, oldest first.
+func (v View) Pauses() ([]Pause, error) {
+	r, err := state.Value[pausesRecord](v.State, state.KeyMeta, metaPauses)
+	return r.List, err
+}
+
+// storePauses takes a list that nobody else has: the one before is still read through InForce.
+func (x *tx) storePauses(list []Pause) state.Outcome {
+	x.Pauses, x.inForceChanged = list, true
+	x.Store(state.KeyMeta, metaPauses, &pausesRecord{list})
+	return state.Outcome{}
+}
+
+func (x *tx) pauseRegion(now time.Time, c *Pause) state.Outcome {
+	if slices.ContainsFunc(x.Pauses, func(p Pause) bool { return p.Region == c.Region }) {
+		return state.Outcome{Replay: true}
+	}
+	known := c.Region == x.Self
+	if !known && x.Directory != nil {
+		_, known = x.Directory.Member(c.Region)
+	}
+	if !known {
+		return state.Outcome{
+			Code: policy.CodeNotFound, Detail: "The directory has no such region: see gateway links list.",
+			DetailZH: "目录中没有该统筹区，请用 gateway links list 核对。",
+		}
+	}
+	c.Since = now
+	return x.storePauses(append(slices.Clone(x.Pauses), *c))
+}
+
+func (x *tx) reopenRegion(_ time.Time, c *Reopen) state.Outcome {
+	at := slices.IndexFunc(x.Pauses, func(p Pause) bool { return p.Region == c.Region && p.Since.Equal(c.Since) })
+	if at < 0 {
+		return state.Outcome{
+			Code: policy.CodeWrongState, Detail: "That pause has ended already: see gateway pause list.",
+			DetailZH: "该次暂停已结束，请用 gateway pause list 查看。",
+		}
+	}
+	return x.storePauses(slices.Delete(slices.Clone(x.Pauses), at, at+1))
+}
+
+func (x *tx) askAgain(now time.Time, c *AskAgain) state.Outcome {
+	h := x.holds.Get(c.HoldID)
+	if h == nil {
+		return state.Outcome{
+			Code: policy.CodeNotFound, Detail: "This region has no such hold: ask at the payer's home.",
+			DetailZH: "本统筹区没有该笔冻结，请在共济人参保地办理。",
+		}
+	}
+	if h.State != hold.InDoubt {
+		return state.Outcome{
+			Code: policy.CodeWrongState, Detail: "The hold is not in doubt: see gateway payment show.",
+			DetailZH: "该笔冻结并非存疑状态，请用 gateway payment show 查看。",
+		}
+	}
+	h.WakeAt, h.Wait = now, hold.EnquiryWait
+	x.runHoldActions(now, h, h.Expire(now))
+	return state.Outcome{ID: h.ID}
+}
+
+// retryRefund never revives a refund that has failed: its platform was told so, and may have paid in cash.
+func (x *tx) retryRefund(now time.Time, c *RetryRefund) state.Outcome {
+	var tell []int
+	if r := x.refunds.Get(c.RefundID); r != nil && !r.State().Final() {
+		for i := range r.Legs {
+			if r.Legs[i].State == refund.Requested {
+				tell = append(tell, i)
+			}
+		}
+		x.actOnRefund(r, tell)
+	}
+	open := len(tell) > 0
+	holds, err := x.view().HoldsOf(paymentOfRefund(c.RefundID))
+	x.Fail(err)
+	for _, h := range holds {
+		if r := x.returns.Get(returnKey(h.ID, c.RefundID)); r != nil && !r.State.Final() {
+			r.WakeAt, r.Wait, open = now, refund.CallWait, true
+			x.runReturnActions(now, x.holds.Get(h.ID), r, r.Expire(now))
+		}
+	}
+	if !open {
+		return state.Outcome{
+			Code:     policy.CodeWrongState,
+			Detail:   "No such refund waits here: see gateway payment show. For one that has failed, its platform asks anew.",
+			DetailZH: "本统筹区没有该笔待办退费，请用 gateway payment show 查看；已失败的退费须由平台重新发起。",
+		}
+	}
+	return state.Outcome{ID: c.RefundID}
+}

@@ -1,0 +1,406 @@
+package ledger
+
+// This file collects yearly premiums under mandates. The payers' homes hold the money, and the tax office
+// registers the premium as paid. The money is held first and captured in the entry that brings the registration, so
+// that neither is done twice. captureUndecidedPremium says what happens when the registration is late.
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Times and bounds of the collection.
+const (
+	// PremiumsOpenMax is how many attempts of one purpose may be under way: it bounds what piles up while a core does not
+	// answer.
+	PremiumsOpenMax  = 256
+	beginPremiumsMax = 32  // attempts that one command begins
+	mandateScanMax   = 256 // mandates that one command looks at
+	// leaderWaitMin and leaderWaitMax are the first and the longest wait before the leader is asked again; the wait
+	// doubles.
+	leaderWaitMin = 10 * time.Second
+	leaderWaitMax = 5 * time.Minute
+	// takeMargin is how long before its deadline a payment is captured whose registration is not known.
+	takeMargin = time.Minute
+)
+
+// PremiumPlatform stands for the platform in requests that the collection makes. No platform can have this name.
+const PremiumPlatform = "gongji/premium"
+
+// PremiumRequest names the payment of a premium's present attempt. It is the same for every leader, so that one attempt
+// makes one payment.
+func PremiumRequest(p *PremiumRecord) Request {
+	return Request{
+		Platform: PremiumPlatform, ID: fmt.Sprintf("%s-%d-%s-%d", p.Purpose, p.Year, p.Person, p.Attempt),
+	}
+}
+
+func premiumKey(p policy.Purpose, year int, no string) string {
+	return premiumPrefix(p, year) + state.JoinKey(no)
+}
+
+func premiumPrefix(p policy.Purpose, year int) string {
+	return state.JoinKey("r", string(p), strconv.Itoa(year))
+}
+
+func seasonKey(p policy.Purpose) string { return state.JoinKey("s", string(p)) }
+
+// collectPremiums begins or closes the premiums of the next persons with mandates, from where the last command stopped.
+func (x *tx) collectPremiums(now time.Time, c *CollectPremiums) state.Outcome {
+	if !c.Purpose.Premium() {
+		return state.Refuse(policy.CodeInvalidRequest)
+	}
+	s := x.seasons.Get(seasonKey(c.Purpose))
+	premium, step := NextSeasonStep(x.Rules, c.Purpose, s, now)
+	if step == SeasonIdle {
+		return state.Outcome{}
+	}
+	if s == nil {
+		s = new(SeasonRecord)
+	}
+	x.seasons.Put(seasonKey(c.Purpose), s)
+	most := beginPremiumsMax
+	if step == SeasonClose {
+		s.beginClosing()
+	} else {
+		s.beginPass(now)
+		most = min(most, PremiumsOpenMax-s.Open)
+	}
+	if most <= 0 {
+		return state.Outcome{}
+	}
+	persons, after, end := x.personsWithMandate(c.Purpose, s.After, most)
+	for _, no := range persons {
+		if step == SeasonClose {
+			x.closePremium(now, s, premium, c.Purpose, no)
+		} else if len(x.usableMandates(now, premium.Purpose, no)) > 0 {
+			x.startPremiumAttempt(now, s, premium, no)
+		}
+	}
+	s.advancePass(after, end)
+	return state.Outcome{}
+}
+
+// personsWithMandate lists persons with an active mandate behind a key, at most so many. It returns the key behind
+// which to go on, and whether there are no more.
+func (x *tx) personsWithMandate(p policy.Purpose, after string, most int) ([]string, string, bool) {
+	prefix := state.Key(state.KeyMandateNotice, state.JoinKey(string(p)))
+	lo := prefix
+	if after != "" {
+		lo = append(state.Key(state.KeyMandateNotice, after), 0)
+	}
+	var persons []string
+	looked, end := 0, true
+	x.Scan(lo, state.PrefixEnd(prefix), func(key, _ []byte) bool {
+		if looked >= mandateScanMax || len(persons) >= most {
+			end = false
+			return false
+		}
+		looked++
+		after = string(key[1:])
+		parts := state.SplitKey(key[1:])
+		if len(parts) != 3 || (len(persons) > 0 && persons[len(persons)-1] == parts[1]) {
+			return true
+		}
+		if d := x.mandateNotices.Get(after); d != nil && d.Active {
+			persons = append(persons, parts[1])
+		}
+		return true
+	})
+	return persons, after, end
+}
+
+// startPremiumAttempt begins an attempt, if one is due.
+func (x *tx) startPremiumAttempt(now time.Time, s *SeasonRecord, premium policy.Premium, no string) {
+	rec := x.premiums.Get(premiumKey(premium.Purpose, s.Year, no))
+	if rec != nil && !rec.canRetry() {
+		return
+	}
+	if rec == nil {
+		rec = &PremiumRecord{Purpose: premium.Purpose, Year: s.Year, Person: no}
+	}
+	rec.Attempt++
+	rec.Amount, rec.PaymentID, rec.Registered, rec.PaidBefore = premium.Amount, "", false, false
+	if x.isPremiumTaken(rec.Key()) {
+		x.skipPaidPremium(now, rec)
+		return
+	}
+	x.setPremiumState(rec, StateAsking)
+	x.askLeader(now, rec)
+}
+
+// skipPaidPremium ends a premium that somebody else has paid or is paying. While that is in doubt, it waits.
+func (x *tx) skipPaidPremium(now time.Time, rec *PremiumRecord) {
+	if rec.PaidBefore = !x.checkPremiumDoubt(rec.Key()); !rec.PaidBefore {
+		x.failPremiumAttempt(now, rec, "")
+		return
+	}
+	x.endPremium(now, rec, StateSkipped, "")
+}
+
+// closePremium ends a premium that was not paid in the season. An attempt under way is still finished.
+func (x *tx) closePremium(now time.Time, s *SeasonRecord, premium policy.Premium, p policy.Purpose, no string) {
+	rec := x.premiums.Get(premiumKey(p, s.Year, no))
+	switch {
+	case rec == nil:
+		if x.hadMandate(now, s, p, no) {
+			rec = &PremiumRecord{Purpose: p, Year: s.Year, Person: no, Amount: premium.Amount}
+			x.endPremium(now, rec, StateFailed, policy.CodeTimeout)
+		}
+	case rec.State == StateWaiting:
+		x.endPremium(now, rec, StateFailed, rec.Code)
+	case rec.State == StateAsking:
+		x.endPremium(now, rec, StateFailed, policy.CodeCoreUnavailable)
+	}
+}
+
+// hadMandate reports whether a person had a mandate in the season, though no attempt was ever begun.
+func (x *tx) hadMandate(now time.Time, s *SeasonRecord, p policy.Purpose, no string) bool {
+	for _, d := range x.usableMandates(now, p, no) {
+		if policy.Day(d.Since) <= s.Day {
+			return true
+		}
+	}
+	return false
+}
+
+// setPremiumState changes the state of a premium, and the season's count of premiums in each state.
+func (x *tx) setPremiumState(rec *PremiumRecord, to PremiumState) {
+	if s := x.seasons.Get(seasonKey(rec.Purpose)); s != nil && s.Year == rec.Year {
+		if n := s.counterOf(rec.State); n != nil {
+			*n--
+		}
+		*s.counterOf(to)++
+		x.seasons.Put(seasonKey(rec.Purpose), s)
+	}
+	rec.State, rec.Wait = to, 0
+	x.setPremiumDeadline(rec, time.Time{})
+}
+
+func (x *tx) setPremiumDeadline(rec *PremiumRecord, at time.Time) {
+	x.SetDeadline(state.DuePremium, rec.Key(), &rec.Due, at)
+	x.premiums.Put(rec.Key(), rec)
+}
+
+// askLeader asks the leader to do its part, and again until its report is in the log.
+func (x *tx) askLeader(now time.Time, rec *PremiumRecord) {
+	rec.Wait = max(leaderWaitMin, min(2*rec.Wait, leaderWaitMax))
+	at := now.Add(rec.Wait)
+	if rec.State == StatePaying && !rec.TakeBy.IsZero() && rec.TakeBy.Before(at) {
+		at = rec.TakeBy
+	}
+	x.setPremiumDeadline(rec, at)
+	x.effects.Premiums = appendOnce(x.effects.Premiums, rec.Key())
+}
+
+// expirePremium acts on a premium's deadline, and reports whether the deadline was still the premium's own.
+func (x *tx) expirePremium(now time.Time, item state.Deadline) bool {
+	rec := x.premiums.Get(item.ID)
+	if rec == nil || !rec.Due.Equal(item.At) {
+		return false
+	}
+	if rec.State == StatePaying && !rec.TakeBy.IsZero() && !now.Before(rec.TakeBy) {
+		x.captureUndecidedPremium(rec)
+	}
+	x.askLeader(now, rec)
+	return true
+}
+
+// captureUndecidedPremium captures the money of a premium whose registration is not known at the deadline: money for
+// what the core may have registered is never released. If the core has not registered it, the money is refunded. The
+// decision gets the time of the deadline, so that a region that was down for long decides as if it had been up.
+func (x *tx) captureUndecidedPremium(rec *PremiumRecord) {
+	at := rec.TakeBy
+	rec.TakeBy = time.Time{}
+	if p := x.payments.Get(rec.PaymentID); p != nil && p.State == payment.Held {
+		x.raiseAlarm(AlarmPremiumUndecided, p.ID)
+		x.capturePremium(at, p)
+	}
+}
+
+// capturePremium captures all that is held for a premium.
+func (x *tx) capturePremium(at time.Time, p *PaymentRecord) {
+	effects, code := p.Confirm(at, p.PlacedSum())
+	if code != "" {
+		x.raiseAlarm(AlarmPremiumOwed, p.ID)
+		return
+	}
+	x.actOnPayment(p, effects)
+}
+
+// applyPremiumReport applies the leader's report about a premium.
+func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
+	rec := x.premiums.Get(c.Key)
+	if rec == nil || rec.Attempt != c.Attempt || x.isPremiumFrozen(rec) {
+		return state.Outcome{}
+	}
+	switch {
+	case rec.State == StateAsking && c.Finding == PremiumPaidBefore:
+		x.skipPaidPremium(now, rec)
+	case rec.State == StateAsking && c.Finding == PremiumBlocked && c.Code == policy.CodePremiumPaid:
+		if x.isPremiumTaken(rec.Key()) {
+			x.skipPaidPremium(now, rec)
+		} else { // the other payment has ended since the leader saw it
+			x.failPremiumAttempt(now, rec, "")
+		}
+	case rec.State == StateAsking && c.Finding == PremiumBlocked:
+		x.failPremiumAttempt(now, rec, c.Code)
+	case c.Finding == PremiumPaidBefore && c.Code != "" && x.Format >= FormatAlarms:
+		// A late response to the check before the payment may have seen this payment's own registration.
+	case rec.State == StatePaying && c.Finding == PremiumRegistered:
+		rec.Registered = true
+		x.captureRegisteredPremium(now, rec)
+	case rec.State == StatePaying && (c.Finding == PremiumDenied || c.Finding == PremiumPaidBefore):
+		rec.PaidBefore = c.Finding == PremiumPaidBefore
+		rec.Code = c.Code
+		x.returnPremium(now, rec)
+	}
+	return state.Outcome{}
+}
+
+// bindPremiumPayment binds an attempt to its payment, in the entry that creates the payment.
+func (x *tx) bindPremiumPayment(c *CreatePayment) policy.Code {
+	rec := x.premiums.Get(c.Premium)
+	if rec == nil || rec.State != StateAsking || c.Request != PremiumRequest(rec) {
+		return policy.CodeWrongState
+	}
+	rec.PaymentID = c.PaymentID
+	x.setPremiumState(rec, StateHolding)
+	return ""
+}
+
+// followPremiumPayment takes a premium to its next state when its payment has changed.
+func (x *tx) followPremiumPayment(p *PaymentRecord) {
+	rec := x.premiums.Get(p.Premium)
+	if rec == nil || rec.PaymentID != p.ID {
+		return
+	}
+	over := p.State.Final() || (p.State == payment.Releasing && p.Cause == payment.CauseShort)
+	switch {
+	case rec.State == StateHolding && p.State == payment.Held:
+		x.registerPremium(x.Now, rec, p)
+	case rec.State == StateHolding && over:
+		x.failPremiumAttempt(x.Now, rec, paymentDeclineCode(p))
+	case rec.State == StateTaking && p.State.Final():
+		x.finishPaidPremium(x.Now, rec, p)
+	case rec.State == StateReturning && p.State.Final():
+		x.finishReturnedPremium(x.Now, rec, p)
+	}
+}
+
+// paymentDeclineCode is why a payment came to nothing: the code of its first decline.
+func paymentDeclineCode(p *PaymentRecord) policy.Code {
+	if len(p.Declines) > 0 {
+		return p.Declines[0].Code
+	}
+	return policy.CodeGrantNotActive // there was nobody to ask
+}
+
+// registerPremium registers a premium whose money is held. A region with a Book keeps the register itself; otherwise
+// the leader asks the core.
+func (x *tx) registerPremium(now time.Time, rec *PremiumRecord, p *PaymentRecord) {
+	if x.cfg.Book != nil {
+		rec.Registered = true
+		x.captureRegisteredPremium(now, rec)
+		return
+	}
+	x.setPremiumState(rec, StatePaying)
+	rec.TakeBy = p.DecideBy.Add(-takeMargin)
+	x.askLeader(now, rec)
+}
+
+// captureRegisteredPremium captures the money of a premium that is registered as paid.
+func (x *tx) captureRegisteredPremium(now time.Time, rec *PremiumRecord) {
+	p := x.payments.Get(rec.PaymentID)
+	if p == nil {
+		return
+	}
+	x.setPremiumState(rec, StateTaking)
+	switch p.State {
+	case payment.Held:
+		x.capturePremium(now, p)
+	case payment.Captured, payment.Declined, payment.Released, payment.Expired:
+		x.finishPaidPremium(now, rec, p)
+	case payment.Capturing, payment.Requested, payment.Releasing: // its end is awaited
+	}
+}
+
+// finishPaidPremium ends a registered premium whose payment is over. If its money was not captured, operators get an
+// alarm.
+func (x *tx) finishPaidPremium(now time.Time, rec *PremiumRecord, p *PaymentRecord) {
+	if p.State != payment.Captured {
+		x.raiseAlarm(AlarmPremiumOwed, p.ID)
+	}
+	x.endPremium(now, rec, StatePaid, "")
+}
+
+// returnPremium releases the money of a premium that will not be registered.
+func (x *tx) returnPremium(now time.Time, rec *PremiumRecord) {
+	p := x.payments.Get(rec.PaymentID)
+	if p == nil {
+		return
+	}
+	x.setPremiumState(rec, StateReturning)
+	if p.State == payment.Held {
+		effects, code := p.Cancel(now)
+		if code == "" {
+			x.actOnPayment(p, effects)
+			return
+		}
+	}
+	if p.State.Final() {
+		x.finishReturnedPremium(now, rec, p)
+	}
+}
+
+// finishReturnedPremium ends the attempt when its money is back. Money that captureUndecidedPremium has captured is
+// refunded first.
+func (x *tx) finishReturnedPremium(now time.Time, rec *PremiumRecord, p *PaymentRecord) {
+	if left := p.CapturedSum() - p.RefundedSum(); left > 0 {
+		if p.Refunds == 0 {
+			r := PremiumRequest(rec)
+			r.ID += "-back"
+			x.createRefund(now, &CreateRefund{Request: r, PaymentID: p.ID, Amount: left, Reason: "premium refused"})
+			return
+		}
+		if p.HasOpenRefund() {
+			return
+		}
+		x.raiseAlarm(AlarmPremiumOwed, p.ID) // the refund has failed
+	}
+	if rec.PaidBefore {
+		x.endPremium(now, rec, StateSkipped, "")
+		return
+	}
+	x.failPremiumAttempt(now, rec, rec.Code)
+}
+
+// failPremiumAttempt ends an attempt that has failed. The next day of the season has another, if somebody can still
+// pay.
+func (x *tx) failPremiumAttempt(now time.Time, rec *PremiumRecord, code policy.Code) {
+	s := x.seasons.Get(seasonKey(rec.Purpose))
+	_, step := NextSeasonStep(x.Rules, rec.Purpose, s, now)
+	over := s == nil || s.Year != rec.Year || s.Closing || s.Closed || step == SeasonClose
+	switch {
+	case code == policy.CodeBeneficiaryNotInsured:
+		x.endPremium(now, rec, StateSkipped, code)
+	case len(x.usableMandates(now, rec.Purpose, rec.Person)) == 0:
+		x.endPremium(now, rec, StateSkipped, policy.CodeGrantNotActive)
+	case over:
+		x.endPremium(now, rec, StateFailed, code)
+	default:
+		x.endPremium(now, rec, StateWaiting, code)
+	}
+}
+
+// endPremium ends an attempt, and sends the payers' homes its result.
+func (x *tx) endPremium(now time.Time, rec *PremiumRecord, to PremiumState, code policy.Code) {
+	rec.Code = code
+	x.setPremiumState(rec, to)
+	x.sendPremiumResults(now, rec)
+}

@@ -1,0 +1,161 @@
+package ledger
+
+// This file holds the virtual limits of grants in the region's Book; apply_cover.go does it in a core outside.
+
+import (
+	"time"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// ReserveRef is the reference under which the Book holds what is left of a grant's virtual limit.
+func (g *GrantRecord) ReserveRef() string { return FormatReserveRef(g.ID, g.Reserve.Number) }
+
+// hasReserve reports whether payments under the grant draw from a reserve.
+func (g *GrantRecord) hasReserve() bool { return g.Terms.Funding == grant.FundingVirtualLimit }
+
+// checkReserve checks whether a virtual limit can be held from a payer in full. What the account may still give in this
+// year is checked as for a payment without a purpose. The refusal names the limit that stands against it.
+func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.Amount, rules *policy.Rules) error {
+	var account adapters.Account
+	var known bool
+	switch {
+	case x.cfg.Book != nil:
+		account, known = x.bookAccount(payer)
+	case x.Format < FormatCovers:
+		return policy.Refuse(policy.CodeNotSupported, "/funding")
+	case told != nil:
+		account, known = told.account(), told.Known
+		account.Held = max(account.Held, x.amountUsed(openUseKey(payer)).Fen())
+	}
+	if !known {
+		return policy.Refuse(policy.CodeIdentityMismatch, "/payer")
+	}
+	year := policy.Year(now)
+	d := policy.Decide(policy.LimitFacts{
+		Amount: limit, Balance: money.Amount(account.Balance), OpenHolds: money.Amount(account.Held),
+		Opening:  money.Amount(account.InYear(year).Opening),
+		Credited: money.Amount(account.InYear(year).Credited),
+		UsedYear: x.amountUsed(yearUseKey(payer, year)), Terms: rules.Terms(""),
+	})
+	if d.Given < limit {
+		return policy.Refuse(d.LimitedBy, "/limit")
+	}
+	return nil
+}
+
+// createReserve holds a new grant's virtual limit from the payer.
+func (x *tx) createReserve(now time.Time, g *GrantRecord) {
+	if !g.hasReserve() {
+		return
+	}
+	g.Reserve.Year = policy.Year(now)
+	if x.cfg.Book == nil {
+		x.covers.Put(g.ID, &Cover{GrantID: g.ID})
+	}
+	x.resizeReserve(now, g, g.Terms.Limit)
+}
+
+// reserveWait is how long the reserve of a grant that is over waits until it is released again, if the region has no
+// Book any more.
+const reserveWait = time.Hour
+
+// resizeReserve changes the reserve to what is to be left; with 0 everything goes back to the account. Floor and year's
+// quota are not checked again: they were when the limit was set.
+func (x *tx) resizeReserve(now time.Time, g *GrantRecord, left money.Amount) {
+	if x.cfg.Book == nil {
+		x.resizeCover(g, left)
+		return
+	}
+	r, account := &g.Reserve, string(g.Payer)
+	before := r.Left
+	if r.Left > 0 {
+		x.bookRefusal(x.cfg.Book.Release(x, now, g.ReserveRef()))
+		r.Left = 0
+	}
+	if left > 0 {
+		r.Number++
+		held, err := x.cfg.Book.Hold(x, now, g.ReserveRef(), account, left.Fen(), 0)
+		if x.bookRefusal(err) == "" {
+			r.Left = money.Amount(held)
+		}
+	}
+	x.addUse(yearUseKey(account, r.Year), r.Left-before)
+}
+
+// holdInBook places a leg's hold in the Book: from the account, or from the reserve of its grant. What the leg takes
+// from a reserve counts in the leg's year from now on.
+func (x *tx) holdInBook(now time.Time, h *HoldRecord) []hold.Action {
+	g := x.grants.Get(h.GrantID)
+	amount, floor := h.Amount, h.Floor()
+	drawn := g != nil && g.hasReserve()
+	if drawn {
+		amount, floor = min(amount, g.Reserve.Left), 0
+		x.resizeReserve(now, g, g.Reserve.Left-amount)
+	}
+	held, err := x.cfg.Book.Hold(x, now, h.ID, h.Account, amount.Fen(), floor.Fen())
+	reason := x.bookRefusal(err)
+	if drawn {
+		if lost := amount - money.Amount(held); lost > 0 || reason != "" {
+			x.resizeReserve(now, g, g.Reserve.Left+lost)
+		}
+		x.grants.Put(g.ID, g)
+	}
+	if reason != "" {
+		return h.OnCoreRefusedHold(now, holdRefusalCode(reason))
+	}
+	return h.OnCoreHeld(now, money.Amount(held))
+}
+
+// refillReserve puts what a leg has released back into the reserve. It stays in the account when the grant is over, or
+// when the payer's insurance is not in force, since the Book places no holds then.
+func (x *tx) refillReserve(now time.Time, h *HoldRecord, amount money.Amount) {
+	g := x.grants.Get(h.GrantID)
+	if amount <= 0 || g == nil || !g.hasReserve() || g.EffectiveStatus(policy.Day(now)).Final() || x.Err != nil {
+		return
+	}
+	account, ok := x.bookAccount(h.Account)
+	if !ok || account.Scheme != adapters.SchemeEmployee || account.Status != adapters.StatusNormal {
+		return
+	}
+	x.resizeReserve(now, g, g.Reserve.Left+amount)
+	x.grants.Put(g.ID, g)
+}
+
+// keepGrant stores a grant. A virtual limit has a deadline at the end of the grant's last day, and what is left of it
+// is released when the grant is over.
+func (x *tx) keepGrant(now time.Time, g *GrantRecord) {
+	if g.hasReserve() {
+		due := time.Time{}
+		if g.Status.Final() {
+			x.resizeReserve(now, g, 0)
+			if g.Reserve.Left > 0 {
+				due = now.Add(reserveWait)
+			}
+		} else if g.Terms.ValidUntil != 0 {
+			due = g.Terms.ValidUntil.AddDays(1).Start()
+		}
+		x.SetDeadline(state.DueGrant, g.ID, &g.Reserve.Due, due)
+	}
+	x.grants.Put(g.ID, g)
+}
+
+// expireGrant ends a grant with a virtual limit on the day after its last one, and reports whether the deadline was
+// still the grant's own. A grant that is over has one only while its reserve waits for the Book.
+func (x *tx) expireGrant(now time.Time, item state.Deadline) bool {
+	g := x.grants.Get(item.ID)
+	if g == nil || !g.Reserve.Due.Equal(item.At) {
+		return false
+	}
+	if g.Status.Final() {
+		x.keepGrant(now, g)
+		return true
+	}
+	x.transitionGrant(now, Request{}, item.ID, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
+	return true
+}

@@ -1,0 +1,164 @@
+package ledger
+
+// This file is the payer's side of a refund: it gives captured money back to the account.
+
+import (
+	"time"
+
+	"gongji/adapters"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// handleRefund begins to return money that a hold captured, or answers with the state of that return. Grant, payer and
+// limits are not checked: money goes back also when the grant has ended or the payer is suspended. A refund for a hold
+// that is not the peer's, or not of that payment, is answered as failed, since the origin waits for an answer.
+func (x *tx) handleRefund(now time.Time, peer federation.Region, m *wirepb.Refund) {
+	r := x.returns.Get(returnKey(m.GetHoldId(), m.GetRefundId()))
+	if r != nil && r.Origin == string(peer) {
+		x.repeatRefundAnswer(r, money.Amount(m.GetAmount()))
+		return
+	}
+	paymentID, _, ok := refund.OfID(m.GetRefundId())
+	h := x.holds.Get(m.GetHoldId())
+	r = &ReturnRecord{Return: refund.Return{
+		RefundID: m.GetRefundId(), HoldID: m.GetHoldId(), Origin: string(peer), Amount: money.Amount(m.GetAmount()),
+	}}
+	if !ok || !isIDOf("r", m.GetRefundId(), peer) || h == nil || h.Origin != string(peer) || h.PaymentID != paymentID ||
+		m.GetPaymentId() != paymentID || len(r.VoidRef()) > adapters.RefMax {
+		x.reportViolation(peer, ViolationRefund, m.GetRefundId())
+		r.State, r.Code = refund.ReturnFailed, policy.CodeRefundExceedsCaptured
+		x.sendRefundAnswer(&r.Return)
+		return
+	}
+	x.runReturnActions(now, h, r, r.Request(now, h.Refundable()))
+}
+
+// repeatRefundAnswer responds to a refund whose id is known. With another amount it is another refund, from an origin
+// that has lost the first one, and it fails.
+func (x *tx) repeatRefundAnswer(r *ReturnRecord, amount money.Amount) {
+	answer := r.Return
+	if x.Format >= FormatRecovery && amount != r.Amount && r.State != refund.ReturnFailed {
+		x.reportViolation(federation.Region(r.Origin), ViolationRefund, r.RefundID)
+		answer.State, answer.Code = refund.ReturnFailed, policy.CodeConflict
+	}
+	x.sendRefundAnswer(&answer)
+}
+
+// runReturnActions carries out a return's actions: in this entry with a Book, by a call that the leader makes with a
+// core outside. It stores the return and what follows from its state: what its hold counts, its deadline, the call
+// under way.
+func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, actions []refund.Action) {
+	for len(actions) > 0 && x.Err == nil {
+		a := actions[0]
+		actions = actions[1:]
+		switch a {
+		case refund.CallRefund, refund.CallVoid:
+			if !h.InCore {
+				actions = append(x.refundInBook(now, h, r), actions...)
+			}
+		case refund.Tell:
+			x.sendRefundAnswer(&r.Return)
+		case refund.Alarm:
+			x.raiseMoneyAlarm(AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
+		}
+	}
+	if !h.InCore && x.cfg.Book != nil && h.Account != "" {
+		x.refillReserve(now, h, r.ReturnedAmount()-r.BackInHold)
+	}
+	h.Refunding += r.OpenAmount() - r.OpenInHold
+	h.Refunded += r.ReturnedAmount() - r.BackInHold
+	r.OpenInHold, r.BackInHold = r.OpenAmount(), r.ReturnedAmount()
+	x.updateHoldUse(h)
+	x.holds.Put(h.ID, h)
+	x.postReturn(h, r)
+	x.countReturn(h, r)
+	x.noteRefunded(h.ID, h.Refunded)
+	if h.InCore {
+		x.keepCall(r.key(), r.PendingCall() != 0)
+	}
+	x.SetDeadline(state.DueReturn, r.key(), &r.Due, r.WakeAt)
+	r.StateChanges = addStateChange(r.StateChanges, x.Now, uint8(r.State))
+	x.returns.Put(r.key(), r)
+}
+
+// refundInBook refunds in the region's own Book, whose refusal is final. If the region has no Book any more, the return
+// waits.
+func (x *tx) refundInBook(now time.Time, h *HoldRecord, r *ReturnRecord) []refund.Action {
+	if x.cfg.Book == nil {
+		return nil
+	}
+	if h.Account == "" { // a recovered hold that no account was debited for
+		return r.OnCoreRefunded(now)
+	}
+	err := x.cfg.Book.Refund(x, now, r.Ref(), r.HoldID, r.Amount.Fen())
+	if reason := x.bookRefusal(err); reason != "" {
+		return r.OnCoreRefused(now, refundRefusalCode(reason), true)
+	}
+	return r.OnCoreRefunded(now)
+}
+
+// refundRefusalCode is the code with which a refund fails when the core refuses.
+func refundRefusalCode(r adapters.Reason) policy.Code {
+	switch r {
+	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity:
+		return policy.CodeIdentityMismatch
+	case adapters.ReasonStatus, adapters.ReasonScheme:
+		return policy.CodePayerNotInsured
+	case adapters.ReasonClosed:
+		return policy.CodeAccountClosed
+	case adapters.ReasonAbove, adapters.ReasonNotHeld:
+		return policy.CodeRefundExceedsCaptured
+	case adapters.ReasonBalance, adapters.ReasonReleased, adapters.ReasonCaptured, adapters.ReasonLate,
+		adapters.ReasonConflict, adapters.ReasonInvalid, adapters.ReasonPaid, adapters.ReasonOpenHolds,
+		adapters.ReasonNoEntry:
+	}
+	return policy.CodeCoreUnavailable
+}
+
+func (x *tx) sendRefundAnswer(r *refund.Return) {
+	x.sendTo(federation.Region(r.Origin), &wirepb.Body{Kind: &wirepb.Body_RefundAnswer{RefundAnswer: &wirepb.RefundAnswer{
+		RefundId: r.RefundID, HoldId: r.HoldID, State: r.State.ReportedState().String(), Code: string(r.Code),
+	}}}, nil, nil)
+}
+
+// expireReturn acts on a return's deadline, and reports whether the deadline was still the return's own.
+func (x *tx) expireReturn(now time.Time, item state.Deadline) bool {
+	r := x.returns.Get(item.ID)
+	if r == nil || !r.Due.Equal(item.At) {
+		return false
+	}
+	h := x.holds.Get(r.HoldID)
+	if h == nil {
+		return false
+	}
+	x.runReturnActions(now, h, r, r.Expire(now))
+	return true
+}
+
+// applyReturnResult applies the answer of a core outside, if the return still waits for that call.
+func (x *tx) applyReturnResult(now time.Time, c *ReturnResult) state.Outcome {
+	r, h := x.returns.Get(returnKey(c.HoldID, c.RefundID)), x.holds.Get(c.HoldID)
+	if r == nil || h == nil || !h.InCore || r.PendingCall() != c.Call {
+		return state.Outcome{}
+	}
+	var next []refund.Action
+	switch {
+	case c.Call == refund.CallRefund && c.Refused == "":
+		next = r.OnCoreRefunded(now)
+	case c.Call == refund.CallRefund:
+		next = r.OnCoreRefused(now, refundRefusalCode(adapters.Reason(c.Refused)), c.Final)
+	case c.Call == refund.CallVoid && c.Refused == "":
+		next = r.OnCoreVoided(now)
+	case c.Call == refund.CallVoid && c.Refused == string(adapters.ReasonCaptured):
+		next = r.OnCoreRefunded(now) // an earlier call has refunded the money after all
+	default:
+		return state.Outcome{} // not confirmed: the call is repeated when the return wakes
+	}
+	x.runReturnActions(now, h, r, next)
+	return state.Outcome{}
+}

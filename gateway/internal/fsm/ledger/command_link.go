@@ -1,0 +1,70 @@
+package ledger
+
+// This file has the commands that bring a peer's parcels into the log.
+
+import (
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+)
+
+// InMessage is one numbered message of a peer.
+type InMessage struct {
+	Number        uint64
+	Chain         [federation.HashSize]byte
+	Salt          [federation.SaltSize]byte // of the leaf
+	Body          []byte
+	PersonsSalt   [federation.SaltSize]byte
+	PersonsDigest [federation.HashSize]byte
+	Person        *Person     // resolved by the leader from the message's persons
+	FirstPerson   *Person     // the first person of two, where there are two
+	Ticket        policy.Code // why the ticket of a hold request was refused; empty: good
+}
+
+// Parcel is a signed parcel of a peer that has passed every check that needs no state, with its messages.
+type Parcel struct {
+	Epoch     uint64
+	AckEpoch  uint64
+	AckNumber uint64
+	Protocol  uint16
+	Header    []byte // the signed bytes, as evidence
+	Signature []byte
+	Leaves    []byte // federation.HashSize each, of all messages
+	Messages  []InMessage
+	AckChain  []byte // the peer's chain at AckNumber; empty where the parcel is kept as evidence: its header has it
+	SignKey   string // the peer's key that signed it, judged again when it is applied; empty in evidence, as AckChain
+}
+
+// ack is what the parcel says of this region's messages.
+func (p *Parcel) ack() federation.Ack {
+	a := federation.Ack{Epoch: p.AckEpoch, Number: p.AckNumber}
+	copy(a.Chain[:], p.AckChain)
+	return a
+}
+
+// Deliver brings parcels of one peer, in the order of the lane, and the offset to read next.
+type Deliver struct {
+	Peer       federation.Region
+	NextOffset int64
+	Parcels    []Parcel
+}
+
+// ResumeLink accepts the new epoch of a peer that has restarted its link. Two operators have to approve it.
+type ResumeLink struct {
+	Peer  federation.Region
+	Epoch uint64
+	// OwnEpoch is the new one of this region's own numbers, which the peer has lost; 0: they go on.
+	OwnEpoch uint64
+}
+
+// EstimateSize is about the number of bytes that the command has in the log.
+func (c *Deliver) EstimateSize() int {
+	const perParcel, perMessage = 512, 256 // header and signature; digests, salts, and a part of a person
+	size := 0
+	for i := range c.Parcels {
+		size += perParcel + len(c.Parcels[i].Leaves)
+		for j := range c.Parcels[i].Messages {
+			size += perMessage + len(c.Parcels[i].Messages[j].Body)
+		}
+	}
+	return size
+}

@@ -1,0 +1,156 @@
+package ledger_test
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/adapters/adaptertest"
+	"gongji/adapters/embedded"
+	"gongji/consensus"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// writeList lists the writes of a command in their order, which is what replicas compare.
+type writeList struct {
+	consensus.Txn
+
+	written []byte
+}
+
+func (w *writeList) Set(key, value []byte) {
+	w.written = fmt.Appendf(w.written, "%x=%x\n", key, value)
+	w.Txn.Set(key, value)
+}
+
+func (w *writeList) Delete(key []byte) {
+	w.written = fmt.Appendf(w.written, "%x\n", key)
+	w.Txn.Delete(key)
+}
+
+// TestEffectsOfRelease: at the effects version of a release, each command writes exactly the bytes that the
+// release wrote for it, and no other kind may be proposed. .ci/releases/record made the files with the releases' own
+// ledgers.
+func TestEffectsOfRelease(t *testing.T) {
+	t.Parallel()
+	for release, format := range map[string]int{"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			released := repeatCommands(t, "testdata/effects-"+release+".txt.gz")
+			released[ledger.EncodeCommand(&ledger.Upgrade{})[1]] = true // package upgrade asks the members before it
+			for kind := range byte(255) {
+				command := []byte{1, kind}
+				for _, c := range [][]byte{command, ledger.EncodeCommand(&office.OperatorCommand{Command: command})} {
+					if needs, err := ledger.FindFormat(c); err == nil && released[kind] != (needs <= format) {
+						t.Errorf("kind %d: known to the release: %t, but it asks for format %d", kind, released[kind], needs)
+					}
+				}
+			}
+		})
+	}
+}
+
+// repeatCommands applies the commands of a recording, compares their writes, and returns the release's kinds.
+func repeatCommands(t *testing.T, path string) map[byte]bool {
+	t.Helper()
+	packed, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var r replica
+	released := map[byte]bool{}
+	lines := bufio.NewScanner(text)
+	lines.Buffer(nil, 4*consensus.CommandMax)
+	for number := uint64(1); lines.Scan(); number++ {
+		switch words := strings.Fields(lines.Text()); words[0] {
+		case "kinds":
+			for _, word := range words[1:] {
+				kind, _ := strconv.ParseUint(word, 10, 8) // a wrong word shows as a kind that the release lacks
+				released[byte(kind)] = true
+			}
+		case "region":
+			r = newEmptyReplica(t, federation.Region(words[1]), words[2] == "true", words[3])
+		default:
+			released[repeatCommand(t, r, number, words)] = true
+		}
+	}
+	if err = lines.Err(); err != nil {
+		t.Fatal(err)
+	}
+	return released
+}
+
+// repeatCommand applies the command of one line, and returns its kind.
+func repeatCommand(t *testing.T, r replica, number uint64, words []string) byte {
+	t.Helper()
+	stamp, stampErr := strconv.ParseInt(words[0], 10, 64)
+	data, dataErr := hex.DecodeString(words[1])
+	txn := &writeList{Txn: r.txn}
+	_, err := r.l.Apply(txn, consensus.Command{Index: number, Stamp: time.UnixMicro(stamp).UTC(), Data: data})
+	r.l.Applied(number)
+	if err = errors.Join(err, stampErr, dataErr); err != nil ||
+		fmt.Sprintf("%.4x", sha256.Sum256(txn.written)) != words[2] {
+		t.Fatalf("line %d: a command of kind %d writes what the release did not (%v):\n%s", number, data[1], err,
+			txn.written)
+	}
+	return data[1]
+}
+
+func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, hashOfNothing string) replica {
+	t.Helper()
+	cfg := ledger.Config{Self: self, Hash: hash}
+	if fmt.Sprintf("%.4x", hash()) != hashOfNothing {
+		cfg.Hash = emm.New().Sum
+	}
+	if hasBook {
+		cfg.Book = embedded.New(state.KeyBook)
+	}
+	l, err := ledger.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := replica{l, adaptertest.NewTxn()}
+	if err := l.Reset(r.txn); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// TestNewFieldWaits: a region keeps a field that release 0.1.0 does not see only after its own Upgrade, though a peer
+// or a newer leader sends it before.
+func TestNewFieldWaits(t *testing.T) {
+	t.Parallel()
+	f := withCore(t)
+	for upgraded := range 3 { // none, the payer's home, all
+		p, l := f.asks("10.00")
+		f.answers(l, hold.CallPerson, facts(20000, 0))
+		f.answers(l, hold.CallHold, func(r *ledger.CoreResult) { r.Amount, r.Unsecured = 1000, true })
+		home, origin := f.hold(l).Unsecured, f.payment(p.ID).Legs[0].Unsecured
+		if home != (upgraded > 0) || origin != (upgraded > 1) {
+			t.Errorf("step %d: home %t, origin %t", upgraded, home, origin)
+		}
+		for _, code := range f.order {
+			if code == beijing || upgraded > 0 {
+				f.must(code, &ledger.Upgrade{Format: ledger.FormatNewest})
+			}
+		}
+	}
+}

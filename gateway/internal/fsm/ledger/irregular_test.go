@@ -1,0 +1,46 @@
+package ledger_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// TestClaimIsOpenInBothRegionsUntilSettled: a confirmed hold that was released by force is a claim at the origin
+// and at the home. Settling it ends the item and its alarm, once.
+func TestClaimIsOpenInBothRegionsUntilSettled(t *testing.T) {
+	t.Parallel()
+	f, p, leg := doubt(t)
+	f.upgrade()
+	f.confirms(p, "100.00")
+	f.pass(16 * time.Minute)
+	f.must(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li"})
+	f.must(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "wang"})
+	f.heal()
+	f.flow()
+	for at, alarm := range map[federation.Region]ledger.Alarm{
+		beijing: {What: ledger.AlarmClaim, ID: leg.HoldID}, shanghai: {What: ledger.AlarmShortfall, ID: p.ID},
+	} {
+		item, err := f.view(at).OpenIrregular(leg.HoldID)
+		if err != nil || item == nil || item.Kind != ledger.IrregularClaim || item.Amount != 100_00 || item.Peer == at {
+			t.Fatalf("%s: %+v, %v", at, item, err)
+		}
+		if a, _ := f.view(at).Alarm(alarm.What, alarm.ID); a == nil || !a.IsOpen() {
+			t.Errorf("%s has the alarm %+v", at, a)
+		}
+		settle := &ledger.SettleIrregular{Item: *item, End: ledger.EndPaid, Reference: "B-1", Operator: "li"}
+		f.must(at, settle)
+		f.refuses(at, settle, policy.CodeWrongState)
+		var ended string
+		err = f.view(at).Irregulars(item.Day.String(), func(i *ledger.Irregular) bool {
+			ended += i.End + " " + i.Reference
+			return true
+		})
+		if a, _ := f.view(at).Alarm(alarm.What, alarm.ID); err != nil || ended != "paid B-1" || a.IsOpen() {
+			t.Errorf("%s: %q, %+v, %v", at, ended, a, err)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package ledger
+
+// This file tells the store how the state's keys are used. It changes what the store costs, never what it answers.
+
+import "gongji/gateway/internal/fsm/state"
+
+// The Book's letters for its holds and accounts.
+const bookHold, bookAccounts = "h", "a"
+
+// NewKeys are the prefixes of the keys that each payment asks for, or deletes, and that the store mostly does not have.
+func NewKeys() []string {
+	return []string{
+		string(state.KeyRequest), string(state.KeyBill), string(state.KeyPayment), string(state.KeyHold),
+		string(state.KeyLimitUse), string(state.KeyOrder), string(state.KeyToken), string(state.KeyTokens),
+		string(state.KeyKeysRecord), string(state.KeyBook) + bookHold, string(state.KeyPairMovement),
+		string(state.KeyPairDay) + partSum, string(state.KeyDeadline),
+	}
+}
+
+// StandingKeys are the letters of the records that each payment reads and none writes.
+const StandingKeys = string(state.KeyToken) + string(state.KeyTokens) + string(state.KeyPerson) +
+	string(state.KeyGrant) + string(state.KeyIndex)
+
+// ResidentKeys are the prefixes of the records of a family that each of its payments reads. The smallest come first,
+// since they save the most reads for their memory.
+func ResidentKeys() []string {
+	useOf := func(kind string) string { return string(state.KeyLimitUse) + state.JoinKey(kind) }
+	return []string{
+		useOf(useOpen), useOf(useYear), useOf(useGrant), string(state.KeyToken), string(state.KeyTokens),
+		string(state.KeyBook) + bookAccounts, string(state.KeyPerson), string(state.KeyGrant),
+	}
+}
+
+// seriesLanesMax is up to how many lanes, two for each peer, the records of each peer are series of their own. With
+// more the files would be too many and too small.
+const seriesLanesMax = 16
+
+// SeriesEnd returns the first key behind the records of one kind, or of one kind and region where those grow by number
+// or time. Safe for concurrent use.
+func (l *Ledger) SeriesEnd(key []byte) []byte {
+	kind, length := 1, 0
+	switch key[0] {
+	case state.KeyDayList, state.KeyNotice, state.KeyPairDay:
+		kind = min(2, len(key))
+	case state.KeyBook:
+		if kind = min(2, len(key)); string(key[1:kind]) == bookHold {
+			length = kind + 1 + len("h-110000")
+		}
+	case state.KeyOut, state.KeyEvidence:
+		length = kind + len("110000")
+	case state.KeyHold, state.KeyPairMovement:
+		length = kind + len("h-110000")
+	case state.KeySubject:
+		length = kind + 2 + len("p-110000")
+	}
+	in := l.InForce()
+	if length == 0 || len(key) < length || in.Directory == nil {
+		return state.PrefixEnd(key[:kind])
+	}
+	// Peers choose ids, so only the codes of those that there are begin a series.
+	if lanes := in.Directory.Lanes(in.Self); len(lanes) <= seriesLanesMax {
+		for _, lane := range lanes {
+			if string(key[length-len(lane.From):length]) == string(lane.From) {
+				return state.PrefixEnd(key[:length])
+			}
+		}
+	}
+	return state.PrefixEnd(key[:kind])
+}

@@ -1,0 +1,328 @@
+package ledger_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func registration(name string) operator.Registration {
+	return operator.Registration{Name: name, Public: []byte("key of " + name), Salt: []byte("s"), Hash: []byte("h")}
+}
+
+// staff is a region with two security officers, two operators and an auditor.
+func staff(t *testing.T) *fed {
+	t.Helper()
+	f := federationOf(t, beijing)
+	for _, name := range []string{"officer.one", "officer.two"} {
+		f.must(beijing, &office.PutOperator{Registration: registration(name), Role: operator.RoleSecurity, First: true})
+	}
+	for name, role := range map[string]operator.Role{
+		"li": operator.RoleOperator, "wang": operator.RoleOperator, "audrey": operator.RoleAuditor,
+	} {
+		f.must(beijing, put(name, role))
+	}
+	return f
+}
+
+func put(name string, role operator.Role) *office.PutOperator {
+	return &office.PutOperator{Registration: registration(name), Role: role, By: "officer.one", Second: "officer.two"}
+}
+
+func (f *fed) operator(name string) *office.OperatorRecord {
+	f.t.Helper()
+	o, err := f.view(beijing).Operator(name)
+	if err != nil || o == nil {
+		f.t.Fatalf("%s: %v, %v", name, o, err)
+	}
+	return o
+}
+
+func (f *fed) login(name string, good bool, token byte) *office.Login {
+	f.t.Helper()
+	return &office.Login{Name: name, Good: good, Changed: f.operator(name).Changed, Session: [32]byte{token}}
+}
+
+// events are the audit log's, the oldest first.
+func (f *fed) events() []string {
+	f.t.Helper()
+	var out []string
+	if err := f.view(beijing).AuditLines(1, func(e *auditlog.Entry) bool {
+		out = append(out, e.Line.Event)
+		return true
+	}); err != nil {
+		f.t.Fatal(err)
+	}
+	return out
+}
+
+// TestEscalation: nobody gives himself or anybody else a role alone, no operator or auditor gives any, one key is one
+// person, and the configuration's way in is shut once there are two officers.
+func TestEscalation(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	stolen := put("mallory", operator.RoleSecurity)
+	stolen.Registration.Public = registration("li").Public
+	for _, c := range [][4]string{
+		{"alone", "mallory", "officer.one", ""},
+		{"twice the same", "mallory", "officer.one", "officer.one"},
+		{"himself", "officer.one", "officer.one", "officer.two"},
+		{"himself as second", "officer.two", "officer.one", "officer.two"},
+		{"operators", "mallory", "li", "wang"},
+		{"an auditor", "mallory", "officer.one", "audrey"},
+	} {
+		t.Log(c[0])
+		f.refuses(beijing, &office.PutOperator{
+			Registration: registration(c[1]), Role: operator.RoleSecurity, By: c[2], Second: c[3],
+		}, policy.CodeForbidden)
+	}
+	f.refuses(beijing, stolen, policy.CodeConflict)
+	f.refuses(beijing, put("li", "root"), policy.CodeInvalidRequest)
+	f.refuses(beijing, &office.PutOperator{
+		Registration: registration("mallory"), Role: operator.RoleSecurity, First: true,
+	}, policy.CodeWrongState)
+	f.refuses(beijing, &office.SetOperatorState{
+		Name: "officer.two", State: office.OperatorLocked, By: "li",
+	}, policy.CodeForbidden)
+	f.refuses(beijing, &office.SetOperatorState{
+		Name: "officer.two", State: office.OperatorLocked, By: "officer.two",
+	}, policy.CodeForbidden)
+	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"})
+	f.refuses(beijing, &office.SetOperatorState{
+		Name: "li", State: office.OperatorActive, By: "officer.one",
+	}, policy.CodeForbidden)
+	f.must(beijing, &office.SetOperatorState{
+		Name: "li", State: office.OperatorActive, By: "officer.one", Second: "officer.two",
+	})
+	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorRemoved, By: "officer.one"})
+	f.refuses(beijing, put("li", operator.RoleOperator), policy.CodeWrongState)
+}
+
+// TestLockOut: five wrong passphrases lock the operator out for half an hour, the right one does not help meanwhile,
+// and nobody else is locked out.
+func TestLockOut(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	for range office.FailuresMax - 1 {
+		f.apply(beijing, f.login("li", false, 1))
+	}
+	f.must(beijing, f.login("li", true, 1)) // the count begins anew
+	for range office.FailuresMax {
+		if o := f.apply(beijing, f.login("li", false, 2)); o.Code != policy.CodeUnauthenticated {
+			t.Errorf("%+v", o)
+		}
+	}
+	f.refuses(beijing, f.login("li", true, 3), policy.CodeForbidden)
+	f.must(beijing, f.login("wang", true, 4))
+	f.now = f.now.Add(office.LockDuration - time.Second)
+	f.refuses(beijing, f.login("li", true, 5), policy.CodeForbidden)
+	f.now = f.now.Add(2 * time.Second)
+	f.must(beijing, f.login("li", true, 6))
+	if !slices.Contains(f.events(), "operator_locked_out") {
+		t.Error("it is not in the audit log")
+	}
+}
+
+// TestSessions: a session ends by itself when it is not used, after eight hours, at a log-out, and at once with every
+// change of its operator; one too many ends the oldest.
+func TestSessions(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	use := func(token byte) *office.UseSession { return &office.UseSession{Session: [32]byte{token}} }
+	f.must(beijing, f.login("li", true, 1))
+	for range 33 {
+		f.now = f.now.Add(office.SessionIdle - time.Second)
+		if o := f.apply(beijing, use(1)); o.Code != "" {
+			break
+		}
+	}
+	if begun := begins.Add(office.SessionLifetime - office.SessionIdle); f.now.Before(begun) {
+		t.Errorf("it ended at %s", f.now)
+	}
+	f.refuses(beijing, use(1), policy.CodeUnauthenticated)
+	f.must(beijing, f.login("li", true, 2))
+	f.now = f.now.Add(office.SessionIdle)
+	f.refuses(beijing, use(2), policy.CodeUnauthenticated)
+	f.must(beijing, f.login("li", true, 3))
+	f.must(beijing, &office.UseSession{Session: [32]byte{3}, End: true})
+	f.refuses(beijing, use(3), policy.CodeUnauthenticated)
+	for token := range byte(office.SessionsMax + 1) {
+		f.must(beijing, f.login("li", true, 10+token))
+	}
+	f.refuses(beijing, use(10), policy.CodeUnauthenticated)
+	f.must(beijing, use(11))
+	old := f.login("li", true, 20)
+	f.must(beijing, put("li", operator.RoleOperator))
+	f.refuses(beijing, use(11), policy.CodeUnauthenticated)
+	f.refuses(beijing, old, policy.CodeUnauthenticated) // its factors were held against the old registration
+	f.must(beijing, f.login("li", true, 21))
+	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"})
+	f.refuses(beijing, use(21), policy.CodeUnauthenticated)
+	f.refuses(beijing, f.login("li", true, 22), policy.CodeUnauthenticated)
+}
+
+func proposal(id string) *office.ProposeAct {
+	return &office.ProposeAct{
+		ID: id, Act: operator.Act{Method: "POST", Target: "/x"}, Digest: [32]byte{7}, Needs: operator.Operate, By: "li",
+	}
+}
+
+// TestTwoPersons: an act is carried out once, at the word of another operator with the duty, for exactly what was
+// proposed, within a day.
+func TestTwoPersons(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	decide := func(id, by string, digest byte) *office.DecideAct {
+		return &office.DecideAct{ID: id, Digest: [32]byte{digest}, Approve: true, By: by}
+	}
+	byAuditor := proposal("a-0")
+	byAuditor.By = "audrey"
+	f.refuses(beijing, byAuditor, policy.CodeForbidden)
+	f.must(beijing, proposal("a-1"))
+	f.refuses(beijing, decide("a-1", "li", 7), policy.CodeForbidden)
+	f.refuses(beijing, decide("a-1", "audrey", 7), policy.CodeForbidden)
+	f.refuses(beijing, decide("a-1", "officer.one", 7), policy.CodeForbidden)
+	f.refuses(beijing, decide("a-1", "wang", 8), policy.CodeConflict)
+	f.refuses(beijing, decide("a-2", "wang", 7), policy.CodeNotFound)
+	f.must(beijing, decide("a-1", "wang", 7))
+	f.refuses(beijing, decide("a-1", "wang", 7), policy.CodeWrongState)
+	f.must(beijing, &office.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204})
+	f.refuses(beijing, &office.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204}, policy.CodeWrongState)
+
+	f.must(beijing, proposal("a-3"))
+	f.now = f.now.Add(office.ActTimeout)
+	f.refuses(beijing, decide("a-3", "wang", 7), policy.CodeExpired)
+	if a, err := f.view(beijing).Act("a-3"); err != nil || a.State != office.ActExpired {
+		t.Errorf("%+v, %v", a, err)
+	}
+	f.must(beijing, proposal("a-4"))
+	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"})
+	f.refuses(beijing, decide("a-4", "wang", 7), policy.CodeForbidden) // the first one may no longer
+	if events := f.events(); !slices.Contains(events, "act_proposed") || !slices.Contains(events, "act_approved") ||
+		!slices.Contains(events, "act_ended") || !slices.Contains(events, "act_expired") {
+		t.Error(events)
+	}
+}
+
+// TestApprovedWithResult: the approval of an act applies its command in the same entry, in the name of both, and stores
+// what became of it. An act that an older version stored without its command gets it with the approval.
+func TestApprovedWithResult(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	unlock := office.ActChange{Command: ledger.EncodeCommand(&office.SetOperatorState{
+		Name: "li", State: office.OperatorActive, By: "officer.one",
+	})}
+	lock := &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"}
+	byOfficer := func(id string) office.ProposeAct {
+		p := proposal(id)
+		p.Needs, p.By = operator.Secure, "officer.one"
+		return *p
+	}
+	approve := func(id, by string) *office.ApproveAct {
+		return &office.ApproveAct{ID: id, Digest: [32]byte{7}, By: by}
+	}
+	f.must(beijing, lock)
+	f.must(beijing, &office.ProposeChange{Act: byOfficer("a-1"), Change: unlock})
+	f.refuses(beijing, approve("a-1", "officer.one"), policy.CodeForbidden)
+	f.refuses(beijing, approve("a-1", "wang"), policy.CodeForbidden)
+	if f.operator("li").State != office.OperatorLocked {
+		t.Error("one officer has unlocked an operator")
+	}
+	f.must(beijing, approve("a-1", "officer.two"))
+	a, err := f.view(beijing).Act("a-1")
+	if err != nil || a.State != office.ActDone || a.Second != "officer.two" || a.Change.Outcome.ID != "li" ||
+		f.operator("li").State != office.OperatorActive {
+		t.Errorf("%+v, %v", a, err)
+	}
+	f.refuses(beijing, approve("a-1", "officer.two"), policy.CodeWrongState)
+
+	f.must(beijing, lock)
+	old := byOfficer("a-2")
+	f.must(beijing, &old)
+	f.refuses(beijing, approve("a-2", "officer.two"), policy.CodeInvalidRequest)
+	withChange := approve("a-2", "officer.two")
+	withChange.Change = &unlock
+	f.must(beijing, withChange)
+	if f.operator("li").State != office.OperatorActive {
+		t.Error("an act of an older version was approved and had no effect")
+	}
+	if events := f.events(); !slices.Contains(events, "act_ended") {
+		t.Error(events)
+	}
+}
+
+// TestActsBounded: acts that wait are bounded, and old ones are forgotten.
+func TestActsBounded(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	for i := range office.ActsMax {
+		f.must(beijing, proposal(string(rune('A'+i))))
+	}
+	f.refuses(beijing, proposal("one-more"), policy.CodeRateLimited)
+	f.now = f.now.Add(office.ActTimeout)
+	f.must(beijing, &ledger.Tick{})
+	f.must(beijing, proposal("one-more"))
+	f.now = f.now.Add(200 * 24 * time.Hour)
+	f.must(beijing, &ledger.Tick{})
+	n := 0
+	if err := f.view(beijing).Acts(func(a *office.ActRecord) bool {
+		n++
+		return a.ID == "one-more"
+	}); err != nil || n != 1 {
+		t.Errorf("%d acts, %v", n, err)
+	}
+}
+
+// TestDoneBy: the line of the audit log stands in the entry that does or refuses the command.
+func TestDoneBy(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	before := f.auditHead().Number
+	wrapped := func(c state.Command) *office.OperatorCommand {
+		return &office.OperatorCommand{
+			Line:    auditlog.Line{Event: "rules_withdrawn", Operator: "li"},
+			Command: ledger.EncodeCommand(c),
+		}
+	}
+	if o := f.apply(beijing, wrapped(&ledger.WithdrawRules{From: 1})); o.Code != policy.CodeNotFound {
+		t.Errorf("%+v", o)
+	}
+	var last auditlog.Line
+	if err := f.view(beijing).AuditLines(before+1, func(e *auditlog.Entry) bool {
+		last = e.Line
+		return true
+	}); err != nil || last.Operator != "li" || last.Result != auditlog.ResultRefused ||
+		last.Attrs[0].Value != string(policy.CodeNotFound) {
+		t.Errorf("%+v, %v", last, err)
+	}
+	f.refuses(beijing, wrapped(wrapped(&ledger.Tick{})), policy.CodeInvalidRequest)
+}
+
+// TestPlatformByTwo: a platform's key comes in, or may do more, at the word of two security officers, or of the
+// configuration, which names nobody.
+func TestPlatformByTwo(t *testing.T) {
+	t.Parallel()
+	f := staff(t)
+	key := platformKey("k-1")
+	key.Region = string(beijing)
+	for _, c := range [][2]string{
+		{"officer.one", ""},
+		{"", "officer.two"},
+		{"officer.one", "officer.one"},
+		{"li", "wang"},
+		{"officer.one", "audrey"},
+	} {
+		f.refuses(beijing, &office.RegisterPlatform{Platform: key, Operator: c[0], Second: c[1]}, policy.CodeForbidden)
+	}
+	f.must(beijing, &office.RegisterPlatform{Platform: key, Operator: "officer.one", Second: "officer.two"})
+	key.Roles = []string{"all", "refunds"}
+	f.refuses(beijing, &office.RegisterPlatform{Platform: key, Operator: "officer.one"}, policy.CodeForbidden)
+	f.must(beijing, &office.RevokePlatform{KeyID: "k-1", Reason: "lost"})
+}

@@ -1,0 +1,197 @@
+package ledger
+
+// This file is the origin's side of the register of premiums. A premium payment asks for no hold before the
+// beneficiary's home has admitted it, and reports to that home when it stops counting. The messages are numbered, so
+// the home sees them once and in order, and no clock decides whether a premium is free.
+
+import (
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// premiumStage is what the beneficiary's home knows of a payment. The numbers are stored in the state.
+type premiumStage byte
+
+const (
+	stageUnknown premiumStage = 0 // the home has never heard of it
+	stageAsked   premiumStage = 1 // the first hold request waits for the home's answer
+	stageCounted premiumStage = 2
+	stageFree    premiumStage = 3
+	stagePartial premiumStage = 4 // it counts, with less money than it asked for
+)
+
+func (x *tx) hasPremiumUse(p *PaymentRecord) bool {
+	return x.Format >= FormatAlarms && p.Purpose.Premium() && p.Beneficiary.Region != ""
+}
+
+func (x *tx) premiumStage(p *PaymentRecord) premiumStage {
+	if x.hasPremiumUse(p) {
+		if stage, _ := x.Get(registerKey(keyPremiumStage, p.ID)); len(stage) == 1 {
+			return premiumStage(stage[0])
+		}
+	}
+	return stageUnknown
+}
+
+func (x *tx) setPremiumStage(paymentID string, stage premiumStage) {
+	x.Set(registerKey(keyPremiumStage, paymentID), []byte{byte(stage)})
+}
+
+// localPremium names the premium that a payment for one of this region's own people pays.
+func (x *tx) localPremium(p *PaymentRecord, created time.Time) string {
+	if p.Premium != "" {
+		return p.Premium
+	}
+	return premiumKey(p.Purpose, InsuredYear(x.Rules, p.Purpose, created), p.Beneficiary.Number)
+}
+
+// admitPremium refuses a new payment for a premium of this region that is already taken, and binds the payment of a
+// mandate to its attempt.
+func (x *tx) admitPremium(now time.Time, c *CreatePayment, p *PaymentRecord) policy.Code {
+	if x.hasPremiumUse(p) && p.Beneficiary.Region == string(x.Self) {
+		if p.Beneficiary.Number == "" {
+			p.Candidates = nil // a person without a number has no grant, whatever the look-up has offered
+		} else if code := x.premiumRefusal(x.localPremium(p, now)); code != "" {
+			return code
+		}
+	}
+	if c.Premium != "" {
+		return x.bindPremiumPayment(c)
+	}
+	return ""
+}
+
+// askPremiumHome holds back the first hold request of a premium for another region's person, and asks that region. It
+// returns the effects that are carried out now.
+func (x *tx) askPremiumHome(c *CreatePayment, p *PaymentRecord, effects []payment.Effect) []payment.Effect {
+	if !c.AsksHome || !x.hasPremiumUse(p) || p.State != payment.Requested || p.Beneficiary.Region == string(x.Self) {
+		return effects
+	}
+	x.setPremiumStage(p.ID, stageAsked)
+	x.reportPremiumUse(p, useWanted)
+	return nil
+}
+
+// handlePremiumAnswer lets a payment ask for its holds, or declines it.
+func (x *tx) handlePremiumAnswer(now time.Time, peer federation.Region, m *wirepb.PremiumAnswer) {
+	p := x.payments.Get(m.GetPaymentId())
+	if p != nil && p.Beneficiary.Region == "" && p.Purpose.Premium() && m.GetCode() == "" {
+		// Only the beneficiary's home knows whose premium a recovered payment is.
+		p.Beneficiary.Region = string(peer)
+		x.setPremiumStage(p.ID, stageCounted)
+		x.actOnPayment(p, nil)
+	}
+	if p == nil || p.Beneficiary.Region != string(peer) {
+		x.reportViolation(peer, ViolationPayment, m.GetPaymentId())
+		x.reportLostPremium(peer, m.GetPaymentId())
+		return
+	}
+	switch code := policy.Code(m.GetCode()); {
+	case x.premiumStage(p) != stageAsked, x.History.needsSettling(p): // the answer is late or repeated
+	case code == "":
+		x.setPremiumStage(p.ID, stageCounted)
+		p.Resume(now) // the payers' homes get their full time
+		x.actOnPayment(p, []payment.Effect{{Do: payment.AskHold, Leg: 0}})
+	case code == policy.CodePremiumPaid || code.MayDecline():
+		x.declinePremium(now, p, code)
+	default:
+		x.declinePremium(now, p, policy.CodeRegionUnreachable)
+	}
+}
+
+// declinePremium declines a payment that the beneficiary's home has not admitted. No payer has been asked.
+func (x *tx) declinePremium(now time.Time, p *PaymentRecord, code policy.Code) {
+	p.Candidates = nil
+	// At the payment's own deadline the refusal would make it release a hold that was never requested.
+	if last := p.DecideBy.Add(-time.Microsecond); now.After(last) {
+		now = last
+	}
+	x.actOnPayment(p, p.OnLegRefused(now, p.Legs[0].HoldID, code))
+}
+
+// followPremiumUse tells the beneficiary's home when a premium payment starts or stops counting. It counts while it
+// has or may get money that is not refunded.
+func (x *tx) followPremiumUse(p *PaymentRecord) {
+	if !x.hasPremiumUse(p) {
+		return
+	}
+	stage, counts := x.premiumStage(p), p.UsedAmount() > 0
+	switch registered := stage == stageAsked || stage == stageCounted || stage == stagePartial; {
+	case counts == registered:
+	case counts && stage == stageUnknown && p.Beneficiary.Region != string(x.Self):
+		x.Set(registerKey(keyUnreported, p.Beneficiary.Region, p.ID), nil)
+	case counts:
+		x.setPremiumStage(p.ID, stageCounted)
+		x.reportPremiumUse(p, useTaken)
+	default:
+		x.freePremium(p)
+	}
+	if x.premiumStage(p) == stageCounted && p.State.Final() && p.UsedAmount() < p.Amount {
+		x.setPremiumStage(p.ID, stagePartial)
+		x.reportPremiumUse(p, usePartial)
+	}
+}
+
+func (x *tx) freePremium(p *PaymentRecord) {
+	x.setPremiumStage(p.ID, stageFree)
+	if p.CapturedSum() > 0 {
+		x.reportPremiumUse(p, useRefunded)
+	} else {
+		x.reportPremiumUse(p, useReleased)
+	}
+}
+
+// reportPremiumUse writes to this region's register, or sends the report to the beneficiary's home. A payment that has
+// ever counted has a leg.
+func (x *tx) reportPremiumUse(p *PaymentRecord, use string) {
+	switch home := federation.Region(p.Beneficiary.Region); {
+	case home != x.Self:
+		x.sendTo(home, &wirepb.Body{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{
+			PaymentId: p.ID, GrantId: p.Legs[0].GrantID, Purpose: string(p.Purpose), State: use,
+			Created: p.Created.UnixMicro(),
+		}}}, nil, nil)
+	case use == useTaken:
+		x.addPremiumUse(x.localPremium(p, p.Created), p.ID)
+	case use == usePartial:
+		x.doubtPremiumUse(p.ID, AlarmPremiumPartial)
+	default:
+		x.removePremiumUse(x.Now, p.ID, use == useRefunded)
+	}
+}
+
+func (x *tx) reportPremiums(_ time.Time, c *ReportPremiums) state.Outcome {
+	for _, key := range state.Keys(x.Txn, registerKey(keyUnreported, string(c.Home)), "", PageMax) {
+		if pass := lastPart(key); len(pass) == len(passFreed) {
+			if !x.continuePremiumPass(c.Home, pass) {
+				break
+			}
+			continue
+		}
+		x.Delete(state.Key(state.KeyPremium, key))
+		if p := x.payments.Get(lastPart(key)); p != nil {
+			x.setPremiumStage(p.ID, stageFree)
+			x.followPremiumUse(p)
+		}
+	}
+	return state.Outcome{}
+}
+
+// HomesOfUnreportedPremiums lists the regions for whose people premiums were paid here before they kept a register,
+// and those with which the register is being compared after a restore.
+func (v View) HomesOfUnreportedPremiums() []federation.Region {
+	var homes []federation.Region
+	for after := ""; ; {
+		keys := state.Keys(v.State, registerKey(keyUnreported), after, 1)
+		if len(keys) == 0 {
+			return homes
+		}
+		home := state.SplitKey([]byte(keys[0]))[1]
+		homes = append(homes, federation.Region(home))
+		after = state.JoinKey(keyUnreported, home) + "\xff" // behind the length of any id
+	}
+}

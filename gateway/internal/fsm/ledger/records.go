@@ -1,0 +1,199 @@
+package ledger
+
+// This file defines the records of payments, holds, persons and links as they stand in the state. The other
+// records_*.go files define the rest.
+
+import (
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/record"
+)
+
+// PaymentRecord is a payment as its origin keeps it.
+type PaymentRecord struct {
+	payment.Payment
+	Request     Request
+	Beneficiary Person
+	Persons     PersonBundle
+	Credential  string
+	Institution string
+	InstKind    string
+	Purpose     policy.Purpose
+	VisitID     string
+	VisitDate   policy.Date
+	Bill        payment.Bill
+	Ticket      []byte
+	Counted     money.Amount // what stands in the bill's record for this payment
+	Due         time.Time    // the deadline that stands in the state
+	Premium     string       // the PremiumRecord that it pays
+	Refunds     int          // how many refunds it has
+	// DecideWithin is how long the platform may think, by its request; a completion without its own has the same.
+	DecideWithin time.Duration
+	StateChanges []StateChange
+	Listing      *Listing         `record:"rare"` // nil until the payment stands in its platform's lists
+	Recovery     *PaymentRecovery `record:"rare"`
+}
+
+// HoldRecord is a hold as the payer's home keeps it.
+type HoldRecord struct {
+	hold.Hold
+	Account      string // person number of the payer
+	Beneficiary  string // person number
+	Purpose      policy.Purpose
+	Institution  string
+	VisitID      string
+	Year         int // the business year that it counts in: of the stamp that checked it
+	Payer        string
+	PayerName    string
+	CheckedAt    time.Time
+	Counted      money.Amount // what stands in the records of use for this hold
+	Open         money.Amount // what stands in the account's open holds for this hold (only with InCore)
+	InCore       bool         // its account is kept by the core system
+	Due          time.Time    // the deadline that stands in the state
+	Verdict      *Verdict     // the decision of the rules; nil before it, or where there was nothing to decide
+	Void         bool         // nothing came of its payment: it stands in no statement
+	Posted       uint64       // the kinds of movement that stand in the payer's statement, a bit each
+	StateChanges []StateChange
+	Unsecured    bool // the core outside knows no holds: the payer can spend what is held
+}
+
+// Walk implements record.Record.
+func (h *HoldRecord) Walk(c *record.Coder) {
+	walkHold(c, &h.Hold)
+	record.Str(c, &h.Account)
+	record.Str(c, &h.Beneficiary)
+	record.Str(c, &h.Purpose)
+	record.Str(c, &h.Institution)
+	record.Str(c, &h.VisitID)
+	record.Int(c, &h.Year)
+	record.Str(c, &h.Payer)
+	record.Str(c, &h.PayerName)
+	c.Time(&h.CheckedAt)
+	record.Int(c, &h.Counted)
+	record.Int(c, &h.Open)
+	c.Bool(&h.InCore)
+	c.Time(&h.Due)
+	record.Opt(c, &h.Verdict)
+	record.Int(c, &h.Refunded)
+	record.Int(c, &h.Refunding)
+	c.Bool(&h.Void)
+	c.U64(&h.Posted)
+	record.List(c, &h.StateChanges)
+	if h.Unsecured || c.IsReading() {
+		c.Bool(&h.Unsecured)
+	}
+}
+
+func walkHold(c *record.Coder, h *hold.Hold) {
+	record.Str(c, &h.ID)
+	record.Str(c, &h.PaymentID)
+	record.Str(c, &h.Origin)
+	record.Str(c, &h.GrantID)
+	record.Int(c, &h.State)
+	record.Int(c, &h.Asked)
+	record.Int(c, &h.Amount)
+	record.Int(c, &h.Take)
+	record.Int(c, &h.Captured)
+	record.Str(c, &h.LimitedBy)
+	record.Str(c, &h.Code)
+	record.Str(c, &h.Act)
+	c.Time(&h.DecideBy)
+	c.Time(&h.Placed)
+	c.Time(&h.Ended)
+	c.Bool(&h.Checked)
+	record.Strs(c, &h.Forced)
+	c.Bool(&h.ByForce)
+	record.Int(c, &h.Wait)
+	c.Time(&h.WakeAt)
+}
+
+// useRecord is what is used of one limit: open holds of an account, an account's or grant's year, an account's visit.
+type useRecord struct{ Used money.Amount }
+
+// billRecord is what the payments of one bill take of it.
+type billRecord struct{ Used money.Amount }
+
+// Kinds of what a request has made or changed. The words stand in the state.
+const (
+	RequestResultPayment = "payment"
+	RequestResultGrant   = "grant"
+	RequestResultOrder   = "order"
+
+	RequestResultMandate  = "mandate"  // one that was made
+	RequestResultMandates = "mandates" // of the grant whose mandates were ended
+	RequestResultRefund   = "refund"
+
+	RequestResultAddresses = "addresses" // for notices
+)
+
+// RequestRecord remembers a platform's request.
+type RequestRecord struct {
+	Digest [32]byte
+	Result string // what it made or changed
+	ID     string
+	At     time.Time
+}
+
+// PersonRecord is a person that the region knows by number.
+type PersonRecord struct {
+	Name         [32]byte // token of number and name
+	Sealed       []byte
+	MaskedNumber string
+	MaskedName   string
+	Region       string
+	InBook       bool // has an account in the region's Book
+}
+
+// tokenRecord names the person of a token.
+type tokenRecord struct{ Person string }
+
+// pairRecord names the grant between two persons that is neither revoked nor ended.
+type pairRecord struct{ GrantID string }
+
+// LinkRecord is the state of the link with one peer: both directions, and the offset to read from next.
+type LinkRecord struct {
+	Out        federation.Out
+	In         federation.In
+	NextOffset int64
+	Protocol   uint16
+	NewEpoch   uint64 // with which the peer has restarted the link; set until ResumeLink
+	// AckForked is the epoch of Out in which the peer acknowledged other content than was sent. Its acks in that epoch do
+	// not count any more.
+	AckForked uint64
+	// Recovery is the link's recovery after a restart; it stays when that is over.
+	Recovery *LinkRecovery
+}
+
+// Differs reports whether the two sides have different histories of what this region sent.
+func (l *LinkRecord) Differs() bool { return l.AckForked != 0 && l.AckForked == l.Out.Epoch }
+
+// OutMessage waits in the outbox until its receiver's log has it, and is evidence from then on. Its persons are sealed.
+type OutMessage struct {
+	Chain   [federation.HashSize]byte
+	Body    []byte
+	Persons *PersonBundle
+	At      time.Time
+}
+
+// Receipt is a peer's signed acknowledgement that its log has everything up to a number of this region's, with this
+// content. It stands under the number that it acks. Header and Signature are empty where the parcel that brought the
+// ack had messages too and is kept as Evidence, which Epoch and First identify.
+type Receipt struct {
+	At           time.Time
+	From         uint64 // the first number that it is new for
+	Header       []byte
+	Signature    []byte
+	Epoch, First uint64
+	Forked       bool // it acknowledges other content than was sent: proof that the two sides differ
+}
+
+// Evidence is what a peer signed, kept as it came: the parcel with the messages that were applied from it.
+type Evidence struct {
+	At     time.Time
+	Parcel Parcel
+}

@@ -1,0 +1,37 @@
+package ledger
+
+// This file has the record and the command by which a core system outside holds a virtual limit.
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+)
+
+// Cover is the holds in a core system outside that keep what is left of a grant's virtual limit from its payer.
+type Cover struct {
+	GrantID string
+	Holds   []CoverHold   // oldest first; a call under way is about the last one
+	Call    hold.Action   // CallHold, CallRelease, or none
+	Number  int           // of the newest reference
+	Drawn   money.Amount  // from the limit, by legs or by its end, and not released yet
+	Short   bool          // the core has held less than it was asked for the last time
+	Wait    time.Duration // until the call is repeated, or the core is asked for what is missing
+	Due     time.Time     // the deadline that stands in the state
+}
+
+// CoverHold is one hold of a Cover.
+type CoverHold struct {
+	Number int
+	Amount money.Amount // what is asked for, until the core has answered
+}
+
+// CoverResult is the core's answer to a Cover's call.
+type CoverResult struct {
+	GrantID string
+	Number  int
+	Call    hold.Action
+	Held    money.Amount // of CallHold; 0: refused, and the reference is dead
+	Stale   bool         // refused since the reference had been used, in a history that a restore has lost
+}

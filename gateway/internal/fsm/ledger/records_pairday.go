@@ -1,0 +1,132 @@
+package ledger
+
+// This file has the records and commands of the business days that two regions reconcile (R-26).
+
+import (
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+)
+
+// PairMovement is a capture or a refund of one leg. A capture is owed by the payer's home to the payment's origin.
+type PairMovement struct {
+	ID     string       // the hold's id; for a refund followed by / and its number. Core systems know it so too
+	Day    policy.Date  // in which it counts
+	Of     policy.Date  // to which it belongs: a correction if that is before Day
+	Amount money.Amount // 0: there is no such movement
+}
+
+// DayTotals is what the payers of one region have paid in the other one.
+type DayTotals struct {
+	Count       int          // of movements
+	Captured    money.Amount // without corrections
+	Refunded    money.Amount // the same
+	Corrections money.Amount // captures less refunds that belong to earlier days
+}
+
+// DaySum sums movements, alike in both regions. A is the region with the lower code.
+type DaySum struct {
+	Digest [32]byte  // the sum of their hashes: it depends on no order, and is not collision-resistant
+	AToB   DayTotals // what A owes B
+	BToA   DayTotals
+}
+
+// DaySignature is a region's signature of a day.
+type DaySignature struct {
+	KeyID string
+	At    time.Time
+	Value []byte
+}
+
+// ClosedDay is what two regions agree on. It never changes.
+type ClosedDay struct {
+	A, B     federation.Region // A < B
+	Day      policy.Date
+	Sum      DaySum
+	ByA, ByB DaySignature
+	Chain    []byte `record:"rare"` // the hash chain of its movements; release 0.2.0 signs days without it
+}
+
+// DayRevision counts how often a movement was taken out of a day.
+type DayRevision struct{ Removals int }
+
+// PairDay is how a day stands with a peer, or with the core system if Peer is the region itself.
+type PairDay struct {
+	Peer        federation.Region
+	Day         policy.Date
+	Moved       bool      // it has had a movement here
+	Compared    time.Time // when the present result was found; zero: never
+	Differences int
+	Closed      *ClosedDay
+}
+
+// MovementSide is what one side knows of a movement.
+type MovementSide struct {
+	Movement PairMovement
+	State    string // of its leg, hold or refund; empty: unknown
+	Fixed    bool   // a closed day keeps this side from following the other
+}
+
+// DayDifference is a movement that two sides do not know alike.
+type DayDifference struct {
+	Kind        string
+	Here, There MovementSide
+}
+
+// ReportDay stores the result of a comparison, and is its record.
+type ReportDay struct {
+	Peer        federation.Region
+	Day         policy.Date
+	Found       int
+	Differences []DayDifference // the first ones
+}
+
+// CloseDay closes a day, if it still has that sum. Who proposes it has verified the signatures.
+type CloseDay struct {
+	Closed   ClosedDay
+	Revision *DayRevision `record:"rare"` // at which the chain was computed
+}
+
+// Amendment replaces a movement, if that is still as it was seen.
+type Amendment struct{ Old, New PairMovement }
+
+// AmendDays changes what counts in open days, all or nothing. It changes no account.
+type AmendDays struct {
+	Peer       federation.Region
+	Amendments []Amendment
+}
+
+// RepeatMovements sends a peer the ordinary messages about movements again.
+type RepeatMovements struct {
+	Peer federation.Region
+	IDs  []string
+}
+
+// RangeDigest stands for the movements whose places begin alike.
+type RangeDigest struct {
+	Digest [32]byte
+	Count  int
+}
+
+// DayAsk is a query to the peer about a day. A range is the beginning of places, in hexadecimal digits.
+type DayAsk struct {
+	Day   policy.Date
+	Split []string       // ranges, for the digests of their 16 parts
+	List  []string       // ranges, for their movements
+	Sides []MovementSide // the asker's, for those of the peer
+	Heal  bool           // the peer does its part to heal Sides
+	Close *ClosedDay     // signed by the asker, for the peer's signature
+	Chain bool           `record:"rare"` // asks for the hash chain of the day
+}
+
+// DayTell answers a DayAsk.
+type DayTell struct {
+	Refusal   string
+	Digests   []RangeDigest
+	Movements []PairMovement
+	Sides     []MovementSide
+	Signature DaySignature
+	Chain     []byte `record:"rare"` // empty from a region that signs days without one
+}

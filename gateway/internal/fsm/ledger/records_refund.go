@@ -1,0 +1,33 @@
+package ledger
+
+// This file has the records of refunds: the origin's, and the payer's home's of each hold, called a return.
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// RefundRecord is a refund as the origin of its payment keeps it.
+type RefundRecord struct {
+	refund.Refund
+	Request      Request
+	Due          time.Time // the deadline that stands in the state
+	StateChanges []StateChange
+}
+
+// ReturnRecord is one refund of one hold as the payer's home keeps it.
+type ReturnRecord struct {
+	refund.Return
+	OpenInHold   money.Amount // what stands in its hold as on its way
+	BackInHold   money.Amount // what stands in its hold as back
+	Due          time.Time    // the deadline that stands in the state
+	StateChanges []StateChange
+}
+
+// key is the return's place in the state, and its name among the calls to a core: no hold's id begins as it does.
+func (r *ReturnRecord) key() string { return returnKey(r.HoldID, r.RefundID) }
+
+func returnKey(holdID, refundID string) string { return state.JoinKey(holdID, refundID) }

@@ -1,0 +1,120 @@
+package ledger
+
+// This file keeps signed requests as evidence. A request that made or changed a payment, grant or mandate stays in the
+// state as its platform signed it, until it is archived, so that no platform can deny it.
+
+import (
+	"encoding/binary"
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Request identifies a platform's write by an id of the platform's own and the digest of its content. The same request
+// again has no second effect; other content under the same id is a conflict.
+type Request struct {
+	Platform string
+	ID       string
+	Digest   [32]byte
+	Auth     *office.RequestAuth // nil for an unsigned request, and for the region's own
+}
+
+// withoutAuth is the request as the state keeps it, without what was signed: that is checked once, when the command is
+// applied.
+func (r *Request) withoutAuth() Request {
+	return Request{Platform: r.Platform, ID: r.ID, Digest: r.Digest}
+}
+
+// SignedRequestRecord is a signed request that was carried out, with the platform's key as this region had registered
+// it. Id, platform and public key of a registration never change, so the record is the same on every node.
+type SignedRequestRecord struct {
+	At         time.Time // stamp of the entry that did it
+	Subject    string
+	Platform   string
+	Key        string
+	Public     []byte
+	Registered time.Time
+	Request    office.SignedRequest
+}
+
+// requestCounter counts the requests that were kept.
+type requestCounter struct{ Last uint64 }
+
+const requestCounterKey = "h"
+
+// directionRequest marks a request in the index of subjects, as 'i' marks received and 'o' sent messages.
+const directionRequest = 'r'
+
+// requestPlace is the place of a kept request. It looks like that of a message from this region to itself in epoch 1,
+// so that archives and the index treat both alike.
+func (x *tx) requestPlace(no uint64) MessagePlace {
+	return MessagePlace{FromPlatform: true, Peer: x.Self, Epoch: 1, Number: no}
+}
+
+// requestSubject is the payment, grant or mandate that a request made or changed; empty for an order of use.
+func requestSubject(result, id string) string {
+	switch result {
+	case RequestResultPayment, RequestResultGrant, RequestResultMandate, RequestResultMandates:
+		return id
+	case RequestResultRefund:
+		return paymentOfRefund(id)
+	}
+	return ""
+}
+
+// keepSignedRequest stores the signed request of a command that was carried out.
+func (x *tx) keepSignedRequest(now time.Time, r *Request, result, id string) {
+	s := r.Auth
+	if s == nil || s.Request == nil || !s.Request.IsWithinBounds() {
+		return
+	}
+	subject, key := requestSubject(result, id), x.Office.Platforms[s.Key]
+	if subject == "" || len(subject) > idMax || key == nil {
+		return
+	}
+	head := state.Load[requestCounter](x.Tx, state.KeySignedRequest, requestCounterKey)
+	if x.Err != nil {
+		return
+	}
+	if head == nil {
+		head = new(requestCounter)
+	}
+	head.Last++
+	place := x.requestPlace(head.Last)
+	x.Store(state.KeySignedRequest, requestCounterKey, head)
+	x.Store(state.KeySignedRequest, peerKey(place.Peer, place.Epoch, place.Number), &SignedRequestRecord{
+		At: now, Subject: subject, Platform: key.Platform, Key: key.ID, Public: key.Public, Registered: key.Registered,
+		Request: *s.Request,
+	})
+	x.Set(place.key(subject), binary.BigEndian.AppendUint64(nil, place.Number))
+}
+
+// lastSignedRequest is the number of the newest request that was kept.
+func lastSignedRequest(r consensus.Reader) (uint64, error) {
+	head, err := state.Value[requestCounter](r, state.KeySignedRequest, requestCounterKey)
+	return head.Last, err
+}
+
+// SignedRequests reads the requests about a payment, grant or mandate that stand in the state, oldest first.
+func (v View) SignedRequests(subject string) ([]*SignedRequestRecord, error) {
+	lo := append(state.Key(state.KeySubject, state.JoinKey(subject)), directionRequest)
+	var out []*SignedRequestRecord
+	for _, key := range state.Keys(v.State, lo, "", PlacesMax) {
+		a, err := state.Read[SignedRequestRecord](v.State, state.KeySignedRequest, key[len(lo)-1:])
+		if err != nil {
+			return nil, err
+		}
+		if a != nil {
+			out = append(out, a)
+		}
+	}
+	return out, nil
+}
+
+// signedRequestSpan is the span of all kept requests, written like a link of the region to itself.
+func signedRequestSpan(self federation.Region, last uint64) Span {
+	return Span{Peer: self, FromPlatform: true, ToEpoch: 1, ToLast: last}
+}

@@ -1,0 +1,95 @@
+package ledger
+
+// This file records when payments, holds and refunds changed their state, and which node led when. The trace of a
+// payment shows both.
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Bounds of what is kept for a trace.
+const (
+	stateChangesMax = 32   // state changes of one record; the first ones and the newest stay
+	leadersMax      = 1024 // changes of leader
+)
+
+// StateChange is one state change: from when on a record was in a state. State is a number of the record's own type of
+// states.
+type StateChange struct {
+	At    time.Time
+	State uint8
+}
+
+// addStateChange appends a record's present state, if it differs from the last one.
+func addStateChange(list []StateChange, now time.Time, state uint8) []StateChange {
+	n := len(list)
+	if state == 0 || n > 0 && list[n-1].State == state {
+		return list
+	}
+	if n < stateChangesMax {
+		return append(list, StateChange{now, state})
+	}
+	kept := append([]StateChange(nil), list[:n/2]...)
+	kept = append(kept, list[n/2+1:]...)
+	return append(kept, StateChange{now, state})
+}
+
+// LeaderNote is the first command of a new leader: this node led from its stamp until the next such command.
+type LeaderNote struct{ Node string }
+
+func leaderKey(at time.Time) []byte {
+	return binary.BigEndian.AppendUint64([]byte{state.KeyArchive, 'l'}, uint64(at.UnixMicro()))
+}
+
+// recordLeader records who leads, and deletes the oldest such record beyond leadersMax.
+func (x *tx) recordLeader(now time.Time, c *LeaderNote) state.Outcome {
+	if c.Node == "" || len(c.Node) > textMax {
+		return state.Refuse(policy.CodeInvalidRequest)
+	}
+	if known := state.Keys(x.Txn, []byte{state.KeyArchive, 'l'}, "", leadersMax); len(known) == leadersMax {
+		x.Delete(state.Key(state.KeyArchive, known[0]))
+	}
+	x.Set(leaderKey(now), []byte(c.Node))
+	return state.Outcome{}
+}
+
+// Leaders are the nodes that led, and from when on, oldest first.
+type Leaders []struct {
+	From time.Time
+	Node string
+}
+
+// LeaderAt is the node that led at a time; empty where it is not known any more.
+func (l Leaders) LeaderAt(t time.Time) string {
+	for _, led := range slices.Backward(l) {
+		if !led.From.After(t) {
+			return led.Node
+		}
+	}
+	return ""
+}
+
+// Leaders reads who led this region.
+func (v View) Leaders() Leaders {
+	var out Leaders
+	v.State.Scan([]byte{state.KeyArchive, 'l'}, []byte{state.KeyArchive, 'l' + 1}, func(key, value []byte) bool {
+		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[2:]))).UTC() //nolint:gosec // written by leaderKey
+		out = append(out, Leaders{{at, string(value)}}...)
+		return true
+	})
+	return out
+}
+
+// regionOfID is the region that made an id: letter, region, rest.
+func regionOfID(id string) federation.Region {
+	if len(id) < 9 || id[1] != '-' || id[8] != '-' {
+		return ""
+	}
+	return federation.Region(id[2:8])
+}

@@ -1,0 +1,288 @@
+package ledger
+
+// This file recognizes the retry of a request that a restore has lost, so that no money moves twice.
+//
+// The last 13 characters of a payment's id are a tag: digests of the platform, the request id and the content, keyed
+// with the id of the region's history. Peers and core systems keep the id, so they keep the tag.
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// IDLetters are the 32 characters of an id, in ascending order.
+const IDLetters = "0123456789abcdefghjkmnpqrstvwxyz"
+
+// The lengths of the parts of a payment's id.
+const (
+	idPrefix    = len("p-110000-")
+	TimeLetters = 9 // the milliseconds since 1970, until the year 3084
+	tagPlatform = 2
+	tagRequest  = 9
+	tagContent  = 2
+	tagLetters  = tagPlatform + tagRequest + tagContent
+)
+
+// A payment's refund numbers skip at least refundSkip after a recovery, because nobody may know of a lost refund. The
+// generation adds to that, so that two restores of one backup rarely skip to the same number.
+const (
+	refundSkip       = 16
+	refundSkipSpread = 32
+)
+
+func tagPart(hash federation.Hash, n int, parts ...string) string {
+	sum := hash([]byte(state.JoinKey(parts...)))
+	for i := range n {
+		sum[i] = IDLetters[sum[i]&31]
+	}
+	return string(sum[:n])
+}
+
+// TagID replaces the random end of a new payment's id by the tag of its request. A history without an id has no tags.
+func (l *Ledger) TagID(id string, r Request) string {
+	key, hash := l.InForce().History.ID, l.x.cfg.Hash
+	if key == "" {
+		return id
+	}
+	return id[:len(id)-tagLetters] + tagPart(hash, tagPlatform, key, r.Platform) +
+		tagPart(hash, tagRequest, key, r.Platform, r.ID) +
+		tagPart(hash, tagContent, key, r.Platform, r.ID, string(r.Digest[:]))
+}
+
+func tagOf(paymentID string) string { return paymentID[max(len(paymentID)-tagLetters, 0):] }
+
+// requestTagOf is the part of a tag that all requests with one platform and request id share.
+func requestTagOf(paymentID string) string {
+	tag := tagOf(paymentID)
+	return tag[:min(len(tag), tagLetters-tagContent)]
+}
+
+func tagKey(paymentID string) []byte {
+	return state.Key(state.KeyRecovery, partTag+requestTagOf(paymentID))
+}
+
+// Recovered payments are listed by their visit. These two names stand for a visit that is not known. A payment with a
+// tag is also listed under unknownTagged and a grant's id, once operators have named that grant.
+const (
+	unknownUntagged = ""
+	unknownTagged   = "\x00"
+)
+
+func lostKey(p *PaymentRecord) []byte {
+	visit := p.VisitID
+	if visit == "" && !p.Recovery.Untagged {
+		visit = unknownTagged
+	}
+	return state.Key(state.KeyRecovery, partLost+state.JoinKey(visit, p.ID))
+}
+
+// idTime reads when a payment was made from its id, or from that of one of its holds.
+func idTime(id string) time.Time {
+	var ms int64
+	for i := idPrefix; i < min(len(id), idPrefix+TimeLetters); i++ {
+		ms = ms<<5 | int64(max(strings.IndexByte(IDLetters, id[i]), 0))
+	}
+	return time.UnixMilli(ms).UTC()
+}
+
+// findTaggedPlatform returns the only platform that fits a payment's tag, or "".
+func (x *tx) findTaggedPlatform(paymentID string) string {
+	fitting := slices.DeleteFunc(x.listPlatforms(), func(name string) bool { return !x.fitsPlatform(paymentID, name) })
+	if len(fitting) != 1 || x.History.Untagged {
+		return ""
+	}
+	return fitting[0]
+}
+
+func (x *tx) fitsPlatform(paymentID, platform string) bool {
+	return strings.HasPrefix(tagOf(paymentID), tagPart(x.cfg.Hash, tagPlatform, x.History.ID, platform))
+}
+
+// MayBeRetry reports whether a request for a visit can have been made before the last recovery began.
+func (h History) MayBeRetry(visit policy.Date) bool {
+	return h.InRecovery() || !h.Began.IsZero() && visit <= policy.Day(h.Began)
+}
+
+// FindLostPayment returns the recovered payment whose tag has the same platform and request id as a new id, or nil.
+func (v View) FindLostPayment(newID string) (*PaymentRecord, error) {
+	id, _ := v.State.Get(tagKey(newID))
+	p, err := v.Payment(string(id))
+	if p == nil || p.Recovery == nil || !p.Recovery.Lost {
+		return nil, err
+	}
+	return p, nil
+}
+
+// checkRetry handles a new payment request that may repeat a lost one. true means that the Outcome is its response.
+func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
+	h := &x.History
+	if !h.MayBeRetry(c.VisitDate) && (!c.Purpose.Premium() || h.Began.IsZero()) { // a premium is due for a whole season
+		return state.Outcome{}, false
+	}
+	id, _ := x.Get(tagKey(c.PaymentID))
+	if p := x.payments.Get(string(id)); p != nil && p.Recovery != nil && p.Recovery.Lost && c.Premium == "" {
+		return x.adoptPayment(now, c, p), true
+	}
+	if x.mayBePaid(c.PaymentID, c.Offers) {
+		return state.Refuse(policy.CodeRegionRecovering), true
+	}
+	visits := []string{c.VisitID, unknownUntagged}
+	if c.Purpose.Premium() {
+		visits = append(visits, unknownTagged)
+	}
+	for _, o := range c.Offers {
+		visits = append(visits, unknownTagged+o.GrantID)
+	}
+	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) {
+		return state.Refuse(policy.CodePossibleDuplicate), true
+	}
+	return state.Outcome{}, false
+}
+
+// keepTag remembers a payment's request, so that a second payment with the same one raises an alarm.
+func (x *tx) keepTag(paymentID string) {
+	if _, taken := x.Get(tagKey(paymentID)); !taken {
+		x.Set(tagKey(paymentID), []byte(paymentID))
+	}
+}
+
+// mayBePaid reports whether a peer that has not been compared may already have paid a request.
+func (x *tx) mayBePaid(paymentID string, offers []Offer) bool {
+	return x.view().IsSuspect(&x.History, paymentID) ||
+		slices.ContainsFunc(offers, func(o Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
+}
+
+// adoptPayment gives a recovered payment the request that has been retried.
+func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) state.Outcome {
+	if tagOf(p.ID) != tagOf(c.PaymentID) || c.Amount < p.Confirmed ||
+		p.Purpose != "" && (p.Institution != c.Institution || p.VisitID != c.VisitID) ||
+		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
+		return state.Refuse(policy.CodeConflict)
+	}
+	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().IsSuspect(&x.History, p.ID) {
+		return state.Refuse(policy.CodeRegionRecovering)
+	}
+	x.Delete(lostKey(p))
+	if p.Request.Platform != c.Request.Platform {
+		p.Listing = nil
+	}
+	p.Request, p.Beneficiary, p.Credential = c.Request.withoutAuth(), x.storedBeneficiary(&c.Beneficiary), c.Credential
+	p.Institution, p.InstKind, p.Purpose = c.Institution, c.InstKind, c.Purpose
+	p.VisitID, p.VisitDate, p.Bill = c.VisitID, c.VisitDate, c.Bill
+	p.Amount, p.AllowPartial, p.AutoConfirm, p.Recovery.Lost = c.Amount, c.AllowPartial, c.AutoConfirm, false
+	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
+	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, idWithTime(p.Created, p.ID))), nil)
+	x.Set(state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, idWithTime(p.Created, p.ID))), nil)
+	billed := dayListKey(ListBill, p.Request.Platform, lastChange(p.StateChanges, p.Created), p.ID)
+	if row := state.Load[DayEntry](x.Tx, state.KeyDayList, billed); row != nil {
+		row.Amount = p.Amount
+		x.storeDayEntry(ListBill, p, *row)
+	}
+	x.actOnPayment(p, p.ApplyTerms(now))
+	if x.cfg.Book != nil && p.Confirmed > 0 && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
+	}
+	return state.Outcome{ID: p.ID, Replay: true}
+}
+
+// isBlockedAsDuplicate looks at the recovered payments of a visit.
+func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
+	prefix := state.Key(state.KeyRecovery, partLost+state.JoinKey(visit))
+	for after := ""; ; {
+		keys := state.Keys(x.Txn, prefix, after, PageMax)
+		for _, key := range keys {
+			p := x.payments.Get(state.SplitKey([]byte(key[len(partLost):]))[1])
+			if p != nil && x.resembles(c, p) && x.blockDuplicate(c.Request, p.ID, p.UsedAmount()) {
+				return true
+			}
+			after = key
+		}
+		if len(keys) < PageMax {
+			return false
+		}
+	}
+}
+
+// resembles reports whether a request can be for the same bill as a recovered payment.
+func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
+	if p.UsedAmount() == 0 || !p.Recovery.Lost {
+		return false
+	}
+	if p.Purpose != "" {
+		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged)
+	}
+	mayBePart := p.Recovery.Untagged && !c.Purpose.Premium() && (c.AllowPartial || len(c.Offers) > 1)
+	if c.Purpose.Premium() && InsuredYear(x.Rules, c.Purpose, p.Created) != InsuredYear(x.Rules, c.Purpose, x.Now) {
+		return false
+	}
+	return (p.Amount == c.Amount || p.Amount < c.Amount && mayBePart) &&
+		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
+			return x.mayBeOffered(&l, c.Offers, p.Recovery.Untagged && p.Amount == c.Amount)
+		})
+}
+
+// mayBeOffered reports whether a leg can be from one of the offered grants. With anywhere, a leg without a grant
+// counts even if its region is no longer offered. It does not count after operators have resolved its alarm.
+func (x *tx) mayBeOffered(l *payment.Leg, offers []Offer, anywhere bool) bool {
+	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, l.HoldID))
+	return l.Amount > 0 && slices.ContainsFunc(offers, func(o Offer) bool {
+		return o.GrantID == l.GrantID || l.GrantID == "" && (anywhere || o.Region == l.Region) && (a == nil || a.IsOpen())
+	})
+}
+
+// blockDuplicate raises the alarm for a recovered payment or refund that a request resembles, and reports whether the
+// request is refused. After operators have resolved the alarm, only requests that were never refused go through. So a
+// late retry cannot move money.
+func (x *tx) blockDuplicate(r Request, id string, amount money.Amount) bool {
+	refused := state.Key(state.KeyRecovery, partRefused+state.JoinKey(r.Platform, r.ID))
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, id)); a == nil {
+		x.raiseMoneyAlarm(AlarmPossibleDuplicate, id, "", amount)
+	} else if !a.IsOpen() {
+		_, before := x.Get(refused)
+		return before
+	}
+	x.Set(refused, nil)
+	return true
+}
+
+// checkRefundRetry returns why a refund cannot be made now. A refund has no tag, so one that resembles a recovered
+// refund needs operators.
+func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) policy.Code {
+	if x.hasUnsettledLeg(p) && p.Created.Before(x.History.Began) {
+		return policy.CodeRegionRecovering
+	}
+	if p.Recovery == nil || c.Amount > p.CapturedSum()-p.RefundedSum() {
+		return ""
+	}
+	for n := 1; n <= p.Refunds; n++ {
+		r := x.refunds.Get(refund.ID(p.ID, n))
+		if r != nil && r.Request.ID == "" && r.failedSum() < r.Amount &&
+			(r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)) &&
+			x.blockDuplicate(c.Request, r.ID, r.Amount) {
+			return policy.CodePossibleDuplicate
+		}
+	}
+	return ""
+}
+
+// nextRefundNumber skips ahead for the first refund after a recovery of a payment that is older than that.
+func (x *tx) nextRefundNumber(p *PaymentRecord) int {
+	h := &x.History
+	if !p.Created.Before(h.Began) {
+		return p.Refunds + 1
+	}
+	if last := x.refunds.Get(refund.ID(p.ID, p.Refunds)); last != nil && last.Request.ID != "" &&
+		last.Created.After(h.Began) {
+		return p.Refunds + 1
+	}
+	skip := refundSkip + int(h.Generation%refundSkipSpread)
+	return max(p.Refunds+1, min(p.Refunds+skip, refund.Max-refundSkip))
+}

@@ -1,0 +1,40 @@
+package ledger
+
+import (
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// sampleArchives are the records and commands of the archives of evidence.
+func sampleArchives() []sample {
+	span := Span{"310000", true, 1, 5, 2, 7, true}
+	return []sample{
+		of("moment", StateChange{sampleTime(1), 3}),
+		of("archive", ArchiveRecord{
+			3, sampleTime(1), sampleTime(2),
+			[]Span{span},
+			9, sampleHash(4), sampleTime(3), "k1", []byte("signature"), true,
+			true,
+		}),
+		of("asked", sampleSignedRequest()), of("asked head", requestCounter{7}),
+		of("held", office.FileConfirmation{Through: 7}),
+		of("cut", cutRecord{3, sampleTime(2), []Span{span}}),
+	}
+}
+
+func sampleSignedRequest() SignedRequestRecord {
+	return SignedRequestRecord{
+		sampleTime(4), "p-310000-1", "hospital", "k-1", []byte("public"), sampleTime(1),
+		office.SignedRequest{
+			Method: "POST", Target: "/v1/payments", Time: "2026-11-20T08:00:00+08:00", Nonce: "nonce",
+			Body: sampleHash(6), Signature: []byte("signature"),
+		},
+	}
+}
+
+func sampleArchiveCommands() []state.Command {
+	return []state.Command{
+		&LeaderNote{"110000-1"}, &CutArchive{3}, &DropArchive{3, 2}, &ConfirmArchives{"110000-1", 3},
+		&SealArchive{3, 9, sampleHash(4), sampleTime(3), "k1", []byte("signature")},
+	}
+}

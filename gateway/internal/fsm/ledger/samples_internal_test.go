@@ -1,0 +1,383 @@
+package ledger
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
+)
+
+// The samples have something in every field, so that a field which a walk forgets is found.
+
+func sampleTime(n int64) time.Time { return time.UnixMicro(1_764_000_000_000_000 + n).UTC() }
+
+func sampleHash(b byte) [32]byte { return [32]byte(bytesOf(b, 32)) }
+
+func sampleRequest() Request {
+	signed := sampleSigned()
+	return Request{"platform", "request", sampleHash(1), &signed}
+}
+
+func sampleSigned() office.RequestAuth {
+	asked := sampleSignedRequest().Request
+	return office.RequestAuth{
+		Key: "k-1", At: sampleTime(50), Nonce: [16]byte(bytesOf(11, 16)), Attempt: 9,
+		Request: &asked,
+	}
+}
+
+func samplePlatform() office.PlatformKey {
+	return office.PlatformKey{
+		ID: "k-1", Platform: "hospital", Region: "110000", Public: []byte("public"),
+		Roles: []string{"read", "payments"}, Rate: 50, From: sampleTime(51), Until: sampleTime(52), CertDigest: "digest",
+		CertSubject: "CN=hospital", National: &office.Dialect{Scalars: "strings", Timestamp: "unix"},
+		Registered: sampleTime(53), Revoked: sampleTime(54), Reason: "lost",
+	}
+}
+
+func samplePerson() Person {
+	return Person{
+		sampleHash(2), sampleHash(3), []byte("sealed"), "n-new", "110101********0011", "张*", "110000", "token-1",
+		&PersonToken{"token-2", sampleHash(11), sampleHash(12)},
+	}
+}
+
+func sampleBundle() PersonBundle {
+	return PersonBundle{[]byte("sealed"), [16]byte(bytesOf(4, 16)), sampleHash(5)}
+}
+
+func bytesOf(b byte, n int) []byte {
+	out := make([]byte, n)
+	for i := range out {
+		out[i] = b
+	}
+	return out
+}
+
+func sampleFacts() Facts { return Facts{true, 310, 1, 100, 20, 2026, 300, true, 60} }
+
+func sampleBill() payment.Bill {
+	return payment.Bill{ID: "bill", Total: 500, FundPaid: 300, SelfBorne: 200, OwnPaid: 50}
+}
+
+func sampleVerdict() *Verdict {
+	v := &Verdict{
+		Rules: 740_000, Scheme: 310, Status: 1, GrantUsable: true, PairOpen: true, Provisional: true,
+		LimitFacts: policy.LimitFacts{
+			Amount: 13, Balance: 1, OpenHolds: 2, Opening: 3, Credited: 4, UsedYear: 5, UsedVisit: 6, PaymentLimit: 7,
+			GrantAnnualLimit: 8, UsedGrant: 9,
+			Terms:    policy.Terms{Share: 6000, Floor: 10, VisitLimit: 11, CarriedOver: true},
+			Reserved: true, QuotaCounted: true,
+		},
+		Given: 12, LimitedBy: policy.CodeVisitLimit,
+	}
+	for i := range v.Limits {
+		v.Limits[i] = LimitAllowance{true, money.Amount(20 + i)}
+	}
+	return v
+}
+
+func sampleTerms() grant.Terms {
+	return grant.Terms{
+		Relation: "parent", Channel: "counter", ClerkID: "clerk", ScanDigest: "scan",
+		Consent:   grant.Consent{Version: "2026-01", Digest: "digest", Signature: "signature"},
+		Proofs:    []grant.Proof{{Kind: "household_register", Digest: "d1"}, {Kind: "birth", Digest: "d2"}},
+		ValidFrom: 20_000, ValidUntil: 20_365, PerPaymentLimit: 300, AnnualLimit: 1000, Funding: "virtual_limit",
+		Limit: 500,
+	}
+}
+
+func sampleInbound() InMessage {
+	a, b := samplePerson(), samplePerson()
+	b.Number = "n-other"
+	return InMessage{
+		7, sampleHash(6), [16]byte(bytesOf(7, 16)), []byte("body"), [16]byte(bytesOf(8, 16)), sampleHash(9), &a, &b,
+		"not_found",
+	}
+}
+
+func sampleParcel() Parcel {
+	return Parcel{
+		3, 4, 5, 2, []byte("header"), []byte("signature"), bytesOf(10, 64),
+		[]InMessage{sampleInbound(), {Number: 8}},
+		bytesOf(11, 32), "sign-1",
+	}
+}
+
+// sampleCommands are one of each kind.
+func sampleCommands() []state.Command {
+	facts := sampleFacts()
+	return slices.Concat(sampleArchiveCommands(), operatorCommands(), keysCommands(), []state.Command{
+		&Tick{},
+		&CreatePayment{
+			sampleRequest(), "p-1", samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient", "visit",
+			20_001, sampleBill(), 150, true, true, 15 * time.Minute,
+			[]Offer{{"g-1", "110000", "not_found"}, {"g-2", "310000", ""}},
+			[]byte("ticket"), "premium", true,
+		},
+		&Confirm{sampleRequest(), "p-1", true, 90},
+		&Cancel{sampleRequest(), "p-1"},
+		&Deliver{"310000", 77, []Parcel{sampleParcel(), {Epoch: 1}}},
+		&DeliverWithoutHolds{Deliver{"310000", 77, []Parcel{sampleParcel()}}},
+		&ResumePayments{},
+		&CoreResult{"h-1", hold.CallHold, "balance", 80, facts, true},
+		&MakeGrant{
+			sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),
+			policy.Standing{Known: true, Scheme: 390, Status: 2},
+			sampleBundle(), sampleTerms(),
+		},
+		NewChangeGrant(sampleRequest(), "g-1", grant.Patch{
+			ValidFrom: new(policy.Date(20_002)), ValidUntil: new(policy.Date(20_003)), PerPaymentLimit: new(money.Amount(400)),
+			AnnualLimit: new(money.Amount(500)), Status: new(grant.StatusSuspended),
+		}),
+		&RevokeGrant{sampleRequest(), "g-1"},
+		&AcceptGrant{sampleRequest(), "g-1"},
+		&SetOrder{sampleRequest(), samplePerson(), &facts, []string{"g-1", "g-2"}},
+		&SetRules{[]byte("rules")},
+		&WithdrawRules{740_001},
+		&SetDirectory{[]byte("directory")},
+		&OpenAccounts{[]NewAccount{{samplePerson(), facts}}, "import"},
+		&ForceRelease{"h-1", "li", "reason", "wang"},
+		&ResumeLink{"310000", 2, 3},
+		&BeginEpoch{"310000", 4},
+		&ReportDifferences{"310000", 4, true, "k", true, true, []Difference{sampleDifference()}},
+		&AcceptDifferences{"310000", 4},
+		&MakeMandate{sampleRequest(), "m-1", "g-1", "resident_premium", 400},
+		&EndMandates{sampleRequest(), "g-1", "m-1"},
+		&CollectPremiums{"resident_premium"},
+		&ReportPremiums{"350100"},
+		&PremiumReport{"key", 2, PremiumBlocked, "own_account_first"},
+		&CreateRefund{sampleRequest(), "p-1", 90, "reason"},
+		&ReturnResult{"h-1", "r-1-1", refund.CallVoid, "captured", true},
+		&SetStanding{samplePerson(), 390, 2},
+		&RenounceGrant{sampleRequest(), "g-1"},
+		&EndInsurance{"n-1"},
+		&RebuildIndex{"310000", "g-1"},
+		&SweepGrants{20_000, SweepPayers, []byte("a"), []byte("b"), true, 7, []string{"g-1"}, []string{"g-2"}},
+		&office.RegisterPlatform{Platform: samplePlatform(), Operator: "li", Second: "wang", KeepsFor: true},
+		&office.RevokePlatform{KeyID: "k-1", Reason: "lost"},
+		&office.SpendNonce{Auth: sampleSigned()},
+		sampleEntries(),
+		&ReportDay{"310000", 2, 3, []DayDifference{{"amount", sampleSide(4), sampleSide(5)}}},
+		&CloseDay{sampleClosedDay(), &DayRevision{2}},
+		&AmendDays{"310000", []Amendment{{sampleSide(4).Movement, sampleSide(5).Movement}}},
+		&RepeatMovements{"310000", []string{"h-1"}},
+		&PledgeRound{*sampleRound()},
+		&DropRound{"r", "110000"},
+		&KeepRound{*sampleRound(), true},
+		sampleMarks(),
+		&JudgeRound{*sampleRound(), RoundVerdict{RoundDisputed, "310000"}, "li"},
+		&SettleIrregular{sampleIrregular(), EndPaid, "bank", "li"},
+		&Upgrade{FormatNotices},
+		&AllowAddress{"hospital", "https://a.example", true},
+		&SetAddresses{sampleRequest(), []string{"https://a.example/n"}},
+		&Delivery{"hospital", "https://a.example/n", sampleTime(1), 2, 3, "status 500"},
+		&RetryNotices{"hospital", "https://a.example/n", 2},
+		&office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
+		&office.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
+		&Pause{"310000", "li", "why", sampleTime(1)},
+		&CoverResult{"g-1", 2, hold.CallHold, 3, true},
+		&Reopen{"310000", sampleTime(1)},
+		&AskAgain{"h-1"},
+		&RetryRefund{"r-1"},
+		&RaiseAlarm{AlarmShortfall, "p-1", "310000", 5},
+		&ResolveAlarm{AlarmShortfall, "p-1", "why", "li"},
+	}, sampleRecoveryCommands())
+}
+
+func samplePayment() payment.Payment {
+	return payment.Payment{
+		ID: "p-1", State: payment.Capturing, Cause: payment.CauseShort, Amount: 200, Held: 180, Confirmed: 150,
+		AllowPartial: true, AutoConfirm: true, Created: sampleTime(1), LegsBy: sampleTime(2), DecideBy: sampleTime(3),
+		Candidates: []payment.Candidate{{GrantID: "g-3", Region: "350100"}},
+		Legs: []payment.Leg{{
+			HoldID: "h-1-1", GrantID: "g-1", Region: "110000", State: payment.LegCaptured, Asked: 200, Amount: 180, Share: 150,
+			Captured: 140, LimitedBy: policy.CodeVisitLimit, Payer: "payer", PayerName: "name", GivenUp: true, Claim: true,
+			Deadline: sampleTime(4), Resend: sampleTime(5), Wait: time.Second, Refunded: 50, Refunding: 60,
+			Earlier: true, Unsecured: true,
+		}},
+		Declines:   []payment.Decline{{GrantID: "g-2", Region: "310000", Code: policy.CodeNotFound}},
+		CompleteBy: sampleTime(6), Lapsed: true,
+	}
+}
+
+func sampleHold() hold.Hold {
+	return hold.Hold{
+		ID: "h-1-1", PaymentID: "p-1", Origin: "310000", GrantID: "g-1", State: hold.Captured, Asked: 200, Amount: 180,
+		Take: 150, Captured: 140, LimitedBy: policy.CodeAnnualQuota, Code: policy.CodeNotFound, Act: "act",
+		DecideBy: sampleTime(1), Placed: sampleTime(2), Ended: sampleTime(3), Checked: true, Forced: []string{"li", "wang"},
+		ByForce: true, Wait: time.Second, WakeAt: sampleTime(4), Refunded: 50, Refunding: 60,
+	}
+}
+
+func sampleRefund() refund.Refund {
+	return refund.Refund{
+		ID: "r-1-1", PaymentID: "p-1", Amount: 90, Reason: "reason", Created: sampleTime(1), Alarmed: true,
+		Legs: []refund.Leg{{
+			HoldID: "h-1-1", GrantID: "g-1", Region: "110000", Amount: 90, State: refund.Failed,
+			Code: policy.CodeAccountClosed, Resend: sampleTime(2), Wait: time.Second,
+		}},
+	}
+}
+
+// sample is a record with a way to make an empty one of the same kind.
+type sample struct {
+	name  string
+	full  record.Record
+	empty func() record.Record
+}
+
+func of[T any, P interface {
+	*T
+	record.Record
+}](name string, v T) sample {
+	return sample{name, P(&v), func() record.Record { return P(new(T)) }}
+}
+
+// sampleRecords are one of each kind of what stands in the state, and of what Propose hands back.
+func sampleRecords() []sample {
+	bundle := sampleBundle()
+	out := []sample{
+		of("members", office.MembersRecord{
+			Number: 2, Order: office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"}, Ordered: sampleTime(1),
+			Result: "refused", Why: "why", WhyZH: "原因",
+		}),
+		of("payment", PaymentRecord{
+			samplePayment(), sampleRequest(), samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient",
+			"visit", 20_001, sampleBill(), []byte("ticket"), 150, sampleTime(9), "premium", 3,
+			time.Minute,
+			[]StateChange{{sampleTime(1), 2}},
+			&Listing{140, []string{"g-1", "g-2"}},
+			&PaymentRecovery{true, true, true, sampleTime(2), true},
+		}),
+		of("hold", HoldRecord{
+			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,
+			sampleTime(6), sampleVerdict(),
+			true, 6,
+			[]StateChange{{sampleTime(2), 3}, {sampleTime(3), 4}},
+			true,
+		}),
+		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay())}),
+		of("day ask", DayAsk{
+			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true,
+		}),
+		of("wait", waitRecord{2, time.Minute, sampleTime(1)}),
+		of("key history", keyHistory{2, sampleTime(1)}),
+		of("day tell", sampleDayTell()),
+		of("clearing ask", ClearingAsk{
+			1, sampleRound(), "d", sampleRound(), "f", sampleMarks(), []Irregular{sampleIrregular()},
+		}),
+		of("clearing tell", sampleClearingTell()),
+		of("use", useRecord{money.Amount(5)}),
+		of("bill", billRecord{money.Amount(6)}),
+		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1)}),
+		of("person", PersonRecord{sampleHash(1), []byte("sealed"), "masked", "called", "110000", true}),
+		of("token", tokenRecord{"n-1"}),
+		of("pair", pairRecord{"g-1"}),
+		of("link", LinkRecord{
+			federation.Out{Epoch: 1, Last: 9, Acked: 8, Chain: sampleHash(1)},
+			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
+			77, 3, 4, 1, &LinkRecovery{
+				sampleTime(1), true, 3, 4, 5, true, "k", true, true, 6, true, sampleTime(2),
+				&AutoRecovery{sampleTime(3), 4, sampleTime(4)},
+			},
+		}),
+		of("doubt", DoubtRecord{"h-1", 2, sampleTime(1)}),
+		of("difference", sampleDifference()),
+		of("receipt", Receipt{sampleTime(1), 5, []byte("header"), []byte("signature"), 2, 6, true}),
+		of("message", OutMessage{sampleHash(1), []byte("body"), &bundle, sampleTime(2)}),
+		of("evidence", Evidence{sampleTime(1), sampleParcel()}),
+		of("grant", GrantRecord{
+			grant.Grant{
+				ID: "g-1", Payer: "n-1", Beneficiary: "n-2", PayerRegion: "110000", BeneficiaryRegion: "350100",
+				Terms: sampleTerms(), Status: "active", Cause: "payer_revoked", Version: 3,
+				CreatedAt: sampleTime(1), ChangedAt: sampleTime(2),
+			},
+			sampleBundle(), "request",
+			Reserve{70, 3, 2026, sampleTime(3)},
+			"app",
+		}),
+		of("index", IndexRecord{
+			grant.Entry{ID: "g-1", Status: "active", ValidFrom: 20_000, ValidUntil: 20_365, CreatedAt: sampleTime(1)},
+			3, "110000", "masked", "name", "n-2", "parent", "counter", 300, 1000, "balance", "request",
+			"renounced", sampleTime(2), true, "010-12393", 200, "payer_revoked",
+		}),
+		of("refund", RefundRecord{sampleRefund(), sampleRequest(), sampleTime(3), []StateChange{{sampleTime(4), 1}}}),
+		of("return", ReturnRecord{
+			refund.Return{
+				RefundID: "r-1-1", HoldID: "h-1-1", Origin: "310000", Amount: 50, State: refund.ReturnVoiding,
+				Code: policy.CodeCoreUnavailable, Refusal: policy.CodeAccountClosed, Asked: sampleTime(1), Ended: sampleTime(2),
+				Alarmed: true, Wait: time.Second, WakeAt: sampleTime(3),
+			},
+			50, 60, sampleTime(4),
+			[]StateChange{{sampleTime(5), 1}},
+		}),
+		of("rebuild", RebuildRecord{"310000", sampleTime(1), "g-1", 7, sampleTime(2)}),
+		of("sweep", SweepRecord{20_001, SweepPayers, []byte("a"), 7, 2, 20_000, sampleTime(4)}),
+		of("platform", samplePlatform()),
+		of("nonce", office.NonceRecord{Key: "k-1", Attempt: 9}),
+		of("order", orderRecord{[]string{"g-1", "g-2"}}),
+		of("outcome", state.Outcome{
+			Code: policy.CodeConflict, Replay: true, ID: "p-1", Field: "/amount", Detail: "detail",
+			DetailZH: "说明", Parts: []state.Part{{Refused: "balance", Replay: true, Moved: 7}},
+		}),
+	}
+	out = append(append(out, samplePremiums()...), sampleKeys(), sampleDestroyed())
+	out = append(out, operatorRecords()...)
+	out = append(out, sampleArchives()...)
+	out = append(append(out, sampleEntry()), sampleNotices()...)
+	out = append(out, sampleRecoveryRecords()...)
+	for _, c := range sampleCommands() {
+		k := commands.Find(c)
+		out = append(out, sample{fmt.Sprintf("command %02d", k.Number), c, k.Empty})
+	}
+	return out
+}
+
+func samplePremiums() []sample {
+	result := PremiumResult{2027, PremiumWaiting, 400, "balance_insufficient", "p-1", sampleTime(1)}
+	return []sample{
+		of("mandates", MandatesRecord{
+			3, []Mandate{{"m-1", "resident_premium", 500, MandateEnded, sampleTime(1), sampleTime(2), []PremiumResult{result}}},
+		}),
+		of("duty", MandateNoticeRecord{
+			"g-1", "m-1", "110000", 4, true, sampleTime(3), 2027, PremiumWaiting, "balance_insufficient",
+		}),
+		of("premium", PremiumRecord{
+			"resident_premium", 2027, "n-1", 400, StatePaying, "core_unavailable", 2, "p-1", true, true, sampleTime(4),
+			time.Second, sampleTime(5),
+		}),
+		of("season", SeasonRecord{2027, 20_001, "after", true, true, true, 1, 2, 3, 4, 5}),
+	}
+}
+
+func sampleDifference() Difference {
+	return Difference{ObligationLeg, "h-1", wordPlaced, wordCaptured, 5, 6}
+}
+
+func sampleNotices() []sample {
+	receiver := Receiver{"https://a.example/n", sampleTime(1), 2, 3, "status 500", sampleTime(2), 1}
+	return []sample{
+		of("format", FormatRecord{FormatNotices, "key", true}),
+		of("day entry", DayEntry{"p-1", sampleTime(1), "H1", "captured", 3, 2, 1}),
+		of("notice", PlatformNotice{
+			1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027,
+			&LostInterval{sampleTime(1), sampleTime(2)},
+		}),
+		of("cover", Cover{"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1)}),
+		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
+		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
+		of("feed", NoticeFeed{1, 2, sampleTime(1), []SkippedNumbers{{3, 4}}}),
+		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}}),
+	}
+}

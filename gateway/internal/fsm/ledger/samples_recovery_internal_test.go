@@ -1,0 +1,47 @@
+package ledger
+
+import (
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func sampleRecoveryCommands() []state.Command {
+	visit := Visit{"g-1", 200, sampleTime(1), "outpatient", "H1", "visit"}
+	return []state.Command{
+		&NameHistory{"history", 2}, &Restored{true}, &Supersede{3, "core", 4}, &BeginRecovery{3, 4}, &FinishRecovery{3},
+		&AttributeHold{"h-1", "g-1"}, &FollowRecovery{"310000", 4, sampleTime(1), 5},
+		&IgnorePeer{3, "310000"},
+		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},
+		&Rebuild{
+			3, "310000",
+			[]HoldFacts{{"h-1", visit, 180, sampleTime(2), 150, true, "captured", 140, true, "act", sampleTime(3)}},
+			[]LegFacts{{"h-2", visit, 180, "payer", "name", 150, true, true, "captured", 140, true, sampleTime(3)}},
+			[]RefundFacts{{"r-1", "h-1", 5, "failed", "code", sampleTime(4)}},
+			[]string{"notice"},
+			[]CoverFacts{{"g-1", []CoverHold{{2, 3}}, 4}},
+		},
+	}
+}
+
+func sampleRecoveryRecords() []sample {
+	announced, peers := Announcement{4, "key", []byte("signature")}, []federation.Region{"310000"}
+	return []sample{
+		of("history", History{
+			"history", 3, StageComparing, true, sampleTime(1), &Supersede{4, "core", 5}, sampleTime(2), sampleTime(3), 4, true,
+			peers, peers, peers,
+		}),
+		of("source", Source{
+			"310000",
+			federation.Out{Epoch: 1, Last: 9, Acked: 8, Chain: sampleHash(1)},
+			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
+			WaitsOperators, sampleTime(1), true, 2,
+			RebuildCounts{1, 2, 3, 4},
+			true, 77,
+		}),
+		of("recovery ask", RecoveryAsk{announced, sampleTime(1), true, 1, 2}),
+		of("recovery tell", RecoveryTell{
+			announced, WaitsOperators,
+			[]KeptMessage{{1, 2, []byte("body"), sampleHash(1), sampleTime(1)}},
+		}),
+	}
+}

@@ -1,0 +1,102 @@
+package ledger
+
+// This file decides the next step in collecting premiums.
+
+import (
+	"cmp"
+	"time"
+
+	"gongji/gateway/internal/domain/policy"
+)
+
+// SeasonStep is the next step in collecting the premiums of one purpose.
+type SeasonStep uint8
+
+// The steps.
+const (
+	SeasonIdle    SeasonStep = iota // nothing is due today
+	SeasonCollect                   // persons are still to be gone through today
+	SeasonClose                     // the season is over, and something of it is not closed yet
+)
+
+// NextSeasonStep is the next step for a purpose, by the rules in force. The leader checks it before it proposes, and
+// Apply checks it again. s is nil before the first season.
+func NextSeasonStep(rules policy.RuleBook, p policy.Purpose, s *SeasonRecord, now time.Time) (policy.Premium,
+	SeasonStep,
+) {
+	day := policy.Day(now)
+	inForce, err := rules.At(day)
+	if err != nil {
+		return policy.Premium{}, SeasonIdle
+	}
+	premium, ok := inForce.Premium(p)
+	inSeason := ok && premium.InSeason(day)
+	begun := s != nil && s.Year != 0
+	switch {
+	case begun && !s.Closed && (!inSeason || s.Year != premiumYear(now)):
+		return premium, SeasonClose
+	case !inSeason:
+		return premium, SeasonIdle
+	case !begun || s.Year != premiumYear(now) || s.Closed || s.Day != day || !s.Done:
+		return premium, SeasonCollect
+	}
+	return premium, SeasonIdle
+}
+
+// premiumYear is the year that a premium collected now is for: the next one.
+func premiumYear(now time.Time) int { return policy.Year(now) + 1 }
+
+// defaultSeasonFrom is 1 September, on which the insured year changes if the rules have no season.
+const defaultSeasonFrom = 901
+
+// InsuredYear returns the year that a premium paid at a time is for, by the rules of the person's home. It is the year
+// of the latest season that has begun, so a late payment in spring does not use up the coming season's premium. A
+// purpose without a season follows the resident premium's season, or else defaultSeasonFrom.
+func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
+	day := policy.Day(at)
+	inForce, err := rules.At(day)
+	if err != nil {
+		return premiumYear(at)
+	}
+	premium, ok := inForce.Premium(p)
+	if !ok {
+		premium, _ = inForce.Premium(policy.PurposeResidentPremium)
+	}
+	if day.MonthDay() < cmp.Or(premium.SeasonFrom, defaultSeasonFrom) {
+		return policy.Year(at)
+	}
+	return premiumYear(at)
+}
+
+// beginPass prepares the season for going through the persons on a day.
+func (s *SeasonRecord) beginPass(now time.Time) {
+	if year := premiumYear(now); s.Year != year {
+		*s = SeasonRecord{Year: year}
+	}
+	day := policy.Day(now)
+	if s.Day != day || s.Closing || s.Closed { // the rules may have reopened a season
+		s.Day, s.After, s.Done = day, "", false
+		s.Closing, s.Closed = false, false
+	}
+}
+
+// beginClosing prepares the season for going through the persons a last time.
+func (s *SeasonRecord) beginClosing() {
+	if !s.Closing {
+		s.Closing, s.After = true, ""
+	}
+}
+
+// advancePass records how far the persons were gone through.
+func (s *SeasonRecord) advancePass(after string, end bool) {
+	s.After = after
+	if !end {
+		return
+	}
+	s.After = ""
+	if s.Closing {
+		s.Closing, s.Closed = false, true
+		return
+	}
+	s.Done = true
+}

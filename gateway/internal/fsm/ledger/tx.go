@@ -1,0 +1,144 @@
+package ledger
+
+// This file has the state that one command works on: the tables in memory.
+
+import (
+	"time"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Bounds of the memory that holds decoded records; each is a number of records. Only what is under way is worth the
+// garbage collector's time: the store remembers the others, encoded.
+const (
+	openInMemory  = 2048 // payments, holds and refunds that have not ended
+	otherInMemory = 64
+)
+
+// tx is the ledger with the command that is being applied to it.
+type tx struct {
+	*office.Office // with the state.Tx
+
+	cfg            Config
+	payments       *state.Table[PaymentRecord]
+	bills          *state.Table[billRecord]
+	requests       *state.Table[RequestRecord]
+	holds          *state.Table[HoldRecord]
+	refunds        *state.Table[RefundRecord]
+	returns        *state.Table[ReturnRecord]
+	uses           *state.Table[useRecord]
+	persons        *state.Table[PersonRecord]
+	tokens         *state.Table[tokenRecord] // of generation 0
+	laterTokens    *state.Table[tokenRecord] // of every other generation
+	grants         *state.Table[GrantRecord]
+	covers         *state.Table[Cover]
+	pairs          *state.Table[pairRecord]
+	index          *state.Table[IndexRecord] // of grants that are not over
+	endedIndex     *state.Table[IndexRecord] // of grants that are
+	links          *state.Table[LinkRecord]
+	mandates       *state.Table[MandatesRecord]
+	mandateNotices *state.Table[MandateNoticeRecord]
+	pairDays       *state.Table[PairDay]
+	daySums        *state.Table[DaySum]
+	premiums       *state.Table[PremiumRecord]
+	seasons        *state.Table[SeasonRecord]
+	feeds          *state.Table[NoticeFeed]
+
+	InForce
+	inForceChanged bool // since it was published
+
+	local   []localMessage // messages of this region to itself
+	effects Effects
+	noRoom  bool // inside a DeliverWithoutHolds
+}
+
+func newTx(cfg Config) *tx {
+	x := new(state.Tx)
+	t := &tx{
+		cfg: cfg, InForce: InForce{Self: cfg.Self},
+		payments:       state.NewTable[PaymentRecord](x, state.KeyPayment, openInMemory),
+		bills:          state.NewTable[billRecord](x, state.KeyBill, otherInMemory),
+		requests:       state.NewTable[RequestRecord](x, state.KeyRequest, otherInMemory),
+		holds:          state.NewTable[HoldRecord](x, state.KeyHold, openInMemory),
+		refunds:        state.NewTable[RefundRecord](x, state.KeyRefund, openInMemory),
+		returns:        state.NewTable[ReturnRecord](x, state.KeyReturn, openInMemory),
+		uses:           state.NewTable[useRecord](x, state.KeyLimitUse, otherInMemory),
+		persons:        state.NewTable[PersonRecord](x, state.KeyPerson, otherInMemory),
+		tokens:         state.NewTable[tokenRecord](x, state.KeyToken, otherInMemory),
+		laterTokens:    state.NewTable[tokenRecord](x, state.KeyTokens, otherInMemory),
+		grants:         state.NewTable[GrantRecord](x, state.KeyGrant, otherInMemory),
+		covers:         state.NewTable[Cover](x, state.KeyCover, otherInMemory),
+		pairs:          state.NewTable[pairRecord](x, state.KeyGrantPair, otherInMemory),
+		index:          state.NewTable[IndexRecord](x, state.KeyIndex, otherInMemory),
+		endedIndex:     state.NewTable[IndexRecord](x, state.KeyEndedIndex, otherInMemory),
+		links:          state.NewTable[LinkRecord](x, state.KeyLink, federation.MembersMax*2),
+		mandates:       state.NewTable[MandatesRecord](x, state.KeyMandate, otherInMemory),
+		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice, otherInMemory),
+		pairDays:       state.NewTable[PairDay](x, state.KeyPairDay, federation.MembersMax*4),
+		daySums:        state.NewTable[DaySum](x, state.KeyPairDay, otherInMemory),
+		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, otherInMemory),
+		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium, 2*len(policy.PremiumPurposes())),
+		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, otherInMemory),
+	}
+	t.payments.KeepUntil(func(p *PaymentRecord) bool { return p.State.Final() })
+	t.holds.KeepUntil(func(h *HoldRecord) bool { return h.State.Final() })
+	t.Office = office.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
+	return t
+}
+
+// reset reads what is kept in memory from another state.
+func (x *tx) reset(r consensus.Reader) error {
+	err := x.Reset(r)
+	if err != nil {
+		return err
+	}
+	if x.Rules, err = readRules(r); err != nil {
+		return err
+	}
+	if x.Directory, err = readDirectory(r, x.cfg.Hash); err != nil {
+		return err
+	}
+	if x.Keys, err = state.Value[KeysRecord](r, state.KeyKeysRecord, ""); err != nil {
+		return err
+	}
+	format, err := readFormat(r)
+	if err != nil {
+		return err
+	}
+	x.Format = format.Format
+	if x.Pauses, err = (View{View: office.View{State: r}}).Pauses(); err != nil {
+		return err
+	}
+	if x.History, err = state.Value[History](r, state.KeyMeta, metaHistory); err != nil {
+		return err
+	}
+	x.Destructions, err = state.ReadAll[KeyDestruction](r, state.KeyDestruction)
+	x.effects, x.local = Effects{}, nil
+	return err
+}
+
+func (x *tx) applyCommand(now time.Time, c state.Command) state.Outcome {
+	if x.hasStaleKeys(c) {
+		return state.Refuse(CodeStaleKeys)
+	}
+	if x.isHeldBack(c) {
+		return state.Refuse(policy.CodeRegionRecovering)
+	}
+	return commands.Apply(x, now, c)
+}
+
+// view reads the state inside a command. It does not see what the command has changed in tables.
+func (x *tx) view() View { return View{office.View{State: x.Txn}, x.cfg.Book} }
+
+// tick deletes a few old requests; the deadlines that have passed were handled before it.
+func (x *tx) tick(now time.Time, _ *Tick) state.Outcome {
+	x.forgetOldRequests(now)
+	return state.Outcome{}
+}
+
+var _ adapters.Txn = (*tx)(nil)

@@ -1,0 +1,157 @@
+package ledger
+
+// This file finds persons by their tokens, and reads the pages of a key rotation.
+
+import (
+	"bytes"
+	"cmp"
+
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
+)
+
+// PersonMatch is a person whom a look-up found.
+type PersonMatch struct {
+	No          string        // empty: the region does not know them
+	Person      *PersonRecord // nil for nobody
+	NameMatches bool          // the name is theirs too
+}
+
+// FindPerson finds a person by tokens: first under the key in force, then under the old one during a rotation. It fails
+// with ErrStaleKeys if a needed token is missing.
+func (v View) FindPerson(ts Tokens) (PersonMatch, error) {
+	k, err := state.Value[KeysRecord](v.State, state.KeyKeysRecord, "")
+	if err != nil {
+		return PersonMatch{}, err
+	}
+	if !ts.areComplete(&k) {
+		return PersonMatch{}, ErrStaleKeys
+	}
+	no, by := ts.lookUp(&k, func(n uint64, token [32]byte) string {
+		letter, in := tokenIndexPrefix(n)
+		t, failed := state.Value[tokenRecord](v.State, letter, in+string(token[:]))
+		err = cmp.Or(err, failed)
+		return t.Person
+	})
+	if err != nil || no == "" {
+		return PersonMatch{}, err
+	}
+	p, err := v.Person(no)
+	return PersonMatch{No: no, Person: p, NameMatches: p != nil && p.Name == by.Name}, err
+}
+
+// Keys reads which keys are in force, and the newest rotation.
+func (v View) Keys() (KeysRecord, error) {
+	return state.Value[KeysRecord](v.State, state.KeyKeysRecord, "")
+}
+
+// SealedItem is one sealed person in the state.
+type SealedItem struct {
+	Key    []byte // of the record, without its letter
+	Place  int
+	Sealed []byte
+}
+
+// TokenItem is one person in the old index.
+type TokenItem struct {
+	Token  [32]byte
+	Person string
+	Sealed []byte
+}
+
+// WalkPage is what a rotation looks at next.
+type WalkPage struct {
+	Seen   int64
+	Tokens []TokenItem
+	Sealed []SealedItem // under other keys than the new one
+	Next   []byte
+	Last   bool
+}
+
+// pageBytes bounds the sealed bytes of one page, so that the command that makes them anew is no large entry.
+const pageBytes = 128 << 10
+
+// WalkPage reads at most limit records behind where a rotation's walk stands, and not more than PageMax.
+func (v View) WalkPage(k *KeysRecord, limit int) (WalkPage, error) {
+	r := &k.Rotation
+	letter, in := r.Step.prefix(), ""
+	if r.Step == StepTokens {
+		letter, in = tokenIndexPrefix(k.Generation - 1)
+	}
+	prefix := state.Key(letter, in)
+	lo := bytes.Clone(prefix)
+	if len(r.After) > 0 {
+		lo = append(append(lo, r.After...), 0)
+	}
+	page := WalkPage{Last: true}
+	var failed error
+	size := 0
+	v.State.Scan(lo, state.PrefixEnd(prefix), func(key, value []byte) bool {
+		if page.Seen >= int64(min(max(limit, 1), PageMax)) || size >= pageBytes {
+			page.Last = false
+			return false
+		}
+		page.Seen++
+		page.Next = bytes.Clone(key[len(prefix):])
+		if r.Step == StepTokens {
+			failed = page.addToken(page.Next, value)
+		} else {
+			failed = page.addSealed(r, page.Next, value)
+		}
+		size += len(value)
+		return failed == nil
+	})
+	if failed != nil {
+		return page, failed
+	}
+	for i := range page.Tokens {
+		p, err := v.Person(page.Tokens[i].Person)
+		if err != nil {
+			return page, err
+		}
+		if p != nil {
+			page.Tokens[i].Sealed = p.Sealed
+		}
+	}
+	return page, nil
+}
+
+func (p *WalkPage) addToken(key, value []byte) error {
+	var t tokenRecord
+	if err := record.Decode(value, &t); err != nil {
+		return err
+	}
+	if len(key) == 32 {
+		p.Tokens = append(p.Tokens, TokenItem{Token: [32]byte(key), Person: t.Person})
+	}
+	return nil
+}
+
+func (p *WalkPage) addSealed(r *RotationRecord, key, value []byte) error {
+	all, err := findSealed(r.Step, value)
+	for i, at := range all {
+		if len(*at) > 0 && EnvelopeKey(*at) != r.New {
+			p.Sealed = append(p.Sealed, SealedItem{Key: key, Place: i, Sealed: bytes.Clone(*at)})
+		}
+	}
+	return err
+}
+
+// findSealed are the sealed persons of a record.
+func findSealed(step WalkStep, value []byte) ([]*[]byte, error) {
+	var r sealedRecord
+	switch step {
+	case StepPersons:
+		r = new(PersonRecord)
+	case StepPayments:
+		r = new(PaymentRecord)
+	case StepGrants:
+		r = new(GrantRecord)
+	case StepOutbox:
+		r = new(OutMessage)
+	case StepTokens:
+		return nil, nil
+	}
+	err := record.Decode(value, r)
+	return r.envelopes(), err
+}

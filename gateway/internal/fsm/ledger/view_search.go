@@ -1,0 +1,72 @@
+package ledger
+
+// This file finds payments by visit or bill.
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/fsm/state"
+)
+
+// PaymentsOf finds payments by visit or by bill, oldest first, at most limit. after is the id or the cursor of the
+// payment behind which the list begins; empty: from the beginning.
+func (v View) PaymentsOf(visit, bill, after string, limit int) ([]*PaymentRecord, error) {
+	prefix := state.Key(state.KeyByVisit, state.JoinKey(visit))
+	if visit == "" {
+		prefix = state.Key(state.KeyByBill, state.JoinKey(bill))
+	}
+	lo := prefix
+	if after != "" {
+		place, err := v.cursorPosition(after)
+		if err != nil || place == "" {
+			return nil, err
+		}
+		lo = append(append([]byte(nil), prefix...), place...)
+	}
+	var ids []string
+	v.State.Scan(lo, state.PrefixEnd(prefix), func(key, _ []byte) bool {
+		if parts := state.SplitKey(key[len(prefix):]); len(parts) == 1 && len(parts[0]) > dateBytes {
+			ids = append(ids, parts[0][dateBytes:])
+		}
+		return len(ids) < limit
+	})
+	out := make([]*PaymentRecord, 0, len(ids))
+	for _, id := range ids {
+		p, err := v.Payment(id)
+		if err != nil {
+			return nil, err
+		}
+		if p != nil {
+			out = append(out, p)
+		}
+	}
+	return out, nil
+}
+
+// cursorFormat is the form of a cursor in a list of payments: the creation time of one, which no other has, and the
+// length of its id. No id has this form.
+const cursorFormat = "at-%d-%d"
+
+// ListCursor is a payment's cursor in the lists of PaymentsOf, for callers who may not know its id.
+func (p *PaymentRecord) ListCursor() string {
+	return fmt.Sprintf(cursorFormat, p.Created.UnixMicro(), len(p.ID))
+}
+
+// cursorPosition is where a list goes on behind a payment's id or cursor; empty for what is neither.
+func (v View) cursorPosition(after string) (string, error) {
+	if strings.HasPrefix(after, "at-") {
+		var micros int64
+		var length int
+		if n, err := fmt.Sscanf(after, cursorFormat, &micros, &length); err != nil || n != 2 || length < 0 || length > idMax {
+			return "", nil //nolint:nilerr // a cursor that nobody was given finds nothing, as an unknown id does
+		}
+		return state.JoinKey(idWithTime(time.UnixMicro(micros+1), strings.Repeat("\x00", length))), nil
+	}
+	last, err := v.Payment(after)
+	if err != nil || last == nil {
+		return "", err
+	}
+	return state.JoinKey(idWithTime(last.Created, after)) + "\x00", nil
+}

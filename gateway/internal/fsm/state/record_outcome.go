@@ -1,0 +1,34 @@
+package state
+
+import (
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/record"
+)
+
+// Outcome is what Propose returns for a command: a refusal with its code, or the id of what was made or found.
+type Outcome struct {
+	Code     policy.Code // empty: done
+	Replay   bool        // the request had been done before; ID names what it made
+	ID       string
+	Field    string // JSON pointer, where one field is to blame
+	Detail   string
+	DetailZH string
+	Parts    []Part `record:"rare"` // of a command with many parts, in their order
+}
+
+// Part is what became of one part of a command.
+type Part struct {
+	Refused string // why; empty: done
+	Replay  bool   // it had been done before
+	Moved   int64  // fen
+}
+
+// Refuse is the outcome of a command that was refused.
+func Refuse(code policy.Code) Outcome { return Outcome{Code: code} }
+
+// DecodeOutcome reads what Propose handed back.
+func DecodeOutcome(data []byte) (Outcome, error) {
+	var o Outcome
+	err := record.Decode(data, &o)
+	return o, err
+}

@@ -1,0 +1,71 @@
+// Package state is the frame of a replicated state machine: a registry says how each command is encoded and applied,
+// tables keep records by their keys, and deadlines pass by the time of the log. It does not know what the records mean.
+//
+// Everything here is a function of the state and the commands, so that all nodes come to the same state.
+package state
+
+//go:generate go run ../../support/record/recordgen .
+
+import (
+	"time"
+
+	"gongji/consensus"
+	"gongji/gateway/internal/support/record"
+)
+
+// Tx is what a machine applies a command to: the state, the command's time, and what it has changed so far. A machine
+// has one, which begins anew with each command: tables and deadlines stay in memory between them.
+type Tx struct {
+	consensus.Txn
+
+	Now time.Time // the command's stamp; the machine knows no other clock
+	Err error     // the state is damaged, and the node must stop
+
+	caches        []cache
+	changed       []changedRow
+	buf           []byte
+	coder         record.Coder
+	deadlines     deadlineHeap
+	deadlineItems map[deadlineName]*deadlineItem // of the heap
+}
+
+// Reset drops what is kept in memory, and reads the deadlines of another state. A command that a damaged disk broke off
+// may have left changed records: they belong to the state before.
+func (x *Tx) Reset(r consensus.Reader) error {
+	x.changed = nil
+	for _, c := range x.caches {
+		c.dropAll()
+	}
+	return x.readDeadlines(r)
+}
+
+// Begin begins a command.
+func (x *Tx) Begin(txn consensus.Txn, now time.Time) {
+	for _, c := range x.caches {
+		c.startGeneration() // never inside a command: what it has touched must stay where it is
+	}
+	x.Txn, x.Now, x.Err = txn, now, nil
+}
+
+// Fail stops the node after this command, since the state is damaged.
+func (x *Tx) Fail(err error) {
+	if x.Err == nil {
+		x.Err = err
+	}
+}
+
+// Store writes a record that no table keeps in memory.
+func (x *Tx) Store(prefix byte, key string, r record.Record) {
+	x.buf = x.coder.Append(append(append(x.buf[:0], prefix), key...), r)
+	x.Set(x.buf[:1+len(key)], x.buf[1+len(key):])
+}
+
+// End writes the records that the command has changed, in the order in which it first did. An error means that the node
+// must stop.
+func (x *Tx) End() error {
+	for _, r := range x.changed {
+		r.write(x)
+	}
+	x.changed = x.changed[:0]
+	return x.Err
+}

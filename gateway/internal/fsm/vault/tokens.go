@@ -1,0 +1,178 @@
+package vault
+
+// This file makes the tokens of persons, and makes them anew when a key comes into force meanwhile.
+
+import (
+	"context"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+
+	"gongji/consensus"
+	"gongji/crypto"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// renewalsMax bounds how often something is made anew because a key came into force meanwhile. Rotations do not follow
+// each other fast enough to reach it.
+const renewalsMax = 5
+
+// Tokens are what a person is found by: under the key in force and, while the token key is being rotated, under the
+// other one too. If that is the new key, this node may lack it; the old one it must have.
+func (v *Vault) Tokens(i person.Person) (ledger.Tokens, error) {
+	k := v.keys()
+	id, err := v.KeyInForce(crypto.UseToken)
+	if err != nil {
+		return nil, fmt.Errorf("vault: token: %w", err)
+	}
+	first, err := v.TokensUnder(id, i)
+	if err != nil {
+		return nil, err
+	}
+	tokens := ledger.Tokens{first}
+	other, needed := k.OtherToken()
+	if other == "" || other == id {
+		return tokens, nil
+	}
+	second, err := v.TokensUnder(other, i)
+	switch {
+	case err == nil:
+		tokens = append(tokens, second)
+	case needed || !errors.Is(err, crypto.ErrNoKey):
+		return nil, err
+	}
+	return tokens, nil
+}
+
+// residentLen are the characters of a resident's number, and of the permits that share its numbers.
+const residentLen = 18
+
+// TokensUnder are a person's tokens under one key.
+func (v *Vault) TokensUnder(id string, i person.Person) (ledger.PersonToken, error) {
+	t := ledger.PersonToken{Key: id}
+	kind, number, name := i.IDType, []byte(i.Number.Clear()), []byte(i.Name.Clear())
+	if len(number) == residentLen {
+		kind = person.IDTypeResident // a residence permit is the same person whatever kind was chosen for it
+	}
+	var err error
+	if t.Token, err = v.ring.MAC(id, []byte("id\x00"), []byte(kind), []byte{0}, number); err == nil {
+		t.Name, err = v.ring.MAC(id, []byte("nm\x00"), number, []byte{0}, name)
+	}
+	if err != nil {
+		return ledger.PersonToken{}, fmt.Errorf("vault: token: %w", err)
+	}
+	return t, nil
+}
+
+// Person makes the person of a command. no is the random number that the person gets if the state does not know them.
+func (v *Vault) Person(i person.Person, no string) (ledger.Person, error) {
+	p := ledger.Person{
+		Number: no, Region: i.Region, MaskedNumber: i.Number.Mask(), MaskedName: i.Name.Mask(),
+	}
+	tokens, err := v.Tokens(i)
+	if err != nil {
+		return ledger.Person{}, err
+	}
+	p.SetTokens(tokens)
+	if p.Sealed, err = v.Seal(i); err != nil {
+		return ledger.Person{}, err
+	}
+	return p, nil
+}
+
+// WithTokens calls try with a person's tokens, and again with new ones if a key came into force meanwhile.
+func (v *Vault) WithTokens(i person.Person, try func(ledger.Tokens) error) error {
+	var failed error
+	for range renewalsMax {
+		tokens, err := v.Tokens(i)
+		if err != nil {
+			return err
+		}
+		if failed = try(tokens); !errors.Is(failed, ledger.ErrStaleKeys) {
+			return failed
+		}
+	}
+	return fmt.Errorf("%w: %w", consensus.ErrNoLeader, failed)
+}
+
+// Propose puts a command into the log and reads what it answers. One whose persons were made with keys that were no
+// longer in force when it applied has done nothing: it is made anew and proposed again.
+func (v *Vault) Propose(ctx context.Context, log consensus.Log, c state.Command) (state.Outcome, error) {
+	for range renewalsMax {
+		o, err := leader.Propose(ctx, log, c)
+		if err != nil || o.Code != ledger.CodeStaleKeys {
+			return o, err
+		}
+		if err = v.renewPersons(c); err != nil {
+			return state.Outcome{}, err
+		}
+	}
+	return state.Outcome{}, fmt.Errorf("%w: the keys change faster than a command is made", consensus.ErrNoLeader)
+}
+
+// renewPersons makes the persons of a command anew, with the keys of now.
+func (v *Vault) renewPersons(c state.Command) error {
+	persons, bundles := ledger.PersonsOf(c)
+	for _, p := range persons {
+		who, err := v.Open(p.Sealed)
+		if err != nil {
+			return err
+		}
+		fresh, err := v.Person(who, p.Number)
+		if err != nil {
+			return err
+		}
+		*p = fresh
+	}
+	for _, b := range bundles {
+		if len(b.Sealed) == 0 {
+			continue
+		}
+		who, err := v.Open(b.Sealed)
+		if err != nil {
+			return err
+		}
+		if b.Sealed, err = v.Seal(who); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// probeText is the text that a probe encrypts or authenticates.
+const probeText = "gongji-key-probe-v1"
+
+// MakeProbe is what a node makes with a key of a rotation, so that every other node can tell whether its key of that id
+// is the same one. Errors: crypto.ErrNoKey.
+func (v *Vault) MakeProbe(use crypto.Use, id string) ([]byte, error) {
+	if use == crypto.UseData {
+		return v.ring.Seal(id, []byte(probeText), []byte(probeText))
+	}
+	mac, err := v.ring.MAC(id, []byte(probeText))
+	return mac[:], err
+}
+
+// ErrProbe: this node's key differs from the key of the same id elsewhere.
+var ErrProbe = errors.New("vault: another key of the same id")
+
+// CheckProbe checks a probe with this node's key. Errors: crypto.ErrNoKey, ErrProbe.
+func (v *Vault) CheckProbe(use crypto.Use, id string, probe []byte) error {
+	if use == crypto.UseData {
+		plain, err := v.ring.Open(id, probe, []byte(probeText))
+		if errors.Is(err, crypto.ErrNoKey) {
+			return err
+		}
+		if err != nil || string(plain) != probeText {
+			return ErrProbe
+		}
+		return nil
+	}
+	mac, err := v.ring.MAC(id, []byte(probeText))
+	if err == nil && subtle.ConstantTimeCompare(mac[:], probe) != 1 {
+		return ErrProbe
+	}
+	return err
+}

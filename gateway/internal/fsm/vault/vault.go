@@ -1,0 +1,186 @@
+// Package vault keeps clear identities out of the log and the state: it makes the tokens that persons are found by,
+// and seals the identities that the state keeps.
+//
+// Clear identity numbers and names exist in memory, inside sealed parcels and in calls to a core system, and nowhere
+// else. The state knows a random person number; one index maps the keyed token of the identity number to it.
+// Rotating the token key rewrites that index alone. When a data key is destroyed, only digests are left of what it
+// sealed.
+package vault
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"gongji/crypto"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/record"
+)
+
+// sealedMax is the length of the longest sealed identity, in bytes.
+const sealedMax = 4 << 10
+
+// ErrSealed: a sealed identity cannot be opened, by this region's keys or at all.
+var ErrSealed = errors.New("vault: cannot open a sealed identity")
+
+// Vault makes tokens and seals, under the keys that the state says are in force. Safe for concurrent use.
+type Vault struct {
+	ring crypto.KeyRing
+	hash federation.Hash
+	// random fills a slice with random bytes; it cannot fail.
+	random func([]byte)
+	keys   func() ledger.KeysRecord
+}
+
+// New makes a Vault of a key ring that has keys for tokens and data. random must be cryptographic.
+func New(ring crypto.KeyRing, hash federation.Hash, random func([]byte)) (*Vault, error) {
+	for _, use := range []crypto.Use{crypto.UseToken, crypto.UseData} {
+		if _, err := ring.Current(use); err != nil {
+			return nil, fmt.Errorf("vault: no key for %s: %w", use, err)
+		}
+	}
+	return &Vault{ring, hash, random, func() ledger.KeysRecord { return ledger.KeysRecord{} }}, nil
+}
+
+// SetKeySource sets where the vault reads which keys are in force. Call it before the first use.
+func (v *Vault) SetKeySource(keys func() ledger.KeysRecord) { v.keys = keys }
+
+// KeyInForce is the key of a use: the one that the state names, or the ring's newest where it names none yet.
+func (v *Vault) KeyInForce(use crypto.Use) (string, error) {
+	k := v.keys()
+	if id := k.InForce(ledger.KeyUse(use)); id != "" {
+		return id, nil
+	}
+	return v.ring.Current(use)
+}
+
+// sealContext is authenticated with every sealed identity: a ciphertext of another use does not open as one.
+const sealContext = "gongji-person-v1"
+
+// Seal encrypts an identity under the data key in force, whose id stands in front.
+func (v *Vault) Seal(i person.Person) ([]byte, error) {
+	id, err := v.KeyInForce(crypto.UseData)
+	if err != nil {
+		return nil, fmt.Errorf("vault: seal: %w", err)
+	}
+	return v.SealUnder(id, i)
+}
+
+// SealUnder encrypts an identity under one data key.
+func (v *Vault) SealUnder(id string, i person.Person) ([]byte, error) {
+	plain := record.Encode(&i)
+	defer clear(plain)
+	sealed, err := v.ring.Seal(id, plain, []byte(sealContext))
+	if err != nil {
+		return nil, fmt.Errorf("vault: seal: %w", err)
+	}
+	return record.Encode(&ledger.Envelope{Key: id, Sealed: sealed}), nil
+}
+
+// Open reverses Seal, or returns ErrSealed; where the ring has no key of that id the error is crypto.ErrNoKey too.
+func (v *Vault) Open(sealed []byte) (person.Person, error) {
+	var e ledger.Envelope
+	if len(sealed) > sealedMax || record.Decode(sealed, &e) != nil {
+		return person.Person{}, ErrSealed
+	}
+	plain, err := v.ring.Open(e.Key, e.Sealed, []byte(sealContext))
+	if errors.Is(err, crypto.ErrNoKey) {
+		return person.Person{}, fmt.Errorf("%w: %w", ErrSealed, crypto.ErrNoKey)
+	}
+	if errors.Is(err, crypto.ErrAway) {
+		return person.Person{}, fmt.Errorf("vault: open: %w", err) // it may well open when the module is back
+	}
+	if err != nil {
+		return person.Person{}, ErrSealed
+	}
+	defer clear(plain)
+	var i person.Person
+	if record.Decode(plain, &i) != nil {
+		return person.Person{}, ErrSealed
+	}
+	return i, nil
+}
+
+// EncodeClear encodes an identity as a parcel carries it.
+func EncodeClear(i person.Person) []byte { return record.Encode(&i) }
+
+// DecodeClear reads persons as a peer sent them: the number must be valid, the name readable. The name stays as the
+// peer wrote it, since the peer's commitment is over those bytes.
+func DecodeClear(persons []byte) (person.Person, error) {
+	var p person.Person
+	if err := record.Decode(persons, &p); err != nil {
+		return person.Person{}, fmt.Errorf("vault: persons: %w", err)
+	}
+	who, err := person.Parse(p.IDType, p.Number.Clear(), p.Name.Clear(), p.Region)
+	if err != nil {
+		return person.Person{}, fmt.Errorf("vault: persons: %w", err)
+	}
+	who.Name = p.Name
+	return who, nil
+}
+
+// IsStored tells whether a person of the state is the one of an identity, and gives the identity as it is stored: names
+// that are in the state since before they were folded, or that a peer wrote in its own way, have tokens of that form.
+func (v *Vault) IsStored(found ledger.PersonMatch, i person.Person) (bool, person.Person, error) {
+	if found.NameMatches || found.Person == nil {
+		return found.NameMatches, i, nil
+	}
+	stored, err := v.Open(found.Person.Sealed)
+	if errors.Is(err, ErrSealed) { // the keys of its time are destroyed
+		return false, i, nil
+	}
+	if err != nil {
+		return false, i, err
+	}
+	if !stored.Number.Equal(i.Number) ||
+		person.FoldName(stored.Name.Clear()) != person.FoldName(i.Name.Clear()) {
+		return false, i, nil
+	}
+	i.Name = stored.Name
+	return true, i, nil
+}
+
+// SealBundle seals an identity for messages to other regions, with the commitment that those messages are signed with.
+func (v *Vault) SealBundle(i person.Person) (ledger.PersonBundle, error) {
+	sealed, err := v.Seal(i)
+	if err != nil {
+		return ledger.PersonBundle{}, err
+	}
+	b := ledger.PersonBundle{Sealed: sealed}
+	v.random(b.Salt[:])
+	b.Digest = federation.PersonsDigest(v.hash, b.Salt, EncodeClear(i))
+	return b, nil
+}
+
+// NewPersonNumber is a random person number.
+func (v *Vault) NewPersonNumber() string { return v.ID("n") }
+
+// ID is a random id of 100 bits behind a prefix: prefix, hyphen, 20 characters.
+func (v *Vault) ID(prefix string) string { return prefix + "-" + v.randomLetters(20) }
+
+// IDAt is an id that sorts by the time of its making, to the millisecond: prefix, hyphen, 9 characters of time, 13
+// random ones (65 bits). Records that are made one after another stand one after another in the state: what is written
+// now does not touch what was written long ago.
+func (v *Vault) IDAt(prefix string, now time.Time) string {
+	var b [ledger.TimeLetters]byte
+	ms := now.UnixMilli()
+	for i := len(b) - 1; i >= 0; i-- {
+		b[i] = ledger.IDLetters[ms&31]
+		ms >>= 5
+	}
+	return prefix + "-" + string(b[:]) + v.randomLetters(13)
+}
+
+func (v *Vault) randomLetters(n int) string {
+	b := make([]byte, n)
+	v.random(b)
+	for i := range b {
+		b[i] = ledger.IDLetters[b[i]&31]
+	}
+	return string(b)
+}
+
+// Hash is the vault's hash, SM3.
+func (v *Vault) Hash(parts ...[]byte) [32]byte { return v.hash(parts...) }

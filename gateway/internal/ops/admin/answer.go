@@ -1,0 +1,132 @@
+package admin
+
+// This file sends what a handler returns: its answer, or the refusal that its error stands for.
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net/http"
+
+	"gongji/consensus"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// handler makes one call. Its answer is a JSON document, a bareStatus or ownAnswer, and counts only without an error.
+type handler func(w http.ResponseWriter, q *http.Request) (any, error)
+
+// bareStatus is an answer without a body.
+type bareStatus int
+
+const noContent bareStatus = http.StatusNoContent
+
+// ownAnswer says that the handler has written the answer itself, as exports do.
+type ownAnswer struct{}
+
+// refusalError refuses a call with a document: a *client.Problem, or admin.Problems.
+type refusalError struct{ document any }
+
+func (refusalError) Error() string { return "admin: the call is refused" }
+
+// problemOf is the problem document (RFC 9457) of a code of the API, in both languages.
+func problemOf(code policy.Code, detail, detailZH string) *client.Problem {
+	return &client.Problem{
+		Title: code.Message(), TitleZH: code.MessageZH(), Status: code.Status(), Code: string(code), Detail: detail,
+		DetailZH: detailZH, Retryable: code.Retryable(),
+	}
+}
+
+// refuse refuses a call with a code and its usual sentence.
+func refuse(code policy.Code) error { return refuseWith(code, "", "") }
+
+// refuseWith refuses a call with a code and a sentence of its own.
+func refuseWith(code policy.Code, detail, detailZH string) error {
+	return refusalError{problemOf(code, detail, detailZH)}
+}
+
+// refuseInput refuses the content of a request with another status than 400.
+func refuseInput(status int, detail, detailZH string) error {
+	p := problemOf(policy.CodeInvalidRequest, detail, detailZH)
+	p.Status = status
+	return refusalError{p}
+}
+
+// refuseFields refuses a document or a list with everything that is wrong in it.
+func refuseFields(wrong ...admin.FieldProblem) error {
+	return refusalError{admin.Problems{Problems: wrong}}
+}
+
+// checkOutcome returns nil if a proposed command was done.
+func checkOutcome(o state.Outcome, err error) error {
+	if err == nil && o.Code != "" {
+		return refuseWith(o.Code, o.Detail, o.DetailZH)
+	}
+	return err
+}
+
+// documentOf is the answer to an error. One that is no refusal means that the region cannot do the call now.
+func documentOf(err error) any {
+	if r, ok := errors.AsType[refusalError](err); ok {
+		return r.document
+	}
+	if errors.Is(err, consensus.ErrUnknown) {
+		return problemOf(policy.CodeTimeout, "", "")
+	}
+	return problemOf(policy.CodeNoLeader, "", "")
+}
+
+// statusOf is the HTTP status of an answer.
+func statusOf(answer any) int {
+	switch a := answer.(type) {
+	case bareStatus:
+		return int(a)
+	case *client.Problem:
+		return a.Status
+	case admin.Problems:
+		return http.StatusUnprocessableEntity
+	case *admin.PendingAct:
+		return http.StatusAccepted
+	}
+	return http.StatusOK
+}
+
+// completeProblem fills in the fields that are the same in all problem documents.
+func (s *Server) completeProblem(p *client.Problem) *client.Problem {
+	p.Type, p.Origin, p.Outcome = "urn:gongji:problem:"+p.Code, s.Config.Region, client.OutcomeNone
+	if p.Detail == "" {
+		p.Detail, p.DetailZH = p.Title, p.TitleZH
+	}
+	return p
+}
+
+// serveCall runs a handler and sends what it returns.
+func (s *Server) serveCall(w http.ResponseWriter, q *http.Request, h handler) {
+	answer, err := h(w, q)
+	if err != nil {
+		answer = documentOf(err)
+	}
+	s.sendAnswer(w, q, answer)
+}
+
+func (s *Server) sendAnswer(w http.ResponseWriter, q *http.Request, answer any) {
+	switch a := answer.(type) {
+	case ownAnswer:
+		return
+	case bareStatus:
+		w.WriteHeader(int(a))
+		return
+	case *client.Problem:
+		s.completeProblem(a)
+		w.Header().Set("Content-Type", "application/problem+json")
+	default:
+		w.Header().Set("Content-Type", "application/json")
+	}
+	w.WriteHeader(statusOf(answer))
+	if err := json.NewEncoder(w).Encode(answer); err != nil {
+		s.Logger.LogAttrs(q.Context(), slog.LevelDebug, "an operator did not take an answer",
+			slog.String("error", err.Error()))
+	}
+}

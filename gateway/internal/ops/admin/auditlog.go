@@ -1,0 +1,67 @@
+package admin
+
+// This file gives auditors the audit log. GET /admin/v1/audit, in export.go, is something else: the state for checking
+// invariants.
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strconv"
+
+	"gongji/consensus"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// exportAuditLog exports the lines of the audit log that are in the state, from number ?from= on, as a file that can be
+// verified by itself.
+func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, error) {
+	from, err := strconv.ParseUint(cmp.Or(q.URL.Query().Get("from"), "1"), 10, 64)
+	if err != nil || from == 0 {
+		return nil, refuseWith(policy.CodeInvalidRequest, "from is the number of a line, from 1.", "from 为记录编号，从 1 开始。")
+	}
+	begun := false
+	err = s.exportView(w, q, auditTimeout, func(_ context.Context, r consensus.Reader) error {
+		v := s.Ledger.View(r)
+		head, failed := v.AuditHead()
+		if failed != nil {
+			return failed
+		}
+		begun = true
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		return archive.WriteAudit(w, s.Config.Region, v, max(from, head.Forgotten+1), head.Number)
+	})
+	if err != nil && !begun {
+		return nil, refuse(policy.CodeNoLeader)
+	}
+	return ownAnswer{}, nil
+}
+
+// showCheckpoint returns the newest checkpoint. An auditor who keeps it outside the region can later prove that lines
+// before it are missing.
+func (s *Server) showCheckpoint(w http.ResponseWriter, q *http.Request) (any, error) {
+	var newest *auditlog.Checkpoint
+	err := s.readState(q.Context(), func(v ledger.View) error {
+		head, failed := v.AuditHead()
+		if failed != nil {
+			return failed
+		}
+		return v.AuditCheckpoints(head.Checkpointed, func(p *auditlog.Checkpoint) bool {
+			newest = p
+			return true
+		})
+	})
+	switch {
+	case err != nil:
+		return nil, refuse(policy.CodeNoLeader)
+	case newest == nil:
+		return nil, refuse(policy.CodeNotFound)
+	default:
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(archive.EncodeCheckpoint(newest))
+		return ownAnswer{}, nil
+	}
+}

@@ -1,0 +1,167 @@
+package admin
+
+// This file has the operators' calls about the monthly clearing. None of them names a person.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/clearing"
+)
+
+func (s *Server) listClearingRoutes() []route {
+	const path = "/admin/v1/clearing"
+	return []route{
+		{pattern: "GET " + path, needs: dutyObserve, handler: s.showClearing},
+		{pattern: "GET " + path + "/movements", needs: dutyAudit, handler: s.exportClearing},
+		{pattern: "POST " + path + "/run", needs: dutyOperate, handler: s.runClearing},
+		{pattern: "POST " + path + "/confirm", needs: dutyOperate, change: s.confirmTransfer},
+		{pattern: "POST " + path + "/accept", needs: dutyOperate, change: s.judgeRound(ledger.RoundAccepted)},
+		{pattern: "POST " + path + "/reject", needs: dutyOperate, change: s.judgeRound(ledger.RoundRejected)},
+		{pattern: "POST " + path + "/close-out", needs: dutyOperate, change: s.judgeRound(ledger.RoundAlone)},
+		{pattern: "POST " + path + "/settle", needs: dutyOperate, change: s.settleIrregular},
+	}
+}
+
+func refuseClearing(err error) error {
+	why, ok := errors.AsType[clearing.Error](err)
+	if !ok {
+		return err
+	}
+	en, zh := why.Words()
+	if slices.Contains([]clearing.Error{
+		clearing.ErrTransfer, clearing.ErrReference, clearing.ErrNotStopped, clearing.ErrCloseOut, clearing.ErrItem,
+		clearing.ErrEnd,
+	}, why) {
+		return refuseWith(policy.CodeInvalidRequest, en, zh)
+	}
+	return refuseWith(policy.CodeWrongState, en, zh)
+}
+
+func (s *Server) readClearing(q *http.Request, detail bool) (*admin.Clearing, error) {
+	c := s.Exchange.Clearer()
+	month := c.FindLastMonth()
+	if text := q.URL.Query().Get("month"); text != "" {
+		var err error
+		if month, err = policy.ParseDate(text + "-01"); err != nil {
+			return nil, refuseWith(policy.CodeInvalidRequest, "Write the month as YYYY-MM.", "月份应为 YYYY-MM。")
+		}
+	}
+	out, err := c.MakeStatement(q.Context(), month, detail)
+	return out, refuseClearing(err)
+}
+
+func (s *Server) showClearing(_ http.ResponseWriter, q *http.Request) (any, error) {
+	return s.readClearing(q, q.URL.Query().Has("detail"))
+}
+
+func (s *Server) runClearing(_ http.ResponseWriter, q *http.Request) (any, error) {
+	absent, err := s.Exchange.Clearer().ClearNow(q.Context())
+	if err != nil {
+		return nil, refuseClearing(err)
+	}
+	out, err := s.readClearing(q, false)
+	if err != nil {
+		return nil, err
+	}
+	out.LeftOut = map[string]admin.Words{}
+	for region, failed := range absent {
+		why, _ := errors.AsType[clearing.Error](failed)
+		en, zh := cmp.Or(why, clearing.ErrSilent).Words()
+		out.LeftOut[string(region)] = admin.Words{EN: en, ZH: zh}
+	}
+	return out, nil
+}
+
+func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, error) {
+	statement, err := s.readClearing(q, true)
+	peer, begun := q.URL.Query().Get("peer"), false
+	if err == nil && peer != "" {
+		_, err = s.findDayPeer(peer, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
+		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+		w.Header().Set("Trailer", exportSummary)
+		rows, net, failed := clearing.WriteMovements(ctx, w, s.Ledger.View(r), statement, peer)
+		if begun = true; failed == nil {
+			w.Header().Set(exportSummary, fmt.Sprintf("rows %d, sum %s", rows, net))
+		}
+		return failed
+	})
+	if !begun {
+		return nil, err
+	}
+	if err != nil {
+		s.Logger.WarnContext(q.Context(), "an export of the clearing was cut off", slog.String("error", err.Error()))
+	}
+	return ownAnswer{}, nil
+}
+
+func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.ClearingConfirmation
+	if err := readJSON(w, q, &in); err != nil {
+		return nil, err
+	}
+	amount, err := money.Parse(in.Amount)
+	if err != nil {
+		return nil, refuseClearing(clearing.ErrTransfer)
+	}
+	peer := federation.Region(in.Peer)
+	c, err := s.Exchange.Clearer().PlanConfirmation(q.Context(), in.Round, peer, amount, in.Reference)
+	if err != nil {
+		return nil, refuseClearing(err)
+	}
+	event := "transfer_paid"
+	if c.Marks[0].Received {
+		event = "transfer_received"
+	}
+	return &change{event: event, object: in.Round + "/" + in.Peer, command: c, request: in}, nil
+}
+
+// judgeRound is the call by which two operators give a round a verdict.
+func (s *Server) judgeRound(why string) func(http.ResponseWriter, *http.Request) (*change, error) {
+	return func(w http.ResponseWriter, q *http.Request) (*change, error) {
+		var in admin.ClearingChoice
+		var c *ledger.JudgeRound
+		err := readJSON(w, q, &in)
+		switch {
+		case err != nil:
+		case why == ledger.RoundAlone:
+			c, err = s.Exchange.Clearer().PlanCloseOut(q.Context(), federation.Region(in.Peer))
+		default:
+			c, err = s.Exchange.Clearer().PlanVerdict(q.Context(), in.Round, why)
+		}
+		if err != nil {
+			return nil, refuseClearing(err)
+		}
+		c.Operator = callerOf(q.Context()).name
+		return &change{event: "round_" + why, object: c.Round.ID, command: c, request: in}, nil
+	}
+}
+
+func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.Settlement
+	if err := readJSON(w, q, &in); err != nil {
+		return nil, err
+	}
+	c, err := s.Exchange.Clearer().PlanSettlement(q.Context(), in.ID, in.As, in.Reference)
+	if err != nil {
+		return nil, refuseClearing(err)
+	}
+	c.Operator = callerOf(q.Context()).name
+	return &change{event: "irregular_" + in.As, object: in.ID, command: c, request: in}, nil
+}

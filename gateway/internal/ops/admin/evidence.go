@@ -1,0 +1,103 @@
+package admin
+
+// This file has the operators' calls for evidence, traces and archives.
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
+)
+
+// sendEvidence returns the bundle of evidence of a payment, hold, grant or mandate that this region knows, also as the
+// payer's home region.
+func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, error) {
+	q := r.URL.Query()
+	subject := cmp.Or(q.Get("payment"), q.Get("grant"), q.Get("mandate"))
+	if h := q.Get("hold"); h != "" {
+		subject, _ = payment.OfHold(h)
+	}
+	if subject == "" {
+		return nil, refuseWith(policy.CodeInvalidRequest, "payment, hold, grant or mandate is needed.",
+			"需要 payment、hold、grant 或 mandate 之一。")
+	}
+	s.Audit(r.Context(), "evidence_read", slog.String("operator", callerOf(r.Context()).name),
+		slog.String("object", subject), slog.String("opening", q.Get("opening")))
+	bundle, err := s.Service.EvidenceOf(r.Context(), subject, q.Get("opening") == "true",
+		func(v ledger.View) (bool, error) {
+			return v.KnowsSubject(subject)
+		})
+	if err != nil {
+		return nil, s.refuseEvidence(r.Context(), err)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(append(bundle, '\n')) //nolint:gosec // JSON of this node's own making, served as nothing else
+	return ownAnswer{}, nil
+}
+
+// showTrace returns the trace of a payment, also in the payer's home region.
+func (s *Server) showTrace(_ http.ResponseWriter, r *http.Request) (any, error) {
+	id := r.URL.Query().Get("payment")
+	if h := r.URL.Query().Get("hold"); h != "" {
+		id, _ = payment.OfHold(h)
+	}
+	trace, err := s.Service.TraceAnywhere(r.Context(), id)
+	if err != nil {
+		return nil, s.refuseEvidence(r.Context(), err)
+	}
+	return trace, nil
+}
+
+// refuseEvidence is the refusal for an error of package service.
+func (s *Server) refuseEvidence(ctx context.Context, err error) error {
+	if refused, ok := errors.AsType[*api.Error](err); ok {
+		return refuse(refused.Code)
+	}
+	s.Logger.LogAttrs(ctx, slog.LevelError, "evidence could not be read", slog.String("error", err.Error()))
+	return refuse(policy.CodeNoLeader)
+}
+
+// archivesMax bounds one answer of listArchives; ?from= asks for the next one.
+const archivesMax = 1000
+
+// listArchives lists the archives, and for each node the newest archive that it has confirmed to be on its disk.
+func (s *Server) listArchives(_ http.ResponseWriter, r *http.Request) (any, error) {
+	from, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("from"), "0"), 10, 64)
+	if err != nil {
+		return nil, refuseWith(policy.CodeInvalidRequest, "from is the number of an archive.", "from 应为档案编号。")
+	}
+	out := admin.Archives{Archives: []admin.Archive{}}
+	err = s.readState(r.Context(), func(v ledger.View) error {
+		var failed error
+		if out.Nodes, failed = v.ArchiveNodes(); failed != nil {
+			return failed
+		}
+		return v.Archives(from, func(a *ledger.ArchiveRecord) bool {
+			out.Archives = append(out.Archives, admin.Archive{
+				No: a.No, Since: a.Since, Cut: a.Cut, Sealed: a.IsSealed(), Entries: a.Entries,
+				Digest: hex.EncodeToString(a.Digest[:]), InState: !a.Gone && !a.Dropping,
+			})
+			return len(out.Archives) < archivesMax
+		})
+	})
+	if err != nil {
+		return nil, s.refuseEvidence(r.Context(), err)
+	}
+	for i := range out.Archives {
+		_, missing := os.Stat(filepath.Join(s.Archives, archive.EvidenceName(out.Archives[i].No)))
+		out.Archives[i].Here = missing == nil
+	}
+	return out, nil
+}

@@ -1,0 +1,110 @@
+package admin
+
+// This file has the calls about the nodes of the region. Whoever names an address decides where all data goes, so a
+// change takes two security officers.
+
+import (
+	"errors"
+	"net/http"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/members"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+)
+
+const (
+	memberBodyMax = 1 << 10
+
+	eventMembersOrdered   = "members_ordered"
+	eventMembersCancelled = "members_cancelled"
+)
+
+func (s *Server) listMemberRoutes() []route {
+	return []route{
+		{pattern: "GET /admin/v1/members", needs: dutyObserve, leaderless: true, handler: s.listMembers},
+		{pattern: "POST /admin/v1/members", needs: dutySecure, change: s.addMember},
+		{pattern: "POST /admin/v1/members/{id}/replace", needs: dutySecure, change: s.addMember},
+		{pattern: "POST /admin/v1/members/{id}/move", needs: dutySecure, change: s.moveMember},
+		{pattern: "POST /admin/v1/members/{id}/remove", needs: dutySecure, change: s.removeMember},
+		{pattern: "POST /admin/v1/members/cancel", needs: dutySecure, handler: s.cancelMembers},
+	}
+}
+
+func (s *Server) listMembers(_ http.ResponseWriter, q *http.Request) (any, error) {
+	return s.Members.DescribeMembers(q.Context())
+}
+
+// addMember adds a member, in the place of the one that the path names if it names one.
+func (s *Server) addMember(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.NewMember
+	if err := readBody(w, q, memberBodyMax, &in); err != nil {
+		return nil, err
+	}
+	if err := checkPeer(in.ID, in.Peer); err != nil {
+		return nil, err
+	}
+	return s.orderMembers(q, &office.OrderMembers{ID: in.ID, Peer: in.Peer, Leaves: q.PathValue("id")}, in)
+}
+
+func (s *Server) moveMember(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.MemberMove
+	if err := readBody(w, q, memberBodyMax, &in); err != nil {
+		return nil, err
+	}
+	if err := checkPeer(q.PathValue("id"), in.Peer); err != nil {
+		return nil, err
+	}
+	o, err := s.Members.PlanMove(q.PathValue("id"), in.Peer)
+	if err != nil {
+		return nil, explainObstacle(err)
+	}
+	return s.orderMembers(q, o, in)
+}
+
+func (s *Server) removeMember(_ http.ResponseWriter, q *http.Request) (*change, error) {
+	return s.orderMembers(q, &office.OrderMembers{Leaves: q.PathValue("id")}, nil)
+}
+
+func (s *Server) orderMembers(q *http.Request, o *office.OrderMembers, request any) (*change, error) {
+	if err := s.Members.CheckOrder(q.Context(), o); err != nil {
+		return nil, explainObstacle(err)
+	}
+	return &change{event: eventMembersOrdered, object: o.Describe(), command: o, request: request}, nil
+}
+
+// cancelMembers ends the change that is under way. One officer is enough: it gives nobody anything.
+func (s *Server) cancelMembers(_ http.ResponseWriter, q *http.Request) (any, error) {
+	r, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.MembersChange)
+	if err != nil {
+		return nil, err
+	}
+	if !r.IsOpen() {
+		return nil, refuseWith(policy.CodeWrongState, "No change of the members is under way.", "没有正在进行的成员变更。")
+	}
+	return s.applyChange(q.Context(), &change{
+		event: eventMembersCancelled, object: r.Order.Describe(),
+		command: &office.EndMembers{Number: r.Number, Result: office.MembersCancelled},
+	})
+}
+
+func checkPeer(id, addr string) error {
+	if (config.Peer{ID: id, Addr: addr}).IsDialable() {
+		return nil
+	}
+	return refuseWith(policy.CodeInvalidRequest,
+		"An id is 1 to 64 of A-Z a-z 0-9 . _ -, and peer is the host:port that the other nodes dial.",
+		"编号须为 1 至 64 个 A-Z a-z 0-9 . _ - 字符，peer 须为其他节点可连接的 主机:端口。")
+}
+
+func explainObstacle(err error) error {
+	if o, ok := errors.AsType[*members.ObstacleError](err); ok {
+		p := problemOf(policy.CodeWrongState, o.Text, o.TextZH)
+		p.Title, p.TitleZH = "The members cannot be changed in this way.", "无法这样变更成员。"
+		return refusalError{p}
+	}
+	return err
+}

@@ -1,0 +1,130 @@
+package admin
+
+// This file manages operators: security officers add, lock, unlock and remove them. The first officers come from a
+// file.
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/support/files"
+)
+
+const (
+	operatorMax      = 8 << 10 // bytes of one registration
+	operatorsFileMax = 256 << 10
+)
+
+func (s *Server) listOperators(_ http.ResponseWriter, q *http.Request) (any, error) {
+	out := admin.Operators{Operators: []admin.Operator{}}
+	now := s.Now()
+	err := s.readState(q.Context(), func(v ledger.View) error {
+		return v.Operators(func(o *office.OperatorRecord) bool {
+			shown := admin.Operator{
+				Name: o.Registration.Name, Role: string(o.Role), State: string(o.State), Sessions: len(o.Sessions),
+				Changed: o.Changed, By: o.By,
+			}
+			if now.Before(o.LockedUntil) {
+				shown.LockedUntil = &o.LockedUntil
+			}
+			out.Operators = append(out.Operators, shown)
+			return true
+		})
+	})
+	return out, err
+}
+
+func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.Enrollment
+	if err := readBody(w, q, operatorMax, &in); err != nil {
+		return nil, err
+	}
+	if in.Registration.Check(s.Suite) != nil {
+		return nil, refuseWith(policy.CodeInvalidRequest, "The registration is not signed by its own key, or out of bounds.",
+			"登记信息未由本人密钥签名或超出范围。")
+	}
+	return &change{command: &office.PutOperator{
+		Registration: in.Registration, Role: in.Role, By: callerOf(q.Context()).name,
+	}, request: in}, nil
+}
+
+// takeRights locks or removes an operator, which one officer may do alone.
+func (s *Server) takeRights(to office.OperatorState) handler {
+	return func(_ http.ResponseWriter, q *http.Request) (any, error) {
+		c := &office.SetOperatorState{Name: q.PathValue("name"), State: to, By: callerOf(q.Context()).name}
+		return s.applyChange(q.Context(), &change{command: c})
+	}
+}
+
+func (s *Server) unlockOperator(_ http.ResponseWriter, q *http.Request) (*change, error) {
+	return &change{command: &office.SetOperatorState{
+		Name: q.PathValue("name"), State: office.OperatorActive, By: callerOf(q.Context()).name,
+	}}, nil
+}
+
+// readOfficers reads the operators' file: the first security officers, two at least, each with a valid registration.
+func (s *Server) readOfficers() ([]admin.Enrollment, error) {
+	data, err := files.Read(s.Config.Operators.File, operatorsFileMax)
+	if err != nil {
+		return nil, fmt.Errorf("admin: operators: %w", err)
+	}
+	var in struct {
+		Officers []admin.Enrollment `json:"officers"`
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err = d.Decode(&in); err != nil {
+		return nil, fmt.Errorf("admin: operators: %w", err)
+	}
+	if len(in.Officers) < 2 { //nolint:mnd // the rule of two persons
+		return nil, errors.New("admin: operators: the file must name two security officers at least")
+	}
+	for _, o := range in.Officers {
+		if o.Role != operator.RoleSecurity {
+			return nil, fmt.Errorf("admin: operators: %q is no security officer; the officers take in the others",
+				o.Registration.Name)
+		}
+		if err = o.Registration.Check(s.Suite); err != nil {
+			return nil, fmt.Errorf("admin: operators: %q: %w", o.Registration.Name, err)
+		}
+	}
+	return in.Officers, nil
+}
+
+// importOfficers adds officers of the file while the region has fewer than two active ones. It skips every name that
+// the region knows already, so that an officer who was locked or removed does not come back this way.
+func (s *Server) importOfficers(ctx context.Context) error {
+	if len(s.officers) == 0 {
+		return nil
+	}
+	active, known := 0, map[string]bool{}
+	err := s.readState(ctx, func(v ledger.View) error {
+		return v.Operators(func(o *office.OperatorRecord) bool {
+			known[o.Registration.Name] = true
+			if o.Role == operator.RoleSecurity && o.State == office.OperatorActive {
+				active++
+			}
+			return true
+		})
+	})
+	for _, o := range s.officers {
+		if err != nil || active >= 2 {
+			return err
+		}
+		if known[o.Registration.Name] {
+			continue
+		}
+		err = s.applyCommand(ctx, &office.PutOperator{Registration: o.Registration, Role: o.Role, First: true})
+		active++
+	}
+	return err
+}

@@ -1,0 +1,208 @@
+package admin
+
+// This file has the calls by which operators find payments, and open their persons.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"gongji/consensus"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/search"
+)
+
+const (
+	eventPaymentsRead  = "payments_read"
+	eventPersonsOpened = "persons_opened"
+
+	searchBodyMax = 8 << 10
+	searchesMax   = 4 // at a time on one node: each may keep a processor busy
+)
+
+func parseSearch(in admin.Search) (*wirepb.Search, error) {
+	ask := &wirepb.Search{Word: strings.TrimSpace(in.Word), Institution: strings.TrimSpace(in.Institution), Day: in.Day}
+	if ask.GetWord() == "" && (ask.GetInstitution() == "" || in.Day == "") || len(in.Word) > search.WordMax {
+		return nil, refuseWith(policy.CodeInvalidRequest,
+			"Name an identity number, a bill, visit, payment, hold or refund; or an institution and a day.",
+			"请提供证件号码、单据号、就诊号、支付号、冻结号或退费号；或同时提供机构编码和日期。")
+	}
+	if _, err := parseDay(in.Day); err != nil {
+		return nil, err
+	}
+	if in.Amount != "" {
+		yuan, fen, _ := strings.Cut(in.Amount, ".")
+		amount, err := money.Parse(yuan + "." + fen + "00"[min(len(fen), 2):])
+		if err != nil || amount <= 0 {
+			return nil, refuseWith(policy.CodeInvalidRequest, "Write the amount in yuan, as 300.50.", "金额以元为单位，如 300.50。")
+		}
+		ask.Amount = amount.Fen()
+	}
+	if id := search.PaymentOf(ask.GetWord()); id != "" {
+		ask.Word, ask.Payments = "", []string{id}
+	}
+	return ask, nil
+}
+
+// parseDay reads a day that may be left out.
+func parseDay(text string) (policy.Date, error) {
+	day, err := policy.ParseDate(text)
+	if text != "" && err != nil {
+		return 0, refuseWith(policy.CodeInvalidRequest, "Write the day as YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
+	}
+	return day, nil
+}
+
+// findPayments searches on this node.
+func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findings, error) {
+	ask, err := parseSearch(in)
+	if err != nil {
+		return admin.Findings{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
+	defer cancel()
+	select {
+	case s.searches <- struct{}{}:
+		defer func() { <-s.searches }()
+		return s.Service.FindPayments(ctx, ask)
+	case <-ctx.Done():
+		return admin.Findings{}, refuse(policy.CodeRateLimited)
+	}
+}
+
+func (s *Server) findAnywhere(ctx context.Context, in admin.Search) (admin.Findings, error) {
+	if found, ok := askLeader[admin.Findings](ctx, s, relayCall{&in}); ok {
+		return found, nil
+	}
+	return s.findPayments(ctx, in)
+}
+
+// readPayments searches, and audits what was found before anybody sees it. Without a leader the line stands in the
+// node's log at once, and in the audit log later.
+func (s *Server) readPayments(ctx context.Context, in admin.Search) (admin.Findings, error) {
+	found, err := s.findAnywhere(ctx, in)
+	if err != nil {
+		return found, err
+	}
+	err = s.Log.ReadStale(func(r consensus.Reader) error {
+		return s.newJudge().AddAlarms(s.Ledger.View(r), found.Payments)
+	})
+	if err != nil {
+		return found, err
+	}
+	ids := make([]string, len(found.Payments))
+	for i := range found.Payments {
+		ids[i] = found.Payments[i].PaymentID
+	}
+	l := s.newLine(ctx, eventPaymentsRead, nameSearch(in), auditlog.ResultDone, search.ListInAudit(ids)...)
+	if found.Stale || s.writeLine(ctx, l) != nil {
+		s.queueLine(ctx, l)
+	}
+	return found, nil
+}
+
+// nameSearch masks every word but the gateway's own ids: it may be a mistyped number, or a name.
+func nameSearch(in admin.Search) string {
+	word := strings.TrimSpace(in.Word)
+	if search.PaymentOf(word) == "" {
+		word = maskWord(word)
+	}
+	return maskNumbers(strings.Join(strings.Fields(word+" "+in.Institution+" "+in.Day+" "+in.Amount), " "))
+}
+
+func (s *Server) searchPayments(w http.ResponseWriter, q *http.Request) (any, error) {
+	var in admin.Search
+	if err := readBody(w, q, searchBodyMax, &in); err != nil {
+		return nil, err
+	}
+	return s.readPayments(q.Context(), in)
+}
+
+func parsePaymentID(word string) (string, error) {
+	if id := search.PaymentOf(word); id != "" {
+		return id, nil
+	}
+	return "", refuseWith(policy.CodeInvalidRequest, "That is no id of a payment, hold or refund: search for it first.",
+		"这不是支付号、冻结号或退费号，请先查询。")
+}
+
+func (s *Server) showPayment(_ http.ResponseWriter, q *http.Request) (any, error) {
+	id, err := parsePaymentID(q.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	return s.readPayments(q.Context(), admin.Search{Word: id})
+}
+
+// openPersons shows the identities that this region keeps, and only after the audit log has that.
+func (s *Server) openPersons(_ http.ResponseWriter, q *http.Request) (any, error) {
+	ctx := q.Context()
+	id, err := parsePaymentID(q.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.findAnywhere(ctx, admin.Search{Word: id})
+	if err != nil {
+		return nil, err
+	}
+	if len(found.Payments) != 1 {
+		return nil, refuse(policy.CodeNotFound)
+	}
+	var out admin.Persons
+	var masks []string
+	add := func(part, holdID string, p client.MaskedPerson) {
+		masks = append(masks, p.IDNumber)
+		out.Persons = append(out.Persons, admin.Person{
+			Part: part, HoldID: holdID, IDNumber: p.IDNumber, Name: p.Name, Region: p.Region,
+		})
+	}
+	add("patient", "", found.Payments[0].Patient)
+	for _, p := range found.Payments[0].Payers {
+		add("payer", p.HoldID, p.Person)
+	}
+	if err = s.readState(ctx, func(v ledger.View) error { return s.unmaskPersons(v, id, out.Persons) }); err != nil {
+		return nil, err
+	}
+	persons := office.Attr("persons", strings.Join(masks, " "))
+	return out, s.writeLine(ctx, s.newLine(ctx, eventPersonsOpened, id, auditlog.ResultDone, persons))
+}
+
+func (s *Server) unmaskPersons(v ledger.View, id string, persons []admin.Person) error {
+	numbers := map[string]string{} // by hold; the patient has none
+	p, err := v.Payment(id)
+	if p != nil {
+		numbers[""] = p.Beneficiary.Number
+	}
+	holds, failed := v.HoldsOf(id)
+	for _, h := range holds {
+		if h.Account != "" {
+			numbers[""], numbers[h.ID] = h.Beneficiary, h.Account
+		}
+	}
+	for i := range persons {
+		err = errors.Join(err, s.unmaskPerson(v, numbers[persons[i].HoldID], &persons[i]))
+	}
+	return errors.Join(err, failed)
+}
+
+func (s *Server) unmaskPerson(v ledger.View, no string, p *admin.Person) error {
+	kept, err := v.Person(no)
+	if kept == nil {
+		return err
+	}
+	who, err := s.Vault.Open(kept.Sealed)
+	if errors.Is(err, vault.ErrSealed) { // the keys of its time are destroyed
+		return nil
+	}
+	p.IDNumber, p.Name, p.Clear = who.Number.Clear(), who.Name.Clear(), true
+	return err
+}

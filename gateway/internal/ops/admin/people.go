@@ -1,0 +1,103 @@
+package admin
+
+// This file imports insured persons into the embedded book while the region runs, and checks such a list beforehand.
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// peopleMax bounds the body of an import, in bytes: a million persons of a quarter of a KiB each.
+const peopleMax = 256 << 20
+
+// receivePeople imports a people file. A new person gets an account. For a person who has one, scheme and status are
+// set, and the opening of the present year if it was not published yet; the balance stays as it is. An import that was
+// interrupted can be repeated.
+func (s *Server) receivePeople(w http.ResponseWriter, r *http.Request) (any, error) {
+	people, _, err := s.readPeople(w, r)
+	if err != nil {
+		return nil, err
+	}
+	batch := 0
+	err = s.importPeople(r.Context(), people, "", func(ctx context.Context, c *ledger.OpenAccounts) error {
+		batch++
+		object := fmt.Sprintf("batch %d: %d of %d persons", batch, len(c.Accounts), len(people.People))
+		return refusalOf(s.proposeAudited(ctx, "people_imported", object, c))
+	})
+	return noContent, err
+}
+
+// listedPerson is a person of a people file with what the file says about the account.
+type listedPerson struct {
+	who   person.Person
+	facts ledger.Facts
+}
+
+// readPeople reads and checks all persons before the first is imported: if one is wrong, nobody is.
+func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.People, []listedPerson, error) {
+	people, err := config.ReadPeople(http.MaxBytesReader(w, r.Body, peopleMax))
+	year := policy.Year(s.Now())
+	checked := make([]listedPerson, len(people.People))
+	for i := 0; i < len(checked) && err == nil; i++ {
+		checked[i].who, checked[i].facts, err = s.parseInsured(people.People[i], year)
+	}
+	if err != nil {
+		return people, nil, refuseWith(policy.CodeInvalidRequest, err.Error(), "人员文件不正确："+err.Error())
+	}
+	return people, checked, nil
+}
+
+// checkPeople compares a people file with the accounts that the region has. It changes nothing.
+func (s *Server) checkPeople(w http.ResponseWriter, r *http.Request) (any, error) {
+	_, people, err := s.readPeople(w, r)
+	if err != nil {
+		return nil, err
+	}
+	out := admin.RenamedPeople{Renamed: []int{}, Existing: &admin.ExistingPeople{}}
+	err = s.readState(r.Context(), func(v ledger.View) error {
+		for i := range people {
+			if failed := s.comparePerson(v, &people[i], i, &out); failed != nil {
+				return failed
+			}
+		}
+		return nil
+	})
+	return out, err // no_leader also if a new key came into force meanwhile: the client repeats the call
+}
+
+// comparePerson adds the person's place in the file to each list of differences that applies.
+func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *admin.RenamedPeople) error {
+	tokens, err := s.Vault.Tokens(p.who)
+	if err != nil {
+		return err
+	}
+	found, err := v.FindPerson(tokens)
+	if err != nil || found.Person == nil || !found.Person.InBook {
+		return err
+	}
+	named, _, err := s.Vault.IsStored(found, p.who)
+	if err != nil || !named {
+		out.Renamed = append(out.Renamed, place)
+		return err
+	}
+	stored, _, err := v.Account(found.No)
+	e, listed := out.Existing, p.facts
+	e.Count++
+	if stored.Balance != listed.Balance {
+		e.OtherBalance = append(e.OtherBalance, place)
+	}
+	if !stored.Provisional && !listed.Provisional && stored.Year == listed.Year && stored.Opening != listed.Opening {
+		e.OtherOpening = append(e.OtherOpening, place)
+	}
+	if stored.Scheme != listed.Scheme || stored.Status != listed.Status {
+		e.OtherStanding = append(e.OtherStanding, place)
+	}
+	return err
+}

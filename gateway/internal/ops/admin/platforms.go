@@ -1,0 +1,160 @@
+package admin
+
+// This file registers, lists and revokes the keys of platforms. A registered key may move money, so two officers must
+// agree on it and on every change of its rights. One officer alone can revoke it, because that must not wait.
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"mime"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/national"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	platformBodyMax = 16 << 10
+	reasonMax       = 200
+)
+
+// listPlatforms lists the keys in the order of their ids.
+func (s *Server) listPlatforms(_ http.ResponseWriter, r *http.Request) (any, error) {
+	out := client.PlatformList{Region: s.Config.Region, Platforms: []client.PlatformKey{}}
+	keys, err := leader.ReadState(r.Context(), s.Log, s.Ledger, ledger.View.Platforms)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range keys {
+		shown := client.PlatformKey{
+			KeyID: k.ID, Platform: k.Platform, Region: k.Region, Public: base64.StdEncoding.EncodeToString(k.Public),
+			Roles: k.OwnRoles(), RatePerSecond: k.Rate,
+			NotBefore: client.FormatTime(k.From), NotAfter: client.FormatTime(k.Until),
+			CertDigest: k.CertDigest, CertSubject: k.CertSubject, Registered: client.FormatTime(k.Registered),
+			Revoked: client.FormatTime(k.Revoked), Reason: k.Reason,
+		}
+		if k.National != nil {
+			shown.National = &client.PlatformDialect{Scalars: k.National.Scalars, Timestamp: k.National.Timestamp}
+		}
+		shown.For, shown.ForByRoles = s.worksFor(k)
+		out.Platforms = append(out.Platforms, shown)
+	}
+	slices.SortFunc(out.Platforms, func(a, b client.PlatformKey) int { return cmp.Compare(a.KeyID, b.KeyID) })
+	return out, nil
+}
+
+// requireType requires the media type of a body, which a web page of somebody else cannot set.
+func requireType(r *http.Request, want string) error {
+	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != want {
+		return refuseInput(http.StatusUnsupportedMediaType, "The body must be "+want+".", "请求内容类型须为 "+want+"。")
+	}
+	return nil
+}
+
+// readJSON decodes the body of a call about a platform's key.
+func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
+	if err := requireType(r, "application/json"); err != nil {
+		return err
+	}
+	if decodeBody(w, r, platformBodyMax, to) != nil {
+		return refuseWith(policy.CodeInvalidRequest,
+			"The body is not what this call takes: see docs/operations/platforms.md.",
+			"请求内容与此接口不符，见 docs/operations/platforms.md。")
+	}
+	return nil
+}
+
+// registerPlatform registers a key, or changes the rights of a registered one.
+func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*change, error) {
+	var p client.PlatformKey
+	if err := readJSON(w, r, &p); err != nil {
+		return nil, err
+	}
+	if p.ForByRoles {
+		p.For = nil // copied from the list, where the roles decided it
+	}
+	p.ForByRoles, p.Registered, p.Revoked, p.Reason = false, "", "", "" // stand in the list, and change nothing
+	k, err := s.parsePlatformKey(p)
+	if err != nil {
+		return nil, refuseInput(http.StatusUnprocessableEntity, err.Error(), "平台密钥登记内容不正确："+err.Error())
+	}
+	return &change{"platform_registered", truncateID(k.ID), &office.RegisterPlatform{
+		Platform: k, Operator: callerOf(r.Context()).name, KeepsFor: len(p.For) == 0,
+	}, p}, nil
+}
+
+// parsePlatformKey checks a key that an operator registers, and converts it for the state.
+func (s *Server) parsePlatformKey(p client.PlatformKey) (office.PlatformKey, error) {
+	public, err := base64.StdEncoding.DecodeString(p.Public)
+	if err != nil {
+		return office.PlatformKey{}, fmt.Errorf("public: %w", err)
+	}
+	k := office.PlatformKey{
+		ID: p.KeyID, Platform: p.Platform, Region: cmp.Or(p.Region, s.Config.Region), Public: public,
+		Rate: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,
+	}
+	if k.From, err = parseOptionalTime(p.NotBefore); err != nil {
+		return k, fmt.Errorf("not_before: %w", err)
+	}
+	if k.Until, err = parseOptionalTime(p.NotAfter); err != nil {
+		return k, fmt.Errorf("not_after: %w", err)
+	}
+	if p.National != nil {
+		d := national.Dialect{
+			Scalars: national.Scalars(p.National.Scalars), Timestamp: national.Timestamp(p.National.Timestamp),
+		}
+		if !d.Valid() || len(p.KeyID) < national.AppIDMin {
+			return k, fmt.Errorf("national: scalars are keep, strings or first_level, timestamp is yyyyMMddHHmmss, unix or "+
+				"unix_ms, and the key_id, which is the appId, has at least %d characters", national.AppIDMin)
+		}
+		k.National = &office.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp}
+	}
+	return k, s.setRights(&k, p.Roles, p.For)
+}
+
+// revokePlatform revokes a key.
+func (s *Server) revokePlatform(w http.ResponseWriter, r *http.Request) (any, error) {
+	var body admin.Reason
+	if err := readJSON(w, r, &body); err != nil {
+		return nil, err
+	}
+	if body.Reason == "" || len(body.Reason) > reasonMax {
+		return nil, refuseInput(http.StatusUnprocessableEntity, fmt.Sprintf("reason: 1 to %d bytes.", reasonMax),
+			fmt.Sprintf("须填写 1 至 %d 字节的理由。", reasonMax))
+	}
+	id := r.PathValue("key")
+	c := &office.RevokePlatform{KeyID: id, Reason: body.Reason}
+	return s.applyChange(r.Context(), &change{event: "platform_revoked", object: truncateID(id), command: c})
+}
+
+// explainPlatformRefusal says why the log has refused a change of a platform's key.
+func explainPlatformRefusal(o *state.Outcome) {
+	if o.Code == policy.CodeConflict {
+		o.Detail = "A key of that id is registered for another platform, region or public key; take another id."
+		o.DetailZH = "该密钥编号已用于其他平台、统筹区或公钥，请使用其他编号。"
+	}
+	if o.Code == policy.CodeWrongState {
+		o.Detail = "The key was revoked and does not come back; register a new one."
+		o.DetailZH = "该密钥已吊销，不可恢复，请登记新密钥。"
+	}
+}
+
+func truncateID(id string) string { return strings.ToValidUTF8(id[:min(len(id), reasonMax)], "") }
+
+// parseOptionalTime reads an optional RFC 3339 time.
+func parseOptionalTime(s string) (time.Time, error) {
+	if s == "" {
+		return time.Time{}, nil
+	}
+	return time.Parse(time.RFC3339, s)
+}

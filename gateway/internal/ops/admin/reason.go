@@ -1,0 +1,109 @@
+package admin
+
+// This file reads why a call is made, and brings that into the audit log.
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/serving/search"
+)
+
+const attrReason = "reason"
+
+var identityForm = regexp.MustCompile(`\d{17}[\dXx]`)
+
+// maskNumbers masks the identity numbers that an operator has typed where none belongs.
+func maskNumbers(text string) string {
+	return identityForm.ReplaceAllStringFunc(text, person.MaskNumber)
+}
+
+// readReason returns the reason of a call; it is empty only if none is needed.
+func readReason(q *http.Request, needed bool) (string, error) {
+	text, err := url.PathUnescape(q.Header.Get(admin.ReasonHeader))
+	valid := err == nil && utf8.ValidString(text)
+	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
+	if !valid || needed && text == "" || utf8.RuneCountInString(text) > admin.ReasonMax {
+		return "", refuseWith(policy.CodeInvalidRequest,
+			"Give a reason of 1 to 200 characters: --reason, or the header Gongji-Reason in percent-encoded UTF-8.",
+			"请填写 1 至 200 字的理由：--reason，或请求头 Gongji-Reason（UTF-8 百分号编码）。")
+	}
+	return maskNumbers(text), nil
+}
+
+// splitReason makes the attributes of a reason: 200 Chinese characters do not fit into one.
+func splitReason(name, reason string) []auditlog.Attr {
+	var parts []string
+	for reason != "" {
+		end := min(len(reason), auditlog.TextMax)
+		for end < len(reason) && !utf8.RuneStart(reason[end]) {
+			end--
+		}
+		parts, reason = append(parts, reason[:end]), reason[end:]
+	}
+	return search.NumberAttrs(name, parts)
+}
+
+func isReason(a auditlog.Attr) bool { return strings.TrimRight(a.Name, "_234") == attrReason }
+
+// joinReason reverses splitReason.
+func joinReason(attrs []auditlog.Attr) string {
+	var b strings.Builder
+	for _, a := range attrs {
+		if isReason(a) {
+			b.WriteString(a.Value)
+		}
+	}
+	return b.String()
+}
+
+// reasonOfChange is the reason that an act keeps: that of the call's body, or else of its header.
+func reasonOfChange(ctx context.Context, c *change) []auditlog.Attr {
+	if in, ok := c.request.(admin.Reason); ok {
+		return splitReason(attrReason, in.Reason)
+	}
+	return splitReason(attrReason, callerOf(ctx).reason)
+}
+
+// reasonOfAct is why the first person wants an act.
+func reasonOfAct(a *office.ActRecord) string {
+	if a.Change == nil {
+		return ""
+	}
+	return joinReason(a.Change.Line.Attrs)
+}
+
+// queueLine has a line written into the audit log as soon as the region can.
+func (s *Server) queueLine(ctx context.Context, l auditlog.Line) {
+	attrs := []slog.Attr{
+		slog.String("operator", l.Operator), slog.String("object", l.Object), slog.String("result", l.Result),
+	}
+	for _, a := range l.Attrs {
+		attrs = append(attrs, slog.String(a.Name, a.Value))
+	}
+	s.Audit(ctx, l.Event, attrs...)
+}
+
+// newLine makes a line of the audit log with the caller's name and reason.
+func (s *Server) newLine(ctx context.Context, event, object, result string, attrs ...auditlog.Attr) auditlog.Line {
+	who := callerOf(ctx)
+	l := auditlog.Line{
+		SeenAt: s.Now(), Node: s.Config.NodeID, Event: event, Operator: who.name, Object: object, Result: result,
+		Attrs: append(splitReason(attrReason, who.reason), attrs...),
+	}
+	return l.Truncate()
+}
+
+// nameCall is a call as the audit log names it.
+func nameCall(q *http.Request) string { return q.Method + " " + maskNumbers(q.URL.Path) }

@@ -1,0 +1,174 @@
+package admin
+
+// This file has the calls of the recovery after a restore (R-33).
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	eventRecoveryBegun    = "recovery_begun"
+	eventRecoveryFinished = "recovery_finished"
+	eventPeerIgnored      = "peer_ignored"
+	eventHoldAttributed   = "hold_attributed"
+
+	attributionMax = 1 << 10 // bytes of a body
+)
+
+func (s *Server) listRecoveryRoutes() []route {
+	return []route{
+		{pattern: "GET /admin/v1/recovery", needs: dutyObserve, leaderless: true, handler: s.showRecovery},
+		{pattern: "POST /admin/v1/recovery/begin", needs: dutyOperate, change: s.beginRecovery},
+		{pattern: "POST /admin/v1/recovery/finish", needs: dutyOperate, change: s.finishRecovery},
+		{
+			pattern: "POST /admin/v1/links/{peer}/ignore", needs: dutyOperate,
+			change: s.linkChange(eventPeerIgnored, s.ignorePeer),
+		},
+		{pattern: "POST /admin/v1/holds/{id}/attribute", needs: dutyOperate, change: s.attributeHold},
+	}
+}
+
+func (s *Server) showRecovery(_ http.ResponseWriter, q *http.Request) (any, error) {
+	var out admin.Recovery
+	at, stale, err := s.Service.ReadAnyState(q.Context(), func(v ledger.View) error {
+		var failed error
+		out, failed = s.newJudge().DescribeRecovery(v, s.Ledger.InForce().Directory)
+		return failed
+	})
+	out.AsOf, out.Stale = at, stale
+	return out, err
+}
+
+func (s *Server) readHistory(ctx context.Context) (ledger.History, error) {
+	return leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.History)
+}
+
+// refuseStep refuses a step that does not fit the stage of the recovery.
+func refuseStep(detail, detailZH string) error {
+	p := problemOf(policy.CodeWrongState, detail, detailZH)
+	p.Title, p.TitleZH = "The recovery does not allow this step now.", "恢复处理的当前阶段不允许此操作。"
+	return refusalError{p}
+}
+
+// checkRecovering returns nil if the region is in a recovery that can go ahead.
+func checkRecovering(h ledger.History) error {
+	switch {
+	case !h.InRecovery():
+		return refuseStep("This region is not in recovery: it was not restored, or its recovery is finished. "+
+			"See gateway recovery show.", "本统筹区不在恢复处理中：未从备份恢复，或恢复处理已结束。请查看 gateway recovery show。")
+	case h.Practice:
+		return refuseStep("This is a practice restore, which contacts no other system and cannot be reopened. "+
+			"To recover the region, run gateway restore without --practice.",
+			"这是恢复演练，不连接其他系统，也无法恢复支付。如需正式恢复，请执行不带 --practice 的 gateway restore。")
+	}
+	return nil
+}
+
+func (s *Server) beginRecovery(_ http.ResponseWriter, q *http.Request) (*change, error) {
+	h, err := s.readHistory(q.Context())
+	if err != nil {
+		return nil, err
+	}
+	if h.Stage == ledger.StageComparing {
+		return nil, refuseStep("The recovery has already begun. See gateway recovery show.",
+			"恢复处理已经开始，请查看 gateway recovery show。")
+	}
+	return s.newBeginning(q.Context(), h)
+}
+
+// newBeginning chooses the next generation. The time makes it higher than a generation that only an unreachable core
+// system or backup target remembers, so an error from those is no reason to wait.
+func (s *Server) newBeginning(ctx context.Context, h ledger.History) (*change, error) {
+	if err := checkRecovering(h); err != nil {
+		return nil, err
+	}
+	c := &ledger.BeginRecovery{Generation: h.Generation, Epoch: h.Epoch}
+	if h.Stage == ledger.StageRestored {
+		highest, _ := s.HighestGeneration(ctx)
+		now := uint64(max(s.Now().Unix(), 0)) //nolint:gosec // not negative
+		c.Generation, c.Epoch = max(highest+1, h.Generation+1, now), s.Exchange.NewEpoch()
+	}
+	return &change{event: eventRecoveryBegun, object: strconv.FormatUint(c.Generation, 10), command: c}, nil
+}
+
+// beginLinkOrRecovery keeps the procedure of earlier releases working, which begins each link after a restore. The
+// first such call begins the recovery. The calls for the other peers repeat that command, and change nothing.
+func (s *Server) beginLinkOrRecovery(w http.ResponseWriter, q *http.Request) (*change, error) {
+	c, err := s.linkChange("link_epoch_begun", s.beginEpoch)(w, q)
+	if err != nil {
+		return nil, err
+	}
+	h, err := s.readHistory(q.Context())
+	if err != nil || !h.InRecovery() {
+		return c, err
+	}
+	return s.newBeginning(q.Context(), h)
+}
+
+func (s *Server) finishRecovery(_ http.ResponseWriter, q *http.Request) (*change, error) {
+	h, err := s.readHistory(q.Context())
+	if err == nil {
+		err = checkRecovering(h)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case h.Stage == ledger.StageRestored:
+		return nil, refuseStep("The recovery has not begun. Run gateway recovery begin first.",
+			"恢复处理尚未开始，请先执行 gateway recovery begin。")
+	case slices.Contains(h.Pending, federation.Region(s.Config.Region)):
+		return nil, refuseStep("The core system has not been read yet. Wait for it with gateway recovery show --wait 2m.",
+			"尚未读取完核心系统，请用 gateway recovery show --wait 2m 等待。")
+	}
+	c := &ledger.FinishRecovery{Generation: h.Generation}
+	return &change{event: eventRecoveryFinished, object: strconv.FormatUint(c.Generation, 10), command: c}, nil
+}
+
+func (s *Server) ignorePeer(peer federation.Region, _ *ledger.LinkRecord) state.Command {
+	return &ledger.IgnorePeer{Generation: s.Ledger.InForce().History.Generation, Peer: peer}
+}
+
+func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change, error) {
+	var in admin.Attribution
+	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
+		return nil, refuseWith(policy.CodeInvalidRequest, `Name the grant in the body: {"grant_id": "g-…"}.`,
+			`请在请求体中指明授权：{"grant_id": "g-…"}。`)
+	}
+	c := &ledger.AttributeHold{HoldID: q.PathValue("id"), GrantID: in.GrantID}
+	if err := s.readState(q.Context(), func(v ledger.View) error { return checkAttribution(v, c) }); err != nil {
+		return nil, err
+	}
+	return &change{eventHoldAttributed, c.HoldID + " " + c.GrantID, c, in}, nil
+}
+
+// checkAttribution also keeps mistyped ids out of the log.
+func checkAttribution(v ledger.View, c *ledger.AttributeHold) error {
+	h, err := v.Hold(c.HoldID)
+	if err != nil {
+		return err
+	}
+	g, err := v.Grant(c.GrantID)
+	claim, unread := v.Alarm(ledger.AlarmUnattributed, c.HoldID)
+	switch {
+	case err != nil || unread != nil:
+		return errors.Join(err, unread)
+	case h == nil && claim == nil:
+		return refuseWith(policy.CodeNotFound, "This region has no such hold. See gateway recovery show.",
+			"本统筹区没有该笔冻结，请用 gateway recovery show 核对。")
+	case g == nil:
+		return refuseWith(policy.CodeNotFound, "This region has no such grant. If it was lost, the payer creates it again.",
+			"本统筹区没有该授权。如已丢失，请共济人重新建立。")
+	}
+	return nil
+}

@@ -1,0 +1,197 @@
+package admin
+
+// This file has the operators' calls about regional rules: versions are listed, set and withdrawn, and decisions are
+// shown with the facts they were based on.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const rulesType = "application/yaml"
+
+// listRules lists all versions, oldest first, and then those that were replaced on the day they came into force.
+func (s *Server) listRules(_ http.ResponseWriter, r *http.Request) (any, error) {
+	out := admin.RulesVersions{Region: s.Config.Region, Versions: []admin.RulesVersion{}}
+	book, today := s.Ledger.InForce().Rules, policy.Day(s.Now())
+	current, err := book.At(today)
+	if err != nil {
+		current = &policy.Rules{}
+	}
+	for _, v := range book.Versions() {
+		state := "past"
+		switch {
+		case v.EffectiveFrom == current.EffectiveFrom:
+			state = "in_force"
+		case v.EffectiveFrom > today:
+			state = "to_come"
+		}
+		out.Versions = append(out.Versions, versionOf(v, state))
+	}
+	replaced, err := leader.ReadState(r.Context(), s.Log, s.Ledger, ledger.View.RulesHistory)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range replaced {
+		out.Versions = append(out.Versions, versionOf(v, "replaced"))
+	}
+	return out, nil
+}
+
+func versionOf(r policy.Rules, state string) admin.RulesVersion {
+	data, err := policy.EncodeRules(r)
+	if err != nil {
+		data = []byte("null") // rules of a book are valid
+	}
+	return admin.RulesVersion{EffectiveFrom: r.EffectiveFrom.String(), State: state, Rules: data}
+}
+
+// showRules returns the version of a day, or the "current" one, as a document.
+func (s *Server) showRules(w http.ResponseWriter, r *http.Request) (any, error) {
+	day := policy.Day(s.Now())
+	if from := r.PathValue("from"); from != "current" {
+		var err error
+		if day, err = policy.ParseDate(from); err != nil {
+			return nil, refuseWith(policy.CodeInvalidRequest, "A day YYYY-MM-DD, or current.", "请填写日期 YYYY-MM-DD 或 current。")
+		}
+	}
+	rules, err := s.Ledger.InForce().Rules.At(day)
+	if err != nil || r.PathValue("from") != "current" && rules.EffectiveFrom != day {
+		return nil, refuseWith(policy.CodeNotFound, "No version holds from that day.", "没有自该日起施行的版本。")
+	}
+	doc, err := rulebook.Write(*rules)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return ownAnswer{}, nil
+	}
+	w.Header().Set("Content-Type", rulesType)
+	_, _ = w.Write(doc) //nolint:gosec // YAML that is said to be YAML; nothing renders it
+	return ownAnswer{}, nil
+}
+
+// setRules proposes a document as a version of the rules.
+func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
+	if err := requireType(r, rulesType); err != nil {
+		return nil, err
+	}
+	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rulebook.DocumentMax))
+	if err != nil {
+		return nil, refuseWith(policy.CodeInvalidRequest, err.Error(), "规则文件无法读取或过大。")
+	}
+	rules, err := rulebook.Read(doc)
+	if wrong, ok := errors.AsType[*rulebook.ProblemsError](err); ok {
+		var fields []admin.FieldProblem
+		for _, p := range wrong.Problems {
+			fields = append(fields, admin.FieldProblem(p))
+		}
+		return nil, refuseFields(fields...)
+	}
+	data, err := policy.EncodeRules(rules)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return ownAnswer{}, nil
+	}
+	return s.proposeRules(r.Context(), "rules_set", rules.EffectiveFrom, &ledger.SetRules{Rules: data})
+}
+
+// withdrawRules withdraws a version that is not yet in force.
+func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, error) {
+	from, err := policy.ParseDate(r.PathValue("from"))
+	if err != nil {
+		return nil, refuseWith(policy.CodeInvalidRequest, "A day YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
+	}
+	return s.proposeRules(r.Context(), "rules_withdrawn", from, &ledger.WithdrawRules{From: from})
+}
+
+// proposeRules proposes a change of the rules with its line of the audit log, and answers with its result.
+func (s *Server) proposeRules(ctx context.Context, event string, from policy.Date, c state.Command) (any, error) {
+	o, err := s.proposeAudited(ctx, event, from.String(), c)
+	switch {
+	case err != nil:
+		return nil, err
+	case o.Code != "":
+		reason, reasonZH := o.Detail, o.DetailZH
+		if reason == "" {
+			reason, reasonZH = o.Code.Message(), o.Code.MessageZH()
+		}
+		return nil, refuseFields(admin.FieldProblem{
+			Field: strings.TrimPrefix(o.Field, "/"), Reason: reason, ReasonZH: reasonZH,
+		})
+	default:
+		return admin.RulesChange{EffectiveFrom: from.String(), Unchanged: o.Replay}, nil
+	}
+}
+
+// listDecisions returns what the rules decided about the holds of a payment (?payment=) or about one hold (?hold=),
+// with the facts.
+func (s *Server) listDecisions(_ http.ResponseWriter, r *http.Request) (any, error) {
+	q := r.URL.Query()
+	out := rulebook.Decisions{PaymentID: q.Get("payment"), Region: s.Config.Region, Decisions: []rulebook.Decision{}}
+	err := s.readState(r.Context(), func(v ledger.View) error {
+		holds, err := v.HoldsOf(q.Get("payment"))
+		if id := q.Get("hold"); id != "" && err == nil {
+			var h *ledger.HoldRecord
+			if h, err = v.Hold(id); h != nil {
+				holds = append(holds, h)
+			}
+		}
+		for _, h := range holds {
+			out.PaymentID = h.PaymentID
+			out.Decisions = append(out.Decisions, s.decisionOf(h))
+		}
+		return err
+	})
+	if err == nil && len(out.Decisions) == 0 {
+		return nil, refuseWith(policy.CodeNotFound, "No hold of this region's payers has that id.",
+			"本统筹区没有该编号的预扣记录。")
+	}
+	return out, err
+}
+
+// decisionOf converts a hold's record into the decision as the API shows it.
+func (s *Server) decisionOf(h *ledger.HoldRecord) rulebook.Decision {
+	d := rulebook.Decision{
+		HoldID: h.ID, PaymentID: h.PaymentID, GrantID: h.GrantID, Region: s.Config.Region, VisitRegion: h.Origin,
+		Payer: h.Payer, PayerName: h.PayerName, Purpose: string(h.Purpose), Institution: h.Institution, VisitID: h.VisitID,
+		CheckedAt: h.CheckedAt, Year: h.Year, Status: h.State.API(), Asked: h.Asked.String(), Held: h.Amount.String(),
+		Captured: h.Captured.String(), Code: string(h.Code), LimitedBy: string(h.LimitedBy),
+	}
+	if v := h.Verdict; v != nil && v.Rules != 0 { // a recovered hold has no decision of the rules
+		d.Facts = factsOf(v)
+	}
+	return d
+}
+
+func factsOf(v *ledger.Verdict) *rulebook.Facts {
+	a := v.LimitFacts
+	f := &rulebook.Facts{
+		RulesFrom: v.Rules.String(), Scheme: v.Scheme, InsuredStatus: v.Status, GrantUsable: v.GrantUsable,
+		PairOpen: v.PairOpen, Balance: a.Balance.String(), OpenHolds: a.OpenHolds.String(),
+		YearOpening: a.Opening.String(), OpeningProvisional: v.Provisional, Credited: a.Credited.String(),
+		UsedYear: a.UsedYear.String(), UsedVisit: a.UsedVisit.String(), UsedGrant: a.UsedGrant.String(),
+		PaymentLimit: a.PaymentLimit.String(), GrantAnnualLimit: a.GrantAnnualLimit.String(),
+		AnnualShare: a.Terms.Share.String(), RetainedFloor: a.Terms.Floor.String(), VisitLimit: a.Terms.VisitLimit.String(),
+		CarriedOverOnly: a.Terms.CarriedOver, FromVirtualLimit: a.Reserved,
+		Given: v.Given.String(), LimitedBy: string(v.LimitedBy),
+		Limits: []rulebook.Limit{},
+	}
+	if a == (policy.LimitFacts{}) {
+		return f // refused before any limit was looked at
+	}
+	for i, code := range policy.LimitCodes() {
+		f.Limits = append(f.Limits, rulebook.Limit{
+			Code: string(code), InForce: v.Limits[i].InForce, Allows: v.Limits[i].Amount.String(),
+		})
+	}
+	return f
+}

@@ -1,0 +1,368 @@
+// Package admin is the API on the operators' listener of a node, and what the configuration brings
+// into the region's state in the operators' stead.
+//
+// routes lists the calls; guard.go checks who makes one, and acts.go has those that two persons agree on. The JSON
+// types are in gateway/client/admin.
+package admin
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/pprof"
+	"slices"
+	"strconv"
+	"time"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/crypto"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/members"
+	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/ops/overview"
+	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/serving/exchange"
+	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/serving/service"
+	"gongji/gateway/trust"
+	"gongji/gateway/version"
+)
+
+const (
+	headerTimeout = 5 * time.Second
+	headerMax     = 16 << 10
+	auditTimeout  = 2 * time.Minute
+)
+
+// Log is the region's log, with what operators do to the node itself.
+type Log interface {
+	consensus.Log
+	Digests() map[uint64]string
+	AcknowledgeClock()
+}
+
+// Deps are what a Server works with; all are needed.
+type Deps struct {
+	Config   config.Config
+	Log      Log
+	Ledger   *ledger.Ledger
+	Exchange *exchange.Exchange
+	Service  *service.Service
+	Vault    *vault.Vault
+	Rotator  *rotate.Rotator
+	Members  *members.Keeper
+	Relief   Relief
+	Shipper  *backup.Shipper // may be nil
+	Overview *overview.Watch
+	Expiries *trust.Watch
+	Suite    crypto.Suite
+	Keys     crypto.KeyKeeper
+	Sealer   federation.Sealer
+	Roots    federation.Roots
+	// NodeKeys asks all members for their keys. MissingKeys returns the listed keys that this node lacks.
+	NodeKeys    func(ctx context.Context) admin.RegionKeys
+	MissingKeys func() admin.MissingKeys
+	// HighestGeneration returns the highest generation that the state, the core system or the backup target knows.
+	HighestGeneration func(ctx context.Context) (uint64, error)
+	// JudgeDirectory returns what is wrong with a directory's certificates; present is the one in force, or nil.
+	JudgeDirectory func(next, present *federation.Directory) []trust.Problem
+	// Platform converts a platform's key for the API; an error means that it cannot be used.
+	Platform func(*office.PlatformKey) (*api.Platform, error)
+	API      http.Handler // serves servicePaths
+	Archives string       // the folder of this node's archives of evidence
+	Audit    func(ctx context.Context, event string, attrs ...slog.Attr)
+	Now      func() time.Time
+	Random   func([]byte)
+	Logger   *slog.Logger
+}
+
+// Server serves the operators' API of one node. Safe for concurrent use.
+type Server struct {
+	Deps
+
+	logins   *logins
+	browsers *browsers
+	searches chan struct{}      // has an item for each that runs
+	officers []admin.Enrollment // of the operators' file
+}
+
+// New makes a server, and fails if the operators' file or a platform's key in the configuration is wrong: without
+// operators nobody could administer the region.
+func New(d Deps) (*Server, error) {
+	s := &Server{Deps: d, logins: newLogins(), browsers: newBrowsers(), searches: make(chan struct{}, searchesMax)}
+	for _, p := range d.Config.Platforms {
+		if _, err := s.platformOf(p); err != nil {
+			return nil, err
+		}
+	}
+	if d.Config.Operators.None {
+		return s, nil
+	}
+	var err error
+	s.officers, err = s.readOfficers()
+	return s, err
+}
+
+// HTTPServer returns the server of the operators' listener.
+func (s *Server) HTTPServer() *http.Server {
+	h := &http.Server{Handler: s.requireCert(s.Handler()), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: headerMax}
+	h.RegisterOnShutdown(s.browsers.endStreams)
+	return h
+}
+
+// readState reads the region's newest state.
+func (s *Server) readState(ctx context.Context, read func(ledger.View) error) error {
+	return s.Log.Read(ctx, func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
+}
+
+// exportView calls write with the region's newest state and a limit of time. The limit counts for the client too: one
+// that stops reading would otherwise hold the view, and with it a snapshot from another node or a repair of this one.
+func (s *Server) exportView(
+	w http.ResponseWriter, q *http.Request, limit time.Duration, write func(context.Context, consensus.Reader) error,
+) error {
+	err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit))
+	if err != nil && !errors.Is(err, http.ErrNotSupported) { // without a connection nobody can stop reading
+		return err
+	}
+	ctx, cancel := context.WithTimeout(q.Context(), limit)
+	defer cancel()
+	return s.Log.Read(ctx, func(r consensus.Reader) error { return write(ctx, r) })
+}
+
+// servicePaths are the paths that load balancers and monitoring ask for. The operators' listener serves them too,
+// without a client certificate and without a session, because they contain no personal data.
+func servicePaths() []string { return []string{"/healthz", "/readyz", "/metrics"} }
+
+// requireCert requires a client certificate if the configuration names an authority that issues them. The TLS handshake
+// only checks a certificate that is sent, since monitoring has none for servicePaths.
+func (s *Server) requireCert(next http.Handler) http.Handler {
+	if s.Config.AdminTLS.ClientCAFile == "" {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if slices.Contains(servicePaths(), q.URL.Path) || q.TLS != nil && len(q.TLS.VerifiedChains) > 0 {
+			next.ServeHTTP(w, q)
+			return
+		}
+		s.setHeaders(w)
+		s.sendAnswer(w, q, problemOf(policy.CodeForbidden, "Show a client certificate: --tls-cert and --tls-key.",
+			"请出示客户端证书：--tls-cert 和 --tls-key。"))
+	})
+}
+
+// route is one call of the operators' API: who may make it, and whether a second person must agree first.
+type route struct {
+	pattern    string
+	needs      duty
+	decides    bool  // a decision on an act, whose command writes its own line of the audit log
+	reason     bool  // is refused without a reason
+	reads      bool  // changes nothing, and is a POST only because no person may stand in an address
+	noSession  bool  // needs no session: the calls of the login
+	leaderless bool  // must work without a leader: the session is then read from this node's own state
+	bodyMax    int64 // of a call that streams a larger body than others may have
+	handler    handler
+	change     changer // instead of handler, if the call takes effect only when a second person has approved it
+}
+
+// changer checks a call of two persons, and makes its change.
+type changer func(w http.ResponseWriter, q *http.Request) (*change, error)
+
+// duty is a right that a call requires of an operator; each role has some of them.
+type duty = operator.Duty
+
+// The duties.
+const (
+	dutyObserve = operator.Observe // sees the state of the region, no personal data
+	dutyOperate = operator.Operate // changes how the region runs
+	dutySecure  = operator.Secure  // keys, directory, platforms, operators
+	dutyAudit   = operator.Audit   // reads records of persons, decisions and the audit log
+	dutyInquire = operator.Inquire // finds payments and opens their persons
+)
+
+// routes are all calls of the operators' API.
+func (s *Server) routes() []route {
+	resume := s.linkChange("link_resumed", s.resumeLink)
+	accept := s.linkChange("differences_accepted", acceptDifferences)
+	return slices.Concat([]route{
+		{pattern: "GET /admin/v1/status", needs: dutyObserve, leaderless: true, handler: s.showStatus},
+		{pattern: "GET /admin/v1/books", needs: dutyAudit, handler: s.listAccounts},
+		{pattern: "GET /admin/v1/audit", needs: dutyAudit, handler: s.exportState},
+		{pattern: "GET /admin/v1/digest", needs: dutyObserve, leaderless: true, handler: s.showDigest},
+		{pattern: "GET /admin/v1/index", needs: dutyObserve, handler: s.showIndex},
+		{pattern: "POST /admin/v1/index/rebuild", needs: dutyOperate, handler: s.rebuildIndex},
+		{pattern: "POST /admin/v1/standing", needs: dutyOperate, handler: s.setStanding},
+		{pattern: "POST /admin/v1/people", needs: dutyOperate, handler: s.receivePeople},
+		{pattern: "POST /admin/v1/people/check", needs: dutyOperate, handler: s.checkPeople},
+		{pattern: "POST /admin/v1/clock/acknowledge", needs: dutyOperate, leaderless: true, handler: s.acknowledgeClock},
+		{pattern: "/debug/pprof/", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Index)},
+		{pattern: "/debug/pprof/profile", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Profile)},
+		{pattern: "/debug/pprof/trace", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Trace)},
+		{pattern: "POST /admin/v1/challenges", noSession: true, handler: s.sendChallenge},
+		{pattern: "POST /admin/v1/sessions", noSession: true, handler: s.logIn},
+		{pattern: "DELETE /admin/v1/sessions", needs: dutyObserve, handler: s.logOut},
+		{pattern: "GET /admin/v1/whoami", needs: dutyObserve, handler: s.showCaller},
+		{pattern: "GET /admin/v1/operators", needs: dutyObserve, handler: s.listOperators},
+		{pattern: "POST /admin/v1/operators", needs: dutySecure, change: s.putOperator},
+		{pattern: "POST /admin/v1/operators/{name}/lock", needs: dutySecure, handler: s.takeRights(office.OperatorLocked)},
+		{pattern: "POST /admin/v1/operators/{name}/remove", needs: dutySecure, handler: s.takeRights(office.OperatorRemoved)},
+		{pattern: "POST /admin/v1/operators/{name}/unlock", needs: dutySecure, change: s.unlockOperator},
+		{pattern: "GET /admin/v1/acts", needs: dutyObserve, handler: s.listActs},
+		{pattern: "GET /admin/v1/acts/{id}", needs: dutyObserve, handler: s.showAct},
+		{pattern: "POST /admin/v1/acts/{id}/approve", needs: dutyObserve, decides: true, handler: s.approveAct},
+		{pattern: "POST /admin/v1/acts/{id}/reject", needs: dutyObserve, decides: true, handler: s.rejectAct},
+		{pattern: "GET /admin/v1/audit/log", needs: dutyAudit, handler: s.exportAuditLog},
+		{pattern: "GET /admin/v1/audit/checkpoint", needs: dutyObserve, handler: s.showCheckpoint},
+		{pattern: "GET /admin/v1/rules", needs: dutyObserve, handler: s.listRules},
+		{pattern: "GET /admin/v1/rules/{from}", needs: dutyObserve, handler: s.showRules},
+		{pattern: "POST /admin/v1/rules", needs: dutyOperate, handler: s.setRules},
+		{pattern: "DELETE /admin/v1/rules/{from}", needs: dutyOperate, handler: s.withdrawRules},
+		{pattern: "GET /admin/v1/decisions", needs: dutyAudit, handler: s.listDecisions},
+		{pattern: "GET /admin/v1/holds/in-doubt", needs: dutyOperate, handler: s.listInDoubt},
+		{pattern: "POST /admin/v1/holds/{id}/force-release", needs: dutyOperate, change: s.forceRelease},
+		{pattern: "GET /admin/v1/directory/{version}", needs: dutyObserve, handler: s.showDirectory},
+		{pattern: "POST /admin/v1/directory", needs: dutySecure, change: s.setDirectory},
+		{pattern: "GET /admin/v1/platforms", needs: dutyObserve, handler: s.listPlatforms},
+		{pattern: "POST /admin/v1/platforms", needs: dutySecure, change: s.registerPlatform},
+		{pattern: "POST /admin/v1/platforms/{key}/revoke", needs: dutySecure, handler: s.revokePlatform},
+		{pattern: "GET /admin/v1/notices", needs: dutyObserve, handler: s.listNoticeAddresses},
+		{pattern: "POST /admin/v1/notices/allow", needs: dutySecure, change: s.allowAddress},
+		{pattern: "POST /admin/v1/notices/withdraw", needs: dutySecure, handler: s.withdrawAddress},
+		{pattern: "POST /admin/v1/notices/retry", needs: dutyOperate, handler: s.retryNotices},
+		{pattern: "GET /admin/v1/keys/rotation", needs: dutyObserve, handler: s.showRotation},
+		{pattern: "POST /admin/v1/keys/rotate", needs: dutySecure, handler: s.startRotation},
+		{pattern: "POST /admin/v1/keys/rotation/cancel", needs: dutySecure, handler: s.cancelRotation},
+		{pattern: "GET /admin/v1/keyring", needs: dutySecure, leaderless: true, handler: s.listKeys},
+		{pattern: "GET /admin/v1/keyring/nodes", needs: dutySecure, handler: s.listNodeKeys},
+		{pattern: "POST /admin/v1/keyring/{id}/destroy", needs: dutySecure, change: s.destroyKey},
+		{pattern: "GET /admin/v1/keyring/destroyed", needs: dutySecure, handler: s.listDestructions},
+		{pattern: "GET /admin/v1/links", needs: dutyObserve, handler: s.listLinks},
+		{pattern: "GET /admin/v1/links/{peer}/differences", needs: dutyObserve, handler: s.listDifferences},
+		{pattern: "POST /admin/v1/links/{peer}/epoch", needs: dutyOperate, change: s.beginLinkOrRecovery},
+		{pattern: "POST /admin/v1/links/{peer}/resume", needs: dutyOperate, change: resume},
+		{pattern: "POST /admin/v1/links/{peer}/accept", needs: dutyOperate, change: accept},
+		{pattern: "GET /admin/v1/evidence", needs: dutyAudit, handler: s.sendEvidence},
+		{pattern: "GET /admin/v1/trace", needs: dutyObserve, handler: s.showTrace},
+		{pattern: "GET /admin/v1/archives", needs: dutyObserve, handler: s.listArchives},
+		{pattern: "POST " + entriesPath, needs: dutyOperate, handler: s.enterEntries},
+		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
+		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
+		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
+	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes(), s.listConsoleRoutes(), s.listDayRoutes(),
+		s.listClearingRoutes(), s.listRecoveryRoutes())
+}
+
+// plainHandler is the handler for one of package http.
+func plainHandler(h http.HandlerFunc) handler {
+	return func(w http.ResponseWriter, q *http.Request) (any, error) {
+		h(w, q)
+		return ownAnswer{}, nil
+	}
+}
+
+// Handler is the operators' API.
+func (s *Server) Handler() http.Handler {
+	mux := http.NewServeMux()
+	for _, r := range s.routes() {
+		mux.HandleFunc(r.pattern, s.guardRoute(&r))
+	}
+	for _, path := range servicePaths() {
+		mux.Handle("GET "+path, s.API)
+	}
+	return mux
+}
+
+// Calls are the patterns of all calls, for checking that the manual has them.
+func (s *Server) Calls() []string {
+	var out []string
+	for _, r := range s.routes() {
+		out = append(out, r.pattern)
+	}
+	return out
+}
+
+func (s *Server) acknowledgeClock(_ http.ResponseWriter, _ *http.Request) (any, error) {
+	s.Log.AcknowledgeClock()
+	return noContent, nil
+}
+
+// expiriesMax bounds the list in the status, which begins with what expires first.
+const expiriesMax = 32
+
+func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error) {
+	links, err := s.describeLinks()
+	if err != nil {
+		return nil, err
+	}
+	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: links.Links, Expiries: []admin.Expiry{}}
+	out.Paused = s.Ledger.InForce().IsPaused(federation.Region(s.Config.Region))
+	out.Recovery = search.DescribeHistory(s.Ledger.InForce().History, federation.Region(s.Config.Region))
+	lead, _ := s.Log.Leadership()
+	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(q), s.MissingKeys()
+	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
+	out.Directory = admin.Directory{Threshold: s.Roots.Threshold, Roots: len(s.Roots.Keys)}
+	out.ContinuousBackup = s.Shipper.Status()
+	if d := s.Ledger.InForce().Directory; d != nil {
+		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
+	}
+	now := s.Now()
+	for _, e := range s.Expiries.Expiries() {
+		if len(out.Expiries) == expiriesMax {
+			break
+		}
+		out.Expiries = append(out.Expiries, admin.Expiry{
+			Kind: string(e.Kind), Member: string(e.Region), Name: e.Name, Use: string(e.Use), NotAfter: e.At,
+			DaysLeft: int(e.DaysLeft(now)),
+		})
+	}
+	return out, nil
+}
+
+func (s *Server) showDigest(http.ResponseWriter, *http.Request) (any, error) {
+	digests := make(map[string]string)
+	var applied uint64
+	for index, d := range s.Log.Digests() {
+		digests[strconv.FormatUint(index, 10)] = d
+		applied = max(applied, index)
+	}
+	return admin.Digests{Applied: applied, Digests: digests}, nil
+}
+
+// listAccounts lists the accounts of the embedded book with clear identity numbers, for auditors and for the testnet.
+func (s *Server) listAccounts(_ http.ResponseWriter, r *http.Request) (any, error) {
+	if err := s.requireBook(); err != nil {
+		return nil, err
+	}
+	out := admin.Accounts{Accounts: []admin.Account{}}
+	err := s.readState(r.Context(), func(v ledger.View) error {
+		return v.Accounts(func(no string, a adapters.Account, opening money.Amount) error {
+			if a.Scheme != adapters.SchemeEmployee {
+				return nil
+			}
+			p, err := v.Person(no)
+			if err != nil || p == nil {
+				return err
+			}
+			who, err := s.Vault.Open(p.Sealed)
+			if err != nil {
+				return err
+			}
+			out.Accounts = append(out.Accounts, admin.Account{
+				Region: s.Config.Region, IDNumber: who.Number.Clear(), Opening: opening.String(),
+				Balance: money.Amount(a.Balance).String(), Held: money.Amount(a.Held).String(),
+			})
+			return nil
+		})
+	})
+	return out, err
+}

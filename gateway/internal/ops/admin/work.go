@@ -1,0 +1,110 @@
+package admin
+
+// This file has the calls about open work: its list, the acts that move it on, and pauses.
+
+import (
+	"net/http"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/ops/approval"
+	"gongji/gateway/internal/serving/search"
+)
+
+const (
+	eventPaused        = "paused"
+	eventReopened      = "reopened"
+	eventAskedAgain    = "hold_asked_again"
+	eventRefundRetried = "refund_retried"
+)
+
+func (s *Server) listWorkRoutes() []route {
+	return []route{
+		{
+			pattern: "POST /admin/v1/payments/search", needs: dutyInquire, reason: true, reads: true, leaderless: true,
+			handler: s.searchPayments,
+		},
+		{pattern: "GET /admin/v1/payments/{id}", needs: dutyInquire, reason: true, leaderless: true, handler: s.showPayment},
+		{pattern: "GET /admin/v1/payments/{id}/persons", needs: dutyInquire, reason: true, handler: s.openPersons},
+		{pattern: "POST /admin/v1/audit/search", needs: dutyAudit, reads: true, handler: s.searchAuditLog},
+		{pattern: "GET /admin/v1/work", needs: dutyObserve, leaderless: true, handler: s.listWork},
+		{pattern: "GET /admin/v1/alarms", needs: dutyObserve, leaderless: true, handler: s.listAlarms},
+		{pattern: "GET /admin/v1/alarms/{what}/{id}", needs: dutyObserve, leaderless: true, handler: s.showAlarm},
+		{pattern: "POST /admin/v1/alarms/{what}/{id}/resolve", needs: dutyOperate, reason: true, handler: s.resolveAlarm},
+		{pattern: "GET /admin/v1/pauses", needs: dutyObserve, leaderless: true, handler: s.listPauses},
+		{pattern: "POST /admin/v1/pauses/{region}", needs: dutyOperate, reason: true, handler: s.pauseRegion},
+		{pattern: "POST /admin/v1/pauses/{region}/reopen", needs: dutyOperate, reason: true, change: s.reopenRegion},
+		{pattern: "POST /admin/v1/holds/{id}/ask-again", needs: dutyOperate, reason: true, handler: s.askAgain},
+		{pattern: "POST /admin/v1/refunds/{id}/retry", needs: dutyOperate, reason: true, handler: s.retryRefund},
+	}
+}
+
+func (s *Server) newJudge() search.Judge { return search.Judge{Self: s.Config.Region, Now: s.Now()} }
+
+func (s *Server) listWork(_ http.ResponseWriter, q *http.Request) (any, error) {
+	var out admin.Work
+	at, stale, err := s.Service.ReadAnyState(q.Context(), func(v ledger.View) error {
+		var failed error
+		out, failed = s.newJudge().ListWork(v, q.URL.Query().Get("overdue") == "true",
+			func(a *office.ActRecord) (admin.Words, *admin.ActSummary) {
+				summary := approval.Shorten(s.summarizeAct(v, a, false))
+				return describeAct(a, summary), summary
+			})
+		return failed
+	})
+	out.AsOf, out.Stale = at, stale
+	return out, err
+}
+
+func (s *Server) listPauses(_ http.ResponseWriter, q *http.Request) (any, error) {
+	out := admin.Pauses{Pauses: []admin.Pause{}}
+	_, _, err := s.Service.ReadAnyState(q.Context(), func(v ledger.View) error {
+		all, failed := v.Pauses()
+		for _, p := range all {
+			out.Pauses = append(out.Pauses, admin.Pause{
+				Region: string(p.Region), Whole: string(p.Region) == s.Config.Region, Since: p.Since, By: p.By, Reason: p.Reason,
+			})
+		}
+		return failed
+	})
+	return out, err
+}
+
+func readPathID(q *http.Request, name string) string {
+	return truncateID(maskNumbers(q.PathValue(name)))
+}
+
+// pauseRegion needs one operator, as locking a colleague does: a brake must not wait. To trust again takes two.
+func (s *Server) pauseRegion(_ http.ResponseWriter, q *http.Request) (any, error) {
+	who, region := callerOf(q.Context()), readPathID(q, "region")
+	c := &ledger.Pause{Region: federation.Region(region), By: who.name, Reason: who.reason}
+	return s.applyChange(q.Context(), &change{eventPaused, region, c, nil})
+}
+
+func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, error) {
+	all, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Pauses)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range all {
+		if region := q.PathValue("region"); string(p.Region) == region {
+			return &change{event: eventReopened, object: region, command: &ledger.Reopen{Region: p.Region, Since: p.Since}}, nil
+		}
+	}
+	return nil, refuseWith(policy.CodeWrongState, "This region's operators have not paused that: see gateway pause list.",
+		"本统筹区未暂停该地，请用 gateway pause list 查看。")
+}
+
+func (s *Server) askAgain(_ http.ResponseWriter, q *http.Request) (any, error) {
+	id := readPathID(q, "id")
+	return s.applyChange(q.Context(), &change{eventAskedAgain, id, &ledger.AskAgain{HoldID: id}, nil})
+}
+
+func (s *Server) retryRefund(_ http.ResponseWriter, q *http.Request) (any, error) {
+	id := readPathID(q, "id")
+	return s.applyChange(q.Context(), &change{eventRefundRetried, id, &ledger.RetryRefund{RefundID: id}, nil})
+}

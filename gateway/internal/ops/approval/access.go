@@ -1,0 +1,224 @@
+package approval
+
+// This file summarizes the acts that decide whom the region trusts: operators, platforms, nodes, peers and keys.
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+)
+
+var roleNames = map[operator.Role]admin.Words{
+	operator.RoleObserver: {ZH: "观察员", EN: "observer"},
+	operator.RoleOperator: {ZH: "操作员", EN: "operator"},
+	operator.RoleSecurity: {ZH: "安全管理员", EN: "security officer"},
+	operator.RoleAuditor:  {ZH: "审计员", EN: "auditor"},
+}
+
+func nameRole(r operator.Role) admin.Words { return cmp.Or(roleNames[r], say("%q", "%q", r)) }
+
+func describeKey(public []byte) admin.Words {
+	return say("公钥：%s", "Public key: %s", base64.StdEncoding.EncodeToString(public))
+}
+
+func formatTime(t time.Time) string { return cmp.Or(client.FormatTime(t), "-") }
+
+func warnOfOperator() admin.Words {
+	return say("之后可以锁定该人员，但其在此之前的操作和查阅无法撤销。",
+		"The person can be locked later, but what they do and read until then cannot be undone.")
+}
+
+func (r Reader) summarizeOperator(c *office.PutOperator) (*admin.ActSummary, error) {
+	name := c.Registration.Name
+	s := newSummary(say("授予 %s %s角色", "give %s the role %s", name, nameRole(c.Role)), warnOfOperator(),
+		describeKey(c.Registration.Public))
+	old, err := r.View.Operator(name)
+	if old == nil {
+		s.Facts = append(s.Facts, say("这是新增人员。", "This is a new operator."))
+		return s, err
+	}
+	s.Facts = append(s.Facts, say("当前角色：%s", "Current role: %s", nameRole(old.Role)))
+	if !slices.Equal(old.Registration.Public, c.Registration.Public) {
+		s.Facts = append(s.Facts, say("该人员的密钥将被替换。", "The operator's key is replaced."))
+	}
+	if !slices.Equal(old.Registration.Hash, c.Registration.Hash) {
+		s.Facts = append(s.Facts, say("该人员的口令将被重新设置。", "The operator's passphrase is set again."))
+	}
+	return s, nil
+}
+
+func (r Reader) summarizeUnlocking(c *office.SetOperatorState) (*admin.ActSummary, error) {
+	fact := say("没有该人员。", "There is no such operator.")
+	o, err := r.View.Operator(c.Name)
+	if o != nil {
+		fact = say("角色：%s，当前状态：%s", "Role: %s, current state: %s", nameRole(o.Role), o.State)
+	}
+	return newSummary(say("解锁操作员 %s", "unlock the operator %s", c.Name), warnOfOperator(), fact), err
+}
+
+func describeRights(k *office.PlatformKey) admin.Words {
+	others, set := k.WorksFor()
+	scope := say("%s", "%s", strings.Join(others, ", "))
+	if !set {
+		scope = say("由角色决定", "as its roles allow")
+	} else if len(others) == 0 {
+		scope = say("无", "none")
+	}
+	return say("角色 %s；可代办的其他平台：%s", "roles %s; other platforms that it works for: %s",
+		strings.Join(k.OwnRoles(), ", "), scope)
+}
+
+func (r Reader) summarizePlatform(c *office.RegisterPlatform) *admin.ActSummary {
+	k, before := c.Platform, say("这是新密钥。", "This is a new key.")
+	if old := r.InForce.Platforms[k.ID]; old != nil {
+		before = say("当前权限：%s", "Current rights: %s", describeRights(old))
+		if c.KeepsFor && slices.Equal(old.OwnRoles(), k.OwnRoles()) {
+			k.Roles = old.Roles
+		}
+	}
+	s := newSummary(say("为平台 %[2]s 登记密钥 %[1]s", "register the key %s for platform %s", k.ID, k.Platform), say(
+		"之后可以吊销该密钥，但此前用它发起的支付和查询无法撤销。",
+		"The key can be revoked later, but the payments and queries made with it until then cannot be undone."),
+		before, say("批准后的权限：%s", "Rights after the approval: %s", describeRights(&k)), describeKey(k.Public),
+		say("统筹区 %s，有效期自 %s 至 %s", "Region %s, valid from %s until %s", k.Region, formatTime(k.From),
+			formatTime(k.Until)))
+	if k.Rate > 0 {
+		s.Facts = append(s.Facts, say("每秒最多 %d 次请求", "At most %d requests per second", k.Rate))
+	}
+	if cert := strings.TrimSpace(k.CertSubject + " " + k.CertDigest); cert != "" {
+		s.Facts = append(s.Facts, say("绑定的客户端证书：%s", "Required client certificate: %s", cert))
+	}
+	if k.National != nil {
+		s.Facts = append(s.Facts, say("使用国家移动支付接口规范。", "It uses the national mobile-payment convention."))
+	}
+	return s
+}
+
+func summarizeAddress(c *ledger.AllowAddress) *admin.ActSummary {
+	return newSummary(say("许可平台 %s 使用通知地址 %s", "allow platform %s to receive notices at %s", c.Platform, c.URL), say(
+		"该地址将收到该平台的支付信息。之后可以撤销许可，但已发送的通知无法收回。",
+		"The address receives this platform's payments. It can be withdrawn later, but sent notices cannot be recalled."))
+}
+
+func summarizeDestruction(c *ledger.DestroyKey) *admin.ActSummary {
+	return newSummary(say("永久销毁密钥 %s", "permanently destroy the key %s", c.ID), say(
+		"所有节点都将销毁该密钥，无法撤销。仅由它加密的数据（包括备份中的）将无法解密。",
+		"Every node destroys the key, and that cannot be undone. Data that only this key decrypts becomes unreadable, "+
+			"also in backups."),
+		say("密钥用途：%s", "Use of the key: %s", c.Use), say("销毁记录中的理由：%q", "Recorded reason: %q", c.Reason))
+}
+
+func summarizeMembers(c *office.OrderMembers) *admin.ActSummary {
+	copied := say("该地址的机器将获得本统筹区的全部数据，无法收回。",
+		"The machine at that address receives all of the region's data, which cannot be taken back.")
+	switch {
+	case c.ID == "":
+		return newSummary(say("移除节点 %s", "remove the node %s", c.Leaves), say(
+			"该节点不再参与表决，只能作为新节点重新加入。",
+			"The node no longer counts towards the quorum, and can only return as a new node."))
+	case c.Leaves != "":
+		return newSummary(say("用节点 %[2]s（%[3]s）替换节点 %[1]s", "replace the node %s with %s at %s", c.Leaves, c.ID, c.Peer),
+			copied)
+	case c.From != "":
+		return newSummary(say("将节点 %s 从 %s 迁移至 %s", "move the node %s from %s to %s", c.ID, c.From, c.Peer), copied)
+	}
+	return newSummary(say("新增节点 %s（%s）", "add the node %s at %s", c.ID, c.Peer), copied)
+}
+
+func summarizeLink(title admin.Words) *admin.ActSummary {
+	return newSummary(title, say("链路进入新纪元后无法回退。", "The link cannot return to its previous epoch."),
+		say("双方比对记录并处理差异之前，不办理新的支付。",
+			"New payments wait until both regions have compared their records and dealt with any differences."))
+}
+
+func (r Reader) summarizeReopening(c *ledger.Reopen) *admin.ActSummary {
+	s := newSummary(say("恢复与统筹区 %s 的支付", "reopen payments with region %s", c.Region), say(
+		"之后可以再次暂停，但其间完成的支付不会撤销。",
+		"Payments can be paused again, but those made in the meantime remain valid."))
+	if c.Region == r.InForce.Self {
+		s.Title = say("恢复本统筹区的全部支付", "reopen all payments of this region")
+	}
+	for _, p := range r.InForce.Pauses {
+		if p.Region == c.Region && p.Since.Equal(c.Since) {
+			s.Facts = append(s.Facts, say("%s 于 %s 暂停，理由：%s", "%s paused them at %s. Reason: %s", p.By, formatTime(p.Since),
+				p.Reason))
+		}
+	}
+	return s
+}
+
+func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, error) {
+	d, err := federation.LoadDirectory(r.Hash, c.Signed)
+	if err != nil {
+		return nil, err
+	}
+	next, old := d.Data(), federation.DirectoryData{}
+	if r.InForce.Directory != nil {
+		old = r.InForce.Directory.Data()
+	}
+	s := newSummary(say("手工导入第 %d 版联盟目录", "import version %d of the directory by hand", next.Version), say(
+		"目录无法回退到旧版本，只能由联盟办公室签发新版本。",
+		"An older directory cannot be restored. Only the federation's office can issue a newer one."),
+		say("当前生效的是第 %d 版。", "Version %d is in force now.", old.Version),
+		say("成员 %d 个，互通关系 %d 对，有效期至 %s", "Members: %d, pairs: %d, valid until %s", len(next.Members),
+			len(next.Pairs), formatTime(next.Expires)))
+	if !slices.EqualFunc(old.Authorities, next.Authorities, bytes.Equal) {
+		s.Facts = append(s.Facts, say("证书颁发机构有变更。", "The certificate authorities change."))
+	}
+	if !slices.EqualFunc(old.RevocationLists, next.RevocationLists, bytes.Equal) {
+		s.Facts = append(s.Facts, say("证书吊销列表有变更。", "The certificate revocation lists change."))
+	}
+	before, after := listDirectory(&old), listDirectory(&next)
+	s.Facts = slices.Concat(s.Facts, listMissing(say("删除", "Removed"), before, after),
+		listMissing(say("新增", "Added"), after, before))
+	return s, nil
+}
+
+// listDirectory has one line for each member, key and pair.
+func listDirectory(d *federation.DirectoryData) []admin.Words {
+	var lines []admin.Words
+	for _, m := range d.Members {
+		lines = append(lines, say("成员 %s %s（%s）", "member %s %s (%s)", m.Code, m.Name, m.State))
+		for _, k := range m.Keys {
+			until := say("有效期至 %s", "valid until %s", formatTime(k.NotAfter))
+			if k.Revoked {
+				until = say("已吊销", "revoked")
+			}
+			lines = append(lines, say("%[2]s 的密钥 %[1]s（%[3]s）", "key %s of %s (%s)", k.ID, m.Code, until))
+		}
+	}
+	for _, p := range d.Pairs {
+		lines = append(lines, say("互通关系 %s–%s（%s 至 %s）", "pair %s–%s (from %s until %s)", p.A, p.B, cmp.Or(p.From, "-"),
+			cmp.Or(p.Until, "-")))
+	}
+	return lines
+}
+
+// changesShown limits the lines that a directory adds, and those that it removes.
+const changesShown = 20
+
+// listMissing lists the lines that others does not have.
+func listMissing(label admin.Words, lines, others []admin.Words) []admin.Words {
+	known := make(map[admin.Words]bool, len(others))
+	for _, w := range others {
+		known[w] = true
+	}
+	missing := slices.DeleteFunc(slices.Clone(lines), func(w admin.Words) bool { return known[w] })
+	if more := len(missing) - changesShown; more > 0 {
+		missing = append(missing[:changesShown], say("另有 %d 项", "%d more", more))
+	}
+	for i, w := range missing {
+		missing[i] = say("%s：%s", "%s: %s", label, w)
+	}
+	return missing
+}

@@ -1,0 +1,152 @@
+// Package approval tells a second approver what an act of two persons does: how many items it has, their sum, the
+// largest ones, and what cannot be undone. It reads the command that the approval applies and the region's state. It
+// never reads the proposer's request.
+//
+// A new kind of act needs a case in Reader.Summarize. A test of package admin fails for a call that has none.
+package approval
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// How many items a short summary lists, and a full one.
+const (
+	itemsShown = 5
+	itemsMax   = ledger.EntriesMax
+)
+
+// Reader summarizes commands against one state.
+type Reader struct {
+	View    ledger.View
+	InForce ledger.InForce
+	Hash    federation.Hash
+	// WithPersons adds masked persons and the office's remarks to entries, for those who may decide on them.
+	WithPersons bool
+}
+
+// SummarizeAct always returns a summary, so that an act can be listed and rejected even if its command cannot be read.
+func (r Reader) SummarizeAct(a *office.ActRecord) *admin.ActSummary {
+	out := newSummary(say("调用 %s", "call %s", a.Act.Target), say(
+		"此处无法显示摘要。请先执行 gateway acts show；如仍无摘要，请勿批准。",
+		"No summary is available here. Run gateway acts show, and do not approve the act if that has none either."))
+	if a.Change == nil {
+		return out
+	}
+	c, err := ledger.DecodeCommand(a.Change.Command)
+	if err != nil {
+		return out
+	}
+	summary, err := r.Summarize(c)
+	if err != nil {
+		out.Facts = []admin.Words{say("错误：%v", "Error: %v", err)}
+		return out
+	}
+	if entries, ok := c.(*ledger.PostEntries); ok && len(a.Change.Outcome.Parts) > 0 {
+		summary.Result = describeResults(entries, a.Change.Outcome.Parts)
+	}
+	return summary
+}
+
+// Summarize says what a command does. It returns an error for a command that no act has, or if the state is corrupted.
+func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
+	switch c := command.(type) {
+	case *ledger.PostEntries:
+		return r.summarizeEntries(c)
+	case *ledger.ForceRelease:
+		return r.summarizeRelease(c)
+	case *ledger.AmendDays:
+		return r.summarizeAmendments(c), nil
+	case *ledger.MarkTransfers:
+		return r.summarizeTransfers(c)
+	case *ledger.JudgeRound:
+		return r.summarizeVerdict(c)
+	case *ledger.SettleIrregular:
+		return summarizeSettlement(c), nil
+	case *ledger.AcceptDifferences:
+		return r.summarizeDifferences(c)
+	case *ledger.BeginEpoch:
+		return summarizeLink(say("重建与统筹区 %s 的链路", "restart the link with region %s", c.Peer)), nil
+	case *ledger.ResumeLink:
+		return summarizeLink(say("接续与统筹区 %s 的链路", "resume the link that region %s has restarted", c.Peer)), nil
+	case *ledger.BeginRecovery:
+		return r.summarizeBeginning(c), nil
+	case *ledger.FinishRecovery:
+		return r.summarizeFinish()
+	case *ledger.IgnorePeer:
+		return summarizeIgnoring(c), nil
+	case *ledger.AttributeHold:
+		return r.summarizeAttribution(c)
+	case *ledger.Reopen:
+		return r.summarizeReopening(c), nil
+	case *ledger.SetDirectory:
+		return r.summarizeDirectory(c)
+	case *ledger.AllowAddress:
+		return summarizeAddress(c), nil
+	case *ledger.DestroyKey:
+		return summarizeDestruction(c), nil
+	case *office.RegisterPlatform:
+		return r.summarizePlatform(c), nil
+	case *office.PutOperator:
+		return r.summarizeOperator(c)
+	case *office.SetOperatorState:
+		return r.summarizeUnlocking(c)
+	case *office.OrderMembers:
+		return summarizeMembers(c), nil
+	}
+	return nil, fmt.Errorf("approval: %T has no summary", command)
+}
+
+// Shorten returns a copy of a summary with its largest items only. It returns nil for nil.
+func Shorten(s *admin.ActSummary) *admin.ActSummary {
+	if s == nil || len(s.Items) <= itemsShown {
+		return s
+	}
+	short := *s
+	short.Items, short.More = s.Items[:itemsShown], s.More+len(s.Items)-itemsShown
+	return &short
+}
+
+// say fills in both languages. An argument of type admin.Words is taken in the language of each.
+func say(zh, en string, args ...any) admin.Words {
+	inZH, inEN := slices.Clone(args), slices.Clone(args)
+	for i, arg := range args {
+		if w, ok := arg.(admin.Words); ok {
+			inZH[i], inEN[i] = w.ZH, w.EN
+		}
+	}
+	return admin.Words{ZH: fmt.Sprintf(zh, inZH...), EN: fmt.Sprintf(en, inEN...)}
+}
+
+// newSummary takes a title that continues the words "wants to".
+func newSummary(title, irreversible admin.Words, facts ...admin.Words) *admin.ActSummary {
+	return &admin.ActSummary{Title: title, Irreversible: irreversible, Facts: facts}
+}
+
+// item is one line of an act that concerns money.
+type item struct {
+	amount money.Amount
+	words  admin.Words
+}
+
+// addItems lists items, the largest first, and adds their count and sum to the title.
+func addItems(s *admin.ActSummary, items []item) *admin.ActSummary {
+	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(b.amount, a.amount) })
+	var sum money.Amount
+	for _, i := range items {
+		if sum += i.amount; len(s.Items) < itemsMax {
+			s.Items = append(s.Items, i.words)
+		}
+	}
+	s.Count, s.Sum, s.More = len(items), sum.String(), len(items)-len(s.Items)
+	s.Title = say("%s（%d 笔，合计 ¥%s）", "%s (count %d, sum ¥%s)", s.Title, s.Count, s.Sum)
+	return s
+}

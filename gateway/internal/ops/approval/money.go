@@ -1,0 +1,216 @@
+package approval
+
+// This file summarizes the acts that move money, or change what regions owe each other.
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/ops/bookentry"
+)
+
+var entryKinds = map[ledger.EntryKind]admin.Words{
+	ledger.EntryCredit:      {ZH: "划入", EN: "credit"},
+	ledger.EntrySpend:       {ZH: "本人支出", EN: "own spending"},
+	ledger.EntryCorrectUp:   {ZH: "更正增加", EN: "upward correction"},
+	ledger.EntryCorrectDown: {ZH: "更正减少", EN: "downward correction"},
+	ledger.EntryClose:       {ZH: "销户清退", EN: "closing and payout"},
+	ledger.EntryRename:      {ZH: "更名", EN: "change of name"},
+}
+
+func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, error) {
+	s := newSummary(say("登记账务", "post entries to accounts"), say(
+		"批准后余额立即变动。已登记的账务无法删除，只能另行更正。",
+		"Balances change immediately. A posted entry cannot be deleted, only corrected by another entry."))
+	items := make([]item, 0, len(c.Entries))
+	counts, sums := make(map[ledger.EntryKind]int), make(map[ledger.EntryKind]money.Amount)
+	accounts := map[string]money.Amount{}
+	for i := range c.Entries {
+		e := &c.Entries[i]
+		line, err := r.describeEntry(e)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, line)
+		counts[e.Kind]++
+		sums[e.Kind] += line.amount
+		accounts[e.Person.Number] += line.amount
+	}
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		s.Facts = append(s.Facts,
+			say("%s：%d 笔，合计 ¥%s", "Total for %s: count %d, sum ¥%s", entryKinds[kind], counts[kind], sums[kind]))
+	}
+	s.Facts = append(s.Facts, say("涉及 %d 个账户，单个账户最多 ¥%s", "Accounts: %d, with up to ¥%s for one account",
+		len(accounts), slices.Max(slices.AppendSeq([]money.Amount{0}, maps.Values(accounts)))))
+	if counts[ledger.EntryClose] > 0 {
+		s.Irreversible = say("%s销户将清退批准时的全部余额，且无法撤销。",
+			"%s A closing pays out the whole balance at the time of approval, and cannot be undone.", s.Irreversible)
+	}
+	return addItems(s, items), nil
+}
+
+func (r Reader) describeEntry(e *ledger.Entry) (item, error) {
+	amount, err := r.findEntryAmount(e)
+	if err != nil {
+		return item{}, err
+	}
+	words := say("¥%s %s，流水号 %s", "¥%s %s, entry %s", amount, entryKinds[e.Kind], e.Number)
+	if e.Corrects != "" {
+		words = say("%s，原流水号 %s", "%s, corrects %s", words, e.Corrects)
+	}
+	if !r.WithPersons {
+		return item{amount, words}, nil
+	}
+	who, err := r.View.Person(e.Person.Number)
+	if who != nil {
+		words = say("%s，%s %s", "%s, %s %s", words, who.MaskedName, who.MaskedNumber)
+	}
+	if e.Reason != "" {
+		words = say("%s，事由 %q", "%s, remark %q", words, e.Reason)
+	}
+	return item{amount, words}, err
+}
+
+// findEntryAmount looks up the amount of a closing, which names none: what it paid out, or else today's balance.
+func (r Reader) findEntryAmount(e *ledger.Entry) (money.Amount, error) {
+	if e.Kind != ledger.EntryClose {
+		return e.Amount, nil
+	}
+	made, err := r.View.Entry(e.Number)
+	if err != nil {
+		return 0, err
+	}
+	if made != nil && made.Kind == e.Kind && made.Person == e.Person.Number {
+		return made.Moved, nil
+	}
+	account, _, err := r.View.Account(e.Person.Number)
+	return account.Balance, err
+}
+
+// describeResults counts the posted entries, and names each rejected one.
+func describeResults(c *ledger.PostEntries, parts []state.Part) []admin.Words {
+	var rejected []admin.Words
+	repeated := 0
+	for i, part := range parts[:min(len(parts), len(c.Entries))] {
+		if result := bookentry.ResultOf(c.Entries[i].Number, part); result.Reason != nil {
+			rejected = append(rejected, say("流水号 %s 未登记：%s", "Entry %s was not posted: %s", result.Number,
+				admin.Words{ZH: result.Reason.ZH, EN: result.Reason.EN}))
+		} else if part.Replay {
+			repeated++
+		}
+	}
+	return slices.Insert(rejected, 0, say("已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔", "Posted: %d, already posted: %d, rejected: %d",
+		len(parts)-repeated-len(rejected), repeated, len(rejected)))
+}
+
+func (r Reader) summarizeRelease(c *ledger.ForceRelease) (*admin.ActSummary, error) {
+	s := newSummary(say("强制释放冻结 %s", "force the release of hold %s", c.HoldID), say(
+		"释放后无法撤销。如就医地已结算，本统筹区将欠其该款项。请先取得对方的书面确认。",
+		"A release cannot be undone. If the visit region has settled the bill, this region owes it the money. "+
+			"Get its written confirmation first."))
+	h, err := r.View.Hold(c.HoldID)
+	if h == nil {
+		s.Facts = []admin.Words{say("本统筹区没有该笔冻结。", "This region has no such hold.")}
+		return s, err
+	}
+	s.Title, s.Count, s.Sum = say("%s（¥%s）", "%s (¥%s)", s.Title, h.Amount), 1, h.Amount.String()
+	s.Facts = []admin.Words{
+		say("支付 %s，就医地 %s", "Payment %s in region %s", h.PaymentID, h.Origin),
+		say("冻结当前状态：%s", "Current state of the hold: %s", h.State),
+	}
+	return s, nil
+}
+
+func (r Reader) summarizeAmendments(c *ledger.AmendDays) *admin.ActSummary {
+	items := make([]item, 0, len(c.Amendments))
+	var receivable money.Amount
+	for _, a := range c.Amendments {
+		change := a.New.Owed() - a.Old.Owed()
+		if a.New.Origin() != r.InForce.Self {
+			change = -change
+		}
+		receivable += change
+		items = append(items, item{
+			max(a.Old.Amount, a.New.Amount),
+			say("%s：%s → %s", "%s: %s → %s", a.New.ID, describeMovement(a.Old), describeMovement(a.New)),
+		})
+	}
+	net := say("双方的应收应付净额不变。", "The net amount between the two regions does not change.")
+	if receivable > 0 {
+		net = say("本统筹区多收或少付 ¥%s。", "This region receives ¥%s more, or pays that much less.", receivable)
+	} else if receivable < 0 {
+		net = say("本统筹区少收或多付 ¥%s。", "This region receives ¥%s less, or pays that much more.", -receivable)
+	}
+	return addItems(newSummary(say("采用统筹区 %s 的对账记录", "accept the movements as region %s has them", c.Peer), say(
+		"业务日关账后即按此签署并清算，不能再修改。参保人账户不会随之变动。",
+		"Once their days are closed, these movements are signed and cleared, and cannot be changed. "+
+			"No citizen's account is adjusted."), net), items)
+}
+
+func describeMovement(m ledger.PairMovement) admin.Words {
+	switch {
+	case m.Amount == 0:
+		return say("无记录", "no record")
+	case m.Of != m.Day:
+		return say("¥%s，计入 %s（更正 %s）", "¥%s on %s (corrects %s)", m.Amount, m.Day, m.Of)
+	}
+	return say("¥%s，计入 %s", "¥%s on %s", m.Amount, m.Day)
+}
+
+func (r Reader) summarizeTransfers(c *ledger.MarkTransfers) (*admin.ActSummary, error) {
+	round, err := r.View.Round(c.ID)
+	if err != nil {
+		return nil, err
+	}
+	transfers := cmp.Or(round, new(ledger.Round)).Transfers
+	var items []item
+	for _, m := range c.Marks {
+		if m.Transfer < 0 || m.Transfer >= len(transfers) {
+			continue
+		}
+		t, how := transfers[m.Transfer], say("已付款", "paid")
+		if m.Received {
+			how = say("已收款", "received")
+		}
+		items = append(items, item{t.Amount, say("¥%s %s，%s → %s，银行流水号 %q", "¥%s %s, from %s to %s, bank reference %q",
+			t.Amount, how, t.From, t.To, m.Reference)})
+	}
+	return addItems(newSummary(say("确认清算批次 %s 的转账", "confirm a transfer of clearing round %s", c.ID), say(
+		"确认经签名后发送给对方，无法撤回。请先与银行回单核对。",
+		"The confirmation is signed and sent to the other region, and cannot be withdrawn. "+
+			"Compare it with the bank's record first.")), items), nil
+}
+
+func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSummary, error) {
+	var items []item
+	err := r.View.Differences(c.Peer, func(d *ledger.Difference) bool {
+		items = append(items, item{max(d.AmountHere, d.AmountThere), say("%s：本方 %s ¥%s，对方 %s ¥%s",
+			"%s: here %s ¥%s, there %s ¥%s", d.ID, d.Here, d.AmountHere, d.There, d.AmountThere)})
+		return true // the ledger keeps at most DifferencesMax
+	})
+	if err != nil {
+		return nil, err
+	}
+	s := newSummary(say("确认与统筹区 %s 的差异已处理", "accept the differences with region %s", c.Peer), say(
+		"批准后恢复新的支付，且无法撤回。网关不会纠正这些差异，须另行结清。",
+		"New payments resume, and the acceptance cannot be withdrawn. The gateway does not correct these differences, "+
+			"so they must be settled separately."))
+	if slices.Contains(r.InForce.History.Unsettled, c.Peer) {
+		s.Irreversible = say("批准后恢复新的支付，且无法撤回。对方声称已从其账户扣除或退回的款项将在本统筹区入账并参与清算，"+
+			"尽管没有本方签名可以佐证。请先与医院的记录核对。其他差异须另行结清。",
+			"New payments resume, and the acceptance cannot be withdrawn. What the peer claims to have captured from or "+
+				"refunded to its accounts is recorded here and cleared, although no signature of this region proves it. "+
+				"Compare it with the hospitals' records first. Other differences must be settled separately.")
+	}
+	link, err := r.View.Link(c.Peer)
+	if link.Recovery != nil && link.Recovery.DifferenceCount > len(items) {
+		s.Facts = []admin.Words{say("共发现 %d 项差异，仅保存并合计了其中一部分。",
+			"%d differences were found. Only some of them are stored and added up.", link.Recovery.DifferenceCount)}
+	}
+	return addItems(s, items), err
+}

@@ -1,0 +1,101 @@
+package approval
+
+// This file summarizes the steps of a recovery after a restore.
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+func describeLoss(h ledger.History) admin.Words {
+	return say("%s（北京时间）之后的变更可能已丢失。", "Changes after %s (Beijing time) may be lost.",
+		h.LostFrom.In(policy.Beijing()).Format(time.DateTime))
+}
+
+func (r Reader) summarizeBeginning(c *ledger.BeginRecovery) *admin.ActSummary {
+	h := r.InForce.History
+	s := newSummary(say("开始本统筹区的恢复处理", "begin the recovery of this region"), say(
+		"批准后与所有统筹区开始新的纪元，仍在运行的旧节点将永久停止。请先确认旧节点已无法使用，且所用备份是最新的。",
+		"A new epoch begins with all peers, and old nodes that still run stop permanently. "+
+			"First make sure that the old nodes are lost, and that the newest backup was restored."),
+		describeLoss(h), say("新的代次：%d", "New generation: %d", c.Generation))
+	if h.Stage == ledger.StageComparing {
+		s.Facts = append(s.Facts, say("恢复处理已经开始，此操作不再产生变化。", "The recovery has already begun, so this changes nothing."))
+	}
+	return s
+}
+
+func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
+	h := r.InForce.History
+	s := newSummary(say("结束恢复处理并恢复支付", "finish the recovery and reopen this region"), say(
+		"批准后立即受理支付，且无法撤回。请先确认已重新执行丢失时段内对平台密钥和操作员的吊销，并已补录规则变更、暂停和账务登记。",
+		"Payments resume immediately, and this cannot be withdrawn. First make sure that the lost interval's "+
+			"revocations of platform keys and operators, rule changes, pauses and book entries were entered again."),
+		describeLoss(h))
+	sources, err := r.View.Sources()
+	var sum ledger.RebuildCounts
+	var open []string
+	for _, x := range sources {
+		sum.Holds, sum.Legs = sum.Holds+x.Counts.Holds, sum.Legs+x.Counts.Legs
+		sum.Refunds, sum.Grants = sum.Refunds+x.Counts.Refunds, sum.Grants+x.Counts.Grants
+		if slices.Contains(h.Pending, x.Region) || slices.Contains(h.Unsettled, x.Region) {
+			open = append(open, string(x.Region))
+		}
+	}
+	s.Facts = append(s.Facts, say("已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个",
+		"Rebuilt: holds %d, legs %d, refunds %d, grants %d", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
+	if len(open) > 0 {
+		s.Facts = append(s.Facts, say("尚有 %d 个统筹区未完成比对，其中有 %s。可能已由其支付的请求仍将被拒绝。",
+			"Peers left to compare: %d, among them %s. Requests that they might have paid are still rejected.",
+			len(open), strings.Join(open[:min(len(open), itemsShown)], ", ")))
+	}
+	if len(h.Opaque) > 0 {
+		s.Facts = append(s.Facts, say("有 %d 个统筹区可能已支付任何请求，就诊日期不晚于今日的请求全部仍将被拒绝。",
+			"Peers that might have paid any request: %d. All requests for visits up to today are still rejected.",
+			len(h.Opaque)))
+	}
+	return s, err
+}
+
+func summarizeIgnoring(c *ledger.IgnorePeer) *admin.ActSummary {
+	return newSummary(say("不再因统筹区 %s 暂缓全部请求", "stop holding back all requests for region %s", c.Peer), say(
+		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付；内置账本的账户可能透支。",
+		"This cannot be withdrawn. A request that this peer paid in the lost interval may be paid twice when it is "+
+			"retried, if the grant that paid is no longer offered. Accounts of an embedded book may be overdrawn."))
+}
+
+func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {
+	s := newSummary(say("将冻结 %s 归入授权 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID), say(
+		"归入后无法撤销。该款项将计入共济人的明细和额度；使用内置账本时，还将从其账户扣除。请先与核心系统或就医地核对。",
+		"This cannot be undone. The money counts in the payer's statement and quotas, and an embedded book debits "+
+			"the payer's account. Check it with the core system or the visit region first."))
+	h, err := r.View.Hold(c.HoldID)
+	if h == nil {
+		s.Facts = []admin.Words{say("本统筹区没有该笔冻结。", "This region has no such hold.")}
+		claim, unread := r.View.Alarm(ledger.AlarmUnattributed, c.HoldID)
+		if claim != nil {
+			s.Count, s.Sum = 1, claim.Amount.String()
+			s.Facts = append(s.Facts, say("统筹区 %s 称已扣款 ¥%s，但没有证据。",
+				"Region %s claims a capture of ¥%s, without proof.", claim.Peer, claim.Amount))
+		}
+		return s, errors.Join(err, unread)
+	}
+	s.Title, s.Count, s.Sum = say("%s（¥%s）", "%s (¥%s)", s.Title, h.Amount), 1, h.Amount.String()
+	s.Facts = []admin.Words{
+		say("支付 %s，就医地 %s", "Payment %s in region %s", h.PaymentID, h.Origin),
+		say("冻结当前状态：%s，已扣款 ¥%s", "Current state of the hold: %s, captured ¥%s", h.State, h.Captured),
+	}
+	g, err := r.View.Grant(c.GrantID)
+	if g != nil {
+		s.Facts = append(s.Facts,
+			say("授权当前状态：%s，使用人参保地 %s", "The grant is %s, and its beneficiary is insured in region %s",
+				g.Status, g.BeneficiaryRegion))
+	}
+	return s, err
+}

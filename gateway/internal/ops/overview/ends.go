@@ -1,0 +1,135 @@
+package overview
+
+// This file lists what ends on a known day.
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/trust"
+)
+
+const (
+	endsMax  = 200
+	warnFrom = 30 * day
+)
+
+var expiryWords = map[trust.Kind]admin.End{
+	trust.KindKey: {
+		Kind: say("统筹区密钥及证书", "Key and certificate of a region"),
+		Do:   say("该地区生成新密钥，由联盟办公室列入目录", "That region makes a new key, and the office lists it"),
+	},
+	trust.KindAuthority: {
+		Kind: say("联盟 CA 证书", "Authority of the federation"), Do: say("由联盟办公室更换", "The office replaces it"),
+	},
+	trust.KindList: {
+		Kind: say("证书吊销列表", "Revocation list"), Do: say("由联盟办公室签发下一份", "The office issues the next one"),
+	},
+	trust.KindNode: {
+		Kind: say("节点证书", "Certificate of a node"), Do: say("用 gateway region cert 换发", "Renew with gateway region cert"),
+	},
+	trust.KindNodeAuthority: {
+		Kind: say("节点 CA 证书", "Authority of the nodes"), Do: say("在所有节点上更换", "Replace it on all nodes"),
+	},
+}
+
+func (j *judge) addEnds() {
+	for _, m := range j.Members {
+		if m.Report != nil {
+			j.addExpiries(m.Report)
+		}
+	}
+	if n := j.countEnds(admin.LevelDown); n > 0 {
+		j.report("ended", strconv.Itoa(n), "", time.Time{})
+	}
+	if d := j.InForce.Directory; d != nil {
+		j.out.Ends = append(j.out.Ends, admin.End{
+			Kind: say("联盟目录", "Directory"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
+			Level: j.rateEnd(d.Expires(), min(warnFrom, d.Expires().Sub(d.Issued())/2)),
+			Do:    say("请联盟办公室签发下一版", "Ask the office for the next version"),
+		})
+		for _, p := range d.Data().Pairs {
+			if last, err := policy.ParseDate(p.Until); err == nil && (p.A == j.InForce.Self || p.B == j.InForce.Self) {
+				j.addPairEnd(string(p.A+" – "+p.B), last, say("请联盟办公室延期", "Ask the office to extend it"))
+			}
+		}
+	}
+	j.addRuleEnds()
+	if n := j.countEnds(admin.LevelWarn); n > 0 {
+		j.report("ends", strconv.Itoa(n), "", time.Time{})
+	}
+	slices.SortStableFunc(j.out.Ends, func(a, b admin.End) int { return a.At.Compare(b.At) })
+	j.out.Ends = j.out.Ends[:min(len(j.out.Ends), endsMax)]
+}
+
+func (j *judge) countEnds(level admin.Level) int {
+	return len(slices.DeleteFunc(slices.Clone(j.out.Ends), func(e admin.End) bool { return e.Level != level }))
+}
+
+func (j *judge) rateEnd(at time.Time, warn time.Duration) admin.Level {
+	switch left := at.Sub(j.Now); {
+	case left <= 0:
+		return admin.LevelDown
+	case left < warn:
+		return admin.LevelWarn
+	}
+	return admin.LevelGood
+}
+
+// addExpiries takes from other nodes only their own certificates: the rest is the same everywhere.
+func (j *judge) addExpiries(r *Report) {
+	for _, x := range r.Expiries {
+		e := expiryWords[x.Kind]
+		e.Name, e.At, e.Level = strings.TrimSpace(string(x.Region)+" "+x.Name), x.At, j.rateEnd(x.At, warnFrom)
+		if x.Kind == trust.KindList && e.Level == admin.LevelDown { // an overdue list stops nothing
+			e.Level = admin.LevelWarn
+		}
+		if r == j.best || x.Kind == trust.KindNode {
+			j.out.Ends = append(j.out.Ends, e)
+		}
+	}
+}
+
+func (j *judge) addPairEnd(name string, last policy.Date, do admin.Words) {
+	if at := last.Start().Add(day); at.After(j.Now) {
+		j.out.Ends = append(j.out.Ends, admin.End{
+			Kind: say("互通期限", "Pair"), Name: name, At: at, Level: j.rateEnd(at, warnFrom), Do: do,
+		})
+	}
+}
+
+func (j *judge) addRuleEnds() {
+	today := policy.Day(j.Now)
+	rules, err := j.InForce.Rules.At(today)
+	if err != nil {
+		return
+	}
+	versions := j.InForce.Rules.Versions()
+	if i := slices.IndexFunc(versions, func(r policy.Rules) bool { return r.EffectiveFrom > today }); i >= 0 {
+		j.out.Ends = append(j.out.Ends, admin.End{
+			Kind: say("现行规则", "Rules in force"), Name: rules.EffectiveFrom.String(), At: versions[i].EffectiveFrom.Start(),
+			Level: admin.LevelGood, Do: say("下一版自动生效", "The next version follows by itself"),
+		})
+	}
+	for _, p := range rules.Pairs {
+		if p.Until != 0 {
+			j.addPairEnd(j.findName(p.Region), p.Until, say("在本区规则中延期", "Extend it in this region's rules"))
+		}
+	}
+	for _, p := range rules.Premiums {
+		end := today
+		for p.InSeason(end) && end.Year() == today.Year() {
+			end = end.AddDays(1)
+		}
+		if end != today {
+			j.out.Ends = append(j.out.Ends, admin.End{
+				Kind: say("集中缴费期", "Season of premiums"), Name: string(p.Purpose), At: end.Start(), Level: admin.LevelGood,
+				Do: say("此前处理完未结事项中的代缴", "Clear the premiums in Open work before then"),
+			})
+		}
+	}
+}

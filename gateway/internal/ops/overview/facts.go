@@ -1,0 +1,79 @@
+package overview
+
+// This file has what is known before it is judged.
+
+import (
+	"time"
+
+	"gongji/consensus"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/trust"
+)
+
+// Facts are all that one node has found out.
+type Facts struct {
+	Node    string // that has asked; it is among Members, with a Report
+	Now     time.Time
+	InForce ledger.InForce
+	Members []Member
+	Counts  Counts
+}
+
+// Member is a node with its answer.
+type Member struct {
+	admin.Member
+
+	Report *Report // nil if it gave none
+	Older  bool    // it runs, and does not know the question
+}
+
+// Report is what a node tells the others. Nodes of several versions read it, so no field changes its meaning.
+type Report struct {
+	Leads    bool             `json:"leads"`
+	Leader   string           `json:"leader"`
+	Log      consensus.Status `json:"log"`
+	Facts    admin.NodeFacts  `json:"facts"`
+	Signs    Signs            `json:"signs"`
+	NotReady []string         `json:"not_ready"`
+	Links    []admin.Link     `json:"links"` // only the leader knows who answers
+	Core     admin.Core       `json:"core"`  // on the leader; without a state until it has been tried
+	Backup   *admin.Backup    `json:"backup"`
+	Expiries []trust.Expiry   `json:"expiries"`
+	// MissingKeys are those of the directory.
+	MissingKeys admin.MissingKeys `json:"missing_keys,omitzero"`
+	// Since has for each lasting condition when this node first saw it.
+	Since map[string]time.Time `json:"since"`
+}
+
+// Signs are what a node knows without asking anybody.
+type Signs struct {
+	Kafka    []string `json:"kafka"` // what is wrong with it
+	DiskFree uint64   `json:"disk_free"`
+	DiskLow  bool     `json:"disk_low"`
+	NoRoom   bool     `json:"no_room"` // on any node that could lead
+}
+
+// Counts are read from the state of the node that asks. The maps are by region.
+type Counts struct {
+	Err                error // why the state could not be read
+	Open, Overdue      int
+	Acts               int // that wait for a second person
+	Alarms             int // that are open
+	OldestAlarms       []admin.WorkItem
+	HeldHere, HeldAway map[string]money.Amount
+	Traffic            map[string]admin.Traffic
+	CoreAway           map[string]bool // it has declined for want of its core system in the last two slots
+	Sampled, HeldCut   bool
+}
+
+// Keys of Report.Since.
+const (
+	sinceNoLeader = "no_leader"
+	sinceLeads    = "leads"
+	sinceKafka    = "kafka"
+	sinceCore     = "core"
+	sinceNoRoom   = "no_room"
+	sinceAway     = "away/" // and a node's id
+)

@@ -1,0 +1,247 @@
+package overview
+
+// This file says whether citizens can pay: here, and with each neighbour.
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/search"
+)
+
+// A neighbour is slow from slowMS on, if that is slowFactor times last week's.
+const (
+	slowMS     = 1000
+	slowFactor = 3
+)
+
+// Where a fault lies.
+const (
+	faultUs      = "us"
+	faultKafka   = "kafka"
+	faultThem    = "them"
+	faultUnclear = "unclear"
+)
+
+type judge struct {
+	*Facts
+
+	own  *Report
+	best *Report // the leader's, else own
+	out  admin.Overview
+}
+
+// Judge puts facts into words.
+func Judge(f *Facts) admin.Overview {
+	j := &judge{Facts: f, out: admin.Overview{
+		Region: string(f.InForce.Self), Node: f.Node, At: f.Now, Open: f.Counts.Open, Overdue: f.Counts.Overdue,
+		Sampled: f.Counts.Sampled, HeldCut: f.Counts.HeldCut, Alarms: f.Counts.Alarms, OldestAlarms: f.Counts.OldestAlarms,
+		Troubles: []admin.Trouble{}, Neighbours: []admin.Neighbour{}, Ends: []admin.End{},
+	}}
+	j.findLeader()
+	j.out.Recovery = search.DescribeHistory(f.InForce.History, f.InForce.Self)
+	j.out.Name, j.out.StateAt = j.findName(j.out.Region), j.own.Log.LastStamp
+	_, j.out.Paused = j.findPause(j.out.Region)
+	j.out.Kafka, j.out.Core = j.judgeKafka(), j.judgeCore()
+	j.out.Pay = j.judgeRegion()
+	for _, l := range j.best.Links {
+		j.addNeighbour(l)
+	}
+	j.addNodes()
+	j.reportSites()
+	j.addEnds()
+	j.reportWork()
+	slices.SortStableFunc(j.out.Troubles, func(a, b admin.Trouble) int {
+		return rankTrouble(a.Code) - rankTrouble(b.Code)
+	})
+	order := []admin.Level{admin.LevelDown, admin.LevelWarn, admin.LevelUnknown, admin.LevelGood, admin.LevelOff}
+	slices.SortStableFunc(j.out.Neighbours, func(a, b admin.Neighbour) int {
+		return slices.Index(order, a.Pay.Level) - slices.Index(order, b.Pay.Level)
+	})
+	return j.out
+}
+
+func say(zh, en string) admin.Words { return admin.Words{ZH: zh, EN: en} }
+
+func rate(level admin.Level, zh, en string) admin.Judgement {
+	return admin.Judgement{Level: level, Why: say(zh, en)}
+}
+
+// findLeader believes the leader of the newest term, and else a node that follows one which has given no report.
+func (j *judge) findLeader() {
+	for _, m := range j.Members {
+		r := m.Report
+		if r == nil {
+			continue
+		}
+		if m.ID == j.Node {
+			j.own = r
+		}
+		if r.Leads && (j.best == nil || r.Log.Term > j.best.Log.Term) {
+			j.best, j.out.Leader = r, m.ID
+		}
+		if slices.ContainsFunc(j.Members, func(l Member) bool { return l.ID == r.Leader && l.Report == nil }) {
+			j.out.Leader = cmp.Or(j.out.Leader, r.Leader)
+		}
+	}
+	j.best = cmp.Or(j.best, j.own)
+}
+
+func (j *judge) findName(region string) string {
+	if d := j.InForce.Directory; d != nil {
+		if m, ok := d.Member(federation.Region(region)); ok && m.Name != "" {
+			return m.Name
+		}
+	}
+	return region
+}
+
+func (j *judge) findPause(region string) (ledger.Pause, bool) {
+	for _, p := range j.InForce.Pauses {
+		if string(p.Region) == region {
+			return p, true
+		}
+	}
+	return ledger.Pause{}, false
+}
+
+func (j *judge) judgeKafka() admin.Judgement {
+	wrong := strings.Join(j.best.Signs.Kafka, "; ")
+	if wrong == "" {
+		return rate(admin.LevelGood, "连通", "Reachable")
+	}
+	code := "kafka"
+	if j.best.Leads && slices.ContainsFunc(j.Members, func(m Member) bool {
+		return m.Report != nil && len(m.Report.Signs.Kafka) == 0
+	}) {
+		code = "kafka_at_leader"
+	}
+	return j.report(code, j.best.Log.ID, wrong, j.best.Since[sinceKafka])
+}
+
+func (j *judge) judgeCore() admin.Judgement {
+	switch c := j.best.Core; {
+	case !j.best.Leads || c.State == "":
+		return rate(admin.LevelUnknown, "待主节点检测", "Not tried by a leader yet")
+	case c.State == admin.CoreAway:
+		return j.report("core", "", c.Cause, j.best.Since[sinceCore])
+	}
+	return rate(admin.LevelGood, "应答正常", "Answers")
+}
+
+func (j *judge) judgeRegion() admin.Judgement {
+	switch {
+	case j.out.Leader == "":
+		return j.report("no_leader", j.Node, "", j.own.Since[sinceNoLeader])
+	case j.InForce.History.InRecovery():
+		return j.reportRecovery()
+	case j.InForce.DirectoryExpired(j.Now):
+		return j.report("directory_expired", "", "", j.InForce.Directory.Expires())
+	case j.out.Paused:
+		p, _ := j.findPause(j.out.Region)
+		return j.report("paused", "", p.By+": "+p.Reason, p.Since)
+	case !j.best.Leads:
+		return j.report("leader_silent", j.out.Leader, "", time.Time{})
+	case j.best.Signs.NoRoom:
+		return j.report("no_room", "", "", j.best.Since[sinceNoRoom])
+	case len(j.best.NotReady) > 0 && !j.best.Facts.Draining:
+		return j.report("leader_not_ready", j.out.Leader, strings.Join(j.best.NotReady, "; "), time.Time{})
+	case j.out.Core.Level == admin.LevelDown:
+		return j.out.Core
+	}
+	return rate(admin.LevelGood, "可以支付", "Payments work")
+}
+
+func (j *judge) reportRecovery() admin.Judgement {
+	code := "recovery_" + j.out.Recovery.Stage
+	if j.out.Recovery.Practice {
+		code = "recovery_practice"
+	}
+	return j.report(code, "", "", j.out.Recovery.LostFrom)
+}
+
+func (j *judge) addNeighbour(l admin.Link) {
+	n := admin.Neighbour{
+		Region: l.Region, Name: j.findName(l.Region), Pair: "open", Heard: l.Heard, Waiting: l.Waiting,
+		HeldHere: j.Counts.HeldHere[l.Region].String(), HeldAway: j.Counts.HeldAway[l.Region].String(),
+		Traffic: j.Counts.Traffic[l.Region],
+	}
+	switch p, paused := j.findPause(l.Region); {
+	case paused:
+		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.report("pair_paused", n.Name, p.By+": "+p.Reason, p.Since)
+	case !j.InForce.PairListed(j.Now, federation.Region(l.Region)):
+		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "目录或规则未开通", "Not opened by directory or rules")
+	default:
+		n.Pay, n.Fault = j.judgeLink(&n, l)
+	}
+	j.out.Neighbours = append(j.out.Neighbours, n)
+}
+
+func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, string) {
+	switch here, t := j.out.Pay, n.Traffic; {
+	case j.InForce.History.InRecovery(): // every link is stopped, and for that one reason
+		return here, faultUs
+	case l.Stopped != "" && slices.Contains(j.InForce.History.Unsettled, federation.Region(l.Region)):
+		return rate(admin.LevelDown, "恢复后尚未完成比对", "Not compared since the restore"), faultUnclear
+	case l.Stopped != "":
+		return j.report("link_stopped", n.Name, l.Stopped, time.Time{}), faultUnclear
+	case here.Level == admin.LevelUnknown:
+		return here, ""
+	case here.Level == admin.LevelDown && here != j.out.Core:
+		return here, faultUs
+	case !l.Reachable:
+		return j.judgeSilence(n)
+	case l.Heard.IsZero(): // a new leader first takes everybody for reachable
+		return rate(admin.LevelUnknown, "等待对方首次应答", "Waiting for its first word"), ""
+	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
+		here.Level = admin.LevelWarn
+		return here, faultUs
+	case j.Counts.CoreAway[n.Region]:
+		return j.report("peer_core", n.Name, string(policy.CodeCoreUnavailable), time.Time{}), faultThem
+	case t.AnswerMS >= max(slowMS, slowFactor*t.LastWeekMS):
+		return j.report("peer_slow", n.Name, strconv.FormatInt(t.AnswerMS, 10)+" ms", time.Time{}), faultUnclear
+	}
+	return j.out.Pay, ""
+}
+
+// judgeSilence says why a neighbour is not heard. It is them only if another one is heard the same way.
+func (j *judge) judgeSilence(n *admin.Neighbour) (admin.Judgement, string) {
+	since := n.Heard
+	if since.IsZero() {
+		since = j.best.Since[sinceLeads]
+	}
+	switch {
+	case slices.ContainsFunc(j.out.Troubles, func(t admin.Trouble) bool { return t.Code == "kafka_at_leader" }):
+		return j.out.Kafka, faultUs
+	case j.out.Kafka.Level != admin.LevelGood:
+		return j.out.Kafka, faultKafka
+	case slices.ContainsFunc(j.best.Links, func(l admin.Link) bool { return l.Reachable && !l.Heard.IsZero() }):
+		return j.report("peer_away", n.Name, "", since), faultThem
+	}
+	return j.report("all_away", "", "", since), faultUnclear
+}
+
+func (j *judge) reportWork() {
+	if err := j.Counts.Err; err != nil {
+		j.report("state_unread", j.Node, err.Error(), time.Time{})
+	}
+	if r := j.out.Recovery; r != nil && r.Stage == admin.RecoveryFinished && r.Uncompared > 0 {
+		j.report("recovery_peers", strconv.Itoa(r.Uncompared), "", r.LostUntil)
+	}
+	if oldest := j.Counts.OldestAlarms; len(oldest) > 0 {
+		j.report("alarms", strconv.Itoa(j.Counts.Alarms), "", oldest[0].Since)
+	}
+	if n := j.Counts.Overdue; n > 0 {
+		j.report("overdue", strconv.Itoa(n), "", time.Time{})
+	}
+	if n := j.Counts.Acts; n > 0 {
+		j.report("acts", strconv.Itoa(n), "", time.Time{})
+	}
+}

@@ -1,0 +1,191 @@
+package platformcheck
+
+// This file finds out whether a gateway's API answers at an address, and what is there instead.
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/finding"
+)
+
+const (
+	answerWait = 25 * time.Second // above the gateway's own limit for the calls that are made
+	answerMax  = 1 << 20          // far above all answers that are asked for
+)
+
+// answer is what a request has come to.
+type answer struct {
+	err        error
+	status     int
+	header     http.Header
+	body       []byte
+	problem    client.Problem // zero unless a gateway has refused
+	sent, came time.Time
+}
+
+func (a answer) describe() string {
+	if a.err != nil {
+		return a.err.Error()
+	}
+	return strings.TrimSpace(fmt.Sprintln("HTTP", a.status, a.problem.Code, a.problem.DetailZH, a.problem.Detail))
+}
+
+// send makes one request: a GET, or with a body a POST. gateway/client would hide what is looked for, since it repeats,
+// goes to the leader and corrects its clock.
+func (c *checker) send(ctx context.Context, path, body string, signed bool) answer {
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	r, err := http.NewRequestWithContext(ctx, method, c.base+path, strings.NewReader(body))
+	if err == nil && signed {
+		err = c.sign(r, []byte(body))
+	}
+	if err != nil {
+		return answer{err: err}
+	}
+	r.Header.Set("Content-Type", "application/json")
+	sent := c.Clock()
+	got, err := c.http.Do(r)
+	if err != nil {
+		return answer{err: err}
+	}
+	a := answer{status: got.StatusCode, header: got.Header, sent: sent, came: c.Clock()}
+	a.body, err = io.ReadAll(io.LimitReader(got.Body, answerMax))
+	if err = errors.Join(err, got.Body.Close()); err != nil {
+		return answer{err: err}
+	}
+	if json.Unmarshal(a.body, &a.problem) != nil || !strings.HasPrefix(a.problem.Type, "urn:gongji:") {
+		a.problem = client.Problem{}
+	}
+	return a
+}
+
+func (c *checker) sign(r *http.Request, body []byte) error {
+	r.Header.Set("Gongji-Key", c.KeyID)
+	r.Header.Set("Gongji-Time", client.FormatTime(c.Clock().Add(c.skew)))
+	r.Header.Set("Gongji-Nonce", rand.Text())
+	der, err := c.private.Sign(c.signingOf(r, body).text())
+	r.Header.Set("Gongji-Signature", base64.StdEncoding.EncodeToString(der))
+	return err
+}
+
+func (c *checker) makeClient() error {
+	var own tls.Certificate
+	var err error
+	c.certificateWish = make(chan struct{}, 1)
+	secured := &tls.Config{MinVersion: tls.VersionTLS12}
+	secured.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		select {
+		case c.certificateWish <- struct{}{}:
+		default:
+		}
+		return &own, nil
+	}
+	if c.CAFile != "" {
+		secured.RootCAs, err = files.ReadCertPool(c.CAFile)
+	}
+	if err == nil && c.TLSCertFile != "" {
+		own, err = files.ReadKeyPair(c.TLSCertFile, c.TLSKeyFile)
+	}
+	c.http = &http.Client{
+		Transport: &http.Transport{DialContext: c.Dial, TLSClientConfig: secured, DisableKeepAlives: true},
+		Timeout:   answerWait, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return err
+}
+
+// checkAddress also returns the answer to an unsigned request, which has the node's time.
+func (c *checker) checkAddress(ctx context.Context) (Finding, answer) {
+	u, err := url.Parse(strings.TrimSpace(c.URL))
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
+		u.RequestURI() != "/" {
+		return finding.Fail("--url 格式不正确", "--url is not the address of a node").Cure(
+			"应写作 https://主机:端口（测试网用 http://），不带路径。", "Write https://HOST:PORT, without a path; http:// on a testnet.",
+		), answer{}
+	}
+	c.base = u.Scheme + "://" + u.Host
+	if err = c.makeClient(); err != nil {
+		return finding.Fail("TLS 文件不可用", "the files for TLS cannot be used").Show(err).Cure(
+			"--ca、--tls-cert、--tls-key 应为未加密的 PEM，证书与私钥须配对；SM2 证书仅用于 TLCP。",
+			"--ca, --tls-cert and --tls-key take unencrypted PEM, the last two a pair. SM2 certificates are for TLCP only.",
+		), answer{}
+	}
+	a := c.send(ctx, "/v1/rules", "", false)
+	if a.err != nil {
+		return c.explainFailure(a.err).Show(a.err), a
+	}
+	return c.explainAnswer(ctx, a), a
+}
+
+func (c *checker) explainAnswer(ctx context.Context, a answer) Finding {
+	const askZH, ask = "请向统筹区核对平台接口的地址和端口（listen.api）。", "Ask the office for host and port of the API (listen.api)."
+	var rules client.Rules
+	switch turnedAway := a.status == http.StatusNotFound || a.status == http.StatusForbidden; {
+	case a.problem.Code != "" && !turnedAway, json.Unmarshal(a.body, &rules) == nil && rules.AnnualShare != "":
+		return finding.Pass("网关已应答", "a gateway answers").Show(c.base)
+	case a.status == http.StatusBadRequest && strings.Contains(string(a.body), "HTTPS"):
+		return finding.Fail("该端口使用 HTTPS", "the port speaks HTTPS").Cure("请改用 https://。", "Write https://.")
+	case turnedAway && c.readiness(ctx).Reasons != nil:
+		return finding.Fail("这是运维端口", "this is the operators' port").Cure(askZH, ask)
+	case a.header.Get("Location") != "":
+		return finding.Fail("被重定向，而网关从不重定向", "redirected, which no gateway does").
+			Show(a.header.Get("Location")).Cure(askZH, ask)
+	}
+	return finding.Fail("应答的不是网关", "what answers is not a gateway").Show(a.describe()).Cure(askZH, ask)
+}
+
+func isA[E error](err error) bool { return errors.As(err, new(E)) }
+
+func (c *checker) explainFailure(err error) Finding {
+	op, _ := errors.AsType[*net.OpError](err)
+	// In TLS 1.3 the server's alert comes after the client's handshake, and may be lost with the connection.
+	wanted := len(c.certificateWish) > 0
+	switch {
+	case isA[*net.DNSError](err):
+		return finding.Fail("无法解析主机名", "the host's name is not found").
+			Cure("请检查拼写，以及是否使用医保专网的 DNS。", "Check its spelling, and that you use the DNS of the region's network.")
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return finding.Fail("未及时应答", "no answer in time").
+			Cure("请检查防火墙、专线和对方的 IP 白名单。", "Check firewalls and routes, and that the region admits your IP address.")
+	case op != nil && op.Op == "dial":
+		return finding.Fail("连接被拒绝或不可达", "the connection is refused, or has no route").
+			Cure("请核对主机和端口，并确认节点已启动。", "Check host and port, and that the node runs.")
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return finding.Fail("该端口使用明文 HTTP", "the port speaks plain HTTP").
+			Cure("测试网请改用 http://，否则请核对端口。", "Write http:// for a testnet; else check the port.")
+	case isA[x509.HostnameError](err):
+		return finding.Fail("服务器证书属于其他主机名", "the server's certificate is for another name").
+			Cure("请在 --url 中使用证书上的名称。", "Use the certificate's name in --url.")
+	case isA[x509.CertificateInvalidError](err):
+		return finding.Fail("服务器证书无效或已过期", "the server's certificate is not valid now").
+			Cure("请核对本机日期；如无误，请告知统筹区。", "Check your date; if it is right, tell the office.")
+	case isA[*tls.CertificateVerificationError](err):
+		return finding.Fail("服务器证书不受信任", "the server's certificate is not trusted").
+			Cure("请向统筹区索取 CA 证书，并用 --ca 指定。", "Get the certificate of the region's authority, and give it with --ca.")
+	case wanted && c.TLSCertFile == "":
+		return finding.Fail("服务器要求客户端证书", "the server wants a client certificate").
+			Cure("请用 --tls-cert 和 --tls-key 指定。", "Give yours with --tls-cert and --tls-key.")
+	case wanted:
+		return finding.Fail("客户端证书被拒绝", "the client certificate is refused").
+			Cure("证书须在有效期内，且由统筹区认可的 CA 签发。", "It must be valid now, and of an authority that the region trusts.")
+	}
+	return finding.Fail("该端口使用其他协议", "the port speaks another protocol").Cure(
+		"请核对端口及 http:// 或 https://；TLCP 须经本地代理（docs/tlcp.md）。",
+		"Check the port, and http:// against https://. TLCP needs a proxy on your side (docs/tlcp.md).")
+}

@@ -1,0 +1,266 @@
+package platformcheck
+
+// This file reads a key in the forms that OpenSSL, Java's libraries and editors leave behind.
+
+import (
+	"bytes"
+	"encoding/asn1"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"gongji/crypto"
+	"gongji/gateway/internal/support/charset"
+	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/finding"
+)
+
+// fileMax is above a key with its certificates, and above the largest request that a gateway takes.
+const fileMax = 256 << 10
+
+const (
+	oidSM2  = "1.2.156.10197.1.301"
+	oidEC   = "1.2.840.10045.2.1"
+	makeKey = "openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:SM2 -out new.pem"
+)
+
+var algorithmNames = map[string]string{
+	"1.2.840.10045.3.1.7": "P-256", "1.3.132.0.34": "P-384", "1.3.132.0.35": "P-521", "1.3.132.0.10": "secp256k1",
+	"1.2.840.113549.1.1.1": "RSA", "1.3.101.112": "Ed25519",
+}
+
+// pemBlock also finds what encoding/pem does not: a block that is indented, or joined into one line.
+var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END`)
+
+// ReadKey reads a platform's key in any form that Run takes. The private half is nil if the file has a public key. The
+// error says cause and cure.
+func ReadKey(suite crypto.Suite, file string) (crypto.Public, crypto.Private, error) {
+	c := checker{Options: Options{KeyFile: file, Suite: suite}}
+	if f := c.checkKey(); f.Verdict == finding.Failed {
+		f.Step = "key"
+		return nil, nil, errors.New(f.String())
+	}
+	return c.public, c.private, nil
+}
+
+func (c *checker) checkKey() Finding {
+	data, err := files.Read(c.KeyFile, fileMax)
+	if err != nil {
+		if failed, ok := errors.AsType[*fs.PathError](err); ok {
+			err = failed.Err // the path may be the key itself, pasted by mistake
+		}
+		return finding.Fail("无法读取密钥文件", "the key file cannot be read").Show(err).
+			Cure("--key 后应为文件名，请核对路径和权限。", "--key takes the name of a file: check its path and rights.")
+	}
+	if len(bytes.TrimSpace(data)) == 0 {
+		return finding.Fail("密钥文件为空", "the key file is empty").Cure("请生成："+makeKey, "Make a key: "+makeKey)
+	}
+	if decoded, failed := charset.DecodeText(data); failed == nil {
+		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
+		text = strings.Join(strings.Fields(text), " ")
+		if blocks := pemBlock.FindAllStringSubmatch(text, -1); blocks != nil {
+			return c.readPEM(blocks)
+		}
+		if raw := decodeKeyText(text); raw != nil || utf8.Valid(data) {
+			data = raw
+		}
+	}
+	return c.readBytes(data)
+}
+
+// decodeKeyText reads hex or Base64; nil if it is neither.
+func decodeKeyText(text string) []byte {
+	text = strings.Trim(strings.ReplaceAll(text, " ", ""), "\"'\x1a")
+	digits := strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(text, ":", "")), "0x")
+	raw, err := hex.DecodeString(digits)
+	if strings.Trim(digits, "0123456789abcdef") != "" {
+		raw, err = base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/", "=", "").Replace(text))
+	}
+	if err != nil {
+		return nil
+	}
+	return raw
+}
+
+func (c *checker) readPEM(blocks [][]string) Finding {
+	private := slices.DeleteFunc(slices.Clone(blocks), func(b []string) bool { return !strings.Contains(b[1], "PRIVATE") })
+	if len(private) > 0 {
+		blocks = private // parameters and certificates may stand beside the key
+	}
+	switch label, body := blocks[0][1], blocks[0][2]; {
+	case len(private) > 1:
+		return finding.Fail("文件中有多个私钥", "the file has several private keys").
+			Cure("请只保留签名私钥。", "Keep only the one that signs.")
+	case strings.Contains(body, "4,ENCRYPTED"):
+		return refuseEncrypted()
+	case strings.Contains(label, "CERTIFICATE"):
+		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
+	case strings.HasPrefix(label, "RSA"), strings.HasPrefix(label, "DSA"), strings.HasPrefix(label, "OPENSSH"):
+		return notSM2(strings.Fields(label)[0])
+	default:
+		return c.readBytes(decodeKeyText(body))
+	}
+}
+
+func (c *checker) readBytes(raw []byte) Finding {
+	switch n := len(raw); {
+	case n == crypto.PrivateSize, n == crypto.PrivateSize+1 && raw[0] == 0:
+		return c.takePrivate(raw, nil)
+	case n == crypto.PrivateSize+1 && (raw[0] == 2 || raw[0] == 3):
+		return notPrivate("这是压缩形式的公钥", "this is a compressed public key")
+	case n == crypto.PublicSize && raw[0] == 4:
+		return c.takePublic(raw)
+	case n == crypto.PublicSize-1:
+		return c.takePublic(append([]byte{4}, raw...))
+	}
+	return c.readDER(raw)
+}
+
+// algorithm is an AlgorithmIdentifier.
+type algorithm struct {
+	ID         asn1.ObjectIdentifier
+	Parameters asn1.RawValue `asn1:"optional"`
+}
+
+// foreignName is empty for SM2.
+func (a algorithm) foreignName() string {
+	if a.ID.String() == oidEC {
+		return foreignCurve(a.Parameters.FullBytes)
+	}
+	if a.ID.String() == oidSM2 {
+		return ""
+	}
+	return strings.TrimSpace(algorithmNames[a.ID.String()] + " " + a.ID.String())
+}
+
+// foreignCurve is empty for SM2's curve, by name or written out as BouncyCastle does, and where none is given.
+func foreignCurve(parameters []byte) string {
+	var id asn1.ObjectIdentifier
+	switch {
+	case isDER(parameters, &id):
+		return algorithm{ID: id}.foreignName()
+	case len(parameters) == 0, bytes.Contains(parameters, curve().N.Bytes()):
+		return ""
+	}
+	return "EC"
+}
+
+func isDER(der []byte, into any) bool {
+	rest, err := asn1.Unmarshal(der, into)
+	return err == nil && len(rest) == 0
+}
+
+func (c *checker) readDER(der []byte) Finding {
+	var (
+		pkcs8 struct {
+			Version   int
+			Algorithm algorithm
+			Key       []byte
+		}
+		public struct {
+			Algorithm algorithm
+			Point     asn1.BitString
+		}
+		locked struct {
+			Algorithm algorithm
+			Key       []byte
+		}
+		certificate struct {
+			Signed    asn1.RawValue
+			Algorithm algorithm
+			Signature asn1.BitString
+		}
+		pkcs12 struct {
+			Version int
+			Content algorithm
+		}
+	)
+	switch {
+	case isDER(der, &pkcs8):
+		if name := pkcs8.Algorithm.foreignName(); name != "" {
+			return notSM2(name)
+		}
+		return c.readSEC1(pkcs8.Key)
+	case isDER(der, &public):
+		if name := public.Algorithm.foreignName(); name != "" {
+			return notSM2(name)
+		}
+		return c.takePublic(public.Point.Bytes)
+	case isDER(der, &locked):
+		return refuseEncrypted()
+	case isDER(der, &certificate):
+		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
+	case isDER(der, &pkcs12):
+		const command = "openssl pkcs12 -in FILE -nocerts -noenc -out plain.pem"
+		return finding.Fail("这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
+			Cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy afterwards: "+command)
+	}
+	return c.readSEC1(der)
+}
+
+func (c *checker) readSEC1(der []byte) Finding {
+	var key struct {
+		Version int
+		D       []byte
+		Curve   asn1.RawValue  `asn1:"optional,explicit,tag:0"`
+		Point   asn1.BitString `asn1:"optional,explicit,tag:1"`
+	}
+	if !isDER(der, &key) {
+		return noKey()
+	}
+	if name := foreignCurve(key.Curve.Bytes); name != "" {
+		return notSM2(name)
+	}
+	return c.takePrivate(key.D, key.Point.Bytes)
+}
+
+// takePrivate takes d with a zero byte more or less, as Java's BigInteger writes it, and the point beside it if any.
+func (c *checker) takePrivate(d, point []byte) Finding {
+	d = bytes.TrimLeft(d, "\x00")
+	key, err := c.Suite.Private(slices.Concat(make([]byte, max(0, crypto.PrivateSize-len(d))), d))
+	if err != nil {
+		return noKey()
+	}
+	if len(point) == crypto.PublicSize && !bytes.Equal(point[1:], key.Public()[1:]) {
+		return finding.Fail("文件中的公钥与私钥不匹配", "the two halves of the key do not match").
+			Cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is damaged, or not of SM2: export it again.")
+	}
+	c.private, c.public = key, key.Public()
+	return finding.Pass("SM2 私钥，应登记的公钥", "SM2 private key; the office registers").Show(c.publicText())
+}
+
+func (c *checker) takePublic(point []byte) Finding {
+	if _, err := c.Suite.Verifier(point); err != nil {
+		return noKey()
+	}
+	c.public = point
+	if c.URL != "" {
+		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").Show(c.publicText())
+	}
+	return finding.Pass("仅有 SM2 公钥，应登记为", "SM2 public key only; the office registers").Show(c.publicText())
+}
+
+func noKey() Finding {
+	return finding.Fail("文件中没有完整的 SM2 密钥", "the file has no whole SM2 key").Cure(
+		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。",
+		"Give PKCS#8 or SEC1 (PEM, DER, Base64), or 64 hex digits with their leading zeros. Was it cut off in copying?")
+}
+
+func notSM2(name string) Finding {
+	return finding.Fail("不是 SM2 密钥", "the key is not SM2").Show(name).Cure("请生成："+makeKey, "Make one: "+makeKey)
+}
+
+func notPrivate(zh, en string) Finding {
+	return finding.Fail(zh, en).Cure("请用 --key 指定签名私钥的文件。", "Give --key the file of the private key that signs.")
+}
+
+func refuseEncrypted() Finding {
+	const command = "openssl pkey -in FILE -out plain.pem"
+	return finding.Fail("私钥已用口令加密", "the key is encrypted").
+		Cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it afterwards: "+command)
+}

@@ -1,0 +1,69 @@
+// Package platformcheck tries a platform's key and its way to a region, and says what is wrong and how to mend it, in
+// Chinese and English. It changes nothing of the region's business, and no finding has anything of a private key.
+package platformcheck
+
+import (
+	"context"
+	"encoding/base64"
+	"net"
+	"net/http"
+	"time"
+
+	"gongji/crypto"
+	"gongji/gateway/internal/support/finding"
+)
+
+// Finding is what a step has found.
+type Finding = finding.Finding
+
+// Options say what is checked. With neither URL nor RequestFile it is the key alone.
+type Options struct {
+	KeyFile, KeyID string
+	URL            string
+	RequestFile    string // an HTTP request that the platform has signed; it is never sent
+
+	CAFile, TLSCertFile, TLSKeyFile string
+
+	Suite  crypto.Suite
+	Clock  func() time.Time
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error) // nil: the system's
+	Report func(Finding)
+}
+
+// checker is one run.
+type checker struct {
+	Options
+
+	failed  bool
+	public  crypto.Public
+	private crypto.Private // nil if the file has a public key
+
+	http            *http.Client
+	base            string
+	skew            time.Duration // what the node's clock is ahead by
+	certificateWish chan struct{} // has one when the server has asked for a client certificate
+}
+
+// Run reports each step as it ends, leaves out those that need a failed one, and returns whether none has failed.
+func Run(ctx context.Context, o Options) bool {
+	c := &checker{Options: o}
+	if c.report("key", c.checkKey()) && o.RequestFile != "" {
+		for _, f := range c.checkRequest() {
+			c.report("request", f)
+		}
+	}
+	if o.URL != "" {
+		c.checkRegion(ctx)
+	}
+	return !c.failed
+}
+
+// report returns whether the steps that need this one can go on.
+func (c *checker) report(step string, f Finding) bool {
+	f.Step = step
+	c.Report(f)
+	c.failed = c.failed || f.Verdict == finding.Failed
+	return f.Verdict != finding.Failed
+}
+
+func (c *checker) publicText() string { return base64.StdEncoding.EncodeToString(c.public) }

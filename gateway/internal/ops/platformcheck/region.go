@@ -1,0 +1,199 @@
+package platformcheck
+
+// This file has the steps that ask a gateway: readiness, clock, signature, region, rights, notices.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/finding"
+)
+
+const (
+	skewMax   = 300 * time.Second // what a gateway takes
+	skewNamed = 5 * time.Second   // the shortest time that a payment gives for its confirm
+	triesMax  = 4                 // a second apart, which is enough for the lowest rate of a key
+)
+
+func (c *checker) checkRegion(ctx context.Context) {
+	address, first := c.checkAddress(ctx)
+	if !c.report("address", address) {
+		return
+	}
+	c.report("ready", c.checkReady(ctx))
+	c.report("clock", c.checkClock(first))
+	if c.private == nil {
+		return
+	}
+	read := c.ask(ctx, "/v1/rules", "") // every role may
+	if !c.report("signature", c.checkSignature(read)) || !c.report("region", c.checkHome(ctx, read)) {
+		return
+	}
+	c.report("rights", c.checkRights(ctx))
+	for _, f := range c.checkNotices(ctx) {
+		c.report("notices", f)
+	}
+}
+
+func (a answer) is(code policy.Code) bool { return a.problem.Code == string(code) }
+
+// ask signs and sends, and again while the key's rate or a new leader is in the way.
+func (c *checker) ask(ctx context.Context, path, body string) answer {
+	for try := 1; ; try++ {
+		a := c.send(ctx, path, body, true)
+		if try == triesMax || !a.problem.Retryable && !a.is(policy.CodeStaleRequest) {
+			return a
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return a
+		}
+	}
+}
+
+func refuseAnswer(a answer) Finding {
+	return finding.Fail("未得到预期的应答", "not answered as expected").Show(a.describe()).
+		Cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later; if it stays, send this line to the office.")
+}
+
+// readiness is the answer of /readyz. Reasons is nil if no gateway has answered.
+type readiness struct {
+	Ready    bool     `json:"ready"`
+	Reasons  []string `json:"reasons"`
+	Warnings []string `json:"warnings"`
+}
+
+func (c *checker) readiness(ctx context.Context) readiness {
+	var r readiness
+	if json.Unmarshal(c.send(ctx, "/readyz", "", false).body, &r) != nil {
+		return readiness{}
+	}
+	return r
+}
+
+func (c *checker) checkReady(ctx context.Context) Finding {
+	const zh, en = "问题不在贵方：请换一个节点，或告知统筹区。", "This is on the region's side: try another node, or tell the office."
+	switch r := c.readiness(ctx); {
+	case r.Reasons == nil:
+		return finding.Warn("/readyz 无应答，可能被代理屏蔽", "/readyz does not answer; a proxy may hide it").Cure(zh, en)
+	case !r.Ready:
+		return finding.Fail("节点未就绪", "the node is not ready").Show(strings.Join(r.Reasons, "; ")).Cure(zh, en)
+	case len(r.Warnings) > 0:
+		return finding.Warn("已就绪，但有告警", "ready, with warnings").Show(strings.Join(r.Warnings, "; ")).Cure(zh, en)
+	}
+	return finding.Pass("节点已就绪", "the node is ready")
+}
+
+// checkClock counts only what neither a slow answer nor the whole seconds of Date explain. Later steps sign with the
+// node's time, so that one run finds the other faults too.
+func (c *checker) checkClock(a answer) Finding {
+	const zh, en = "请校对时区并启用 NTP；偏差超过 300 秒的请求会被拒绝。", "Check the time zone, and use NTP. Above 300 s requests are refused."
+	theirs, err := http.ParseTime(a.header.Get("Date"))
+	if err != nil {
+		return finding.Warn("应答缺少 Date，无法比对", "no Date in the answer to compare with").Cure(zh, en)
+	}
+	c.skew = max(0, theirs.Sub(a.came)) + min(0, theirs.Add(time.Second).Sub(a.sent))
+	if c.skew.Abs() < skewNamed {
+		return finding.Pass("时钟一致", "the clocks agree")
+	}
+	f := finding.Warn("本机时钟偏慢", "your clock is behind")
+	if c.skew < 0 {
+		f = finding.Warn("本机时钟偏快", "your clock is ahead")
+	}
+	if c.skew.Abs() >= skewMax {
+		f.Verdict = finding.Failed
+	}
+	return f.Show(c.skew.Abs().Round(time.Second)).Cure(zh, en)
+}
+
+func (c *checker) checkSignature(read answer) Finding {
+	switch {
+	case read.status == http.StatusOK, read.is(policy.CodeRegionMismatch):
+		return finding.Pass("签名通过，密钥编号", "a signed read is accepted with the key id").Show(c.KeyID)
+	case read.is(policy.CodeUnauthenticated) && strings.Contains(read.problem.Detail, "Gongji-"):
+		return finding.Fail("签名头未能完整到达", "the signing headers do not arrive whole").Show(read.describe()).
+			Cure("请让代理原样转发所有 Gongji- 请求头。", "Have your proxy pass on all Gongji- headers as they are.")
+	case read.is(policy.CodeUnauthenticated):
+		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key under the id").Show(c.KeyID).Cure(
+			"请用 --key-id 指定登记的编号，并请统筹区核对：已在本区登记上述公钥、在有效期内、未吊销、未绑定其他客户端证书。",
+			"Give the registered id with --key-id. Ask the office whether it is registered here with the public key above, "+
+				"in force, not revoked, and not bound to another client certificate.")
+	}
+	return refuseAnswer(read)
+}
+
+func (c *checker) checkHome(ctx context.Context, read answer) Finding {
+	if read.is(policy.CodeRegionMismatch) {
+		return finding.Fail("密钥属于其他统筹区，此处为", "the key is for another region than").Show(read.problem.Origin).
+			Cure("请连接本统筹区的节点，或请其更正登记。", "Ask a node of your own region, or have the registration corrected.")
+	}
+	// Every problem names its region, that of an unknown path too.
+	return finding.Pass("密钥属于本统筹区", "the key is for this region").Show(c.send(ctx, "/v1/-", "", false).problem.Origin)
+}
+
+// rights has one call of each kind that the roles tell apart.
+var rights = []struct{ zh, en, path string }{
+	{"支付", "pay", "/v1/payments"},
+	{"退费", "refund", "/v1/payments/none/refunds"},
+	{"查询支付", "read payments", "/v1/payments/search"},
+	{"办理授权", "make grants", "/v1/grants"},
+	{"查询授权", "read grants", "/v1/grants/search"},
+	{"查询明细", "read statements", "/v1/statements"},
+}
+
+// checkRights posts empty documents. A gateway looks at the role first, and carries out nothing without a request id.
+func (c *checker) checkRights(ctx context.Context) Finding {
+	zh, en := map[bool][]string{}, map[bool][]string{}
+	for _, r := range rights {
+		a := c.ask(ctx, r.path, "{}")
+		may := a.is(policy.CodeInvalidRequest)
+		if !may && !a.is(policy.CodeForbidden) {
+			return refuseAnswer(a)
+		}
+		zh[may], en[may] = append(zh[may], r.zh), append(en[may], r.en)
+	}
+	f := finding.Pass("可以"+strings.Join(zh[true], "、"), "may "+strings.Join(en[true], ", "))
+	if len(en[false]) > 0 {
+		f.ZH += "；不可" + strings.Join(zh[false], "、")
+		f.EN += "; may not " + strings.Join(en[false], ", ")
+	}
+	return f
+}
+
+func (c *checker) checkNotices(ctx context.Context) []Finding {
+	var list client.AddressList
+	switch a := c.ask(ctx, "/v1/notices/addresses", ""); {
+	case a.is(policy.CodeForbidden), a.is(policy.CodeNotFound):
+		return []Finding{finding.Pass("此密钥的角色或此网关版本没有通知", "none for this key's roles, or in this gateway's version")}
+	case a.status != http.StatusOK || json.Unmarshal(a.body, &list) != nil:
+		return []Finding{refuseAnswer(a)}
+	case len(list.Addresses) == 0:
+		return []Finding{finding.Warn("未登记通知地址，已获准的地址", "no address is registered; allowed").
+			Show(cmp.Or(strings.Join(list.Allowed, " "), "无 / none")).Cure(
+			"可轮询 GET /v1/notices；或经统筹区允许后，用 PUT /v1/notices/addresses 登记地址。",
+			"Fetch GET /v1/notices, or register an address that the office has allowed with PUT /v1/notices/addresses.")}
+	}
+	all := make([]Finding, len(list.Addresses))
+	for i, a := range list.Addresses {
+		state := fmt.Sprintf("%s taken=%d waiting=%d missed=%d", a.URL, a.Taken, a.Waiting, a.Missed)
+		switch {
+		case a.Failure != "":
+			all[i] = finding.Fail("推送失败", "calls fail").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Cure(
+				"接收方须在 10 秒内应答 2xx；修复后会自动重发。", "The receiver must answer 2xx within 10 s. The region repeats by itself.")
+		case a.Missed > 0:
+			all[i] = finding.Warn("有通知未送达即被删除", "some were deleted before it took them").Show(state).
+				Cure("请用日对账单核对相应日期。", "Reconcile those days with the daily bills.")
+		default:
+			all[i] = finding.Pass("无推送失败", "no call fails").Show(state)
+		}
+	}
+	return all
+}

@@ -1,0 +1,119 @@
+package platformcheck
+
+// This file reads a request that a platform's program has signed, and checks it as a gateway would, but for its age.
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"time"
+
+	"gongji/gateway/internal/support/charset"
+	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/finding"
+)
+
+var (
+	validNonce = regexp.MustCompile(`^[\w-]{16,64}$`)
+	hexText    = regexp.MustCompile(`^[[:xdigit:]]{128,}$`)
+	headEnd    = regexp.MustCompile(`\r?\n\r?\n`)
+	// firstLine finds a request line as logs have it too, without a version or with HTTP/2.
+	firstLine = regexp.MustCompile(`^\x{feff}?\s*([A-Z]+ \S+)[^\r\n]*`)
+)
+
+// The errors of net/http are not passed on: they quote the file, which may be a key.
+var (
+	errNoRequest = errors.New("请求行或请求头有误 / bad request line or header")
+	errLength    = errors.New("请求体字节数与 Content-Length 不符 / Content-Length is not the number of the body's bytes")
+)
+
+// readRequest returns a request and what its body may be: without a length, the last line's end may be an editor's.
+func readRequest(path string) (*http.Request, [][]byte, error) {
+	data, err := files.Read(path, fileMax)
+	if err == nil && bytes.IndexByte(data, 0) >= 0 { // UTF-16; any other body stays the bytes that it is
+		data, err = charset.DecodeText(data)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if data = firstLine.ReplaceAll(data, []byte("$1 HTTP/1.1")); !headEnd.Match(data) {
+		data = append(bytes.TrimSpace(data), "\n\n"...)
+	}
+	in := bufio.NewReader(bytes.NewReader(data))
+	r, err := http.ReadRequest(in)
+	if err != nil {
+		return nil, nil, errNoRequest
+	}
+	body, cut := io.ReadAll(r.Body)
+	rest, err := io.ReadAll(in)
+	switch {
+	case r.ContentLength == 0 && r.Header.Get("Content-Length") == "":
+		return r, [][]byte{bytes.TrimRight(rest, "\r\n"), rest}, err
+	case cut != nil || len(bytes.TrimSpace(rest)) > 0:
+		return nil, nil, errLength
+	}
+	return r, [][]byte{body}, err
+}
+
+func (c *checker) checkRequest() []Finding {
+	r, bodies, err := readRequest(c.RequestFile)
+	if err != nil {
+		return []Finding{finding.Fail("无法读取请求", "the request cannot be read").Show(err).
+			Cure("请按发送时的原样保存：请求行、请求头、空行、请求体。", "Save it as it is sent: request line, headers, an empty line, body.")}
+	}
+	var all []Finding
+	header := func(name string, good bool, zh, en string) {
+		if !good {
+			all = append(all, finding.Fail("请求头缺失或格式有误", "a header is missing or malformed").Show(name).Cure(zh, en))
+		}
+	}
+	const example = "2026-11-20T10:00:00.000+08:00"
+	_, err = time.Parse(time.RFC3339, r.Header.Get("Gongji-Time"))
+	header("Gongji-Key", r.Header.Get("Gongji-Key") != "", "请填写登记的密钥编号。", "Send the registered id of the key.")
+	header("Gongji-Time", err == nil, "须带时区，写作 "+example, "Write it with its zone, as "+example)
+	header("Gongji-Nonce", validNonce.MatchString(r.Header.Get("Gongji-Nonce")),
+		"应为 16 至 64 个 A-Z a-z 0-9 _ - 字符。", "It needs 16 to 64 of A-Z a-z 0-9 _ -.")
+	return append(all, c.checkSigned(r, bodies)...)
+}
+
+func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
+	refuse := func(zh, en string) []Finding {
+		return []Finding{finding.Fail("Gongji-Signature "+zh, "Gongji-Signature "+en).Cure(
+			"请发送 DER 的标准 Base64；R、S 当且仅当首字节为 80 至 FF 时在前面补 00。",
+			"Send standard Base64 of DER, in which R and S begin with 00 exactly before a byte of 80 to FF.")}
+	}
+	const rawSize = 64
+	var pair signature
+	text := r.Header.Get("Gongji-Signature")
+	der, err := base64.StdEncoding.Strict().DecodeString(text)
+	switch {
+	case hexText.MatchString(text), hexText.Match(der):
+		return refuse("为十六进制", "is written in hex")
+	case err != nil || text == "":
+		return refuse("缺失或不是标准 Base64", "is missing, or not standard Base64")
+	case len(der) == rawSize:
+		return refuse("为裸 R‖S", "is raw R‖S")
+	case !isDER(der, &pair) || pair.R.Sign() <= 0 || pair.S.Sign() <= 0:
+		return refuse("不是严格的 DER", "is not strict DER")
+	}
+	verifier, err := c.Suite.Verifier(c.public)
+	for _, body := range bodies {
+		if err == nil && verifier.Verify(c.signingOf(r, body).text(), der) == nil {
+			return []Finding{finding.Pass("签名正确", "the signature is right")}
+		}
+	}
+	fits := c.fitOf(pair.R, pair.S)
+	for _, body := range bodies {
+		if made := findMistakes(c.signingOf(r, body), mistakes, mistakesMax, fits); made != nil {
+			return made
+		}
+	}
+	return []Finding{finding.Fail("签名所用密钥或原文不符，原文应为", "signed with another key, or another text than").
+		Show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).Cure(
+		"请与程序的待签原文逐字节比对，并确认密钥相同。", "Compare it with your program's text byte by byte, and check that the key is the same.")}
+}

@@ -1,0 +1,117 @@
+package api
+
+// This file tells a caller what a refused field has to look like. It never repeats what was sent.
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"path"
+	"strings"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/charset"
+)
+
+// advice says in English and Chinese how a request is mended.
+type advice struct{ en, zh string }
+
+func advisef(en, zh string, args ...any) advice {
+	return advice{fmt.Sprintf(en, args...), fmt.Sprintf(zh, args...)}
+}
+
+func adviseWords(words ...string) advice {
+	return advisef("Write one of: %s.", "取值须为以下之一：%s。", strings.Join(words, ", "))
+}
+
+func wordsOf[T any](values []T) []string {
+	words := make([]string, len(values))
+	for i, v := range values {
+		words[i] = fmt.Sprint(v)
+	}
+	return words
+}
+
+// wholeRequest is the field of a 400 that is about no single one.
+const wholeRequest = "/"
+
+// explainField completes a 400: it always has a field, and says what that takes unless it has a sentence of its own.
+func explainField(p *client.Problem) {
+	p.Field = cmp.Or(p.Field, wholeRequest)
+	if p.Detail != "" {
+		return
+	}
+	name := path.Base(strings.TrimRight(p.Field, "0123456789")) // of a list for its item
+	a := fieldAdvice[name]
+	switch code := policy.Code(p.Code); {
+	case code == policy.CodeInvalidAmount:
+		a = advice{
+			`Write yuan as text with two places, as "20.00"; above "0.00" for what is paid, and for a limit.`,
+			`金额须为带两位小数的字符串（单位元），如 "20.00"；支付金额和限额须大于 "0.00"。`,
+		}
+	case code == policy.CodeInvalidIDNumber:
+		a = advice{
+			"Check the number against id_type: an identity card has 18 characters, with a real birthday and its check digit.",
+			"请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。",
+		}
+	case name == "relation":
+		a = adviseWords(wordsOf(policy.Relations())...)
+	case code == policy.CodeInvalidRelation:
+		a = advice{"Payer and beneficiary are the same person.", "共济人与使用人不能是同一人。"}
+	}
+	p.Detail, p.DetailZH = a.en, a.zh
+}
+
+// fieldAdvice says what fields take, by their names.
+var fieldAdvice = map[string]advice{
+	"addresses":   {"Name at most 4 addresses, each once.", "最多 4 个地址，且不得重复。"},
+	"channel":     adviseWords("national_app", "portal", "wechat", "alipay", "counter"),
+	"clerk_id":    {"The channel counter needs the clerk's id, and no other has one.", "仅窗口渠道（counter）须填写经办人编号。"},
+	"cursor":      {"Send next_cursor of the page before, with the same question.", "请原样传入上一页的 next_cursor，查询条件不变。"},
+	"digest":      {"Write the digest as 64 hex digits.", "摘要须为 64 位十六进制数。"},
+	"funding":     adviseWords(client.FundingBalance, client.FundingVirtualLimit),
+	"grants":      {"Name at most 256 grants, each once.", "最多 256 个共济关系，且不得重复。"},
+	"id_type":     adviseWords(person.IDTypes()...),
+	"kind":        {"Name the kind of document in a few words.", "请简要填写证明材料的种类。"},
+	"limit":       {"funding virtual_limit needs a limit, and no other has one.", "仅 funding 为 virtual_limit 时须填写 limit。"},
+	"name":        {"Write the name as on the document, at most 50 characters.", "请按证件填写姓名，最多 50 个字符。"},
+	"proofs":      {"Name at most 16 proofs.", "证明材料最多 16 份。"},
+	"region":      {"Write the six digits of a region that has joined, as 110000.", "请填写已联网统筹区的六位代码，如 110000。"},
+	"scan_digest": {"The channel counter needs 64 hex digits here, and no other has them.", "仅窗口渠道须填写，为 64 位十六进制数。"},
+	"signature":   {"Write the payer's signature in Base64.", "共济人的签名须为 Base64。"},
+	"status":      adviseWords(client.GrantActive, client.GrantSuspended),
+	"valid_from":  {"Write a day as YYYY-MM-DD, not after valid_until.", "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。"},
+	"valid_until": {"Write a day as YYYY-MM-DD, not before valid_from or today.", "日期格式为 YYYY-MM-DD，不得早于 valid_from 和今日。"},
+	"version":     {"Write the version that GET /v1/commitment has.", "请填写 GET /v1/commitment 返回的版本。"},
+}
+
+// recoveryAdvice keeps a clerk from collecting money that was already paid before a restore.
+var recoveryAdvice = map[policy.Code]advice{ //nolint:exhaustive // other codes need none
+	policy.CodeRegionRecovering: {
+		"The region is recovering after a restore. If you have sent this request before, it may have been carried out: " +
+			"do not treat it as failed. Retry it later with the same request id.",
+		"统筹区正在进行灾后恢复。如此前发送过该请求，可能已经办理，请勿按失败处理。请稍后用同一请求号重试。",
+	},
+	policy.CodePossibleDuplicate: {
+		"A similar payment or refund was made before the region was restored. Do not settle this one in another way " +
+			"until the region's operators have checked it.",
+		"统筹区恢复之前已办理过相似的支付或退费。请联系统筹区运维人员核实，核实之前请勿以其他方式结算。",
+	},
+}
+
+// refuseEncoding says what a body is that is not UTF-8.
+func refuseEncoding(body []byte) error {
+	if bytes.HasPrefix(body, []byte{0x1f, 0x8b}) {
+		return invalidRequest("", "The body is compressed with gzip: send it uncompressed.", "请求体经 gzip 压缩，请不要压缩。")
+	}
+	a := advice{"The body is not UTF-8: encode it so.", "请求体不是有效的 UTF-8，请改用 UTF-8 编码。"}
+	const en, zh = "The body looks like %s: encode it as UTF-8.", "请求体疑似 %s 编码，请改用 UTF-8。"
+	if bytes.Contains(body, []byte("\"\x00")) {
+		a = advisef(en, zh, "UTF-16")
+	} else if _, err := charset.DecodeText(body); err == nil {
+		a = advisef(en, zh, "GBK")
+	}
+	return invalidRequest("", a.en, a.zh)
+}

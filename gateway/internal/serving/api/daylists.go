@@ -1,0 +1,77 @@
+package api
+
+// This file answers the lists of a platform's payments and refunds by business day.
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+func listPayments(ctx context.Context, s *Server, c *call) (answer, error) {
+	q, limit, err := s.readDayQuery(c, ledger.ListPayments, wordsOf(payment.States()))
+	if err != nil {
+		return answer{}, err
+	}
+	return answerPage(limit, func(limit int) (any, error) {
+		page, err := s.service.PaymentsOfDay(ctx, q, limit)
+		return client.PaymentList{
+			Payments: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals, DayOver: &page.Over,
+		}, err
+	})
+}
+
+func listRefundsOfDay(ctx context.Context, s *Server, c *call) (answer, error) {
+	q, limit, err := s.readDayQuery(c, ledger.ListRefunds, wordsOf(refund.States()))
+	if err != nil {
+		return answer{}, err
+	}
+	return answerPage(limit, func(limit int) (any, error) {
+		page, err := s.service.RefundsOfDay(ctx, q, limit)
+		return client.RefundList{
+			Refunds: page.Items, NextCursor: page.nextCursor(), Totals: page.Totals, DayOver: &page.Over,
+		}, err
+	})
+}
+
+func (s *Server) readDayQuery(c *call, list ledger.DayList, statuses []string) (ledger.DayQuery, int, error) {
+	q, limit := ledger.DayQuery{List: list}, 0
+	err := s.readQuery(c, func(o *object) {
+		q.Day, q.Status = o.date("day"), o.word("status", optional, statuses...)
+		var cursor string
+		if limit, cursor = o.pageOptions(); cursor != "" {
+			micros, id, _ := strings.Cut(cursor, ".")
+			at, err := strconv.ParseInt(micros, 10, 64)
+			q.After = ledger.DayEntry{ID: id, At: time.UnixMicro(at)}
+			if err != nil || !validID(id) || policy.Day(q.After.At) != q.Day {
+				o.form.refuseValue(policy.Refuse(policy.CodeInvalidRequest, "/cursor"))
+			}
+		}
+		s.readDayOwner(c, o, &q)
+	})
+	return q, limit, err
+}
+
+// readDayOwner reads whose list is asked for: the caller's, or that of a platform for which its key works.
+func (s *Server) readDayOwner(c *call, o *object, q *ledger.DayQuery) {
+	q.Institution = o.label("institution", optional)
+	q.Platform = cmp.Or(o.label("platform", optional), c.caller.Platform)
+	if !s.mayReach(c.caller, q.Platform, reachPayments) {
+		o.form.refuseValue(s.refuseOtherMaker(c, "")) // the name is the caller's text, and stays out of the audit log
+	}
+}
+
+func (p DayPage[T]) nextCursor() string {
+	if !p.More {
+		return ""
+	}
+	return strconv.FormatInt(p.Last.At.UnixMicro(), 10) + "." + p.Last.ID
+}

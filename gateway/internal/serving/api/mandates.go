@@ -1,0 +1,50 @@
+package api
+
+// This file answers the calls about mandates, by which a grant pays a relative's yearly premium
+//
+
+import (
+	"cmp"
+	"context"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// createMandate answers POST /v1/grants/{grant_id}/mandates.
+func createMandate(ctx context.Context, s *Server, c *call) (answer, error) {
+	var purpose policy.Purpose
+	var most money.Amount // 0: no limit
+	return s.answerWrite(ctx, c, writeSteps{
+		read: func(o *object) {
+			purpose = cmp.Or(readWord(o, "purpose", optional, policy.PremiumPurposes()), policy.PurposeResidentPremium)
+			most = o.positiveAmount("max_amount", optional)
+		},
+		check: s.checkGrant,
+		run: func(key ledger.Request, id string) (any, bool, error) {
+			return s.service.CreateMandate(ctx, key, id, purpose, most)
+		},
+	})
+}
+
+func listMandates(ctx context.Context, s *Server, c *call) (answer, error) {
+	return answerRead(ctx, c, s.service.Mandates)
+}
+
+func deleteMandates(ctx context.Context, s *Server, c *call) (answer, error) {
+	mandateID := ""
+	return s.answerWrite(ctx, c, writeSteps{
+		query: []string{"request_id", "mandate_id"},
+		read: func(o *object) {
+			mandateID = o.text("mandate_id", optional)
+			if o.has("mandate_id") && !validID(mandateID) {
+				o.form.refuseValue(errNoID("/mandate_id"))
+			}
+		},
+		check: s.checkGrant,
+		run: func(key ledger.Request, id string) (any, bool, error) {
+			return s.service.EndMandates(ctx, key, id, mandateID)
+		},
+	})
+}

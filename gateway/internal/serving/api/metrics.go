@@ -1,0 +1,126 @@
+package api
+
+// This file counts how payments are answered, and makes the API's series before their first event.
+
+import (
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/metric"
+)
+
+// Values of labels.
+const (
+	labelOK       = "ok"
+	labelDeclined = "declined" // by the rules
+	labelFailed   = "failed"   // a payer could not be asked, and money is missing
+	labelOther    = "other"    // no region, or one that this region has no pair with
+)
+
+// callerRefusals are the reasons of gongji_api_refused_total.
+var callerRefusals = []string{
+	"before_term", "certificate", "form", "key_not_in_force", "no_client", "no_front", "no_secret", "nonces",
+	"not_its_own", "not_pinned", "operation", "rate", "region", "replay", "role", "signature", "time", "unknown_key",
+	"unsigned",
+}
+
+func (m *metrics) declareSeries() {
+	metric.Declare(m.refused, callerRefusals)
+	for _, op := range Operations() {
+		m.seconds.WithLabelValues(op.ID)
+		declare := func(status int, codes ...policy.Code) { metric.Declare(m.requests, codes, op.ID, strconv.Itoa(status)) }
+		declare(http.StatusOK, labelOK)
+		declare(http.StatusRequestEntityTooLarge, policy.CodeInvalidRequest)
+		if op.Write {
+			declare(http.StatusCreated, labelOK)
+		}
+		if asksForMoney(op.ID) {
+			declare(http.StatusOK, labelDeclined)
+			declare(http.StatusCreated, labelDeclined)
+		}
+		for _, code := range append(policy.Codes(), codeInternal) {
+			if op.Method != http.MethodGet || code.Status() != http.StatusUnprocessableEntity { // the rules judge no GET
+				declare(code.Status(), code)
+			}
+		}
+	}
+}
+
+func asksForMoney(id string) bool { return id == "createPayment" || id == "completePayment" }
+
+// labelAnswer returns the code of an answer for metrics and logs.
+func labelAnswer(a answer) string {
+	switch {
+	case a.code != "":
+		return string(a.code)
+	case a.declined:
+		return labelDeclined
+	}
+	return labelOK
+}
+
+// paymentMetrics count on the node that leads.
+type paymentMetrics struct {
+	outcomes *prometheus.CounterVec
+	declines *prometheus.CounterVec
+	homes    sync.Map // the regions that may stand in a label: a peer's answer must not make series
+}
+
+func newPaymentMetrics(set *metric.Set) *paymentMetrics {
+	m := &paymentMetrics{
+		outcomes: set.CounterVec("gongji_payments_total",
+			"Payments by their first answer: ok, declined by the rules, or failed for want of a region or core.", "outcome"),
+		declines: set.CounterVec("gongji_declines_total",
+			"Declines in the first answers of payments, by the payer's home and reason.", "home", "reason"),
+	}
+	metric.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
+	metric.Declare(m.declines, policy.DeclineCodes(), labelOther)
+	return m
+}
+
+// DeclareHome gives a region of the directory its own series of declines.
+func (s *Server) DeclareHome(region string) {
+	metric.Declare(s.metrics.payments.declines, policy.DeclineCodes(), region)
+	s.metrics.payments.homes.Store(region, true)
+}
+
+// observePayment marks the answer to a call that asks for money, and counts its payment unless it is a repeat.
+func (s *Server) observePayment(c *call, result any, a *answer) {
+	p, ok := result.(client.Payment)
+	if !ok || a.body == nil || !asksForMoney(c.operation) {
+		return
+	}
+	a.declined = p.Status == client.PaymentDeclined
+	if a.replay {
+		return
+	}
+	m := s.metrics.payments
+	m.outcomes.WithLabelValues(labelPayment(&p)).Inc()
+	for _, d := range p.Declines {
+		if _, known := m.homes.Load(d.Region); !known {
+			d.Region = labelOther
+		}
+		if policy.Code(d.Code).MayDecline() {
+			m.declines.WithLabelValues(d.Region, d.Code).Inc()
+		}
+	}
+}
+
+func labelPayment(p *client.Payment) string {
+	away := slices.ContainsFunc(p.Declines, func(d client.Decline) bool {
+		return d.Code == string(policy.CodeRegionUnreachable) || d.Code == string(policy.CodeCoreUnavailable)
+	})
+	switch {
+	case p.Status == client.PaymentRequested, away && p.Held != p.Amount && p.Captured != p.Amount:
+		return labelFailed
+	case p.Status == client.PaymentDeclined:
+		return labelDeclined
+	}
+	return labelOK
+}

@@ -1,0 +1,71 @@
+package api
+
+// This file answers the calls about a platform's notices.
+
+import (
+	"context"
+	"slices"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/notice"
+)
+
+// noticeNumberMax is the largest number that parseInteger reads.
+const noticeNumberMax = 999_999_999_999_999
+
+func listNotices(ctx context.Context, s *Server, c *call) (answer, error) {
+	after, limit := 0, 0
+	err := s.readQuery(c, func(o *object) {
+		after, limit = o.integerOr("after", 0, 0, noticeNumberMax), o.integerOr("limit", limitStandard, 1, limitMax)
+	})
+	if err != nil {
+		return answer{}, err
+	}
+	a, err := answerPage(limit, func(limit int) (any, error) {
+		list, failed := s.service.Notices(ctx, c.caller.Platform, uint64(after), limit)
+		list.Notices = slices.DeleteFunc(list.Notices, func(n client.Notice) bool { return !c.caller.mayRead(n) })
+		return list, failed
+	})
+	if err == nil {
+		a.signature, err = s.service.SignNotices(a.body)
+	}
+	return a, err
+}
+
+// mayRead reports whether the caller's roles let it read what a notice is about.
+func (c Caller) mayRead(n client.Notice) bool {
+	read := Operation{ID: "getGrant"}
+	if n.Kind == ledger.NoticePayment || n.Kind == ledger.NoticeRefund {
+		read.ID = "getPayment"
+	}
+	return c.Unsigned || n.Kind == ledger.NoticeRecovery || mayAsk(c.key.Roles, read)
+}
+
+func getNoticeKeys(ctx context.Context, s *Server, c *call) (answer, error) {
+	return answerInfo(ctx, c, s.service.NoticeKeys)
+}
+
+func getNoticeAddresses(ctx context.Context, s *Server, c *call) (answer, error) {
+	return answerInfo(ctx, c, func(ctx context.Context) (client.AddressList, error) {
+		return s.service.Addresses(ctx, c.caller.Platform)
+	})
+}
+
+func setNoticeAddresses(ctx context.Context, s *Server, c *call) (answer, error) {
+	var addresses []string
+	return s.answerWrite(ctx, c, writeSteps{
+		answersReplay: true,
+		read: func(o *object) {
+			addresses = o.textList("addresses", required, notice.CheckForm)
+			different := len(slices.Compact(slices.Sorted(slices.Values(addresses))))
+			if different < len(addresses) || different > ledger.AddressesMax {
+				o.form.refuseValue(policy.Refuse(policy.CodeInvalidRequest, "/addresses"))
+			}
+		},
+		run: func(key ledger.Request, _ string) (any, bool, error) {
+			return s.service.SetAddresses(ctx, key, addresses)
+		},
+	})
+}

@@ -1,0 +1,130 @@
+package api
+
+// This file answers the calls about payments and quotes.
+
+import (
+	"context"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// readPayment reads a payment that the caller may see.
+func (s *Server) readPayment(ctx context.Context, c *call, id string) (client.Payment, error) {
+	if _, err := s.checkMaker(ctx, c, id, reachPayments); err != nil {
+		return client.Payment{}, err
+	}
+	return s.service.Payment(ctx, id)
+}
+
+// checkPayment returns the payment in the path, if the caller may see it.
+func (s *Server) checkPayment(ctx context.Context, c *call) (string, error) {
+	id, err := c.pathID()
+	if err == nil {
+		_, err = s.checkMaker(ctx, c, id, reachPayments)
+	}
+	return id, err
+}
+
+func getPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	return answerRead(ctx, c, func(ctx context.Context, id string) (client.Payment, error) {
+		return s.readPayment(ctx, c, id)
+	})
+}
+
+// checkDecideWithin checks a time to decide against the region's longest, the last of the 400s.
+func (s *Server) checkDecideWithin(ctx context.Context, within time.Duration) error {
+	if within == 0 {
+		return nil
+	}
+	rules, err := s.service.Rules(ctx)
+	if err == nil && within > time.Duration(rules.DecideWithinSecondsMax)*time.Second {
+		err = errOutOfRange("/decide_within_seconds", decideSecondsMin, rules.DecideWithinSecondsMax)
+	}
+	return err
+}
+
+func createPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	var p payment.Order
+	return s.answerWrite(ctx, c, writeSteps{
+		read: func(o *object) { p = o.paymentOrder() },
+		check: func(ctx context.Context, _ *call) (string, error) {
+			return "", s.checkDecideWithin(ctx, p.DecideWithin)
+		},
+		run: func(key ledger.Request, _ string) (any, bool, error) {
+			return s.service.CreatePayment(ctx, key, p)
+		},
+		creates: true, findsRepeats: true,
+	})
+}
+
+func answerQuote(ctx context.Context, s *Server, c *call) (answer, error) {
+	var p payment.Order
+	err := s.readQuestion(c, func(o *object) { p = o.paymentOrder() })
+	if err == nil {
+		err = s.checkDecideWithin(ctx, p.DecideWithin)
+	}
+	if err != nil {
+		return answer{}, err
+	}
+	return answerWith(s.service.Quote(ctx, p))
+}
+
+func confirmPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	query := &form{}
+	wait := waitForm(query, c.r.URL.Query()["wait"])
+	if query.formError != nil {
+		return answer{}, query.formError
+	}
+	var amount *money.Amount // nil: all that is held
+	return s.answerWrite(ctx, c, writeSteps{
+		read: func(o *object) {
+			if a := o.positiveAmount("amount", optional); o.has("amount") {
+				amount = &a
+			}
+		},
+		check: s.checkPayment, findsRepeats: true,
+		run: func(key ledger.Request, id string) (any, bool, error) {
+			return s.service.Confirm(ctx, key, id, amount, wait)
+		},
+	})
+}
+
+func cancelPayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	return s.answerWrite(ctx, c, writeSteps{
+		check: s.checkPayment,
+		run:   func(key ledger.Request, id string) (any, bool, error) { return s.service.Cancel(ctx, key, id) },
+	})
+}
+
+func completePayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	var change payment.OrderChange
+	return s.answerWrite(ctx, c, writeSteps{
+		read: func(o *object) { change = o.completion() },
+		check: func(ctx context.Context, c *call) (string, error) {
+			if err := s.checkDecideWithin(ctx, change.DecideWithin); err != nil {
+				return "", err
+			}
+			return s.checkPayment(ctx, c)
+		},
+		run: func(key ledger.Request, id string) (any, bool, error) {
+			return s.service.Complete(ctx, key, id, change)
+		},
+	})
+}
+
+func searchPayments(ctx context.Context, s *Server, c *call) (answer, error) {
+	var search client.PaymentSearch
+	if err := s.readQuestion(c, func(o *object) { search = o.paymentSearch() }); err != nil {
+		return answer{}, err
+	}
+	who := Searcher{c.caller.Platform, func(maker string) bool { return s.mayReach(c.caller, maker, reachPayments) }}
+	return answerPage(search.Limit, func(limit int) (any, error) {
+		search.Limit = limit
+		payments, next, err := s.service.SearchPayments(ctx, who, search)
+		return client.PaymentList{Payments: payments, NextCursor: next}, err
+	})
+}

@@ -1,0 +1,165 @@
+package api
+
+// This file turns errors into problem documents (RFC 9457) and writes answers.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	"gongji/consensus"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/serving/notice"
+)
+
+// codeInternal is a fault of the gateway itself. It is not among the published codes, which are refusals; the outcome
+// says what the client has to do.
+const codeInternal policy.Code = "internal"
+
+const (
+	problemType  = "application/problem+json"
+	documentType = "application/json"
+	// typePrefix makes the problem's type a name that does not have to lead anywhere (RFC 9457 section 3.1.1).
+	typePrefix = "urn:gongji:problem:"
+	// retryAfterSeconds stands in Retry-After of what may be tried again soon.
+	retryAfterSeconds = "1"
+	// recoverySeconds replaces it during a recovery, which waits for people.
+	recoverySeconds = "5"
+)
+
+// apiError turns an error of the service, the log or a context into an *Error. effect says whether the request could
+// have had an effect: only then is its outcome unknown.
+func apiError(err error, effect bool) *Error {
+	unknown := client.OutcomeNone
+	if effect {
+		unknown = client.OutcomeUnknown
+	}
+	e := classifyError(err, unknown)
+	if e.Code == policy.CodeRegionRecovering { // the region may have carried out the same request before it was lost
+		e.Outcome = unknown
+	}
+	return e
+}
+
+func classifyError(err error, unknown string) *Error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
+	}
+	if r, ok := policy.AsRefusal(err); ok {
+		return &Error{Code: r.Code, Field: r.Field, Detail: r.Detail, DetailZH: r.DetailZH}
+	}
+	switch {
+	case errors.Is(err, consensus.ErrNoLeader), errors.Is(err, consensus.ErrStopped):
+		return &Error{Code: policy.CodeNoLeader}
+	case errors.Is(err, consensus.ErrBusy):
+		return &Error{Code: policy.CodeRateLimited}
+	case errors.Is(err, consensus.ErrTooLarge):
+		return errTooLarge()
+	case errors.Is(err, consensus.ErrUnknown),
+		errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return &Error{Code: policy.CodeTimeout, Outcome: unknown}
+	default:
+		return &Error{Code: codeInternal, Outcome: unknown}
+	}
+}
+
+// completeProblem makes the document of an Error, with the texts of its code where the Error has none.
+func (s *Server) completeProblem(e *Error) client.Problem {
+	p := client.Problem{
+		Type: typePrefix + string(e.Code), Title: e.Code.Message(), TitleZH: e.Code.MessageZH(),
+		Status: e.Code.Status(), Code: string(e.Code), Detail: e.Detail, DetailZH: e.DetailZH,
+		Origin: e.Origin, Retryable: e.Code.Retryable(), Outcome: e.Outcome, Field: e.Field, Region: e.Region,
+	}
+	if e.Code == codeInternal {
+		p.Title, p.TitleZH = "The gateway has a fault.", "系统内部错误。"
+		p.Retryable = true // the same request, with its id, has one effect at most
+	}
+	if e.status != 0 {
+		p.Status = e.status
+	}
+	if e.Code.Status() == http.StatusBadRequest {
+		explainField(&p)
+	}
+	if a, ok := recoveryAdvice[e.Code]; ok && p.Detail == "" {
+		p.Detail, p.DetailZH = a.en, a.zh
+	}
+	if p.Detail == "" {
+		p.Detail = p.Title
+	}
+	if p.DetailZH == "" {
+		p.DetailZH = p.TitleZH
+	}
+	if p.Origin == "" {
+		p.Origin = s.region
+	}
+	if p.Outcome == "" {
+		p.Outcome = client.OutcomeNone
+	}
+	return p
+}
+
+// answer is one answer on its way out, here or through another node.
+type answer struct {
+	status      int
+	code        policy.Code // of a problem, for metrics and logs
+	declined    bool        // a payment was asked for and is declined, for metrics and logs
+	replay      bool
+	retryAfter  bool
+	contentType string
+	body        []byte
+	signature   notice.Signature // of a list of notices
+	logged      bool             // by the leader
+	hindrance   hindrance
+}
+
+// document makes an answer with a value in JSON.
+func document(status int, value any) (answer, error) {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return answer{}, err
+	}
+	return answer{status: status, contentType: documentType, body: append(body, '\n')}, nil
+}
+
+func (s *Server) problemAnswer(p client.Problem) answer {
+	a, err := document(p.Status, p)
+	if err != nil { // a struct of strings: cannot be
+		a = answer{status: http.StatusInternalServerError}
+	}
+	a.contentType = problemType
+	a.code = policy.Code(p.Code)
+	a.retryAfter = p.Status == http.StatusTooManyRequests || p.Status == http.StatusServiceUnavailable
+	return a
+}
+
+// refusalAnswer is problemAnswer of an Error.
+func (s *Server) refusalAnswer(e *Error) answer { return s.problemAnswer(s.completeProblem(e)) }
+
+// sendAnswer writes an answer. That a client has gone away is not logged.
+func (s *Server) sendAnswer(w http.ResponseWriter, a answer) {
+	h := w.Header()
+	if leader := s.leaderAddress(); leader != "" {
+		h.Set(headerLeader, leader)
+	}
+	h.Set("Content-Type", a.contentType)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Cache-Control", "no-store")
+	if a.signature.Value != "" {
+		a.signature.SetHeaders(h)
+	}
+	if a.replay {
+		h.Set(headerReplay, "true")
+	}
+	if a.retryAfter {
+		h.Set("Retry-After", retryAfterSeconds)
+	}
+	if a.code == policy.CodeRegionRecovering {
+		h.Set("Retry-After", recoverySeconds)
+	}
+	w.WriteHeader(a.status)
+	if _, err := w.Write(a.body); err != nil {
+		return
+	}
+}

@@ -1,0 +1,102 @@
+package api
+
+// This file decides whose payments and grants a key may touch.
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	"gongji/gateway/internal/domain/policy"
+)
+
+// Reach lists the platforms that a key works for besides its own: it finds, confirms, cancels and refunds their
+// payments, and changes their grants. Payments of all other platforms are answered as if they did not exist: the
+// numbers of visits and bills are unique only within one hospital.
+type Reach struct {
+	All   bool
+	Names []string // of platforms
+}
+
+// reachKind is what a key wants to use of another platform.
+type reachKind uint8
+
+const (
+	reachPayments reachKind = iota // and their refunds
+	reachTraces                    // and evidence
+	reachGrants                    // changes of them
+)
+
+// mayReach reports whether a key may touch what a platform has made. A key without For was registered before the field
+// existed and keeps the rights that its roles had then: all, read and refunds reach the payments of every platform,
+// payments only the own ones. Traces and evidence were always for the own platform alone.
+func (p *Platform) mayReach(maker string, what reachKind) bool {
+	if maker == p.Platform {
+		return true
+	}
+	if p.For != nil {
+		return p.For.All || slices.Contains(p.For.Names, maker)
+	}
+	has := func(r Role) bool { return slices.Contains(p.Roles, r) }
+	switch what {
+	case reachPayments:
+		return has(RoleAll) || !has(RolePayments) && (has(RoleRead) || has(RoleRefunds))
+	case reachGrants:
+		return has(RoleAll)
+	case reachTraces:
+	}
+	return false
+}
+
+// ReachesAll reports whether a key without For finds everybody's payments by its roles alone.
+func (p *Platform) ReachesAll() bool { return p.For == nil && p.mayReach("", reachPayments) }
+
+// mayReach reports whether a caller may touch what a platform has made. Where unsigned requests are allowed, on a
+// testnet, their payments belong to nobody and everybody may touch them.
+func (s *Server) mayReach(c Caller, maker string, what reachKind) bool {
+	return c.Unsigned || maker == UnsignedPlatform && s.auth.unsigned || c.key != nil && c.key.mayReach(maker, what)
+}
+
+// checkMaker returns the platform that made a payment. A caller that does not work for it gets the answer for an
+// unknown payment, and the refusal is audited.
+func (s *Server) checkMaker(ctx context.Context, c *call, id string, what reachKind) (string, error) {
+	maker, err := s.service.PaymentMaker(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	if !s.mayReach(c.caller, maker, what) {
+		return "", s.refuseOtherMaker(c, id)
+	}
+	return maker, nil
+}
+
+// checkGrantMaker refuses a change of a grant that was made by a platform for which the caller does not work. Only the
+// acts of the beneficiary (accept, renounce, the order) may come from any platform.
+func (s *Server) checkGrantMaker(ctx context.Context, c *call, id string) error {
+	if s.mayReach(c.caller, "", reachGrants) {
+		return nil
+	}
+	names := []string{c.caller.Platform}
+	if c.caller.key.For != nil {
+		names = append(names, c.caller.key.For.Names...)
+	}
+	if s.auth.unsigned {
+		names = append(names, UnsignedPlatform)
+	}
+	made, err := s.service.IsGrantMaker(ctx, id, names)
+	if err == nil && !made {
+		err = s.refuseOtherMaker(c, id)
+	}
+	return err
+}
+
+// refuseOtherMaker answers not_found for what another platform has made, and audits it.
+func (s *Server) refuseOtherMaker(c *call, id string) error {
+	key := ""
+	if c.caller.Signed != nil {
+		key = c.caller.Signed.Key
+	}
+	s.auditRefusal("platform_refused", "not_its_own", slog.String("operation", c.operation), slog.String("key", key),
+		slog.String("code", string(policy.CodeNotFound)), slog.String("subject", id))
+	return &Error{Code: policy.CodeNotFound}
+}

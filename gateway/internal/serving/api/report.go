@@ -1,0 +1,109 @@
+package api
+
+// This file writes the one line of the log that a request gets, and its span.
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/tracing"
+)
+
+// subject is what a call was about, as far as it has come.
+type subject struct {
+	request, payment, refund, grant string
+	status                          string // of what was answered
+	lookedUp                        string // with traces: the payment's id, even if no payment came of it
+	fault                           error  // behind codeInternal
+}
+
+func (s *subject) noteResult(result any) {
+	switch r := result.(type) {
+	case client.Payment:
+		s.payment, s.status = r.PaymentID, r.Status
+	case client.Refund:
+		s.payment, s.refund, s.status = r.PaymentID, r.RefundID, r.Status
+	case client.Grant:
+		s.grant, s.status = r.GrantID, r.Status
+	}
+}
+
+// answerCall answers a known caller and reports it. Only the leader knows the ids, so the node that was called is told
+// to write no second line.
+func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer {
+	began, about := s.clock(), &c.subject
+	a := s.performCall(s.tracer.ExpectPayment(ctx, &about.lookedUp), op, c)
+	a.logged = true
+	if about.payment == "" {
+		if id, err := c.pathID(); err == nil && tracing.IsPaymentID(id) {
+			about.payment = id
+		}
+	}
+	traced := cmp.Or(about.lookedUp, about.payment)
+	if op.Write {
+		s.tracer.RecordSpan(tracing.Span{
+			Name: op.ID, Kind: tracing.Server, Payment: traced, Began: began, Platform: c.caller.Platform,
+			Root: op.ID == "createPayment" && about.lookedUp != "", Status: about.status, Code: string(a.code),
+			Failed: a.status >= http.StatusInternalServerError,
+		})
+	}
+	s.logCall(ctx, op, c, a, began)
+	return a
+}
+
+func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, began time.Time) {
+	about, level := &c.subject, judgeAnswer(a)
+	switch {
+	case about.fault != nil:
+		level = slog.LevelError
+	case op.Write && a.code != policy.CodeRateLimited:
+		level = max(level, slog.LevelInfo)
+	}
+	if !s.logger.Enabled(ctx, level) {
+		return
+	}
+	// The platform has chosen the id. That of a write which was carried out stands in the state in clear anyway.
+	if about.request != "" && (a.code != "" || namesNumber(strings.ToUpper(about.request))) {
+		about.request = "(withheld)"
+	}
+	attrs := describeAnswer(op, a, s.clock().Sub(began))
+	for _, id := range []slog.Attr{
+		slog.String("platform", c.caller.Platform), slog.String("request_id", about.request),
+		slog.String("payment_id", about.payment), slog.String("refund_id", about.refund),
+		slog.String("grant_id", about.grant), slog.String("result", about.status),
+		slog.String("trace_id", s.tracer.TraceID(cmp.Or(about.payment, about.lookedUp))),
+	} {
+		if id.Value.String() != "" {
+			attrs = append(attrs, id)
+		}
+	}
+	if a.replay {
+		attrs = append(attrs, slog.Bool("replay", true))
+	}
+	if about.fault != nil {
+		s.logger.LogAttrs(ctx, level, "request failed", append(attrs, slog.Any("error", about.fault))...)
+		return
+	}
+	s.logger.LogAttrs(ctx, level, "request", attrs...)
+}
+
+func judgeAnswer(a answer) slog.Level {
+	if a.status >= http.StatusInternalServerError && a.code != policy.CodeNotSupported ||
+		a.status == http.StatusUnauthorized || a.status == http.StatusForbidden {
+		return slog.LevelWarn
+	}
+	return slog.LevelDebug
+}
+
+func describeAnswer(op *operation, a answer, took time.Duration) []slog.Attr {
+	return []slog.Attr{
+		slog.String("operation", op.ID), slog.Int("status", a.status), slog.String("code", labelAnswer(a)),
+		slog.Float64("took_seconds", took.Seconds()),
+	}
+}

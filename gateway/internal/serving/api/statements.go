@@ -1,0 +1,52 @@
+package api
+
+// This file answers the calls about statements and quotas.
+
+import (
+	"context"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// statementDaysMax is how many days a statement may span: as long as request ids are kept.
+const statementDaysMax = 400
+
+func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
+	var who person.Person
+	var q ledger.StatementQuery
+	role, allowMissing := "", false
+	err := s.readQuestion(c, func(o *object) {
+		who = o.person("person", required)
+		role = o.word("role", required, client.RolePayer, client.RoleBeneficiary)
+		q.From, q.To = o.date("from"), o.date("to")
+		q.Limit, q.After = o.pageOptions()
+		allowMissing = o.flagOr("allow_missing", false)
+		if q.From.Valid() && q.To.Valid() && (q.To < q.From || q.To-q.From >= statementDaysMax) {
+			o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, "/to",
+				"to lies before from, or more than 400 days are asked for.", "结束日期早于开始日期，或查询区间超过400天。"))
+		}
+	})
+	if err != nil {
+		return answer{}, err
+	}
+	return answerPage(q.Limit, func(limit int) (any, error) {
+		q.Limit = limit
+		return s.service.Statement(ctx, who, role, q, allowMissing)
+	})
+}
+
+func answerQuota(ctx context.Context, s *Server, c *call) (answer, error) {
+	var who person.Person
+	limit, cursor := 0, ""
+	err := s.readQuestion(c, func(o *object) {
+		who = o.person("person", required)
+		limit, cursor = o.pageOptions()
+	})
+	if err != nil {
+		return answer{}, err
+	}
+	return answerWith(s.service.Quota(ctx, who, limit, cursor))
+}

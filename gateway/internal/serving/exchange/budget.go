@@ -1,0 +1,116 @@
+package exchange
+
+// This file bounds the time that a peer may cost this region for nothing, so that a hostile one cannot stop it.
+
+import (
+	"context"
+	"math"
+	"sync"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
+)
+
+// What a peer may cost this region for nothing: refused parcels and messages, repeats, and messages that the log has
+// written for nothing (ledger.PeerCost). A lane is read by one goroutine, so a flood never takes more than one
+// processor. Once the budget is used up the lane is read more slowly, with all that stands behind the flood; it is the
+// peer's own lane, where nobody else writes. Messages that have an effect are never counted.
+const (
+	budgetBurst   = 500 * time.Millisecond // of one processor, at once: the resends after an outage, see resendWindow
+	budgetDivisor = 50                     // and after that, one part in so many of one processor
+	delayMax      = time.Second            // the longest wait before one record
+)
+
+// Approximate costs, measured on one machine. Only their relation to each other matters.
+const (
+	costRecord    = 20 * time.Microsecond // to fetch a record and to read its head
+	costKilobyte  = time.Microsecond      // of what is fetched
+	costSignature = 120 * time.Microsecond
+	costUnwrap    = 100 * time.Microsecond
+	costRepeat    = costRecord + costSignature + costUnwrap
+	costMessage   = 20 * time.Microsecond
+	costQuery     = 200 * time.Microsecond // to look up what was asked, and to answer with nothing
+	costEntry     = 200 * time.Microsecond // a message in the log of three nodes
+)
+
+// costOf is what a refused parcel has cost, by how far it came.
+func costOf(why federation.Refusal, size int) time.Duration {
+	cost := costRecord + time.Duration(size)*costKilobyte/1024
+	switch why { //nolint:exhaustive // the others stand before the signature
+	case federation.RefusedSignature, federation.RefusedDisagreement, federation.RefusedRecipient, federation.RefusedEpoch:
+		return cost + costSignature
+	case federation.RefusedSeal, federation.RefusedRoot:
+		return cost + costSignature + costUnwrap
+	}
+	return cost
+}
+
+// budget is time that a peer may spend. One part in divisor of the time that passes comes back. Safe for concurrent
+// use.
+type budget struct {
+	divisor int64
+
+	mu    sync.Mutex
+	spent time.Duration
+	at    time.Time
+}
+
+// spendUpTo spends some time, unless more than most would then be spent. It returns what is spent, and whether this is.
+func (b *budget) spendUpTo(now time.Time, cost, most time.Duration) (time.Duration, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.at.IsZero() || now.Before(b.at) {
+		b.at = now
+	}
+	b.spent = max(b.spent-now.Sub(b.at)/time.Duration(b.divisor), 0)
+	b.at = now
+	if b.spent+cost > most {
+		return b.spent, false
+	}
+	b.spent += cost
+	return b.spent, true
+}
+
+func (b *budget) spend(now time.Time, cost time.Duration) { b.spendUpTo(now, cost, math.MaxInt64) }
+
+// delay is how long the reader has to wait until the budget is no longer overdrawn.
+func (b *budget) delay(now time.Time) time.Duration {
+	spent, _ := b.spendUpTo(now, 0, math.MaxInt64)
+	return min(max(spent-budgetBurst, 0)*time.Duration(b.divisor), delayMax)
+}
+
+// waitForBudget waits before a record is read, if the peer has used up its budget.
+func (t *term) waitForBudget(ctx context.Context, p *peer) {
+	for ctx.Err() == nil {
+		d := p.budget.delay(t.s.Now())
+		if d == 0 {
+			return
+		}
+		t.s.Metrics.delays.WithLabelValues(string(p.region)).Inc()
+		t.s.Metrics.delaySeconds.WithLabelValues(string(p.region)).Add(d.Seconds())
+		leader.Pause(ctx, d)
+	}
+}
+
+// Heartbeats pile up in a lane while this region has no leader. Taken for a flood, each hour of them would keep the
+// next leader from hearing the peer for 25 s.
+const (
+	beatsApart = 500 * time.Millisecond // half of the default, since the peer's timing is not known
+	beatAgeMax = 72 * time.Hour         // a long weekend; false dates gain a minute of one processor, once in a leadership
+)
+
+// excuseHeartbeat reports whether an empty parcel is dated at the pace of heartbeats, and so costs nothing.
+func (p *peer) excuseHeartbeat(dated, now time.Time) bool {
+	if dated.Sub(p.lastExcused) < beatsApart || dated.After(now) || now.Sub(dated) > beatAgeMax {
+		return false
+	}
+	p.lastExcused = dated
+	return true
+}
+
+// Bounds of the queries of one peer, as time: each takes queryTime, and so many at once queryBurst.
+const (
+	queryTime  = time.Second / 2000
+	queryBurst = 4000 * queryTime
+)

@@ -1,0 +1,177 @@
+package exchange
+
+// This file calls the core system outside for holds: it asks for the payer's account, holds, captures and releases.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// queueCall queues the call to the core that a hold or return waits for. If the queue is full it is dropped: the ledger
+// asks for it again.
+func (t *term) queueCall(id string) {
+	if t.s.Core == nil || t.s.isPending(t.s.Self) {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.queuedCalls[id] && trySend(t.callQueue, id) {
+		t.queuedCalls[id] = true
+	}
+}
+
+// queueOpenCalls queues the calls that an earlier leader left unfinished. Any leader may repeat a call with the same
+// reference.
+func (t *term) queueOpenCalls(ctx context.Context) error {
+	ids, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]string, error) { return v.Calls(), nil })
+	for _, id := range ids {
+		if ctx.Err() != nil {
+			break
+		}
+		t.queueCall(id)
+	}
+	return err
+}
+
+// makeCall makes the call that a hold, return or cover waits for, and writes the answer into the log. If the outcome is
+// unknown nothing is written, and the ledger later has the same call repeated with the same reference. It reports
+// whether the core gave no answer.
+func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
+	var h *ledger.HoldRecord
+	var back *ledger.ReturnRecord
+	var payer *ledger.PersonRecord
+	err := t.s.readOwnState(func(v ledger.View) error {
+		var err error
+		if back, err = v.Return(id); err != nil || back != nil {
+			return err
+		}
+		if h, err = v.Hold(id); err == nil {
+			payer, err = v.Person(account)
+		}
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	if back != nil {
+		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
+		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
+	}
+	who := person.Person{}
+	if payer != nil && payer.Sealed != nil {
+		if who, err = t.s.Vault.Open(payer.Sealed); err != nil {
+			t.s.Logger.LogAttrs(ctx, slog.LevelError, "a payer cannot be opened", slog.String("hold", id))
+			return false, nil //nolint:nilerr // said above; the other calls go on
+		}
+	}
+	if h != nil {
+		return t.makeHoldCall(ctx, h, who)
+	}
+	c, err := t.readCover(id)
+	return c != nil && t.makeCoverCall(ctx, c, who), err
+}
+
+func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {
+	if h.PendingCall() == hold.CallHold && h.IsDrawn() {
+		if free, err := t.freeDrawnMoney(ctx, h.GrantID, who); !free {
+			return true, err
+		}
+	}
+	call := func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) }
+	return h.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
+}
+
+// callAndPropose makes a call to the core and writes the answer into the log. It reports whether there was none: the
+// outcome is then unknown, and the ledger has the call repeated.
+func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context) (state.Command, error)) bool {
+	within, cancel := context.WithTimeout(ctx, t.s.Timing.CoreCall)
+	defer cancel()
+	done := t.s.Metrics.timeStage("core")
+	result, err := call(within)
+	done()
+	t.s.Metrics.countCoreCall(ctx, err)
+	if err != nil {
+		t.s.Metrics.undecidedCalls.Inc()
+		return true
+	}
+	_ = t.propose(ctx, result) // fails only when leadership ends; the next leader repeats the call
+	return false
+}
+
+// callForHold makes one call to the core. A refusal is a result and no error.
+func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person.Person) (*ledger.CoreResult, error) {
+	result := &ledger.CoreResult{HoldID: h.ID, Call: h.PendingCall()}
+	var err error
+	switch result.Call {
+	case hold.CallPerson:
+		var a adapters.Account
+		if a, err = t.s.Core.Person(ctx, ledger.CorePerson(who)); err == nil {
+			result.Facts = ledger.FactsOf(a, true)
+		}
+	case hold.CallHold:
+		err = t.askHold(ctx, h, who, result)
+	case hold.CallCapture:
+		err = t.s.Core.Capture(ctx, adapters.Call{Ref: h.ID + "/c", NotAfter: repeatUntil(h)}, h.ID, h.Take.Fen())
+	case hold.CallRelease:
+		err = t.askRelease(ctx, h, who)
+	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
+		return nil, errNotQuery
+	}
+	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {
+		result.Refused = string(refusal.Reason)
+		if refusal.Captured > 0 {
+			result.Amount = money.Amount(refusal.Captured)
+		}
+		return result, nil
+	}
+	return result, err
+}
+
+// askHold places a hold. A core that does not remember its refusals could still carry out an earlier attempt with the
+// same reference. Its refusal counts only after it has confirmed a release: then no hold can come any more.
+func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Person, result *ledger.CoreResult) error {
+	held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}, ledger.CorePerson(who), h.Amount.Fen(),
+		h.Floor().Fen())
+	if err == nil {
+		result.Amount, result.Unsecured = money.Amount(held), !t.s.Core.Capabilities().NativeHolds
+		return nil
+	}
+	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals {
+		return err
+	}
+	if t.s.Core.Release(ctx, adapters.Call{Ref: h.ID + "/r", NotAfter: repeatUntil(h)}, h.ID) != nil {
+		return adapters.ErrUnknown
+	}
+	return err
+}
+
+// askRelease releases a hold. A core whose release does not bind a hold that comes later is first asked for the hold
+// until it answers: then no hold can come any more.
+func (t *term) askRelease(ctx context.Context, h *ledger.HoldRecord, who person.Person) error {
+	if h.State == hold.Abandoning && !t.s.Core.Capabilities().ReleaseIsFinal {
+		_, err := t.s.Core.Hold(ctx, adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}, ledger.CorePerson(who), h.Amount.Fen(),
+			h.Floor().Fen())
+		if err != nil && !isRefusal(err) {
+			return err
+		}
+	}
+	return t.s.Core.Release(ctx, adapters.Call{Ref: h.ID + "/r", NotAfter: repeatUntil(h)}, h.ID)
+}
+
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[*adapters.RefusedError](err)
+	return ok
+}
+
+// repeatUntil is until when a decision may be carried out: it is repeated until the core answers, for a year.
+func repeatUntil(h *ledger.HoldRecord) time.Time { return h.DecideBy.AddDate(1, 0, 0) }

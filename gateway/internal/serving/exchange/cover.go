@@ -1,0 +1,59 @@
+package exchange
+
+// This file calls the core system outside for the holds that cover virtual limits.
+
+import (
+	"context"
+	"strings"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func isGrantID(id string) bool { return strings.HasPrefix(id, "g-") }
+
+func (t *term) readCover(grantID string) (*ledger.Cover, error) {
+	return leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (*ledger.Cover, error) { return v.Cover(grantID) })
+}
+
+// freeDrawnMoney makes a cover's calls until it no longer holds what legs have drawn from the limit, and reports
+// whether it got so far. Before that the core could refuse a leg for lack of money.
+func (t *term) freeDrawnMoney(ctx context.Context, grantID string, who person.Person) (bool, error) {
+	for range ledger.CoverHoldsMax + 2 { // a hold under way, each release, and a last look
+		c, err := t.readCover(grantID)
+		if err != nil || c == nil || c.Drawn == 0 {
+			return err == nil, err
+		}
+		if t.makeCoverCall(ctx, c, who) {
+			break
+		}
+	}
+	return false, nil
+}
+
+// makeCoverCall reports whether the core gave no answer. The calls never come too late, since no hold is given up
+// before it is answered. A refused hold is released too: then no earlier attempt can be carried out any more.
+func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Person) bool {
+	if c.Call == 0 {
+		return false
+	}
+	h, ref := c.FindCalledHold()
+	return t.callAndPropose(ctx, func(ctx context.Context) (state.Command, error) {
+		result := &ledger.CoverResult{GrantID: c.GrantID, Number: h.Number, Call: c.Call}
+		if c.Call == hold.CallHold {
+			held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: ref}, ledger.CorePerson(who), h.Amount.Fen(), 0)
+			reason := adapters.ReasonOf(err)
+			if reason == "" {
+				result.Held = money.Amount(held)
+				return result, err
+			}
+			result.Stale = reason == adapters.ReasonConflict || reason == adapters.ReasonReleased
+		}
+		return result, t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
+	})
+}

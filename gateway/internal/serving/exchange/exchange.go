@@ -1,0 +1,371 @@
+// Package exchange is the leader's traffic with the other regions and with a core system outside. It sends the
+// messages in the outboxes and takes in those of peers, asks and answers queries, makes the calls to the core system
+// that the log intends, and has the ledger handle what is due.
+//
+// Everything here may be done twice and by two leaders at once: messages are numbered, calls carry references, and
+// outcomes take effect only through the log. A node that loses leadership stops all of it; the next leader begins from
+// the state. Nothing here decides about money.
+//
+// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and recovery.go and linkrecovery.go after a
+// restore. Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go,
+// cover.go, refund.go, sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see:
+// alarm.go, metrics.go.
+package exchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/crypto"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/settle"
+	"gongji/gateway/internal/settlement/reconcile"
+	"gongji/gateway/internal/support/tracing"
+)
+
+// Timing has the waits of the leader's work. It stands in package settle, since programs outside know it there.
+type Timing = settle.Timing
+
+// DefaultTiming fits regions a country apart.
+func DefaultTiming() Timing {
+	return Timing{
+		Resend: time.Second, Heartbeat: time.Second, Unreachable: 5 * time.Second,
+		Query: 3 * time.Second, QueryAgain: time.Second,
+		AckDelay: 50 * time.Millisecond, AckLinger: 200 * time.Millisecond,
+		CoreCall: 5 * time.Second, SweepRate: 700,
+	}
+}
+
+// Deps are what an Exchange works with. Core is nil where the region keeps a Book.
+type Deps struct {
+	Self    federation.Region
+	Log     consensus.Log
+	Ledger  *ledger.Ledger
+	Bus     federation.Bus
+	Sealer  federation.Sealer
+	Ring    crypto.KeyRing
+	Vault   *vault.Vault
+	Tickets *evidence.Tickets
+	Core    adapters.Core
+	Now     func() time.Time // the wall clock of this node
+	Random  func([]byte)     // fills a slice with random bytes; it cannot fail
+	Logger  *slog.Logger
+	Metrics *Metrics
+	Audit   func(event string, attrs ...slog.Attr) // refusals of what peers send; must not block
+	Timing  Timing
+	Tracer  *tracing.Tracer // nil: no traces
+	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
+	Archives archive.Folder
+	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: Sealer is used.
+	NewLaneSealer func() federation.Sealer
+}
+
+// Exchange does the leader's traffic while this node leads, and answers what other packages ask about peers. Safe for
+// concurrent use.
+type Exchange struct {
+	Deps
+	waiters waitList
+	chains  reconcile.Chains
+
+	term atomic.Pointer[term] // nil on a node that does not lead
+}
+
+// term is the work of one leadership, and what it has to remember.
+type term struct {
+	searching sync.Mutex // held while a day is searched for a peer
+
+	s           *Exchange
+	work        *errgroup.Group // owns every goroutine of the term
+	presence    presence
+	ended       <-chan struct{}
+	peers       map[federation.Region]*peer
+	callQueue   chan string
+	mu          sync.Mutex
+	queuedCalls map[string]bool
+	pending     map[[federation.IDSize]byte]pendingQuery
+	slots       answerSlots  // bounds the answers to all peers together
+	changes     atomic.Int64 // of payments, since the last tick
+}
+
+// peer is one other region, as this leader knows it.
+type peer struct {
+	region  federation.Region
+	sealer  federation.Sealer       // opens all that the peer may send
+	wake    chan struct{}           // something is to be sent
+	queries chan federation.Message // queries and answers that wait for a parcel
+	inbound chan inboundParcel      // parcels that wait for the log
+	ackDue  chan struct{}           // an ack is to be sent
+	slots   answerSlots             // bounds the answers to this peer
+
+	budget     budget // for what it costs this region for nothing
+	queryLimit budget
+	ackTimer   ackTimer
+	leftovers  leftovers
+	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
+
+	lastExcused time.Time // see excuseHeartbeat; only the lane's reader uses it
+
+	mu           sync.Mutex
+	lastHeard    time.Time
+	lastDated    time.Time // of the parcel that was heard last; not after lastHeard
+	protocol     uint16    // that it has announced in that parcel
+	lastAcked    uint64
+	lastSent     uint64
+	lastParcel   time.Time // when the last one was published
+	outEpoch     uint64
+	unwrittenAck ledger.Parcel // the newest whose ack is not yet written to the log; without messages
+}
+
+// Bounds of the leader's queues.
+const (
+	peerQueueMax = 4096 // queries and answers waiting for one peer; more are dropped, and asked again
+	inboundMax   = 64   // parcels waiting for the log; then the lane is not read on
+	callsMax     = 4096 // holds waiting for a call to the core; more wait until they wake
+	callersMax   = 16   // calls to the core at the same time
+	// At most callersSilentMax of them are for accounts whose last call the core did not answer, so that the others find a
+	// place.
+	callersSilentMax = 8
+	answersMax       = 256 // queries being answered at the same time, of either kind; more are dropped, and asked again
+	// answersPeerMax bounds those of one peer, so that it cannot take the answers of the others.
+	answersPeerMax = 64
+	pendingMax     = 8192 // queries without an answer
+)
+
+// ErrUnreachable: the region has not been heard of for a while, or did not answer a query.
+var ErrUnreachable = errors.New("exchange: region unreachable")
+
+// ErrNotLeading: this node does not lead, so it asks nobody.
+var ErrNotLeading = errors.New("exchange: not leading")
+
+// New checks Deps and makes an Exchange. It starts nothing.
+func New(d Deps) (*Exchange, error) {
+	if d.Log == nil || d.Ledger == nil || d.Bus == nil || d.Sealer == nil || d.Ring == nil || d.Vault == nil ||
+		d.Tickets == nil || d.Now == nil || d.Random == nil || d.Logger == nil || d.Metrics == nil || d.Audit == nil {
+		return nil, errors.New("exchange: something is missing in Deps")
+	}
+	if d.Core != nil {
+		if c := d.Core.Capabilities(); !c.ReleaseIsFinal && !c.RemembersRefusals {
+			return nil, errors.New("exchange: the core system keeps neither rule 1 nor rule 2 of the contract: refused")
+		}
+	}
+	return &Exchange{Deps: d, waiters: waitList{waiting: map[string][]chan struct{}{}}}, nil
+}
+
+// Run does the leader's work whenever this node leads, until ctx ends.
+func (s *Exchange) Run(ctx context.Context) error { return leader.Run(ctx, s.Log, s.runTerm) }
+
+// runTerm does the work of one leadership. Its errors are faults of the state; everything else is logged and tried
+// again.
+func (s *Exchange) runTerm(ctx context.Context) error {
+	g, work := errgroup.WithContext(ctx)
+	t := &term{
+		s: s, work: g, peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
+		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
+		slots: newAnswerSlots(answersMax), ended: work.Done(),
+	}
+	s.term.Store(t)
+	defer func() {
+		s.term.Store(nil)
+		s.waiters.wakeAll() // whoever waits here looks again, and is told to go to the new leader
+	}()
+	g.Go(func() error {
+		// Who leads stands in the log, for traces. A leader that cannot write it has nothing else to write either.
+		_ = t.propose(work, &ledger.LeaderNote{Node: s.Log.Status().ID})
+		return nil
+	})
+	g.Go(func() error { return t.joinPeers(work) })
+	g.Go(func() error { return t.tickLedger(work) })
+	g.Go(func() error { return t.updateGauges(work) })
+	g.Go(func() error { return t.sweepGrants(work) })
+	g.Go(func() error { return t.compareLinks(work) })
+	g.Go(func() error { return s.makeRebuilder().Run(work) })
+	if s.Core != nil {
+		g.Go(func() error { return t.callCore(work) })
+		g.Go(func() error { return t.queueOpenCalls(work) })
+	}
+	return g.Wait()
+}
+
+// joinEvery is how often the directory is looked at for new peers.
+const joinEvery = time.Second
+
+// joinPeers starts the work for every region that the directory gives this one a lane with.
+func (t *term) joinPeers(ctx context.Context) error {
+	for ; ctx.Err() == nil; leader.Pause(ctx, joinEvery) {
+		t.presence.noteTime(t.s.Now())
+		dir := t.s.Ledger.InForce().Directory
+		if dir == nil || t.s.Ledger.InForce().History.Stage == ledger.StageRestored {
+			continue
+		}
+		for _, lane := range dir.Lanes(t.s.Self) {
+			if lane.From == t.s.Self {
+				t.joinPeer(ctx, lane.To)
+			}
+		}
+	}
+	return nil
+}
+
+func (t *term) joinPeer(ctx context.Context, region federation.Region) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.peers[region] != nil || len(t.peers) >= federation.MembersMax {
+		return
+	}
+	p := &peer{
+		sealer: t.s.makePeerSealer(),
+		region: region, wake: make(chan struct{}, 1), queries: make(chan federation.Message, peerQueueMax),
+		inbound: make(chan inboundParcel, inboundMax), ackDue: make(chan struct{}, 1),
+		slots: newAnswerSlots(answersPeerMax), budget: budget{divisor: budgetDivisor}, queryLimit: budget{divisor: 1},
+	}
+	t.peers[region] = p
+	t.work.Go(func() error { return t.sendParcels(ctx, p) })
+	t.work.Go(func() error { return t.receiveParcels(ctx, p) })
+	t.work.Go(func() error { return t.deliverParcels(ctx, p) })
+}
+
+func (t *term) peer(region federation.Region) *peer {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.peers[region]
+}
+
+// Notify takes what an applied entry asks the leader to do (ledger.Effects). The ledger calls it on every node. It
+// does not block.
+func (s *Exchange) Notify(e ledger.Effects) {
+	s.waiters.wakeWaiters(e.Payments)
+	s.waiters.wakeWaiters(e.Grants)
+	for _, r := range e.Acked {
+		s.waiters.wakeWaiters([]string{ackKey(r)})
+	}
+	t := s.term.Load()
+	if len(e.Alarms)+len(e.Untrusted) > 0 && (t != nil || s.isLeader()) {
+		s.reportAlarms(e.Alarms)
+		s.reportUntrusted(e.Untrusted)
+	}
+	if t == nil {
+		return
+	}
+	t.changes.Add(int64(len(e.Payments)))
+	for _, r := range e.Peers {
+		if p := t.peer(r); p != nil {
+			trySend(p.wake, struct{}{})
+		}
+	}
+	for _, r := range e.AckDue {
+		if p := t.peer(r); p != nil {
+			p.scheduleAck()
+		}
+	}
+	for _, id := range e.Calls {
+		t.queueCall(id)
+	}
+	for _, x := range e.Violations {
+		t.auditViolation(x)
+	}
+	for _, w := range e.PeerCosts {
+		t.chargePeerCost(w)
+	}
+}
+
+// isLeader reports whether this node leads, also before the work of its term has begun: the first entry after a
+// change of leader raises the alarms of all deadlines that passed meanwhile.
+func (s *Exchange) isLeader() bool {
+	l, _ := s.Log.Leadership()
+	return l.Leader
+}
+
+// trySend sends a value unless the channel is full, and reports whether it did.
+func trySend[T any](c chan<- T, value T) bool {
+	select {
+	case c <- value:
+		return true
+	default:
+		return false
+	}
+}
+
+// scheduleAck has the sender send an ack soon.
+func (p *peer) scheduleAck() { trySend(p.ackDue, struct{}{}) }
+
+// IsReachable reports whether a region has been heard of lately. A new leader has not listened for long enough yet, so
+// at first it counts every region as reachable. So does a node that no longer leads: it does not listen at all.
+func (s *Exchange) IsReachable(region federation.Region) bool {
+	if region == s.Self {
+		return true
+	}
+	t := s.term.Load()
+	if t == nil {
+		return true
+	}
+	now := s.Now()
+	listened := now.Sub(t.presence.noteTime(now))
+	p := t.peer(region)
+	if p == nil {
+		return listened < s.Timing.Unreachable
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return min(now.Sub(p.lastHeard), listened) < s.Timing.Unreachable
+}
+
+// readState reads the region's newest state.
+func (s *Exchange) readState(ctx context.Context, read func(ledger.View) error) error {
+	return leader.Read(ctx, s.Log, func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
+}
+
+// readOwnState reads this node's own state, which may be behind.
+func (s *Exchange) readOwnState(read func(ledger.View) error) error {
+	return s.Log.ReadStale(func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
+}
+
+// Peers describes the links, as this node's state has them.
+func (s *Exchange) Peers() ([]admin.Link, error) {
+	dir := s.Ledger.InForce().Directory
+	if dir == nil {
+		return nil, nil
+	}
+	var out []admin.Link
+	err := s.readOwnState(func(v ledger.View) error {
+		for _, lane := range dir.Lanes(s.Self) {
+			if lane.From != s.Self {
+				continue
+			}
+			link, err := v.Link(lane.To)
+			if err != nil {
+				return fmt.Errorf("exchange: link with %s: %w", lane.To, err)
+			}
+			st := admin.Link{
+				Region: string(lane.To), Acked: link.Out.Acked,
+				Waiting: link.Out.Waiting(), Applied: link.In.Applied, Forked: link.In.Forked, NewEpoch: link.NewEpoch,
+				OutEpoch: link.Out.Epoch, InEpoch: link.In.Epoch, Stopped: stopReason(&link), Recovery: recoveryOf(&link),
+			}
+			if t := s.term.Load(); t != nil {
+				st.Reachable = s.IsReachable(lane.To)
+				if p := t.peer(lane.To); p != nil {
+					p.mu.Lock()
+					st.Heard, st.Sent = p.lastHeard, p.lastSent
+					p.mu.Unlock()
+				}
+			}
+			out = append(out, st)
+		}
+		return nil
+	})
+	return out, err
+}

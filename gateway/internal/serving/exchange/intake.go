@@ -1,0 +1,255 @@
+package exchange
+
+// This file checks what arrives in a peer's lane: it drops what is not authentic, passes queries and answers on, and
+// prepares numbered messages for the log.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
+)
+
+// queryWindow: a query older or newer than that is refused, since nobody waits for its answer.
+const queryWindow = 30 * time.Second
+
+// Why a message of an authentic parcel is refused; stable, they name counters and audit lines. Numbered messages are
+// refused in the log, where each has its own answer: see ledger.Violation.
+const (
+	refusedClass       = "class"           // a body that does not travel in that class
+	refusedPair        = "pair_closed"     // a query of a region that this one is not open with
+	refusedStale       = "query_stale"     // a query of another time
+	refusedReplay      = "query_replayed"  // a query in a parcel so old that it may have been here before
+	refusedRate        = "query_rate"      // more queries than one peer may ask
+	refusedUnasked     = "answer_unasked"  // an answer that nobody waits for, any more or at all
+	refusedOtherRegion = "answer_stranger" // an answer of another region than the one asked
+	refusedUnreadable  = "persons_unreadable"
+	refusedLookUp      = "look_up"           // a look-up that names a wrong person, or shows no credential
+	refusedStatement   = "statement_not_own" // asks for the statement of another region's person
+	refusedTrace       = "trace_not_own"     // asks for the trace of a payment of this region that it has no part in
+	refusedDisagree    = "ticket_unsure"     // the engines disagree on a ticket's signature: the message waits
+)
+
+// refuseMessage counts and audits one message of a peer.
+func (t *term) refuseMessage(p *peer, reason, id string) {
+	t.s.Metrics.countRefusedMessage(p.region, reason)
+	attrs := []slog.Attr{slog.String("peer", string(p.region)), slog.String("reason", reason)}
+	if id != "" {
+		attrs = append(attrs, slog.String("id", id))
+	}
+	t.s.Audit("message_refused", attrs...)
+	p.budget.spend(t.s.Now(), costMessage)
+}
+
+// openRecord opens one record of the lane. One that is not authentic is dropped, counted and audited; its messages come
+// again, as after a loss.
+func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, rec federation.Record) {
+	dir := t.s.Ledger.InForce().Directory
+	if dir == nil {
+		return
+	}
+	now := t.s.Now()
+	r := federation.Receiver{
+		Directory: dir, Sealer: p.sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
+		Epoch: p.inEpoch.Load(), Seen: seen,
+	}
+	history := t.s.Ledger.InForce().History
+	if history.IsPending(p.region) {
+		r.Epoch = 0 // parcels of old epochs are read as evidence, and never applied
+	}
+	done := t.s.Metrics.timeStage("crypto")
+	opened, err := r.Unpack(rec.Value)
+	done()
+	if err != nil {
+		why := federation.Refusal("fault")
+		if refusal, ok := errors.AsType[*federation.RefusedError](err); ok {
+			why = refusal.Why
+		}
+		p.leftovers.noteRefusal(why)
+		p.budget.spend(now, costOf(why, len(rec.Value)))
+		t.s.Metrics.countRefused(p.region, why)
+		t.s.Audit("parcel_refused", slog.String("peer", string(p.region)), slog.String("reason", string(why)),
+			slog.Int64("offset", rec.Offset))
+		t.queueForLog(ctx, p, ledger.Parcel{}, rec) // so that the next leader does not read it again
+		return
+	}
+	age := seen.Note(&opened.Header, now)
+	p.noteLife(age, &opened.Header, now)
+	if history.IsPending(p.region) {
+		p.leftovers.takeMessages(opened, t.s.Self, history.Began, now)
+	} else if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
+		p.budget.spend(now, costRecord+costSignature)
+	}
+	p.ackTimer.noteAck(opened.Header.Ack.Epoch, opened.Header.Ack.Number)
+	t.s.Metrics.countParcel(p.region, "in", len(opened.Messages))
+	t.dispatch(ctx, p, opened, age, rec)
+}
+
+// noteLife takes a parcel as a sign that the peer is alive, unless it is older than the last: that may be a replay. A
+// date in the future counts as now, or a leader whose clock was ahead would silence its successor until then.
+func (p *peer) noteLife(age federation.Age, h *federation.Header, now time.Time) {
+	dated := h.Time
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if age == federation.Old || !dated.After(p.lastDated) || now.Sub(dated).Abs() > federation.LiveWindow {
+		return
+	}
+	p.lastHeard, p.lastDated, p.protocol = now, dated, h.Protocol
+	if dated.After(now) {
+		p.lastDated = now
+	}
+}
+
+// dispatch hands queries and answers to those who wait, and numbered messages to the log.
+func (t *term) dispatch(ctx context.Context, p *peer, o *federation.Opened, age federation.Age, rec federation.Record) {
+	parcel := ledger.Parcel{
+		Epoch: o.Header.Epoch, AckEpoch: o.Header.Ack.Epoch, AckNumber: o.Header.Ack.Number,
+		AckChain: o.Header.Ack.Chain[:], Protocol: o.Header.Protocol, Header: o.Raw, Signature: o.Signature,
+		SignKey: o.Header.SignKey,
+	}
+	prove := o.Prover(t.s.Sealer.Hash)
+	var queries []peerQuery
+	unsure := false // set by a message that has to come again; the numbered ones behind it come with it
+	for i := range o.Messages {
+		m := &o.Messages[i]
+		switch m.Class {
+		case federation.Query:
+			if ask := t.vetQuery(p, o, m, age); ask != nil {
+				queries = append(queries, peerQuery{m, ask})
+			}
+		case federation.Answer:
+			t.receiveAnswer(ctx, p, m, prove(i))
+		case federation.Numbered:
+			if unsure || t.s.isPending(p.region) {
+				continue
+			}
+			in, sure := t.prepareInbound(ctx, p, m)
+			if unsure = !sure; sure {
+				parcel.Messages = append(parcel.Messages, in)
+			}
+		}
+	}
+	t.serveQueries(ctx, p, queries)
+	if len(parcel.Messages) > 0 {
+		for _, leaf := range o.Leaves {
+			parcel.Leaves = append(parcel.Leaves, leaf[:]...)
+		}
+	}
+	t.queueForLog(ctx, p, parcel, rec)
+}
+
+// queueForLog queues a parcel for the goroutine that writes it into the log.
+func (t *term) queueForLog(ctx context.Context, p *peer, parcel ledger.Parcel, rec federation.Record) {
+	select {
+	case p.inbound <- inboundParcel{parcel, rec.Offset + 1, len(rec.Value)}:
+	case <-ctx.Done():
+	}
+}
+
+// vetQuery returns what a query asks, or nil if the peer may not ask it now.
+func (t *term) vetQuery(p *peer, o *federation.Opened, m *federation.Message, age federation.Age) *wirepb.Body {
+	now := t.s.Now()
+	off := now.Sub(o.Header.Time)
+	body, err := wire.Decode(m.Body)
+	switch {
+	case err != nil || !isQuery(body):
+		t.refuseMessage(p, refusedClass, "")
+	case off >= queryWindow || off <= -queryWindow:
+		t.refuseMessage(p, refusedStale, "")
+	case age == federation.Old:
+		t.refuseMessage(p, refusedReplay, "")
+	case !t.mayAsk(now, p.region, body):
+		t.refuseMessage(p, refusedPair, "")
+	default:
+		if _, may := p.queryLimit.spendUpTo(now, queryTime, queryBurst); may {
+			return body
+		}
+		t.s.Metrics.countDroppedQuery(p.region)
+		t.refuseMessage(p, refusedRate, "")
+	}
+	return nil
+}
+
+// isQuery reports whether a body may travel as a query.
+func isQuery(b *wirepb.Body) bool {
+	switch b.GetKind().(type) {
+	case *wirepb.Body_LookUp, *wirepb.Body_Quote, *wirepb.Body_CheckPerson, *wirepb.Body_StatementAsk,
+		*wirepb.Body_LinkAsk, *wirepb.Body_TraceAsk:
+		return true
+	}
+	return false
+}
+
+// mayAsk reports whether a peer may ask a query of this kind. One that leads to a new hold needs a pair that is open
+// now, one about persons a pair that is listed, even if the directory has expired. A link and a trace may always be
+// asked about: what has begun must be able to end, and to be shown.
+func (t *term) mayAsk(now time.Time, peer federation.Region, b *wirepb.Body) bool {
+	switch b.GetKind().(type) {
+	case *wirepb.Body_LinkAsk, *wirepb.Body_TraceAsk:
+		return true
+	case *wirepb.Body_CheckPerson, *wirepb.Body_StatementAsk:
+		return t.s.Ledger.InForce().PairListed(now, peer)
+	}
+	in := t.s.Ledger.InForce()
+	in.Pauses = nil // the peer cannot know of a pause, so it gets an answer that says so
+	return in.PairOpen(now, peer)
+}
+
+// prepareInbound prepares a numbered message for the log: it replaces clear persons by tokens and sealed identities,
+// and checks the ticket of a hold request. It reports false for a message that has to come again, because its ticket
+// could not be judged or the keys at rest cannot be reached.
+func (t *term) prepareInbound(ctx context.Context, p *peer, m *federation.Message) (ledger.InMessage, bool) {
+	in := ledger.InMessage{
+		Number: m.Number, Chain: m.Chain, Salt: m.Salt, Body: m.Body,
+		PersonsSalt: m.PersonsSalt, PersonsDigest: m.PersonsDigest,
+	}
+	var who person.Person
+	if len(m.Persons) > 0 {
+		var err error
+		if who, err = vault.DecodeClear(m.Persons); err != nil {
+			t.refuseMessage(p, refusedUnreadable, "")
+		} else if person, err := t.s.Vault.Person(who, t.s.Vault.NewPersonNumber()); err != nil {
+			t.s.Logger.LogAttrs(ctx, slog.LevelError, "a person could not be sealed; the message has to come again",
+				slog.String("peer", string(p.region)), slog.String("error", err.Error()))
+			return in, false
+		} else {
+			in.Person = &person
+		}
+	}
+	body, err := wire.Decode(m.Body)
+	if err != nil {
+		return in, true
+	}
+	sure := true
+	if h := body.GetHoldRequest(); h != nil {
+		in.Ticket, sure = t.checkTicket(p, h, evidence.Beneficiary{Who: who, Salt: m.PersonsSalt})
+	}
+	return in, sure
+}
+
+// checkTicket returns why the ticket of a hold request is refused, empty for a good one. It reports false if that is
+// not known, because the engines disagree.
+func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Beneficiary) (policy.Code, bool) {
+	err := t.s.Tickets.Check(t.s.Ledger.InForce().Directory, p.region, h, who, t.s.Now())
+	if err == nil {
+		return "", true
+	}
+	if r, ok := errors.AsType[*federation.RefusedError](err); ok && r.Why == federation.RefusedDisagreement {
+		t.refuseMessage(p, refusedDisagree, h.GetHoldId())
+		return "", false
+	}
+	t.s.Metrics.tickets.WithLabelValues(string(p.region)).Inc()
+	t.s.Audit("ticket_refused", slog.String("peer", string(p.region)), slog.String("hold", h.GetHoldId()),
+		slog.String("reason", err.Error()))
+	p.budget.spend(t.s.Now(), costSignature)
+	return policy.CodeNotFound, true
+}

@@ -1,0 +1,102 @@
+package exchange
+
+// This file reads what a peer's lane has kept from the time that a restore has lost. Those messages are never applied.
+// They only show which requests the peer may have paid, and from which accounts it may have taken money.
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// leftovers is what one leader has read of a lane while the peer is pending.
+type leftovers struct {
+	mu    sync.Mutex
+	ids   map[string]bool // of the holds that the peer has placed, and of the grants that it has asked to use
+	ended bool            // the reader has reached the present
+	gap   bool            // records were deleted or unreadable, or there are too many ids
+}
+
+// findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
+func (s *Exchange) findFirstOffset(peer federation.Region, link *ledger.LinkRecord) (int64, error) {
+	if !s.isPending(peer) {
+		return link.NextOffset, nil
+	}
+	source, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (ledger.Source, error) {
+		return v.Source(peer)
+	})
+	if source.Scanned {
+		return link.NextOffset, err
+	}
+	return source.Offset, err
+}
+
+// noteFetch records the result of a fetch that started at an offset.
+func (l *leftovers) noteFetch(offset int64, records []federation.Record, next int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.gap = l.gap || next-int64(len(records)) != offset
+	l.ended = l.ended || len(records) == 0
+}
+
+func (l *leftovers) noteGap() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.gap = true
+}
+
+// noteRefusal counts a parcel as missing if the nodes before the restore may have been able to read it.
+func (l *leftovers) noteRefusal(why federation.Refusal) {
+	if slices.Contains([]federation.Refusal{
+		federation.RefusedDowngrade, federation.RefusedKeyUnknown, federation.RefusedKeyRevoked,
+		federation.RefusedDisagreement, federation.RefusedSeal, "fault",
+	}, why) {
+		l.noteGap()
+	}
+}
+
+// takeMessages notes the holds and grants that a parcel names, and empties the parcel if it is from before the
+// restore.
+func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, began, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range o.Messages {
+		body, _ := wire.Decode(o.Messages[i].Body) // a nil body has no response
+		id := body.GetHoldRequest().GetGrantId()
+		if a := body.GetHoldAnswer(); a.GetAmount() > 0 {
+			id = a.GetHoldId()
+		}
+		if ledger.RegionOfID(id) == self && ledger.IsWellFormed(body) && !l.gap {
+			if l.ids == nil {
+				l.ids = map[string]bool{}
+			}
+			l.ids[id] = true
+			l.gap = len(l.ids) > ledger.SuspectsMax
+		}
+	}
+	if now.Sub(o.Header.Time) >= queryWindow {
+		o.Messages = nil
+	}
+	l.ended = l.ended || o.Header.Time.After(began)
+}
+
+// listLeftovers implements recovery.Rebuilder.Leftovers.
+func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
+	t := s.term.Load()
+	if t == nil || t.peer(region) == nil {
+		return nil, false
+	}
+	l := &t.peer(region).leftovers
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.ended || l.gap {
+		return nil, false
+	}
+	return slices.Sorted(maps.Keys(l.ids)), true
+}

@@ -1,0 +1,270 @@
+package exchange
+
+// This file answers what a region is asked about its own people: who may pay for a beneficiary, what a payer's home
+// would hold, whether somebody is insured.
+
+import (
+	"context"
+	"fmt"
+
+	"gongji/adapters"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// offersMax is how many grants a look-up offers: more than a payment ever asks.
+const offersMax = 32
+
+// InsuredPerson is a person with what the region knows of them.
+type InsuredPerson struct {
+	No    string        // person number, empty for one whom the state does not know
+	Who   person.Person // with the name as the state has it
+	Facts ledger.Facts  // Known is false for a number that the region does not know, or knows under another name
+
+	unknown bool // the core system does not know the number itself, under any name
+}
+
+// PersonFacts asks the region's Book or core about a person, and returns the person number too. Errors:
+// adapters.ErrUnavailable and ErrUnknown.
+func (s *Exchange) PersonFacts(ctx context.Context, who person.Person) (string, ledger.Facts, error) {
+	i, err := s.FindInsured(ctx, who)
+	return i.No, i.Facts, err
+}
+
+// FindInsured finds a person in the state and asks the region's Book or core about them. The result has the name that
+// a command about the person has to carry.
+func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredPerson, error) {
+	i := InsuredPerson{Who: who}
+	err := s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
+		return s.readState(ctx, func(v ledger.View) error {
+			found, failed := v.FindPerson(tokens)
+			if failed != nil || found.Person == nil {
+				return failed
+			}
+			i.No = found.No
+			named, stored, failed := s.Vault.IsStored(found, who)
+			i.Who = stored
+			if failed != nil || s.Core != nil || !named {
+				return failed
+			}
+			i.Facts, _, failed = v.Account(i.No)
+			return failed
+		})
+	})
+	if err != nil || s.Core == nil {
+		return i, err
+	}
+	f, reason, err := s.coreFacts(ctx, who)
+	i.Facts, i.unknown = f, reason == adapters.ReasonUnknownPerson
+	return i, err
+}
+
+// coreFacts asks a core outside about a person. A refusal is no error: it gives empty facts, and its reason.
+func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Facts, adapters.Reason, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
+	defer cancel()
+	a, err := s.Core.Person(ctx, ledger.CorePerson(who))
+	s.Metrics.countCoreCall(ctx, err)
+	if isRefusal(err) {
+		return ledger.Facts{}, adapters.ReasonOf(err), nil
+	}
+	if err != nil {
+		return ledger.Facts{}, "", fmt.Errorf("exchange: the core was asked about a person: %w", err)
+	}
+	return ledger.FactsOf(a, true), "", nil
+}
+
+// endInsurance ends the grants to a beneficiary whose insurance here has ended, as a look-up has just found. It
+// writes nothing if there is nothing to end. If it cannot write, the next look-up or the daily sweep does.
+func (t *term) endInsurance(ctx context.Context, no string) error {
+	ends, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (bool, error) {
+		return v.HasGrantsToEnd(no, t.s.Now())
+	})
+	if err != nil || !ends {
+		return err
+	}
+	_ = t.propose(ctx, &ledger.EndInsurance{Person: no})
+	return nil
+}
+
+// lookUp answers, at the beneficiary's home, who may pay. It checks identity, credential, insurance and own account,
+// and lists the grants in the order of use. The signed answer is the ticket that payers' homes demand with a hold
+// request.
+func (t *term) lookUp(
+	ctx context.Context, from federation.Region, q *wirepb.LookUp, who person.Person,
+) (*wirepb.Ticket, error) {
+	ticket := &wirepb.Ticket{
+		PaymentId: q.GetPaymentId(), VisitRegion: string(from), Amount: q.GetAmount(), Expires: q.GetExpires(),
+	}
+	if t.s.Ledger.InForce().IsPaused(from) {
+		ticket.Code = string(policy.CodeRegionPairClosed)
+		return ticket, nil
+	}
+	if t.s.Ledger.InForce().History.InRecovery() {
+		ticket.Code = string(policy.CodeRegionUnreachable) // older releases know no better code
+		return ticket, nil
+	}
+	if who.Region != string(t.s.Self) {
+		ticket.Code = string(policy.CodeIdentityMismatch)
+		return ticket, nil
+	}
+	if from != t.s.Self && q.GetCredential() != "e_credential" && !q.GetRemoteUse() {
+		ticket.Code = string(policy.CodeRemoteUseRequired)
+		return ticket, nil
+	}
+	i, err := t.s.FindInsured(ctx, who)
+	if err != nil {
+		return nil, err
+	}
+	no, f := i.No, i.Facts
+	// A wrong name says nothing about the owner of the number. What the core says of the number itself does.
+	if no != "" && (i.unknown || f.Known && f.Standing().BeneficiaryInsuranceEnded()) {
+		if err = t.endInsurance(ctx, no); err != nil {
+			return nil, err
+		}
+	}
+	if err = grant.CheckBeneficiary(f.Standing()); err != nil {
+		ticket.Code = string(policy.CodeOf(err))
+		return ticket, nil
+	}
+	if err = t.checkPremium(ctx, policy.Purpose(q.GetPremium()), i, ticket); err != nil || ticket.GetCode() != "" {
+		return ticket, err
+	}
+	rules, err := t.s.Ledger.InForce().Rules.At(policy.Day(t.s.Now()))
+	if err != nil {
+		rules = nil // a region without rules: the own account has to be used up first
+	}
+	err = rules.CheckOwnAccount(
+		f.Balance.Less(f.Held), money.Amount(q.GetSelfBorne()), money.Amount(q.GetOwnAccountPaid()))
+	if err != nil {
+		ticket.Code = string(policy.CodeOf(err))
+		return ticket, nil
+	}
+	return ticket, t.addOffers(ctx, no, q, ticket)
+}
+
+// addOffers writes the grants that may be used into the ticket, in the order of use, and declines the others with the
+// reason.
+func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticket *wirepb.Ticket) error {
+	day := policy.Day(t.s.Now())
+	ordered, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) ([]ledger.IndexRecord, error) {
+		switch {
+		case q.GetNamed():
+			return namedGrants(v, no, q.GetGrants())
+		case no == "":
+			return nil, nil
+		}
+		return v.UsableGrants(no, day)
+	})
+	if err != nil {
+		return err
+	}
+	for i := range ordered {
+		e, home := ordered[i].Entry, ordered[i].PayerRegion
+		if e.Disposition(day) == grant.Ask {
+			if len(ticket.Offers) < offersMax {
+				ticket.Offers = append(ticket.Offers, &wirepb.Offer{GrantId: e.ID, Region: home})
+			}
+			continue
+		}
+		code := policy.CodeGrantNotActive // grants that are passed over are in the list only if the payment names them
+		if home == "" {
+			code = policy.CodeNotFound
+		}
+		ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
+			GrantId: e.ID, Region: home, Code: string(code),
+			OffersBefore: int32(len(ticket.Offers)), //nolint:gosec // at most offersMax
+		})
+	}
+	return nil
+}
+
+// namedGrants returns the grants that a payment names, in that order. One that is not this person's has only its id.
+func namedGrants(v ledger.View, no string, ids []string) ([]ledger.IndexRecord, error) {
+	out := make([]ledger.IndexRecord, len(ids))
+	for i, id := range ids {
+		rec, err := v.IndexRecord(id)
+		if err != nil {
+			return nil, err
+		}
+		if out[i].Entry.ID = id; rec != nil && rec.Beneficiary == no {
+			out[i] = *rec
+		}
+	}
+	return out, nil
+}
+
+// quoteHold answers what this region, a payer's home, would hold.
+func (t *term) quoteHold(
+	ctx context.Context, from federation.Region, q *wirepb.Quote, who person.Person,
+) (*wirepb.QuoteAnswer, error) {
+	facts, err := t.payerFacts(ctx, q.GetGrantId())
+	if err != nil {
+		return nil, err
+	}
+	var out ledger.QuoteResult
+	err = t.s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
+		var failed error
+		out, failed = leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (ledger.QuoteResult, error) {
+			return v.Quote(t.s.Now(), ledger.QuoteRequest{
+				Origin: from, GrantID: q.GetGrantId(), Amount: money.Amount(q.GetAmount()),
+				Purpose: policy.Purpose(q.GetPurpose()), Institution: q.GetInstitution(), VisitID: q.GetVisitId(),
+				Beneficiary: tokens,
+			}, facts, t.s.Ledger.InForce())
+		})
+		return failed
+	})
+	return &wirepb.QuoteAnswer{
+		Amount: out.Amount.Fen(), LimitedBy: string(out.LimitedBy), Code: string(out.Code),
+		Payer: out.Payer, PayerName: out.PayerName,
+	}, err
+}
+
+// payerFacts asks a core outside about the payer of a grant; nil with a Book.
+func (t *term) payerFacts(ctx context.Context, grantID string) (*ledger.Facts, error) {
+	if t.s.Core == nil {
+		return nil, nil //nolint:nilnil // the Book is in the state
+	}
+	var sealed []byte
+	err := t.s.readState(ctx, func(v ledger.View) error {
+		g, err := v.Grant(grantID)
+		if err != nil || g == nil {
+			return err
+		}
+		p, err := v.Person(string(g.Payer))
+		if p != nil {
+			sealed = p.Sealed
+		}
+		return err
+	})
+	if err != nil || sealed == nil {
+		return &ledger.Facts{}, err
+	}
+	who, err := t.s.Vault.Open(sealed)
+	if err != nil {
+		return nil, err
+	}
+	f, _, err := t.s.coreFacts(ctx, who)
+	return &f, err
+}
+
+// checkPerson says whether a person is known here and insured, for a grant made elsewhere.
+func (t *term) checkPerson(ctx context.Context, who person.Person) (*wirepb.CheckPersonAnswer, error) {
+	a := &wirepb.CheckPersonAnswer{}
+	if who.Region != string(t.s.Self) {
+		return a, nil
+	}
+	_, f, err := t.s.PersonFacts(ctx, who)
+	if err != nil {
+		return nil, err
+	}
+	a.Known = f.Known
+	a.Scheme, a.Status = int32(f.Scheme), int32(f.Status) //nolint:gosec // dictionary words of three digits
+	return a, nil
+}

@@ -1,0 +1,280 @@
+package exchange
+
+// This file has the metrics of the leader's traffic. docs/operations/alarms.md says what operators do about them.
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/metric"
+)
+
+// Metrics counts the leader's work. It is registered on what is handed in.
+type Metrics struct {
+	parcels         *prometheus.CounterVec
+	messages        *prometheus.CounterVec
+	refusals        *prometheus.CounterVec
+	messageRefusals *prometheus.CounterVec
+	delays          *prometheus.CounterVec
+	delaySeconds    *prometheus.CounterVec
+	resends         *prometheus.CounterVec
+	rewinds         *prometheus.CounterVec
+	repeats         *prometheus.CounterVec
+	tickets         *prometheus.CounterVec
+	queries         *prometheus.CounterVec
+	stages          *prometheus.CounterVec
+	stageSeconds    *prometheus.HistogramVec
+	peerSeconds     *prometheus.HistogramVec
+	coreCalls       *prometheus.CounterVec
+	stops           *prometheus.GaugeVec
+	alarms          *prometheus.CounterVec
+	openAlarms      *prometheus.GaugeVec
+	opens           *prometheus.GaugeVec
+	overdue         *prometheus.GaugeVec
+	outbox          *prometheus.GaugeVec
+	unreachable     *prometheus.GaugeVec
+	expires         prometheus.Gauge
+	undecidedCalls  prometheus.Counter
+	sweeps          *prometheus.CounterVec
+	sweepEnd        prometheus.Gauge
+	sweepDue        prometheus.Gauge
+}
+
+// NewMetrics makes the counters and registers them.
+func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
+	set := metric.NewSet(reg)
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return set.GaugeVec(name, "On the leader: "+help, labels...)
+	}
+	m := &Metrics{
+		parcels:  set.CounterVec("gongji_parcels_total", "Parcels by peer and direction.", "peer", "direction"),
+		messages: set.CounterVec("gongji_messages_total", "Messages in parcels by peer and direction.", "peer", "direction"),
+		refusals: set.CounterVec("gongji_parcels_refused_total", "Parcels refused, by peer and reason.", "peer", "reason"),
+		messageRefusals: set.CounterVec("gongji_messages_refused_total",
+			"Messages of authentic parcels that were refused, by peer and reason.", "peer", "reason"),
+		delays: set.CounterVec("gongji_lane_delays_total",
+			"Times that a lane was not read on because its peer had cost too much for nothing.", "peer"),
+		delaySeconds: set.CounterVec("gongji_lane_delayed_seconds_total", "Seconds of gongji_lane_delays_total.", "peer"),
+		resends:      set.CounterVec("gongji_messages_resent_total", "Messages sent again for want of an ack.", "peer"),
+		rewinds:      set.CounterVec("gongji_lanes_rewound_total", "Times the bus had lost a lane.", "peer"),
+		repeats: set.CounterVec("gongji_messages_repeated_total",
+			"Messages that came again and were only acked.", "peer"),
+		tickets: set.CounterVec("gongji_tickets_refused_total", "Hold requests without a good ticket.", "peer"),
+		queries: set.CounterVec("gongji_queries_dropped_total", "Queries and answers dropped for want of room.", "peer"),
+		stages:  set.CounterVec("gongji_stage_seconds_total", "Seconds spent by stage of the work.", "stage"),
+		alarms:  set.CounterVec("gongji_alarms_total", "What has ended otherwise than was decided, by kind.", "what"),
+		stops: gauge("gongji_link_stopped",
+			"1 while nothing from a peer is applied until people have looked, by reason.", "peer", "reason"),
+		openAlarms: gauge("gongji_alarms_open",
+			"money alarms that no operator has resolved yet, by kind.", "what"),
+		opens: gauge("gongji_open", "payments, holds, refunds and returns that are not over, by state.", "thing", "state"),
+		overdue: gauge("gongji_open_overdue_seconds",
+			"how long the oldest of gongji_open is past its decide_by, or has waited as a refund or return; 0 if none is.",
+			"thing", "state"),
+		outbox:      gauge("gongji_outbox_messages", "messages that a peer's log has not acked.", "peer"),
+		unreachable: gauge("gongji_peer_unreachable", "1 while a peer has not been heard of for a while.", "peer"),
+		expires: set.Gauge("gongji_directory_expires_timestamp_seconds",
+			"When the directory in force expires, in seconds since 1970; 0 on a node that does not lead."),
+		sweeps: set.CounterVec("gongji_sweep_grants_total",
+			"Grants in the daily sweep of insurances: seen from either side, and to end.", "what"),
+		sweepEnd: set.Gauge("gongji_sweep_finished_timestamp_seconds",
+			"On the leader: when the last whole sweep ended, in seconds since 1970; 0 before the first."),
+		sweepDue: set.Gauge("gongji_sweep_late",
+			"On the leader: 1 while the sweep of a day that is over is not finished."),
+		undecidedCalls: set.Counter("gongji_core_undecided_total", "Calls to the core without a known outcome."),
+		coreCalls: set.CounterVec("gongji_core_calls_total",
+			"Calls to a core system of any kind about persons, holds and refunds. A refusal is an answer.", "outcome"),
+		stageSeconds: set.HistogramVec("gongji_stage_duration_seconds", "Time of one step of the work, by stage.", "stage"),
+		peerSeconds: set.HistogramVec("gongji_peer_duration_seconds",
+			"Time until a peer answers a query (query) or confirms a message (ack), Kafka takes a parcel for it (publish),"+
+				" our log takes its parcels (deliver).",
+			"peer", "stage"),
+	}
+	stages := []string{"bus", "core", "crypto", "log"}
+	metric.Declare(m.stages, stages)
+	metric.Declare(m.stageSeconds, stages)
+	metric.Declare(m.alarms, alarmKinds)
+	metric.Declare(m.sweeps, []string{"seen", "ended"})
+	metric.Declare(m.coreCalls, []string{"answered", "failed"})
+	return m, set.Err()
+}
+
+// The values of labels. TestSeriesFromTheStart in gateway/node finds one that is missing.
+var (
+	alarmKinds = []string{
+		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
+		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
+		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten, ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete,
+		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected,
+		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
+		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
+		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,
+		ledger.AlarmClearingLate, ledger.AlarmDayDisputed, ledger.AlarmClaim, ledger.AlarmRoundDisputed,
+		ledger.AlarmTransferLate, ledger.AlarmSettlementDiffers,
+	}
+	parcelRefusals = []federation.Refusal{
+		federation.RefusedMalformed, federation.RefusedVersion, federation.RefusedAlgorithm,
+		federation.RefusedSenderUnknown, federation.RefusedReflected, federation.RefusedLane, federation.RefusedDowngrade,
+		federation.RefusedClockSkew, federation.RefusedReplayed, federation.RefusedKeyUnknown, federation.RefusedKeyRevoked,
+		federation.RefusedKeyNotYet, federation.RefusedKeyExpired, federation.RefusedSignature,
+		federation.RefusedDisagreement, federation.RefusedRecipient, federation.RefusedEpoch, federation.RefusedSeal,
+		federation.RefusedRoot, federation.RefusedProof,
+		"fault",
+	}
+	messageRefusals = []string{
+		refusedClass, refusedPair, refusedStale, refusedReplay, refusedRate, refusedUnasked, refusedOtherRegion,
+		refusedUnreadable, refusedLookUp, refusedStatement, refusedTrace, refusedDisagree, ledger.ViolationHold,
+		ledger.ViolationPayment, ledger.ViolationGrant, ledger.ViolationMandate, ledger.ViolationRefund,
+		ledger.ViolationHoldRefused, ledger.ViolationNotUnderstood, ledger.ViolationImpossible, ledger.ViolationForked,
+		ledger.ViolationBeforeReconciling, ledger.ViolationUnacked,
+	}
+)
+
+// DeclarePeer makes the series of a peer before their first event.
+func (m *Metrics) DeclarePeer(region federation.Region) {
+	p := string(region)
+	for _, c := range []*prometheus.CounterVec{
+		m.delays, m.delaySeconds, m.resends, m.rewinds, m.repeats, m.tickets, m.queries,
+	} {
+		c.WithLabelValues(p)
+	}
+	metric.Declare(m.parcels, []string{"in", "out"}, p)
+	metric.Declare(m.messages, []string{"in", "out"}, p)
+	metric.Declare(m.refusals, parcelRefusals, p)
+	metric.Declare(m.messageRefusals, messageRefusals, p)
+	metric.Declare(m.stops, []string{stopForked, stopNewEpoch, stopReceipt, stopRecovery}, p)
+	metric.Declare(m.peerSeconds, []string{"query", "ack", "publish", "deliver"}, p)
+}
+
+// timePeer starts the clock of a stage of the work with a peer and returns what stops it.
+func (m *Metrics) timePeer(p federation.Region, stage string) func() {
+	began := time.Now()
+	return func() { m.peerSeconds.WithLabelValues(string(p), stage).Observe(time.Since(began).Seconds()) }
+}
+
+// ackTimer times one message of a link at a time, from its first parcel to its ack, so that it needs no list.
+type ackTimer struct {
+	mu            sync.Mutex
+	epoch, number uint64
+	stop          func() // nil while none is timed
+}
+
+// timeAck begins to time the last message of a parcel; the numbered ones stand at its end.
+func (m *Metrics) timeAck(p *peer, c *federation.Content) {
+	n, a := len(c.Messages), &p.ackTimer
+	if n == 0 || c.Messages[n-1].Class != federation.Numbered {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if number := c.Messages[n-1].Number; a.epoch != c.Epoch || a.stop == nil && number > a.number {
+		a.epoch, a.number, a.stop = c.Epoch, number, m.timePeer(p.region, "ack")
+	}
+}
+
+func (a *ackTimer) noteAck(epoch, number uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.stop != nil && epoch == a.epoch && number >= a.number {
+		a.stop()
+		a.stop = nil
+	}
+}
+
+// countCoreCall counts how a call has ended. One that this node has broken off says nothing about the core.
+func (m *Metrics) countCoreCall(ctx context.Context, err error) {
+	switch {
+	case err == nil || isRefusal(err):
+		m.coreCalls.WithLabelValues("answered").Inc()
+	case !errors.Is(ctx.Err(), context.Canceled):
+		m.coreCalls.WithLabelValues("failed").Inc()
+	}
+}
+
+// timeStage starts the clock of a stage of the work and returns what stops it.
+func (m *Metrics) timeStage(name string) func() {
+	began := time.Now() // a measurement, no decision
+	return func() {
+		took := time.Since(began).Seconds()
+		m.stages.WithLabelValues(name).Add(took)
+		m.stageSeconds.WithLabelValues(name).Observe(took)
+	}
+}
+
+func (m *Metrics) countParcel(p federation.Region, direction string, messages int) {
+	m.parcels.WithLabelValues(string(p), direction).Inc()
+	m.messages.WithLabelValues(string(p), direction).Add(float64(messages))
+}
+
+func (m *Metrics) countRefused(p federation.Region, why federation.Refusal) {
+	m.refusals.WithLabelValues(string(p), string(why)).Inc()
+}
+
+func (m *Metrics) countRefusedMessage(p federation.Region, reason string) {
+	m.messageRefusals.WithLabelValues(string(p), reason).Inc()
+}
+
+func (m *Metrics) countResent(p federation.Region, n uint64) {
+	m.resends.WithLabelValues(string(p)).Add(float64(n))
+}
+
+// setStopped sets and clears the alarm of a link; no reason is none.
+func (m *Metrics) setStopped(p federation.Region, reason string, on float64) {
+	if reason != "" {
+		m.stops.WithLabelValues(string(p), reason).Set(on)
+	}
+}
+
+// setOpenItems shows what is open; nothing on a node that does not lead.
+func (m *Metrics) setOpenItems(counts map[openKey]openCount) {
+	m.opens.Reset()
+	m.overdue.Reset()
+	for k, c := range counts {
+		m.opens.WithLabelValues(k.kind, k.state).Set(float64(c.number))
+		m.overdue.WithLabelValues(k.kind, k.state).Set(c.overdue.Seconds())
+	}
+}
+
+func (m *Metrics) setOpenAlarms(counts map[string]int) {
+	if counts == nil {
+		m.openAlarms.Reset()
+	}
+	for what, n := range counts {
+		m.openAlarms.WithLabelValues(what).Set(float64(n))
+	}
+}
+
+// setPeers shows how each link stands.
+func (m *Metrics) setPeers(list []admin.Link) {
+	m.outbox.Reset()
+	m.unreachable.Reset()
+	for _, p := range list {
+		m.outbox.WithLabelValues(p.Region).Set(float64(p.Waiting))
+		silent := 1.0
+		if p.Reachable {
+			silent = 0
+		}
+		m.unreachable.WithLabelValues(p.Region).Set(silent)
+	}
+}
+
+func (m *Metrics) countDroppedQuery(p federation.Region) { m.queries.WithLabelValues(string(p)).Inc() }
+
+// setSweep shows where the sweep stands; nothing on a node that does not lead.
+func (m *Metrics) setSweep(at ledger.SweepRecord, late bool) {
+	m.sweepEnd.Set(0)
+	if !at.FinishedAt.IsZero() {
+		m.sweepEnd.Set(float64(at.FinishedAt.Unix()))
+	}
+	m.sweepDue.Set(0)
+	if late {
+		m.sweepDue.Set(1)
+	}
+}

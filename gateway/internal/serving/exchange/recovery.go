@@ -1,0 +1,70 @@
+package exchange
+
+// This file carries the queries of package recovery, the same way as those about days.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"gongji/federation"
+	"gongji/gateway/internal/cluster/recovery"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/formats/wire/wirepb"
+)
+
+// recoveryMark begins a ledger.RecoveryAsk and its response. No ledger.DayAsk begins so: its day would be negative.
+const recoveryMark = "\x01recovery"
+
+var errRecovering = errors.New("exchange: the region signs nothing until it has recovered: see gateway recovery show " +
+	"(恢复完成前不签署对账或清算，请查看 gateway recovery show)")
+
+// isPending reports whether this region has been restored and has not rebuilt its records from a source yet.
+func (s *Exchange) isPending(source federation.Region) bool {
+	return s.Ledger.InForce().History.IsPending(source)
+}
+
+// maySign reports whether this region knows all of its days and rounds with a peer.
+func (s *Exchange) maySign(peer federation.Region) bool {
+	history := s.Ledger.InForce().History
+	return !history.InRecovery() && !history.IsUnsettled(peer)
+}
+
+func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
+	return &recovery.Rebuilder{
+		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askRecovery, Now: s.Now,
+		NewEpoch: s.NewEpoch, CoreCall: s.Timing.CoreCall, Logger: s.Logger, Leftovers: s.listLeftovers,
+	}
+}
+
+// askRecovery implements recovery.Rebuilder.Ask.
+func (s *Exchange) askRecovery(ctx context.Context, peer federation.Region, query []byte) ([]byte, error) {
+	ask := func(q *wirepb.LinkAsk) (*wirepb.LinkTell, error) {
+		a, err := s.Ask(ctx, peer, &wirepb.Body{Kind: &wirepb.Body_LinkAsk{LinkAsk: q}}, person.Person{})
+		return a.Body.GetLinkTell(), err
+	}
+	tell, err := ask(&wirepb.LinkAsk{Day: append([]byte(recoveryMark), query...)})
+	if answer, ok := bytes.CutPrefix(tell.GetDay(), []byte(recoveryMark)); ok || err != nil {
+		return answer, err
+	}
+	link, err := s.readLink(peer)
+	if err != nil {
+		return nil, err
+	}
+	if tell, err = ask(&wirepb.LinkAsk{Numbers: linkNumbers(&link)}); err != nil {
+		return nil, err
+	}
+	if n := tell.GetNumbers(); n.GetInEpoch() != link.Out.Epoch || n.GetOutEpoch() != link.In.Epoch {
+		return nil, recovery.ErrNotResumed
+	}
+	return nil, recovery.ErrOldPeer
+}
+
+// checkAnnouncement looks at a response that nobody here has asked for. It may be meant for the cluster that has
+// replaced this one.
+func (t *term) checkAnnouncement(ctx context.Context, p *peer, body *wirepb.Body) {
+	if tell, ok := bytes.CutPrefix(body.GetLinkTell().GetDay(), []byte(recoveryMark)); ok {
+		p.budget.spend(t.s.Now(), costSignature)
+		t.s.makeRebuilder().StopIfReplaced(ctx, p.region, tell)
+	}
+}

@@ -1,0 +1,16 @@
+package exchange
+
+import (
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// chooseDeliver returns the command that brings parcels into the log. The lane cannot wait for room on the disks:
+// captures and releases stand in it behind the requests for holds.
+func (s *Exchange) chooseDeliver(c *ledger.Deliver) state.Command {
+	if leader.LacksRoom(s.Log) && s.Ledger.InForce().Format >= ledger.FormatNotices {
+		return &ledger.DeliverWithoutHolds{Deliver: *c}
+	}
+	return c
+}

@@ -1,0 +1,308 @@
+package exchange
+
+// This file sends parcels to a peer: what is in its outbox, queries and answers, acks and heartbeats.
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/cenkalti/backoff/v4"
+
+	"gongji/crypto"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
+)
+
+// Waits between two attempts to publish: short, so that a broker that comes back is used at once.
+const (
+	publishFirst = 50 * time.Millisecond
+	publishMax   = time.Second
+	publishAlarm = 10 // attempts in a row before an operator is told
+)
+
+// senderState is what a sender remembers between two parcels.
+type senderState struct {
+	progress time.Time // when the acks last moved, or nothing was unacked
+	ackBy    time.Time // an ack has to be sent by then, if need be in a parcel without messages; zero: none is due
+	window   uint64    // after a resend, how many messages may be unacked; 0: any number
+	failure  string    // why the last parcel could not be made
+
+	traced federation.Ack // the last message that has its span
+}
+
+// logFailure logs why no parcel can be made, once for each reason: a region whose key was revoked fails at every
+// heartbeat.
+func (l *senderState) logFailure(ctx context.Context, logger *slog.Logger, to federation.Region, err error) {
+	switch {
+	case err == nil && l.failure != "":
+		l.failure = ""
+		logger.LogAttrs(ctx, slog.LevelInfo, "parcels are made again", slog.String("peer", string(to)))
+	case err != nil && l.failure != err.Error():
+		l.failure = err.Error()
+		logger.LogAttrs(ctx, slog.LevelError, "no parcel can be made; it is tried on", slog.String("peer", string(to)),
+			slog.String("error", l.failure))
+	}
+}
+
+// resendWindow is how many messages are sent again to a peer whose acks do not move. Once all of them are acked, twice
+// as many may be under way. Without this bound, a peer that never acks would be sent the whole outbox every second,
+// and could make it grow by asking for more answers.
+const (
+	resendWindow = 256
+	windowMax    = 1 << 16 // above it there is no bound: the peer has shown that it keeps up
+)
+
+// sendParcels publishes what waits for a peer, one parcel at a time: what comes meanwhile goes into the next one.
+func (t *term) sendParcels(ctx context.Context, p *peer) error {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var l senderState
+	for {
+		var first *federation.Message
+		select {
+		case <-p.wake:
+		case <-p.ackDue:
+			if l.ackBy.IsZero() {
+				l.ackBy = t.s.Now().Add(t.s.Timing.AckDelay)
+			}
+		case m := <-p.queries:
+			first = &m
+		case <-timer.C:
+		case <-ctx.Done():
+			return nil
+		}
+		for {
+			more, err := t.sendParcel(ctx, p, first, &l)
+			if err != nil && ctx.Err() != nil {
+				return nil
+			}
+			l.logFailure(ctx, t.s.Logger, p.region, err)
+			first = nil
+			if !more || err != nil {
+				break
+			}
+		}
+		timer.Reset(t.sendDelay(p, &l))
+	}
+}
+
+// sendDelay is how long the sender waits if nothing wakes it: until a resend, a heartbeat or an ack is due.
+func (t *term) sendDelay(p *peer, l *senderState) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	wait := t.s.Timing.Heartbeat
+	if p.lastAcked < p.lastSent {
+		wait = min(wait, t.s.Timing.Resend/2)
+	}
+	if !l.ackBy.IsZero() {
+		wait = min(wait, max(l.ackBy.Sub(t.s.Now()), time.Millisecond))
+	}
+	return wait
+}
+
+// sendParcel publishes one parcel if there is anything to send, and reports whether more waits.
+func (t *term) sendParcel(ctx context.Context, p *peer, first *federation.Message, l *senderState) (bool, error) {
+	now := t.s.Now()
+	g, err := t.gatherOutbox(p, now, l)
+	if err != nil {
+		return false, err
+	}
+	messages, more := addQueries(p, first, g.messages), g.more
+	p.mu.Lock()
+	silent := now.Sub(p.lastParcel) >= t.s.Timing.Heartbeat
+	p.mu.Unlock()
+	ack := !l.ackBy.IsZero() && !now.Before(l.ackBy)
+	if len(messages) == 0 && !ack && !silent {
+		return false, nil
+	}
+	if n := federation.Fits(messages); n < len(messages) {
+		// Numbered messages are found again in the outbox; queries that do not fit are asked again.
+		messages, more = messages[:n], true
+	}
+	l.ackBy = time.Time{}
+	if err := t.publishParcel(ctx, p, g.link, messages, now); err != nil {
+		return false, err
+	}
+	t.recordSent(p, l, &g, messages, now)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lastParcel = now
+	for i := range messages {
+		if messages[i].Class == federation.Numbered {
+			p.lastSent = max(p.lastSent, messages[i].Number)
+		}
+	}
+	t.s.Metrics.countParcel(p.region, "out", len(messages))
+	return more, nil
+}
+
+// addQueries puts the waiting queries and answers in front of the numbered messages, since somebody is waiting for
+// them.
+func addQueries(p *peer, first *federation.Message, out []federation.Message) []federation.Message {
+	var messages []federation.Message
+	if first != nil {
+		messages = append(messages, *first)
+	}
+	for len(messages) < federation.ParcelMessagesMax/2 && len(p.queries) > 0 { // nobody else receives from it
+		messages = append(messages, <-p.queries)
+	}
+	return append(messages, out...)
+}
+
+// outboxBatch is what the outbox has for the next parcel.
+type outboxBatch struct {
+	link     ledger.LinkRecord
+	messages []federation.Message
+	last     uint64 // number that may be sent
+	more     bool   // there are numbers behind them
+}
+
+// gatherOutbox reads the outbox behind what was sent, or from the first unacked number when the acks have not moved for
+// a while (go-back-N). The peer asks for nothing by itself: it cannot see that the last messages were lost.
+func (t *term) gatherOutbox(p *peer, now time.Time, l *senderState) (outboxBatch, error) {
+	var g outboxBatch
+	var sealed []*ledger.PersonBundle
+	err := t.s.readOwnState(func(v ledger.View) error {
+		var failed error
+		if g.link, failed = v.Link(p.region); failed != nil {
+			return failed
+		}
+		from := t.nextNumber(p, g.link.Out, now, l)
+		g.last = g.link.Out.Last
+		if l.window > 0 {
+			g.last = min(g.last, g.link.Out.Acked+l.window)
+		}
+		if from > g.last || g.link.Differs() || t.s.isPending(p.region) {
+			return nil // to a peer with another history everything new looks like a repeat
+		}
+		size := 0
+		return v.Outbox(p.region, from, func(number uint64, m ledger.OutMessage) bool {
+			if number > g.last {
+				return false
+			}
+			size += len(m.Body) + federation.PersonsMax
+			if len(g.messages) > 0 && size > federation.ParcelBytesMax {
+				return false
+			}
+			g.messages = append(g.messages, federation.Message{
+				Class: federation.Numbered, Number: number, Chain: m.Chain, Body: m.Body,
+			})
+			sealed = append(sealed, m.Persons)
+			return len(g.messages) < federation.ParcelMessagesMax
+		})
+	})
+	if err != nil {
+		return g, err
+	}
+	for i := range g.messages {
+		if err := t.addPersons(g.link, p.region, &g.messages[i], sealed[i]); err != nil {
+			return g, err
+		}
+	}
+	g.more = len(g.messages) > 0 && g.messages[len(g.messages)-1].Number < g.last
+	return g, nil
+}
+
+// nextNumber takes note of the peer's acks and returns the number to send from.
+func (t *term) nextNumber(p *peer, out federation.Out, now time.Time, l *senderState) uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if out.Epoch != p.outEpoch {
+		p.outEpoch, p.lastSent, p.lastAcked = out.Epoch, 0, 0
+	}
+	if out.Acked > p.lastAcked || p.lastSent <= out.Acked {
+		l.progress = now
+	}
+	p.lastAcked = out.Acked
+	p.lastSent = max(p.lastSent, out.Acked)
+	if p.lastSent == out.Acked {
+		l.window = widenWindow(l.window)
+	}
+	if p.lastSent > out.Acked && now.Sub(l.progress) >= t.s.Timing.Resend {
+		t.s.Metrics.countResent(p.region, p.lastSent-out.Acked)
+		p.lastSent, l.progress, l.window = out.Acked, now, resendWindow
+	}
+	return p.lastSent + 1
+}
+
+// widenWindow is the window after a peer has acked all of the one before; 0 for no bound.
+func widenWindow(window uint64) uint64 {
+	if window *= 2; window <= windowMax {
+		return window
+	}
+	return 0
+}
+
+// addPersons completes a message of the outbox for its parcel. The salt is derived from the evidence key and the
+// message's number, so that it is the same on every resend. The persons are decrypted here, and nowhere before.
+func (t *term) addPersons(link ledger.LinkRecord, to federation.Region, m *federation.Message,
+	b *ledger.PersonBundle,
+) error {
+	key, err := t.s.Vault.KeyInForce(crypto.UseEvidence)
+	if err != nil {
+		return err
+	}
+	var place [16]byte
+	binary.BigEndian.PutUint64(place[:8], link.Out.Epoch)
+	binary.BigEndian.PutUint64(place[8:], m.Number)
+	salt, err := t.s.Ring.MAC(key, []byte(t.s.Self), []byte(to), place[:])
+	if err != nil {
+		return err
+	}
+	copy(m.Salt[:], salt[:])
+	if b == nil {
+		return nil
+	}
+	who, err := t.s.Vault.Open(b.Sealed)
+	if err != nil {
+		return err
+	}
+	m.Persons, m.PersonsSalt, m.PersonsDigest = vault.EncodeClear(who), b.Salt, b.Digest
+	return nil
+}
+
+// publishParcel packs messages into a parcel and puts it on the bus, again and again while the bus takes none.
+func (t *term) publishParcel(
+	ctx context.Context, p *peer, link ledger.LinkRecord, messages []federation.Message, now time.Time,
+) error {
+	dir := t.s.Ledger.InForce().Directory
+	if dir == nil {
+		return errors.New("exchange: no directory")
+	}
+	c := federation.Content{
+		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: t.s.announceProtocol(),
+		Ack: link.In.Ack(),
+	}
+	t.s.Random(c.ParcelID[:])
+	done := t.s.Metrics.timeStage("crypto")
+	data, err := federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, c)
+	done()
+	if err != nil {
+		return err
+	}
+	wait := backoff.NewExponentialBackOff(backoff.WithInitialInterval(publishFirst),
+		backoff.WithMaxInterval(publishMax), backoff.WithMaxElapsedTime(0))
+	attempts := 0
+	t.s.Metrics.timeAck(p, &c)
+	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
+	defer stopTimer()
+	return backoff.Retry(func() error {
+		defer t.s.Metrics.timeStage("bus")()
+		err := t.s.Bus.Publish(ctx, federation.Lane{From: t.s.Self, To: p.region}, data)
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, federation.ErrBus) {
+			return backoff.Permanent(err)
+		}
+		if attempts++; attempts == publishAlarm {
+			t.s.Logger.LogAttrs(ctx, slog.LevelError, "the bus takes no parcel; it is tried on",
+				slog.String("peer", string(p.region)), slog.Int("attempts", attempts), slog.String("error", err.Error()))
+		}
+		return err
+	}, backoff.WithContext(wait, ctx))
+}

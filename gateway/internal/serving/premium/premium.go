@@ -1,0 +1,208 @@
+// Package premium collects, on the leader of a region, the yearly premiums of the region's insured from their
+// relatives' accounts.
+//
+// The state of every premium (one for each person, purpose and year) is in the log, see ledger. Here the leader does
+// what needs calls or a clock: it proposes the next step of the season, asks an outside core system whether a premium
+// is paid, registers paid premiums there, and begins the payments. Every step may be repeated, also by another leader:
+// an attempt has one request id and one reference.
+package premium
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/service"
+)
+
+// Times and bounds of the leader's part.
+const (
+	lookInterval = time.Second      // how often the seasons are looked at
+	stepsMost    = 16               // commands for one purpose at one look: with ledger's bounds some hundred persons
+	coreCall     = 10 * time.Second // one call to a core outside
+	workers      = 8                // premiums worked on at the same time
+	queueMax     = 1024             // premiums waiting for a worker; what is beyond wakes again by the log
+)
+
+// Starter begins the payment of a premium; package service has the implementation.
+type Starter interface {
+	BeginPremium(ctx context.Context, o service.PremiumOrder) (policy.Code, error)
+	KeepsPremiums(home federation.Region) bool
+}
+
+var _ Starter = (*service.Service)(nil)
+
+// Deps are what a Collector works with.
+type Deps struct {
+	Log     consensus.Log
+	Ledger  *ledger.Ledger
+	Service Starter
+	Vault   *vault.Vault
+	Core    adapters.Core // nil where the region keeps a Book: then its log is the register of what is paid
+	Now     func() time.Time
+	Logger  *slog.Logger
+	Metrics *Metrics
+}
+
+// Collector is the leader's part of the collection. Safe for concurrent use.
+type Collector struct {
+	Deps
+	register adapters.Premiums // nil: the Book's region, or a core that takes no premiums
+
+	term atomic.Pointer[term] // nil on a node that does not lead
+}
+
+// term is the work of one leadership.
+type term struct {
+	c     *Collector
+	queue chan string
+	mu    sync.Mutex
+	known map[string]bool // in the queue
+}
+
+// New checks Deps and makes a Collector. It starts nothing.
+func New(d Deps) (*Collector, error) {
+	if d.Log == nil || d.Ledger == nil || d.Service == nil || d.Vault == nil || d.Now == nil || d.Logger == nil ||
+		d.Metrics == nil {
+		return nil, errors.New("premium: something is missing in Deps")
+	}
+	c := &Collector{Deps: d}
+	if d.Core != nil && d.Core.Capabilities().Premiums {
+		register, ok := d.Core.(adapters.Premiums)
+		if !ok {
+			return nil, errors.New("premium: the core system claims premiums and its adapter does not implement them")
+		}
+		c.register = register
+	}
+	return c, nil
+}
+
+// Run does the leader's part whenever this node leads, until ctx ends.
+func (c *Collector) Run(ctx context.Context) error { return leader.Run(ctx, c.Log, c.workAsLeader) }
+
+// workAsLeader does the work of one leadership. Its errors are faults of the state.
+func (c *Collector) workAsLeader(ctx context.Context) error {
+	g, work := errgroup.WithContext(ctx)
+	t := &term{c: c, queue: make(chan string, queueMax), known: map[string]bool{}}
+	c.term.Store(t)
+	defer c.term.Store(nil)
+	g.Go(t.queueOpenPremiums)
+	g.Go(func() error { return t.collectSeasons(work) })
+	for range workers {
+		g.Go(func() error { return t.workQueue(work) })
+	}
+	return g.Wait()
+}
+
+// Notify is told by the ledger, on every node, what was applied. It does not block.
+func (c *Collector) Notify(e ledger.Effects) {
+	t := c.term.Load()
+	if t == nil {
+		return
+	}
+	for _, key := range e.Premiums {
+		t.queuePremium(key)
+	}
+}
+
+// queuePremium queues a premium that waits for the leader. If the queue is full, the log queues it again at its next
+// deadline.
+func (t *term) queuePremium(key string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.known[key] {
+		return
+	}
+	select {
+	case t.queue <- key:
+		t.known[key] = true
+	default:
+	}
+}
+
+// queueOpenPremiums queues the premiums that the leader before has not finished.
+func (t *term) queueOpenPremiums() error {
+	return t.c.Log.ReadStale(func(r consensus.Reader) error {
+		for _, key := range t.c.Ledger.View(r).DuePremiums() {
+			t.queuePremium(key)
+		}
+		return nil
+	})
+}
+
+// collectSeasons proposes the steps of the collection, for each purpose, while the log has something to do.
+func (t *term) collectSeasons(ctx context.Context) error {
+	ticker := time.NewTicker(lookInterval)
+	defer ticker.Stop()
+	defer t.c.Metrics.clearSeasons()
+	for {
+		for _, p := range policy.PremiumPurposes() {
+			if err := t.collectSeason(ctx, p); err != nil {
+				return err
+			}
+		}
+		if err := t.reportPremiums(ctx); err != nil {
+			return err
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// reportPremiums reports premiums that were paid here to the persons' homes, once those keep a register.
+func (t *term) reportPremiums(ctx context.Context) error {
+	homes, err := leader.ReadOwnState(t.c.Log, t.c.Ledger, func(v ledger.View) ([]federation.Region, error) {
+		return v.HomesOfUnreportedPremiums(), nil
+	})
+	for _, home := range homes {
+		if t.c.Service.KeepsPremiums(home) {
+			t.propose(ctx, ledger.EncodeCommand(&ledger.ReportPremiums{Home: home}))
+		}
+	}
+	return err
+}
+
+func (t *term) collectSeason(ctx context.Context, p policy.Purpose) error {
+	data := ledger.EncodeCommand(&ledger.CollectPremiums{Purpose: p})
+	for n := 0; n < stepsMost && ctx.Err() == nil; n++ {
+		s, err := leader.ReadOwnState(t.c.Log, t.c.Ledger, func(v ledger.View) (*ledger.SeasonRecord, error) {
+			return v.Season(p)
+		})
+		if err != nil {
+			return err
+		}
+		now := t.c.Now()
+		premium, step := ledger.NextSeasonStep(t.c.Ledger.InForce().Rules, p, s, now)
+		t.c.Metrics.showSeason(p, s, premium, policy.Day(now))
+		full := step == ledger.SeasonCollect && s != nil && s.Open >= ledger.PremiumsOpenMax
+		if step == ledger.SeasonIdle || full {
+			return nil
+		}
+		if !t.propose(ctx, data) {
+			return nil // no leader any more, or a busy log: tried again after lookInterval
+		}
+	}
+	return nil
+}
+
+// propose puts a command into the log, and reports whether it is there. One that was not accepted is made again later
+// from the state.
+func (t *term) propose(ctx context.Context, data []byte) bool {
+	_, err := t.c.Log.Propose(ctx, data)
+	return err == nil
+}

@@ -1,0 +1,155 @@
+package premium
+
+// This file does the leader's part of a premium: it asks the core system, and begins the payment or registers it.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/service"
+)
+
+// workQueue handles the queued premiums, one after another, until ctx ends.
+func (t *term) workQueue(ctx context.Context) error {
+	for {
+		select {
+		case key := <-t.queue:
+			t.mu.Lock()
+			delete(t.known, key) // a change from now on queues it again
+			t.mu.Unlock()
+			if err := t.handlePremium(ctx, key); err != nil && ctx.Err() == nil {
+				return err
+			}
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// handlePremium does the leader's part for one premium. If that fails, the log queues the premium again later.
+func (t *term) handlePremium(ctx context.Context, key string) error {
+	o, err := t.readOrder(ctx, key)
+	if err != nil || o == nil {
+		return err
+	}
+	switch report, failed := t.resolvePremium(ctx, o); {
+	case failed != nil:
+		t.c.Metrics.undecided.Inc()
+		t.c.Logger.LogAttrs(ctx, slog.LevelDebug, "a premium is tried again",
+			slog.String("state", o.Premium.State.String()), slog.String("error", failed.Error()))
+	case report != nil:
+		report.Key, report.Attempt = key, o.Premium.Attempt
+		t.propose(ctx, ledger.EncodeCommand(report))
+	}
+	return nil
+}
+
+// readOrder reads a premium and its person from the state; nil if the premium does not wait for the leader any more.
+func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder, error) {
+	var o *service.PremiumOrder
+	var sealed []byte
+	err := t.c.Log.ReadStale(func(r consensus.Reader) error {
+		v := t.c.Ledger.View(r)
+		rec, err := v.Premium(key)
+		if err != nil || rec == nil || (rec.State != ledger.StateAsking && rec.State != ledger.StatePaying) {
+			return err
+		}
+		p, err := v.Person(rec.Person)
+		if err != nil || p == nil {
+			return err
+		}
+		sealed, o = p.Sealed, &service.PremiumOrder{Premium: *rec}
+		o.Grants, err = v.PremiumGrants(rec.Purpose, rec.Person, t.c.Now())
+		return err
+	})
+	if err != nil || o == nil {
+		return nil, err
+	}
+	who, failed := t.c.Vault.Open(sealed)
+	if failed != nil { // nothing can be done but wait for the keys
+		t.c.Logger.LogAttrs(ctx, slog.LevelError, "an insured person cannot be opened")
+		o = nil
+	} else {
+		o.Who = who
+	}
+	return o, nil
+}
+
+// resolvePremium takes the next step of a premium: begin its payment or register it. A nil report without an error
+// needs no command.
+func (t *term) resolvePremium(ctx context.Context, o *service.PremiumOrder) (*ledger.PremiumReport, error) {
+	if t.c.Core != nil && t.c.register == nil {
+		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: policy.CodeNotSupported}, nil
+	}
+	if o.Premium.State == ledger.StatePaying {
+		return t.registerPaid(ctx, o)
+	}
+	if t.c.register != nil {
+		report, err := t.checkPaid(ctx, o)
+		if err != nil || report != nil {
+			return report, err
+		}
+	}
+	code, err := t.c.Service.BeginPremium(ctx, *o)
+	if err != nil || code == "" {
+		return nil, err
+	}
+	return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: code}, nil
+}
+
+// checkPaid asks the core whether the premium is paid already; nil if it is not.
+func (t *term) checkPaid(ctx context.Context, o *service.PremiumOrder) (*ledger.PremiumReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, coreCall)
+	defer cancel()
+	paid, err := t.c.register.PremiumPaid(ctx, ledger.CorePerson(o.Who), string(o.Premium.Purpose), o.Premium.Year)
+	switch reason := adapters.ReasonOf(err); {
+	case reason != "":
+		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: codeOf(reason)}, nil
+	case err != nil:
+		return nil, err
+	case paid:
+		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: policy.CodePremiumPaid}, nil
+	}
+	return nil, nil //nolint:nilnil // it is not paid
+}
+
+// registerPaid registers the premium as paid. The reference is the payment's, the same for every leader; an unknown
+// outcome is no answer, and the same call is repeated until there is one, however long that takes.
+func (t *term) registerPaid(ctx context.Context, o *service.PremiumOrder) (*ledger.PremiumReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, coreCall)
+	defer cancel()
+	p := &o.Premium
+	if t.c.register == nil {
+		return nil, errors.New("premium: its registration began at a core system that is not configured any more")
+	}
+	err := t.c.register.PayPremium(ctx, adapters.Call{Ref: p.PaymentID}, ledger.CorePerson(o.Who), string(p.Purpose),
+		p.Year, p.Amount.Fen())
+	if err == nil {
+		return &ledger.PremiumReport{Finding: ledger.PremiumRegistered}, nil
+	}
+	refusal, ok := errors.AsType[*adapters.RefusedError](err)
+	switch {
+	case !ok:
+		return nil, err
+	case refusal.Reason == adapters.ReasonPaid:
+		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore}, nil
+	}
+	return &ledger.PremiumReport{Finding: ledger.PremiumDenied, Code: codeOf(refusal.Reason)}, nil
+}
+
+// codeOf is the code that the payers' homes get for a core's refusal: the person is not insured, or the core failed.
+func codeOf(r adapters.Reason) policy.Code {
+	switch r {
+	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity, adapters.ReasonStatus, adapters.ReasonScheme:
+		return policy.CodeBeneficiaryNotInsured
+	case adapters.ReasonBalance, adapters.ReasonClosed, adapters.ReasonReleased, adapters.ReasonCaptured,
+		adapters.ReasonNotHeld, adapters.ReasonAbove, adapters.ReasonLate, adapters.ReasonConflict,
+		adapters.ReasonInvalid, adapters.ReasonPaid, adapters.ReasonOpenHolds, adapters.ReasonNoEntry:
+	}
+	return policy.CodeCoreUnavailable
+}

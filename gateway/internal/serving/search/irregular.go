@@ -1,0 +1,82 @@
+package search
+
+// This file keeps irregular items in view until they have ended, even if their alarms were resolved.
+
+import (
+	"cmp"
+	"slices"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// settleWithinDays is how long after the end of its day an irregular item becomes overdue.
+const settleWithinDays = 10
+
+// claimAlarms are the kinds of alarms about money that one region owes another.
+var claimAlarms = []string{ledger.AlarmShortfall, ledger.AlarmCaptureFailed, ledger.AlarmClaim}
+
+func isClaim(i *ledger.Irregular) bool { return i.Kind != ledger.IrregularCancelled }
+
+func formatSettle(i *ledger.Irregular) string {
+	return "gateway clearing settle " + quoteWord(i.ID) + " --as paid --reference TEXT"
+}
+
+// ExplainAlarm is DescribeAlarm with the command that settles the alarm's irregular item, if one is open.
+func (j Judge) ExplainAlarm(v ledger.View, a *ledger.AlarmRecord) (admin.Alarm, error) {
+	out := j.DescribeAlarm(a)
+	if out.Next == nil || !slices.Contains(claimAlarms, a.What) {
+		return out, nil
+	}
+	item, err := v.FindOpenIrregular(a.ID, isClaim)
+	if item != nil {
+		out.Next.Settle = formatSettle(item)
+	}
+	return out, err
+}
+
+func (j Judge) judgeIrregular(i *ledger.Irregular) *admin.Step {
+	s := j.newStep(admin.KindIrregular, j.Self, i.Day.AddDays(settleWithinDays+1).Start())
+	text := alarmTexts[ledger.AlarmCoreWon]
+	if isClaim(i) {
+		text, s.Settle = alarmTexts[i.Kind], formatSettle(i) // these kinds are also kinds of alarms
+	}
+	s.Cause = joinWords(admin.Words{ZH: text.whyZH, EN: text.whyEN}, s.Cause)
+	s.What = admin.Words{ZH: text.whatZH, EN: text.whatEN}
+	return s
+}
+
+// hasOpenAlarm reports whether an open alarm about the item's hold or payment represents it in the list.
+func hasOpenAlarm(v ledger.View, i *ledger.Irregular) (bool, error) {
+	kinds := claimAlarms
+	if !isClaim(i) {
+		kinds = []string{ledger.AlarmCoreWon}
+	}
+	for _, what := range kinds {
+		for _, id := range []string{i.ID, PaymentOf(i.ID)} {
+			if a, err := v.Alarm(what, id); err != nil || a != nil && a.IsOpen() {
+				return true, err
+			}
+		}
+	}
+	return false, nil
+}
+
+func (w *workList) addIrregulars() error {
+	var failed error
+	err := w.view.OpenIrregulars(func(i *ledger.Irregular) bool {
+		var listed bool
+		if listed, failed = hasOpenAlarm(w.view, i); listed {
+			return failed == nil
+		}
+		item := admin.WorkItem{
+			Kind: admin.KindIrregular, ID: i.ID, PaymentID: PaymentOf(i.ID), State: i.Kind,
+			Amount: (i.Amount - i.Refunded).String(), Since: i.Day.Start(),
+		}
+		if string(i.Peer) != w.Self {
+			item.Peer = string(i.Peer)
+		}
+		return w.addItem(item, w.judgeIrregular(i))
+	})
+	return cmp.Or(failed, err)
+}

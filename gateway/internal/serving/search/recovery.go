@@ -1,0 +1,261 @@
+package search
+
+// This file reports on the recovery after a restore: how far each source is, and what needs a person.
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// recoveryAlarmsMax limits the alarms in the report. The list of alarms has the others.
+const recoveryAlarmsMax = 50
+
+var recoveryAlarms = []string{
+	ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete, ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice,
+	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten,
+}
+
+type sourceText struct {
+	state  string
+	level  admin.Level
+	zh, en string
+}
+
+// sourceTexts are in the order in which peers are listed.
+var sourceTexts = []sourceText{
+	{admin.SourceDifferences, admin.LevelDown, "存在差异，待确认", "Differences wait for acceptance"},
+	{admin.SourceOperators, admin.LevelWarn, "等待对方操作员", "Waiting for its operators"},
+	{admin.SourceUnreachable, admin.LevelWarn, "无响应，正在重试", "No response, retrying"},
+	{admin.SourceReading, admin.LevelUnknown, "正在读取", "Being read"},
+	{admin.SourceComparing, admin.LevelUnknown, "正在比对", "Being compared"},
+	{admin.SourceDone, admin.LevelGood, "已完成", "Done"},
+}
+
+func rankSource(state string) int {
+	return slices.IndexFunc(sourceTexts, func(t sourceText) bool { return t.state == state })
+}
+
+// DescribeHistory returns how far the last recovery has come, or nil if the region has never been restored.
+func DescribeHistory(h ledger.History, self federation.Region) *admin.RecoveryState {
+	out := &admin.RecoveryState{Practice: h.Practice, Generation: h.Generation, LostFrom: h.LostFrom}
+	switch {
+	case h.Stage == ledger.StageRestored:
+		out.Stage = admin.RecoveryRestored
+		return out
+	case h.Stage == ledger.StageComparing:
+		out.Stage, out.MayFinish = admin.RecoveryComparing, !h.Practice && !slices.Contains(h.Pending, self)
+	case h.Finished.IsZero():
+		return nil
+	default:
+		out.Stage, out.Finished = admin.RecoveryFinished, h.Finished
+	}
+	out.LostUntil, out.Uncompared = h.Began, len(ListUncompared(h, self))
+	return out
+}
+
+// ListUncompared returns the peers that the last recovery has not read and compared yet, in the order of their codes.
+func ListUncompared(h ledger.History, self federation.Region) []federation.Region {
+	peers := slices.Concat(h.Pending, h.Unsettled)
+	slices.Sort(peers)
+	return slices.DeleteFunc(slices.Compact(peers), func(r federation.Region) bool { return r == self })
+}
+
+// DescribeRecovery reports on the last recovery. The directory supplies the peers' names, and may be nil.
+func (j Judge) DescribeRecovery(v ledger.View, directory *federation.Directory) (admin.Recovery, error) {
+	out := admin.Recovery{
+		Region: j.Self, State: admin.RecoveryState{Stage: admin.RecoveryNone}, Peers: []admin.RecoverySource{},
+		Tasks: []admin.RecoveryTask{}, Alarms: []admin.WorkItem{},
+	}
+	h, err := v.History()
+	if err != nil {
+		return out, err
+	}
+	out.State = *cmp.Or(DescribeHistory(h, federation.Region(j.Self)), &out.State)
+	if out.Summary = sumUpRecovery(out.State); out.State.Stage == admin.RecoveryNone {
+		return out, nil
+	}
+	if h.Stage != ledger.StageRestored { // until then, the sources are those of an earlier recovery
+		if err = j.addSources(v, h, directory, &out); err != nil {
+			return out, err
+		}
+	}
+	out.Tasks = listRecoveryTasks(&out)
+	return out, j.addRecoveryAlarms(v, &out)
+}
+
+func sumUpRecovery(s admin.RecoveryState) admin.Words {
+	switch {
+	case s.Stage == admin.RecoveryNone:
+		return say("本统筹区未从备份恢复过，无需恢复处理。", "This region has not been restored, so there is nothing to recover.")
+	case s.Practice:
+		return say("这是恢复演练：仅提供查询，无法恢复支付。", "This is a practice restore. It serves reads, and cannot be reopened.")
+	case s.Stage == admin.RecoveryRestored:
+		return say("已从备份恢复，恢复处理尚未开始。目前不受理支付。",
+			"The region is restored, and its recovery has not begun. It takes no payments.")
+	case s.MayFinish && s.Uncompared == 0:
+		return say("比对已全部完成。结束恢复处理后即可受理支付。",
+			"Everything is compared. The region takes payments again when you finish the recovery.")
+	case s.Stage == admin.RecoveryComparing:
+		return say("恢复处理已开始，尚有 %s 个统筹区未完成比对。目前不受理支付。",
+			"The recovery has begun, and the region takes no payments. Peers left to compare: %s.", strconv.Itoa(s.Uncompared))
+	case s.Uncompared > 0:
+		return say("已恢复支付，尚有 %s 个统筹区未完成比对。", "The region takes payments again. Peers left to compare: %s.",
+			strconv.Itoa(s.Uncompared))
+	}
+	return say("恢复处理已完成，支付已恢复。", "The recovery is finished, and the region takes payments.")
+}
+
+func (j Judge) addSources(v ledger.View, h ledger.History, directory *federation.Directory, out *admin.Recovery) error {
+	sources, err := v.Sources()
+	if err != nil {
+		return err
+	}
+	for i := range sources {
+		s, failed := describeSource(v, h, &sources[i])
+		if failed != nil {
+			return failed
+		}
+		sum := &out.Rebuilt
+		sum.Holds, sum.Legs = sum.Holds+s.Rebuilt.Holds, sum.Legs+s.Rebuilt.Legs
+		sum.Refunds, sum.Grants = sum.Refunds+s.Rebuilt.Refunds, sum.Grants+s.Rebuilt.Grants
+		if s.Region == j.Self {
+			out.Core = &s
+			continue
+		}
+		if directory != nil {
+			if m, ok := directory.Member(sources[i].Region); ok {
+				s.Name = m.Name
+			}
+		}
+		out.Peers = append(out.Peers, s)
+	}
+	slices.SortStableFunc(out.Peers, func(a, b admin.RecoverySource) int {
+		return cmp.Or(rankSource(a.State)-rankSource(b.State), b.Rejected-a.Rejected, b.Differences-a.Differences)
+	})
+	return nil
+}
+
+func describeSource(v ledger.View, h ledger.History, s *ledger.Source) (admin.RecoverySource, error) {
+	out := admin.RecoverySource{
+		Region: string(s.Region), Unproven: s.Unproven, Rejected: s.Rejected, Rebuilt: admin.RebuiltCounts{
+			Holds: s.Counts.Holds, Legs: s.Counts.Legs, Refunds: s.Counts.Refunds, Grants: s.Counts.Grants,
+		},
+	}
+	link, err := v.Link(s.Region)
+	r := cmp.Or(link.Recovery, new(ledger.LinkRecovery))
+	out.Differences, out.BlocksAll = r.DifferenceCount, slices.Contains(h.Opaque, s.Region)
+	switch pending := slices.Contains(h.Pending, s.Region); {
+	case pending && s.Waits == ledger.WaitsOperators:
+		out.State = admin.SourceOperators
+	case pending && s.Waits != "":
+		out.State = admin.SourceUnreachable
+	case pending:
+		out.State = admin.SourceReading
+	case !slices.Contains(h.Unsettled, s.Region):
+		out.State = admin.SourceDone
+	case r.Compared && r.DifferenceCount > 0 && !r.Accepted:
+		out.State = admin.SourceDifferences
+	default:
+		out.State = admin.SourceComparing
+	}
+	text := sourceTexts[rankSource(out.State)]
+	out.Status = admin.Judgement{Level: text.level, Why: admin.Words{ZH: text.zh, EN: text.en}}
+	return out, err
+}
+
+func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
+	tasks := []admin.RecoveryTask{}
+	add := func(code string, what admin.Words, commands ...string) {
+		tasks = append(tasks, admin.RecoveryTask{Code: code, What: what, Commands: commands})
+	}
+	switch {
+	case r.State.Practice:
+		return tasks
+	case r.State.Stage == admin.RecoveryRestored:
+		add("begin", say("确认旧节点均已停止，再由两名操作员开始恢复处理。",
+			"Make sure that the old nodes are stopped. Then two operators begin the recovery."), "gateway recovery begin")
+	case r.Core != nil && r.Core.State == admin.SourceUnreachable:
+		add("core", say("核心系统无响应，请恢复其连接。读取核心系统之前无法结束恢复处理。",
+			"The core system does not respond. Make it available: the recovery cannot be finished until it has been read."),
+			"gateway status")
+	}
+	tasks = append(tasks, listPeerTasks(r)...)
+	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销，以及对操作员的锁定和移除。网关无法重建或核实这些操作。",
+		"Security officers repeat each revocation of a platform key or an operator from the lost interval. "+
+			"The gateway can neither rebuild nor check this."), "gateway platforms list", "gateway operators list")
+	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停和账务登记。",
+		"Operators enter the lost interval's rule changes, pauses and book entries again."),
+		"gateway rules list", "gateway pause list")
+	if r.State.MayFinish {
+		add("finish", say("由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。",
+			"Two operators finish the recovery, which reopens the region. Peers that are not compared yet do not block it."),
+			"gateway recovery finish")
+	}
+	return tasks
+}
+
+const taskBlocksAll = "blocks_all"
+
+// listPeerTasks has one task for each peer with differences, and one for all peers that wait for the same reason.
+func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
+	var tasks []admin.RecoveryTask
+	byState := map[string][]string{}
+	for _, p := range r.Peers {
+		if p.BlocksAll && p.State != admin.SourceReading {
+			byState[taskBlocksAll] = append(byState[taskBlocksAll], p.Region)
+		}
+		if byState[p.State] = append(byState[p.State], p.Region); p.State != admin.SourceDifferences {
+			continue
+		}
+		tasks = append(tasks, admin.RecoveryTask{
+			Code: p.State, Regions: []string{p.Region}, What: say("与对方核对 %s 项差异，再由两名操作员确认。",
+				"Check the differences (%s) with this peer. Then two operators accept them.", strconv.Itoa(p.Differences)),
+			Commands: []string{"gateway links differences " + p.Region, "gateway links accept " + p.Region},
+		})
+	}
+	if peers := byState[taskBlocksAll]; len(peers) > 0 {
+		tasks = append(tasks, admin.RecoveryTask{
+			Code: taskBlocksAll, Regions: peers, Commands: []string{"gateway recovery ignore " + peers[0]}, What: say(
+				"无法判断这些统筹区已支付哪些请求，因此就诊日期不晚于恢复当日的请求全部暂缓办理。请先完成比对；如无法等待，可由两名操作员承担重复支付的风险并解除暂缓。",
+				"It is not known which requests these peers have paid, so all requests for visits up to the day of the "+
+					"recovery wait. Get them compared. If you cannot wait, two operators can accept the risk of paying twice."),
+		})
+	}
+	if peers := byState[admin.SourceOperators]; len(peers) > 0 {
+		tasks = append(tasks, admin.RecoveryTask{
+			Code: admin.SourceOperators, Regions: peers, What: say(
+				"请这些统筹区的两名操作员执行 gateway links resume %s。",
+				"Ask two operators of each of these peers to run gateway links resume %s.", r.Region),
+		})
+	}
+	if peers := byState[admin.SourceUnreachable]; len(peers) > 0 {
+		tasks = append(tasks, admin.RecoveryTask{
+			Code: admin.SourceUnreachable, Regions: peers, Commands: []string{"gateway links list"}, What: say(
+				"这些统筹区无响应。请检查 Kafka 并联系对方。对方恢复后自动比对。",
+				"These peers do not respond. Check Kafka, and call them. Each is compared automatically when it is back."),
+		})
+	}
+	return tasks
+}
+
+func (j Judge) addRecoveryAlarms(v ledger.View, out *admin.Recovery) error {
+	w := &workList{Judge: j, view: v, out: admin.Work{Items: out.Alarms}}
+	var err error
+	seen := 0
+	v.VisitOpenAlarms(func(name ledger.Alarm) bool {
+		if slices.Contains(recoveryAlarms, name.What) {
+			if out.AlarmCount++; out.AlarmCount <= recoveryAlarmsMax {
+				_, err = w.addAlarmItem(name)
+			}
+		}
+		seen++
+		return err == nil && seen < openMax
+	})
+	out.Alarms = w.out.Items
+	return err
+}

@@ -1,0 +1,246 @@
+package search
+
+// This file says who owns the next step of a payment, and by when.
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/url"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// How long a step may take where the protocol sets no deadline.
+const (
+	machineWithin = payment.ResendFirst // by then a message or call has been repeated
+	personWithin  = 24 * time.Hour
+)
+
+// Judge sees open things from one region at one time.
+type Judge struct {
+	Self string
+	Now  time.Time
+}
+
+// cause is why something is not finished, and what its owner does about it.
+type cause struct{ owner, whyZH, whyEN, whatZH, whatEN string }
+
+var causes = map[string]cause{
+	"under_way": {admin.OwnerGateway, "正在处理。", "It is under way.", "无需操作。", "Nothing to do."},
+	"undecided": {
+		admin.OwnerPlatform, "资金已冻结，等待医院的决定。", "The money is held for the hospital's decision.",
+		"确认或撤销；逾期由就医地释放。", "Confirm or cancel; after the deadline the visit region releases it.",
+	},
+	"core_silent": {
+		admin.OwnerCore, "核心系统尚未应答。", "The core system has not answered.",
+		"检查核心系统；网关会自动重试。", "See to the core system; the gateway repeats its call.",
+	},
+	"home_silent": {
+		admin.OwnerOperators, "就医地尚未收到共济人参保地的答复。", "The visit region has no answer of the payer's home.",
+		"检查该地网关、核心系统及 Kafka；恢复后自动完成。", "See to that gateway, its core system and Kafka; it then ends by itself.",
+	},
+	"origin_silent": {
+		admin.OwnerOperators, "就医地未应答。", "The visit region does not answer.",
+		"检查该地网关及 Kafka；恢复后自动继续。", "See to that gateway and Kafka; it then goes on by itself.",
+	},
+	"in_doubt": {
+		admin.OwnerOperators, "冻结存疑：未收到就医地的决定。", "The hold is in doubt: no decision of the visit region has come.",
+		"恢复该地网关或链路；仅凭其书面确认方可强制释放。", "Bring that gateway or link back; force a release only with its written word.",
+	},
+	"shortfall": {
+		admin.OwnerOperators, "实际扣款少于医院确认的金额。", "Less was taken than the hospital confirmed.",
+		"如尚未清算，与共济人参保地清算差额。", "Settle the difference with the payer's home, unless that is done.",
+	},
+	"refund_failed": {
+		admin.OwnerPlatform, "退费失败。", "A refund has failed.",
+		"待参保地排除原因后重新发起退费。", "Ask for it anew when the payer's home has removed the cause.",
+	},
+	"notice_failing": {
+		admin.OwnerPlatform, "平台的通知地址调用失败。", "The platform's address does not take its notices.",
+		"修复该地址（gateway notices list）后重发。", "Mend the address (gateway notices list), then have them sent again.",
+	},
+	"premium_waits": {
+		admin.OwnerGateway, "保费尚未代缴成功。", "The premium could not be paid so far.",
+		"征缴期内每日自动重试。", "It is tried again on each day of the season.",
+	},
+	admin.KindAlarm: {
+		admin.OwnerOperators, "", "",
+		"如之后告警仍未关闭，请填写理由将其关闭。", "If the alarm is still open afterwards, resolve it with a reason.",
+	},
+	admin.KindIrregular: {admin.OwnerOperators, "该异常项尚未了结。", "This irregular item has not been settled.", "", ""},
+	"second_person":     {admin.OwnerSecond, "", "", "批准或驳回；逾期作废。", "Approve or reject it before it expires."},
+}
+
+var ownerWords = map[string][2]string{
+	admin.OwnerPlatform:  {"%s 的医院平台", "the hospital's platform in %s"},
+	admin.OwnerGateway:   {"%s 的网关", "the gateway of %s"},
+	admin.OwnerCore:      {"%s 的核心系统", "the core system of %s"},
+	admin.OwnerOperators: {"%s 的运维人员", "the operators of %s"},
+	admin.OwnerSecond:    {"%s 的另一名操作员", "a second operator of %s"},
+}
+
+func (j Judge) newStep(code, region string, by time.Time) *admin.Step {
+	c := causes[code]
+	return &admin.Step{
+		Owner: c.owner, Region: region, Who: say(ownerWords[c.owner][0], ownerWords[c.owner][1], region), Code: code,
+		Cause: admin.Words{ZH: c.whyZH, EN: c.whyEN}, What: admin.Words{ZH: c.whatZH, EN: c.whatEN},
+		By: by, Overdue: j.Now.After(by),
+	}
+}
+
+func addCode(s *admin.Step, code policy.Code) *admin.Step {
+	if code != "" {
+		s.Cause = joinWords(s.Cause, admin.Words{ZH: code.MessageZH(), EN: code.Message()})
+	}
+	return s
+}
+
+// findStep names what the others wait for: a core system before the region that waits for it, money before notices.
+func (j Judge) findStep(f *File, gaps map[string]string) *admin.Step {
+	var atHome, returning *admin.Step
+	var changed int64
+	for _, p := range f.listParts() {
+		s := j.judgeHold(p.hold)
+		if s != nil && s.Owner == admin.OwnerCore {
+			return s
+		}
+		if atHome == nil || s != nil && len(s.Offers) > 0 {
+			atHome = s
+		}
+		returning, changed = cmp.Or(returning, j.judgeRefund(p.hold.GetRefund())), max(changed, p.hold.GetChanged())
+	}
+	origin := OriginOf(f.ID)
+	if f.Payment != nil {
+		s := cmp.Or(j.judgePayment(f.Payment, gaps), returning, j.judgeAftermath(f.Payment))
+		if s != nil && atHome != nil && len(atHome.Offers) > 0 {
+			s.Offers = append(s.Offers, atHome.Offers[0]) // no release by force while the origin knows the payment
+		}
+		return cmp.Or(s, atHome)
+	}
+	if gaps[origin] != GapNoAnswer || atHome != nil && atHome.Owner == admin.OwnerOperators {
+		return cmp.Or(atHome, returning)
+	}
+	if atHome != nil {
+		return j.newStep("origin_silent", origin, atHome.By)
+	}
+	return cmp.Or(returning, j.newStep("origin_silent", origin, timeOf(changed).Add(machineWithin)))
+}
+
+// judgeHold returns nil for a hold that has ended, or none.
+func (j Judge) judgeHold(h *wirepb.HoldFacts) *admin.Step {
+	origin := OriginOf(h.GetPaymentId())
+	switch h.GetState() {
+	case "", hold.Declined.String(), hold.Released.String(), hold.Captured.String(), hold.CaptureFailed.String():
+		return nil
+	case hold.Placed.String():
+		return j.newStep("undecided", origin, timeOf(h.GetDecideBy()))
+	case hold.InDoubt.String():
+		s := j.newStep("in_doubt", origin, timeOf(min(h.GetDecideBy(), h.GetChanged())))
+		if h.GetRegion() == j.Self {
+			s.Offers = []admin.Offer{
+				newOffer("ask_again", "holds", h.GetId(), "ask-again", say("再次询问就医地", "Ask the visit region again")),
+				newOffer("force_release", "holds", h.GetId(), "force-release", say("强制释放", "Force a release")),
+			}
+			s.Offers[1].Two = true
+		}
+		return s
+	}
+	return j.newStep("core_silent", h.GetRegion(), timeOf(h.GetChanged()).Add(machineWithin))
+}
+
+// judgePayment returns nil for a payment that has ended with all its legs.
+func (j Judge) judgePayment(p *wirepb.PaymentFacts, gaps map[string]string) *admin.Step {
+	origin, by := OriginOf(p.GetId()), timeOf(p.GetChanged()).Add(machineWithin)
+	switch {
+	case p.GetStatus() == client.PaymentRequested:
+		return j.newStep("under_way", origin, by)
+	case p.GetStatus() == client.PaymentHeld && p.GetPlatform() == ledger.PremiumPlatform:
+		return j.newStep("core_silent", origin, timeOf(p.GetDecideBy()))
+	case p.GetStatus() == client.PaymentHeld:
+		return j.newStep("undecided", origin, timeOf(p.GetDecideBy()))
+	}
+	for _, l := range p.GetLegs() {
+		switch {
+		case l.GetState() != payment.LegCapturing.String() && l.GetState() != payment.LegReleasing.String():
+		case l.GetRegion() == origin:
+			return j.newStep("core_silent", origin, by)
+		case j.Now.After(by) || gaps[l.GetRegion()] == GapNoAnswer:
+			return j.newStep("home_silent", l.GetRegion(), by)
+		default:
+			return j.newStep("under_way", l.GetRegion(), by)
+		}
+	}
+	return nil
+}
+
+// judgeAftermath finds what is left to do for a payment that has ended.
+func (j Judge) judgeAftermath(p *wirepb.PaymentFacts) *admin.Step {
+	origin, changed := OriginOf(p.GetId()), timeOf(p.GetChanged())
+	switch {
+	case p.GetRefund() != nil:
+		return j.judgeRefund(p.GetRefund())
+	case p.GetShortfall() > 0:
+		return j.newStep("shortfall", origin, changed.Add(personWithin))
+	case p.GetNotice() == noticeFailing:
+		return j.judgeAddress(origin, p.GetPlatform(), changed)
+	case p.GetNotice() == noticeWaiting:
+		return j.newStep("under_way", origin, changed.Add(machineWithin))
+	}
+	return nil
+}
+
+func (j Judge) judgeRefund(r *wirepb.RefundFacts) *admin.Step {
+	if r == nil {
+		return nil
+	}
+	origin, created, code := OriginOf(PaymentOf(r.GetId())), timeOf(r.GetCreated()), policy.Code(r.GetCode())
+	why := "home_silent"
+	switch {
+	case r.GetFailed():
+		return addCode(j.newStep("refund_failed", origin, created.Add(personWithin)), code)
+	case code == "":
+		why = "under_way"
+	case code == policy.CodeCoreUnavailable:
+		why = "core_silent"
+	}
+	s := j.newStep(why, r.GetRegion(), created.Add(refund.AlarmAfter))
+	s.Cause = joinWords(say("退费未完成。", "A refund is open."), s.Cause)
+	if origin == j.Self || r.GetRegion() == j.Self && why == "core_silent" {
+		s.Offers = []admin.Offer{newOffer("retry_refund", "refunds", r.GetId(), "retry", say("重试退费", "Retry the refund"))}
+	}
+	return s
+}
+
+func (j Judge) judgeAddress(region, platform string, since time.Time) *admin.Step {
+	s := j.newStep("notice_failing", region, since.Add(machineWithin))
+	if body, err := json.Marshal(admin.NoticeRetry{Platform: platform}); err == nil && region == j.Self {
+		o := newOffer("retry_notice", "notices", platform, "retry", say("重发通知", "Retry the notice"))
+		o.Path, o.Body = "/admin/v1/notices/retry", string(body)
+		s.Offers = []admin.Offer{o}
+	}
+	return s
+}
+
+// quoteWord quotes an id for a shell: other regions make up ids, and operators paste commands.
+func quoteWord(id string) string {
+	if plain := strings.ReplaceAll(id, "/", ""); url.QueryEscape(plain) == plain {
+		return id
+	}
+	return "'" + strings.ReplaceAll(id, "'", `'\''`) + "'"
+}
+
+func newOffer(act, things, id, verb string, label admin.Words) admin.Offer {
+	return admin.Offer{
+		Act: act, Label: label, Path: "/admin/v1/" + things + "/" + url.PathEscape(id) + "/" + verb,
+		Command: "gateway " + things + " " + verb + " " + quoteWord(id),
+	}
+}

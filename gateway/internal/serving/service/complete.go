@@ -1,0 +1,78 @@
+package service
+
+// This file completes an emergency payment that was declined, with grants made afterwards.
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// Complete asks again for the holds of an emergency that was declined, after a grant was made, and waits for
+// them as a new payment does. What the change leaves out is as the payment had it.
+func (s *Service) Complete(
+	ctx context.Context, key ledger.Request, id string, change payment.OrderChange,
+) (client.Payment, bool, error) {
+	p, err := s.findPayment(ctx, id)
+	if err != nil {
+		return client.Payment{}, false, err
+	}
+	c, err := s.completeCommand(ctx, key, p, change)
+	if err != nil {
+		return s.replayOrRefuse(ctx, key, err)
+	}
+	made, err := s.propose(ctx, c)
+	if err != nil {
+		return client.Payment{}, false, err
+	}
+	out, err := s.awaitPayment(ctx, id, holdsWait, hasAnswer)
+	return out, made.Replay, err
+}
+
+// completeCommand makes the command of a completion: it asks the beneficiary's home for the grants of now. Bill,
+// institution and credential, with its remote use, were judged when the payment was made and are not judged again.
+func (s *Service) completeCommand(
+	ctx context.Context, key ledger.Request, p *ledger.PaymentRecord, change payment.OrderChange,
+) (*ledger.Complete, error) {
+	if code := p.CheckCompletable(s.Now()); code != "" {
+		return nil, s.newRefusal(code)
+	}
+	rules, err := s.currentRules()
+	if err != nil {
+		return nil, err
+	}
+	most := time.Duration(rules.DecideWithinSecondsMax) * time.Second
+	o := payment.Order{
+		Bill: p.Bill, Amount: p.Amount, Credential: p.Credential, RemoteUse: true, Grants: change.Grants,
+		DecideWithin: cmp.Or(change.DecideWithin, min(p.DecideWithin, most)),
+	}
+	if o.Beneficiary, err = s.Vault.Open(p.Beneficiary.Sealed); err != nil {
+		return nil, err
+	}
+	if err = s.checkMayBegin(federation.Region(o.Beneficiary.Region)); err != nil {
+		return nil, err
+	}
+	ticket, proof, err := s.lookUp(ctx, &o, p.ID)
+	if err != nil {
+		return nil, err
+	}
+	c := &ledger.Complete{
+		Request: key, PaymentID: p.ID, AutoConfirm: p.AutoConfirm, DecideWithin: o.DecideWithin,
+		Offers: s.ledgerOffers(ticket),
+	}
+	if change.AutoConfirm != nil {
+		c.AutoConfirm = *change.AutoConfirm
+	}
+	shown, persons, err := s.commitTicket(proof, o.Beneficiary)
+	if err != nil {
+		return nil, err
+	}
+	who, err := s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber())
+	c.Ticket, c.Persons, c.Beneficiary = shown, &persons, &who
+	return c, err
+}

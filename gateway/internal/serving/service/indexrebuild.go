@@ -1,0 +1,64 @@
+package service
+
+// This file asks all regions again for their grants to this region's beneficiaries, to rebuild the index of them
+// (R-08).
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// RebuildIndex begins to rebuild the index of this region's beneficiaries: every region is asked for its grants to them
+// (R-08). It returns when all have been asked; IndexRebuilds tells how far each has come. A region of which a rebuild
+// is under way is not asked twice.
+func (s *Service) RebuildIndex(ctx context.Context) error {
+	for after := ""; ; {
+		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: s.Self, After: after})
+		if err != nil {
+			return fmt.Errorf("service: own grants: %w", err)
+		}
+		if after = o.ID; after == "" {
+			break
+		}
+	}
+	dir := s.Ledger.InForce().Directory
+	if dir == nil {
+		return nil
+	}
+	var failed error
+	for _, lane := range dir.Lanes(s.Self) {
+		if lane.From != s.Self {
+			continue
+		}
+		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: lane.To})
+		if err != nil && o.Code != policy.CodeWrongState {
+			failed = errors.Join(failed, fmt.Errorf("service: grants of %s: %w", lane.To, err))
+		}
+	}
+	return failed
+}
+
+// IndexRebuild is how far the rebuild of the index from one region has come.
+type IndexRebuild struct {
+	Region federation.Region `json:"region"`
+	Grants uint64            `json:"grants"` // received so far
+	Ended  bool              `json:"ended"`
+}
+
+// IndexRebuilds tells how far the rebuild has come with each region that was asked.
+func (s *Service) IndexRebuilds(ctx context.Context) ([]IndexRebuild, error) {
+	out := []IndexRebuild{}
+	err := s.readState(ctx, func(v ledger.View) error {
+		list, err := v.Rebuilds()
+		for i := range list {
+			out = append(out, IndexRebuild{list[i].Peer, list[i].Count, !list[i].Ended.IsZero()})
+		}
+		return err
+	})
+	return out, err
+}

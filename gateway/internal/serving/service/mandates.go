@@ -1,0 +1,121 @@
+package service
+
+// This file makes, lists and ends mandates, by which a grant pays a relative's yearly premium.
+
+import (
+	"context"
+	"slices"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// CreateMandate has a premium collected under a grant that this region keeps, and waits a short while until the
+// beneficiary's home, which collects, knows of it.
+func (s *Service) CreateMandate(
+	ctx context.Context, key ledger.Request, grantID string, purpose policy.Purpose, most money.Amount,
+) (client.Mandate, bool, error) {
+	if err := s.checkGrantHome(grantID); err != nil {
+		return client.Mandate{}, false, err
+	}
+	o, err := s.propose(ctx, &ledger.MakeMandate{
+		Request: key, MandateID: s.Vault.ID("m-" + string(s.Self)), GrantID: grantID, Purpose: purpose, MaxAmount: most,
+	})
+	if err != nil {
+		return client.Mandate{}, false, err
+	}
+	if !o.Replay {
+		s.awaitMandateNotice(ctx, grantID)
+	}
+	m, err := s.Mandate(ctx, o.ID)
+	return m, o.Replay, err
+}
+
+// awaitMandateNotice waits a short while until the beneficiary's home has confirmed a change of mandates.
+func (s *Service) awaitMandateNotice(ctx context.Context, grantID string) {
+	home := string(s.Self)
+	err := s.readState(ctx, func(v ledger.View) error {
+		g, failed := v.Grant(grantID)
+		if g != nil {
+			home = g.BeneficiaryRegion
+		}
+		return failed
+	})
+	if err == nil {
+		s.awaitNotice(ctx, home)
+	}
+}
+
+// Mandate reads a mandate by its own id.
+func (s *Service) Mandate(ctx context.Context, id string) (client.Mandate, error) {
+	list, err := read(ctx, s, func(v ledger.View) (client.MandateList, error) {
+		return s.readMandates(v, v.GrantOfMandate(id))
+	})
+	at := slices.IndexFunc(list.Mandates, func(m client.Mandate) bool { return m.MandateID == id })
+	if err == nil && at < 0 {
+		err = s.newRefusal(policy.CodeNotFound)
+	}
+	if err != nil {
+		return client.Mandate{}, err
+	}
+	return list.Mandates[at], nil
+}
+
+// Mandates lists the mandates of a grant that this region keeps.
+func (s *Service) Mandates(ctx context.Context, grantID string) (client.MandateList, error) {
+	if err := s.checkGrantHome(grantID); err != nil {
+		return client.MandateList{}, err
+	}
+	return read(ctx, s, func(v ledger.View) (client.MandateList, error) { return s.readMandates(v, grantID) })
+}
+
+func (s *Service) readMandates(v ledger.View, grantID string) (client.MandateList, error) {
+	out := client.MandateList{Mandates: []client.Mandate{}}
+	g, err := orNotFound(v.Grant(grantID))
+	if err != nil {
+		return out, err
+	}
+	rec, err := v.Mandates(grantID)
+	if err != nil || rec == nil {
+		return out, err
+	}
+	over := g.EffectiveStatus(policy.Day(s.Now())).Final()
+	for i := range rec.List {
+		m := &rec.List[i]
+		shown := client.Mandate{
+			MandateID: m.ID, GrantID: grantID, Purpose: string(m.Purpose), Status: m.Status, MaxAmount: limitText(m.MaxAmount),
+			Results: []client.PremiumResult{},
+		}
+		if over {
+			shown.Status = client.MandateEnded
+		}
+		for _, r := range m.Results {
+			shown.Results = append(shown.Results, client.PremiumResult{
+				Year: r.Year, Status: r.Status, Amount: r.Amount.String(), Code: string(r.Code), PaymentID: r.PaymentID,
+				Time: client.FormatTime(r.At),
+			})
+		}
+		out.Mandates = append(out.Mandates, shown)
+	}
+	return out, nil
+}
+
+// EndMandates ends one mandate of a grant, or all.
+func (s *Service) EndMandates(
+	ctx context.Context, key ledger.Request, grantID, mandateID string,
+) (client.MandateList, bool, error) {
+	if err := s.checkGrantHome(grantID); err != nil {
+		return client.MandateList{}, false, err
+	}
+	o, err := s.propose(ctx, &ledger.EndMandates{Request: key, GrantID: grantID, MandateID: mandateID})
+	if err != nil {
+		return client.MandateList{}, false, err
+	}
+	if !o.Replay {
+		s.awaitMandateNotice(ctx, grantID)
+	}
+	list, err := s.Mandates(ctx, grantID)
+	return list, o.Replay, err
+}

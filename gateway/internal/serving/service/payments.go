@@ -1,0 +1,340 @@
+package service
+
+// This file makes, confirms and cancels payments at the visit region.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/api"
+)
+
+// checkBill checks a payment's amounts against its bill, as the newest state has it.
+func (s *Service) checkBill(ctx context.Context, o *payment.Order) error {
+	used, err := read(ctx, s, func(v ledger.View) (money.Amount, error) { return v.BillUsed(o.Institution, o.Bill.ID) })
+	if err != nil {
+		return err
+	}
+	return o.Check(used)
+}
+
+// checkBillBeforeLog is checkBill for a payment that the log checks again: only a refusal needs the newest state.
+func (s *Service) checkBillBeforeLog(ctx context.Context, o *payment.Order) error {
+	used, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (money.Amount, error) {
+		return v.BillUsed(o.Institution, o.Bill.ID)
+	})
+	if err == nil && o.Check(used) == nil {
+		return nil
+	}
+	return s.checkBill(ctx, o)
+}
+
+// checkOrder checks a payment against what this region knows by itself, in the order that package api promises. The
+// bill is checked before.
+func (s *Service) checkOrder(o *payment.Order) error {
+	rules, err := s.currentRules()
+	if err != nil {
+		return err
+	}
+	if o.DecideWithin == 0 {
+		o.DecideWithin = time.Duration(rules.DecideWithinSecondsMax) * time.Second
+	}
+	switch {
+	case !o.Holder.Equal(o.Beneficiary.Number):
+		s.Audit("impersonation", slog.String("beneficiary", o.Beneficiary.Number.Mask()),
+			slog.String("home", o.Beneficiary.Region), slog.String("credential", o.Credential),
+			slog.String("institution", o.Institution), slog.String("visit", o.VisitID))
+		return s.newRefusal(policy.CodeCredentialMismatch)
+	case o.Beneficiary.Region != string(s.Self) && o.Credential != payment.ECredential && !o.RemoteUse:
+		return s.newRefusal(policy.CodeRemoteUseRequired)
+	case !rules.IsDesignated(o.Institution, o.InstitutionKind, o.Purpose):
+		return s.newRefusal(policy.CodeInstitutionNotDesignated)
+	}
+	return s.checkMayBegin(federation.Region(o.Beneficiary.Region))
+}
+
+// checkMayBegin refuses new holds with a region while the directory has expired, the pair is closed, or the disks are
+// full.
+func (s *Service) checkMayBegin(with federation.Region) error {
+	in, now := s.Ledger.InForce(), s.Now()
+	if in.DirectoryExpired(now) {
+		e := s.newRefusal(policy.CodeRegionUnreachable)
+		e.Detail = "The federation's directory has expired: no new hold begins before the next one is in force."
+		e.DetailZH = "联网目录已过期，新目录生效前不办理新的资金冻结。"
+		return e
+	}
+	if in.IsPaused(with) {
+		e := s.newRefusal(policy.CodeRegionPairClosed)
+		e.Detail = "The region's operators have paused new payments: pay in another way, or ask them."
+		e.DetailZH = "统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。"
+		return e
+	}
+	if !in.PairOpen(now, with) {
+		return s.newRefusal(policy.CodeRegionPairClosed)
+	}
+	return s.checkRoom()
+}
+
+// lookUp asks the beneficiary's home. paymentID is empty for a quote, and then the ticket is of no use.
+func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string) (*wirepb.Ticket, []byte, error) {
+	home := federation.Region(o.Beneficiary.Region)
+	q := &wirepb.LookUp{
+		PaymentId: paymentID, Amount: o.Amount.Fen(), SelfBorne: o.Bill.SelfBorne.Fen(),
+		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.Credential, RemoteUse: o.RemoteUse,
+		Grants: o.Grants, Named: len(o.Grants) > 0, Expires: s.Now().Add(o.DecideWithin).UnixMicro(),
+	}
+	if o.Purpose.Premium() { // the home learns no other purpose
+		q.Premium = string(o.Purpose)
+	}
+	began := s.Now()
+	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
+	s.Exchange.RecordLookUp(ctx, home, q, began, err)
+	if err != nil {
+		return nil, nil, s.queryError(err, home)
+	}
+	ticket := got.Body.GetTicket()
+	if ticket == nil || ticket.GetPaymentId() != paymentID || ticket.GetVisitRegion() != string(s.Self) {
+		return nil, nil, s.queryError(errAnswer, home)
+	}
+	if code := policy.Code(ticket.GetCode()); code != "" {
+		e := s.newRefusal(code)
+		e.Origin = string(home)
+		if code == policy.CodeIdentityMismatch || code == policy.CodeBeneficiaryNotInsured {
+			e.Field = "/beneficiary"
+		}
+		if code == policy.CodeBeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
+			e.Detail = "A resident premium needs normal insured status in the resident scheme. Check the person's scheme."
+			e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
+		}
+		return nil, nil, e
+	}
+	return ticket, got.Proof, s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
+}
+
+// CreatePayment makes a payment and waits for its holds.
+func (s *Service) CreatePayment(
+	ctx context.Context, key ledger.Request, o payment.Order,
+) (client.Payment, bool, error) {
+	ctx = leader.ShareReads(ctx)
+	c, err := s.paymentCommand(ctx, key, &o)
+	if err != nil {
+		return s.replayOrRefuse(ctx, key, err)
+	}
+	made, err := s.propose(ctx, c)
+	if err != nil {
+		return client.Payment{}, false, err
+	}
+	if made.Replay {
+		earlier, failed := s.Payment(ctx, made.ID)
+		return earlier, true, failed
+	}
+	p, err := s.awaitPayment(ctx, c.PaymentID, holdsWait, hasAnswer)
+	if slices.ContainsFunc(p.Declines, func(d client.Decline) bool { return d.Code == string(policy.CodePremiumPaid) }) {
+		return client.Payment{}, false, s.newRefusal(policy.CodePremiumPaid) // another payment reached the home first
+	}
+	return p, false, err
+}
+
+// hasAnswer reports whether a new payment can be answered: the holds are decided, an automatic confirm has captured,
+// and if the payment is declined, what was held for it is released. Legs that were given up are not waited for.
+func hasAnswer(p *ledger.PaymentRecord) bool {
+	switch {
+	case p.State == payment.Requested:
+		return false
+	case p.State == payment.Capturing:
+		return !p.AutoConfirm
+	case p.Status() != payment.Declined:
+		return true
+	}
+	for i := range p.Legs {
+		if l := &p.Legs[i]; !l.GivenUp && !l.Earlier && !l.State.Final() {
+			return false
+		}
+	}
+	return true
+}
+
+// replayOrRefuse answers a request that was refused before the log. If the same request has been carried out meanwhile,
+// that may be the reason (its own amount counts on the bill), and the payment that it made is the answer.
+func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusal error) (client.Payment, bool, error) {
+	made, err := s.FindRequest(ctx, key)
+	switch {
+	case made != nil && err != nil:
+		return client.Payment{}, false, err
+	case made == nil || made.Result != ledger.RequestResultPayment:
+		return client.Payment{}, false, refusal
+	}
+	p, err := s.Payment(ctx, made.ID)
+	return p, true, err
+}
+
+// paymentCommand checks an order, asks the beneficiary's home who may pay, and makes the command that creates the
+// payment.
+func (s *Service) paymentCommand(
+	ctx context.Context, key ledger.Request, o *payment.Order,
+) (*ledger.CreatePayment, error) {
+	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key)
+	switch lost, err := s.isLostRequest(ctx, key, id, o); {
+	case err != nil:
+		return nil, err
+	case lost:
+		return s.retryCommand(key, id, o)
+	}
+	if err := s.checkBillBeforeLog(ctx, o); err != nil {
+		return nil, err
+	}
+	if err := s.checkOrder(o); err != nil {
+		return nil, err
+	}
+	c := newPaymentCommand(key, id, o)
+	ticket, proof, err := s.lookUp(ctx, o, c.PaymentID)
+	if err != nil {
+		return nil, s.doubtRefusal(o, err)
+	}
+	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); err != nil {
+		return nil, err
+	}
+	c.Offers = s.ledgerOffers(ticket)
+	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
+	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
+	return c, err
+}
+
+func newPaymentCommand(key ledger.Request, id string, o *payment.Order) *ledger.CreatePayment {
+	return &ledger.CreatePayment{
+		Request: key, PaymentID: id, Credential: o.Credential,
+		Institution: o.Institution, InstKind: string(o.InstitutionKind), Purpose: o.Purpose, VisitID: o.VisitID,
+		VisitDate: o.VisitDate, Bill: o.Bill, Amount: o.Amount, AllowPartial: o.AllowPartial, AutoConfirm: o.AutoConfirm,
+		DecideWithin: o.DecideWithin,
+	}
+}
+
+// commitTicket makes the ticket without its salt and the sealed person, with the salted digest that the ticket has of
+// the person. The payer's home can check one by the other, and nobody can guess an identity from the ticket in
+// evidence.
+func (s *Service) commitTicket(ticket []byte, who person.Person) ([]byte, ledger.PersonBundle, error) {
+	b, err := s.Vault.SealBundle(who)
+	if err != nil {
+		return nil, b, err
+	}
+	blind, salt, digest := evidence.BlindTicket(ticket)
+	if digest != ([federation.HashSize]byte{}) &&
+		digest == federation.PersonsDigest(s.Exchange.Sealer.Hash, salt, vault.EncodeClear(who)) {
+		b.Salt, b.Digest = salt, digest
+		return blind, b, nil
+	}
+	return ticket, b, nil
+}
+
+// ledgerOffers are the grants of a ticket in the order of use; those that cannot be asked have the reason.
+func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
+	var offers []ledger.Offer
+	for _, x := range ticket.GetOffers() {
+		o := ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion()}
+		if !s.Exchange.IsReachable(federation.Region(o.Region)) {
+			o.Code = policy.CodeRegionUnreachable
+		}
+		offers = append(offers, o)
+	}
+	for i, x := range ticket.GetDeclines() {
+		code := policy.Code(x.GetCode())
+		if !code.MayDecline() {
+			code = policy.CodeGrantNotActive
+		}
+		at := min(i+max(int(x.GetOffersBefore()), 0), len(offers))
+		offers = slices.Insert(offers, at, ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: code})
+	}
+	return offers
+}
+
+// awaitPayment waits until enough is true of a payment, at most so long, and returns the payment as it is then.
+func (s *Service) awaitPayment(
+	ctx context.Context, id string, most time.Duration, enough func(*ledger.PaymentRecord) bool,
+) (client.Payment, error) {
+	wait, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	var last *ledger.PaymentRecord
+	err := s.Exchange.WaitForChange(wait, id, func() (bool, error) {
+		p, err := s.findPayment(ctx, id)
+		if err != nil {
+			return true, err
+		}
+		last = p
+		return enough(p), nil
+	})
+	if err != nil {
+		return client.Payment{}, err
+	}
+	return clientPayment(last), nil
+}
+
+// findPayment reads a payment, or returns not_found.
+func (s *Service) findPayment(ctx context.Context, id string) (*ledger.PaymentRecord, error) {
+	return orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(id) }))
+}
+
+// Payment reads a payment.
+func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error) {
+	history := s.Ledger.InForce().History
+	p, err := orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) {
+		found, failed := v.Payment(id)
+		if failed == nil && v.IsIncomplete(&history, id, found) {
+			return nil, s.newRefusal(policy.CodeRegionRecovering)
+		}
+		return found, failed
+	}))
+	if err != nil {
+		return client.Payment{}, err
+	}
+	return clientPayment(p), nil
+}
+
+// Confirm captures what is held, or a part of it.
+func (s *Service) Confirm(
+	ctx context.Context, key ledger.Request, id string, amount *money.Amount, wait time.Duration,
+) (client.Payment, bool, error) {
+	c := &ledger.Confirm{Request: key, PaymentID: id, All: amount == nil}
+	if amount != nil {
+		c.Amount = *amount
+	}
+	p, replay, err := s.decidePayment(ctx, c, id, wait)
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == policy.CodeInvalidAmount {
+		e.Field, e.Detail, e.DetailZH = "/amount", "Confirm at most what is held.", "确认金额不得超过已冻结金额（held）。"
+	}
+	return p, replay, err
+}
+
+// Cancel releases everything that is held.
+func (s *Service) Cancel(ctx context.Context, key ledger.Request, id string) (client.Payment, bool, error) {
+	return s.decidePayment(ctx, &ledger.Cancel{Request: key, PaymentID: id}, id, cancelWait)
+}
+
+// cancelWait is how long a cancel waits for the legs: most answer at once.
+const cancelWait = 2 * time.Second
+
+func (s *Service) decidePayment(
+	ctx context.Context, c state.Command, id string, wait time.Duration,
+) (client.Payment, bool, error) {
+	ctx = leader.ShareReads(ctx)
+	o, err := s.propose(ctx, c)
+	if err != nil {
+		return client.Payment{}, false, err
+	}
+	p, err := s.awaitPayment(ctx, id, wait, func(p *ledger.PaymentRecord) bool { return p.State.Final() })
+	return p, o.Replay, err
+}

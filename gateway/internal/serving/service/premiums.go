@@ -1,0 +1,122 @@
+package service
+
+// This file begins the payment of a premium as a platform would ask for one, so that one set of rules holds for
+// both.
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
+)
+
+// premiumTimeLimit is how long a premium's money may be held: as long as a core system that takes the premium may be
+// away.
+const premiumTimeLimit = 12 * time.Hour
+
+// PremiumOrder is one attempt to have a premium paid.
+type PremiumOrder struct {
+	Premium ledger.PremiumRecord
+	Who     person.Person
+	Grants  []string // those with a mandate, in the order of use
+}
+
+// BeginPremium begins the payment of a premium at this region, the insured person's home. It returns the code why none
+// was begun, which is sent to the payers' homes, or an error if that is not known yet. Once a payment has begun, its
+// progress is in the log.
+func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (policy.Code, error) {
+	if len(o.Grants) == 0 {
+		return policy.CodeGrantNotActive, nil
+	}
+	_, f, err := s.Exchange.PersonFacts(ctx, o.Who)
+	if err != nil {
+		return "", err
+	}
+	resident := o.Premium.Purpose == policy.PurposeResidentPremium
+	insured := f.Known && policy.InsuredStatus(f.Status) == policy.StatusNormal
+	if !insured || (resident && policy.Scheme(f.Scheme) != policy.SchemeResident) {
+		return policy.CodeBeneficiaryNotInsured, nil
+	}
+	order, err := s.premiumOrder(o)
+	if err != nil {
+		return premiumRefusal(err)
+	}
+	c, err := s.paymentCommand(ctx, ledger.PremiumRequest(&o.Premium), &order)
+	if err != nil {
+		return premiumRefusal(err)
+	}
+	c.Premium = o.Premium.Key()
+	if _, err = s.propose(ctx, c); err == nil {
+		return "", nil
+	}
+	code, err := premiumRefusal(err)
+	if code == policy.CodeWrongState {
+		return "", nil // the premium has changed meanwhile: this attempt is out of date
+	}
+	return code, err
+}
+
+// checkEarlierPremium refuses a premium if the payment that the person's home has registered for it still counts. That
+// payment is this region's own, so this region knows of its end before the home does.
+func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) error {
+	if paymentID == "" {
+		return nil
+	}
+	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
+	if err == nil && (p == nil || p.UsedAmount() > 0) {
+		return s.newRefusal(policy.CodePremiumPaid)
+	}
+	return err
+}
+
+// KeepsPremiums reports whether another region is known to keep a register of premiums.
+func (s *Service) KeepsPremiums(home federation.Region) bool {
+	return s.Exchange.PeerProtocol(home) >= federation.ProtocolPremiums
+}
+
+// premiumRefusal returns the code of a refusal, which counts until the next attempt. Other errors are returned and
+// tried again.
+func premiumRefusal(err error) (policy.Code, error) {
+	if r, ok := policy.AsRefusal(err); ok {
+		return r.Code, nil
+	}
+	e, ok := errors.AsType[*api.Error](err)
+	if !ok || e.Code.Retryable() {
+		return "", err
+	}
+	return e.Code, nil
+}
+
+// premiumOrder is the payment as a platform would ask for it: at the region's tax office, for a bill of its own. The
+// bill's name is made from person and year, and shows neither the person nor their number.
+func (s *Service) premiumOrder(o PremiumOrder) (payment.Order, error) {
+	rules, err := s.currentRules()
+	if err != nil {
+		return payment.Order{}, consensus.ErrNoLeader
+	}
+	p := o.Premium
+	at := slices.IndexFunc(rules.Institutions, func(i policy.Institution) bool {
+		return rules.IsDesignated(i.Code, policy.KindTax, p.Purpose)
+	})
+	if at < 0 {
+		return payment.Order{}, policy.Refuse(policy.CodeInstitutionNotDesignated, "")
+	}
+	digest := s.Vault.Hash([]byte("premium"), []byte(p.Key()))
+	bill := fmt.Sprintf("%s-%d-%s", p.Purpose, p.Year, hex.EncodeToString(digest[:10]))
+	return payment.Order{
+		Beneficiary: o.Who, Credential: payment.ECredential, Holder: o.Who.Number,
+		Institution: rules.Institutions[at].Code, InstitutionKind: policy.KindTax, Purpose: p.Purpose,
+		VisitID: bill, VisitDate: policy.Day(s.Now()), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
+		Amount: p.Amount, DecideWithin: premiumTimeLimit, Grants: o.Grants,
+	}, nil
+}

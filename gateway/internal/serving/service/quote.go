@@ -1,0 +1,87 @@
+package service
+
+// This file says what a payment would hold now, without any effect.
+
+import (
+	"context"
+
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+)
+
+// Quote says what a payment would hold now, without any effect.
+func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, error) {
+	if err := s.checkBill(ctx, &o); err != nil {
+		return client.Payment{}, err
+	}
+	if err := s.checkOrder(&o); err != nil {
+		return client.Payment{}, err
+	}
+	ticket, _, err := s.lookUp(ctx, &o, "")
+	if err != nil {
+		return client.Payment{}, err
+	}
+	p := payment.Payment{
+		ID: "p-quote", Amount: o.Amount, AllowPartial: o.AllowPartial, DecideBy: s.Now().Add(o.DecideWithin),
+	}
+	for _, x := range ticket.GetDeclines() {
+		p.Declines = append(p.Declines, payment.Decline{
+			GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: policy.Code(x.GetCode()),
+		})
+	}
+	for _, x := range ticket.GetOffers() {
+		p.Candidates = append(p.Candidates, payment.Candidate{GrantID: x.GetGrantId(), Region: x.GetRegion()})
+	}
+	var order []string
+	for _, x := range s.ledgerOffers(ticket) {
+		order = append(order, x.GrantID)
+	}
+	s.simulateHolds(ctx, &p, &o)
+	out := client.Payment{
+		Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
+		Captured: money.Amount(0).String(), Refunded: money.Amount(0).String(), CashDue: p.CashDue().String(),
+		Legs: clientLegs(&p), Declines: clientDeclines(&p, order), VisitID: o.VisitID, BillID: o.Bill.ID,
+		Institution: client.Institution{Code: o.Institution, Kind: string(o.InstitutionKind)}, Purpose: string(o.Purpose),
+	}
+	for i := range out.Legs {
+		out.Legs[i].HoldID = ""
+	}
+	return out, nil
+}
+
+// simulateHolds runs the state machine of a payment with quotes in place of holds, so that a quote and a payment decide
+// alike.
+func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *payment.Order) {
+	effects := p.Start(s.Now())
+	for len(effects) > 0 && effects[0].Do == payment.AskHold {
+		l := &p.Legs[effects[0].Leg]
+		q := &wirepb.Quote{
+			GrantId: l.GrantID, Amount: l.Asked.Fen(), Purpose: string(o.Purpose),
+			Institution: o.Institution, VisitId: o.VisitID,
+		}
+		home := federation.Region(l.Region)
+		var got *wirepb.QuoteAnswer
+		code := policy.CodeRegionUnreachable
+		if s.Ledger.InForce().PairOpen(s.Now(), home) {
+			if answer, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_Quote{Quote: q}},
+				o.Beneficiary); err == nil {
+				got = answer.Body.GetQuoteAnswer()
+			}
+		} else {
+			code = policy.CodeRegionPairClosed
+		}
+		switch {
+		case got == nil:
+			effects = p.OnLegRefused(s.Now(), l.HoldID, code)
+		case got.GetCode() != "":
+			effects = p.OnLegRefused(s.Now(), l.HoldID, policy.Code(got.GetCode()))
+		default:
+			l.Payer, l.PayerName = got.GetPayer(), got.GetPayerName()
+			effects = p.OnLegPlaced(s.Now(), l.HoldID, money.Amount(got.GetAmount()), policy.Code(got.GetLimitedBy()))
+		}
+	}
+}

@@ -1,0 +1,19 @@
+package service
+
+import (
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+)
+
+// checkRoom refuses a new hold while the disks of all nodes are full.
+func (s *Service) checkRoom() error {
+	if !leader.LacksRoom(s.Log) {
+		return nil
+	}
+	e := s.newRefusal(policy.CodeRegionUnreachable)
+	e.Region = string(s.Self)
+	e.Detail = "The disks of this region's gateway are full: no new hold begins before its operators have made room. " +
+		"Confirm, cancel and refund work."
+	e.DetailZH = "本统筹区网关磁盘已满，运维人员腾出空间前不办理新的资金冻结；确认、撤销和退款照常。"
+	return e
+}

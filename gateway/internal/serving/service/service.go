@@ -1,0 +1,198 @@
+// Package service carries out the calls of the API on the leader. Package api has checked the form of a request; here
+// it is checked against what this region knows, the beneficiary's home is asked, the command is written to the log,
+// and the answer is read from the state.
+//
+// Whatever two requests can race for is decided by the log. A refusal before that only saves an entry that the log
+// would refuse, or follows from the answer of the beneficiary's home: nothing is written, and no payment exists.
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/serving/exchange"
+)
+
+// How long requests wait.
+const (
+	holdsWait  = 10 * time.Second // POST /v1/payments waits for the holds so long
+	noticeWait = 3 * time.Second  // a new or changed grant waits so long until the beneficiary's home knows it
+)
+
+// Deps are what the service needs.
+type Deps struct {
+	Self     federation.Region
+	Log      consensus.Log
+	Ledger   *ledger.Ledger
+	Exchange *exchange.Exchange
+	Vault    *vault.Vault
+	Now      func() time.Time
+	// Audit writes an event to the audit log; no event names a person.
+	Audit func(event string, attrs ...slog.Attr)
+	// NotReady gives the reasons why this node is not ready, beside those of log and rules.
+	NotReady func() []string
+	// Warnings are what operators should know though this node is ready, beside the directory's age. Nil: there are none.
+	Warnings func() []string
+}
+
+// Service answers the calls of the API (package api) on a node.
+type Service struct{ Deps }
+
+var _ api.Service = (*Service)(nil)
+
+// New checks Deps and makes the service.
+func New(d Deps) (*Service, error) {
+	if d.Log == nil || d.Ledger == nil || d.Exchange == nil || d.Vault == nil || d.Now == nil || d.Audit == nil ||
+		d.NotReady == nil {
+		return nil, errors.New("service: something is missing in Deps")
+	}
+	return &Service{d}, nil
+}
+
+// newRefusal makes an error with a code, from this region.
+func (s *Service) newRefusal(code policy.Code) *api.Error {
+	return &api.Error{Code: code, Origin: string(s.Self), Outcome: client.OutcomeNone}
+}
+
+// outcomeError makes an error of the Outcome with which the log refused a command.
+func (s *Service) outcomeError(o state.Outcome) error {
+	e := s.newRefusal(o.Code)
+	e.Field, e.Detail, e.DetailZH = o.Field, o.Detail, o.DetailZH
+	return e
+}
+
+// queryError is the error of a query to a region that was not answered. A query has no effect.
+func (s *Service) queryError(err error, region federation.Region) error {
+	if _, ok := policy.AsRefusal(err); ok {
+		return err
+	}
+	if errors.Is(err, exchange.ErrNotLeading) {
+		return consensus.ErrNoLeader
+	}
+	if errors.Is(err, exchange.ErrUnreachable) {
+		e := s.newRefusal(policy.CodeRegionUnreachable)
+		e.Region, e.Origin = string(region), string(s.Self)
+		return e
+	}
+	e := s.newRefusal(policy.CodeCoreUnavailable)
+	e.Origin = string(region)
+	return e
+}
+
+// propose puts a command into the log.
+func (s *Service) propose(ctx context.Context, c state.Command) (state.Outcome, error) {
+	o, err := s.Vault.Propose(ctx, s.Log, c)
+	if err != nil {
+		return state.Outcome{}, err
+	}
+	if o.Code != "" {
+		return o, s.outcomeError(o)
+	}
+	return o, nil
+}
+
+// readState reads the replicated state as the leader has it.
+func (s *Service) readState(ctx context.Context, see func(v ledger.View) error) error {
+	return s.Log.Read(ctx, func(r consensus.Reader) error { return see(s.Ledger.View(r)) })
+}
+
+// read returns what find finds in the replicated state as the leader has it.
+func read[T any](ctx context.Context, s *Service, find func(v ledger.View) (T, error)) (T, error) {
+	return leader.ReadState(ctx, s.Log, s.Ledger, find)
+}
+
+// orNotFound is a record that was found; without one the error is not_found.
+func orNotFound[T any](found *T, err error) (*T, error) {
+	if err == nil && found == nil {
+		err = &api.Error{Code: policy.CodeNotFound}
+	}
+	return found, err
+}
+
+// FindRequest finds what a request id was used for. Where it was used for other content, the error is a conflict.
+func (s *Service) FindRequest(ctx context.Context, key ledger.Request) (*ledger.RequestRecord, error) {
+	rec, err := read(ctx, s, func(v ledger.View) (*ledger.RequestRecord, error) { return v.Request(key.Platform, key.ID) })
+	if err == nil && rec != nil && rec.Digest != key.Digest {
+		err = s.newRefusal(policy.CodeConflict)
+	}
+	return rec, err
+}
+
+// HasRequest reports whether this node's own state, which may be behind, has a request id or cannot tell.
+func (s *Service) HasRequest(key ledger.Request) bool {
+	rec, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.RequestRecord, error) {
+		return v.Request(key.Platform, key.ID)
+	})
+	return err != nil || rec != nil
+}
+
+// Member tells whether the directory knows the region.
+func (s *Service) Member(region string) bool {
+	if region == string(s.Self) {
+		return true
+	}
+	dir := s.Ledger.InForce().Directory
+	if dir == nil {
+		return false
+	}
+	_, ok := dir.Member(federation.Region(region))
+	return ok
+}
+
+// Ready returns the reasons why this node is not ready, and warnings for its operators. An expired directory is only a
+// warning, since captures, releases and refunds go on.
+func (s *Service) Ready() ([]string, []string) {
+	var reasons []string
+	lead, _ := s.Log.Leadership()
+	if lead.LeaderID == "" {
+		reasons = append(reasons, "no leader")
+	}
+	in := s.Ledger.InForce()
+	if _, err := in.Rules.At(policy.Day(s.Now())); err != nil {
+		reasons = append(reasons, "no rules in force")
+	}
+	if in.Directory == nil {
+		reasons = append(reasons, "no directory")
+	}
+	warnings := directorywatch.Warnings(in.Directory, s.Now())
+	if s.Warnings != nil {
+		warnings = append(warnings, s.Warnings()...)
+	}
+	return append(reasons, s.NotReady()...), warnings
+}
+
+// SpendNonce writes the nonce of a request to the log, for requests without a command that would carry it.
+func (s *Service) SpendNonce(ctx context.Context, auth office.RequestAuth) error {
+	auth.Request = nil
+	_, err := s.propose(ctx, &office.SpendNonce{Auth: auth})
+	return err
+}
+
+// maskPerson is a person as answers show one.
+func maskPerson(p person.Person) client.MaskedPerson {
+	return client.MaskedPerson{IDNumber: p.Number.Mask(), Name: p.Name.Mask(), Region: p.Region}
+}
+
+// currentRules are those in force today.
+func (s *Service) currentRules() (*policy.Rules, error) {
+	r, err := s.Ledger.InForce().Rules.At(policy.Day(s.Now()))
+	if err != nil {
+		return nil, fmt.Errorf("%w: no rules in force yet", consensus.ErrNoLeader)
+	}
+	return r, nil
+}

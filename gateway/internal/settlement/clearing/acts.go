@@ -1,0 +1,74 @@
+package clearing
+
+// This file prepares the commands that need two operators.
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// PlanConfirmation returns the command by which this region says that it has paid a transfer, or received it.
+func (c *Clearer) PlanConfirmation(
+	ctx context.Context, id string, peer federation.Region, amount money.Amount, reference string,
+) (*ledger.MarkTransfers, error) {
+	r, err := c.readRound(ctx, c.Self, id)
+	if err != nil {
+		return nil, err
+	}
+	out := slices.Index(r.Transfers, ledger.Transfer{From: c.Self, To: peer, Amount: amount})
+	in := slices.Index(r.Transfers, ledger.Transfer{From: peer, To: c.Self, Amount: amount})
+	m := ledger.TransferMark{Transfer: max(in, out), Received: in >= 0, Reference: reference}
+	switch {
+	case m.Transfer < 0:
+		return nil, ErrTransfer
+	case !r.verdict.IsPayable():
+		return nil, ErrDoNotPay
+	case !isReference(reference):
+		return nil, ErrReference
+	case ledger.FindMark(r.marks, m.Transfer, m.Received) != nil:
+		return nil, ErrMarked
+	}
+	m.By.At = c.Now()
+	_, text := formatMark(r.Round, &m)
+	m.By.KeyID, m.By.Value, err = c.Sealer.Sign([]byte(text))
+	return &ledger.MarkTransfers{ID: id, Marks: []ledger.TransferMark{m}}, err
+}
+
+// PlanVerdict returns the command by which a round that is marked "do not pay" is accepted or rejected.
+func (c *Clearer) PlanVerdict(ctx context.Context, id, why string) (*ledger.JudgeRound, error) {
+	r, err := c.readRound(ctx, c.Self, id)
+	if errors.Is(err, ErrTransfer) || err == nil && (r.verdict.Why == "" || r.verdict.Why == ledger.RoundAlone) {
+		return nil, ErrNotStopped
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &ledger.JudgeRound{Round: *r.Round, Verdict: ledger.RoundVerdict{Why: why}}, nil
+}
+
+// PlanCloseOut returns the command by which this region alone clears the signed days of a pair that has left the
+// directory. The peer does the same, or is paid without its gateway.
+func (c *Clearer) PlanCloseOut(ctx context.Context, peer federation.Region) (*ledger.JudgeRound, error) {
+	r := ledger.Round{Month: c.FindLastMonth(), Organizer: c.Self, At: c.Now().Truncate(time.Microsecond)}
+	due, err := c.listDue(ctx, r.Month)
+	if err != nil {
+		return nil, err
+	}
+	r.Lines = slices.DeleteFunc(due, func(l ledger.ClearingLine) bool { return l.FindPeer(c.Self) != peer })
+	if len(r.Lines) == 0 || slices.Contains(c.listPeers(), peer) {
+		return nil, ErrCloseOut
+	}
+	r.Transfers, r.Fewest = PlanTransfers(r.Lines)
+	r.ID = c.nameRound(&r)
+	r.Signatures = make([]ledger.DaySignature, 2)
+	own := &r.Signatures[slices.Index(r.ListParties(), c.Self)]
+	own.At = r.At
+	own.KeyID, own.Value, err = c.Sealer.Sign([]byte(formatRound(&r)))
+	return &ledger.JudgeRound{Round: r, Verdict: ledger.RoundVerdict{Why: ledger.RoundAlone}}, err
+}

@@ -1,0 +1,300 @@
+// Package clearing nets the closed days of past months over all pairs of regions, and tracks the transfers.
+//
+// Regions cannot each work the transfers out alone: they see different days closed, and different regions away. So any
+// one of them organizes a round, from the lines that both regions of a pair offer alike. Each party checks its own
+// lines in its log and pledges itself to one round at a time; the organizer's log decides. A round in force carries all
+// signatures, so a region that has lost it takes it from any other party.
+//
+// Signatures alone do not make a round payable, because an organizer keeps those of a round that it has dropped. Each
+// party therefore also checks its own history, and warns the others of a round that it will not pay.
+package clearing
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
+)
+
+// monthsMax is how far back rounds and their marks are passed on.
+const monthsMax = 24
+
+// Clearer works for one node. Safe for concurrent use.
+type Clearer struct {
+	Self   federation.Region
+	Log    consensus.Log
+	Ledger *ledger.Ledger
+	Sealer federation.Sealer
+	// Ask brings a query to the peer's Answer. The answer of an older version is empty.
+	Ask    func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, error)
+	Now    func() time.Time
+	Audit  func(event string, attrs ...slog.Attr)
+	Logger *slog.Logger
+	// Overdue counts by peer the months that are not cleared in time. It may be nil.
+	Overdue *prometheus.GaugeVec
+}
+
+// FindLastMonth returns the last month that is over.
+func (c *Clearer) FindLastMonth() policy.Date {
+	return ledger.FindMonth(ledger.FindMonth(policy.Day(c.Now())) - 1)
+}
+
+func (c *Clearer) listPeers() []federation.Region {
+	var peers []federation.Region
+	if dir := c.Ledger.InForce().Directory; dir != nil {
+		for _, lane := range dir.Lanes(c.Self) {
+			if lane.From == c.Self {
+				peers = append(peers, lane.To)
+			}
+		}
+	}
+	return peers
+}
+
+func readState[T any](ctx context.Context, c *Clearer, read func(ledger.View) (T, error)) (T, error) {
+	return leader.ReadState(ctx, c.Log, c.Ledger, func(v ledger.View) (T, error) {
+		if done, err := v.IsUpgraded(); err != nil || !done {
+			var none T
+			return none, errors.Join(err, ErrVersion)
+		}
+		return read(v)
+	})
+}
+
+func (c *Clearer) propose(ctx context.Context, command state.Command) error {
+	out, err := leader.Propose(ctx, c.Log, command)
+	if err == nil && out.Code != "" {
+		return ErrBusy
+	}
+	return err
+}
+
+// askRegion asks a peer, or this region itself.
+func (c *Clearer) askRegion(
+	ctx context.Context, to federation.Region, ask *ledger.ClearingAsk,
+) (*ledger.ClearingTell, error) {
+	if to == c.Self {
+		return c.answerQuery(ctx, to, ask)
+	}
+	data, err := c.Ask(ctx, to, record.Encode(ask))
+	tell := new(ledger.ClearingTell)
+	switch {
+	case err != nil:
+		return nil, errors.Join(ErrSilent, err)
+	case len(data) == 0:
+		return nil, ErrVersion
+	case record.Decode(data, tell) != nil:
+	case tell.Refusal == "":
+		return tell, nil
+	case errorWords[Error(tell.Refusal)][0] != "":
+		return nil, Error(tell.Refusal)
+	}
+	return nil, ErrForm
+}
+
+// Answer answers a peer's query.
+func (c *Clearer) Answer(ctx context.Context, peer federation.Region, query []byte) ([]byte, error) {
+	ask := new(ledger.ClearingAsk)
+	var tell *ledger.ClearingTell
+	var err error = ErrForm
+	if record.Decode(query, ask) == nil {
+		tell, err = c.answerQuery(ctx, peer, ask)
+	}
+	if refusal, ok := errors.AsType[Error](err); ok {
+		tell = &ledger.ClearingTell{Refusal: string(refusal)}
+	} else if err != nil {
+		return nil, err
+	}
+	return record.Encode(tell), nil
+}
+
+func (c *Clearer) answerQuery(
+	ctx context.Context, from federation.Region, ask *ledger.ClearingAsk,
+) (*ledger.ClearingTell, error) {
+	// The pledge is read before the heads: a round that is in neither was dropped, not decided in between.
+	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	tell := &ledger.ClearingTell{Pledged: pledge.ID}
+	switch {
+	case err != nil:
+	case ask.Offer != 0 && pledge.ID != "":
+		err = ErrBusy
+	case ask.Offer != 0:
+		tell.Lines, err = c.listDue(ctx, ask.Offer)
+	case ask.Sign != nil:
+		tell.Signature, err = c.signRound(ctx, from, ask.Sign)
+	case ask.Drop != "":
+		if ask.Drop == pledge.ID {
+			err = c.propose(ctx, &ledger.DropRound{ID: ask.Drop, Organizer: from})
+		}
+	case ask.Keep != nil:
+		tell.Stopped, err = c.keepRound(ctx, from, ask.Keep)
+	case ask.Fetch != "":
+		tell.Round, err = c.shareRound(ctx, from, ask.Fetch)
+	case ask.Marks != nil:
+		tell.Marks, err = c.mergeMarks(ctx, from, ask.Marks)
+	default:
+		if tell, err = c.listHeads(ctx, from); err == nil {
+			tell.Pledged, err = pledge.ID, c.compareSettled(ctx, from, ask.Settled)
+		}
+	}
+	return tell, err
+}
+
+func (c *Clearer) listDue(ctx context.Context, month policy.Date) ([]ledger.ClearingLine, error) {
+	if !isMonthUpTo(month, c.FindLastMonth()) {
+		return nil, ErrForm
+	}
+	return readState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
+		var all []ledger.ClearingLine
+		for _, peer := range v.ListPastPeers(c.Self) {
+			due, err := v.ListDue(c.Self, peer, 1, month)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, due...)
+		}
+		return all[:min(len(all), linesMax)], nil
+	})
+}
+
+// storedRound is a round with what this region has recorded about it.
+type storedRound struct {
+	*ledger.Round
+
+	verdict ledger.RoundVerdict
+	marks   []ledger.TransferMark
+}
+
+// isShared reports whether the round is passed on to its other parties as payable.
+func (r *storedRound) isShared() bool {
+	return r.verdict.IsPayable() && r.verdict.Why != ledger.RoundAlone
+}
+
+func (r *storedRound) makeHead() ledger.RoundHead {
+	seen := map[bool]uint64{}
+	for _, m := range r.marks {
+		seen[m.Received] |= 1 << m.Transfer
+	}
+	return ledger.RoundHead{ID: r.ID, Paid: seen[false], Received: seen[true]}
+}
+
+// isStopped reports whether the other parties are warned of the round. That this region cannot verify a round says
+// nothing against it.
+func (r *storedRound) isStopped() bool {
+	return !r.verdict.IsPayable() && r.verdict.Why != ledger.RoundUnverified
+}
+
+func (c *Clearer) keepsVerdicts() bool { return c.Ledger.InForce().Format >= ledger.FormatAlarms }
+
+// visitMonth visits the rounds whose ids begin with prefix.
+func visitMonth(v ledger.View, prefix string, visit func(*storedRound)) error {
+	return v.JudgedRounds(prefix, func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+		marks, err := v.TransferMarks(r.ID)
+		visit(&storedRound{r, verdict, marks})
+		return err
+	})
+}
+
+// visitRounds visits the rounds of the last monthsMax months, the newest month first.
+func (c *Clearer) visitRounds(v ledger.View, visit func(*storedRound)) error {
+	var err error
+	for i, month := 0, c.FindLastMonth(); i < monthsMax && err == nil; i, month = i+1, ledger.FindMonth(month-1) {
+		err = visitMonth(v, formatMonth(month), visit)
+	}
+	return err
+}
+
+// readRound reads a round for one of its parties. For others there is none.
+func (c *Clearer) readRound(ctx context.Context, party federation.Region, id string) (*storedRound, error) {
+	return readState(ctx, c, func(v ledger.View) (*storedRound, error) {
+		r, err := v.Round(id)
+		if err != nil {
+			return nil, err
+		}
+		if r == nil || !slices.Contains(r.ListParties(), party) {
+			return nil, ErrTransfer
+		}
+		verdict, err := v.RoundVerdict(id)
+		marks, unread := v.TransferMarks(id)
+		return &storedRound{r, verdict, marks}, errors.Join(err, unread)
+	})
+}
+
+func (c *Clearer) shareRound(ctx context.Context, party federation.Region, id string) (*ledger.Round, error) {
+	r, err := c.readRound(ctx, party, id)
+	if err != nil {
+		return nil, err
+	}
+	if !r.isShared() && r.verdict.Why != ledger.RoundDisputed {
+		return nil, ErrTransfer
+	}
+	return r.Round, nil
+}
+
+func (c *Clearer) signRound(ctx context.Context, from federation.Region, r *ledger.Round) (ledger.DaySignature, error) {
+	if r.Organizer != from || !c.isSound(r) || !c.isFresh(r) {
+		return ledger.DaySignature{}, ErrForm
+	}
+	if err := c.propose(ctx, &ledger.PledgeRound{Round: *r}); err != nil {
+		return ledger.DaySignature{}, err
+	}
+	id, value, err := c.Sealer.Sign([]byte(formatRound(r)))
+	return ledger.DaySignature{KeyID: id, At: c.Now(), Value: value}, err
+}
+
+// keepRound stores a round that a party hands in. It returns the round's head if this region will not pay it.
+func (c *Clearer) keepRound(ctx context.Context, from federation.Region, r *ledger.Round) ([]ledger.RoundHead, error) {
+	if !c.isSound(r) || len(r.Signatures) != len(r.ListParties()) || !slices.Contains(r.ListParties(), from) {
+		return nil, ErrForm
+	}
+	stored, err := c.readRound(ctx, c.Self, r.ID)
+	stopped, unverified := err == nil && stored.isStopped(), err == nil && stored.verdict.Why == ledger.RoundUnverified
+	if unverified || errors.Is(err, ErrTransfer) {
+		stopped, err = c.admitRound(ctx, from, r, unverified)
+	}
+	if err != nil || !stopped {
+		return nil, err
+	}
+	return []ledger.RoundHead{{ID: r.ID}}, nil
+}
+
+// admitRound verifies a round that is new, or known as unverified, and stores the result. It reports whether this
+// region objects to the round.
+func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *ledger.Round, known bool) (bool, error) {
+	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) { return c.verifyRound(v, r) })
+	switch {
+	case err != nil || known && !trusted:
+		return false, err
+	case trusted:
+		return c.storeRound(ctx, &ledger.KeepRound{Round: *r})
+	case !c.keepsVerdicts() || r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
+		return false, ErrSignature
+	}
+	verdict := ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from}
+	return false, c.propose(ctx, &ledger.JudgeRound{Round: *r, Verdict: verdict})
+}
+
+// storeRound reports whether the ledger objects to the round.
+func (c *Clearer) storeRound(ctx context.Context, keep *ledger.KeepRound) (bool, error) {
+	out, err := leader.Propose(ctx, c.Log, keep)
+	switch r := &keep.Round; {
+	case err != nil || out.Replay:
+		return false, err
+	case out.Code != "":
+		return false, ErrBusy
+	case out.Detail == "":
+		c.Audit("round_cleared", slog.String("round", r.ID), slog.String("net", sumPositions(r.Lines)[c.Self].String()))
+	}
+	return out.Detail != "", nil
+}

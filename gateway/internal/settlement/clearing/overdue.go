@@ -1,0 +1,167 @@
+package clearing
+
+// This file finds money that is not cleared or paid in time, and raises alarms about it.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	clearWithin = 10 * 24 * time.Hour // after the end of a month
+	payWithin   = 30 * 24 * time.Hour // after a round
+)
+
+// rest is what no round has cleared with one peer.
+type rest struct {
+	due  []ledger.ClearingLine // signed days, by month
+	days []ledger.PairDay      // past days that have movements or differences and are not signed
+	open []ledger.ClearingLine // this region's totals of those days
+	held []ledger.ClearingLine // of disputed rounds, which count as cleared and are not paid
+}
+
+// listHeld lists this region's lines of disputed rounds, by peer.
+func (c *Clearer) listHeld(v ledger.View) (map[federation.Region][]ledger.ClearingLine, error) {
+	held := map[federation.Region][]ledger.ClearingLine{}
+	return held, v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+		for _, l := range r.Lines {
+			if verdict.Why == ledger.RoundDisputed {
+				held[l.FindPeer(c.Self)] = append(held[l.FindPeer(c.Self)], l)
+			}
+		}
+		return nil
+	})
+}
+
+// visitRests visits each region with which this one has days.
+func (c *Clearer) visitRests(v ledger.View, visit func(peer federation.Region, r *rest)) error {
+	held, err := c.listHeld(v)
+	for _, peer := range v.ListPastPeers(c.Self) {
+		r, failed := c.readRest(v, peer)
+		if err = cmp.Or(err, failed); err != nil {
+			break
+		}
+		r.held = held[peer]
+		visit(peer, &r)
+	}
+	return err
+}
+
+func (c *Clearer) readRest(v ledger.View, peer federation.Region) (rest, error) {
+	today := policy.Day(c.Now())
+	due, err := v.ListDue(c.Self, peer, 1, ledger.FindMonth(today))
+	days, unread := v.PairDays(peer, 1, today-1)
+	err = errors.Join(err, unread)
+	r := rest{due: due, days: slices.DeleteFunc(days, func(d ledger.PairDay) bool {
+		return d.Closed != nil || !d.Moved && d.Differences == 0
+	})}
+	for _, d := range r.days {
+		sum, failed := v.SumDay(peer, d.Day, "")
+		err = errors.Join(err, failed)
+		r.open = append(r.open, ledger.ClearingLine{
+			A: min(c.Self, peer), B: max(c.Self, peer), Month: ledger.FindMonth(d.Day),
+			AToB: sum.AToB.Owed(), BToA: sum.BToA.Owed(),
+		})
+	}
+	return r, err
+}
+
+func findDeadline(month policy.Date) time.Time {
+	return (ledger.FindMonthEnd(month) + 1).Start().Add(clearWithin)
+}
+
+// sumLate returns the months that are past their deadline, each with what the two regions owe each other in all.
+func (r *rest) sumLate(now time.Time) map[string]money.Amount {
+	late := map[string]money.Amount{}
+	for _, l := range slices.Concat(r.due, r.open, r.held) {
+		if !now.Before(findDeadline(l.Month)) {
+			late[formatMonth(l.Month)] += max(l.AToB, -l.AToB) + max(l.BToA, -l.BToA)
+		}
+	}
+	return late
+}
+
+// findLateMonths also sets the gauge, which stays above zero after an operator has resolved the alarm.
+func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, error) {
+	var alarms []ledger.RaiseAlarm
+	err := c.visitRests(v, func(peer federation.Region, r *rest) {
+		late := r.sumLate(c.Now())
+		if c.Overdue != nil {
+			c.Overdue.WithLabelValues(string(peer)).Set(float64(len(late)))
+		}
+		for _, month := range slices.Sorted(maps.Keys(late)) {
+			alarms = append(alarms, ledger.RaiseAlarm{
+				What: ledger.AlarmClearingLate, ID: string(peer) + "/" + month, Peer: peer, Amount: late[month],
+			})
+		}
+	})
+	return alarms, err
+}
+
+// findLateTransfers finds this region's transfers that it has not confirmed in time.
+func (c *Clearer) findLateTransfers(r *storedRound) []ledger.RaiseAlarm {
+	if !r.verdict.IsPayable() || c.Now().Sub(r.At) < payWithin {
+		return nil
+	}
+	var alarms []ledger.RaiseAlarm
+	for i, t := range r.Transfers {
+		peer := (&ledger.ClearingLine{A: t.From, B: t.To}).FindPeer(c.Self)
+		if peer != "" && ledger.FindMark(r.marks, i, true) == nil && ledger.FindMark(r.marks, i, t.To == c.Self) == nil {
+			alarms = append(alarms, ledger.RaiseAlarm{
+				What: ledger.AlarmTransferLate, ID: r.ID + "/" + string(peer), Peer: peer, Amount: t.Amount,
+			})
+		}
+	}
+	return alarms
+}
+
+// findProblems returns the commands for alarms that are new or have grown, and for rounds that release 0.2.0 stored
+// although they overlap.
+func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
+	alarms, err := c.findLateMonths(v)
+	var rounds []*storedRound
+	err = errors.Join(err, c.visitRounds(v, func(r *storedRound) {
+		alarms = append(alarms, c.findLateTransfers(r)...)
+		if r.verdict.Why == "" || r.verdict.Why == ledger.RoundDisputed {
+			rounds = append(rounds, r)
+		}
+	}))
+	var commands []state.Command
+	for _, a := range alarms {
+		stored, failed := v.Alarm(a.What, a.ID)
+		if err = errors.Join(err, failed); stored == nil || stored.Amount < a.Amount {
+			commands = append(commands, &a)
+		}
+	}
+	for _, r := range rounds {
+		overlaps := func(other *storedRound) bool { return r.Overlaps(other.Round, c.Self) }
+		if r.verdict.Why == "" && slices.ContainsFunc(rounds, overlaps) {
+			verdict := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: c.Self}
+			commands = append(commands, &ledger.JudgeRound{Round: *r.Round, Verdict: verdict})
+		}
+	}
+	return commands, err
+}
+
+// RaiseAlarms raises an alarm for each month that is not cleared in time and each transfer that is not confirmed in
+// time.
+func (c *Clearer) RaiseAlarms(ctx context.Context) error {
+	commands, err := readState(ctx, c, c.findProblems)
+	if err == nil && !c.keepsVerdicts() {
+		return ErrVersion
+	}
+	for i := 0; i < len(commands) && err == nil; i++ {
+		err = c.propose(ctx, commands[i])
+	}
+	return err
+}

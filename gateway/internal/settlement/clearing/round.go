@@ -1,0 +1,97 @@
+package clearing
+
+// This file says what is signed, and checks what other regions hand in.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// A round with its signatures, its marks, or a list of heads each fit into one message (federation.BodyMax).
+const (
+	partiesMax   = 64
+	linesMax     = 1000
+	headsMax     = 800
+	stoppedMax   = 400
+	referenceMax = 64
+)
+
+func formatMonth(month policy.Date) string { return strings.TrimSuffix(month.String(), "-01") }
+
+// formatRound is what all parties sign. Amounts are in fen.
+func formatRound(r *ledger.Round) string {
+	text := fmt.Appendf(nil, "gongji clearing 1\nmonth %s organizer %s at %s fewest %t\n", formatMonth(r.Month),
+		r.Organizer, r.At.UTC().Format(time.RFC3339Nano), r.Fewest)
+	for _, l := range r.Lines {
+		text = fmt.Appendf(text, "%s days %08x: %s owes %d, %s owes %d\n", formatMonth(l.Month), l.Days, l.A, l.AToB.Fen(),
+			l.B, l.BToA.Fen())
+	}
+	for _, t := range r.Transfers {
+		text = fmt.Appendf(text, "%s pays %s %d\n", t.From, t.To, t.Amount.Fen())
+	}
+	return string(text)
+}
+
+// formatMark returns who signs a mark, and what.
+func formatMark(r *ledger.Round, m *ledger.TransferMark) (federation.Region, string) {
+	t := r.Transfers[m.Transfer]
+	by, word := t.From, "paid"
+	if m.Received {
+		by, word = t.To, "received"
+	}
+	return by, fmt.Sprintf("gongji transfer 1\nround %s\n%s pays %s %d\n%s at %s reference %s\n", r.ID, t.From, t.To,
+		t.Amount.Fen(), word, m.By.At.UTC().Format(time.RFC3339), m.Reference)
+}
+
+func (c *Clearer) nameRound(r *ledger.Round) string {
+	sum := c.Sealer.Hash([]byte(formatRound(r)))
+	return fmt.Sprintf("%s-%x", formatMonth(r.Month), sum[:12])
+}
+
+func compareLines(a, b ledger.ClearingLine) int {
+	return cmp.Or(cmp.Compare(a.A, b.A), cmp.Compare(a.B, b.B), cmp.Compare(a.Month, b.Month))
+}
+
+func isMonthUpTo(month, last policy.Date) bool {
+	return month.Valid() && month <= last && month == ledger.FindMonth(month)
+}
+
+// isLineUpTo checks the region codes too: a line feed in one would give two different rounds the same text.
+func isLineUpTo(l ledger.ClearingLine, last policy.Date) bool {
+	return l.A.Valid() && l.B.Valid() && l.A < l.B && isMonthUpTo(l.Month, last) &&
+		l.Days>>(ledger.FindMonthEnd(l.Month)-l.Month+1) == 0 &&
+		min(l.AToB, l.BToA) >= -money.Max && max(l.AToB, l.BToA) <= money.Max
+}
+
+// isSound reports whether a round has each line once, and transfers that settle exactly its lines. How they were found
+// is the organizer's affair, so versions may differ in that.
+func (c *Clearer) isSound(r *ledger.Round) bool {
+	parties, nets := r.ListParties(), sumPositions(r.Lines)
+	ok := r.Organizer.Valid() && isMonthUpTo(r.Month, c.FindLastMonth()) && len(r.Lines) <= linesMax &&
+		len(parties) <= partiesMax && len(r.Transfers) < len(parties) && slices.Contains(parties, c.Self)
+	for i, l := range r.Lines {
+		ok = ok && isLineUpTo(l, r.Month) && (i == 0 || compareLines(r.Lines[i-1], l) < 0)
+	}
+	seen := map[federation.Region]bool{}
+	for _, t := range r.Transfers {
+		ok = ok && t.Amount > 0 && t.Amount <= min(-nets[t.From], nets[t.To]) && !seen[t.From+t.To]
+		nets[t.From], nets[t.To], seen[t.From+t.To] = nets[t.From]+t.Amount, nets[t.To]-t.Amount, true
+	}
+	return ok && !slices.ContainsFunc(parties, func(p federation.Region) bool { return nets[p] != 0 }) &&
+		r.ID == c.nameRound(r)
+}
+
+func isReference(text string) bool {
+	return strings.TrimSpace(text) != "" && len(text) <= referenceMax && utf8.ValidString(text) &&
+		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+}

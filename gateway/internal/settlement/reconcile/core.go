@@ -1,0 +1,166 @@
+package reconcile
+
+// This file compares the captures and refunds of a day with those that the region's core system has made.
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"strings"
+
+	"gongji/adapters"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// entriesMax bounds the captures and refunds of a day, of each of which 8 bytes are remembered.
+const entriesMax = 32 << 20
+
+// Entries hands a day's entries to take, page by page.
+type Entries func(take func([]adapters.Movement) error) error
+
+func (r *Reconciler) fetchEntries(ctx context.Context, day policy.Date) Entries {
+	return func(take func([]adapters.Movement) error) error {
+		for cursor := ""; ; {
+			page, next, err := r.Core.Entries(ctx, day.Start(), cursor)
+			if err != nil || next != "" && next == cursor {
+				return errors.Join(ErrCore, err)
+			}
+			if err = take(page); err != nil || next == "" {
+				return err
+			}
+			cursor = next
+		}
+	}
+}
+
+type coreComparison struct {
+	*Reconciler
+
+	day   policy.Date
+	seed  maphash.Seed
+	seen  []uint64 // hashes of the core's references
+	found map[string]ledger.DayDifference
+}
+
+// CompareCore compares a day with a file's entries, or without one with the adapter's. It stores the differences and
+// returns them, at most FoundMax. Forgotten holds become alarms.
+func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entries) ([]ledger.DayDifference, error) {
+	if r.Core == nil {
+		return nil, ErrNoCore
+	}
+	ctx, cancel := context.WithTimeout(ctx, CoreRunMax)
+	defer cancel()
+	c := &coreComparison{Reconciler: r, day: day, seed: maphash.MakeSeed(), found: map[string]ledger.DayDifference{}}
+	entries := file
+	if file == nil {
+		entries = r.fetchEntries(ctx, day)
+	}
+	err := entries(func(page []adapters.Movement) error {
+		return r.readGently(ctx, func(v ledger.View) error { return c.checkEntries(v, page) })
+	})
+	slices.Sort(c.seen)
+	origins, unread := r.ListAllPeers()
+	err = errors.Join(err, unread)
+	for _, origin := range origins {
+		for i := 0; i < parts && err == nil; i++ {
+			err = r.readGently(ctx, func(v ledger.View) error { return c.checkLog(v, origin, ledger.PlaceDigits[i:i+1]) })
+		}
+	}
+	if err == nil && file == nil {
+		err = c.excuseCut(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if file == nil && day >= policy.Day(r.Now())-1 { // the list is not that of a day, so older days do not repeat it
+		r.compareOpenHolds(ctx)
+	}
+	found := slices.SortedFunc(maps.Values(c.found), func(a, b ledger.DayDifference) int {
+		return strings.Compare(a.Here.Movement.ID, b.Here.Movement.ID)
+	})
+	return found, r.keepReport(ctx, r.Self, day, found)
+}
+
+// readEntry reports false for what moves no money, or is not the gateway's.
+func readEntry(e *adapters.Movement, day policy.Date) (ledger.PairMovement, bool) {
+	m := ledger.PairMovement{ID: e.Ref, Day: day, Of: day}
+	ours := m.Origin().Valid() && m.IsValid(m.Origin(), m.Origin())
+	if m.Amount = money.Amount(e.Amount); m.IsRefund() != (e.Kind == adapters.KindRefund) {
+		m.Amount = -m.Amount // booked in the wrong direction
+	}
+	return m, ours && (e.Kind == adapters.KindCapture || e.Kind == adapters.KindRefund)
+}
+
+func (c *coreComparison) addDifference(here ledger.MovementSide, there ledger.PairMovement) {
+	here.Movement.Of, here.Fixed = here.Movement.Day, false // a core system knows no corrections
+	if d := nameDifference(here, ledger.MovementSide{Movement: there}); d.Kind != "" && len(c.found) < FoundMax {
+		c.found[there.ID] = d
+	}
+}
+
+func (c *coreComparison) checkEntries(v ledger.View, page []adapters.Movement) error {
+	for i := range page {
+		m, ours := readEntry(&page[i], c.day)
+		if !ours {
+			continue
+		}
+		if c.seen = append(c.seen, maphash.String(c.seed, m.ID)); len(c.seen) > entriesMax {
+			return ErrCore
+		}
+		here, err := v.PairMovement(m.Origin(), m.ID)
+		if err == nil && here.Day == m.Day && here.Amount == m.Amount {
+			continue
+		}
+		side, err := v.FindSide(m.Origin(), m)
+		if err != nil {
+			return err
+		}
+		c.addDifference(side, m)
+	}
+	return nil
+}
+
+// checkLog finds what the core has not at all, or several times.
+func (c *coreComparison) checkLog(v ledger.View, origin federation.Region, within string) error {
+	return v.PairMovements(origin, c.day, within, func(m ledger.PairMovement) bool {
+		if m.Origin() != origin {
+			return true // paid from an account of the peer's
+		}
+		there, key := ledger.PairMovement{ID: m.ID}, maphash.String(c.seed, m.ID)
+		for i, _ := slices.BinarySearch(c.seen, key); i < len(c.seen) && c.seen[i] == key; i++ {
+			there.Day, there.Of, there.Amount = c.day, c.day, there.Amount+m.Amount
+		}
+		c.addDifference(ledger.MovementSide{Movement: m}, there)
+		return true
+	})
+}
+
+// excuseCut drops the differences of movements that the core has made once, but on the other side of a midnight.
+func (c *coreComparison) excuseCut(ctx context.Context) error {
+	beside := map[string]money.Amount{}
+	for _, day := range []policy.Date{c.day - 1, c.day + 1} {
+		if len(c.found) == 0 || day > policy.Day(c.Now()) {
+			break
+		}
+		if err := c.fetchEntries(ctx, day)(func(page []adapters.Movement) error {
+			for i := range page {
+				if m, ours := readEntry(&page[i], day); ours && c.found[m.ID].Kind != "" {
+					beside[m.ID] += m.Amount
+				}
+			}
+			return ctx.Err()
+		}); err != nil {
+			return err
+		}
+	}
+	maps.DeleteFunc(c.found, func(id string, d ledger.DayDifference) bool {
+		here := d.Here.Movement
+		return max(here.Day-c.day, c.day-here.Day) <= 1 && here.Amount == d.There.Movement.Amount+beside[id]
+	})
+	return nil
+}

@@ -1,0 +1,223 @@
+// Package reconcile compares a region's business days with its peers' and with its core system, heals what needs no
+// person, and has days that agree signed by both regions.
+//
+// Any node can compare; its queries go through the leader. Every step may be done twice, or by both regions at once: a
+// day is closed only if it still has the sum that was signed, and a closed day wins over an open one.
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
+)
+
+// Reconciler works for one node. Safe for concurrent use.
+type Reconciler struct {
+	Self   federation.Region
+	Log    consensus.Log
+	Ledger *ledger.Ledger
+	Sealer federation.Sealer
+	Core   adapters.Core // nil with a Book
+	// Ask brings a query to the peer's Answer, and returns the answer with its proof.
+	Ask    func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, []byte, error)
+	Now    func() time.Time
+	Audit  func(event string, attrs ...slog.Attr)
+	Logger *slog.Logger
+	Chains *Chains // shared by all Reconcilers of a node
+}
+
+const (
+	// CoreRunMax bounds the comparison of a day with a core system, which reads every movement.
+	CoreRunMax = 2 * time.Hour
+	runMax     = 15 * time.Minute // and that with a peer
+	keptMax    = 1000             // differences that are stored: they go into one command
+	healRounds = 2                // a repeated message may bring a movement on another day, which the second round moves
+	healWait   = time.Second      // for repeated messages and their answers
+	stateMax   = 32               // bytes of a state's word
+	// restFactor is how many times as long as it has read a comparison rests, so that payments keep the processor.
+	restFactor = 9
+)
+
+func (r *Reconciler) readState(ctx context.Context, read func(ledger.View) error) error {
+	return r.Log.Read(ctx, func(s consensus.Reader) error {
+		v := r.Ledger.View(s)
+		if done, err := v.IsUpgraded(); err != nil || !done {
+			return errors.Join(err, ErrUpgrading)
+		}
+		return read(v)
+	})
+}
+
+// readGently is readState for long work.
+func (r *Reconciler) readGently(ctx context.Context, read func(ledger.View) error) error {
+	var took time.Duration
+	err := r.readState(ctx, func(v ledger.View) error {
+		began := time.Now()
+		defer func() { took = time.Since(began) }()
+		return read(v)
+	})
+	leader.Pause(ctx, restFactor*took)
+	return err
+}
+
+func (r *Reconciler) propose(ctx context.Context, c state.Command) error {
+	out, err := leader.Propose(ctx, r.Log, c)
+	if err == nil && out.Code != "" {
+		return ErrChanged
+	}
+	return err
+}
+
+// pair is the work with one peer.
+type pair struct {
+	*Reconciler
+
+	peer  federation.Region
+	proof []byte // of its last answer
+}
+
+func (p *pair) askHere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
+	var tell *ledger.DayTell
+	err := p.readGently(ctx, func(v ledger.View) error {
+		var failed error
+		tell, failed = Describe(v, p.Sealer.Hash, p.peer, ask)
+		return failed
+	})
+	return tell, err
+}
+
+func (p *pair) askThere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
+	if !slices.Contains(p.ListPeers(), p.peer) {
+		return nil, ErrRemoved
+	}
+	data, proof, err := p.Ask(ctx, p.peer, record.Encode(ask))
+	tell := new(ledger.DayTell)
+	switch p.proof = proof; {
+	case err != nil:
+		return nil, errors.Join(ErrSilent, err)
+	case len(data) == 0:
+		return nil, ErrOldPeer
+	case record.Decode(data, tell) != nil || slices.ContainsFunc(tell.Sides, p.isMalformed) ||
+		slices.ContainsFunc(tell.Movements, func(m ledger.PairMovement) bool { return !m.IsValid(p.Self, p.peer) }):
+		return nil, ErrForm
+	case tell.Refusal != "":
+		return nil, readRefusal(tell.Refusal)
+	}
+	return tell, nil
+}
+
+func (p *pair) isMalformed(s ledger.MovementSide) bool {
+	return len(s.State) > stateMax || !s.Movement.IsValid(p.Self, p.peer)
+}
+
+// Answer answers a peer's query.
+func (r *Reconciler) Answer(ctx context.Context, peer federation.Region, query []byte) ([]byte, error) {
+	tell, err := (&pair{Reconciler: r, peer: peer}).answerQuery(ctx, query)
+	if refusal, ok := errors.AsType[Error](err); ok {
+		tell = &ledger.DayTell{Refusal: string(refusal)}
+	} else if err != nil {
+		return nil, err
+	}
+	return record.Encode(tell), nil
+}
+
+func (p *pair) answerQuery(ctx context.Context, query []byte) (*ledger.DayTell, error) {
+	ask, tell := new(ledger.DayAsk), new(ledger.DayTell)
+	if record.Decode(query, ask) != nil || slices.ContainsFunc(ask.Sides, p.isMalformed) {
+		return nil, ErrForm
+	}
+	if ask.Close != nil {
+		return p.answerClose(ctx, ask.Day, ask.Close)
+	}
+	if ask.Chain {
+		return p.answerChain(ctx, ask.Day)
+	}
+	err := p.readState(ctx, func(v ledger.View) error {
+		var failed error
+		tell, failed = Describe(v, p.Sealer.Hash, p.peer, ask)
+		return failed
+	})
+	if err == nil && ask.Heal {
+		err = p.healHere(ctx, tell.Sides, ask.Sides)
+	}
+	return tell, err
+}
+
+// CompareDay compares a day with a peer, heals what it can, stores the differences that are left and returns them.
+func (r *Reconciler) CompareDay(
+	ctx context.Context, peer federation.Region, day policy.Date,
+) ([]ledger.DayDifference, error) {
+	ctx, cancel := context.WithTimeout(ctx, runMax)
+	defer cancel()
+	p := &pair{Reconciler: r, peer: peer}
+	for round := 0; ; round++ {
+		found, err := Compare(ctx, day, p.askHere, p.askThere)
+		again := false
+		if err == nil && round < healRounds {
+			again, err = p.healBoth(ctx, found)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !again {
+			return found, r.keepReport(ctx, peer, day, found)
+		}
+		leader.Pause(ctx, healWait)
+	}
+}
+
+// keepReport spares the log a list of differences that it has already.
+func (r *Reconciler) keepReport(
+	ctx context.Context, peer federation.Region, day policy.Date, found []ledger.DayDifference,
+) error {
+	next := &ledger.ReportDay{Peer: peer, Day: day, Found: len(found), Differences: found[:min(len(found), keptMax)]}
+	if peer == r.Self || next.Found == 0 { // the time says whether the whole day was compared
+		return r.propose(ctx, next)
+	}
+	last, err := leader.ReadState(ctx, r.Log, r.Ledger, func(v ledger.View) (ledger.ReportDay, error) {
+		return v.DayReport(peer, day)
+	})
+	if err != nil || last.Found == next.Found && slices.Equal(last.Differences, next.Differences) {
+		return err
+	}
+	return r.propose(ctx, next)
+}
+
+// ExplainMovements returns what both regions know now of at most SidesMax movements, and the proof of the peer's word.
+func (r *Reconciler) ExplainMovements(
+	ctx context.Context, peer federation.Region, ids ...string,
+) ([]ledger.DayDifference, []byte, error) {
+	if len(ids) == 0 || len(ids) > SidesMax ||
+		slices.ContainsFunc(ids, func(id string) bool { return !(&ledger.PairMovement{ID: id}).IsValid(r.Self, peer) }) {
+		return nil, nil, ErrIDs
+	}
+	p := &pair{Reconciler: r, peer: peer}
+	named, err := nameMovements(ctx, ids, p.askHere, p.askThere)
+	return named, p.proof, err
+}
+
+// PlanAcceptance returns the command by which the peer's version of movements counts here too.
+func (r *Reconciler) PlanAcceptance(
+	ctx context.Context, peer federation.Region, ids ...string,
+) (*ledger.AmendDays, error) {
+	named, _, err := r.ExplainMovements(ctx, peer, slices.Compact(slices.Sorted(slices.Values(ids)))...)
+	c := &ledger.AmendDays{Peer: peer}
+	for _, d := range named {
+		if d.Kind == "" {
+			return nil, ErrIDs
+		}
+		c.Amendments = append(c.Amendments, ledger.Amendment{Old: d.Here.Movement, New: d.There.Movement})
+	}
+	return c, err
+}
