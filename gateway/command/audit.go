@@ -26,7 +26,7 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 type audit struct {
@@ -216,7 +216,7 @@ func (a *auditVerify) Run(p *Program) error {
 	var newest *auditlog.Checkpoint
 	if a.Checkpoint != "" {
 		var data []byte
-		if data, err = files.Read(a.Checkpoint, files.SmallMax); err == nil {
+		if data, err = textfile.Read(a.Checkpoint, textfile.SmallMax); err == nil {
 			newest, err = archive.DecodeCheckpoint(data)
 		}
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/bookentry"
 )
 
@@ -47,7 +47,7 @@ func (b *bookPost) Run(ctx context.Context, p *Program) error {
 		return fmt.Errorf("%w: --admin URL says which node enters the file; --dry-run checks it without one", ErrUsage)
 	}
 	file := bookentry.File{Path: b.File, Choice: b.choice(), Kind: b.Kind}
-	var refusals officefile.Refusals
+	var refusals spreadsheet.Refusals
 	sum, err := file.Each(&refusals, func(int, bookentry.Entry) error { return ctx.Err() })
 	if err == nil {
 		err = p.print("%s", sum.About.Summary())
@@ -94,7 +94,7 @@ type entrySender struct {
 	rows    []int
 	entries []bookentry.Entry
 	sum     bookentry.Answer
-	refused []string // lines, at most officefile.RefusalsMax
+	refused []string // lines, at most spreadsheet.RefusalsMax
 	acts    []string // lines, one for each call
 }
 
@@ -124,7 +124,7 @@ func (s *entrySender) sendBatch(ctx context.Context) error {
 		rows[s.entries[i].Number] = s.rows[i]
 	}
 	for _, r := range out.Results {
-		if r.State == bookentry.Refused && len(s.refused) < officefile.RefusalsMax {
+		if r.State == bookentry.Refused && len(s.refused) < spreadsheet.RefusalsMax {
 			row := rows[r.Number]
 			s.refused = append(s.refused, fmt.Sprintf("row %d, %s: %s / 第%d行：%s", row, r.Number, r.Reason.EN, row, r.Reason.ZH))
 		}

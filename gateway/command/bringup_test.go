@@ -21,7 +21,7 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/directorywatch"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/internal/freeport"
 )
 
@@ -170,7 +170,7 @@ func TestRegionInit(t *testing.T) {
 		c, err := tls.LoadX509KeyPair(r.path(pair+".crt"), r.path(pair+".key"))
 		r.check(err)
 		o := x509.VerifyOptions{DNSName: host, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-		o.Roots, err = files.ReadCertPool(r.path("r/bj1/" + ca))
+		o.Roots, err = textfile.ReadCertPool(r.path("r/bj1/" + ca))
 		r.check(err)
 		_, err = c.Leaf.Verify(o)
 		return err

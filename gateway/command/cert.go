@@ -14,7 +14,7 @@ import (
 	"gongji/crypto/cert"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // certificates are the commands about the federation's certificates: a region requests its two, and an authority
@@ -61,7 +61,7 @@ func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 	case r.KEK != "":
 		return keyfile.ReadKEK(r.KEK)
 	}
-	raw, err := files.Read(r.Passphrase, 1<<10)
+	raw, err := textfile.Read(r.Passphrase, 1<<10)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ const (
 
 // readBlocks reads all PEM blocks of some kinds from a file. A file in DER is taken for one block of the first kind.
 func readBlocks(path string, kinds ...string) ([]*pem.Block, error) {
-	raw, err := files.Read(path, pemFileMax)
+	raw, err := textfile.Read(path, pemFileMax)
 	if err != nil {
 		return nil, err
 	}

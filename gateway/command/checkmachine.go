@@ -19,8 +19,8 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/textfile"
 )
 
 func (c *nodeChecker) checkFiles(configFile string) {
@@ -91,9 +91,9 @@ func (c *nodeChecker) checkTLS() {
 
 // verifyNodeCertificate checks as the other nodes do, in both directions, and returns the first end in the chain.
 func (c *nodeChecker) verifyNodeCertificate(host string) (time.Time, error) {
-	pair, err := files.ReadKeyPair(c.conf.TLS.CertFile, c.conf.TLS.KeyFile)
-	roots, noRoots := files.ReadCertPool(c.conf.TLS.CAFile)
-	between, noChain := files.ReadCertPool(c.conf.TLS.CertFile)
+	pair, err := textfile.ReadKeyPair(c.conf.TLS.CertFile, c.conf.TLS.KeyFile)
+	roots, noRoots := textfile.ReadCertPool(c.conf.TLS.CAFile)
+	between, noChain := textfile.ReadCertPool(c.conf.TLS.CertFile)
 	if err = errors.Join(err, noRoots, noChain); err != nil {
 		return time.Time{}, err
 	}
@@ -118,13 +118,13 @@ func (c *nodeChecker) checkListenerTLS(section string, t config.APITLS, host str
 	if t.CertFile == "" {
 		return
 	}
-	pair, err := files.ReadKeyPair(t.CertFile, t.KeyFile)
+	pair, err := textfile.ReadKeyPair(t.CertFile, t.KeyFile)
 	if err == nil && host != "" {
 		err = pair.Leaf.VerifyHostname(host)
 	}
 	var clients *x509.CertPool
 	if err == nil && t.ClientCAFile != "" {
-		clients, err = files.ReadCertPool(t.ClientCAFile)
+		clients, err = textfile.ReadCertPool(t.ClientCAFile)
 	}
 	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Name a valid certificate of this host, and its key, in "+section+"."
 	if err != nil {
@@ -132,7 +132,7 @@ func (c *nodeChecker) checkListenerTLS(section string, t config.APITLS, host str
 		return
 	}
 	c.report(section, c.judgeEnd(t.CertFile, pair.Leaf.NotAfter, zh, en))
-	if nodes, failed := files.ReadCertPool(c.conf.TLS.CAFile); failed == nil && nodes.Equal(clients) {
+	if nodes, failed := textfile.ReadCertPool(c.conf.TLS.CAFile); failed == nil && nodes.Equal(clients) {
 		c.report(section, finding.Fail("客户端可冒充节点", "clients could pass for nodes").Show(t.ClientCAFile).
 			Cure("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Give client_ca_file another authority than tls.ca_file."))
 	}

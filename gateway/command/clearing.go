@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/settlement/clearing"
 )
 
@@ -92,7 +92,7 @@ func (c *clearingExport) Run(ctx context.Context, p *Program) error {
 	var s admin.Clearing
 	form, query := strings.ToLower(filepath.Ext(c.Out)), url.Values{"month": {c.Month}, "peer": {c.Peer}}.Encode()
 	write := map[string]func(io.Writer) error{
-		".xlsx": func(w io.Writer) error { return officefile.WriteWorkbook(w, clearing.MakeTables(&s)) },
+		".xlsx": func(w io.Writer) error { return spreadsheet.WriteWorkbook(w, clearing.MakeTables(&s)) },
 		".csv":  func(w io.Writer) error { return clearing.WriteCSV(w, &s) },
 		".json": func(w io.Writer) error { return json.NewEncoder(w).Encode(s) },
 	}[form]

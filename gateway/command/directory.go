@@ -17,7 +17,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // draftMax bounds a draft, in bytes: the longest text of a directory, with indentation.
@@ -134,7 +134,7 @@ func replaceFile(path string, content []byte, mode fs.FileMode) error {
 // parseFile reads a file of at most limit bytes and parses it; an error of parse gets the file's name.
 func parseFile[T any](path string, limit int64, parse func([]byte) (T, error)) (T, error) {
 	var out T
-	text, err := files.Read(path, limit)
+	text, err := textfile.Read(path, limit)
 	if err != nil {
 		return out, err
 	}
@@ -444,7 +444,7 @@ func (c *dirTrust) Run(p *Program) error {
 
 // readDER reads one object, in PEM or as it is.
 func readDER(path string) ([]byte, error) {
-	text, err := files.Read(path, federation.DirectoryMax)
+	text, err := textfile.Read(path, federation.DirectoryMax)
 	if err != nil {
 		return nil, err
 	}

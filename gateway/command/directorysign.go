@@ -20,7 +20,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // readDirectory reads a directory without checking its signatures.
@@ -116,7 +116,7 @@ func signaturesLeft(good, threshold int) string {
 
 // readEnvelope returns the file if it is in signed form, or else the draft in that form, without signatures.
 func (c *dirSign) readEnvelope() ([]byte, error) {
-	text, err := files.Read(c.File, draftMax)
+	text, err := textfile.Read(c.File, draftMax)
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ type dirShow struct {
 
 // Run prints the content of a directory.
 func (c *dirShow) Run(p *Program) error {
-	text, err := files.Read(c.File, draftMax)
+	text, err := textfile.Read(c.File, draftMax)
 	if err != nil {
 		return err
 	}
@@ -232,7 +232,7 @@ func (c *dirVerify) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	signed, err := files.Read(c.File, federation.DirectoryMax)
+	signed, err := textfile.Read(c.File, federation.DirectoryMax)
 	if err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ func (c *dirPublish) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	signed, err := files.Read(c.File, federation.DirectoryMax)
+	signed, err := textfile.Read(c.File, federation.DirectoryMax)
 	if err != nil {
 		return err
 	}

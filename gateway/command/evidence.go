@@ -15,7 +15,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // Errors of the checks of evidence.
@@ -53,7 +53,7 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 	s := checker{emm.New()}
 	list := make([]*federation.Directory, 0, len(paths))
 	for _, path := range paths {
-		data, err := files.ReadInput(path, federation.DirectoryMax)
+		data, err := textfile.ReadInput(path, federation.DirectoryMax)
 		if err != nil {
 			return nil, err
 		}
@@ -173,7 +173,7 @@ func (e *verifyBundle) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	data, err := files.ReadInput(e.File, evidence.BundleMax)
+	data, err := textfile.ReadInput(e.File, evidence.BundleMax)
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
 		v.Platforms[id] = public
 	}
 	for _, path := range e.Body {
-		body, err := files.ReadInput(path, 1<<20)
+		body, err := textfile.ReadInput(path, 1<<20)
 		if err != nil {
 			return nil, err
 		}

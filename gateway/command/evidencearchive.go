@@ -9,7 +9,7 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/audit/archive"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const sealMax = 1 << 16 // bytes
@@ -83,7 +83,7 @@ func (a *verifyArchive) readCheckpoint(v *archive.EvidenceVerifier) error {
 	if a.Checkpoint == "" {
 		return nil
 	}
-	data, err := files.ReadInput(a.Checkpoint, sealMax)
+	data, err := textfile.ReadInput(a.Checkpoint, sealMax)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 type hostServe struct {
@@ -58,5 +58,5 @@ func (c *regionInit) openNodesAuthority(now time.Time) ([]byte, error) {
 		return nil, refuseWith("%s is one region's own folder: name another for --shared",
 			"%s 是某一统筹区的专用目录：请为 --shared 另选目录", c.Shared)
 	}
-	return files.Read(filepath.Join(c.Shared, authorityFolder, nodesCA+".crt"), pemFileMax)
+	return textfile.Read(filepath.Join(c.Shared, authorityFolder, nodesCA+".crt"), pemFileMax)
 }

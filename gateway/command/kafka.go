@@ -13,7 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // kafkaCommands are the commands about the Kafka that a configuration names.
@@ -203,7 +203,7 @@ func principalOf(k config.Kafka) (string, error) {
 	case k.TLS.CertFile == "":
 		return "User:ANONYMOUS", nil
 	}
-	text, err := files.Read(k.TLS.CertFile, files.SmallMax)
+	text, err := textfile.Read(k.TLS.CertFile, textfile.SmallMax)
 	if err != nil {
 		return "", err
 	}

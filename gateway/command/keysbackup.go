@@ -10,7 +10,7 @@ import (
 
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // backupFlags name what the backup is encrypted with. It should differ from what opens the ring: otherwise one secret
@@ -45,7 +45,7 @@ func (c *keysBackup) Run(p *Program) error {
 			return err
 		}
 		var contents keyfile.Contents
-		if raw, err = files.Read(c.Out, int64(keyfile.BackupMax)); err == nil {
+		if raw, err = textfile.Read(c.Out, int64(keyfile.BackupMax)); err == nil {
 			contents, err = keyfile.ReadBackup(emm.New(), kek, raw)
 		}
 		if err != nil {
@@ -78,7 +78,7 @@ func (c *keysRestore) Run(p *Program) error {
 	if err := checkReason(c.Reason); err != nil {
 		return err
 	}
-	raw, err := files.Read(c.In, int64(keyfile.BackupMax))
+	raw, err := textfile.Read(c.In, int64(keyfile.BackupMax))
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
-	"gongji/gateway/internal/fsm/office"
 )
 
 const (
@@ -160,7 +160,7 @@ func (r remote) awaitMembers(ctx context.Context, p *Program) error {
 			return fmt.Errorf("%w\nA change goes on by itself / 变更会自行继续: gateway members list --wait", err)
 		}
 		switch c := all.Change; {
-		case c == nil || c.Result == office.MembersDone:
+		case c == nil || c.Result == access.MembersDone:
 			return p.printMembers(all)
 		case c.Result != "":
 			return errors.Join(p.printMembers(all), ErrRefused)

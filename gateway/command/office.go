@@ -15,7 +15,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 type officeCommands struct {
@@ -145,7 +145,7 @@ func (c *officeInit) Run(p *Program) error {
 	}
 	text := fmt.Appendf(nil, "threshold: %d\nroots:\n", c.Threshold)
 	for _, file := range c.Roots {
-		half, err := files.Read(file, config.FileMax)
+		half, err := textfile.Read(file, config.FileMax)
 		if err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 type operators struct {
@@ -103,7 +103,7 @@ type opAdd struct {
 
 // Run proposes the operator.
 func (a *opAdd) Run(ctx context.Context, p *Program) error {
-	data, err := files.Read(a.File, files.SmallMax)
+	data, err := textfile.Read(a.File, textfile.SmallMax)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUsage, err)
 	}

@@ -11,8 +11,8 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/formats/officefile"
 	"gongji/gateway/internal/formats/peoplefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 )
 
 // people are the commands about the insured persons of a region with the embedded book.
@@ -29,8 +29,8 @@ type fileChoice struct {
 	IgnoreColumn []string `placeholder:"COLUMN" sep:"none" help:"Heading or letter of a column to ignore (repeatable)."`
 }
 
-func (c *fileChoice) choice() officefile.Choice {
-	return officefile.Choice{Sheet: c.Sheet, Ignore: c.IgnoreColumn}
+func (c *fileChoice) choice() spreadsheet.Choice {
+	return spreadsheet.Choice{Sheet: c.Sheet, Ignore: c.IgnoreColumn}
 }
 
 type peopleImport struct {
@@ -50,7 +50,7 @@ func (i *peopleImport) Run(ctx context.Context, p *Program) error {
 		return fmt.Errorf("%w: --admin URL says which node imports the file; --dry-run checks it without one", ErrUsage)
 	}
 	file := peoplefile.File{Path: i.File, Choice: i.choice(), Scheme: i.Scheme, Status: i.Status}
-	var refusals officefile.Refusals
+	var refusals spreadsheet.Refusals
 	sum, err := file.Each(&refusals, func(int, config.Person) error { return ctx.Err() })
 	if err == nil {
 		err = p.print("%s", sum.About.Summary())
@@ -74,7 +74,7 @@ func (i *peopleImport) Run(ctx context.Context, p *Program) error {
 }
 
 // printRefusals prints what is wrong with a file of an office, and what was therefore not done.
-func (p *Program) printRefusals(refusals *officefile.Refusals, result, resultZH string) error {
+func (p *Program) printRefusals(refusals *spreadsheet.Refusals, result, resultZH string) error {
 	for _, r := range refusals.Kept {
 		_, _ = fmt.Fprintln(p.Stderr, r)
 	}
@@ -94,7 +94,7 @@ func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 	for _, d := range []struct {
 		what  string
 		count map[string]int
-		codes []officefile.Code
+		codes []spreadsheet.Code
 	}{{"scheme / 险种", s.Schemes, peoplefile.Schemes()}, {"status / 参保状态", s.Status, peoplefile.Statuses()}} {
 		for _, c := range d.codes {
 			if n := d.count[c.Value]; n > 0 {
@@ -112,8 +112,8 @@ func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 
 // peopleComparison collects how a list differs from the accounts that the region already has.
 type peopleComparison struct {
-	refusals                     officefile.Refusals
-	balances, openings, standing officefile.Rows
+	refusals                     spreadsheet.Refusals
+	balances, openings, standing spreadsheet.Rows
 	existing                     int
 	unsupported                  bool // the node is of a version that compares only names
 }
@@ -131,9 +131,9 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 		}
 	}
 	each(out.Renamed, func(row int) {
-		c.refusals.Add(&officefile.RowError{Row: row, Reason: officefile.Words{
+		c.refusals.Add(&spreadsheet.RowError{Row: row, Reason: spreadsheet.Words{
 			EN: "the region has this identity number under another name", ZH: "本地区已有该证件号码，但姓名不同",
-		}, Fix: officefile.Words{
+		}, Fix: spreadsheet.Words{
 			EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
 		}})
 	})
@@ -156,7 +156,7 @@ func (c *peopleComparison) summary() string {
 		_, _ = fmt.Fprintf(&text, "persons who already have an account / 已有账户的人数: %d\n", c.existing)
 	}
 	for _, d := range []struct {
-		rows   *officefile.Rows
+		rows   *spreadsheet.Rows
 		format string
 	}{
 		{&c.balances, "balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s); to change a " +
@@ -215,7 +215,7 @@ func (i *peopleImport) importPeople(ctx context.Context, p *Program, file people
 
 // sendPeople reads a file that was checked before, and sends as many persons at a time as one call may have.
 func sendPeople(ctx context.Context, file peoplefile.File, send func(rows []int, list config.People) error) error {
-	var refusals officefile.Refusals
+	var refusals spreadsheet.Refusals
 	var rows []int
 	var list config.People
 	_, err := file.Each(&refusals, func(row int, p config.Person) error {

@@ -10,7 +10,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/ops/platformcheck"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // platformCall is one call of the platforms' API by hand, as for a region's first payment.
@@ -39,7 +39,7 @@ func (c *platformCall) Run(ctx context.Context, p *Program) error {
 	}
 	request := client.Request{Method: c.Method, Path: c.Path}
 	if c.Body != "" {
-		body, failed := files.ReadInput(c.Body, callBodyMax)
+		body, failed := textfile.ReadInput(c.Body, callBodyMax)
 		if failed != nil {
 			return failed
 		}

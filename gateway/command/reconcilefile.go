@@ -11,20 +11,20 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 )
 
 // coreColumns are the only columns that are sent, so that the persons in any others never leave this machine.
-func coreColumns() []officefile.Column {
-	return []officefile.Column{
+func coreColumns() []spreadsheet.Column {
+	return []spreadsheet.Column{
 		{Name: "ref", Headings: []string{"流水号", "业务流水号", "reference"}, Also: []string{"交易流水号", "业务编号", "参考号"}},
-		{Name: "kind", Headings: []string{"类型", "业务类型"}, Also: []string{"交易类型", "type"}, Codes: []officefile.Code{
+		{Name: "kind", Headings: []string{"类型", "业务类型"}, Also: []string{"交易类型", "type"}, Codes: []spreadsheet.Code{
 			{Value: "capture", Words: []string{"扣款", "支付"}, Sign: -1},
 			{Value: "refund", Words: []string{"退款", "退费"}, Sign: 1, Reverses: true},
 			{Value: "hold", Words: []string{"冻结"}},
 			{Value: "release", Words: []string{"解冻"}, Reverses: true},
 		}},
-		{Name: "amount", Kind: officefile.Amounts, Headings: []string{"金额"}, Also: []string{"交易金额", "发生金额", "发生额"}},
+		{Name: "amount", Kind: spreadsheet.Amounts, Headings: []string{"金额"}, Also: []string{"交易金额", "发生金额", "发生额"}},
 	}
 }
 
@@ -32,7 +32,7 @@ func coreColumns() []officefile.Column {
 var changedReference = regexp.MustCompile(`(?i)[hｈ]\pP[0-9０-９]{6}\pP[0-9a-z０-９ａ-ｚ]{16}`)
 
 // isCoreBusiness reports whether a row is the core system's own, and not a movement of the gateway.
-func isCoreBusiness(row officefile.Row) bool {
+func isCoreBusiness(row spreadsheet.Row) bool {
 	ref := row.Cell("ref")
 	return !strings.HasPrefix(ref.Text, "h-") && !ref.Lost() && !changedReference.MatchString(ref.Text)
 }
@@ -41,16 +41,16 @@ func isCoreBusiness(row officefile.Row) bool {
 // standard output may be JSON.
 func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 	var body bytes.Buffer
-	var refusals officefile.Refusals
-	options := officefile.Options{Choice: c.choice(), Columns: coreColumns(), Foreign: isCoreBusiness}
-	about, err := officefile.Each(c.File, options, &refusals, func(row officefile.Row) error {
+	var refusals spreadsheet.Refusals
+	options := spreadsheet.Options{Choice: c.choice(), Columns: coreColumns(), Foreign: isCoreBusiness}
+	about, err := spreadsheet.Each(c.File, options, &refusals, func(row spreadsheet.Row) error {
 		if row.Refused {
 			return nil
 		}
 		ref := row.Cell("ref")
 		if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
-			return ref.Refuse(officefile.Words{EN: "the reference was changed or has a note", ZH: "流水号被改动或带有附注"},
-				officefile.Words{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
+			return ref.Refuse(spreadsheet.Words{EN: "the reference was changed or has a note", ZH: "流水号被改动或带有附注"},
+				spreadsheet.Words{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
 		}
 		kind, wrongKind := row.Code("kind")
 		amount, wrongAmount := row.Cell("amount").Amount()

@@ -25,10 +25,10 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/formats/officefile"
 	"gongji/gateway/internal/formats/peoplefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/platformcheck"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 type regionCommands struct {
@@ -172,7 +172,7 @@ func (c *regionInit) readInputs(p *Program) (folderContent, error) {
 		if from == "" {
 			continue
 		}
-		if shared[name], err = files.Read(from, pemFileMax); err != nil {
+		if shared[name], err = textfile.Read(from, pemFileMax); err != nil {
 			return nil, err
 		}
 	}
@@ -184,7 +184,7 @@ func (c *regionInit) readInputs(p *Program) (folderContent, error) {
 
 func (c *regionInit) convertPeople(p *Program) ([]byte, error) {
 	var list config.People
-	var refusals officefile.Refusals
+	var refusals spreadsheet.Refusals
 	sum, err := peoplefile.File{Path: c.People}.Each(&refusals, func(_ int, who config.Person) error {
 		if list.People = append(list.People, who); len(list.People) > config.PeopleMax {
 			return refuseWith("more than %d persons: use gateway people import after the start",
@@ -232,7 +232,7 @@ func (c *regionInit) makeKeys(p *Program, shared folderContent) (admissionReques
 		names = append(names, filepath.Join("keys", e.Name()))
 	}
 	for i := 0; i < len(names) && err == nil; i++ {
-		shared[names[i]], err = files.Read(filepath.Join(c.Out, names[i]), files.SmallMax)
+		shared[names[i]], err = textfile.Read(filepath.Join(c.Out, names[i]), textfile.SmallMax)
 	}
 	return r, errors.Join(err, os.RemoveAll(flags.Keys), os.Remove(flags.KEK))
 }

@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -108,7 +108,7 @@ func (c *regionCert) issuePair(p *Program) (folderContent, error) {
 		}
 	}
 	ca = filepath.Join(c.Folder, authorityFolder, ca)
-	issuer, err := files.ReadKeyPair(ca+".crt", ca+".key")
+	issuer, err := textfile.ReadKeyPair(ca+".crt", ca+".key")
 	if err != nil {
 		return nil, errors.Join(err, refuseRegionFolder(c.Folder))
 	}

@@ -17,7 +17,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 type regionJoin struct {
@@ -116,7 +116,7 @@ func requireTwoOfficers(officers []admin.Enrollment) error {
 func planJoin(changes folderContent, file string, roots federation.Roots, added folderContent) error {
 	for name, content := range added {
 		path := filepath.Join(filepath.Dir(file), name)
-		if old, err := files.Read(path, draftMax); errors.Is(err, fs.ErrNotExist) {
+		if old, err := textfile.Read(path, draftMax); errors.Is(err, fs.ErrNotExist) {
 			changes[path] = content
 		} else if !bytes.Equal(old, content) {
 			return refuseWith("another %s is there, and nothing is overwritten: remove it if it is wrong",
@@ -128,7 +128,7 @@ func planJoin(changes folderContent, file string, roots federation.Roots, added 
 	for _, k := range roots.Keys {
 		section = fmt.Appendf(section, "    - {id: %q, public: %q}\n", k.ID, base64.StdEncoding.EncodeToString(k.Public))
 	}
-	text, err := files.Read(file, config.FileMax)
+	text, err := textfile.Read(file, config.FileMax)
 	if err != nil || bytes.Contains(text, section) {
 		return err
 	}

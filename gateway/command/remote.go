@@ -19,7 +19,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -200,7 +200,7 @@ func (a *rulesApply) Run(ctx context.Context, p *Program) error {
 		p.printProblems(a.File, err)
 		return ErrRefused
 	}
-	doc, err := files.Read(a.File, rulebook.DocumentMax)
+	doc, err := textfile.Read(a.File, rulebook.DocumentMax)
 	if err != nil {
 		return err
 	}

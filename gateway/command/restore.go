@@ -22,7 +22,7 @@ import (
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // backupChoice names one backup, and how far its log is read.
@@ -63,12 +63,12 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 	}
 	// The node's own directories only add to what the target has, so they may be missing.
 	for _, path := range []string{c.Directory.File, directorywatch.CopyPath(c.DataDir)} {
-		if signed, failed := files.ReadInput(path, federation.DirectoryMax); failed == nil {
+		if signed, failed := textfile.ReadInput(path, federation.DirectoryMax); failed == nil {
 			t.Directories = append(t.Directories, bytes.TrimSpace(signed))
 		}
 	}
 	for _, path := range b.Directory {
-		signed, failed := files.ReadInput(path, federation.DirectoryMax)
+		signed, failed := textfile.ReadInput(path, federation.DirectoryMax)
 		if signed = bytes.TrimSpace(signed); failed == nil {
 			_, failed = federation.ReadDirectory(t.Checker, roots, signed, nil)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // decisionsMax bounds a file of decisions, in bytes: a payment has at most eight holds, each about a KiB.
@@ -102,7 +102,7 @@ type rulesExplain struct {
 
 // Run reads the file and prints every decision in it.
 func (e *rulesExplain) Run(p *Program) error {
-	data, err := files.ReadInput(e.Payment, decisionsMax)
+	data, err := textfile.ReadInput(e.Payment, decisionsMax)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // ErrWaits: the act was stored and waits for a second person.
@@ -48,7 +48,7 @@ func (r remote) readToken() string {
 	if err != nil {
 		return ""
 	}
-	data, err := files.Read(path, files.SmallMax)
+	data, err := textfile.Read(path, textfile.SmallMax)
 	if err != nil {
 		return ""
 	}
@@ -60,7 +60,7 @@ func (r remote) httpClient() (*http.Client, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS13}
 	if r.CA != "" {
 		var err error
-		if config.RootCAs, err = files.ReadCertPool(r.CA); err != nil {
+		if config.RootCAs, err = textfile.ReadCertPool(r.CA); err != nil {
 			return nil, fmt.Errorf("%w: --ca: %w", ErrUsage, err)
 		}
 	}
@@ -68,7 +68,7 @@ func (r remote) httpClient() (*http.Client, error) {
 		return nil, fmt.Errorf("%w: --tls-cert and --tls-key go together", ErrUsage)
 	}
 	if r.TLSCert != "" {
-		pair, err := files.ReadKeyPair(r.TLSCert, r.TLSKey)
+		pair, err := textfile.ReadKeyPair(r.TLSCert, r.TLSKey)
 		if err != nil {
 			return nil, fmt.Errorf("%w: --tls-cert: %w", ErrUsage, err)
 		}
@@ -148,7 +148,7 @@ func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
 
 // readPassphrase reads a file that only its owner may read.
 func readPassphrase(path string) ([]byte, error) {
-	text, err := files.ReadPrivate(path, operator.PassphraseMax+2) // with a line end
+	text, err := textfile.ReadPrivate(path, operator.PassphraseMax+2) // with a line end
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUsage, err)
 	}

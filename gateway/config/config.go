@@ -24,8 +24,7 @@ import (
 	yamlv3 "gopkg.in/yaml.v3"
 
 	"gongji/federation"
-	"gongji/gateway/internal/support/charset"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // FileMax is how large a configuration file may be, in bytes.
@@ -312,7 +311,7 @@ func LoadAdapter(path string) (Config, error) {
 type boundedFile string
 
 // ReadBytes returns the content.
-func (f boundedFile) ReadBytes() ([]byte, error) { return files.Read(string(f), FileMax) }
+func (f boundedFile) ReadBytes() ([]byte, error) { return textfile.Read(string(f), FileMax) }
 
 // Read is what koanf calls without a parser.
 func (boundedFile) Read() (map[string]any, error) { return nil, errors.ErrUnsupported }
@@ -339,7 +338,7 @@ type encodedYAML struct{ *yaml.YAML }
 
 // Unmarshal decodes, and parses.
 func (p encodedYAML) Unmarshal(data []byte) (map[string]any, error) {
-	text, err := charset.DecodeText(data)
+	text, err := textfile.DecodeText(data)
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,7 @@ import (
 
 	"golang.org/x/text/transform"
 
-	"gongji/gateway/internal/support/charset"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // PeopleMax is how many persons one file may hold.
@@ -41,12 +40,12 @@ type Person struct {
 // the fields is checked where it is imported. No error quotes the file. Errors: ErrInvalid, the
 // file system's.
 func LoadPeople(path string) (People, error) {
-	f, err := files.Open(path, peopleBytesMax)
+	f, err := textfile.Open(path, peopleBytesMax)
 	if err != nil {
 		return People{}, fmt.Errorf("config: people file: %w", err)
 	}
-	defer func() { _ = f.Close() }()  // it was only read
-	encoded, err := charset.Detect(f) // the file is in the encoding in which it was saved
+	defer func() { _ = f.Close() }()   // it was only read
+	encoded, err := textfile.Detect(f) // the file is in the encoding in which it was saved
 	if err == nil {
 		_, err = f.Seek(0, io.SeekStart)
 	}

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/adapters/rest"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // declareCalls makes the series of the HTTP contract's calls before their first event.
@@ -14,6 +14,6 @@ func declareCalls(seconds *prometheus.HistogramVec) {
 		"capabilities", "person", "hold", "capture", "release", "refund", "void", "status", "entries", "premiums/find",
 		"premiums/pay", "take", "give", "transfer", "holds/open", "generation/find", "generation/raise",
 	} {
-		metric.Declare(seconds, outcomes, call)
+		telemetry.Declare(seconds, outcomes, call)
 	}
 }

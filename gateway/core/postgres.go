@@ -13,8 +13,8 @@ import (
 	"gongji/adapters/postgres"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/support/files"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // openPostgres opens a core system whose accounts are in a database; or, if outside has them, adds holds in a database
@@ -26,7 +26,7 @@ func openPostgres(ctx context.Context, c config.Postgres, d Deps, outside adapte
 	if err != nil {
 		return nil, nil, err
 	}
-	set := metric.NewSet(d.Registerer)
+	set := telemetry.NewMetricSet(d.Registerer)
 	losses := set.Counter("gongji_core_lost_commits_total", "Times that the database lacked a confirmed commit.")
 	if err = set.Err(); err != nil {
 		return nil, nil, fmt.Errorf("core: %w", err)
@@ -65,7 +65,7 @@ const secretMax = 4 << 10 // bytes
 
 // readSecret reads the file of a field of the configuration, without spaces and line ends around its text.
 func readSecret(field, path string) (string, error) {
-	text, err := files.ReadPrivate(path, secretMax)
+	text, err := textfile.ReadPrivate(path, secretMax)
 	if err != nil {
 		return "", fmt.Errorf("core: %s: %w", field, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"gongji/adapters/rest"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // openREST opens a core system that implements the HTTP contract.
@@ -92,12 +92,12 @@ func readTLS(c config.REST) (*tls.Config, error) {
 	out := &tls.Config{ServerName: c.ServerName, MinVersion: tls.VersionTLS12}
 	if c.CAFile != "" {
 		var err error
-		if out.RootCAs, err = files.ReadCertPool(c.CAFile); err != nil {
+		if out.RootCAs, err = textfile.ReadCertPool(c.CAFile); err != nil {
 			return nil, fmt.Errorf("core: adapter.rest.ca_file: %w", err)
 		}
 	}
 	if c.CertFile != "" {
-		pair, err := files.ReadKeyPair(c.CertFile, c.KeyFile)
+		pair, err := textfile.ReadKeyPair(c.CertFile, c.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("core: adapter.rest.cert_file and key_file: %w", err)
 		}

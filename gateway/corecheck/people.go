@@ -15,7 +15,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // ErrPeople: the file of test persons cannot be used. The text says why and quotes no person.
@@ -71,7 +71,7 @@ const peopleFileMax = 64 << 10
 
 // ReadPeople reads a file of test persons. Errors: ErrPeople, the file system's.
 func ReadPeople(path string) (People, error) {
-	data, err := files.Read(path, peopleFileMax)
+	data, err := textfile.Read(path, peopleFileMax)
 	if err != nil {
 		return People{}, fmt.Errorf("%w: %w", ErrPeople, err)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // awaitQuiet waits until the log has rested for longer than the lines of the audit log are gathered, and returns its
@@ -64,7 +64,7 @@ func TestActOutlivesItsNode(t *testing.T) {
 
 	old := operator.Act{Method: http.MethodPost, Target: "/admin/v1/operators/wang/unlock"}
 	sum := old.Digest(emm.New())
-	stored := ledger.EncodeCommand(&office.ProposeAct{
+	stored := ledger.EncodeCommand(&access.ProposeAct{
 		ID: "a-old", Act: old, Digest: sum, Needs: operator.Secure,
 		By: one.name,
 	})
@@ -94,7 +94,7 @@ func TestActOutlivesItsNode(t *testing.T) {
 		t.Errorf("stored as a request: %+v", a)
 	}
 	// The node that takes the approval proposes this entry, and does nothing after it.
-	entry := &office.ApproveAct{ID: id, By: two.name}
+	entry := &access.ApproveAct{ID: id, By: two.name}
 	if _, err := hex.Decode(entry.Digest[:], []byte(digest)); err != nil {
 		t.Fatal(err)
 	}

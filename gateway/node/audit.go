@@ -6,12 +6,12 @@ import (
 	"context"
 	"log/slog"
 
-	"gongji/gateway/internal/audit/auditor"
+	"gongji/gateway/internal/audit/auditwriter"
 )
 
 func (n *Node) openAudit() error {
 	var err error
-	n.auditor, err = auditor.New(auditor.Deps{
+	n.auditor, err = auditwriter.New(auditwriter.Deps{
 		Region: n.cfg.Region, Node: n.cfg.NodeID, Log: n.log, Ledger: n.ledger, Now: n.deps.Clock, Random: n.deps.Random,
 		Sign: n.sealer.Sign, Logger: n.deps.Logger, Registerer: n.registry,
 	})

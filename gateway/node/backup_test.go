@@ -22,10 +22,10 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/node"
 )
@@ -117,7 +117,7 @@ func (d *backupDrill) propose(c state.Command) bool {
 // signLines brings batches of lines into the audit log, and a checkpoint behind them.
 func (d *backupDrill) signLines(batches int) {
 	for i := range batches {
-		c := &office.WriteAudit{Node: "drill", Batch: [16]byte{byte(batches), byte(i)}}
+		c := &access.WriteAudit{Node: "drill", Batch: [16]byte{byte(batches), byte(i)}}
 		for k := range 64 {
 			c.Lines = append(c.Lines, auditlog.Line{Event: "parcel_refused", Object: fmt.Sprint(i, "-", k)})
 		}
@@ -125,14 +125,14 @@ func (d *backupDrill) signLines(batches int) {
 	}
 	p := auditlog.Checkpoint{Region: d.cfg.Region, At: time.Now().UTC().Truncate(time.Microsecond)}
 	d.must(d.node.Log().ReadStale(func(r consensus.Reader) error {
-		head, err := office.View{State: r}.AuditHead()
+		head, err := access.View{State: r}.AuditHead()
 		p.Number, p.Digest = head.Number, head.Digest
 		return err
 	}))
 	var err error
 	p.KeyID, p.Signature, err = d.f.keys.Regions[shanghai].Sealer.Sign(p.Message())
 	d.must(err)
-	d.propose(&office.KeepCheckpoint{Checkpoint: p}) // refused if the node itself was first
+	d.propose(&access.KeepCheckpoint{Checkpoint: p}) // refused if the node itself was first
 }
 
 // dropArchives restarts the node so that it closes an archive of each kind, and takes their content out of the state.
@@ -145,7 +145,7 @@ func (d *backupDrill) dropArchives() {
 	until(d.t, "evidence has left the state", func() bool { return d.propose(&ledger.DropArchive{No: 1, Need: 1}) })
 	until(d.t, "audit lines have left the state", func() bool {
 		text, err := os.ReadFile(filepath.Join(d.cfg.DataDir, firstAudit))
-		return err == nil && d.propose(&office.DropAudit{Through: uint64(bytes.Count(text, []byte(`{"entry"`))), Need: 1})
+		return err == nil && d.propose(&access.DropAudit{Through: uint64(bytes.Count(text, []byte(`{"entry"`))), Need: 1})
 	})
 }
 

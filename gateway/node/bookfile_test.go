@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"gongji/gateway/command"
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 )
 
 // TestBookFile: an office's daily file, in GBK as its spreadsheet saves it, is entered once however often it is sent.
@@ -85,7 +85,7 @@ func checkExports(t *testing.T, admin, number string) {
 				t.Errorf("%s lacks %q:\n%s", name, line, data)
 			}
 		}
-		table, err := officefile.Open(path, officefile.Options{Columns: []officefile.Column{
+		table, err := spreadsheet.Open(path, spreadsheet.Options{Columns: []spreadsheet.Column{
 			{Name: "id_number", Headings: []string{"证件号码"}},
 		}})
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/cluster/directorywatch"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 )
 
@@ -82,6 +82,6 @@ func (n *Node) directoryFile() ([]byte, error) {
 	if n.deps.Directory != nil {
 		return n.deps.Directory, nil
 	}
-	signed, err := files.Read(n.cfg.Directory.File, federation.DirectoryMax)
+	signed, err := textfile.Read(n.cfg.Directory.File, federation.DirectoryMax)
 	return bytes.TrimSpace(signed), err
 }

@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // ErrSuperseded is returned by Run, and by New at every later start, when the region was restored on other nodes.
@@ -46,7 +46,7 @@ func (n *Node) openGenerations() error {
 	if core, ok := n.deps.Core.(adapters.Fenced); ok {
 		core.ActAs(func() uint64 { return n.ledger.InForce().History.Generation })
 	}
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_history_blocked", "1 while the node takes no payments because it started empty or was replaced.",
 		func() float64 {
 			if why, _ := n.generations.Objection(); why != "" {

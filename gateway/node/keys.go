@@ -18,7 +18,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/rotate"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 const (
@@ -84,7 +84,7 @@ func (n *Node) registerKeyMetrics(chosen crypto.Suite) error {
 	if n.keyWatch.timingLeak != nil && !n.cfg.Crypto.VariableTime {
 		return fmt.Errorf("node: crypto.variable_time is not set: %w", n.keyWatch.timingLeak)
 	}
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	leaks := set.Gauge("gongji_crypto_variable_time",
 		"1 if the time of operations with secret keys depends on the keys: engine gmsm, or no AES instructions.")
 	if n.keyWatch.timingLeak != nil {

@@ -23,7 +23,7 @@ import (
 	"gongji/federation"
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/ops/admin"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 const (
@@ -57,7 +57,7 @@ type listedKeys struct {
 	missing  *prometheus.GaugeVec
 }
 
-func (n *Node) registerListedKeys(set *metric.Set) {
+func (n *Node) registerListedKeys(set *telemetry.MetricSet) {
 	n.listed.gap.Store(&keyGap{})
 	n.listed.missing = set.GaugeVec("gongji_directory_keys_missing",
 		"Keys that the directory lists for this region and that this node lacks: current ones and upcoming ones.", "kind")

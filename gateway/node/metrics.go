@@ -7,7 +7,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // declarePeers makes the series of a directory's peers. Followers do so too, since each may lead before the next
@@ -27,7 +27,7 @@ func (n *Node) declarePeers(dir *federation.Directory) {
 }
 
 func (w *busWatch) registerReachable(registry prometheus.Registerer) error {
-	set := metric.NewSet(registry)
+	set := telemetry.NewMetricSet(registry)
 	w.reachable = set.Gauge("gongji_kafka_reachable",
 		"1 if a broker has answered this node's last check and let it in; 0 also before the first directory.")
 	return set.Err()

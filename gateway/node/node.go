@@ -39,7 +39,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/core"
 	"gongji/gateway/internal/audit/archive"
-	"gongji/gateway/internal/audit/auditor"
+	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/directorywatch"
@@ -104,7 +104,7 @@ type Node struct {
 	practice         bool // a practice restore, which contacts no other system
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
-	auditor          *auditor.Auditor
+	auditor          *auditwriter.Writer
 	backupTarget     *backup.Target // nil without backup.target
 	shipper          *backup.Shipper
 	archives         []*archive.Archivist // of evidence and of the audit log, if hasArchives
@@ -136,7 +136,7 @@ type Node struct {
 	registry  *prometheus.Registry
 	ready     chan struct{}
 	relief    relief
-	telemetry telemetry
+	telemetry nodeTelemetry
 }
 
 // New assembles a node from a valid configuration and starts nothing. The crypto engines have passed their self tests

@@ -9,14 +9,14 @@ import (
 	"net/http"
 
 	"gongji/gateway/internal/serving/notice"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 func (n *Node) openNotices() error {
 	var authorities *x509.CertPool
 	var err error
 	if file := n.cfg.Notices.CAFile; file != "" {
-		if authorities, err = files.ReadCertPool(file); err != nil {
+		if authorities, err = textfile.ReadCertPool(file); err != nil {
 			return fmt.Errorf("node: notices.ca_file: %w", err)
 		}
 	}

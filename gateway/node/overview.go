@@ -12,7 +12,7 @@ import (
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/ops/overview"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/version"
 )
 
@@ -27,7 +27,7 @@ func (n *Node) openOverview() *overview.Watch {
 }
 
 func (n *Node) registerCoreFault() error {
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_core_fault", "1 while the leader's probe finds that the core system cannot take money.",
 		func() float64 {
 			if n.overview.HasCoreFault() {

@@ -11,7 +11,7 @@ import (
 	"net"
 	"time"
 
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 )
 
@@ -49,7 +49,7 @@ func (n *Node) peerTLS() (*tls.Config, *tls.Config, error) {
 func (n *Node) renewPeerClient() *tls.Config { return n.peerCerts.get().client }
 
 func (n *Node) readPeerCertificates() (*peerCertificates, error) {
-	pair, err := files.ReadKeyPair(n.cfg.TLS.CertFile, n.cfg.TLS.KeyFile)
+	pair, err := textfile.ReadKeyPair(n.cfg.TLS.CertFile, n.cfg.TLS.KeyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (n *Node) readPeerCertificates() (*peerCertificates, error) {
 
 // readAuthorities reads the certificates of a PEM file. Like a CertPool, it passes over everything else.
 func readAuthorities(path string) ([]*x509.Certificate, error) {
-	text, err := files.Read(path, files.SmallMax)
+	text, err := textfile.Read(path, textfile.SmallMax)
 	if err != nil {
 		return nil, err
 	}

@@ -11,10 +11,10 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/internal/formats/national"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/serving/api"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // platforms converts the platforms' keys in the region's state for package api, and keeps the results.
@@ -24,11 +24,11 @@ type platforms struct {
 	secrets *fileCache[map[string]string] // nil: the national signing convention is not used
 
 	mu    sync.Mutex
-	cache map[*office.PlatformKey]*api.Platform // of records in force; nil: it cannot be used
+	cache map[*access.PlatformKey]*api.Platform // of records in force; nil: it cannot be used
 }
 
 func newPlatforms(l *ledger.Ledger, suite crypto.Suite) *platforms {
-	return &platforms{ledger: l, suite: suite, cache: map[*office.PlatformKey]*api.Platform{}}
+	return &platforms{ledger: l, suite: suite, cache: map[*access.PlatformKey]*api.Platform{}}
 }
 
 // findKey returns a platform's key as the state has it; nil if it is unknown or cannot be used.
@@ -55,7 +55,7 @@ func (p *platforms) findKey(id string) *api.Platform {
 }
 
 // newPlatform converts a record of the state for package api.
-func (p *platforms) newPlatform(k *office.PlatformKey) (*api.Platform, error) {
+func (p *platforms) newPlatform(k *access.PlatformKey) (*api.Platform, error) {
 	v, err := p.suite.Verifier(crypto.Public(k.Public))
 	if err != nil {
 		return nil, fmt.Errorf("node: platform key %s: %w", k.ID, err)
@@ -68,7 +68,7 @@ func (p *platforms) newPlatform(k *office.PlatformKey) (*api.Platform, error) {
 		out.Roles = append(out.Roles, api.Role(r))
 	}
 	if names, said := k.WorksFor(); said {
-		out.For = &api.Reach{All: slices.Contains(names, office.WorksForAll), Names: names}
+		out.For = &api.Reach{All: slices.Contains(names, access.WorksForAll), Names: names}
 	}
 	if k.National != nil && p.secrets != nil {
 		id := k.ID
@@ -126,7 +126,7 @@ const (
 
 // readSecrets reads lines "appId secret"; lines that begin with # are comments.
 func readSecrets(path string) (map[string]string, error) {
-	data, err := files.ReadPrivate(path, secretsMax)
+	data, err := textfile.ReadPrivate(path, secretsMax)
 	if err != nil {
 		return nil, fmt.Errorf("node: national.secrets_file: %w", err)
 	}

@@ -5,7 +5,7 @@ package node
 import (
 	"context"
 
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // answerRelayed answers what a fellow node hands to its leader: a query about a day, a search, a platform's request.
@@ -20,7 +20,7 @@ func (n *Node) answerRelayed(ctx context.Context, request []byte) []byte {
 }
 
 func (n *Node) registerDays() error {
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	n.overdueDays = set.GaugeVec("gongji_reconcile_overdue",
 		"Business days with movements or differences that were not closed by noon of the next day.", "peer")
 	n.overdueMonths = set.GaugeVec("gongji_clearing_overdue",

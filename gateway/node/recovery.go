@@ -7,7 +7,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/serving/search"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 func (n *Node) countUncompared() int {
@@ -33,7 +33,7 @@ func (n *Node) listRecoveryWarnings() []string {
 }
 
 func (n *Node) registerRecovery() error {
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_recovery_stage",
 		"0 while the region is open, 1 after a restore, 2 from the beginning of the recovery until it is finished.",
 		func() float64 { return float64(n.ledger.InForce().History.Stage) })

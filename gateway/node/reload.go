@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // reloadEvery is the shortest time between two checks of a file.
@@ -95,7 +95,7 @@ func (n *Node) serverTLS(of config.APITLS, auth tls.ClientAuthType) (*tls.Config
 		paths = append(paths, of.ClientCAFile)
 	}
 	cached, err := newFileCache(n.deps.Clock, n.deps.Logger, func() (*tls.Config, error) {
-		cert, err := files.ReadKeyPair(of.CertFile, of.KeyFile)
+		cert, err := textfile.ReadKeyPair(of.CertFile, of.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("node: api tls: %w", err)
 		}
@@ -103,7 +103,7 @@ func (n *Node) serverTLS(of config.APITLS, auth tls.ClientAuthType) (*tls.Config
 		if of.ClientCAFile == "" {
 			return c, nil
 		}
-		if c.ClientCAs, err = files.ReadCertPool(of.ClientCAFile); err != nil {
+		if c.ClientCAs, err = textfile.ReadCertPool(of.ClientCAFile); err != nil {
 			return nil, err
 		}
 		c.ClientAuth = auth

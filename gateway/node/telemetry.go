@@ -9,36 +9,35 @@ import (
 	"sync"
 	"time"
 
-	"gongji/gateway/internal/support/files"
-	"gongji/gateway/internal/support/logline"
-	"gongji/gateway/internal/support/tracing"
+	"gongji/gateway/internal/support/telemetry"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/version"
 )
 
-type telemetry struct {
-	lines  *logline.Handler
-	tracer *tracing.Tracer // nil while traces are off
+type nodeTelemetry struct {
+	lines  *telemetry.LogHandler
+	tracer *telemetry.Tracer // nil while traces are off
 }
 
 // openTelemetry comes before all that takes the logger.
 func (n *Node) openTelemetry() error {
-	n.telemetry.lines = logline.NewHandler(n.deps.Logger.Handler(), "region", "node")
+	n.telemetry.lines = telemetry.NewLogHandler(n.deps.Logger.Handler(), "region", "node")
 	n.deps.Logger = slog.New(n.telemetry.lines)
 	c := n.cfg.Traces
 	if c.Endpoint == "" {
 		return nil
 	}
-	d := tracing.Deps{
+	d := telemetry.TracerDeps{
 		Endpoint: c.Endpoint, Percent: c.Percent, Region: n.cfg.Region, Node: n.cfg.NodeID, Version: version.String(),
 		Now: n.deps.Clock, Logger: n.deps.Logger,
 	}
 	if c.CAFile != "" {
 		var err error
-		if d.Roots, err = files.ReadCertPool(c.CAFile); err != nil {
+		if d.Roots, err = textfile.ReadCertPool(c.CAFile); err != nil {
 			return fmt.Errorf("node: traces.ca_file: %w: name a readable PEM file / 请指定可读的 PEM 证书文件", err)
 		}
 	}
-	n.telemetry.tracer = tracing.New(d)
+	n.telemetry.tracer = telemetry.NewTracer(d)
 	return nil
 }
 

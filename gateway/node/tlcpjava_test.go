@@ -90,3 +90,6 @@ func TestTLCPSecondOpinion(t *testing.T) {
 		t.Errorf("a front of another authority: %s", out)
 	}
 }
+
+// quickJava turns off the optimizing compiler, which costs a short run more than it gains.
+const quickJava = "-XX:TieredStopAtLevel=1"

@@ -9,7 +9,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // versionedLog is the log as all parts of a node get it, so that none can go round the effects version.
@@ -53,7 +53,7 @@ func (n *Node) openUpgrade() error {
 	n.upgrader = upgrade.New(upgrade.Deps{
 		Log: n.log, Ledger: n.ledger, Ask: n.members.AskEffects, Without: n.cfg.Upgrade.Without, Logger: n.deps.Logger,
 	})
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeFunc("gongji_effects_version", "The effects version that is in force in the region.",
 		func() float64 { return float64(n.upgrader.Version()) })
 	set.Gauge("gongji_effects_version_known", "The newest effects version that this program knows.").

@@ -5,12 +5,12 @@ package node
 import (
 	"runtime"
 
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/version"
 )
 
 func (n *Node) registerVersion() error {
-	set := metric.NewSet(n.registry)
+	set := telemetry.NewMetricSet(n.registry)
 	set.GaugeVec("gongji_build_info", "Always 1; the labels name the program's version.", "version", "go_version").
 		WithLabelValues(version.String(), runtime.Version()).Set(1)
 	return set.Err()

@@ -21,10 +21,8 @@ var moneyWords = regexp.MustCompile(
 // names money.
 func checkFloats(t *Tree) []Finding {
 	strict := []string{
-		"adapters", "gateway/internal/domain/money", "gateway/internal/domain/person", "gateway/internal/domain/grant",
-		"gateway/internal/domain/hold",
-		"gateway/internal/domain/payment", "gateway/internal/domain/policy", "gateway/internal/domain/refund", "gateway/internal/fsm/ledger",
-		"gateway/internal/fsm/office", "gateway/internal/fsm/state", "gateway/internal/formats/wire",
+		"adapters", "gateway/internal/domain", "gateway/internal/fsm/ledger", "gateway/internal/fsm/access",
+		"gateway/internal/fsm/state", "gateway/internal/formats/wire",
 	}
 	var found []Finding
 	for _, f := range t.GoFiles() {

@@ -83,13 +83,13 @@ func importLimits() []importLimit {
 		},
 		{
 			path:  "github.com/shopspring/decimal",
-			only:  []string{"gateway/internal/domain/money", "gateway/internal/formats/officefile"},
+			only:  []string{"gateway/internal/domain/money", "gateway/internal/formats/spreadsheet"},
 			tests: []string{"gateway", "adapters", "testnet"},
 			why:   "money is decimal at the border only: gateway/internal/domain/money, and the cells of office files",
 		},
 		{
-			path: "github.com/xuri/excelize", only: []string{"gateway/internal/formats/officefile"},
-			why: "tables of offices are read by gateway/internal/formats/officefile",
+			path: "github.com/xuri/excelize", only: []string{"gateway/internal/formats/spreadsheet"},
+			why: "tables of offices are read by gateway/internal/formats/spreadsheet",
 		},
 		{
 			path: Module + "/" + freeport, only: []string{freeport, "federation/federationtest"},
@@ -265,16 +265,18 @@ func checkContracts(t *Tree) []Finding {
 
 // allowList lists everything that some folders may import outside of tests.
 type allowList struct {
-	in    []string
-	exact []string
-	under []string // these and everything below them
-	why   string
+	in     []string
+	except []string
+	exact  []string
+	under  []string // these and everything below them
+	why    string
 }
 
 func allowLists() []allowList {
 	return []allowList{
 		{
-			in: []string{"gateway/internal/domain", "gateway/internal/support/jsonstring"},
+			in:     []string{"gateway/internal/domain", "gateway/internal/support/jsonstring"},
+			except: []string{"gateway/internal/domain/operator"}, // It hashes passphrases and verifies signatures.
 			exact: []string{
 				Module + "/gateway/internal/support/record", Module + "/gateway/internal/support/jsonstring",
 				"cmp", "errors", "fmt", "iter", "maps", "math", "math/bits", "slices", "strconv", "strings", "time",
@@ -284,7 +286,7 @@ func allowLists() []allowList {
 			why:   "the domain is pure: no I/O, no goroutine, no clock, no randomness",
 		},
 		{
-			in: []string{"gateway/internal/fsm/ledger", "gateway/internal/fsm/office", "gateway/internal/fsm/state"},
+			in: []string{"gateway/internal/fsm/ledger", "gateway/internal/fsm/access", "gateway/internal/fsm/state"},
 			exact: []string{
 				"bytes", "cmp", "container/heap", "errors", "fmt", "io", "iter", "maps", "math", "math/bits", "slices",
 				"strconv", "strings", "sync/atomic", "time", "unicode/utf8",
@@ -303,7 +305,7 @@ func checkAllowLists(t *Tree) []Finding {
 			continue
 		}
 		for _, list := range allowLists() {
-			if f.IsIn(list.in...) {
+			if f.IsIn(list.in...) && !f.IsIn(list.except...) {
 				found = append(found, t.checkAllowed(f, list)...)
 			}
 		}

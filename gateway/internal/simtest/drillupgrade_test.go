@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 func (d *drill) installOlderProgram() error {
@@ -93,7 +93,7 @@ func (m *machine) readVersion() (int, error) {
 	version := 0
 	err := l.node.Log().ReadStale(func(r consensus.Reader) error {
 		var err error
-		version, err = ledger.View{View: office.View{State: r}}.Format()
+		version, err = ledger.View{View: access.View{State: r}}.Format()
 		return err
 	})
 	return version, err

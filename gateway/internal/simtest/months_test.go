@@ -29,7 +29,7 @@ import (
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 	"gongji/testnet/check"
 )
 
@@ -149,7 +149,7 @@ func (m *months) runLeaders() {
 	defer loops.Wait()
 	for _, i := range m.rng.Perm(len(m.codes)) {
 		x := m.Regions[m.codes[i]].Exchange
-		overdue := metric.NewSet(prometheus.NewRegistry()).GaugeVec("overdue", "Days.", "peer")
+		overdue := telemetry.NewMetricSet(prometheus.NewRegistry()).GaugeVec("overdue", "Days.", "peer")
 		loops.Go(func() { m.outside.expectNoError(x.Reconciler().Run(ctx, overdue)) })
 		time.Sleep(5 * time.Second)
 	}

@@ -29,7 +29,7 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/node/host"
 	"gongji/internal/freeport"
 )
@@ -324,7 +324,7 @@ func (p *province) awaitSpread(regions, hosts int) {
 func (p *province) loadTLS(name string) *tls.Config {
 	pair, err := tls.LoadX509KeyPair(p.path(name+".crt"), p.path(name+".key"))
 	p.check(err)
-	roots, err := files.ReadCertPool(p.path("province/authority/ca.crt"))
+	roots, err := textfile.ReadCertPool(p.path("province/authority/ca.crt"))
 	p.check(err)
 	return &tls.Config{
 		RootCAs:              roots,

@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 const (
@@ -66,7 +66,7 @@ func (h *host) serveRegions(w http.ResponseWriter, q *http.Request) {
 func (h *host) gatherMetrics() ([]*dto.MetricFamily, error) {
 	own := prometheus.NewRegistry()
 	own.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	set := metric.NewSet(own)
+	set := telemetry.NewMetricSet(own)
 	unrouted := set.CounterVec("gongji_host_unrouted_total", "Connections to a shared port that reached no node.", "port")
 	for number, p := range h.ports {
 		unrouted.WithLabelValues(number).Add(float64(p.unrouted.Load()))

@@ -1,6 +1,6 @@
 package archive
 
-// This file closes files of the audit log. The region's checkpoints are their seals (package auditor makes them): a
+// This file closes files of the audit log. The region's checkpoints are their seals (package auditwriter makes them): a
 // file has at least a number of lines and ends with the next checkpoint, so that it is signed to its last line. If
 // nothing could be signed for long, it ends without one after filesMax times as many lines: the next files continue its
 // digests, and the first checkpoint behind signs them all.
@@ -15,16 +15,16 @@ import (
 	"io"
 	"os"
 
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // AuditLines is the least number of lines in a file of the audit log.
 const AuditLines = 4096
 
-// filesMax bounds the lines of one file, in the least numbers of lines. office.DropAudit takes as many out at once.
+// filesMax bounds the lines of one file, in the least numbers of lines. access.DropAudit takes as many out at once.
 const filesMax = 16
 
 // auditSeries is the series of the files of the audit log. The number of a file is that of its last line.
@@ -152,9 +152,9 @@ func WriteAudit(out io.Writer, region string, v ledger.View, first, last uint64)
 func (*auditSeries) confirmations(v ledger.View) (map[string]uint64, error) { return v.AuditNodes() }
 
 func (s *auditSeries) confirm(through uint64) state.Command {
-	return &office.ConfirmAudit{Node: s.Node, Through: through}
+	return &access.ConfirmAudit{Node: s.Node, Through: through}
 }
 
 func (*auditSeries) drop(number uint64, need int) state.Command {
-	return &office.DropAudit{Through: number, Need: need}
+	return &access.DropAudit{Through: number, Need: need}
 }

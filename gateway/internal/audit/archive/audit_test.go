@@ -12,9 +12,9 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -49,9 +49,9 @@ func (r *auditRegion) restart(node int) {
 	r.all[node] = a
 }
 
-func (r *auditRegion) head() office.AuditHead {
+func (r *auditRegion) head() access.AuditHead {
 	r.t.Helper()
-	var head office.AuditHead
+	var head access.AuditHead
 	err := r.sh.ReadState(func(v ledger.View) error {
 		var err error
 		head, err = v.AuditHead()
@@ -67,7 +67,7 @@ func (r *auditRegion) head() office.AuditHead {
 func (r *auditRegion) writeLines(n int) {
 	r.t.Helper()
 	r.batch++
-	c := &office.WriteAudit{Node: "n1", Batch: [16]byte{r.batch}}
+	c := &access.WriteAudit{Node: "n1", Batch: [16]byte{r.batch}}
 	for i := range n {
 		c.Lines = append(c.Lines, auditlog.Line{Event: "parcel_refused", Object: fmt.Sprint(r.batch, "-", i)})
 	}
@@ -86,7 +86,7 @@ func (r *auditRegion) sign() {
 	}
 	var err error
 	if p.KeyID, p.Signature, err = r.sh.Sealer.Sign(p.Message()); err == nil {
-		_, err = r.sh.Put(r.t.Context(), &office.KeepCheckpoint{Checkpoint: p})
+		_, err = r.sh.Put(r.t.Context(), &access.KeepCheckpoint{Checkpoint: p})
 	}
 	if err != nil {
 		r.t.Fatal(err)

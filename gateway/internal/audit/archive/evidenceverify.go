@@ -16,7 +16,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/audit/evidence"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // EvidenceReport is what a good folder has.
@@ -285,7 +285,7 @@ func (x *evidenceCheck) checkReceipt(l *evidenceLine) error {
 }
 
 func (x *evidenceCheck) checkSeal(root *os.Root, no uint64) error {
-	data, err := files.Read(filepath.Join(root.Name(), SealName(no)), files.SmallMax)
+	data, err := textfile.Read(filepath.Join(root.Name(), SealName(no)), textfile.SmallMax)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gongji/crypto/sm/emm"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -18,7 +18,7 @@ func TestRequestGrowth(t *testing.T) {
 	a := &ledger.SignedRequestRecord{
 		At: time.Unix(1_764_000_000, 0).UTC(), Subject: "p-310000-1m83ryxv523ztqpm659rbz", Platform: "hospital",
 		Key: "key-hospital", Public: make([]byte, 65), Registered: time.Unix(1_763_000_000, 0).UTC(),
-		Request: office.SignedRequest{
+		Request: access.SignedRequest{
 			Method: "POST", Target: "/v1/payments/p-310000-1m83ryxv523ztqpm659rbz/confirm?wait=5",
 			Time: "2026-11-20T08:00:00+08:00", Nonce: "0123456789abcdef0123456789abcdef", Signature: make([]byte, 72),
 		},

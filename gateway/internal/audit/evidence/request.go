@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // requestsMax bounds the requests of one bundle.
@@ -53,7 +53,7 @@ func RequestOf(a *ledger.SignedRequestRecord) Request {
 func (r *Request) Record() *ledger.SignedRequestRecord {
 	a := &ledger.SignedRequestRecord{
 		At: r.At, Subject: r.Subject, Platform: r.Platform, Key: r.KeyID, Public: r.Public, Registered: r.Registered,
-		Request: office.SignedRequest{
+		Request: access.SignedRequest{
 			Method: r.Method, Target: r.Target, Time: r.Time, Nonce: r.Nonce, Signature: r.Signature,
 		},
 	}

@@ -38,8 +38,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // Errors of backups.
@@ -355,7 +355,7 @@ func (m *Manifest) inspectState(s consensus.Snapshot, names []string, find archi
 	if m.Index, m.stamp = s.Index, s.Stamp; s.Stamp.After(m.StateAt) {
 		m.StateAt = s.Stamp
 	}
-	v := ledger.View{View: office.View{State: s.State}}
+	v := ledger.View{View: access.View{State: s.State}}
 	var err error
 	if m.history, err = v.History(); err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/yaml.v3"
 
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -73,7 +73,7 @@ func openBucket(address, file string) (*bucket, error) {
 
 func readSettings(file string) (bucketSettings, error) {
 	var s bucketSettings
-	text, err := files.ReadPrivate(file, settingsMax)
+	text, err := textfile.ReadPrivate(file, settingsMax)
 	if err != nil {
 		return s, err
 	}
@@ -102,7 +102,7 @@ func newClient(file string) (*minio.Client, error) {
 	}
 	secure := &tls.Config{MinVersion: tls.VersionTLS12}
 	if s.CAFile != "" {
-		if secure.RootCAs, err = files.ReadCertPool(s.CAFile); err != nil {
+		if secure.RootCAs, err = textfile.ReadCertPool(s.CAFile); err != nil {
 			return nil, err
 		}
 	}

@@ -22,7 +22,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 const (
@@ -87,7 +87,7 @@ const (
 
 // RegisterMetrics registers the lag and the count of gaps. It must be called before Run.
 func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
-	set := metric.NewSet(registry)
+	set := telemetry.NewMetricSet(registry)
 	set.GaugeFunc("gongji_backup_lag_seconds",
 		"On the leader: how much time a restore from backup.target would lose. 0 on other nodes, and without a target.",
 		func() float64 {

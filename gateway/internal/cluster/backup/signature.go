@@ -23,7 +23,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // Errors of signatures. A signature that is wrong is ErrDamaged.
@@ -176,7 +176,7 @@ func (t *Target) checkStateSignature(ctx context.Context, m *Manifest, dir strin
 		return nil
 	}
 	var signed stateSignature
-	text, err := files.Read(filepath.Join(dir, consensus.SignatureName), signatureMax)
+	text, err := textfile.Read(filepath.Join(dir, consensus.SignatureName), signatureMax)
 	isSigned := !errors.Is(err, fs.ErrNotExist)
 	if isSigned && (err != nil || json.Unmarshal(text, &signed) != nil) {
 		return errors.Join(err, fmt.Errorf("%s/%s: %w", m.Name, signatureFile, ErrDamaged))

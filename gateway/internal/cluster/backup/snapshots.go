@@ -21,8 +21,8 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/leader"
-	"gongji/gateway/internal/support/files"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -53,7 +53,7 @@ type freshness struct {
 // readNote returns nil for a note that is missing or damaged: things then look older than they are, never newer.
 func readNote[T any](dir, name string) *T {
 	note := new(T)
-	if text, err := files.Read(filepath.Join(dir, name), noteMax); err != nil || json.Unmarshal(text, note) != nil {
+	if text, err := textfile.Read(filepath.Join(dir, name), noteMax); err != nil || json.Unmarshal(text, note) != nil {
 		return nil
 	}
 	return note
@@ -107,7 +107,7 @@ type Snapshots struct {
 
 // RegisterMetrics registers the ages of snapshot and backup.
 func (s *Snapshots) RegisterMetrics(registry prometheus.Registerer) error {
-	set, began := metric.NewSet(registry), s.Now()
+	set, began := telemetry.NewMetricSet(registry), s.Now()
 	set.GaugeFunc("gongji_snapshot_age_seconds",
 		"Age of the state in this node's newest snapshot, at most; before the first, the time since the start.",
 		func() float64 {

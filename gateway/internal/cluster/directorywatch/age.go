@@ -12,7 +12,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // Stage is how much of a directory's validity is used up.
@@ -91,7 +91,7 @@ type Metrics struct {
 
 // NewMetrics registers the counts, and gauges that show the directory in force on every node, whoever leads.
 func NewMetrics(reg prometheus.Registerer, l *ledger.Ledger, now func() time.Time) (*Metrics, error) {
-	set := metric.NewSet(reg)
+	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
 		taken: set.CounterVec("gongji_directories_taken_total",
 			"Directories that came into force here, by source: topic or file.", "source"),

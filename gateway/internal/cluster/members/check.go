@@ -12,9 +12,9 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // How a member is.
@@ -82,24 +82,24 @@ func (k *Keeper) probeMembers(ctx context.Context, all []consensus.Member) map[s
 }
 
 // CheckOrder returns an *ObstacleError if a change cannot begin now. The order that is under way may be repeated.
-func (k *Keeper) CheckOrder(ctx context.Context, o *office.OrderMembers) error {
+func (k *Keeper) CheckOrder(ctx context.Context, o *access.OrderMembers) error {
 	r, err := leader.ReadState(ctx, k.Log, k.Ledger, ledger.View.MembersChange)
 	if err != nil || r.IsOpen() && r.Order == *o {
 		return err
 	}
 	if r.IsOpen() {
-		return refuseFor(office.MembersBusy, office.MembersBusyZH)
+		return refuseFor(access.MembersBusy, access.MembersBusyZH)
 	}
 	return k.checkStart(ctx, o)
 }
 
 // PlanMove returns the order that gives a member another address, or an *ObstacleError.
-func (k *Keeper) PlanMove(id, peer string) (*office.OrderMembers, error) {
+func (k *Keeper) PlanMove(id, peer string) (*access.OrderMembers, error) {
 	m := findMember(k.Group.Members(), id)
 	if m == nil {
 		return nil, refuseStranger(id)
 	}
-	return &office.OrderMembers{ID: id, Peer: peer, From: m.Addr}, nil
+	return &access.OrderMembers{ID: id, Peer: peer, From: m.Addr}, nil
 }
 
 func refuseStranger(id string) error {
@@ -107,7 +107,7 @@ func refuseStranger(id string) error {
 }
 
 // checkStart checks a change of which no step has been made.
-func (k *Keeper) checkStart(ctx context.Context, o *office.OrderMembers) error {
+func (k *Keeper) checkStart(ctx context.Context, o *access.OrderMembers) error {
 	all := k.Group.Members()
 	if err := checkNames(all, o); err != nil {
 		return err
@@ -131,14 +131,14 @@ func (k *Keeper) checkStart(ctx context.Context, o *office.OrderMembers) error {
 	return checkMajority(omitMember(all, o.Leaves), states)
 }
 
-func isJoin(o *office.OrderMembers) bool { return o.ID != "" && o.From == "" }
+func isJoin(o *access.OrderMembers) bool { return o.ID != "" && o.From == "" }
 
 func omitMember(all []consensus.Member, id string) []consensus.Member {
 	return slices.DeleteFunc(slices.Clone(all), func(m consensus.Member) bool { return m.ID == id })
 }
 
 // checkNames checks the ids and the address of an order against the members.
-func checkNames(all []consensus.Member, o *office.OrderMembers) error {
+func checkNames(all []consensus.Member, o *access.OrderMembers) error {
 	m := findMember(all, o.ID)
 	switch {
 	case o.Leaves != "" && findMember(all, o.Leaves) == nil:
@@ -161,7 +161,7 @@ func checkNames(all []consensus.Member, o *office.OrderMembers) error {
 }
 
 // checkAddress checks who listens where the region's data is about to be sent.
-func (k *Keeper) checkAddress(ctx context.Context, o *office.OrderMembers) error {
+func (k *Keeper) checkAddress(ctx context.Context, o *access.OrderMembers) error {
 	if o.ID == "" {
 		return nil
 	}

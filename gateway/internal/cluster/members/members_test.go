@@ -17,12 +17,12 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/members"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-type order = office.OrderMembers
+type order = access.OrderMembers
 
 // region is a group that does whatever it is told, with the members a, b, c and the empty nodes d, e. A node's
 // address is its id. a leads.
@@ -227,7 +227,7 @@ func TestReplacementComesFirst(t *testing.T) {
 		r.putOrder(order{ID: "d", Peer: "d", Leaves: "c"})
 		r.expect("ABCd", "has not caught up")
 		early := order{Leaves: "c"}
-		if d.CheckOrder(r.t.Context(), &early) == nil || r.putOrder(early) != office.MembersBusy {
+		if d.CheckOrder(r.t.Context(), &early) == nil || r.putOrder(early) != access.MembersBusy {
 			r.t.Error("a second change is taken")
 		}
 		r.change(func() { d.behind = false })
@@ -235,7 +235,7 @@ func TestReplacementComesFirst(t *testing.T) {
 		r.change(func() { d.keyless = false })
 		r.expect("ABCd", "cannot copy archives")
 		r.change(func() { d.full = false })
-		r.expect("ABD", office.MembersDone)
+		r.expect("ABD", access.MembersDone)
 		r.change(func() {
 			if got := string(d.files["1"]); got != "evidence" {
 				r.t.Errorf("the new member has %q", got)
@@ -254,7 +254,7 @@ func TestRemovalIsCheckedAgain(t *testing.T) {
 		r.change(func() { b.behind = false })
 		r.expect("ABC", "cannot copy archives")
 		r.change(func() { b.full = false })
-		r.expect("AB", office.MembersDone)
+		r.expect("AB", access.MembersDone)
 	})
 }
 
@@ -265,18 +265,18 @@ func TestThreeToFive(t *testing.T) {
 		r.change(func() { d.keyless = true })
 		r.putOrder(order{ID: "d", Peer: "d"})
 		r.expect("ABCd", "no keys")
-		cancel := &office.EndMembers{Number: 1, Result: office.MembersCancelled}
+		cancel := &access.EndMembers{Number: 1, Result: access.MembersCancelled}
 		if _, err := leader.Propose(r.t.Context(), d.Log, cancel); err != nil {
 			r.t.Fatal(err)
 		}
-		r.expect("ABC", office.MembersCancelled)
+		r.expect("ABC", access.MembersCancelled)
 		r.change(func() { d.keyless, d.used = false, true })
 		r.putOrder(order{ID: "d", Peer: "d"})
-		r.expect("ABC", office.MembersRefused)
+		r.expect("ABC", access.MembersRefused)
 		r.change(func() { d.used = false })
 		r.putOrder(order{ID: "d", Peer: "d"})
-		r.expect("ABCD", office.MembersDone)
+		r.expect("ABCD", access.MembersDone)
 		r.putOrder(order{ID: "e", Peer: "e"})
-		r.expect("ABCDE", office.MembersDone)
+		r.expect("ABCDE", access.MembersDone)
 	})
 }

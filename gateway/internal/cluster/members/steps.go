@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // orderDays is how long an order counts: enough to copy terabytes, and one that was forgotten surprises nobody later.
@@ -58,7 +58,7 @@ func (k *Keeper) advanceOrder(ctx context.Context) error {
 	}
 	next, err := k.planStep(ctx, &r)
 	if o, ok := errors.AsType[*ObstacleError](err); ok && o.final {
-		next = k.planEnd(&office.EndMembers{Number: r.Number, Result: office.MembersRefused, Why: o.Text, WhyZH: o.TextZH})
+		next = k.planEnd(&access.EndMembers{Number: r.Number, Result: access.MembersRefused, Why: o.Text, WhyZH: o.TextZH})
 	} else if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (k *Keeper) advanceOrder(ctx context.Context) error {
 }
 
 // planStep returns the next step, which counts only without an error.
-func (k *Keeper) planStep(ctx context.Context, r *office.MembersRecord) (step, error) {
+func (k *Keeper) planStep(ctx context.Context, r *access.MembersRecord) (step, error) {
 	o, all := &r.Order, k.Group.Members()
 	if len(all) == 0 { // the log has stopped: that is not the end of a removal
 		return nil, consensus.ErrNoLeader
@@ -81,7 +81,7 @@ func (k *Keeper) planStep(ctx context.Context, r *office.MembersRecord) (step, e
 	votes := m == nil || m.Voter
 	switch {
 	case placed && votes && findMember(all, o.Leaves) == nil:
-		return k.planEnd(&office.EndMembers{Number: r.Number, Result: office.MembersDone}), nil
+		return k.planEnd(&access.EndMembers{Number: r.Number, Result: access.MembersDone}), nil
 	case k.Now().Sub(r.Ordered) > orderDays*24*time.Hour:
 		return nil, refuseFor("The change has not ended in %d days. Order it again.", "变更 %d 天内未完成，请重新发起。", orderDays)
 	case !placed:
@@ -108,7 +108,7 @@ func (k *Keeper) planStep(ctx context.Context, r *office.MembersRecord) (step, e
 
 // placeMember writes a member's address into the log. A leader that is not there yet is about to be stopped, and
 // leaves the step to the next one.
-func (k *Keeper) placeMember(ctx context.Context, o *office.OrderMembers) error {
+func (k *Keeper) placeMember(ctx context.Context, o *access.OrderMembers) error {
 	self, _ := k.Config.Peer(k.Config.NodeID)
 	if o.ID == self.ID && o.Peer != self.Addr && len(k.Group.Members()) > 1 {
 		k.Group.HandOver(ctx)
@@ -117,7 +117,7 @@ func (k *Keeper) placeMember(ctx context.Context, o *office.OrderMembers) error 
 	return k.Group.SetMember(ctx, consensus.Member{ID: o.ID, Addr: o.Peer})
 }
 
-func (k *Keeper) planEnd(c *office.EndMembers) step {
+func (k *Keeper) planEnd(c *access.EndMembers) step {
 	return func(ctx context.Context) error {
 		_, err := leader.Propose(ctx, k.Log, c)
 		return err

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // Metrics shows how the keys and their rotation stand. It is registered on what is handed in.
@@ -20,7 +20,7 @@ type Metrics struct {
 
 // NewMetrics makes the gauges and registers them.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
-	set := metric.NewSet(reg)
+	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
 		stage: set.GaugeVec("gongji_key_rotation",
 			"1 for the use and stage of the rotation that is under way; absent without one.", "use", "stage"),

@@ -1,4 +1,4 @@
-// Package peoplefile reads the list of insured persons that an office has, as a table of package officefile: names and
+// Package peoplefile reads the list of insured persons that an office has, as a table of package spreadsheet: names and
 // identity numbers, scheme, insured status and balances.
 package peoplefile
 
@@ -8,15 +8,15 @@ import (
 
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 )
 
 // columns are those of the list, with the headings that offices give them.
-func (f File) columns() []officefile.Column {
-	return []officefile.Column{
+func (f File) columns() []spreadsheet.Column {
+	return []spreadsheet.Column{
 		{Name: "name", Headings: []string{"姓名", "人员姓名", "参保人姓名", "参保人员姓名", "psn_name", "full name"}},
-		officefile.IDTypeColumn(),
-		{Name: "id_number", Kind: officefile.Identifier, Headings: []string{
+		spreadsheet.IDTypeColumn(),
+		{Name: "id_number", Kind: spreadsheet.Identifier, Headings: []string{
 			"证件号码", "身份证号", "身份证号码", "公民身份号码", "社会保障号码", "证件号", "身份证", "certno", "identity number", "id no",
 		}, Also: []string{"人员证件号码", "身份证件号码"}},
 		{Name: "scheme", Codes: Schemes(), Default: f.Scheme, Headings: []string{
@@ -25,18 +25,18 @@ func (f File) columns() []officefile.Column {
 		{Name: "status", Codes: Statuses(), Default: f.Status, Headings: []string{
 			"参保状态", "人员参保状态", "参保状况", "psn_insu_stas", "insured status",
 		}, Also: []string{"状态"}},
-		{Name: "balance", Kind: officefile.Amounts, Headings: []string{
+		{Name: "balance", Kind: spreadsheet.Amounts, Headings: []string{
 			"账户余额", "个人账户余额", "个账余额", "当前余额", "余额", "balc", "account balance",
 		}, Also: []string{"个人账户当前余额", "医保账户余额", "医保个人账户余额"}, Rivals: []string{"余额", "balance"}},
-		{Name: "year_opening", Kind: officefile.Amounts, Optional: true, Headings: []string{
+		{Name: "year_opening", Kind: spreadsheet.Amounts, Optional: true, Headings: []string{
 			"年初余额", "本年期初余额", "期初余额", "上年结转", "上年结余", "历年结余", "opening balance",
 		}, Also: []string{"个人账户年初余额", "年初账户余额", "年初个人账户余额", "上年结转余额"}},
 	}
 }
 
 // Schemes are the words for a scheme, the usual one first.
-func Schemes() []officefile.Code {
-	return []officefile.Code{
+func Schemes() []spreadsheet.Code {
+	return []spreadsheet.Code{
 		{Value: "310", Words: []string{
 			"职工基本医疗保险", "职工医保", "职工", "城镇职工基本医疗保险", "城镇职工", "职工基本医保", "职工医疗保险", "employee",
 		}},
@@ -47,8 +47,8 @@ func Schemes() []officefile.Code {
 }
 
 // Statuses are the words for an insured status, the usual one first.
-func Statuses() []officefile.Code {
-	return []officefile.Code{
+func Statuses() []spreadsheet.Code {
+	return []spreadsheet.Code{
 		{Value: "1", Words: []string{"正常参保", "正常", "参保", "在保", "参保缴费", "正常缴费", "normal", "active"}},
 		{Value: "2", Reverses: true, Words: []string{"暂停参保", "暂停", "中断", "停保", "暂停缴费", "suspended", "paused"}},
 		{Value: "4", Reverses: true, Words: []string{"终止参保", "终止", "退保", "已终止", "terminated", "ended"}},
@@ -57,7 +57,7 @@ func Statuses() []officefile.Code {
 
 // File is one list.
 type File struct {
-	officefile.Choice
+	spreadsheet.Choice
 
 	Path   string
 	Scheme string // of all persons, where the file has no such column
@@ -66,7 +66,7 @@ type File struct {
 
 // Summary is what a list holds.
 type Summary struct {
-	About   officefile.About
+	About   spreadsheet.About
 	People  int
 	Schemes map[string]int
 	Status  map[string]int
@@ -75,31 +75,31 @@ type Summary struct {
 }
 
 // Each reads the list and visits each person whose row is good; what is wrong goes into refusals. Errors: those of
-// officefile.Each.
-func (f File) Each(refusals *officefile.Refusals, visit func(row int, p config.Person) error) (Summary, error) {
+// spreadsheet.Each.
+func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.Person) error) (Summary, error) {
 	s := Summary{Schemes: map[string]int{}, Status: map[string]int{}}
 	seen := map[[16]byte]int32{} // digest of an identity number → its row
 	var err error
-	s.About, err = officefile.Each(f.Path, officefile.Options{Columns: f.columns(), Choice: f.Choice}, refusals,
-		func(row officefile.Row) error {
-			r := reader{officefile.RowReader{Row: row, Refusals: refusals}}
+	s.About, err = spreadsheet.Each(f.Path, spreadsheet.Options{Columns: f.columns(), Choice: f.Choice}, refusals,
+		func(row spreadsheet.Row) error {
+			r := reader{spreadsheet.RowReader{Row: row, Refusals: refusals}}
 			p := r.readPerson()
 			if p.IDNumber != "" {
 				digest := sha256.Sum256([]byte(p.IDType + "/" + p.IDNumber))
 				key := [16]byte(digest[:16])
 				if first := seen[key]; first > 0 {
-					r.RefuseCell("id_number", officefile.Words{
+					r.RefuseCell("id_number", spreadsheet.Words{
 						EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的证件号码重复", first),
 					})
 				} else {
-					seen[key] = int32(row.Number) //nolint:gosec // at most officefile.RowsMax
+					seen[key] = int32(row.Number) //nolint:gosec // at most spreadsheet.RowsMax
 				}
 			}
 			if r.Refused {
 				return nil
 			}
 			if s.People++; s.People > config.PeopleMax {
-				return fmt.Errorf("%w: more than %d persons: split it / 超过%d人：请拆分", officefile.ErrFile, config.PeopleMax,
+				return fmt.Errorf("%w: more than %d persons: split it / 超过%d人：请拆分", spreadsheet.ErrFile, config.PeopleMax,
 					config.PeopleMax)
 			}
 			if wrong := s.addPerson(&p); wrong != nil {
@@ -122,13 +122,13 @@ func (s *Summary) addPerson(p *config.Person) error {
 	}
 	s.Balance, err = s.Balance.Add(balance)
 	if err != nil {
-		return fmt.Errorf("%w: the balances together are too large / 余额合计过大", officefile.ErrFile)
+		return fmt.Errorf("%w: the balances together are too large / 余额合计过大", spreadsheet.ErrFile)
 	}
 	return nil
 }
 
 // reader reads one row.
-type reader struct{ officefile.RowReader }
+type reader struct{ spreadsheet.RowReader }
 
 func (r *reader) readPerson() config.Person {
 	idType, number, err := r.Document()
@@ -148,11 +148,11 @@ func (r *reader) readPerson() config.Person {
 func (r *reader) readBalances(p *config.Person) {
 	balance, opening := r.Cell("balance"), r.Cell("year_opening")
 	if p.Scheme == "390" {
-		for _, c := range []officefile.Cell{balance, opening} {
+		for _, c := range []spreadsheet.Cell{balance, opening} {
 			if a, err := c.Amount(); !c.Omitted() && (err != nil || a != 0) {
-				r.Keep(c.Refuse(officefile.Words{
+				r.Keep(c.Refuse(spreadsheet.Words{
 					EN: "residents' insurance has no personal account, and here is a balance", ZH: "居民医保没有个人账户，此处却有余额",
-				}, officefile.Words{EN: "check the scheme, or leave it empty", ZH: "请核对险种，或留空"}))
+				}, spreadsheet.Words{EN: "check the scheme, or leave it empty", ZH: "请核对险种，或留空"}))
 			}
 		}
 		p.Balance, p.YearOpening = "0.00", "0.00"

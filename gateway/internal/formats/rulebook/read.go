@@ -11,7 +11,7 @@ import (
 
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/charset"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // Read reads a document, in canonical order and valid, in whatever encoding it was saved. The error is a *ProblemsError
@@ -23,7 +23,7 @@ func Read(data []byte) (policy.Rules, error) {
 		r.addProblem(&yaml.Node{}, "", fmt.Sprintf("has more than %d bytes", DocumentMax), fmt.Sprintf("超过%d字节", DocumentMax))
 		return policy.Rules{}, r.err()
 	}
-	text, err := charset.DecodeText(data)
+	text, err := textfile.DecodeText(data)
 	if err != nil {
 		r.addProblem(&yaml.Node{}, "", "is neither UTF-8 nor GBK: save it as UTF-8", "既不是UTF-8也不是GBK编码：请另存为UTF-8")
 		return policy.Rules{}, r.err()

@@ -10,8 +10,8 @@ import (
 
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -102,8 +102,8 @@ func (x *tx) applyDestructionReport(now time.Time, c *DestructionReport) state.O
 	if !c.Result.IsGone() {
 		result = auditlog.ResultRefused
 	}
-	line := office.AuditLine(eventKeyDestroyed, d.Operator, d.ID, result, office.Attr("end", string(c.Result)),
-		office.Attr("second", d.Second))
+	line := access.AuditLine(eventKeyDestroyed, d.Operator, d.ID, result, access.Attr("end", string(c.Result)),
+		access.Attr("second", d.Second))
 	line.Node = c.Node
 	x.WriteAudit(now, line)
 	return state.Outcome{ID: c.ID}

@@ -12,8 +12,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -48,10 +48,10 @@ func (x *tx) postEntries(now time.Time, c *PostEntries) state.Outcome {
 		out.Parts = append(out.Parts, r)
 	}
 	if made > 0 {
-		x.WriteAudit(now, office.AuditLine(eventEntries, c.By, c.Entries[0].Number, auditlog.ResultDone,
-			office.Attr("second", c.Second),
-			office.Attr("last", c.Entries[len(c.Entries)-1].Number), office.Attr("sent", fmt.Sprint(len(c.Entries))),
-			office.Attr("made", fmt.Sprint(made)), office.Attr("moved", money.Amount(moved).String())))
+		x.WriteAudit(now, access.AuditLine(eventEntries, c.By, c.Entries[0].Number, auditlog.ResultDone,
+			access.Attr("second", c.Second),
+			access.Attr("last", c.Entries[len(c.Entries)-1].Number), access.Attr("sent", fmt.Sprint(len(c.Entries))),
+			access.Attr("made", fmt.Sprint(made)), access.Attr("moved", money.Amount(moved).String())))
 	}
 	return out
 }
@@ -174,10 +174,10 @@ func (p *entryPoster) makeEntry(e *Entry, no string, rec *PersonRecord, found *P
 		p.Store(state.KeyEntry, paddedEntry+trimmed, made)
 	}
 	if e.Kind == EntryRename || e.Kind.NeedsTwo(e.Amount) {
-		p.WriteAudit(p.now, office.AuditLine(eventEntry, made.By, e.Number, auditlog.ResultDone,
-			office.Attr("second", made.Second),
-			office.Attr("kind", string(e.Kind)), office.Attr("person", no), office.Attr("moved", made.Moved.String()),
-			office.Attr("corrects", e.Corrects), office.Attr("reason", e.Reason)))
+		p.WriteAudit(p.now, access.AuditLine(eventEntry, made.By, e.Number, auditlog.ResultDone,
+			access.Attr("second", made.Second),
+			access.Attr("kind", string(e.Kind)), access.Attr("person", no), access.Attr("moved", made.Moved.String()),
+			access.Attr("corrects", e.Corrects), access.Attr("reason", e.Reason)))
 	}
 	return state.Part{Moved: made.Moved.Fen()}
 }

@@ -9,7 +9,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -35,11 +35,11 @@ func FindFormat(command []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if _, wraps := kind.Empty().(*office.OperatorCommand); !wraps {
+	if _, wraps := kind.Empty().(*access.OperatorCommand); !wraps {
 		return kind.Format, nil
 	}
 	c, err := commands.Decode(command)
-	if wrapper, ok := c.(*office.OperatorCommand); ok {
+	if wrapper, ok := c.(*access.OperatorCommand); ok {
 		return FindFormat(wrapper.Command)
 	}
 	return 0, err
@@ -48,7 +48,7 @@ func FindFormat(command []byte) (int, error) {
 // maskNewFlag ignores a field that nodes of the first format do not see, as long as there may be one.
 func (x *tx) maskNewFlag(set bool) bool { return set && x.Format >= FormatNotices }
 
-func (x *tx) registerPlatform(now time.Time, c *office.RegisterPlatform) state.Outcome {
+func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.Outcome {
 	c.KeepsFor = x.maskNewFlag(c.KeepsFor)
 	return x.RegisterPlatform(now, c)
 }

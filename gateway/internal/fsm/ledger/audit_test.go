@@ -6,20 +6,20 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func auditBatch(id byte, lines int) *office.WriteAudit {
-	c := &office.WriteAudit{Node: "n1", Batch: [16]byte{id}}
+func auditBatch(id byte, lines int) *access.WriteAudit {
+	c := &access.WriteAudit{Node: "n1", Batch: [16]byte{id}}
 	for i := range lines {
 		c.Lines = append(c.Lines, auditlog.Line{Event: "parcel_refused", Object: fmt.Sprint(id, "-", i)})
 	}
 	return c
 }
 
-func (f *fed) auditHead() office.AuditHead {
+func (f *fed) auditHead() access.AuditHead {
 	f.t.Helper()
 	head, err := f.view(beijing).AuditHead()
 	if err != nil {
@@ -33,7 +33,7 @@ func (f *fed) auditHead() office.AuditHead {
 func TestAuditChain(t *testing.T) {
 	t.Parallel()
 	f := federationOf(t, beijing)
-	for _, c := range []*office.WriteAudit{auditBatch(1, 3), auditBatch(1, 3), auditBatch(2, 2)} {
+	for _, c := range []*access.WriteAudit{auditBatch(1, 3), auditBatch(1, 3), auditBatch(2, 2)} {
 		f.must(beijing, c)
 		f.now = f.now.Add(time.Second)
 	}
@@ -68,8 +68,8 @@ func TestCheckpoints(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	point := func(number uint64, digest auditlog.Digest, region string) *office.KeepCheckpoint {
-		return &office.KeepCheckpoint{Checkpoint: auditlog.Checkpoint{Region: region, Number: number, Digest: digest}}
+	point := func(number uint64, digest auditlog.Digest, region string) *access.KeepCheckpoint {
+		return &access.KeepCheckpoint{Checkpoint: auditlog.Checkpoint{Region: region, Number: number, Digest: digest}}
 	}
 	refused := func(what string, c state.Command) {
 		t.Helper()
@@ -79,22 +79,22 @@ func TestCheckpoints(t *testing.T) {
 	refused("another digest", point(5, at[4], "110000"))
 	refused("another region", point(5, at[5], "310000"))
 	refused("a line to come", point(10, at[9], "110000"))
-	refused("forgotten without a checkpoint", &office.ForgetAudit{Through: 3, Digest: at[3]})
+	refused("forgotten without a checkpoint", &access.ForgetAudit{Through: 3, Digest: at[3]})
 	f.must(beijing, point(5, at[5], "110000"))
 	refused("an older one", point(4, at[4], "110000"))
 	f.must(beijing, point(8, at[8], "110000"))
-	refused("forgotten with another digest", &office.ForgetAudit{Through: 5, Digest: at[6]})
-	refused("the newest checkpoint forgotten", &office.ForgetAudit{Through: 8, Digest: at[8]})
-	f.must(beijing, &office.ForgetAudit{Through: 5, Digest: at[5]})
-	f.must(beijing, &office.ForgetAudit{Through: 5, Digest: at[5]})
+	refused("forgotten with another digest", &access.ForgetAudit{Through: 5, Digest: at[6]})
+	refused("the newest checkpoint forgotten", &access.ForgetAudit{Through: 8, Digest: at[8]})
+	f.must(beijing, &access.ForgetAudit{Through: 5, Digest: at[5]})
+	f.must(beijing, &access.ForgetAudit{Through: 5, Digest: at[5]})
 	// One node's file is not enough, whatever the leader asks for.
-	f.must(beijing, &office.ConfirmAudit{Node: "n1", Through: 7})
-	f.must(beijing, &office.ConfirmAudit{Node: "n2", Through: 5})
-	refused("dropped with one file", &office.DropAudit{Through: 6, Need: 2})
-	f.must(beijing, &office.ConfirmAudit{Node: "n2", Through: 6})
-	refused("the newest checkpoint dropped", &office.DropAudit{Through: 8})
-	f.must(beijing, &office.DropAudit{Through: 6, Need: 2})
-	refused("dropped twice", &office.DropAudit{Through: 6, Need: 2})
+	f.must(beijing, &access.ConfirmAudit{Node: "n1", Through: 7})
+	f.must(beijing, &access.ConfirmAudit{Node: "n2", Through: 5})
+	refused("dropped with one file", &access.DropAudit{Through: 6, Need: 2})
+	f.must(beijing, &access.ConfirmAudit{Node: "n2", Through: 6})
+	refused("the newest checkpoint dropped", &access.DropAudit{Through: 8})
+	f.must(beijing, &access.DropAudit{Through: 6, Need: 2})
+	refused("dropped twice", &access.DropAudit{Through: 6, Need: 2})
 	first, points := uint64(0), 0
 	if err := f.view(beijing).AuditLines(0, func(e *auditlog.Entry) bool {
 		first = e.Number

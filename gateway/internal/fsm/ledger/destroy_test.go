@@ -7,9 +7,9 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // destroy is the order of two officers.
@@ -46,7 +46,7 @@ func TestKeyDestroyedByTwo(t *testing.T) {
 		order.Operator, order.Second = c[0], c[1]
 		f.refuses(beijing, order, policy.CodeForbidden)
 	}
-	f.must(beijing, &office.SetOperatorState{Name: "officer.twin", State: office.OperatorLocked, By: "officer.one"})
+	f.must(beijing, &access.SetOperatorState{Name: "officer.twin", State: access.OperatorLocked, By: "officer.one"})
 	locked := destroy("evidence", "evidence-0")
 	locked.Second = "officer.twin"
 	f.refuses(beijing, locked, policy.CodeForbidden)

@@ -9,9 +9,9 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // doubt is a hold in Beijing of a payment in Shanghai that lost its decision on the way.
@@ -187,7 +187,7 @@ func TestForcedByTwo(t *testing.T) {
 	f.refuses(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li", Second: "li"}, policy.CodeForbidden)
 	f.wantHold(leg, hold.InDoubt)
 	line := auditlog.Line{Event: "force_release", Operator: "li", Object: leg.HoldID}
-	f.must(beijing, &office.OperatorCommand{Line: line, Command: ledger.EncodeCommand(force)})
+	f.must(beijing, &access.OperatorCommand{Line: line, Command: ledger.EncodeCommand(force)})
 	if h := f.wantHold(leg, hold.Released); !h.ByForce || len(h.Forced) != 2 {
 		t.Errorf("%+v", h)
 	}

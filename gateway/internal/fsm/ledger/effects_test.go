@@ -20,8 +20,8 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -54,7 +54,7 @@ func TestEffectsOfRelease(t *testing.T) {
 			released[ledger.EncodeCommand(&ledger.Upgrade{})[1]] = true // package upgrade asks the members before it
 			for kind := range byte(255) {
 				command := []byte{1, kind}
-				for _, c := range [][]byte{command, ledger.EncodeCommand(&office.OperatorCommand{Command: command})} {
+				for _, c := range [][]byte{command, ledger.EncodeCommand(&access.OperatorCommand{Command: command})} {
 					if needs, err := ledger.FindFormat(c); err == nil && released[kind] != (needs <= format) {
 						t.Errorf("kind %d: known to the release: %t, but it asks for format %d", kind, released[kind], needs)
 					}

@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"gongji/gateway/internal/simtest/secondopinion"
+	"gongji/gateway/internal/simtest/refmodel"
 )
 
 // event is one thing that happens; what it does not need stays unread. Numbers choose among what there is then.
@@ -49,7 +49,7 @@ func events() *rapid.Generator[event] {
 // background is what a history begins with.
 type background struct {
 	start    time.Time
-	rules    [3]secondopinion.Region
+	rules    [3]refmodel.Region
 	balances [4]int
 	openings [4]int
 	limits   [6][2]int
@@ -81,7 +81,7 @@ func backgrounds() *rapid.Generator[background] {
 		}
 		for i := range b.limits {
 			for j := range b.limits[i] {
-				b.limits[i][j] = []int{secondopinion.None, 300_00, 1_000_00, 1}[n(3, "limit")]
+				b.limits[i][j] = []int{refmodel.None, 300_00, 1_000_00, 1}[n(3, "limit")]
 			}
 		}
 		return b

@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
-	"gongji/gateway/internal/simtest/secondopinion"
+	"gongji/gateway/internal/simtest/refmodel"
 )
 
 // histories is how many whole histories are tried; -rapid.checks says otherwise.
@@ -51,7 +51,7 @@ func hideDraw[T any](of T) hiddenDraw[T] { return hiddenDraw[T]{of} }
 type history struct {
 	*fed
 
-	second *secondopinion.World
+	second *refmodel.World
 	story  []string
 	payers []someone
 	people []someone
@@ -83,7 +83,7 @@ func TestHistories(t *testing.T) {
 func newHistory(t testing.TB, b background) *history {
 	h := &history{fed: federationOf(t, beijing, shanghai, fuzhou), bys: map[string]time.Time{}}
 	h.now = b.start
-	h.second = secondopinion.NewWorld("")
+	h.second = refmodel.NewWorld("")
 	h.tell()
 	for i, code := range h.order {
 		h.regulate(code, b.rules[i])
@@ -93,7 +93,7 @@ func newHistory(t testing.TB, b background) *history {
 		facts.Year = policy.Year(h.now)
 		s := h.live(fmt.Sprintf("Payer %d", i+1), home, facts)
 		h.payers = append(h.payers, s)
-		h.second.Persons[s.name] = &secondopinion.Person{
+		h.second.Persons[s.name] = &refmodel.Person{
 			Region: string(home), Scheme: 310, Status: 1, Paid: b.balances[i],
 			Opening: map[string]int{h.second.Now[:4]: b.openings[i]},
 		}
@@ -101,7 +101,7 @@ func newHistory(t testing.TB, b background) *history {
 	for i := range 2 {
 		s := h.live(fmt.Sprintf("Beneficiary %d", i+1), fuzhou, resident())
 		h.people = append(h.people, s)
-		h.second.Persons[s.name] = &secondopinion.Person{
+		h.second.Persons[s.name] = &refmodel.Person{
 			Region: string(fuzhou), Scheme: 390, Status: 1, Opening: map[string]int{},
 		}
 	}
@@ -122,7 +122,7 @@ func (h *history) makes(payer, who someone, limits [2]int, virtual int) string {
 	if want == "" && virtual > 0 {
 		want = h.second.MayReserve(payer.name, virtual)
 	}
-	h.note("%s grants %s, virtual limit %s", payer.name, who.name, secondopinion.FormatYuan(virtual))
+	h.note("%s grants %s, virtual limit %s", payer.name, who.name, refmodel.FormatYuan(virtual))
 	terms := h.terms(payer.home)
 	terms.PerPaymentLimit, terms.AnnualLimit = money.Amount(max(limits[0], 0)), money.Amount(max(limits[1], 0))
 	if virtual > 0 {
@@ -133,7 +133,7 @@ func (h *history) makes(payer, who someone, limits [2]int, virtual int) string {
 		h.wrong("the ledger answers %q, the second opinion %q", out.Code, want)
 	}
 	if want == "" {
-		g := &secondopinion.Grant{
+		g := &refmodel.Grant{
 			ID: out.ID, Payer: payer.name, Beneficiary: who.name, Relation: "parent", Status: "active",
 			From: h.second.Now[:10], PerPayment: limits[0], Annual: limits[1], Virtual: virtual, Left: virtual,
 		}
@@ -152,7 +152,7 @@ func (h *history) tell() {
 }
 
 // regulate puts the same rules into the region and into the second opinion.
-func (h *history) regulate(code federation.Region, r secondopinion.Region) {
+func (h *history) regulate(code federation.Region, r refmodel.Region) {
 	h.t.Helper()
 	rules, err := rulebook.LoadBuiltIn(string(code))
 	if err != nil {
@@ -241,7 +241,7 @@ func (h *history) pay(e event) {
 	c.Bill.Total, c.Bill.OwnPaid = c.Bill.SelfBorne, money.Amount(e.Bill%2)
 	c.AllowPartial, c.AutoConfirm = e.Partial, e.Auto
 	c.DecideWithin = 15 * time.Minute
-	r := secondopinion.Request{
+	r := refmodel.Request{
 		ID: c.PaymentID, VisitRegion: string(at), Beneficiary: who.name, Credential: "e_credential",
 		Purpose: string(c.Purpose), Visit: c.VisitID, Institution: c.Institution, Bill: c.Bill.ID,
 		Total: int(c.Bill.Total), SelfBorne: int(c.Bill.SelfBorne), OwnPaid: int(c.Bill.OwnPaid),
@@ -275,13 +275,13 @@ func (h *history) decide(e event) {
 	case "refund":
 		captured, _ := h.second.CaptureTotals(p)
 		amount := max(1, captured*(e.Part+1)/100) // also a little more
-		h.note("%s of %s is to come back", secondopinion.FormatYuan(amount), p.ID)
+		h.note("%s of %s is to come back", refmodel.FormatYuan(amount), p.ID)
 		c := &ledger.CreateRefund{Request: h.request(), PaymentID: p.ID, Amount: money.Amount(amount), Reason: "returned"}
 		out = h.apply(at, c)
 		want = h.second.Refund(p, amount)
 	default:
 		amount := p.Held * e.Part / 100 // also 0, and below it
-		h.note("%s of %s is confirmed", secondopinion.FormatYuan(amount), p.ID)
+		h.note("%s of %s is confirmed", refmodel.FormatYuan(amount), p.ID)
 		out = h.apply(at, &ledger.Confirm{Request: h.request(), PaymentID: p.ID, Amount: money.Amount(amount)})
 		want = h.second.Confirm(p, amount)
 	}
@@ -298,8 +298,8 @@ func (h *history) change(e event) {
 	g := h.second.Grants[e.Who%len(h.second.Grants)]
 	home := federation.Region(h.second.Persons[g.Payer].Region)
 	if e.Kind == "limits" {
-		h.note("%s gives at most %s at once, %s a year", g.ID, secondopinion.FormatYuan(e.PerPayment),
-			secondopinion.FormatYuan(e.Year))
+		h.note("%s gives at most %s at once, %s a year", g.ID, refmodel.FormatYuan(e.PerPayment),
+			refmodel.FormatYuan(e.Year))
 		once, year := money.Amount(e.PerPayment), money.Amount(e.Year)
 		patch := grant.Patch{PerPaymentLimit: &once, AnnualLimit: &year}
 		out := h.apply(home, ledger.NewChangeGrant(h.request(), g.ID, patch))
@@ -349,7 +349,7 @@ func (h *history) make(e event) {
 	if e.Bill%2 == 1 {
 		virtual = e.Amount
 	}
-	none := [2]int{secondopinion.None, secondopinion.None}
+	none := [2]int{refmodel.None, refmodel.None}
 	h.makes(h.payers[e.Who%len(h.payers)], h.people[e.Who/4%2], none, virtual)
 }
 
@@ -382,23 +382,23 @@ func (h *history) compare() {
 		}
 		if want := h.second.UsedBill(p.Institution, p.Bill); int(used) != want {
 			h.wrong("%s of %s: the ledger counts %s, the second opinion %s", p.Bill, p.Institution, used,
-				secondopinion.FormatYuan(want))
+				refmodel.FormatYuan(want))
 		}
 	}
 	for _, s := range h.payers {
 		balance, held := h.account(s)
 		if want := h.second.Balance(s.name); int(balance) != want {
-			h.wrong("%s has %s, the second opinion says %s", s.name, balance, secondopinion.FormatYuan(want))
+			h.wrong("%s has %s, the second opinion says %s", s.name, balance, refmodel.FormatYuan(want))
 		}
 		if want := h.second.AmountOnHold(s.name); int(held) != want {
-			h.wrong("%s: %s are held, the second opinion says %s", s.name, held, secondopinion.FormatYuan(want))
+			h.wrong("%s: %s are held, the second opinion says %s", s.name, held, refmodel.FormatYuan(want))
 		}
 	}
 }
 
 // formatPayment writes a payment as the second opinion writes its own.
 func formatPayment(p *ledger.PaymentRecord) string {
-	out := secondopinion.PaymentSummary{
+	out := refmodel.PaymentSummary{
 		Status: p.State.String(), Held: int(p.Held), Amount: int(p.Amount), Captured: int(p.CapturedSum()),
 		Refunded: int(p.RefundedSum()), CashDue: int(p.CashDue()),
 	}
@@ -407,11 +407,11 @@ func formatPayment(p *ledger.PaymentRecord) string {
 		if l.State == payment.LegDeclined {
 			continue
 		}
-		out.Legs = append(out.Legs, secondopinion.LegLine(
+		out.Legs = append(out.Legs, refmodel.LegLine(
 			l.GrantID, l.State.String(), int(l.Amount), int(l.Captured), int(l.Refunded), string(l.LimitedBy)))
 	}
 	for _, d := range p.Declines {
-		out.Declines = append(out.Declines, secondopinion.Decline{Grant: d.GrantID, Code: string(d.Code)})
+		out.Declines = append(out.Declines, refmodel.Decline{Grant: d.GrantID, Code: string(d.Code)})
 	}
 	return out.String()
 }

@@ -9,7 +9,7 @@
 // side, apply_refund.go and apply_return.go the two sides of a refund, apply_link.go what peers send, apply_grant.go
 // the grants, apply_mandate.go and apply_premium.go the collection of premiums, apply_directory.go the directory and
 // what a revoked key takes with it, apply_admin.go accounts and persons, apply_keys.go the rotation of keys. view.go
-// reads. Package state is the frame of all this, and package office the part of the state that knows no payment.
+// reads. Package state is the frame of all this, and package access the part of the state that knows no payment.
 package ledger
 
 //go:generate go run ../../support/record/recordgen .
@@ -24,7 +24,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -90,7 +90,7 @@ type InForce struct {
 	Rules        policy.RuleBook
 	Directory    *federation.Directory // nil before the first
 	Self         federation.Region
-	Platforms    map[string]*office.PlatformKey // by key id
+	Platforms    map[string]*access.PlatformKey // by key id
 	Format       int                            // of the state, since the newest Upgrade; 0 before the first
 	Keys         KeysRecord
 	Destructions map[string]*KeyDestruction // by key id: what no node may have any more

@@ -7,9 +7,9 @@ import (
 
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -22,7 +22,7 @@ func staff(t *testing.T) *fed {
 	t.Helper()
 	f := federationOf(t, beijing)
 	for _, name := range []string{"officer.one", "officer.two"} {
-		f.must(beijing, &office.PutOperator{Registration: registration(name), Role: operator.RoleSecurity, First: true})
+		f.must(beijing, &access.PutOperator{Registration: registration(name), Role: operator.RoleSecurity, First: true})
 	}
 	for name, role := range map[string]operator.Role{
 		"li": operator.RoleOperator, "wang": operator.RoleOperator, "audrey": operator.RoleAuditor,
@@ -32,11 +32,11 @@ func staff(t *testing.T) *fed {
 	return f
 }
 
-func put(name string, role operator.Role) *office.PutOperator {
-	return &office.PutOperator{Registration: registration(name), Role: role, By: "officer.one", Second: "officer.two"}
+func put(name string, role operator.Role) *access.PutOperator {
+	return &access.PutOperator{Registration: registration(name), Role: role, By: "officer.one", Second: "officer.two"}
 }
 
-func (f *fed) operator(name string) *office.OperatorRecord {
+func (f *fed) operator(name string) *access.OperatorRecord {
 	f.t.Helper()
 	o, err := f.view(beijing).Operator(name)
 	if err != nil || o == nil {
@@ -45,9 +45,9 @@ func (f *fed) operator(name string) *office.OperatorRecord {
 	return o
 }
 
-func (f *fed) login(name string, good bool, token byte) *office.Login {
+func (f *fed) login(name string, good bool, token byte) *access.Login {
 	f.t.Helper()
-	return &office.Login{Name: name, Good: good, Changed: f.operator(name).Changed, Session: [32]byte{token}}
+	return &access.Login{Name: name, Good: good, Changed: f.operator(name).Changed, Session: [32]byte{token}}
 }
 
 // events are the audit log's, the oldest first.
@@ -79,29 +79,29 @@ func TestEscalation(t *testing.T) {
 		{"an auditor", "mallory", "officer.one", "audrey"},
 	} {
 		t.Log(c[0])
-		f.refuses(beijing, &office.PutOperator{
+		f.refuses(beijing, &access.PutOperator{
 			Registration: registration(c[1]), Role: operator.RoleSecurity, By: c[2], Second: c[3],
 		}, policy.CodeForbidden)
 	}
 	f.refuses(beijing, stolen, policy.CodeConflict)
 	f.refuses(beijing, put("li", "root"), policy.CodeInvalidRequest)
-	f.refuses(beijing, &office.PutOperator{
+	f.refuses(beijing, &access.PutOperator{
 		Registration: registration("mallory"), Role: operator.RoleSecurity, First: true,
 	}, policy.CodeWrongState)
-	f.refuses(beijing, &office.SetOperatorState{
-		Name: "officer.two", State: office.OperatorLocked, By: "li",
+	f.refuses(beijing, &access.SetOperatorState{
+		Name: "officer.two", State: access.OperatorLocked, By: "li",
 	}, policy.CodeForbidden)
-	f.refuses(beijing, &office.SetOperatorState{
-		Name: "officer.two", State: office.OperatorLocked, By: "officer.two",
+	f.refuses(beijing, &access.SetOperatorState{
+		Name: "officer.two", State: access.OperatorLocked, By: "officer.two",
 	}, policy.CodeForbidden)
-	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"})
-	f.refuses(beijing, &office.SetOperatorState{
-		Name: "li", State: office.OperatorActive, By: "officer.one",
+	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"})
+	f.refuses(beijing, &access.SetOperatorState{
+		Name: "li", State: access.OperatorActive, By: "officer.one",
 	}, policy.CodeForbidden)
-	f.must(beijing, &office.SetOperatorState{
-		Name: "li", State: office.OperatorActive, By: "officer.one", Second: "officer.two",
+	f.must(beijing, &access.SetOperatorState{
+		Name: "li", State: access.OperatorActive, By: "officer.one", Second: "officer.two",
 	})
-	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorRemoved, By: "officer.one"})
+	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorRemoved, By: "officer.one"})
 	f.refuses(beijing, put("li", operator.RoleOperator), policy.CodeWrongState)
 }
 
@@ -110,18 +110,18 @@ func TestEscalation(t *testing.T) {
 func TestLockOut(t *testing.T) {
 	t.Parallel()
 	f := staff(t)
-	for range office.FailuresMax - 1 {
+	for range access.FailuresMax - 1 {
 		f.apply(beijing, f.login("li", false, 1))
 	}
 	f.must(beijing, f.login("li", true, 1)) // the count begins anew
-	for range office.FailuresMax {
+	for range access.FailuresMax {
 		if o := f.apply(beijing, f.login("li", false, 2)); o.Code != policy.CodeUnauthenticated {
 			t.Errorf("%+v", o)
 		}
 	}
 	f.refuses(beijing, f.login("li", true, 3), policy.CodeForbidden)
 	f.must(beijing, f.login("wang", true, 4))
-	f.now = f.now.Add(office.LockDuration - time.Second)
+	f.now = f.now.Add(access.LockDuration - time.Second)
 	f.refuses(beijing, f.login("li", true, 5), policy.CodeForbidden)
 	f.now = f.now.Add(2 * time.Second)
 	f.must(beijing, f.login("li", true, 6))
@@ -135,25 +135,25 @@ func TestLockOut(t *testing.T) {
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	f := staff(t)
-	use := func(token byte) *office.UseSession { return &office.UseSession{Session: [32]byte{token}} }
+	use := func(token byte) *access.UseSession { return &access.UseSession{Session: [32]byte{token}} }
 	f.must(beijing, f.login("li", true, 1))
 	for range 33 {
-		f.now = f.now.Add(office.SessionIdle - time.Second)
+		f.now = f.now.Add(access.SessionIdle - time.Second)
 		if o := f.apply(beijing, use(1)); o.Code != "" {
 			break
 		}
 	}
-	if begun := begins.Add(office.SessionLifetime - office.SessionIdle); f.now.Before(begun) {
+	if begun := begins.Add(access.SessionLifetime - access.SessionIdle); f.now.Before(begun) {
 		t.Errorf("it ended at %s", f.now)
 	}
 	f.refuses(beijing, use(1), policy.CodeUnauthenticated)
 	f.must(beijing, f.login("li", true, 2))
-	f.now = f.now.Add(office.SessionIdle)
+	f.now = f.now.Add(access.SessionIdle)
 	f.refuses(beijing, use(2), policy.CodeUnauthenticated)
 	f.must(beijing, f.login("li", true, 3))
-	f.must(beijing, &office.UseSession{Session: [32]byte{3}, End: true})
+	f.must(beijing, &access.UseSession{Session: [32]byte{3}, End: true})
 	f.refuses(beijing, use(3), policy.CodeUnauthenticated)
-	for token := range byte(office.SessionsMax + 1) {
+	for token := range byte(access.SessionsMax + 1) {
 		f.must(beijing, f.login("li", true, 10+token))
 	}
 	f.refuses(beijing, use(10), policy.CodeUnauthenticated)
@@ -163,13 +163,13 @@ func TestSessions(t *testing.T) {
 	f.refuses(beijing, use(11), policy.CodeUnauthenticated)
 	f.refuses(beijing, old, policy.CodeUnauthenticated) // its factors were held against the old registration
 	f.must(beijing, f.login("li", true, 21))
-	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"})
+	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"})
 	f.refuses(beijing, use(21), policy.CodeUnauthenticated)
 	f.refuses(beijing, f.login("li", true, 22), policy.CodeUnauthenticated)
 }
 
-func proposal(id string) *office.ProposeAct {
-	return &office.ProposeAct{
+func proposal(id string) *access.ProposeAct {
+	return &access.ProposeAct{
 		ID: id, Act: operator.Act{Method: "POST", Target: "/x"}, Digest: [32]byte{7}, Needs: operator.Operate, By: "li",
 	}
 }
@@ -179,8 +179,8 @@ func proposal(id string) *office.ProposeAct {
 func TestTwoPersons(t *testing.T) {
 	t.Parallel()
 	f := staff(t)
-	decide := func(id, by string, digest byte) *office.DecideAct {
-		return &office.DecideAct{ID: id, Digest: [32]byte{digest}, Approve: true, By: by}
+	decide := func(id, by string, digest byte) *access.DecideAct {
+		return &access.DecideAct{ID: id, Digest: [32]byte{digest}, Approve: true, By: by}
 	}
 	byAuditor := proposal("a-0")
 	byAuditor.By = "audrey"
@@ -193,17 +193,17 @@ func TestTwoPersons(t *testing.T) {
 	f.refuses(beijing, decide("a-2", "wang", 7), policy.CodeNotFound)
 	f.must(beijing, decide("a-1", "wang", 7))
 	f.refuses(beijing, decide("a-1", "wang", 7), policy.CodeWrongState)
-	f.must(beijing, &office.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204})
-	f.refuses(beijing, &office.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204}, policy.CodeWrongState)
+	f.must(beijing, &access.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204})
+	f.refuses(beijing, &access.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204}, policy.CodeWrongState)
 
 	f.must(beijing, proposal("a-3"))
-	f.now = f.now.Add(office.ActTimeout)
+	f.now = f.now.Add(access.ActTimeout)
 	f.refuses(beijing, decide("a-3", "wang", 7), policy.CodeExpired)
-	if a, err := f.view(beijing).Act("a-3"); err != nil || a.State != office.ActExpired {
+	if a, err := f.view(beijing).Act("a-3"); err != nil || a.State != access.ActExpired {
 		t.Errorf("%+v, %v", a, err)
 	}
 	f.must(beijing, proposal("a-4"))
-	f.must(beijing, &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"})
+	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"})
 	f.refuses(beijing, decide("a-4", "wang", 7), policy.CodeForbidden) // the first one may no longer
 	if events := f.events(); !slices.Contains(events, "act_proposed") || !slices.Contains(events, "act_approved") ||
 		!slices.Contains(events, "act_ended") || !slices.Contains(events, "act_expired") {
@@ -216,29 +216,29 @@ func TestTwoPersons(t *testing.T) {
 func TestApprovedWithResult(t *testing.T) {
 	t.Parallel()
 	f := staff(t)
-	unlock := office.ActChange{Command: ledger.EncodeCommand(&office.SetOperatorState{
-		Name: "li", State: office.OperatorActive, By: "officer.one",
+	unlock := access.ActChange{Command: ledger.EncodeCommand(&access.SetOperatorState{
+		Name: "li", State: access.OperatorActive, By: "officer.one",
 	})}
-	lock := &office.SetOperatorState{Name: "li", State: office.OperatorLocked, By: "officer.one"}
-	byOfficer := func(id string) office.ProposeAct {
+	lock := &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"}
+	byOfficer := func(id string) access.ProposeAct {
 		p := proposal(id)
 		p.Needs, p.By = operator.Secure, "officer.one"
 		return *p
 	}
-	approve := func(id, by string) *office.ApproveAct {
-		return &office.ApproveAct{ID: id, Digest: [32]byte{7}, By: by}
+	approve := func(id, by string) *access.ApproveAct {
+		return &access.ApproveAct{ID: id, Digest: [32]byte{7}, By: by}
 	}
 	f.must(beijing, lock)
-	f.must(beijing, &office.ProposeChange{Act: byOfficer("a-1"), Change: unlock})
+	f.must(beijing, &access.ProposeChange{Act: byOfficer("a-1"), Change: unlock})
 	f.refuses(beijing, approve("a-1", "officer.one"), policy.CodeForbidden)
 	f.refuses(beijing, approve("a-1", "wang"), policy.CodeForbidden)
-	if f.operator("li").State != office.OperatorLocked {
+	if f.operator("li").State != access.OperatorLocked {
 		t.Error("one officer has unlocked an operator")
 	}
 	f.must(beijing, approve("a-1", "officer.two"))
 	a, err := f.view(beijing).Act("a-1")
-	if err != nil || a.State != office.ActDone || a.Second != "officer.two" || a.Change.Outcome.ID != "li" ||
-		f.operator("li").State != office.OperatorActive {
+	if err != nil || a.State != access.ActDone || a.Second != "officer.two" || a.Change.Outcome.ID != "li" ||
+		f.operator("li").State != access.OperatorActive {
 		t.Errorf("%+v, %v", a, err)
 	}
 	f.refuses(beijing, approve("a-1", "officer.two"), policy.CodeWrongState)
@@ -250,7 +250,7 @@ func TestApprovedWithResult(t *testing.T) {
 	withChange := approve("a-2", "officer.two")
 	withChange.Change = &unlock
 	f.must(beijing, withChange)
-	if f.operator("li").State != office.OperatorActive {
+	if f.operator("li").State != access.OperatorActive {
 		t.Error("an act of an older version was approved and had no effect")
 	}
 	if events := f.events(); !slices.Contains(events, "act_ended") {
@@ -262,17 +262,17 @@ func TestApprovedWithResult(t *testing.T) {
 func TestActsBounded(t *testing.T) {
 	t.Parallel()
 	f := staff(t)
-	for i := range office.ActsMax {
+	for i := range access.ActsMax {
 		f.must(beijing, proposal(string(rune('A'+i))))
 	}
 	f.refuses(beijing, proposal("one-more"), policy.CodeRateLimited)
-	f.now = f.now.Add(office.ActTimeout)
+	f.now = f.now.Add(access.ActTimeout)
 	f.must(beijing, &ledger.Tick{})
 	f.must(beijing, proposal("one-more"))
 	f.now = f.now.Add(200 * 24 * time.Hour)
 	f.must(beijing, &ledger.Tick{})
 	n := 0
-	if err := f.view(beijing).Acts(func(a *office.ActRecord) bool {
+	if err := f.view(beijing).Acts(func(a *access.ActRecord) bool {
 		n++
 		return a.ID == "one-more"
 	}); err != nil || n != 1 {
@@ -285,8 +285,8 @@ func TestDoneBy(t *testing.T) {
 	t.Parallel()
 	f := staff(t)
 	before := f.auditHead().Number
-	wrapped := func(c state.Command) *office.OperatorCommand {
-		return &office.OperatorCommand{
+	wrapped := func(c state.Command) *access.OperatorCommand {
+		return &access.OperatorCommand{
 			Line:    auditlog.Line{Event: "rules_withdrawn", Operator: "li"},
 			Command: ledger.EncodeCommand(c),
 		}
@@ -319,10 +319,10 @@ func TestPlatformByTwo(t *testing.T) {
 		{"li", "wang"},
 		{"officer.one", "audrey"},
 	} {
-		f.refuses(beijing, &office.RegisterPlatform{Platform: key, Operator: c[0], Second: c[1]}, policy.CodeForbidden)
+		f.refuses(beijing, &access.RegisterPlatform{Platform: key, Operator: c[0], Second: c[1]}, policy.CodeForbidden)
 	}
-	f.must(beijing, &office.RegisterPlatform{Platform: key, Operator: "officer.one", Second: "officer.two"})
+	f.must(beijing, &access.RegisterPlatform{Platform: key, Operator: "officer.one", Second: "officer.two"})
 	key.Roles = []string{"all", "refunds"}
-	f.refuses(beijing, &office.RegisterPlatform{Platform: key, Operator: "officer.one"}, policy.CodeForbidden)
-	f.must(beijing, &office.RevokePlatform{KeyID: "k-1", Reason: "lost"})
+	f.refuses(beijing, &access.RegisterPlatform{Platform: key, Operator: "officer.one"}, policy.CodeForbidden)
+	f.must(beijing, &access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
 }

@@ -6,7 +6,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -15,7 +15,7 @@ func TestEveryRequestIsAdmitted(t *testing.T) {
 	t.Parallel()
 	n := 0
 	for _, c := range sampleCommands() {
-		if _, nonce := c.(*office.SpendNonce); !nonce && !strings.Contains(text(t, c), `"Request":{`) {
+		if _, nonce := c.(*access.SpendNonce); !nonce && !strings.Contains(text(t, c), `"Request":{`) {
 			continue
 		}
 		n++

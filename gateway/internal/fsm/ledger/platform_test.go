@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func platformKey(id string) office.PlatformKey {
-	return office.PlatformKey{
+func platformKey(id string) access.PlatformKey {
+	return access.PlatformKey{
 		ID: id, Platform: "platform", Region: string(shanghai), Public: []byte("public of " + id), Roles: []string{"all"},
 	}
 }
@@ -20,7 +20,7 @@ func platformKey(id string) office.PlatformKey {
 // signRequest is a request of a key, dated now: with a nonce and in an attempt of its own.
 func (f *fed) signRequest(key string) ledger.Request {
 	r := f.request()
-	r.Auth = &office.RequestAuth{Key: key, At: f.now, Attempt: uint64(f.fresh)}
+	r.Auth = &access.RequestAuth{Key: key, At: f.now, Attempt: uint64(f.fresh)}
 	copy(r.Auth.Nonce[:], fmt.Sprintf("%s %08d", key, f.fresh))
 	return r
 }
@@ -34,9 +34,9 @@ func (f *fed) arrives(r ledger.Request) ledger.Request {
 	return r
 }
 
-func (f *fed) registers(k office.PlatformKey) {
+func (f *fed) registers(k access.PlatformKey) {
 	f.t.Helper()
-	f.must(shanghai, &office.RegisterPlatform{Platform: k})
+	f.must(shanghai, &access.RegisterPlatform{Platform: k})
 }
 
 // code applies a command and returns its code.
@@ -92,8 +92,8 @@ func TestReplayInTheLog(t *testing.T) {
 	}
 	// What makes no command of its own is spent alone.
 	spent := f.signRequest("k-2")
-	f.must(shanghai, &office.SpendNonce{Auth: *spent.Auth})
-	f.must(shanghai, &office.SpendNonce{Auth: *spent.Auth})
+	f.must(shanghai, &access.SpendNonce{Auth: *spent.Auth})
+	f.must(shanghai, &access.SpendNonce{Auth: *spent.Auth})
 	if code := f.code(&ledger.Cancel{Request: f.arrives(spent), PaymentID: made.ID}); code !=
 		policy.CodeStaleRequest {
 		t.Errorf("spent alone: %q", code)
@@ -110,26 +110,26 @@ func TestNonceWindow(t *testing.T) {
 		off  time.Duration
 		code policy.Code
 	}{
-		{-office.NonceWindow - time.Second, policy.CodeStaleRequest},
-		{-office.NonceWindow + time.Second, ""},
-		{office.NonceWindow - time.Second, ""},
-		{office.NonceWindow + time.Second, policy.CodeStaleRequest},
+		{-access.NonceWindow - time.Second, policy.CodeStaleRequest},
+		{-access.NonceWindow + time.Second, ""},
+		{access.NonceWindow - time.Second, ""},
+		{access.NonceWindow + time.Second, policy.CodeStaleRequest},
 	} {
 		r := f.signRequest("k-1")
 		r.Auth.At = f.now.Add(c.off)
-		if code := f.code(&office.SpendNonce{Auth: *r.Auth}); code != c.code {
+		if code := f.code(&access.SpendNonce{Auth: *r.Auth}); code != c.code {
 			t.Errorf("dated %s: %q", c.off, code)
 		}
 		// Whatever time passes, the bytes never work a second time.
 		for range 14 {
 			f.pass(time.Minute)
-			if code := f.code(&office.SpendNonce{Auth: *f.arrives(r).Auth}); c.code == "" &&
+			if code := f.code(&access.SpendNonce{Auth: *f.arrives(r).Auth}); c.code == "" &&
 				code != policy.CodeStaleRequest {
 				t.Fatalf("dated %s, again at %s: %q", c.off, f.now, code)
 			}
 		}
 	}
-	f.pass(2 * office.NonceWindow)
+	f.pass(2 * access.NonceWindow)
 	f.must(shanghai, &ledger.Tick{})
 	for i, n := range f.regions[shanghai].nodes {
 		left := 0
@@ -152,7 +152,7 @@ func TestNonceBound(t *testing.T) {
 	f.registers(slow)
 	f.registers(platformKey("k-2"))
 	spend := func(key string) policy.Code {
-		return f.code(&office.SpendNonce{Auth: *f.signRequest(key).Auth})
+		return f.code(&access.SpendNonce{Auth: *f.signRequest(key).Auth})
 	}
 	for i := range 1200 {
 		if code := spend("k-slow"); code != "" {
@@ -165,7 +165,7 @@ func TestNonceBound(t *testing.T) {
 	if code := spend("k-2"); code != "" {
 		t.Errorf("another platform: %q", code)
 	}
-	f.pass(office.NonceWindow + time.Minute)
+	f.pass(access.NonceWindow + time.Minute)
 	for range 3 { // some are forgotten with each command
 		f.must(shanghai, &ledger.Tick{})
 	}
@@ -181,19 +181,19 @@ func TestRevokedInFlight(t *testing.T) {
 	f := federationOf(t, shanghai)
 	later, over := platformKey("k-later"), platformKey("k-over")
 	later.From, over.Until = f.now.Add(time.Hour), f.now.Add(time.Hour)
-	for _, k := range []office.PlatformKey{platformKey("k-1"), later, over} {
+	for _, k := range []access.PlatformKey{platformKey("k-1"), later, over} {
 		f.registers(k)
 	}
 	mother := f.live("母亲", shanghai, resident())
 	flying := f.bill(shanghai, mother, "10.00")
 	flying.Request = f.signRequest("k-1")
-	f.must(shanghai, &office.RevokePlatform{KeyID: "k-1", Reason: "lost"})
+	f.must(shanghai, &access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
 	f.refuses(shanghai, flying, policy.CodeUnauthenticated)
 	if p, err := f.view(shanghai).Payment(flying.PaymentID); p != nil || err != nil {
 		t.Errorf("a revoked key made %+v, %v", p, err)
 	}
 	try := func(key string) policy.Code {
-		return f.code(&office.SpendNonce{Auth: *f.signRequest(key).Auth})
+		return f.code(&access.SpendNonce{Auth: *f.signRequest(key).Auth})
 	}
 	for key, want := range map[string]policy.Code{
 		"k-1": policy.CodeUnauthenticated, "k-none": policy.CodeUnauthenticated, "k-later": policy.CodeUnauthenticated,
@@ -215,7 +215,7 @@ func TestPlatformKeys(t *testing.T) {
 	f := federationOf(t, shanghai)
 	k := platformKey("k-1")
 	f.registers(k)
-	if out := f.must(shanghai, &office.RegisterPlatform{Platform: k}); !out.Replay {
+	if out := f.must(shanghai, &access.RegisterPlatform{Platform: k}); !out.Replay {
 		t.Errorf("the same again: %+v", out)
 	}
 	k.Rate, k.Roles = 50, []string{"read"}
@@ -224,28 +224,28 @@ func TestPlatformKeys(t *testing.T) {
 	if got := in["k-1"]; got == nil || got.Rate != 50 || got.Roles[0] != "read" {
 		t.Errorf("in force: %+v", got)
 	}
-	for name, change := range map[string]func(*office.PlatformKey){
-		"platform": func(k *office.PlatformKey) { k.Platform = "other" },
-		"region":   func(k *office.PlatformKey) { k.Region = "110000" },
-		"public":   func(k *office.PlatformKey) { k.Public = []byte("other") },
+	for name, change := range map[string]func(*access.PlatformKey){
+		"platform": func(k *access.PlatformKey) { k.Platform = "other" },
+		"region":   func(k *access.PlatformKey) { k.Region = "110000" },
+		"public":   func(k *access.PlatformKey) { k.Public = []byte("other") },
 	} {
 		other := k
 		change(&other)
-		if code := f.code(&office.RegisterPlatform{Platform: other}); code != policy.CodeConflict {
+		if code := f.code(&access.RegisterPlatform{Platform: other}); code != policy.CodeConflict {
 			t.Errorf("another %s: %q", name, code)
 		}
 	}
-	f.refuses(shanghai, &office.RevokePlatform{KeyID: "k-none"}, policy.CodeNotFound)
-	f.must(shanghai, &office.RevokePlatform{KeyID: "k-1", Reason: "lost"})
-	if out := f.must(shanghai, &office.RevokePlatform{KeyID: "k-1", Reason: "found"}); !out.Replay {
+	f.refuses(shanghai, &access.RevokePlatform{KeyID: "k-none"}, policy.CodeNotFound)
+	f.must(shanghai, &access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
+	if out := f.must(shanghai, &access.RevokePlatform{KeyID: "k-1", Reason: "found"}); !out.Replay {
 		t.Errorf("revoked again: %+v", out)
 	}
-	f.refuses(shanghai, &office.RegisterPlatform{Platform: k}, policy.CodeWrongState)
+	f.refuses(shanghai, &access.RegisterPlatform{Platform: k}, policy.CodeWrongState)
 	// It was given to the readers as it was: nobody's copy changes under them.
 	if !in["k-1"].Revoked.IsZero() {
 		t.Error("a table that was handed out has changed")
 	}
-	for _, wrong := range []office.PlatformKey{{}, {ID: "k-2"}, {ID: "k-2", Platform: "p"}} {
-		f.refuses(shanghai, &office.RegisterPlatform{Platform: wrong}, policy.CodeInvalidRequest)
+	for _, wrong := range []access.PlatformKey{{}, {ID: "k-2"}, {ID: "k-2", Platform: "p"}} {
+		f.refuses(shanghai, &access.RegisterPlatform{Platform: wrong}, policy.CodeInvalidRequest)
 	}
 }

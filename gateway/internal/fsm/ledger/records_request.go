@@ -9,7 +9,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -19,7 +19,7 @@ type Request struct {
 	Platform string
 	ID       string
 	Digest   [32]byte
-	Auth     *office.RequestAuth // nil for an unsigned request, and for the region's own
+	Auth     *access.RequestAuth // nil for an unsigned request, and for the region's own
 }
 
 // withoutAuth is the request as the state keeps it, without what was signed: that is checked once, when the command is
@@ -37,7 +37,7 @@ type SignedRequestRecord struct {
 	Key        string
 	Public     []byte
 	Registered time.Time
-	Request    office.SignedRequest
+	Request    access.SignedRequest
 }
 
 // requestCounter counts the requests that were kept.

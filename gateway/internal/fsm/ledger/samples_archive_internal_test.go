@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -17,7 +17,7 @@ func sampleArchives() []sample {
 			true,
 		}),
 		of("asked", sampleSignedRequest()), of("asked head", requestCounter{7}),
-		of("held", office.FileConfirmation{Through: 7}),
+		of("held", access.FileConfirmation{Through: 7}),
 		of("cut", cutRecord{3, sampleTime(2), []Span{span}}),
 	}
 }
@@ -25,7 +25,7 @@ func sampleArchives() []sample {
 func sampleSignedRequest() SignedRequestRecord {
 	return SignedRequestRecord{
 		sampleTime(4), "p-310000-1", "hospital", "k-1", []byte("public"), sampleTime(1),
-		office.SignedRequest{
+		access.SignedRequest{
 			Method: "POST", Target: "/v1/payments", Time: "2026-11-20T08:00:00+08:00", Nonce: "nonce",
 			Body: sampleHash(6), Signature: []byte("signature"),
 		},

@@ -12,7 +12,7 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -28,19 +28,19 @@ func sampleRequest() Request {
 	return Request{"platform", "request", sampleHash(1), &signed}
 }
 
-func sampleSigned() office.RequestAuth {
+func sampleSigned() access.RequestAuth {
 	asked := sampleSignedRequest().Request
-	return office.RequestAuth{
+	return access.RequestAuth{
 		Key: "k-1", At: sampleTime(50), Nonce: [16]byte(bytesOf(11, 16)), Attempt: 9,
 		Request: &asked,
 	}
 }
 
-func samplePlatform() office.PlatformKey {
-	return office.PlatformKey{
+func samplePlatform() access.PlatformKey {
+	return access.PlatformKey{
 		ID: "k-1", Platform: "hospital", Region: "110000", Public: []byte("public"),
 		Roles: []string{"read", "payments"}, Rate: 50, From: sampleTime(51), Until: sampleTime(52), CertDigest: "digest",
-		CertSubject: "CN=hospital", National: &office.Dialect{Scalars: "strings", Timestamp: "unix"},
+		CertSubject: "CN=hospital", National: &access.Dialect{Scalars: "strings", Timestamp: "unix"},
 		Registered: sampleTime(53), Revoked: sampleTime(54), Reason: "lost",
 	}
 }
@@ -164,9 +164,9 @@ func sampleCommands() []state.Command {
 		&EndInsurance{"n-1"},
 		&RebuildIndex{"310000", "g-1"},
 		&SweepGrants{20_000, SweepPayers, []byte("a"), []byte("b"), true, 7, []string{"g-1"}, []string{"g-2"}},
-		&office.RegisterPlatform{Platform: samplePlatform(), Operator: "li", Second: "wang", KeepsFor: true},
-		&office.RevokePlatform{KeyID: "k-1", Reason: "lost"},
-		&office.SpendNonce{Auth: sampleSigned()},
+		&access.RegisterPlatform{Platform: samplePlatform(), Operator: "li", Second: "wang", KeepsFor: true},
+		&access.RevokePlatform{KeyID: "k-1", Reason: "lost"},
+		&access.SpendNonce{Auth: sampleSigned()},
 		sampleEntries(),
 		&ReportDay{"310000", 2, 3, []DayDifference{{"amount", sampleSide(4), sampleSide(5)}}},
 		&CloseDay{sampleClosedDay(), &DayRevision{2}},
@@ -183,8 +183,8 @@ func sampleCommands() []state.Command {
 		&SetAddresses{sampleRequest(), []string{"https://a.example/n"}},
 		&Delivery{"hospital", "https://a.example/n", sampleTime(1), 2, 3, "status 500"},
 		&RetryNotices{"hospital", "https://a.example/n", 2},
-		&office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
-		&office.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
+		&access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
+		&access.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
 		&Pause{"310000", "li", "why", sampleTime(1)},
 		&CoverResult{"g-1", 2, hold.CallHold, 3, true},
 		&Reopen{"310000", sampleTime(1)},
@@ -248,8 +248,8 @@ func of[T any, P interface {
 func sampleRecords() []sample {
 	bundle := sampleBundle()
 	out := []sample{
-		of("members", office.MembersRecord{
-			Number: 2, Order: office.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"}, Ordered: sampleTime(1),
+		of("members", access.MembersRecord{
+			Number: 2, Order: access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"}, Ordered: sampleTime(1),
 			Result: "refused", Why: "why", WhyZH: "原因",
 		}),
 		of("payment", PaymentRecord{
@@ -325,7 +325,7 @@ func sampleRecords() []sample {
 		of("rebuild", RebuildRecord{"310000", sampleTime(1), "g-1", 7, sampleTime(2)}),
 		of("sweep", SweepRecord{20_001, SweepPayers, []byte("a"), 7, 2, 20_000, sampleTime(4)}),
 		of("platform", samplePlatform()),
-		of("nonce", office.NonceRecord{Key: "k-1", Attempt: 9}),
+		of("nonce", access.NonceRecord{Key: "k-1", Attempt: 9}),
 		of("order", orderRecord{[]string{"g-1", "g-2"}}),
 		of("outcome", state.Outcome{
 			Code: policy.CodeConflict, Replay: true, ID: "p-1", Field: "/amount", Detail: "detail",

@@ -9,7 +9,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -22,7 +22,7 @@ const (
 
 // tx is the ledger with the command that is being applied to it.
 type tx struct {
-	*office.Office // with the state.Tx
+	*access.Office // with the state.Tx
 
 	cfg            Config
 	payments       *state.Table[PaymentRecord]
@@ -87,7 +87,7 @@ func newTx(cfg Config) *tx {
 	}
 	t.payments.KeepUntil(func(p *PaymentRecord) bool { return p.State.Final() })
 	t.holds.KeepUntil(func(h *HoldRecord) bool { return h.State.Final() })
-	t.Office = office.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
+	t.Office = access.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
 	return t
 }
 
@@ -111,7 +111,7 @@ func (x *tx) reset(r consensus.Reader) error {
 		return err
 	}
 	x.Format = format.Format
-	if x.Pauses, err = (View{View: office.View{State: r}}).Pauses(); err != nil {
+	if x.Pauses, err = (View{View: access.View{State: r}}).Pauses(); err != nil {
 		return err
 	}
 	if x.History, err = state.Value[History](r, state.KeyMeta, metaHistory); err != nil {
@@ -133,7 +133,7 @@ func (x *tx) applyCommand(now time.Time, c state.Command) state.Outcome {
 }
 
 // view reads the state inside a command. It does not see what the command has changed in tables.
-func (x *tx) view() View { return View{office.View{State: x.Txn}, x.cfg.Book} }
+func (x *tx) view() View { return View{access.View{State: x.Txn}, x.cfg.Book} }
 
 // tick deletes a few old requests; the deadlines that have passed were handled before it.
 func (x *tx) tick(now time.Time, _ *Tick) state.Outcome {

@@ -14,20 +14,20 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
 
 // View reads the state. What it returns belongs to the caller. A nil record with a nil error means that there is none.
 type View struct {
-	office.View
+	access.View
 
 	book adapters.Book
 }
 
 // View makes a View of a state.
-func (l *Ledger) View(r consensus.Reader) View { return View{office.View{State: r}, l.x.cfg.Book} }
+func (l *Ledger) View(r consensus.Reader) View { return View{access.View{State: r}, l.x.cfg.Book} }
 
 // Request finds what a platform's request id was used for.
 func (v View) Request(platform, id string) (*RequestRecord, error) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 )
 
 // TestWorksForIsKept: for whom a key works stands in the record that older nodes write too, apart from its roles; a key
@@ -14,7 +14,7 @@ func TestWorksForIsKept(t *testing.T) {
 	f := federationOf(t, shanghai)
 	k := platformKey("k-1")
 	f.registers(k)
-	for _, names := range [][]string{nil, {"hospital", "clinic"}, {office.WorksForAll}} {
+	for _, names := range [][]string{nil, {"hospital", "clinic"}, {access.WorksForAll}} {
 		k.SetWorksFor(names)
 		f.registers(k)
 		kept := f.regions[shanghai].nodes[0].l.InForce().Platforms["k-1"]

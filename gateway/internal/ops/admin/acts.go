@@ -19,10 +19,10 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/approval"
 )
@@ -74,7 +74,7 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 		return s.applyChange(q.Context(), c)
 	}
 	body, err := encodeRequest(c.request)
-	if err != nil || len(body) > office.ActBodyMax {
+	if err != nil || len(body) > access.ActBodyMax {
 		return nil, refuseWith(policy.CodeInvalidRequest, "The body is too large for an act of two persons.",
 			"请求内容超过双人操作的上限。")
 	}
@@ -89,8 +89,8 @@ func (s *Server) storeAct(ctx context.Context, needs duty, c *change, call opera
 	who := callerOf(ctx).name
 	var random [16]byte
 	s.Random(random[:])
-	p := &office.ProposeChange{
-		Act: office.ProposeAct{
+	p := &access.ProposeChange{
+		Act: access.ProposeAct{
 			ID: "a-" + hex.EncodeToString(random[:]), Act: call, Digest: call.Digest(s.Suite), Needs: needs, By: who,
 		},
 		Change: *changeRecord(c, who),
@@ -100,13 +100,13 @@ func (s *Server) storeAct(ctx context.Context, needs duty, c *change, call opera
 		return nil, err
 	}
 	return &admin.PendingAct{
-		ID: p.Act.ID, Digest: hex.EncodeToString(p.Act.Digest[:]), ExpiresInSeconds: int(office.ActTimeout / time.Second),
+		ID: p.Act.ID, Digest: hex.EncodeToString(p.Act.Digest[:]), ExpiresInSeconds: int(access.ActTimeout / time.Second),
 	}, nil
 }
 
 // changeRecord converts a change for the state. who is the first operator.
-func changeRecord(c *change, who string) *office.ActChange {
-	out := &office.ActChange{Command: ledger.EncodeCommand(c.command)}
+func changeRecord(c *change, who string) *access.ActChange {
+	out := &access.ActChange{Command: ledger.EncodeCommand(c.command)}
 	if c.event != "" {
 		out.Line = auditlog.Line{Event: c.event, Operator: who, Object: c.object}
 	}
@@ -115,14 +115,14 @@ func changeRecord(c *change, who string) *office.ActChange {
 
 // changeOf makes the change of an act that an older version stored as a request alone. It is nil without an error
 // if there is no such call any more: the router has answered that.
-func (s *Server) changeOf(w http.ResponseWriter, q *http.Request, a *office.ActRecord) (*office.ActChange, error) {
+func (s *Server) changeOf(w http.ResponseWriter, q *http.Request, a *access.ActRecord) (*access.ActChange, error) {
 	ctx := context.WithValue(q.Context(), callerKey{}, caller{name: a.By})
 	call, err := http.NewRequestWithContext(ctx, a.Act.Method, a.Act.Target, bytes.NewReader(a.Act.Body))
 	if err != nil {
 		return nil, refuse(policy.CodeInvalidRequest)
 	}
 	call.Header.Set("Content-Type", a.Act.ContentType)
-	var out *office.ActChange
+	var out *access.ActChange
 	mux := http.NewServeMux()
 	for _, r := range s.routes() {
 		if r.change == nil {
@@ -140,8 +140,8 @@ func (s *Server) changeOf(w http.ResponseWriter, q *http.Request, a *office.ActR
 }
 
 // resultOf returns status and answer of an act's call; only the beginning of a long answer.
-func (s *Server) resultOf(v ledger.View, a *office.ActRecord) (int, string, error) {
-	if a.Change == nil || a.State != office.ActDone {
+func (s *Server) resultOf(v ledger.View, a *access.ActRecord) (int, string, error) {
+	if a.Change == nil || a.State != access.ActDone {
 		return a.Status, a.Result, nil
 	}
 	c, err := ledger.DecodeCommand(a.Change.Command)
@@ -157,13 +157,13 @@ func (s *Server) resultOf(v ledger.View, a *office.ActRecord) (int, string, erro
 }
 
 // summarizeAct says what an act's command does. Persons are masked, and named only if withPersons is set.
-func (s *Server) summarizeAct(v ledger.View, a *office.ActRecord, withPersons bool) *admin.ActSummary {
+func (s *Server) summarizeAct(v ledger.View, a *access.ActRecord, withPersons bool) *admin.ActSummary {
 	r := approval.Reader{View: v, InForce: s.Ledger.InForce(), Hash: s.Suite.Sum, WithPersons: withPersons}
 	return r.SummarizeAct(a)
 }
 
 // describeAct says in one sentence who wants what, and why.
-func describeAct(a *office.ActRecord, summary *admin.ActSummary) admin.Words {
+func describeAct(a *access.ActRecord, summary *admin.ActSummary) admin.Words {
 	reason := reasonOfAct(a)
 	if a.Change == nil { // before the upgrade an act keeps only its request
 		reason = "→ gateway acts show, gateway audit export"
@@ -174,7 +174,7 @@ func describeAct(a *office.ActRecord, summary *admin.ActSummary) admin.Words {
 	}
 }
 
-func (s *Server) actOf(v ledger.View, who caller, a *office.ActRecord, most int) (admin.Act, error) {
+func (s *Server) actOf(v ledger.View, who caller, a *access.ActRecord, most int) (admin.Act, error) {
 	summary := s.summarizeAct(v, a, !hidesPersons(who, a))
 	if hidesPersons(who, a) {
 		most = 0
@@ -186,7 +186,7 @@ func (s *Server) actOf(v ledger.View, who caller, a *office.ActRecord, most int)
 		Digest: hex.EncodeToString(a.Digest[:]), Needs: string(a.Needs), By: a.By, Second: a.Second, Proposed: a.Proposed,
 		Status: status, Result: result, Reason: reasonOfAct(a), Words: describeAct(a, summary), Summary: summary,
 	}
-	if a.State == office.ActPending {
+	if a.State == access.ActPending {
 		out.Expires = &a.Due
 	}
 	if !a.Decided.IsZero() {
@@ -200,14 +200,14 @@ func (s *Server) listActs(_ http.ResponseWriter, q *http.Request) (any, error) {
 	waiting, over, who := []admin.Act{}, []admin.Act{}, callerOf(q.Context())
 	err := s.readState(q.Context(), func(v ledger.View) error {
 		var failed error
-		err := v.Acts(func(a *office.ActRecord) bool {
+		err := v.Acts(func(a *access.ActRecord) bool {
 			list, most := &over, 0
-			if a.State == office.ActPending {
+			if a.State == access.ActPending {
 				list, most = &waiting, actPreviewMax
 			}
 			var shown admin.Act
 			shown, failed = s.actOf(v, who, a, most)
-			if shown.Summary = approval.Shorten(shown.Summary); a.State != office.ActPending {
+			if shown.Summary = approval.Shorten(shown.Summary); a.State != access.ActPending {
 				shown.Summary = nil
 			}
 			*list = append(*list, shown)
@@ -221,8 +221,8 @@ func (s *Server) listActs(_ http.ResponseWriter, q *http.Request) (any, error) {
 // showAct returns one act with its whole body and summary. For an act that waits without a command, as before the
 // upgrade, it builds the command that an approval would build.
 func (s *Server) showAct(w http.ResponseWriter, q *http.Request) (any, error) {
-	out, err := s.readAct(q, office.ActBodyMax)
-	if err != nil || out.State != string(office.ActPending) {
+	out, err := s.readAct(q, access.ActBodyMax)
+	if err != nil || out.State != string(access.ActPending) {
 		return out, err
 	}
 	a, err := s.findAct(q)
@@ -244,8 +244,8 @@ func (s *Server) showAct(w http.ResponseWriter, q *http.Request) (any, error) {
 }
 
 // findAct returns the record of the act that the path names, or nil.
-func (s *Server) findAct(q *http.Request) (*office.ActRecord, error) {
-	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*office.ActRecord, error) {
+func (s *Server) findAct(q *http.Request) (*access.ActRecord, error) {
+	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*access.ActRecord, error) {
 		return v.Act(q.PathValue("id"))
 	})
 }
@@ -288,7 +288,7 @@ func (s *Server) rejectAct(w http.ResponseWriter, q *http.Request) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.decideAct(q, &office.DecideAct{ID: q.PathValue("id"), Digest: digest, By: callerOf(q.Context()).name})
+	return s.decideAct(q, &access.DecideAct{ID: q.PathValue("id"), Digest: digest, By: callerOf(q.Context()).name})
 }
 
 // approveAct approves an act, which carries it out. The log accepts one approval only.
@@ -297,12 +297,12 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	c := &office.ApproveAct{ID: q.PathValue("id"), Digest: digest, By: callerOf(q.Context()).name}
+	c := &access.ApproveAct{ID: q.PathValue("id"), Digest: digest, By: callerOf(q.Context()).name}
 	a, err := s.findAct(q)
 	if err != nil {
 		return nil, err
 	}
-	pending := a != nil && a.State == office.ActPending
+	pending := a != nil && a.State == access.ActPending
 	if pending && a.By == c.By {
 		return nil, refuseWith(policy.CodeForbidden, "You cannot approve your own act. A second person has to approve it.",
 			"不能批准本人发起的操作，须由另一人批准。")

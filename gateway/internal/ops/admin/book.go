@@ -16,8 +16,8 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/bookentry"
 )
@@ -26,7 +26,7 @@ const (
 	bookPath    = "/admin/v1/book/"
 	entriesPath = bookPath + "entries"
 	reviewPath  = bookPath + "reviewed-entries"
-	entriesMax  = office.ActBodyMax // bytes of one call
+	entriesMax  = access.ActBodyMax // bytes of one call
 )
 
 // reviewEntry is an entry as the second operator sees it.
@@ -267,8 +267,8 @@ func (s *Server) proposeReview(ctx context.Context, in reviewEntries) (*bookentr
 	digest := a.Digest(s.Suite)
 	act := &bookentry.Act{Digest: hex.EncodeToString(digest[:])}
 	err = s.readState(ctx, func(v ledger.View) error {
-		return v.Acts(func(a *office.ActRecord) bool {
-			if a.State == office.ActPending && a.Digest == digest {
+		return v.Acts(func(a *access.ActRecord) bool {
+			if a.State == access.ActPending && a.Digest == digest {
 				act.ID = a.ID
 			}
 			return act.ID == ""
@@ -359,6 +359,6 @@ func entriesAnswer(c *ledger.PostEntries, parts []state.Part) bookentry.Answer {
 
 // hidesPersons reports whether an act's body must be hidden from the caller. It names persons, though masked, and only
 // operators who may decide on the act may see them.
-func hidesPersons(who caller, a *office.ActRecord) bool {
+func hidesPersons(who caller, a *access.ActRecord) bool {
 	return strings.HasPrefix(a.Act.Target, bookPath) && !who.anonymous && !who.role.Has(a.Needs)
 }

@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/formats/sheet"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/bookentry"
 )
@@ -33,7 +33,7 @@ const (
 type bookExport struct {
 	s     *Server
 	v     ledger.View
-	sheet *sheet.Sheet
+	sheet *spreadsheet.CSVWriter
 
 	from, to policy.Date
 	sum      money.Amount // of balances, or of their changes
@@ -58,7 +58,7 @@ func (s *Server) exportBook(
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
 		var failed error
-		if e.sheet, failed = sheet.New(w, header...); failed != nil {
+		if e.sheet, failed = spreadsheet.NewCSVWriter(w, header...); failed != nil {
 			return failed
 		}
 		failed = e.v.Accounts(func(no string, a adapters.Account, _ money.Amount) error {
@@ -116,8 +116,8 @@ func (e *bookExport) writeBalance(no string, a adapters.Account) error {
 	}
 	e.sum += money.Amount(a.Balance)
 	yuan := func(fen int64) string { return money.Amount(fen).String() }
-	return e.sheet.Write(no, sheet.Text(who.IDType), sheet.Text(who.Number.Clear()),
-		sheet.Text(who.Name.Clear()),
+	return e.sheet.Write(no, spreadsheet.EscapeText(who.IDType), spreadsheet.EscapeText(who.Number.Clear()),
+		spreadsheet.EscapeText(who.Name.Clear()),
 		strconv.Itoa(a.Scheme), strconv.Itoa(a.Status), yuan(a.Balance), yuan(a.Held), yuan(a.Balance-a.Held),
 		strconv.Itoa(a.Year), yuan(a.Opening), strconv.FormatBool(!a.Provisional), yuan(a.Credited))
 }
@@ -178,9 +178,9 @@ func (e *bookExport) writeMovement(no string, who *person.Person, m *adapters.Mo
 	balance, held := m.Change()
 	e.sum += money.Amount(balance)
 	return e.sheet.Write(no, strconv.FormatUint(m.Seq, 10), m.At.In(policy.Beijing()).Format("2006-01-02 15:04:05"),
-		sheet.Text(who.Number.Clear()), sheet.Text(who.Name.Clear()), string(m.Kind),
+		spreadsheet.EscapeText(who.Number.Clear()), spreadsheet.EscapeText(who.Name.Clear()), string(m.Kind),
 		bookentry.MovementWords(m.Kind, m.Ref),
 		money.Amount(balance).String(), money.Amount(held).String(), money.Amount(m.Balance).String(),
-		money.Amount(m.Held).String(), sheet.Text(m.Ref), payment, sheet.Text(entry.Corrects),
-		sheet.Text(entry.Reason), sheet.Text(entry.By), sheet.Text(entry.Second))
+		money.Amount(m.Held).String(), spreadsheet.EscapeText(m.Ref), payment, spreadsheet.EscapeText(entry.Corrects),
+		spreadsheet.EscapeText(entry.Reason), spreadsheet.EscapeText(entry.By), spreadsheet.EscapeText(entry.Second))
 }

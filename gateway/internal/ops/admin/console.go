@@ -20,7 +20,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/ops/console"
 )
 
@@ -133,7 +133,7 @@ func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, p
 	case err != nil:
 		return caller{}, policy.CodeNoLeader
 	case in.session == nil || in.operator == nil || !in.session.IsValid(in.now) ||
-		in.operator.State != office.OperatorActive:
+		in.operator.State != access.OperatorActive:
 		return caller{}, ended
 	case in.operator.Role == operator.RoleObserver && in.session.NeedsUpdate(in.now):
 		s.touchSession(ctx, digest, true)

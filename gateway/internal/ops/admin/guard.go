@@ -19,10 +19,10 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -113,7 +113,7 @@ func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, policy.Code
 	switch {
 	case err != nil:
 		return caller{}, policy.CodeNoLeader
-	case session == nil || o == nil || !session.IsValid(in.now) || o.State != office.OperatorActive:
+	case session == nil || o == nil || !session.IsValid(in.now) || o.State != access.OperatorActive:
 		return caller{}, policy.CodeUnauthenticated
 	}
 	if r.needs == dutyInquire && !s.Now().Before(session.Ends) { // without a leader the log's time stands still
@@ -132,8 +132,8 @@ func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, policy.Code
 // operatorSession is a session and its operator, nil where there is none, and the time at which the session's age is
 // checked.
 type operatorSession struct {
-	session  *office.SessionRecord
-	operator *office.OperatorRecord
+	session  *access.SessionRecord
+	operator *access.OperatorRecord
 	now      time.Time
 }
 
@@ -165,7 +165,7 @@ func (s *Server) readSession(ctx context.Context, digest [32]byte, stale bool) (
 // touchSession records that a session is in use. Without a leader that is impossible, and only calls that must work
 // alone go on.
 func (s *Server) touchSession(ctx context.Context, digest [32]byte, alone bool) bool {
-	o, err := s.proposeCommand(ctx, &office.UseSession{Session: digest})
+	o, err := s.proposeCommand(ctx, &access.UseSession{Session: digest})
 	return err == nil && o.Code == "" || err != nil && alone
 }
 
@@ -199,7 +199,7 @@ type operatorLog struct {
 
 // Propose proposes a command with its line.
 func (l operatorLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	return l.Log.Propose(ctx, ledger.EncodeCommand(&office.OperatorCommand{Line: l.line, Command: command}))
+	return l.Log.Propose(ctx, ledger.EncodeCommand(&access.OperatorCommand{Line: l.line, Command: command}))
 }
 
 // performCall makes a call and audits it. Before a change it writes the intention into the audit log, and refuses the
@@ -233,7 +233,7 @@ func (s *Server) performCall(w http.ResponseWriter, q *http.Request, r *route) {
 // auditCall audits how a call has ended.
 func (s *Server) auditCall(q *http.Request, event, result string, status int) {
 	s.queueLine(q.Context(),
-		s.newLine(q.Context(), event, nameCall(q), result, office.Attr("status", strconv.Itoa(status))))
+		s.newLine(q.Context(), event, nameCall(q), result, access.Attr("status", strconv.Itoa(status))))
 }
 
 // auditIntent writes into the audit log that an operator is about to change something.
@@ -245,7 +245,7 @@ func (s *Server) auditIntent(q *http.Request) error {
 func (s *Server) writeLine(ctx context.Context, l auditlog.Line) error {
 	// The log recognises a repeated batch by comparing it with the node's last one. A node name of its own keeps this
 	// batch from taking the place of the auditor's.
-	c := &office.WriteAudit{Node: s.Config.NodeID + "/operators", Lines: []auditlog.Line{l}}
+	c := &access.WriteAudit{Node: s.Config.NodeID + "/operators", Lines: []auditlog.Line{l}}
 	s.Random(c.Batch[:])
 	_, err := s.proposeCommand(ctx, c)
 	return err
@@ -255,7 +255,7 @@ func (s *Server) writeLine(ctx context.Context, l auditlog.Line) error {
 func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who caller, code policy.Code) {
 	l := auditlog.Line{
 		Event: "operator_refused", Operator: who.name, Object: nameCall(q), Result: auditlog.ResultRefused,
-		Attrs: []auditlog.Attr{office.Attr(attrReason, string(code))},
+		Attrs: []auditlog.Attr{access.Attr(attrReason, string(code))},
 	}
 	if who.name != "" { // strangers write no texts into the audit log
 		l.Attrs = append(l.Attrs, splitReason("given_reason", who.reason)...)
@@ -292,7 +292,7 @@ func (s *Server) applyChange(ctx context.Context, c *change) (any, error) {
 func (s *Server) answerTo(v ledger.View, c state.Command, out state.Outcome) (any, error) {
 	var done any = noContent
 	switch c := c.(type) {
-	case *office.RegisterPlatform, *office.RevokePlatform:
+	case *access.RegisterPlatform, *access.RevokePlatform:
 		explainPlatformRefusal(&out)
 		done = client.PlatformChange{KeyID: out.ID, Unchanged: out.Replay}
 	case *ledger.PostEntries:

@@ -18,9 +18,9 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -104,7 +104,7 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 		if old == nil {
 			record, err := s.platformOf(p)
 			if err == nil {
-				err = s.applyCommand(ctx, &office.RegisterPlatform{Platform: record})
+				err = s.applyCommand(ctx, &access.RegisterPlatform{Platform: record})
 			}
 			if err != nil {
 				failed = errors.Join(failed, err)
@@ -112,14 +112,14 @@ func (s *Server) importPlatforms(ctx context.Context) error {
 			}
 		}
 		if p.Revoked && (old == nil || old.Revoked.IsZero()) {
-			failed = errors.Join(failed, s.applyCommand(ctx, &office.RevokePlatform{KeyID: p.KeyID, Reason: "configuration"}))
+			failed = errors.Join(failed, s.applyCommand(ctx, &access.RevokePlatform{KeyID: p.KeyID, Reason: "configuration"}))
 		}
 	}
 	return failed
 }
 
 // platformOf converts a key of the configuration into a record of the state.
-func (s *Server) platformOf(p config.Platform) (office.PlatformKey, error) {
+func (s *Server) platformOf(p config.Platform) (access.PlatformKey, error) {
 	k, err := s.parsePlatformKey(client.PlatformKey{
 		KeyID: p.KeyID, Platform: p.Platform, Region: p.Region, Public: p.Public, Roles: p.Granted(), For: p.For,
 		RatePerSecond: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,

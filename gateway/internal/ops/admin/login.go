@@ -16,10 +16,10 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 const (
@@ -112,13 +112,13 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 	if !operator.ValidName(in.Name) {
 		return nil, s.refuseLogin(q, in.Name, "operator", policy.CodeUnauthenticated)
 	}
-	o, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*office.OperatorRecord, error) {
+	o, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*access.OperatorRecord, error) {
 		return v.Operator(in.Name)
 	})
 	switch {
 	case err != nil:
 		return nil, refuse(policy.CodeNoLeader)
-	case o == nil || o.State != office.OperatorActive:
+	case o == nil || o.State != access.OperatorActive:
 		return nil, s.refuseLogin(q, in.Name, "operator", policy.CodeUnauthenticated)
 	case !s.isSignedBy(o, &in):
 		return nil, s.refuseLogin(q, in.Name, "signature", policy.CodeUnauthenticated)
@@ -132,7 +132,7 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 	return s.beginSession(q, o, good)
 }
 
-func (s *Server) isSignedBy(o *office.OperatorRecord, in *admin.Login) bool {
+func (s *Server) isSignedBy(o *access.OperatorRecord, in *admin.Login) bool {
 	v, err := s.Suite.Verifier(crypto.Public(o.Registration.Public))
 	return err == nil &&
 		v.Verify(operator.LoginMessage(s.Config.Region, s.Config.NodeID, in.Name, in.Challenge), in.Signature) == nil
@@ -140,7 +140,7 @@ func (s *Server) isSignedBy(o *office.OperatorRecord, in *admin.Login) bool {
 
 // checkPassphrase checks a passphrase, for a few logins at a time. The second result is false if the caller gave up
 // waiting.
-func (s *Server) checkPassphrase(q *http.Request, o *office.OperatorRecord, passphrase string) (bool, bool) {
+func (s *Server) checkPassphrase(q *http.Request, o *access.OperatorRecord, passphrase string) (bool, bool) {
 	select {
 	case s.logins.slots <- struct{}{}:
 		defer func() { <-s.logins.slots }()
@@ -151,10 +151,10 @@ func (s *Server) checkPassphrase(q *http.Request, o *office.OperatorRecord, pass
 }
 
 // beginSession proposes the login to the log, which decides: it counts the wrong passphrases of all nodes.
-func (s *Server) beginSession(q *http.Request, o *office.OperatorRecord, good bool) (any, error) {
+func (s *Server) beginSession(q *http.Request, o *access.OperatorRecord, good bool) (any, error) {
 	token := make([]byte, operator.TokenSize)
 	s.Random(token)
-	out, err := s.proposeCommand(q.Context(), &office.Login{
+	out, err := s.proposeCommand(q.Context(), &access.Login{
 		Name: o.Registration.Name, Good: good, Changed: o.Changed, Session: s.Suite.Sum(token), Node: s.Config.NodeID,
 	})
 	if err = checkOutcome(out, err); err != nil {
@@ -162,7 +162,7 @@ func (s *Server) beginSession(q *http.Request, o *office.OperatorRecord, good bo
 	}
 	return admin.Session{
 		Token: base64.RawURLEncoding.EncodeToString(token), Operator: out.ID, Role: string(o.Role),
-		IdleSeconds: int(office.SessionIdle / time.Second), EndsInSeconds: int(office.SessionLifetime / time.Second),
+		IdleSeconds: int(access.SessionIdle / time.Second), EndsInSeconds: int(access.SessionLifetime / time.Second),
 	}, nil
 }
 
@@ -174,7 +174,7 @@ func (s *Server) refuseLogin(q *http.Request, name, reason string, code policy.C
 
 // logOut ends the caller's session.
 func (s *Server) logOut(_ http.ResponseWriter, q *http.Request) (any, error) {
-	c := &office.UseSession{Session: callerOf(q.Context()).session, End: true}
+	c := &access.UseSession{Session: callerOf(q.Context()).session, End: true}
 	return noContent, checkOutcome(s.proposeCommand(q.Context(), c))
 }
 

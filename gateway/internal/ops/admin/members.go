@@ -11,9 +11,9 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 const (
@@ -47,7 +47,7 @@ func (s *Server) addMember(w http.ResponseWriter, q *http.Request) (*change, err
 	if err := checkPeer(in.ID, in.Peer); err != nil {
 		return nil, err
 	}
-	return s.orderMembers(q, &office.OrderMembers{ID: in.ID, Peer: in.Peer, Leaves: q.PathValue("id")}, in)
+	return s.orderMembers(q, &access.OrderMembers{ID: in.ID, Peer: in.Peer, Leaves: q.PathValue("id")}, in)
 }
 
 func (s *Server) moveMember(w http.ResponseWriter, q *http.Request) (*change, error) {
@@ -66,10 +66,10 @@ func (s *Server) moveMember(w http.ResponseWriter, q *http.Request) (*change, er
 }
 
 func (s *Server) removeMember(_ http.ResponseWriter, q *http.Request) (*change, error) {
-	return s.orderMembers(q, &office.OrderMembers{Leaves: q.PathValue("id")}, nil)
+	return s.orderMembers(q, &access.OrderMembers{Leaves: q.PathValue("id")}, nil)
 }
 
-func (s *Server) orderMembers(q *http.Request, o *office.OrderMembers, request any) (*change, error) {
+func (s *Server) orderMembers(q *http.Request, o *access.OrderMembers, request any) (*change, error) {
 	if err := s.Members.CheckOrder(q.Context(), o); err != nil {
 		return nil, explainObstacle(err)
 	}
@@ -87,7 +87,7 @@ func (s *Server) cancelMembers(_ http.ResponseWriter, q *http.Request) (any, err
 	}
 	return s.applyChange(q.Context(), &change{
 		event: eventMembersCancelled, object: r.Order.Describe(),
-		command: &office.EndMembers{Number: r.Number, Result: office.MembersCancelled},
+		command: &access.EndMembers{Number: r.Number, Result: access.MembersCancelled},
 	})
 }
 

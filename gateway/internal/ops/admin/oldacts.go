@@ -7,12 +7,12 @@ import (
 	"net/http"
 
 	"gongji/gateway/internal/cluster/upgrade"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // proposeAct stores an act with its command if all members can, and else with its request alone.
-func (s *Server) proposeAct(ctx context.Context, p *office.ProposeChange) error {
+func (s *Server) proposeAct(ctx context.Context, p *access.ProposeChange) error {
 	whole, err := upgrade.HasVersion(ctx, s.Log, s.Ledger, ledger.FormatNotices)
 	if err != nil {
 		return err
@@ -28,19 +28,19 @@ func (s *Server) proposeAct(ctx context.Context, p *office.ProposeChange) error 
 
 // approveInSteps makes three entries of approval, command and result. The log takes one approval only, so the command
 // is never applied twice; if the node stops in between, the act stays approved.
-func (s *Server) approveInSteps(q *http.Request, c *office.ApproveAct) (any, error) {
+func (s *Server) approveInSteps(q *http.Request, c *access.ApproveAct) (any, error) {
 	command, err := ledger.DecodeCommand(c.Change.Command)
 	if err != nil {
 		return nil, err
 	}
-	decision := &office.DecideAct{ID: c.ID, Digest: c.Digest, By: c.By, Approve: true}
+	decision := &access.DecideAct{ID: c.ID, Digest: c.Digest, By: c.By, Approve: true}
 	ctx := context.WithoutCancel(q.Context()) // a caller who hangs up leaves no act half done
 	if err = checkOutcome(s.proposeCommand(ctx, decision)); err != nil {
 		return nil, err
 	}
 	audited := command
-	if line := office.NameSecond(command, c.Change.Line, c.By); line.Event != "" {
-		audited = &office.OperatorCommand{Line: line, Command: ledger.EncodeCommand(command)}
+	if line := access.NameSecond(command, c.Change.Line, c.By); line.Event != "" {
+		audited = &access.OperatorCommand{Line: line, Command: ledger.EncodeCommand(command)}
 	}
 	if c.Change.Outcome, err = s.proposeCommand(ctx, audited); err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (s *Server) approveInSteps(q *http.Request, c *office.ApproveAct) (any, err
 	ctx, cancel := context.WithTimeout(ctx, operatorTimeout)
 	defer cancel()
 	err = s.readState(ctx, func(v ledger.View) error {
-		decision.Status, decision.Result, err = s.resultOf(v, &office.ActRecord{State: office.ActDone, Change: c.Change})
+		decision.Status, decision.Result, err = s.resultOf(v, &access.ActRecord{State: access.ActDone, Change: c.Change})
 		return err
 	})
 	if err != nil {

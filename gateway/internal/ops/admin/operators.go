@@ -14,9 +14,9 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -28,7 +28,7 @@ func (s *Server) listOperators(_ http.ResponseWriter, q *http.Request) (any, err
 	out := admin.Operators{Operators: []admin.Operator{}}
 	now := s.Now()
 	err := s.readState(q.Context(), func(v ledger.View) error {
-		return v.Operators(func(o *office.OperatorRecord) bool {
+		return v.Operators(func(o *access.OperatorRecord) bool {
 			shown := admin.Operator{
 				Name: o.Registration.Name, Role: string(o.Role), State: string(o.State), Sessions: len(o.Sessions),
 				Changed: o.Changed, By: o.By,
@@ -52,28 +52,28 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 		return nil, refuseWith(policy.CodeInvalidRequest, "The registration is not signed by its own key, or out of bounds.",
 			"登记信息未由本人密钥签名或超出范围。")
 	}
-	return &change{command: &office.PutOperator{
+	return &change{command: &access.PutOperator{
 		Registration: in.Registration, Role: in.Role, By: callerOf(q.Context()).name,
 	}, request: in}, nil
 }
 
 // takeRights locks or removes an operator, which one officer may do alone.
-func (s *Server) takeRights(to office.OperatorState) handler {
+func (s *Server) takeRights(to access.OperatorState) handler {
 	return func(_ http.ResponseWriter, q *http.Request) (any, error) {
-		c := &office.SetOperatorState{Name: q.PathValue("name"), State: to, By: callerOf(q.Context()).name}
+		c := &access.SetOperatorState{Name: q.PathValue("name"), State: to, By: callerOf(q.Context()).name}
 		return s.applyChange(q.Context(), &change{command: c})
 	}
 }
 
 func (s *Server) unlockOperator(_ http.ResponseWriter, q *http.Request) (*change, error) {
-	return &change{command: &office.SetOperatorState{
-		Name: q.PathValue("name"), State: office.OperatorActive, By: callerOf(q.Context()).name,
+	return &change{command: &access.SetOperatorState{
+		Name: q.PathValue("name"), State: access.OperatorActive, By: callerOf(q.Context()).name,
 	}}, nil
 }
 
 // readOfficers reads the operators' file: the first security officers, two at least, each with a valid registration.
 func (s *Server) readOfficers() ([]admin.Enrollment, error) {
-	data, err := files.Read(s.Config.Operators.File, operatorsFileMax)
+	data, err := textfile.Read(s.Config.Operators.File, operatorsFileMax)
 	if err != nil {
 		return nil, fmt.Errorf("admin: operators: %w", err)
 	}
@@ -108,9 +108,9 @@ func (s *Server) importOfficers(ctx context.Context) error {
 	}
 	active, known := 0, map[string]bool{}
 	err := s.readState(ctx, func(v ledger.View) error {
-		return v.Operators(func(o *office.OperatorRecord) bool {
+		return v.Operators(func(o *access.OperatorRecord) bool {
 			known[o.Registration.Name] = true
-			if o.Role == operator.RoleSecurity && o.State == office.OperatorActive {
+			if o.Role == operator.RoleSecurity && o.State == access.OperatorActive {
 				active++
 			}
 			return true
@@ -123,7 +123,7 @@ func (s *Server) importOfficers(ctx context.Context) error {
 		if known[o.Registration.Name] {
 			continue
 		}
-		err = s.applyCommand(ctx, &office.PutOperator{Registration: o.Registration, Role: o.Role, First: true})
+		err = s.applyCommand(ctx, &access.PutOperator{Registration: o.Registration, Role: o.Role, First: true})
 		active++
 	}
 	return err

@@ -14,9 +14,9 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/search"
 )
@@ -172,7 +172,7 @@ func (s *Server) openPersons(_ http.ResponseWriter, q *http.Request) (any, error
 	if err = s.readState(ctx, func(v ledger.View) error { return s.unmaskPersons(v, id, out.Persons) }); err != nil {
 		return nil, err
 	}
-	persons := office.Attr("persons", strings.Join(masks, " "))
+	persons := access.Attr("persons", strings.Join(masks, " "))
 	return out, s.writeLine(ctx, s.newLine(ctx, eventPersonsOpened, id, auditlog.ResultDone, persons))
 }
 

@@ -17,9 +17,9 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/national"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -88,18 +88,18 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 	if err != nil {
 		return nil, refuseInput(http.StatusUnprocessableEntity, err.Error(), "平台密钥登记内容不正确："+err.Error())
 	}
-	return &change{"platform_registered", truncateID(k.ID), &office.RegisterPlatform{
+	return &change{"platform_registered", truncateID(k.ID), &access.RegisterPlatform{
 		Platform: k, Operator: callerOf(r.Context()).name, KeepsFor: len(p.For) == 0,
 	}, p}, nil
 }
 
 // parsePlatformKey checks a key that an operator registers, and converts it for the state.
-func (s *Server) parsePlatformKey(p client.PlatformKey) (office.PlatformKey, error) {
+func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, error) {
 	public, err := base64.StdEncoding.DecodeString(p.Public)
 	if err != nil {
-		return office.PlatformKey{}, fmt.Errorf("public: %w", err)
+		return access.PlatformKey{}, fmt.Errorf("public: %w", err)
 	}
-	k := office.PlatformKey{
+	k := access.PlatformKey{
 		ID: p.KeyID, Platform: p.Platform, Region: cmp.Or(p.Region, s.Config.Region), Public: public,
 		Rate: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,
 	}
@@ -117,7 +117,7 @@ func (s *Server) parsePlatformKey(p client.PlatformKey) (office.PlatformKey, err
 			return k, fmt.Errorf("national: scalars are keep, strings or first_level, timestamp is yyyyMMddHHmmss, unix or "+
 				"unix_ms, and the key_id, which is the appId, has at least %d characters", national.AppIDMin)
 		}
-		k.National = &office.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp}
+		k.National = &access.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp}
 	}
 	return k, s.setRights(&k, p.Roles, p.For)
 }
@@ -133,7 +133,7 @@ func (s *Server) revokePlatform(w http.ResponseWriter, r *http.Request) (any, er
 			fmt.Sprintf("须填写 1 至 %d 字节的理由。", reasonMax))
 	}
 	id := r.PathValue("key")
-	c := &office.RevokePlatform{KeyID: id, Reason: body.Reason}
+	c := &access.RevokePlatform{KeyID: id, Reason: body.Reason}
 	return s.applyChange(r.Context(), &change{event: "platform_revoked", object: truncateID(id), command: c})
 }
 

@@ -15,8 +15,8 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/serving/search"
 )
 
@@ -77,7 +77,7 @@ func reasonOfChange(ctx context.Context, c *change) []auditlog.Attr {
 }
 
 // reasonOfAct is why the first person wants an act.
-func reasonOfAct(a *office.ActRecord) string {
+func reasonOfAct(a *access.ActRecord) string {
 	if a.Change == nil {
 		return ""
 	}

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -20,7 +20,7 @@ const (
 
 // setRights sets the roles of a key and the platforms that it works for. If worksFor is empty, it works for its own
 // platform alone.
-func (s *Server) setRights(k *office.PlatformKey, roles, worksFor []string) error {
+func (s *Server) setRights(k *access.PlatformKey, roles, worksFor []string) error {
 	if k.Roles = roles; len(k.OwnRoles()) != len(roles) {
 		return fmt.Errorf("roles: %q has a word that is no role", roles)
 	}
@@ -58,14 +58,14 @@ func parseWorksFor(words []string) ([]string, error) {
 	case slices.Equal(words, []string{client.ForOwn}):
 		return nil, nil
 	case slices.Equal(words, []string{client.ForAll}):
-		return []string{office.WorksForAll}, nil
+		return []string{access.WorksForAll}, nil
 	}
 	return slices.Compact(slices.Sorted(slices.Values(words))), nil
 }
 
 // worksFor returns the platforms that a key works for. The flag is set for keys that were registered before this could
 // be chosen: there the roles decide.
-func (s *Server) worksFor(k *office.PlatformKey) ([]string, bool) {
+func (s *Server) worksFor(k *access.PlatformKey) ([]string, bool) {
 	if names, said := k.WorksFor(); said && len(names) > 0 {
 		return names, false
 	} else if said {

@@ -27,8 +27,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/serving/api"
@@ -78,7 +78,7 @@ type Deps struct {
 	// JudgeDirectory returns what is wrong with a directory's certificates; present is the one in force, or nil.
 	JudgeDirectory func(next, present *federation.Directory) []trust.Problem
 	// Platform converts a platform's key for the API; an error means that it cannot be used.
-	Platform func(*office.PlatformKey) (*api.Platform, error)
+	Platform func(*access.PlatformKey) (*api.Platform, error)
 	API      http.Handler // serves servicePaths
 	Archives string       // the folder of this node's archives of evidence
 	Audit    func(ctx context.Context, event string, attrs ...slog.Attr)
@@ -214,8 +214,8 @@ func (s *Server) routes() []route {
 		{pattern: "GET /admin/v1/whoami", needs: dutyObserve, handler: s.showCaller},
 		{pattern: "GET /admin/v1/operators", needs: dutyObserve, handler: s.listOperators},
 		{pattern: "POST /admin/v1/operators", needs: dutySecure, change: s.putOperator},
-		{pattern: "POST /admin/v1/operators/{name}/lock", needs: dutySecure, handler: s.takeRights(office.OperatorLocked)},
-		{pattern: "POST /admin/v1/operators/{name}/remove", needs: dutySecure, handler: s.takeRights(office.OperatorRemoved)},
+		{pattern: "POST /admin/v1/operators/{name}/lock", needs: dutySecure, handler: s.takeRights(access.OperatorLocked)},
+		{pattern: "POST /admin/v1/operators/{name}/remove", needs: dutySecure, handler: s.takeRights(access.OperatorRemoved)},
 		{pattern: "POST /admin/v1/operators/{name}/unlock", needs: dutySecure, change: s.unlockOperator},
 		{pattern: "GET /admin/v1/acts", needs: dutyObserve, handler: s.listActs},
 		{pattern: "GET /admin/v1/acts/{id}", needs: dutyObserve, handler: s.showAct},

@@ -12,8 +12,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/approval"
 )
@@ -37,18 +37,18 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 	lost := ledger.Amendment{Old: ledger.PairMovement{ID: "h-110000-1-1", Amount: 500}}
 	lost.New.ID = lost.Old.ID
 	entries := []ledger.Entry{{Kind: ledger.EntryCredit, Amount: 100}, {Kind: ledger.EntryCorrectDown, Amount: 250}}
-	key := office.PlatformKey{ID: "k1", Platform: "his", Roles: []string{"payment", "for:all"}}
+	key := access.PlatformKey{ID: "k1", Platform: "his", Roles: []string{"payment", "for:all"}}
 	claim := ledger.Irregular{ID: "h-1", Kind: ledger.IrregularClaim, Amount: 100}
 	judge := func(why string) *ledger.JudgeRound {
 		round := ledger.Round{ID: "r1", Transfers: []ledger.Transfer{{From: "110000", To: "310000", Amount: 700}}}
 		return &ledger.JudgeRound{Round: round, Verdict: ledger.RoundVerdict{Why: why}}
 	}
 	return map[string]sampleAct{
-		"operators":                {&office.PutOperator{Role: operator.RoleSecurity}, "the role security officer"},
-		"operators/{name}/unlock":  {&office.SetOperatorState{Name: "li"}, "unlock the operator li"},
+		"operators":                {&access.PutOperator{Role: operator.RoleSecurity}, "the role security officer"},
+		"operators/{name}/unlock":  {&access.SetOperatorState{Name: "li"}, "unlock the operator li"},
 		"holds/{id}/force-release": {&ledger.ForceRelease{HoldID: "h-1"}, "This region has no such hold."},
 		"directory":                {&ledger.SetDirectory{Signed: directory}, "Added: member 310000 上海 (paused)"},
-		"platforms":                {&office.RegisterPlatform{Platform: key}, "other platforms that it works for: all"},
+		"platforms":                {&access.RegisterPlatform{Platform: key}, "other platforms that it works for: all"},
 		"notices/allow":            {&ledger.AllowAddress{URL: "https://a.example"}, "notices at https://a.example"},
 		"keyring/{id}/destroy":     {&ledger.DestroyKey{ID: "k2"}, "permanently destroy the key k2"},
 		"links/{peer}/epoch":       {&ledger.BeginEpoch{Peer: "310000"}, "restart the link with region 310000"},
@@ -59,10 +59,10 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"links/{peer}/ignore":      {&ledger.IgnorePeer{Peer: "310000"}, "may be paid twice"},
 		"holds/{id}/attribute":     {&ledger.AttributeHold{HoldID: "h-1", GrantID: "g-2"}, "hold h-1 to grant g-2"},
 		"book/reviewed-entries":    {&ledger.PostEntries{Entries: entries}, "count 2, sum ¥3.50"},
-		"members":                  {&office.OrderMembers{ID: "n4", Peer: "d:1"}, "add the node n4 at d:1"},
-		"members/{id}/replace":     {&office.OrderMembers{ID: "n4", Peer: "d:1", Leaves: "n3"}, "n3 with n4 at d:1"},
-		"members/{id}/move":        {&office.OrderMembers{ID: "n3", Peer: "d:1", From: "c:1"}, "n3 from c:1 to d:1"},
-		"members/{id}/remove":      {&office.OrderMembers{Leaves: "n3"}, "remove the node n3"},
+		"members":                  {&access.OrderMembers{ID: "n4", Peer: "d:1"}, "add the node n4 at d:1"},
+		"members/{id}/replace":     {&access.OrderMembers{ID: "n4", Peer: "d:1", Leaves: "n3"}, "n3 with n4 at d:1"},
+		"members/{id}/move":        {&access.OrderMembers{ID: "n3", Peer: "d:1", From: "c:1"}, "n3 from c:1 to d:1"},
+		"members/{id}/remove":      {&access.OrderMembers{Leaves: "n3"}, "remove the node n3"},
 		"pauses/{region}/reopen":   {&ledger.Reopen{Region: "110000"}, "reopen all payments of this region"},
 		"clearing/confirm":         {&ledger.MarkTransfers{ID: "r1"}, "transfer of clearing round r1"},
 		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1 (count 1, sum ¥7.00)"},
@@ -79,7 +79,7 @@ func TestEveryActHasASummary(t *testing.T) {
 	t.Parallel()
 	samples := sampleActs(t)
 	reader := approval.Reader{
-		View:    ledger.View{View: office.View{State: adaptertest.NewTxn()}},
+		View:    ledger.View{View: access.View{State: adaptertest.NewTxn()}},
 		InForce: ledger.InForce{Self: "110000"},
 		Hash:    func(parts ...[]byte) [32]byte { return sha256.Sum256(slices.Concat(parts...)) },
 	}

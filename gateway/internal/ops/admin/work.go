@@ -8,9 +8,9 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/ops/approval"
 	"gongji/gateway/internal/serving/search"
 )
@@ -50,7 +50,7 @@ func (s *Server) listWork(_ http.ResponseWriter, q *http.Request) (any, error) {
 	at, stale, err := s.Service.ReadAnyState(q.Context(), func(v ledger.View) error {
 		var failed error
 		out, failed = s.newJudge().ListWork(v, q.URL.Query().Get("overdue") == "true",
-			func(a *office.ActRecord) (admin.Words, *admin.ActSummary) {
+			func(a *access.ActRecord) (admin.Words, *admin.ActSummary) {
 				summary := approval.Shorten(s.summarizeAct(v, a, false))
 				return describeAct(a, summary), summary
 			})

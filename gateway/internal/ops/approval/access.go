@@ -14,8 +14,8 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 var roleNames = map[operator.Role]admin.Words{
@@ -38,7 +38,7 @@ func warnOfOperator() admin.Words {
 		"The person can be locked later, but what they do and read until then cannot be undone.")
 }
 
-func (r Reader) summarizeOperator(c *office.PutOperator) (*admin.ActSummary, error) {
+func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, error) {
 	name := c.Registration.Name
 	s := newSummary(say("授予 %s %s角色", "give %s the role %s", name, nameRole(c.Role)), warnOfOperator(),
 		describeKey(c.Registration.Public))
@@ -57,7 +57,7 @@ func (r Reader) summarizeOperator(c *office.PutOperator) (*admin.ActSummary, err
 	return s, nil
 }
 
-func (r Reader) summarizeUnlocking(c *office.SetOperatorState) (*admin.ActSummary, error) {
+func (r Reader) summarizeUnlocking(c *access.SetOperatorState) (*admin.ActSummary, error) {
 	fact := say("没有该人员。", "There is no such operator.")
 	o, err := r.View.Operator(c.Name)
 	if o != nil {
@@ -66,7 +66,7 @@ func (r Reader) summarizeUnlocking(c *office.SetOperatorState) (*admin.ActSummar
 	return newSummary(say("解锁操作员 %s", "unlock the operator %s", c.Name), warnOfOperator(), fact), err
 }
 
-func describeRights(k *office.PlatformKey) admin.Words {
+func describeRights(k *access.PlatformKey) admin.Words {
 	others, set := k.WorksFor()
 	scope := say("%s", "%s", strings.Join(others, ", "))
 	if !set {
@@ -78,7 +78,7 @@ func describeRights(k *office.PlatformKey) admin.Words {
 		strings.Join(k.OwnRoles(), ", "), scope)
 }
 
-func (r Reader) summarizePlatform(c *office.RegisterPlatform) *admin.ActSummary {
+func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary {
 	k, before := c.Platform, say("这是新密钥。", "This is a new key.")
 	if old := r.InForce.Platforms[k.ID]; old != nil {
 		before = say("当前权限：%s", "Current rights: %s", describeRights(old))
@@ -118,7 +118,7 @@ func summarizeDestruction(c *ledger.DestroyKey) *admin.ActSummary {
 		say("密钥用途：%s", "Use of the key: %s", c.Use), say("销毁记录中的理由：%q", "Recorded reason: %q", c.Reason))
 }
 
-func summarizeMembers(c *office.OrderMembers) *admin.ActSummary {
+func summarizeMembers(c *access.OrderMembers) *admin.ActSummary {
 	copied := say("该地址的机器将获得本统筹区的全部数据，无法收回。",
 		"The machine at that address receives all of the region's data, which cannot be taken back.")
 	switch {

@@ -13,8 +13,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -34,7 +34,7 @@ type Reader struct {
 }
 
 // SummarizeAct always returns a summary, so that an act can be listed and rejected even if its command cannot be read.
-func (r Reader) SummarizeAct(a *office.ActRecord) *admin.ActSummary {
+func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
 	out := newSummary(say("调用 %s", "call %s", a.Act.Target), say(
 		"此处无法显示摘要。请先执行 gateway acts show；如仍无摘要，请勿批准。",
 		"No summary is available here. Run gateway acts show, and do not approve the act if that has none either."))
@@ -93,13 +93,13 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return summarizeAddress(c), nil
 	case *ledger.DestroyKey:
 		return summarizeDestruction(c), nil
-	case *office.RegisterPlatform:
+	case *access.RegisterPlatform:
 		return r.summarizePlatform(c), nil
-	case *office.PutOperator:
+	case *access.PutOperator:
 		return r.summarizeOperator(c)
-	case *office.SetOperatorState:
+	case *access.SetOperatorState:
 		return r.summarizeUnlocking(c)
-	case *office.OrderMembers:
+	case *access.OrderMembers:
 		return summarizeMembers(c), nil
 	}
 	return nil, fmt.Errorf("approval: %T has no summary", command)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gongji/adapters"
-	"gongji/gateway/internal/formats/sheet"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/bookentry"
@@ -76,7 +76,7 @@ func TestReasons(t *testing.T) {
 func TestSheet(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	s, err := sheet.New(&out, "事由")
+	s, err := spreadsheet.NewCSVWriter(&out, "事由")
 	if err != nil || s.Flush() != nil || out.String() != "\ufeff事由\r\n" {
 		t.Fatalf("%q, %v", out.String(), err)
 	}
@@ -85,7 +85,7 @@ func TestSheet(t *testing.T) {
 		"110101199003070011": "110101199003070011\t", "2026-11": "2026-11\t", "药店,购药": "药店,购药", "": "",
 	} {
 		out.Reset()
-		if err := s.Write(sheet.Text(text), "-12.30"); err != nil {
+		if err := s.Write(spreadsheet.EscapeText(text), "-12.30"); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Flush(); err != nil {

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -18,26 +18,26 @@ import (
 const anyRegion = "100000"
 
 // fileColumns are those of the daily file, with the headings that offices give them.
-func fileColumns(kind string) []officefile.Column {
-	return []officefile.Column{
-		{Name: "number", Kind: officefile.Identifier, Headings: []string{
+func fileColumns(kind string) []spreadsheet.Column {
+	return []spreadsheet.Column{
+		{Name: "number", Kind: spreadsheet.Identifier, Headings: []string{
 			"业务流水号", "流水号", "业务编号", "业务单号", "凭证号", "entry number",
 		}, Also: []string{"交易流水号"}},
 		{Name: "kind", Headings: []string{"业务类型", "类型", "交易类型", "entry kind"}, Codes: kindCodes(), Default: kind},
-		officefile.IDTypeColumn(),
-		{Name: "id_number", Kind: officefile.Identifier, Headings: []string{
+		spreadsheet.IDTypeColumn(),
+		{Name: "id_number", Kind: spreadsheet.Identifier, Headings: []string{
 			"证件号码", "身份证号", "身份证号码", "公民身份号码", "社会保障号码", "identity number",
 		}, Also: []string{"人员证件号码", "身份证件号码", "证件号", "身份证"}},
 		{Name: "name", Headings: []string{"姓名", "参保人姓名", "人员姓名"}},
 		{
-			Name: "amount", Kind: officefile.Amounts, Optional: true, Headings: []string{"金额", "发生金额", "划入金额", "交易金额"},
+			Name: "amount", Kind: spreadsheet.Amounts, Optional: true, Headings: []string{"金额", "发生金额", "划入金额", "交易金额"},
 			Rivals: []string{"金额", "发生额", "划入额", "总额", "净额", "合计", "实划", "实发", "实付", "实际划入", "扣回", "amount"},
 		},
-		{Name: "corrects", Kind: officefile.Identifier, Optional: true, Headings: []string{
+		{Name: "corrects", Kind: spreadsheet.Identifier, Optional: true, Headings: []string{
 			"被更正流水号", "原流水号", "原业务流水号", "corrected entry",
 		}},
 		{
-			Name: "reason", Kind: officefile.Remarks, Optional: true, Headings: []string{"事由", "原因"},
+			Name: "reason", Kind: spreadsheet.Remarks, Optional: true, Headings: []string{"事由", "原因"},
 			Also: []string{"备注", "说明", "remark"},
 		},
 		{Name: "new_name", Headings: []string{"新姓名", "变更后姓名"}, Optional: true},
@@ -46,7 +46,7 @@ func fileColumns(kind string) []officefile.Column {
 
 // File is one daily file.
 type File struct {
-	officefile.Choice
+	spreadsheet.Choice
 
 	Path string
 	Kind string // of all rows, where the file has no such column
@@ -54,7 +54,7 @@ type File struct {
 
 // Summary is what a file holds.
 type Summary struct {
-	About officefile.About
+	About spreadsheet.About
 	Rows  int
 	Kinds map[ledger.EntryKind]Sum
 }
@@ -66,18 +66,18 @@ type Sum struct {
 }
 
 // Each reads the file and visits each row that is good; what is wrong goes into refusals, so that all is told at once.
-// Errors: those of officefile.Each.
-func (f File) Each(refusals *officefile.Refusals, visit func(row int, e Entry) error) (Summary, error) {
+// Errors: those of spreadsheet.Each.
+func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, e Entry) error) (Summary, error) {
 	s := Summary{Kinds: make(map[ledger.EntryKind]Sum)}
 	seen := map[[16]byte]int{} // digest of a number → its row
 	var err error
-	s.About, err = officefile.Each(f.Path, officefile.Options{Columns: fileColumns(f.Kind), Choice: f.Choice}, refusals,
-		func(row officefile.Row) error {
-			r := &officefile.RowReader{Row: row, Refusals: refusals}
+	s.About, err = spreadsheet.Each(f.Path, spreadsheet.Options{Columns: fileColumns(f.Kind), Choice: f.Choice}, refusals,
+		func(row spreadsheet.Row) error {
+			r := &spreadsheet.RowReader{Row: row, Refusals: refusals}
 			e, amount := readEntry(r)
 			digest := sha256.Sum256([]byte(norm.NFKC.String(e.Number)))
 			if first := seen[[16]byte(digest[:16])]; first > 0 && e.Number != "" {
-				r.RefuseCell("number", officefile.Words{
+				r.RefuseCell("number", spreadsheet.Words{
 					EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
 				})
 			}
@@ -97,14 +97,14 @@ func (f File) Each(refusals *officefile.Refusals, visit func(row int, e Entry) e
 var fullWidth = regexp.MustCompile(`[０-９Ａ-Ｚａ-ｚ－＿／．]`)
 
 // readEntry makes the entry of a row as the operators' API takes it. What the cells themselves refuse is told once.
-func readEntry(r *officefile.RowReader) (Entry, money.Amount) {
+func readEntry(r *spreadsheet.RowReader) (Entry, money.Amount) {
 	text := func(column string) string { return r.Cell(column).Text }
 	e := Entry{Number: text("number"), Corrects: text("corrects"), Reason: text("reason"), NewName: text("new_name")}
 	if fullWidth.MatchString(e.Number) {
-		r.Keep(r.Cell("number").Refuse(officefile.Words{
+		r.Keep(r.Cell("number").Refuse(spreadsheet.Words{
 			EN: "the number has full-width characters, so it differs from the same number in ordinary ones",
 			ZH: "流水号含有全角字符，与半角的同一号码会被当作两笔",
-		}, officefile.Words{
+		}, spreadsheet.Words{
 			EN: "delete the row if it was already posted with this number, or else retype the number",
 			ZH: "如本行已按此号码入账，请删除本行；否则请改用半角字符",
 		}))
@@ -135,19 +135,19 @@ func readEntry(r *officefile.RowReader) (Entry, money.Amount) {
 	}
 	_, problems := e.Check(anyRegion)
 	for _, p := range problems {
-		r.RefuseCell(p.Field, officefile.Words(p.Reason))
+		r.RefuseCell(p.Field, spreadsheet.Words(p.Reason))
 	}
 	return e, amount
 }
 
-func kindCodes() []officefile.Code {
+func kindCodes() []spreadsheet.Code {
 	signs := map[ledger.EntryKind]int{
 		ledger.EntryCredit: 1, ledger.EntrySpend: -1, ledger.EntryCorrectUp: 1, ledger.EntryCorrectDown: -1,
 		ledger.EntryClose: 0, ledger.EntryRename: 0,
 	}
-	var codes []officefile.Code
+	var codes []spreadsheet.Code
 	for _, k := range Kinds() {
-		codes = append(codes, officefile.Code{
+		codes = append(codes, spreadsheet.Code{
 			Value: string(k.Kind), Words: k.Words, Sign: signs[k.Kind],
 			Reverses: k.Kind != ledger.EntryCredit && k.Kind != ledger.EntrySpend,
 		})

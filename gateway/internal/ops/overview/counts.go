@@ -16,8 +16,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/search"
 )
@@ -55,7 +55,7 @@ func (w *Watch) countState(now time.Time) Counts {
 }
 
 func (w *Watch) countWork(v ledger.View, now time.Time, c *Counts) error {
-	countAct := func(*office.ActRecord) (admin.Words, *admin.ActSummary) {
+	countAct := func(*access.ActRecord) (admin.Words, *admin.ActSummary) {
 		c.Acts++
 		return admin.Words{}, nil
 	}

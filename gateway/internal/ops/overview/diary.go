@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/support/files"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/version"
 )
 
@@ -96,7 +96,7 @@ func (w *Watch) keepDiary(ctx context.Context, started time.Time) {
 		if w.Log.Status().State == "stopped" { // until the log runs, the folder may be another process's
 			return
 		}
-		data, err := files.Read(filepath.Join(w.Config.DataDir, diaryName), diaryMax)
+		data, err := textfile.Read(filepath.Join(w.Config.DataDir, diaryName), diaryMax)
 		if err != nil || json.Unmarshal(data, &d) != nil {
 			d = Diary{}
 		}

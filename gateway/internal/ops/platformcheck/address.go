@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/support/files"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -98,10 +98,10 @@ func (c *checker) makeClient() error {
 		return &own, nil
 	}
 	if c.CAFile != "" {
-		secured.RootCAs, err = files.ReadCertPool(c.CAFile)
+		secured.RootCAs, err = textfile.ReadCertPool(c.CAFile)
 	}
 	if err == nil && c.TLSCertFile != "" {
-		own, err = files.ReadKeyPair(c.TLSCertFile, c.TLSKeyFile)
+		own, err = textfile.ReadKeyPair(c.TLSCertFile, c.TLSKeyFile)
 	}
 	c.http = &http.Client{
 		Transport: &http.Transport{DialContext: c.Dial, TLSClientConfig: secured, DisableKeepAlives: true},

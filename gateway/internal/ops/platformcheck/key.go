@@ -15,9 +15,8 @@ import (
 	"unicode/utf8"
 
 	"gongji/crypto"
-	"gongji/gateway/internal/support/charset"
-	"gongji/gateway/internal/support/files"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // fileMax is above a key with its certificates, and above the largest request that a gateway takes.
@@ -49,7 +48,7 @@ func ReadKey(suite crypto.Suite, file string) (crypto.Public, crypto.Private, er
 }
 
 func (c *checker) checkKey() Finding {
-	data, err := files.Read(c.KeyFile, fileMax)
+	data, err := textfile.Read(c.KeyFile, fileMax)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // the path may be the key itself, pasted by mistake
@@ -60,7 +59,7 @@ func (c *checker) checkKey() Finding {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return finding.Fail("密钥文件为空", "the key file is empty").Cure("请生成："+makeKey, "Make a key: "+makeKey)
 	}
-	if decoded, failed := charset.DecodeText(data); failed == nil {
+	if decoded, failed := textfile.DecodeText(data); failed == nil {
 		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
 		text = strings.Join(strings.Fields(text), " ")
 		if blocks := pemBlock.FindAllStringSubmatch(text, -1); blocks != nil {

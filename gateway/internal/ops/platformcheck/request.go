@@ -13,9 +13,8 @@ import (
 	"regexp"
 	"time"
 
-	"gongji/gateway/internal/support/charset"
-	"gongji/gateway/internal/support/files"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/textfile"
 )
 
 var (
@@ -34,9 +33,9 @@ var (
 
 // readRequest returns a request and what its body may be: without a length, the last line's end may be an editor's.
 func readRequest(path string) (*http.Request, [][]byte, error) {
-	data, err := files.Read(path, fileMax)
+	data, err := textfile.Read(path, fileMax)
 	if err == nil && bytes.IndexByte(data, 0) >= 0 { // UTF-16; any other body stays the bytes that it is
-		data, err = charset.DecodeText(data)
+		data, err = textfile.DecodeText(data)
 	}
 	if err != nil {
 		return nil, nil, err

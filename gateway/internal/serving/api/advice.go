@@ -12,7 +12,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/charset"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // advice says in English and Chinese how a request is mended.
@@ -110,7 +110,7 @@ func refuseEncoding(body []byte) error {
 	const en, zh = "The body looks like %s: encode it as UTF-8.", "请求体疑似 %s 编码，请改用 UTF-8。"
 	if bytes.Contains(body, []byte("\"\x00")) {
 		a = advisef(en, zh, "UTF-16")
-	} else if _, err := charset.DecodeText(body); err == nil {
+	} else if _, err := textfile.DecodeText(body); err == nil {
 		a = advisef(en, zh, "GBK")
 	}
 	return invalidRequest("", a.en, a.zh)

@@ -13,7 +13,7 @@ import (
 	"gongji/crypto"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 )
 
 // The headers of a signed request, and of every answer.
@@ -112,7 +112,7 @@ type claim struct {
 	nonce   []byte // what makes it one of its kind
 	message []byte
 	sig     []byte
-	request *office.SignedRequest // what of it is evidence
+	request *access.SignedRequest // what of it is evidence
 }
 
 // claimRefusal is a refusal with a reason for the audit log. The caller is told the advice only.
@@ -177,7 +177,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	if !op.Write && !a.term.knowsReadsOf(c.at) {
 		return wrong(policy.CodeStaleRequest, "before_term") // the leader before had its nonce in memory only
 	}
-	signed := office.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.random(), Request: c.request}
+	signed := access.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.random(), Request: c.request}
 	sum := a.hash.Sum(append(append([]byte(c.key.KeyID), 0), c.nonce...))
 	copy(signed.Nonce[:], sum[:])
 	if code, reason := a.checkRateAndNonce(c.key, &signed, now); code != "" {
@@ -197,7 +197,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 }
 
 // checkRateAndNonce checks a request with a good signature against the rate and the nonces of its key.
-func (a *auth) checkRateAndNonce(key *Platform, s *office.RequestAuth, now time.Time) (policy.Code, string) {
+func (a *auth) checkRateAndNonce(key *Platform, s *access.RequestAuth, now time.Time) (policy.Code, string) {
 	a.mu.Lock()
 	h := a.keyStates[key.KeyID]
 	if h == nil || h.ratePerSecond != key.RatePerSecond {

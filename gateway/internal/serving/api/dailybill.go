@@ -19,7 +19,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/formats/sheet"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -148,7 +148,7 @@ type billFile struct {
 // all rows, so that clients can tell a whole bill by them.
 func (f *billFile) write(w io.Writer) (int, error) {
 	headings := strings.Split(f.words.headings, ",")
-	out, err := sheet.New(w, headings...)
+	out, err := spreadsheet.NewCSVWriter(w, headings...)
 	var paid, refunded money.Amount
 	for page := f.first; err == nil; page, err = f.next(page.Last) {
 		for _, row := range page.Items[:min(len(page.Items), f.rows-out.Rows)] {
@@ -181,7 +181,7 @@ func (r BillRow) cells(words billWords) []string {
 	}
 	return []string{
 		kind, r.Entry.At.In(policy.Beijing()).Format(time.DateTime), r.Entry.Captured.String(), r.Entry.Refunded.String(),
-		p.ID, refundID, sheet.Text(request), sheet.Text(p.Institution), sheet.Text(p.VisitID), sheet.Text(p.Bill.ID),
-		visitDate, string(p.Purpose), total, selfBorne, sheet.Text(reason),
+		p.ID, refundID, spreadsheet.EscapeText(request), spreadsheet.EscapeText(p.Institution), spreadsheet.EscapeText(p.VisitID), spreadsheet.EscapeText(p.Bill.ID),
+		visitDate, string(p.Purpose), total, selfBorne, spreadsheet.EscapeText(reason),
 	}
 }

@@ -30,8 +30,8 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -87,7 +87,7 @@ type fakeService struct {
 }
 
 // SpendNonce takes a nonce once, as the log does.
-func (d *fakeService) SpendNonce(_ context.Context, s office.RequestAuth) error {
+func (d *fakeService) SpendNonce(_ context.Context, s access.RequestAuth) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if attempt, known := d.spent[s.Nonce]; known && attempt != s.Attempt {

@@ -12,7 +12,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // Values of labels.
@@ -31,10 +31,12 @@ var callerRefusals = []string{
 }
 
 func (m *metrics) declareSeries() {
-	metric.Declare(m.refused, callerRefusals)
+	telemetry.Declare(m.refused, callerRefusals)
 	for _, op := range Operations() {
 		m.seconds.WithLabelValues(op.ID)
-		declare := func(status int, codes ...policy.Code) { metric.Declare(m.requests, codes, op.ID, strconv.Itoa(status)) }
+		declare := func(status int, codes ...policy.Code) {
+			telemetry.Declare(m.requests, codes, op.ID, strconv.Itoa(status))
+		}
 		declare(http.StatusOK, labelOK)
 		declare(http.StatusRequestEntityTooLarge, policy.CodeInvalidRequest)
 		if op.Write {
@@ -72,21 +74,21 @@ type paymentMetrics struct {
 	homes    sync.Map // the regions that may stand in a label: a peer's answer must not make series
 }
 
-func newPaymentMetrics(set *metric.Set) *paymentMetrics {
+func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
 	m := &paymentMetrics{
 		outcomes: set.CounterVec("gongji_payments_total",
 			"Payments by their first answer: ok, declined by the rules, or failed for want of a region or core.", "outcome"),
 		declines: set.CounterVec("gongji_declines_total",
 			"Declines in the first answers of payments, by the payer's home and reason.", "home", "reason"),
 	}
-	metric.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
-	metric.Declare(m.declines, policy.DeclineCodes(), labelOther)
+	telemetry.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
+	telemetry.Declare(m.declines, policy.DeclineCodes(), labelOther)
 	return m
 }
 
 // DeclareHome gives a region of the directory its own series of declines.
 func (s *Server) DeclareHome(region string) {
-	metric.Declare(s.metrics.payments.declines, policy.DeclineCodes(), region)
+	telemetry.Declare(s.metrics.payments.declines, policy.DeclineCodes(), region)
 	s.metrics.payments.homes.Store(region, true)
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/tracing"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // subject is what a call was about, as far as it has come.
@@ -41,14 +41,14 @@ func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer 
 	a := s.performCall(s.tracer.ExpectPayment(ctx, &about.lookedUp), op, c)
 	a.logged = true
 	if about.payment == "" {
-		if id, err := c.pathID(); err == nil && tracing.IsPaymentID(id) {
+		if id, err := c.pathID(); err == nil && telemetry.IsPaymentID(id) {
 			about.payment = id
 		}
 	}
 	traced := cmp.Or(about.lookedUp, about.payment)
 	if op.Write {
-		s.tracer.RecordSpan(tracing.Span{
-			Name: op.ID, Kind: tracing.Server, Payment: traced, Began: began, Platform: c.caller.Platform,
+		s.tracer.RecordSpan(telemetry.Span{
+			Name: op.ID, Kind: telemetry.SpanServer, Payment: traced, Began: began, Platform: c.caller.Platform,
 			Root: op.ID == "createPayment" && about.lookedUp != "", Status: about.status, Code: string(a.code),
 			Failed: a.status >= http.StatusInternalServerError,
 		})

@@ -19,7 +19,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/tracing"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // Deps is what the server needs.
@@ -41,7 +41,7 @@ type Deps struct {
 	Logger   *slog.Logger
 	Metrics  prometheus.Registerer
 	Gatherer prometheus.Gatherer // what /metrics shows
-	Tracer   *tracing.Tracer     // nil: no traces
+	Tracer   *telemetry.Tracer   // nil: no traces
 	// National is what the region speaks the national mobile-payment convention with; nil: it does not.
 	National *NationalKeys
 	// ConcurrentMax bounds the requests that are worked on at a time, 0 for ConcurrentStandard. More are rate_limited.
@@ -75,7 +75,7 @@ type Server struct {
 	clock      func() time.Time
 	logger     *slog.Logger
 	metrics    *metrics
-	tracer     *tracing.Tracer
+	tracer     *telemetry.Tracer
 	slots      chan struct{}
 	bills      chan struct{} // one for each daily bill that is being written
 	mux        *http.ServeMux

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // openAPI is the OpenAPI 3.1 document of this package's operations. A test compares it with the answers of the server.
@@ -77,7 +77,7 @@ type metrics struct {
 }
 
 func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
-	set := metric.NewSet(registerer)
+	set := telemetry.NewMetricSet(registerer)
 	m := &metrics{
 		requests: set.CounterVec("gongji_api_requests_total",
 			"Requests by operation, HTTP status and problem code (else ok, or declined).", "operation", "status", "code"),

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 )
 
 // Bounds of what is kept, in bytes.
@@ -18,8 +18,8 @@ const (
 
 // evidenceOf returns what is kept of a request, or nil if its target or nonce might hold personal data: platforms
 // choose these texts, and evidence has no persons in the clear. Such a request is carried out all the same.
-func evidenceOf(r *http.Request, body [32]byte, signature []byte) *office.SignedRequest {
-	s := &office.SignedRequest{
+func evidenceOf(r *http.Request, body [32]byte, signature []byte) *access.SignedRequest {
+	s := &access.SignedRequest{
 		Method: r.Method, Target: requestTarget(r), Time: r.Header.Get(headerTime), Nonce: r.Header.Get(headerNonce),
 		Body:      body,
 		Signature: signature,

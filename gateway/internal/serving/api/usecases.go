@@ -12,8 +12,8 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/serving/notice"
 )
 
@@ -21,7 +21,7 @@ import (
 type Caller struct {
 	Platform string // "unsigned" for an unsigned request
 	Unsigned bool
-	Signed   *office.RequestAuth // nil for an unsigned request
+	Signed   *access.RequestAuth // nil for an unsigned request
 	Ahead    bool                // it is dated ahead of this node's clock
 
 	key *Platform // nil for an unsigned request
@@ -106,7 +106,7 @@ type Requests interface {
 	HasRequest(key ledger.Request) bool
 	// SpendNonce leaves the nonce of a signed request in the log, and refuses it (stale_request) if another attempt has
 	// left it there before.
-	SpendNonce(ctx context.Context, auth office.RequestAuth) error
+	SpendNonce(ctx context.Context, auth access.RequestAuth) error
 }
 
 // Makers tell which platform has made what this region keeps. The API asks before it answers anything about it.

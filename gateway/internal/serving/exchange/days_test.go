@@ -20,8 +20,8 @@ import (
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/support/metric"
 	"gongji/gateway/internal/support/record"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // days are the three regions with a clock that jumps.
@@ -128,7 +128,7 @@ func TestDaysClose(t *testing.T) {
 
 		registry := prometheus.NewRegistry()
 		running, stop := context.WithCancel(ctx)
-		gauge := metric.NewSet(registry).GaugeVec("overdue", "Days.", "peer")
+		gauge := telemetry.NewMetricSet(registry).GaugeVec("overdue", "Days.", "peer")
 		go func() { _ = w.at(beijing).Run(running, gauge) }()
 		for _, want := range []float64{1, 0} {
 			passTime(6 * time.Minute)

@@ -33,13 +33,23 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
-	"gongji/gateway/internal/serving/settle"
 	"gongji/gateway/internal/settlement/reconcile"
-	"gongji/gateway/internal/support/tracing"
+	"gongji/gateway/internal/support/telemetry"
 )
 
-// Timing has the waits of the leader's work. It stands in package settle, since programs outside know it there.
-type Timing = settle.Timing
+// Timing has the waits of the leader's work. The deadlines of payments and holds are in packages payment and hold.
+type Timing struct {
+	Resend      time.Duration // after so long without a new ack, unacked messages are sent again
+	Heartbeat   time.Duration // to a peer to which nothing else was sent
+	Unreachable time.Duration // a peer not heard of for so long is unreachable
+	Query       time.Duration // a query without an answer is given up
+	QueryAgain  time.Duration // a query without an answer is asked again
+	AckDelay    time.Duration // an ack waits so long for a parcel that carries it
+	AckLinger   time.Duration // a received ack that no message brought is written to the log after so long
+	CoreCall    time.Duration // one call to a core system outside
+	SweepFrom   time.Duration // the daily sweep of grants begins so long after midnight in Beijing
+	SweepRate   int           // grants that the sweep looks at in a second
+}
 
 // DefaultTiming fits regions a country apart.
 func DefaultTiming() Timing {
@@ -68,7 +78,7 @@ type Deps struct {
 	Metrics *Metrics
 	Audit   func(event string, attrs ...slog.Attr) // refusals of what peers send; must not block
 	Timing  Timing
-	Tracer  *tracing.Tracer // nil: no traces
+	Tracer  *telemetry.Tracer // nil: no traces
 	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
 	Archives archive.Folder
 	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: Sealer is used.

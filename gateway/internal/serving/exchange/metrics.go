@@ -13,7 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // Metrics counts the leader's work. It is registered on what is handed in.
@@ -49,7 +49,7 @@ type Metrics struct {
 
 // NewMetrics makes the counters and registers them.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
-	set := metric.NewSet(reg)
+	set := telemetry.NewMetricSet(reg)
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		return set.GaugeVec(name, "On the leader: "+help, labels...)
 	}
@@ -98,11 +98,11 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 			"peer", "stage"),
 	}
 	stages := []string{"bus", "core", "crypto", "log"}
-	metric.Declare(m.stages, stages)
-	metric.Declare(m.stageSeconds, stages)
-	metric.Declare(m.alarms, alarmKinds)
-	metric.Declare(m.sweeps, []string{"seen", "ended"})
-	metric.Declare(m.coreCalls, []string{"answered", "failed"})
+	telemetry.Declare(m.stages, stages)
+	telemetry.Declare(m.stageSeconds, stages)
+	telemetry.Declare(m.alarms, alarmKinds)
+	telemetry.Declare(m.sweeps, []string{"seen", "ended"})
+	telemetry.Declare(m.coreCalls, []string{"answered", "failed"})
 	return m, set.Err()
 }
 
@@ -145,12 +145,12 @@ func (m *Metrics) DeclarePeer(region federation.Region) {
 	} {
 		c.WithLabelValues(p)
 	}
-	metric.Declare(m.parcels, []string{"in", "out"}, p)
-	metric.Declare(m.messages, []string{"in", "out"}, p)
-	metric.Declare(m.refusals, parcelRefusals, p)
-	metric.Declare(m.messageRefusals, messageRefusals, p)
-	metric.Declare(m.stops, []string{stopForked, stopNewEpoch, stopReceipt, stopRecovery}, p)
-	metric.Declare(m.peerSeconds, []string{"query", "ack", "publish", "deliver"}, p)
+	telemetry.Declare(m.parcels, []string{"in", "out"}, p)
+	telemetry.Declare(m.messages, []string{"in", "out"}, p)
+	telemetry.Declare(m.refusals, parcelRefusals, p)
+	telemetry.Declare(m.messageRefusals, messageRefusals, p)
+	telemetry.Declare(m.stops, []string{stopForked, stopNewEpoch, stopReceipt, stopRecovery}, p)
+	telemetry.Declare(m.peerSeconds, []string{"query", "ack", "publish", "deliver"}, p)
 }
 
 // timePeer starts the clock of a stage of the work with a peer and returns what stops it.

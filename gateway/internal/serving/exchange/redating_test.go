@@ -16,8 +16,8 @@ import (
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/reconcile"
-	"gongji/gateway/internal/support/metric"
 	"gongji/gateway/internal/support/record"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // redate has Beijing move a movement in its own log.
@@ -79,7 +79,7 @@ func TestDebtorCannotMoveItsDebtAway(t *testing.T) {
 				wantKinds(t, found, err, reconcile.Timing)
 
 				running, stop := context.WithCancel(t.Context())
-				gauge := metric.NewSet(prometheus.NewRegistry()).GaugeVec("overdue", "Days.", "peer")
+				gauge := telemetry.NewMetricSet(prometheus.NewRegistry()).GaugeVec("overdue", "Days.", "peer")
 				go func() { _ = w.at(shanghai).Run(running, gauge) }()
 				go func() { _ = w.clearAt(shanghai).Run(running) }()
 				passTime(time.Minute)

@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
-	"gongji/gateway/internal/support/tracing"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // paymentOfHold undoes payment.HoldID.
@@ -23,14 +23,14 @@ func paymentOfHold(id string) string {
 }
 
 // describeMessage names no payment unless the message is about a hold.
-func describeMessage(verb string, data []byte) tracing.Span {
+func describeMessage(verb string, data []byte) telemetry.Span {
 	body, err := wire.Decode(data)
 	if err != nil {
-		return tracing.Span{}
+		return telemetry.Span{}
 	}
 	m := body.ProtoReflect()
 	kind := m.WhichOneof(m.Descriptor().Oneofs().ByName("kind"))
-	span := tracing.Span{Name: verb + " " + string(kind.Name())}
+	span := telemetry.Span{Name: verb + " " + string(kind.Name())}
 	if about, ok := m.Get(kind).Message().Interface().(interface{ GetHoldId() string }); ok {
 		span.Payment = paymentOfHold(about.GetHoldId())
 	}
@@ -52,7 +52,7 @@ func (t *term) recordSent(p *peer, l *senderState, g *outboxBatch, sent []federa
 		if m := &sent[i]; m.Number > l.traced.Number {
 			l.traced.Number = m.Number
 			span := describeMessage("send", m.Body)
-			span.Kind, span.Began, span.Message, span.Peer = tracing.Producer, began, m.Chain[:], string(p.region)
+			span.Kind, span.Began, span.Message, span.Peer = telemetry.SpanProducer, began, m.Chain[:], string(p.region)
 			t.s.Tracer.RecordSpan(span)
 		}
 	}
@@ -68,7 +68,7 @@ func (t *term) recordReceived(c *ledger.Deliver, applied uint64, began time.Time
 			if m := &c.Parcels[i].Messages[j]; m.Number > applied {
 				applied = m.Number
 				span := describeMessage("receive", m.Body)
-				span.Kind, span.Began, span.Message, span.Peer = tracing.Consumer, began, m.Chain[:], string(c.Peer)
+				span.Kind, span.Began, span.Message, span.Peer = telemetry.SpanConsumer, began, m.Chain[:], string(c.Peer)
 				t.s.Tracer.RecordSpan(span)
 			}
 		}
@@ -81,18 +81,18 @@ func (s *Exchange) RecordLookUp(ctx context.Context, to federation.Region, q *wi
 		return
 	}
 	id := q.GetPaymentId()
-	if !tracing.NamePayment(ctx, id) { // no platform has asked, so no request will be the root
-		s.Tracer.RecordSpan(tracing.Span{Name: "premium", Kind: tracing.Internal, Payment: id, Began: at, Root: true})
+	if !telemetry.NamePayment(ctx, id) { // no platform has asked, so no request will be the root
+		s.Tracer.RecordSpan(telemetry.Span{Name: "premium", Kind: telemetry.SpanInternal, Payment: id, Began: at, Root: true})
 	}
-	s.Tracer.RecordSpan(tracing.Span{
-		Name: "ask look_up", Kind: tracing.Client, Payment: id, Began: at, Peer: string(to), Failed: err != nil,
+	s.Tracer.RecordSpan(telemetry.Span{
+		Name: "ask look_up", Kind: telemetry.SpanClient, Payment: id, Began: at, Peer: string(to), Failed: err != nil,
 		Message: wire.Encode(&wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}),
 	})
 }
 
 func (t *term) recordAnswer(p *peer, q peerQuery, answer *wirepb.Body, began time.Time, err error) {
-	t.s.Tracer.RecordSpan(tracing.Span{
-		Name: "answer look_up", Kind: tracing.Server, Payment: q.ask.GetLookUp().GetPaymentId(), Began: began,
+	t.s.Tracer.RecordSpan(telemetry.Span{
+		Name: "answer look_up", Kind: telemetry.SpanServer, Payment: q.ask.GetLookUp().GetPaymentId(), Began: began,
 		Message: q.message.Body, Peer: string(p.region), Code: answer.GetTicket().GetCode(), Failed: err != nil,
 	})
 }
@@ -111,8 +111,8 @@ func (t *term) traceCall(name, holdID string, call commandCall) commandCall {
 	return func(ctx context.Context) (state.Command, error) {
 		began := t.s.Now()
 		result, err := call(ctx)
-		t.s.Tracer.RecordSpan(tracing.Span{
-			Name: name, Kind: tracing.Client, Payment: paymentOfHold(holdID), Began: began, Failed: err != nil,
+		t.s.Tracer.RecordSpan(telemetry.Span{
+			Name: name, Kind: telemetry.SpanClient, Payment: paymentOfHold(holdID), Began: began, Failed: err != nil,
 		})
 		return result, err
 	}

@@ -16,8 +16,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/notice"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -179,7 +179,7 @@ func TestCallsEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			if r.causeNotice(1); revoked {
-				r.apply(&office.RevokePlatform{KeyID: p.KeyID})
+				r.apply(&access.RevokePlatform{KeyID: p.KeyID})
 			} else {
 				r.apply(&ledger.AllowAddress{Platform: r.platform, URL: "https://alive", Withdraw: true})
 			}

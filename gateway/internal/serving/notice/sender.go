@@ -17,7 +17,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // reviewEvery is how often the metrics are brought up to date.
@@ -47,7 +47,7 @@ type Sender struct {
 
 // NewSender starts nothing.
 func NewSender(d Deps) (*Sender, error) {
-	set := metric.NewSet(d.Registerer)
+	set := telemetry.NewMetricSet(d.Registerer)
 	s := &Sender{
 		Deps: d, changed: make(chan struct{}, 1), signals: map[string]chan struct{}{},
 		waiting: set.Gauge("gongji_notices_waiting", "On the leader: notices that an address has not taken yet."),

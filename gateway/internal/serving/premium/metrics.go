@@ -5,7 +5,7 @@ import (
 
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/metric"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // Metrics shows how far the collection has come. It is registered on what is handed in.
@@ -17,7 +17,7 @@ type Metrics struct {
 
 // NewMetrics makes the gauges and registers them.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
-	set := metric.NewSet(reg)
+	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
 		premiums: set.GaugeVec("gongji_premiums", "On the leader: premiums of the newest season by state.",
 			"purpose", "state"),

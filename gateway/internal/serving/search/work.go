@@ -14,8 +14,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // Bounds of the list of open work.
@@ -34,7 +34,7 @@ type workList struct {
 }
 
 // ActDescriber says who wants an act and why, and what it would do.
-type ActDescriber func(*office.ActRecord) (admin.Words, *admin.ActSummary)
+type ActDescriber func(*access.ActRecord) (admin.Words, *admin.ActSummary)
 
 // ListWork lists open work, oldest first. Money alarms are listed even if they are not overdue.
 func (j Judge) ListWork(v ledger.View, overdueOnly bool, describeAct ActDescriber) (admin.Work, error) {
@@ -152,8 +152,8 @@ func (w *workList) addAddresses() error {
 }
 
 func (w *workList) addActs(describe ActDescriber) error {
-	return w.view.Acts(func(a *office.ActRecord) bool {
-		if a.State != office.ActPending {
+	return w.view.Acts(func(a *access.ActRecord) bool {
+		if a.State != access.ActPending {
 			return true
 		}
 		s, digest := w.newStep("second_person", w.Self, a.Due), hex.EncodeToString(a.Digest[:])

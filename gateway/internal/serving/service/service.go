@@ -19,9 +19,9 @@ import (
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/api"
@@ -177,9 +177,9 @@ func (s *Service) Ready() ([]string, []string) {
 }
 
 // SpendNonce writes the nonce of a request to the log, for requests without a command that would carry it.
-func (s *Service) SpendNonce(ctx context.Context, auth office.RequestAuth) error {
+func (s *Service) SpendNonce(ctx context.Context, auth access.RequestAuth) error {
 	auth.Request = nil
-	_, err := s.propose(ctx, &office.SpendNonce{Auth: auth})
+	_, err := s.propose(ctx, &access.SpendNonce{Auth: auth})
 	return err
 }
 

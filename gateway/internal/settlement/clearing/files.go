@@ -16,8 +16,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/formats/officefile"
-	"gongji/gateway/internal/formats/sheet"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -36,7 +35,7 @@ const (
 	tableSignatures
 )
 
-type tables []officefile.Page
+type tables []spreadsheet.Page
 
 func (t tables) addRow(table int, cells ...string) { t[table].Rows = append(t[table].Rows, cells) }
 
@@ -137,10 +136,10 @@ func (t tables) addIrregular(s *admin.Clearing) {
 }
 
 // MakeTables returns those tables of a statement that have rows.
-func MakeTables(s *admin.Clearing) []officefile.Page {
+func MakeTables(s *admin.Clearing) []spreadsheet.Page {
 	const round, sums = "批次 round|", "|应付 payable|应收 receivable|净额 net"
-	begin := func(name string, amounts int, header string) officefile.Page {
-		return officefile.Page{Name: name, Amounts: amounts, Rows: [][]string{strings.Split(header, "|")}}
+	begin := func(name string, amounts int, header string) spreadsheet.Page {
+		return spreadsheet.Page{Name: name, Amounts: amounts, Rows: [][]string{strings.Split(header, "|")}}
 	}
 	t := tables{
 		tableStopped:    begin("不得付款 do not pay", 1, round+"原因 why|相关方 by|付款方 from|收款方 to|付款流水 paid|金额 amount"),
@@ -166,14 +165,14 @@ func MakeTables(s *admin.Clearing) []officefile.Page {
 		t.addUncleared(&s.Uncleared[i])
 	}
 	t.addIrregular(s)
-	return slices.DeleteFunc(t, func(p officefile.Page) bool { return len(p.Rows) == 1 })
+	return slices.DeleteFunc(t, func(p spreadsheet.Page) bool { return len(p.Rows) == 1 })
 }
 
 // WriteCSV writes the tables one below the other. Each row begins with its table's name, and all are equally wide.
 func WriteCSV(w io.Writer, s *admin.Clearing) error {
 	const width = 8
-	title := [width]string{"清算单 statement", sheet.Text(s.Region), sheet.Text(s.Month)}
-	out, err := sheet.New(w, title[:]...)
+	title := [width]string{"清算单 statement", spreadsheet.EscapeText(s.Region), spreadsheet.EscapeText(s.Month)}
+	out, err := spreadsheet.NewCSVWriter(w, title[:]...)
 	if err != nil {
 		return err
 	}
@@ -182,7 +181,7 @@ func WriteCSV(w io.Writer, s *admin.Clearing) error {
 			cells := [width]string{page.Name}
 			for i, cell := range row {
 				if cells[i+1] = cell; i < len(row)-page.Amounts { //nolint:gosec // cells is longer than any row
-					cells[i+1] = sheet.Text(cell)
+					cells[i+1] = spreadsheet.EscapeText(cell)
 				}
 			}
 			err = cmp.Or(err, out.Write(cells[:]...))
@@ -196,7 +195,7 @@ func WriteCSV(w io.Writer, s *admin.Clearing) error {
 func WriteMovements(
 	ctx context.Context, w io.Writer, v ledger.View, s *admin.Clearing, peer string,
 ) (int, money.Amount, error) {
-	out, err := sheet.New(w, "批次 round", "对方 peer", "日期 day", "所属日 belongs to", "流水号 movement", "支付 payment", "净额 net")
+	out, err := spreadsheet.NewCSVWriter(w, "批次 round", "对方 peer", "日期 day", "所属日 belongs to", "流水号 movement", "支付 payment", "净额 net")
 	if err != nil {
 		return 0, 0, err
 	}
@@ -213,7 +212,7 @@ func WriteMovements(
 	return out.Rows, total, cmp.Or(err, out.Flush())
 }
 
-func writeDay(ctx context.Context, out *sheet.Sheet, v ledger.View, round, peer, date string) (money.Amount, error) {
+func writeDay(ctx context.Context, out *spreadsheet.CSVWriter, v ledger.View, round, peer, date string) (money.Amount, error) {
 	var total money.Amount
 	day, err := policy.ParseDate(date)
 	unread := v.PairMovements(federation.Region(peer), day, "", func(m ledger.PairMovement) bool {

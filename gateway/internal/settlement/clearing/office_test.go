@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/formats/officefile"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/settlement/clearing"
 )
 
@@ -32,7 +32,7 @@ func TestLibreOffice(t *testing.T) {
 	}}}
 	dir := t.TempDir()
 	var book bytes.Buffer
-	err := officefile.WriteWorkbook(&book, clearing.MakeTables(s))
+	err := spreadsheet.WriteWorkbook(&book, clearing.MakeTables(s))
 	if err = errors.Join(err, os.WriteFile(filepath.Join(dir, "s.xlsx"), book.Bytes(), 0o600)); err != nil {
 		t.Fatal(err)
 	}

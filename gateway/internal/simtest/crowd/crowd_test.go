@@ -20,8 +20,8 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/simtest/refmodel"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/simtest/secondopinion"
 )
 
 var seedsFlag = flag.Int("seeds", 4, "so many crowds; every second one while the year turns")
@@ -51,8 +51,8 @@ type crowd struct {
 
 // regionFigures are the rules of the three regions. Beijing is limited by its annual share alone, Shanghai also by a
 // visit limit, Fuzhou by a floor.
-func regionFigures() map[string]*secondopinion.Region {
-	return map[string]*secondopinion.Region{
+func regionFigures() map[string]*refmodel.Region {
+	return map[string]*refmodel.Region{
 		"110000": {Share: 6_000},
 		"310000": {Share: 7_000, VisitLimit: map[string]int{"outpatient": 500_00}},
 		"350100": {Share: 10_000, Floor: 2_000_00},

@@ -11,13 +11,13 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/simtest/secondopinion"
+	"gongji/gateway/internal/simtest/refmodel"
 )
 
-// watcher checks a region's state after every command. It writes all holds into the tables of package secondopinion,
+// watcher checks a region's state after every command. It writes all holds into the tables of package refmodel,
 // which adds up every sum anew instead of using the ledger's running totals, and compares every limit with them.
 type watcher struct {
-	rules map[string]*secondopinion.Region
+	rules map[string]*refmodel.Region
 
 	mu            sync.Mutex
 	paidIn        map[string]int            // what each account was opened with
@@ -27,7 +27,7 @@ type watcher struct {
 	wrong         string          // the first failure; nothing is checked after it
 }
 
-func newWatcher(rules map[string]*secondopinion.Region) *watcher {
+func newWatcher(rules map[string]*refmodel.Region) *watcher {
 	return &watcher{
 		rules: rules, paidIn: map[string]int{}, opening: map[string]map[string]int{}, reachedLimits: map[string]bool{},
 	}
@@ -70,8 +70,8 @@ func stateOf(s hold.State) string {
 }
 
 // buildTables writes all holds of a region, with their accounts and grants, into tables.
-func (w *watcher) buildTables(code string, v ledger.View) (*secondopinion.World, error) {
-	t := secondopinion.NewWorld("2026-01-01 00:00:00")
+func (w *watcher) buildTables(code string, v ledger.View) (*refmodel.World, error) {
+	t := refmodel.NewWorld("2026-01-01 00:00:00")
 	t.Regions[code] = w.rules[code]
 	var failed error
 	grants := map[string]bool{}
@@ -79,7 +79,7 @@ func (w *watcher) buildTables(code string, v ledger.View) (*secondopinion.World,
 		if h.Account == "" || !h.Checked {
 			return true
 		}
-		t.Holds = append(t.Holds, &secondopinion.Hold{
+		t.Holds = append(t.Holds, &refmodel.Hold{
 			Payment: h.PaymentID, Grant: h.GrantID, Payer: h.Account, VisitRegion: h.Origin, Visit: h.VisitID,
 			Year: strconv.Itoa(h.Year), Amount: int(h.Amount), State: stateOf(h.State), Captured: int(h.Captured),
 			Refunded: int(h.Refunded), LimitedBy: string(h.LimitedBy),
@@ -110,7 +110,7 @@ func (w *watcher) buildTables(code string, v ledger.View) (*secondopinion.World,
 }
 
 // addPerson adds an account to the tables.
-func (w *watcher) addPerson(t *secondopinion.World, code, no string, v ledger.View) error {
+func (w *watcher) addPerson(t *refmodel.World, code, no string, v ledger.View) error {
 	if t.Persons[no] != nil {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (w *watcher) addPerson(t *secondopinion.World, code, no string, v ledger.Vi
 		w.opening[no] = map[string]int{}
 	}
 	w.opening[no][strconv.Itoa(a.Year)] = int(a.Opening)
-	t.Persons[no] = &secondopinion.Person{
+	t.Persons[no] = &refmodel.Person{
 		Region: code, Scheme: a.Scheme, Status: a.Status, Paid: w.paidIn[no], Opening: w.opening[no],
 	}
 	return nil
@@ -139,18 +139,18 @@ func (w *watcher) addPerson(t *secondopinion.World, code, no string, v ledger.Vi
 
 func limitOf(a money.Amount) int {
 	if a == 0 {
-		return secondopinion.None
+		return refmodel.None
 	}
 	return int(a)
 }
 
 // addGrant adds a grant to the tables.
-func addGrant(t *secondopinion.World, id string, v ledger.View) error {
+func addGrant(t *refmodel.World, id string, v ledger.View) error {
 	g, err := v.Grant(id)
 	if err != nil || g == nil {
 		return fmt.Errorf("no grant %s: %w", id, err)
 	}
-	t.Grants = append(t.Grants, &secondopinion.Grant{
+	t.Grants = append(t.Grants, &refmodel.Grant{
 		ID: id, Payer: string(g.Payer), Beneficiary: string(g.Beneficiary), Relation: string(g.Terms.Relation),
 		Status: string(g.Status), PerPayment: limitOf(g.Terms.PerPaymentLimit), Annual: limitOf(g.Terms.AnnualLimit),
 		Virtual: int(g.Terms.Limit), Left: int(g.Reserve.Left), LeftYear: strconv.Itoa(g.Reserve.Year),
@@ -161,8 +161,8 @@ func addGrant(t *secondopinion.World, id string, v ledger.View) error {
 // checkSum compares a sum with its limit, and remembers when the two are equal.
 func (w *watcher) checkSum(code, who string, sum, most int) error {
 	if sum > most {
-		return fmt.Errorf("%s: %s is at %s, of at most %s", code, who, secondopinion.FormatYuan(sum),
-			secondopinion.FormatYuan(most))
+		return fmt.Errorf("%s: %s is at %s, of at most %s", code, who, refmodel.FormatYuan(sum),
+			refmodel.FormatYuan(most))
 	}
 	if sum == most && sum > 0 {
 		w.reachedLimits[code] = true
@@ -171,7 +171,7 @@ func (w *watcher) checkSum(code, who string, sum, most int) error {
 }
 
 // checkLimits checks I-1, I-2, I-4 and I-7 for every account, visit and grant of a region.
-func (w *watcher) checkLimits(code string, t *secondopinion.World, v ledger.View) error {
+func (w *watcher) checkLimits(code string, t *refmodel.World, v ledger.View) error {
 	rules := w.rules[code]
 	for no := range t.Persons {
 		a, _, err := v.Account(no)
@@ -181,7 +181,7 @@ func (w *watcher) checkLimits(code string, t *secondopinion.World, v ledger.View
 		balance, held := t.Balance(no), t.AmountOnHold(no)
 		if int(a.Balance) != balance || int(a.Held) != held {
 			return fmt.Errorf("the Book has %s and holds %s, the holds say %s and %s", a.Balance, a.Held,
-				secondopinion.FormatYuan(balance), secondopinion.FormatYuan(held))
+				refmodel.FormatYuan(balance), refmodel.FormatYuan(held))
 		}
 		if held > 0 {
 			name := "balance_insufficient"
@@ -216,17 +216,17 @@ func (w *watcher) checkLimits(code string, t *secondopinion.World, v ledger.View
 	return nil
 }
 
-func (w *watcher) checkGrantLimits(t *secondopinion.World, h *secondopinion.Hold) error {
+func (w *watcher) checkGrantLimits(t *refmodel.World, h *refmodel.Hold) error {
 	for _, g := range t.Grants {
 		if g.ID != h.Grant {
 			continue
 		}
-		if g.PerPayment != secondopinion.None {
+		if g.PerPayment != refmodel.None {
 			if err := w.checkSum("payment_limit", g.ID, h.Amount, g.PerPayment); err != nil {
 				return err
 			}
 		}
-		if g.Annual != secondopinion.None {
+		if g.Annual != refmodel.None {
 			if err := w.checkSum("grant_annual_limit", g.ID+" in "+h.Year, t.UsedGrant(g.ID, h.Year), g.Annual); err != nil {
 				return err
 			}

@@ -17,7 +17,7 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/fsm/office"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -46,7 +46,7 @@ func withThreeNodes(t *testing.T, act func(r *region)) {
 		if r.key, err = emm.New().Generate(); err != nil {
 			t.Fatal(err)
 		}
-		r.putCommand(&office.RegisterPlatform{Platform: office.PlatformKey{
+		r.putCommand(&access.RegisterPlatform{Platform: access.PlatformKey{
 			ID: "k-1", Platform: "hospital", Region: string(regiontest.Shanghai), Public: r.key.Public(), Roles: []string{"all"},
 		}})
 		for _, n := range r.Nodes {
@@ -229,7 +229,7 @@ func TestRevokedAtOnce(t *testing.T) {
 		if status, code, _ := r.sendRequest(0, r.signRequest("GET", "/v1/rules", nil, time.Now())); status != 200 {
 			t.Fatalf("before: %d %s", status, code)
 		}
-		r.putCommand(&office.RevokePlatform{KeyID: "k-1", Reason: "lost"})
+		r.putCommand(&access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
 		for node := range r.servers {
 			r.setLeader(node)
 			if status, code, _ := r.sendRequest(node, r.signRequest("GET", "/v1/rules", nil,

@@ -13,8 +13,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/refmodel"
 	"gongji/gateway/internal/simtest/regiontest"
-	"gongji/gateway/internal/simtest/secondopinion"
 )
 
 var requestsFlag = flag.Int("requests", 1000, "so many random requests over the API, each with its quote before it")
@@ -24,7 +24,7 @@ type worldPair struct {
 	*world
 
 	rng        *rand.Rand
-	second     *secondopinion.World
+	second     *refmodel.World
 	people     map[string]regiontest.Person
 	grants     []string
 	codeCounts map[string]int
@@ -35,7 +35,7 @@ type worldPair struct {
 // the payment is as the second opinion says and as its quote said, and stays so through confirm, cancel and refund.
 func TestRequests(t *testing.T) {
 	t.Parallel()
-	rules := map[string]*secondopinion.Region{
+	rules := map[string]*refmodel.Region{
 		"110000": {
 			Share: 6_000, PurposeShare: map[string]int{"chronic": 9_000}, Relations: []string{"parent", "child"},
 			Purposes: []string{"outpatient", "inpatient", "chronic"}, ZeroOnly: true,
@@ -55,7 +55,7 @@ func TestRequests(t *testing.T) {
 	config := regiontest.Config{Rules: func(code federation.Region, r *policy.Rules) { fillRules(rules[string(code)], r) }}
 	withFederation(t, config, func(w *world) {
 		b := &worldPair{
-			world: w, rng: rand.New(rand.NewPCG(7, 11)), second: secondopinion.NewWorld("2000-01-01 08:00:00"),
+			world: w, rng: rand.New(rand.NewPCG(7, 11)), second: refmodel.NewWorld("2000-01-01 08:00:00"),
 			people: map[string]regiontest.Person{}, codeCounts: map[string]int{},
 		}
 		b.second.Regions = rules
@@ -79,7 +79,7 @@ func TestRequests(t *testing.T) {
 }
 
 // fillRules writes the figures of the second opinion's region into the gateway's rules.
-func fillRules(f *secondopinion.Region, r *policy.Rules) {
+func fillRules(f *refmodel.Region, r *policy.Rules) {
 	r.AnnualShare, r.RetainedFloor = money.Share(f.Share), money.Amount(f.Floor) //nolint:gosec // ≤ 10000
 	r.CarriedOver, r.VisitLimits, r.PurposeShares = f.CarriedOver, nil, nil
 	if f.ZeroOnly {
@@ -112,10 +112,10 @@ func purposesOf(words []string) []policy.Purpose {
 }
 
 // addPerson opens an account on both sides.
-func (b *worldPair) addPerson(name, home string, balance int, change func(p *secondopinion.Person)) {
+func (b *worldPair) addPerson(name, home string, balance int, change func(p *refmodel.Person)) {
 	b.t.Helper()
 	f := regiontest.NewEmployee(home, name, 100+len(b.people), money.Amount(balance))
-	p := &secondopinion.Person{
+	p := &refmodel.Person{
 		Region: home, Scheme: 310, Status: 1, Paid: balance, Opening: map[string]int{"2000": balance},
 	}
 	change(p)
@@ -127,14 +127,14 @@ func (b *worldPair) addPerson(name, home string, balance int, change func(p *sec
 // addPeople adds patients with and without money of their own, and payers of whom each is limited by something else.
 func (b *worldPair) addPeople() {
 	b.t.Helper()
-	asIs := func(*secondopinion.Person) {}
-	resident := func(p *secondopinion.Person) { p.Scheme = 390 }
+	asIs := func(*refmodel.Person) {}
+	resident := func(p *refmodel.Person) { p.Scheme = 390 }
 	b.addPerson("poor", "350100", 0, resident)
 	b.addPerson("saver", "350100", 300_00, asIs) // has to pay a part from the own account
 	b.addPerson("strict", "110000", 1, asIs)     // has to empty the own account first
 	b.addPerson("lapsed", "310000", 0, resident)
 	payers := []string{"small", "floored", "visited", "wide", "once", "gone"}
-	b.addPerson("small", "110000", 250_00, func(p *secondopinion.Person) {
+	b.addPerson("small", "110000", 250_00, func(p *refmodel.Person) {
 		p.Opening["2000"] = 9_000_00 // its owner has spent most of it since
 	})
 	b.addPerson("floored", "350100", 2_600_00, asIs)
@@ -155,9 +155,9 @@ func (b *worldPair) addPeople() {
 // addGrant makes a grant on both sides.
 func (b *worldPair) addGrant(payer, who, relation string, limited bool) {
 	b.t.Helper()
-	g := &secondopinion.Grant{
+	g := &refmodel.Grant{
 		Payer: payer, Beneficiary: who, Relation: relation, Status: "active", From: "2000-01-01",
-		PerPayment: secondopinion.None, Annual: secondopinion.None,
+		PerPayment: refmodel.None, Annual: refmodel.None,
 	}
 	g.ID = b.makeGrant(b.people[payer], b.people[who], func(f *client.GrantRequest) {
 		f.Relation = relation
@@ -211,8 +211,8 @@ func (b *worldPair) pickWord(words ...string) string { return words[b.rng.IntN(l
 func (b *worldPair) drawRare() bool                  { return b.rng.IntN(16) == 0 }
 
 // drawRequest draws a request; in one of three one to three things are wrong or unusual.
-func (b *worldPair) drawRequest() secondopinion.Request {
-	r := secondopinion.Request{
+func (b *worldPair) drawRequest() refmodel.Request {
+	r := refmodel.Request{
 		ID: b.nextID("r"), VisitRegion: b.pickWord("110000", "310000", "350100"),
 		Beneficiary: b.pickWord("poor", "poor", "saver", "strict"), Credential: "e_credential",
 		Purpose: b.pickWord("outpatient", "outpatient", "inpatient", "chronic", "checkup"),
@@ -235,7 +235,7 @@ func (b *worldPair) drawRequest() secondopinion.Request {
 }
 
 // spoilRequest makes one to three things of a request wrong, or unusual.
-func (b *worldPair) spoilRequest(r *secondopinion.Request) {
+func (b *worldPair) spoilRequest(r *refmodel.Request) {
 	for range 1 + b.rng.IntN(3) {
 		switch b.rng.IntN(12) {
 		case 0:
@@ -268,7 +268,7 @@ func (b *worldPair) spoilRequest(r *secondopinion.Request) {
 }
 
 // requestBody is the body of a request.
-func (b *worldPair) requestBody(r secondopinion.Request) object {
+func (b *worldPair) requestBody(r refmodel.Request) object {
 	who := b.people[r.Beneficiary]
 	holder := who.IDNumber
 	if r.HolderIsOther {
@@ -280,10 +280,10 @@ func (b *worldPair) requestBody(r secondopinion.Request) object {
 		"institution": object{"code": r.Institution, "kind": "hospital"},
 		"purpose":     r.Purpose, "visit_id": r.Visit, "visit_date": "2000-01-01",
 		"bill": object{
-			"id": r.Bill, "total": secondopinion.FormatYuan(r.Total), "fund_paid": secondopinion.FormatYuan(r.FundPaid),
-			"self_borne": secondopinion.FormatYuan(r.SelfBorne), "own_account_paid": secondopinion.FormatYuan(r.OwnPaid),
+			"id": r.Bill, "total": refmodel.FormatYuan(r.Total), "fund_paid": refmodel.FormatYuan(r.FundPaid),
+			"self_borne": refmodel.FormatYuan(r.SelfBorne), "own_account_paid": refmodel.FormatYuan(r.OwnPaid),
 		},
-		"amount": secondopinion.FormatYuan(r.Amount), "allow_partial": r.AllowPartial,
+		"amount": refmodel.FormatYuan(r.Amount), "allow_partial": r.AllowPartial,
 	}
 	if r.Auto {
 		body["confirm"] = "auto"
@@ -319,7 +319,7 @@ func (b *worldPair) compareRequest() {
 	status := quote.Status
 	if status == "held" && r.Auto { // a quote is never confirmed
 		if got := summaryOf(quote).Held; got != want.Held {
-			b.t.Fatalf("\n%s%s\nquoted %s", before, r, secondopinion.FormatYuan(got))
+			b.t.Fatalf("\n%s%s\nquoted %s", before, r, refmodel.FormatYuan(got))
 		}
 	} else {
 		b.comparePayment(before+r.String()+"\nas a quote", summaryOf(quote), want)
@@ -343,7 +343,7 @@ func (b *worldPair) readPayment(at federation.Region, id string) client.Payment 
 	return p
 }
 
-func (b *worldPair) comparePayment(what string, got secondopinion.PaymentSummary, want *secondopinion.Payment) {
+func (b *worldPair) comparePayment(what string, got refmodel.PaymentSummary, want *refmodel.Payment) {
 	b.t.Helper()
 	if got, want := got.String(), b.second.Summarize(want).String(); got != want {
 		b.t.Fatalf("\n%s\nanswered:           %s\nthe second opinion: %s", what, got, want)
@@ -359,18 +359,18 @@ func parseFen(s string) int {
 }
 
 // summaryOf reads an answer for comparison.
-func summaryOf(p client.Payment) secondopinion.PaymentSummary {
-	out := secondopinion.PaymentSummary{
+func summaryOf(p client.Payment) refmodel.PaymentSummary {
+	out := refmodel.PaymentSummary{
 		Status: p.Status, Held: parseFen(p.Held), Amount: parseFen(p.Amount), Captured: parseFen(p.Captured),
 		Refunded: parseFen(p.Refunded),
 		CashDue:  parseFen(p.CashDue),
 	}
 	for _, l := range p.Legs {
-		out.Legs = append(out.Legs, secondopinion.LegLine(
+		out.Legs = append(out.Legs, refmodel.LegLine(
 			l.GrantID, l.Status, parseFen(l.Amount), parseFen(l.Captured), parseFen(l.Refunded), l.LimitedBy))
 	}
 	for _, d := range p.Declines {
-		out.Declines = append(out.Declines, secondopinion.Decline{Grant: d.GrantID, Code: d.Code})
+		out.Declines = append(out.Declines, refmodel.Decline{Grant: d.GrantID, Code: d.Code})
 	}
 	return out
 }
@@ -389,7 +389,7 @@ func (b *worldPair) compareDecision() {
 	switch b.rng.IntN(4) {
 	case 0:
 		amount := b.rng.IntN(want.Held + 2)
-		body := object{"request_id": b.nextID("c"), "amount": secondopinion.FormatYuan(amount)}
+		body := object{"request_id": b.nextID("c"), "amount": refmodel.FormatYuan(amount)}
 		_, _, code = postJSON[client.Payment](b.world, at, path+"/confirm", body)
 		if problem = b.second.Confirm(want, amount); amount == 0 {
 			problem = "invalid_amount" // a malformed amount is refused before the state is checked
@@ -400,7 +400,7 @@ func (b *worldPair) compareDecision() {
 	default:
 		captured, _ := b.second.CaptureTotals(want)
 		amount := 1 + b.rng.IntN(captured+2)
-		body := object{"request_id": b.nextID("f"), "amount": secondopinion.FormatYuan(amount), "reason": "returned"}
+		body := object{"request_id": b.nextID("f"), "amount": refmodel.FormatYuan(amount), "reason": "returned"}
 		_, _, code = postJSON[client.Refund](b.world, at, path+"/refunds", body)
 		problem = b.second.Refund(want, amount)
 	}

@@ -10,8 +10,8 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/office"
 )
 
 // Platform is a platform with a signing key, registered at a region.
@@ -30,7 +30,7 @@ func (r *Region) RegisterPlatform(ctx context.Context, name string) (*Platform, 
 		return nil, err
 	}
 	p := &Platform{Name: name, KeyID: "key-" + name, Key: key, r: r}
-	_, err = r.Put(ctx, &office.RegisterPlatform{Platform: office.PlatformKey{
+	_, err = r.Put(ctx, &access.RegisterPlatform{Platform: access.PlatformKey{
 		ID: p.KeyID, Platform: name, Region: string(r.Code), Public: key.Public(), Roles: []string{"all"},
 	}})
 	return p, err
@@ -43,7 +43,7 @@ func (f *Federation) NewKey() (crypto.Private, error) { return f.Root.suite.Gene
 func (p *Platform) SignRequest(method, target string, body []byte) (ledger.Request, error) {
 	p.n++
 	at := p.r.clock().UTC().Truncate(time.Second)
-	s := &office.SignedRequest{
+	s := &access.SignedRequest{
 		Method: method, Target: target, Time: client.FormatTime(at), Nonce: fmt.Sprintf("nonce-%s-%08d", p.Name, p.n),
 		Body: p.r.Sealer.suite.Sum(body),
 	}
@@ -51,7 +51,7 @@ func (p *Platform) SignRequest(method, target string, body []byte) (ledger.Reque
 	var err error
 	s.Signature, err = p.Key.Sign([]byte(s.Method + "\n" + s.Target + "\n" + s.Time + "\n" + s.Nonce + "\n" +
 		hex.EncodeToString(s.Body[:]) + "\n"))
-	k.Auth = &office.RequestAuth{Key: p.KeyID, At: at, Attempt: uint64(p.n), Request: s} //nolint:gosec // counts from 1
+	k.Auth = &access.RequestAuth{Key: p.KeyID, At: at, Attempt: uint64(p.n), Request: s} //nolint:gosec // counts from 1
 	copy(k.Auth.Nonce[:], s.Nonce[len(s.Nonce)-16:])
 	return k, err
 }

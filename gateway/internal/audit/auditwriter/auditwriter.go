@@ -1,0 +1,206 @@
+// Package auditwriter brings a node's audit events into the region's audit log, and lets the leader sign checkpoints over
+// it.
+//
+// Events are gathered for a second. Equal ones become one line with a count, and the number of different ones is
+// bounded, so that a flood of refusals costs a bounded number of lines and nothing is lost without being counted. A
+// batch is one command, proposed by the node that saw the events, and proposed again with the same id until the log
+// has it: so each line is in the chain once, whoever leads. The node's ordinary log has each line at once; a crash
+// loses at most the second that was being gathered.
+package auditwriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/consensus"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/telemetry"
+)
+
+const (
+	gatherFor       = time.Second // one batch, of at most linesMax lines
+	retryFirst      = 250 * time.Millisecond
+	retryMax        = 5 * time.Second
+	proposeTimeout  = 10 * time.Second
+	stopTimeout     = time.Second // for the last attempt of a node that stops
+	checkpointEvery = time.Minute
+	checkpointLines = 1024 // a checkpoint is made at once when so many lines have none
+)
+
+// leadershipEvent is the line with which a leader begins: the first checkpoint of its time covers it.
+const leadershipEvent = "leadership_began"
+
+// errRefused: the command is in the log and had no effect.
+var errRefused = errors.New("auditwriter: refused")
+
+// Deps are what a Writer is made of; all are needed but Registerer.
+type Deps struct {
+	Region string
+	Node   string
+	Log    consensus.Log
+	Ledger *ledger.Ledger
+	Now    func() time.Time
+	Random func([]byte)
+	// Sign signs with the region's newest signing key and names it.
+	Sign       func(message []byte) (keyID string, signature []byte, err error)
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Writer gathers events and brings them into the log. Safe for concurrent use.
+type Writer struct {
+	deps   Deps
+	events *eventBatch
+	lines  *prometheus.CounterVec
+	waits  prometheus.Gauge
+}
+
+// New makes a Writer. It starts nothing.
+func New(d Deps) (*Writer, error) {
+	if d.Log == nil || d.Ledger == nil || d.Now == nil || d.Random == nil || d.Sign == nil || d.Logger == nil {
+		return nil, errors.New("auditwriter: not complete")
+	}
+	if d.Registerer == nil {
+		d.Registerer = prometheus.NewRegistry()
+	}
+	set := telemetry.NewMetricSet(d.Registerer)
+	a := &Writer{
+		deps: d, events: &eventBatch{node: d.Node, index: map[string]int{}, wake: make(chan struct{}, 1)},
+		lines: set.CounterVec("gongji_audit_events_total", "Events for the audit log, by event.", "event"),
+		waits: set.Gauge("gongji_audit_waits", "1 while a batch of the audit log cannot be brought into the region's log."),
+	}
+	telemetry.Declare(a.lines, knownEvents)
+	return a, set.Err()
+}
+
+// QueueEvent takes an event in, and does not block. event is a stable name of the program; the attributes operator,
+// object and result become fields of the line. No identity may stand in clear in any of them.
+func (a *Writer) QueueEvent(ctx context.Context, event string, attrs ...slog.Attr) {
+	a.lines.WithLabelValues(event).Inc()
+	if a.events.addEvent(a.deps.Now(), event, attrs) {
+		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", append(attrs, slog.String("event", event))...)
+	}
+}
+
+// Run brings lines in until ctx ends.
+func (a *Writer) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			a.proposeOnce(ctx, a.takeBatch()) // what is left when the node stops
+			return nil
+		case <-a.events.wake:
+		}
+		if leader.Pause(ctx, gatherFor); ctx.Err() == nil {
+			a.proposeBatch(ctx, a.takeBatch())
+		}
+	}
+}
+
+func (a *Writer) takeBatch() *access.WriteAudit {
+	c := &access.WriteAudit{Node: a.deps.Node, Lines: a.events.takeLines()}
+	a.deps.Random(c.Batch[:])
+	return c
+}
+
+// proposeBatch proposes one batch until the log has it.
+func (a *Writer) proposeBatch(ctx context.Context, c *access.WriteAudit) {
+	if len(c.Lines) == 0 {
+		return
+	}
+	for wait := retryFirst; ; wait = min(2*wait, retryMax) {
+		err := a.propose(ctx, c)
+		if err == nil {
+			a.waits.Set(0)
+			return
+		}
+		a.waits.Set(1)
+		if leader.Pause(ctx, wait); ctx.Err() != nil {
+			a.proposeOnce(ctx, c)
+			return
+		}
+	}
+}
+
+// proposeOnce proposes a batch once, if there is a leader.
+func (a *Writer) proposeOnce(ctx context.Context, c *access.WriteAudit) {
+	lead, _ := a.deps.Log.Leadership()
+	if len(c.Lines) == 0 || lead.LeaderID == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	if err := a.propose(ctx, c); err != nil {
+		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "the last lines of the audit log stand in this log only",
+			slog.Int("lines", len(c.Lines)), slog.String("error", err.Error()))
+	}
+}
+
+func (a *Writer) propose(ctx context.Context, c state.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	o, err := leader.Propose(ctx, a.deps.Log, c)
+	if err == nil && o.Code != "" {
+		err = fmt.Errorf("%w: %s", errRefused, o.Code)
+	}
+	return err
+}
+
+// RunCheckpoints signs checkpoints whenever this node leads, until ctx ends. A leader begins with a line that says so,
+// which its first checkpoint covers.
+func (a *Writer) RunCheckpoints(ctx context.Context) error {
+	return leader.Run(ctx, a.deps.Log, func(ctx context.Context) error {
+		a.QueueEvent(ctx, leadershipEvent)
+		leader.Pause(ctx, 2*gatherFor) // the line stands in the log by then
+		for began := true; ctx.Err() == nil; began = false {
+			if err := a.signCheckpoint(ctx, began); err != nil && ctx.Err() == nil {
+				a.deps.Logger.LogAttrs(ctx, leader.JudgeError(err), "the audit log was not signed", slog.Any("error", err))
+			}
+			leader.Pause(ctx, checkpointEvery/12)
+		}
+		return nil
+	})
+}
+
+// signCheckpoint signs the chain where it stands, if enough lines or enough time have passed since the last one, or a
+// leader has begun.
+func (a *Writer) signCheckpoint(ctx context.Context, began bool) error {
+	var head access.AuditHead
+	var oldest time.Time // of the lines without a checkpoint
+	err := a.deps.Log.Read(ctx, func(r consensus.Reader) error {
+		v := a.deps.Ledger.View(r)
+		var failed error
+		if head, failed = v.AuditHead(); failed != nil || head.Number == head.Checkpointed {
+			return failed
+		}
+		return v.AuditLines(head.Checkpointed+1, func(e *auditlog.Entry) bool {
+			oldest = e.Line.At
+			return false
+		})
+	})
+	now := a.deps.Now()
+	due := began || head.Number-head.Checkpointed >= checkpointLines || now.Sub(oldest) >= checkpointEvery
+	if err != nil || head.Number == head.Checkpointed || !due {
+		return err
+	}
+	p := auditlog.Checkpoint{
+		Region: a.deps.Region, Number: head.Number, Digest: head.Digest, At: now.UTC().Truncate(time.Microsecond),
+	}
+	if p.KeyID, p.Signature, err = a.deps.Sign(p.Message()); err != nil {
+		return err
+	}
+	err = a.propose(ctx, &access.KeepCheckpoint{Checkpoint: p})
+	if errors.Is(err, errRefused) {
+		return nil // another leader's newer one came first
+	}
+	return err
+}

@@ -1,0 +1,306 @@
+package spreadsheet
+
+// This file reads the values of cells as a spreadsheet shows them: texts, identifiers and amounts.
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/shopspring/decimal"
+	"github.com/xuri/excelize/v2"
+	"golang.org/x/text/unicode/norm"
+
+	"gongji/gateway/internal/domain/money"
+)
+
+// exactDigits is how many digits of a number a spreadsheet keeps.
+const exactDigits = 15
+
+type cellFlags uint16
+
+const (
+	flagNumber cellFlags = 1 << iota // stored as a number
+	flagText                         // stored or marked as text, so no spreadsheet has changed it
+	flagDate
+	flagError
+	flagNoResult // a formula without a stored result
+	flagStruck
+	flagRed
+	flagRepeated // the value of a merged range that begins in a row above
+	flagCovered  // hidden by a merged range that begins in a column to the left
+)
+
+func (f *cellFlags) set(flag cellFlags, on bool) {
+	if on {
+		*f |= flag
+	}
+}
+
+// rawCell is a cell as the file stores it.
+type rawCell struct {
+	text   string
+	format *numberFormat // nil outside a workbook
+	flags  cellFlags
+}
+
+func (c rawCell) is(flags cellFlags) bool { return c.flags&flags != 0 }
+
+func (c rawCell) isEmpty() bool { return isBlankText(c.text) && !c.is(flagNoResult) }
+
+func (c rawCell) isDate() bool { return c.is(flagDate) || c.is(flagNumber) && c.section().date }
+
+// Cell is one cell as a spreadsheet shows it, without blanks around it.
+type Cell struct {
+	Row     int
+	Column  string
+	Heading string
+	Text    string
+
+	raw    rawCell
+	column *column // nil if the file has no such column
+}
+
+// isBlank also takes what looks like a blank: full-width and no-break blanks, and characters without a width.
+func isBlank(r rune) bool {
+	return unicode.IsSpace(r) ||
+		r >= utf8.RuneSelf && strings.ContainsRune("\u200b\u200c\u200d\u2060\ufeff\u3164\u00ad", r)
+}
+
+func isBlankText(s string) bool { return strings.TrimFunc(s, isBlank) == "" }
+
+// cleanText removes blanks and the marks that force a value to be text: an apostrophe, or ="…". It reports whether
+// there was such a mark.
+func cleanText(text string) (string, bool) {
+	s := strings.TrimFunc(text, isBlank)
+	if len(s) > 2 && strings.HasPrefix(s, `="`) && strings.Index(s[2:], `"`) == len(s)-3 {
+		return strings.TrimFunc(s[2:len(s)-1], isBlank), true
+	}
+	if first, size := utf8.DecodeRuneInString(s); len(s) > size && strings.ContainsRune("'`‘’＇", first) {
+		return strings.TrimFunc(s[size:], isBlank), true
+	}
+	return s, strings.Contains(text, "\t")
+}
+
+// Refuse makes the RowError of this cell.
+func (c Cell) Refuse(reason, fix Words) *RowError {
+	return &RowError{Row: c.Row, Column: c.Column, Heading: c.Heading, Found: c.valueKind(), Reason: reason, Fix: fix}
+}
+
+// Empty tells whether nothing stands there.
+func (c Cell) Empty() bool { return c.Text == "" }
+
+// Omitted reports whether the cell is empty or has a dash, a slash or 无 in place of a value.
+func (c Cell) Omitted() bool { return isDash(c.Text) || c.Text == "无" }
+
+// Lost reports whether the cell has a formula's error, or a formula without a result, in place of its value.
+func (c Cell) Lost() bool { return c.raw.is(flagNoResult) || c.isError() }
+
+var (
+	scientific = regexp.MustCompile(`^[0-9]([.,][0-9]+[eE][+-]?|[eE]\+)[0-9]{1,3}$`)
+	storedForm = regexp.MustCompile(`^-?[0-9]{0,40}\.?[0-9]{1,40}([eE][+-]?[0-9]{1,2})?$`)
+	errorValue = regexp.MustCompile(
+		`^(#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|CALC!|#+)|Err:5[0-9][0-9]$)`)
+	// reformatted is what a spreadsheet makes of a number such as 11-3 or 1234 when it saves it as text.
+	reformatted = regexp.MustCompile(`^([0-9]{4}/[0-9]{1,2}/[0-9]{1,2}|[0-9]{1,2}/[0-9]{1,2}/[0-9]{4}|` +
+		`[0-9]{4}年[0-9]{1,2}月|([0-9]{4}年)?[0-9]{1,2}月[0-9]{1,2}日|[0-9]{1,2}-` + months + `(-[0-9]{2})?|` +
+		months + `-[0-9]{2}|[0-9]+\.00?|[0-9]{1,3}(,[0-9]{3})+(\.00)?)$`)
+)
+
+const months = `(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
+
+func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+
+// isNumber reports whether the cell has a number in E notation, such as 1.10101E+17.
+func (c Cell) isNumber() bool {
+	return strings.ContainsAny(c.Text, "eEＥ") && scientific.MatchString(norm.NFKC.String(c.Text))
+}
+
+func (c Cell) isError() bool {
+	return c.raw.is(flagError) || !c.Empty() && (c.Text[0] == '#' || c.Text[0] == 'E') && errorValue.MatchString(c.Text)
+}
+
+// endsInRoundedZeros reports whether a long number has only zeros after the digits that a spreadsheet keeps.
+func endsInRoundedZeros(s string) bool {
+	return len(s) > exactDigits && isDigits(s) && strings.Trim(s[exactDigits:], "0") == ""
+}
+
+// valueKind says what kind of value the cell has, without quoting more than its length.
+func (c Cell) valueKind() Words {
+	count := strconv.Itoa(utf8.RuneCountInString(c.Text))
+	switch {
+	case c.raw.is(flagNoResult):
+		return Words{"a formula", "公式"}
+	case c.Text == "":
+		return Words{"nothing", "空"}
+	case c.isError():
+		return Words{"an error of the spreadsheet", "表格公式错误"}
+	case c.raw.isDate():
+		return Words{"a date", "日期"}
+	case c.isNumber():
+		return Words{"a number like 1.10101E+17", "形如1.10101E+17的数字"}
+	case isDigits(c.Text):
+		return Words{count + " digits", count + "位数字"}
+	}
+	return Words{count + " characters", count + "个字符"}
+}
+
+// checkReadable rejects a cell whose value is lost or too long, whatever is expected there.
+func (c Cell) checkReadable() error {
+	switch {
+	case c.raw.is(flagNoResult):
+		return c.Refuse(Words{"the formula has no stored result", "公式没有保存计算结果"},
+			Words{"open the file in a spreadsheet, recalculate and save it", "请用表格软件打开文件，重新计算后保存"})
+	case c.isError():
+		return c.Refuse(Words{"a formula gives no value", "公式没有结果"},
+			Words{"fix it, or paste the values", "请修正公式，或粘贴为数值"})
+	case strings.ContainsRune(c.Text, utf8.RuneError):
+		return c.Refuse(Words{"a character was lost when the file was saved", "保存文件时有字符丢失"},
+			Words{"save it as .xlsx, or as CSV in UTF-8", "请另存为.xlsx或“CSV UTF-8”"})
+	case len(c.Text) > CellMax && utf8.RuneCountInString(c.Text) > CellMax:
+		return c.Refuse(Words{"the cell is too long", "单元格内容过长"}, Words{"shorten it", "请缩短内容"})
+	}
+	return nil
+}
+
+// shown returns the text that a spreadsheet shows for a cell that is not an amount. Errors: a *RowError if the format
+// makes something else of the value.
+func (c Cell) shown() (string, error) {
+	s, text := c.raw.section(), c.Text
+	if c.Empty() {
+		return "", nil
+	}
+	if c.raw.is(flagNumber) && storedForm.MatchString(text) {
+		d, err := decimal.NewFromString(text)
+		if err != nil {
+			return text, c.shownOtherwise()
+		}
+		text = d.Round(int32(max(exactDigits-d.NumDigits()-int(d.Exponent()), 0))).String()
+		if c.column.use.Kind == Remarks && s.date {
+			return dateText(d, text), nil
+		}
+		if len(d.Truncate(0).String()) > exactDigits && c.column.use.Kind != Remarks {
+			return text, c.lostDigits()
+		}
+	}
+	switch {
+	case c.column.use.Kind == Remarks:
+	case c.raw.isDate():
+		return text, c.Refuse(Words{"the spreadsheet has turned the value into a date", "表格软件已把该值变成日期"}, fixDigits())
+	case s.changesValue(), c.raw.is(flagNumber) && !s.general && !isDigits(text):
+		return text, c.shownOtherwise()
+	}
+	return s.show(text), nil
+}
+
+// dateText returns the day of a spreadsheet's serial number, or otherwise if it is none.
+func dateText(serial decimal.Decimal, otherwise string) string {
+	day, err := excelize.ExcelDateToTime(serial.InexactFloat64(), false)
+	if err != nil {
+		return otherwise
+	}
+	return day.Format("2006-01-02")
+}
+
+func fixDigits() Words {
+	return Words{"format the column as text and take the values from the source again", "请把该列设为“文本”格式，并从原始数据重新导入"}
+}
+
+func (c Cell) lostDigits() error {
+	return c.Refuse(Words{
+		"a spreadsheet took the number for an amount (E notation or 15 digits), and its last digits are lost",
+		"表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失",
+	}, fixDigits())
+}
+
+func (c Cell) shownOtherwise() error {
+	return c.Refuse(Words{
+		"the cell's number format shows another value, unit or currency than the cell stores",
+		"单元格的数字格式使显示的数值、单位或币种与实际存储的不同",
+	}, Words{"set the format to General and check the value", "请把格式设为“常规”并核对数值"})
+}
+
+// placeholders are what programs and people write for a missing value.
+var placeholders = []string{"n/a", "na", "nan", "null", "none", `\n`, "-", "--", "—", "/", "无"}
+
+// checkIdentifier rejects a number that a spreadsheet has changed. A long number that ends in zeros may be rounded or
+// right: the column remembers it, and the other numbers decide at the end of the file.
+func (c Cell) checkIdentifier() error {
+	switch {
+	case c.isNumber():
+		return c.lostDigits()
+	case slices.Contains(placeholders, strings.ToLower(c.Text)):
+		return c.Refuse(Words{"this is a placeholder for a missing number", "这是表示缺失的占位文字，不是号码"},
+			Words{"write the number, or leave the cell empty", "请填写号码，或留空"})
+	case !isDigits(c.Text) && isVoidMark(fold(c.Text), false):
+		return c.Refuse(voidReason(), Words{"delete the row, or the mark", "请删除本行，或删去该标记"})
+	case !c.raw.is(flagText) && strings.ContainsAny(c.Text, "/.,年月JFMASOND") && reformatted.MatchString(c.Text):
+		return c.Refuse(Words{"a spreadsheet has turned the number into a date or an amount", "表格软件已把号码变成日期或金额的形式"},
+			Words{fixDigits().EN + "; if it is right, put an apostrophe (') before it", fixDigits().ZH + "；如无误，请在前面加半角单引号（'）"})
+	case len(c.Text) <= exactDigits || !isDigits(c.Text):
+	case !endsInRoundedZeros(c.Text):
+		c.column.hasExact = true
+	case !c.raw.is(flagText) && c.column.rounded.Row == 0:
+		c.column.rounded = c
+	}
+	return nil
+}
+
+// Amount reads money as offices write it (4084, 4,084.10, ¥4084.10, 4084.10元), in the unit of the column's heading.
+// Errors: a *RowError.
+func (c Cell) Amount() (money.Amount, error) {
+	a, err := c.signedAmount()
+	if a < 0 {
+		return 0, c.Refuse(Words{"the amount is below zero", "金额小于零"},
+			Words{"check the row, and write the amount without a sign or brackets", "请核对本行，金额不带负号或括号"})
+	}
+	return a, err
+}
+
+var yuanSigns = regexp.MustCompile(`^([¥￥元\s\p{Zs}]|人民币|CNY|RMB)*$`)
+
+func (c Cell) signedAmount() (money.Amount, error) {
+	s, text, shift := c.raw.section(), norm.NFKC.String(c.Text), int32(0)
+	if c.column != nil {
+		shift = unitShifts[c.column.unit]
+	}
+	a, err := money.ParseOfficeUnit(text, shift)
+	switch literal := s.before + s.after; {
+	case c.Empty():
+		return 0, c.Refuse(Words{"an amount is missing", "缺少金额"}, Words{"write 0.00 for nothing", "没有金额请填0.00"})
+	case c.raw.isDate():
+		return 0, c.Refuse(Words{"the cell has a date, not an amount", "单元格中是日期，不是金额"},
+			Words{"set the format to General and enter the amount again", "请把格式设为“常规”并重新输入金额"})
+	case s.changesValue(), literal != "" && !c.isOwnUnit(literal, shift):
+		return 0, c.shownOtherwise()
+	case !c.raw.is(flagNumber) && c.isNumber() && !hasPlaces(text, 2+shift):
+		return 0, c.Refuse(Words{"the amount is in E notation, so digits may be lost", "金额是科学计数法，末尾数字可能已丢失"},
+			Words{"take it from the source again, and write it as 4084.00", "请从原始数据重新取得，并写成4084.00"})
+	case err != nil && shift != 0:
+		return 0, c.Refuse(Words{"this is not a plain number of whole fen in the heading's unit", "按表头的单位，这不是精确到分的纯数字"},
+			Words{"check the amount and the unit", "请核对金额和单位"})
+	case err != nil:
+		return 0, c.Refuse(Words{"this is no amount in yuan with at most two places", "不是最多两位小数的金额（元）"},
+			Words{"write it as 4084.00; if a formula gives more places, use ROUND(…, 2)", "请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)"})
+	case !s.general && !decimal.New(a.Fen(), int32(s.places())-2-shift).IsInteger():
+		return 0, c.shownOtherwise()
+	}
+	return a, nil
+}
+
+// isOwnUnit reports whether the literal text of a number format only repeats the unit of the column.
+func (c Cell) isOwnUnit(literal string, shift int32) bool {
+	if shift == 0 {
+		return yuanSigns.MatchString(literal)
+	}
+	return isBlankText(strings.Replace(literal, c.column.unit, "", 1))
+}
+
+// hasPlaces reports whether a number in E notation spells out at least so many decimal places.
+func hasPlaces(text string, places int32) bool {
+	d, err := decimal.NewFromString(text)
+	return err == nil && -d.Exponent() >= places
+}

@@ -1,0 +1,259 @@
+// Package spreadsheet reads the tables that offices save: CSV and tab-separated text in the encodings of package
+// charset, and XLSX workbooks. It gives them as a stream of rows in bounded memory, however long they are.
+//
+// The caller says which columns it needs and by which headings people know them. Nothing else in the file is ignored
+// silently: titles, notes, other columns and other sheets are searched for what would change the meaning of a row (a
+// unit, a direction, a mark that voids it), totals are checked, and About lists what was not used.
+//
+// A row that cannot be accepted is a RowError with row, column, cause and fix, in English and Chinese. Rows and columns
+// are numbered as a spreadsheet shows them. An error never quotes a cell, which may hold somebody's identity.
+package spreadsheet
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// Bounds of one file. A spreadsheet itself ends at 1,048,576 rows.
+const (
+	FileMax    = 1 << 30   // bytes of the file
+	RowsMax    = 2_000_000 // rows of a text
+	CellMax    = 32_767    // characters of a cell, as spreadsheets have it
+	headerRows = 50        // rows in which the header is looked for
+)
+
+// ErrFile: the file as a whole cannot be read as a table. The text says why and what to do, in both languages.
+var ErrFile = errors.New("officefile: the file cannot be read as a table")
+
+// ColumnKind says what a column holds.
+type ColumnKind int
+
+// The kinds of columns.
+const (
+	Plain      ColumnKind = iota
+	Amounts               // money: the heading may have a unit, and totals are checked
+	Identifier            // a number of which every digit counts
+	Remarks               // free text, which is searched for marks that void the row
+)
+
+// Column is a column that the caller needs.
+type Column struct {
+	Name     string   // by which Row.Cell finds it
+	Headings []string // how people write it above the column; case, blanks and punctuation do not count
+	Also     []string // headings that count only if the file has none of Headings
+	Rivals   []string // of an amount: a column with one of these words in its heading must repeat the amount
+	Kind     ColumnKind
+	Optional bool   // a file without it is good
+	Codes    []Code // the values that Row.Code accepts
+	Default  string // the code of rows that have none; it makes the column optional
+}
+
+// Choice is what the user has decided about a file.
+type Choice struct {
+	Sheet  string   // of a workbook; "": the only one that has a list
+	Ignore []string // headings or letters of columns that do not affect the rows, whatever they contain
+}
+
+// Options say what to look for.
+type Options struct {
+	Choice
+
+	Columns []Column
+	Foreign func(Row) bool // reports rows that do not concern the caller: they are only added to totals; may be nil
+}
+
+// source gives the rows of a file one after another. io.EOF ends it. A *RowError is about one row, and the next one can
+// be read. The cells are valid until the next call.
+type source interface {
+	nextRow() (rawRow, error)
+}
+
+// Table is an open file. Not for concurrent use.
+type Table struct {
+	file    io.Closer
+	source  source
+	options Options
+	layout  layout
+	about   About
+
+	problem   error    // why the table cannot be read
+	hasList   bool     // the first rows look like a list, even if the header is incomplete
+	otherUnit unitNote // the first unit other than yuan in the first rows
+
+	ahead   []readRow       // rows that were read while looking for the header
+	known   map[string]bool // the rows of title and header, which a printed list repeats on each page
+	inNotes bool            // the previous row was a note
+	totals  totals
+	waiting []error // problems that Next has yet to return
+	ended   bool
+}
+
+// Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and fix, the file system's.
+func Open(path string, o Options) (*Table, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, fmt.Errorf("officefile: %w", err)
+	}
+	if !info.Mode().IsRegular() {
+		return nil, fileError("it is not a file", "这不是文件")
+	}
+	if info.Size() > FileMax {
+		return nil, fileError("it is larger than 1 GiB: split it", "文件超过1 GiB：请拆分")
+	}
+	head, err := readHead(path)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(bytes.TrimSpace(head)) == 0:
+		return nil, fileError("it is empty", "文件为空")
+	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
+		return openWorkbook(path, o)
+	}
+	if err = notATable(head); err != nil {
+		return nil, err
+	}
+	return openText(path, o)
+}
+
+func readHead(path string) ([]byte, error) {
+	f, err := os.Open(filepath.Clean(path))
+	if err != nil {
+		return nil, fmt.Errorf("officefile: %w", err)
+	}
+	head := make([]byte, 512)
+	n, err := io.ReadFull(f, head)
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return head[:n], errors.Join(err, f.Close())
+}
+
+var (
+	markupStart = regexp.MustCompile(`^<[a-z!?]`)
+	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
+)
+
+// notATable refuses files that have a spreadsheet's name or icon but another format, and names the format.
+func notATable(head []byte) error {
+	text := strings.ToLower(strings.TrimLeft(string(bytes.TrimPrefix(head, []byte("\xef\xbb\xbf"))), " \t\r\n"))
+	switch {
+	case bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1")):
+		return fileError("it is an old workbook (.xls, .et) or has a password: save it as .xlsx without a password",
+			"这是旧版工作簿（.xls、.et）或加密文件：请另存为不带密码的.xlsx")
+	case markupStart.MatchString(text):
+		return fileError("it is a web page or XML, whatever its name: open it in a spreadsheet and save it as .xlsx",
+			"文件内容是网页或XML（与扩展名不符）：请用表格软件打开并另存为.xlsx")
+	case strings.HasPrefix(text, "%pdf"):
+		return fileError("it is a PDF: ask for the table itself", "这是PDF文件：请索取原始表格")
+	case jsonStart.MatchString(text):
+		return fileError("it is JSON, not a table", "这是JSON文件，不是表格")
+	}
+	return nil
+}
+
+// fileError is an ErrFile in both languages.
+func fileError(en, zh string) error { return fmt.Errorf("%w: %s / %s", ErrFile, en, zh) }
+
+// Next returns the next row of the list. Errors: io.EOF at the end; a *RowError for a row that cannot be accepted,
+// after which Next continues; all others end the reading. Some problems, such as a wrong total, are found only after
+// the rows that they concern, so a caller reads the whole file before it acts on any row.
+func (t *Table) Next() (Row, error) {
+	for len(t.waiting) == 0 {
+		if t.ended {
+			return Row{}, io.EOF
+		}
+		raw, err := t.nextRaw()
+		switch {
+		case errors.Is(err, io.EOF):
+			t.finish()
+		case err != nil:
+			t.totals.spoil()
+			return Row{Number: raw.number}, err
+		case !t.skipRow(raw):
+			row, wrong := t.makeRow(raw)
+			if !t.isForeign(row) {
+				t.totals.add(row, wrong == nil)
+				return row, wrong
+			}
+			if !t.hasAmount(raw) {
+				t.report(t.checkNote(raw))
+			}
+			t.totals.add(row, true)
+			t.about.Foreign.Add(raw.number)
+		}
+	}
+	err := t.waiting[0]
+	t.waiting = t.waiting[1:]
+	return Row{}, err
+}
+
+func (t *Table) nextRaw() (rawRow, error) {
+	if len(t.ahead) == 0 {
+		return t.source.nextRow()
+	}
+	r := t.ahead[0]
+	t.ahead = t.ahead[1:]
+	return r.rawRow, r.err
+}
+
+// report queues a problem for Next; nil is none.
+func (t *Table) report(err error) {
+	if err != nil {
+		t.waiting = append(t.waiting, err)
+	}
+}
+
+// finish makes the checks that need the whole file.
+func (t *Table) finish() {
+	t.ended = true
+	t.checkLeadingTotal(&t.totals.section)
+	t.checkLeadingTotal(&t.totals.all)
+	for i := range t.layout.columns {
+		c := &t.layout.columns[i]
+		if c.firstEmpty > 0 && c.hasValues {
+			t.report(c.rowError(c.firstEmpty,
+				Words{"the cell is empty, although the column confirms other rows", "该列确认了其他行，本行却为空"}, c.fixMeaning()))
+		}
+		if c.rounded.Row > 0 && !c.hasExact {
+			t.report(c.rounded.Refuse(Words{
+				"all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
+				"本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",
+			}, Words{
+				fixDigits().EN + "; if the number is right, put an apostrophe (') before it",
+				fixDigits().ZH + "；如号码无误，请在其前面加半角单引号（'）",
+			}))
+		}
+	}
+}
+
+// Each opens a file, visits each of its rows, and closes it. What visit refuses of a row, and rows that cannot be read,
+// go into refusals, so that all is reported at once. A row with one unreadable cell is still visited, with Refused
+// set, to find its other errors. Other errors of visit end the reading.
+func Each(path string, o Options, refusals *Refusals, visit func(Row) error) (About, error) {
+	table, err := Open(path, o)
+	if err != nil {
+		return About{}, err
+	}
+	for {
+		row, err := table.Next()
+		if err == nil || row.Refused && refusals.Add(err) {
+			err = visit(row)
+		}
+		if errors.Is(err, io.EOF) {
+			return table.About(), table.Close()
+		}
+		if err != nil && !refusals.Add(err) {
+			return table.About(), errors.Join(err, table.Close())
+		}
+	}
+}
+
+// Close ends the reading.
+func (t *Table) Close() error { return t.file.Close() }

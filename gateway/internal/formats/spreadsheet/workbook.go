@@ -1,0 +1,173 @@
+package spreadsheet
+
+// This file opens a workbook (.xlsx) and chooses the sheet to read.
+
+import (
+	"archive/zip"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Limits of a workbook. It is a zip archive, so a small file can unpack to a huge one.
+const (
+	unpackedMax = 2 << 30  // bytes of all parts
+	partMax     = 64 << 20 // bytes of a part that is parsed as a whole
+	ratioMax    = 200      // no spreadsheet compresses a part larger than ratioFrom more tightly
+	ratioFrom   = 16 << 20 // bytes
+	partsMax    = 10_000
+	sheetsMax   = 256 // that are open at a time
+)
+
+func openWorkbook(path string, o Options) (*Table, error) {
+	z, err := zip.OpenReader(path)
+	if err != nil {
+		return nil, errDamaged()
+	}
+	b, err := readWorkbook(z.File)
+	if err != nil {
+		return nil, errors.Join(err, z.Close())
+	}
+	t, err := b.chooseSheet(o)
+	if err != nil {
+		return nil, errors.Join(err, z.Close())
+	}
+	t.file = z
+	return t, nil
+}
+
+// chooseSheet opens the sheet that the caller named, or else the only visible one that has a list.
+func (b *workbook) chooseSheet(o Options) (*Table, error) {
+	var tables []*Table
+	var unused, names []string
+	for _, s := range b.sheets {
+		name := quoteName(s.Name)
+		names = append(names, name)
+		switch {
+		case o.Sheet == "" && s.isHidden():
+			unused = append(unused, name+" (hidden / 隐藏)")
+		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet):
+			unused = append(unused, name)
+		case len(tables) == sheetsMax:
+			return nil, fileError("it has more than 256 sheets: name one with --sheet", "工作表超过256个：请用 --sheet 指定其一")
+		default:
+			t, err := b.openSheet(s, o)
+			if err != nil {
+				return nil, err
+			}
+			tables = append(tables, t)
+		}
+	}
+	if len(tables) == 0 {
+		all := strings.Join(names, ", ")
+		return nil, fileError("it has no such sheet: use --sheet with one of "+all, "没有这个工作表：请用 --sheet 指定其一："+all)
+	}
+	best := slices.MaxFunc(tables, func(x, y *Table) int { return x.rank() - y.rank() })
+	if best.problem != nil {
+		return nil, best.problem
+	}
+	for _, t := range tables {
+		if t == best {
+			continue
+		}
+		if err := best.checkOtherSheet(t); err != nil {
+			return nil, err
+		}
+		unused = append(unused, quoteName(t.about.Sheet))
+	}
+	best.about.UnusedSheets = unused
+	return best, nil
+}
+
+// openSheet opens a sheet and looks for its header. The table may have a problem.
+func (b *workbook) openSheet(entry sheetEntry, o Options) (*Table, error) {
+	s, err := b.newSheetSource(entry)
+	if err != nil {
+		return nil, err
+	}
+	t := &Table{source: s, options: o, about: About{Format: "XLSX", Sheet: entry.Name}}
+	if err = t.findHeader(); err == nil && t.problem == nil {
+		t.problem = t.checkSheet(s)
+	}
+	return t, err
+}
+
+// checkSheet checks what a sheet has outside its cells.
+func (t *Table) checkSheet(s *sheetSource) error {
+	name := quoteName(t.about.Sheet)
+	for i := range t.layout.columns {
+		c := &t.layout.columns[i]
+		if c.hidden = s.isHiddenColumn(i); c.hidden && c.use != nil {
+			return c.headingError(t.about.HeaderRow, Words{"the column is hidden", "该列已隐藏"},
+				Words{"unhide and check it, or delete it", "请取消隐藏并核对，或删除该列"})
+		}
+	}
+	if s.mayStrike {
+		return fileError("conditional formatting can strike through rows of sheet "+name+
+			": delete the rows that do not count, and clear the rule",
+			"工作表"+name+"的条件格式会给部分行加删除线：请删除不应处理的行，并清除该规则")
+	}
+	for _, text := range append(s.notes, t.about.Sheet) {
+		if reason, fix := t.judgeNote(text); reason.EN != "" {
+			return fileError("in the name, a text box or the page header of sheet "+name+", "+reason.EN+": "+fix.EN,
+				"工作表"+name+"的名称、文本框或页眉页脚中，"+reason.ZH+"："+fix.ZH)
+		}
+	}
+	return nil
+}
+
+// checkOtherSheet returns an error if another visible sheet has rows that would be left out, or states another unit.
+func (t *Table) checkOtherSheet(other *Table) error {
+	a, b := quoteName(t.about.Sheet), quoteName(other.about.Sheet)
+	if other.hasList {
+		return fileError("several sheets have a list, "+a+" and "+b+": read one at a time with --sheet NAME",
+			"有多个工作表包含数据（"+a+"、"+b+"）：请用 --sheet 名称 逐个读取")
+	}
+	if other.otherUnit.name != "" && !t.layout.hasUnit(other.otherUnit.name) {
+		where := strconv.Itoa(other.otherUnit.row)
+		return fileError("row "+where+" of sheet "+b+" gives the unit "+other.otherUnit.name+": "+fixUnit().EN+
+			", or use --sheet "+a+" if it does not apply", "工作表"+b+"第"+where+"行注明单位为"+other.otherUnit.name+"："+
+			fixUnit().ZH+"；如与名单无关，请使用 --sheet "+a)
+	}
+	return nil
+}
+
+func errDamaged() error {
+	return fileError("it is corrupted or not an .xlsx workbook: open it in a spreadsheet and save it as .xlsx",
+		"文件已损坏或不是.xlsx工作簿：请用表格软件打开并另存为.xlsx")
+}
+
+func errTooLarge() error {
+	return fileError("the workbook unpacks to more than a table can have: copy the table alone into a new one",
+		"工作簿解压后过大：请只把表格复制到新工作簿")
+}
+
+// checkParts checks the sizes and checksums of all parts, so that a corrupted file cannot pass for a shorter list.
+func checkParts(parts []*zip.File) error {
+	if len(parts) > partsMax {
+		return errTooLarge()
+	}
+	var all uint64
+	for _, p := range parts {
+		name, size := partKey(p.Name), p.UncompressedSize64
+		all += min(size, unpackedMax+1)
+		switch {
+		case name == "mimetype", name == "xl/workbook.bin":
+			return fileError("it is another kind of workbook (.ods, .xlsb): save it as .xlsx",
+				"这是其他格式的工作簿（.ods、.xlsb）：请另存为.xlsx")
+		case all > unpackedMax, size > ratioFrom && size/ratioMax > p.CompressedSize64:
+			return errTooLarge()
+		}
+		r, err := p.Open()
+		if err != nil {
+			return errDamaged()
+		}
+		_, err = io.Copy(io.Discard, io.LimitReader(r, unpackedMax))
+		if errors.Join(err, r.Close()) != nil {
+			return errDamaged()
+		}
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+// Package access is the part of a region's state that knows no payment: who its operators are and what two of them have
+// agreed on, which platforms may speak to it, and the audit log, whose lines are chained.
+//
+// Its commands are applied by package ledger, which lists them with its own.
+package access
+
+//go:generate go run ../../support/record/recordgen .
+
+import (
+	"time"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Office is the office with the command that is being applied to it.
+type Office struct {
+	*state.Tx
+
+	Platforms        map[string]*PlatformKey // by key id; never changed, only replaced
+	PlatformsChanged bool                    // since the ledger published them
+
+	self   string // the region
+	hash   federation.Hash
+	decode func(command []byte) (state.Command, error)
+	apply  func(now time.Time, c state.Command) state.Outcome
+
+	nonces    nonceIndex
+	audit     *state.Table[AuditHead]
+	operators *state.Table[OperatorRecord]
+	sessions  *state.Table[SessionRecord]
+	acts      *state.Table[ActRecord]
+}
+
+// New makes the office of a region. decode and apply are for the commands that an operator's command carries: any of
+// the state machine's.
+func New(
+	x *state.Tx, self string, hash federation.Hash, decode func(command []byte) (state.Command, error),
+	apply func(now time.Time, c state.Command) state.Outcome,
+) *Office {
+	return &Office{
+		Tx: x, self: self, hash: hash, decode: decode, apply: apply, nonces: newNonceIndex(),
+		audit:     state.NewTable[AuditHead](x, state.KeyAudit, 2),
+		operators: state.NewTable[OperatorRecord](x, state.KeyOperator, OperatorsMax),
+		sessions:  state.NewTable[SessionRecord](x, state.KeySession, OperatorsMax),
+		acts:      state.NewTable[ActRecord](x, state.KeyAct, ActsMax),
+	}
+}
+
+// Reset reads what is kept in memory from another state.
+func (x *Office) Reset(r consensus.Reader) error {
+	err := x.Tx.Reset(r)
+	if err != nil {
+		return err
+	}
+	if x.Platforms, err = state.ReadAll[PlatformKey](r, state.KeyPlatform); err != nil {
+		return err
+	}
+	x.nonces, err = readNonces(r)
+	return err
+}

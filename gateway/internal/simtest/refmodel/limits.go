@@ -1,0 +1,179 @@
+package refmodel
+
+// amountInUse is how much a hold counts towards every limit: the held amount while it is open, afterwards what was
+// captured and not refunded, nothing once it was released.
+func (h *Hold) amountInUse() int {
+	switch h.State {
+	case "placed":
+		return h.Amount
+	case "captured":
+		return h.Captured - h.Refunded
+	default:
+		return 0
+	}
+}
+
+// Balance is what was paid in, less what was captured, plus what was refunded.
+func (w *World) Balance(person string) int {
+	sum := w.Persons[person].Paid
+	for _, h := range w.Holds {
+		if h.Payer == person && h.State == "captured" {
+			sum = sum - h.Captured + h.Refunded
+		}
+	}
+	return sum
+}
+
+// AmountOnHold is the amount that is held on an account, by holds and by virtual limits.
+func (w *World) AmountOnHold(person string) int {
+	sum := 0
+	for _, h := range w.Holds {
+		if h.Payer == person && h.State == "placed" {
+			sum += h.Amount
+		}
+	}
+	for _, g := range w.Grants { // the unused part of virtual limits is held too
+		if g.Payer == person {
+			sum += g.Left
+		}
+	}
+	return sum
+}
+
+// OpenYear is open for other packages.
+func (w *World) OpenYear(person string) { w.openYear(person) }
+
+// openYear stores the balance with which a year of an account begins, unless the year has been opened.
+func (w *World) openYear(person string) {
+	p := w.Persons[person]
+	if _, ok := p.Opening[w.year()]; !ok {
+		p.Opening[w.year()] = w.Balance(person)
+	}
+}
+
+// yearOpening is the balance with which the present year began, or would begin.
+func (w *World) yearOpening(person string) int {
+	if sum, ok := w.Persons[person].Opening[w.year()]; ok {
+		return sum
+	}
+	return w.Balance(person)
+}
+
+// UsedYear is how much of an account's money was used in a year, over all beneficiaries and grants.
+func (w *World) UsedYear(person, year string) int {
+	sum := 0
+	for _, h := range w.Holds {
+		if h.Payer == person && h.Year == year {
+			sum += h.amountInUse()
+		}
+	}
+	for _, g := range w.Grants {
+		if g.Payer == person && g.LeftYear == year {
+			sum += g.Left
+		}
+	}
+	return sum
+}
+
+// UsedVisit is how much of an account's money was used for one visit, for any purpose, in any year.
+func (w *World) UsedVisit(person, visitRegion, visit string) int {
+	sum := 0
+	for _, h := range w.Holds {
+		if h.Payer == person && h.VisitRegion == visitRegion && h.Visit == visit {
+			sum += h.amountInUse()
+		}
+	}
+	return sum
+}
+
+// UsedGrant is how much was used under one grant in a calendar year.
+func (w *World) UsedGrant(grant, year string) int {
+	sum := 0
+	for _, h := range w.Holds {
+		if h.Grant == grant && h.Year == year {
+			sum += h.amountInUse()
+		}
+	}
+	return sum
+}
+
+// UsedBill is what the payments of one bill hold, or have captured and not refunded.
+func (w *World) UsedBill(institution, bill string) int {
+	sum := 0
+	for _, p := range w.Payments {
+		if p.Institution == institution && p.Bill == bill {
+			for _, h := range w.HoldsOf(p.ID) {
+				sum += h.amountInUse()
+			}
+		}
+	}
+	return sum
+}
+
+// Quota is the part of the year's opening that may be shared for a purpose, rounded down to whole fen.
+func (w *World) Quota(person, purpose string) int {
+	rules := w.Regions[w.Persons[person].Region]
+	share := rules.Share
+	if raised, ok := rules.PurposeShare[purpose]; ok {
+		share = raised
+	}
+	return w.yearOpening(person) * share / 10000
+}
+
+// Limit is one limit and what it allows now.
+type Limit struct {
+	Code   string
+	Allows int
+}
+
+// Limits are the limits for a use of a grant. Where several allow the same amount, the first one is named.
+func (w *World) Limits(g *Grant, visitRegion, visit, purpose string) []Limit {
+	rules := w.Regions[w.Persons[g.Payer].Region]
+	free := notBelowZero(w.Balance(g.Payer) - w.AmountOnHold(g.Payer))
+	quota := notBelowZero(w.Quota(g.Payer, purpose) - w.UsedYear(g.Payer, w.year()))
+	if rules.CarriedOver { // money that came in this year may not be shared
+		quota = min(quota, notBelowZero(free-w.Persons[g.Payer].Credited[w.year()]))
+	}
+	limits := []Limit{
+		{"balance_insufficient", free},
+		{"annual_quota", quota},
+		{"retained_floor", notBelowZero(free - rules.Floor)},
+	}
+	if g.Virtual > 0 { // its money is held already, and was checked against the limits when the grant was made
+		limits = []Limit{{"balance_insufficient", g.Left}}
+		if g.LeftYear != w.year() { // but not against the quota of a new year
+			limits = append(limits, Limit{"annual_quota", quota})
+		}
+	}
+	if most, ok := rules.VisitLimit[purpose]; ok {
+		limits = append(limits, Limit{"visit_limit", notBelowZero(most - w.UsedVisit(g.Payer, visitRegion, visit))})
+	}
+	if g.PerPayment != None {
+		limits = append(limits, Limit{"payment_limit", g.PerPayment})
+	}
+	if g.Annual != None {
+		limits = append(limits, Limit{"grant_annual_limit", notBelowZero(g.Annual - w.UsedGrant(g.ID, w.year()))})
+	}
+	return limits
+}
+
+// LimitAmount is how much of an amount a grant gives, and the code of the limit that reduces it, "" if none does.
+func (w *World) LimitAmount(g *Grant, visitRegion, visit, purpose string, asked int) (int, string) {
+	gives, by := asked, ""
+	for _, l := range w.Limits(g, visitRegion, visit, purpose) {
+		if l.Allows < gives {
+			gives, by = l.Allows, l.Code
+		}
+	}
+	return gives, by
+}
+
+// MayReserve is the code of the limit that prevents a virtual limit from being held in full, "" if none does. Only
+// balance, quota and floor of the account count, since it is for no purpose yet.
+func (w *World) MayReserve(payer string, limit int) string {
+	anyone := &Grant{Payer: payer, PerPayment: None, Annual: None}
+	if _, by := w.LimitAmount(anyone, "", "", "", limit); by != "" {
+		return by
+	}
+	return ""
+}

@@ -1,0 +1,184 @@
+package refmodel
+
+// This file has the tables: regions, persons, grants, holds and payments.
+
+import "slices"
+
+// None is an optional limit that is not set. Money is whole fen everywhere.
+const None = -1
+
+// Region has the rules of one region.
+type Region struct {
+	Share        int            // of the year's opening, in ten-thousandths
+	PurposeShare map[string]int // raises the share for a purpose
+	Floor        int            // the amount that must stay in an account
+	VisitLimit   map[string]int // by purpose; without an entry there is no limit
+	Purposes     []string       // open for this region's money
+	// ScopePurposes replaces Purposes for one scope: same_region, same_province, cross_province.
+	ScopePurposes map[string][]string
+	CarriedOver   bool         // only what was there at the year's opening can be shared, not what came in since
+	ZeroOnly      bool         // a beneficiary insured here must have an empty account of their own
+	Pairs         []OpenRegion // regions of other provinces that are open, with dates; none: all that the federation opens
+	Relations     []string     // allowed here
+}
+
+// OpenRegion is a region that another one has opened, from one day to another ("": no end).
+type OpenRegion struct{ Region, From, Until string }
+
+// Person is one insured person with their personal account.
+type Person struct {
+	Region string
+	Scheme int // 310 employee, 390 resident
+	Status int // 1 normal, 2 suspended, 4 terminated
+	Paid   int // all that was ever paid into the account; nothing is ever subtracted here
+	// Opening is the balance at the beginning of each year. A year without an entry is opened by its first hold, capture
+	// or refund, with the balance of that moment.
+	Opening map[string]int
+	// Credited is the part of Paid that came in after a year's opening, by year.
+	Credited map[string]int
+}
+
+// Grant is one payer's consent.
+type Grant struct {
+	ID          string
+	Payer       string
+	Beneficiary string
+	Relation    string
+	Status      string // pending_beneficiary, active, suspended, revoked, ended
+	From        string // the first day
+	Until       string // the last day, "" for none
+	PerPayment  int    // of one leg, or None
+	Annual      int    // of a calendar year, or None
+	// Virtual is the amount that was held when the grant was made, 0 for none. Left is the part of it that is
+	// still held and can be used; it counts in LeftYear, the year in which the grant was made.
+	Virtual, Left int
+	LeftYear      string
+}
+
+// Hold is money of one payer for one payment, with everything that a limit counts by.
+type Hold struct {
+	Payment     string
+	Grant       string
+	Payer       string
+	VisitRegion string
+	Visit       string
+	Year        string // in which it was checked
+	Amount      int    // placed
+	State       string // placed, captured, released
+	Captured    int
+	Refunded    int
+	LimitedBy   string
+}
+
+// Request asks for a payment.
+type Request struct {
+	ID          string
+	VisitRegion string
+	Beneficiary string
+
+	Credential    string // e_credential, social_card, id_card, kin_account
+	HolderIsOther bool   // the credential is somebody else's
+	RemoteUse     bool
+	Undesignated  bool // the institution is not listed with that kind and purpose
+
+	Purpose     string
+	Visit       string
+	Institution string
+	Bill        string
+	Total       int
+	FundPaid    int
+	SelfBorne   int
+	OwnPaid     int
+
+	Amount       int
+	AllowPartial bool
+	Auto         bool
+	Named        []string // the grants to use, and no others; nil: all, in the order that the beneficiary has set
+}
+
+// Payment is a request that was not refused, and its result.
+type Payment struct {
+	Request
+
+	Status    string // held, declined, captured, released, expired
+	Held      int
+	Confirmed int
+	Declines  []Decline
+}
+
+// Decline is a grant that gave nothing.
+type Decline struct{ Grant, Code string }
+
+// World has all tables.
+type World struct {
+	Now      string // the time in Beijing, as 2026-11-20 10:00:00
+	Regions  map[string]*Region
+	Closed   map[string]bool // pairs of regions that are closed, the smaller code first: 110000 310000
+	Persons  map[string]*Person
+	Grants   []*Grant
+	Order    map[string][]string // by beneficiary: the grants to be used first
+	Holds    []*Hold
+	Payments []*Payment
+}
+
+// NewWorld makes empty tables.
+func NewWorld(now string) *World {
+	return &World{
+		Now: now, Regions: map[string]*Region{}, Closed: map[string]bool{}, Persons: map[string]*Person{},
+		Order: map[string][]string{},
+	}
+}
+
+func (w *World) day() string  { return w.Now[:len("2026-11-20")] }
+func (w *World) year() string { return w.Now[:len("2026")] }
+
+func (w *World) findGrant(id string) *Grant {
+	for _, g := range w.Grants {
+		if g.ID == id {
+			return g
+		}
+	}
+	return nil
+}
+
+// EndGrant sets a grant to revoked or ended. What its virtual limit still held is free for the payer again.
+func (w *World) EndGrant(g *Grant, status string) { g.Status, g.Left = status, 0 }
+
+// refillVirtualLimit returns what a hold has freed to the grant's virtual limit. It becomes free on the account
+// instead if the grant is over, or if the payer may not give money now.
+func (w *World) refillVirtualLimit(h *Hold, freed int) {
+	g, payer := w.findGrant(h.Grant), w.Persons[h.Payer]
+	if g.Virtual > 0 && !w.IsOver(g) && payer.Scheme == 310 && payer.Status == 1 {
+		g.Left += freed
+	}
+}
+
+// FindPayment finds one; nil if there is none.
+func (w *World) FindPayment(id string) *Payment {
+	for _, p := range w.Payments {
+		if p.ID == id {
+			return p
+		}
+	}
+	return nil
+}
+
+// HoldsOf are a payment's, in the order of the legs.
+func (w *World) HoldsOf(payment string) []*Hold {
+	var out []*Hold
+	for _, h := range w.Holds {
+		if h.Payment == payment {
+			out = append(out, h)
+		}
+	}
+	return out
+}
+
+func isOneOf(word string, words []string) bool { return slices.Contains(words, word) }
+
+func notBelowZero(n int) int {
+	if n < 0 {
+		return 0
+	}
+	return n
+}
