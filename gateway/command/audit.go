@@ -24,7 +24,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/audit/archive"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -139,7 +139,7 @@ func (s *auditShow) Run(p *Program) error {
 }
 
 // beijingTime writes a time as it is in Beijing.
-func beijingTime(t time.Time) string { return t.In(policy.Beijing()).Format(time.DateTime) }
+func beijingTime(t time.Time) string { return t.In(date.Beijing()).Format(time.DateTime) }
 
 func describeEntry(e *auditlog.Entry) string {
 	l := &e.Line

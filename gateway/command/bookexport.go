@@ -12,7 +12,7 @@ import (
 	"os"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 )
 
 const (
@@ -52,7 +52,7 @@ func (b *bookMovements) Run(ctx context.Context, p *Program) error {
 		if day == "" {
 			continue
 		}
-		if _, err := policy.ParseDate(day); err != nil {
+		if _, err := date.Parse(day); err != nil {
 			return fmt.Errorf("%w: --%s: %w", ErrUsage, name, err)
 		}
 		asked.Set(name, day)

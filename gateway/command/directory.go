@@ -16,7 +16,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/root"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -326,7 +326,7 @@ type dirOpenPair struct {
 }
 
 // chinaDay returns the Chinese calendar day some days from today.
-func (p *Program) chinaDay(days int) string { return policy.Day(p.now()).AddDays(days).String() }
+func (p *Program) chinaDay(days int) string { return date.Of(p.now()).AddDays(days).String() }
 
 func checkDay(name, day string) error {
 	if _, err := time.Parse(time.DateOnly, day); err != nil {

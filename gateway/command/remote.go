@@ -17,7 +17,7 @@ import (
 	"github.com/cenkalti/backoff/v4"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -218,7 +218,7 @@ type rulesWithdraw struct {
 
 // Run withdraws the version.
 func (w *rulesWithdraw) Run(ctx context.Context, p *Program) error {
-	from, err := policy.ParseDate(w.From)
+	from, err := date.Parse(w.From)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUsage, err)
 	}

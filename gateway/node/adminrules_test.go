@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/rulebook"
 )
 
@@ -24,7 +24,7 @@ func (p *testNode) postRules(doc, kind string) (int, string) {
 }
 
 // shanghaiFrom returns Shanghai's rules from a day on, with another annual share.
-func shanghaiFrom(t testing.TB, day policy.Date, share string) string {
+func shanghaiFrom(t testing.TB, day date.Date, share string) string {
 	t.Helper()
 	doc, err := rulebook.Document(string(shanghai))
 	if err != nil {
@@ -83,7 +83,7 @@ func TestExplainedByWhatWasKnown(t *testing.T) {
 		t.Errorf("a clear identity stands in %s", before)
 	}
 
-	today := policy.Day(time.Now())
+	today := date.Of(time.Now())
 	if status, body := p.postRules(shanghaiFrom(t, today, "0.01"), "application/yaml"); status != 200 {
 		t.Fatalf("%d %s", status, body)
 	}
@@ -111,7 +111,7 @@ func TestRulesByOperators(t *testing.T) {
 		status, _ := p.askAdmin(http.MethodGet, "/admin/v1/rules/current")
 		return status == 200
 	})
-	today := policy.Day(time.Now())
+	today := date.Of(time.Now())
 	soon := today.AddDays(40)
 	for name, c := range map[string]struct {
 		doc, kind, say string

@@ -17,7 +17,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/reconcile"
@@ -28,7 +28,7 @@ var movementsFlag = flag.Int("movements", 10_000_000, "in the day of BenchmarkBi
 const bigDayDifferences = 1000
 
 // writeBigDay writes the day's movements through the log. Beijing has another amount for some.
-func (p *testNode) writeBigDay(ctx context.Context, peer federation.Region, day policy.Date) error {
+func (p *testNode) writeBigDay(ctx context.Context, peer federation.Region, day date.Date) error {
 	c := &ledger.AmendDays{Peer: peer}
 	for i := range *movementsFlag {
 		m := ledger.PairMovement{ID: fmt.Sprintf("h-310000-%026d-1", i), Day: day, Of: day, Amount: 10_00}
@@ -47,7 +47,7 @@ func (p *testNode) writeBigDay(ctx context.Context, peer federation.Region, day 
 }
 
 // startBigDay starts two regions whose families pay across the border, and returns Shanghai.
-func startBigDay(b *testing.B, day policy.Date) (*testNode, []*household) {
+func startBigDay(b *testing.B, day date.Date) (*testNode, []*household) {
 	b.Helper()
 	var payers, children []config.Person
 	for i := range benchPayers {
@@ -76,7 +76,7 @@ func startBigDay(b *testing.B, day policy.Date) (*testNode, []*household) {
 
 // BenchmarkBigDay (R-26) compares a large day of two nodes with their real logs and stores, while payments go on.
 func BenchmarkBigDay(b *testing.B) {
-	day := policy.Day(time.Now()) - reconcile.DaysMax - 2 // the leaders leave it alone
+	day := date.Of(time.Now()) - reconcile.DaysMax - 2 // the leaders leave it alone
 	sh, families := startBigDay(b, day)
 	compare := func(most time.Duration) []byte {
 		ctx, cancel := context.WithTimeout(b.Context(), most)

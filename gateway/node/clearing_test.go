@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gongji/gateway/command"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -43,7 +43,7 @@ func TestClearingCommands(t *testing.T) {
 		return found
 	}
 	const id = "h-310000-a-1"
-	day := ledger.FindMonth(policy.Day(time.Now())) - 1
+	day := ledger.FindMonth(date.Of(time.Now())) - 1
 	origin.countClaim(t, id, day)
 	say(bj, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
 	say(bj, "310000  closed", "reconcile close --day "+day.String())
@@ -97,7 +97,7 @@ func TestMoneyActsNeedTwo(t *testing.T) {
 		beforeApproval()
 		home.approve(staff["wang"], id, digest)
 	}
-	day := ledger.FindMonth(policy.Day(time.Now())) - 1
+	day := ledger.FindMonth(date.Of(time.Now())) - 1
 	origin.countClaim(t, "h-310000-a-1", day)
 	closeDay := "reconcile/310000/" + day.String() + "/close"
 	differs := func() { await(http.MethodPost, closeDay, `"differing"`) }
@@ -111,7 +111,7 @@ func TestMoneyActsNeedTwo(t *testing.T) {
 }
 
 // countClaim has a region count a capture of 1,234.50 that Beijing knows nothing of.
-func (p *testNode) countClaim(t *testing.T, id string, day policy.Date) {
+func (p *testNode) countClaim(t *testing.T, id string, day date.Date) {
 	t.Helper()
 	until(t, "a movement is counted", func() bool {
 		_, err := leader.Propose(t.Context(), p.node.Log(), &ledger.AmendDays{

@@ -16,7 +16,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -100,8 +100,8 @@ func TestClearingRunbook(t *testing.T) {
 	}
 	all, bj := append(slices.Clone(homes), sh), homes[0]
 	startAll(t, all...)
-	day := ledger.FindMonth(policy.Day(time.Now())) - 1
-	owe := func(id string, on policy.Date) {
+	day := ledger.FindMonth(date.Of(time.Now())) - 1
+	owe := func(id string, on date.Date) {
 		sh.countClaim(t, id, on)
 		bj.runUntil(t, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
 		bj.runUntil(t, "310000  closed", "reconcile close --peer 310000 --day "+on.String())

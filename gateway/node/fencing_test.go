@@ -11,7 +11,7 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/node"
@@ -62,7 +62,7 @@ func TestCoreIsReadOnlyAfterItIsFenced(t *testing.T) {
 		RequestID: client.NewRequestID(), Beneficiary: personOf(beijing, child), Confirm: client.ConfirmAuto,
 		Credential:  client.Credential{Type: client.CredentialECredential, HolderIDNumber: child.IDNumber},
 		Institution: client.Institution{Code: "H11000000001", Kind: "hospital"}, Purpose: "outpatient", VisitID: "v2",
-		VisitDate: policy.Day(time.Now()).String(), Amount: "70.00",
+		VisitDate: date.Of(time.Now()).String(), Amount: "70.00",
 		Bill: client.Bill{ID: "b2", Total: "70.00", FundPaid: "0.00", SelfBorne: "70.00"},
 	}
 	first := must(dial(t, old).CreatePayment(ctx, bill))

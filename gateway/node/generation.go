@@ -14,7 +14,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/generation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -40,7 +40,7 @@ func (n *Node) openGenerations() error {
 	n.generations = generation.New(generation.Deps{
 		Log: n.log, Ledger: n.ledger, Places: n.listFences(), Markers: markersOf(n.deps.FS, n.cfg.DataDir),
 		Random: n.deps.Random, Logger: n.deps.Logger, Practice: n.practice, PeerWait: n.deps.PeerWait,
-		FreshStart: func() bool { return n.cfg.FreshStart == policy.Day(n.deps.Clock()).String() },
+		FreshStart: func() bool { return n.cfg.FreshStart == date.Of(n.deps.Clock()).String() },
 		HeardAll:   n.hasHeardAllPeers,
 	})
 	if core, ok := n.deps.Core.(adapters.Fenced); ok {

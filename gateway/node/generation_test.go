@@ -23,7 +23,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/node"
 )
 
@@ -164,7 +164,7 @@ func TestEmptyNodeAndBackupTarget(t *testing.T) {
 	until(t, "the target has the generation", func() bool { return len(list("generations/0*")) > 0 })
 	p.loseFolder()
 	before := list("*/*")
-	p.cfg.FreshStart = policy.Day(time.Now()).String()
+	p.cfg.FreshStart = date.Of(time.Now()).String()
 	p.start()
 	p.awaitReason("the backup target shows an earlier history")
 	p.stop()
@@ -189,7 +189,7 @@ func TestEmptyNodeKnownByPeer(t *testing.T) {
 		return strings.Contains(string(body), `"applied":1`)
 	})
 	bj.loseFolder()
-	bj.deps.PeerWait, bj.cfg.FreshStart = patience, (policy.Day(time.Now()) - 1).String()
+	bj.deps.PeerWait, bj.cfg.FreshStart = patience, (date.Of(time.Now()) - 1).String()
 	bj.start()
 	bj.awaitReason("the peer 310000 shows an earlier history")
 	select {
@@ -198,7 +198,7 @@ func TestEmptyNodeKnownByPeer(t *testing.T) {
 	default:
 	}
 	bj.stop()
-	bj.cfg.FreshStart = policy.Day(time.Now()).String()
+	bj.cfg.FreshStart = date.Of(time.Now()).String()
 	startAll(t, bj)
 }
 
@@ -230,7 +230,7 @@ func TestOldNodesStopAtHigherGeneration(t *testing.T) {
 	}
 	before := awaitGeneration(t, core, 0)
 	fresh, _ := newCoreNodes(t, 1)
-	fresh[0].deps.Core, fresh[0].cfg.FreshStart = core, policy.Day(time.Now()).String()
+	fresh[0].deps.Core, fresh[0].cfg.FreshStart = core, date.Of(time.Now()).String()
 	startAll(t, fresh...)
 	if after := awaitGeneration(t, core, 1); after.History != before.History {
 		t.Errorf("the history changed from %v to %v", before, after)

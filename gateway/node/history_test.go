@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -96,7 +97,7 @@ func (h *history) writePayment(ctx context.Context, n int) error {
 	out, err := h.region.Put(ctx, &ledger.CreatePayment{
 		Request: regiontest.RequestKey(id), PaymentID: v.IDAt("p-310000", time.Now()), Beneficiary: who,
 		Credential: payment.ECredential, Institution: "H31000000001", InstKind: "hospital",
-		Purpose: policy.PurposeOutpatient, VisitID: id, VisitDate: policy.Day(time.Now()),
+		Purpose: policy.PurposeOutpatient, VisitID: id, VisitDate: date.Of(time.Now()),
 		Bill: payment.Bill{ID: id, Total: 100, SelfBorne: 100}, Amount: 100, AutoConfirm: true, DecideWithin: time.Minute,
 		Offers: []ledger.Offer{{GrantID: h.grants[family], Region: string(shanghai)}},
 	})

@@ -13,7 +13,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 )
 
 // nightShift is the staff of a region at the command line.
@@ -86,7 +86,7 @@ func TestOnCall(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &found); err != nil || found.Payments[0].Patient.Name != child.Name {
 		t.Fatal(err, found)
 	}
-	day := policy.Day(found.Payments[0].Created)
+	day := date.Of(found.Payments[0].Created)
 	n.await("audrey", 0, id, "payment", "find", "--institution=H11000000001", "--day", day.String(), "--amount=3",
 		"--reason=x")
 	n.await("li", 1, "not in doubt", "holds", "ask-again", hold, "--reason", "ticket 5")

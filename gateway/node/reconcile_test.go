@@ -11,7 +11,7 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/command"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -43,7 +43,7 @@ func TestReconcileCommands(t *testing.T) {
 		})
 	}
 	const id, peer = "h-310000-lost-1", "--peer=310000"
-	past := policy.Day(time.Now()) - 2
+	past := date.Of(time.Now()) - 2
 	day := "--day=" + past.String()
 	until(t, "Shanghai counts a movement", func() bool {
 		_, err := leader.Propose(t.Context(), sh.node.Log(), &ledger.AmendDays{Peer: beijing, Amendments: []ledger.Amendment{

@@ -16,7 +16,7 @@ import (
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/node"
 )
 
@@ -76,7 +76,7 @@ const (
 
 // sleepUntil lets time pass until an hour of a day of the simulated year, in Beijing.
 func sleepUntil(month time.Month, day int, hour time.Duration) {
-	time.Sleep(time.Until(time.Date(2000, month, day, 0, 0, 0, 0, policy.Beijing()).Add(hour)))
+	time.Sleep(time.Until(time.Date(2000, month, day, 0, 0, 0, 0, date.Beijing()).Add(hour)))
 }
 
 func (d *drill) planLoss() error {

@@ -24,7 +24,7 @@ import (
 	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/serving/exchange"
@@ -103,7 +103,7 @@ func (m *months) must(err error) {
 // note counts an event of a kind, and adds it to the story.
 func (m *months) note(kind, about, format string, args ...any) {
 	m.seen[kind]++
-	m.events.addEvent(m.now().In(policy.Beijing()).Format("01-02 15:04"), about, kind+": "+format, args...)
+	m.events.addEvent(m.now().In(date.Beijing()).Format("01-02 15:04"), about, kind+": "+format, args...)
 }
 
 func pickOne[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
@@ -117,7 +117,7 @@ func newMonths(t *testing.T, seed uint64) *months {
 		wallets: map[string]bool{}, beneficiaries: map[string]string{}, postponed: map[federation.Region]string{},
 	}
 	m.liar = m.codes[seed%uint64(len(m.codes))]
-	m.ahead.Store(int64(time.Until(time.Date(2000, time.October, 15, 9, 0, 0, 0, policy.Beijing()))))
+	m.ahead.Store(int64(time.Until(time.Date(2000, time.October, 15, 9, 0, 0, 0, date.Beijing()))))
 	config := regiontest.Config{
 		Codes: m.codes, Clock: m.now, Timing: exchange.DefaultTiming(), Cores: map[federation.Region]adapters.Core{},
 		Like: map[federation.Region]federation.Region{guangzhou: regiontest.Beijing},
@@ -179,7 +179,7 @@ func (m *months) planWorkdays() []workday {
 	var days []workday
 	for i := range time.Month(simulatedMonths) {
 		on := func(day, hour int) time.Time {
-			return time.Date(2000, time.October+i, day, hour, 0, 0, 0, policy.Beijing())
+			return time.Date(2000, time.October+i, day, hour, 0, 0, 0, date.Beijing())
 		}
 		days = append(days,
 			workday{at: on(16+m.rng.IntN(12), 10)},
@@ -284,7 +284,7 @@ func (m *months) replaceKey() {
 
 func (m *months) closePair() {
 	pair := &m.Data.Pairs[m.rng.IntN(len(m.Data.Pairs))]
-	pair.Until = (policy.Day(m.now()) - 1).String()
+	pair.Until = (date.Of(m.now()) - 1).String()
 	m.publishDirectory("closed pair", "%s and %s", pair.A, pair.B)
 }
 

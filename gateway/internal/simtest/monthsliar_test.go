@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/record"
 )
@@ -36,7 +36,7 @@ func (m *months) playLiar() {
 func (m *months) listOpenMovements(peer federation.Region) []ledger.PairMovement {
 	var open []ledger.PairMovement
 	m.must(m.Regions[m.liar].ReadState(func(v ledger.View) error {
-		days, err := v.PairDays(peer, 1, policy.Day(m.now()))
+		days, err := v.PairDays(peer, 1, date.Of(m.now()))
 		for _, d := range days {
 			if d.Closed == nil {
 				err = errors.Join(err, v.PairMovements(peer, d.Day, "", func(moved ledger.PairMovement) bool {
@@ -59,7 +59,7 @@ func (m *months) postponeDebts() {
 		})
 		if i >= 0 && peer != m.liar {
 			forged := open[i]
-			forged.Day, m.postponed[peer] = policy.Day(m.now()), forged.ID
+			forged.Day, m.postponed[peer] = date.Of(m.now()), forged.ID
 			m.forgeMovement("re-dated", peer, open[i], forged)
 		}
 	}
@@ -74,7 +74,7 @@ func (m *months) falsifyMovement(peer federation.Region, old ledger.PairMovement
 	case 2:
 		forged.Day--
 	case 3, 4:
-		forged.Day = policy.Day(m.now())
+		forged.Day = date.Of(m.now())
 	case 5:
 		forged.Amount, kind = 0, "lie"
 	case 6:
@@ -92,7 +92,7 @@ func (m *months) forgeMovement(kind string, peer federation.Region, old, forged 
 	_, err := m.Regions[m.liar].Put(m.t.Context(),
 		&ledger.AmendDays{Peer: peer, Amendments: []ledger.Amendment{{Old: old, New: forged}}})
 	m.note(kind, old.HoldID(), "with %s, %+v becomes %+v: %v", peer, old, forged, err)
-	yesterday := policy.Day(m.now()) - 1
+	yesterday := date.Of(m.now()) - 1
 	for _, ask := range []*ledger.DayAsk{
 		{Heal: true, Sides: []ledger.MovementSide{{Movement: forged, State: "captured", Fixed: m.rng.IntN(2) == 0}}},
 		{Day: yesterday, Close: &ledger.ClosedDay{A: min(m.liar, peer), B: max(m.liar, peer), Day: yesterday}},

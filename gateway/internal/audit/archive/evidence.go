@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -82,7 +82,7 @@ func (s *evidenceSeries) readNewest() (*ledger.ArchiveRecord, bool, error) {
 		}
 		n, last, err := v.ArchiveBacklog()
 		due = (newest.No == 0 || newest.IsSealed()) && n > 0 &&
-			(n >= s.messagesMax || policy.Day(last) != policy.Day(s.Now()))
+			(n >= s.messagesMax || date.Of(last) != date.Of(s.Now()))
 		return err
 	})
 	return newest, due, err

@@ -10,7 +10,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/cluster/directorywatch"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -250,7 +251,7 @@ func (w *fixture) checkGrantsAndStatement(payer, mother regiontest.Person) {
 	if _, err = w.bj.MakeGrant(ctx, payer, mother); err != nil {
 		w.t.Errorf("a grant across regions: %v", err)
 	}
-	today := policy.Day(time.Now()).String()
+	today := date.Of(time.Now()).String()
 	told, err := w.fz.Service.Statement(ctx, client.StatementRequest{
 		Person: mother.Person, Role: "beneficiary", From: today, To: today, Limit: 10,
 	})
@@ -296,7 +297,7 @@ func (w *fixture) wantNoHoldWithinRegion(payer, child regiontest.Person) {
 func (w *fixture) wantExpired(what string, err error) {
 	w.t.Helper()
 	var e *api.Error
-	if !errors.As(err, &e) || e.Code != policy.CodeRegionUnreachable ||
+	if !errors.As(err, &e) || e.Code != code.RegionUnreachable ||
 		!strings.Contains(e.Detail, "directory has expired") || !strings.Contains(e.DetailZH, "目录已过期") {
 		w.t.Errorf("%s: %v", what, err)
 	}

@@ -18,10 +18,10 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -59,9 +59,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	leader.Pause(ctx, wait)
 	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}}
 	since := history.LostFrom.Add(-coreClockSlack)
-	for day := policy.Day(since); day <= policy.Day(r.Now().Add(coreClockSlack)); day++ {
+	for day := date.Of(since); day <= date.Of(r.Now().Add(coreClockSlack)); day++ {
 		err = c.readEntries(ctx, day, since)
-		if err != nil && day <= policy.Day(r.Now()) { // a core system may refuse a day that has not begun there
+		if err != nil && day <= date.Of(r.Now()) { // a core system may refuse a day that has not begun there
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (c *coreReading) note(ref string) *holdTimes {
 	return c.refs[ref]
 }
 
-func (c *coreReading) readEntries(ctx context.Context, day policy.Date, since time.Time) error {
+func (c *coreReading) readEntries(ctx context.Context, day date.Date, since time.Time) error {
 	for cursor := ""; ; {
 		var page []adapters.Movement
 		var next string

@@ -16,8 +16,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/exchange"
@@ -269,7 +269,7 @@ func usedThisYear(t *testing.T, r *regiontest.Region, who regiontest.Person) mon
 			if err != nil {
 				return err
 			}
-			sum, err = v.UsedYear(f.No, policy.Year(time.Now()))
+			sum, err = v.UsedYear(f.No, date.YearOf(time.Now()))
 			return err
 		})
 	})

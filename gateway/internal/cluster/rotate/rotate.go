@@ -17,7 +17,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/crypto"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
@@ -308,7 +308,7 @@ func (r *Rotator) Cancel(ctx context.Context, operator string) error {
 	switch {
 	case err != nil:
 		return err
-	case o.Code == policy.CodeWrongState:
+	case o.Code == code.WrongState:
 		return ErrNone
 	}
 	r.Audit("rotation_cancelled", slog.Uint64("rotation", k.Rotation.Number), slog.String("operator", operator))

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -25,7 +25,7 @@ func (r *Rotator) walkRecords(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if o.Code == policy.CodeWrongState {
+		if o.Code == code.WrongState {
 			return nil // another leader was faster: the next look sees where the walk stands
 		}
 		r.Metrics.records.WithLabelValues(c.Step.String()).Add(float64(len(c.Tokens) + len(c.Sealed)))

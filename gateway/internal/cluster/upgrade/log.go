@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -16,7 +16,7 @@ import (
 // Refusal is the outcome of what needs a newer effects version than the region has.
 func Refusal() state.Outcome {
 	return state.Outcome{
-		Code:     policy.CodeWrongState,
+		Code:     code.WrongState,
 		Detail:   "This works once all nodes of the region are upgraded. /readyz names those that are waited for.",
 		DetailZH: "本统筹区全部节点升级后方可使用此功能。/readyz 会列出尚未升级的节点。",
 	}

@@ -13,6 +13,8 @@ package grant
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -100,8 +102,8 @@ type Terms struct {
 	Consent    Consent
 	Proofs     []Proof
 
-	ValidFrom       policy.Date
-	ValidUntil      policy.Date  // the last day; 0 for none
+	ValidFrom       date.Date
+	ValidUntil      date.Date    // the last day; 0 for none
 	PerPaymentLimit money.Amount // of one leg; 0 for none
 	AnnualLimit     money.Amount // of a Beijing calendar year; 0 for none
 	Funding         Funding
@@ -147,14 +149,14 @@ type Facts struct {
 // New checks and makes a grant. The first failing check answers; platforms count on this order: what is wrong in the
 // terms (invalid_request, invalid_relation, not_supported), payer identity_mismatch, payer_scheme, payer_not_insured,
 // beneficiary identity_mismatch, beneficiary_not_insured, relation_not_allowed, region_pair_closed, consent_outdated,
-// duplicate_grant. Every error is a policy.Refusal.
+// duplicate_grant. Every error is a code.Refusal.
 func New(t Terms, f Facts) (Grant, error) {
-	today := policy.Day(f.At)
+	today := date.Of(f.At)
 	if err := t.Check(today); err != nil {
 		return Grant{}, err
 	}
 	if f.Payer == f.Beneficiary {
-		return Grant{}, policy.Refuse(policy.CodeInvalidRelation, "/beneficiary")
+		return Grant{}, code.Refuse(code.InvalidRelation, "/beneficiary")
 	}
 	if err := CheckPayer(f.PayerStanding); err != nil {
 		return Grant{}, err
@@ -164,13 +166,13 @@ func New(t Terms, f Facts) (Grant, error) {
 	}
 	switch {
 	case !f.Rules.AllowsRelation(t.Relation):
-		return Grant{}, policy.Refuse(policy.CodeRelationNotAllowed, "/relation")
+		return Grant{}, code.Refuse(code.RelationNotAllowed, "/relation")
 	case !f.PairOpen:
-		return Grant{}, policy.Refuse(policy.CodeRegionPairClosed, "")
+		return Grant{}, code.Refuse(code.RegionPairClosed, "")
 	case t.Consent.Version != f.Rules.Commitment.Version || t.Consent.Digest != f.CommitmentDigest:
-		return Grant{}, policy.Refuse(policy.CodeConsentOutdated, "/consent")
+		return Grant{}, code.Refuse(code.ConsentOutdated, "/consent")
 	case f.Duplicate:
-		return Grant{}, policy.Refuse(policy.CodeDuplicateGrant, "")
+		return Grant{}, code.Refuse(code.DuplicateGrant, "")
 	}
 	g := Grant{
 		ID: f.ID, Payer: f.Payer, Beneficiary: f.Beneficiary,
@@ -187,7 +189,7 @@ func New(t Terms, f Facts) (Grant, error) {
 // if this holds.
 func CheckPayer(s policy.Standing) error {
 	if !s.Known {
-		return policy.Refuse(policy.CodeIdentityMismatch, "/payer")
+		return code.Refuse(code.IdentityMismatch, "/payer")
 	}
 	return policy.CheckPayer(s.Scheme, s.Status)
 }
@@ -195,35 +197,35 @@ func CheckPayer(s policy.Standing) error {
 // CheckBeneficiary is New's part on the beneficiary.
 func CheckBeneficiary(s policy.Standing) error {
 	if !s.Known {
-		return policy.Refuse(policy.CodeIdentityMismatch, "/beneficiary")
+		return code.Refuse(code.IdentityMismatch, "/beneficiary")
 	}
 	return policy.CheckBeneficiary(s.Scheme, s.Status)
 }
 
 // Check checks what does not depend on any region: the words, the forms, and that valid_until lies neither before
 // valid_from nor before today. Parse has checked all this; terms from a log are checked again.
-func (t Terms) Check(today policy.Date) error {
+func (t Terms) Check(today date.Date) error {
 	switch {
 	case !t.Relation.Valid():
-		return policy.Refuse(policy.CodeInvalidRelation, "/relation")
+		return code.Refuse(code.InvalidRelation, "/relation")
 	case !t.Channel.Valid():
-		return policy.Refuse(policy.CodeInvalidRequest, "/channel")
+		return code.Refuse(code.InvalidRequest, "/channel")
 	case (t.Channel == policy.ChannelCounter) != (t.ClerkID != ""):
-		return policy.Refuse(policy.CodeInvalidRequest, "/clerk_id")
+		return code.Refuse(code.InvalidRequest, "/clerk_id")
 	case (t.Channel == policy.ChannelCounter) != (t.ScanDigest != ""):
-		return policy.Refuse(policy.CodeInvalidRequest, "/scan_digest")
+		return code.Refuse(code.InvalidRequest, "/scan_digest")
 	case !t.ValidFrom.Valid():
-		return policy.Refuse(policy.CodeInvalidRequest, "/valid_from")
+		return code.Refuse(code.InvalidRequest, "/valid_from")
 	case !isValidLimit(t.PerPaymentLimit):
-		return policy.Refuse(policy.CodeInvalidAmount, "/per_payment_limit")
+		return code.Refuse(code.InvalidAmount, "/per_payment_limit")
 	case !isValidLimit(t.AnnualLimit):
-		return policy.Refuse(policy.CodeInvalidAmount, "/annual_limit")
+		return code.Refuse(code.InvalidAmount, "/annual_limit")
 	case t.Funding != FundingBalance && t.Funding != FundingVirtualLimit:
-		return policy.Refuse(policy.CodeInvalidRequest, "/funding")
+		return code.Refuse(code.InvalidRequest, "/funding")
 	case (t.Funding == FundingVirtualLimit) != (t.Limit != 0):
-		return policy.Refuse(policy.CodeInvalidRequest, "/limit")
+		return code.Refuse(code.InvalidRequest, "/limit")
 	case !isValidLimit(t.Limit):
-		return policy.Refuse(policy.CodeInvalidAmount, "/limit")
+		return code.Refuse(code.InvalidAmount, "/limit")
 	}
 	return checkValidity(t.ValidFrom, t.ValidUntil, today)
 }
@@ -231,9 +233,9 @@ func (t Terms) Check(today policy.Date) error {
 func isValidLimit(a money.Amount) bool { return a >= 0 && a <= money.Max }
 
 // checkValidity: valid_until may not lie before valid_from or today.
-func checkValidity(from, until, today policy.Date) error {
+func checkValidity(from, until, today date.Date) error {
 	if until != 0 && (!until.Valid() || until < from || until < today) {
-		return policy.Refuse(policy.CodeInvalidRequest, "/valid_until")
+		return code.Refuse(code.InvalidRequest, "/valid_until")
 	}
 	return nil
 }

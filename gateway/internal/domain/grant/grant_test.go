@@ -8,6 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -17,9 +19,9 @@ import (
 const digest = "0f1e2d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0"
 
 // day reads a date that a test is sure of.
-func day(t testing.TB, s string) policy.Date {
+func day(t testing.TB, s string) date.Date {
 	t.Helper()
-	d, err := policy.ParseDate(s)
+	d, err := date.Parse(s)
 	if err != nil {
 		t.Fatalf("%s: %v", s, err)
 	}
@@ -33,11 +35,11 @@ func noon(t testing.TB, s string) time.Time {
 }
 
 // wantRefusal demands a refusal with a code and, if given, a field.
-func wantRefusal(t testing.TB, what string, err error, code policy.Code, field string) {
+func wantRefusal(t testing.TB, what string, err error, errCode code.Code, field string) {
 	t.Helper()
-	r, ok := policy.AsRefusal(err)
-	if !ok || r.Code != code || field != "" && r.Field != field {
-		t.Errorf("%s: %v, want %s at %q", what, err, code, field)
+	r, ok := code.AsRefusal(err)
+	if !ok || r.Code != errCode || field != "" && r.Field != field {
+		t.Errorf("%s: %v, want %s at %q", what, err, errCode, field)
 	}
 }
 
@@ -104,7 +106,7 @@ func TestParse(t *testing.T) {
 var badInputs = []struct {
 	name  string
 	spoil func(*grant.Input)
-	code  policy.Code
+	code  code.Code
 	field string
 }{
 	{"relation", func(in *grant.Input) { in.Relation = "cousin" }, "invalid_relation", "/relation"},
@@ -212,7 +214,7 @@ func TestParseRefuses(t *testing.T) {
 		c.spoil(&in)
 		_, err := grant.Parse(in, day(t, today))
 		wantRefusal(t, c.name, err, c.code, c.field)
-		if r, ok := policy.AsRefusal(err); ok && r.Code.Status() != 400 && r.Code != policy.CodeNotSupported {
+		if r, ok := code.AsRefusal(err); ok && r.Code.Status() != 400 && r.Code != code.NotSupported {
 			t.Errorf("%s: Parse may answer 400s only", c.name)
 		}
 	}
@@ -287,7 +289,7 @@ func TestNewOrderOfChecks(t *testing.T) {
 	t.Parallel()
 	f, in := goodFacts(t), goodTerms(t)
 	for _, c := range []struct {
-		code  policy.Code
+		code  code.Code
 		field string
 		spoil func()
 	}{
@@ -333,7 +335,7 @@ func TestTermsCheck(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		spoil func(*grant.Terms)
-		code  policy.Code
+		code  code.Code
 		field string
 	}{
 		{func(x *grant.Terms) { x.Channel = "" }, "invalid_request", "/channel"},
@@ -366,7 +368,7 @@ func FuzzParse(f *testing.F) {
 		now := day(t, today)
 		r, err := grant.Parse(in, now)
 		if err != nil {
-			if rf, ok := policy.AsRefusal(err); !ok || strings.Contains(rf.Error(), "110101") {
+			if rf, ok := code.AsRefusal(err); !ok || strings.Contains(rf.Error(), "110101") {
 				t.Fatalf("refused with %v", err)
 			}
 			return
@@ -390,7 +392,7 @@ func TestSignatureForm(t *testing.T) {
 		in := goodInput()
 		in.Consent.Signature = base64.StdEncoding.EncodeToString(rapid.SliceOfN(rapid.Byte(), 1, 200).Draw(t,
 			"signature"))
-		if _, err := grant.Parse(in, policy.Day(time.Unix(1_795_000_000, 0))); err != nil {
+		if _, err := grant.Parse(in, date.Of(time.Unix(1_795_000_000, 0))); err != nil {
 			t.Fatalf("%q: %v", in.Consent.Signature, err)
 		}
 	})

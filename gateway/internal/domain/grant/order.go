@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 )
 
 // OrderMax are the grants that an order can list. Longer lists are invalid_request.
@@ -16,7 +17,7 @@ const OrderMax = 256
 // CheckOrder checks a new order of use against the beneficiary's own grants on a Beijing day. Refused: more than
 // OrderMax ids or an id twice (invalid_request), one that is none of these grants (not_found), one revoked or ended
 // (grant_not_active). No id at all is right: it restores the default.
-func CheckOrder(ids []string, own []Entry, day policy.Date) error {
+func CheckOrder(ids []string, own []Entry, day date.Date) error {
 	if err := CheckIDs(ids, "/grants"); err != nil {
 		return err
 	}
@@ -26,12 +27,12 @@ func CheckOrder(ids []string, own []Entry, day policy.Date) error {
 	}
 	for i, id := range ids {
 		if _, ok := known[id]; !ok {
-			return policy.Refuse(policy.CodeNotFound, elementField("/grants", i))
+			return code.Refuse(code.NotFound, elementField("/grants", i))
 		}
 	}
 	for i, id := range ids {
 		if known[id].EffectiveStatus(day).Final() {
-			return policy.Refuse(policy.CodeGrantNotActive, elementField("/grants", i))
+			return code.Refuse(code.GrantNotActive, elementField("/grants", i))
 		}
 	}
 	return nil
@@ -41,12 +42,12 @@ func CheckOrder(ids []string, own []Entry, day policy.Date) error {
 // list passes here; payments refuse one themselves.
 func CheckIDs(ids []string, field string) error {
 	if len(ids) > OrderMax {
-		return policy.Refuse(policy.CodeInvalidRequest, field)
+		return code.Refuse(code.InvalidRequest, field)
 	}
 	seen := make(map[string]bool, len(ids))
 	for i, id := range ids {
 		if id == "" || seen[id] {
-			return policy.Refuse(policy.CodeInvalidRequest, elementField(field, i))
+			return code.Refuse(code.InvalidRequest, elementField(field, i))
 		}
 		seen[id] = true
 	}
@@ -85,7 +86,7 @@ func listPosition(place map[string]int, id string) int {
 }
 
 // UsableIDs are the ids of those that can be used on a Beijing day, in the order given.
-func UsableIDs(arranged []Entry, day policy.Date) []string {
+func UsableIDs(arranged []Entry, day date.Date) []string {
 	out := make([]string, 0, len(arranged))
 	for _, e := range arranged {
 		if e.Usable(day) {

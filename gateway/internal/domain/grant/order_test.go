@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // entry is a grant as the beneficiary's home knows it, made in the n-th second.
@@ -86,7 +86,7 @@ func TestCheckOrder(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		ids   []string
-		code  policy.Code
+		code  code.Code
 		field string
 	}{
 		{"default", nil, "", ""},

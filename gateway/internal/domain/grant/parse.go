@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -47,14 +49,14 @@ type Request struct {
 }
 
 // Parse checks a request: every 400 that there is for a new grant, and not_supported for what is not built. today is
-// the Beijing day of the request. Every error is a policy.Refusal.
-func Parse(in Input, today policy.Date) (Request, error) {
+// the Beijing day of the request. Every error is a code.Refusal.
+func Parse(in Input, today date.Date) (Request, error) {
 	terms, err := parseTerms(in)
 	if err != nil {
 		return Request{}, err
 	}
 	if in.Payer.Number.Equal(in.Beneficiary.Number) {
-		return Request{}, policy.Refuse(policy.CodeInvalidRelation, "/beneficiary/id_number")
+		return Request{}, code.Refuse(code.InvalidRelation, "/beneficiary/id_number")
 	}
 	if err = terms.Check(today); err != nil {
 		return Request{}, err
@@ -68,7 +70,7 @@ func parseTerms(in Input) (Terms, error) {
 		Funding: FundingBalance,
 	}
 	if !t.Relation.Valid() { // first, since it is the most frequent mistake
-		return Terms{}, policy.Refuse(policy.CodeInvalidRelation, "/relation")
+		return Terms{}, code.Refuse(code.InvalidRelation, "/relation")
 	}
 	if err := takeEvidence(&t, in); err != nil {
 		return Terms{}, err
@@ -95,34 +97,34 @@ func parseTerms(in Input) (Terms, error) {
 func takeEvidence(t *Terms, in Input) error {
 	switch c := in.Consent; {
 	case c.Version == "" || len(c.Version) > wordMax:
-		return policy.Refuse(policy.CodeInvalidRequest, "/consent/version")
+		return code.Refuse(code.InvalidRequest, "/consent/version")
 	case c.Digest == "" || len(c.Digest) > wordMax:
-		return policy.Refuse(policy.CodeInvalidRequest, "/consent/digest")
+		return code.Refuse(code.InvalidRequest, "/consent/digest")
 	case len(c.Signature) > signatureMax || !isBase64(c.Signature):
-		return policy.Refuse(policy.CodeInvalidRequest, "/consent/signature")
+		return code.Refuse(code.InvalidRequest, "/consent/signature")
 	}
 	t.Consent = in.Consent
 	if len(in.Proofs) > ProofsMax {
-		return policy.Refuse(policy.CodeInvalidRequest, "/proofs")
+		return code.Refuse(code.InvalidRequest, "/proofs")
 	}
 	for i, p := range in.Proofs {
 		if !isWord(p.Kind) {
-			return policy.Refuse(policy.CodeInvalidRequest, elementField("/proofs", i)+"/kind")
+			return code.Refuse(code.InvalidRequest, elementField("/proofs", i)+"/kind")
 		}
 		if !isDigest(p.Digest) {
-			return policy.Refuse(policy.CodeInvalidRequest, elementField("/proofs", i)+"/digest")
+			return code.Refuse(code.InvalidRequest, elementField("/proofs", i)+"/digest")
 		}
 	}
 	t.Proofs = slices.Clone(in.Proofs)
 	if in.ClerkID != nil {
 		if !isClerk(*in.ClerkID) {
-			return policy.Refuse(policy.CodeInvalidRequest, "/clerk_id")
+			return code.Refuse(code.InvalidRequest, "/clerk_id")
 		}
 		t.ClerkID = *in.ClerkID
 	}
 	if in.ScanDigest != nil {
 		if !isDigest(*in.ScanDigest) {
-			return policy.Refuse(policy.CodeInvalidRequest, "/scan_digest")
+			return code.Refuse(code.InvalidRequest, "/scan_digest")
 		}
 		t.ScanDigest = *in.ScanDigest
 	}
@@ -135,9 +137,9 @@ func takeFunding(t *Terms, in Input) error {
 	}
 	switch {
 	case t.Funding != FundingBalance && t.Funding != FundingVirtualLimit:
-		return policy.Refuse(policy.CodeInvalidRequest, "/funding")
+		return code.Refuse(code.InvalidRequest, "/funding")
 	case (t.Funding == FundingVirtualLimit) != (in.Limit != nil):
-		return policy.Refuse(policy.CodeInvalidRequest, "/limit")
+		return code.Refuse(code.InvalidRequest, "/limit")
 	case in.Limit != nil:
 		var err error
 		t.Limit, err = policy.ParsePositive(*in.Limit, "/limit")
@@ -169,7 +171,7 @@ type PatchInput struct {
 
 // ParsePatch checks a PATCH as far as no grant is needed. Null removes valid_until and the
 // limits; for valid_from and status it counts as absent.
-func ParsePatch(in PatchInput, today policy.Date) (Patch, error) {
+func ParsePatch(in PatchInput, today date.Date) (Patch, error) {
 	var p Patch
 	if in.ValidFrom.Set && !in.ValidFrom.Null {
 		d, err := policy.ParseDay(in.ValidFrom.Text, "/valid_from")

@@ -5,8 +5,9 @@ package grant
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // Entry is what is known of a grant at the beneficiary's home region, which may not be the
@@ -14,8 +15,8 @@ import (
 type Entry struct {
 	ID         string
 	Status     Status
-	ValidFrom  policy.Date
-	ValidUntil policy.Date // 0 for none
+	ValidFrom  date.Date
+	ValidUntil date.Date // 0 for none
 	CreatedAt  time.Time
 }
 
@@ -29,7 +30,7 @@ func (g Grant) Entry() Entry {
 
 // EffectiveStatus is the status on a Beijing day: ended from the day after valid_until,
 // except where the grant was revoked before.
-func (e Entry) EffectiveStatus(day policy.Date) Status {
+func (e Entry) EffectiveStatus(day date.Date) Status {
 	if !e.Status.Final() && e.ValidUntil != 0 && day > e.ValidUntil {
 		return StatusEnded
 	}
@@ -38,7 +39,7 @@ func (e Entry) EffectiveStatus(day policy.Date) Status {
 
 // Usable tells whether the grant can be used on a Beijing day: active, from valid_from to
 // valid_until.
-func (e Entry) Usable(day policy.Date) bool {
+func (e Entry) Usable(day date.Date) bool {
 	return e.EffectiveStatus(day) == StatusActive && day >= e.ValidFrom
 }
 
@@ -54,7 +55,7 @@ const (
 )
 
 // Disposition says how a payment on a Beijing day treats the grant.
-func (e Entry) Disposition(day policy.Date) Disposition {
+func (e Entry) Disposition(day date.Date) Disposition {
 	switch e.EffectiveStatus(day) {
 	case StatusActive:
 		if day < e.ValidFrom {
@@ -71,19 +72,19 @@ func (e Entry) Disposition(day policy.Date) Disposition {
 }
 
 // EffectiveStatus is Entry's.
-func (g Grant) EffectiveStatus(day policy.Date) Status { return g.Entry().EffectiveStatus(day) }
+func (g Grant) EffectiveStatus(day date.Date) Status { return g.Entry().EffectiveStatus(day) }
 
 // Usable is Entry's.
-func (g Grant) Usable(day policy.Date) bool { return g.Entry().Usable(day) }
+func (g Grant) Usable(day date.Date) bool { return g.Entry().Usable(day) }
 
 // Blocks tells whether the grant makes another one of the same two persons a duplicate.
-func (g Grant) Blocks(day policy.Date) bool { return !g.EffectiveStatus(day).Final() }
+func (g Grant) Blocks(day date.Date) bool { return !g.EffectiveStatus(day).Final() }
 
 // Patch is what a change asks for. A nil field stays; one that points to a zero value is
 // removed, which only the optional ones can be.
 type Patch struct {
-	ValidFrom       *policy.Date
-	ValidUntil      *policy.Date
+	ValidFrom       *date.Date
+	ValidUntil      *date.Date
 	PerPaymentLimit *money.Amount
 	AnnualLimit     *money.Amount
 	Status          *Status // StatusActive or StatusSuspended
@@ -95,23 +96,23 @@ func (p Patch) Empty() bool { return p == Patch{} }
 // Check is the part of Change that needs no grant: nothing to change, a status that cannot
 // be asked for, a limit or date that is none, valid_until before today or before the
 // valid_from of the same patch. All are 400s, and so come before every wrong_state.
-func (p Patch) Check(today policy.Date) error {
+func (p Patch) Check(today date.Date) error {
 	switch {
 	case p.Empty():
-		return policy.RefuseWith(policy.CodeInvalidRequest, "", "There is nothing to change.", "没有需要变更的内容。")
+		return code.RefuseWith(code.InvalidRequest, "", "There is nothing to change.", "没有需要变更的内容。")
 	case p.ValidFrom != nil && !p.ValidFrom.Valid():
-		return policy.Refuse(policy.CodeInvalidRequest, "/valid_from")
+		return code.Refuse(code.InvalidRequest, "/valid_from")
 	case p.PerPaymentLimit != nil && !isValidLimit(*p.PerPaymentLimit):
-		return policy.Refuse(policy.CodeInvalidAmount, "/per_payment_limit")
+		return code.Refuse(code.InvalidAmount, "/per_payment_limit")
 	case p.AnnualLimit != nil && !isValidLimit(*p.AnnualLimit):
-		return policy.Refuse(policy.CodeInvalidAmount, "/annual_limit")
+		return code.Refuse(code.InvalidAmount, "/annual_limit")
 	case p.Status != nil && *p.Status != StatusActive && *p.Status != StatusSuspended:
-		return policy.Refuse(policy.CodeInvalidRequest, "/status")
+		return code.Refuse(code.InvalidRequest, "/status")
 	}
 	if p.ValidUntil == nil {
 		return nil
 	}
-	from := policy.Date(0)
+	from := date.Date(0)
 	if p.ValidFrom != nil {
 		from = *p.ValidFrom
 	}
@@ -123,7 +124,7 @@ func (p Patch) Check(today policy.Date) error {
 // revoked, ended or pending grant; invalid_request if valid_until would lie before
 // valid_from.
 func (g Grant) Change(p Patch, at time.Time) (Grant, error) {
-	today := policy.Day(at)
+	today := date.Of(at)
 	if err := p.Check(today); err != nil {
 		return Grant{}, err
 	}
@@ -138,7 +139,7 @@ func (g Grant) Change(p Patch, at time.Time) (Grant, error) {
 	setIfGiven(&next.Status, p.Status)
 	if err := checkValidity(next.Terms.ValidFrom, next.Terms.ValidUntil, today); err != nil {
 		if p.ValidUntil == nil { // then valid_from is what has moved
-			return Grant{}, policy.Refuse(policy.CodeInvalidRequest, "/valid_from")
+			return Grant{}, code.Refuse(code.InvalidRequest, "/valid_from")
 		}
 		return Grant{}, err
 	}
@@ -176,7 +177,7 @@ func (g Grant) withStatus(s Status, at time.Time) Grant {
 
 // wrongState is the 409 for a grant in state s.
 func wrongState(s Status) error {
-	return policy.RefuseWith(policy.CodeWrongState, "", "The grant is "+string(s)+".", "共济关系当前状态为 "+string(s)+"。")
+	return code.RefuseWith(code.WrongState, "", "The grant is "+string(s)+".", "共济关系当前状态为 "+string(s)+"。")
 }
 
 // Revoke ends the grant for ever; holds already placed still finish. wrong_state for
@@ -195,7 +196,7 @@ func (g Grant) Renounce(at time.Time) (Grant, error) {
 // Accept is the beneficiary's consent: a pending grant becomes active. wrong_state in
 // every other status.
 func (g Grant) Accept(at time.Time) (Grant, error) {
-	if s := g.EffectiveStatus(policy.Day(at)); s != StatusPending {
+	if s := g.EffectiveStatus(date.Of(at)); s != StatusPending {
 		return Grant{}, wrongState(s)
 	}
 	return g.withStatus(StatusActive, at), nil
@@ -207,7 +208,7 @@ func (g Grant) End(at time.Time, cause Cause) (Grant, error) { return g.finish(S
 
 // finish moves a grant that is not over to a final status.
 func (g Grant) finish(final Status, cause Cause, at time.Time) (Grant, error) {
-	if s := g.EffectiveStatus(policy.Day(at)); s.Final() {
+	if s := g.EffectiveStatus(date.Of(at)); s.Final() {
 		return Grant{}, wrongState(s)
 	}
 	g.Cause = cause
@@ -217,7 +218,7 @@ func (g Grant) finish(final Status, cause Cause, at time.Time) (Grant, error) {
 // Expire writes down that the validity is over, for a grant whose virtual limit still holds money by then.
 // wrong_state for one whose validity is not over, or that was final before.
 func (g Grant) Expire(at time.Time) (Grant, error) {
-	if g.Status.Final() || g.EffectiveStatus(policy.Day(at)) != StatusEnded {
+	if g.Status.Final() || g.EffectiveStatus(date.Of(at)) != StatusEnded {
 		return Grant{}, wrongState(g.Status)
 	}
 	g.Cause = CauseValidity

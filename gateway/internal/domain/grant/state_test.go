@@ -5,9 +5,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 var statuses = []grant.Status{
@@ -23,7 +24,7 @@ func TestEffectiveStatus(t *testing.T) {
 		usable      bool
 		disposition grant.Disposition
 	}
-	for status, want := range map[grant.Status]map[policy.Date]row{
+	for status, want := range map[grant.Status]map[date.Date]row{
 		grant.StatusPending: {
 			before: {"pending_beneficiary", false, grant.PassOver}, first: {
 				"pending_beneficiary", false,
@@ -112,7 +113,7 @@ func TestTransitions(t *testing.T) {
 			g, err := act(old)
 			want, ok := allowed[s][name]
 			if !ok {
-				wantRefusal(t, string(s)+" "+name, err, policy.CodeWrongState, "")
+				wantRefusal(t, string(s)+" "+name, err, code.WrongState, "")
 				continue
 			}
 			if err != nil || g.Status != want {
@@ -141,7 +142,7 @@ func TestTransitions(t *testing.T) {
 			"end":    func() (grant.Grant, error) { return g.End(late, grant.CausePayerInsurance) },
 		} {
 			_, err := act()
-			wantRefusal(t, "over: "+string(s)+" "+name, err, policy.CodeWrongState, "")
+			wantRefusal(t, "over: "+string(s)+" "+name, err, code.WrongState, "")
 		}
 	}
 }
@@ -227,7 +228,7 @@ func TestPatchRefuses(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		in    grant.PatchInput
-		code  policy.Code
+		code  code.Code
 		field string
 	}{
 		{"nothing", grant.PatchInput{}, "invalid_request", ""},
@@ -260,9 +261,9 @@ func TestPatchRefuses(t *testing.T) {
 	_, err = g.Change(grant.Patch{}, noon(t, today))
 	wantRefusal(t, "nothing to change of a revoked one", err, "invalid_request", "")
 	for _, p := range []grant.Patch{
-		{ValidFrom: new(policy.Date(0))}, {PerPaymentLimit: new(money.Amount(-1))}, {AnnualLimit: new(money.Max + 1)},
+		{ValidFrom: new(date.Date(0))}, {PerPaymentLimit: new(money.Amount(-1))}, {AnnualLimit: new(money.Max + 1)},
 	} {
-		if err := p.Check(day(t, today)); policy.CodeOf(err).Status() != 400 {
+		if err := p.Check(day(t, today)); code.Of(err).Status() != 400 {
 			t.Errorf("%+v: %v", p, err)
 		}
 	}
@@ -281,7 +282,7 @@ func TestAnyHistory(t *testing.T) {
 		at := g.CreatedAt
 		for range rapid.IntRange(1, 30).Draw(t, "acts") {
 			at = at.AddDate(0, 0, rapid.IntRange(0, 60).Draw(t, "days"))
-			today := policy.Day(at)
+			today := date.Of(at)
 			var next grant.Grant
 			var err error
 			switch rapid.SampledFrom([]string{
@@ -290,7 +291,7 @@ func TestAnyHistory(t *testing.T) {
 			}).Draw(t, "act") {
 			case "patch":
 				p := grant.Patch{}
-				date := rapid.Map(rapid.IntRange(-100, 400), func(n int) *policy.Date { return new(today.AddDays(n)) })
+				date := rapid.Map(rapid.IntRange(-100, 400), func(n int) *date.Date { return new(today.AddDays(n)) })
 				if rapid.Bool().Draw(t, "from") {
 					p.ValidFrom = date.Draw(t, "valid_from")
 				}
@@ -316,7 +317,7 @@ func TestAnyHistory(t *testing.T) {
 				t.Fatalf("a grant that is %s changed", g.EffectiveStatus(today))
 			}
 			if err != nil {
-				if _, ok := policy.AsRefusal(err); !ok {
+				if _, ok := code.AsRefusal(err); !ok {
 					t.Fatalf("not a refusal: %v", err)
 				}
 				continue

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -85,9 +86,9 @@ type Hold struct {
 	Amount    money.Amount // what is held, or was
 	Take      money.Amount // what the origin decided to capture
 	Captured  money.Amount
-	LimitedBy policy.Code
-	Code      policy.Code // of Declined
-	Act       string      // id of the origin's decision
+	LimitedBy code.Code
+	Code      code.Code // of Declined
+	Act       string    // id of the origin's decision
 	DecideBy  time.Time
 	Placed    time.Time
 	Ended     time.Time
@@ -124,7 +125,7 @@ func (h *Hold) Request(now time.Time) []Action {
 }
 
 // Check takes the verdict of the rules: an amount to place, or a code.
-func (h *Hold) Check(now time.Time, amount money.Amount, limitedBy, refused policy.Code) []Action {
+func (h *Hold) Check(now time.Time, amount money.Amount, limitedBy, refused code.Code) []Action {
 	if h.State != Requested || h.Checked {
 		return nil
 	}
@@ -137,7 +138,7 @@ func (h *Hold) Check(now time.Time, amount money.Amount, limitedBy, refused poli
 }
 
 // decline ends a hold that nothing was placed for.
-func (h *Hold) decline(now time.Time, code policy.Code) []Action {
+func (h *Hold) decline(now time.Time, code code.Code) []Action {
 	counted := h.Checked
 	h.State, h.Code, h.Amount = Declined, code, 0
 	h.end(now)
@@ -150,7 +151,7 @@ func (h *Hold) decline(now time.Time, code policy.Code) []Action {
 // DeclineLate declines a hold that arrived after its own deadline.
 func (h *Hold) DeclineLate(now time.Time) []Action {
 	h.State = Requested
-	return h.decline(now, policy.CodeRegionUnreachable)
+	return h.decline(now, code.RegionUnreachable)
 }
 
 // OnCoreHeld means that the core placed held, at most Amount. A core may not answer with less than 1 fen; such an
@@ -161,7 +162,7 @@ func (h *Hold) OnCoreHeld(now time.Time, held money.Amount) []Action {
 	}
 	var do []Action
 	if held < h.Amount {
-		h.LimitedBy = policy.CodeBalanceInsufficient
+		h.LimitedBy = code.BalanceInsufficient
 		do = append(do, Free)
 	}
 	h.State, h.Amount, h.Placed = Placed, min(held, h.Amount), now
@@ -171,7 +172,7 @@ func (h *Hold) OnCoreHeld(now time.Time, held money.Amount) []Action {
 }
 
 // OnCoreRefusedHold means that the core places nothing, and will not.
-func (h *Hold) OnCoreRefusedHold(now time.Time, code policy.Code) []Action {
+func (h *Hold) OnCoreRefusedHold(now time.Time, code code.Code) []Action {
 	switch h.State {
 	case Requested:
 		return h.decline(now, code)
@@ -279,9 +280,9 @@ func (h *Hold) OnCoreReleased(now time.Time) []Action {
 }
 
 // ForceRelease records that an operator wants a hold in doubt released; when a second operator does, it is released.
-func (h *Hold) ForceRelease(now time.Time, operator string) ([]Action, policy.Code) {
+func (h *Hold) ForceRelease(now time.Time, operator string) ([]Action, code.Code) {
 	if h.State != InDoubt {
-		return nil, policy.CodeWrongState
+		return nil, code.WrongState
 	}
 	if slices.Contains(h.Forced, operator) {
 		return nil, ""

@@ -7,9 +7,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // allowed is the home's table of docs/protocol.md. Beside it: a hold whose rules were not checked yet is released at
@@ -119,16 +119,16 @@ func (w *holdCheck) randomEvent(t *rapid.T) {
 	undecided := w.State == hold.Placed || w.State == hold.InDoubt
 	switch rapid.IntRange(0, 10).Draw(t, "event") {
 	case 0, 1:
-		code := rapid.SampledFrom([]policy.Code{"", "", policy.CodeVisitLimit}).Draw(t, "code")
+		errCode := rapid.SampledFrom([]code.Code{"", "", code.VisitLimit}).Draw(t, "code")
 		given := max(min(amount, w.Asked), 1)
-		if w.State == hold.Requested && !w.Checked && code == "" {
+		if w.State == hold.Requested && !w.Checked && errCode == "" {
 			w.given = given
 		}
-		w.checkEvent(t, "check", w.Check(w.now, given, policy.CodeVisitLimit, code))
+		w.checkEvent(t, "check", w.Check(w.now, given, code.VisitLimit, errCode))
 	case 2, 3:
 		w.checkEvent(t, "core holds", w.OnCoreHeld(w.now, amount))
 	case 4:
-		w.checkEvent(t, "core refuses", w.OnCoreRefusedHold(w.now, policy.CodeBalanceInsufficient))
+		w.checkEvent(t, "core refuses", w.OnCoreRefusedHold(w.now, code.BalanceInsufficient))
 	case 5:
 		if undecided {
 			w.decision = hold.CallCapture
@@ -183,15 +183,15 @@ func (c *core) carryOut(t *rapid.T, w *holdCheck, call hold.Action) func() []hol
 	switch call {
 	case hold.CallPerson:
 		given := money.Amount(rapid.Int64Range(0, int64(w.Asked)).Draw(t, "allowed"))
-		code := policy.Code("")
+		errCode := code.Code("")
 		if given == 0 {
-			code = policy.CodeAnnualQuota
+			errCode = code.AnnualQuota
 		}
 		return func() []hold.Action {
 			if w.State == hold.Requested && !w.Checked {
 				w.given = given
 			}
-			return w.Check(w.now, given, "", code)
+			return w.Check(w.now, given, "", errCode)
 		}
 	case hold.CallHold:
 		if c.held == 0 && !c.dead {
@@ -201,7 +201,7 @@ func (c *core) carryOut(t *rapid.T, w *holdCheck, call hold.Action) func() []hol
 		if held := c.held; held > 0 && !c.dead {
 			return func() []hold.Action { return w.OnCoreHeld(w.now, held) }
 		}
-		return func() []hold.Action { return w.OnCoreRefusedHold(w.now, policy.CodeBalanceInsufficient) }
+		return func() []hold.Action { return w.OnCoreRefusedHold(w.now, code.BalanceInsufficient) }
 	case hold.CallCapture:
 		if c.captured == 0 && (c.dead || rapid.IntRange(0, 3).Draw(t, "refuses") == 0) {
 			return func() []hold.Action { return w.OnCoreRefusedCapture(w.now) }

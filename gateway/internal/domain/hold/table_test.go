@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // The table in testdata is the whole truth of the home's side. It is written by -update and read in review.
@@ -33,7 +33,7 @@ func newHold() *hold.Hold {
 func newPlacedHold() *hold.Hold {
 	h := newHold()
 	h.Request(start)
-	h.Check(start, 8000, policy.CodePaymentLimit, "")
+	h.Check(start, 8000, code.PaymentLimit, "")
 	h.OnCoreHeld(start, 8000)
 	return h
 }
@@ -46,12 +46,12 @@ func inState(t *testing.T, s hold.State) *hold.Hold {
 	case hold.Requested:
 		h = newHold()
 		h.Request(start)
-		h.Check(start, 8000, policy.CodePaymentLimit, "")
+		h.Check(start, 8000, code.PaymentLimit, "")
 	case hold.Placed:
 	case hold.Declined:
 		h = newHold()
 		h.Request(start)
-		h.Check(start, 0, "", policy.CodeVisitLimit)
+		h.Check(start, 0, "", code.VisitLimit)
 	case hold.Abandoning:
 		h = inState(t, hold.Requested)
 		h.Release(start, "act")
@@ -83,30 +83,30 @@ func inState(t *testing.T, s hold.State) *hold.Hold {
 
 type event struct {
 	name string
-	do   func(h *hold.Hold) ([]hold.Action, policy.Code)
+	do   func(h *hold.Hold) ([]hold.Action, code.Code)
 }
 
 func actionsEvent(name string, do func(h *hold.Hold) []hold.Action) event {
-	return event{name, func(h *hold.Hold) ([]hold.Action, policy.Code) { return do(h), "" }}
+	return event{name, func(h *hold.Hold) ([]hold.Action, code.Code) { return do(h), "" }}
 }
 
 func allEvents() []event {
 	far := decideBy.Add(240 * time.Hour)
 	return []event{
 		actionsEvent("rules allow", func(h *hold.Hold) []hold.Action {
-			return h.Check(soon, 7000, policy.CodeVisitLimit,
+			return h.Check(soon, 7000, code.VisitLimit,
 				"")
 		}),
 		actionsEvent("rules refuse", func(h *hold.Hold) []hold.Action {
 			return h.Check(soon, 0, "",
-				policy.CodeAnnualQuota)
+				code.AnnualQuota)
 		}),
 		actionsEvent("core holds all", func(h *hold.Hold) []hold.Action { return h.OnCoreHeld(soon, 8000) }),
 		actionsEvent("core holds a part", func(h *hold.Hold) []hold.Action { return h.OnCoreHeld(soon, 1) }),
 		actionsEvent("core holds nothing", func(h *hold.Hold) []hold.Action { return h.OnCoreHeld(soon, 0) }),
 		actionsEvent("core holds too much", func(h *hold.Hold) []hold.Action { return h.OnCoreHeld(soon, 1<<60) }),
 		actionsEvent("core refuses to hold", func(h *hold.Hold) []hold.Action {
-			return h.OnCoreRefusedHold(soon, policy.CodeBalanceInsufficient)
+			return h.OnCoreRefusedHold(soon, code.BalanceInsufficient)
 		}),
 		actionsEvent("capture", func(h *hold.Hold) []hold.Action { return h.Capture(soon, "act-2", 6000) }),
 		actionsEvent("capture too much", func(h *hold.Hold) []hold.Action { return h.Capture(soon, "act-2", 1<<60) }),
@@ -119,12 +119,12 @@ func allEvents() []event {
 		actionsEvent("time, a call is due", func(h *hold.Hold) []hold.Action { return h.Expire(soon) }),
 		actionsEvent("time, decide_by", func(h *hold.Hold) []hold.Action { return h.Expire(decideBy) }),
 		actionsEvent("time, long after", func(h *hold.Hold) []hold.Action { return h.Expire(far) }),
-		{"one operator", func(h *hold.Hold) ([]hold.Action, policy.Code) { return h.ForceRelease(soon, "li") }},
-		{"one operator twice", func(h *hold.Hold) ([]hold.Action, policy.Code) {
+		{"one operator", func(h *hold.Hold) ([]hold.Action, code.Code) { return h.ForceRelease(soon, "li") }},
+		{"one operator twice", func(h *hold.Hold) ([]hold.Action, code.Code) {
 			_, _ = h.ForceRelease(soon, "li")
 			return h.ForceRelease(soon, "li")
 		}},
-		{"two operators", func(h *hold.Hold) ([]hold.Action, policy.Code) {
+		{"two operators", func(h *hold.Hold) ([]hold.Action, code.Code) {
 			_, _ = h.ForceRelease(soon, "li")
 			return h.ForceRelease(soon, "wang")
 		}},
@@ -263,7 +263,7 @@ func TestLate(t *testing.T) {
 	t.Parallel()
 	h := newHold()
 	do := h.DeclineLate(decideBy)
-	if h.State != hold.Declined || h.Code != policy.CodeRegionUnreachable || actionsText(do) != "tell answer" {
+	if h.State != hold.Declined || h.Code != code.RegionUnreachable || actionsText(do) != "tell answer" {
 		t.Errorf("%s %s: %s", h.State, h.Code, actionsText(do))
 	}
 	if money.Amount(0) != h.UsedAmount() {

@@ -3,7 +3,7 @@ package payment
 import (
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // This file completes an emergency that was declined, by grants made afterwards.
@@ -35,21 +35,21 @@ func (p *Payment) CompletableUntil() time.Time {
 
 // CheckCompletable returns why the payment cannot be completed now: wrong_state for what is no declined emergency, or
 // was attempted too often; expired when the region's window has closed; empty if it can.
-func (p *Payment) CheckCompletable(now time.Time) policy.Code {
+func (p *Payment) CheckCompletable(now time.Time) code.Code {
 	switch {
 	case !p.isUnfunded() || p.CompleteBy.IsZero():
-		return policy.CodeWrongState
+		return code.WrongState
 	case p.Lapsed || !now.Before(p.CompleteBy):
-		return policy.CodeExpired
+		return code.Expired
 	case len(p.Legs)+LegsMax > LegsKept:
-		return policy.CodeWrongState
+		return code.WrongState
 	}
 	return ""
 }
 
 // Complete asks again. The earlier legs stay recorded and go on releasing, and their hold ids are not used again; the
 // declines are those of the new attempt. It returns the refusing code, or the effects.
-func (p *Payment) Complete(now time.Time, c Completion) ([]Effect, policy.Code) {
+func (p *Payment) Complete(now time.Time, c Completion) ([]Effect, code.Code) {
 	if code := p.CheckCompletable(now); code != "" {
 		return nil, code
 	}

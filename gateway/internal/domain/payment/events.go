@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // OnLegPlaced means that a leg's home holds amount. A leg that was given up meanwhile stays given up: its release is on
 // the way. If the home holds less than was asked and gives no reason, it is the balance.
-func (p *Payment) OnLegPlaced(now time.Time, holdID string, amount money.Amount, limitedBy policy.Code) []Effect {
+func (p *Payment) OnLegPlaced(now time.Time, holdID string, amount money.Amount, limitedBy code.Code) []Effect {
 	effects := p.expireIfLate(now)
 	_, l := p.findLeg(holdID)
 	if l == nil || l.State != LegRequested || p.State != Requested {
@@ -21,13 +21,13 @@ func (p *Payment) OnLegPlaced(now time.Time, holdID string, amount money.Amount,
 	}
 	l.State, l.Amount = LegPlaced, min(amount, l.Asked)
 	if l.Amount < l.Asked {
-		l.LimitedBy = cmp.Or(limitedBy, policy.CodeBalanceInsufficient)
+		l.LimitedBy = cmp.Or(limitedBy, code.BalanceInsufficient)
 	}
 	return p.askNext(now)
 }
 
 // OnLegRefused means that a leg's home holds nothing, and will not.
-func (p *Payment) OnLegRefused(now time.Time, holdID string, code policy.Code) []Effect {
+func (p *Payment) OnLegRefused(now time.Time, holdID string, code code.Code) []Effect {
 	effects := p.expireIfLate(now)
 	_, l := p.findLeg(holdID)
 	if l == nil {
@@ -56,18 +56,18 @@ func (p *Payment) expireIfLate(now time.Time) []Effect {
 }
 
 // Confirm captures amount of what is held. It returns the refusing code, or the effects.
-func (p *Payment) Confirm(now time.Time, amount money.Amount) ([]Effect, policy.Code) {
+func (p *Payment) Confirm(now time.Time, amount money.Amount) ([]Effect, code.Code) {
 	if code := p.checkDecidable(now); code != "" {
 		return nil, code
 	}
 	if amount <= 0 || amount > p.PlacedSum() {
-		return nil, policy.CodeInvalidAmount
+		return nil, code.InvalidAmount
 	}
 	return p.captureLegs(now, amount), ""
 }
 
 // Cancel releases everything. It returns the refusing code, or the effects.
-func (p *Payment) Cancel(now time.Time) ([]Effect, policy.Code) {
+func (p *Payment) Cancel(now time.Time) ([]Effect, code.Code) {
 	if code := p.checkDecidable(now); code != "" {
 		return nil, code
 	}
@@ -76,15 +76,15 @@ func (p *Payment) Cancel(now time.Time) ([]Effect, policy.Code) {
 
 // checkDecidable returns why the platform may not decide now: expired from DecideBy on, wrong_state for what is not
 // held, so that a second confirm under a new id is refused too.
-func (p *Payment) checkDecidable(now time.Time) policy.Code {
+func (p *Payment) checkDecidable(now time.Time) code.Code {
 	switch {
 	case p.State == Held && now.Before(p.DecideBy):
 		return ""
 	case p.State == Held, p.State == Expired, p.State == Releasing && p.Cause == CauseExpired,
 		p.State == Requested && !now.Before(p.DecideBy):
-		return policy.CodeExpired
+		return code.Expired
 	}
-	return policy.CodeWrongState
+	return code.WrongState
 }
 
 // Expire does what is due: it gives up legs that have not answered, releases what was not decided in time, repeats
@@ -102,7 +102,7 @@ func (p *Payment) Expire(now time.Time) []Effect {
 		switch {
 		case l.State == LegRequested && p.State == Requested && !now.Before(l.Deadline):
 			l.GivenUp = true
-			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, policy.CodeRegionUnreachable})
+			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code.RegionUnreachable})
 			effects = append(effects, p.releaseLeg(i, now))
 			effects = append(effects, p.askNext(now)...)
 		case (l.State == LegCapturing || l.State == LegReleasing) && !now.Before(l.Resend):
@@ -155,7 +155,7 @@ func (p *Payment) OnLegReleased(now time.Time, holdID string, forced bool) []Eff
 	}
 	switch l.State {
 	case LegRequested:
-		return p.OnLegRefused(now, holdID, policy.CodeCoreUnavailable)
+		return p.OnLegRefused(now, holdID, code.CoreUnavailable)
 	case LegCapturing:
 		l.State, l.Claim = LegCaptureFailed, forced
 	case LegPlaced, LegReleasing:

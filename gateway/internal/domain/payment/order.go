@@ -5,6 +5,8 @@ package payment
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -26,7 +28,7 @@ type Order struct {
 	InstitutionKind policy.InstitutionKind
 	Purpose         policy.Purpose
 	VisitID         string
-	VisitDate       policy.Date
+	VisitDate       date.Date
 	Bill            Bill
 	Amount          money.Amount
 	AllowPartial    bool
@@ -40,11 +42,11 @@ type Order struct {
 func (o *Order) Check(used money.Amount) error {
 	switch {
 	case o.Credential == KinAccount:
-		return policy.Refuse(policy.CodeKinAccount, "/credential/type")
+		return code.Refuse(code.KinAccount, "/credential/type")
 	case o.Purpose.Forbidden():
-		return policy.Refuse(policy.CodePurposeForbidden, "/purpose")
+		return code.Refuse(code.PurposeForbidden, "/purpose")
 	case used+o.Amount > o.Bill.SelfBorne.Less(o.Bill.OwnPaid):
-		return policy.Refuse(policy.CodeAmountExceedsSelfBorne, "/amount")
+		return code.Refuse(code.AmountExceedsSelfBorne, "/amount")
 	}
 	return nil
 }

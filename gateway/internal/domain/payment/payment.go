@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -127,7 +128,7 @@ type Candidate struct {
 type Decline struct {
 	GrantID string
 	Region  string
-	Code    policy.Code
+	Code    code.Code
 }
 
 // Leg is one payer asked.
@@ -140,13 +141,13 @@ type Leg struct {
 	Amount    money.Amount // what was placed
 	Share     money.Amount // what is to be captured
 	Captured  money.Amount
-	LimitedBy policy.Code // why Amount is less than Asked
-	Payer     string      // masked number
-	PayerName string      // masked name
-	GivenUp   bool        // it did not answer in time; a hold that comes late is released, and it stands in Declines
-	Claim     bool        // the home released it by force although it was being captured
-	Deadline  time.Time   // of the answer to the hold request
-	Resend    time.Time   // when the decision is sent again
+	LimitedBy code.Code // why Amount is less than Asked
+	Payer     string    // masked number
+	PayerName string    // masked name
+	GivenUp   bool      // it did not answer in time; a hold that comes late is released, and it stands in Declines
+	Claim     bool      // the home released it by force although it was being captured
+	Deadline  time.Time // of the answer to the hold request
+	Resend    time.Time // when the decision is sent again
 	Wait      time.Duration
 	Refunded  money.Amount // what is back of Captured
 	Refunding money.Amount // what refunds under way may still return
@@ -292,11 +293,11 @@ func (p *Payment) declineUnderfunded() {
 		if l.State != LegPlaced {
 			continue
 		}
-		code := l.LimitedBy
-		if code == "" {
-			code = policy.CodeBalanceInsufficient
+		errCode := l.LimitedBy
+		if errCode == "" {
+			errCode = code.BalanceInsufficient
 		}
-		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code})
+		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, errCode})
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // TestWords: the states have the words that programs outside know, and no other.
@@ -74,18 +74,18 @@ func TestDeclinedNamesLimits(t *testing.T) {
 	t.Parallel()
 	p := newPayment()
 	p.AllowPartial = false
-	p.OnLegPlaced(start, testHoldID(1), 100, policy.CodeRetainedFloor)
+	p.OnLegPlaced(start, testHoldID(1), 100, code.RetainedFloor)
 	p.OnLegPlaced(start, testHoldID(2), 100, "")
-	p.OnLegRefused(start, testHoldID(3), policy.CodeVisitLimit)
+	p.OnLegRefused(start, testHoldID(3), code.VisitLimit)
 	if p.State != payment.Releasing || p.Held != 0 || p.UsedAmount() != 0 {
 		t.Fatalf("%s, held %s", p.State, p.Held)
 	}
-	codes := map[string]policy.Code{}
+	codes := map[string]code.Code{}
 	for _, d := range p.Declines {
 		codes[d.GrantID] = d.Code
 	}
-	if len(p.Declines) != 3 || codes["g-110000-a"] != policy.CodeRetainedFloor ||
-		codes["g-350100-b"] != policy.CodeBalanceInsufficient || codes["g-110000-c"] != policy.CodeVisitLimit {
+	if len(p.Declines) != 3 || codes["g-110000-a"] != code.RetainedFloor ||
+		codes["g-350100-b"] != code.BalanceInsufficient || codes["g-110000-c"] != code.VisitLimit {
 		t.Errorf("%+v", p.Declines)
 	}
 }
@@ -119,8 +119,8 @@ func TestGivenUpLeg(t *testing.T) {
 	if p.State != payment.Releasing {
 		t.Errorf("%s while a leg is open", p.State)
 	}
-	p.OnLegRefused(late, testHoldID(1), policy.CodeNotFound)
-	if p.State != payment.Declined || len(p.Declines) != 1 || p.Declines[0].Code != policy.CodeRegionUnreachable {
+	p.OnLegRefused(late, testHoldID(1), code.NotFound)
+	if p.State != payment.Declined || len(p.Declines) != 1 || p.Declines[0].Code != code.RegionUnreachable {
 		t.Errorf("%s, %+v", p.State, p.Declines)
 	}
 }

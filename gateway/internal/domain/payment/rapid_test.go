@@ -9,9 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // paymentCheck is a payment under random events, with what must never change once it was seen.
@@ -203,9 +203,9 @@ func (w *paymentCheck) randomEvent(t *rapid.T) {
 	amount := money.Amount(rapid.OneOf(rapid.Int64Range(1, 20000), rapid.Int64()).Draw(t, "value"))
 	switch kind := rapid.IntRange(0, 10).Draw(t, "event"); kind {
 	case 0, 1:
-		w.checkEvent(t, "placed", w.OnLegPlaced(w.now, holdID, max(amount, 1), policy.CodeAnnualQuota))
+		w.checkEvent(t, "placed", w.OnLegPlaced(w.now, holdID, max(amount, 1), code.AnnualQuota))
 	case 2:
-		w.checkEvent(t, "refused", w.OnLegRefused(w.now, holdID, policy.CodeNotFound))
+		w.checkEvent(t, "refused", w.OnLegRefused(w.now, holdID, code.NotFound))
 	case 3:
 		effects, code := w.Confirm(w.now, amount)
 		if code == "" && !w.now.Before(w.DecideBy) {
@@ -295,7 +295,7 @@ func (h *home) receiveEffect(t *rapid.T, w *paymentCheck, e payment.Effect) {
 		if given == 0 || h.dead {
 			h.dead = true
 			h.answers = append(h.answers, func(w *paymentCheck) []payment.Effect {
-				return w.OnLegRefused(w.now, id, policy.CodeBalanceInsufficient)
+				return w.OnLegRefused(w.now, id, code.BalanceInsufficient)
 			})
 			return
 		}

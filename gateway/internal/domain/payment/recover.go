@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // LostLeg is what happened to a leg in the part of the log that was lost. Its Leg has the amounts and names that are
@@ -72,7 +72,7 @@ func (l *Leg) merge(f *LostLeg) {
 	if placed := max(f.Amount, f.Share); l.State == LegRequested && placed > 0 {
 		l.State, l.Amount, l.Payer, l.PayerName = LegPlaced, min(placed, l.Asked), f.Payer, f.PayerName
 		if l.Amount < l.Asked {
-			l.LimitedBy = policy.CodeBalanceInsufficient
+			l.LimitedBy = code.BalanceInsufficient
 		}
 	}
 	switch undecided := l.State == LegRequested || l.State == LegPlaced; {
@@ -219,7 +219,7 @@ func (p *Payment) settleRelease(at time.Time) {
 			l.State = LegReleasing
 		}
 		if p.Cause == CauseShort && len(p.Declines) == 0 && l.GrantID != "" {
-			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, policy.CodeRegionUnreachable})
+			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code.RegionUnreachable})
 		}
 	}
 }

@@ -3,8 +3,8 @@ package payment
 // This file has what a payment records about its refunds; package refund has the refund itself.
 
 import (
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // Share is what a leg gives back in one refund.
@@ -18,9 +18,9 @@ func (l *Leg) Refundable() money.Amount { return l.Captured.Less(l.Refunded + l.
 
 // Refund shares a refund of amount over the legs, the last used one first. The shares count as refunded until
 // OnRefundEnd. It returns the shares, or the refusing code.
-func (p *Payment) Refund(amount money.Amount) ([]Share, policy.Code) {
+func (p *Payment) Refund(amount money.Amount) ([]Share, code.Code) {
 	if p.State != Captured {
-		return nil, policy.CodeWrongState
+		return nil, code.WrongState
 	}
 	return p.shareRefund(amount, func(*Leg) bool { return true })
 }
@@ -28,9 +28,9 @@ func (p *Payment) Refund(amount money.Amount) ([]Share, policy.Code) {
 // RefundAny is Refund that also works for money that a core system captured for a cancelled, expired or declined
 // payment. Beside confirmed money, what was captured against the decision is returned by a refund of exactly its
 // amount, or last.
-func (p *Payment) RefundAny(amount money.Amount) ([]Share, policy.Code) {
+func (p *Payment) RefundAny(amount money.Amount) ([]Share, code.Code) {
 	if p.State != Captured && (!p.State.Final() || p.UnexpectedCaptures() == 0) {
-		return nil, policy.CodeWrongState
+		return nil, code.WrongState
 	}
 	unexpected, confirmed := func(l *Leg) bool { return l.Share == 0 }, func(l *Leg) bool { return l.Share > 0 }
 	var left money.Amount
@@ -46,9 +46,9 @@ func (p *Payment) RefundAny(amount money.Amount) ([]Share, policy.Code) {
 }
 
 // shareRefund takes the legs of each group in turn, the last used one first.
-func (p *Payment) shareRefund(amount money.Amount, groups ...func(*Leg) bool) ([]Share, policy.Code) {
+func (p *Payment) shareRefund(amount money.Amount, groups ...func(*Leg) bool) ([]Share, code.Code) {
 	if amount <= 0 {
-		return nil, policy.CodeInvalidAmount
+		return nil, code.InvalidAmount
 	}
 	var shares []Share
 	left := amount
@@ -61,7 +61,7 @@ func (p *Payment) shareRefund(amount money.Amount, groups ...func(*Leg) bool) ([
 		}
 	}
 	if left > 0 {
-		return nil, policy.CodeRefundExceedsCaptured
+		return nil, code.RefundExceedsCaptured
 	}
 	for _, s := range shares {
 		p.Legs[s.Leg].Refunding += s.Amount

@@ -6,9 +6,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // newCapturedPayment is a payment that has captured the amounts, leg by leg.
@@ -36,15 +36,15 @@ func TestRefundOrder(t *testing.T) {
 	for i, step := range []struct {
 		amount int64
 		shares string
-		code   policy.Code
+		code   code.Code
 	}{
 		{3000, "[{2 30.00}]", ""},
 		{6000, "[{2 50.00} {0 10.00}]", ""},
-		{11001, "[]", policy.CodeRefundExceedsCaptured},
+		{11001, "[]", code.RefundExceedsCaptured},
 		{11000, "[{0 110.00}]", ""},
-		{1, "[]", policy.CodeRefundExceedsCaptured},
-		{0, "[]", policy.CodeInvalidAmount},
-		{-5, "[]", policy.CodeInvalidAmount},
+		{1, "[]", code.RefundExceedsCaptured},
+		{0, "[]", code.InvalidAmount},
+		{-5, "[]", code.InvalidAmount},
 	} {
 		shares, code := p.Refund(money.Amount(step.amount))
 		if fmt.Sprint(shares) != step.shares || code != step.code {
@@ -68,9 +68,9 @@ func TestRefundState(t *testing.T) {
 	for _, s := range payment.States() {
 		p := newCapturedPayment(100)
 		p.State = s
-		_, code := p.Refund(100)
-		if (code == "") != (s == payment.Captured) || (code != "" && code != policy.CodeWrongState) {
-			t.Errorf("%s: %q", s, code)
+		_, errCode := p.Refund(100)
+		if (errCode == "") != (s == payment.Captured) || (errCode != "" && errCode != code.WrongState) {
+			t.Errorf("%s: %q", s, errCode)
 		}
 	}
 }

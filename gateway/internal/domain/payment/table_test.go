@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // The tables in testdata are the whole truth of the origin's side: every state and every event, with what comes of it.
@@ -28,7 +28,7 @@ const window = 14 * 24 * time.Hour
 func newCompletion(now time.Time) payment.Completion {
 	return payment.Completion{
 		Candidates: []payment.Candidate{{GrantID: "g-310000-d", Region: "310000"}},
-		Declines:   []payment.Decline{{GrantID: "g-110000-a", Region: "110000", Code: policy.CodeGrantNotActive}},
+		Declines:   []payment.Decline{{GrantID: "g-110000-a", Region: "110000", Code: code.GrantNotActive}},
 		DecideBy:   now.Add(decideIn),
 	}
 }
@@ -54,14 +54,14 @@ func testHoldID(n int) string { return payment.HoldID("p-310000-x", n) }
 func inState(t *testing.T, s payment.State) *payment.Payment {
 	t.Helper()
 	p := newPayment()
-	p.OnLegPlaced(start, testHoldID(1), 6000, policy.CodePaymentLimit)
+	p.OnLegPlaced(start, testHoldID(1), 6000, code.PaymentLimit)
 	if s == payment.Requested {
 		return p
 	}
 	if s == payment.Declined {
 		p.AllowPartial = false
-		p.OnLegPlaced(start, testHoldID(2), 1000, policy.CodeAnnualQuota)
-		p.OnLegRefused(start, testHoldID(3), policy.CodeBalanceInsufficient)
+		p.OnLegPlaced(start, testHoldID(2), 1000, code.AnnualQuota)
+		p.OnLegRefused(start, testHoldID(3), code.BalanceInsufficient)
 		p.OnLegReleased(start, testHoldID(1), false)
 		p.OnLegReleased(start, testHoldID(2), false)
 		return p
@@ -90,7 +90,7 @@ func inState(t *testing.T, s payment.State) *payment.Payment {
 
 func secondOf[A, B any](_ A, b B) B { return b }
 
-func mustAccept(t *testing.T, code policy.Code) {
+func mustAccept(t *testing.T, code code.Code) {
 	t.Helper()
 	if code != "" {
 		t.Fatal("refused: ", code)
@@ -107,7 +107,7 @@ func effectsEvent(name string, do func(p *payment.Payment) []payment.Effect) eve
 	return event{name, func(p *payment.Payment) ([]payment.Effect, string) { return do(p), "" }}
 }
 
-func codeEvent(name string, do func(p *payment.Payment) ([]payment.Effect, policy.Code)) event {
+func codeEvent(name string, do func(p *payment.Payment) ([]payment.Effect, code.Code)) event {
 	return event{name, func(p *payment.Payment) ([]payment.Effect, string) {
 		e, code := do(p)
 		return e, string(code)
@@ -133,7 +133,7 @@ func allEvents(h string) []event {
 				4000, "")
 		}),
 		effectsEvent("placed, a part", func(p *payment.Payment) []payment.Effect {
-			return p.OnLegPlaced(soon, h, 1500, policy.CodeVisitLimit)
+			return p.OnLegPlaced(soon, h, 1500, code.VisitLimit)
 		}),
 		effectsEvent("placed, more than was asked", func(p *payment.Payment) []payment.Effect {
 			return p.OnLegPlaced(soon, h, 1<<60, "")
@@ -144,10 +144,10 @@ func allEvents(h string) []event {
 		}),
 		effectsEvent("refused", func(p *payment.Payment) []payment.Effect {
 			return p.OnLegRefused(soon, h,
-				policy.CodeAnnualQuota)
+				code.AnnualQuota)
 		}),
 		effectsEvent("refused, after decide_by", func(p *payment.Payment) []payment.Effect {
-			return p.OnLegRefused(late, h, policy.CodeAnnualQuota)
+			return p.OnLegRefused(late, h, code.AnnualQuota)
 		}),
 		effectsEvent("captured", func(p *payment.Payment) []payment.Effect { p.OnLegCaptured(h, 2000); return nil }),
 		effectsEvent("captured, beyond everything", func(p *payment.Payment) []payment.Effect {
@@ -160,33 +160,33 @@ func allEvents(h string) []event {
 				true)
 		}),
 		effectsEvent("capture failed", func(p *payment.Payment) []payment.Effect { return p.OnLegFailed(soon, h) }),
-		codeEvent("confirm all", func(p *payment.Payment) ([]payment.Effect, policy.Code) { return p.Confirm(soon, 10000) }),
+		codeEvent("confirm all", func(p *payment.Payment) ([]payment.Effect, code.Code) { return p.Confirm(soon, 10000) }),
 		codeEvent("confirm a part", func(p *payment.Payment) ([]payment.Effect,
-			policy.Code,
+			code.Code,
 		) {
 			return p.Confirm(soon, 6000)
 		}),
-		codeEvent("confirm nothing", func(p *payment.Payment) ([]payment.Effect, policy.Code) { return p.Confirm(soon, 0) }),
+		codeEvent("confirm nothing", func(p *payment.Payment) ([]payment.Effect, code.Code) { return p.Confirm(soon, 0) }),
 		codeEvent("confirm too much", func(p *payment.Payment) ([]payment.Effect,
-			policy.Code,
+			code.Code,
 		) {
 			return p.Confirm(soon, 10001)
 		}),
-		codeEvent("confirm at decide_by", func(p *payment.Payment) ([]payment.Effect, policy.Code) {
+		codeEvent("confirm at decide_by", func(p *payment.Payment) ([]payment.Effect, code.Code) {
 			return p.Confirm(late, 10000)
 		}),
-		codeEvent("cancel", func(p *payment.Payment) ([]payment.Effect, policy.Code) { return p.Cancel(soon) }),
-		codeEvent("cancel at decide_by", func(p *payment.Payment) ([]payment.Effect, policy.Code) { return p.Cancel(late) }),
+		codeEvent("cancel", func(p *payment.Payment) ([]payment.Effect, code.Code) { return p.Cancel(soon) }),
+		codeEvent("cancel at decide_by", func(p *payment.Payment) ([]payment.Effect, code.Code) { return p.Cancel(late) }),
 		codeEvent("complete", func(p *payment.Payment) ([]payment.Effect,
-			policy.Code,
+			code.Code,
 		) {
 			return p.Complete(soon, newCompletion(soon))
 		}),
-		codeEvent("complete, as late as can be", func(p *payment.Payment) ([]payment.Effect, policy.Code) {
+		codeEvent("complete, as late as can be", func(p *payment.Payment) ([]payment.Effect, code.Code) {
 			last := start.Add(window - time.Microsecond)
 			return p.Complete(last, newCompletion(last))
 		}),
-		codeEvent("complete, the window closed", func(p *payment.Payment) ([]payment.Effect, policy.Code) {
+		codeEvent("complete, the window closed", func(p *payment.Payment) ([]payment.Effect, code.Code) {
 			return p.Complete(start.Add(window), newCompletion(start.Add(window)))
 		}),
 		effectsEvent("time, nothing due", func(p *payment.Payment) []payment.Effect { return p.Expire(soon) }),
@@ -300,7 +300,7 @@ func legIn(t *testing.T, s payment.LegState) *payment.Payment {
 		return inState(t, payment.Held)
 	case payment.LegDeclined:
 		p := inState(t, payment.Requested)
-		p.OnLegRefused(start, testHoldID(2), policy.CodeAnnualQuota)
+		p.OnLegRefused(start, testHoldID(2), code.AnnualQuota)
 		return p
 	case payment.LegCapturing:
 		return inState(t, payment.Capturing)

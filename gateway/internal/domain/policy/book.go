@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"gongji/gateway/internal/domain/date"
 )
 
 // The kinds of failure of a RuleBook.
@@ -54,7 +56,7 @@ func compareByDay(a, b Rules) int { return cmp.Compare(a.EffectiveFrom, b.Effect
 
 // With adds a version, or replaces that of the same day. ErrPast if it would hold before today: past decisions are
 // explained by the rules that were in force then.
-func (b RuleBook) With(r Rules, today Date) (RuleBook, error) {
+func (b RuleBook) With(r Rules, today date.Date) (RuleBook, error) {
 	if r.EffectiveFrom < today {
 		return RuleBook{}, ErrPast
 	}
@@ -64,8 +66,8 @@ func (b RuleBook) With(r Rules, today Date) (RuleBook, error) {
 
 // At gives the version in force on a Beijing day; ErrNoRules before the first. What it
 // points to is shared and must not be changed.
-func (b RuleBook) At(day Date) (*Rules, error) {
-	i, found := slices.BinarySearchFunc(b.versions, day, func(r Rules, day Date) int {
+func (b RuleBook) At(day date.Date) (*Rules, error) {
+	i, found := slices.BinarySearchFunc(b.versions, day, func(r Rules, day date.Date) int {
 		return cmp.Compare(r.EffectiveFrom, day)
 	})
 	if !found {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -70,4 +71,13 @@ func TestRuleBook(t *testing.T) {
 	if _, err := policy.NewRuleBook(many...); !errors.Is(err, policy.ErrVersions) {
 		t.Errorf("too many: %v", err)
 	}
+}
+
+func day(t testing.TB, s string) date.Date {
+	t.Helper()
+	d, err := date.Parse(s)
+	if err != nil {
+		t.Fatalf("%s: %v", s, err)
+	}
+	return d
 }

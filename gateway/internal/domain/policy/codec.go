@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/support/jsonstring"
 )
@@ -58,8 +59,8 @@ func EncodeRules(r Rules) ([]byte, error) {
 		for _, p := range r.Premiums {
 			w.key(string(p.Purpose)).open('{')
 			w.key("amount").text(p.Amount.String())
-			w.key("season_from").text(formatMonthDay(p.SeasonFrom))
-			w.key("season_to").text(formatMonthDay(p.SeasonTo))
+			w.key("season_from").text(date.FormatMonthDay(p.SeasonFrom))
+			w.key("season_to").text(date.FormatMonthDay(p.SeasonTo))
 			w.close('}')
 		}
 		w.close('}')
@@ -153,7 +154,7 @@ func DecodeRules(data []byte) (Rules, error) {
 	s := &reader{b: data}
 	s.object([]field{
 		{"region", true, func() { r.Region = s.text(len("110000")) }},
-		{"effective_from", true, func() { parseText(s, &r.EffectiveFrom, ParseDate) }},
+		{"effective_from", true, func() { parseText(s, &r.EffectiveFrom, date.Parse) }},
 		{"annual_share", true, func() { parseText(s, &r.AnnualShare, money.ParseShare) }},
 		{"purpose_shares", false, func() { r.PurposeShares = s.purposeShares() }},
 		{"retained_floor", true, func() { parseText(s, &r.RetainedFloor, money.Parse) }},
@@ -238,8 +239,8 @@ func (s *reader) premiums() []Premium {
 		p := Premium{Purpose: Purpose(key)}
 		s.object([]field{
 			{"amount", true, func() { parseText(s, &p.Amount, money.Parse) }},
-			{"season_from", true, func() { parseText(s, &p.SeasonFrom, ParseMonthDay) }},
-			{"season_to", true, func() { parseText(s, &p.SeasonTo, ParseMonthDay) }},
+			{"season_from", true, func() { parseText(s, &p.SeasonFrom, date.ParseMonthDay) }},
+			{"season_to", true, func() { parseText(s, &p.SeasonTo, date.ParseMonthDay) }},
 		})
 		out = append(out, p)
 	})
@@ -277,8 +278,8 @@ func (s *reader) pairs() []Pair {
 		var p Pair
 		s.object([]field{
 			{"region", true, func() { p.Region = s.text(len("110000")) }},
-			{"from", true, func() { parseText(s, &p.From, ParseDate) }},
-			{"until", false, func() { parseText(s, &p.Until, ParseDate) }},
+			{"from", true, func() { parseText(s, &p.From, date.Parse) }},
+			{"until", false, func() { parseText(s, &p.Until, date.Parse) }},
 		})
 		out = append(out, p)
 	})

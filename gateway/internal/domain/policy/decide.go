@@ -1,6 +1,9 @@
 package policy
 
-import "gongji/gateway/internal/domain/money"
+import (
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/money"
+)
 
 // This file decides how much of a request one account gives, and whether a grant may be used at all.
 
@@ -44,7 +47,7 @@ const LimitCount = 6
 
 // Limit is one limit with what it allows at the moment.
 type Limit struct {
-	Code    Code
+	Code    code.Code
 	InForce bool         // false where neither rules nor payer set one
 	Allows  money.Amount // never below 0; meaningless if not in force
 }
@@ -54,15 +57,15 @@ type Decision struct {
 	// Given is what the account gives: the least of what was asked and all limits.
 	Given money.Amount
 	// LimitedBy names the limit that decided, "" if all that was asked is given.
-	LimitedBy Code
+	LimitedBy code.Code
 	// Limits are all six in the order in which they are named among equals.
 	Limits [LimitCount]Limit
 }
 
 // LimitCodes are the limits in the order of Decision.Limits.
-func LimitCodes() [LimitCount]Code {
-	return [LimitCount]Code{
-		CodeBalanceInsufficient, CodeAnnualQuota, CodeRetainedFloor, CodeVisitLimit, CodePaymentLimit, CodeGrantAnnualLimit,
+func LimitCodes() [LimitCount]code.Code {
+	return [LimitCount]code.Code{
+		code.BalanceInsufficient, code.AnnualQuota, code.RetainedFloor, code.VisitLimit, code.PaymentLimit, code.GrantAnnualLimit,
 	}
 }
 
@@ -83,12 +86,12 @@ func Decide(in LimitFacts) Decision {
 		quota = min(quota, free.Less(in.Credited))
 	}
 	d := Decision{Limits: [LimitCount]Limit{
-		{CodeBalanceInsufficient, true, free},
-		{CodeAnnualQuota, !in.QuotaCounted, quota},
-		{CodeRetainedFloor, !in.Reserved, free.Less(in.Terms.Floor)},
-		{CodeVisitLimit, in.Terms.VisitLimit > 0, in.Terms.VisitLimit.Less(in.UsedVisit)},
-		{CodePaymentLimit, in.PaymentLimit > 0, in.PaymentLimit},
-		{CodeGrantAnnualLimit, in.GrantAnnualLimit > 0, in.GrantAnnualLimit.Less(in.UsedGrant)},
+		{code.BalanceInsufficient, true, free},
+		{code.AnnualQuota, !in.QuotaCounted, quota},
+		{code.RetainedFloor, !in.Reserved, free.Less(in.Terms.Floor)},
+		{code.VisitLimit, in.Terms.VisitLimit > 0, in.Terms.VisitLimit.Less(in.UsedVisit)},
+		{code.PaymentLimit, in.PaymentLimit > 0, in.PaymentLimit},
+		{code.GrantAnnualLimit, in.GrantAnnualLimit > 0, in.GrantAnnualLimit.Less(in.UsedGrant)},
 	}}
 	d.Given = max(in.Amount, 0)
 	for _, l := range d.Limits {
@@ -109,31 +112,31 @@ type Standing struct {
 // CheckPayer checks a payer by: payer_scheme before payer_not_insured.
 func CheckPayer(scheme Scheme, status InsuredStatus) error {
 	if scheme != SchemeEmployee {
-		return Refuse(CodePayerScheme, "")
+		return code.Refuse(code.PayerScheme, "")
 	}
-	return checkStatus(status, CodePayerNotInsured)
+	return checkStatus(status, code.PayerNotInsured)
 }
 
 // CheckBeneficiary checks a beneficiary by R-03: insured in either scheme, in normal status; else
 // beneficiary_not_insured.
 func CheckBeneficiary(scheme Scheme, status InsuredStatus) error {
 	if scheme != SchemeEmployee && scheme != SchemeResident {
-		return Refuse(CodeBeneficiaryNotInsured, "")
+		return code.Refuse(code.BeneficiaryNotInsured, "")
 	}
-	return checkStatus(status, CodeBeneficiaryNotInsured)
+	return checkStatus(status, code.BeneficiaryNotInsured)
 }
 
 // checkStatus tells the reason, as R-03 asks.
-func checkStatus(status InsuredStatus, code Code) error {
+func checkStatus(status InsuredStatus, errCode code.Code) error {
 	switch status {
 	case StatusNormal:
 		return nil
 	case StatusSuspended:
-		return RefuseWith(code, "", "The insurance is suspended.", "参保状态为暂停参保。")
+		return code.RefuseWith(errCode, "", "The insurance is suspended.", "参保状态为暂停参保。")
 	case StatusTerminated:
-		return RefuseWith(code, "", "The insurance is terminated.", "参保状态为终止参保。")
+		return code.RefuseWith(errCode, "", "The insurance is terminated.", "参保状态为终止参保。")
 	default:
-		return RefuseWith(code, "", "There is no insurance in force.", "未参保或参保状态无效。")
+		return code.RefuseWith(errCode, "", "There is no insurance in force.", "未参保或参保状态无效。")
 	}
 }
 
@@ -153,18 +156,18 @@ type Use struct {
 // payer_scheme, payer_not_insured, relation_not_allowed, region_pair_closed, purpose_not_open.
 func CheckEligible(u Use) error {
 	if !u.GrantUsable {
-		return Refuse(CodeGrantNotActive, "")
+		return code.Refuse(code.GrantNotActive, "")
 	}
 	if err := CheckPayer(u.Scheme, u.Status); err != nil {
 		return err
 	}
 	switch {
 	case !u.Rules.AllowsRelation(u.Relation):
-		return Refuse(CodeRelationNotAllowed, "")
+		return code.Refuse(code.RelationNotAllowed, "")
 	case !u.PairOpen:
-		return Refuse(CodeRegionPairClosed, "")
+		return code.Refuse(code.RegionPairClosed, "")
 	case !u.Rules.OpensPurpose(u.Scope, u.Purpose):
-		return Refuse(CodePurposeNotOpen, "")
+		return code.Refuse(code.PurposeNotOpen, "")
 	default:
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
@@ -26,7 +27,7 @@ func yuan(t testing.TB, s string) money.Amount {
 // a condition on what would then be true, with numbers of any size, and not as the
 // subtraction that Decide makes.
 type rule struct {
-	code policy.Code
+	code code.Code
 	may  func(in policy.LimitFacts, x *big.Int) bool
 }
 
@@ -77,7 +78,7 @@ func largestAllowed(r rule, in policy.LimitFacts) int64 {
 }
 
 // decideSlowly is the second opinion.
-func decideSlowly(in policy.LimitFacts) (int64, policy.Code) {
+func decideSlowly(in policy.LimitFacts) (int64, code.Code) {
 	given := in.Amount.Fen()
 	for _, r := range rulesOfR16 {
 		given = min(given, largestAllowed(r, in))
@@ -107,7 +108,7 @@ func TestDecideTable(t *testing.T) {
 		name  string
 		set   func(*policy.LimitFacts)
 		given string
-		by    policy.Code
+		by    code.Code
 	}{
 		{"all given", func(*policy.LimitFacts) {}, "100.00", ""},
 		{"nothing asked", func(in *policy.LimitFacts) { in.Amount = 0 }, "0.00", ""},
@@ -422,29 +423,29 @@ func TestCheckEligible(t *testing.T) {
 	// Each spoils one more thing, from the last check to the first: the first failing answers.
 	u := good
 	for _, c := range []struct {
-		code  policy.Code
+		code  code.Code
 		spoil func()
 	}{
-		{policy.CodePurposeNotOpen, func() { u.Purpose = "checkup" }},
-		{policy.CodeRegionPairClosed, func() { u.PairOpen = false }},
-		{policy.CodeRelationNotAllowed, func() { u.Relation = "cousin" }},
-		{policy.CodePayerNotInsured, func() { u.Status = 2 }},
-		{policy.CodePayerScheme, func() { u.Scheme = 390 }},
-		{policy.CodeGrantNotActive, func() { u.GrantUsable = false }},
+		{code.PurposeNotOpen, func() { u.Purpose = "checkup" }},
+		{code.RegionPairClosed, func() { u.PairOpen = false }},
+		{code.RelationNotAllowed, func() { u.Relation = "cousin" }},
+		{code.PayerNotInsured, func() { u.Status = 2 }},
+		{code.PayerScheme, func() { u.Scheme = 390 }},
+		{code.GrantNotActive, func() { u.GrantUsable = false }},
 	} {
 		c.spoil()
-		if got := policy.CodeOf(policy.CheckEligible(u)); got != c.code || !got.MayDecline() {
+		if got := code.Of(policy.CheckEligible(u)); got != c.code || !got.MayDecline() {
 			t.Errorf("got %s, want %s", got, c.code)
 		}
 	}
 	u = good
 	u.Rules = nil
-	if got := policy.CodeOf(policy.CheckEligible(u)); got != policy.CodeRelationNotAllowed {
+	if got := code.Of(policy.CheckEligible(u)); got != code.RelationNotAllowed {
 		t.Errorf("without rules: %s", got)
 	}
 	u = good
 	u.Rules = &policy.Rules{Relations: []policy.Relation{"spouse", "child"}}
-	if got := policy.CodeOf(policy.CheckEligible(u)); got != policy.CodeRelationNotAllowed {
+	if got := code.Of(policy.CheckEligible(u)); got != code.RelationNotAllowed {
 		t.Errorf("a region that allows fewer: %s", got)
 	}
 }
@@ -455,7 +456,7 @@ func TestStanding(t *testing.T) {
 	for _, c := range []struct {
 		scheme       policy.Scheme
 		status       policy.InsuredStatus
-		payer, other policy.Code
+		payer, other code.Code
 		reason       string
 	}{
 		{310, 1, "", "", ""},
@@ -469,13 +470,13 @@ func TestStanding(t *testing.T) {
 		{391, 1, "payer_scheme", "beneficiary_not_insured", ""},
 	} {
 		payer := policy.CheckPayer(c.scheme, c.status)
-		if got := policy.CodeOf(payer); got != c.payer {
+		if got := code.Of(payer); got != c.payer {
 			t.Errorf("payer %d/%d: %q, want %q", c.scheme, c.status, got, c.payer)
 		}
-		if got := policy.CodeOf(policy.CheckBeneficiary(c.scheme, c.status)); got != c.other {
+		if got := code.Of(policy.CheckBeneficiary(c.scheme, c.status)); got != c.other {
 			t.Errorf("beneficiary %d/%d: %q, want %q", c.scheme, c.status, got, c.other)
 		}
-		if r, ok := policy.AsRefusal(payer); ok && (r.Detail != c.reason || (r.DetailZH == "") != (r.Detail == "")) {
+		if r, ok := code.AsRefusal(payer); ok && (r.Detail != c.reason || (r.DetailZH == "") != (r.Detail == "")) {
 			t.Errorf("payer %d/%d: reason %q, want %q (R-03)", c.scheme, c.status, r.Detail, c.reason)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 )
@@ -70,14 +71,14 @@ type Premium struct {
 }
 
 // InSeason tells whether the premium is collected on a Beijing day.
-func (p Premium) InSeason(day Date) bool {
+func (p Premium) InSeason(day date.Date) bool {
 	d := day.MonthDay()
 	return d >= p.SeasonFrom && d <= p.SeasonTo
 }
 
 // DaysLeft is how many days of the season are left on a day of it, that day included.
-func (p Premium) DaysLeft(day Date) int {
-	last, err := NewDate(day.Year(), time.Month(p.SeasonTo/100), p.SeasonTo%100)
+func (p Premium) DaysLeft(day date.Date) int {
+	last, err := date.New(day.Year(), time.Month(p.SeasonTo/100), p.SeasonTo%100)
 	if err != nil { // 29 February of another year
 		last = day
 	}
@@ -104,7 +105,7 @@ type Commitment struct {
 // a Rules in a RuleBook is shared and must not be changed.
 type Rules struct {
 	Region        string
-	EffectiveFrom Date
+	EffectiveFrom date.Date
 
 	// Of the money of this region's accounts, wherever it is used.
 	AnnualShare   money.Share
@@ -318,7 +319,7 @@ func (r *Rules) validPremiums() bool {
 	words := make([]Purpose, 0, len(r.Premiums))
 	for _, p := range r.Premiums {
 		if !p.Purpose.Premium() || p.Amount <= 0 || p.Amount > money.Max ||
-			!validMonthDay(p.SeasonFrom) || !validMonthDay(p.SeasonTo) || p.SeasonTo < p.SeasonFrom {
+			!date.ValidMonthDay(p.SeasonFrom) || !date.ValidMonthDay(p.SeasonTo) || p.SeasonTo < p.SeasonFrom {
 			return false
 		}
 		words = append(words, p.Purpose)

@@ -11,6 +11,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
@@ -101,7 +103,7 @@ func TestNilRulesAllowNothing(t *testing.T) {
 	}
 	in := unlimitedAsk()
 	in.Terms = none.Terms("outpatient")
-	if d := policy.Decide(in); d.Given != 0 || d.LimitedBy != policy.CodeAnnualQuota {
+	if d := policy.Decide(in); d.Given != 0 || d.LimitedBy != code.AnnualQuota {
 		t.Errorf("no rules give %s", d.Given)
 	}
 }
@@ -236,7 +238,7 @@ func anyRules() *rapid.Generator[policy.Rules] {
 		subset := func(label string) []policy.Purpose {
 			return rapid.SliceOfNDistinct(rapid.SampledFrom(policy.Purposes()), 0, 12, rapid.ID).Draw(t, label)
 		}
-		base.EffectiveFrom = policy.Date(rapid.Int32Range(1, 3_652_059).Draw(t, "day"))
+		base.EffectiveFrom = date.Date(rapid.Int32Range(1, 3_652_059).Draw(t, "day"))
 		base.AnnualShare = money.Share(rapid.Int32Range(0, 10_000).Draw(t, "share"))
 		base.RetainedFloor = anyAmount().Draw(t, "floor")
 		base.PurposeShares, base.VisitLimits = nil, nil

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 )
@@ -61,12 +63,12 @@ type ScopePurposes struct {
 // Pair is a region of another province that this region has opened, with dates.
 type Pair struct {
 	Region string
-	From   Date
-	Until  Date // the last day; 0: until it is changed
+	From   date.Date
+	Until  date.Date // the last day; 0: until it is changed
 }
 
 // isOpenOn tells whether the pair holds on a day.
-func (p Pair) isOpenOn(day Date) bool { return day >= p.From && (p.Until == 0 || day <= p.Until) }
+func (p Pair) isOpenOn(day date.Date) bool { return day >= p.From && (p.Until == 0 || day <= p.Until) }
 
 // OwnAccount says how the beneficiary's own personal account comes first. The beneficiary's home judges it.
 type OwnAccount string
@@ -144,7 +146,7 @@ func (r *Rules) OpensPurpose(s Scope, p Purpose) bool {
 // PairOpen tells whether the rules let this region's persons and another region come together on a day.
 // Regions of the same province need no pair, and a region that lists none leaves it to the federation's directory,
 // which must have opened the pair in any case. False for nil.
-func (r *Rules) PairOpen(other string, day Date) bool {
+func (r *Rules) PairOpen(other string, day date.Date) bool {
 	if r == nil {
 		return false
 	}
@@ -163,7 +165,7 @@ func (r *Rules) CheckOwnAccount(balance, selfBorne, ownPaid money.Amount) error 
 		first = balance > 0
 	}
 	if first {
-		return Refuse(CodeOwnAccountFirst, "")
+		return code.Refuse(code.OwnAccountFirst, "")
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -64,7 +66,7 @@ func TestPurposesByScope(t *testing.T) {
 			PairOpen: true, Scope: c.scope, Purpose: c.p, Rules: &r,
 		}
 		if err := policy.CheckEligible(use); (err == nil) != c.open || err != nil &&
-			policy.CodeOf(err) != policy.CodePurposeNotOpen {
+			code.Of(err) != code.PurposeNotOpen {
 			t.Errorf("%s within %q: %v", c.p, c.scope, err)
 		}
 	}
@@ -132,7 +134,7 @@ func TestOwnAccount(t *testing.T) {
 	} {
 		balance, borne, paid := yuan(t, c.balance), yuan(t, c.borne), yuan(t, c.paid)
 		if err := zero.CheckOwnAccount(balance, borne, paid); (err == nil) != c.zeroOnly || err != nil &&
-			policy.CodeOf(err) != policy.CodeOwnAccountFirst {
+			code.Of(err) != code.OwnAccountFirst {
 			t.Errorf("%s, zero_only: %v", c.name, err)
 		}
 		if err := exhaust.CheckOwnAccount(balance, borne, paid); (err == nil) != c.exhaust {
@@ -182,7 +184,7 @@ var scopeSpoils = map[string]func(*policy.Rules){
 	},
 	"too many pairs": func(r *policy.Rules) {
 		for i := range policy.PairsMax + 1 {
-			r.Pairs = append(r.Pairs, policy.Pair{"440100", policy.Date(2*i + 1), policy.Date(2*i + 1)})
+			r.Pairs = append(r.Pairs, policy.Pair{"440100", date.Date(2*i + 1), date.Date(2*i + 1)})
 		}
 	},
 	"source of nothing":     func(r *policy.Rules) { r.Sources = []policy.Source{{"other", "x"}} },
@@ -222,8 +224,8 @@ func withScopes(t *rapid.T, r policy.Rules) policy.Rules {
 		})
 	}
 	for i := range rapid.IntRange(0, 3).Draw(t, "pairs") {
-		p := policy.Pair{Region: "440100", From: policy.Date(10 * (i + 1))}
-		p.Until = p.From + policy.Date(rapid.IntRange(0, 9).Draw(t, "days"))
+		p := policy.Pair{Region: "440100", From: date.Date(10 * (i + 1))}
+		p.Until = p.From + date.Date(rapid.IntRange(0, 9).Draw(t, "days"))
 		r.Pairs = append([]policy.Pair{p}, r.Pairs...)
 	}
 	if len(r.Pairs) == 0 && rapid.Bool().Draw(t, "open end") {

@@ -6,12 +6,13 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 )
 
 // codeTable is the published table of codes by status, typed again: a renamed or moved code fails here.
-var codeTable = map[int][]policy.Code{
+var codeTable = map[int][]code.Code{
 	400: {"invalid_request", "invalid_id_number", "invalid_amount", "invalid_relation", "invalid_region"},
 	401: {"unauthenticated", "stale_request"},
 	403: {"forbidden", "region_mismatch"},
@@ -52,11 +53,11 @@ func TestCodes(t *testing.T) {
 			}
 		}
 	}
-	all := policy.Codes()
+	all := code.All()
 	if len(all) != count || len(slices.Compact(slices.Sorted(slices.Values(all)))) != count {
 		t.Errorf("%d codes, the page has %d", len(all), count)
 	}
-	unknown := policy.Code("other")
+	unknown := code.Code("other")
 	if unknown.Valid() || unknown.Status() != 500 || unknown.Retryable() || unknown.Message() != "" ||
 		unknown.MayDecline() {
 		t.Error("an unknown code is known")
@@ -65,15 +66,15 @@ func TestCodes(t *testing.T) {
 
 func TestDeclineCodes(t *testing.T) {
 	t.Parallel()
-	want := []policy.Code{
+	want := []code.Code{
 		"not_found", "grant_not_active", "payer_scheme", "payer_not_insured", "relation_not_allowed",
 		"region_pair_closed", "purpose_not_open", "balance_insufficient", "annual_quota", "retained_floor",
 		"visit_limit", "payment_limit", "grant_annual_limit", "core_unavailable", "region_unreachable",
 	}
-	if got := policy.DeclineCodes(); !slices.Equal(got, append(slices.Clone(want), "premium_paid")) {
+	if got := code.Declines(); !slices.Equal(got, append(slices.Clone(want), "premium_paid")) {
 		t.Errorf("DeclineCodes() = %v", got)
 	}
-	for _, c := range policy.Codes() {
+	for _, c := range code.All() {
 		if c.MayDecline() != slices.Contains(want, c) {
 			t.Errorf("%s: MayDecline %v", c, c.MayDecline())
 		}
@@ -129,17 +130,17 @@ func TestParseHelpers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		idType, number, name, region string
-		code                         policy.Code
+		code                         code.Code
 		field                        string
 	}{
-		{"02", "110101199003070011", "张三", "110000", policy.CodeNotSupported, "/payer/id_type"},
-		{"01", "1", "张三", "110000", policy.CodeInvalidIDNumber, "/payer/id_number"},
-		{"01", "110101199003070011", "", "110000", policy.CodeInvalidRequest, "/payer/name"},
-		{"01", "110101199003070011", "张三", "x", policy.CodeInvalidRegion, "/payer/region"},
+		{"02", "110101199003070011", "张三", "110000", code.NotSupported, "/payer/id_type"},
+		{"01", "1", "张三", "110000", code.InvalidIDNumber, "/payer/id_number"},
+		{"01", "110101199003070011", "", "110000", code.InvalidRequest, "/payer/name"},
+		{"01", "110101199003070011", "张三", "x", code.InvalidRegion, "/payer/region"},
 	} {
 		_, err := person.Parse(c.idType, c.number, c.name, c.region)
 		err = policy.RefusePerson(err, "/payer")
-		if r, ok := policy.AsRefusal(err); !ok || r.Code != c.code || r.Field != c.field || r.Error() == "" {
+		if r, ok := code.AsRefusal(err); !ok || r.Code != c.code || r.Field != c.field || r.Error() == "" {
 			t.Errorf("%s: %v", c.field, err)
 		}
 	}
@@ -147,14 +148,14 @@ func TestParseHelpers(t *testing.T) {
 		t.Error("0.00 is an amount")
 	}
 	for _, s := range []string{"0.00", "1", "-1.00", ""} {
-		if _, err := policy.ParsePositive(s, "/a"); policy.CodeOf(err) != policy.CodeInvalidAmount {
+		if _, err := policy.ParsePositive(s, "/a"); code.Of(err) != code.InvalidAmount {
 			t.Errorf("%q: %v", s, err)
 		}
 	}
-	if _, err := policy.ParseDay("2026-2-1", "/d"); policy.CodeOf(err) != policy.CodeInvalidRequest {
+	if _, err := policy.ParseDay("2026-2-1", "/d"); code.Of(err) != code.InvalidRequest {
 		t.Error("a wrong date passes")
 	}
-	if _, ok := policy.AsRefusal(person.ErrName); ok || policy.CodeOf(nil) != "" {
+	if _, ok := code.AsRefusal(person.ErrName); ok || code.Of(nil) != "" {
 		t.Error("a refusal is seen where none is")
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 )
 
@@ -34,9 +34,9 @@ func TestReturnAtRandom(t *testing.T) {
 			case "refunded":
 				r.OnCoreRefunded(now)
 			case "refused":
-				r.OnCoreRefused(now, policy.CodeAccountClosed, false)
+				r.OnCoreRefused(now, code.AccountClosed, false)
 			case "remembered":
-				r.OnCoreRefused(now, policy.CodeAccountClosed, true)
+				r.OnCoreRefused(now, code.AccountClosed, true)
 			case "voided":
 				r.OnCoreVoided(now)
 			default:

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -62,10 +63,10 @@ func ParseState(word string) (State, bool) {
 }
 
 // legCodes are the reasons for which a leg may fail or wait. Other codes of a home become core_unavailable.
-func legCodes() []policy.Code {
-	return []policy.Code{
-		policy.CodeIdentityMismatch, policy.CodePayerNotInsured, policy.CodeAccountClosed, policy.CodeCoreUnavailable,
-		policy.CodeRefundExceedsCaptured,
+func legCodes() []code.Code {
+	return []code.Code{
+		code.IdentityMismatch, code.PayerNotInsured, code.AccountClosed, code.CoreUnavailable,
+		code.RefundExceedsCaptured,
 	}
 }
 
@@ -94,8 +95,8 @@ type Leg struct {
 	Region  string // the payer's home
 	Amount  money.Amount
 	State   State
-	Code    policy.Code // why it failed, or why it waits
-	Resend  time.Time   // when the home is told again
+	Code    code.Code // why it failed, or why it waits
+	Resend  time.Time // when the home is told again
 	Wait    time.Duration
 }
 
@@ -138,7 +139,7 @@ func (r *Refund) State() State {
 }
 
 // Code is why the refund failed, or while it is open why it waits: the first reason of its legs.
-func (r *Refund) Code() policy.Code {
+func (r *Refund) Code() code.Code {
 	state := r.State()
 	for i := range r.Legs {
 		if r.Legs[i].State == state && r.Legs[i].Code != "" {
@@ -171,22 +172,22 @@ func (r *Refund) Leg(holdID string) *Leg {
 
 // OnAnswer takes a home's answer about one leg, and returns the leg if that ended it. A leg that has ended never
 // changes.
-func (r *Refund) OnAnswer(holdID string, said State, code policy.Code) *Leg {
+func (r *Refund) OnAnswer(holdID string, said State, errCode code.Code) *Leg {
 	l := r.Leg(holdID)
 	if l == nil || l.State != Requested {
 		return nil
 	}
-	if code != "" && !slices.Contains(legCodes(), code) {
-		code = policy.CodeCoreUnavailable
+	if errCode != "" && !slices.Contains(legCodes(), errCode) {
+		errCode = code.CoreUnavailable
 	}
 	switch said {
 	case Requested:
-		l.Code = code
+		l.Code = errCode
 		return nil
 	case Done:
 		l.Code = ""
 	case Failed:
-		l.Code = cmp.Or(code, policy.CodeCoreUnavailable)
+		l.Code = cmp.Or(errCode, code.CoreUnavailable)
 	default:
 		return nil
 	}
@@ -204,7 +205,7 @@ func (r *Refund) Expire(now time.Time) ([]int, bool) {
 			continue
 		}
 		if l.Code == "" {
-			l.Code = policy.CodeRegionUnreachable
+			l.Code = code.RegionUnreachable
 		}
 		l.Wait = min(2*l.Wait, ResendMax)
 		l.Resend = now.Add(l.Wait)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -53,8 +54,8 @@ type Return struct {
 	Origin   string // the visit region
 	Amount   money.Amount
 	State    ReturnState
-	Code     policy.Code // why it failed, or why it waits
-	Refusal  policy.Code // why the core refused, while the reference is being voided
+	Code     code.Code // why it failed, or why it waits
+	Refusal  code.Code // why the core refused, while the reference is being voided
 	Asked    time.Time
 	Ended    time.Time
 	Alarmed  bool // operators know that it waits
@@ -86,7 +87,7 @@ func (r *Return) VoidRef() string { return r.Ref() + "/v" }
 func (r *Return) Request(now time.Time, left money.Amount) []Action {
 	r.Asked = now
 	if r.Amount <= 0 || r.Amount > left {
-		return r.end(now, ReturnFailed, policy.CodeRefundExceedsCaptured)
+		return r.end(now, ReturnFailed, code.RefundExceedsCaptured)
 	}
 	r.State = ReturnRequested
 	r.startWait(now)
@@ -103,7 +104,7 @@ func (r *Return) OnCoreRefunded(now time.Time) []Action {
 
 // OnCoreRefused means that the core refused. final: it remembers that, so no call under the reference can succeed any
 // more. Otherwise an earlier call may still be carried out, and the reference is voided before the refusal counts.
-func (r *Return) OnCoreRefused(now time.Time, code policy.Code, final bool) []Action {
+func (r *Return) OnCoreRefused(now time.Time, code code.Code, final bool) []Action {
 	if r.State != ReturnRequested {
 		return nil
 	}
@@ -133,7 +134,7 @@ func (r *Return) Expire(now time.Time) []Action {
 	r.WakeAt = now.Add(r.Wait)
 	do := []Action{r.PendingCall()}
 	if r.Code == "" {
-		r.Code = policy.CodeCoreUnavailable
+		r.Code = code.CoreUnavailable
 		do = append(do, Tell)
 	}
 	if !r.Alarmed && now.Sub(r.Asked) >= AlarmAfter {
@@ -172,7 +173,7 @@ func (r *Return) ReturnedAmount() money.Amount {
 }
 
 // end moves the return to a final state, which the origin is told.
-func (r *Return) end(now time.Time, final ReturnState, code policy.Code) []Action {
+func (r *Return) end(now time.Time, final ReturnState, code code.Code) []Action {
 	r.State, r.Code, r.Refusal = final, code, ""
 	r.Ended, r.WakeAt, r.Wait = now, time.Time{}, 0
 	return []Action{Tell}
@@ -184,7 +185,7 @@ func (r *Return) startWait(now time.Time) {
 }
 
 // RecoverEnd records how the return ended in a part of the log that a restore has lost.
-func (r *Return) RecoverEnd(at time.Time, said State, code policy.Code) {
+func (r *Return) RecoverEnd(at time.Time, said State, code code.Code) {
 	switch said {
 	case Done:
 		r.end(at, ReturnDone, "")

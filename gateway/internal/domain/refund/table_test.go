@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/refund"
 )
 
 var start = time.Date(2026, 11, 20, 2, 0, 0, 0, time.UTC)
 
-const closed, core = policy.CodeAccountClosed, policy.CodeCoreUnavailable
+const closed, core = code.AccountClosed, code.CoreUnavailable
 
 func twoLegs() *refund.Refund {
 	r := &refund.Refund{
@@ -32,7 +32,7 @@ func TestEnds(t *testing.T) {
 		first, second refund.State
 		want          refund.State
 		back          int64
-		code          policy.Code
+		code          code.Code
 	}{
 		{refund.Requested, refund.Requested, refund.Requested, 0, core},
 		{refund.Done, refund.Requested, refund.Requested, 200, core},
@@ -46,7 +46,7 @@ func TestEnds(t *testing.T) {
 			t.Parallel()
 			r := twoLegs()
 			for i, said := range []refund.State{tc.first, tc.second} {
-				code := policy.Code("")
+				code := code.Code("")
 				switch said {
 				case refund.Requested:
 					code = core
@@ -109,7 +109,7 @@ func TestResend(t *testing.T) {
 			wait, now = d, next
 		}
 		tell, alarm := r.Expire(now)
-		if len(tell) != 1 || tell[0] != 1 || r.Legs[1].Code != policy.CodeRegionUnreachable {
+		if len(tell) != 1 || tell[0] != 1 || r.Legs[1].Code != code.RegionUnreachable {
 			t.Fatalf("told %v, %s", tell, r.Legs[1].Code)
 		}
 		if alarm {
@@ -145,7 +145,7 @@ func TestReturnTable(t *testing.T) {
 		event string
 		do    string
 		state refund.ReturnState
-		code  policy.Code
+		code  code.Code
 	}
 	later := start
 	events := map[string]func(r *refund.Return) []refund.Action{
@@ -216,7 +216,7 @@ func TestReturnIsBounded(t *testing.T) {
 		{-1, 100, refund.ReturnFailed},
 	} {
 		r, do := aReturn(tc.amount, tc.left)
-		beyond := r.Code == policy.CodeRefundExceedsCaptured
+		beyond := r.Code == code.RefundExceedsCaptured
 		if r.State != tc.want || (r.State == refund.ReturnFailed) != beyond || len(do) != 1 {
 			t.Errorf("%d of %d: %s %s %v", tc.amount, tc.left, r.State, r.Code, do)
 		}

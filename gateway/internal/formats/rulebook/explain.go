@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // ErrDecision: a decision whose amounts, share or limits cannot be read.
@@ -130,7 +131,7 @@ func (d Decision) explainResult(e *Explanation) {
 	}
 	p, pzh := safeText(d.Purpose), purposeZH(safeText(d.Purpose))
 	if d.Held == "0.00" {
-		code := policy.Code(d.Code)
+		code := code.Code(d.Code)
 		e.addSentence(fmt.Sprintf("Nothing of the %s asked for %s was given from %s: %s", d.Asked, p, account,
 			codeSentence(code)), fmt.Sprintf("本次申请（%s）%s元，未从%s支付：%s", pzh, d.Asked, accountZH, codeSentenceZH(code)))
 		return
@@ -138,22 +139,22 @@ func (d Decision) explainResult(e *Explanation) {
 	e.addSentence(fmt.Sprintf("%s of the %s asked for %s was given from %s.", d.Held, d.Asked, p, account),
 		fmt.Sprintf("本次从%s支付%s元（%s，申请%s元）。", accountZH, d.Held, pzh, d.Asked))
 	if d.LimitedBy != "" {
-		e.addSentence("What decided: "+codeSentence(policy.Code(d.LimitedBy)),
-			"起决定作用的限制："+codeSentenceZH(policy.Code(d.LimitedBy)))
+		e.addSentence("What decided: "+codeSentence(code.Code(d.LimitedBy)),
+			"起决定作用的限制："+codeSentenceZH(code.Code(d.LimitedBy)))
 	}
 	if d.Status == "captured" {
 		e.addSentence("Taken in the end: "+d.Captured+".", "最终扣款"+d.Captured+"元。")
 	}
 }
 
-func codeSentence(c policy.Code) string {
+func codeSentence(c code.Code) string {
 	if !c.Valid() {
 		return safeText(string(c))
 	}
 	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(c.Message(), "."), c) + "."
 }
 
-func codeSentenceZH(c policy.Code) string {
+func codeSentenceZH(c code.Code) string {
 	if !c.Valid() {
 		return safeText(string(c))
 	}
@@ -163,21 +164,21 @@ func codeSentenceZH(c policy.Code) string {
 // explainRefusal says which fact excluded the payment.
 func (d Decision) explainRefusal(e *Explanation) {
 	switch d.Code {
-	case string(policy.CodePayerScheme), string(policy.CodePayerNotInsured):
+	case string(code.PayerScheme), string(code.PayerNotInsured):
 		e.addSentence(fmt.Sprintf("The payer's scheme was %d (310: employees), the insured status %d (1: normal).",
 			d.Facts.Scheme, d.Facts.InsuredStatus),
 			fmt.Sprintf("共济人险种为%d（310为职工医保），参保状态为%d（1为正常参保）。", d.Facts.Scheme, d.Facts.InsuredStatus))
-	case string(policy.CodeRegionPairClosed):
+	case string(code.RegionPairClosed):
 		e.addSentence(fmt.Sprintf("The pair %s and %s was not open.", safeText(d.Region), safeText(d.VisitRegion)),
 			fmt.Sprintf("当时%s与%s之间未开放。", safeText(d.Region), safeText(d.VisitRegion)))
-	case string(policy.CodePurposeNotOpen):
+	case string(code.PurposeNotOpen):
 		e.addSentence(fmt.Sprintf("%s had not opened %s for its money used in %s.", safeText(d.Region), safeText(d.Purpose),
 			safeText(d.VisitRegion)),
 			fmt.Sprintf("当时%s未对在%s的“%s”开放。", safeText(d.Region), safeText(d.VisitRegion), purposeZH(safeText(d.Purpose))))
-	case string(policy.CodeGrantNotActive):
+	case string(code.GrantNotActive):
 		e.addSentence("The grant could not be used on that day: suspended, revoked, ended, or outside its validity.",
 			"授权当日不可使用：已暂停、已撤销、已终止，或不在有效期内。")
 	}
 }
 
-func beijingTime(t time.Time) string { return t.In(policy.Beijing()).Format("2006-01-02 15:04:05") }
+func beijingTime(t time.Time) string { return t.In(date.Beijing()).Format("2006-01-02 15:04:05") }

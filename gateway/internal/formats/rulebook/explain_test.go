@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 )
@@ -47,7 +48,7 @@ func TestExplain(t *testing.T) {
 	want := rulebook.Explanation{
 		EN: []string{
 			"120.00 of the 200.00 asked for outpatient was given from the account of 张* (110101********0011) at 110000.",
-			"What decided: " + strings.TrimSuffix(policy.CodeAnnualQuota.Message(), ".") + " (annual_quota).",
+			"What decided: " + strings.TrimSuffix(code.AnnualQuota.Message(), ".") + " (annual_quota).",
 			"Taken in the end: 100.00.",
 			"Decided at 2026-11-20 10:03:04 (Beijing) by the rules in force since 2026-01-01.",
 			"- balance_insufficient: balance 3000.00, held 50.00, left 2950.00",
@@ -59,7 +60,7 @@ func TestExplain(t *testing.T) {
 		},
 		ZH: []string{
 			"本次从110000张* (110101********0011)的账户支付120.00元（门诊，申请200.00元）。",
-			"起决定作用的限制：" + strings.TrimSuffix(policy.CodeAnnualQuota.MessageZH(), "。") + "（annual_quota）。",
+			"起决定作用的限制：" + strings.TrimSuffix(code.AnnualQuota.MessageZH(), "。") + "（annual_quota）。",
 			"最终扣款100.00元。",
 			"裁定时间：2026-11-20 10:03:04（北京时间），依据2026-01-01起施行的规则。",
 			"- 账户余额3000.00，已冻结50.00，余2950.00",

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // numbers are the figures of Facts.
@@ -51,7 +51,7 @@ func (f *Facts) parseNumbers() (numbers, error) {
 	n.share = share
 	for _, l := range f.Limits {
 		v, err := money.Parse(l.Allows)
-		if err != nil || !policy.Code(l.Code).Valid() {
+		if err != nil || !code.Code(l.Code).Valid() {
 			return n, fmt.Errorf("limit %s %s", quoteText(l.Code), quoteText(l.Allows))
 		}
 		if l.InForce {
@@ -69,29 +69,29 @@ func (d Decision) explainLimits(e *Explanation, n numbers) {
 	}
 	share, quota := percent(n.share), n.share.Of(n.opening)
 	lines := []struct {
-		code   policy.Code
+		code   code.Code
 		en, zh string
 	}{
 		{
-			policy.CodeBalanceInsufficient, fmt.Sprintf("%s %s, held %s", balance, n.balance, n.holds),
+			code.BalanceInsufficient, fmt.Sprintf("%s %s, held %s", balance, n.balance, n.holds),
 			fmt.Sprintf("%s%s，已冻结%s", balanceZH, n.balance, n.holds),
 		},
 		{
-			policy.CodeAnnualQuota,
+			code.AnnualQuota,
 			fmt.Sprintf("year's quota %s × year-opening %s = %s, used %s", share, n.opening, quota, n.usedYear),
 			fmt.Sprintf("年度可共济额度=%s×年初余额%s=%s，已用%s", share, n.opening, quota, n.usedYear),
 		},
-		{policy.CodeRetainedFloor, fmt.Sprintf("%s must stay in the account", n.floor), fmt.Sprintf("最低留存%s", n.floor)},
+		{code.RetainedFloor, fmt.Sprintf("%s must stay in the account", n.floor), fmt.Sprintf("最低留存%s", n.floor)},
 		{
-			policy.CodeVisitLimit, fmt.Sprintf("%s for one visit, used %s", n.visitLimit, n.usedVisit),
+			code.VisitLimit, fmt.Sprintf("%s for one visit, used %s", n.visitLimit, n.usedVisit),
 			fmt.Sprintf("单次就诊限额%s，本次就诊已用%s", n.visitLimit, n.usedVisit),
 		},
 		{
-			policy.CodePaymentLimit, fmt.Sprintf("the payer's limit for one payment %s", n.paymentLimit),
+			code.PaymentLimit, fmt.Sprintf("the payer's limit for one payment %s", n.paymentLimit),
 			fmt.Sprintf("共济人设定的单笔限额%s", n.paymentLimit),
 		},
 		{
-			policy.CodeGrantAnnualLimit, fmt.Sprintf("the payer's limit for the year %s, used %s", n.grantLimit, n.usedGrant),
+			code.GrantAnnualLimit, fmt.Sprintf("the payer's limit for the year %s, used %s", n.grantLimit, n.usedGrant),
 			fmt.Sprintf("共济人设定的年度限额%s，已用%s", n.grantLimit, n.usedGrant),
 		},
 	}

@@ -14,6 +14,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -205,7 +206,7 @@ func parseScalar[T any](r *reader, at string, n *yaml.Node, want, wantZH string,
 ) {
 	var none T
 	tags := []string{tagText}
-	if _, date := any(none).(policy.Date); date {
+	if _, date := any(none).(date.Date); date {
 		tags = append(tags, tagTime) // a date may stand without quotes: its text is used as it is
 	}
 	s, ok := r.readScalar(at, n, want, wantZH, tags...)
@@ -238,8 +239,8 @@ func (r *reader) share(at string, n *yaml.Node) (money.Share, bool) {
 		"0至1之间、最多四位小数的比例，如\"0.60\"", money.ParseShare)
 }
 
-func (r *reader) date(at string, n *yaml.Node) policy.Date {
-	d, _ := parseScalar(r, at, n, "a date YYYY-MM-DD that exists", "存在的日期，格式YYYY-MM-DD", policy.ParseDate)
+func (r *reader) date(at string, n *yaml.Node) date.Date {
+	d, _ := parseScalar(r, at, n, "a date YYYY-MM-DD that exists", "存在的日期，格式YYYY-MM-DD", date.Parse)
 	return d
 }
 

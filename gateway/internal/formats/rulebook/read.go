@@ -9,6 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/support/textfile"
@@ -225,7 +226,7 @@ func (d *document) readPremiums(at string, n *yaml.Node) {
 		day := func(into *int) func(at string, n *yaml.Node) {
 			return func(at string, n *yaml.Node) {
 				*into, _ = parseScalar(d.reader, at, n, `a day of the year MM-DD, like "09-01"`, "日期MM-DD，如\"09-01\"",
-					policy.ParseMonthDay)
+					date.ParseMonthDay)
 			}
 		}
 		d.readMapping(joinPath(at, string(purpose)), v, []field{

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -38,7 +38,7 @@ func (x *Office) addAct(now time.Time, c *ProposeAct, change *ActChange) state.O
 		return state.Outcome{ID: a.ID, Replay: true}
 	}
 	if !x.hasRight(c.By, c.Needs) {
-		return state.Refuse(policy.CodeForbidden)
+		return state.Refuse(code.Forbidden)
 	}
 	pending, all := 0, 0
 	if err := state.Each(x, []byte{state.KeyAct}, func(a *ActRecord) bool {
@@ -51,7 +51,7 @@ func (x *Office) addAct(now time.Time, c *ProposeAct, change *ActChange) state.O
 		x.Fail(err)
 	}
 	if pending >= ActsMax || all >= actsStoredMax {
-		return state.Refuse(policy.CodeRateLimited)
+		return state.Refuse(code.RateLimited)
 	}
 	a := &ActRecord{
 		ID: c.ID, Act: c.Act, Digest: c.Digest, Needs: c.Needs, State: ActPending, By: c.By, Proposed: now, Change: change,
@@ -75,7 +75,7 @@ func (x *Office) ApproveAct(now time.Time, c *ApproveAct) state.Outcome {
 		a.Change = c.Change
 	}
 	if a.Change == nil {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	a.Second, a.Decided, a.State = c.By, now, ActDone
 	x.WriteAudit(now, a.auditLine(eventActApproved, c.By, auditlog.ResultDone))
@@ -86,18 +86,18 @@ func (x *Office) ApproveAct(now time.Time, c *ApproveAct) state.Outcome {
 }
 
 // decisionRefusal returns why an operator cannot decide on an act; empty: they can.
-func (x *Office) decisionRefusal(now time.Time, a *ActRecord, c *DecideAct) policy.Code {
+func (x *Office) decisionRefusal(now time.Time, a *ActRecord, c *DecideAct) code.Code {
 	switch {
 	case a == nil:
-		return policy.CodeNotFound
+		return code.NotFound
 	case a.State == ActExpired || a.State == ActPending && !now.Before(a.Due):
-		return policy.CodeExpired
+		return code.Expired
 	case a.State != ActPending:
-		return policy.CodeWrongState
+		return code.WrongState
 	case a.Digest != c.Digest:
-		return policy.CodeConflict
+		return code.Conflict
 	case !x.hasRight(c.By, a.Needs) || c.Approve && !x.BothHaveRight(a.By, c.By, a.Needs):
-		return policy.CodeForbidden
+		return code.Forbidden
 	}
 	return ""
 }
@@ -124,7 +124,7 @@ func (x *Office) DecideAct(now time.Time, c *DecideAct) state.Outcome {
 
 func (x *Office) endAct(now time.Time, a *ActRecord, c *DecideAct) state.Outcome {
 	if a.State != ActApproved || a.Digest != c.Digest {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	a.State, a.Status, a.Result = ActDone, c.Status, c.Result[:min(len(c.Result), resultMax)]
 	x.acts.Put(a.ID, a)

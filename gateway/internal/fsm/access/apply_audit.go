@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -84,7 +84,7 @@ func (x *Office) KeepCheckpoint(_ time.Time, c *KeepCheckpoint) state.Outcome {
 	h, p := x.auditHead(), &c.Checkpoint
 	e := x.auditEntry(p.Number)
 	if e == nil || p.Number <= h.Checkpointed || e.Digest != p.Digest || p.Region != x.self {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	h.Checkpointed = p.Number
 	x.audit.Put(auditHeadKey, h)
@@ -114,7 +114,7 @@ func (x *Office) ForgetAudit(_ time.Time, c *ForgetAudit) state.Outcome {
 	}
 	e := x.auditEntry(c.Through)
 	if e == nil || e.Digest != c.Digest || c.Through >= h.Checkpointed || c.Through-h.Forgotten > forgetAuditMax {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.deleteAudit(h, e)
 	return state.Outcome{}
@@ -125,7 +125,7 @@ func (x *Office) DropAudit(_ time.Time, c *DropAudit) state.Outcome {
 	h, e := x.auditHead(), x.auditEntry(c.Through)
 	if e == nil || c.Through >= h.Checkpointed || c.Through-h.Forgotten > dropAuditMax ||
 		x.CountFiles(state.KeyAudit, c.Through) < c.Need {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.deleteAudit(h, e)
 	return state.Outcome{}

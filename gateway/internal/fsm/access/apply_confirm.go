@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -24,11 +24,11 @@ const (
 // ConfirmFiles records up to which number a node has the files of one kind on its disk.
 func (x *Office) ConfirmFiles(prefix byte, node string, through uint64) state.Outcome {
 	if node == "" || len(node) > nodeMax {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if all := x.confirmations(prefix); len(all) >= confirmationsMax {
 		if _, known := all[node]; !known {
-			return state.Refuse(policy.CodeRateLimited)
+			return state.Refuse(code.RateLimited)
 		}
 	}
 	x.Store(prefix, confirmationKey+node, &FileConfirmation{through})

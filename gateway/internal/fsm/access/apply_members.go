@@ -5,7 +5,7 @@ package access
 import (
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -53,7 +53,7 @@ func (x *Office) OrderMembers(now time.Time, c *OrderMembers) state.Outcome {
 		case last.IsOpen() && last.Order == *c:
 			return state.Outcome{Replay: true}
 		case last.IsOpen():
-			return state.Outcome{Code: policy.CodeWrongState, Detail: MembersBusy, DetailZH: MembersBusyZH}
+			return state.Outcome{Code: code.WrongState, Detail: MembersBusy, DetailZH: MembersBusyZH}
 		}
 		next.Number = last.Number + 1
 	}
@@ -66,7 +66,7 @@ func (x *Office) EndMembers(now time.Time, c *EndMembers) state.Outcome {
 	r := state.Load[MembersRecord](x.Tx, state.KeyMeta, metaMembers)
 	if r == nil || !r.IsOpen() || r.Number != c.Number {
 		return state.Outcome{
-			Code:   policy.CodeWrongState,
+			Code:   code.WrongState,
 			Detail: "No such change is under way; see gateway members list.", DetailZH: "该变更不在进行中，请查看 gateway members list。",
 		}
 	}

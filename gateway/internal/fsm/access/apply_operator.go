@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -89,10 +89,10 @@ func (x *Office) PutOperator(now time.Time, c *PutOperator) state.Outcome {
 	switch {
 	case taken:
 		return state.Outcome{
-			Code: policy.CodeConflict, Detail: "Another operator has this key.", DetailZH: "该密钥已属于其他操作员。",
+			Code: code.Conflict, Detail: "Another operator has this key.", DetailZH: "该密钥已属于其他操作员。",
 		}
 	case known == nil && n >= OperatorsMax:
-		return state.Refuse(policy.CodeRateLimited)
+		return state.Refuse(code.RateLimited)
 	}
 	if known != nil {
 		x.endSessions(known)
@@ -109,21 +109,21 @@ func (x *Office) PutOperator(now time.Time, c *PutOperator) state.Outcome {
 	return state.Outcome{ID: name}
 }
 
-func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord) policy.Code {
+func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord) code.Code {
 	name := c.Registration.Name
 	switch {
 	case !operator.ValidName(name) || !c.Role.Valid():
-		return policy.CodeInvalidRequest
+		return code.InvalidRequest
 	case c.First && (known != nil || x.countOfficers() >= 2):
-		return policy.CodeWrongState
+		return code.WrongState
 	case c.First:
 		return ""
 	case known != nil && known.State == OperatorRemoved:
-		return policy.CodeWrongState
+		return code.WrongState
 	case c.By == name || c.Second == name || c.By == c.Second:
-		return policy.CodeForbidden
+		return code.Forbidden
 	case !x.hasRight(c.By, operator.Secure) || !x.hasRight(c.Second, operator.Secure):
-		return policy.CodeForbidden
+		return code.Forbidden
 	}
 	return ""
 }
@@ -133,15 +133,15 @@ func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord) polic
 func (x *Office) SetOperatorState(now time.Time, c *SetOperatorState) state.Outcome {
 	o := x.operators.Get(c.Name)
 	if o == nil {
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	}
 	one := c.State == OperatorLocked || c.State == OperatorRemoved
 	two := c.State == OperatorActive && c.Second != c.By && c.Second != c.Name && x.hasRight(c.Second, operator.Secure)
 	switch {
 	case c.By == c.Name || !x.hasRight(c.By, operator.Secure) || !one && !two:
-		return state.Refuse(policy.CodeForbidden)
+		return state.Refuse(code.Forbidden)
 	case o.State == OperatorRemoved:
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.endSessions(o)
 	o.State, o.Changed, o.By, o.Failures, o.LockedUntil = c.State, now, c.By, 0, time.Time{}
@@ -172,9 +172,9 @@ func (x *Office) ApplyLogin(now time.Time, c *Login) state.Outcome {
 	o := x.operators.Get(c.Name)
 	switch {
 	case o == nil || o.State != OperatorActive || !o.Changed.Equal(c.Changed):
-		return state.Refuse(policy.CodeUnauthenticated)
+		return state.Refuse(code.Unauthenticated)
 	case now.Before(o.LockedUntil):
-		return state.Refuse(policy.CodeForbidden)
+		return state.Refuse(code.Forbidden)
 	case !c.Good:
 		return x.refuseLogin(now, o)
 	}
@@ -202,7 +202,7 @@ func (x *Office) refuseLogin(now time.Time, o *OperatorRecord) state.Outcome {
 		x.WriteAudit(now, AuditLine(eventLockedOut, name, "", auditlog.ResultDone))
 	}
 	x.operators.Put(name, o)
-	return state.Refuse(policy.CodeUnauthenticated)
+	return state.Refuse(code.Unauthenticated)
 }
 
 // UseSession prolongs a session, or ends it.
@@ -210,7 +210,7 @@ func (x *Office) UseSession(now time.Time, c *UseSession) state.Outcome {
 	digest := string(c.Session[:])
 	s := x.sessions.Get(digest)
 	if s == nil || !s.IsValid(now) {
-		return state.Refuse(policy.CodeUnauthenticated)
+		return state.Refuse(code.Unauthenticated)
 	}
 	if !c.End {
 		s.Seen = now
@@ -244,7 +244,7 @@ func (x *Office) applyFor(now time.Time, line auditlog.Line, command []byte, sec
 		return state.Outcome{}
 	}
 	if _, again := cmd.(*OperatorCommand); again {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if second != "" {
 		line = NameSecond(cmd, line, second)

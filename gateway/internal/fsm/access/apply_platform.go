@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -40,10 +40,10 @@ func (x *Office) SpendNonce(_ time.Time, c *SpendNonce) state.Outcome {
 func (x *Office) RegisterPlatform(now time.Time, c *RegisterPlatform) state.Outcome {
 	k := c.Platform
 	if k.ID == "" || len(k.ID) > keyIDMax || k.Platform == "" || len(k.Public) == 0 || k.Rate < 0 {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if c.Operator+c.Second != "" && !x.BothHaveRight(c.Operator, c.Second, operator.Secure) {
-		return state.Refuse(policy.CodeForbidden)
+		return state.Refuse(code.Forbidden)
 	}
 	k.Registered, k.Revoked, k.Reason = now, time.Time{}, ""
 	old := x.Platforms[k.ID]
@@ -52,17 +52,17 @@ func (x *Office) RegisterPlatform(now time.Time, c *RegisterPlatform) state.Outc
 	}
 	if old != nil {
 		if !old.Revoked.IsZero() {
-			return state.Refuse(policy.CodeWrongState)
+			return state.Refuse(code.WrongState)
 		}
 		if old.Platform != k.Platform || old.Region != k.Region || !bytes.Equal(old.Public, k.Public) {
-			return state.Refuse(policy.CodeConflict)
+			return state.Refuse(code.Conflict)
 		}
 		k.Registered = old.Registered
 		if bytes.Equal(record.Encode(old), record.Encode(&k)) {
 			return state.Outcome{ID: k.ID, Replay: true}
 		}
 	} else if len(x.Platforms) >= platformsMax {
-		return state.Refuse(policy.CodeRateLimited)
+		return state.Refuse(code.RateLimited)
 	}
 	x.keepPlatform(&k)
 	return state.Outcome{ID: k.ID}
@@ -73,7 +73,7 @@ func (x *Office) RevokePlatform(now time.Time, c *RevokePlatform) state.Outcome 
 	old := x.Platforms[c.KeyID]
 	switch {
 	case old == nil:
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	case !old.Revoked.IsZero():
 		return state.Outcome{ID: old.ID, Replay: true}
 	}
@@ -148,27 +148,27 @@ func nonceLimit(rate int) int {
 // AdmitRequest checks a request's key, time and nonce, and stores the nonce. It returns the code of the refusal, if
 // any. The clock is the entry's time stamp. A nonce is stored until its request is refused as too old, so that no
 // request is accepted twice.
-func (x *Office) AdmitRequest(s *RequestAuth) policy.Code {
+func (x *Office) AdmitRequest(s *RequestAuth) code.Code {
 	if s == nil {
 		return ""
 	}
 	k := x.Platforms[s.Key]
 	if k == nil || !k.IsUsable(x.Now) {
-		return policy.CodeUnauthenticated
+		return code.Unauthenticated
 	}
 	until := s.At.Add(NonceWindow)
 	if x.Now.After(until) || s.At.After(x.Now.Add(NonceWindow)) {
-		return policy.CodeStaleRequest
+		return code.StaleRequest
 	}
 	n := &x.nonces
 	if attempt, known := n.attempts[s.Nonce]; known {
 		if attempt != s.Attempt {
-			return policy.CodeStaleRequest
+			return code.StaleRequest
 		}
 		return ""
 	}
 	if len(n.attempts) >= noncesMax || n.perKey[s.Key] >= nonceLimit(k.Rate) {
-		return policy.CodeRateLimited
+		return code.RateLimited
 	}
 	at := until.UnixMicro()
 	x.Set(nonceKey(at, s.Nonce[:]), record.Encode(&NonceRecord{s.Key, s.Attempt}))

@@ -9,6 +9,8 @@ import (
 	"gongji/adapters/embedded"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
@@ -35,8 +37,8 @@ func setRules(t *testing.T, change func(r *policy.Rules)) *ledger.SetRules {
 func TestRulesFromTheirDay(t *testing.T) {
 	t.Parallel()
 	f := family(t)
-	tomorrow := policy.Day(f.now).AddDays(1)
-	floor := func(day policy.Date, floor string) *ledger.SetRules {
+	tomorrow := date.Of(f.now).AddDays(1)
+	floor := func(day date.Date, floor string) *ledger.SetRules {
 		return setRules(t, func(r *policy.Rules) { r.EffectiveFrom, r.RetainedFloor = day, yuan(t, floor) })
 	}
 	f.must(beijing, floor(tomorrow, "50.00"))
@@ -50,8 +52,8 @@ func TestRulesFromTheirDay(t *testing.T) {
 	if n := len(in.Rules.Versions()); n != 2 || in.Self != beijing {
 		t.Errorf("%d versions", n)
 	}
-	f.refuses(beijing, setRules(t, func(r *policy.Rules) { r.Region = "310000" }), policy.CodeInvalidRegion)
-	f.refuses(beijing, &ledger.SetRules{Rules: []byte("{}")}, policy.CodeInvalidRequest)
+	f.refuses(beijing, setRules(t, func(r *policy.Rules) { r.Region = "310000" }), code.InvalidRegion)
+	f.refuses(beijing, &ledger.SetRules{Rules: []byte("{}")}, code.InvalidRequest)
 }
 
 // TestDirectories: an older one changes nothing, and nonsense is refused.
@@ -72,7 +74,7 @@ func TestDirectories(t *testing.T) {
 	if got := f.regions[beijing].nodes[0].l.InForce().Directory; got != newest || got.Version() < 2 {
 		t.Errorf("version %d is in force", got.Version())
 	}
-	f.refuses(beijing, &ledger.SetDirectory{Signed: []byte("nonsense")}, policy.CodeInvalidRequest)
+	f.refuses(beijing, &ledger.SetDirectory{Signed: []byte("nonsense")}, code.InvalidRequest)
 }
 
 // TestBeforeAnything: a region that has no rules and no directory yet refuses, and asks nobody.
@@ -100,12 +102,12 @@ func TestBeforeAnything(t *testing.T) {
 		return out
 	}
 	son, mother := someone{"110101199003070011", "Son", beijing}, someone{"350101199003070011", "Mother", fuzhou}
-	if out := do(f.grantCommand(son, mother, f.terms(beijing))); out.Code != policy.CodeRelationNotAllowed {
+	if out := do(f.grantCommand(son, mother, f.terms(beijing))); out.Code != code.RelationNotAllowed {
 		t.Errorf("%+v", out)
 	}
 	p := ledger.CreatePayment{
 		Request: f.request(), PaymentID: "p-110000-1", Amount: 1, Bill: payment.Bill{SelfBorne: 1},
-		VisitDate: policy.Day(f.now), DecideWithin: time.Minute, AllowPartial: true,
+		VisitDate: date.Of(f.now), DecideWithin: time.Minute, AllowPartial: true,
 		Offers: []ledger.Offer{{GrantID: "g-350100-1", Region: "350100"}, {GrantID: "g-110000-1", Region: "110000"}},
 	}
 	if out := do(&p); out.Code != "" {
@@ -124,7 +126,7 @@ func TestOpenAccounts(t *testing.T) {
 	f := federationOf(t, beijing)
 	s := someone{"110101199003070011", "Li", beijing}
 	bad := &ledger.OpenAccounts{Accounts: []ledger.NewAccount{{Person: f.person(beijing, s), Facts: employee(-1, 0)}}}
-	if out := f.apply(beijing, bad); out.Code != policy.CodeInvalidRequest {
+	if out := f.apply(beijing, bad); out.Code != code.InvalidRequest {
 		t.Errorf("%+v", out)
 	}
 	good := &ledger.OpenAccounts{
@@ -193,7 +195,7 @@ func TestRequestIDsAreKept(t *testing.T) {
 	}
 	// What is left of the bill: its id can be used again, its amount cannot, and the visit is too old.
 	again := *first
-	f.refuses(shanghai, &again, policy.CodeInvalidRequest)
+	f.refuses(shanghai, &again, code.InvalidRequest)
 	before := f.regions[shanghai].nodes[0].txn.Clone()
 	ticks()
 	if !before.Equal(f.regions[shanghai].nodes[0].txn) {

@@ -7,8 +7,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -50,15 +50,15 @@ func TestShortfallStaysOpenUntilItIsResolved(t *testing.T) {
 	f.wantAlarms(shanghai, "shortfall "+paymentID+" 110000 60.00")
 
 	resolve := ledger.ResolveAlarm{What: ledger.AlarmShortfall, ID: paymentID, Reason: " \u3000", By: "li"}
-	f.refuses(shanghai, &resolve, policy.CodeInvalidRequest)
+	f.refuses(shanghai, &resolve, code.InvalidRequest)
 	resolve.Reason = "paid in cash"
-	f.refuses(beijing, &resolve, policy.CodeNotFound)
+	f.refuses(beijing, &resolve, code.NotFound)
 	f.must(shanghai, &resolve)
 	if !f.must(shanghai, &resolve).Replay {
 		t.Error("a repeated resolution is no replay")
 	}
 	resolve.By = "wang"
-	f.refuses(shanghai, &resolve, policy.CodeWrongState)
+	f.refuses(shanghai, &resolve, code.WrongState)
 	f.wantAlarms(shanghai)
 	f.wantAlarms(beijing, "capture_failed "+holdID+" 310000 60.00")
 	a, err := f.view(shanghai).Alarm(ledger.AlarmShortfall, paymentID)
@@ -94,7 +94,7 @@ func TestLeaderRaisesAnAlarmOnce(t *testing.T) {
 	raises(0)
 	f.pass(time.Minute)
 	f.must(beijing, &ledger.RaiseAlarm{What: "a_new_kind", ID: "x"})
-	f.refuses(beijing, &ledger.RaiseAlarm{What: "a_new_kind"}, policy.CodeInvalidRequest)
+	f.refuses(beijing, &ledger.RaiseAlarm{What: "a_new_kind"}, code.InvalidRequest)
 	f.wantAlarms(beijing, "clearing_late 310000/2026-11 310000 5.00", "a_new_kind x  0.00")
 	f.must(beijing, &ledger.ResolveAlarm{What: late.What, ID: late.ID, Reason: "cleared by hand", By: "li"})
 	raises(0)

@@ -6,6 +6,7 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -28,7 +29,7 @@ const requestScanMax = 64
 // and the year opening if it was not published yet.
 func (x *tx) openAccounts(now time.Time, c *OpenAccounts) state.Outcome {
 	if x.cfg.Book == nil {
-		return state.Refuse(policy.CodeNotSupported)
+		return state.Refuse(code.NotSupported)
 	}
 	for i := range c.Accounts {
 		a := &c.Accounts[i]
@@ -38,7 +39,7 @@ func (x *tx) openAccounts(now time.Time, c *OpenAccounts) state.Outcome {
 			continue
 		}
 		if err := x.cfg.Book.Open(x, now, no, a.Facts.account()); x.bookRefusal(err) != "" {
-			return state.Outcome{Code: policy.CodeInvalidRequest, Detail: err.Error()}
+			return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 		}
 		if !p.InBook {
 			p.InBook = true

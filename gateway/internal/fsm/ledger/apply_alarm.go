@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -66,7 +66,7 @@ func (x *tx) openAlarm(a *AlarmRecord) {
 
 func (x *tx) raiseFoundAlarm(_ time.Time, c *RaiseAlarm) state.Outcome {
 	if c.What == "" || c.ID == "" || len(c.What) > idMax || len(c.ID) > textMax {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(c.What, c.ID)); a != nil && a.Amount >= c.Amount {
 		return state.Outcome{ID: c.ID, Replay: true}
@@ -78,7 +78,7 @@ func (x *tx) raiseFoundAlarm(_ time.Time, c *RaiseAlarm) state.Outcome {
 func (x *tx) resolveAlarm(now time.Time, c *ResolveAlarm) state.Outcome {
 	if strings.TrimSpace(c.Reason) == "" {
 		return state.Outcome{
-			Code: policy.CodeInvalidRequest, Field: "reason", Detail: "Give a reason: say what was done about the money.",
+			Code: code.InvalidRequest, Field: "reason", Detail: "Give a reason: say what was done about the money.",
 			DetailZH: "请填写原因，说明该笔资金是如何处理的。",
 		}
 	}
@@ -86,14 +86,14 @@ func (x *tx) resolveAlarm(now time.Time, c *ResolveAlarm) state.Outcome {
 	switch {
 	case a == nil:
 		return state.Outcome{
-			Code: policy.CodeNotFound, Detail: "This region has no such alarm. See gateway alarms list.",
+			Code: code.NotFound, Detail: "This region has no such alarm. See gateway alarms list.",
 			DetailZH: "本统筹区没有该告警，请用 gateway alarms list 核对。",
 		}
 	case !a.IsOpen() && a.By == c.By && a.Reason == c.Reason:
 		return state.Outcome{ID: a.ID, Replay: true}
 	case !a.IsOpen():
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: a.By + " has already resolved this alarm. See gateway alarms show.",
+			Code: code.WrongState, Detail: a.By + " has already resolved this alarm. See gateway alarms show.",
 			DetailZH: "该告警已由 " + a.By + " 处理，请用 gateway alarms show 查看。",
 		}
 	}

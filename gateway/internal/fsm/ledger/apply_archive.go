@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -30,17 +30,17 @@ func (x *tx) cutArchive(now time.Time, c *CutArchive) state.Outcome {
 		last = new(cutRecord)
 	}
 	if x.Err != nil || c.No != last.No+1 {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	if last.No > 0 {
 		if before := state.Load[ArchiveRecord](x.Tx, state.KeyArchive, archiveKey(last.No)); before == nil ||
 			!before.IsSealed() {
-			return state.Refuse(policy.CodeWrongState)
+			return state.Refuse(code.WrongState)
 		}
 	}
 	spans, next := x.nextSpans(last.Spans)
 	if x.Err != nil || len(spans) == 0 {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	a := &ArchiveRecord{No: c.No, Since: last.Cut, Cut: now, Spans: spans}
 	x.Store(state.KeyArchive, archiveKey(a.No), a)
@@ -93,7 +93,7 @@ func (x *tx) nextSpans(last []Span) ([]Span, []Span) {
 func (x *tx) sealArchive(_ time.Time, c *SealArchive) state.Outcome {
 	a := state.Load[ArchiveRecord](x.Tx, state.KeyArchive, archiveKey(c.No))
 	if x.Err != nil || a == nil || a.IsSealed() || c.KeyID == "" {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	a.Entries, a.Digest, a.Time, a.KeyID, a.Signature = c.Entries, c.Digest, c.Time, c.KeyID, c.Signature
 	x.Store(state.KeyArchive, archiveKey(a.No), a)
@@ -104,7 +104,7 @@ func (x *tx) sealArchive(_ time.Time, c *SealArchive) state.Outcome {
 func (x *tx) dropArchive(_ time.Time, c *DropArchive) state.Outcome {
 	a := state.Load[ArchiveRecord](x.Tx, state.KeyArchive, archiveKey(c.No))
 	if x.Err != nil || a == nil || !a.IsSealed() || a.Gone || x.CountFiles(state.KeyArchive, a.No) < c.Need {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	a.Dropping = true
 	x.Store(state.KeyArchive, archiveKey(a.No), a)

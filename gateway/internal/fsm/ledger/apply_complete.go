@@ -5,14 +5,15 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // completeBy is until when the emergency payment of a visit can be completed: the end of the last day that the rules in
 // force when it is made allow. Zero: not at all.
-func (x *tx) completeBy(visit, today policy.Date) time.Time {
+func (x *tx) completeBy(visit, today date.Date) time.Time {
 	rules, err := x.Rules.At(today)
 	if err != nil || rules.EmergencyDays <= 0 {
 		return time.Time{}
@@ -33,17 +34,17 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 		return state.Refuse(code)
 	}
 	if p.Created.Before(x.History.Began) && x.mayBePaid(p.ID, c.Offers) {
-		return state.Refuse(policy.CodeRegionRecovering)
+		return state.Refuse(code.RegionRecovering)
 	}
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
-		return state.Refuse(policy.CodeRegionUnreachable)
+		return state.Refuse(code.RegionUnreachable)
 	}
 	others := -p.Counted
 	if b := x.bills.Get(billKey(p.Institution, p.Bill.ID)); b != nil {
 		others += b.Used
 	}
 	if others+p.Amount+p.CapturedSum() > p.Bill.SelfBorne-p.Bill.OwnPaid {
-		return state.Outcome{Code: policy.CodeAmountExceedsSelfBorne}
+		return state.Outcome{Code: code.AmountExceedsSelfBorne}
 	}
 	again := payment.Completion{
 		DecideBy:    now.Add(c.DecideWithin.Truncate(time.Microsecond)), // the state stores microseconds

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -69,7 +69,7 @@ func (h *HoldRecord) IsDrawn() bool { return h.Verdict != nil && h.Verdict.Limit
 // drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back.
 func (x *tx) drawFromCover(grantID string, amount money.Amount) {
 	g := x.grants.Get(grantID)
-	if g == nil || g.EffectiveStatus(policy.Day(x.Now)).Final() {
+	if g == nil || g.EffectiveStatus(date.Of(x.Now)).Final() {
 		return
 	}
 	x.resizeCover(g, max(0, g.Reserve.Left-amount))

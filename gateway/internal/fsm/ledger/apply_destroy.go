@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
@@ -21,7 +21,7 @@ const (
 )
 
 // CodeKeyNeeded answers a DestroyKey for a key that something needs; Outcome.Field says what for.
-const CodeKeyNeeded policy.Code = "key_needed"
+const CodeKeyNeeded code.Code = "key_needed"
 
 // What a key is needed for, by the region's state.
 const (
@@ -55,10 +55,10 @@ func (f InForce) KeyNeededFor(use, id string, now time.Time) string {
 // destroyKey orders the destruction of a key, once.
 func (x *tx) destroyKey(now time.Time, c *DestroyKey) state.Outcome {
 	if c.ID == "" || c.Use == "" || c.Reason == "" || !areWithin(idMax, c.ID, c.Use) || !areWithin(textMax, c.Reason) {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if !x.BothHaveRight(c.Operator, c.Second, operator.Secure) {
-		return state.Refuse(policy.CodeForbidden)
+		return state.Refuse(code.Forbidden)
 	}
 	if x.Destructions[c.ID] != nil {
 		return state.Outcome{ID: c.ID, Replay: true}
@@ -67,7 +67,7 @@ func (x *tx) destroyKey(now time.Time, c *DestroyKey) state.Outcome {
 		return state.Outcome{Code: CodeKeyNeeded, Field: why}
 	}
 	if len(x.Destructions) >= destructionsMax {
-		return state.Refuse(policy.CodeRateLimited)
+		return state.Refuse(code.RateLimited)
 	}
 	x.keepKeyDestruction(&KeyDestruction{
 		ID: c.ID, Use: c.Use, Operator: c.Operator, Second: c.Second, Reason: c.Reason, Ordered: now,
@@ -80,9 +80,9 @@ func (x *tx) applyDestructionReport(now time.Time, c *DestructionReport) state.O
 	old := x.Destructions[c.ID]
 	switch {
 	case old == nil:
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	case c.Node == "" || !areWithin(idMax, c.Node) || !c.Result.isValid():
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	case old.ResultAt(c.Node) == c.Result:
 		return state.Outcome{ID: c.ID, Replay: true}
 	}
@@ -93,7 +93,7 @@ func (x *tx) applyDestructionReport(now time.Time, c *DestructionReport) state.O
 	case at >= 0:
 		d.Nodes[at].Result, d.Nodes[at].At = c.Result, now
 	case len(d.Nodes) >= nodesMax:
-		return state.Refuse(policy.CodeRateLimited)
+		return state.Refuse(code.RateLimited)
 	default:
 		d.Nodes = append(d.Nodes, NodeDestruction{c.Node, c.Result, now})
 	}

@@ -9,7 +9,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -27,18 +27,18 @@ func readDirectory(r consensus.Reader, h federation.Hash) (*federation.Directory
 func (x *tx) setDirectory(now time.Time, c *SetDirectory) state.Outcome {
 	d, err := federation.LoadDirectory(x.cfg.Hash, c.Signed)
 	if err != nil {
-		return state.Outcome{Code: policy.CodeInvalidRequest, Detail: err.Error()}
+		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
 	if x.Directory != nil && d.Version() < x.Directory.Version() {
 		return state.Outcome{}
 	}
 	switch err := d.Follows(x.Directory); {
 	case err != nil:
-		return state.Outcome{Code: policy.CodeConflict, Detail: refusalReason(err)}
+		return state.Outcome{Code: code.Conflict, Detail: refusalReason(err)}
 	case x.Directory != nil && d.Version() == x.Directory.Version():
 		return state.Outcome{}
 	case d.Expired(now):
-		return state.Outcome{Code: policy.CodeExpired, Detail: string(federation.RefusedDirExpired)}
+		return state.Outcome{Code: code.Expired, Detail: string(federation.RefusedDirExpired)}
 	}
 	x.putHoldsInDoubt(now, x.Directory, d)
 	x.keepDirectory(x.Directory, d)

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
@@ -29,13 +30,13 @@ const (
 func (x *tx) postEntries(now time.Time, c *PostEntries) state.Outcome {
 	book, ok := x.cfg.Book.(adapters.Postings)
 	if !ok {
-		return state.Refuse(policy.CodeNotSupported)
+		return state.Refuse(code.NotSupported)
 	}
 	if len(c.Entries) == 0 || len(c.Entries) > EntriesMax {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	p := entryPoster{tx: x, book: book, now: now, by: c, twoPersons: x.BothHaveRight(c.By, c.Second, operator.Operate)}
-	if rules, err := x.Rules.At(policy.Day(now)); err == nil {
+	if rules, err := x.Rules.At(date.Of(now)); err == nil {
 		p.floor = rules.RetainedFloor
 	}
 	out := state.Outcome{Parts: make([]state.Part, 0, len(c.Entries))}
@@ -167,7 +168,7 @@ func (p *entryPoster) makeEntry(e *Entry, no string, rec *PersonRecord, found *P
 		made.Moved = money.Amount(moved)
 	}
 	if e.Kind == EntrySpend {
-		p.addUse(spendUseKey(no, policy.Year(p.now)), made.Moved)
+		p.addUse(spendUseKey(no, date.YearOf(p.now)), made.Moved)
 	}
 	p.Store(state.KeyEntry, e.Number, made)
 	if trimmed := p.trimZeros(e.Number); trimmed != "" && trimmed != e.Number {
@@ -189,7 +190,7 @@ func (p *entryPoster) yearAmount(kind EntryKind, no string) money.Amount {
 		a, _ := p.bookAccount(no)
 		return money.Amount(a.InYear(adapters.BusinessYear(p.now)).Credited)
 	case EntrySpend:
-		return p.amountUsed(spendUseKey(no, policy.Year(p.now)))
+		return p.amountUsed(spendUseKey(no, date.YearOf(p.now)))
 	case EntryCorrectUp, EntryCorrectDown, EntryClose, EntryRename:
 	}
 	return 0

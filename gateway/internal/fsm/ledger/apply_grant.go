@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -22,9 +24,9 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	if out, done := x.checkRequest(c.Request); done {
 		return out
 	}
-	rules, err := x.Rules.At(policy.Day(now))
+	rules, err := x.Rules.At(date.Of(now))
 	if err != nil {
-		return state.Refuse(policy.CodeRelationNotAllowed)
+		return state.Refuse(code.RelationNotAllowed)
 	}
 	payer := x.personStanding(&c.Payer, c.PayerFacts)
 	beneficiary := c.Standing
@@ -38,7 +40,7 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	}
 	digest := x.cfg.Hash([]byte(rules.Commitment.TextZH))
 	pair := state.JoinKey(payerNo, beneficiaryNo)
-	day := policy.Day(now)
+	day := date.Of(now)
 	g, err := grant.New(c.Terms, grant.Facts{
 		ID: c.GrantID, Payer: grant.PersonRef(payerNo), Beneficiary: grant.PersonRef(beneficiaryNo),
 		PayerRegion: string(x.Self), BeneficiaryRegion: c.Beneficiary.Region,
@@ -74,7 +76,7 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 }
 
 // hasBlockingGrant reports whether the two persons have a grant that excludes another one.
-func (x *tx) hasBlockingGrant(pair string, day policy.Date) bool {
+func (x *tx) hasBlockingGrant(pair string, day date.Date) bool {
 	p := x.pairs.Get(pair)
 	if p == nil {
 		return false
@@ -105,7 +107,7 @@ func (x *tx) sendGrantNotice(g *GrantRecord, who *Person) {
 		Payer: p.MaskedNumber, PayerName: p.MaskedName, Channel: string(g.Terms.Channel), Funding: string(g.Terms.Funding),
 		EndCause: string(g.Cause),
 	}
-	if rules, err := x.Rules.At(policy.Day(x.Now)); err == nil {
+	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
 		n.Hotline = rules.Hotline
 	}
 	if g.Terms.ValidUntil != 0 {
@@ -140,7 +142,7 @@ func (x *tx) transitionGrant(
 	}
 	g := x.grants.Get(id)
 	if g == nil {
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	}
 	next, err := by(g.Grant)
 	if err != nil {
@@ -175,7 +177,7 @@ func (x *tx) acceptGrant(now time.Time, c *AcceptGrant) state.Outcome {
 	return x.decideForBeneficiary(now, c.Request, c.GrantID, message, func(rec *IndexRecord) bool {
 		first := rec.Accepted == ""
 		rec.Accepted = c.Request.ID
-		return first && rec.Entry.EffectiveStatus(policy.Day(now)) == grant.StatusPending
+		return first && rec.Entry.EffectiveStatus(date.Of(now)) == grant.StatusPending
 	})
 }
 
@@ -211,13 +213,13 @@ func (x *tx) handleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in
 		x.reportViolation(peer, ViolationGrant, m.GetGrantId())
 		return
 	}
-	from, err := policy.ParseDate(m.GetValidFrom())
+	from, err := date.Parse(m.GetValidFrom())
 	if err != nil {
 		return
 	}
-	var until policy.Date
+	var until date.Date
 	if m.GetValidUntil() != "" {
-		if until, err = policy.ParseDate(m.GetValidUntil()); err != nil {
+		if until, err = date.Parse(m.GetValidUntil()); err != nil {
 			return
 		}
 	}
@@ -237,7 +239,7 @@ func (x *tx) handleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in
 	x.updateIndexRecord(rec, m, from, until)
 }
 
-func (x *tx) updateIndexRecord(rec *IndexRecord, m *wirepb.GrantNotice, from, until policy.Date) {
+func (x *tx) updateIndexRecord(rec *IndexRecord, m *wirepb.GrantNotice, from, until date.Date) {
 	rec.Entry = grant.Entry{
 		ID: m.GetGrantId(), Status: grant.Status(m.GetStatus()), ValidFrom: from, ValidUntil: until,
 		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),
@@ -276,7 +278,7 @@ func (x *tx) setOrder(now time.Time, c *SetOrder) state.Outcome {
 		named = c.Facts.Known
 	}
 	if !named {
-		return state.Outcome{Code: policy.CodeIdentityMismatch, Field: "/beneficiary"}
+		return state.Outcome{Code: code.IdentityMismatch, Field: "/beneficiary"}
 	}
 	var own []grant.Entry
 	for _, id := range c.Grants[:min(len(c.Grants), grant.OrderMax)] {
@@ -284,7 +286,7 @@ func (x *tx) setOrder(now time.Time, c *SetOrder) state.Outcome {
 			own = append(own, rec.Entry)
 		}
 	}
-	if err := grant.CheckOrder(c.Grants, own, policy.Day(now)); err != nil {
+	if err := grant.CheckOrder(c.Grants, own, date.Of(now)); err != nil {
 		return refusalOf(err)
 	}
 	key := state.Key(state.KeyOrder, no)

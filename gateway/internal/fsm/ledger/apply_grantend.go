@@ -7,6 +7,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -36,15 +38,15 @@ func (x *tx) endForBeneficiary(
 func (x *tx) setStanding(now time.Time, c *SetStanding) state.Outcome {
 	book := x.cfg.Book
 	if book == nil {
-		return state.Refuse(policy.CodeNotSupported)
+		return state.Refuse(code.NotSupported)
 	}
 	no, rec, named := x.findPersonRecord(&c.Person)
 	if !named || !rec.InBook {
-		return state.Refuse(policy.CodeIdentityMismatch)
+		return state.Refuse(code.IdentityMismatch)
 	}
 	account := adapters.Account{Scheme: int(c.Scheme), Status: int(c.Status), Provisional: true}
 	if x.bookRefusal(book.Open(x, now, no, account)) != "" {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	return state.Outcome{ID: no}
 }
@@ -55,7 +57,7 @@ func (x *tx) renounceGrant(now time.Time, c *RenounceGrant) state.Outcome {
 	message := &wirepb.Body{Kind: &wirepb.Body_GrantRenounced{GrantRenounced: &wirepb.GrantRenounced{GrantId: c.GrantID}}}
 	return x.decideForBeneficiary(now, c.Request, c.GrantID, message, func(rec *IndexRecord) bool {
 		rec.Renounced = c.Request.ID
-		return !rec.Entry.EffectiveStatus(policy.Day(now)).Final()
+		return !rec.Entry.EffectiveStatus(date.Of(now)).Final()
 	})
 }
 
@@ -69,11 +71,11 @@ func (x *tx) decideForBeneficiary(
 	}
 	rec := x.indexRecord(grantID)
 	if rec == nil {
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	}
 	decided := *rec // a refusal changes nothing
 	if !decide(&decided) {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	*rec = decided
 	x.keepIndexRecord(rec)
@@ -85,10 +87,10 @@ func (x *tx) decideForBeneficiary(
 // endInsurance sends the payers' homes that a beneficiary's insurance here has ended.
 func (x *tx) endInsurance(now time.Time, c *EndInsurance) state.Outcome {
 	if x.isDeniedByBook(c.Person, policy.Standing.BeneficiaryInsuranceEnded) {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	var list []string
-	day := policy.Day(now)
+	day := date.Of(now)
 	err := state.Each(x, state.Key(state.KeyIndex, state.JoinKey(c.Person)), func(rec *IndexRecord) bool {
 		if rec.NeedsEndNotice(now, day) {
 			list = append(list, rec.Entry.ID)
@@ -107,13 +109,13 @@ func (x *tx) endInsurance(now time.Time, c *EndInsurance) state.Outcome {
 
 // NeedsEndNotice reports whether the payer's home is to be sent that the beneficiary's insurance has ended: the grant
 // is not over, and it was not sent within the last day.
-func (r *IndexRecord) NeedsEndNotice(now time.Time, day policy.Date) bool {
+func (r *IndexRecord) NeedsEndNotice(now time.Time, day date.Date) bool {
 	return !r.Entry.EffectiveStatus(day).Final() && (r.EndSent.IsZero() || now.Sub(r.EndSent) >= endResendAfter)
 }
 
 func (x *tx) sendInsuranceEnd(now time.Time, grantID string) {
 	rec := x.indexRecord(grantID)
-	if rec == nil || !rec.NeedsEndNotice(now, policy.Day(now)) {
+	if rec == nil || !rec.NeedsEndNotice(now, date.Of(now)) {
 		return
 	}
 	rec.EndSent = now

@@ -5,7 +5,7 @@ package ledger
 import (
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -29,7 +29,7 @@ func (x *tx) nameHistory(now time.Time, c *NameHistory) state.Outcome {
 		return state.Outcome{Replay: true, ID: x.History.ID}
 	}
 	if c.ID == "" || len(c.ID) > idMax {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	x.History.ID, x.History.Generation = c.ID, max(x.History.Generation, c.Generation)
 	if c.Generation > 0 { // announcements of the history before a fresh start must not stop it
@@ -54,7 +54,7 @@ func (x *tx) supersede(_ time.Time, c *Supersede) state.Outcome {
 		return state.Outcome{Replay: true}
 	}
 	if c.Epoch != 0 && c.Epoch <= x.History.Epoch { // the proposer's state was behind
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.History.Superseded = c
 	x.storeHistory()

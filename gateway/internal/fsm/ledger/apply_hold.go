@@ -9,6 +9,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
@@ -29,7 +31,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 	if !isIDOf("h", m.GetHoldId(), peer) || !isIDOf("p", m.GetPaymentId(), peer) ||
 		m.GetAmount() <= 0 || m.GetAmount() > money.Max.Fen() || m.GetDecideBy() > latest {
 		x.reportViolation(peer, holdViolation(m, peer), m.GetHoldId())
-		x.sendTo(peer, newHoldAnswer(m.GetHoldId(), 0, "", policy.CodeNotFound, nil), nil, nil)
+		x.sendTo(peer, newHoldAnswer(m.GetHoldId(), 0, "", code.NotFound, nil), nil, nil)
 		return
 	}
 	if h := x.holds.Get(m.GetHoldId()); h != nil {
@@ -52,7 +54,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 	if link := x.links.Get(string(peer)); link != nil && link.IsRecovering() {
 		x.reportViolation(peer, ViolationBeforeReconciling, h.ID)
 		h.State = hold.Requested
-		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
+		x.runHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
 		return
 	}
 	g := x.grants.Get(m.GetGrantId())
@@ -68,7 +70,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 	}
 	if x.noRoom || x.History.InRecovery() || len(x.History.Unsettled) > 0 && x.mayHaveSpent(string(g.Payer)) {
 		h.State = hold.Requested
-		x.runHoldActions(now, h, h.Check(now, 0, "", policy.CodeRegionUnreachable))
+		x.runHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
 		return
 	}
 	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
@@ -80,9 +82,9 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 
 // holdRefusal returns why a hold is refused before any rule is checked: no such grant, another person's, or no valid
 // ticket. All get the same code, so that nobody learns of other people's grants by asking.
-func (x *tx) holdRefusal(g *GrantRecord, in *InMessage, ticket []byte) policy.Code {
+func (x *tx) holdRefusal(g *GrantRecord, in *InMessage, ticket []byte) code.Code {
 	if g == nil || in.Person == nil || in.Ticket != "" || x.isTicketUntrusted(ticket) {
-		return policy.CodeNotFound
+		return code.NotFound
 	}
 	// The ticket was signed by the home that the message names for the person. It must be the home that the grant
 	// knows: the number alone would let any region sign for anybody.
@@ -91,7 +93,7 @@ func (x *tx) holdRefusal(g *GrantRecord, in *InMessage, ticket []byte) policy.Co
 		no, _ = x.findPerson(in.Person)
 	}
 	if no == "" || no != string(g.Beneficiary) || in.Person.Region != g.BeneficiaryRegion {
-		return policy.CodeNotFound
+		return code.NotFound
 	}
 	return ""
 }
@@ -195,21 +197,21 @@ func (x *tx) bookRefusal(err error) adapters.Reason {
 }
 
 // holdRefusalCode is the code with which a hold is declined when the core refuses.
-func holdRefusalCode(r adapters.Reason) policy.Code {
+func holdRefusalCode(r adapters.Reason) code.Code {
 	switch r {
 	case adapters.ReasonBalance:
-		return policy.CodeBalanceInsufficient
+		return code.BalanceInsufficient
 	case adapters.ReasonStatus:
-		return policy.CodePayerNotInsured
+		return code.PayerNotInsured
 	case adapters.ReasonScheme:
-		return policy.CodePayerScheme
+		return code.PayerScheme
 	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity:
-		return policy.CodeNotFound
+		return code.NotFound
 	case adapters.ReasonClosed, adapters.ReasonReleased, adapters.ReasonCaptured, adapters.ReasonNotHeld,
 		adapters.ReasonAbove, adapters.ReasonLate, adapters.ReasonConflict, adapters.ReasonInvalid,
 		adapters.ReasonPaid, adapters.ReasonOpenHolds, adapters.ReasonNoEntry:
 	}
-	return policy.CodeCoreUnavailable
+	return code.CoreUnavailable
 }
 
 // CorePerson is a person as core systems are asked about one.
@@ -237,11 +239,11 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 	if h.State != hold.Requested || h.Checked {
 		return nil
 	}
-	h.Year, h.CheckedAt = policy.Year(now), now
+	h.Year, h.CheckedAt = date.YearOf(now), now
 	g := x.grants.Get(h.GrantID)
 	if g == nil || !f.Known {
 		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
-		return h.Check(now, 0, "", policy.CodeNotFound)
+		return h.Check(now, 0, "", code.NotFound)
 	}
 	g = x.limitByMandate(g, h.Purpose)
 	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.amountUsed)
@@ -256,11 +258,11 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 // judgeHold is the rules' verdict on a hold (nil without rules), and the code of the refusal if nothing is given.
 func judgeHold(
 	now time.Time, h *HoldRecord, g *GrantRecord, f *Facts, in InForce, used func(key string) money.Amount,
-) (*Verdict, policy.Code) {
-	day := policy.Day(now)
+) (*Verdict, code.Code) {
+	day := date.Of(now)
 	rules, err := in.Rules.At(day)
 	if err != nil {
-		return nil, policy.CodePurposeNotOpen
+		return nil, code.PurposeNotOpen
 	}
 	v := &Verdict{
 		Rules: rules.EffectiveFrom, Scheme: f.Scheme, Status: f.Status, Provisional: f.account().InYear(h.Year).Provisional,
@@ -272,7 +274,7 @@ func judgeHold(
 		Purpose: h.Purpose, Rules: rules,
 	})
 	if err != nil {
-		return v, policy.CodeOf(err)
+		return v, code.Of(err)
 	}
 	v.setDecision(gatherLimitFacts(h, g, f, rules, used))
 	if v.Given <= 0 {
@@ -308,7 +310,7 @@ func gatherLimitFacts(
 	return in
 }
 
-func newHoldAnswer(holdID string, amount money.Amount, limitedBy, code policy.Code, h *HoldRecord) *wirepb.Body {
+func newHoldAnswer(holdID string, amount money.Amount, limitedBy, code code.Code, h *HoldRecord) *wirepb.Body {
 	a := &wirepb.HoldAnswer{HoldId: holdID, Amount: amount.Fen(), LimitedBy: string(limitedBy), Code: string(code)}
 	if h != nil && code == "" {
 		a.Payer, a.PayerName, a.Unsecured = h.Payer, h.PayerName, h.Unsecured
@@ -317,11 +319,11 @@ func newHoldAnswer(holdID string, amount money.Amount, limitedBy, code policy.Co
 }
 
 func (x *tx) sendHoldAnswer(h *HoldRecord) {
-	code := h.Code
-	if h.State == hold.Declined && code == "" {
-		code = policy.CodeCoreUnavailable
+	errCode := h.Code
+	if h.State == hold.Declined && errCode == "" {
+		errCode = code.CoreUnavailable
 	}
-	x.sendTo(federation.Region(h.Origin), newHoldAnswer(h.ID, h.Amount, h.LimitedBy, code, h), nil, nil)
+	x.sendTo(federation.Region(h.Origin), newHoldAnswer(h.ID, h.Amount, h.LimitedBy, errCode, h), nil, nil)
 }
 
 func (x *tx) sendOutcome(h *HoldRecord, forced bool) {
@@ -441,10 +443,10 @@ func (x *tx) forceRelease(now time.Time, c *ForceRelease) state.Outcome {
 		h = x.adoptForgottenHold(c.HoldID)
 	}
 	if h == nil {
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	}
 	if c.Second != "" && c.Second == c.Operator || !x.BothHaveRight(c.Operator, c.Second, operator.Operate) {
-		return state.Refuse(policy.CodeForbidden)
+		return state.Refuse(code.Forbidden)
 	}
 	actions, code := h.ForceRelease(now, c.Operator)
 	if code == "" && c.Second != "" && len(actions) == 0 {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -26,14 +26,14 @@ func (x *tx) rebuildIndex(now time.Time, c *RebuildIndex) state.Outcome {
 		return state.Outcome{ID: next}
 	}
 	if x.Directory == nil {
-		return state.Refuse(policy.CodeInvalidRegion)
+		return state.Refuse(code.InvalidRegion)
 	}
 	if _, ok := x.Directory.Member(c.Peer); !ok {
-		return state.Refuse(policy.CodeInvalidRegion)
+		return state.Refuse(code.InvalidRegion)
 	}
 	r := x.rebuildRecord(c.Peer)
 	if r != nil && r.Ended.IsZero() && now.Sub(r.Began) < rebuildTimeout {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.requestIndexPage(&RebuildRecord{Peer: c.Peer, Began: now})
 	return state.Outcome{}

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -42,7 +43,7 @@ func (x *tx) storeIrregular(i *Irregular) {
 }
 
 func (x *tx) openIrregular(id, kind, peer string, amount money.Amount) {
-	d := x.findPairDay(federation.Region(peer), policy.Day(x.Now))
+	d := x.findPairDay(federation.Region(peer), date.Of(x.Now))
 	x.keepPairDay(d) // the day is listed even if it has no movement
 	x.storeIrregular(&Irregular{ID: id, Kind: kind, Peer: d.Peer, Day: d.Day, Amount: amount})
 }
@@ -101,7 +102,7 @@ func (x *tx) settleIrregular(now time.Time, c *SettleIrregular) state.Outcome {
 	i := state.Load[Irregular](x.Tx, state.KeyClearing, partIrregular+c.Item.Day.String()+c.Item.ID)
 	if i == nil || *i != c.Item || c.End == "" {
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "The item has ended or changed. See gateway clearing show.",
+			Code: code.WrongState, Detail: "The item has ended or changed. See gateway clearing show.",
 			DetailZH: "该异常项已了结或已有变动，请查看 gateway clearing show。",
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -40,12 +40,12 @@ func (x *tx) nameKeys(_ time.Time, c *NameKeys) state.Outcome {
 func (x *tx) startRotation(now time.Time, c *StartRotation) state.Outcome {
 	k := x.Keys.clone()
 	if _, on := k.ActiveRotation(); on {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	old := k.InForce(c.Use)
 	if !c.Use.IsValid() || c.New == "" || c.New == old || old == "" || !areWithin(idMax, c.New) ||
 		x.Destructions[c.New] != nil {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	k.Rotation = RotationRecord{
 		Number: k.Rotation.Number + 1, Use: c.Use, Old: old, New: c.New, Probe: c.Probe, Operator: c.Operator,
@@ -64,13 +64,13 @@ func (x *tx) rotationInStage(number uint64, stage RotationStage) (KeysRecord, bo
 func (x *tx) confirmKey(_ time.Time, c *ConfirmKey) state.Outcome {
 	k, ok := x.rotationInStage(c.Rotation, RotationPreparing)
 	if !ok {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	if slices.Contains(k.Rotation.Confirmed, c.Node) {
 		return state.Outcome{Replay: true}
 	}
 	if len(k.Rotation.Confirmed) >= nodesMax || !areWithin(idMax, c.Node) {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	k.Rotation.Confirmed = append(k.Rotation.Confirmed, c.Node)
 	x.keepKeys(k)
@@ -80,7 +80,7 @@ func (x *tx) confirmKey(_ time.Time, c *ConfirmKey) state.Outcome {
 func (x *tx) stageRotation(now time.Time, c *StageRotation) state.Outcome {
 	k, ok := x.rotationInStage(c.Rotation, RotationPreparing)
 	if !ok {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	r := &k.Rotation
 	if c.Cancel {
@@ -89,7 +89,7 @@ func (x *tx) stageRotation(now time.Time, c *StageRotation) state.Outcome {
 		return state.Outcome{}
 	}
 	if len(c.Nodes) == 0 || slices.ContainsFunc(c.Nodes, func(n string) bool { return !slices.Contains(r.Confirmed, n) }) {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	*k.idOf(r.Use) = r.New
 	r.Stage, r.Begun, r.Moved = RotationMoving, now, now
@@ -113,7 +113,7 @@ func (x *tx) rotatePage(now time.Time, c *RotatePage) state.Outcome {
 	r := &k.Rotation
 	goesOn := c.Last || bytes.Compare(c.Next, c.After) > 0
 	if !ok || c.Step != r.Step || !bytes.Equal(c.After, r.After) || !goesOn {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	for i := range c.Tokens {
 		if x.moveToken(&k, &c.Tokens[i]) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
@@ -281,7 +281,7 @@ func (x *tx) resumeLink(now time.Time, c *ResumeLink) state.Outcome {
 		return state.Outcome{Replay: true}
 	}
 	if c.Epoch <= link.In.Epoch || c.Epoch != link.NewEpoch {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	if c.OwnEpoch > link.Out.Epoch {
 		x.restartLink(now, c.Peer, link, c.OwnEpoch)

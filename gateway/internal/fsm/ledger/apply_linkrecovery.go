@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -21,7 +21,7 @@ import (
 func (x *tx) beginEpoch(now time.Time, c *BeginEpoch) state.Outcome {
 	link := x.peerLink(c.Peer)
 	if c.Peer == x.Self || c.Epoch <= link.Out.Epoch {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.restartLink(now, c.Peer, link, c.Epoch)
 	link.Recovery.Restored = true
@@ -99,7 +99,7 @@ func (x *tx) keepDifferences(now time.Time, c *ReportDifferences) state.Outcome 
 	link := x.peerLink(c.Peer)
 	r := link.Recovery
 	if !link.IsRecovering() || c.Epoch != link.Out.Epoch || r.Compared && (len(c.Differences) > 0 || !c.Compared) {
-		return state.Refuse(policy.CodeWrongState) // of an earlier comparison
+		return state.Refuse(code.WrongState) // of an earlier comparison
 	}
 	r.Listed, r.After = r.Listed || c.Listed, c.After
 	for i := range c.Differences {
@@ -152,7 +152,7 @@ func (x *tx) acceptDifferences(now time.Time, c *AcceptDifferences) state.Outcom
 		return state.Outcome{ID: string(c.Peer), Replay: true}
 	}
 	if !link.IsRecovering() || !link.Recovery.Compared || c.Epoch != link.Out.Epoch {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	link.Recovery.Accepted = true
 	x.endLinkRecovery(now, c.Peer, link.Recovery)

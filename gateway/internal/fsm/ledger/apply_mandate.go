@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -32,18 +34,18 @@ func (x *tx) makeMandate(now time.Time, c *MakeMandate) state.Outcome {
 		return out
 	}
 	if !c.Purpose.Premium() {
-		return state.Outcome{Code: policy.CodeInvalidRequest, Field: "/purpose"}
+		return state.Outcome{Code: code.InvalidRequest, Field: "/purpose"}
 	}
 	g := x.grants.Get(c.GrantID)
 	switch {
 	case g == nil:
-		return state.Refuse(policy.CodeNotFound)
-	case g.EffectiveStatus(policy.Day(now)) != grant.StatusActive:
-		return state.Refuse(policy.CodeGrantNotActive)
+		return state.Refuse(code.NotFound)
+	case g.EffectiveStatus(date.Of(now)) != grant.StatusActive:
+		return state.Refuse(code.GrantNotActive)
 	}
-	rules, err := x.Rules.At(policy.Day(now))
+	rules, err := x.Rules.At(date.Of(now))
 	if err != nil || !rules.OpensPurpose(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), c.Purpose) {
-		return state.Outcome{Code: policy.CodePurposeNotOpen, Field: "/purpose"}
+		return state.Outcome{Code: code.PurposeNotOpen, Field: "/purpose"}
 	}
 	rec := x.mandates.Get(grantMandatesKey(g.ID))
 	if rec == nil {
@@ -51,7 +53,7 @@ func (x *tx) makeMandate(now time.Time, c *MakeMandate) state.Outcome {
 	}
 	if rec.activeMandate(c.Purpose) != nil {
 		return state.Outcome{
-			Code: policy.CodeConflict, Field: "/purpose",
+			Code: code.Conflict, Field: "/purpose",
 			Detail:   "The grant has an active mandate for this premium already; end it before making another.",
 			DetailZH: "该共济关系已有同一用途的有效代缴委托，请先终止原委托。",
 		}
@@ -123,7 +125,7 @@ func (x *tx) endMandates(now time.Time, c *EndMandates) state.Outcome {
 	}
 	g := x.grants.Get(c.GrantID)
 	if g == nil {
-		return state.Refuse(policy.CodeNotFound)
+		return state.Refuse(code.NotFound)
 	}
 	rec := x.mandates.Get(grantMandatesKey(g.ID))
 	if c.MandateID != "" {
@@ -133,9 +135,9 @@ func (x *tx) endMandates(now time.Time, c *EndMandates) state.Outcome {
 		}
 		switch {
 		case i < 0:
-			return state.Outcome{Code: policy.CodeNotFound, Field: "/mandate_id"}
+			return state.Outcome{Code: code.NotFound, Field: "/mandate_id"}
 		case rec.List[i].Status != MandateActive:
-			return state.Refuse(policy.CodeWrongState)
+			return state.Refuse(code.WrongState)
 		}
 	}
 	x.endMandatesOf(now, g, c.MandateID)
@@ -204,7 +206,7 @@ func (x *tx) handleMandateResult(now time.Time, peer federation.Region, m *wirep
 	i := slices.IndexFunc(rec.List, func(e Mandate) bool { return e.ID == m.GetMandateId() })
 	r := PremiumResult{
 		Year: int(m.GetYear()), Status: m.GetStatus(), Amount: money.Amount(m.GetAmount()),
-		Code: policy.Code(m.GetCode()), PaymentID: m.GetPaymentId(), At: time.UnixMicro(m.GetTime()).UTC(),
+		Code: code.Code(m.GetCode()), PaymentID: m.GetPaymentId(), At: time.UnixMicro(m.GetTime()).UTC(),
 	}
 	if i < 0 || !r.isPossible(now, peer) {
 		return
@@ -217,10 +219,10 @@ func (x *tx) handleMandateResult(now time.Time, peer federation.Region, m *wirep
 
 // isPossible reports whether a result has only values that an honest home can send.
 func (r *PremiumResult) isPossible(now time.Time, peer federation.Region) bool {
-	year := policy.Year(now)
+	year := date.YearOf(now)
 	known := r.Status == PremiumWaiting || r.Status == PremiumPaid || r.Status == PremiumSkipped ||
 		r.Status == PremiumFailed
-	known = known && r.Code != policy.CodePremiumPaid // no home sends it, and a node of 0.2.0 would not accept it
+	known = known && r.Code != code.PremiumPaid // no home sends it, and a node of 0.2.0 would not accept it
 	return known && r.Year >= year-resultYears && r.Year <= year+resultYears && r.Amount >= 0 && r.Amount <= money.Max &&
 		(r.Code == "" || r.Code.Valid()) && (r.PaymentID == "" || isIDOf("p", r.PaymentID, peer)) &&
 		!r.At.After(now.Add(time.Hour))

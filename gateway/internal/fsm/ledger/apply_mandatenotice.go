@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -57,7 +59,7 @@ func (x *tx) handleMandateNotice(now time.Time, peer federation.Region, m *wirep
 func (x *tx) beginPremiumAtOnce(now time.Time, p policy.Purpose, no string, d *MandateNoticeRecord) {
 	s := x.seasons.Get(seasonKey(p))
 	premium, step := NextSeasonStep(x.Rules, p, s, now)
-	if s == nil || s.Year != premiumYear(now) || step == SeasonClose || (step == SeasonIdle && s.Day != policy.Day(now)) {
+	if s == nil || s.Year != premiumYear(now) || step == SeasonClose || (step == SeasonIdle && s.Day != date.Of(now)) {
 		return
 	}
 	rec := x.premiums.Get(premiumKey(p, s.Year, no))
@@ -81,7 +83,7 @@ func (x *tx) endPremiumWithoutPayer(now time.Time, p policy.Purpose, no string) 
 		return
 	}
 	if rec.State == StateWaiting && len(x.usableMandates(now, p, no)) == 0 {
-		x.endPremium(now, rec, StateSkipped, policy.CodeGrantNotActive)
+		x.endPremium(now, rec, StateSkipped, code.GrantNotActive)
 	}
 }
 
@@ -104,7 +106,7 @@ func (x *tx) usableMandates(now time.Time, p policy.Purpose, no string) []*Manda
 		if !d.Active {
 			continue
 		}
-		if g := x.index.Get(state.JoinKey(no, d.GrantID)); g != nil && !g.Entry.EffectiveStatus(policy.Day(now)).Final() {
+		if g := x.index.Get(state.JoinKey(no, d.GrantID)); g != nil && !g.Entry.EffectiveStatus(date.Of(now)).Final() {
 			out = append(out, d)
 		}
 	}
@@ -169,7 +171,7 @@ func premiumResult(rec *PremiumRecord, p *PaymentRecord, grantID string) Premium
 }
 
 // declineCode is why a mandate's grant gave nothing in the newest attempt, or else why the attempt failed.
-func declineCode(rec *PremiumRecord, p *PaymentRecord, grantID string) policy.Code {
+func declineCode(rec *PremiumRecord, p *PaymentRecord, grantID string) code.Code {
 	if p != nil {
 		for _, d := range p.Declines {
 			if d.GrantID == grantID {

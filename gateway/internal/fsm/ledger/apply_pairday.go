@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
@@ -45,7 +46,7 @@ func (x *tx) countMovement(peer, id string, amount money.Amount, at time.Time) {
 	if x.Format < FormatNotices || amount <= 0 || state.Load[PairMovement](x.Tx, state.KeyPairMovement, id+peer) != nil {
 		return
 	}
-	m := PairMovement{id, policy.Day(at), policy.Day(at), amount}
+	m := PairMovement{id, date.Of(at), date.Of(at), amount}
 	if m.IsRefund() {
 		if paid := state.Load[PairMovement](x.Tx, state.KeyPairMovement, m.HoldID()+peer); paid != nil && paid.Amount > 0 {
 			m.Of = min(m.Of, paid.Day)
@@ -57,7 +58,7 @@ func (x *tx) countMovement(peer, id string, amount money.Amount, at time.Time) {
 // placeMovement stores a movement; if its day is closed, as a correction of the next open one. One without an amount
 // is remembered too, so that a repeated message does not bring back what operators have struck out. It returns the
 // day in which the movement counts.
-func (x *tx) placeMovement(peer federation.Region, m PairMovement) policy.Date {
+func (x *tx) placeMovement(peer federation.Region, m PairMovement) date.Date {
 	if m.Amount > 0 {
 		d := x.findPairDay(peer, m.Day)
 		for d.Closed != nil {
@@ -99,7 +100,7 @@ func (x *tx) sumMovement(peer federation.Region, m PairMovement, sign int) strin
 	return pairDayKey(partMovement, peer, m.Day) + place + m.ID
 }
 
-func (x *tx) findPairDay(peer federation.Region, day policy.Date) *PairDay {
+func (x *tx) findPairDay(peer federation.Region, day date.Date) *PairDay {
 	if d := x.pairDays.Get(pairDayKey(partDay, peer, day)); d != nil {
 		return d
 	}
@@ -110,7 +111,7 @@ func (x *tx) keepPairDay(d *PairDay) { x.pairDays.Put(pairDayKey(partDay, d.Peer
 
 func refuseChangedDay() state.Outcome {
 	return state.Outcome{
-		Code: policy.CodeWrongState, Detail: "The day is closed, not over, or has changed meanwhile. Compare it again.",
+		Code: code.WrongState, Detail: "The day is closed, not over, or has changed meanwhile. Compare it again.",
 		DetailZH: "该业务日已关账、尚未结束或已有变动，请重新对账。",
 	}
 }
@@ -134,7 +135,7 @@ func (x *tx) closeDay(now time.Time, c *CloseDay) state.Outcome {
 	if err != nil {
 		x.Fail(err)
 	}
-	if sum != c.Closed.Sum || d.Day >= policy.Day(now) {
+	if sum != c.Closed.Sum || d.Day >= date.Of(now) {
 		return refuseChangedDay()
 	}
 	if x.Format < FormatAlarms {
@@ -158,8 +159,8 @@ func (x *tx) closeDay(now time.Time, c *CloseDay) state.Outcome {
 func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 	seen := map[string]bool{}
 	for _, a := range c.Amendments {
-		if !a.New.IsValid(x.Self, c.Peer) || a.New.Day > policy.Day(now) || seen[a.New.ID] {
-			return state.Refuse(policy.CodeInvalidRequest)
+		if !a.New.IsValid(x.Self, c.Peer) || a.New.Day > date.Of(now) || seen[a.New.ID] {
+			return state.Refuse(code.InvalidRequest)
 		}
 		seen[a.New.ID] = true
 		old := state.Load[PairMovement](x.Tx, state.KeyPairMovement, a.New.ID+string(c.Peer))
@@ -182,7 +183,7 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 	return state.Outcome{ID: string(c.Peer)}
 }
 
-func (x *tx) readRevision(peer federation.Region, day policy.Date) DayRevision {
+func (x *tx) readRevision(peer federation.Region, day date.Date) DayRevision {
 	if r := state.Load[DayRevision](x.Tx, state.KeyPairDay, pairDayKey(partRevision, peer, day)); r != nil {
 		return *r
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -44,7 +44,7 @@ func (x *tx) pauseRegion(now time.Time, c *Pause) state.Outcome {
 	}
 	if !known {
 		return state.Outcome{
-			Code: policy.CodeNotFound, Detail: "The directory has no such region: see gateway links list.",
+			Code: code.NotFound, Detail: "The directory has no such region: see gateway links list.",
 			DetailZH: "目录中没有该统筹区，请用 gateway links list 核对。",
 		}
 	}
@@ -56,7 +56,7 @@ func (x *tx) reopenRegion(_ time.Time, c *Reopen) state.Outcome {
 	at := slices.IndexFunc(x.Pauses, func(p Pause) bool { return p.Region == c.Region && p.Since.Equal(c.Since) })
 	if at < 0 {
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "That pause has ended already: see gateway pause list.",
+			Code: code.WrongState, Detail: "That pause has ended already: see gateway pause list.",
 			DetailZH: "该次暂停已结束，请用 gateway pause list 查看。",
 		}
 	}
@@ -67,13 +67,13 @@ func (x *tx) askAgain(now time.Time, c *AskAgain) state.Outcome {
 	h := x.holds.Get(c.HoldID)
 	if h == nil {
 		return state.Outcome{
-			Code: policy.CodeNotFound, Detail: "This region has no such hold: ask at the payer's home.",
+			Code: code.NotFound, Detail: "This region has no such hold: ask at the payer's home.",
 			DetailZH: "本统筹区没有该笔冻结，请在共济人参保地办理。",
 		}
 	}
 	if h.State != hold.InDoubt {
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "The hold is not in doubt: see gateway payment show.",
+			Code: code.WrongState, Detail: "The hold is not in doubt: see gateway payment show.",
 			DetailZH: "该笔冻结并非存疑状态，请用 gateway payment show 查看。",
 		}
 	}
@@ -104,7 +104,7 @@ func (x *tx) retryRefund(now time.Time, c *RetryRefund) state.Outcome {
 	}
 	if !open {
 		return state.Outcome{
-			Code:     policy.CodeWrongState,
+			Code:     code.WrongState,
 			Detail:   "No such refund waits here: see gateway payment show. For one that has failed, its platform asks anew.",
 			DetailZH: "本统筹区没有该笔待办退费，请用 gateway payment show 查看；已失败的退费须由平台重新发起。",
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -26,7 +28,7 @@ func (x *tx) checkRequest(r Request) (state.Outcome, bool) {
 	case rec == nil:
 		return state.Outcome{}, false
 	case rec.Digest != r.Digest:
-		return state.Refuse(policy.CodeConflict), true
+		return state.Refuse(code.Conflict), true
 	}
 	return state.Outcome{Replay: true, ID: rec.ID}, true
 }
@@ -53,11 +55,11 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 		return out
 	}
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
-		return state.Refuse(policy.CodeRegionUnreachable) // too long for any message, or its key is refused
+		return state.Refuse(code.RegionUnreachable) // too long for any message, or its key is refused
 	}
-	day := policy.Day(now)
+	day := date.Of(now)
 	if c.VisitDate > day || c.VisitDate < day.AddDays(-billDays) {
-		return state.Outcome{Code: policy.CodeInvalidRequest, Field: "/visit_date"}
+		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
 	}
 	key := billKey(c.Institution, c.Bill.ID)
 	var used money.Amount
@@ -65,7 +67,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 		used = b.Used
 	}
 	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
-		return state.Outcome{Code: policy.CodeAmountExceedsSelfBorne, Field: "/amount"}
+		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}
 	}
 	p := &PaymentRecord{
 		Payment: payment.Payment{
@@ -83,7 +85,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 		p.CompleteBy = x.completeBy(c.VisitDate, day)
 	}
 	if x.payments.Get(c.PaymentID) != nil {
-		return state.Refuse(policy.CodeConflict) // ids are random: the same command was proposed twice
+		return state.Refuse(code.Conflict) // ids are random: the same command was proposed twice
 	}
 	if code := x.admitPremium(now, c, p); code != "" {
 		return state.Refuse(code)
@@ -132,23 +134,23 @@ func (x *tx) sortOffers(now time.Time, offers []Offer) ([]payment.Candidate, []p
 }
 
 // regionRefusal returns why no new hold may be asked of a region now.
-func (x *tx) regionRefusal(now time.Time, peer federation.Region) policy.Code {
+func (x *tx) regionRefusal(now time.Time, peer federation.Region) code.Code {
 	if x.Directory != nil && x.Directory.Expired(now) {
-		return policy.CodeRegionUnreachable
+		return code.RegionUnreachable
 	}
 	if peer == x.Self {
 		return ""
 	}
 	if x.Directory == nil {
-		return policy.CodeRegionUnreachable
+		return code.RegionUnreachable
 	}
 	if !x.PairOpen(now, peer) {
-		return policy.CodeRegionPairClosed
+		return code.RegionPairClosed
 	}
 	link := x.links.Get(string(peer))
 	if link != nil && (link.Out.Waiting() >= outboxMax || link.NewEpoch != 0 || link.In.Forked ||
 		link.Differs() || link.IsRecovering()) {
-		return policy.CodeRegionUnreachable
+		return code.RegionUnreachable
 	}
 	return ""
 }
@@ -249,7 +251,7 @@ func isHiddenLeg(p *PaymentRecord, l *payment.Leg) bool {
 }
 
 func (x *tx) confirmPayment(now time.Time, c *Confirm) state.Outcome {
-	return x.decidePayment(now, c.Request, c.PaymentID, func(p *PaymentRecord) ([]payment.Effect, policy.Code) {
+	return x.decidePayment(now, c.Request, c.PaymentID, func(p *PaymentRecord) ([]payment.Effect, code.Code) {
 		if c.All {
 			return p.Confirm(now, p.PlacedSum())
 		}
@@ -258,21 +260,21 @@ func (x *tx) confirmPayment(now time.Time, c *Confirm) state.Outcome {
 }
 
 func (x *tx) cancelPayment(now time.Time, c *Cancel) state.Outcome {
-	return x.decidePayment(now, c.Request, c.PaymentID, func(p *PaymentRecord) ([]payment.Effect, policy.Code) {
+	return x.decidePayment(now, c.Request, c.PaymentID, func(p *PaymentRecord) ([]payment.Effect, code.Code) {
 		return p.Cancel(now)
 	})
 }
 
 // decidePayment carries out a platform's decision on a payment.
 func (x *tx) decidePayment(
-	now time.Time, r Request, id string, decide func(p *PaymentRecord) ([]payment.Effect, policy.Code),
+	now time.Time, r Request, id string, decide func(p *PaymentRecord) ([]payment.Effect, code.Code),
 ) state.Outcome {
 	p, out, done := x.checkPaymentRequest(r, id)
 	if done {
 		return out
 	}
 	if p.Premium != "" {
-		return state.Refuse(policy.CodeWrongState) // the collection decides, by what is registered
+		return state.Refuse(code.WrongState) // the collection decides, by what is registered
 	}
 	effects, code := decide(p)
 	if code != "" {
@@ -292,9 +294,9 @@ func (x *tx) checkPaymentRequest(r Request, paymentID string) (*PaymentRecord, s
 	p := x.payments.Get(paymentID)
 	switch {
 	case p != nil && x.awaitsRecovery(p), x.view().IsIncomplete(&x.History, paymentID, p):
-		return nil, state.Refuse(policy.CodeRegionRecovering), true
+		return nil, state.Refuse(code.RegionRecovering), true
 	case p == nil:
-		return nil, state.Refuse(policy.CodeNotFound), true
+		return nil, state.Refuse(code.NotFound), true
 	}
 	return p, state.Outcome{}, false
 }
@@ -309,7 +311,7 @@ func (x *tx) expirePayment(now time.Time, item state.Deadline) bool {
 	case x.History.needsSettling(p):
 		x.settlePayment(now, p)
 	case x.premiumStage(p) == stageAsked:
-		x.declinePremium(now, p, policy.CodeRegionUnreachable)
+		x.declinePremium(now, p, code.RegionUnreachable)
 	default:
 		x.actOnPayment(p, p.Expire(now))
 	}
@@ -340,11 +342,11 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 		return
 	}
 	if m.GetCode() != "" {
-		code := policy.Code(m.GetCode())
-		if !code.MayDecline() {
-			code = policy.CodeCoreUnavailable
+		errCode := code.Code(m.GetCode())
+		if !errCode.MayDecline() {
+			errCode = code.CoreUnavailable
 		}
-		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), code))
+		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), errCode))
 		return
 	}
 	if m.GetAmount() <= 0 {
@@ -353,7 +355,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 	}
 	l := p.Leg(m.GetHoldId())
 	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), x.maskNewFlag(m.GetUnsecured())
-	limitedBy := policy.Code(m.GetLimitedBy())
+	limitedBy := code.Code(m.GetLimitedBy())
 	if !limitedBy.MayDecline() {
 		limitedBy = ""
 	}

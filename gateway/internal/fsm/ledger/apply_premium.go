@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
@@ -53,7 +55,7 @@ func seasonKey(p policy.Purpose) string { return state.JoinKey("s", string(p)) }
 // collectPremiums begins or closes the premiums of the next persons with mandates, from where the last command stopped.
 func (x *tx) collectPremiums(now time.Time, c *CollectPremiums) state.Outcome {
 	if !c.Purpose.Premium() {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	s := x.seasons.Get(seasonKey(c.Purpose))
 	premium, step := NextSeasonStep(x.Rules, c.Purpose, s, now)
@@ -150,19 +152,19 @@ func (x *tx) closePremium(now time.Time, s *SeasonRecord, premium policy.Premium
 	case rec == nil:
 		if x.hadMandate(now, s, p, no) {
 			rec = &PremiumRecord{Purpose: p, Year: s.Year, Person: no, Amount: premium.Amount}
-			x.endPremium(now, rec, StateFailed, policy.CodeTimeout)
+			x.endPremium(now, rec, StateFailed, code.Timeout)
 		}
 	case rec.State == StateWaiting:
 		x.endPremium(now, rec, StateFailed, rec.Code)
 	case rec.State == StateAsking:
-		x.endPremium(now, rec, StateFailed, policy.CodeCoreUnavailable)
+		x.endPremium(now, rec, StateFailed, code.CoreUnavailable)
 	}
 }
 
 // hadMandate reports whether a person had a mandate in the season, though no attempt was ever begun.
 func (x *tx) hadMandate(now time.Time, s *SeasonRecord, p policy.Purpose, no string) bool {
 	for _, d := range x.usableMandates(now, p, no) {
-		if policy.Day(d.Since) <= s.Day {
+		if date.Of(d.Since) <= s.Day {
 			return true
 		}
 	}
@@ -242,7 +244,7 @@ func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
 	switch {
 	case rec.State == StateAsking && c.Finding == PremiumPaidBefore:
 		x.skipPaidPremium(now, rec)
-	case rec.State == StateAsking && c.Finding == PremiumBlocked && c.Code == policy.CodePremiumPaid:
+	case rec.State == StateAsking && c.Finding == PremiumBlocked && c.Code == code.PremiumPaid:
 		if x.isPremiumTaken(rec.Key()) {
 			x.skipPaidPremium(now, rec)
 		} else { // the other payment has ended since the leader saw it
@@ -264,10 +266,10 @@ func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
 }
 
 // bindPremiumPayment binds an attempt to its payment, in the entry that creates the payment.
-func (x *tx) bindPremiumPayment(c *CreatePayment) policy.Code {
+func (x *tx) bindPremiumPayment(c *CreatePayment) code.Code {
 	rec := x.premiums.Get(c.Premium)
 	if rec == nil || rec.State != StateAsking || c.Request != PremiumRequest(rec) {
-		return policy.CodeWrongState
+		return code.WrongState
 	}
 	rec.PaymentID = c.PaymentID
 	x.setPremiumState(rec, StateHolding)
@@ -294,11 +296,11 @@ func (x *tx) followPremiumPayment(p *PaymentRecord) {
 }
 
 // paymentDeclineCode is why a payment came to nothing: the code of its first decline.
-func paymentDeclineCode(p *PaymentRecord) policy.Code {
+func paymentDeclineCode(p *PaymentRecord) code.Code {
 	if len(p.Declines) > 0 {
 		return p.Declines[0].Code
 	}
-	return policy.CodeGrantNotActive // there was nobody to ask
+	return code.GrantNotActive // there was nobody to ask
 }
 
 // registerPremium registers a premium whose money is held. A region with a Book keeps the register itself; otherwise
@@ -382,24 +384,24 @@ func (x *tx) finishReturnedPremium(now time.Time, rec *PremiumRecord, p *Payment
 
 // failPremiumAttempt ends an attempt that has failed. The next day of the season has another, if somebody can still
 // pay.
-func (x *tx) failPremiumAttempt(now time.Time, rec *PremiumRecord, code policy.Code) {
+func (x *tx) failPremiumAttempt(now time.Time, rec *PremiumRecord, errCode code.Code) {
 	s := x.seasons.Get(seasonKey(rec.Purpose))
 	_, step := NextSeasonStep(x.Rules, rec.Purpose, s, now)
 	over := s == nil || s.Year != rec.Year || s.Closing || s.Closed || step == SeasonClose
 	switch {
-	case code == policy.CodeBeneficiaryNotInsured:
-		x.endPremium(now, rec, StateSkipped, code)
+	case errCode == code.BeneficiaryNotInsured:
+		x.endPremium(now, rec, StateSkipped, errCode)
 	case len(x.usableMandates(now, rec.Purpose, rec.Person)) == 0:
-		x.endPremium(now, rec, StateSkipped, policy.CodeGrantNotActive)
+		x.endPremium(now, rec, StateSkipped, code.GrantNotActive)
 	case over:
-		x.endPremium(now, rec, StateFailed, code)
+		x.endPremium(now, rec, StateFailed, errCode)
 	default:
-		x.endPremium(now, rec, StateWaiting, code)
+		x.endPremium(now, rec, StateWaiting, errCode)
 	}
 }
 
 // endPremium ends an attempt, and sends the payers' homes its result.
-func (x *tx) endPremium(now time.Time, rec *PremiumRecord, to PremiumState, code policy.Code) {
+func (x *tx) endPremium(now time.Time, rec *PremiumRecord, to PremiumState, code code.Code) {
 	rec.Code = code
 	x.setPremiumState(rec, to)
 	x.sendPremiumResults(now, rec)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -50,7 +50,7 @@ func without(list []federation.Region, r federation.Region) []federation.Region 
 }
 
 func refuseState(detail, detailZH string) state.Outcome {
-	return state.Outcome{Code: policy.CodeWrongState, Detail: detail, DetailZH: detailZH}
+	return state.Outcome{Code: code.WrongState, Detail: detail, DetailZH: detailZH}
 }
 
 // Sources lists the peers and the core system of the last recovery, in the order of their codes.
@@ -265,7 +265,7 @@ func (x *tx) followRecovery(now time.Time, c *FollowRecovery) state.Outcome {
 		return state.Outcome{Replay: true}
 	}
 	if link.CheckFollow(now, c.Began) != "" {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	automatic := link.NewEpoch != 0
 	if r := link.Recovery; automatic || r.Restored && (link.Out.Acked > 0 || r.Listed || r.After != "") {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
@@ -22,7 +22,7 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 	}
 	if p.Refunds >= refund.Max {
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "The payment has had as many refunds as one can have.",
+			Code: code.WrongState, Detail: "The payment has had as many refunds as one can have.",
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}
@@ -33,12 +33,12 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 	if x.Format >= FormatAlarms {
 		share = p.RefundAny
 	}
-	shares, code := share(c.Amount)
-	if code == policy.CodeWrongState {
-		return state.Refuse(code)
+	shares, errCode := share(c.Amount)
+	if errCode == code.WrongState {
+		return state.Refuse(errCode)
 	}
-	if code != "" {
-		return state.Outcome{Code: code, Field: "/amount"}
+	if errCode != "" {
+		return state.Outcome{Code: errCode, Field: "/amount"}
 	}
 	p.Refunds = x.nextRefundNumber(p)
 	r := &RefundRecord{
@@ -92,7 +92,7 @@ func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 		return
 	}
 	before := r.State()
-	x.storeRefundAnswer(p, r, r.OnAnswer(l.HoldID, said, policy.Code(m.GetCode())), before)
+	x.storeRefundAnswer(p, r, r.OnAnswer(l.HoldID, said, code.Code(m.GetCode())), before)
 }
 
 // storeRefundAnswer stores a refund after a home's response. ended is the leg that the response has ended, or nil.

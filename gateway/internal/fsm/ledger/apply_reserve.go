@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
@@ -28,15 +30,15 @@ func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.
 	case x.cfg.Book != nil:
 		account, known = x.bookAccount(payer)
 	case x.Format < FormatCovers:
-		return policy.Refuse(policy.CodeNotSupported, "/funding")
+		return code.Refuse(code.NotSupported, "/funding")
 	case told != nil:
 		account, known = told.account(), told.Known
 		account.Held = max(account.Held, x.amountUsed(openUseKey(payer)).Fen())
 	}
 	if !known {
-		return policy.Refuse(policy.CodeIdentityMismatch, "/payer")
+		return code.Refuse(code.IdentityMismatch, "/payer")
 	}
-	year := policy.Year(now)
+	year := date.YearOf(now)
 	d := policy.Decide(policy.LimitFacts{
 		Amount: limit, Balance: money.Amount(account.Balance), OpenHolds: money.Amount(account.Held),
 		Opening:  money.Amount(account.InYear(year).Opening),
@@ -44,7 +46,7 @@ func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.
 		UsedYear: x.amountUsed(yearUseKey(payer, year)), Terms: rules.Terms(""),
 	})
 	if d.Given < limit {
-		return policy.Refuse(d.LimitedBy, "/limit")
+		return code.Refuse(d.LimitedBy, "/limit")
 	}
 	return nil
 }
@@ -54,7 +56,7 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord) {
 	if !g.hasReserve() {
 		return
 	}
-	g.Reserve.Year = policy.Year(now)
+	g.Reserve.Year = date.YearOf(now)
 	if x.cfg.Book == nil {
 		x.covers.Put(g.ID, &Cover{GrantID: g.ID})
 	}
@@ -116,7 +118,7 @@ func (x *tx) holdInBook(now time.Time, h *HoldRecord) []hold.Action {
 // when the payer's insurance is not in force, since the Book places no holds then.
 func (x *tx) refillReserve(now time.Time, h *HoldRecord, amount money.Amount) {
 	g := x.grants.Get(h.GrantID)
-	if amount <= 0 || g == nil || !g.hasReserve() || g.EffectiveStatus(policy.Day(now)).Final() || x.Err != nil {
+	if amount <= 0 || g == nil || !g.hasReserve() || g.EffectiveStatus(date.Of(now)).Final() || x.Err != nil {
 		return
 	}
 	account, ok := x.bookAccount(h.Account)

@@ -7,8 +7,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
@@ -31,7 +31,7 @@ func (x *tx) handleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 	if !ok || !isIDOf("r", m.GetRefundId(), peer) || h == nil || h.Origin != string(peer) || h.PaymentID != paymentID ||
 		m.GetPaymentId() != paymentID || len(r.VoidRef()) > adapters.RefMax {
 		x.reportViolation(peer, ViolationRefund, m.GetRefundId())
-		r.State, r.Code = refund.ReturnFailed, policy.CodeRefundExceedsCaptured
+		r.State, r.Code = refund.ReturnFailed, code.RefundExceedsCaptured
 		x.sendRefundAnswer(&r.Return)
 		return
 	}
@@ -44,7 +44,7 @@ func (x *tx) repeatRefundAnswer(r *ReturnRecord, amount money.Amount) {
 	answer := r.Return
 	if x.Format >= FormatRecovery && amount != r.Amount && r.State != refund.ReturnFailed {
 		x.reportViolation(federation.Region(r.Origin), ViolationRefund, r.RefundID)
-		answer.State, answer.Code = refund.ReturnFailed, policy.CodeConflict
+		answer.State, answer.Code = refund.ReturnFailed, code.Conflict
 	}
 	x.sendRefundAnswer(&answer)
 }
@@ -103,21 +103,21 @@ func (x *tx) refundInBook(now time.Time, h *HoldRecord, r *ReturnRecord) []refun
 }
 
 // refundRefusalCode is the code with which a refund fails when the core refuses.
-func refundRefusalCode(r adapters.Reason) policy.Code {
+func refundRefusalCode(r adapters.Reason) code.Code {
 	switch r {
 	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity:
-		return policy.CodeIdentityMismatch
+		return code.IdentityMismatch
 	case adapters.ReasonStatus, adapters.ReasonScheme:
-		return policy.CodePayerNotInsured
+		return code.PayerNotInsured
 	case adapters.ReasonClosed:
-		return policy.CodeAccountClosed
+		return code.AccountClosed
 	case adapters.ReasonAbove, adapters.ReasonNotHeld:
-		return policy.CodeRefundExceedsCaptured
+		return code.RefundExceedsCaptured
 	case adapters.ReasonBalance, adapters.ReasonReleased, adapters.ReasonCaptured, adapters.ReasonLate,
 		adapters.ReasonConflict, adapters.ReasonInvalid, adapters.ReasonPaid, adapters.ReasonOpenHolds,
 		adapters.ReasonNoEntry:
 	}
-	return policy.CodeCoreUnavailable
+	return code.CoreUnavailable
 }
 
 func (x *tx) sendRefundAnswer(r *refund.Return) {

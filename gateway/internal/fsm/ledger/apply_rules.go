@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -47,14 +49,14 @@ func readRuleVersions(r consensus.Reader, name string) ([]policy.Rules, error) {
 func (x *tx) setRules(now time.Time, c *SetRules) state.Outcome {
 	rules, err := policy.DecodeRules(c.Rules)
 	if err != nil {
-		return state.Outcome{Code: policy.CodeInvalidRequest, Detail: err.Error()}
+		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
 	if rules.Region != string(x.Self) {
-		return state.Refuse(policy.CodeInvalidRegion)
+		return state.Refuse(code.InvalidRegion)
 	}
 	data, err := policy.EncodeRules(rules) // one form in the state, however the document was written
 	if err != nil {
-		return state.Outcome{Code: policy.CodeInvalidRequest, Detail: err.Error()}
+		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
 	day := rules.EffectiveFrom.String()
 	key := state.Key(state.KeyMeta, metaRules+day)
@@ -62,7 +64,7 @@ func (x *tx) setRules(now time.Time, c *SetRules) state.Outcome {
 	if known && string(old) == string(data) {
 		return state.Outcome{ID: day, Replay: true}
 	}
-	today := policy.Day(now)
+	today := date.Of(now)
 	since := today
 	if _, none := x.Rules.At(today); none != nil {
 		since = rules.EffectiveFrom
@@ -73,7 +75,7 @@ func (x *tx) setRules(now time.Time, c *SetRules) state.Outcome {
 	}
 	if known && rules.EffectiveFrom <= today {
 		if !x.keepReplacedRules(now, day, old) {
-			return state.Refuse(policy.CodeRateLimited)
+			return state.Refuse(code.RateLimited)
 		}
 	}
 	x.Rules, x.inForceChanged = book, true
@@ -82,7 +84,7 @@ func (x *tx) setRules(now time.Time, c *SetRules) state.Outcome {
 }
 
 func refusePastRules(err error) state.Outcome {
-	out := state.Outcome{Code: policy.CodeInvalidRequest, Field: "/effective_from", Detail: err.Error()}
+	out := state.Outcome{Code: code.InvalidRequest, Field: "/effective_from", Detail: err.Error()}
 	if errors.Is(err, policy.ErrPast) {
 		out.Detail = "The rules may not change for days that are over."
 		out.DetailZH = "规则不得溯及既往。"
@@ -105,9 +107,9 @@ func (x *tx) withdrawRules(now time.Time, c *WithdrawRules) state.Outcome {
 	_, known := x.Get(key)
 	switch {
 	case !c.From.Valid() || !known:
-		return state.Refuse(policy.CodeNotFound)
-	case c.From <= policy.Day(now):
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.NotFound)
+	case c.From <= date.Of(now):
+		return state.Refuse(code.WrongState)
 	}
 	left := slices.DeleteFunc(x.Rules.Versions(), func(r policy.Rules) bool { return r.EffectiveFrom == c.From })
 	book, err := policy.NewRuleBook(left...)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -60,7 +60,7 @@ func (x *tx) allowAddress(_ time.Time, c *AllowAddress) state.Outcome {
 		return state.Outcome{ID: c.Platform, Replay: true}
 	case len(s.Allowed) == AllowedMax:
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: fmt.Sprintf("The platform has %d addresses: withdraw one.", AllowedMax),
+			Code: code.WrongState, Detail: fmt.Sprintf("The platform has %d addresses: withdraw one.", AllowedMax),
 			DetailZH: fmt.Sprintf("该平台已有 %d 个许可地址，请先撤销一个。", AllowedMax),
 		}
 	default:
@@ -71,7 +71,7 @@ func (x *tx) allowAddress(_ time.Time, c *AllowAddress) state.Outcome {
 
 func refuseUnknownAddress() state.Outcome {
 	return state.Outcome{
-		Code: policy.CodeNotFound, Detail: "The platform has no such address: see gateway notices list.",
+		Code: code.NotFound, Detail: "The platform has no such address: see gateway notices list.",
 		DetailZH: "该平台没有此地址，请用 gateway notices list 查看。",
 	}
 }
@@ -86,7 +86,7 @@ func (x *tx) setAddresses(now time.Time, c *SetAddresses) state.Outcome {
 	for i, url := range c.URLs {
 		if !s.allows(url) {
 			return state.Outcome{
-				Code: policy.CodeForbidden, Field: "/addresses/" + strconv.Itoa(i),
+				Code: code.Forbidden, Field: "/addresses/" + strconv.Itoa(i),
 				Detail:   "This address is not allowed for your platform: ask the region's officers (gateway notices allow).",
 				DetailZH: "该地址未获许可，请联系统筹区安全管理员办理（gateway notices allow）。",
 			}
@@ -104,7 +104,7 @@ func (x *tx) recordDelivery(now time.Time, c *Delivery) state.Outcome {
 	r := s.findReceiver(c.URL)
 	switch {
 	case r == nil || !r.Begun.Equal(c.Begun) || c.Last <= r.Taken:
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	case c.Failure == "":
 		r.Missed += x.feedOf(c.Platform).Count(r.Taken, c.First-1)
 		r.Taken, r.FailsSince = c.Last, time.Time{}
@@ -123,7 +123,7 @@ func (x *tx) retryNotices(now time.Time, c *RetryNotices) state.Outcome {
 	}
 	if f := x.feedOf(c.Platform); c.From != 0 && (c.From <= f.Forgotten || c.From > f.Last) {
 		return state.Outcome{
-			Code: policy.CodeNotFound, Detail: fmt.Sprintf("Kept are the notices after %d, up to %d.", f.Forgotten, f.Last),
+			Code: code.NotFound, Detail: fmt.Sprintf("Kept are the notices after %d, up to %d.", f.Forgotten, f.Last),
 			DetailZH: fmt.Sprintf("现存通知的序号大于 %d 且不大于 %d。", f.Forgotten, f.Last),
 		}
 	}

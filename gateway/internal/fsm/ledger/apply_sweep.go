@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
@@ -28,7 +30,7 @@ const (
 )
 
 // PassOf is the pass to go on with: the one under way, or else a new one for the day.
-func (s *SweepRecord) PassOf(day policy.Date) SweepRecord {
+func (s *SweepRecord) PassOf(day date.Date) SweepRecord {
 	begun := *s
 	if s.Side == 0 {
 		begun.Day, begun.Side, begun.After, begun.Seen, begun.Ended = day, SweepPayers, nil, 0, 0
@@ -44,12 +46,12 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 		return state.Outcome{}
 	}
 	if s.Side == 0 && c.Day <= s.Finished {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	s = s.PassOf(c.Day)
 	goesOn := c.Last || bytes.Compare(c.Next, c.After) > 0
 	if c.Day != s.Day || c.Side != s.Side || !bytes.Equal(c.After, s.After) || !goesOn {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	for _, id := range c.Ends[:min(len(c.Ends), PageMax)] {
 		if x.endGrantOfSweep(now, c.Side, id) {
@@ -76,7 +78,7 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 func (x *tx) markGrantOver(now time.Time, side SweepSide, id string) {
 	if side == SweepPayers {
 		x.transitionGrant(now, Request{}, id, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
-	} else if rec := x.indexRecord(id); rec != nil && rec.Entry.EffectiveStatus(policy.Day(now)).Final() {
+	} else if rec := x.indexRecord(id); rec != nil && rec.Entry.EffectiveStatus(date.Of(now)).Final() {
 		rec.Over = true
 		x.keepIndexRecord(rec)
 	}
@@ -85,7 +87,7 @@ func (x *tx) markGrantOver(now time.Time, side SweepSide, id string) {
 // endGrantOfSweep ends one grant, and reports whether there was something to end. With a Book the insurance is checked
 // once more here.
 func (x *tx) endGrantOfSweep(now time.Time, side SweepSide, id string) bool {
-	day := policy.Day(now)
+	day := date.Of(now)
 	if side == SweepPayers {
 		g := x.grants.Get(id)
 		if g == nil || g.EffectiveStatus(day).Final() ||
@@ -136,7 +138,7 @@ func (v View) SweepPage(s SweepRecord, now time.Time) (SweepPage, error) {
 	if len(keys) > 0 {
 		page.Next = []byte(keys[len(keys)-1])
 	}
-	day := policy.Day(now)
+	day := date.Of(now)
 	for _, key := range keys {
 		parts := state.SplitKey([]byte(key))
 		if len(parts) != 2 {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -73,7 +73,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		return state.Outcome{}
 	}
 	if c.Format < FormatNotices {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
 		return state.Outcome{Replay: x.registerOldPremiums()}

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -105,7 +106,7 @@ func (x *tx) isDropped(r *Round) bool {
 
 func (x *tx) readWait(now time.Time, organizer federation.Region) *waitRecord {
 	w := cmp.Or(state.Load[waitRecord](x.Tx, state.KeyClearing, partWaited+string(organizer)), &waitRecord{Pledged: now})
-	if month := FindMonth(policy.Day(now)); w.Month != month {
+	if month := FindMonth(date.Of(now)); w.Month != month {
 		w.Month, w.Waited = month, 0
 	}
 	return w
@@ -184,13 +185,13 @@ func (x *tx) judgeRound(now time.Time, c *JudgeRound) state.Outcome {
 		x.Store(state.KeyClearing, partRound+r.ID, r)
 	case why == RoundRejected && old != nil && x.hasMovedMoney(r, old.Clears()):
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "A transfer of the round has been confirmed, so rejecting it " +
+			Code: code.WrongState, Detail: "A transfer of the round has been confirmed, so rejecting it " +
 				"would clear the days twice. Accept it in all its regions: the next round corrects any overlap.",
 			DetailZH: "该批次已有划款被确认，作废会导致重复清算。请各方均接受该批次，重叠部分由下一批次调整。",
 		}
 	case old == nil || why != RoundAccepted && why != RoundRejected:
 		return state.Outcome{
-			Code: policy.CodeWrongState, Detail: "The round or its days have changed. See gateway clearing show.",
+			Code: code.WrongState, Detail: "The round or its days have changed. See gateway clearing show.",
 			DetailZH: "该批次或其业务日已有变动，请查看 gateway clearing show。",
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -42,25 +42,25 @@ func (f *fed) contents(no uint64) []string {
 func TestArchives(t *testing.T) {
 	t.Parallel()
 	f := family(t)
-	f.refuses(shanghai, &ledger.DropArchive{No: 1}, policy.CodeWrongState)
+	f.refuses(shanghai, &ledger.DropArchive{No: 1}, code.WrongState)
 	p := f.pays(shanghai, f.mother, "50.00")
 	f.flow()
 	if n, _, err := f.view(shanghai).ArchiveBacklog(); err != nil || n == 0 {
 		t.Fatalf("%d messages wait for an archive, %v", n, err)
 	}
-	f.refuses(shanghai, &ledger.CutArchive{No: 2}, policy.CodeWrongState)
+	f.refuses(shanghai, &ledger.CutArchive{No: 2}, code.WrongState)
 	f.must(shanghai, &ledger.CutArchive{No: 1})
 	first := f.contents(1)
 	if n, at, err := f.view(shanghai).ArchiveBacklog(); err != nil || n != 0 || at.IsZero() || len(first) < 3 {
 		t.Fatalf("%d wait after the cut at %s, %v: %v", n, at, err, first)
 	}
-	f.refuses(shanghai, &ledger.CutArchive{No: 2}, policy.CodeWrongState) // the first is not sealed
-	f.refuses(shanghai, &ledger.DropArchive{No: 1}, policy.CodeWrongState)
+	f.refuses(shanghai, &ledger.CutArchive{No: 2}, code.WrongState) // the first is not sealed
+	f.refuses(shanghai, &ledger.DropArchive{No: 1}, code.WrongState)
 	seal := &ledger.SealArchive{No: 1, Entries: uint64(len(first)), Time: f.now, KeyID: "k", Signature: []byte("s")}
 	seal.Digest[0] = 7
 	f.must(shanghai, seal)
-	f.refuses(shanghai, seal, policy.CodeWrongState)
-	f.refuses(shanghai, &ledger.CutArchive{No: 2}, policy.CodeWrongState) // nothing is new
+	f.refuses(shanghai, seal, code.WrongState)
+	f.refuses(shanghai, &ledger.CutArchive{No: 2}, code.WrongState) // nothing is new
 	f.confirms(p, "50.00")
 	f.flow()
 	f.must(shanghai, &ledger.CutArchive{No: 2})
@@ -84,7 +84,7 @@ func TestArchives(t *testing.T) {
 	if a, err := f.view(shanghai).Archive(1); err != nil || !a.Gone || len(a.Spans) != 0 || a.Digest != seal.Digest {
 		t.Errorf("%+v, %v", a, err)
 	}
-	f.refuses(shanghai, &ledger.DropArchive{No: 1}, policy.CodeWrongState)
+	f.refuses(shanghai, &ledger.DropArchive{No: 1}, code.WrongState)
 	if got := f.contents(2); fmt.Sprint(got) != fmt.Sprint(second) {
 		t.Errorf("dropping one archive changed another: %v", got)
 	}
@@ -120,5 +120,5 @@ func TestMoments(t *testing.T) {
 		led.LeaderAt(time.Unix(1, 0)) != "" {
 		t.Errorf("%+v", led)
 	}
-	f.refuses(shanghai, &ledger.LeaderNote{}, policy.CodeInvalidRequest)
+	f.refuses(shanghai, &ledger.LeaderNote{}, code.InvalidRequest)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/state"
@@ -74,7 +74,7 @@ func TestCheckpoints(t *testing.T) {
 	refused := func(what string, c state.Command) {
 		t.Helper()
 		t.Log(what)
-		f.refuses(beijing, c, policy.CodeWrongState)
+		f.refuses(beijing, c, code.WrongState)
 	}
 	refused("another digest", point(5, at[4], "110000"))
 	refused("another region", point(5, at[5], "310000"))

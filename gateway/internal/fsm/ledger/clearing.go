@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -25,12 +26,12 @@ const (
 )
 
 // FindMonth returns the first day of a day's month.
-func FindMonth(day policy.Date) policy.Date {
-	return day.AddDays(1 - day.Start().In(policy.Beijing()).Day())
+func FindMonth(day date.Date) date.Date {
+	return day.AddDays(1 - day.Start().In(date.Beijing()).Day())
 }
 
 // FindMonthEnd returns the last day of a month.
-func FindMonthEnd(month policy.Date) policy.Date { return FindMonth(month+31) - 1 }
+func FindMonthEnd(month date.Date) date.Date { return FindMonth(month+31) - 1 }
 
 // FindPeer returns the other region of a line; nothing if the line is not that region's.
 func (l *ClearingLine) FindPeer(self federation.Region) federation.Region {
@@ -44,8 +45,8 @@ func (l *ClearingLine) FindPeer(self federation.Region) federation.Region {
 }
 
 // ListDays lists the days that a line clears.
-func (l *ClearingLine) ListDays() []policy.Date {
-	var days []policy.Date
+func (l *ClearingLine) ListDays() []date.Date {
+	var days []date.Date
 	for i := range 31 {
 		if l.Days>>i&1 == 1 {
 			days = append(days, l.Month.AddDays(i))
@@ -82,7 +83,7 @@ func (v View) TransferMarks(id string) ([]TransferMark, error) {
 
 // ListDue lists what is closed with a peer and not cleared, for the months from first to last. A month waits while
 // one of its cleared days is open again, as after a restore.
-func (v View) ListDue(self, peer federation.Region, first, last policy.Date) ([]ClearingLine, error) {
+func (v View) ListDue(self, peer federation.Region, first, last date.Date) ([]ClearingLine, error) {
 	days, err := v.PairDays(peer, first, FindMonthEnd(last))
 	var due []ClearingLine
 	for len(days) > 0 {
@@ -113,10 +114,10 @@ func (l *ClearingLine) addDay(c *ClosedDay) {
 func (x *tx) pledgeRound(now time.Time, c *PledgeRound) state.Outcome {
 	old := state.Load[Round](x.Tx, state.KeyClearing, partPledge)
 	if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || x.isDropped(&c.Round) {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	if old == nil && x.Format >= FormatAlarms && !x.beginWait(now, c.Round.Organizer) {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	x.Store(state.KeyClearing, partPledge, &c.Round)
 	return state.Outcome{}
@@ -173,7 +174,7 @@ func (x *tx) keepRound(now time.Time, c *KeepRound) state.Outcome {
 	}
 	why := x.findObjection(r)
 	if c.Decides && (!pledged || why != "") {
-		return state.Refuse(policy.CodeWrongState)
+		return state.Refuse(code.WrongState)
 	}
 	if why != "" {
 		return x.stopRound(r, RoundVerdict{Why: why, By: r.Organizer})

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -58,7 +60,7 @@ const OffersMax = 512
 type Offer struct {
 	GrantID string
 	Region  string
-	Code    policy.Code // set: declined without asking the payer's home
+	Code    code.Code // set: declined without asking the payer's home
 }
 
 // CreatePayment is the first entry of a payment: everything that the look-up found is inside.
@@ -72,7 +74,7 @@ type CreatePayment struct {
 	InstKind     string
 	Purpose      policy.Purpose
 	VisitID      string
-	VisitDate    policy.Date
+	VisitDate    date.Date
 	Bill         payment.Bill
 	Amount       money.Amount
 	AllowPartial bool

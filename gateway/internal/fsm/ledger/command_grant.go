@@ -6,6 +6,7 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -41,8 +42,8 @@ func NewChangeGrant(r Request, grantID string, p grant.Patch) *ChangeGrant {
 func (m *ChangeGrant) Walk(c *record.Coder) {
 	c.Sub(&m.Request)
 	record.Str(c, &m.GrantID)
-	walkPresent(c, &m.Patch.ValidFrom, record.Int[policy.Date])
-	walkPresent(c, &m.Patch.ValidUntil, record.Int[policy.Date])
+	walkPresent(c, &m.Patch.ValidFrom, record.Int[date.Date])
+	walkPresent(c, &m.Patch.ValidUntil, record.Int[date.Date])
 	walkPresent(c, &m.Patch.PerPaymentLimit, record.Int[money.Amount])
 	walkPresent(c, &m.Patch.AnnualLimit, record.Int[money.Amount])
 	walkPresent(c, &m.Patch.Status, record.Str[grant.Status])

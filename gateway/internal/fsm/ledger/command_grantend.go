@@ -5,6 +5,7 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 )
 
@@ -27,7 +28,7 @@ type EndInsurance struct{ Person string } // number
 
 // SweepGrants is the result of one page.
 type SweepGrants struct {
-	Day   policy.Date
+	Day   date.Date
 	Side  SweepSide
 	After []byte // where the pass stood when the page was read
 	Next  []byte // where it goes on
@@ -39,11 +40,11 @@ type SweepGrants struct {
 
 // SweepRecord is how far the sweep has come.
 type SweepRecord struct {
-	Day        policy.Date // of the pass that is under way, or was the last
-	Side       SweepSide   // zero: no pass is under way
+	Day        date.Date // of the pass that is under way, or was the last
+	Side       SweepSide // zero: no pass is under way
 	After      []byte
 	Seen       int64 // grants looked at in this pass, from either side
 	Ended      int64 // of them, by this pass
-	Finished   policy.Date
+	Finished   date.Date
 	FinishedAt time.Time
 }

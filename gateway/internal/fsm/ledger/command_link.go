@@ -4,7 +4,7 @@ package ledger
 
 import (
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // InMessage is one numbered message of a peer.
@@ -15,9 +15,9 @@ type InMessage struct {
 	Body          []byte
 	PersonsSalt   [federation.SaltSize]byte
 	PersonsDigest [federation.HashSize]byte
-	Person        *Person     // resolved by the leader from the message's persons
-	FirstPerson   *Person     // the first person of two, where there are two
-	Ticket        policy.Code // why the ticket of a hold request was refused; empty: good
+	Person        *Person   // resolved by the leader from the message's persons
+	FirstPerson   *Person   // the first person of two, where there are two
+	Ticket        code.Code // why the ticket of a hold request was refused; empty: good
 }
 
 // Parcel is a signed parcel of a peer that has passed every check that needs no state, with its messages.

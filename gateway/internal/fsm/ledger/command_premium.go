@@ -4,6 +4,7 @@ package ledger
 
 import (
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -50,5 +51,5 @@ type PremiumReport struct {
 	Finding PremiumFinding
 	// Code is the reason of PremiumBlocked and PremiumDenied. PremiumPaidBefore has one if it is the response to the
 	// check before the payment, and none if the core has refused the registration.
-	Code policy.Code
+	Code code.Code
 }

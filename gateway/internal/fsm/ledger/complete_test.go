@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -14,7 +16,7 @@ import (
 func (f *fed) emergency(who someone, days int) *ledger.CreatePayment {
 	f.t.Helper()
 	c := f.bill(shanghai, who, "100.00")
-	c.Purpose, c.VisitDate = policy.PurposeEmergency, policy.Day(f.now).AddDays(-days)
+	c.Purpose, c.VisitDate = policy.PurposeEmergency, date.Of(f.now).AddDays(-days)
 	return c
 }
 
@@ -36,7 +38,7 @@ func TestEmergencyIsCompleted(t *testing.T) {
 	f := family(t)
 	patient := f.live("patient", fuzhou, resident())
 	p := f.payment(f.must(shanghai, f.emergency(patient, 3)).ID)
-	until := policy.Day(f.now).AddDays(-3 + 14 + 1).Start()
+	until := date.Of(f.now).AddDays(-3 + 14 + 1).Start()
 	if p.State != payment.Declined || !p.CompletableUntil().Equal(until) || len(p.Persons.Sealed) == 0 || p.Ticket != nil {
 		t.Fatalf("%+v", p)
 	}
@@ -53,7 +55,7 @@ func TestEmergencyIsCompleted(t *testing.T) {
 	if out := f.must(shanghai, c); !out.Replay || out.ID != p.ID {
 		t.Fatalf("a repeat: %+v", out)
 	}
-	f.refuses(shanghai, f.completion(p, patient), policy.CodeWrongState)
+	f.refuses(shanghai, f.completion(p, patient), code.WrongState)
 	f.confirms(p, "100.00")
 	f.flow()
 	f.wantAccount(f.son, "100.00", "0.00")
@@ -114,28 +116,28 @@ func TestCompletionRefused(t *testing.T) {
 	if !late.CompletableUntil().IsZero() || len(late.Persons.Sealed) != 0 || last.CompletableUntil().IsZero() {
 		t.Fatalf("%+v %+v", late, last)
 	}
-	f.refuses(shanghai, &ledger.Complete{Request: f.request(), PaymentID: "p-310000-none"}, policy.CodeNotFound)
-	f.refuses(shanghai, f.completion(outpatient, patient), policy.CodeWrongState)
-	f.refuses(shanghai, f.completion(late, patient), policy.CodeExpired)
+	f.refuses(shanghai, &ledger.Complete{Request: f.request(), PaymentID: "p-310000-none"}, code.NotFound)
+	f.refuses(shanghai, f.completion(outpatient, patient), code.WrongState)
+	f.refuses(shanghai, f.completion(late, patient), code.Expired)
 	large := f.completion(last, patient)
 	large.Ticket = make([]byte, 1<<20)
-	f.refuses(shanghai, large, policy.CodeRegionUnreachable)
+	f.refuses(shanghai, large, code.RegionUnreachable)
 
 	f.grants(f.son, patient)
 	other := f.emergency(patient, 0)
 	other.Bill = last.Bill
 	f.must(shanghai, other)
 	f.flow()
-	f.refuses(shanghai, f.completion(last, patient), policy.CodeAmountExceedsSelfBorne)
+	f.refuses(shanghai, f.completion(last, patient), code.AmountExceedsSelfBorne)
 	c := f.completion(next, patient)
 	c.Request.ID = other.Request.ID
-	f.refuses(shanghai, c, policy.CodeConflict)
+	f.refuses(shanghai, c, code.Conflict)
 
 	f.pass(last.CompleteBy.Sub(f.now))
 	if p := f.payment(last.ID); !p.Lapsed || len(p.Persons.Sealed) != 0 || p.Due != (time.Time{}) {
 		t.Fatalf("the window has closed: %+v", p)
 	}
-	f.refuses(shanghai, f.completion(last, patient), policy.CodeExpired)
+	f.refuses(shanghai, f.completion(last, patient), code.Expired)
 	f.must(shanghai, f.completion(next, patient))
 	f.flow()
 	if p := f.payment(next.ID); p.State != payment.Held {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
@@ -109,7 +110,7 @@ func TestCoreCounts(t *testing.T) {
 	q, b := f.asks("100.00")
 	f.answers(a, hold.CallPerson, facts(20000, 0))
 	f.answers(b, hold.CallPerson, facts(20000, 0))
-	if h := f.hold(b); h.Amount != 2000 || h.LimitedBy != policy.CodeAnnualQuota { // 120.00 a year
+	if h := f.hold(b); h.Amount != 2000 || h.LimitedBy != code.AnnualQuota { // 120.00 a year
 		t.Fatalf("%+v", h)
 	}
 	f.answers(a, hold.CallHold, withHeld(10000))
@@ -121,12 +122,12 @@ func TestCoreCounts(t *testing.T) {
 	// 10.00 taken and 15.00 held of the year's 120.00. The core's own count of open holds may be behind ours or before it.
 	_, c := f.asks("200.00")
 	f.answers(c, hold.CallPerson, facts(9000, 8000))
-	if h := f.hold(c); h.Amount != 1000 || h.LimitedBy != policy.CodeBalanceInsufficient {
+	if h := f.hold(c); h.Amount != 1000 || h.LimitedBy != code.BalanceInsufficient {
 		t.Fatalf("%+v", h)
 	}
 	_, d := f.asks("200.00")
 	f.answers(d, hold.CallPerson, facts(2600, 0))
-	if h := f.hold(d); h.State != hold.Declined || h.Code != policy.CodeAnnualQuota { // 35.00 of ⌊0.60 × 26.00⌋ are used
+	if h := f.hold(d); h.State != hold.Declined || h.Code != code.AnnualQuota { // 35.00 of ⌊0.60 × 26.00⌋ are used
 		t.Fatalf("%+v", h)
 	}
 }
@@ -144,13 +145,13 @@ func TestOpenHoldsOfACore(t *testing.T) {
 	_, b := f.asks("80.00")
 	f.answers(a, hold.CallPerson, says)
 	f.answers(b, hold.CallPerson, says)
-	if h := f.hold(b); h.Amount != 2000 || h.LimitedBy != policy.CodeBalanceInsufficient {
+	if h := f.hold(b); h.Amount != 2000 || h.LimitedBy != code.BalanceInsufficient {
 		t.Fatalf("%+v", h)
 	}
 	f.answers(a, hold.CallHold, withRefusal(adapters.ReasonBalance))
 	_, c := f.asks("90.00")
 	f.answers(c, hold.CallPerson, says)
-	if h := f.hold(c); h.Amount != 8000 || h.LimitedBy != policy.CodeBalanceInsufficient {
+	if h := f.hold(c); h.Amount != 8000 || h.LimitedBy != code.BalanceInsufficient {
 		t.Fatalf("%+v", h)
 	}
 }
@@ -344,18 +345,18 @@ func TestGrantWithCore(t *testing.T) {
 	f := withCore(t)
 	other := someone{"110101199003070028", "Other", beijing}
 	c := f.grantCommand(other, f.mother, f.terms(beijing))
-	f.refuses(beijing, c, policy.CodeIdentityMismatch)
+	f.refuses(beijing, c, code.IdentityMismatch)
 	c.PayerFacts = &ledger.Facts{}
-	f.refuses(beijing, c, policy.CodeIdentityMismatch)
+	f.refuses(beijing, c, code.IdentityMismatch)
 	c.PayerFacts = &ledger.Facts{Known: true, Scheme: 390, Status: 1}
-	f.refuses(beijing, c, policy.CodePayerScheme)
+	f.refuses(beijing, c, code.PayerScheme)
 	self := f.grantCommand(other, other, f.terms(beijing))
 	self.PayerFacts = new(employee(1, 1))
-	f.refuses(beijing, self, policy.CodeInvalidRelation)
-	f.refuses(beijing, &ledger.OpenAccounts{}, policy.CodeNotSupported)
+	f.refuses(beijing, self, code.InvalidRelation)
+	f.refuses(beijing, &ledger.OpenAccounts{}, code.NotSupported)
 
 	order := &ledger.SetOrder{Request: f.request(), Beneficiary: f.person(beijing, other)}
-	f.refuses(beijing, order, policy.CodeIdentityMismatch)
+	f.refuses(beijing, order, code.IdentityMismatch)
 	order.Facts = &ledger.Facts{Known: true}
 	f.must(beijing, order) // known to the core, and not to the state yet: there is nothing to order
 	if _, ok, err := f.view(beijing).Account("n"); ok || err != nil {
@@ -369,7 +370,7 @@ func TestGrantWithCore(t *testing.T) {
 	if q, err := v.Quote(f.now, w, new(employee(20000, 20000)), in); err != nil || q.Amount != 12000 {
 		t.Errorf("%+v, %v", q, err)
 	}
-	if q, err := v.Quote(f.now, w, &ledger.Facts{}, in); err != nil || q.Code != policy.CodeNotFound {
+	if q, err := v.Quote(f.now, w, &ledger.Facts{}, in); err != nil || q.Code != code.NotFound {
 		t.Errorf("%+v, %v", q, err)
 	}
 }

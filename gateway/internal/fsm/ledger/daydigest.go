@@ -11,7 +11,7 @@ import (
 	"fmt"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -34,14 +34,14 @@ type DayChain struct {
 
 // DayRevision reads how often a movement was taken out of a day. Adding a movement changes the day's count, so the sum
 // and the revision together identify the day's contents without relying on the sum of hashes.
-func (v View) DayRevision(peer federation.Region, day policy.Date) (DayRevision, error) {
+func (v View) DayRevision(peer federation.Region, day date.Date) (DayRevision, error) {
 	return state.Value[DayRevision](v.State, state.KeyPairDay, pairDayKey(partRevision, peer, day))
 }
 
 // ExtendChain adds at most limit movements to a chain. It restarts the chain if the day has changed since the last
 // page.
 func (v View) ExtendChain(
-	hash federation.Hash, peer federation.Region, day policy.Date, c DayChain, limit int,
+	hash federation.Hash, peer federation.Region, day date.Date, c DayChain, limit int,
 ) (DayChain, error) {
 	sum, err := v.SumDay(peer, day, "")
 	revision, unread := v.DayRevision(peer, day)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -101,7 +101,7 @@ func (p *PaymentRecord) Decided() time.Time {
 type DayQuery struct {
 	List        DayList
 	Platform    string
-	Day         policy.Date
+	Day         date.Date
 	Status      string   // empty: any
 	Institution string   // empty: any
 	After       DayEntry // At and ID of the last one that was seen; zero: none

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
@@ -44,17 +44,17 @@ func TestKeyDestroyedByTwo(t *testing.T) {
 	} {
 		order := destroy("evidence", "evidence-0")
 		order.Operator, order.Second = c[0], c[1]
-		f.refuses(beijing, order, policy.CodeForbidden)
+		f.refuses(beijing, order, code.Forbidden)
 	}
 	f.must(beijing, &access.SetOperatorState{Name: "officer.twin", State: access.OperatorLocked, By: "officer.one"})
 	locked := destroy("evidence", "evidence-0")
 	locked.Second = "officer.twin"
-	f.refuses(beijing, locked, policy.CodeForbidden)
+	f.refuses(beijing, locked, code.Forbidden)
 	without := destroy("evidence", "evidence-0")
 	without.Reason = ""
-	f.refuses(beijing, without, policy.CodeInvalidRequest)
+	f.refuses(beijing, without, code.InvalidRequest)
 	f.refuses(beijing, &ledger.DestructionReport{ID: "evidence-0", Node: "a", Result: ledger.DestructionKeyAbsent},
-		policy.CodeNotFound)
+		code.NotFound)
 
 	f.must(beijing, destroy("evidence", "evidence-0"))
 	if o := f.apply(beijing, destroy("evidence", "evidence-0")); !o.Replay {
@@ -63,7 +63,7 @@ func TestKeyDestroyedByTwo(t *testing.T) {
 	said := func(node string, end ledger.DestructionResult) *ledger.DestructionReport {
 		return &ledger.DestructionReport{ID: "evidence-0", Node: node, Result: end}
 	}
-	f.refuses(beijing, said("a", "eaten"), policy.CodeInvalidRequest)
+	f.refuses(beijing, said("a", "eaten"), code.InvalidRequest)
 	f.must(beijing, said("a", ledger.DestructionDone))
 	f.must(beijing, said("b", ledger.DestructionNoRight))
 	f.must(beijing, said("b", ledger.DestructionDone))
@@ -93,7 +93,7 @@ func TestKeyDestroyedByTwo(t *testing.T) {
 		t.Error("a destroyed key was named")
 	}
 	f.must(beijing, &ledger.NameKeys{Evidence: "evidence-1"})
-	f.refuses(beijing, &ledger.StartRotation{Use: ledger.KeyEvidence, New: "evidence-0"}, policy.CodeInvalidRequest)
+	f.refuses(beijing, &ledger.StartRotation{Use: ledger.KeyEvidence, New: "evidence-0"}, code.InvalidRequest)
 }
 
 func (f *fed) keys() ledger.KeysRecord {

@@ -8,7 +8,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/federationtest"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -113,7 +113,7 @@ func TestTicketOfRevokedKey(t *testing.T) {
 		p.Messages[len(p.Messages)-1].Ticket = "" // the leader had found it good
 		return f.deliver(p)
 	}
-	pays := func() policy.Code {
+	pays := func() code.Code {
 		c := f.bill(shanghai, f.mother, "10.00")
 		c.Ticket = ticket
 		return f.apply(shanghai, c).Code
@@ -126,8 +126,8 @@ func TestTicketOfRevokedKey(t *testing.T) {
 	if again := asked("second"); again != one {
 		t.Errorf("%s is held after %s", again, one)
 	}
-	if code := pays(); code != policy.CodeRegionUnreachable {
-		t.Errorf("a payment begins: %q", code)
+	if errCode := pays(); errCode != code.RegionUnreachable {
+		t.Errorf("a payment begins: %q", errCode)
 	}
 }
 
@@ -150,19 +150,19 @@ func TestDirectoryInTheLog(t *testing.T) {
 	}
 	out := f.refuses(beijing, sign(func(d *federation.DirectoryData) {
 		d.Previous = hex.EncodeToString(make([]byte, 32))
-	}), policy.CodeConflict)
+	}), code.Conflict)
 	if out.Detail != "directory_forked" {
 		t.Errorf("%+v", out)
 	}
 	out = f.refuses(beijing, sign(func(d *federation.DirectoryData) {
 		d.Version, d.Previous, d.Expires = in.Version(), in.Data().Previous, d.Expires.Add(time.Hour)
-	}), policy.CodeConflict)
+	}), code.Conflict)
 	if out.Detail != "directory_forked" {
 		t.Errorf("%+v", out)
 	}
 	out = f.refuses(beijing, sign(func(d *federation.DirectoryData) {
 		d.Expires = f.now.Add(-time.Second)
-	}), policy.CodeExpired)
+	}), code.Expired)
 	if out.Detail != "directory_expired" {
 		t.Errorf("%+v", out)
 	}

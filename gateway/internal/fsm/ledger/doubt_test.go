@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -151,8 +151,8 @@ func TestForcedRelease(t *testing.T) {
 	force := func(operator string) *ledger.ForceRelease {
 		return &ledger.ForceRelease{HoldID: leg.HoldID, Operator: operator, Reason: "the origin is gone"}
 	}
-	f.refuses(beijing, force("li"), policy.CodeWrongState)
-	f.refuses(beijing, &ledger.ForceRelease{HoldID: "h-310000-none-1", Operator: "li"}, policy.CodeNotFound)
+	f.refuses(beijing, force("li"), code.WrongState)
+	f.refuses(beijing, &ledger.ForceRelease{HoldID: "h-310000-none-1", Operator: "li"}, code.NotFound)
 	f.confirms(p, "100.00")
 	f.pass(16 * time.Minute)
 	f.wantHold(leg, hold.InDoubt)
@@ -165,7 +165,7 @@ func TestForcedRelease(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 	f.wantAccount(f.son, "200.00", "0.00")
-	f.refuses(beijing, force("zhao"), policy.CodeWrongState)
+	f.refuses(beijing, force("zhao"), code.WrongState)
 	f.heal()
 	f.flow()
 	f.want(p, "captured 100.00/100.00; 110000 capture_failed 100.00")
@@ -181,10 +181,10 @@ func TestForcedByTwo(t *testing.T) {
 	t.Parallel()
 	f, p, leg := doubt(t)
 	force := &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li", Second: "wang", Reason: "the origin is gone"}
-	f.refuses(beijing, force, policy.CodeWrongState)
+	f.refuses(beijing, force, code.WrongState)
 	f.confirms(p, "100.00")
 	f.pass(16 * time.Minute)
-	f.refuses(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li", Second: "li"}, policy.CodeForbidden)
+	f.refuses(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li", Second: "li"}, code.Forbidden)
 	f.wantHold(leg, hold.InDoubt)
 	line := auditlog.Line{Event: "force_release", Operator: "li", Object: leg.HoldID}
 	f.must(beijing, &access.OperatorCommand{Line: line, Command: ledger.EncodeCommand(force)})
@@ -194,7 +194,7 @@ func TestForcedByTwo(t *testing.T) {
 	if events := f.events(); len(events) == 0 || events[len(events)-1] != "force_release" {
 		t.Error(events)
 	}
-	f.refuses(beijing, force, policy.CodeWrongState)
+	f.refuses(beijing, force, code.WrongState)
 }
 
 // TestDecisionBeforeTheSecondOperator: the origin's word comes first, and the first operator's is of no use any more.
@@ -206,7 +206,7 @@ func TestDecisionBeforeTheSecondOperator(t *testing.T) {
 	f.must(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "li"})
 	f.heal()
 	f.flow()
-	f.refuses(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "wang"}, policy.CodeWrongState)
+	f.refuses(beijing, &ledger.ForceRelease{HoldID: leg.HoldID, Operator: "wang"}, code.WrongState)
 	f.want(p, "captured 100.00/100.00; 110000 captured 100.00 took 100.00")
 }
 
@@ -228,7 +228,7 @@ func TestForcedWhileHeld(t *testing.T) {
 	}
 	f.carry(beijing, shanghai)
 	f.want(p, "held 150.00/150.00; 110000 released 120.00 annual_quota; 310000 placed 30.00")
-	f.refuses(shanghai, &ledger.Confirm{Request: f.request(), PaymentID: p.ID, Amount: 3001}, policy.CodeInvalidAmount)
+	f.refuses(shanghai, &ledger.Confirm{Request: f.request(), PaymentID: p.ID, Amount: 3001}, code.InvalidAmount)
 	f.must(shanghai, &ledger.Confirm{Request: f.request(), PaymentID: p.ID, All: true})
 	f.want(p, "captured 150.00/150.00; 110000 released 120.00 annual_quota; 310000 captured 30.00 took 30.00")
 }

@@ -5,7 +5,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -201,7 +201,7 @@ func TestNoEntriesOutside(t *testing.T) {
 	f := federationOf(t, "core:"+beijing)
 	s := someone{"110101199012310039", "王五", beijing}
 	f.refuses(beijing, &ledger.PostEntries{Entries: []ledger.Entry{f.entry("1", ledger.EntryCredit, s, "1.00")}},
-		policy.CodeNotSupported)
+		code.NotSupported)
 }
 
 // TestEntryWithLostZerosIsPostedOnce: a file that is sent again with or without the leading zeros of its numbers

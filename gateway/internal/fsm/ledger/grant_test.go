@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -94,12 +96,12 @@ func TestGrantAtHome(t *testing.T) {
 	f.want(p, "held 100.00/100.00; 350100 placed 100.00")
 	f.confirms(p, "100.00")
 	f.want(p, "captured 100.00/100.00; 350100 captured 100.00 took 100.00")
-	f.refuses(fuzhou, f.grantCommand(son, mother, f.terms(fuzhou)), policy.CodeDuplicateGrant)
+	f.refuses(fuzhou, f.grantCommand(son, mother, f.terms(fuzhou)), code.DuplicateGrant)
 	suspend := ledger.NewChangeGrant(f.request(), id, grant.Patch{Status: new(grant.StatusSuspended)})
 	if out := f.must(fuzhou, suspend); out.ID != id {
 		t.Errorf("%+v", out)
 	}
-	f.refuses(fuzhou, f.grantCommand(son, mother, f.terms(fuzhou)), policy.CodeDuplicateGrant)
+	f.refuses(fuzhou, f.grantCommand(son, mother, f.terms(fuzhou)), code.DuplicateGrant)
 }
 
 // TestGrantRefusals: the first failing check answers, nothing changes, and nobody is taken in.
@@ -115,29 +117,29 @@ func TestGrantRefusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		payer, beneficiary someone
 		change             func(c *ledger.MakeGrant)
-		want               policy.Code
+		want               code.Code
 	}{
-		"unknown payer":      {stranger, mother, nil, policy.CodeIdentityMismatch},
-		"payer's name":       {renamed, mother, nil, policy.CodeIdentityMismatch},
-		"unknown to himself": {stranger, stranger, nil, policy.CodeInvalidRelation},
-		"payer is resident":  {farmer, mother, nil, policy.CodePayerScheme},
-		"payer is suspended": {retired, mother, nil, policy.CodePayerNotInsured},
-		"to himself":         {son, son, nil, policy.CodeInvalidRelation},
+		"unknown payer":      {stranger, mother, nil, code.IdentityMismatch},
+		"payer's name":       {renamed, mother, nil, code.IdentityMismatch},
+		"unknown to himself": {stranger, stranger, nil, code.InvalidRelation},
+		"payer is resident":  {farmer, mother, nil, code.PayerScheme},
+		"payer is suspended": {retired, mother, nil, code.PayerNotInsured},
+		"to himself":         {son, son, nil, code.InvalidRelation},
 		"unknown beneficiary": {
-			son, mother, func(c *ledger.MakeGrant) { c.Standing.Known = false }, policy.CodeIdentityMismatch,
+			son, mother, func(c *ledger.MakeGrant) { c.Standing.Known = false }, code.IdentityMismatch,
 		},
 		"beneficiary's status": {
 			son, mother, func(c *ledger.MakeGrant) { c.Standing.Status = policy.StatusTerminated },
-			policy.CodeBeneficiaryNotInsured,
+			code.BeneficiaryNotInsured,
 		},
-		"beneficiary at home, unknown": {son, stranger, nil, policy.CodeIdentityMismatch},
+		"beneficiary at home, unknown": {son, stranger, nil, code.IdentityMismatch},
 		"consent": {
 			son, mother, func(c *ledger.MakeGrant) { c.Terms.Consent.Digest = "00" },
-			policy.CodeConsentOutdated,
+			code.ConsentOutdated,
 		},
-		"relation": {son, mother, func(c *ledger.MakeGrant) { c.Terms.Relation = "cousin" }, policy.CodeInvalidRelation},
+		"relation": {son, mother, func(c *ledger.MakeGrant) { c.Terms.Relation = "cousin" }, code.InvalidRelation},
 		"a region that is no member": {
-			son, mother, func(c *ledger.MakeGrant) { c.Beneficiary.Region = "440100" }, policy.CodeRegionPairClosed,
+			son, mother, func(c *ledger.MakeGrant) { c.Beneficiary.Region = "440100" }, code.RegionPairClosed,
 		},
 	} {
 		c2 := f.grantCommand(c.payer, c.beneficiary, f.terms(beijing))
@@ -151,9 +153,9 @@ func TestGrantRefusals(t *testing.T) {
 		}
 	}
 	f.directory(func(d *federation.DirectoryData) { d.Pairs = nil })
-	f.refuses(beijing, f.grantCommand(son, mother, f.terms(beijing)), policy.CodeRegionPairClosed)
-	f.refuses(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: "g-110000-none"}, policy.CodeNotFound)
-	f.refuses(beijing, &ledger.AcceptGrant{Request: f.request(), GrantID: "g-110000-none"}, policy.CodeNotFound)
+	f.refuses(beijing, f.grantCommand(son, mother, f.terms(beijing)), code.RegionPairClosed)
+	f.refuses(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: "g-110000-none"}, code.NotFound)
+	f.refuses(beijing, &ledger.AcceptGrant{Request: f.request(), GrantID: "g-110000-none"}, code.NotFound)
 }
 
 // TestGrantChanges travel to the beneficiary's home; an older notice changes nothing.
@@ -164,12 +166,12 @@ func TestGrantChanges(t *testing.T) {
 	id := f.indexOf(mother)[0].Entry.ID
 	patch := ledger.NewChangeGrant(f.request(), id, grant.Patch{
 		Status: new(grant.StatusSuspended), PerPaymentLimit: new(money.Amount(500)),
-		AnnualLimit: new(money.Amount(700)), ValidFrom: new(policy.Day(f.now)), ValidUntil: new(policy.Day(f.now).AddDays(1)),
+		AnnualLimit: new(money.Amount(700)), ValidFrom: new(date.Of(f.now)), ValidUntil: new(date.Of(f.now).AddDays(1)),
 	})
 	f.must(beijing, patch)
 	f.flow()
 	if rec := f.indexRecord(id); rec.Entry.Status != grant.StatusSuspended || rec.PerPayment != 500 ||
-		rec.Annual != 700 || rec.Revision != 2 || rec.Entry.ValidUntil != policy.Day(f.now).AddDays(1) {
+		rec.Annual != 700 || rec.Revision != 2 || rec.Entry.ValidUntil != date.Of(f.now).AddDays(1) {
 		t.Errorf("%+v", rec)
 	}
 	f.want(f.pays(shanghai, mother, "10.00"), "held 10.00/10.00; 310000 placed 10.00; -110000 grant_not_active")
@@ -183,17 +185,17 @@ func TestGrantChanges(t *testing.T) {
 		t.Errorf("%+v", out)
 	}
 	same.Request.Digest = hash([]byte("other"))
-	f.refuses(beijing, same, policy.CodeConflict)
+	f.refuses(beijing, same, code.Conflict)
 	f.must(beijing, ledger.NewChangeGrant(f.request(), id, grant.Patch{
-		Status: new(grant.StatusActive), ValidUntil: new(policy.Date(0)), PerPaymentLimit: new(money.Amount(0)),
+		Status: new(grant.StatusActive), ValidUntil: new(date.Date(0)), PerPaymentLimit: new(money.Amount(0)),
 	}))
 	f.flow()
 	if rec := f.indexRecord(id); rec.PerPayment != 0 || rec.Entry.ValidUntil != 0 || rec.Annual != 700 {
 		t.Errorf("%+v", rec)
 	}
-	f.refuses(beijing, ledger.NewChangeGrant(f.request(), id, grant.Patch{}), policy.CodeInvalidRequest)
+	f.refuses(beijing, ledger.NewChangeGrant(f.request(), id, grant.Patch{}), code.InvalidRequest)
 	f.must(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: id})
-	f.refuses(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
+	f.refuses(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: id}, code.WrongState)
 	f.flow()
 	f.want(f.pays(shanghai, mother, "10.00"), "held 10.00/10.00; 310000 placed 10.00")
 	if again := f.grants(son, mother); again == id {
@@ -249,16 +251,16 @@ func TestOrder(t *testing.T) {
 	f.must(fuzhou, order())
 	f.want(f.pays(beijing, mother, "10.00"), "held 10.00/10.00; 110000 placed 10.00")
 
-	f.refuses(fuzhou, order("g-110000-none"), policy.CodeNotFound)
-	f.refuses(fuzhou, order(ids[0], ids[0]), policy.CodeInvalidRequest)
+	f.refuses(fuzhou, order("g-110000-none"), code.NotFound)
+	f.refuses(fuzhou, order(ids[0], ids[0]), code.InvalidRequest)
 	wrong := order(ids[0])
 	wrong.Beneficiary = f.person(fuzhou, someone{mother.number, "Other", fuzhou})
-	if out := f.refuses(fuzhou, wrong, policy.CodeIdentityMismatch); out.Field != "/beneficiary" {
+	if out := f.refuses(fuzhou, wrong, code.IdentityMismatch); out.Field != "/beneficiary" {
 		t.Errorf("%+v", out)
 	}
 	f.must(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: ids[0]})
 	f.flow()
-	f.refuses(fuzhou, order(ids[0]), policy.CodeGrantNotActive)
+	f.refuses(fuzhou, order(ids[0]), code.GrantNotActive)
 }
 
 // TestBothConsents: where the rules ask for both, the grant waits for the beneficiary, who accepts at home.
@@ -270,7 +272,7 @@ func TestBothConsents(t *testing.T) {
 		t.Fatal(err)
 	}
 	rules.Consent = policy.ConsentBoth
-	rules.EffectiveFrom = policy.Day(f.now)
+	rules.EffectiveFrom = date.Of(f.now)
 	f.rules(rules)
 	son := f.live("Son", beijing, employee(10000, 10000))
 	mother := f.live("Mother", fuzhou, resident())
@@ -290,7 +292,7 @@ func TestBothConsents(t *testing.T) {
 	if out := f.must(fuzhou, accept); !out.Replay {
 		t.Errorf("%+v", out)
 	}
-	f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
+	f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, code.WrongState)
 	f.flow()
 	if rec := f.indexRecord(id); rec.Entry.Status != grant.StatusActive || rec.Revision != 2 {
 		t.Fatalf("%+v", rec)
@@ -305,7 +307,7 @@ func TestValidity(t *testing.T) {
 	son := f.live("Son", beijing, employee(100000, 100000))
 	mother := f.live("Mother", fuzhou, resident())
 	f.grantsWith(son, mother, func(terms *grant.Terms) {
-		terms.ValidFrom = policy.Day(f.now).AddDays(1)
+		terms.ValidFrom = date.Of(f.now).AddDays(1)
 		terms.ValidUntil = terms.ValidFrom
 	})
 	f.want(f.pays(fuzhou, mother, "1.00"), "declined 0.00/1.00; -110000 grant_not_active")

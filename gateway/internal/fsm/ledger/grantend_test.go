@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
@@ -66,14 +68,14 @@ func TestStandingIsSet(t *testing.T) {
 	stranger := f.son
 	stranger.name = "Sam"
 	f.refuses(beijing, &ledger.SetStanding{Person: f.person(beijing, stranger), Scheme: 310, Status: 1},
-		policy.CodeIdentityMismatch)
+		code.IdentityMismatch)
 	f.refuses(beijing, &ledger.SetStanding{Person: f.person(beijing, f.mother), Scheme: 310, Status: 1},
-		policy.CodeIdentityMismatch) // known here by the grant, and no account
+		code.IdentityMismatch) // known here by the grant, and no account
 	f.refuses(beijing, &ledger.SetStanding{Person: f.person(beijing, f.son), Scheme: 1 << 20, Status: 1},
-		policy.CodeInvalidRequest)
+		code.InvalidRequest)
 	core := federationOf(t, "core:"+beijing)
 	core.refuses(beijing, &ledger.SetStanding{Person: core.person(beijing, f.son), Scheme: 310, Status: 1},
-		policy.CodeNotSupported)
+		code.NotSupported)
 }
 
 // TestImportAgain: an import that names a person who has an account sets scheme and status, and publishes
@@ -154,10 +156,10 @@ func TestRenounce(t *testing.T) {
 	if out := f.must(fuzhou, &ledger.RenounceGrant{Request: request, GrantID: id}); !out.Replay || out.ID != id {
 		t.Errorf("a repeat: %+v", out)
 	}
-	f.refuses(fuzhou, &ledger.RenounceGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
-	f.refuses(fuzhou, &ledger.RenounceGrant{Request: f.request(), GrantID: "g-110000-none"}, policy.CodeNotFound)
-	f.refuses(beijing, &ledger.RenounceGrant{Request: f.request(), GrantID: id}, policy.CodeNotFound)
-	f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
+	f.refuses(fuzhou, &ledger.RenounceGrant{Request: f.request(), GrantID: id}, code.WrongState)
+	f.refuses(fuzhou, &ledger.RenounceGrant{Request: f.request(), GrantID: "g-110000-none"}, code.NotFound)
+	f.refuses(beijing, &ledger.RenounceGrant{Request: f.request(), GrantID: id}, code.NotFound)
+	f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, code.WrongState)
 
 	// Only the beneficiary's home can say it, and of a known grant.
 	id = f.grants(f.son, f.mother)
@@ -185,7 +187,7 @@ func (f *fed) bothConsents() {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	rules.Consent, rules.EffectiveFrom = policy.ConsentBoth, policy.Day(f.now)
+	rules.Consent, rules.EffectiveFrom = policy.ConsentBoth, date.Of(f.now)
 	f.rules(rules)
 }
 
@@ -210,7 +212,7 @@ func TestConsentMeanwhile(t *testing.T) {
 		f.cut(beijing, fuzhou)
 		request := f.request()
 		f.must(fuzhou, &ledger.AcceptGrant{Request: request, GrantID: id})
-		f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
+		f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, code.WrongState)
 		if out := f.must(fuzhou, &ledger.AcceptGrant{Request: request, GrantID: id}); !out.Replay {
 			t.Error("no replay")
 		}
@@ -256,11 +258,11 @@ func TestConsentMeanwhile(t *testing.T) {
 		f.pass(24 * time.Hour)
 		f.heal()
 		f.flow()
-		if g := f.grant(id); g.Status != grant.StatusPending || g.EffectiveStatus(policy.Day(f.now)) != grant.StatusEnded {
+		if g := f.grant(id); g.Status != grant.StatusPending || g.EffectiveStatus(date.Of(f.now)) != grant.StatusEnded {
 			t.Errorf("%s", g.Status)
 		}
-		f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
-		f.refuses(fuzhou, &ledger.RenounceGrant{Request: f.request(), GrantID: id}, policy.CodeWrongState)
+		f.refuses(fuzhou, &ledger.AcceptGrant{Request: f.request(), GrantID: id}, code.WrongState)
+		f.refuses(fuzhou, &ledger.RenounceGrant{Request: f.request(), GrantID: id}, code.WrongState)
 	})
 	t.Run("not by another region", func(t *testing.T) {
 		t.Parallel()
@@ -281,9 +283,9 @@ func TestBeneficiaryGone(t *testing.T) {
 	daughter := f.live("Daughter", shanghai, employee(100000, 100000))
 	second := f.grants(daughter, f.mother)
 	end := &ledger.EndInsurance{Person: f.number(fuzhou, f.mother)}
-	f.refuses(fuzhou, end, policy.CodeWrongState)
+	f.refuses(fuzhou, end, code.WrongState)
 	f.setStanding(f.mother, policy.SchemeResident, policy.StatusSuspended)
-	f.refuses(fuzhou, end, policy.CodeWrongState)
+	f.refuses(fuzhou, end, code.WrongState)
 	f.setStanding(f.mother, policy.SchemeResident, policy.StatusTerminated)
 	f.cut(shanghai, fuzhou)
 	f.must(fuzhou, end)
@@ -328,7 +330,7 @@ func TestManyDeadGrants(t *testing.T) {
 	if err != nil || len(all) != 1101 {
 		t.Fatalf("%d grants, %v", len(all), err)
 	}
-	live, err := f.view(fuzhou).UsableGrants(no, policy.Day(f.now))
+	live, err := f.view(fuzhou).UsableGrants(no, date.Of(f.now))
 	if err != nil || len(live) != 1 || live[0].Entry.ID != id {
 		t.Fatalf("%d that can be used, %v", len(live), err)
 	}
@@ -337,7 +339,7 @@ func TestManyDeadGrants(t *testing.T) {
 	})
 	f.refuses(fuzhou, &ledger.SetOrder{
 		Request: f.request(), Beneficiary: f.person(fuzhou, f.mother), Grants: []string{"g-110000-000001"},
-	}, policy.CodeGrantNotActive)
+	}, code.GrantNotActive)
 }
 
 // TestConsentByScope: a region may ask for both consents only where the beneficiary's home lies in another
@@ -349,7 +351,7 @@ func TestConsentByScope(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules.Consent, rules.EffectiveFrom = policy.ConsentCross, policy.Day(f.now)
+	rules.Consent, rules.EffectiveFrom = policy.ConsentCross, date.Of(f.now)
 	f.rules(rules)
 	son := f.live("Son", beijing, employee(100000, 100000))
 	near, far := f.live("Near", beijing, resident()), f.live("Far", fuzhou, resident())

@@ -13,6 +13,7 @@ import (
 	"gongji/adapters/embedded"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
@@ -259,7 +260,7 @@ func (f *fed) must(at federation.Region, c state.Command) state.Outcome {
 }
 
 // refuses applies a command that must be refused with a code, and change nothing but what was due.
-func (f *fed) refuses(at federation.Region, c state.Command, code policy.Code) state.Outcome {
+func (f *fed) refuses(at federation.Region, c state.Command, code code.Code) state.Outcome {
 	f.t.Helper()
 	f.apply(at, &ledger.Tick{})
 	before := f.regions[at].nodes[0].txn.Clone()
@@ -301,7 +302,7 @@ func (f *fed) inbound(to federation.Region, number uint64, m *ledger.OutMessage)
 		return in
 	}
 	if h := body.GetHoldRequest(); h != nil && string(h.GetTicket()) != ticketOf(h.GetPaymentId()) {
-		in.Ticket = policy.CodeNotFound
+		in.Ticket = code.NotFound
 	}
 	return in
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -90,7 +91,7 @@ func newHistory(t testing.TB, b background) *history {
 	}
 	for i, home := range []federation.Region{beijing, shanghai, fuzhou, beijing} {
 		facts := employee(money.Amount(b.balances[i]), money.Amount(b.openings[i]))
-		facts.Year = policy.Year(h.now)
+		facts.Year = date.YearOf(h.now)
 		s := h.live(fmt.Sprintf("Payer %d", i+1), home, facts)
 		h.payers = append(h.payers, s)
 		h.second.Persons[s.name] = &refmodel.Person{
@@ -148,7 +149,7 @@ func (h *history) makes(payer, who someone, limits [2]int, virtual int) string {
 
 // tell sets the second opinion's clock to the history's.
 func (h *history) tell() {
-	h.second.Now = h.now.In(policy.Beijing()).Format("2006-01-02 15:04:05")
+	h.second.Now = h.now.In(date.Beijing()).Format("2006-01-02 15:04:05")
 }
 
 // regulate puts the same rules into the region and into the second opinion.
@@ -158,7 +159,7 @@ func (h *history) regulate(code federation.Region, r refmodel.Region) {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	rules.EffectiveFrom = policy.Day(h.now)
+	rules.EffectiveFrom = date.Of(h.now)
 	rules.AnnualShare, rules.RetainedFloor = money.Share(r.Share), money.Amount(r.Floor) //nolint:gosec // ≤ 10000
 	rules.VisitLimits = nil
 	for p, limit := range r.VisitLimit {
@@ -176,7 +177,7 @@ func (h *history) wrong(format string, args ...any) {
 }
 
 func (h *history) note(format string, args ...any) {
-	h.story = append(h.story, h.now.In(policy.Beijing()).Format("2006-01-02 15:04:05  ")+fmt.Sprintf(format, args...))
+	h.story = append(h.story, h.now.In(date.Beijing()).Format("2006-01-02 15:04:05  ")+fmt.Sprintf(format, args...))
 }
 
 // step does one thing on both sides and compares all that there is.

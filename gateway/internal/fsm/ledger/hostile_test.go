@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -254,7 +254,7 @@ func TestOffersOfAnotherRegion(t *testing.T) {
 		{GrantID: "", Region: "110000"},
 		{GrantID: "g-1", Region: "11000x"},
 		{GrantID: "g-2", Region: "440100"},
-		{GrantID: "g-3", Code: policy.CodeNotFound},
+		{GrantID: "g-3", Code: code.NotFound},
 	}
 	c.Offers = append(c.Offers, good...)
 	p := f.payment(f.must(shanghai, c).ID)
@@ -263,7 +263,7 @@ func TestOffersOfAnotherRegion(t *testing.T) {
 
 	c = f.bill(shanghai, f.mother, "100.00")
 	c.Ticket = []byte(strings.Repeat("x", 50_000))
-	f.refuses(shanghai, c, policy.CodeRegionUnreachable)
+	f.refuses(shanghai, c, code.RegionUnreachable)
 
 	c = f.bill(shanghai, f.mother, "100.00")
 	c.Offers = nil
@@ -320,8 +320,8 @@ func TestClosedPair(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		change func(d *federation.DirectoryData)
-		want   string      // what becomes of a payment; the origin does not ask the home
-		home   policy.Code // what the home says when it is asked all the same
+		want   string    // what becomes of a payment; the origin does not ask the home
+		home   code.Code // what the home says when it is asked all the same
 	}{
 		"pair": {func(d *federation.DirectoryData) {
 			for i, p := range d.Pairs {
@@ -329,13 +329,13 @@ func TestClosedPair(t *testing.T) {
 					d.Pairs[i].Until = "2026-11-19"
 				}
 			}
-		}, "held 10.00/10.00; 310000 placed 10.00; -110000 region_pair_closed", policy.CodeRegionPairClosed},
+		}, "held 10.00/10.00; 310000 placed 10.00; -110000 region_pair_closed", code.RegionPairClosed},
 		"member": {func(d *federation.DirectoryData) {
 			d.Members[0].State = federation.MemberPaused
-		}, "held 10.00/10.00; 310000 placed 10.00; -110000 region_pair_closed", policy.CodeRegionPairClosed},
+		}, "held 10.00/10.00; 310000 placed 10.00; -110000 region_pair_closed", code.RegionPairClosed},
 		"expired": {func(d *federation.DirectoryData) {
 			d.Expires = begins.Truncate(time.Second).Add(2 * time.Second) // passed below
-		}, "declined 0.00/10.00; -110000 region_unreachable; -310000 region_unreachable", policy.CodeRegionPairClosed},
+		}, "declined 0.00/10.00; -110000 region_unreachable; -310000 region_unreachable", code.RegionPairClosed},
 	} {
 		f := family(t)
 		p := f.pays(shanghai, f.mother, "100.00")

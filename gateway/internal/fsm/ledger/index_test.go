@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -108,8 +108,8 @@ func TestRebuildRefused(t *testing.T) {
 	f, _ := newGrantPair(t)
 	f.cut(beijing, fuzhou)
 	f.must(fuzhou, &ledger.RebuildIndex{Peer: beijing})
-	f.refuses(fuzhou, &ledger.RebuildIndex{Peer: beijing}, policy.CodeWrongState)
-	f.refuses(fuzhou, &ledger.RebuildIndex{Peer: "999999"}, policy.CodeInvalidRegion)
+	f.refuses(fuzhou, &ledger.RebuildIndex{Peer: beijing}, code.WrongState)
+	f.refuses(fuzhou, &ledger.RebuildIndex{Peer: "999999"}, code.InvalidRegion)
 	f.pass(time.Hour)
 	f.must(fuzhou, &ledger.RebuildIndex{Peer: beijing}) // that one has been lost
 	for _, next := range []string{"g-310000-0001", "x", ""} {

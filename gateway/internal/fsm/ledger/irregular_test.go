@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -33,7 +33,7 @@ func TestClaimIsOpenInBothRegionsUntilSettled(t *testing.T) {
 		}
 		settle := &ledger.SettleIrregular{Item: *item, End: ledger.EndPaid, Reference: "B-1", Operator: "li"}
 		f.must(at, settle)
-		f.refuses(at, settle, policy.CodeWrongState)
+		f.refuses(at, settle, code.WrongState)
 		var ended string
 		err = f.view(at).Irregulars(item.Day.String(), func(i *ledger.Irregular) bool {
 			ended += i.End + " " + i.Reference

@@ -22,6 +22,8 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
@@ -117,7 +119,7 @@ func (f InForce) PairListed(now time.Time, peer federation.Region) bool {
 	if peer == f.Self {
 		return true
 	}
-	day := policy.Day(now)
+	day := date.Of(now)
 	if rules, err := f.Rules.At(day); err == nil && !rules.PairOpen(string(peer), day) {
 		return false
 	}
@@ -235,9 +237,9 @@ func (l *Ledger) Reset(r consensus.Reader) error {
 }
 
 func refusalOf(err error) state.Outcome {
-	r, ok := policy.AsRefusal(err)
+	r, ok := code.AsRefusal(err)
 	if !ok {
-		return state.Outcome{Code: policy.CodeInvalidRequest, Detail: err.Error()}
+		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
 	return state.Outcome{Code: r.Code, Field: r.Field, Detail: r.Detail, DetailZH: r.DetailZH}
 }

@@ -6,6 +6,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/embedded"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -177,7 +178,7 @@ func TestQuoteAgrees(t *testing.T) {
 		}
 		return q
 	}
-	if q := ask(policy.PurposeOutpatient); q.Amount != 50000 || q.LimitedBy != policy.CodeVisitLimit || q.Payer == "" {
+	if q := ask(policy.PurposeOutpatient); q.Amount != 50000 || q.LimitedBy != code.VisitLimit || q.Payer == "" {
 		t.Errorf("%+v", q)
 	}
 	c := f.bill(beijing, mother, "450.00")
@@ -187,7 +188,7 @@ func TestQuoteAgrees(t *testing.T) {
 	if q := ask(policy.PurposeOutpatient); q.Amount != 5000 {
 		t.Errorf("%+v", q)
 	}
-	if q := ask("spa"); q.Code != policy.CodePurposeNotOpen || q.Amount != 0 {
+	if q := ask("spa"); q.Code != code.PurposeNotOpen || q.Amount != 0 {
 		t.Errorf("%+v", q)
 	}
 	v, in := f.view(shanghai), f.regions[shanghai].nodes[0].l.InForce()
@@ -197,7 +198,7 @@ func TestQuoteAgrees(t *testing.T) {
 		"another's grant":   {Origin: beijing, GrantID: f.indexOf(mother)[0].Entry.ID, Beneficiary: stranger},
 		"nobody's and none": {},
 	} {
-		if q, err := v.Quote(f.now, w, nil, in); err != nil || q.Code != policy.CodeNotFound {
+		if q, err := v.Quote(f.now, w, nil, in); err != nil || q.Code != code.NotFound {
 			t.Errorf("%s: %+v, %v", name, q, err)
 		}
 	}

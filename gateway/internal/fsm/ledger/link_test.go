@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -202,9 +202,9 @@ func TestEpochs(t *testing.T) {
 	}
 	q := f.payment(f.must(beijing, f.bill(beijing, f.mother, "95.00")).ID)
 	f.want(q, "held 90.00/95.00; 110000 placed 90.00 annual_quota; -310000 region_unreachable")
-	f.refuses(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 3}, policy.CodeWrongState)
-	f.refuses(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 1}, policy.CodeWrongState)
-	f.refuses(beijing, &ledger.ResumeLink{Peer: fuzhou, Epoch: 2}, policy.CodeWrongState)
+	f.refuses(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 3}, code.WrongState)
+	f.refuses(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 1}, code.WrongState)
+	f.refuses(beijing, &ledger.ResumeLink{Peer: fuzhou, Epoch: 2}, code.WrongState)
 	f.must(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 2})
 	f.cancels(q)
 	if got := f.deliver(next); got != "80.00" {
@@ -217,7 +217,7 @@ func TestEpochs(t *testing.T) {
 	if err != nil || link.In.Epoch != 2 || link.In.Applied != 1 || link.NewEpoch != 0 {
 		t.Errorf("%+v, %v", link, err)
 	}
-	f.refuses(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 2}, policy.CodeWrongState)
+	f.refuses(beijing, &ledger.ResumeLink{Peer: shanghai, Epoch: 2}, code.WrongState)
 }
 
 // TestSetAside: what cannot be understood takes its number, is kept and answered; what stands behind it goes on.

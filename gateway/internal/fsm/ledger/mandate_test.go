@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -96,11 +98,11 @@ func TestMandateEnds(t *testing.T) {
 	if out := f.must(home, first); !out.Replay || out.ID != id {
 		t.Errorf("a repeat answers %+v", out)
 	}
-	f.refuses(home, f.mandateCommand(home, g), policy.CodeConflict)
-	f.refuses(home, f.mandateCommand(home, "g-nobody"), policy.CodeNotFound)
-	f.refuses(home, &ledger.EndMandates{Request: f.request(), GrantID: g, MandateID: "m-x"}, policy.CodeNotFound)
+	f.refuses(home, f.mandateCommand(home, g), code.Conflict)
+	f.refuses(home, f.mandateCommand(home, "g-nobody"), code.NotFound)
+	f.refuses(home, &ledger.EndMandates{Request: f.request(), GrantID: g, MandateID: "m-x"}, code.NotFound)
 	f.must(home, &ledger.EndMandates{Request: f.request(), GrantID: g, MandateID: id})
-	f.refuses(home, &ledger.EndMandates{Request: f.request(), GrantID: g, MandateID: id}, policy.CodeWrongState)
+	f.refuses(home, &ledger.EndMandates{Request: f.request(), GrantID: g, MandateID: id}, code.WrongState)
 	f.makeMandate(home, g)
 	if got := f.mandates(home, g); got != "ended;active;" {
 		t.Errorf("the grant has %q", got)
@@ -110,7 +112,7 @@ func TestMandateEnds(t *testing.T) {
 	if got := f.mandates(home, g); got != "ended;ended;" {
 		t.Errorf("the revoked grant has %q", got)
 	}
-	f.refuses(home, f.mandateCommand(home, g), policy.CodeGrantNotActive)
+	f.refuses(home, f.mandateCommand(home, g), code.GrantNotActive)
 	f.collects(f.mother.home)
 	if rec := f.duePremium(f.mother.home); rec != nil {
 		t.Errorf("a premium is begun under a mandate that has ended: %+v", rec)
@@ -203,17 +205,17 @@ func TestStaleReports(t *testing.T) {
 	f.collects(home)
 	f.makeMandate(f.son.home, g)
 	rec := f.duePremium(home)
-	report := func(attempt int, word ledger.PremiumFinding, code policy.Code) {
+	report := func(attempt int, word ledger.PremiumFinding, code code.Code) {
 		f.must(home, &ledger.PremiumReport{Key: rec.Key(), Attempt: attempt, Finding: word, Code: code})
 		f.flow()
 	}
 	report(rec.Attempt+1, ledger.PremiumPaidBefore, "")
 	report(rec.Attempt, ledger.PremiumRegistered, "")
-	report(rec.Attempt, ledger.PremiumDenied, policy.CodeCoreUnavailable)
+	report(rec.Attempt, ledger.PremiumDenied, code.CoreUnavailable)
 	if got := f.duePremium(home); got == nil || got.State != ledger.StateAsking {
 		t.Fatalf("the premium is %+v", got)
 	}
-	report(rec.Attempt, ledger.PremiumBlocked, policy.CodeOwnAccountFirst)
+	report(rec.Attempt, ledger.PremiumBlocked, code.OwnAccountFirst)
 	if got := f.mandates(f.son.home, g); got != "active 2027 waiting 400.00 own_account_first;" {
 		t.Errorf("the grant has %q", got)
 	}
@@ -248,7 +250,7 @@ func TestNeverBegun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules.Premiums, rules.EffectiveFrom = nil, policy.Day(f.now)
+	rules.Premiums, rules.EffectiveFrom = nil, date.Of(f.now)
 	f.rules(rules) // the season is over before the mandate arrives
 	f.flow()
 	for range 3 {

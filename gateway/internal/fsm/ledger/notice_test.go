@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -48,7 +49,7 @@ func (f *fed) wantNotices(at federation.Region, want ...string) {
 }
 
 // sumList adds up a list from one day to another.
-func (f *fed) sumList(at federation.Region, list ledger.DayList, from, to policy.Date) (int, [2]money.Amount) {
+func (f *fed) sumList(at federation.Region, list ledger.DayList, from, to date.Date) (int, [2]money.Amount) {
 	f.t.Helper()
 	count, sums := 0, [2]money.Amount{}
 	for q := (ledger.DayQuery{List: list, Platform: "platform", Day: from}); q.Day <= to; q.Day++ {
@@ -79,7 +80,7 @@ func (f *fed) listsAgree() {
 			}
 			return true
 		})
-		from, to := policy.Day(begins), policy.Day(f.now)
+		from, to := date.Of(begins), date.Of(f.now)
 		listed, payments := f.sumList(code, ledger.ListPayments, from, to)
 		_, refunds := f.sumList(code, ledger.ListRefunds, from, to)
 		_, bills := f.sumList(code, ledger.ListBill, from, to)
@@ -118,13 +119,13 @@ func TestNoticesOfGrants(t *testing.T) {
 	f, g := pairOf(t)
 	f.upgrade()
 	f.says(fuzhou, beijing, mandateResult(f.makeMandate(beijing, g), ledger.PremiumPaid, 2027, 400_00))
-	f.must(beijing, ledger.NewChangeGrant(f.request(), g, grant.Patch{ValidUntil: new(policy.Day(f.now))}))
+	f.must(beijing, ledger.NewChangeGrant(f.request(), g, grant.Patch{ValidUntil: new(date.Of(f.now))}))
 	f.pass(24 * time.Hour)
 	page, err := f.view(beijing).SweepPage(ledger.SweepRecord{Side: ledger.SweepPayers}, f.now)
 	if err != nil || len(page.Items) != 1 || !page.Items[0].Lapsed {
 		t.Fatalf("%+v, %v", page, err)
 	}
-	f.must(beijing, &ledger.SweepGrants{Day: policy.Day(f.now), Side: ledger.SweepPayers, Last: true, Over: []string{g}})
+	f.must(beijing, &ledger.SweepGrants{Day: date.Of(f.now), Side: ledger.SweepPayers, Last: true, Over: []string{g}})
 	f.wantNotices(beijing, "1 mandate active 0.00", "2 premium paid 400.00", "3 grant active 0.00",
 		"4 grant ended 0.00 validity_over", "5 mandate ended 0.00")
 }
@@ -139,7 +140,7 @@ func TestUpgradeBesidePayments(t *testing.T) {
 		all = append(all, f.pays(beijing, f.mother, "2.00"))
 		f.confirms(all[i], "2.00")
 	}
-	day := policy.Day(f.now)
+	day := date.Of(f.now)
 	if n, _ := f.sumList(beijing, ledger.ListPayments, day, day); n+len(f.readNotices(beijing)) > 0 {
 		t.Error("the new format is written before its command")
 	}
@@ -161,7 +162,7 @@ func TestBillAtMidnight(t *testing.T) {
 	t.Parallel()
 	f, _ := pairOf(t)
 	f.upgrade()
-	day := policy.Day(f.now)
+	day := date.Of(f.now)
 	f.now = day.AddDays(1).Start().Add(-time.Second)
 	p := f.pays(beijing, f.mother, "2.00")
 	f.pass(2 * time.Second)
@@ -194,11 +195,11 @@ func TestOldNoticesAreDeleted(t *testing.T) {
 	f.pass(2 * time.Hour)
 	f.pass(time.Second)
 	f.wantNotices(beijing, "401 grant revoked 0.00 payer_revoked")
-	f.refuses(beijing, &ledger.RetryNotices{Platform: "platform", From: 400}, policy.CodeNotFound)
+	f.refuses(beijing, &ledger.RetryNotices{Platform: "platform", From: 400}, code.NotFound)
 	taken := &ledger.Delivery{Platform: "platform", URL: url, Begun: begun, First: 401, Last: 401}
 	f.must(beijing, taken)
 	f.must(beijing, &ledger.RetryNotices{Platform: "platform", From: 401})
-	f.refuses(beijing, taken, policy.CodeWrongState) // a late report does not undo the operator's retry
+	f.refuses(beijing, taken, code.WrongState) // a late report does not undo the operator's retry
 	s, err := f.view(beijing).Subscription("platform")
 	if err != nil || s.Receivers[0].Missed != 400 || s.Receivers[0].Taken != 400 {
 		t.Errorf("%+v, %v", s, err)
@@ -214,7 +215,7 @@ func TestAllowedAddresses(t *testing.T) {
 	f.must(beijing, &ledger.AllowAddress{Platform: "other", URL: "https://c.example"})
 	for _, host := range []string{"a.example.test", "a.example:1/", "b.example", "b.example/nn", "c.example"} {
 		c := &ledger.SetAddresses{Request: f.request(), URLs: []string{"https://" + host}}
-		f.refuses(beijing, c, policy.CodeForbidden)
+		f.refuses(beijing, c, code.Forbidden)
 	}
 	both := []string{"https://a.example/x", "https://b.example/n"}
 	f.must(beijing, &ledger.SetAddresses{Request: f.request(), URLs: both})

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
@@ -81,28 +81,28 @@ func TestEscalation(t *testing.T) {
 		t.Log(c[0])
 		f.refuses(beijing, &access.PutOperator{
 			Registration: registration(c[1]), Role: operator.RoleSecurity, By: c[2], Second: c[3],
-		}, policy.CodeForbidden)
+		}, code.Forbidden)
 	}
-	f.refuses(beijing, stolen, policy.CodeConflict)
-	f.refuses(beijing, put("li", "root"), policy.CodeInvalidRequest)
+	f.refuses(beijing, stolen, code.Conflict)
+	f.refuses(beijing, put("li", "root"), code.InvalidRequest)
 	f.refuses(beijing, &access.PutOperator{
 		Registration: registration("mallory"), Role: operator.RoleSecurity, First: true,
-	}, policy.CodeWrongState)
+	}, code.WrongState)
 	f.refuses(beijing, &access.SetOperatorState{
 		Name: "officer.two", State: access.OperatorLocked, By: "li",
-	}, policy.CodeForbidden)
+	}, code.Forbidden)
 	f.refuses(beijing, &access.SetOperatorState{
 		Name: "officer.two", State: access.OperatorLocked, By: "officer.two",
-	}, policy.CodeForbidden)
+	}, code.Forbidden)
 	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"})
 	f.refuses(beijing, &access.SetOperatorState{
 		Name: "li", State: access.OperatorActive, By: "officer.one",
-	}, policy.CodeForbidden)
+	}, code.Forbidden)
 	f.must(beijing, &access.SetOperatorState{
 		Name: "li", State: access.OperatorActive, By: "officer.one", Second: "officer.two",
 	})
 	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorRemoved, By: "officer.one"})
-	f.refuses(beijing, put("li", operator.RoleOperator), policy.CodeWrongState)
+	f.refuses(beijing, put("li", operator.RoleOperator), code.WrongState)
 }
 
 // TestLockOut: five wrong passphrases lock the operator out for half an hour, the right one does not help meanwhile,
@@ -115,14 +115,14 @@ func TestLockOut(t *testing.T) {
 	}
 	f.must(beijing, f.login("li", true, 1)) // the count begins anew
 	for range access.FailuresMax {
-		if o := f.apply(beijing, f.login("li", false, 2)); o.Code != policy.CodeUnauthenticated {
+		if o := f.apply(beijing, f.login("li", false, 2)); o.Code != code.Unauthenticated {
 			t.Errorf("%+v", o)
 		}
 	}
-	f.refuses(beijing, f.login("li", true, 3), policy.CodeForbidden)
+	f.refuses(beijing, f.login("li", true, 3), code.Forbidden)
 	f.must(beijing, f.login("wang", true, 4))
 	f.now = f.now.Add(access.LockDuration - time.Second)
-	f.refuses(beijing, f.login("li", true, 5), policy.CodeForbidden)
+	f.refuses(beijing, f.login("li", true, 5), code.Forbidden)
 	f.now = f.now.Add(2 * time.Second)
 	f.must(beijing, f.login("li", true, 6))
 	if !slices.Contains(f.events(), "operator_locked_out") {
@@ -146,26 +146,26 @@ func TestSessions(t *testing.T) {
 	if begun := begins.Add(access.SessionLifetime - access.SessionIdle); f.now.Before(begun) {
 		t.Errorf("it ended at %s", f.now)
 	}
-	f.refuses(beijing, use(1), policy.CodeUnauthenticated)
+	f.refuses(beijing, use(1), code.Unauthenticated)
 	f.must(beijing, f.login("li", true, 2))
 	f.now = f.now.Add(access.SessionIdle)
-	f.refuses(beijing, use(2), policy.CodeUnauthenticated)
+	f.refuses(beijing, use(2), code.Unauthenticated)
 	f.must(beijing, f.login("li", true, 3))
 	f.must(beijing, &access.UseSession{Session: [32]byte{3}, End: true})
-	f.refuses(beijing, use(3), policy.CodeUnauthenticated)
+	f.refuses(beijing, use(3), code.Unauthenticated)
 	for token := range byte(access.SessionsMax + 1) {
 		f.must(beijing, f.login("li", true, 10+token))
 	}
-	f.refuses(beijing, use(10), policy.CodeUnauthenticated)
+	f.refuses(beijing, use(10), code.Unauthenticated)
 	f.must(beijing, use(11))
 	old := f.login("li", true, 20)
 	f.must(beijing, put("li", operator.RoleOperator))
-	f.refuses(beijing, use(11), policy.CodeUnauthenticated)
-	f.refuses(beijing, old, policy.CodeUnauthenticated) // its factors were held against the old registration
+	f.refuses(beijing, use(11), code.Unauthenticated)
+	f.refuses(beijing, old, code.Unauthenticated) // its factors were held against the old registration
 	f.must(beijing, f.login("li", true, 21))
 	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"})
-	f.refuses(beijing, use(21), policy.CodeUnauthenticated)
-	f.refuses(beijing, f.login("li", true, 22), policy.CodeUnauthenticated)
+	f.refuses(beijing, use(21), code.Unauthenticated)
+	f.refuses(beijing, f.login("li", true, 22), code.Unauthenticated)
 }
 
 func proposal(id string) *access.ProposeAct {
@@ -184,27 +184,27 @@ func TestTwoPersons(t *testing.T) {
 	}
 	byAuditor := proposal("a-0")
 	byAuditor.By = "audrey"
-	f.refuses(beijing, byAuditor, policy.CodeForbidden)
+	f.refuses(beijing, byAuditor, code.Forbidden)
 	f.must(beijing, proposal("a-1"))
-	f.refuses(beijing, decide("a-1", "li", 7), policy.CodeForbidden)
-	f.refuses(beijing, decide("a-1", "audrey", 7), policy.CodeForbidden)
-	f.refuses(beijing, decide("a-1", "officer.one", 7), policy.CodeForbidden)
-	f.refuses(beijing, decide("a-1", "wang", 8), policy.CodeConflict)
-	f.refuses(beijing, decide("a-2", "wang", 7), policy.CodeNotFound)
+	f.refuses(beijing, decide("a-1", "li", 7), code.Forbidden)
+	f.refuses(beijing, decide("a-1", "audrey", 7), code.Forbidden)
+	f.refuses(beijing, decide("a-1", "officer.one", 7), code.Forbidden)
+	f.refuses(beijing, decide("a-1", "wang", 8), code.Conflict)
+	f.refuses(beijing, decide("a-2", "wang", 7), code.NotFound)
 	f.must(beijing, decide("a-1", "wang", 7))
-	f.refuses(beijing, decide("a-1", "wang", 7), policy.CodeWrongState)
+	f.refuses(beijing, decide("a-1", "wang", 7), code.WrongState)
 	f.must(beijing, &access.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204})
-	f.refuses(beijing, &access.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204}, policy.CodeWrongState)
+	f.refuses(beijing, &access.DecideAct{ID: "a-1", Digest: [32]byte{7}, Status: 204}, code.WrongState)
 
 	f.must(beijing, proposal("a-3"))
 	f.now = f.now.Add(access.ActTimeout)
-	f.refuses(beijing, decide("a-3", "wang", 7), policy.CodeExpired)
+	f.refuses(beijing, decide("a-3", "wang", 7), code.Expired)
 	if a, err := f.view(beijing).Act("a-3"); err != nil || a.State != access.ActExpired {
 		t.Errorf("%+v, %v", a, err)
 	}
 	f.must(beijing, proposal("a-4"))
 	f.must(beijing, &access.SetOperatorState{Name: "li", State: access.OperatorLocked, By: "officer.one"})
-	f.refuses(beijing, decide("a-4", "wang", 7), policy.CodeForbidden) // the first one may no longer
+	f.refuses(beijing, decide("a-4", "wang", 7), code.Forbidden) // the first one may no longer
 	if events := f.events(); !slices.Contains(events, "act_proposed") || !slices.Contains(events, "act_approved") ||
 		!slices.Contains(events, "act_ended") || !slices.Contains(events, "act_expired") {
 		t.Error(events)
@@ -230,8 +230,8 @@ func TestApprovedWithResult(t *testing.T) {
 	}
 	f.must(beijing, lock)
 	f.must(beijing, &access.ProposeChange{Act: byOfficer("a-1"), Change: unlock})
-	f.refuses(beijing, approve("a-1", "officer.one"), policy.CodeForbidden)
-	f.refuses(beijing, approve("a-1", "wang"), policy.CodeForbidden)
+	f.refuses(beijing, approve("a-1", "officer.one"), code.Forbidden)
+	f.refuses(beijing, approve("a-1", "wang"), code.Forbidden)
 	if f.operator("li").State != access.OperatorLocked {
 		t.Error("one officer has unlocked an operator")
 	}
@@ -241,12 +241,12 @@ func TestApprovedWithResult(t *testing.T) {
 		f.operator("li").State != access.OperatorActive {
 		t.Errorf("%+v, %v", a, err)
 	}
-	f.refuses(beijing, approve("a-1", "officer.two"), policy.CodeWrongState)
+	f.refuses(beijing, approve("a-1", "officer.two"), code.WrongState)
 
 	f.must(beijing, lock)
 	old := byOfficer("a-2")
 	f.must(beijing, &old)
-	f.refuses(beijing, approve("a-2", "officer.two"), policy.CodeInvalidRequest)
+	f.refuses(beijing, approve("a-2", "officer.two"), code.InvalidRequest)
 	withChange := approve("a-2", "officer.two")
 	withChange.Change = &unlock
 	f.must(beijing, withChange)
@@ -265,7 +265,7 @@ func TestActsBounded(t *testing.T) {
 	for i := range access.ActsMax {
 		f.must(beijing, proposal(string(rune('A'+i))))
 	}
-	f.refuses(beijing, proposal("one-more"), policy.CodeRateLimited)
+	f.refuses(beijing, proposal("one-more"), code.RateLimited)
 	f.now = f.now.Add(access.ActTimeout)
 	f.must(beijing, &ledger.Tick{})
 	f.must(beijing, proposal("one-more"))
@@ -291,7 +291,7 @@ func TestDoneBy(t *testing.T) {
 			Command: ledger.EncodeCommand(c),
 		}
 	}
-	if o := f.apply(beijing, wrapped(&ledger.WithdrawRules{From: 1})); o.Code != policy.CodeNotFound {
+	if o := f.apply(beijing, wrapped(&ledger.WithdrawRules{From: 1})); o.Code != code.NotFound {
 		t.Errorf("%+v", o)
 	}
 	var last auditlog.Line
@@ -299,10 +299,10 @@ func TestDoneBy(t *testing.T) {
 		last = e.Line
 		return true
 	}); err != nil || last.Operator != "li" || last.Result != auditlog.ResultRefused ||
-		last.Attrs[0].Value != string(policy.CodeNotFound) {
+		last.Attrs[0].Value != string(code.NotFound) {
 		t.Errorf("%+v, %v", last, err)
 	}
-	f.refuses(beijing, wrapped(wrapped(&ledger.Tick{})), policy.CodeInvalidRequest)
+	f.refuses(beijing, wrapped(wrapped(&ledger.Tick{})), code.InvalidRequest)
 }
 
 // TestPlatformByTwo: a platform's key comes in, or may do more, at the word of two security officers, or of the
@@ -319,10 +319,10 @@ func TestPlatformByTwo(t *testing.T) {
 		{"li", "wang"},
 		{"officer.one", "audrey"},
 	} {
-		f.refuses(beijing, &access.RegisterPlatform{Platform: key, Operator: c[0], Second: c[1]}, policy.CodeForbidden)
+		f.refuses(beijing, &access.RegisterPlatform{Platform: key, Operator: c[0], Second: c[1]}, code.Forbidden)
 	}
 	f.must(beijing, &access.RegisterPlatform{Platform: key, Operator: "officer.one", Second: "officer.two"})
 	key.Roles = []string{"all", "refunds"}
-	f.refuses(beijing, &access.RegisterPlatform{Platform: key, Operator: "officer.one"}, policy.CodeForbidden)
+	f.refuses(beijing, &access.RegisterPlatform{Platform: key, Operator: "officer.one"}, code.Forbidden)
 	f.must(beijing, &access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
 }

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -41,7 +41,7 @@ const (
 	partChains   = "c" // followed by the peer alone → nothing: the peer signs hash chains
 )
 
-func pairDayKey(part string, peer federation.Region, day policy.Date) string {
+func pairDayKey(part string, peer federation.Region, day date.Date) string {
 	return part + string(binary.BigEndian.AppendUint32([]byte(peer), uint32(day)))
 }
 
@@ -160,7 +160,7 @@ func (c *ClosedDay) Verify(dir *federation.Directory, s federation.Sealer) error
 	for _, region := range []federation.Region{c.A, c.B} {
 		by := c.SignatureOf(region)
 		key, ok := dir.Key(region, by.KeyID)
-		if !ok || key.Use != federation.UseSign || key.Revoked || !key.ValidAt(by.At) || policy.Day(by.At) <= c.Day ||
+		if !ok || key.Use != federation.UseSign || key.Revoked || !key.ValidAt(by.At) || date.Of(by.At) <= c.Day ||
 			s.Verify(key.Public, []byte(c.Text()), by.Value) != nil {
 			return fmt.Errorf("%w: %s", ErrDaySignature, region)
 		}
@@ -187,14 +187,14 @@ func (d *PairDay) State() string {
 }
 
 // PairDay reads one day with a peer. One of which nothing is known is open.
-func (v View) PairDay(peer federation.Region, day policy.Date) (PairDay, error) {
+func (v View) PairDay(peer federation.Region, day date.Date) (PairDay, error) {
 	d, err := state.Value[PairDay](v.State, state.KeyPairDay, pairDayKey(partDay, peer, day))
 	d.Peer, d.Day = peer, day
 	return d, err
 }
 
 // PairDays lists the days with a peer from first to last, without those that had neither movement nor comparison.
-func (v View) PairDays(peer federation.Region, first, last policy.Date) ([]PairDay, error) {
+func (v View) PairDays(peer federation.Region, first, last date.Date) ([]PairDay, error) {
 	var days []PairDay
 	err := state.EachBetween(v.State, state.Key(state.KeyPairDay, pairDayKey(partDay, peer, first)),
 		state.Key(state.KeyPairDay, pairDayKey(partDay, peer, max(first, last+1))), func(d *PairDay) bool {
@@ -222,12 +222,12 @@ func (v View) ListPastPeers(self federation.Region) []federation.Region {
 }
 
 // DayReport reads the last comparison of a day.
-func (v View) DayReport(peer federation.Region, day policy.Date) (ReportDay, error) {
+func (v View) DayReport(peer federation.Region, day date.Date) (ReportDay, error) {
 	return state.Value[ReportDay](v.State, state.KeyPairDay, pairDayKey(partReport, peer, day))
 }
 
 // SumDay sums a range of at most SummedLength digits; the empty one is the whole day. It reads no movement.
-func (v View) SumDay(peer federation.Region, day policy.Date, within string) (DaySum, error) {
+func (v View) SumDay(peer federation.Region, day date.Date, within string) (DaySum, error) {
 	var sum DaySum
 	err := state.Each(v.State, state.Key(state.KeyPairDay, pairDayKey(partSum, peer, day)+within), func(s *DaySum) bool {
 		addDigest(&sum.Digest, s.Digest, 1)
@@ -241,7 +241,7 @@ func (v View) SumDay(peer federation.Region, day policy.Date, within string) (Da
 // PairMovements visits the movements of a range by their places until visit returns false; the empty range is the
 // whole day.
 func (v View) PairMovements(
-	peer federation.Region, day policy.Date, within string, visit func(PairMovement) bool,
+	peer federation.Region, day date.Date, within string, visit func(PairMovement) bool,
 ) error {
 	prefix := state.Key(state.KeyPairDay, pairDayKey(partMovement, peer, day)+within)
 	var err error
@@ -266,7 +266,7 @@ func (v View) PairMovement(peer federation.Region, id string) (PairMovement, err
 func (v View) FindSide(peer federation.Region, there PairMovement) (MovementSide, error) {
 	m, err := v.PairMovement(peer, there.ID)
 	side := MovementSide{Movement: m}
-	for _, day := range []policy.Date{m.Day, there.Day} {
+	for _, day := range []date.Date{m.Day, there.Day} {
 		d, failed := v.PairDay(peer, day)
 		side.Fixed, err = side.Fixed || d.Closed != nil, errors.Join(err, failed)
 	}

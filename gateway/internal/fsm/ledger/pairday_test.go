@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -20,7 +20,7 @@ func TestOldMovementsCount(t *testing.T) {
 		f.flow()
 	}
 	f.refunds(p, "0.50")
-	day := policy.Day(f.now)
+	day := date.Of(f.now)
 	f.pass(24 * time.Hour)
 	f.refunds(p, "0.25")
 	f.upgrade()

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -20,11 +20,11 @@ func TestPause(t *testing.T) {
 		son, mother := f.live("son", beijing, employee(1000_00, 1000_00)), f.live("mother", shanghai, resident())
 		f.grants(son, mother)
 		begun := f.pays(shanghai, mother, "10.00")
-		f.refuses(at, &ledger.Pause{Region: "990000"}, policy.CodeNotFound)
+		f.refuses(at, &ledger.Pause{Region: "990000"}, code.NotFound)
 		f.must(at, &ledger.Pause{Region: with})
 		f.must(at, &ledger.Pause{Region: with})
 		f.restart(f.regions[at])
-		if p := f.pays(shanghai, mother, "20.00"); p.Held != 0 || p.Declines[0].Code != policy.CodeRegionPairClosed {
+		if p := f.pays(shanghai, mother, "20.00"); p.Held != 0 || p.Declines[0].Code != code.RegionPairClosed {
 			t.Errorf("%v: %s", c, shape(p))
 		}
 		f.same(at)
@@ -37,7 +37,7 @@ func TestPause(t *testing.T) {
 		if err != nil || len(pauses) != 1 {
 			t.Fatal(pauses, err)
 		}
-		f.refuses(at, &ledger.Reopen{Region: with, Since: pauses[0].Since.Add(-time.Hour)}, policy.CodeWrongState)
+		f.refuses(at, &ledger.Reopen{Region: with, Since: pauses[0].Since.Add(-time.Hour)}, code.WrongState)
 		f.must(at, &ledger.Reopen{Region: with, Since: pauses[0].Since})
 		f.pays(shanghai, mother, "20.00")
 		f.wantAccount(son, "994.00", "20.00")
@@ -50,8 +50,8 @@ func TestAskAgain(t *testing.T) {
 	f := family(t)
 	f.upgrade()
 	ask := &ledger.AskAgain{HoldID: f.pays(shanghai, f.mother, "10.00").Legs[0].HoldID}
-	f.refuses(beijing, ask, policy.CodeWrongState)
-	f.refuses(shanghai, ask, policy.CodeNotFound)
+	f.refuses(beijing, ask, code.WrongState)
+	f.refuses(shanghai, ask, code.NotFound)
 	f.cut(beijing, shanghai)
 	f.pass(time.Hour)
 	before := len(f.queue(beijing, shanghai))
@@ -77,6 +77,6 @@ func TestRetryRefund(t *testing.T) {
 	}
 	f.back(id, refund.CallRefund, "", true)
 	f.wantBack(p, "60.00", "40.00")
-	f.refuses(shanghai, retry, policy.CodeWrongState)
-	f.refuses(beijing, retry, policy.CodeWrongState)
+	f.refuses(shanghai, retry, code.WrongState)
+	f.refuses(beijing, retry, code.WrongState)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -39,11 +41,11 @@ func (f *fed) offers(s someone) []ledger.Offer {
 	}
 	var out []ledger.Offer
 	for _, e := range grant.Arrange(listed, entries) {
-		switch e.Disposition(policy.Day(f.now)) {
+		switch e.Disposition(date.Of(f.now)) {
 		case grant.Ask:
 			out = append(out, ledger.Offer{GrantID: e.ID, Region: homes[e.ID]})
 		case grant.Decline:
-			out = append(out, ledger.Offer{GrantID: e.ID, Region: homes[e.ID], Code: policy.CodeGrantNotActive})
+			out = append(out, ledger.Offer{GrantID: e.ID, Region: homes[e.ID], Code: code.GrantNotActive})
 		case grant.PassOver:
 		}
 	}
@@ -57,7 +59,7 @@ func (f *fed) bill(at federation.Region, who someone, amount string) *ledger.Cre
 	c := &ledger.CreatePayment{
 		Request: f.request(), PaymentID: f.id("p", at), Beneficiary: f.person(at, who), Persons: f.bundle(who),
 		Credential: "e_credential", Institution: "H" + string(at) + "00001", InstKind: "hospital",
-		Purpose: policy.PurposeOutpatient, VisitDate: policy.Day(f.now), Amount: a, AllowPartial: true,
+		Purpose: policy.PurposeOutpatient, VisitDate: date.Of(f.now), Amount: a, AllowPartial: true,
 		Bill: payment.Bill{Total: a, SelfBorne: a}, DecideWithin: 15 * time.Minute, Offers: f.offers(who),
 	}
 	c.Bill.ID, c.VisitID = "bill of "+c.PaymentID, "visit of "+c.PaymentID
@@ -232,7 +234,7 @@ func TestCancelAndExpiry(t *testing.T) {
 	f.want(p, "releasing 200.00/200.00; 110000 released 120.00 annual_quota; 310000 releasing 80.00")
 	f.flow()
 	f.want(p, "released 200.00/200.00; 110000 released 120.00 annual_quota; 310000 released 80.00")
-	f.refuses(beijing, &ledger.Cancel{Request: f.request(), PaymentID: p.ID}, policy.CodeWrongState)
+	f.refuses(beijing, &ledger.Cancel{Request: f.request(), PaymentID: p.ID}, code.WrongState)
 
 	q := f.pays(beijing, mother, "200.00") // the quota is free again
 	f.want(q, "held 200.00/200.00; 110000 placed 120.00 annual_quota; 310000 placed 80.00")
@@ -240,8 +242,8 @@ func TestCancelAndExpiry(t *testing.T) {
 	f.flow()
 	f.want(q, "expired 200.00/200.00; 110000 released 120.00 annual_quota; 310000 released 80.00")
 	all := &ledger.Confirm{Request: f.request(), PaymentID: q.ID, All: true}
-	f.refuses(beijing, all, policy.CodeExpired)
-	f.refuses(beijing, &ledger.Cancel{Request: f.request(), PaymentID: q.ID}, policy.CodeExpired)
+	f.refuses(beijing, all, code.Expired)
+	f.refuses(beijing, &ledger.Cancel{Request: f.request(), PaymentID: q.ID}, code.Expired)
 	f.wantAccount(son, "200.00", "0.00")
 	f.wantAccount(daughter, "1000.00", "0.00")
 	err := f.view(beijing).Bills(func(_, bill string, used money.Amount) bool {
@@ -263,7 +265,7 @@ func TestDeadlineComesFirst(t *testing.T) {
 	p := f.pays(shanghai, mother, "50.00")
 	f.now = f.payment(p.ID).DecideBy.Add(-time.Microsecond)
 	out := f.apply(shanghai, &ledger.Confirm{Request: f.request(), PaymentID: p.ID, All: true})
-	if out.Code != policy.CodeExpired {
+	if out.Code != code.Expired {
 		t.Fatalf("%+v", out)
 	}
 	f.flow()
@@ -382,24 +384,24 @@ func TestRequestIDs(t *testing.T) {
 	}
 	other := again
 	other.Request.Digest = hash([]byte("other"))
-	f.refuses(shanghai, &other, policy.CodeConflict)
-	f.refuses(shanghai, &ledger.Cancel{Request: other.Request, PaymentID: id}, policy.CodeConflict)
+	f.refuses(shanghai, &other, code.Conflict)
+	f.refuses(shanghai, &ledger.Cancel{Request: other.Request, PaymentID: id}, code.Conflict)
 	confirm := &ledger.Confirm{Request: f.request(), PaymentID: id, All: true}
 	f.must(shanghai, confirm)
 	f.flow()
 	if out := f.must(shanghai, confirm); !out.Replay || out.ID != id {
 		t.Errorf("%+v", out)
 	}
-	f.refuses(shanghai, &ledger.Confirm{Request: f.request(), PaymentID: id, All: true}, policy.CodeWrongState)
-	f.refuses(shanghai, &ledger.Cancel{Request: f.request(), PaymentID: id}, policy.CodeWrongState)
-	f.refuses(shanghai, &ledger.Cancel{Request: f.request(), PaymentID: "p-310000-none"}, policy.CodeNotFound)
+	f.refuses(shanghai, &ledger.Confirm{Request: f.request(), PaymentID: id, All: true}, code.WrongState)
+	f.refuses(shanghai, &ledger.Cancel{Request: f.request(), PaymentID: id}, code.WrongState)
+	f.refuses(shanghai, &ledger.Cancel{Request: f.request(), PaymentID: "p-310000-none"}, code.NotFound)
 	rec, err := f.view(shanghai).Request(c.Request.Platform, c.Request.ID)
 	if err != nil || rec == nil || rec.ID != id || rec.Result != ledger.RequestResultPayment {
 		t.Errorf("%+v, %v", rec, err)
 	}
 	twin := f.bill(shanghai, mother, "1.00")
 	twin.PaymentID = id
-	f.refuses(shanghai, twin, policy.CodeConflict)
+	f.refuses(shanghai, twin, code.Conflict)
 	f.want(f.payment(id), "captured 100.00/100.00; 110000 captured 100.00 took 100.00")
 }
 
@@ -416,11 +418,11 @@ func TestOneBillAtOnce(t *testing.T) {
 	two.Ticket = []byte(ticketOf(two.PaymentID))
 	two.Amount = yuan(t, "100.00")
 	f.must(shanghai, one)
-	if out := f.refuses(shanghai, &two, policy.CodeAmountExceedsSelfBorne); out.Field != "/amount" {
+	if out := f.refuses(shanghai, &two, code.AmountExceedsSelfBorne); out.Field != "/amount" {
 		t.Errorf("%+v", out)
 	}
 	f.flow()
-	f.refuses(shanghai, &two, policy.CodeAmountExceedsSelfBorne)
+	f.refuses(shanghai, &two, code.AmountExceedsSelfBorne)
 	f.confirms(f.payment(one.PaymentID), "100.00")
 	f.must(shanghai, &two) // what was held and not taken is free
 	f.flow()
@@ -438,7 +440,7 @@ func TestOneBillAtOnce(t *testing.T) {
 	three.Request, three.PaymentID = f.request(), f.id("p", shanghai)
 	f.must(shanghai, &three)
 	three.Request, three.PaymentID, three.Amount = f.request(), f.id("p", shanghai), 1
-	f.refuses(shanghai, &three, policy.CodeAmountExceedsSelfBorne)
+	f.refuses(shanghai, &three, code.AmountExceedsSelfBorne)
 	three.Institution = "H31000000002" // another institution's bill of the same number is another bill
 	f.must(shanghai, &three)
 }
@@ -448,8 +450,8 @@ func TestOldBills(t *testing.T) {
 	t.Parallel()
 	f := family(t)
 	_, _, mother := f.kin()
-	const bad = policy.CodeInvalidRequest
-	for days, code := range map[int]policy.Code{0: "", -400: "", 1: bad, -401: bad} {
+	const bad = code.InvalidRequest
+	for days, code := range map[int]code.Code{0: "", -400: "", 1: bad, -401: bad} {
 		c := f.bill(shanghai, mother, "1.00")
 		c.VisitDate = c.VisitDate.AddDays(days)
 		if code == "" {

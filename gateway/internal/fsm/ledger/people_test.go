@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -84,7 +85,7 @@ func (f *fed) terms(home federation.Region) grant.Terms {
 	return grant.Terms{
 		Relation: policy.RelationParent, Channel: policy.ChannelNationalApp,
 		Consent:   grant.Consent{Version: rules.Commitment.Version, Digest: hex.EncodeToString(digest[:]), Signature: "c2ln"},
-		ValidFrom: policy.Day(f.now), Funding: grant.FundingBalance,
+		ValidFrom: date.Of(f.now), Funding: grant.FundingBalance,
 	}
 }
 

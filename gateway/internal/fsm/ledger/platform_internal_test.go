@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -25,7 +25,7 @@ func TestEveryRequestIsAdmitted(t *testing.T) {
 			t.Fatalf("%T: %v", c, err)
 		}
 		out, err := state.DecodeOutcome(data)
-		if err != nil || out.Code != policy.CodeUnauthenticated {
+		if err != nil || out.Code != code.Unauthenticated {
 			t.Errorf("%T of an unknown key: %q", c, out.Code)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -40,7 +40,7 @@ func (f *fed) registers(k access.PlatformKey) {
 }
 
 // code applies a command and returns its code.
-func (f *fed) code(c state.Command) policy.Code {
+func (f *fed) code(c state.Command) code.Code {
 	f.t.Helper()
 	return f.apply(shanghai, c).Code
 }
@@ -62,15 +62,15 @@ func TestReplayInTheLog(t *testing.T) {
 	}
 	replayed := *c
 	replayed.Request = f.arrives(c.Request)
-	if code := f.code(&replayed); code != policy.CodeStaleRequest {
-		t.Errorf("the same bytes again: %q", code)
+	if errCode := f.code(&replayed); errCode != code.StaleRequest {
+		t.Errorf("the same bytes again: %q", errCode)
 	}
 	// The nonce under another request and another time is as stale.
 	other := f.bill(shanghai, mother, "11.00")
 	other.Request = f.signRequest("k-1")
 	other.Request.Auth.Nonce, other.Request.Auth.At = c.Request.Auth.Nonce, f.now.Add(time.Minute)
-	if code := f.code(other); code != policy.CodeStaleRequest {
-		t.Errorf("the nonce for something else: %q", code)
+	if errCode := f.code(other); errCode != code.StaleRequest {
+		t.Errorf("the nonce for something else: %q", errCode)
 	}
 	repeated := *c
 	repeated.Request.Auth = f.signRequest("k-1").Auth
@@ -83,20 +83,20 @@ func TestReplayInTheLog(t *testing.T) {
 	}
 	// A refusal spends the nonce too: what is refused today could be taken tomorrow.
 	cancel := &ledger.Cancel{Request: f.signRequest("k-2"), PaymentID: "p-310000-none"}
-	if code := f.code(cancel); code != policy.CodeNotFound {
-		t.Errorf("no payment: %q", code)
+	if errCode := f.code(cancel); errCode != code.NotFound {
+		t.Errorf("no payment: %q", errCode)
 	}
 	cancel = &ledger.Cancel{Request: f.arrives(cancel.Request), PaymentID: made.ID}
-	if code := f.code(cancel); code != policy.CodeStaleRequest {
-		t.Errorf("a refused request again: %q", code)
+	if errCode := f.code(cancel); errCode != code.StaleRequest {
+		t.Errorf("a refused request again: %q", errCode)
 	}
 	// What makes no command of its own is spent alone.
 	spent := f.signRequest("k-2")
 	f.must(shanghai, &access.SpendNonce{Auth: *spent.Auth})
 	f.must(shanghai, &access.SpendNonce{Auth: *spent.Auth})
-	if code := f.code(&ledger.Cancel{Request: f.arrives(spent), PaymentID: made.ID}); code !=
-		policy.CodeStaleRequest {
-		t.Errorf("spent alone: %q", code)
+	if errCode := f.code(&ledger.Cancel{Request: f.arrives(spent), PaymentID: made.ID}); errCode !=
+		code.StaleRequest {
+		t.Errorf("spent alone: %q", errCode)
 	}
 }
 
@@ -108,12 +108,12 @@ func TestNonceWindow(t *testing.T) {
 	f.registers(platformKey("k-1"))
 	for _, c := range []struct {
 		off  time.Duration
-		code policy.Code
+		code code.Code
 	}{
-		{-access.NonceWindow - time.Second, policy.CodeStaleRequest},
+		{-access.NonceWindow - time.Second, code.StaleRequest},
 		{-access.NonceWindow + time.Second, ""},
 		{access.NonceWindow - time.Second, ""},
-		{access.NonceWindow + time.Second, policy.CodeStaleRequest},
+		{access.NonceWindow + time.Second, code.StaleRequest},
 	} {
 		r := f.signRequest("k-1")
 		r.Auth.At = f.now.Add(c.off)
@@ -123,9 +123,9 @@ func TestNonceWindow(t *testing.T) {
 		// Whatever time passes, the bytes never work a second time.
 		for range 14 {
 			f.pass(time.Minute)
-			if code := f.code(&access.SpendNonce{Auth: *f.arrives(r).Auth}); c.code == "" &&
-				code != policy.CodeStaleRequest {
-				t.Fatalf("dated %s, again at %s: %q", c.off, f.now, code)
+			if errCode := f.code(&access.SpendNonce{Auth: *f.arrives(r).Auth}); c.code == "" &&
+				errCode != code.StaleRequest {
+				t.Fatalf("dated %s, again at %s: %q", c.off, f.now, errCode)
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func TestNonceBound(t *testing.T) {
 	slow.Rate = 1 // (1+1) × 600 s
 	f.registers(slow)
 	f.registers(platformKey("k-2"))
-	spend := func(key string) policy.Code {
+	spend := func(key string) code.Code {
 		return f.code(&access.SpendNonce{Auth: *f.signRequest(key).Auth})
 	}
 	for i := range 1200 {
@@ -159,8 +159,8 @@ func TestNonceBound(t *testing.T) {
 			t.Fatalf("nonce %d: %q", i, code)
 		}
 	}
-	if code := spend("k-slow"); code != policy.CodeRateLimited {
-		t.Errorf("beyond the bound: %q", code)
+	if errCode := spend("k-slow"); errCode != code.RateLimited {
+		t.Errorf("beyond the bound: %q", errCode)
 	}
 	if code := spend("k-2"); code != "" {
 		t.Errorf("another platform: %q", code)
@@ -188,15 +188,15 @@ func TestRevokedInFlight(t *testing.T) {
 	flying := f.bill(shanghai, mother, "10.00")
 	flying.Request = f.signRequest("k-1")
 	f.must(shanghai, &access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
-	f.refuses(shanghai, flying, policy.CodeUnauthenticated)
+	f.refuses(shanghai, flying, code.Unauthenticated)
 	if p, err := f.view(shanghai).Payment(flying.PaymentID); p != nil || err != nil {
 		t.Errorf("a revoked key made %+v, %v", p, err)
 	}
-	try := func(key string) policy.Code {
+	try := func(key string) code.Code {
 		return f.code(&access.SpendNonce{Auth: *f.signRequest(key).Auth})
 	}
-	for key, want := range map[string]policy.Code{
-		"k-1": policy.CodeUnauthenticated, "k-none": policy.CodeUnauthenticated, "k-later": policy.CodeUnauthenticated,
+	for key, want := range map[string]code.Code{
+		"k-1": code.Unauthenticated, "k-none": code.Unauthenticated, "k-later": code.Unauthenticated,
 		"k-over": "",
 	} {
 		if code := try(key); code != want {
@@ -204,7 +204,7 @@ func TestRevokedInFlight(t *testing.T) {
 		}
 	}
 	f.pass(time.Hour)
-	if a, b := try("k-later"), try("k-over"); a != "" || b != policy.CodeUnauthenticated {
+	if a, b := try("k-later"), try("k-over"); a != "" || b != code.Unauthenticated {
 		t.Errorf("an hour later: %q and %q", a, b)
 	}
 }
@@ -231,21 +231,21 @@ func TestPlatformKeys(t *testing.T) {
 	} {
 		other := k
 		change(&other)
-		if code := f.code(&access.RegisterPlatform{Platform: other}); code != policy.CodeConflict {
-			t.Errorf("another %s: %q", name, code)
+		if errCode := f.code(&access.RegisterPlatform{Platform: other}); errCode != code.Conflict {
+			t.Errorf("another %s: %q", name, errCode)
 		}
 	}
-	f.refuses(shanghai, &access.RevokePlatform{KeyID: "k-none"}, policy.CodeNotFound)
+	f.refuses(shanghai, &access.RevokePlatform{KeyID: "k-none"}, code.NotFound)
 	f.must(shanghai, &access.RevokePlatform{KeyID: "k-1", Reason: "lost"})
 	if out := f.must(shanghai, &access.RevokePlatform{KeyID: "k-1", Reason: "found"}); !out.Replay {
 		t.Errorf("revoked again: %+v", out)
 	}
-	f.refuses(shanghai, &access.RegisterPlatform{Platform: k}, policy.CodeWrongState)
+	f.refuses(shanghai, &access.RegisterPlatform{Platform: k}, code.WrongState)
 	// It was given to the readers as it was: nobody's copy changes under them.
 	if !in["k-1"].Revoked.IsZero() {
 		t.Error("a table that was handed out has changed")
 	}
 	for _, wrong := range []access.PlatformKey{{}, {ID: "k-2"}, {ID: "k-2", Platform: "p"}} {
-		f.refuses(shanghai, &access.RegisterPlatform{Platform: wrong}, policy.CodeInvalidRequest)
+		f.refuses(shanghai, &access.RegisterPlatform{Platform: wrong}, code.InvalidRequest)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
@@ -102,16 +103,16 @@ func (x *tx) premiumOfGrant(p policy.Purpose, grantID string, at time.Time) stri
 }
 
 // premiumRefusal returns why no new payment may take a premium.
-func (x *tx) premiumRefusal(premium string) policy.Code {
+func (x *tx) premiumRefusal(premium string) code.Code {
 	f, err := state.Value[FormatRecord](x.Txn, state.KeyMeta, metaPremiums)
 	if err != nil {
 		x.Fail(err)
 	}
 	switch {
 	case !f.Done:
-		return policy.CodeTimeout
+		return code.Timeout
 	case x.isPremiumTaken(premium):
-		return policy.CodePremiumPaid
+		return code.PremiumPaid
 	}
 	return ""
 }
@@ -201,15 +202,15 @@ func (x *tx) handlePremiumUse(now time.Time, peer federation.Region, m *wirepb.P
 }
 
 // admitPeerPremium registers another region's new payment, or returns why it is refused.
-func (x *tx) admitPeerPremium(now time.Time, peer federation.Region, premium, paymentID string) policy.Code {
+func (x *tx) admitPeerPremium(now time.Time, peer federation.Region, premium, paymentID string) code.Code {
 	if _, known := x.Get(registerKey(keyPremiumOf, paymentID)); known {
 		return "" // a new epoch has repeated the message
 	}
 	if premium == "" {
-		return policy.CodeNotFound
+		return code.NotFound
 	}
 	if !x.PairOpen(now, peer) {
-		return policy.CodeRegionPairClosed
+		return code.RegionPairClosed
 	}
 	code := x.premiumRefusal(premium)
 	if code == "" {

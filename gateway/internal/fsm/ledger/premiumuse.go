@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -52,7 +52,7 @@ func (x *tx) localPremium(p *PaymentRecord, created time.Time) string {
 
 // admitPremium refuses a new payment for a premium of this region that is already taken, and binds the payment of a
 // mandate to its attempt.
-func (x *tx) admitPremium(now time.Time, c *CreatePayment, p *PaymentRecord) policy.Code {
+func (x *tx) admitPremium(now time.Time, c *CreatePayment, p *PaymentRecord) code.Code {
 	if x.hasPremiumUse(p) && p.Beneficiary.Region == string(x.Self) {
 		if p.Beneficiary.Number == "" {
 			p.Candidates = nil // a person without a number has no grant, whatever the look-up has offered
@@ -91,21 +91,21 @@ func (x *tx) handlePremiumAnswer(now time.Time, peer federation.Region, m *wirep
 		x.reportLostPremium(peer, m.GetPaymentId())
 		return
 	}
-	switch code := policy.Code(m.GetCode()); {
+	switch errCode := code.Code(m.GetCode()); {
 	case x.premiumStage(p) != stageAsked, x.History.needsSettling(p): // the answer is late or repeated
-	case code == "":
+	case errCode == "":
 		x.setPremiumStage(p.ID, stageCounted)
 		p.Resume(now) // the payers' homes get their full time
 		x.actOnPayment(p, []payment.Effect{{Do: payment.AskHold, Leg: 0}})
-	case code == policy.CodePremiumPaid || code.MayDecline():
-		x.declinePremium(now, p, code)
+	case errCode == code.PremiumPaid || errCode.MayDecline():
+		x.declinePremium(now, p, errCode)
 	default:
-		x.declinePremium(now, p, policy.CodeRegionUnreachable)
+		x.declinePremium(now, p, code.RegionUnreachable)
 	}
 }
 
 // declinePremium declines a payment that the beneficiary's home has not admitted. No payer has been asked.
-func (x *tx) declinePremium(now time.Time, p *PaymentRecord, code policy.Code) {
+func (x *tx) declinePremium(now time.Time, p *PaymentRecord, code code.Code) {
 	p.Candidates = nil
 	// At the payment's own deadline the refusal would make it release a hold that was never requested.
 	if last := p.DecideBy.Add(-time.Microsecond); now.After(last) {

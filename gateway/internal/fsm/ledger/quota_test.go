@@ -3,6 +3,7 @@ package ledger_test
 import (
 	"testing"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -13,7 +14,7 @@ func TestQuotaOfNewYear(t *testing.T) {
 	t.Parallel()
 	f, _ := newGrantPair(t)
 	in := f.regions[beijing].nodes[0].l.InForce()
-	year := policy.Year(f.now)
+	year := date.YearOf(f.now)
 	for of, provisional := range map[int]bool{year: false, year - 1: true} {
 		facts := ledger.Facts{
 			Known: true, Scheme: int(policy.SchemeEmployee), Status: int(policy.StatusNormal),

@@ -8,10 +8,10 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -118,7 +118,7 @@ func (w *world) create() {
 	c.Bill.ID = fmt.Sprintf("bill %d", w.rng.IntN(40))
 	if out := w.apply(at, c); out.Code == "" {
 		w.payments = append(w.payments, out.ID)
-	} else if out.Code != policy.CodeAmountExceedsSelfBorne {
+	} else if out.Code != code.AmountExceedsSelfBorne {
 		w.t.Fatalf("%+v", out)
 	}
 }

@@ -2,9 +2,9 @@ package ledger_test
 
 import (
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -22,7 +22,7 @@ func (w *world) giveBack() {
 		Request: w.request(), PaymentID: id, Amount: 1 + money.Amount(w.rng.Int64N(int64(p.Amount))), Reason: "random",
 	}
 	switch out := w.apply(regionOf(p), c); out.Code {
-	case "", policy.CodeWrongState, policy.CodeRefundExceedsCaptured:
+	case "", code.WrongState, code.RefundExceedsCaptured:
 	default:
 		w.t.Fatalf("%+v", out)
 	}

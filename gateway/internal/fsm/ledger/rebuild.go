@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
@@ -77,9 +78,9 @@ func (x *tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		}
 		g.Status, g.Cause, g.ChangedAt = status, grant.Cause(n.GetEndCause()), x.Now
 		g.Terms.PerPaymentLimit, g.Terms.AnnualLimit = parseLimit(n.GetPerPaymentLimit()), parseLimit(n.GetAnnualLimit())
-		g.Terms.ValidUntil, _ = policy.ParseDate(n.GetValidUntil()) // an empty date means that the grant has no end
+		g.Terms.ValidUntil, _ = date.Parse(n.GetValidUntil()) // an empty date means that the grant has no end
 		var err error
-		g.Terms.ValidFrom, err = policy.ParseDate(n.GetValidFrom())
+		g.Terms.ValidFrom, err = date.Parse(n.GetValidFrom())
 		return g, err
 	})
 	return true

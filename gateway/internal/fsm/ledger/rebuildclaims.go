@@ -5,9 +5,9 @@ package ledger
 
 import (
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -88,7 +88,7 @@ func (x *tx) adoptClaimedHold(id string) *HoldRecord {
 	if h != nil {
 		h.RecoverPlaced(at, a.Amount)
 		h.RecoverEnd(at, hold.Captured, a.Amount, a.Amount)
-		h.CheckedAt, h.Year = at, policy.Year(at)
+		h.CheckedAt, h.Year = at, date.YearOf(at)
 	}
 	return h
 }

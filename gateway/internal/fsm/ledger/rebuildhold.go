@@ -8,6 +8,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -23,7 +25,7 @@ func (h *HoldRecord) IsUnattributed() bool {
 
 // longestDecision is the latest deadline that a payment made at a time can have had.
 func (x *tx) longestDecision(made time.Time) time.Time {
-	if rules, err := x.Rules.At(policy.Day(made)); err == nil {
+	if rules, err := x.Rules.At(date.Of(made)); err == nil {
 		return made.Add(time.Duration(rules.DecideWithinSecondsMax) * time.Second)
 	}
 	return made
@@ -48,7 +50,7 @@ func (x *tx) rebuildHold(source federation.Region, f *HoldFacts) bool {
 	h.StateChanges = addStateChange(h.StateChanges, cmp.Or(h.Placed, x.Now), uint8(h.State))
 	actions := x.endRecoveredHold(source, h, f, end)
 	if h.Year == 0 {
-		h.Year = policy.Year(cmp.Or(h.Placed, x.Now))
+		h.Year = date.YearOf(cmp.Or(h.Placed, x.Now))
 	}
 	if h.Checked && h.CheckedAt.IsZero() {
 		h.CheckedAt = h.Placed
@@ -238,7 +240,7 @@ func (x *tx) rebuildReturn(source federation.Region, f *RefundFacts) bool {
 		x.runReturnActions(x.Now, h, r, r.Request(x.Now, r.Amount))
 		return true
 	}
-	r.RecoverEnd(at, said, policy.Code(f.Code))
+	r.RecoverEnd(at, said, code.Code(f.Code))
 	x.bookReturn(h, r)
 	x.runReturnActions(x.Now, h, r, nil)
 	return true
@@ -296,7 +298,7 @@ func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
 	switch {
 	case h == nil || x.grants.Get(c.GrantID) == nil:
 		return state.Outcome{
-			Code: policy.CodeNotFound, Detail: "This region has no such hold or no such grant. Check both ids.",
+			Code: code.NotFound, Detail: "This region has no such hold or no such grant. Check both ids.",
 			DetailZH: "本统筹区没有该笔冻结或该共济关系，请核对两个编号。",
 		}
 	case !h.IsUnattributed() && h.GrantID == c.GrantID:
@@ -306,12 +308,12 @@ func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
 			"该笔冻结无需指定归属，请查看 gateway alarms list。")
 	case x.isForAnotherPerson(h, x.grants.Get(c.GrantID)):
 		return state.Outcome{
-			Code: policy.CodeIdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
+			Code: code.IdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
 			DetailZH: "该授权的使用人不是这笔支付的患者，请核对授权编号。",
 		}
 	case !x.attribute(h, c.GrantID):
 		return state.Outcome{
-			Code: policy.CodeBalanceInsufficient,
+			Code: code.BalanceInsufficient,
 			Detail: "The payer's account has too little for this hold. If credits were lost, post them and try again. " +
 				"Otherwise have the payment refunded, or collect the money from the payer.",
 			DetailZH: "共济人账户不足以承担该笔冻结，如有入账丢失，请补记后重试；否则请办理退费或向共济人追缴。",

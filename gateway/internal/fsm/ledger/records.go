@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -25,7 +26,7 @@ type PaymentRecord struct {
 	InstKind    string
 	Purpose     policy.Purpose
 	VisitID     string
-	VisitDate   policy.Date
+	VisitDate   date.Date
 	Bill        payment.Bill
 	Ticket      []byte
 	Counted     money.Amount // what stands in the bill's record for this payment

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // ClearingLine is what two regions owe each other for closed days of one month.
 type ClearingLine struct {
 	A, B       federation.Region // A < B
-	Month      policy.Date
+	Month      date.Date
 	Days       uint64 // the lowest bit is the month's first day
 	AToB, BToA money.Amount
 }
@@ -27,7 +27,7 @@ type Transfer struct {
 // Round is one clearing. It is in force when all its parties have signed it, and never changes then.
 type Round struct {
 	ID         string
-	Month      policy.Date // the last one that it may have lines of
+	Month      date.Date // the last one that it may have lines of
 	Organizer  federation.Region
 	At         time.Time
 	Lines      []ClearingLine
@@ -61,7 +61,7 @@ type KeepRound struct {
 
 // waitRecord says how long an organizer has kept this region waiting for rounds that it then dropped.
 type waitRecord struct {
-	Month   policy.Date // of the calendar, in which Waited has accrued
+	Month   date.Date // of the calendar, in which Waited has accrued
 	Waited  time.Duration
 	Pledged time.Time // when this region last signed a round of the organizer
 }
@@ -93,7 +93,7 @@ type RoundHead struct {
 
 // ClearingAsk is a query to a peer. With no field set it asks for Heads and Pledged.
 type ClearingAsk struct {
-	Offer policy.Date // a month, for the Lines that are due up to it
+	Offer date.Date // a month, for the Lines that are due up to it
 	Sign  *Round
 	Drop  string
 	Keep  *Round

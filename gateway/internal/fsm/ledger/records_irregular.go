@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // Irregular is a leg for which the payer's account gave less than was confirmed, or gave money that was not confirmed.
@@ -15,7 +15,7 @@ type Irregular struct {
 	ID        string // of the hold
 	Kind      string
 	Peer      federation.Region // the other region; this one for a payment within the region
-	Day       policy.Date
+	Day       date.Date
 	Amount    money.Amount
 	Refunded  money.Amount
 	End       string // empty while it is open

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // PairMovement is a capture or a refund of one leg. A capture is owed by the payer's home to the payment's origin.
 type PairMovement struct {
 	ID     string       // the hold's id; for a refund followed by / and its number. Core systems know it so too
-	Day    policy.Date  // in which it counts
-	Of     policy.Date  // to which it belongs: a correction if that is before Day
+	Day    date.Date    // in which it counts
+	Of     date.Date    // to which it belongs: a correction if that is before Day
 	Amount money.Amount // 0: there is no such movement
 }
 
@@ -43,7 +43,7 @@ type DaySignature struct {
 // ClosedDay is what two regions agree on. It never changes.
 type ClosedDay struct {
 	A, B     federation.Region // A < B
-	Day      policy.Date
+	Day      date.Date
 	Sum      DaySum
 	ByA, ByB DaySignature
 	Chain    []byte `record:"rare"` // the hash chain of its movements; release 0.2.0 signs days without it
@@ -55,7 +55,7 @@ type DayRevision struct{ Removals int }
 // PairDay is how a day stands with a peer, or with the core system if Peer is the region itself.
 type PairDay struct {
 	Peer        federation.Region
-	Day         policy.Date
+	Day         date.Date
 	Moved       bool      // it has had a movement here
 	Compared    time.Time // when the present result was found; zero: never
 	Differences int
@@ -78,7 +78,7 @@ type DayDifference struct {
 // ReportDay stores the result of a comparison, and is its record.
 type ReportDay struct {
 	Peer        federation.Region
-	Day         policy.Date
+	Day         date.Date
 	Found       int
 	Differences []DayDifference // the first ones
 }
@@ -112,7 +112,7 @@ type RangeDigest struct {
 
 // DayAsk is a query to the peer about a day. A range is the beginning of places, in hexadecimal digits.
 type DayAsk struct {
-	Day   policy.Date
+	Day   date.Date
 	Split []string       // ranges, for the digests of their 16 parts
 	List  []string       // ranges, for their movements
 	Sides []MovementSide // the asker's, for those of the peer

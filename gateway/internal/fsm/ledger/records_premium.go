@@ -5,6 +5,8 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -39,7 +41,7 @@ type PremiumResult struct {
 	Year      int
 	Status    string
 	Amount    money.Amount
-	Code      policy.Code
+	Code      code.Code
 	PaymentID string
 	At        time.Time
 }
@@ -61,7 +63,7 @@ type MandateNoticeRecord struct {
 	// What was reported to the payer's home last.
 	Year   int
 	Status string
-	Code   policy.Code
+	Code   code.Code
 }
 
 // PremiumState is where the premium of one person, purpose and year stands, at the beneficiary's home. The numbers
@@ -105,7 +107,7 @@ type PremiumRecord struct {
 	Person     string       // number
 	Amount     money.Amount // of the attempt: as the rules were when it began
 	State      PremiumState
-	Code       policy.Code // why it waits, was skipped, or failed
+	Code       code.Code // why it waits, was skipped, or failed
 	Attempt    int
 	PaymentID  string // of the newest attempt that came so far
 	Registered bool   // the core, or the Book's region itself, has it as paid
@@ -133,11 +135,11 @@ func (p *PremiumRecord) canRetry() bool {
 
 // SeasonRecord is how far the collection of one purpose has come.
 type SeasonRecord struct {
-	Year    int         // the premium's
-	Day     policy.Date // the newest day of the season on which the persons were gone through
-	After   string      // the pass goes on behind this key
-	Done    bool        // the pass of Day has come to its end
-	Closing bool        // the season is over, and what was not paid is being closed
+	Year    int       // the premium's
+	Day     date.Date // the newest day of the season on which the persons were gone through
+	After   string    // the pass goes on behind this key
+	Done    bool      // the pass of Day has come to its end
+	Closing bool      // the season is over, and what was not paid is being closed
 	Closed  bool
 	// How many premiums of the year there are in each kind of state.
 	Open, Waiting, Paid, Skipped, Failed int

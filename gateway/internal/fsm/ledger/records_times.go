@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -50,7 +50,7 @@ func leaderKey(at time.Time) []byte {
 // recordLeader records who leads, and deletes the oldest such record beyond leadersMax.
 func (x *tx) recordLeader(now time.Time, c *LeaderNote) state.Outcome {
 	if c.Node == "" || len(c.Node) > textMax {
-		return state.Refuse(policy.CodeInvalidRequest)
+		return state.Refuse(code.InvalidRequest)
 	}
 	if known := state.Keys(x.Txn, []byte{state.KeyArchive, 'l'}, "", leadersMax); len(known) == leadersMax {
 		x.Delete(state.Key(state.KeyArchive, known[0]))

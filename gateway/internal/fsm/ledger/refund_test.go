@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -92,14 +93,14 @@ func TestRefundLastUsedFirst(t *testing.T) {
 	f.wantAccount(f.daughter, "1000.00", "0.00")
 	f.wantAccount(f.son, "90.00", "0.00")
 	f.wantBack(p, "90.00", "110.00")
-	out := f.refuses(shanghai, f.refundCommand(p, "110.01"), policy.CodeRefundExceedsCaptured)
+	out := f.refuses(shanghai, f.refundCommand(p, "110.01"), code.RefundExceedsCaptured)
 	if out.Field != "/amount" {
 		t.Errorf("%+v", out)
 	}
 	f.refunds(p, "110.00")
 	f.wantAccount(f.son, "200.00", "0.00")
 	f.wantBack(p, "200.00", "0.00")
-	f.refuses(shanghai, f.refundCommand(p, "0.01"), policy.CodeRefundExceedsCaptured)
+	f.refuses(shanghai, f.refundCommand(p, "0.01"), code.RefundExceedsCaptured)
 	if p = f.payment(p.ID); p.CashDue() != 0 || p.State != payment.Captured || p.Refunds != 3 {
 		t.Errorf("%s due, %s, %d refunds", p.CashDue(), p.State, p.Refunds)
 	}
@@ -122,7 +123,7 @@ func TestRefundIsIdempotent(t *testing.T) {
 	}
 	other := *c
 	other.Request.Digest = hash([]byte("other"))
-	f.refuses(shanghai, &other, policy.CodeConflict)
+	f.refuses(shanghai, &other, code.Conflict)
 	f.flow()
 	for range 3 {
 		for _, l := range f.refund(id).Legs {
@@ -151,20 +152,20 @@ func TestRefundNeedsACapture(t *testing.T) {
 	t.Parallel()
 	f := family(t)
 	p := f.pays(shanghai, f.mother, "200.00")
-	f.refuses(shanghai, f.refundCommand(p, "1.00"), policy.CodeWrongState)
+	f.refuses(shanghai, f.refundCommand(p, "1.00"), code.WrongState)
 	f.confirms(p, "200.00")
-	f.refuses(shanghai, f.refundCommand(p, "1.00"), policy.CodeWrongState) // capturing
+	f.refuses(shanghai, f.refundCommand(p, "1.00"), code.WrongState) // capturing
 	f.flow()
 	zero := f.refundCommand(p, "1.00")
 	zero.Amount = 0
-	f.refuses(shanghai, zero, policy.CodeInvalidAmount)
+	f.refuses(shanghai, zero, code.InvalidAmount)
 	unknown := f.refundCommand(p, "1.00")
 	unknown.PaymentID = "p-310000-none"
-	f.refuses(shanghai, unknown, policy.CodeNotFound)
+	f.refuses(shanghai, unknown, code.NotFound)
 	other := f.pays(shanghai, f.mother, "10.00")
 	f.cancels(other)
 	f.flow()
-	f.refuses(shanghai, f.refundCommand(other, "1.00"), policy.CodeWrongState)
+	f.refuses(shanghai, f.refundCommand(other, "1.00"), code.WrongState)
 }
 
 // TestRequestedCounts: what is under way counts against what is left, and no longer when it has failed; the home
@@ -176,7 +177,7 @@ func TestRequestedCounts(t *testing.T) {
 	f.cut(shanghai, beijing)
 	id := f.refunds(p, "150.00")
 	f.wantRefund(id, "requested 150.00; 310000 done 80.00; 110000 requested 70.00")
-	f.refuses(shanghai, f.refundCommand(p, "50.01"), policy.CodeRefundExceedsCaptured)
+	f.refuses(shanghai, f.refundCommand(p, "50.01"), code.RefundExceedsCaptured)
 	f.pass(refund.ResendFirst)
 	f.wantRefund(id, "requested 150.00; 310000 done 80.00; 110000 requested 70.00 region_unreachable")
 	f.wantBack(p, "80.00", "120.00") // what is requested is not back
@@ -222,11 +223,11 @@ func TestClosedAccount(t *testing.T) {
 	f.setStanding(f.son, policy.SchemeEmployee, policy.StatusTerminated)
 	id := f.refunds(p, "200.00")
 	f.wantRefund(id, "failed 200.00; 310000 done 80.00; 110000 failed 120.00 account_closed")
-	if r := f.refund(id); r.Code() != policy.CodeAccountClosed || r.ReturnedAmount() != 8000 {
+	if r := f.refund(id); r.Code() != code.AccountClosed || r.ReturnedAmount() != 8000 {
 		t.Errorf("%s, %s back", r.Code(), r.ReturnedAmount())
 	}
 	f.wantBack(p, "80.00", "120.00")
-	f.refuses(shanghai, f.refundCommand(p, "120.01"), policy.CodeRefundExceedsCaptured)
+	f.refuses(shanghai, f.refundCommand(p, "120.01"), code.RefundExceedsCaptured)
 	f.setStanding(f.son, policy.SchemeEmployee, policy.StatusNormal)
 	id = f.refunds(p, "120.00")
 	f.wantRefund(id, "done 120.00; 110000 done 120.00")
@@ -279,7 +280,7 @@ func TestRefundsAreBounded(t *testing.T) {
 		f.must(shanghai, f.refundCommand(p, "0.01"))
 	}
 	f.flow()
-	f.refuses(shanghai, f.refundCommand(p, "0.01"), policy.CodeWrongState)
+	f.refuses(shanghai, f.refundCommand(p, "0.01"), code.WrongState)
 	f.wantBack(p, "2.56", "197.44")
 }
 

@@ -7,6 +7,8 @@ import (
 	"pgregory.net/rapid"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -100,23 +102,23 @@ func TestReserveRefused(t *testing.T) {
 		virtual(limit)(&terms)
 		return f.grantCommand(payer, mother, terms)
 	}
-	f.refuses(beijing, asks(son, 60001), policy.CodeAnnualQuota)
-	f.refuses(beijing, asks(poor, 5001), policy.CodeBalanceInsufficient)
-	f.refuses(fuzhou, asks(keeps, 50001), policy.CodeRetainedFloor)
+	f.refuses(beijing, asks(son, 60001), code.AnnualQuota)
+	f.refuses(beijing, asks(poor, 5001), code.BalanceInsufficient)
+	f.refuses(fuzhou, asks(keeps, 50001), code.RetainedFloor)
 	f.must(beijing, asks(son, 60000))
 	f.must(beijing, asks(poor, 5000))
 	f.must(fuzhou, asks(keeps, 50000))
 
 	outside := asks(someone{"110101199003070011", "Out", shanghai}, 100)
 	outside.PayerFacts = new(employee(20000, 20000))
-	f.refuses(shanghai, outside, policy.CodeNotSupported)
+	f.refuses(shanghai, outside, code.NotSupported)
 	f.must(shanghai, &ledger.Upgrade{Format: ledger.FormatNotices})
-	f.refuses(shanghai, outside, policy.CodeNotSupported) // as the programs of that format do
+	f.refuses(shanghai, outside, code.NotSupported) // as the programs of that format do
 	f.must(shanghai, &ledger.Upgrade{Format: ledger.FormatCovers})
 	f.must(shanghai, outside)
 	second := f.grantCommand(someone{"110101199003070011", "Out", shanghai}, son, outside.Terms)
 	second.PayerFacts = new(employee(199, 20000)) // the core does not hold the first limit yet
-	f.refuses(shanghai, second, policy.CodeBalanceInsufficient)
+	f.refuses(shanghai, second, code.BalanceInsufficient)
 }
 
 // TestReserveEnds: whatever ends the grant gives the rest back at once; a suspended grant keeps it.
@@ -136,7 +138,7 @@ func TestReserveEnds(t *testing.T) {
 			f.pays(shanghai, f.mother, "1.00")
 		},
 		"last day over": func(f *fed, id string) {
-			until := policy.Day(f.now).AddDays(2)
+			until := date.Of(f.now).AddDays(2)
 			f.must(beijing, ledger.NewChangeGrant(f.request(), id, grant.Patch{ValidUntil: &until}))
 			f.now = until.AddDays(1).Start().Add(-time.Second)
 			f.pass(0)
@@ -277,7 +279,7 @@ func (f *fed) sumsUp(t *rapid.T, ids []string) {
 		quota += h.UsedAmount()
 		return true
 	})
-	used, failed := v.UsedYear(no, policy.Year(f.now))
+	used, failed := v.UsedYear(no, date.YearOf(f.now))
 	if err != nil || failed != nil || account.Held != held || account.Balance != 100000-captured || used != quota {
 		t.Fatalf("the Book has %s with %s held; %s captured and %s held are known, %s of %s count (%v, %v)",
 			account.Balance, account.Held, captured, held, used, quota, err, failed)

@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -107,8 +108,8 @@ func (x *tx) fitsPlatform(paymentID, platform string) bool {
 }
 
 // MayBeRetry reports whether a request for a visit can have been made before the last recovery began.
-func (h History) MayBeRetry(visit policy.Date) bool {
-	return h.InRecovery() || !h.Began.IsZero() && visit <= policy.Day(h.Began)
+func (h History) MayBeRetry(visit date.Date) bool {
+	return h.InRecovery() || !h.Began.IsZero() && visit <= date.Of(h.Began)
 }
 
 // FindLostPayment returns the recovered payment whose tag has the same platform and request id as a new id, or nil.
@@ -132,7 +133,7 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 		return x.adoptPayment(now, c, p), true
 	}
 	if x.mayBePaid(c.PaymentID, c.Offers) {
-		return state.Refuse(policy.CodeRegionRecovering), true
+		return state.Refuse(code.RegionRecovering), true
 	}
 	visits := []string{c.VisitID, unknownUntagged}
 	if c.Purpose.Premium() {
@@ -142,7 +143,7 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 		visits = append(visits, unknownTagged+o.GrantID)
 	}
 	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) {
-		return state.Refuse(policy.CodePossibleDuplicate), true
+		return state.Refuse(code.PossibleDuplicate), true
 	}
 	return state.Outcome{}, false
 }
@@ -165,10 +166,10 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	if tagOf(p.ID) != tagOf(c.PaymentID) || c.Amount < p.Confirmed ||
 		p.Purpose != "" && (p.Institution != c.Institution || p.VisitID != c.VisitID) ||
 		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
-		return state.Refuse(policy.CodeConflict)
+		return state.Refuse(code.Conflict)
 	}
 	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().IsSuspect(&x.History, p.ID) {
-		return state.Refuse(policy.CodeRegionRecovering)
+		return state.Refuse(code.RegionRecovering)
 	}
 	x.Delete(lostKey(p))
 	if p.Request.Platform != c.Request.Platform {
@@ -255,9 +256,9 @@ func (x *tx) blockDuplicate(r Request, id string, amount money.Amount) bool {
 
 // checkRefundRetry returns why a refund cannot be made now. A refund has no tag, so one that resembles a recovered
 // refund needs operators.
-func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) policy.Code {
+func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) code.Code {
 	if x.hasUnsettledLeg(p) && p.Created.Before(x.History.Began) {
-		return policy.CodeRegionRecovering
+		return code.RegionRecovering
 	}
 	if p.Recovery == nil || c.Amount > p.CapturedSum()-p.RefundedSum() {
 		return ""
@@ -267,7 +268,7 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) policy.Code {
 		if r != nil && r.Request.ID == "" && r.failedSum() < r.Amount &&
 			(r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)) &&
 			x.blockDuplicate(c.Request, r.ID, r.Amount) {
-			return policy.CodePossibleDuplicate
+			return code.PossibleDuplicate
 		}
 	}
 	return ""

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -100,7 +100,7 @@ func TestReturnWaits(t *testing.T) {
 	if n := alarms[ledger.AlarmRefundWaits+" "+id]; n != 2 || len(alarms) != 1 {
 		t.Errorf("alarms: %v", alarms)
 	}
-	f.refuses(shanghai, f.refundCommand(p, "40.01"), policy.CodeRefundExceedsCaptured)
+	f.refuses(shanghai, f.refundCommand(p, "40.01"), code.RefundExceedsCaptured)
 	f.back(id, refund.CallRefund, "", false)
 	f.wantRefund(id, "done 60.00; 110000 done 60.00")
 }

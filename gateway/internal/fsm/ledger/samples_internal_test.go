@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
@@ -79,7 +81,7 @@ func sampleVerdict() *Verdict {
 			Terms:    policy.Terms{Share: 6000, Floor: 10, VisitLimit: 11, CarriedOver: true},
 			Reserved: true, QuotaCounted: true,
 		},
-		Given: 12, LimitedBy: policy.CodeVisitLimit,
+		Given: 12, LimitedBy: code.VisitLimit,
 	}
 	for i := range v.Limits {
 		v.Limits[i] = LimitAllowance{true, money.Amount(20 + i)}
@@ -137,7 +139,7 @@ func sampleCommands() []state.Command {
 			sampleBundle(), sampleTerms(),
 		},
 		NewChangeGrant(sampleRequest(), "g-1", grant.Patch{
-			ValidFrom: new(policy.Date(20_002)), ValidUntil: new(policy.Date(20_003)), PerPaymentLimit: new(money.Amount(400)),
+			ValidFrom: new(date.Date(20_002)), ValidUntil: new(date.Date(20_003)), PerPaymentLimit: new(money.Amount(400)),
 			AnnualLimit: new(money.Amount(500)), Status: new(grant.StatusSuspended),
 		}),
 		&RevokeGrant{sampleRequest(), "g-1"},
@@ -202,11 +204,11 @@ func samplePayment() payment.Payment {
 		Candidates: []payment.Candidate{{GrantID: "g-3", Region: "350100"}},
 		Legs: []payment.Leg{{
 			HoldID: "h-1-1", GrantID: "g-1", Region: "110000", State: payment.LegCaptured, Asked: 200, Amount: 180, Share: 150,
-			Captured: 140, LimitedBy: policy.CodeVisitLimit, Payer: "payer", PayerName: "name", GivenUp: true, Claim: true,
+			Captured: 140, LimitedBy: code.VisitLimit, Payer: "payer", PayerName: "name", GivenUp: true, Claim: true,
 			Deadline: sampleTime(4), Resend: sampleTime(5), Wait: time.Second, Refunded: 50, Refunding: 60,
 			Earlier: true, Unsecured: true,
 		}},
-		Declines:   []payment.Decline{{GrantID: "g-2", Region: "310000", Code: policy.CodeNotFound}},
+		Declines:   []payment.Decline{{GrantID: "g-2", Region: "310000", Code: code.NotFound}},
 		CompleteBy: sampleTime(6), Lapsed: true,
 	}
 }
@@ -214,7 +216,7 @@ func samplePayment() payment.Payment {
 func sampleHold() hold.Hold {
 	return hold.Hold{
 		ID: "h-1-1", PaymentID: "p-1", Origin: "310000", GrantID: "g-1", State: hold.Captured, Asked: 200, Amount: 180,
-		Take: 150, Captured: 140, LimitedBy: policy.CodeAnnualQuota, Code: policy.CodeNotFound, Act: "act",
+		Take: 150, Captured: 140, LimitedBy: code.AnnualQuota, Code: code.NotFound, Act: "act",
 		DecideBy: sampleTime(1), Placed: sampleTime(2), Ended: sampleTime(3), Checked: true, Forced: []string{"li", "wang"},
 		ByForce: true, Wait: time.Second, WakeAt: sampleTime(4), Refunded: 50, Refunding: 60,
 	}
@@ -225,7 +227,7 @@ func sampleRefund() refund.Refund {
 		ID: "r-1-1", PaymentID: "p-1", Amount: 90, Reason: "reason", Created: sampleTime(1), Alarmed: true,
 		Legs: []refund.Leg{{
 			HoldID: "h-1-1", GrantID: "g-1", Region: "110000", Amount: 90, State: refund.Failed,
-			Code: policy.CodeAccountClosed, Resend: sampleTime(2), Wait: time.Second,
+			Code: code.AccountClosed, Resend: sampleTime(2), Wait: time.Second,
 		}},
 	}
 }
@@ -316,7 +318,7 @@ func sampleRecords() []sample {
 		of("return", ReturnRecord{
 			refund.Return{
 				RefundID: "r-1-1", HoldID: "h-1-1", Origin: "310000", Amount: 50, State: refund.ReturnVoiding,
-				Code: policy.CodeCoreUnavailable, Refusal: policy.CodeAccountClosed, Asked: sampleTime(1), Ended: sampleTime(2),
+				Code: code.CoreUnavailable, Refusal: code.AccountClosed, Asked: sampleTime(1), Ended: sampleTime(2),
 				Alarmed: true, Wait: time.Second, WakeAt: sampleTime(3),
 			},
 			50, 60, sampleTime(4),
@@ -328,7 +330,7 @@ func sampleRecords() []sample {
 		of("nonce", access.NonceRecord{Key: "k-1", Attempt: 9}),
 		of("order", orderRecord{[]string{"g-1", "g-2"}}),
 		of("outcome", state.Outcome{
-			Code: policy.CodeConflict, Replay: true, ID: "p-1", Field: "/amount", Detail: "detail",
+			Code: code.Conflict, Replay: true, ID: "p-1", Field: "/amount", Detail: "detail",
 			DetailZH: "说明", Parts: []state.Part{{Refused: "balance", Replay: true, Moved: 7}},
 		}),
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 )
 
@@ -24,7 +25,7 @@ const (
 func NextSeasonStep(rules policy.RuleBook, p policy.Purpose, s *SeasonRecord, now time.Time) (policy.Premium,
 	SeasonStep,
 ) {
-	day := policy.Day(now)
+	day := date.Of(now)
 	inForce, err := rules.At(day)
 	if err != nil {
 		return policy.Premium{}, SeasonIdle
@@ -44,7 +45,7 @@ func NextSeasonStep(rules policy.RuleBook, p policy.Purpose, s *SeasonRecord, no
 }
 
 // premiumYear is the year that a premium collected now is for: the next one.
-func premiumYear(now time.Time) int { return policy.Year(now) + 1 }
+func premiumYear(now time.Time) int { return date.YearOf(now) + 1 }
 
 // defaultSeasonFrom is 1 September, on which the insured year changes if the rules have no season.
 const defaultSeasonFrom = 901
@@ -53,7 +54,7 @@ const defaultSeasonFrom = 901
 // of the latest season that has begun, so a late payment in spring does not use up the coming season's premium. A
 // purpose without a season follows the resident premium's season, or else defaultSeasonFrom.
 func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
-	day := policy.Day(at)
+	day := date.Of(at)
 	inForce, err := rules.At(day)
 	if err != nil {
 		return premiumYear(at)
@@ -63,7 +64,7 @@ func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 		premium, _ = inForce.Premium(policy.PurposeResidentPremium)
 	}
 	if day.MonthDay() < cmp.Or(premium.SeasonFrom, defaultSeasonFrom) {
-		return policy.Year(at)
+		return date.YearOf(at)
 	}
 	return premiumYear(at)
 }
@@ -73,7 +74,7 @@ func (s *SeasonRecord) beginPass(now time.Time) {
 	if year := premiumYear(now); s.Year != year {
 		*s = SeasonRecord{Year: year}
 	}
-	day := policy.Day(now)
+	day := date.Of(now)
 	if s.Day != day || s.Closing || s.Closed { // the rules may have reopened a season
 		s.Day, s.After, s.Done = day, "", false
 		s.Closing, s.Closed = false, false

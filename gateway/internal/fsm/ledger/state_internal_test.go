@@ -9,9 +9,9 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/state"
@@ -70,7 +70,7 @@ func newPayment(n int, within time.Duration, offers ...Offer) *CreatePayment {
 	id := fmt.Sprintf("p-310000-%04d", n)
 	return &CreatePayment{
 		Request: Request{Platform: "p", ID: id}, PaymentID: id, Institution: "H", Bill: payment.Bill{ID: id, SelfBorne: 100},
-		VisitID: "v", VisitDate: policy.Day(testStart), Amount: 100, DecideWithin: within, Offers: offers,
+		VisitID: "v", VisitDate: date.Of(testStart), Amount: 100, DecideWithin: within, Offers: offers,
 	}
 }
 

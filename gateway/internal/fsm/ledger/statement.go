@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -107,7 +107,7 @@ const scanMax = 20_000
 type StatementQuery struct {
 	Account  string
 	Grants   map[string]bool // only those under these; nil: all
-	From, To policy.Date     // Beijing days, both inclusive
+	From, To date.Date       // Beijing days, both inclusive
 	After    string          // behind this key; empty: from the beginning
 	Limit    int
 }

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -21,7 +21,7 @@ func (f *fed) statement(s someone, limit int) string {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	day := policy.Day(f.now)
+	day := date.Of(f.now)
 	q := ledger.StatementQuery{Account: no, From: day.AddDays(-30), To: day, Limit: limit}
 	var out []string
 	for range 100 {

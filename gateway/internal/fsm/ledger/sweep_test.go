@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -20,7 +22,7 @@ func (f *fed) page(at federation.Region, gone ...string) *ledger.SweepGrants {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	s = s.PassOf(policy.Day(f.now))
+	s = s.PassOf(date.Of(f.now))
 	p, err := f.view(at).SweepPage(s, f.now)
 	if err != nil {
 		f.t.Fatal(err)
@@ -65,19 +67,19 @@ func TestSweep(t *testing.T) {
 	first := f.page(beijing, payer)
 	f.must(beijing, first)
 	f.wantGrant(id, grant.StatusActive, "") // the Book says otherwise
-	f.refuses(beijing, first, policy.CodeWrongState)
+	f.refuses(beijing, first, code.WrongState)
 	last := f.page(beijing)
 	f.must(beijing, last)
 	s, err := f.view(beijing).Sweep()
-	if err != nil || s.Side != 0 || s.Finished != policy.Day(f.now) || s.Seen != 1 || !s.FinishedAt.Equal(f.now) {
+	if err != nil || s.Side != 0 || s.Finished != date.Of(f.now) || s.Seen != 1 || !s.FinishedAt.Equal(f.now) {
 		t.Fatalf("%+v, %v", s, err)
 	}
-	f.refuses(beijing, f.page(beijing), policy.CodeWrongState) // this day is done
-	f.refuses(beijing, last, policy.CodeWrongState)
+	f.refuses(beijing, f.page(beijing), code.WrongState) // this day is done
+	f.refuses(beijing, last, code.WrongState)
 
 	f.setStanding(f.son, policy.SchemeEmployee, policy.StatusTerminated)
 	f.pass(24 * time.Hour)
-	f.refuses(beijing, first, policy.CodeWrongState)
+	f.refuses(beijing, first, code.WrongState)
 	f.sweeps(beijing, payer)
 	f.flow()
 	f.wantGrant(id, grant.StatusEnded, grant.CausePayerInsurance)
@@ -97,7 +99,7 @@ func TestSweepOfBeneficiaries(t *testing.T) {
 	f.sweeps(fuzhou, f.number(fuzhou, f.mother), f.number(fuzhou, aunt))
 	f.flow()
 	f.wantGrant(id, grant.StatusEnded, grant.CauseBeneficiaryInsurance)
-	if rec := f.indexRecord(short); !rec.Over || rec.Entry.EffectiveStatus(policy.Day(f.now)) != grant.StatusEnded {
+	if rec := f.indexRecord(short); !rec.Over || rec.Entry.EffectiveStatus(date.Of(f.now)) != grant.StatusEnded {
 		t.Errorf("%+v", rec)
 	}
 	if n := f.sweepsLeft(fuzhou); n != 0 {
@@ -135,7 +137,7 @@ func TestSweepPages(t *testing.T) {
 		t.Errorf("%d pages were left", n)
 	}
 	s, err := f.view(fuzhou).Sweep()
-	if err != nil || s.Seen != others+1 || s.Finished != policy.Day(f.now.AddDate(0, 0, -1)) {
+	if err != nil || s.Seen != others+1 || s.Finished != date.Of(f.now.AddDate(0, 0, -1)) {
 		t.Errorf("%+v, %v", s, err)
 	}
 	f.sweeps(fuzhou) // and the day itself

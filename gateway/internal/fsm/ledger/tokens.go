@@ -7,7 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -15,7 +15,7 @@ import (
 // CodeStaleKeys answers a command whose persons were tokened or sealed under keys that are not in force when it is
 // applied. Nothing has happened, and whoever proposed it makes it again with the present keys. The API never shows this
 // code.
-const CodeStaleKeys policy.Code = "stale_keys"
+const CodeStaleKeys code.Code = "stale_keys"
 
 // ErrStaleKeys: tokens were made under other keys than the state has in force. The caller makes them again.
 var ErrStaleKeys = errors.New("ledger: tokens of keys that are not in force")

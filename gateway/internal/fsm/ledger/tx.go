@@ -8,6 +8,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
@@ -127,7 +128,7 @@ func (x *tx) applyCommand(now time.Time, c state.Command) state.Outcome {
 		return state.Refuse(CodeStaleKeys)
 	}
 	if x.isHeldBack(c) {
-		return state.Refuse(policy.CodeRegionRecovering)
+		return state.Refuse(code.RegionRecovering)
 	}
 	return commands.Apply(x, now, c)
 }

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/support/record"
@@ -10,9 +12,9 @@ import (
 // so that the decision can be explained after rules and limits have changed. It has numbers only, since it is kept in
 // memory with the hold; texts are made when it is shown. It is never changed.
 type Verdict struct {
-	Rules       policy.Date // the day from which the version that decided holds; with it the hold is finished, too
-	Scheme      int         // of the payer, as the core said
-	Status      int         // of the payer's insurance
+	Rules       date.Date // the day from which the version that decided holds; with it the hold is finished, too
+	Scheme      int       // of the payer, as the core said
+	Status      int       // of the payer's insurance
 	GrantUsable bool
 	PairOpen    bool
 	Provisional bool // Ask.Opening is not published yet
@@ -21,7 +23,7 @@ type Verdict struct {
 	LimitFacts policy.LimitFacts
 	// Given is what the rules allowed, before the core system answered.
 	Given     money.Amount
-	LimitedBy policy.Code // the limit that decided, "" if none
+	LimitedBy code.Code // the limit that decided, "" if none
 	Limits    [policy.LimitCount]LimitAllowance
 }
 

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
@@ -15,7 +17,7 @@ import (
 )
 
 // beijingRules are Beijing's with a change, from a day.
-func beijingRules(t *testing.T, from policy.Date, change func(r *policy.Rules)) policy.Rules {
+func beijingRules(t *testing.T, from date.Date, change func(r *policy.Rules)) policy.Rules {
 	t.Helper()
 	r, err := rulebook.LoadBuiltIn(string(beijing))
 	if err != nil {
@@ -48,7 +50,7 @@ func TestVerdict(t *testing.T) {
 			UsedVisit: v.LimitFacts.UsedVisit, UsedGrant: 120_00, PaymentLimit: 200_00, GrantAnnualLimit: 1000_00,
 			Terms: policy.Terms{Share: 6000},
 		},
-		Given: 200_00, LimitedBy: policy.CodePaymentLimit,
+		Given: 200_00, LimitedBy: code.PaymentLimit,
 		Limits: [policy.LimitCount]ledger.LimitAllowance{
 			{InForce: true, Amount: 3880_00},
 			{InForce: true, Amount: 2450_40 - 120_00},
@@ -62,7 +64,7 @@ func TestVerdict(t *testing.T) {
 		t.Errorf("\n got %+v\nwant %+v", *v, want)
 	}
 
-	today := policy.Day(f.now)
+	today := date.Of(f.now)
 	f.rules(beijingRules(t, today, func(r *policy.Rules) {
 		r.AnnualShare, r.RetainedFloor, r.Purposes = 1, 3_900_00, []policy.Purpose{"drug"}
 	}))
@@ -108,11 +110,11 @@ func TestVerdictIsCompact(t *testing.T) {
 func TestRulesHistory(t *testing.T) {
 	t.Parallel()
 	f := family(t)
-	set := func(day policy.Date, floor string) *ledger.SetRules {
+	set := func(day date.Date, floor string) *ledger.SetRules {
 		return setRules(t, func(r *policy.Rules) { r.EffectiveFrom, r.RetainedFloor = day, yuan(t, floor) })
 	}
-	today := policy.Day(f.now)
-	out := f.refuses(beijing, set(today.AddDays(-1), "1.00"), policy.CodeInvalidRequest)
+	today := date.Of(f.now)
+	out := f.refuses(beijing, set(today.AddDays(-1), "1.00"), code.InvalidRequest)
 	if out.Field != "/effective_from" || out.DetailZH == "" {
 		t.Errorf("the refusal says %+v", out)
 	}
@@ -146,11 +148,11 @@ func TestRulesHistory(t *testing.T) {
 	if n := len(versions()); n != 3 {
 		t.Errorf("%d versions", n)
 	}
-	f.refuses(beijing, &ledger.WithdrawRules{From: today}, policy.CodeWrongState)
-	f.refuses(beijing, &ledger.WithdrawRules{From: today.AddDays(2)}, policy.CodeNotFound)
-	f.refuses(beijing, &ledger.WithdrawRules{}, policy.CodeNotFound)
+	f.refuses(beijing, &ledger.WithdrawRules{From: today}, code.WrongState)
+	f.refuses(beijing, &ledger.WithdrawRules{From: today.AddDays(2)}, code.NotFound)
+	f.refuses(beijing, &ledger.WithdrawRules{}, code.NotFound)
 	f.must(beijing, &ledger.WithdrawRules{From: today.AddDays(3)})
-	f.refuses(beijing, &ledger.WithdrawRules{From: today.AddDays(3)}, policy.CodeNotFound)
+	f.refuses(beijing, &ledger.WithdrawRules{From: today.AddDays(3)}, code.NotFound)
 	if v := versions(); len(v) != 2 || v[1].RetainedFloor.String() != "20.00" {
 		t.Errorf("%d versions are left", len(v))
 	}
@@ -166,7 +168,7 @@ func TestRulesHistory(t *testing.T) {
 func TestScopesAndPairs(t *testing.T) {
 	t.Parallel()
 	f, _, mother := couple(t, "110000", employee(400000, 408400), nil)
-	today := policy.Day(f.now)
+	today := date.Of(f.now)
 	f.rules(beijingRules(t, today, func(r *policy.Rules) {
 		r.ScopePurposes = []policy.ScopePurposes{{Scope: policy.ScopeCrossProvince, Purposes: []policy.Purpose{"drug"}}}
 	}))
@@ -187,7 +189,7 @@ func TestScopesAndPairs(t *testing.T) {
 func TestCarriedOverOnly(t *testing.T) {
 	t.Parallel()
 	f := withCore(t)
-	f.rules(beijingRules(t, policy.Day(f.now), func(r *policy.Rules) { r.AnnualShare, r.CarriedOver = 10_000, true }))
+	f.rules(beijingRules(t, date.Of(f.now), func(r *policy.Rules) { r.AnnualShare, r.CarriedOver = 10_000, true }))
 	p, l := f.asks("150.00")
 	f.answers(l, hold.CallPerson, func(c *ledger.CoreResult) {
 		facts(200_00, 0)(c) // 300.00 at the opening, 80.00 came in, 180.00 was spent by the payer

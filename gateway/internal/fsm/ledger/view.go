@@ -11,6 +11,8 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -238,8 +240,8 @@ type QuoteRequest struct {
 // QuoteResult is what would be held.
 type QuoteResult struct {
 	Amount    money.Amount
-	LimitedBy policy.Code
-	Code      policy.Code
+	LimitedBy code.Code
+	Code      code.Code
 	Payer     string // masked
 	PayerName string // masked
 }
@@ -251,23 +253,23 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		return QuoteResult{}, err
 	}
 	if g == nil {
-		return QuoteResult{Code: policy.CodeNotFound}, nil
+		return QuoteResult{Code: code.NotFound}, nil
 	}
 	who, err := v.FindPerson(w.Beneficiary)
 	if err != nil {
 		return QuoteResult{}, err
 	}
 	if who.No == "" || who.No != string(g.Beneficiary) {
-		return QuoteResult{Code: policy.CodeNotFound}, nil
+		return QuoteResult{Code: code.NotFound}, nil
 	}
 	payer, err := v.Person(string(g.Payer))
 	if err != nil || payer == nil {
-		return QuoteResult{Code: policy.CodeNotFound}, err
+		return QuoteResult{Code: code.NotFound}, err
 	}
 	h := &HoldRecord{
 		Hold:    hold.Hold{Origin: string(w.Origin), GrantID: w.GrantID, Asked: w.Amount, State: hold.Requested},
 		Account: string(g.Payer), Purpose: w.Purpose, Institution: w.Institution, VisitID: w.VisitID,
-		Year: policy.Year(now), InCore: v.book == nil,
+		Year: date.YearOf(now), InCore: v.book == nil,
 	}
 	if facts == nil {
 		f, _, err := v.Account(h.Account)
@@ -277,7 +279,7 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		facts = &f
 	}
 	if !facts.Known {
-		return QuoteResult{Code: policy.CodeNotFound}, nil
+		return QuoteResult{Code: code.NotFound}, nil
 	}
 	mandates, failed := v.Mandates(g.ID)
 	g = limitGrant(mandates, g, w.Purpose)

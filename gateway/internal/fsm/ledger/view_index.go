@@ -5,9 +5,9 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -34,7 +34,7 @@ func (v View) Index(no string) ([]IndexRecord, error) {
 
 // UsableGrants lists the first grantsMax grants that a payment on a Beijing day looks at, in the order of use. Grants
 // that are to be ignored do not count, so that they never crowd out those that can be used.
-func (v View) UsableGrants(no string, day policy.Date) ([]IndexRecord, error) {
+func (v View) UsableGrants(no string, day date.Date) ([]IndexRecord, error) {
 	listed, err := v.Order(no)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func arrangeGrants(listed []string, recs []IndexRecord) []IndexRecord {
 func (v View) HasGrantsToEnd(no string, now time.Time) (bool, error) {
 	found := false
 	err := state.Each(v.State, state.Key(state.KeyIndex, state.JoinKey(no)), func(rec *IndexRecord) bool {
-		found = rec.NeedsEndNotice(now, policy.Day(now))
+		found = rec.NeedsEndNotice(now, date.Of(now))
 		return !found
 	})
 	return found, err

@@ -5,6 +5,7 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
@@ -53,7 +54,7 @@ func (v View) PremiumGrants(p policy.Purpose, no string, now time.Time) ([]strin
 		if err != nil {
 			return nil, err
 		}
-		if d != nil && d.Active && !e.EffectiveStatus(policy.Day(now)).Final() {
+		if d != nil && d.Active && !e.EffectiveStatus(date.Of(now)).Final() {
 			entries = append(entries, e)
 		}
 	}

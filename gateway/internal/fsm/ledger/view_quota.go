@@ -5,6 +5,8 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -19,7 +21,7 @@ type AccountQuota struct {
 	LimitFacts policy.LimitFacts
 	Decision   policy.Decision
 	// Refused is why the account can give nothing whatever its limits are; empty: it can.
-	Refused  policy.Code
+	Refused  code.Code
 	Purposes []PurposeQuota
 	Grants   []GrantQuota
 }
@@ -36,7 +38,7 @@ type GrantQuota struct {
 	Grant     *GrantRecord
 	Used      money.Amount // of the year
 	Available money.Amount
-	LimitedBy policy.Code
+	LimitedBy code.Code
 }
 
 // quotaPurpose is the purpose for which the account's figures are shown: the most frequent one.
@@ -46,14 +48,14 @@ const quotaPurpose = policy.PurposeOutpatient
 func (v View) Quota(
 	now time.Time, account string, facts Facts, in InForce, grants []*GrantRecord,
 ) (AccountQuota, error) {
-	out := AccountQuota{Year: policy.Year(now), Facts: facts}
+	out := AccountQuota{Year: date.YearOf(now), Facts: facts}
 	out.Facts.Provisional = facts.account().InYear(out.Year).Provisional // a core may still speak of last year
 	var err error
-	if out.Rules, err = in.Rules.At(policy.Day(now)); err != nil {
+	if out.Rules, err = in.Rules.At(date.Of(now)); err != nil {
 		return out, err
 	}
 	if refusal := policy.CheckPayer(policy.Scheme(facts.Scheme), policy.InsuredStatus(facts.Status)); refusal != nil {
-		out.Refused = policy.CodeOf(refusal)
+		out.Refused = code.Of(refusal)
 	}
 	var failed error
 	used := v.readUses(&failed)
@@ -76,12 +78,12 @@ func (v View) Quota(
 		d := policy.Decide(a)
 		q := GrantQuota{Grant: g, Used: a.UsedGrant, Available: d.Given, LimitedBy: d.LimitedBy}
 		switch {
-		case !g.Usable(policy.Day(now)):
-			q.Available, q.LimitedBy = 0, policy.CodeGrantNotActive
+		case !g.Usable(date.Of(now)):
+			q.Available, q.LimitedBy = 0, code.GrantNotActive
 		case out.Refused != "":
 			q.Available, q.LimitedBy = 0, out.Refused
 		case !out.Rules.AllowsRelation(g.Terms.Relation):
-			q.Available, q.LimitedBy = 0, policy.CodeRelationNotAllowed
+			q.Available, q.LimitedBy = 0, code.RelationNotAllowed
 		}
 		out.Grants = append(out.Grants, q)
 	}

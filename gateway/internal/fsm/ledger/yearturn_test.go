@@ -8,6 +8,8 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/embedded"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -34,7 +36,7 @@ func (f *fed) visits(who someone, amount, visit string) *ledger.PaymentRecord {
 
 // limitCase is a payer of Beijing or Shanghai with one limit that bites at 100.00, and whether the year sets it back.
 type limitCase struct {
-	code   policy.Code
+	code   code.Code
 	yearly bool
 	home   federation.Region
 	facts  ledger.Facts
@@ -46,20 +48,20 @@ type limitCase struct {
 func everyLimit() []limitCase {
 	none, same := func(*policy.Rules) {}, func(*grant.Terms) {}
 	return []limitCase{
-		{policy.CodeBalanceInsufficient, false, beijing, employee(100_00, 1_000_00), func(r *policy.Rules) {
+		{code.BalanceInsufficient, false, beijing, employee(100_00, 1_000_00), func(r *policy.Rules) {
 			r.AnnualShare = money.Whole
 		}, same, ""},
-		{policy.CodeAnnualQuota, true, beijing, employee(1_000_00, 166_67), none, same, "600.00"},
-		{policy.CodeRetainedFloor, false, beijing, employee(1_000_00, 2_000_00), func(r *policy.Rules) {
+		{code.AnnualQuota, true, beijing, employee(1_000_00, 166_67), none, same, "600.00"},
+		{code.RetainedFloor, false, beijing, employee(1_000_00, 2_000_00), func(r *policy.Rules) {
 			r.RetainedFloor = 900_00
 		}, same, ""},
-		{policy.CodeVisitLimit, false, beijing, employee(1_000_00, 2_000_00), func(r *policy.Rules) {
+		{code.VisitLimit, false, beijing, employee(1_000_00, 2_000_00), func(r *policy.Rules) {
 			r.VisitLimits = []policy.VisitLimit{{Purpose: policy.PurposeOutpatient, Limit: 100_00}}
 		}, same, ""},
-		{policy.CodePaymentLimit, false, beijing, employee(1_000_00, 2_000_00), none, func(t *grant.Terms) {
+		{code.PaymentLimit, false, beijing, employee(1_000_00, 2_000_00), none, func(t *grant.Terms) {
 			t.PerPaymentLimit = 100_00
 		}, ""},
-		{policy.CodeGrantAnnualLimit, true, beijing, employee(1_000_00, 2_000_00), none, func(t *grant.Terms) {
+		{code.GrantAnnualLimit, true, beijing, employee(1_000_00, 2_000_00), none, func(t *grant.Terms) {
 			t.AnnualLimit = 100_00
 		}, "100.00"},
 	}
@@ -74,7 +76,7 @@ func (l limitCase) begin(t *testing.T) (*fed, someone, someone) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules.EffectiveFrom = policy.Day(f.now)
+	rules.EffectiveFrom = date.Of(f.now)
 	l.rules(&rules)
 	f.rules(rules)
 	payer, mother := f.live("Payer", l.home, l.facts), f.live("Mother", fuzhou, resident())
@@ -83,7 +85,7 @@ func (l limitCase) begin(t *testing.T) (*fed, someone, someone) {
 }
 
 // tries is one payment of 500.00 and what it must hold.
-func (f *fed) tries(who someone, visit, held string, code policy.Code) *ledger.PaymentRecord {
+func (f *fed) tries(who someone, visit, held string, code code.Code) *ledger.PaymentRecord {
 	f.t.Helper()
 	p := f.visits(who, "500.00", visit)
 	want := fmt.Sprintf("held %s/500.00; 110000 placed %s %s", held, held, code)
@@ -117,7 +119,7 @@ func (l limitCase) across(t *testing.T, act string) {
 	f, payer, mother := l.begin(t)
 	f.at(newYear.Add(-time.Millisecond))
 	old := f.tries(mother, "visit", "100.00", l.code)
-	if l.code != policy.CodePaymentLimit {
+	if l.code != code.PaymentLimit {
 		f.tries(mother, "visit", "0.00", l.code)
 	}
 	if h := f.hold(&f.payment(old.ID).Legs[0]); h.Year != 2026 {
@@ -138,7 +140,7 @@ func (l limitCase) across(t *testing.T, act string) {
 			fresh = "500.00"
 		}
 	}
-	if l.code == policy.CodePaymentLimit {
+	if l.code == code.PaymentLimit {
 		fresh = "100.00"
 	}
 	next := f.tries(mother, "visit", fresh, l.code)
@@ -183,18 +185,18 @@ func (l limitCase) across(t *testing.T, act string) {
 func (l limitCase) after(f *fed, mother someone, act string, taken money.Amount) {
 	f.t.Helper()
 	want := money.Amount(100_00) - taken
-	code := l.code
+	errCode := l.code
 	switch l.code {
-	case policy.CodeBalanceInsufficient:
+	case code.BalanceInsufficient:
 		if act == "refund later" { // the year began with an empty account, of which nothing can be shared
-			want, code = 0, policy.CodeAnnualQuota
+			want, errCode = 0, code.AnnualQuota
 		}
-	case policy.CodeAnnualQuota: // of the balance with which the year began, whatever was given back of the old year
+	case code.AnnualQuota: // of the balance with which the year began, whatever was given back of the old year
 		want = 500_00
-	case policy.CodeGrantAnnualLimit, policy.CodePaymentLimit:
+	case code.GrantAnnualLimit, code.PaymentLimit:
 		want = 100_00
 	}
-	f.tries(mother, "visit", want.String(), code)
+	f.tries(mother, "visit", want.String(), errCode)
 }
 
 // TestCheckedAfterMidnight: the year of a hold is that of its check at the home, not of the payment's entry.
@@ -217,7 +219,7 @@ func TestQuoteAcrossMidnight(t *testing.T) {
 	t.Parallel()
 	f, _, mother := couple(t, "110000", employee(1_000_00, 100_00), nil)
 	f.at(newYear.Add(-time.Hour))
-	f.tries(mother, "visit", "60.00", policy.CodeAnnualQuota)
+	f.tries(mother, "visit", "60.00", code.AnnualQuota)
 	for at, want := range map[time.Time]string{newYear.Add(-time.Microsecond): "0.00", newYear: "600.00"} {
 		q, err := f.view(beijing).Quote(at, ledger.QuoteRequest{
 			Origin: shanghai, GrantID: f.indexOf(mother)[0].Entry.ID, Amount: 900_00, Purpose: policy.PurposeOutpatient,
@@ -304,7 +306,7 @@ func (f *fed) allows(payer, mother someone, want string) {
 		Origin: shanghai, GrantID: f.indexOf(mother)[0].Entry.ID, Amount: 5_000_00, Purpose: policy.PurposeOutpatient,
 		VisitID: "v", Beneficiary: tokensOf(f.person(payer.home, mother)),
 	}, &facts, f.regions[payer.home].nodes[0].l.InForce())
-	if err != nil || q.Amount != yuan(f.t, want) || q.Code == "" && q.LimitedBy != policy.CodeAnnualQuota {
+	if err != nil || q.Amount != yuan(f.t, want) || q.Code == "" && q.LimitedBy != code.AnnualQuota {
 		f.t.Fatalf("the quota allows %+v (%v), want %s", q, err, want)
 	}
 }
@@ -313,8 +315,8 @@ func (f *fed) allows(payer, mother someone, want string) {
 // valid_from; a hold that was placed before finishes; one that was asked for before and is checked after is declined.
 func TestValidityAtMidnight(t *testing.T) {
 	t.Parallel()
-	day := func(s string) policy.Date {
-		d, err := policy.ParseDate(s)
+	day := func(s string) date.Date {
+		d, err := date.Parse(s)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -348,13 +350,13 @@ func TestDecideByAcrossMidnight(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		placed, by, confirmed time.Duration // from midnight
-		code                  policy.Code
+		code                  code.Code
 	}{
 		{-10 * time.Second, 0, -time.Microsecond, ""},
-		{-10 * time.Second, 0, 0, policy.CodeExpired},
+		{-10 * time.Second, 0, 0, code.Expired},
 		{-10 * time.Second, 5 * time.Second, 5*time.Second - time.Microsecond, ""},
-		{-10 * time.Second, 5 * time.Second, 5 * time.Second, policy.CodeExpired},
-		{-10 * time.Second, -time.Microsecond, 0, policy.CodeExpired},
+		{-10 * time.Second, 5 * time.Second, 5 * time.Second, code.Expired},
+		{-10 * time.Second, -time.Microsecond, 0, code.Expired},
 	} {
 		f, payer, mother := couple(t, "110000", employee(9_000_00, 9_000_00), nil)
 		f.at(newYear.Add(c.placed))

@@ -1,14 +1,14 @@
 package state
 
 import (
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/record"
 )
 
 // Outcome is what Propose returns for a command: a refusal with its code, or the id of what was made or found.
 type Outcome struct {
-	Code     policy.Code // empty: done
-	Replay   bool        // the request had been done before; ID names what it made
+	Code     code.Code // empty: done
+	Replay   bool      // the request had been done before; ID names what it made
 	ID       string
 	Field    string // JSON pointer, where one field is to blame
 	Detail   string
@@ -24,7 +24,7 @@ type Part struct {
 }
 
 // Refuse is the outcome of a command that was refused.
-func Refuse(code policy.Code) Outcome { return Outcome{Code: code} }
+func Refuse(code code.Code) Outcome { return Outcome{Code: code} }
 
 // DecodeOutcome reads what Propose handed back.
 func DecodeOutcome(data []byte) (Outcome, error) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gongji/adapters/adaptertest"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 var start = time.Date(2026, 11, 20, 2, 0, 0, 0, time.UTC)
@@ -62,7 +62,7 @@ func TestTableIsBounded(t *testing.T) {
 	table := NewTable[Outcome](x, 'p', 4)
 	for n := range 40 {
 		x.Begin(txn, start)
-		table.Put(fmt.Sprint(n), &Outcome{Code: policy.CodeConflict, ID: fmt.Sprint(n)})
+		table.Put(fmt.Sprint(n), &Outcome{Code: code.Conflict, ID: fmt.Sprint(n)})
 		if err := x.End(); err != nil {
 			t.Fatal(err)
 		}

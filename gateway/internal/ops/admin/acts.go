@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
@@ -75,7 +75,7 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 	}
 	body, err := encodeRequest(c.request)
 	if err != nil || len(body) > access.ActBodyMax {
-		return nil, refuseWith(policy.CodeInvalidRequest, "The body is too large for an act of two persons.",
+		return nil, refuseWith(code.InvalidRequest, "The body is too large for an act of two persons.",
 			"请求内容超过双人操作的上限。")
 	}
 	path := url.URL{Path: q.URL.Path} // written anew too, and without a query, which no such call reads
@@ -119,7 +119,7 @@ func (s *Server) changeOf(w http.ResponseWriter, q *http.Request, a *access.ActR
 	ctx := context.WithValue(q.Context(), callerKey{}, caller{name: a.By})
 	call, err := http.NewRequestWithContext(ctx, a.Act.Method, a.Act.Target, bytes.NewReader(a.Act.Body))
 	if err != nil {
-		return nil, refuse(policy.CodeInvalidRequest)
+		return nil, refuse(code.InvalidRequest)
 	}
 	call.Header.Set("Content-Type", a.Act.ContentType)
 	var out *access.ActChange
@@ -256,7 +256,7 @@ func (s *Server) readAct(q *http.Request, most int) (admin.Act, error) {
 	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (admin.Act, error) {
 		a, err := v.Act(q.PathValue("id"))
 		if err != nil || a == nil {
-			return admin.Act{}, cmp.Or(err, refuse(policy.CodeNotFound))
+			return admin.Act{}, cmp.Or(err, refuse(code.NotFound))
 		}
 		return s.actOf(v, who, a, most)
 	})
@@ -270,7 +270,7 @@ func readDigest(w http.ResponseWriter, q *http.Request) ([32]byte, error) {
 	}
 	digest, err := hex.DecodeString(in.Digest)
 	if err != nil || len(digest) != 32 {
-		return [32]byte{}, refuse(policy.CodeInvalidRequest)
+		return [32]byte{}, refuse(code.InvalidRequest)
 	}
 	return [32]byte(digest), nil
 }
@@ -304,7 +304,7 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	}
 	pending := a != nil && a.State == access.ActPending
 	if pending && a.By == c.By {
-		return nil, refuseWith(policy.CodeForbidden, "You cannot approve your own act. A second person has to approve it.",
+		return nil, refuseWith(code.Forbidden, "You cannot approve your own act. A second person has to approve it.",
 			"不能批准本人发起的操作，须由另一人批准。")
 	}
 	if pending && a.Change == nil {

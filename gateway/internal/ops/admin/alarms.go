@@ -7,7 +7,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -36,9 +36,9 @@ func (s *Server) findAlarm(q *http.Request) (*ledger.AlarmRecord, error) {
 	case err != nil || a != nil:
 		return a, err
 	case stale:
-		return nil, refuse(policy.CodeNoLeader)
+		return nil, refuse(code.NoLeader)
 	}
-	return nil, refuseWith(policy.CodeNotFound, "This region has no such alarm. See gateway alarms list.",
+	return nil, refuseWith(code.NotFound, "This region has no such alarm. See gateway alarms list.",
 		"本统筹区没有该告警，请用 gateway alarms list 核对。")
 }
 

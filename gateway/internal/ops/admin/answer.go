@@ -11,7 +11,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -32,7 +32,7 @@ type refusalError struct{ document any }
 func (refusalError) Error() string { return "admin: the call is refused" }
 
 // problemOf is the problem document (RFC 9457) of a code of the API, in both languages.
-func problemOf(code policy.Code, detail, detailZH string) *client.Problem {
+func problemOf(code code.Code, detail, detailZH string) *client.Problem {
 	return &client.Problem{
 		Title: code.Message(), TitleZH: code.MessageZH(), Status: code.Status(), Code: string(code), Detail: detail,
 		DetailZH: detailZH, Retryable: code.Retryable(),
@@ -40,16 +40,16 @@ func problemOf(code policy.Code, detail, detailZH string) *client.Problem {
 }
 
 // refuse refuses a call with a code and its usual sentence.
-func refuse(code policy.Code) error { return refuseWith(code, "", "") }
+func refuse(code code.Code) error { return refuseWith(code, "", "") }
 
 // refuseWith refuses a call with a code and a sentence of its own.
-func refuseWith(code policy.Code, detail, detailZH string) error {
+func refuseWith(code code.Code, detail, detailZH string) error {
 	return refusalError{problemOf(code, detail, detailZH)}
 }
 
 // refuseInput refuses the content of a request with another status than 400.
 func refuseInput(status int, detail, detailZH string) error {
-	p := problemOf(policy.CodeInvalidRequest, detail, detailZH)
+	p := problemOf(code.InvalidRequest, detail, detailZH)
 	p.Status = status
 	return refusalError{p}
 }
@@ -73,9 +73,9 @@ func documentOf(err error) any {
 		return r.document
 	}
 	if errors.Is(err, consensus.ErrUnknown) {
-		return problemOf(policy.CodeTimeout, "", "")
+		return problemOf(code.Timeout, "", "")
 	}
-	return problemOf(policy.CodeNoLeader, "", "")
+	return problemOf(code.NoLeader, "", "")
 }
 
 // statusOf is the HTTP status of an answer.

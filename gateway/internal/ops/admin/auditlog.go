@@ -11,7 +11,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/internal/audit/archive"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -21,7 +21,7 @@ import (
 func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(q.URL.Query().Get("from"), "1"), 10, 64)
 	if err != nil || from == 0 {
-		return nil, refuseWith(policy.CodeInvalidRequest, "from is the number of a line, from 1.", "from 为记录编号，从 1 开始。")
+		return nil, refuseWith(code.InvalidRequest, "from is the number of a line, from 1.", "from 为记录编号，从 1 开始。")
 	}
 	begun := false
 	err = s.exportView(w, q, auditTimeout, func(_ context.Context, r consensus.Reader) error {
@@ -35,7 +35,7 @@ func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 		return archive.WriteAudit(w, s.Config.Region, v, max(from, head.Forgotten+1), head.Number)
 	})
 	if err != nil && !begun {
-		return nil, refuse(policy.CodeNoLeader)
+		return nil, refuse(code.NoLeader)
 	}
 	return ownAnswer{}, nil
 }
@@ -56,9 +56,9 @@ func (s *Server) showCheckpoint(w http.ResponseWriter, q *http.Request) (any, er
 	})
 	switch {
 	case err != nil:
-		return nil, refuse(policy.CodeNoLeader)
+		return nil, refuse(code.NoLeader)
 	case newest == nil:
-		return nil, refuse(policy.CodeNotFound)
+		return nil, refuse(code.NotFound)
 	default:
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(archive.EncodeCheckpoint(newest))

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -46,7 +46,7 @@ func maskPerson(p *ledger.PersonRecord) string { return p.MaskedName + " " + p.M
 // requireBook refuses a call if the region has no embedded book.
 func (s *Server) requireBook() error {
 	if s.Ledger.Book() == nil {
-		return refuseWith(policy.CodeNotSupported, "This region's core system is outside.", "本统筹区使用外部核心系统。")
+		return refuseWith(code.NotSupported, "This region's core system is outside.", "本统筹区使用外部核心系统。")
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (s *Server) enterEntries(w http.ResponseWriter, q *http.Request) (any, erro
 // checkEntries converts entries for the log, or refuses them with everything that is wrong in them.
 func (s *Server) checkEntries(ctx context.Context, list []bookentry.Entry) ([]ledger.Entry, error) {
 	if len(list) == 0 || len(list) > bookentry.CallMax {
-		return nil, refuseWith(policy.CodeInvalidRequest, fmt.Sprintf("Send 1 to %d entries.", bookentry.CallMax),
+		return nil, refuseWith(code.InvalidRequest, fmt.Sprintf("Send 1 to %d entries.", bookentry.CallMax),
 			fmt.Sprintf("每次须提交1至%d笔。", bookentry.CallMax))
 	}
 	out := make([]ledger.Entry, 0, len(list))
@@ -261,7 +261,7 @@ func (s *Server) proposeReview(ctx context.Context, in reviewEntries) (*bookentr
 		return nil, err
 	}
 	if len(body) > entriesMax {
-		return nil, refuse(policy.CodeInvalidRequest)
+		return nil, refuse(code.InvalidRequest)
 	}
 	a := operator.Act{Method: http.MethodPost, Target: reviewPath, ContentType: "application/json", Body: body}
 	digest := a.Digest(s.Suite)
@@ -303,7 +303,7 @@ func (s *Server) reviewChange(ctx context.Context, in reviewEntries) (*change, e
 	list := make([]bookentry.Entry, 0, len(in.Entries))
 	for i := range in.Entries {
 		if in.Entries[i].Account == "" {
-			return nil, refuseWith(policy.CodeInvalidRequest, "Send entries with identities to "+entriesPath+".",
+			return nil, refuseWith(code.InvalidRequest, "Send entries with identities to "+entriesPath+".",
 				"含证件信息的业务请提交至 "+entriesPath+"。")
 		}
 		in.Entries[i].IDType = "" // an account has none

@@ -15,9 +15,10 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/bookentry"
@@ -35,7 +36,7 @@ type bookExport struct {
 	v     ledger.View
 	sheet *spreadsheet.CSVWriter
 
-	from, to policy.Date
+	from, to date.Date
 	sum      money.Amount // of balances, or of their changes
 }
 
@@ -50,7 +51,7 @@ func (s *Server) exportBook(
 	from, errFrom := parseOptionalDay(q.URL.Query().Get("from"))
 	to, errTo := parseOptionalDay(q.URL.Query().Get("to"))
 	if errFrom != nil || errTo != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, "from and to are days YYYY-MM-DD.", "from 和 to 须为日期 YYYY-MM-DD。")
+		return nil, refuseWith(code.InvalidRequest, "from and to are days YYYY-MM-DD.", "from 和 to 须为日期 YYYY-MM-DD。")
 	}
 	e := &bookExport{s: s, from: from, to: to}
 	err := s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
@@ -84,11 +85,11 @@ func (s *Server) exportBook(
 }
 
 // parseOptionalDay reads the first or last day of an export; 0 stands for no limit.
-func parseOptionalDay(text string) (policy.Date, error) {
+func parseOptionalDay(text string) (date.Date, error) {
 	if text == "" {
 		return 0, nil
 	}
-	return policy.ParseDate(text)
+	return date.Parse(text)
 }
 
 // identityOf returns the identity of an account's owner.
@@ -135,7 +136,7 @@ func (e *bookExport) writeMovements(no string, _ adapters.Account) error {
 	var who *person.Person
 	var failed error
 	err := e.v.Movements(no, func(m adapters.Movement) bool {
-		day := policy.Day(m.At)
+		day := date.Of(m.At)
 		if day < e.from || e.to > 0 && day > e.to {
 			return true
 		}
@@ -177,7 +178,7 @@ func (e *bookExport) writeMovement(no string, who *person.Person, m *adapters.Mo
 	}
 	balance, held := m.Change()
 	e.sum += money.Amount(balance)
-	return e.sheet.Write(no, strconv.FormatUint(m.Seq, 10), m.At.In(policy.Beijing()).Format("2006-01-02 15:04:05"),
+	return e.sheet.Write(no, strconv.FormatUint(m.Seq, 10), m.At.In(date.Beijing()).Format("2006-01-02 15:04:05"),
 		spreadsheet.EscapeText(who.Number.Clear()), spreadsheet.EscapeText(who.Name.Clear()), string(m.Kind),
 		bookentry.MovementWords(m.Kind, m.Ref),
 		money.Amount(balance).String(), money.Amount(held).String(), money.Amount(m.Balance).String(),

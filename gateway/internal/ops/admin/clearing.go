@@ -14,8 +14,9 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 )
@@ -44,9 +45,9 @@ func refuseClearing(err error) error {
 		clearing.ErrTransfer, clearing.ErrReference, clearing.ErrNotStopped, clearing.ErrCloseOut, clearing.ErrItem,
 		clearing.ErrEnd,
 	}, why) {
-		return refuseWith(policy.CodeInvalidRequest, en, zh)
+		return refuseWith(code.InvalidRequest, en, zh)
 	}
-	return refuseWith(policy.CodeWrongState, en, zh)
+	return refuseWith(code.WrongState, en, zh)
 }
 
 func (s *Server) readClearing(q *http.Request, detail bool) (*admin.Clearing, error) {
@@ -54,8 +55,8 @@ func (s *Server) readClearing(q *http.Request, detail bool) (*admin.Clearing, er
 	month := c.FindLastMonth()
 	if text := q.URL.Query().Get("month"); text != "" {
 		var err error
-		if month, err = policy.ParseDate(text + "-01"); err != nil {
-			return nil, refuseWith(policy.CodeInvalidRequest, "Write the month as YYYY-MM.", "月份应为 YYYY-MM。")
+		if month, err = date.Parse(text + "-01"); err != nil {
+			return nil, refuseWith(code.InvalidRequest, "Write the month as YYYY-MM.", "月份应为 YYYY-MM。")
 		}
 	}
 	out, err := c.MakeStatement(q.Context(), month, detail)

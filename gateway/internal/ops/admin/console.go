@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/ops/console"
 )
@@ -86,7 +86,7 @@ func (s *Server) issueCode(_ http.ResponseWriter, q *http.Request) (any, error) 
 
 func (s *Server) redeemCode(w http.ResponseWriter, q *http.Request) (any, error) {
 	if !s.logins.allowCall(s.Now()) {
-		return nil, s.refuseLogin(q, "", "rate", policy.CodeRateLimited)
+		return nil, s.refuseLogin(q, "", "rate", code.RateLimited)
 	}
 	var in admin.ConsoleCode
 	if err := readBody(w, q, loginBodyMax, &in); err != nil {
@@ -98,7 +98,7 @@ func (s *Server) redeemCode(w http.ResponseWriter, q *http.Request) (any, error)
 	delete(b.codes, key)
 	b.mu.Unlock()
 	if !ok || !s.Now().Before(h.until) {
-		return nil, s.refuseLogin(q, "", "console_code", policy.CodeUnauthenticated)
+		return nil, s.refuseLogin(q, "", "console_code", code.Unauthenticated)
 	}
 	s.Audit(q.Context(), "console_opened", slog.String("operator", h.name))
 	return map[string]string{"token": h.token}, nil
@@ -110,7 +110,7 @@ func (s *Server) showOverview(_ http.ResponseWriter, q *http.Request) (any, erro
 
 // checkViewer is authorizeCaller for a stream. A page that is left open is no use of a session, and must not keep one
 // alive that can act or see persons; an observer's, which can do neither, is kept for a screen on the wall.
-func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, policy.Code) {
+func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, code.Code) {
 	if s.Config.Operators.None {
 		return caller{anonymous: true}, ""
 	}
@@ -119,19 +119,19 @@ func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, p
 	text, ok := strings.CutPrefix(header.Get("Authorization"), "Bearer ")
 	token, err := base64.RawURLEncoding.DecodeString(text)
 	if !ok || err != nil || len(token) != operator.TokenSize {
-		return caller{}, policy.CodeUnauthenticated
+		return caller{}, code.Unauthenticated
 	}
 	digest := s.Suite.Sum(token)
 	in, err := s.readSession(ctx, digest, false)
-	ended := policy.CodeUnauthenticated
+	ended := code.Unauthenticated
 	if err != nil {
 		// After a restart the own state may lack the session still, which must not make a page throw its token away.
-		ended = policy.CodeNoLeader
+		ended = code.NoLeader
 		in, err = s.readSession(ctx, digest, true)
 	}
 	switch {
 	case err != nil:
-		return caller{}, policy.CodeNoLeader
+		return caller{}, code.NoLeader
 	case in.session == nil || in.operator == nil || !in.session.IsValid(in.now) ||
 		in.operator.State != access.OperatorActive:
 		return caller{}, ended
@@ -144,16 +144,16 @@ func (s *Server) checkViewer(ctx context.Context, header http.Header) (caller, p
 // streamOverview sends the event caller, and then the event overview again and again while the session lives.
 func (s *Server) streamOverview(w http.ResponseWriter, q *http.Request) (any, error) {
 	ctx := q.Context()
-	who, code := s.checkViewer(ctx, q.Header)
-	if code != "" {
-		s.refuseOperator(w, q, who, code)
+	who, errCode := s.checkViewer(ctx, q.Header)
+	if errCode != "" {
+		s.refuseOperator(w, q, who, errCode)
 		return ownAnswer{}, nil
 	}
 	select {
 	case s.browsers.streams <- struct{}{}:
 		defer func() { <-s.browsers.streams }()
 	default:
-		return nil, refuseWith(policy.CodeRateLimited, "Too many consoles are open at this node: close one, or use another.",
+		return nil, refuseWith(code.RateLimited, "Too many consoles are open at this node: close one, or use another.",
 			"本节点打开的控制台过多：请关闭一些，或改用其他节点。")
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -161,11 +161,11 @@ func (s *Server) streamOverview(w http.ResponseWriter, q *http.Request) (any, er
 	sent := sendEvent(w, "caller", admin.Caller{
 		Operator: who.name, Role: string(who.role), Region: s.Config.Region, Node: s.Config.NodeID,
 	})
-	for sent && code == "" {
+	for sent && errCode == "" {
 		sent = sendEvent(w, "overview", s.Overview.DescribeRegion(ctx))
 		select {
 		case <-time.After(eventEvery):
-			_, code = s.checkViewer(ctx, q.Header)
+			_, errCode = s.checkViewer(ctx, q.Header)
 		case <-s.browsers.closing:
 			sent = false
 		case <-ctx.Done():

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/trust"
 )
@@ -23,7 +23,7 @@ const directoryBodyMax = 500 << 10
 func (s *Server) setDirectory(w http.ResponseWriter, q *http.Request) (*change, error) {
 	signed, err := io.ReadAll(http.MaxBytesReader(w, q.Body, directoryBodyMax))
 	if err != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, "The directory is too large to be brought in by hand.",
+		return nil, refuseWith(code.InvalidRequest, "The directory is too large to be brought in by hand.",
 			"目录过大，不能人工导入。")
 	}
 	present := s.Ledger.InForce().Directory
@@ -32,7 +32,7 @@ func (s *Server) setDirectory(w http.ResponseWriter, q *http.Request) (*change, 
 		err = trust.Refused(s.JudgeDirectory(d, present))
 	}
 	if err != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, err.Error(), "目录未通过校验。")
+		return nil, refuseWith(code.InvalidRequest, err.Error(), "目录未通过校验。")
 	}
 	issued := d.Data().Issued.Format(time.RFC3339)
 	return &change{"directory_set", issued, &ledger.SetDirectory{Signed: signed}, signed}, nil
@@ -51,7 +51,7 @@ func (s *Server) showDirectory(w http.ResponseWriter, q *http.Request) (any, err
 		return nil, err
 	}
 	if d == nil {
-		return nil, refuseWith(policy.CodeNotFound,
+		return nil, refuseWith(code.NotFound,
 			"This region does not have that version. Ask the federation authority for it.", "本统筹区没有该版本的目录，请向联盟管理机构索取。")
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -15,8 +15,8 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 )
@@ -30,7 +30,7 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 		subject, _ = payment.OfHold(h)
 	}
 	if subject == "" {
-		return nil, refuseWith(policy.CodeInvalidRequest, "payment, hold, grant or mandate is needed.",
+		return nil, refuseWith(code.InvalidRequest, "payment, hold, grant or mandate is needed.",
 			"需要 payment、hold、grant 或 mandate 之一。")
 	}
 	s.Audit(r.Context(), "evidence_read", slog.String("operator", callerOf(r.Context()).name),
@@ -66,7 +66,7 @@ func (s *Server) refuseEvidence(ctx context.Context, err error) error {
 		return refuse(refused.Code)
 	}
 	s.Logger.LogAttrs(ctx, slog.LevelError, "evidence could not be read", slog.String("error", err.Error()))
-	return refuse(policy.CodeNoLeader)
+	return refuse(code.NoLeader)
 }
 
 // archivesMax bounds one answer of listArchives; ?from= asks for the next one.
@@ -76,7 +76,7 @@ const archivesMax = 1000
 func (s *Server) listArchives(_ http.ResponseWriter, r *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("from"), "0"), 10, 64)
 	if err != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, "from is the number of an archive.", "from 应为档案编号。")
+		return nil, refuseWith(code.InvalidRequest, "from is the number of an archive.", "from 应为档案编号。")
 	}
 	out := admin.Archives{Archives: []admin.Archive{}}
 	err = s.readState(r.Context(), func(v ledger.View) error {

@@ -13,10 +13,10 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 )
@@ -136,7 +136,7 @@ func (a *StateExport) writeGrants(v ledger.View) error {
 	err := v.Grants(func(g *ledger.GrantRecord) bool {
 		line := client.AuditGrant{
 			ID: g.ID, PerPayment: g.Terms.PerPaymentLimit.Fen(), Annual: g.Terms.AnnualLimit.Fen(),
-			Status: string(g.EffectiveStatus(policy.Day(a.c.Now()))), Since: g.ChangedAt, Payer: string(g.Payer),
+			Status: string(g.EffectiveStatus(date.Of(a.c.Now()))), Since: g.ChangedAt, Payer: string(g.Payer),
 		}
 		failed = a.describeReserve(v, g, &line)
 		return failed == nil && a.writeLine(client.AuditLine{Grant: &line})

@@ -12,13 +12,13 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // allDays is later than any day that a movement can have.
-const allDays = policy.Date(1 << 30)
+const allDays = date.Date(1 << 30)
 
 func (a *StateExport) writeClearing(v ledger.View) error {
 	format, err := v.Format()

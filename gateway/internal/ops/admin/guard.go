@@ -17,8 +17,8 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
@@ -98,33 +98,33 @@ func (s *Server) setHeaders(w http.ResponseWriter) {
 
 // authorizeCaller finds the session of a call and checks that its operator's role has the duty. Sessions and operators
 // are in the replicated state, so a revocation counts on every node as soon as it is applied.
-func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, policy.Code) {
+func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, code.Code) {
 	if s.Config.Operators.None {
 		return caller{anonymous: true}, ""
 	}
 	text, ok := strings.CutPrefix(q.Header.Get("Authorization"), "Bearer ")
 	token, err := base64.RawURLEncoding.DecodeString(text)
 	if !ok || err != nil || len(token) != operator.TokenSize {
-		return caller{}, policy.CodeUnauthenticated
+		return caller{}, code.Unauthenticated
 	}
 	who := caller{session: s.Suite.Sum(token)}
 	in, err := s.readSession(q.Context(), who.session, r.leaderless)
 	session, o := in.session, in.operator
 	switch {
 	case err != nil:
-		return caller{}, policy.CodeNoLeader
+		return caller{}, code.NoLeader
 	case session == nil || o == nil || !session.IsValid(in.now) || o.State != access.OperatorActive:
-		return caller{}, policy.CodeUnauthenticated
+		return caller{}, code.Unauthenticated
 	}
 	if r.needs == dutyInquire && !s.Now().Before(session.Ends) { // without a leader the log's time stands still
-		return caller{}, policy.CodeUnauthenticated
+		return caller{}, code.Unauthenticated
 	}
 	who.name, who.role = session.Name, o.Role
 	if !o.Role.Has(r.needs) {
-		return who, policy.CodeForbidden
+		return who, code.Forbidden
 	}
 	if session.NeedsUpdate(in.now) && !s.touchSession(q.Context(), who.session, r.leaderless) {
-		return caller{}, policy.CodeUnauthenticated
+		return caller{}, code.Unauthenticated
 	}
 	return who, ""
 }
@@ -209,7 +209,7 @@ func (s *Server) performCall(w http.ResponseWriter, q *http.Request, r *route) {
 	who := callerOf(q.Context())
 	changes := q.Method != http.MethodGet && q.Method != http.MethodHead && !r.reads
 	if changes && !r.decides && !who.anonymous && s.auditIntent(q) != nil && !r.leaderless {
-		s.sendAnswer(w, q, problemOf(policy.CodeNoLeader, "", ""))
+		s.sendAnswer(w, q, problemOf(code.NoLeader, "", ""))
 		return
 	}
 	seen := &statusWriter{ResponseWriter: w, status: http.StatusOK}
@@ -252,23 +252,23 @@ func (s *Server) writeLine(ctx context.Context, l auditlog.Line) error {
 }
 
 // refuseOperator refuses a call that has no valid session, or whose operator lacks the duty, and audits it.
-func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who caller, code policy.Code) {
+func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who caller, errCode code.Code) {
 	l := auditlog.Line{
 		Event: "operator_refused", Operator: who.name, Object: nameCall(q), Result: auditlog.ResultRefused,
-		Attrs: []auditlog.Attr{access.Attr(attrReason, string(code))},
+		Attrs: []auditlog.Attr{access.Attr(attrReason, string(errCode))},
 	}
 	if who.name != "" { // strangers write no texts into the audit log
 		l.Attrs = append(l.Attrs, splitReason("given_reason", who.reason)...)
 	}
 	s.queueLine(q.Context(), l)
-	if code == policy.CodeUnauthenticated {
+	if errCode == code.Unauthenticated {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="gongji"`)
 	}
 	detail, zh := "", ""
-	if code == policy.CodeForbidden {
+	if errCode == code.Forbidden {
 		detail, zh = "Your role has no such duty.", "您的角色没有此项职责。"
 	}
-	s.sendAnswer(w, q, problemOf(code, detail, zh))
+	s.sendAnswer(w, q, problemOf(errCode, detail, zh))
 }
 
 // applyChange makes a change at once, and answers with what became of its command.
@@ -318,7 +318,7 @@ func (s *Server) answerTo(v ledger.View, c state.Command, out state.Outcome) (an
 // readBody decodes a JSON body and refuses unknown fields.
 func readBody(w http.ResponseWriter, q *http.Request, limit int64, into any) error {
 	if decodeBody(w, q, limit, into) != nil {
-		return refuse(policy.CodeInvalidRequest)
+		return refuse(code.InvalidRequest)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -160,7 +161,7 @@ func (s *Server) importPeopleFile(ctx context.Context) error {
 func (s *Server) importPeople(
 	ctx context.Context, people config.People, name string, put func(context.Context, *ledger.OpenAccounts) error,
 ) error {
-	year := policy.Year(s.Now())
+	year := date.YearOf(s.Now())
 	for i := 0; ; i += importBatch {
 		end := min(i+importBatch, len(people.People))
 		c := &ledger.OpenAccounts{}

@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/rotate"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -27,7 +27,7 @@ func (s *Server) listKeys(http.ResponseWriter, *http.Request) (any, error) {
 	for _, use := range rotate.KeyUses() {
 		ids, err := s.Keys.IDs(use)
 		if err != nil {
-			return nil, refuseWith(policy.CodeTimeout, "The keys cannot be reached.", "密钥模块暂不可用。")
+			return nil, refuseWith(code.Timeout, "The keys cannot be reached.", "密钥模块暂不可用。")
 		}
 		for _, id := range ids {
 			out.Keys = append(out.Keys, admin.Key{ID: id, Use: string(use), NeededFor: s.keyNeededFor(use, id)})
@@ -88,7 +88,7 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 	}
 	id := q.PathValue("id")
 	if in.ID != id || !(crypto.Order{Who: "x", Reason: in.Reason}).Valid() {
-		return nil, refuseWith(policy.CodeInvalidRequest, "The id must stand in the body again, with a reason.",
+		return nil, refuseWith(code.InvalidRequest, "The id must stand in the body again, with a reason.",
 			"请求体须重复密钥标识并注明原因。")
 	}
 	use, err := s.useOf(id)
@@ -97,10 +97,10 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 	case err != nil && known != nil:
 		use = crypto.Use(known.Use)
 	case errors.Is(err, crypto.ErrNoKey):
-		return nil, refuseWith(policy.CodeNotFound, "This node has no such key: ask one that has it.",
+		return nil, refuseWith(code.NotFound, "This node has no such key: ask one that has it.",
 			"本节点没有该密钥，请向持有该密钥的节点提出。")
 	case err != nil:
-		return nil, refuseWith(policy.CodeTimeout, "The keys cannot be reached.", "密钥模块暂不可用。")
+		return nil, refuseWith(code.Timeout, "The keys cannot be reached.", "密钥模块暂不可用。")
 	default:
 		if why := s.keyNeededFor(use, id); why != "" {
 			s.Audit(q.Context(), "key_destroy_refused", slog.String("key", id), slog.String("reason", why))

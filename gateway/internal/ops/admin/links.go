@@ -9,7 +9,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -68,7 +68,7 @@ func (s *Server) linkChange(event string, command func(federation.Region, *ledge
 			_, known = dir.Member(peer)
 		}
 		if !known || peer == federation.Region(s.Config.Region) {
-			return nil, refuseWith(policy.CodeNotFound, "The directory has no other member of that code.", "目录中没有该统筹区。")
+			return nil, refuseWith(code.NotFound, "The directory has no other member of that code.", "目录中没有该统筹区。")
 		}
 		link, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (ledger.LinkRecord, error) {
 			return v.Link(peer)

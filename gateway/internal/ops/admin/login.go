@@ -14,8 +14,8 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
@@ -91,7 +91,7 @@ func (s *Server) sendChallenge(_ http.ResponseWriter, q *http.Request) (any, err
 	var c [operator.ChallengeSize]byte
 	s.Random(c[:])
 	if s.Config.Operators.None || !s.logins.allowCall(now) || !s.logins.addChallenge(now, c) {
-		return nil, s.refuseLogin(q, "", "rate", policy.CodeRateLimited)
+		return nil, s.refuseLogin(q, "", "rate", code.RateLimited)
 	}
 	return admin.Challenge{Challenge: c[:], Node: s.Config.NodeID, Region: s.Config.Region}, nil
 }
@@ -100,34 +100,34 @@ func (s *Server) sendChallenge(_ http.ResponseWriter, q *http.Request) (any, err
 func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 	now := s.Now()
 	if s.Config.Operators.None || !s.logins.allowCall(now) {
-		return nil, s.refuseLogin(q, "", "rate", policy.CodeRateLimited)
+		return nil, s.refuseLogin(q, "", "rate", code.RateLimited)
 	}
 	var in admin.Login
 	if err := readBody(w, q, loginBodyMax, &in); err != nil {
 		return nil, err
 	}
 	if !s.logins.takeChallenge(now, in.Challenge) {
-		return nil, s.refuseLogin(q, in.Name, "challenge", policy.CodeUnauthenticated)
+		return nil, s.refuseLogin(q, in.Name, "challenge", code.Unauthenticated)
 	}
 	if !operator.ValidName(in.Name) {
-		return nil, s.refuseLogin(q, in.Name, "operator", policy.CodeUnauthenticated)
+		return nil, s.refuseLogin(q, in.Name, "operator", code.Unauthenticated)
 	}
 	o, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*access.OperatorRecord, error) {
 		return v.Operator(in.Name)
 	})
 	switch {
 	case err != nil:
-		return nil, refuse(policy.CodeNoLeader)
+		return nil, refuse(code.NoLeader)
 	case o == nil || o.State != access.OperatorActive:
-		return nil, s.refuseLogin(q, in.Name, "operator", policy.CodeUnauthenticated)
+		return nil, s.refuseLogin(q, in.Name, "operator", code.Unauthenticated)
 	case !s.isSignedBy(o, &in):
-		return nil, s.refuseLogin(q, in.Name, "signature", policy.CodeUnauthenticated)
+		return nil, s.refuseLogin(q, in.Name, "signature", code.Unauthenticated)
 	case now.Before(o.LockedUntil):
-		return nil, s.refuseLogin(q, in.Name, "locked", policy.CodeForbidden)
+		return nil, s.refuseLogin(q, in.Name, "locked", code.Forbidden)
 	}
 	good, ok := s.checkPassphrase(q, o, in.Passphrase)
 	if !ok {
-		return nil, s.refuseLogin(q, in.Name, "rate", policy.CodeRateLimited)
+		return nil, s.refuseLogin(q, in.Name, "rate", code.RateLimited)
 	}
 	return s.beginSession(q, o, good)
 }
@@ -166,7 +166,7 @@ func (s *Server) beginSession(q *http.Request, o *access.OperatorRecord, good bo
 	}, nil
 }
 
-func (s *Server) refuseLogin(q *http.Request, name, reason string, code policy.Code) error {
+func (s *Server) refuseLogin(q *http.Request, name, reason string, code code.Code) error {
 	s.Audit(q.Context(), "login_refused", slog.String("name", name), slog.String("reason", reason),
 		slog.String("result", auditlog.ResultRefused))
 	return refuse(code)

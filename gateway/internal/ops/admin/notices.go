@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
@@ -37,7 +37,7 @@ func (s *Server) checkPlatform(ctx context.Context, name string) error {
 			return nil
 		}
 	}
-	return refuseWith(policy.CodeNotFound, "No key is registered for this platform: see gateway platforms list.",
+	return refuseWith(code.NotFound, "No key is registered for this platform: see gateway platforms list.",
 		"该平台未登记任何密钥，请用 gateway platforms list 核对名称。")
 }
 
@@ -46,7 +46,7 @@ func (s *Server) allowAddress(w http.ResponseWriter, q *http.Request) (*change, 
 	if err := readJSON(w, q, &in); err != nil {
 		return nil, err
 	}
-	if r, refused := policy.AsRefusal(notice.CheckAddress(in.URL, s.Config.Notices.AllowLocal)); refused {
+	if r, refused := code.AsRefusal(notice.CheckAddress(in.URL, s.Config.Notices.AllowLocal)); refused {
 		return nil, refuseWith(r.Code, r.Detail, r.DetailZH)
 	}
 	c := &ledger.AllowAddress{Platform: in.Platform, URL: in.URL}

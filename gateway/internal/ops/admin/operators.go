@@ -12,8 +12,8 @@ import (
 	"net/http"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
@@ -49,7 +49,7 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 		return nil, err
 	}
 	if in.Registration.Check(s.Suite) != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, "The registration is not signed by its own key, or out of bounds.",
+		return nil, refuseWith(code.InvalidRequest, "The registration is not signed by its own key, or out of bounds.",
 			"登记信息未由本人密钥签名或超出范围。")
 	}
 	return &change{command: &access.PutOperator{

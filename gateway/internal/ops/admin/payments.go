@@ -11,8 +11,9 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -32,7 +33,7 @@ const (
 func parseSearch(in admin.Search) (*wirepb.Search, error) {
 	ask := &wirepb.Search{Word: strings.TrimSpace(in.Word), Institution: strings.TrimSpace(in.Institution), Day: in.Day}
 	if ask.GetWord() == "" && (ask.GetInstitution() == "" || in.Day == "") || len(in.Word) > search.WordMax {
-		return nil, refuseWith(policy.CodeInvalidRequest,
+		return nil, refuseWith(code.InvalidRequest,
 			"Name an identity number, a bill, visit, payment, hold or refund; or an institution and a day.",
 			"请提供证件号码、单据号、就诊号、支付号、冻结号或退费号；或同时提供机构编码和日期。")
 	}
@@ -43,7 +44,7 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 		yuan, fen, _ := strings.Cut(in.Amount, ".")
 		amount, err := money.Parse(yuan + "." + fen + "00"[min(len(fen), 2):])
 		if err != nil || amount <= 0 {
-			return nil, refuseWith(policy.CodeInvalidRequest, "Write the amount in yuan, as 300.50.", "金额以元为单位，如 300.50。")
+			return nil, refuseWith(code.InvalidRequest, "Write the amount in yuan, as 300.50.", "金额以元为单位，如 300.50。")
 		}
 		ask.Amount = amount.Fen()
 	}
@@ -54,10 +55,10 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 }
 
 // parseDay reads a day that may be left out.
-func parseDay(text string) (policy.Date, error) {
-	day, err := policy.ParseDate(text)
+func parseDay(text string) (date.Date, error) {
+	day, err := date.Parse(text)
 	if text != "" && err != nil {
-		return 0, refuseWith(policy.CodeInvalidRequest, "Write the day as YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
+		return 0, refuseWith(code.InvalidRequest, "Write the day as YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
 	}
 	return day, nil
 }
@@ -75,7 +76,7 @@ func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findi
 		defer func() { <-s.searches }()
 		return s.Service.FindPayments(ctx, ask)
 	case <-ctx.Done():
-		return admin.Findings{}, refuse(policy.CodeRateLimited)
+		return admin.Findings{}, refuse(code.RateLimited)
 	}
 }
 
@@ -131,7 +132,7 @@ func parsePaymentID(word string) (string, error) {
 	if id := search.PaymentOf(word); id != "" {
 		return id, nil
 	}
-	return "", refuseWith(policy.CodeInvalidRequest, "That is no id of a payment, hold or refund: search for it first.",
+	return "", refuseWith(code.InvalidRequest, "That is no id of a payment, hold or refund: search for it first.",
 		"这不是支付号、冻结号或退费号，请先查询。")
 }
 
@@ -155,7 +156,7 @@ func (s *Server) openPersons(_ http.ResponseWriter, q *http.Request) (any, error
 		return nil, err
 	}
 	if len(found.Payments) != 1 {
-		return nil, refuse(policy.CodeNotFound)
+		return nil, refuse(code.NotFound)
 	}
 	var out admin.Persons
 	var masks []string

@@ -9,8 +9,9 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -43,13 +44,13 @@ type listedPerson struct {
 // readPeople reads and checks all persons before the first is imported: if one is wrong, nobody is.
 func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.People, []listedPerson, error) {
 	people, err := config.ReadPeople(http.MaxBytesReader(w, r.Body, peopleMax))
-	year := policy.Year(s.Now())
+	year := date.YearOf(s.Now())
 	checked := make([]listedPerson, len(people.People))
 	for i := 0; i < len(checked) && err == nil; i++ {
 		checked[i].who, checked[i].facts, err = s.parseInsured(people.People[i], year)
 	}
 	if err != nil {
-		return people, nil, refuseWith(policy.CodeInvalidRequest, err.Error(), "人员文件不正确："+err.Error())
+		return people, nil, refuseWith(code.InvalidRequest, err.Error(), "人员文件不正确："+err.Error())
 	}
 	return people, checked, nil
 }

@@ -15,7 +15,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
@@ -67,7 +67,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
 		return err
 	}
 	if decodeBody(w, r, platformBodyMax, to) != nil {
-		return refuseWith(policy.CodeInvalidRequest,
+		return refuseWith(code.InvalidRequest,
 			"The body is not what this call takes: see docs/operations/platforms.md.",
 			"请求内容与此接口不符，见 docs/operations/platforms.md。")
 	}
@@ -139,11 +139,11 @@ func (s *Server) revokePlatform(w http.ResponseWriter, r *http.Request) (any, er
 
 // explainPlatformRefusal says why the log has refused a change of a platform's key.
 func explainPlatformRefusal(o *state.Outcome) {
-	if o.Code == policy.CodeConflict {
+	if o.Code == code.Conflict {
 		o.Detail = "A key of that id is registered for another platform, region or public key; take another id."
 		o.DetailZH = "该密钥编号已用于其他平台、统筹区或公钥，请使用其他编号。"
 	}
-	if o.Code == policy.CodeWrongState {
+	if o.Code == code.WrongState {
 		o.Detail = "The key was revoked and does not come back; register a new one."
 		o.DetailZH = "该密钥已吊销，不可恢复，请登记新密钥。"
 	}

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/serving/search"
@@ -35,7 +35,7 @@ func readReason(q *http.Request, needed bool) (string, error) {
 	valid := err == nil && utf8.ValidString(text)
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 	if !valid || needed && text == "" || utf8.RuneCountInString(text) > admin.ReasonMax {
-		return "", refuseWith(policy.CodeInvalidRequest,
+		return "", refuseWith(code.InvalidRequest,
 			"Give a reason of 1 to 200 characters: --reason, or the header Gongji-Reason in percent-encoded UTF-8.",
 			"请填写 1 至 200 字的理由：--reason，或请求头 Gongji-Reason（UTF-8 百分号编码）。")
 	}

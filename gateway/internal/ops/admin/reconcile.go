@@ -15,7 +15,8 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/settlement/reconcile"
@@ -45,11 +46,11 @@ func refuseDay(err error) error {
 		return err
 	}
 	en, zh := why.Words()
-	codes := map[reconcile.Error]policy.Code{ //nolint:exhaustive // the others are about the day's state
-		reconcile.ErrSilent: policy.CodeRegionUnreachable, reconcile.ErrOldPeer: policy.CodeNotSupported,
-		reconcile.ErrIDs: policy.CodeInvalidRequest,
+	codes := map[reconcile.Error]code.Code{ //nolint:exhaustive // the others are about the day's state
+		reconcile.ErrSilent: code.RegionUnreachable, reconcile.ErrOldPeer: code.NotSupported,
+		reconcile.ErrIDs: code.InvalidRequest,
 	}
-	return refuseWith(cmp.Or(codes[why], policy.CodeWrongState), en, zh)
+	return refuseWith(cmp.Or(codes[why], code.WrongState), en, zh)
 }
 
 func (s *Server) findDayPeer(name string, orCore bool) (federation.Region, error) {
@@ -66,19 +67,19 @@ func (s *Server) findDayPeer(name string, orCore bool) (federation.Region, error
 	if name == admin.CorePeer && orCore {
 		return "", refuseDay(reconcile.ErrNoCore)
 	}
-	return "", refuseWith(policy.CodeNotFound, "Name a region that gateway links list shows.",
+	return "", refuseWith(code.NotFound, "Name a region that gateway links list shows.",
 		"请指定 gateway links list 所列的统筹区。")
 }
 
 // parseBusinessDay knows today and yesterday, since the caller's clock and zone need not be the region's.
-func (s *Server) parseBusinessDay(text string) (policy.Date, error) {
-	today := policy.Day(s.Now())
-	if day, ok := map[string]policy.Date{"today": today, "yesterday": today - 1}[text]; ok {
+func (s *Server) parseBusinessDay(text string) (date.Date, error) {
+	today := date.Of(s.Now())
+	if day, ok := map[string]date.Date{"today": today, "yesterday": today - 1}[text]; ok {
 		return day, nil
 	}
-	day, err := policy.ParseDate(text)
+	day, err := date.Parse(text)
 	if err != nil || day > today {
-		return 0, refuseWith(policy.CodeInvalidRequest, "A day is YYYY-MM-DD, today or yesterday, and has begun.",
+		return 0, refuseWith(code.InvalidRequest, "A day is YYYY-MM-DD, today or yesterday, and has begun.",
 			"日期应为 YYYY-MM-DD、today 或 yesterday，且不晚于今日。")
 	}
 	return day, nil
@@ -175,7 +176,7 @@ func describeDayDifference(d *ledger.DayDifference) admin.DayDifference {
 	}
 }
 
-type dayWork func(q *http.Request, peer federation.Region, day policy.Date) ([]ledger.DayDifference, error)
+type dayWork func(q *http.Request, peer federation.Region, day date.Date) ([]ledger.DayDifference, error)
 
 // workOnDay is a call that does some work, if any, and shows the day.
 func (s *Server) workOnDay(work dayWork) handler {
@@ -197,7 +198,7 @@ func (s *Server) workOnDay(work dayWork) handler {
 }
 
 func (s *Server) showPairDay(
-	ctx context.Context, peer federation.Region, day policy.Date, found []ledger.DayDifference,
+	ctx context.Context, peer federation.Region, day date.Date, found []ledger.DayDifference,
 ) (admin.Day, error) {
 	var out admin.Day
 	err := s.readState(ctx, func(v ledger.View) error {
@@ -217,7 +218,7 @@ func (s *Server) showPairDay(
 	return out, err
 }
 
-func (s *Server) compareDay(q *http.Request, peer federation.Region, day policy.Date) ([]ledger.DayDifference, error) {
+func (s *Server) compareDay(q *http.Request, peer federation.Region, day date.Date) ([]ledger.DayDifference, error) {
 	r := s.Exchange.Reconciler()
 	switch {
 	case peer != r.Self:
@@ -228,8 +229,8 @@ func (s *Server) compareDay(q *http.Request, peer federation.Region, day policy.
 	return r.CompareCore(q.Context(), day, nil)
 }
 
-func (s *Server) closeDay(q *http.Request, peer federation.Region, day policy.Date) ([]ledger.DayDifference, error) {
-	if peer == s.Exchange.Self && day < policy.Day(s.Now()) {
+func (s *Server) closeDay(q *http.Request, peer federation.Region, day date.Date) ([]ledger.DayDifference, error) {
+	if peer == s.Exchange.Self && day < date.Of(s.Now()) {
 		return s.compareDay(q, peer, day)
 	}
 	return s.Exchange.Reconciler().CloseDay(q.Context(), peer, day)
@@ -245,7 +246,7 @@ func readCoreEntries(body io.Reader) reconcile.Entries {
 				return take(page)
 			}
 			if err != nil || e.Ref == "" || e.Kind == "" {
-				return refuseWith(policy.CodeInvalidRequest, "Send lines of JSON with ref, kind and fen.",
+				return refuseWith(code.InvalidRequest, "Send lines of JSON with ref, kind and fen.",
 					"请逐行发送含 ref、kind 和 fen 的 JSON。")
 			}
 			page = append(page, adapters.Movement{Ref: e.Ref, Kind: adapters.Kind(e.Kind), Amount: e.Fen})

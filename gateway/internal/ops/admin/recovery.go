@@ -11,7 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -56,7 +56,7 @@ func (s *Server) readHistory(ctx context.Context) (ledger.History, error) {
 
 // refuseStep refuses a step that does not fit the stage of the recovery.
 func refuseStep(detail, detailZH string) error {
-	p := problemOf(policy.CodeWrongState, detail, detailZH)
+	p := problemOf(code.WrongState, detail, detailZH)
 	p.Title, p.TitleZH = "The recovery does not allow this step now.", "恢复处理的当前阶段不允许此操作。"
 	return refusalError{p}
 }
@@ -142,7 +142,7 @@ func (s *Server) ignorePeer(peer federation.Region, _ *ledger.LinkRecord) state.
 func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change, error) {
 	var in admin.Attribution
 	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
-		return nil, refuseWith(policy.CodeInvalidRequest, `Name the grant in the body: {"grant_id": "g-…"}.`,
+		return nil, refuseWith(code.InvalidRequest, `Name the grant in the body: {"grant_id": "g-…"}.`,
 			`请在请求体中指明授权：{"grant_id": "g-…"}。`)
 	}
 	c := &ledger.AttributeHold{HoldID: q.PathValue("id"), GrantID: in.GrantID}
@@ -164,10 +164,10 @@ func checkAttribution(v ledger.View, c *ledger.AttributeHold) error {
 	case err != nil || unread != nil:
 		return errors.Join(err, unread)
 	case h == nil && claim == nil:
-		return refuseWith(policy.CodeNotFound, "This region has no such hold. See gateway recovery show.",
+		return refuseWith(code.NotFound, "This region has no such hold. See gateway recovery show.",
 			"本统筹区没有该笔冻结，请用 gateway recovery show 核对。")
 	case g == nil:
-		return refuseWith(policy.CodeNotFound, "This region has no such grant. If it was lost, the payer creates it again.",
+		return refuseWith(code.NotFound, "This region has no such grant. If it was lost, the payer creates it again.",
 			"本统筹区没有该授权。如已丢失，请共济人重新建立。")
 	}
 	return nil

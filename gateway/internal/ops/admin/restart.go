@@ -9,7 +9,7 @@ import (
 	"net/http"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // Errors of a Relief.
@@ -55,13 +55,13 @@ func (s *Server) setDrain(_ http.ResponseWriter, q *http.Request) (any, error) {
 
 func (s *Server) answerRelief(err error) (any, error) {
 	lead, _ := s.Log.Leadership()
-	p := problemOf(policy.CodeWrongState, "", "")
+	p := problemOf(code.WrongState, "", "")
 	p.Title, p.TitleZH = "This node cannot do that now.", "本节点当前无法执行此操作。"
 	switch {
 	case err == nil:
 		return admin.NodeRole{Node: s.Config.NodeID, Leader: lead.LeaderID, Draining: s.Relief.IsDraining()}, nil
 	case errors.Is(err, ErrNotLeader) && lead.LeaderID == "":
-		return nil, refuse(policy.CodeNoLeader)
+		return nil, refuse(code.NoLeader)
 	case errors.Is(err, ErrNotLeader):
 		p.Detail = "This node does not lead. Call the leader, " + lead.LeaderID + "."
 		p.DetailZH = "本节点不是主节点，请在主节点 " + lead.LeaderID + " 上操作。"

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/leader"
@@ -23,7 +25,7 @@ const rulesType = "application/yaml"
 // listRules lists all versions, oldest first, and then those that were replaced on the day they came into force.
 func (s *Server) listRules(_ http.ResponseWriter, r *http.Request) (any, error) {
 	out := admin.RulesVersions{Region: s.Config.Region, Versions: []admin.RulesVersion{}}
-	book, today := s.Ledger.InForce().Rules, policy.Day(s.Now())
+	book, today := s.Ledger.InForce().Rules, date.Of(s.Now())
 	current, err := book.At(today)
 	if err != nil {
 		current = &policy.Rules{}
@@ -58,16 +60,16 @@ func versionOf(r policy.Rules, state string) admin.RulesVersion {
 
 // showRules returns the version of a day, or the "current" one, as a document.
 func (s *Server) showRules(w http.ResponseWriter, r *http.Request) (any, error) {
-	day := policy.Day(s.Now())
+	day := date.Of(s.Now())
 	if from := r.PathValue("from"); from != "current" {
 		var err error
-		if day, err = policy.ParseDate(from); err != nil {
-			return nil, refuseWith(policy.CodeInvalidRequest, "A day YYYY-MM-DD, or current.", "请填写日期 YYYY-MM-DD 或 current。")
+		if day, err = date.Parse(from); err != nil {
+			return nil, refuseWith(code.InvalidRequest, "A day YYYY-MM-DD, or current.", "请填写日期 YYYY-MM-DD 或 current。")
 		}
 	}
 	rules, err := s.Ledger.InForce().Rules.At(day)
 	if err != nil || r.PathValue("from") != "current" && rules.EffectiveFrom != day {
-		return nil, refuseWith(policy.CodeNotFound, "No version holds from that day.", "没有自该日起施行的版本。")
+		return nil, refuseWith(code.NotFound, "No version holds from that day.", "没有自该日起施行的版本。")
 	}
 	doc, err := rulebook.Write(*rules)
 	if err != nil {
@@ -86,7 +88,7 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rulebook.DocumentMax))
 	if err != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, err.Error(), "规则文件无法读取或过大。")
+		return nil, refuseWith(code.InvalidRequest, err.Error(), "规则文件无法读取或过大。")
 	}
 	rules, err := rulebook.Read(doc)
 	if wrong, ok := errors.AsType[*rulebook.ProblemsError](err); ok {
@@ -106,15 +108,15 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 
 // withdrawRules withdraws a version that is not yet in force.
 func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, error) {
-	from, err := policy.ParseDate(r.PathValue("from"))
+	from, err := date.Parse(r.PathValue("from"))
 	if err != nil {
-		return nil, refuseWith(policy.CodeInvalidRequest, "A day YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
+		return nil, refuseWith(code.InvalidRequest, "A day YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
 	}
 	return s.proposeRules(r.Context(), "rules_withdrawn", from, &ledger.WithdrawRules{From: from})
 }
 
 // proposeRules proposes a change of the rules with its line of the audit log, and answers with its result.
-func (s *Server) proposeRules(ctx context.Context, event string, from policy.Date, c state.Command) (any, error) {
+func (s *Server) proposeRules(ctx context.Context, event string, from date.Date, c state.Command) (any, error) {
 	o, err := s.proposeAudited(ctx, event, from.String(), c)
 	switch {
 	case err != nil:
@@ -152,7 +154,7 @@ func (s *Server) listDecisions(_ http.ResponseWriter, r *http.Request) (any, err
 		return err
 	})
 	if err == nil && len(out.Decisions) == 0 {
-		return nil, refuseWith(policy.CodeNotFound, "No hold of this region's payers has that id.",
+		return nil, refuseWith(code.NotFound, "No hold of this region's payers has that id.",
 			"本统筹区没有该编号的预扣记录。")
 	}
 	return out, err

@@ -24,9 +24,9 @@ import (
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
@@ -156,7 +156,7 @@ func (s *Server) requireCert(next http.Handler) http.Handler {
 			return
 		}
 		s.setHeaders(w)
-		s.sendAnswer(w, q, problemOf(policy.CodeForbidden, "Show a client certificate: --tls-cert and --tls-key.",
+		s.sendAnswer(w, q, problemOf(code.Forbidden, "Show a client certificate: --tls-cert and --tls-key.",
 			"请出示客户端证书：--tls-cert 和 --tls-key。"))
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -37,16 +38,16 @@ func (s *Server) setStanding(w http.ResponseWriter, r *http.Request) (any, error
 func (s *Server) newSetStanding(ctx context.Context, change admin.Standing) (*ledger.SetStanding, error) {
 	who, err := person.Parse(person.IDTypeResident, change.IDNumber, change.Name, s.Config.Region)
 	if err != nil || change.Operator == "" {
-		return nil, refuse(policy.CodeInvalidRequest)
+		return nil, refuse(code.InvalidRequest)
 	}
 	scheme, err := strconv.Atoi(change.Scheme)
 	if err != nil || scheme != int(policy.SchemeEmployee) && scheme != int(policy.SchemeResident) {
-		return nil, refuse(policy.CodeInvalidRequest)
+		return nil, refuse(code.InvalidRequest)
 	}
 	status, err := strconv.Atoi(change.Status)
 	if err != nil || status != int(policy.StatusNormal) && status != int(policy.StatusSuspended) &&
 		status != int(policy.StatusTerminated) {
-		return nil, refuse(policy.CodeInvalidRequest)
+		return nil, refuse(code.InvalidRequest)
 	}
 	c := &ledger.SetStanding{Scheme: policy.Scheme(scheme), Status: policy.InsuredStatus(status)}
 	known, err := s.Exchange.FindInsured(ctx, who)

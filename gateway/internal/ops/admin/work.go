@@ -7,7 +7,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -95,7 +95,7 @@ func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, 
 			return &change{event: eventReopened, object: region, command: &ledger.Reopen{Region: p.Region, Since: p.Since}}, nil
 		}
 	}
-	return nil, refuseWith(policy.CodeWrongState, "This region's operators have not paused that: see gateway pause list.",
+	return nil, refuseWith(code.WrongState, "This region's operators have not paused that: see gateway pause list.",
 		"本统筹区未暂停该地，请用 gateway pause list 查看。")
 }
 

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 func describeLoss(h ledger.History) admin.Words {
 	return say("%s（北京时间）之后的变更可能已丢失。", "Changes after %s (Beijing time) may be lost.",
-		h.LostFrom.In(policy.Beijing()).Format(time.DateTime))
+		h.LostFrom.In(date.Beijing()).Format(time.DateTime))
 }
 
 func (r Reader) summarizeBeginning(c *ledger.BeginRecovery) *admin.ActSummary {

@@ -12,10 +12,10 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -34,7 +34,7 @@ const (
 // slot has the payments of slotLength, by the payer's region.
 type slot struct {
 	answers  map[string]mean
-	declines map[string]map[policy.Code]int
+	declines map[string]map[code.Code]int
 	payments int
 	final    bool // it need not be read again
 }
@@ -120,14 +120,14 @@ func (w *Watch) countTraffic(v ledger.View, now time.Time, c *Counts) error {
 	newest, before := slots[now.Truncate(slotLength).Unix()], slots[now.Add(-slotLength).Truncate(slotLength).Unix()]
 	for region := range regions {
 		c.Traffic[region] = w.sumSlots(region, first)
-		const code = policy.CodeCoreUnavailable
+		const code = code.CoreUnavailable
 		c.CoreAway[region] = newest.declines[region][code]+before.declines[region][code] > 0
 	}
 	return nil
 }
 
 func (w *Watch) readSlot(v ledger.View, at time.Time) (*slot, error) {
-	s := &slot{answers: map[string]mean{}, declines: map[string]map[policy.Code]int{}}
+	s := &slot{answers: map[string]mean{}, declines: map[string]map[code.Code]int{}}
 	key := func(t time.Time) []byte {
 		return state.Key(state.KeyPayment, w.Vault.FirstIDAt("p-"+w.Config.Region, t))
 	}
@@ -137,7 +137,7 @@ func (w *Watch) readSlot(v ledger.View, at time.Time) (*slot, error) {
 func (s *slot) addPayment(p *ledger.PaymentRecord) bool {
 	for _, d := range p.Declines {
 		if s.declines[d.Region] == nil {
-			s.declines[d.Region] = make(map[policy.Code]int)
+			s.declines[d.Region] = make(map[code.Code]int)
 		}
 		s.declines[d.Region][d.Code]++
 	}
@@ -154,7 +154,7 @@ func (s *slot) addPayment(p *ledger.PaymentRecord) bool {
 func (w *Watch) sumSlots(region string, first time.Time) admin.Traffic {
 	var t admin.Traffic
 	var hour, before mean
-	declines := make(map[policy.Code]int)
+	declines := make(map[code.Code]int)
 	for i := range slotsShown {
 		at := first.Add(time.Duration(i) * slotLength)
 		s, old := w.slots[at.Unix()], w.slots[at.Add(-week).Unix()].answers[region]

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/trust"
 )
@@ -53,7 +54,7 @@ func (j *judge) addEnds() {
 			Do:    say("请联盟办公室签发下一版", "Ask the office for the next version"),
 		})
 		for _, p := range d.Data().Pairs {
-			if last, err := policy.ParseDate(p.Until); err == nil && (p.A == j.InForce.Self || p.B == j.InForce.Self) {
+			if last, err := date.Parse(p.Until); err == nil && (p.A == j.InForce.Self || p.B == j.InForce.Self) {
 				j.addPairEnd(string(p.A+" – "+p.B), last, say("请联盟办公室延期", "Ask the office to extend it"))
 			}
 		}
@@ -94,7 +95,7 @@ func (j *judge) addExpiries(r *Report) {
 	}
 }
 
-func (j *judge) addPairEnd(name string, last policy.Date, do admin.Words) {
+func (j *judge) addPairEnd(name string, last date.Date, do admin.Words) {
 	if at := last.Start().Add(day); at.After(j.Now) {
 		j.out.Ends = append(j.out.Ends, admin.End{
 			Kind: say("互通期限", "Pair"), Name: name, At: at, Level: j.rateEnd(at, warnFrom), Do: do,
@@ -103,7 +104,7 @@ func (j *judge) addPairEnd(name string, last policy.Date, do admin.Words) {
 }
 
 func (j *judge) addRuleEnds() {
-	today := policy.Day(j.Now)
+	today := date.Of(j.Now)
 	rules, err := j.InForce.Rules.At(today)
 	if err != nil {
 		return

@@ -11,7 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
@@ -204,7 +204,7 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 		here.Level = admin.LevelWarn
 		return here, faultUs
 	case j.Counts.CoreAway[n.Region]:
-		return j.report("peer_core", n.Name, string(policy.CodeCoreUnavailable), time.Time{}), faultThem
+		return j.report("peer_core", n.Name, string(code.CoreUnavailable), time.Time{}), faultThem
 	case t.AnswerMS >= max(slowMS, slowFactor*t.LastWeekMS):
 		return j.report("peer_slow", n.Name, strconv.FormatInt(t.AnswerMS, 10)+" ms", time.Time{}), faultUnclear
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/finding"
 )
 
@@ -42,13 +42,13 @@ func (c *checker) checkRegion(ctx context.Context) {
 	}
 }
 
-func (a answer) is(code policy.Code) bool { return a.problem.Code == string(code) }
+func (a answer) is(code code.Code) bool { return a.problem.Code == string(code) }
 
 // ask signs and sends, and again while the key's rate or a new leader is in the way.
 func (c *checker) ask(ctx context.Context, path, body string) answer {
 	for try := 1; ; try++ {
 		a := c.send(ctx, path, body, true)
-		if try == triesMax || !a.problem.Retryable && !a.is(policy.CodeStaleRequest) {
+		if try == triesMax || !a.problem.Retryable && !a.is(code.StaleRequest) {
 			return a
 		}
 		select {
@@ -116,12 +116,12 @@ func (c *checker) checkClock(a answer) Finding {
 
 func (c *checker) checkSignature(read answer) Finding {
 	switch {
-	case read.status == http.StatusOK, read.is(policy.CodeRegionMismatch):
+	case read.status == http.StatusOK, read.is(code.RegionMismatch):
 		return finding.Pass("签名通过，密钥编号", "a signed read is accepted with the key id").Show(c.KeyID)
-	case read.is(policy.CodeUnauthenticated) && strings.Contains(read.problem.Detail, "Gongji-"):
+	case read.is(code.Unauthenticated) && strings.Contains(read.problem.Detail, "Gongji-"):
 		return finding.Fail("签名头未能完整到达", "the signing headers do not arrive whole").Show(read.describe()).
 			Cure("请让代理原样转发所有 Gongji- 请求头。", "Have your proxy pass on all Gongji- headers as they are.")
-	case read.is(policy.CodeUnauthenticated):
+	case read.is(code.Unauthenticated):
 		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key under the id").Show(c.KeyID).Cure(
 			"请用 --key-id 指定登记的编号，并请统筹区核对：已在本区登记上述公钥、在有效期内、未吊销、未绑定其他客户端证书。",
 			"Give the registered id with --key-id. Ask the office whether it is registered here with the public key above, "+
@@ -131,7 +131,7 @@ func (c *checker) checkSignature(read answer) Finding {
 }
 
 func (c *checker) checkHome(ctx context.Context, read answer) Finding {
-	if read.is(policy.CodeRegionMismatch) {
+	if read.is(code.RegionMismatch) {
 		return finding.Fail("密钥属于其他统筹区，此处为", "the key is for another region than").Show(read.problem.Origin).
 			Cure("请连接本统筹区的节点，或请其更正登记。", "Ask a node of your own region, or have the registration corrected.")
 	}
@@ -154,8 +154,8 @@ func (c *checker) checkRights(ctx context.Context) Finding {
 	zh, en := map[bool][]string{}, map[bool][]string{}
 	for _, r := range rights {
 		a := c.ask(ctx, r.path, "{}")
-		may := a.is(policy.CodeInvalidRequest)
-		if !may && !a.is(policy.CodeForbidden) {
+		may := a.is(code.InvalidRequest)
+		if !may && !a.is(code.Forbidden) {
 			return refuseAnswer(a)
 		}
 		zh[may], en[may] = append(zh[may], r.zh), append(en[may], r.en)
@@ -171,7 +171,7 @@ func (c *checker) checkRights(ctx context.Context) Finding {
 func (c *checker) checkNotices(ctx context.Context) []Finding {
 	var list client.AddressList
 	switch a := c.ask(ctx, "/v1/notices/addresses", ""); {
-	case a.is(policy.CodeForbidden), a.is(policy.CodeNotFound):
+	case a.is(code.Forbidden), a.is(code.NotFound):
 		return []Finding{finding.Pass("此密钥的角色或此网关版本没有通知", "none for this key's roles, or in this gateway's version")}
 	case a.status != http.StatusOK || json.Unmarshal(a.body, &list) != nil:
 		return []Finding{refuseAnswer(a)}

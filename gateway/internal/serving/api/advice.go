@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/support/textfile"
@@ -45,20 +46,20 @@ func explainField(p *client.Problem) {
 	}
 	name := path.Base(strings.TrimRight(p.Field, "0123456789")) // of a list for its item
 	a := fieldAdvice[name]
-	switch code := policy.Code(p.Code); {
-	case code == policy.CodeInvalidAmount:
+	switch errCode := code.Code(p.Code); {
+	case errCode == code.InvalidAmount:
 		a = advice{
 			`Write yuan as text with two places, as "20.00"; above "0.00" for what is paid, and for a limit.`,
 			`金额须为带两位小数的字符串（单位元），如 "20.00"；支付金额和限额须大于 "0.00"。`,
 		}
-	case code == policy.CodeInvalidIDNumber:
+	case errCode == code.InvalidIDNumber:
 		a = advice{
 			"Check the number against id_type: an identity card has 18 characters, with a real birthday and its check digit.",
 			"请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。",
 		}
 	case name == "relation":
 		a = adviseWords(wordsOf(policy.Relations())...)
-	case code == policy.CodeInvalidRelation:
+	case errCode == code.InvalidRelation:
 		a = advice{"Payer and beneficiary are the same person.", "共济人与使用人不能是同一人。"}
 	}
 	p.Detail, p.DetailZH = a.en, a.zh
@@ -88,13 +89,13 @@ var fieldAdvice = map[string]advice{
 }
 
 // recoveryAdvice keeps a clerk from collecting money that was already paid before a restore.
-var recoveryAdvice = map[policy.Code]advice{ //nolint:exhaustive // other codes need none
-	policy.CodeRegionRecovering: {
+var recoveryAdvice = map[code.Code]advice{ //nolint:exhaustive // other codes need none
+	code.RegionRecovering: {
 		"The region is recovering after a restore. If you have sent this request before, it may have been carried out: " +
 			"do not treat it as failed. Retry it later with the same request id.",
 		"统筹区正在进行灾后恢复。如此前发送过该请求，可能已经办理，请勿按失败处理。请稍后用同一请求号重试。",
 	},
-	policy.CodePossibleDuplicate: {
+	code.PossibleDuplicate: {
 		"A similar payment or refund was made before the region was restored. Do not settle this one in another way " +
 			"until the region's operators have checked it.",
 		"统筹区恢复之前已办理过相似的支付或退费。请联系统筹区运维人员核实，核实之前请勿以其他方式结算。",

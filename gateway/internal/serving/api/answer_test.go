@@ -12,9 +12,9 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -184,14 +184,14 @@ func TestReplay(t *testing.T) {
 	}
 	for _, body := range other {
 		r := e.sendRequest(t, e.leader, "POST", "/v1/payments", body.String())
-		if r.status != 409 || r.problem.Code != string(policy.CodeConflict) || r.problem.Outcome != client.OutcomeNone {
+		if r.status != 409 || r.problem.Code != string(code.Conflict) || r.problem.Outcome != client.OutcomeNone {
 			t.Errorf("%s: %d %s", body, r.status, r.body)
 		}
 	}
 	// The form comes before the conflict.
 	for _, body := range []document{paymentBody().set("/amount", remove{}), paymentBody().set("/surplus", 1)} {
 		r := e.sendRequest(t, e.leader, "POST", "/v1/payments", body.String())
-		if r.problem.Code != string(policy.CodeInvalidRequest) {
+		if r.problem.Code != string(code.InvalidRequest) {
 			t.Errorf("%s: %d %s", body, r.status, r.body)
 		}
 	}
@@ -358,7 +358,7 @@ func TestDocument(t *testing.T) {
 		}
 	}
 	codes, _ := s.lookUp("components", "schemas", "ProblemCode")["enum"].([]any)
-	for _, code := range policy.Codes() {
+	for _, code := range code.All() {
 		if !slices.Contains(codes, any(string(code))) {
 			t.Errorf("the code %s is not in the document", code)
 		}
@@ -389,7 +389,7 @@ func TestRequestSchemas(t *testing.T) {
 		}
 		for _, b := range c.bad {
 			// A schema cannot know the calendar, the check digit, the members, or what two fields say together.
-			if b.code != policy.CodeInvalidAmount || strings.Contains(b.name, "bill/total=500.01") ||
+			if b.code != code.InvalidAmount || strings.Contains(b.name, "bill/total=500.01") ||
 				strings.Contains(b.name, "own_account_paid=200.01") {
 				continue
 			}

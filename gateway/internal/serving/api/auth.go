@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gongji/crypto"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 )
 
@@ -117,7 +117,7 @@ type claim struct {
 
 // claimRefusal is a refusal with a reason for the audit log. The caller is told the advice only.
 type claimRefusal struct {
-	code   policy.Code
+	code   code.Code
 	reason string
 	key    string
 	advice advice
@@ -132,7 +132,7 @@ func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Calle
 	h := r.Header
 	if h.Get(headerKey) == "" && h.Get(headerSignature) == "" && h.Get(headerTime) == "" && h.Get(headerNonce) == "" {
 		if !a.unsigned {
-			return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "unsigned", "", adviseMissing(headerKey)}
+			return Caller{}, &claimRefusal{code.Unauthenticated, "unsigned", "", adviseMissing(headerKey)}
 		}
 		return Caller{Platform: UnsignedPlatform, Unsigned: true}, nil
 	}
@@ -146,7 +146,7 @@ func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Calle
 	case wrong != nil:
 		return Caller{}, wrong
 	case c.key == nil:
-		return Caller{}, &claimRefusal{policy.CodeUnauthenticated, "unknown_key", "", adviseClaim("unknown_key", op)}
+		return Caller{}, &claimRefusal{code.Unauthenticated, "unknown_key", "", adviseClaim("unknown_key", op)}
 	}
 	c.message = messageToSign(r, body, a.hash)
 	if op.Write {
@@ -159,23 +159,23 @@ func (a *auth) identifyCaller(r *http.Request, body []byte, op Operation) (Calle
 // that nobody without the key can use up a platform's rate or block its nonces.
 func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal) {
 	now := a.clock()
-	wrong := func(code policy.Code, reason string) (Caller, *claimRefusal) {
+	wrong := func(code code.Code, reason string) (Caller, *claimRefusal) {
 		return Caller{}, &claimRefusal{code, reason, c.key.KeyID, adviseClaim(reason, op)}
 	}
 	if !c.key.isUsable(now) {
-		return wrong(policy.CodeUnauthenticated, "key_not_in_force")
+		return wrong(code.Unauthenticated, "key_not_in_force")
 	}
 	if off := now.Sub(c.at); off > nonceWindow || off < -nonceWindow {
-		return Caller{}, &claimRefusal{policy.CodeStaleRequest, "time", c.key.KeyID, adviseClock(c.at, now)}
+		return Caller{}, &claimRefusal{code.StaleRequest, "time", c.key.KeyID, adviseClock(c.at, now)}
 	}
 	if c.key.Verifier.Verify(c.message, c.sig) != nil {
-		return wrong(policy.CodeUnauthenticated, "signature")
+		return wrong(code.Unauthenticated, "signature")
 	}
 	if !c.key.allowsPeer(at) {
-		return wrong(policy.CodeUnauthenticated, "certificate")
+		return wrong(code.Unauthenticated, "certificate")
 	}
 	if !op.Write && !a.term.knowsReadsOf(c.at) {
-		return wrong(policy.CodeStaleRequest, "before_term") // the leader before had its nonce in memory only
+		return wrong(code.StaleRequest, "before_term") // the leader before had its nonce in memory only
 	}
 	signed := access.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.random(), Request: c.request}
 	sum := a.hash.Sum(append(append([]byte(c.key.KeyID), 0), c.nonce...))
@@ -185,11 +185,11 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	}
 	switch {
 	case !op.Write && !a.term.recordRead(signed.Nonce, c.at):
-		return wrong(policy.CodeStaleRequest, "replay")
+		return wrong(code.StaleRequest, "replay")
 	case c.key.Region != a.region:
-		return wrong(policy.CodeRegionMismatch, "region")
+		return wrong(code.RegionMismatch, "region")
 	case !mayAsk(c.key.Roles, op):
-		return wrong(policy.CodeForbidden, "role")
+		return wrong(code.Forbidden, "role")
 	}
 	// A request dated ahead could be repeated after this leader's term, when its memory is gone: the nonce goes to the
 	// log.
@@ -197,7 +197,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 }
 
 // checkRateAndNonce checks a request with a good signature against the rate and the nonces of its key.
-func (a *auth) checkRateAndNonce(key *Platform, s *access.RequestAuth, now time.Time) (policy.Code, string) {
+func (a *auth) checkRateAndNonce(key *Platform, s *access.RequestAuth, now time.Time) (code.Code, string) {
 	a.mu.Lock()
 	h := a.keyStates[key.KeyID]
 	if h == nil || h.ratePerSecond != key.RatePerSecond {
@@ -210,13 +210,13 @@ func (a *auth) checkRateAndNonce(key *Platform, s *access.RequestAuth, now time.
 	}
 	a.mu.Unlock()
 	if !h.rate.takeToken(now) {
-		return policy.CodeRateLimited, "rate"
+		return code.RateLimited, "rate"
 	}
 	switch h.nonces.add(s.Nonce, s.At, now) {
 	case nonceSeen:
-		return policy.CodeStaleRequest, "replay"
+		return code.StaleRequest, "replay"
 	case nonceFull:
-		return policy.CodeRateLimited, "nonces"
+		return code.RateLimited, "nonces"
 	case nonceNew:
 	}
 	return "", ""

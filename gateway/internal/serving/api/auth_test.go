@@ -13,7 +13,7 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -110,7 +110,7 @@ type request struct {
 }
 
 // wantCode sends a request and expects a code, none for success.
-func (a *authEnv) wantCode(t *testing.T, server *httptest.Server, q request, code policy.Code) {
+func (a *authEnv) wantCode(t *testing.T, server *httptest.Server, q request, code code.Code) {
 	t.Helper()
 	method, target, _ := strings.Cut(q.line, " ")
 	r := a.sendRequest(t, server, method, target, q.body, q.headers...)
@@ -142,34 +142,34 @@ func TestSignatures(t *testing.T) {
 				h[i] = value
 				return h
 			}
-			a.wantCode(t, server, request{"POST " + target, body, nil}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(1, "")}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(1, "k-nobody")}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(1, "k-reader")}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(3, "")}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(3, "yesterday")}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(3, soon)}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target, body, change(3, past)}, policy.CodeStaleRequest)
+			a.wantCode(t, server, request{"POST " + target, body, nil}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(1, "")}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(1, "k-nobody")}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(1, "k-reader")}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(3, "")}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(3, "yesterday")}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(3, soon)}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, change(3, past)}, code.StaleRequest)
 			for _, n := range []string{"", "short", strings.Repeat("n", 65), "0123456789abcde!", "another-nonce-0000"} {
-				a.wantCode(t, server, request{"POST " + target, body, change(5, n)}, policy.CodeUnauthenticated)
+				a.wantCode(t, server, request{"POST " + target, body, change(5, n)}, code.Unauthenticated)
 			}
 			for _, sig := range []string{"", "!", "AAAA", strings.Repeat("A", 2000)} {
-				a.wantCode(t, server, request{"POST " + target, body, change(7, sig)}, policy.CodeUnauthenticated)
+				a.wantCode(t, server, request{"POST " + target, body, change(7, sig)}, code.Unauthenticated)
 			}
-			a.wantCode(t, server, request{"POST " + target, body + " ", good()}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST " + target + "?x=1", body, good()}, policy.CodeUnauthenticated)
-			a.wantCode(t, server, request{"POST /v1/quotes", body, good()}, policy.CodeUnauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body + " ", good()}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST " + target + "?x=1", body, good()}, code.Unauthenticated)
+			a.wantCode(t, server, request{"POST /v1/quotes", body, good()}, code.Unauthenticated)
 			stranger := a.freshHeaders(t, a.stranger, "POST "+target, body)
-			a.wantCode(t, server, request{"POST " + target, body, stranger}, policy.CodeUnauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, stranger}, code.Unauthenticated)
 			stranger[1] = a.writer.id
-			a.wantCode(t, server, request{"POST " + target, body, stranger}, policy.CodeUnauthenticated)
+			a.wantCode(t, server, request{"POST " + target, body, stranger}, code.Unauthenticated)
 			for _, c := range []struct {
 				key  key
-				code policy.Code
+				code code.Code
 			}{
-				{a.revoked, policy.CodeUnauthenticated},
-				{a.foreign, policy.CodeRegionMismatch},
-				{a.reader, policy.CodeForbidden},
+				{a.revoked, code.Unauthenticated},
+				{a.foreign, code.RegionMismatch},
+				{a.reader, code.Forbidden},
 			} {
 				a.wantCode(t, server, request{"POST " + target, body, a.freshHeaders(t, c.key, "POST "+target, body)}, c.code)
 			}
@@ -193,13 +193,13 @@ func TestRequestTime(t *testing.T) {
 	const target = "/v1/rules"
 	for i, c := range []struct {
 		off  time.Duration
-		code policy.Code
+		code code.Code
 	}{
 		{300 * time.Second, ""},
 		{-300 * time.Second, ""},
-		{301 * time.Second, policy.CodeStaleRequest},
-		{-301 * time.Second, policy.CodeStaleRequest},
-		{24 * time.Hour, policy.CodeStaleRequest},
+		{301 * time.Second, code.StaleRequest},
+		{-301 * time.Second, code.StaleRequest},
+		{24 * time.Hour, code.StaleRequest},
 	} {
 		h := a.reader.headers(t, "GET "+target, "", noon().Add(c.off), nonce(1000+i))
 		a.wantCode(t, a.leader, request{"GET " + target, "", h}, c.code)
@@ -217,13 +217,13 @@ func TestNonces(t *testing.T) {
 	h := a.freshHeaders(t, a.reader, "GET "+target, "")
 	forged := append([]string(nil), h...)
 	forged[7] = "AAAA"
-	a.wantCode(t, a.leader, request{"GET " + target, "", forged}, policy.CodeUnauthenticated)
+	a.wantCode(t, a.leader, request{"GET " + target, "", forged}, code.Unauthenticated)
 	a.wantCode(t, a.leader, request{"GET " + target, "", h}, "")
-	a.wantCode(t, a.leader, request{"GET " + target, "", h}, policy.CodeStaleRequest)
-	a.wantCode(t, a.follower, request{"GET " + target, "", h}, policy.CodeStaleRequest)
+	a.wantCode(t, a.leader, request{"GET " + target, "", h}, code.StaleRequest)
+	a.wantCode(t, a.follower, request{"GET " + target, "", h}, code.StaleRequest)
 	// With another time it is the same nonce.
 	later := a.reader.headers(t, "GET "+target, "", noon().Add(time.Minute), h[5])
-	a.wantCode(t, a.leader, request{"GET " + target, "", later}, policy.CodeStaleRequest)
+	a.wantCode(t, a.leader, request{"GET " + target, "", later}, code.StaleRequest)
 	// Another platform has nonces of its own.
 	a.wantCode(t, a.leader, request{"GET " + target, "", a.writer.headers(t, "GET "+target, "", noon(), h[5])}, "")
 }
@@ -238,7 +238,7 @@ func TestRates(t *testing.T) {
 	}
 	limited := a.freshHeaders(t, a.slow, "GET "+target, "")
 	r := a.sendRequest(t, a.leader, "GET", target, "", limited...)
-	if r.status != 429 || r.problem.Code != string(policy.CodeRateLimited) || r.header.Get("Retry-After") == "" ||
+	if r.status != 429 || r.problem.Code != string(code.RateLimited) || r.header.Get("Retry-After") == "" ||
 		!r.problem.Retryable || r.problem.Outcome != client.OutcomeNone {
 		t.Errorf("%d %s", r.status, r.body)
 	}

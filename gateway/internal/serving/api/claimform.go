@@ -15,13 +15,13 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // readClaim reads time, nonce and signature of a request. What it refuses follows from the headers and the clock alone.
 func readClaim(h http.Header, now time.Time) (claim, *claimRefusal) {
 	wrong := func(a advice) (claim, *claimRefusal) {
-		return claim{}, &claimRefusal{policy.CodeUnauthenticated, "form", "", a}
+		return claim{}, &claimRefusal{code.Unauthenticated, "form", "", a}
 	}
 	for _, name := range signingHeaders() {
 		if h.Get(name) == "" {
@@ -42,7 +42,7 @@ func readClaim(h http.Header, now time.Time) (claim, *claimRefusal) {
 		return wrong(mistake)
 	}
 	if now.Sub(at).Abs() > nonceWindow {
-		return claim{}, &claimRefusal{policy.CodeStaleRequest, "time", "", adviseClock(at, now)}
+		return claim{}, &claimRefusal{code.StaleRequest, "time", "", adviseClock(at, now)}
 	}
 	return claim{at: at, nonce: []byte(nonce), sig: signature}, nil
 }

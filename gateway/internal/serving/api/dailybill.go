@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
@@ -54,7 +56,7 @@ func (s *Server) sendBill(w http.ResponseWriter, r *http.Request, allowed []byte
 	case s.bills <- struct{}{}:
 		defer func() { <-s.bills }()
 	default:
-		return &Error{Code: policy.CodeRateLimited}
+		return &Error{Code: code.RateLimited}
 	}
 	var o billOrder
 	if err := json.Unmarshal(allowed, &o); err != nil {
@@ -180,7 +182,7 @@ func (r BillRow) cells(words billWords) []string {
 		visitDate, total, selfBorne = "", "", ""
 	}
 	return []string{
-		kind, r.Entry.At.In(policy.Beijing()).Format(time.DateTime), r.Entry.Captured.String(), r.Entry.Refunded.String(),
+		kind, r.Entry.At.In(date.Beijing()).Format(time.DateTime), r.Entry.Captured.String(), r.Entry.Refunded.String(),
 		p.ID, refundID, spreadsheet.EscapeText(request), spreadsheet.EscapeText(p.Institution), spreadsheet.EscapeText(p.VisitID), spreadsheet.EscapeText(p.Bill.ID),
 		visitDate, string(p.Purpose), total, selfBorne, spreadsheet.EscapeText(reason),
 	}

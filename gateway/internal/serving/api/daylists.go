@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -51,8 +52,8 @@ func (s *Server) readDayQuery(c *call, list ledger.DayList, statuses []string) (
 			micros, id, _ := strings.Cut(cursor, ".")
 			at, err := strconv.ParseInt(micros, 10, 64)
 			q.After = ledger.DayEntry{ID: id, At: time.UnixMicro(at)}
-			if err != nil || !validID(id) || policy.Day(q.After.At) != q.Day {
-				o.form.refuseValue(policy.Refuse(policy.CodeInvalidRequest, "/cursor"))
+			if err != nil || !validID(id) || date.Of(q.After.At) != q.Day {
+				o.form.refuseValue(code.Refuse(code.InvalidRequest, "/cursor"))
 			}
 		}
 		s.readDayOwner(c, o, &q)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -103,7 +104,7 @@ func TestDocumentCodes(t *testing.T) {
 	t.Parallel()
 	s := readSpec(t)
 	known := map[string]bool{"500 `internal`": true, "413 `invalid_request`": true}
-	for _, code := range policy.Codes() {
+	for _, code := range code.All() {
 		known[fmt.Sprintf("%d `%s`", code.Status(), code)] = true
 	}
 	walkDocument("#", s.doc, func(at string, o map[string]any) {

@@ -1,13 +1,11 @@
 package api
 
-import (
-	"gongji/gateway/internal/domain/policy"
-)
+import "gongji/gateway/internal/domain/code"
 
 // Error is a refusal as the API answers it. Everything but Code may stay empty: Outcome is then "none", Origin this
 // region, and the details are the code's own texts. No person may stand in any field.
 type Error struct {
-	Code     policy.Code
+	Code     code.Code
 	Detail   string
 	DetailZH string
 	Field    string // JSON pointer into the request

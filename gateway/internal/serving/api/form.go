@@ -10,6 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -28,7 +30,7 @@ const (
 // value.
 type form struct {
 	members func(region string) bool
-	today   policy.Date
+	today   date.Date
 
 	formError  error
 	valueError error
@@ -182,7 +184,7 @@ func (o *object) integerOr(key string, standard, lo, hi int) int {
 
 func errOutOfRange(field string, lo, hi int) error {
 	a := advisef("Write a number from %d to %d.", "取值范围为 %d 至 %d。", lo, hi)
-	return policy.RefuseWith(policy.CodeInvalidRequest, field, a.en, a.zh)
+	return code.RefuseWith(code.InvalidRequest, field, a.en, a.zh)
 }
 
 // amount reads money; 0 if it is absent. Another JSON type is invalid_amount, not a failure of form: platforms tell the
@@ -205,13 +207,13 @@ func (o *object) amount(key string, m presence) money.Amount {
 func (o *object) positiveAmount(key string, m presence) money.Amount {
 	a := o.amount(key, m)
 	if a == 0 && o.has(key) {
-		o.form.refuseValue(policy.Refuse(policy.CodeInvalidAmount, o.pointer(key)))
+		o.form.refuseValue(code.Refuse(code.InvalidAmount, o.pointer(key)))
 	}
 	return a
 }
 
 // date reads a required date; no date if it is absent or none.
-func (o *object) date(key string) policy.Date {
+func (o *object) date(key string) date.Date {
 	n := o.memberOfKind(key, kindString, required)
 	if n == nil {
 		return 0
@@ -240,7 +242,7 @@ func readWord[T ~string](o *object, key string, m presence, known []T) T {
 	word := T(o.text(key, m))
 	if o.has(key) && !slices.Contains(known, word) {
 		a := adviseWords(wordsOf(known)...)
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer(key), a.en, a.zh))
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.en, a.zh))
 	}
 	return word
 }
@@ -254,7 +256,7 @@ func (o *object) printable(key string, m presence, most int) string {
 	if o.has(key) && !isPrintable(text, most) {
 		a := advisef("Write 1 to %d printable characters: no tab, line break or full-width blank.",
 			"须为 1 至 %d 个可见字符，不得含制表符、换行或全角空格。", most)
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer(key), a.en, a.zh))
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.en, a.zh))
 	}
 	return text
 }
@@ -289,7 +291,7 @@ func (o *object) idList(key string, m presence) []string {
 }
 
 func errNoID(field string) error {
-	return policy.RefuseWith(policy.CodeInvalidRequest, field, "Write the id as the gateway has answered it.",
+	return code.RefuseWith(code.InvalidRequest, field, "Write the id as the gateway has answered it.",
 		"请原样填写网关返回的编号。")
 }
 
@@ -306,7 +308,7 @@ func (o *object) person(key string, m presence) person.Person {
 	if err != nil {
 		o.form.refuseValue(policy.RefusePerson(err, c.at))
 	} else if !o.form.members(region) {
-		o.form.refuseValue(policy.Refuse(policy.CodeInvalidRegion, c.pointer("region")))
+		o.form.refuseValue(code.Refuse(code.InvalidRegion, c.pointer("region")))
 	}
 	return p
 }

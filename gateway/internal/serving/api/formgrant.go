@@ -3,8 +3,8 @@ package api
 // This file reads the bodies of calls about grants.
 
 import (
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // grantRequest reads the body of POST /v1/grants; package grant judges the values.
@@ -41,7 +41,7 @@ func (o *object) optionalLimit(key string) *string {
 	case n == nil:
 		return nil
 	case n.kind != kindString:
-		o.form.refuseValue(policy.Refuse(policy.CodeInvalidAmount, o.pointer(key)))
+		o.form.refuseValue(code.Refuse(code.InvalidAmount, o.pointer(key)))
 		return nil
 	default:
 		return &n.text

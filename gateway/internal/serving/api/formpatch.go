@@ -5,8 +5,8 @@ package api
 import (
 	"strconv"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // grantPatch reads the body of PATCH /v1/grants/{grant_id}; the parser has kept the nulls.
@@ -58,7 +58,7 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 	for i := range named.items {
 		c := can[named.items[i].text]
 		if named.items[i].kind != kindString || c == nil || c.Set {
-			o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer("remove")+"/"+strconv.Itoa(i),
+			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("remove")+"/"+strconv.Itoa(i),
 				"Can be removed: valid_until, per_payment_limit, annual_limit; each once, and not with a new value.",
 				"可取消的字段为 valid_until、per_payment_limit、annual_limit，每个只能列一次，且不得同时赋值。"))
 			return

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -52,7 +54,7 @@ func (o *object) decideWithin() time.Duration {
 func (o *object) grantIDs() []string {
 	ids := o.idList("grants", optional)
 	if o.has("grants") && len(ids) == 0 {
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, "/grants", "The list is empty.", "列表不能为空。"))
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/grants", "The list is empty.", "列表不能为空。"))
 	}
 	return ids
 }
@@ -74,7 +76,7 @@ func (o *object) readCredential(p *payment.Order) {
 	if n := o.memberOfKind("holder_id_number", kindString, required); n != nil {
 		number, ok := anyNumber(n.text)
 		if !ok {
-			o.form.refuseValue(policy.Refuse(policy.CodeInvalidIDNumber, o.pointer("holder_id_number")))
+			o.form.refuseValue(code.Refuse(code.InvalidIDNumber, o.pointer("holder_id_number")))
 		}
 		p.Holder = number
 	}
@@ -92,10 +94,10 @@ func anyNumber(text string) (person.Number, bool) {
 }
 
 // visitDate reads a day that lies neither in the future nor further back than bill records are kept.
-func (o *object) visitDate() policy.Date {
+func (o *object) visitDate() date.Date {
 	day := o.date("visit_date")
 	if day.Valid() && (day > o.form.today || day < o.form.today.AddDays(-visitDaysMax)) {
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, o.pointer("visit_date"),
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("visit_date"),
 			"visit_date lies in the future or more than 400 days back.", "就诊日期不得晚于今日或早于400天前。"))
 	}
 	return day
@@ -109,11 +111,11 @@ func (o *object) bill() payment.Bill {
 	}
 	o.refuseUnknown()
 	if sum, err := b.FundPaid.Add(b.SelfBorne); err != nil || sum != b.Total {
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidAmount, o.pointer("total"),
+		o.form.refuseValue(code.RefuseWith(code.InvalidAmount, o.pointer("total"),
 			"fund_paid and self_borne do not add up to total.", "基金支付与个人负担之和不等于总额。"))
 	}
 	if b.OwnPaid > b.SelfBorne {
-		o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidAmount, o.pointer("own_account_paid"),
+		o.form.refuseValue(code.RefuseWith(code.InvalidAmount, o.pointer("own_account_paid"),
 			"own_account_paid is more than self_borne.", "本人账户支付金额大于个人负担金额。"))
 	}
 	return b

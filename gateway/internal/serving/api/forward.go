@@ -15,7 +15,7 @@ import (
 	"net/url"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/notice"
 )
 
@@ -85,7 +85,7 @@ func (s *Server) answerForwarded(ctx context.Context, request []byte) []byte {
 	}
 	release, ok := s.takeSlot()
 	if !ok {
-		return encodeAnswer(s.refusalAnswerFor(ctx, op, &Error{Code: policy.CodeRateLimited}))
+		return encodeAnswer(s.refusalAnswerFor(ctx, op, &Error{Code: code.RateLimited}))
 	}
 	defer release()
 	return encodeAnswer(s.performIfServing(ctx, op, r, body))
@@ -122,7 +122,7 @@ func encodeRequest(r *http.Request, body []byte) ([]byte, error) {
 	for _, name := range signingHeaders() {
 		value := r.Header.Get(name)
 		if len(value) > headerMax {
-			return nil, &Error{Code: policy.CodeUnauthenticated}
+			return nil, &Error{Code: code.Unauthenticated}
 		}
 		dst = appendText(dst, value)
 	}
@@ -220,7 +220,7 @@ func decodeAnswer(data []byte) (answer, error) {
 		return answer{}, errFrame
 	}
 	flags := data[1+size]
-	code, data, err := cutText(data[2+size:], headerMax)
+	errCode, data, err := cutText(data[2+size:], headerMax)
 	if err != nil {
 		return answer{}, err
 	}
@@ -241,7 +241,7 @@ func decodeAnswer(data []byte) (answer, error) {
 		return answer{}, errFrame
 	}
 	a := answer{
-		status: int(status), code: policy.Code(code), contentType: string(kind), body: body,
+		status: int(status), code: code.Code(errCode), contentType: string(kind), body: body,
 		replay: flags&flagReplay != 0, retryAfter: flags&flagRetryAfter != 0, signature: signature,
 		declined: flags&flagDeclined != 0, logged: flags&flagLogged != 0,
 	}

@@ -25,6 +25,7 @@ import (
 	"gongji/consensus"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -91,7 +92,7 @@ func (d *fakeService) SpendNonce(_ context.Context, s access.RequestAuth) error 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if attempt, known := d.spent[s.Nonce]; known && attempt != s.Attempt {
-		return &api.Error{Code: policy.CodeStaleRequest}
+		return &api.Error{Code: code.StaleRequest}
 	}
 	d.spent[s.Nonce] = s.Attempt
 	return d.spendFails
@@ -147,14 +148,14 @@ func (d *fakeService) rememberRequest(key ledger.Request, kind, id string) {
 }
 
 // isPlanted reports whether a test has made every call fail with this code, also those that never would.
-func (d *fakeService) isPlanted(code string) bool {
+func (d *fakeService) isPlanted(errCode string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if e, ok := errors.AsType[*api.Error](d.fail); ok {
-		return string(e.Code) == code
+		return string(e.Code) == errCode
 	}
-	r, ok := policy.AsRefusal(d.fail)
-	return ok && string(r.Code) == code
+	r, ok := code.AsRefusal(d.fail)
+	return ok && string(r.Code) == errCode
 }
 
 func (d *fakeService) takeCalls() []string {
@@ -173,7 +174,7 @@ func (d *fakeService) FindRequest(_ context.Context, key ledger.Request) (*ledge
 		return nil, nil //nolint:nilnil // not used yet
 	}
 	if k.digest != key.Digest {
-		return nil, &api.Error{Code: policy.CodeConflict}
+		return nil, &api.Error{Code: code.Conflict}
 	}
 	return &ledger.RequestRecord{Digest: k.digest, Result: k.kind, ID: k.id}, nil
 }
@@ -190,7 +191,7 @@ func checkHome(p person.Person, field string) error {
 	if p.Region == region {
 		return nil
 	}
-	return &api.Error{Code: policy.CodeNotHomeRegion, Field: field + "/region", Region: p.Region}
+	return &api.Error{Code: code.NotHomeRegion, Field: field + "/region", Region: p.Region}
 }
 
 func maskPerson(name, number, region string) client.MaskedPerson {
@@ -264,7 +265,7 @@ func (d *fakeService) PaymentMaker(_ context.Context, id string) (string, error)
 	maker, _, named := strings.Cut(id, ".")
 	switch {
 	case strings.HasSuffix(id, "none"):
-		return "", &api.Error{Code: policy.CodeNotFound}
+		return "", &api.Error{Code: code.NotFound}
 	case !named:
 		return api.UnsignedPlatform, nil
 	}
@@ -337,7 +338,7 @@ func (d *fakeService) CreateGrant(
 
 func (d *fakeService) Grant(ctx context.Context, id string) (client.Grant, error) {
 	if id == "g-elsewhere" {
-		return client.Grant{}, &api.Error{Code: policy.CodeNotHomeRegion, Region: "350100"}
+		return client.Grant{}, &api.Error{Code: code.NotHomeRegion, Region: "350100"}
 	}
 	return aGrant(id), d.recordCall(ctx, "Grant", id)
 }
@@ -346,7 +347,7 @@ func (d *fakeService) Grant(ctx context.Context, id string) (client.Grant, error
 func (d *fakeService) IsGrantMaker(_ context.Context, id string, platforms []string) (bool, error) {
 	maker, _, named := strings.Cut(id, ".")
 	if strings.HasSuffix(id, "none") {
-		return false, &api.Error{Code: policy.CodeNotFound}
+		return false, &api.Error{Code: code.NotFound}
 	}
 	return !named || slices.Contains(platforms, maker), nil
 }

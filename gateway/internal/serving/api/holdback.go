@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // Waits between two tries. Nothing tells a follower when an elected leader begins to serve.
@@ -93,7 +93,7 @@ func (g *gate) noteLeader(known bool) {
 func (s *Server) performIfServing(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
 	if s.objection != nil {
 		if en, zh := s.objection(); en != "" { // waiting would not help
-			return s.refusalAnswer(&Error{Code: policy.CodeNoLeader, Detail: en, DetailZH: zh})
+			return s.refusalAnswer(&Error{Code: code.NoLeader, Detail: en, DetailZH: zh})
 		}
 	}
 	if s.gate.admitRequest() {
@@ -102,7 +102,7 @@ func (s *Server) performIfServing(ctx context.Context, op *operation, r *http.Re
 			return s.performOperation(ctx, op, r, body)
 		}
 	}
-	a := s.refusalAnswer(&Error{Code: policy.CodeNoLeader})
+	a := s.refusalAnswer(&Error{Code: code.NoLeader})
 	a.hindrance = hindranceChange
 	return a
 }

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 )
@@ -102,7 +102,7 @@ func TestDeepBody(t *testing.T) {
 	for _, open := range []string{"[", `{"a":`} {
 		body := strings.Repeat(open, 100_000)
 		r := e.sendRequest(t, e.leader, "POST", "/v1/payments", body)
-		if r.problem.Code != string(policy.CodeInvalidRequest) {
+		if r.problem.Code != string(code.InvalidRequest) {
 			t.Errorf("%d %s", r.status, r.body)
 		}
 		r = e.sendRequest(t, e.leader, "POST", "/v1/payments", body[:api.BodyMax])
@@ -218,7 +218,7 @@ func TestConcurrent(t *testing.T) {
 		<-e.service.entered
 	}
 	r := e.sendRequest(t, e.leader, "GET", "/v1/payments/p1", "")
-	if r.status != 429 || r.problem.Code != string(policy.CodeRateLimited) || r.problem.Outcome != client.OutcomeNone {
+	if r.status != 429 || r.problem.Code != string(code.RateLimited) || r.problem.Outcome != client.OutcomeNone {
 		t.Errorf("%d %s", r.status, r.body)
 	}
 	if through := e.sendRequest(t, e.follower, "GET", "/v1/payments/p1", ""); through.status != 429 {

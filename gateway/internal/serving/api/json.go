@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/jsonstring"
 )
 
@@ -86,13 +86,13 @@ func parseJSON(data []byte, keepNulls bool) (node, error) {
 
 // invalidRequest is an invalid_request of the form.
 func invalidRequest(field, detail, detailZH string) *Error {
-	return &Error{Code: policy.CodeInvalidRequest, Field: field, Detail: detail, DetailZH: detailZH}
+	return &Error{Code: code.InvalidRequest, Field: field, Detail: detail, DetailZH: detailZH}
 }
 
 // errTooLarge is the one refusal with a status of its own.
 func errTooLarge() *Error {
 	return &Error{
-		Code: policy.CodeInvalidRequest, status: 413,
+		Code: code.InvalidRequest, status: 413,
 		Detail: "The body is larger than 64 KiB.", DetailZH: "请求体超过 64 KiB。",
 	}
 }

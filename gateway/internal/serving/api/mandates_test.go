@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // TestMandates (R-20): the calls of premium collection, their forms, and what a repeat answers.
@@ -51,21 +51,21 @@ func TestMandateForms(t *testing.T) {
 	const path = "/v1/grants/g1/mandates"
 	for _, c := range []struct {
 		method, target, body string
-		code                 policy.Code
+		code                 code.Code
 		field                string
 	}{
-		{http.MethodPost, path, `{}`, policy.CodeInvalidRequest, "/request_id"},
-		{http.MethodPost, path, `{"request_id":"a","purpose":"drug"}`, policy.CodeInvalidRequest, "/purpose"},
-		{http.MethodPost, path, `{"request_id":"a","max_amount":"0.00"}`, policy.CodeInvalidAmount, "/max_amount"},
-		{http.MethodPost, path, `{"request_id":"a","max_amount":400}`, policy.CodeInvalidAmount, "/max_amount"},
-		{http.MethodPost, path, `{"request_id":"a","amount":"1.00"}`, policy.CodeInvalidRequest, "/amount"},
-		{http.MethodPost, "/v1/grants/g%20/mandates", `{"request_id":"a"}`, policy.CodeNotFound, ""},
-		{http.MethodGet, path, `{"x":1}`, policy.CodeInvalidRequest, "/x"},
-		{http.MethodDelete, path, "", policy.CodeInvalidRequest, "/request_id"},
-		{http.MethodDelete, path + "?request_id=a&mandate_id=", "", policy.CodeInvalidRequest, "/mandate_id"},
-		{http.MethodDelete, path + "?request_id=a&mandate_id=%20", "", policy.CodeInvalidRequest, "/mandate_id"},
-		{http.MethodDelete, path + "?request_id=a&mandate_id=m1&mandate_id=m2", "", policy.CodeInvalidRequest, "/mandate_id"},
-		{http.MethodDelete, path + "?request_id=a", `{"mandate_id":"m1"}`, policy.CodeInvalidRequest, "/mandate_id"},
+		{http.MethodPost, path, `{}`, code.InvalidRequest, "/request_id"},
+		{http.MethodPost, path, `{"request_id":"a","purpose":"drug"}`, code.InvalidRequest, "/purpose"},
+		{http.MethodPost, path, `{"request_id":"a","max_amount":"0.00"}`, code.InvalidAmount, "/max_amount"},
+		{http.MethodPost, path, `{"request_id":"a","max_amount":400}`, code.InvalidAmount, "/max_amount"},
+		{http.MethodPost, path, `{"request_id":"a","amount":"1.00"}`, code.InvalidRequest, "/amount"},
+		{http.MethodPost, "/v1/grants/g%20/mandates", `{"request_id":"a"}`, code.NotFound, ""},
+		{http.MethodGet, path, `{"x":1}`, code.InvalidRequest, "/x"},
+		{http.MethodDelete, path, "", code.InvalidRequest, "/request_id"},
+		{http.MethodDelete, path + "?request_id=a&mandate_id=", "", code.InvalidRequest, "/mandate_id"},
+		{http.MethodDelete, path + "?request_id=a&mandate_id=%20", "", code.InvalidRequest, "/mandate_id"},
+		{http.MethodDelete, path + "?request_id=a&mandate_id=m1&mandate_id=m2", "", code.InvalidRequest, "/mandate_id"},
+		{http.MethodDelete, path + "?request_id=a", `{"mandate_id":"m1"}`, code.InvalidRequest, "/mandate_id"},
 	} {
 		r := e.sendRequest(t, e.leader, c.method, c.target, c.body)
 		if r.problem.Code != string(c.code) || r.problem.Field != c.field {

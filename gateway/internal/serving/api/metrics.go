@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -34,11 +34,11 @@ func (m *metrics) declareSeries() {
 	telemetry.Declare(m.refused, callerRefusals)
 	for _, op := range Operations() {
 		m.seconds.WithLabelValues(op.ID)
-		declare := func(status int, codes ...policy.Code) {
+		declare := func(status int, codes ...code.Code) {
 			telemetry.Declare(m.requests, codes, op.ID, strconv.Itoa(status))
 		}
 		declare(http.StatusOK, labelOK)
-		declare(http.StatusRequestEntityTooLarge, policy.CodeInvalidRequest)
+		declare(http.StatusRequestEntityTooLarge, code.InvalidRequest)
 		if op.Write {
 			declare(http.StatusCreated, labelOK)
 		}
@@ -46,7 +46,7 @@ func (m *metrics) declareSeries() {
 			declare(http.StatusOK, labelDeclined)
 			declare(http.StatusCreated, labelDeclined)
 		}
-		for _, code := range append(policy.Codes(), codeInternal) {
+		for _, code := range append(code.All(), codeInternal) {
 			if op.Method != http.MethodGet || code.Status() != http.StatusUnprocessableEntity { // the rules judge no GET
 				declare(code.Status(), code)
 			}
@@ -82,13 +82,13 @@ func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
 			"Declines in the first answers of payments, by the payer's home and reason.", "home", "reason"),
 	}
 	telemetry.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
-	telemetry.Declare(m.declines, policy.DeclineCodes(), labelOther)
+	telemetry.Declare(m.declines, code.Declines(), labelOther)
 	return m
 }
 
 // DeclareHome gives a region of the directory its own series of declines.
 func (s *Server) DeclareHome(region string) {
-	telemetry.Declare(s.metrics.payments.declines, policy.DeclineCodes(), region)
+	telemetry.Declare(s.metrics.payments.declines, code.Declines(), region)
 	s.metrics.payments.homes.Store(region, true)
 }
 
@@ -108,7 +108,7 @@ func (s *Server) observePayment(c *call, result any, a *answer) {
 		if _, known := m.homes.Load(d.Region); !known {
 			d.Region = labelOther
 		}
-		if policy.Code(d.Code).MayDecline() {
+		if code.Code(d.Code).MayDecline() {
 			m.declines.WithLabelValues(d.Region, d.Code).Inc()
 		}
 	}
@@ -116,7 +116,7 @@ func (s *Server) observePayment(c *call, result any, a *answer) {
 
 func labelPayment(p *client.Payment) string {
 	away := slices.ContainsFunc(p.Declines, func(d client.Decline) bool {
-		return d.Code == string(policy.CodeRegionUnreachable) || d.Code == string(policy.CodeCoreUnavailable)
+		return d.Code == string(code.RegionUnreachable) || d.Code == string(code.CoreUnavailable)
 	})
 	switch {
 	case p.Status == client.PaymentRequested, away && p.Held != p.Amount && p.Captured != p.Amount:

@@ -19,7 +19,7 @@ import (
 	"strings"
 
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/serving/notice"
 )
@@ -68,7 +68,7 @@ func (s *Server) findOperation(r *http.Request, pattern string) (*operation, boo
 // nationalCall opens an envelope, identifies the caller and answers the call.
 func (s *Server) nationalCall(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
 	wrong := func(reason, key string) answer {
-		refused := &claimRefusal{policy.CodeUnauthenticated, reason, key, adviseClaim(reason, op.Operation)}
+		refused := &claimRefusal{code.Unauthenticated, reason, key, adviseClaim(reason, op.Operation)}
 		s.auditClaim(op, refused)
 		return s.refusalAnswerFor(ctx, op, refused.apiError())
 	}
@@ -129,7 +129,7 @@ func ordinaryCall(ctx context.Context, op *operation, data national.Object) (*ca
 		switch {
 		case slices.Contains(pathMembers(), k) && strings.Contains(op.Path, "{"+k+"}"):
 			if !ok || !validID(text) {
-				return nil, &Error{Code: policy.CodeNotFound}
+				return nil, &Error{Code: code.NotFound}
 			}
 			path = strings.Replace(path, "{"+k+"}", text, 1)
 		case isInQuery(op, k):
@@ -156,7 +156,7 @@ func ordinaryCall(ctx context.Context, op *operation, data national.Object) (*ca
 	}
 	r, err := http.NewRequestWithContext(ctx, op.Method, path, http.NoBody)
 	if err != nil {
-		return nil, &Error{Code: policy.CodeNotFound}
+		return nil, &Error{Code: code.NotFound}
 	}
 	return &call{r: r, body: body}, nil
 }

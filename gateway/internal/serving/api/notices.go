@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/notice"
 )
@@ -61,7 +61,7 @@ func setNoticeAddresses(ctx context.Context, s *Server, c *call) (answer, error)
 			addresses = o.textList("addresses", required, notice.CheckForm)
 			different := len(slices.Compact(slices.Sorted(slices.Values(addresses))))
 			if different < len(addresses) || different > ledger.AddressesMax {
-				o.form.refuseValue(policy.Refuse(policy.CodeInvalidRequest, "/addresses"))
+				o.form.refuseValue(code.Refuse(code.InvalidRequest, "/addresses"))
 			}
 		},
 		run: func(key ledger.Request, _ string) (any, bool, error) {

@@ -7,7 +7,7 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestOrderOfChecks(t *testing.T) {
 	t.Parallel()
 	type mend struct {
-		code    policy.Code
+		code    code.Code
 		pointer string
 		value   any
 	}
@@ -30,36 +30,36 @@ func TestOrderOfChecks(t *testing.T) {
 			paymentBody().set("/surplus", 1).set("/request_id", "used").set("/amount", 1).set("/beneficiary/region", "999999").
 				set("/decide_within_seconds", 901).set("/credential/type", "kin_account").set("/purpose", "fitness"),
 			[]mend{
-				{policy.CodeInvalidRequest, "/surplus", remove{}},
-				{policy.CodeConflict, "/request_id", "fresh"},
-				{policy.CodeInvalidRegion, "/beneficiary/region", "350100"},
-				{policy.CodeInvalidAmount, "/amount", "200.01"},
-				{policy.CodeInvalidRequest, "/decide_within_seconds", 900},
-				{policy.CodeKinAccount, "/credential/type", "e_credential"},
-				{policy.CodePurposeForbidden, "/purpose", "outpatient"},
-				{policy.CodeAmountExceedsSelfBorne, "/amount", "200.00"},
-				{policy.CodeOwnAccountFirst, "", nil}, // the service's
+				{code.InvalidRequest, "/surplus", remove{}},
+				{code.Conflict, "/request_id", "fresh"},
+				{code.InvalidRegion, "/beneficiary/region", "350100"},
+				{code.InvalidAmount, "/amount", "200.01"},
+				{code.InvalidRequest, "/decide_within_seconds", 900},
+				{code.KinAccount, "/credential/type", "e_credential"},
+				{code.PurposeForbidden, "/purpose", "outpatient"},
+				{code.AmountExceedsSelfBorne, "/amount", "200.00"},
+				{code.OwnAccountFirst, "", nil}, // the service's
 			},
 		},
 		"grant": {
 			"POST", "/v1/grants",
 			grantBody().set("/surplus", 1).set("/request_id", "used").set("/relation", "cousin").set("/payer/region", "310000"),
 			[]mend{
-				{policy.CodeInvalidRequest, "/surplus", remove{}},
-				{policy.CodeConflict, "/request_id", "fresh"},
-				{policy.CodeInvalidRelation, "/relation", "parent"},
-				{policy.CodeNotHomeRegion, "/payer/region", region},
-				{policy.CodeOwnAccountFirst, "", nil},
+				{code.InvalidRequest, "/surplus", remove{}},
+				{code.Conflict, "/request_id", "fresh"},
+				{code.InvalidRelation, "/relation", "parent"},
+				{code.NotHomeRegion, "/payer/region", region},
+				{code.OwnAccountFirst, "", nil},
 			},
 		},
 		"path": {
 			"POST", "/v1/payments/a%20b/confirm",
 			document{"request_id": "used", "surplus": 1, "amount": "0.00"},
 			[]mend{
-				{policy.CodeInvalidRequest, "/surplus", remove{}},
-				{policy.CodeConflict, "/request_id", "fresh"},
-				{policy.CodeInvalidAmount, "/amount", "1.00"},
-				{policy.CodeNotFound, "", nil},
+				{code.InvalidRequest, "/surplus", remove{}},
+				{code.Conflict, "/request_id", "fresh"},
+				{code.InvalidAmount, "/amount", "1.00"},
+				{code.NotFound, "", nil},
 			},
 		},
 	} {
@@ -69,7 +69,7 @@ func TestOrderOfChecks(t *testing.T) {
 			if r := e.sendRequest(t, e.leader, "POST", "/v1/payments/p1/cancel", `{"request_id":"used"}`); r.status != 200 {
 				t.Fatal(r.status)
 			}
-			e.service.fail = &api.Error{Code: policy.CodeOwnAccountFirst}
+			e.service.fail = &api.Error{Code: code.OwnAccountFirst}
 			for _, m := range c.mends {
 				r := e.sendRequest(t, e.follower, c.method, c.target, c.body.String())
 				if r.problem.Code != string(m.code) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
-	"gongji/gateway/internal/domain/policy"
 )
 
 // changeOf is a change as a client writes it.
@@ -65,7 +65,7 @@ func TestNullsInPatch(t *testing.T) {
 		e.service.takeCalls()
 		r := e.sendRequest(t, e.leader, "PATCH", "/v1/grants/g1", fmt.Sprintf(`{"request_id":"r-%d",%s}`, i, c.members))
 		if c.refused != "" {
-			if field := r.problem.Field; r.status != 400 || r.problem.Code != string(policy.CodeInvalidRequest) ||
+			if field := r.problem.Field; r.status != 400 || r.problem.Code != string(code.InvalidRequest) ||
 				field != c.refused || len(e.service.takeCalls()) > 0 {
 				t.Errorf("%s: %d %s", c.members, r.status, r.body)
 			}

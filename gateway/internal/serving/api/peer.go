@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"slices"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // The headers in which a trusted front (a terminator of TLCP) names the client certificate that it has checked. On
@@ -57,7 +57,7 @@ func clientCertificate(state *tls.ConnectionState) *x509.Certificate {
 func (s *Server) serveDirect(w http.ResponseWriter, r *http.Request) {
 	if len(r.Header.Values(headerFrontDigest)) > 0 || len(r.Header.Values(headerFrontSubject)) > 0 {
 		s.auditRefusal("front_header_refused", "no_front")
-		s.sendAnswer(w, s.refusalAnswer(&Error{Code: policy.CodeUnauthenticated}))
+		s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 		return
 	}
 	var p peer
@@ -80,7 +80,7 @@ func (s *Server) frontHandler(pins []string) http.HandlerFunc {
 		cert := clientCertificate(r.TLS)
 		if cert == nil || !slices.Contains(pins, KeyDigest(cert.RawSubjectPublicKeyInfo)) {
 			s.auditRefusal("front_refused", "not_pinned")
-			s.sendAnswer(w, s.refusalAnswer(&Error{Code: policy.CodeUnauthenticated}))
+			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 			return
 		}
 		digests, subjects := r.Header.Values(headerFrontDigest), r.Header.Values(headerFrontSubject)
@@ -88,7 +88,7 @@ func (s *Server) frontHandler(pins []string) http.HandlerFunc {
 		if len(digests) > 1 || len(subjects) > 1 || p.digest+p.subject == "" || len(p.subject) > subjectMax ||
 			p.digest != "" && !ValidDigest(p.digest) {
 			s.auditRefusal("front_refused", "no_client")
-			s.sendAnswer(w, s.refusalAnswer(&Error{Code: policy.CodeUnauthenticated}))
+			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 			return
 		}
 		s.ServeHTTP(w, withPeer(r, p))

@@ -16,7 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -204,7 +204,7 @@ func TestBoundKeys(t *testing.T) {
 	}
 	// Without TLS there is no certificate.
 	r := p.sendRequest(t, p.leader, "GET", "/v1/rules", "", p.signHeaders(t, p.byDigest)...)
-	if r.problem.Code != string(policy.CodeUnauthenticated) {
+	if r.problem.Code != string(code.Unauthenticated) {
 		t.Errorf("without TLS: %d %s", r.status, r.body)
 	}
 }

@@ -10,13 +10,13 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/notice"
 )
 
 // codeInternal is a fault of the gateway itself. It is not among the published codes, which are refusals; the outcome
 // says what the client has to do.
-const codeInternal policy.Code = "internal"
+const codeInternal code.Code = "internal"
 
 const (
 	problemType  = "application/problem+json"
@@ -37,7 +37,7 @@ func apiError(err error, effect bool) *Error {
 		unknown = client.OutcomeUnknown
 	}
 	e := classifyError(err, unknown)
-	if e.Code == policy.CodeRegionRecovering { // the region may have carried out the same request before it was lost
+	if e.Code == code.RegionRecovering { // the region may have carried out the same request before it was lost
 		e.Outcome = unknown
 	}
 	return e
@@ -47,19 +47,19 @@ func classifyError(err error, unknown string) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
-	if r, ok := policy.AsRefusal(err); ok {
+	if r, ok := code.AsRefusal(err); ok {
 		return &Error{Code: r.Code, Field: r.Field, Detail: r.Detail, DetailZH: r.DetailZH}
 	}
 	switch {
 	case errors.Is(err, consensus.ErrNoLeader), errors.Is(err, consensus.ErrStopped):
-		return &Error{Code: policy.CodeNoLeader}
+		return &Error{Code: code.NoLeader}
 	case errors.Is(err, consensus.ErrBusy):
-		return &Error{Code: policy.CodeRateLimited}
+		return &Error{Code: code.RateLimited}
 	case errors.Is(err, consensus.ErrTooLarge):
 		return errTooLarge()
 	case errors.Is(err, consensus.ErrUnknown),
 		errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return &Error{Code: policy.CodeTimeout, Outcome: unknown}
+		return &Error{Code: code.Timeout, Outcome: unknown}
 	default:
 		return &Error{Code: codeInternal, Outcome: unknown}
 	}
@@ -103,8 +103,8 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 // answer is one answer on its way out, here or through another node.
 type answer struct {
 	status      int
-	code        policy.Code // of a problem, for metrics and logs
-	declined    bool        // a payment was asked for and is declined, for metrics and logs
+	code        code.Code // of a problem, for metrics and logs
+	declined    bool      // a payment was asked for and is declined, for metrics and logs
 	replay      bool
 	retryAfter  bool
 	contentType string
@@ -129,7 +129,7 @@ func (s *Server) problemAnswer(p client.Problem) answer {
 		a = answer{status: http.StatusInternalServerError}
 	}
 	a.contentType = problemType
-	a.code = policy.Code(p.Code)
+	a.code = code.Code(p.Code)
 	a.retryAfter = p.Status == http.StatusTooManyRequests || p.Status == http.StatusServiceUnavailable
 	return a
 }
@@ -155,7 +155,7 @@ func (s *Server) sendAnswer(w http.ResponseWriter, a answer) {
 	if a.retryAfter {
 		h.Set("Retry-After", retryAfterSeconds)
 	}
-	if a.code == policy.CodeRegionRecovering {
+	if a.code == code.RegionRecovering {
 		h.Set("Retry-After", recoverySeconds)
 	}
 	w.WriteHeader(a.status)

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // Reach lists the platforms that a key works for besides its own: it finds, confirms, cancels and refunds their
@@ -97,6 +97,6 @@ func (s *Server) refuseOtherMaker(c *call, id string) error {
 		key = c.caller.Signed.Key
 	}
 	s.auditRefusal("platform_refused", "not_its_own", slog.String("operation", c.operation), slog.String("key", key),
-		slog.String("code", string(policy.CodeNotFound)), slog.String("subject", id))
-	return &Error{Code: policy.CodeNotFound}
+		slog.String("code", string(code.NotFound)), slog.String("subject", id))
+	return &Error{Code: code.NotFound}
 }

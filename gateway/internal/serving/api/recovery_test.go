@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -15,9 +15,9 @@ import (
 // a payment that is not found may still be recovered.
 func TestRecoveringRegionNeverSaysThatNothingWasPaid(t *testing.T) {
 	t.Parallel()
-	const recovering, payment = string(policy.CodeRegionRecovering), "/v1/payments/p-310000-1"
-	rejected := &api.Error{Code: policy.CodeRegionRecovering, Outcome: client.OutcomeNone}
-	missing := &api.Error{Code: policy.CodeNotFound}
+	const recovering, payment = string(code.RegionRecovering), "/v1/payments/p-310000-1"
+	rejected := &api.Error{Code: code.RegionRecovering, Outcome: client.OutcomeNone}
+	missing := &api.Error{Code: code.NotFound}
 	for _, c := range []struct {
 		fail                 error
 		recovering           bool

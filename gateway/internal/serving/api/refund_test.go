@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 )
@@ -74,7 +74,7 @@ func TestRefunds(t *testing.T) {
 		t.Errorf("repeat: %d %s", r.status, r.body)
 	}
 	r = e.sendRequest(t, e.leader, "POST", target, refundBody().set("/amount", "81.00").String())
-	if r.problem.Code != string(policy.CodeConflict) {
+	if r.problem.Code != string(code.Conflict) {
 		t.Errorf("other content: %d %s", r.status, r.body)
 	}
 	r = e.sendRequest(t, e.leader, "GET", target, "")
@@ -92,7 +92,7 @@ func TestRefunds(t *testing.T) {
 		"/v1/payments/p2/refunds/r2", target + "/" + strings.Repeat("r", 65), "/v1/payments/a%20b/refunds/r2",
 		"/v1/payments/a%20b/refunds",
 	} {
-		if r = e.sendRequest(t, e.leader, "GET", missing, ""); r.problem.Code != string(policy.CodeNotFound) {
+		if r = e.sendRequest(t, e.leader, "GET", missing, ""); r.problem.Code != string(code.NotFound) {
 			t.Errorf("%s: %d %s", missing, r.status, r.body)
 		}
 	}
@@ -104,19 +104,19 @@ func TestRefundForm(t *testing.T) {
 	e := newEnv(t, nil)
 	for name, c := range map[string]struct {
 		body document
-		code policy.Code
+		code code.Code
 	}{
-		"no request id": {refundBody().set("/request_id", remove{}), policy.CodeInvalidRequest},
-		"no amount":     {refundBody().set("/amount", remove{}), policy.CodeInvalidRequest},
-		"no reason":     {refundBody().set("/reason", remove{}), policy.CodeInvalidRequest},
-		"empty reason":  {refundBody().set("/reason", ""), policy.CodeInvalidRequest},
-		"unknown field": {refundBody().set("/surplus", 1), policy.CodeInvalidRequest},
-		"nothing":       {refundBody().set("/amount", "0.00"), policy.CodeInvalidAmount},
-		"a number":      {refundBody().set("/amount", 80), policy.CodeInvalidAmount},
-		"three places":  {refundBody().set("/amount", "0.001"), policy.CodeInvalidAmount},
-		"long reason":   {refundBody().set("/reason", strings.Repeat("退", 201)), policy.CodeInvalidRequest},
+		"no request id": {refundBody().set("/request_id", remove{}), code.InvalidRequest},
+		"no amount":     {refundBody().set("/amount", remove{}), code.InvalidRequest},
+		"no reason":     {refundBody().set("/reason", remove{}), code.InvalidRequest},
+		"empty reason":  {refundBody().set("/reason", ""), code.InvalidRequest},
+		"unknown field": {refundBody().set("/surplus", 1), code.InvalidRequest},
+		"nothing":       {refundBody().set("/amount", "0.00"), code.InvalidAmount},
+		"a number":      {refundBody().set("/amount", 80), code.InvalidAmount},
+		"three places":  {refundBody().set("/amount", "0.001"), code.InvalidAmount},
+		"long reason":   {refundBody().set("/reason", strings.Repeat("退", 201)), code.InvalidRequest},
 		"names a person": {
-			refundBody().set("/reason", "wrong: "+beneficiaryNumber+"."), policy.CodeInvalidRequest,
+			refundBody().set("/reason", "wrong: "+beneficiaryNumber+"."), code.InvalidRequest,
 		},
 	} {
 		r := e.sendRequest(t, e.leader, "POST", "/v1/payments/p1/refunds", c.body.String())
@@ -132,7 +132,7 @@ func TestRefundForm(t *testing.T) {
 		longest.String()); r.status != http.StatusCreated {
 		t.Errorf("200 characters: %d %s", r.status, r.body)
 	}
-	e.service.fail = &api.Error{Code: policy.CodeRefundExceedsCaptured, Field: "/amount"}
+	e.service.fail = &api.Error{Code: code.RefundExceedsCaptured, Field: "/amount"}
 	again := refundBody().set("/request_id", "rf-2")
 	if r := e.sendRequest(t, e.leader, "POST", "/v1/payments/p1/refunds", again.String()); r.status != 422 {
 		t.Errorf("too much: %d %s", r.status, r.body)

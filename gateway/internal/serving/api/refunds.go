@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -35,7 +35,7 @@ func createRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 			amount = o.positiveAmount("amount", required)
 			reason = o.printable("reason", required, client.RefundReasonMax)
 			if namesNumber(reason) {
-				o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, "/reason",
+				o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/reason",
 					"The reason must not hold an identity number.", "退费原因中不得包含公民身份号码。"))
 			}
 		},
@@ -60,11 +60,11 @@ func getRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 	return answerRead(ctx, c, func(ctx context.Context, id string) (client.Refund, error) {
 		refundID := c.r.URL.Path[strings.LastIndexByte(c.r.URL.Path, '/')+1:]
 		if !validID(refundID) {
-			return client.Refund{}, &Error{Code: policy.CodeNotFound}
+			return client.Refund{}, &Error{Code: code.NotFound}
 		}
 		r, err := s.readRefund(ctx, c, refundID)
 		if err == nil && r.PaymentID != id {
-			err = &Error{Code: policy.CodeNotFound}
+			err = &Error{Code: code.NotFound}
 		}
 		return r, err
 	})

@@ -10,7 +10,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -18,13 +18,13 @@ import (
 type refusalCase struct {
 	name   string
 	body   string
-	code   policy.Code
+	code   code.Code
 	status int
 	field  string
 }
 
 // badCase makes cases from a body and one change.
-func badCase(body func() document, pointer string, value any, code policy.Code, field string) refusalCase {
+func badCase(body func() document, pointer string, value any, code code.Code, field string) refusalCase {
 	return refusalCase{
 		name: fmt.Sprintf("%s=%v", pointer, value), body: body().set(pointer, value).String(), code: code, field: field,
 	}
@@ -61,10 +61,10 @@ func formCases(body func() document) []refusalCase {
 		{name: "33 levels", body: body().set("/surplus", nestArrays(32)).String()},
 	}
 	for i := range cases {
-		cases[i].code = policy.CodeInvalidRequest
+		cases[i].code = code.InvalidRequest
 	}
 	for _, id := range []any{remove{}, nil, 1, "", strings.Repeat("x", 65), "a b", "a/b", "ü", "a\x00"} {
-		cases = append(cases, badCase(body, "/request_id", id, policy.CodeInvalidRequest, "/request_id"))
+		cases = append(cases, badCase(body, "/request_id", id, code.InvalidRequest, "/request_id"))
 	}
 	return cases
 }
@@ -79,28 +79,28 @@ func nestArrays(n int) any {
 // personCases are the refusals of one person of a body.
 func personCases(body func() document, at string) []refusalCase {
 	return []refusalCase{
-		badCase(body, at, remove{}, policy.CodeInvalidRequest, at),
-		badCase(body, at, nil, policy.CodeInvalidRequest, at),
-		badCase(body, at, "x", policy.CodeInvalidRequest, at),
-		badCase(body, at+"/id_type", remove{}, policy.CodeInvalidRequest, at+"/id_type"),
-		badCase(body, at+"/id_type", "02", policy.CodeNotSupported, at+"/id_type"),
-		badCase(body, at+"/id_type", 1, policy.CodeInvalidRequest, at+"/id_type"),
-		badCase(body, at+"/id_number", remove{}, policy.CodeInvalidRequest, at+"/id_number"),
-		badCase(body, at+"/id_number", 110101199003070011, policy.CodeInvalidRequest, at+"/id_number"),
-		badCase(body, at+"/id_number", "", policy.CodeInvalidIDNumber, at+"/id_number"),
-		badCase(body, at+"/id_number", "110101199003070012", policy.CodeInvalidIDNumber, at+"/id_number"),
-		badCase(body, at+"/id_number", "11010119900307", policy.CodeInvalidIDNumber, at+"/id_number"),
-		badCase(body, at+"/id_number", idNumber("11010119900230001"), policy.CodeInvalidIDNumber, at+"/id_number"),
-		badCase(body, at+"/name", remove{}, policy.CodeInvalidRequest, at+"/name"),
-		badCase(body, at+"/name", "", policy.CodeInvalidRequest, at+"/name"),
-		badCase(body, at+"/name", "a\u0000b", policy.CodeInvalidRequest, at+"/name"),
-		badCase(body, at+"/name", strings.Repeat("张", 51), policy.CodeInvalidRequest, at+"/name"),
-		badCase(body, at+"/region", remove{}, policy.CodeInvalidRequest, at+"/region"),
-		badCase(body, at+"/region", 110000, policy.CodeInvalidRequest, at+"/region"),
-		badCase(body, at+"/region", "11000", policy.CodeInvalidRegion, at+"/region"),
-		badCase(body, at+"/region", "11000x", policy.CodeInvalidRegion, at+"/region"),
-		badCase(body, at+"/region", "990000", policy.CodeInvalidRegion, at+"/region"),
-		badCase(body, at+"/phone", "1", policy.CodeInvalidRequest, at+"/phone"),
+		badCase(body, at, remove{}, code.InvalidRequest, at),
+		badCase(body, at, nil, code.InvalidRequest, at),
+		badCase(body, at, "x", code.InvalidRequest, at),
+		badCase(body, at+"/id_type", remove{}, code.InvalidRequest, at+"/id_type"),
+		badCase(body, at+"/id_type", "02", code.NotSupported, at+"/id_type"),
+		badCase(body, at+"/id_type", 1, code.InvalidRequest, at+"/id_type"),
+		badCase(body, at+"/id_number", remove{}, code.InvalidRequest, at+"/id_number"),
+		badCase(body, at+"/id_number", 110101199003070011, code.InvalidRequest, at+"/id_number"),
+		badCase(body, at+"/id_number", "", code.InvalidIDNumber, at+"/id_number"),
+		badCase(body, at+"/id_number", "110101199003070012", code.InvalidIDNumber, at+"/id_number"),
+		badCase(body, at+"/id_number", "11010119900307", code.InvalidIDNumber, at+"/id_number"),
+		badCase(body, at+"/id_number", idNumber("11010119900230001"), code.InvalidIDNumber, at+"/id_number"),
+		badCase(body, at+"/name", remove{}, code.InvalidRequest, at+"/name"),
+		badCase(body, at+"/name", "", code.InvalidRequest, at+"/name"),
+		badCase(body, at+"/name", "a\u0000b", code.InvalidRequest, at+"/name"),
+		badCase(body, at+"/name", strings.Repeat("张", 51), code.InvalidRequest, at+"/name"),
+		badCase(body, at+"/region", remove{}, code.InvalidRequest, at+"/region"),
+		badCase(body, at+"/region", 110000, code.InvalidRequest, at+"/region"),
+		badCase(body, at+"/region", "11000", code.InvalidRegion, at+"/region"),
+		badCase(body, at+"/region", "11000x", code.InvalidRegion, at+"/region"),
+		badCase(body, at+"/region", "990000", code.InvalidRegion, at+"/region"),
+		badCase(body, at+"/phone", "1", code.InvalidRequest, at+"/phone"),
 	}
 }
 
@@ -117,7 +117,7 @@ func amountCases(body func() document, at string, zero bool) []refusalCase {
 	}
 	var cases []refusalCase
 	for _, v := range values {
-		cases = append(cases, badCase(body, at, v, policy.CodeInvalidAmount, at))
+		cases = append(cases, badCase(body, at, v, code.InvalidAmount, at))
 	}
 	return cases
 }
@@ -133,49 +133,49 @@ func grantCases() []refusalCase {
 	cases = append(cases, amountCases(grantBody, "/per_payment_limit", false)...)
 	cases = append(cases, amountCases(grantBody, "/annual_limit", false)...)
 	cases = append(cases,
-		badCase(grantBody, "/relation", remove{}, policy.CodeInvalidRequest, "/relation"),
-		badCase(grantBody, "/relation", 1, policy.CodeInvalidRequest, "/relation"),
-		badCase(grantBody, "/relation", "cousin", policy.CodeInvalidRelation, "/relation"),
-		badCase(grantBody, "/relation", "Parent", policy.CodeInvalidRelation, "/relation"),
-		badCase(grantBody, "/beneficiary", personJSON(payerName, payerNumber, region), policy.CodeInvalidRelation,
+		badCase(grantBody, "/relation", remove{}, code.InvalidRequest, "/relation"),
+		badCase(grantBody, "/relation", 1, code.InvalidRequest, "/relation"),
+		badCase(grantBody, "/relation", "cousin", code.InvalidRelation, "/relation"),
+		badCase(grantBody, "/relation", "Parent", code.InvalidRelation, "/relation"),
+		badCase(grantBody, "/beneficiary", personJSON(payerName, payerNumber, region), code.InvalidRelation,
 			"/beneficiary/id_number"),
-		badCase(grantBody, "/channel", "email", policy.CodeInvalidRequest, "/channel"),
-		badCase(grantBody, "/channel", remove{}, policy.CodeInvalidRequest, "/channel"),
-		badCase(grantBody, "/channel", "counter", policy.CodeInvalidRequest, "/clerk_id"),
-		badCase(grantBody, "/clerk_id", "c-1", policy.CodeInvalidRequest, "/clerk_id"),
-		badCase(counter, "/scan_digest", remove{}, policy.CodeInvalidRequest, "/scan_digest"),
-		badCase(counter, "/scan_digest", "ab", policy.CodeInvalidRequest, "/scan_digest"),
-		badCase(counter, "/clerk_id", "", policy.CodeInvalidRequest, "/clerk_id"),
-		badCase(grantBody, "/consent", remove{}, policy.CodeInvalidRequest, "/consent"),
-		badCase(grantBody, "/consent/version", remove{}, policy.CodeInvalidRequest, "/consent/version"),
-		badCase(grantBody, "/consent/digest", 1, policy.CodeInvalidRequest, "/consent/digest"),
-		badCase(grantBody, "/consent/signature", remove{}, policy.CodeInvalidRequest, "/consent/signature"),
-		badCase(grantBody, "/consent/signature", "", policy.CodeInvalidRequest, "/consent/signature"),
-		badCase(grantBody, "/consent/signature", "!", policy.CodeInvalidRequest, "/consent/signature"),
-		badCase(grantBody, "/consent/signature", "abc", policy.CodeInvalidRequest, "/consent/signature"),
-		badCase(grantBody, "/consent/place", "x", policy.CodeInvalidRequest, "/consent/place"),
-		badCase(grantBody, "/proofs", remove{}, policy.CodeInvalidRequest, "/proofs"),
-		badCase(grantBody, "/proofs", "x", policy.CodeInvalidRequest, "/proofs"),
-		badCase(grantBody, "/proofs", []any{"x"}, policy.CodeInvalidRequest, "/proofs/0"),
-		badCase(grantBody, "/proofs", []any{nil}, policy.CodeInvalidRequest, "/proofs/0"),
-		badCase(grantBody, "/proofs/0/digest", "0f", policy.CodeInvalidRequest, "/proofs/0/digest"),
-		badCase(grantBody, "/proofs/0/digest", strings.Repeat("0g", 32), policy.CodeInvalidRequest, "/proofs/0/digest"),
-		badCase(grantBody, "/proofs/0/kind", remove{}, policy.CodeInvalidRequest, "/proofs/0/kind"),
-		badCase(grantBody, "/proofs/0/page", 1, policy.CodeInvalidRequest, "/proofs/0/page"),
-		badCase(grantBody, "/valid_from", remove{}, policy.CodeInvalidRequest, "/valid_from"),
-		badCase(grantBody, "/valid_from", "2026-11-31", policy.CodeInvalidRequest, "/valid_from"),
-		badCase(grantBody, "/valid_from", "2026-1-1", policy.CodeInvalidRequest, "/valid_from"),
-		badCase(grantBody, "/valid_from", "2026-11-01T00:00:00+08:00", policy.CodeInvalidRequest, "/valid_from"),
-		badCase(grantBody, "/valid_until", "2026-10-31", policy.CodeInvalidRequest, "/valid_until"),
-		badCase(grantBody, "/valid_until", "2026-11-19", policy.CodeInvalidRequest, "/valid_until"),
-		badCase(grantBody, "/valid_until", "soon", policy.CodeInvalidRequest, "/valid_until"),
-		badCase(grantBody, "/valid_until", 1, policy.CodeInvalidRequest, "/valid_until"),
-		badCase(grantBody, "/funding", "cash", policy.CodeInvalidRequest, "/funding"),
-		badCase(grantBody, "/limit", "1.00", policy.CodeInvalidRequest, "/limit"),
-		badCase(virtual, "/limit", remove{}, policy.CodeInvalidRequest, "/limit"),
-		badCase(virtual, "/limit", "0.00", policy.CodeInvalidAmount, "/limit"),
-		badCase(virtual, "/limit", 1, policy.CodeInvalidAmount, "/limit"),
-		badCase(grantBody, "/payer/region", "310000", policy.CodeNotHomeRegion, "/payer/region"),
+		badCase(grantBody, "/channel", "email", code.InvalidRequest, "/channel"),
+		badCase(grantBody, "/channel", remove{}, code.InvalidRequest, "/channel"),
+		badCase(grantBody, "/channel", "counter", code.InvalidRequest, "/clerk_id"),
+		badCase(grantBody, "/clerk_id", "c-1", code.InvalidRequest, "/clerk_id"),
+		badCase(counter, "/scan_digest", remove{}, code.InvalidRequest, "/scan_digest"),
+		badCase(counter, "/scan_digest", "ab", code.InvalidRequest, "/scan_digest"),
+		badCase(counter, "/clerk_id", "", code.InvalidRequest, "/clerk_id"),
+		badCase(grantBody, "/consent", remove{}, code.InvalidRequest, "/consent"),
+		badCase(grantBody, "/consent/version", remove{}, code.InvalidRequest, "/consent/version"),
+		badCase(grantBody, "/consent/digest", 1, code.InvalidRequest, "/consent/digest"),
+		badCase(grantBody, "/consent/signature", remove{}, code.InvalidRequest, "/consent/signature"),
+		badCase(grantBody, "/consent/signature", "", code.InvalidRequest, "/consent/signature"),
+		badCase(grantBody, "/consent/signature", "!", code.InvalidRequest, "/consent/signature"),
+		badCase(grantBody, "/consent/signature", "abc", code.InvalidRequest, "/consent/signature"),
+		badCase(grantBody, "/consent/place", "x", code.InvalidRequest, "/consent/place"),
+		badCase(grantBody, "/proofs", remove{}, code.InvalidRequest, "/proofs"),
+		badCase(grantBody, "/proofs", "x", code.InvalidRequest, "/proofs"),
+		badCase(grantBody, "/proofs", []any{"x"}, code.InvalidRequest, "/proofs/0"),
+		badCase(grantBody, "/proofs", []any{nil}, code.InvalidRequest, "/proofs/0"),
+		badCase(grantBody, "/proofs/0/digest", "0f", code.InvalidRequest, "/proofs/0/digest"),
+		badCase(grantBody, "/proofs/0/digest", strings.Repeat("0g", 32), code.InvalidRequest, "/proofs/0/digest"),
+		badCase(grantBody, "/proofs/0/kind", remove{}, code.InvalidRequest, "/proofs/0/kind"),
+		badCase(grantBody, "/proofs/0/page", 1, code.InvalidRequest, "/proofs/0/page"),
+		badCase(grantBody, "/valid_from", remove{}, code.InvalidRequest, "/valid_from"),
+		badCase(grantBody, "/valid_from", "2026-11-31", code.InvalidRequest, "/valid_from"),
+		badCase(grantBody, "/valid_from", "2026-1-1", code.InvalidRequest, "/valid_from"),
+		badCase(grantBody, "/valid_from", "2026-11-01T00:00:00+08:00", code.InvalidRequest, "/valid_from"),
+		badCase(grantBody, "/valid_until", "2026-10-31", code.InvalidRequest, "/valid_until"),
+		badCase(grantBody, "/valid_until", "2026-11-19", code.InvalidRequest, "/valid_until"),
+		badCase(grantBody, "/valid_until", "soon", code.InvalidRequest, "/valid_until"),
+		badCase(grantBody, "/valid_until", 1, code.InvalidRequest, "/valid_until"),
+		badCase(grantBody, "/funding", "cash", code.InvalidRequest, "/funding"),
+		badCase(grantBody, "/limit", "1.00", code.InvalidRequest, "/limit"),
+		badCase(virtual, "/limit", remove{}, code.InvalidRequest, "/limit"),
+		badCase(virtual, "/limit", "0.00", code.InvalidAmount, "/limit"),
+		badCase(virtual, "/limit", 1, code.InvalidAmount, "/limit"),
+		badCase(grantBody, "/payer/region", "310000", code.NotHomeRegion, "/payer/region"),
 	)
 	return cases
 }
@@ -184,7 +184,7 @@ func paymentCases() []refusalCase {
 	cases := formCases(paymentBody)
 	for _, text := range []string{"\xff", `\ud800`, `\udc00x`, "\xed\xa0\x80", "\n"} {
 		cases = append(cases, refusalCase{
-			name: fmt.Sprintf("visit_id %q", text), code: policy.CodeInvalidRequest,
+			name: fmt.Sprintf("visit_id %q", text), code: code.InvalidRequest,
 			body: strings.Replace(paymentBody().String(), "v-1", text, 1),
 		})
 	}
@@ -204,13 +204,13 @@ func valueCases() []refusalCase {
 		"/bill/total",
 		"/bill/fund_paid", "/bill/self_borne",
 	} {
-		cases = append(cases, badCase(paymentBody, field, remove{}, policy.CodeInvalidRequest, field))
+		cases = append(cases, badCase(paymentBody, field, remove{}, code.InvalidRequest, field))
 	}
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	cases = append(cases,
 		badCase(paymentBody, "/credential/type", "passport", invalid, "/credential/type"),
 		badCase(paymentBody, "/credential/remote_use", "true", invalid, "/credential/remote_use"),
-		badCase(paymentBody, "/credential/holder_id_number", "1", policy.CodeInvalidIDNumber, "/credential/holder_id_number"),
+		badCase(paymentBody, "/credential/holder_id_number", "1", code.InvalidIDNumber, "/credential/holder_id_number"),
 		badCase(paymentBody, "/credential/photo", "x", invalid, "/credential/photo"),
 		badCase(paymentBody, "/institution/kind", "school", invalid, "/institution/kind"),
 		badCase(paymentBody, "/institution/code", "", invalid, "/institution/code"),
@@ -223,8 +223,8 @@ func valueCases() []refusalCase {
 		badCase(paymentBody, "/visit_date", "2026-11-21", invalid, "/visit_date"),
 		badCase(paymentBody, "/visit_date", "2025-10-15", invalid, "/visit_date"),
 		badCase(paymentBody, "/visit_date", "2026-02-29", invalid, "/visit_date"),
-		badCase(paymentBody, "/bill/total", "500.01", policy.CodeInvalidAmount, "/bill/total"),
-		badCase(paymentBody, "/bill/own_account_paid", "200.01", policy.CodeInvalidAmount, "/bill/own_account_paid"),
+		badCase(paymentBody, "/bill/total", "500.01", code.InvalidAmount, "/bill/total"),
+		badCase(paymentBody, "/bill/own_account_paid", "200.01", code.InvalidAmount, "/bill/own_account_paid"),
 		badCase(paymentBody, "/bill/paid", "x", invalid, "/bill/paid"),
 		badCase(paymentBody, "/allow_partial", "yes", invalid, "/allow_partial"),
 		badCase(paymentBody, "/allow_partial", 1, invalid, "/allow_partial"),
@@ -244,12 +244,12 @@ func valueCases() []refusalCase {
 		badCase(paymentBody, "/grants", []any{"a b"}, invalid, "/grants/0"),
 		badCase(paymentBody, "/grants", "g1", invalid, "/grants"),
 		// The 422s that need nothing but the request.
-		badCase(paymentBody, "/credential/type", "kin_account", policy.CodeKinAccount, "/credential/type"),
-		badCase(paymentBody, "/purpose", "public_health", policy.CodePurposeForbidden, "/purpose"),
-		badCase(paymentBody, "/purpose", "fitness", policy.CodePurposeForbidden, "/purpose"),
-		badCase(paymentBody, "/purpose", "wellness", policy.CodePurposeForbidden, "/purpose"),
-		badCase(paymentBody, "/amount", "200.01", policy.CodeAmountExceedsSelfBorne, "/amount"),
-		badCase(paymentBody, "/bill/own_account_paid", "0.01", policy.CodeAmountExceedsSelfBorne, "/amount"),
+		badCase(paymentBody, "/credential/type", "kin_account", code.KinAccount, "/credential/type"),
+		badCase(paymentBody, "/purpose", "public_health", code.PurposeForbidden, "/purpose"),
+		badCase(paymentBody, "/purpose", "fitness", code.PurposeForbidden, "/purpose"),
+		badCase(paymentBody, "/purpose", "wellness", code.PurposeForbidden, "/purpose"),
+		badCase(paymentBody, "/amount", "200.01", code.AmountExceedsSelfBorne, "/amount"),
+		badCase(paymentBody, "/bill/own_account_paid", "0.01", code.AmountExceedsSelfBorne, "/amount"),
 	)
 	return cases
 }
@@ -262,21 +262,21 @@ func patchCases() []refusalCase {
 	only := func(key string, value any) refusalCase {
 		return refusalCase{
 			name: fmt.Sprintf("only %s=%v", key, value), body: document{"request_id": "c-1", key: value}.String(),
-			code: policy.CodeInvalidRequest,
+			code: code.InvalidRequest,
 		}
 	}
 	cases := formCases(patchBody)
 	cases = append(cases, amountCases(patchBody, "/per_payment_limit", false)...)
 	cases = append(cases, amountCases(patchBody, "/annual_limit", false)...)
 	return append(cases,
-		refusalCase{name: "nothing", body: `{"request_id":"c-1"}`, code: policy.CodeInvalidRequest},
+		refusalCase{name: "nothing", body: `{"request_id":"c-1"}`, code: code.InvalidRequest},
 		only("valid_from", nil), only("status", nil), only("funding", "balance"), only("relation", "parent"),
-		badCase(patchBody, "/status", "revoked", policy.CodeInvalidRequest, "/status"),
-		badCase(patchBody, "/status", 1, policy.CodeInvalidRequest, "/status"),
-		badCase(patchBody, "/valid_from", "x", policy.CodeInvalidRequest, "/valid_from"),
-		badCase(patchBody, "/valid_until", "2026-10-31", policy.CodeInvalidRequest, "/valid_until"),
-		badCase(patchBody, "/valid_until", "2026-11-19", policy.CodeInvalidRequest, "/valid_until"),
-		badCase(patchBody, "/valid_until", "", policy.CodeInvalidRequest, "/valid_until"),
+		badCase(patchBody, "/status", "revoked", code.InvalidRequest, "/status"),
+		badCase(patchBody, "/status", 1, code.InvalidRequest, "/status"),
+		badCase(patchBody, "/valid_from", "x", code.InvalidRequest, "/valid_from"),
+		badCase(patchBody, "/valid_until", "2026-10-31", code.InvalidRequest, "/valid_until"),
+		badCase(patchBody, "/valid_until", "2026-11-19", code.InvalidRequest, "/valid_until"),
+		badCase(patchBody, "/valid_until", "", code.InvalidRequest, "/valid_until"),
 	)
 }
 
@@ -288,13 +288,13 @@ func orderBody() document {
 }
 
 func orderCases() []refusalCase {
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	return append(append(formCases(orderBody), personCases(orderBody, "/beneficiary")...),
 		badCase(orderBody, "/grants", remove{}, invalid, "/grants"),
 		badCase(orderBody, "/grants", nil, invalid, "/grants"),
 		badCase(orderBody, "/grants", []any{"g1", "g2", "g1"}, invalid, "/grants/2"),
 		badCase(orderBody, "/grants", []any{1}, invalid, "/grants/0"),
-		badCase(orderBody, "/beneficiary/region", "350100", policy.CodeNotHomeRegion, "/beneficiary/region"),
+		badCase(orderBody, "/beneficiary/region", "350100", code.NotHomeRegion, "/beneficiary/region"),
 	)
 }
 
@@ -305,14 +305,14 @@ func confirmCases() []refusalCase {
 
 func actCases() []refusalCase {
 	body := func() document { return document{"request_id": "a-1"} }
-	return append(formCases(body), badCase(body, "/amount", "1.00", policy.CodeInvalidRequest, "/amount"))
+	return append(formCases(body), badCase(body, "/amount", "1.00", code.InvalidRequest, "/amount"))
 }
 
 func completeCases() []refusalCase {
 	body := func() document {
 		return document{"request_id": "k-1", "confirm": "auto", "decide_within_seconds": 900, "grants": []any{"g1", "g2"}}
 	}
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	return append(formCases(body),
 		badCase(body, "/amount", "1.00", invalid, "/amount"),
 		badCase(body, "/confirm", "later", invalid, "/confirm"),
@@ -327,7 +327,7 @@ func completeCases() []refusalCase {
 
 func grantSearchCases() []refusalCase {
 	body := func() document { return document{"payer": personJSON(payerName, payerNumber, region), "limit": 10} }
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	return append(personCases(body, "/payer")[2:], // without a payer it is nobody
 		refusalCase{name: "nobody", body: `{}`, code: invalid},
 		badCase(body, "/beneficiary", personJSON(payerName, payerNumber, region), invalid, ""),
@@ -337,13 +337,13 @@ func grantSearchCases() []refusalCase {
 		badCase(body, "/cursor", 1, invalid, "/cursor"),
 		badCase(body, "/cursor", "", invalid, "/cursor"),
 		badCase(body, "/surplus", 1, invalid, "/surplus"),
-		badCase(body, "/payer/region", "310000", policy.CodeNotHomeRegion, "/payer/region"),
+		badCase(body, "/payer/region", "310000", code.NotHomeRegion, "/payer/region"),
 	)
 }
 
 func paymentSearchCases() []refusalCase {
 	body := func() document { return document{"visit_id": "v-1"} }
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	return []refusalCase{
 		{name: "nothing", body: `{}`, code: invalid, field: "/request_id"},
 		badCase(body, "/bill_id", "b-1", invalid, ""),
@@ -412,7 +412,7 @@ func (e *env) wantRefusal(t *testing.T, method, target string, c refusalCase) {
 	if want := method == http.MethodPost && target == "/v1/grants" && status < 500; (p.Hotline == hotline) != want {
 		t.Errorf("hotline %q", p.Hotline)
 	}
-	if c.code == policy.CodeNotHomeRegion && p.Region == "" {
+	if c.code == code.NotHomeRegion && p.Region == "" {
 		t.Error("421 without the right region")
 	}
 	if calls := e.service.takeCalls(); len(calls) > 0 {
@@ -453,7 +453,7 @@ func TestPaths(t *testing.T) {
 			{"leader", func() reply { return e.sendRequest(t, e.leader, c.method, c.target, "") }},
 			{"follower", func() reply { return e.sendRequest(t, e.follower, c.method, c.target, "") }},
 		} {
-			if r := server.f(); r.status != http.StatusNotFound || r.problem.Code != string(policy.CodeNotFound) {
+			if r := server.f(); r.status != http.StatusNotFound || r.problem.Code != string(code.NotFound) {
 				t.Errorf("%s %s at the %s: %d %s", c.method, c.target, server.name, r.status, r.body)
 			}
 		}
@@ -520,9 +520,9 @@ func TestDeskErrors(t *testing.T) {
 		status         int
 		write, reading string // outcomes
 	}{
-		{"refusal", &api.Error{Code: policy.CodeWrongState}, "wrong_state", 409, "none", "none"},
+		{"refusal", &api.Error{Code: code.WrongState}, "wrong_state", 409, "none", "none"},
 		{
-			"policy", fmt.Errorf("x: %w", policy.Refuse(policy.CodeDuplicateGrant, "/payer")),
+			"policy", fmt.Errorf("x: %w", code.Refuse(code.DuplicateGrant, "/payer")),
 			"duplicate_grant", 409, "none", "none",
 		},
 		{"no leader", consensus.ErrNoLeader, "no_leader", 503, "none", "none"},
@@ -531,7 +531,7 @@ func TestDeskErrors(t *testing.T) {
 		{"too large", consensus.ErrTooLarge, "invalid_request", 413, "none", "none"},
 		{"unknown", fmt.Errorf("x: %w", consensus.ErrUnknown), "timeout", 504, "unknown", "none"},
 		{"deadline", context.DeadlineExceeded, "timeout", 504, "unknown", "none"},
-		{"done", &api.Error{Code: policy.CodeTimeout, Outcome: client.OutcomeDone}, "timeout", 504, "done", "done"},
+		{"done", &api.Error{Code: code.Timeout, Outcome: client.OutcomeDone}, "timeout", 504, "done", "done"},
 		{"fault", errors.New("disk full"), "internal", 500, "unknown", "none"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -62,7 +62,7 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 	switch {
 	case about.fault != nil:
 		level = slog.LevelError
-	case op.Write && a.code != policy.CodeRateLimited:
+	case op.Write && a.code != code.RateLimited:
 		level = max(level, slog.LevelInfo)
 	}
 	if !s.logger.Enabled(ctx, level) {
@@ -94,7 +94,7 @@ func (s *Server) logCall(ctx context.Context, op *operation, c *call, a answer, 
 }
 
 func judgeAnswer(a answer) slog.Level {
-	if a.status >= http.StatusInternalServerError && a.code != policy.CodeNotSupported ||
+	if a.status >= http.StatusInternalServerError && a.code != code.NotSupported ||
 		a.status == http.StatusUnauthorized || a.status == http.StatusForbidden {
 		return slog.LevelWarn
 	}

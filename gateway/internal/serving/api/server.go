@@ -17,8 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -151,7 +151,7 @@ func (s *Server) addRoutes(gatherer prometheus.Gatherer) {
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { s.sendAnswer(w, s.unknownPath()) })
 }
 
-func (s *Server) unknownPath() answer { return s.refusalAnswer(&Error{Code: policy.CodeNotFound}) }
+func (s *Server) unknownPath() answer { return s.refusalAnswer(&Error{Code: code.NotFound}) }
 
 // ServeHTTP serves one request. It returns the request's Gongji-Call, by which a client recognizes its own response.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -180,7 +180,7 @@ func (s *Server) serveOperation(r *http.Request, op *operation) answer {
 	s.gate.lastCall.Store(started.UnixMicro())
 	release, ok := s.takeSlot()
 	if !ok {
-		a := s.refusalAnswerFor(r.Context(), op, &Error{Code: policy.CodeRateLimited})
+		a := s.refusalAnswerFor(r.Context(), op, &Error{Code: code.RateLimited})
 		s.observeAnswer(r.Context(), op, a, started)
 		return a
 	}
@@ -305,9 +305,9 @@ func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer
 		return a
 	}
 	refused := apiError(err, op.Write)
-	if refused.Code == policy.CodeNotFound && strings.Contains(op.Path, "{payment_id}") {
+	if refused.Code == code.NotFound && strings.Contains(op.Path, "{payment_id}") {
 		if info, failed := s.service.Info(ctx); failed == nil && info.Recovering && info.Incomplete {
-			refused = apiError(&Error{Code: policy.CodeRegionRecovering}, op.Write) // it may still be recovered
+			refused = apiError(&Error{Code: code.RegionRecovering}, op.Write) // it may still be recovered
 		}
 	}
 	if refused.Code == codeInternal {

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -57,7 +57,7 @@ func statementBody() document {
 }
 
 func statementCases() []refusalCase {
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	return append(personCases(statementBody, "/person"),
 		badCase(statementBody, "/role", remove{}, invalid, "/role"),
 		badCase(statementBody, "/role", "both", invalid, "/role"),
@@ -73,18 +73,18 @@ func statementCases() []refusalCase {
 		badCase(statementBody, "/cursor", 1, invalid, "/cursor"),
 		badCase(statementBody, "/allow_missing", "yes", invalid, "/allow_missing"),
 		badCase(statementBody, "/surplus", 1, invalid, "/surplus"),
-		badCase(statementBody, "/person/region", "310000", policy.CodeNotHomeRegion, "/person/region"),
+		badCase(statementBody, "/person/region", "310000", code.NotHomeRegion, "/person/region"),
 	)
 }
 
 func quotaBody() document { return document{"person": personJSON(payerName, payerNumber, region)} }
 
 func quotaCases() []refusalCase {
-	const invalid = policy.CodeInvalidRequest
+	const invalid = code.InvalidRequest
 	return append(personCases(quotaBody, "/person"),
 		badCase(quotaBody, "/limit", 1001, invalid, "/limit"),
 		badCase(quotaBody, "/cursor", "", invalid, "/cursor"),
 		badCase(quotaBody, "/surplus", 1, invalid, "/surplus"),
-		badCase(quotaBody, "/person/region", "310000", policy.CodeNotHomeRegion, "/person/region"),
+		badCase(quotaBody, "/person/region", "310000", code.NotHomeRegion, "/person/region"),
 	)
 }

@@ -6,8 +6,8 @@ import (
 	"context"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -25,7 +25,7 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 		q.Limit, q.After = o.pageOptions()
 		allowMissing = o.flagOr("allow_missing", false)
 		if q.From.Valid() && q.To.Valid() && (q.To < q.From || q.To-q.From >= statementDaysMax) {
-			o.form.refuseValue(policy.RefuseWith(policy.CodeInvalidRequest, "/to",
+			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/to",
 				"to lies before from, or more than 400 days are asked for.", "结束日期早于开始日期，或查询区间超过400天。"))
 		}
 	})

@@ -34,7 +34,7 @@ type Searcher struct {
 	Reaches  func(maker string) bool
 }
 
-// Service is what the API needs of the leader. All methods return *Error, *policy.Refusal, the errors of consensus or
+// Service is what the API needs of the leader. All methods return *Error, *code.Refusal, the errors of consensus or
 // the context's; everything else is a fault of the gateway and answers 500. What they are asked with has been read and
 // checked as far as that needs no state. Lists in answers are never nil.
 //

@@ -8,20 +8,21 @@ import (
 	"net/http"
 	"strings"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // newForm makes a form for a request of today.
 func (s *Server) newForm() *form {
-	return &form{members: s.service.Member, today: policy.Day(s.clock())}
+	return &form{members: s.service.Member, today: date.Of(s.clock())}
 }
 
 // pathID is the id in the path, the third segment of all of them; not_found if no id can look like it.
 func (c *call) pathID() (string, error) {
 	segments := strings.Split(c.r.URL.Path, "/")
 	if len(segments) < 4 || !validID(segments[3]) {
-		return "", &Error{Code: policy.CodeNotFound}
+		return "", &Error{Code: code.NotFound}
 	}
 	return segments[3], nil
 }

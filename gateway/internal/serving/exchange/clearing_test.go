@@ -13,8 +13,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -26,7 +26,7 @@ var allThree = []federation.Region{beijing, shanghai, fuzhou}
 func (w *days) clearAt(r federation.Region) *clearing.Clearer { return w.Regions[r].Exchange.Clearer() }
 
 // oweOn lets both regions count a capture, or only some, and closes the day if they agree.
-func (w *days) oweOn(day policy.Date, home, origin federation.Region, amount money.Amount, only ...federation.Region) {
+func (w *days) oweOn(day date.Date, home, origin federation.Region, amount money.Amount, only ...federation.Region) {
 	w.t.Helper()
 	m := ledger.PairMovement{ID: fmt.Sprintf("h-%s-%d-1", origin, day), Day: day, Of: day, Amount: amount}
 	for at, peer := range map[federation.Region]federation.Region{home: origin, origin: home} {

@@ -13,8 +13,8 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -120,7 +120,7 @@ func TestLimitInCore(t *testing.T) {
 		w.decidePayment(w.t, open, "6.00")
 		w.wantAmounts(0, 0, 950_00)
 		w.wantAlarms(0)
-		found, err := w.fz.Exchange.Reconciler().CompareCore(w.t.Context(), policy.Day(time.Now()), nil)
+		found, err := w.fz.Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
 		wantKinds(w.t, found, err)
 	})
 }
@@ -227,7 +227,7 @@ func (w *limitRegion) payAtRandom(random *rand.Rand) []client.Payment {
 func TestLimitInCoreIsCleared(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := &days{first: policy.Day(time.Now())}
+		w := &days{first: date.Of(time.Now())}
 		clock := func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
 		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: clock, Claims: both})
 		f, err := regiontest.New(regiontest.Config{Clock: clock, Cores: map[federation.Region]adapters.Core{fuzhou: sim}})

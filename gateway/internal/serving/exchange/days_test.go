@@ -15,7 +15,7 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/settlement/reconcile"
@@ -28,7 +28,7 @@ import (
 type days struct {
 	*threeRegions
 
-	first policy.Date
+	first date.Date
 	ahead atomic.Int64
 }
 
@@ -36,7 +36,7 @@ func withDays(t *testing.T, act func(t *testing.T, w *days)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := &days{first: policy.Day(time.Now())}
+		w := &days{first: date.Of(time.Now())}
 		timing := exchange.DefaultTiming()
 		timing.Heartbeat, timing.Unreachable = 20*time.Second, time.Minute
 		f, err := regiontest.New(regiontest.Config{
@@ -74,14 +74,14 @@ func wantKinds(t *testing.T, found []ledger.DayDifference, err error, want ...st
 	}
 }
 
-func (w *days) closeDay(day policy.Date, left ...string) {
+func (w *days) closeDay(day date.Date, left ...string) {
 	w.t.Helper()
 	found, err := w.at(beijing).CloseDay(w.t.Context(), shanghai, day)
 	wantKinds(w.t, found, err, left...)
 }
 
 // wantClosed expects both regions to have both signatures under what Beijing owes, and under nothing else.
-func (w *days) wantClosed(day policy.Date, want ledger.DayTotals) {
+func (w *days) wantClosed(day date.Date, want ledger.DayTotals) {
 	w.t.Helper()
 	for at, peer := range map[federation.Region]federation.Region{beijing: shanghai, shanghai: beijing} {
 		w.must(w.Regions[at].ReadState(func(v ledger.View) error {
@@ -250,9 +250,9 @@ func TestDayWithCore(t *testing.T) {
 			}
 		}
 		passTime(time.Second)
-		r, today := c.fz.Exchange.Reconciler(), policy.Day(time.Now())
+		r, today := c.fz.Exchange.Reconciler(), date.Of(time.Now())
 		for _, r.Core = range []adapters.Core{c.sim, earlyCore{c.sim}} {
-			for _, day := range []policy.Date{today - 1, today} {
+			for _, day := range []date.Date{today - 1, today} {
 				found, err := r.CompareCore(t.Context(), day, nil)
 				wantKinds(t, found, err)
 			}

@@ -15,8 +15,8 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -97,7 +97,7 @@ func (p *fakePeer) requestHold() {
 	c := &ledger.CreatePayment{
 		Request: ledger.Request{Platform: "test", ID: n}, PaymentID: p.sh.Vault.ID("p-" + string(shanghai)),
 		Beneficiary: person, Persons: bundle, Institution: "H1", Purpose: "outpatient", VisitID: n,
-		VisitDate: policy.Day(time.Now()), Bill: payment.Bill{ID: n, SelfBorne: 100}, Amount: 100, AllowPartial: true,
+		VisitDate: date.Of(time.Now()), Bill: payment.Bill{ID: n, SelfBorne: 100}, Amount: 100, AllowPartial: true,
 		DecideWithin: time.Minute, Offers: []ledger.Offer{{GrantID: "g-110000-x", Region: string(beijing)}},
 	}
 	if _, err := p.sh.Put(p.t.Context(), c); err != nil {

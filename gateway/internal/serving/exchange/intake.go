@@ -11,8 +11,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -238,7 +238,7 @@ func (t *term) prepareInbound(ctx context.Context, p *peer, m *federation.Messag
 
 // checkTicket returns why the ticket of a hold request is refused, empty for a good one. It reports false if that is
 // not known, because the engines disagree.
-func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Beneficiary) (policy.Code, bool) {
+func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Beneficiary) (code.Code, bool) {
 	err := t.s.Tickets.Check(t.s.Ledger.InForce().Directory, p.region, h, who, t.s.Now())
 	if err == nil {
 		return "", true
@@ -251,5 +251,5 @@ func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Benefici
 	t.s.Audit("ticket_refused", slog.String("peer", string(p.region)), slog.String("hold", h.GetHoldId()),
 		slog.String("reason", err.Error()))
 	p.budget.spend(t.s.Now(), costSignature)
-	return policy.CodeNotFound, true
+	return code.NotFound, true
 }

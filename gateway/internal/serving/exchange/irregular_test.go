@@ -11,7 +11,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 	"gongji/gateway/internal/settlement/clearing"
@@ -23,7 +23,7 @@ func withForeignCore(t *testing.T, act func(t *testing.T, w *days, core *adapter
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := &days{first: policy.Day(time.Now())}
+		w := &days{first: date.Of(time.Now())}
 		clock := func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
 		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: clock, Claims: both})
 		f, err := regiontest.New(regiontest.Config{Clock: clock, Cores: map[federation.Region]adapters.Core{fuzhou: sim}})

@@ -9,6 +9,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -103,19 +105,19 @@ func (t *term) lookUp(
 		PaymentId: q.GetPaymentId(), VisitRegion: string(from), Amount: q.GetAmount(), Expires: q.GetExpires(),
 	}
 	if t.s.Ledger.InForce().IsPaused(from) {
-		ticket.Code = string(policy.CodeRegionPairClosed)
+		ticket.Code = string(code.RegionPairClosed)
 		return ticket, nil
 	}
 	if t.s.Ledger.InForce().History.InRecovery() {
-		ticket.Code = string(policy.CodeRegionUnreachable) // older releases know no better code
+		ticket.Code = string(code.RegionUnreachable) // older releases know no better code
 		return ticket, nil
 	}
 	if who.Region != string(t.s.Self) {
-		ticket.Code = string(policy.CodeIdentityMismatch)
+		ticket.Code = string(code.IdentityMismatch)
 		return ticket, nil
 	}
 	if from != t.s.Self && q.GetCredential() != "e_credential" && !q.GetRemoteUse() {
-		ticket.Code = string(policy.CodeRemoteUseRequired)
+		ticket.Code = string(code.RemoteUseRequired)
 		return ticket, nil
 	}
 	i, err := t.s.FindInsured(ctx, who)
@@ -130,20 +132,20 @@ func (t *term) lookUp(
 		}
 	}
 	if err = grant.CheckBeneficiary(f.Standing()); err != nil {
-		ticket.Code = string(policy.CodeOf(err))
+		ticket.Code = string(code.Of(err))
 		return ticket, nil
 	}
 	if err = t.checkPremium(ctx, policy.Purpose(q.GetPremium()), i, ticket); err != nil || ticket.GetCode() != "" {
 		return ticket, err
 	}
-	rules, err := t.s.Ledger.InForce().Rules.At(policy.Day(t.s.Now()))
+	rules, err := t.s.Ledger.InForce().Rules.At(date.Of(t.s.Now()))
 	if err != nil {
 		rules = nil // a region without rules: the own account has to be used up first
 	}
 	err = rules.CheckOwnAccount(
 		f.Balance.Less(f.Held), money.Amount(q.GetSelfBorne()), money.Amount(q.GetOwnAccountPaid()))
 	if err != nil {
-		ticket.Code = string(policy.CodeOf(err))
+		ticket.Code = string(code.Of(err))
 		return ticket, nil
 	}
 	return ticket, t.addOffers(ctx, no, q, ticket)
@@ -152,7 +154,7 @@ func (t *term) lookUp(
 // addOffers writes the grants that may be used into the ticket, in the order of use, and declines the others with the
 // reason.
 func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticket *wirepb.Ticket) error {
-	day := policy.Day(t.s.Now())
+	day := date.Of(t.s.Now())
 	ordered, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) ([]ledger.IndexRecord, error) {
 		switch {
 		case q.GetNamed():
@@ -173,12 +175,12 @@ func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticke
 			}
 			continue
 		}
-		code := policy.CodeGrantNotActive // grants that are passed over are in the list only if the payment names them
+		errCode := code.GrantNotActive // grants that are passed over are in the list only if the payment names them
 		if home == "" {
-			code = policy.CodeNotFound
+			errCode = code.NotFound
 		}
 		ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
-			GrantId: e.ID, Region: home, Code: string(code),
+			GrantId: e.ID, Region: home, Code: string(errCode),
 			OffersBefore: int32(len(ticket.Offers)), //nolint:gosec // at most offersMax
 		})
 	}

@@ -8,7 +8,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -52,7 +52,7 @@ func TestDayWithForgottenHolds(t *testing.T) {
 		passTime(time.Second)
 		r := w.fz.Exchange.Reconciler()
 		for _, r.Core = range []adapters.Core{w.sim, staleListCore{w.sim, early, holdOf(lost.PaymentID)}} {
-			found, failed := r.CompareCore(t.Context(), policy.Day(time.Now()), nil)
+			found, failed := r.CompareCore(t.Context(), date.Of(time.Now()), nil)
 			wantKinds(t, found, failed)
 		}
 		alarms, err := leader.ReadState(t.Context(), r.Log, r.Ledger, func(v ledger.View) ([]*ledger.AlarmRecord, error) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/leader"
@@ -17,7 +18,7 @@ import (
 // checkPremium writes a refusal into the ticket if the person is in the wrong scheme or the premium is already paid.
 func (t *term) checkPremium(ctx context.Context, purpose policy.Purpose, i InsuredPerson, ticket *wirepb.Ticket) error {
 	if purpose == policy.PurposeResidentPremium && policy.Scheme(i.Facts.Scheme) != policy.SchemeResident {
-		ticket.Code = string(policy.CodeBeneficiaryNotInsured)
+		ticket.Code = string(code.BeneficiaryNotInsured)
 		return nil
 	}
 	in := t.s.Ledger.InForce()
@@ -34,11 +35,11 @@ func (t *term) checkPremium(ctx context.Context, purpose policy.Purpose, i Insur
 	ticket.KeepsPremiums = ticket.GetVisitRegion() != string(t.s.Self)
 	switch {
 	case status.Incomplete:
-		ticket.Code = string(policy.CodeTimeout)
+		ticket.Code = string(code.Timeout)
 	case ticket.GetKeepsPremiums() && string(status.Origin) == ticket.GetVisitRegion():
 		ticket.PremiumPayment = status.PaymentID
 	case status.PaymentID != "":
-		ticket.Code = string(policy.CodePremiumPaid)
+		ticket.Code = string(code.PremiumPaid)
 	case !status.RegistrationRefunded:
 		return t.checkPremiumAtCore(ctx, purpose, year, i, ticket)
 	}
@@ -61,7 +62,7 @@ func (t *term) checkPremiumAtCore(
 		return fmt.Errorf("exchange: the core was asked about a premium: %w", err)
 	}
 	if paid {
-		ticket.Code = string(policy.CodePremiumPaid)
+		ticket.Code = string(code.PremiumPaid)
 	}
 	return nil
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/leader"
@@ -163,17 +163,17 @@ var errNotQuery = errors.New("exchange: not a query")
 func (t *term) auditReason(from federation.Region, ask, answer *wirepb.Body, m *federation.Message) (string, string) {
 	switch k := ask.GetKind().(type) {
 	case *wirepb.Body_LookUp:
-		code := policy.Code(answer.GetTicket().GetCode())
-		if code == policy.CodeIdentityMismatch || code == policy.CodeRemoteUseRequired {
-			return refusedLookUp, string(code)
+		errCode := code.Code(answer.GetTicket().GetCode())
+		if errCode == code.IdentityMismatch || errCode == code.RemoteUseRequired {
+			return refusedLookUp, string(errCode)
 		}
 		for _, d := range answer.GetTicket().GetDeclines() {
-			if d.GetCode() == string(policy.CodeNotFound) { // a named grant that is not this person's
+			if d.GetCode() == string(code.NotFound) { // a named grant that is not this person's
 				return ledger.ViolationGrant, d.GetGrantId()
 			}
 		}
 	case *wirepb.Body_Quote:
-		if answer.GetQuoteAnswer().GetCode() == string(policy.CodeNotFound) {
+		if answer.GetQuoteAnswer().GetCode() == string(code.NotFound) {
 			return ledger.ViolationGrant, k.Quote.GetGrantId()
 		}
 	case *wirepb.Body_StatementAsk:

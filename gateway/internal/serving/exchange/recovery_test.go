@@ -13,8 +13,9 @@ import (
 	"gongji/consensus/consensustest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/api"
@@ -185,7 +186,7 @@ func (w *lostRegion) wantRefunded(at federation.Region, payment, id string, amou
 	return r.RefundID
 }
 
-func (w *lostRegion) wantCode(err error, code policy.Code) {
+func (w *lostRegion) wantCode(err error, code code.Code) {
 	w.t.Helper()
 	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != code {
 		w.t.Fatalf("got %v, want %s", err, code)
@@ -230,7 +231,7 @@ func (w *lostRegion) wantAlarms(want ...string) {
 
 func (w *lostRegion) wantDayAgrees() {
 	w.t.Helper()
-	r, day := w.Regions[beijing].Exchange.Reconciler(), policy.Day(time.Now())
+	r, day := w.Regions[beijing].Exchange.Reconciler(), date.Of(time.Now())
 	found, err := r.CompareDay(w.t.Context(), shanghai, day)
 	wantKinds(w.t, found, err)
 	if w.sim != nil {
@@ -255,7 +256,7 @@ func TestRecoveredHomeKeepsWhatItPaid(t *testing.T) {
 		w.wantRefunded(shanghai, taken, "second", 200_00)
 		w.pay(shanghai, w.child, "new", "1.00")
 		w.wantSpent(beijing, 21_00, 0)
-		today := policy.Day(time.Now()).String()
+		today := date.Of(time.Now()).String()
 		s, err := w.Regions[beijing].Service.Statement(w.t.Context(),
 			client.StatementRequest{Person: w.father.Person, Role: "payer", From: today, To: today, Limit: 100})
 		if err != nil || len(s.Entries) != 10 {
@@ -278,31 +279,31 @@ func TestRetryAfterRecoveryTakesNothing(t *testing.T) {
 		first := w.wantRefunded(beijing, paid, "first", 3_00)
 		w.restore()
 		_, err := w.request(beijing, w.niece, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 		w.begin()
 		w.finish()
 		w.wantSettled()
 		w.wantAlarms()
 
 		bill, err := w.Regions[beijing].Service.BillOfDay(w.t.Context(),
-			ledger.DayQuery{List: ledger.ListBill, Platform: "test", Day: policy.Day(time.Now())}, 10)
+			ledger.DayQuery{List: ledger.ListBill, Platform: "test", Day: date.Of(time.Now())}, 10)
 		if err != nil || len(bill.Items) != 2 {
 			w.t.Errorf("the platform's bill should have the payment and the refund: %+v, %v", bill, err)
 		}
 		_, err = w.request(beijing, w.niece, "lost", "71.00")
-		w.wantCode(err, policy.CodeConflict)
+		w.wantCode(err, code.Conflict)
 		if again := w.pay(beijing, w.niece, "lost", "70.00"); again != paid {
 			w.t.Errorf("the retry made %s, and the original is %s", again, paid)
 		}
 		_, err = w.refund(beijing, paid, "first", 3_00)
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		if second := w.wantRefunded(beijing, paid, "second", 5_00); second == first {
 			w.t.Errorf("%s is used twice", first)
 		}
 		w.wantSpent(shanghai, 62_00, 0)
 		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: first, Reason: "new", By: "li"})
 		_, err = w.refund(beijing, paid, "first", 3_00)
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		w.wantRefunded(beijing, paid, "third", 3_00)
 		w.wantSpent(shanghai, 59_00, 0)
 		w.wantDayAgrees()
@@ -326,7 +327,7 @@ func TestRecoveryFromTheCoreAlone(t *testing.T) {
 		w.wantSpent(beijing, 120_00, 10_00)
 
 		out, err := w.Regions[beijing].Put(w.t.Context(), &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: w.toChild})
-		if out.Code != policy.CodeIdentityMismatch {
+		if out.Code != code.IdentityMismatch {
 			w.t.Fatalf("the grant of another patient: %+v, %v", out, err)
 		}
 		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: w.toSon})
@@ -351,9 +352,9 @@ func TestRetryOfUntaggedPaymentNeedsOperators(t *testing.T) {
 		w.pay(beijing, w.niece, "remote", "80.00")
 		w.recoverFully()
 		_, err := w.request(beijing, w.son, "local", "70.00")
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		_, err = w.request(beijing, w.niece, "remote", "80.00")
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		w.pay(beijing, w.niece, "another visit", "80.00")
 		w.wantSpent(beijing, 70_00, 0)
 		w.wantSpent(shanghai, 160_00, 0)
@@ -379,7 +380,7 @@ func TestRecoveryWaitsForUnreachablePeer(t *testing.T) {
 		passTime(20 * time.Minute)
 		w.wantStatus(held, client.PaymentHeld)
 		_, err = w.request(beijing, w.son, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 
 		w.changeLanes(shanghai, w.Bus.Mend)
 		passTime(30 * time.Second)
@@ -506,7 +507,7 @@ func TestClaimsOfOldPeerNeedOperators(t *testing.T) {
 		passTime(20 * time.Minute)
 		w.wantStatus(held, client.PaymentHeld)
 		_, err := w.request(beijing, w.niece, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 
 		found := w.differences(beijing, shanghai)
 		w.put(beijing, &ledger.BeginEpoch{Peer: shanghai, Epoch: w.Regions[beijing].Exchange.NewEpoch()})

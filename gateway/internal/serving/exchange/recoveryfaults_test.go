@@ -13,7 +13,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -210,7 +210,7 @@ func TestSecondLossDuringRecovery(t *testing.T) {
 // TestRecoveryAcrossMidnight: the lost interval includes midnight and a closed day.
 func TestRecoveryAcrossMidnight(t *testing.T) {
 	withBothLostRegions(t, func(w *lostRegion) {
-		day := policy.Day(time.Now())
+		day := date.Of(time.Now())
 		lead := func(node int) {
 			for _, r := range w.Regions {
 				r.Group.SetLeader(node)

@@ -7,7 +7,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -101,7 +102,7 @@ func TestRetryAfterRevocationWaitsForThePeer(t *testing.T) {
 		w.must(err)
 		w.recoverWithout(shanghai)
 		_, err = w.request(beijing, w.niece, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 		w.wantSpent(shanghai, 70_00, 0)
 		w.wantSpent(beijing, 0, 0)
 	})
@@ -125,7 +126,7 @@ func TestRetryUnderLostGrantWaitsForThePeer(t *testing.T) {
 		w.begin()
 		w.finish()
 		_, err = w.request(beijing, w.son, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 		w.pay(beijing, w.son, "another", "5.00")
 		w.wantSpent(shanghai, 70_00, 0)
 		w.wantSpent(beijing, 5_00, 0)
@@ -265,7 +266,7 @@ func TestClaimedRefundIsLimitedToTheCapture(t *testing.T) {
 			There: "done", AmountThere: 500_000_00,
 		})
 		w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-			sum, err := v.SumDay(shanghai, policy.Day(time.Now()), "")
+			sum, err := v.SumDay(shanghai, date.Of(time.Now()), "")
 			if sum.BToA.Owed() < 0 {
 				w.t.Errorf("Shanghai owes %s for the day: %+v", sum.BToA.Owed(), sum.BToA)
 			}
@@ -319,13 +320,13 @@ func TestAttributedPaymentBlocksTheSameAmount(t *testing.T) {
 				func(f *client.PaymentRequest) { f.Confirm = client.ConfirmAuto })
 		}
 		_, err := again()
-		if policy.CodeOf(err) != policy.CodeAmountExceedsSelfBorne {
+		if code.Of(err) != code.AmountExceedsSelfBorne {
 			w.t.Fatal(err)
 		}
 		w.recoverFully()
 		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: w.toSon})
 		_, err = again()
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		w.wantSpent(beijing, 70_00, 0)
 	})
 }
@@ -364,11 +365,11 @@ func TestRecoveredPremiumIsNotPaidAgain(t *testing.T) {
 		p, err := premium("first")
 		w.must(err)
 		_, err = premium("second")
-		w.wantCode(err, policy.CodePremiumPaid)
+		w.wantCode(err, code.PremiumPaid)
 		w.recoverFully()
 		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(p.PaymentID), GrantID: w.toSon})
 		_, err = premium("second")
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		w.wantSpent(beijing, 400_00, 0)
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -36,7 +36,7 @@ func TestRetryIsNotRefusedWhileItsPayerIsUncompared(t *testing.T) {
 		w.changeLanes(fuzhou, w.Bus.Cut)
 		passTime(time.Minute)
 		_, err := w.request(beijing, w.niece, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 	})
 }
 
@@ -109,7 +109,7 @@ func TestUntaggedRetryDoesNotMoveToTheNextPayer(t *testing.T) {
 		w.acceptBoth()
 		w.wantSettled()
 		_, err = w.request(beijing, w.niece, "lost", "70.00")
-		w.wantCode(err, policy.CodePossibleDuplicate)
+		w.wantCode(err, code.PossibleDuplicate)
 		w.wantSpent(shanghai, 70_00, 0)
 		w.wantSpent(beijing, 0, 0)
 	})
@@ -127,11 +127,11 @@ func TestOperatorsCanIgnoreAnOpaquePeer(t *testing.T) {
 		w.begin()
 		w.finish()
 		_, err := w.request(beijing, w.son, "new and local", "5.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 		w.put(beijing, &ledger.IgnorePeer{Generation: 1, Peer: shanghai})
 		w.pay(beijing, w.son, "new and local", "5.00")
 		_, err = w.request(beijing, w.niece, "lost", "70.00")
-		w.wantCode(err, policy.CodeRegionRecovering)
+		w.wantCode(err, code.RegionRecovering)
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/reconcile"
@@ -21,7 +21,7 @@ import (
 )
 
 // redate has Beijing move a movement in its own log.
-func (w *days) redate(m ledger.PairMovement, day policy.Date) ledger.PairMovement {
+func (w *days) redate(m ledger.PairMovement, day date.Date) ledger.PairMovement {
 	w.t.Helper()
 	to := m
 	to.Day, to.Of = day, day
@@ -67,7 +67,7 @@ func (w *days) countMoves(at federation.Region, id string) int {
 // does not follow, does not sign the day, and raises alarms for the day and the month.
 func TestDebtorCannotMoveItsDebtAway(t *testing.T) {
 	t.Parallel()
-	for _, by := range []policy.Date{-500, -1, 1, 20} {
+	for _, by := range []date.Date{-500, -1, 1, 20} {
 		t.Run(fmt.Sprint(int(by), " days"), func(t *testing.T) {
 			withDays(t, func(t *testing.T, w *days) {
 				m := ledger.PairMovement{ID: holdOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
@@ -125,7 +125,7 @@ func (w *days) changeChains(chain []byte) *reconcile.Reconciler {
 	return r
 }
 
-func (w *days) signedText(day policy.Date) string {
+func (w *days) signedText(day date.Date) string {
 	var text string
 	w.must(w.Regions[shanghai].ReadState(func(v ledger.View) error {
 		d, err := v.PairDay(beijing, day)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -34,8 +34,8 @@ func describeMessage(verb string, data []byte) telemetry.Span {
 	if about, ok := m.Get(kind).Message().Interface().(interface{ GetHoldId() string }); ok {
 		span.Payment = paymentOfHold(about.GetHoldId())
 	}
-	if code := body.GetHoldAnswer().GetCode(); policy.Code(code).MayDecline() { // no other text of a peer is shown
-		span.Code = code
+	if errCode := body.GetHoldAnswer().GetCode(); code.Code(errCode).MayDecline() { // no other text of a peer is shown
+		span.Code = errCode
 	}
 	return span
 }

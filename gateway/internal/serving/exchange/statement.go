@@ -9,8 +9,8 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -28,8 +28,8 @@ const (
 func (t *term) answerStatement(
 	ctx context.Context, from federation.Region, ask *wirepb.StatementAsk, who person.Person,
 ) (*wirepb.StatementAnswer, error) {
-	first, err := policy.ParseDate(ask.GetFrom())
-	last, err2 := policy.ParseDate(ask.GetTo())
+	first, err := date.Parse(ask.GetFrom())
+	last, err2 := date.Parse(ask.GetTo())
 	bad := err != nil || err2 != nil || last < first || last-first >= StatementDaysMax ||
 		len(ask.GetGrants()) > StatementGrantsMax || ask.GetAfter() != "" && !ledger.ValidMovementKey(ask.GetAfter())
 	if bad || who.Region != string(from) {

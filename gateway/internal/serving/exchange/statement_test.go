@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -38,7 +38,7 @@ func TestStatementAsk(t *testing.T) {
 		}
 		mine, theirs := made[0], made[1]
 		passTime(time.Second)
-		day := policy.Day(time.Now()).String()
+		day := date.Of(time.Now()).String()
 		ask := func(as regiontest.Person, change func(*wirepb.StatementAsk)) *wirepb.StatementAnswer {
 			t.Helper()
 			q := &wirepb.StatementAsk{Grants: []string{mine, "g-110000-none"}, From: day, To: day, Limit: 1000}

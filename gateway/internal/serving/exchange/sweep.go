@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -30,7 +31,7 @@ const (
 // no more. An unfinished pass goes on where the log says, also on the next day.
 func (t *term) sweepGrants(ctx context.Context) error {
 	defer t.s.Metrics.setSweep(ledger.SweepRecord{}, false)
-	var told policy.Date // the day whose delay was audited
+	var told date.Date // the day whose delay was audited
 	for ticks := time.Tick(sweepCheckEvery); awaitTick(ctx, ticks); {
 		for ctx.Err() == nil {
 			at, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
@@ -39,7 +40,7 @@ func (t *term) sweepGrants(ctx context.Context) error {
 			}
 			told = t.reportLateSweep(at, told)
 			now := t.s.Now()
-			today := policy.Day(now)
+			today := date.Of(now)
 			if at.Side == 0 && (at.Finished >= today || now.Before(today.Start().Add(t.s.Timing.SweepFrom))) {
 				break // no pass is under way or due
 			}
@@ -52,8 +53,8 @@ func (t *term) sweepGrants(ctx context.Context) error {
 }
 
 // reportLateSweep shows how far the sweep is, and reports to operators, once a day, that one was not finished in time.
-func (t *term) reportLateSweep(at ledger.SweepRecord, told policy.Date) policy.Date {
-	today := policy.Day(t.s.Now())
+func (t *term) reportLateSweep(at ledger.SweepRecord, told date.Date) date.Date {
+	today := date.Of(t.s.Now())
 	late := at.Side != 0 && at.Day < today || at.Finished != 0 && at.Finished.AddDays(1) < today
 	t.s.Metrics.setSweep(at, late)
 	if !late || told == today {

@@ -11,7 +11,7 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -101,7 +101,7 @@ func TestSweepAsksTheCore(t *testing.T) {
 		if list := strings.Join(fz.Audits.List(), "\n"); !strings.Contains(list, "sweep_late") {
 			t.Errorf("no alarm: %s", list)
 		}
-		if today := policy.Day(time.Now()); today.String() != "2000-01-02" {
+		if today := date.Of(time.Now()); today.String() != "2000-01-02" {
 			t.Errorf("it is %s", today)
 		}
 	})

@@ -7,7 +7,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 )
 
 // TestUnsecured: the region's core system knows no holds. The answer says that the money is promised and
@@ -48,7 +48,7 @@ func TestUnsecured(t *testing.T) {
 // wantHoldAndRelease checks that a statement has the hold and its release, both with the status capture_failed.
 func (c *coreRegion) wantHoldAndRelease(t *testing.T, role string, who client.Person, payment string) {
 	t.Helper()
-	day := policy.Day(time.Now()).String()
+	day := date.Of(time.Now()).String()
 	s, err := c.fz.Service.Statement(t.Context(), client.StatementRequest{
 		Person: who, Role: role, From: day, To: day, Limit: 100,
 	})

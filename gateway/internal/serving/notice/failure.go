@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 )
 
 // failureKind says whether a shorter list can help.
@@ -91,7 +91,7 @@ func (p *callProgress) trace(ctx context.Context) context.Context {
 
 // describeError explains a call that has got no response.
 func (p *callProgress) describeError(err error) callFailure {
-	if r, ok := policy.AsRefusal(err); ok {
+	if r, ok := code.AsRefusal(err); ok {
 		return unrelated(r.Detail + " " + r.DetailZH)
 	}
 	if text := describeTLS(err); text != "" {

@@ -14,7 +14,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -46,7 +46,7 @@ func checkAhead(v ledger.View, newest uint64) error {
 	if err != nil || !h.LostFrom.IsZero() && (h.InRecovery() || newest == 0) {
 		return err
 	}
-	return policy.RefuseWith(policy.CodeWrongState, "/after",
+	return code.RefuseWith(code.WrongState, "/after",
 		fmt.Sprintf("The newest notice is number %d. Check that this is the right region, or read again from 0.", newest),
 		fmt.Sprintf("最新通知的序号为 %d。请核对统筹区是否正确，或从 0 重新读取。", newest))
 }

@@ -15,7 +15,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -221,7 +221,7 @@ func TestLocalBehindAName(t *testing.T) {
 		if err == nil {
 			err = conn.Close()
 		}
-		if allowed && err != nil || !allowed && policy.CodeOf(err) == "" {
+		if allowed && err != nil || !allowed && code.Of(err) == "" {
 			t.Errorf("allow_local %t: %v", allowed, err)
 		}
 	}

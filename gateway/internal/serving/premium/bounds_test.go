@@ -10,6 +10,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
@@ -120,7 +121,7 @@ func (w *testFederation) changeSeason(last int, fen money.Amount) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	rules.EffectiveFrom = policy.Day(time.Now()).AddDays(1)
+	rules.EffectiveFrom = date.Of(time.Now()).AddDays(1)
 	rules.Premiums[0].SeasonTo = last
 	rules.Premiums[0].Amount = fen
 	data, err := policy.EncodeRules(rules)

@@ -11,6 +11,7 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -179,7 +180,7 @@ func payerBalance(ctx context.Context, t *testing.T, core *adaptertest.SimCore, 
 
 func addEmployee(core *adaptertest.SimCore, p regiontest.Person, has int64) {
 	core.AddPerson(corePerson(p), adapters.Account{
-		Scheme: adapters.SchemeEmployee, Status: adapters.StatusNormal, Balance: has, Year: policy.Year(time.Now()),
+		Scheme: adapters.SchemeEmployee, Status: adapters.StatusNormal, Balance: has, Year: date.YearOf(time.Now()),
 		Opening: 5000_00,
 	})
 }

@@ -3,6 +3,7 @@ package premium
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
@@ -31,7 +32,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 const daySeconds = 24 * 60 * 60
 
 // showSeason shows one purpose.
-func (m *Metrics) showSeason(p policy.Purpose, s *ledger.SeasonRecord, premium policy.Premium, day policy.Date) {
+func (m *Metrics) showSeason(p policy.Purpose, s *ledger.SeasonRecord, premium policy.Premium, day date.Date) {
 	if s != nil {
 		for state, n := range map[string]int{
 			"open": s.Open, ledger.PremiumWaiting: s.Waiting, ledger.PremiumPaid: s.Paid,

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -27,7 +27,7 @@ func TestOpenWork(t *testing.T) {
 		err := w.Regions[home].ReadState(func(v ledger.View) error {
 			work, err := search.Judge{Self: string(home)}.ListWork(v, false, nil)
 			if work.Total != 1 || work.Items[0].Kind != "premium" || work.Items[0].Amount != "400.00" ||
-				!strings.Contains(work.Items[0].Next.Cause.EN, policy.CodeAnnualQuota.Message()) {
+				!strings.Contains(work.Items[0].Next.Cause.EN, code.AnnualQuota.Message()) {
 				t.Errorf("%+v", work)
 			}
 			return err

@@ -20,6 +20,8 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -38,7 +40,7 @@ const (
 
 // Starter begins the payment of a premium; package service has the implementation.
 type Starter interface {
-	BeginPremium(ctx context.Context, o service.PremiumOrder) (policy.Code, error)
+	BeginPremium(ctx context.Context, o service.PremiumOrder) (code.Code, error)
 	KeepsPremiums(home federation.Region) bool
 }
 
@@ -188,7 +190,7 @@ func (t *term) collectSeason(ctx context.Context, p policy.Purpose) error {
 		}
 		now := t.c.Now()
 		premium, step := ledger.NextSeasonStep(t.c.Ledger.InForce().Rules, p, s, now)
-		t.c.Metrics.showSeason(p, s, premium, policy.Day(now))
+		t.c.Metrics.showSeason(p, s, premium, date.Of(now))
 		full := step == ledger.SeasonCollect && s != nil && s.Open >= ledger.PremiumsOpenMax
 		if step == ledger.SeasonIdle || full {
 			return nil

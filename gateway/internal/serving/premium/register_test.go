@@ -14,6 +14,7 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
@@ -194,7 +195,7 @@ func TestLateCheckReleasesNoPremium(t *testing.T) {
 		r.core.SetPremiumsDown(true)
 		r.makeMandate(r.grant)
 		time.Sleep(20 * time.Second)
-		late := &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: policy.CodePremiumPaid}
+		late := &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: code.PremiumPaid}
 		err := r.Regions[home].ReadState(func(v ledger.View) error {
 			return v.Premiums(policy.PurposeResidentPremium, 2001, func(p *ledger.PremiumRecord) bool {
 				late.Key, late.Attempt = p.Key(), p.Attempt
@@ -227,7 +228,7 @@ func (r *registry) refuseDecisions() {
 	_, _, confirmed := r.leaderOf(home).Service.Confirm(r.t.Context(), regiontest.RequestKey("confirm"), id, nil, 0)
 	_, _, cancelled := r.leaderOf(home).Service.Cancel(r.t.Context(), regiontest.RequestKey("cancel"), id)
 	for _, err := range []error{confirmed, cancelled} {
-		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != policy.CodeWrongState {
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != code.WrongState {
 			r.t.Errorf("a platform decides on a premium: %v", err)
 		}
 	}

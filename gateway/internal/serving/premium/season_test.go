@@ -10,6 +10,7 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -139,13 +140,13 @@ func TestMandateRules(t *testing.T) {
 		w.openAccounts(payers, son)
 		w.openAccounts(home, mother)
 		id := w.makeGrant(son, mother)
-		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "ltc_premium"}, policy.CodePurposeNotOpen)
-		w.wantMandateRefusal("g-110000-unknown", client.MandateRequest{Purpose: "resident_premium"}, policy.CodeNotFound)
+		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "ltc_premium"}, code.PurposeNotOpen)
+		w.wantMandateRefusal("g-110000-unknown", client.MandateRequest{Purpose: "resident_premium"}, code.NotFound)
 		m, err := w.tryMandate(id, client.MandateRequest{Purpose: "resident_premium", MaxAmount: "399.99"})
 		if err != nil || m.Status != client.MandateActive || m.MaxAmount != "399.99" || m.GrantID != id {
 			t.Fatalf("%+v, %v", m, err)
 		}
-		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "resident_premium"}, policy.CodeConflict)
+		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "resident_premium"}, code.Conflict)
 		time.Sleep(5 * time.Second)
 		w.wantResults(id, "2001 waiting 400.00 payment_limit;")
 		w.patchGrant(id, client.GrantPatch{PerPaymentLimit: client.Set("100.00")})
@@ -156,7 +157,7 @@ func TestMandateRules(t *testing.T) {
 		if _, _, err := w.leaderOf(payers).Service.RevokeGrant(t.Context(), regiontest.RequestKey("revoke"), id); err != nil {
 			t.Fatal(err)
 		}
-		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "resident_premium"}, policy.CodeGrantNotActive)
+		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "resident_premium"}, code.GrantNotActive)
 	})
 }
 
@@ -204,7 +205,7 @@ func withoutPurpose(r policy.Rules, p policy.Purpose) policy.Rules {
 	return r
 }
 
-func (w *testFederation) wantMandateRefusal(grantID string, f client.MandateRequest, code policy.Code) {
+func (w *testFederation) wantMandateRefusal(grantID string, f client.MandateRequest, code code.Code) {
 	w.t.Helper()
 	_, err := w.tryMandate(grantID, f)
 	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != code {

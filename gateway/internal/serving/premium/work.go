@@ -9,7 +9,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/service"
 )
@@ -84,7 +84,7 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 // needs no command.
 func (t *term) resolvePremium(ctx context.Context, o *service.PremiumOrder) (*ledger.PremiumReport, error) {
 	if t.c.Core != nil && t.c.register == nil {
-		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: policy.CodeNotSupported}, nil
+		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: code.NotSupported}, nil
 	}
 	if o.Premium.State == ledger.StatePaying {
 		return t.registerPaid(ctx, o)
@@ -113,7 +113,7 @@ func (t *term) checkPaid(ctx context.Context, o *service.PremiumOrder) (*ledger.
 	case err != nil:
 		return nil, err
 	case paid:
-		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: policy.CodePremiumPaid}, nil
+		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: code.PremiumPaid}, nil
 	}
 	return nil, nil //nolint:nilnil // it is not paid
 }
@@ -143,13 +143,13 @@ func (t *term) registerPaid(ctx context.Context, o *service.PremiumOrder) (*ledg
 }
 
 // codeOf is the code that the payers' homes get for a core's refusal: the person is not insured, or the core failed.
-func codeOf(r adapters.Reason) policy.Code {
+func codeOf(r adapters.Reason) code.Code {
 	switch r {
 	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity, adapters.ReasonStatus, adapters.ReasonScheme:
-		return policy.CodeBeneficiaryNotInsured
+		return code.BeneficiaryNotInsured
 	case adapters.ReasonBalance, adapters.ReasonClosed, adapters.ReasonReleased, adapters.ReasonCaptured,
 		adapters.ReasonNotHeld, adapters.ReasonAbove, adapters.ReasonLate, adapters.ReasonConflict,
 		adapters.ReasonInvalid, adapters.ReasonPaid, adapters.ReasonOpenHolds, adapters.ReasonNoEntry:
 	}
-	return policy.CodeCoreUnavailable
+	return code.CoreUnavailable
 }

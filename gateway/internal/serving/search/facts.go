@@ -6,9 +6,9 @@ import (
 	"cmp"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -94,7 +94,7 @@ func convertRefund(r *ledger.RefundRecord) *wirepb.RefundFacts {
 
 func convertReturn(self string, r *ledger.ReturnRecord) *wirepb.RefundFacts {
 	return &wirepb.RefundFacts{
-		Id: r.RefundID, Region: self, Code: string(policy.CodeCoreUnavailable), Created: r.Asked.UnixMicro(),
+		Id: r.RefundID, Region: self, Code: string(code.CoreUnavailable), Created: r.Asked.UnixMicro(),
 	}
 }
 

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -171,7 +171,7 @@ func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
 		prefixes = append(prefixes, string(state.KeyHold)+"h-"+origin)
 	}
 	first, end := time.Unix(0, 0), f.Now.Add(time.Hour) // an origin's clock may be ahead
-	if day, err := policy.ParseDate(f.Ask.GetDay()); err == nil {
+	if day, err := date.Parse(f.Ask.GetDay()); err == nil {
 		first, end = day.Start().Add(-time.Minute), day.AddDays(1).Start() // an id is made before its payment
 	}
 	hits := map[string]bool{}
@@ -240,7 +240,7 @@ func (f *Finder) mayKnowPayer(h *ledger.HoldRecord) bool {
 func (f *Finder) passesFilters(institution string, at time.Time, amounts ...money.Amount) bool {
 	a := f.Ask
 	return (a.GetInstitution() == "" || a.GetInstitution() == institution) &&
-		(a.GetDay() == "" || a.GetDay() == policy.Day(at).String()) &&
+		(a.GetDay() == "" || a.GetDay() == date.Of(at).String()) &&
 		(a.GetAmount() == 0 || slices.Contains(amounts, money.Amount(a.GetAmount())))
 }
 

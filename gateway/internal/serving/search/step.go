@@ -11,9 +11,9 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -97,7 +97,7 @@ func (j Judge) newStep(code, region string, by time.Time) *admin.Step {
 	}
 }
 
-func addCode(s *admin.Step, code policy.Code) *admin.Step {
+func addCode(s *admin.Step, code code.Code) *admin.Step {
 	if code != "" {
 		s.Cause = joinWords(s.Cause, admin.Words{ZH: code.MessageZH(), EN: code.Message()})
 	}
@@ -202,14 +202,14 @@ func (j Judge) judgeRefund(r *wirepb.RefundFacts) *admin.Step {
 	if r == nil {
 		return nil
 	}
-	origin, created, code := OriginOf(PaymentOf(r.GetId())), timeOf(r.GetCreated()), policy.Code(r.GetCode())
+	origin, created, errCode := OriginOf(PaymentOf(r.GetId())), timeOf(r.GetCreated()), code.Code(r.GetCode())
 	why := "home_silent"
 	switch {
 	case r.GetFailed():
-		return addCode(j.newStep("refund_failed", origin, created.Add(personWithin)), code)
-	case code == "":
+		return addCode(j.newStep("refund_failed", origin, created.Add(personWithin)), errCode)
+	case errCode == "":
 		why = "under_way"
-	case code == policy.CodeCoreUnavailable:
+	case errCode == code.CoreUnavailable:
 		why = "core_silent"
 	}
 	s := j.newStep(why, r.GetRegion(), created.Add(refund.AlarmAfter))

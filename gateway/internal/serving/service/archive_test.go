@@ -11,7 +11,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/evidence"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -103,7 +103,7 @@ func TestEvidenceFromArchives(t *testing.T) {
 		same("with spoilt indexes")
 		changeFiles(t, dir, "*.index", os.Remove)
 		same("without indexes")
-		if _, err = w.sh.Service.Evidence(t.Context(), "test", "p-310000-none"); codeOf(err) != policy.CodeNotFound {
+		if _, err = w.sh.Service.Evidence(t.Context(), "test", "p-310000-none"); codeOf(err) != code.NotFound {
 			t.Error(err)
 		}
 		changeFiles(t, dir, "*.archive", os.Remove)

@@ -8,6 +8,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/serving/exchange"
@@ -34,7 +36,7 @@ func TestEmergencyCompletedAfterwards(t *testing.T) {
 	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
 		grandson, payers := w.newFamily()
 		p := w.makePayment(w.sh, grandson, "100.00", makeEmergency)
-		until := client.FormatTime(policy.Day(time.Now()).AddDays(15).Start())
+		until := client.FormatTime(date.Of(time.Now()).AddDays(15).Start())
 		if p.Status != "declined" || p.CashDue != "100.00" || p.Held != "0.00" || p.CompletableUntil != until ||
 			!strings.HasSuffix(until, "T00:00:00.000+08:00") {
 			t.Fatalf("%+v, want completable until %s", p, until)
@@ -67,7 +69,7 @@ func TestEmergencyCompletedAfterwards(t *testing.T) {
 			t.Fatalf("%+v, %v", done, err)
 		}
 		_, err = w.completePayment(w.sh, p)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		w.ticketsAreBlind(done)
 	})
 }
@@ -124,14 +126,14 @@ func TestCompletionChoices(t *testing.T) {
 			t.Errorf("%+v, %v", p, err)
 		}
 		_, err = w.completePayment(w.sh, first)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		if p, err = w.completePayment(w.sh, auto); err != nil || p.Status != "captured" {
 			t.Errorf("%+v, %v", p, err)
 		}
 		_, err = w.completePayment(w.sh, client.Payment{PaymentID: "p-310000-none"})
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, err = w.completePayment(w.bj, first)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 	})
 }
 
@@ -152,14 +154,14 @@ func TestCompletionTooLate(t *testing.T) {
 		grandson, payers := w.newFamily()
 		never := w.makePayment(w.bj, grandson, "10.00", makeEmergency)
 		p := w.makePayment(w.sh, grandson, "10.00", makeEmergency, func(f *client.PaymentRequest) {
-			f.VisitDate = policy.Day(time.Now()).AddDays(-1).String()
+			f.VisitDate = date.Of(time.Now()).AddDays(-1).String()
 		})
 		w.makeGrant(payers[2], grandson)
 		if never.CompletableUntil != "" {
 			t.Errorf("%+v", never)
 		}
 		_, err := w.completePayment(w.bj, never)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		until, err := time.Parse(time.RFC3339, p.CompletableUntil)
 		if err != nil {
 			t.Fatal(err)
@@ -173,7 +175,7 @@ func TestCompletionTooLate(t *testing.T) {
 		}
 		letPass(time.Until(until))
 		_, err = w.completePayment(w.sh, p)
-		wantRefusal(t, err, policy.CodeExpired)
+		wantRefusal(t, err, code.Expired)
 		if p, err = w.sh.Service.Payment(t.Context(), p.PaymentID); err != nil || p.CompletableUntil != "" {
 			t.Errorf("%+v, %v", p, err)
 		}
@@ -193,7 +195,7 @@ func TestCompletionAsksAgain(t *testing.T) {
 		lane := federation.Lane{From: fuzhou, To: shanghai}
 		w.Bus.Cut(lane)
 		_, err := w.completePayment(w.sh, p)
-		wantRefusal(t, err, policy.CodeRegionUnreachable)
+		wantRefusal(t, err, code.RegionUnreachable)
 		w.Bus.Mend(lane)
 		letPass(10 * time.Second)
 		if held, err := w.completePayment(w.sh, p); err != nil || held.Status != "held" {

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 )
@@ -98,7 +99,7 @@ func readDayPage[T any](
 }
 
 // mayHaveLost reports whether a day overlaps the interval that the last restore may have lost.
-func mayHaveLost(h ledger.History, day policy.Date, now time.Time) bool {
+func mayHaveLost(h ledger.History, day date.Date, now time.Time) bool {
 	until := h.Began
 	if h.Stage == ledger.StageRestored {
 		until = now
@@ -109,12 +110,12 @@ func mayHaveLost(h ledger.History, day policy.Date, now time.Time) bool {
 // isDayOver reports whether nothing more can be added to a day, and refuses a day that has not begun. A clock cannot
 // say that, because a command that was stamped before midnight may still be on its way through the log. But stamps only
 // grow: the day is over once a command of a later day has been applied.
-func (s *Service) isDayOver(ctx context.Context, day policy.Date) (bool, error) {
+func (s *Service) isDayOver(ctx context.Context, day date.Date) (bool, error) {
 	end, now, stamp := day.Start().Add(24*time.Hour), s.Now(), s.Log.Status().LastStamp
 	switch {
 	case now.Before(day.Start()) && stamp.Before(day.Start()):
-		today := policy.Day(now).String()
-		return false, policy.RefuseWith(policy.CodeInvalidRequest, "/day",
+		today := date.Of(now).String()
+		return false, code.RefuseWith(code.InvalidRequest, "/day",
 			"This day has not begun. Request "+today+" (today in Beijing) or an earlier day.",
 			"该日期尚未开始，请查询 "+today+"（北京时间今天）或更早的日期。")
 	case !now.Before(end) && stamp.Before(end):
@@ -136,7 +137,7 @@ func checkUpgraded(v ledger.View) error {
 	if err != nil || done {
 		return err
 	}
-	return policy.RefuseWith(policy.CodeTimeout, "",
+	return code.RefuseWith(code.Timeout, "",
 		"The region is being upgraded and has not listed its older payments yet: ask again later.",
 		"系统正在升级，历史支付记录尚未整理完毕，请稍后重试。")
 }

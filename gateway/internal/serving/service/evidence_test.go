@@ -13,7 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/evidence"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -135,7 +135,7 @@ func TestEvidence(t *testing.T) {
 			}
 		}
 		_, err = w.bj.Service.Evidence(t.Context(), "test", p.PaymentID)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 	})
 }
 
@@ -284,6 +284,6 @@ func TestTrace(t *testing.T) {
 			}
 		}
 		_, err = w.fz.Service.Trace(t.Context(), "test", p.PaymentID)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -94,7 +94,7 @@ func TestFindEverywhere(t *testing.T) {
 	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
 		p, _ := w.captureFromTwo()
 		const paid = "captured, taken 200.00, done"
-		day := policy.Day(time.Now())
+		day := date.Of(time.Now())
 		for _, at := range w.Regions {
 			for _, ask := range []*wirepb.Search{
 				byID(p.PaymentID), byWord(p.BillID), byWord(regiontest.IdentityNumber(string(fuzhou), 40)),
@@ -146,7 +146,7 @@ func TestFindOnlyOwn(t *testing.T) {
 		const held = "held, held 0.00, undecided platform 310000"
 		for _, ask := range []*wirepb.Search{
 			byID(p.PaymentID), byWord(p.BillID), byWord(child.IDNumber),
-			{Institution: p.Institution.Code, Day: policy.Day(time.Now()).String()},
+			{Institution: p.Institution.Code, Day: date.Of(time.Now()).String()},
 			{Patient: &wirepb.MaskedPerson{Number: child.Masked().IDNumber, Name: child.Masked().Name}},
 		} {
 			w.wantFound(w.fz, ask, held) // the patient's home has no record of its own
@@ -186,7 +186,7 @@ func TestFindWhileAway(t *testing.T) {
 		for _, ask := range []*wirepb.Search{
 			byWord(p.VisitID),
 			{Word: child.IDNumber, Amount: 50_00},
-			{Institution: p.Institution.Code, Day: policy.Day(time.Now()).String()},
+			{Institution: p.Institution.Code, Day: date.Of(time.Now()).String()},
 		} {
 			w.wantFound(w.bj, ask, "unknown, held 0.00, "+doubt+", 310000 no_answer")
 		}

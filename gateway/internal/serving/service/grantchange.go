@@ -7,9 +7,10 @@ import (
 	"context"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -47,7 +48,7 @@ func (s *Service) RevokeGrant(ctx context.Context, key ledger.Request, id string
 // AcceptGrant is the beneficiary's consent, at the beneficiary's home.
 func (s *Service) AcceptGrant(ctx context.Context, key ledger.Request, id string) (client.Grant, bool, error) {
 	if homeOf(id) == "" {
-		return client.Grant{}, false, s.newRefusal(policy.CodeNotFound)
+		return client.Grant{}, false, s.newRefusal(code.NotFound)
 	}
 	g, replay, err := s.changeAtBeneficiary(ctx, id, &ledger.AcceptGrant{Request: key, GrantID: id})
 	if err != nil || g.Status != client.GrantPendingBeneficiary {
@@ -79,7 +80,7 @@ func (s *Service) awaitAcceptance(ctx context.Context, id string, g client.Grant
 // RenounceGrant ends a grant by the beneficiary's will, at the beneficiary's home.
 func (s *Service) RenounceGrant(ctx context.Context, key ledger.Request, id string) (client.Grant, bool, error) {
 	if homeOf(id) == "" {
-		return client.Grant{}, false, s.newRefusal(policy.CodeNotFound)
+		return client.Grant{}, false, s.newRefusal(code.NotFound)
 	}
 	return s.changeAtBeneficiary(ctx, id, &ledger.RenounceGrant{Request: key, GrantID: id})
 }
@@ -127,7 +128,7 @@ func (s *Service) SetOrder(
 
 // usableGrants are the ids of a beneficiary's usable grants in the order in force.
 func (s *Service) usableGrants(v ledger.View, beneficiary string) ([]string, error) {
-	day := policy.Day(s.Now())
+	day := date.Of(s.Now())
 	ordered, err := v.UsableGrants(beneficiary, day)
 	entries := make([]grant.Entry, 0, len(ordered))
 	for i := range ordered {

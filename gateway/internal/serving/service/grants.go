@@ -9,6 +9,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -34,7 +36,7 @@ func (s *Service) checkHome(region, field string) error {
 	if region == string(s.Self) {
 		return nil
 	}
-	e := s.newRefusal(policy.CodeNotHomeRegion)
+	e := s.newRefusal(code.NotHomeRegion)
 	e.Region, e.Field = region, field
 	return e
 }
@@ -43,7 +45,7 @@ func (s *Service) checkHome(region, field string) error {
 func (s *Service) checkGrantHome(id string) error {
 	region := homeOf(id)
 	if region == "" || !s.Member(region) {
-		return s.newRefusal(policy.CodeNotFound)
+		return s.newRefusal(code.NotFound)
 	}
 	return s.checkHome(region, "")
 }
@@ -148,7 +150,7 @@ func (s *Service) refuseClosedPair(terms grant.Terms, home federation.Region) er
 		return err
 	}
 	if !rules.AllowsRelation(terms.Relation) {
-		e := s.newRefusal(policy.CodeRelationNotAllowed)
+		e := s.newRefusal(code.RelationNotAllowed)
 		e.Field = "/relation"
 		return e
 	}
@@ -157,7 +159,7 @@ func (s *Service) refuseClosedPair(terms grant.Terms, home federation.Region) er
 			return err
 		}
 	}
-	return s.newRefusal(policy.CodeRegionPairClosed)
+	return s.newRefusal(code.RegionPairClosed)
 }
 
 // askStanding asks a person's home for the insurance.
@@ -227,7 +229,7 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	}
 	t := g.Terms
 	out := client.Grant{
-		GrantID: g.ID, Status: string(g.EffectiveStatus(policy.Day(s.Now()))), EndCause: string(g.Cause),
+		GrantID: g.ID, Status: string(g.EffectiveStatus(date.Of(s.Now()))), EndCause: string(g.Cause),
 		Hotline: s.hotline(), RequestID: g.Request,
 		Payer: payer, Beneficiary: beneficiary, Relation: string(t.Relation), Channel: string(t.Channel),
 		ClerkID: t.ClerkID, ScanDigest: t.ScanDigest, Consent: client.Consent(t.Consent), Proofs: []client.Proof{},

@@ -10,6 +10,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -75,9 +76,9 @@ func TestGrantIsShown(t *testing.T) {
 		}
 		key.Digest[31]++
 		_, _, err = w.sh.Service.CreateGrant(t.Context(), key, f)
-		wantRefusal(t, err, policy.CodeConflict)
+		wantRefusal(t, err, code.Conflict)
 		_, err = w.sh.Service.FindRequest(t.Context(), key)
-		wantRefusal(t, err, policy.CodeConflict)
+		wantRefusal(t, err, code.Conflict)
 		key.Digest[31]--
 		made, err := w.sh.Service.FindRequest(t.Context(), key)
 		if err != nil || made == nil || made.Result != "grant" || made.ID != g.GrantID {
@@ -111,12 +112,12 @@ func TestGrantIDs(t *testing.T) {
 		}
 		for name, call := range calls {
 			err := call(w.fz, id)
-			wantRefusal(t, err, policy.CodeNotHomeRegion)
+			wantRefusal(t, err, code.NotHomeRegion)
 			if regionOf(err) != string(shanghai) {
 				t.Errorf("%s: 421 names %q", name, regionOf(err))
 			}
 			for _, unknown := range []string{"g-310000-none", "g-999999-none", "x", "g-310000", "p-310000-1"} {
-				if err := call(w.sh, unknown); codeOf(err) != policy.CodeNotFound {
+				if err := call(w.sh, unknown); codeOf(err) != code.NotFound {
 					t.Errorf("%s of %s: %v", name, unknown, err)
 				}
 			}
@@ -160,7 +161,7 @@ func TestGrantSearch(t *testing.T) {
 		stranger.Region = string(shanghai)
 		sameIDs(t, "of a strange payer", listedIDs(search(w.sh, client.GrantSearch{Payer: &stranger.Person})), []string{})
 		_, _, err := w.fz.Service.SearchGrants(t.Context(), client.GrantSearch{Payer: &payers[1].Person, Limit: 1})
-		wantRefusal(t, err, policy.CodeNotHomeRegion)
+		wantRefusal(t, err, code.NotHomeRegion)
 		var paged []string
 		f := client.GrantSearch{Beneficiary: &grandson.Person, Limit: 2}
 		for range 2 {
@@ -205,18 +206,18 @@ func TestOrder(t *testing.T) {
 		got, _ = order(w.fz)
 		sameIDs(t, "default", got, made)
 		_, err = order(w.sh, made[0])
-		wantRefusal(t, err, policy.CodeNotHomeRegion)
+		wantRefusal(t, err, code.NotHomeRegion)
 		_, err = order(w.fz, "g-310000-none")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		w.revokeGrant(made[1])
 		letPass(2 * time.Second)
 		_, err = order(w.fz, made[1])
-		wantRefusal(t, err, policy.CodeGrantNotActive)
+		wantRefusal(t, err, code.GrantNotActive)
 		got, _ = order(w.fz)
 		sameIDs(t, "after a revocation", got, []string{made[0], made[2]})
 		grandson.Name = "周无此人"
 		_, err = order(w.fz, made[0])
-		wantRefusal(t, err, policy.CodeIdentityMismatch)
+		wantRefusal(t, err, code.IdentityMismatch)
 	})
 }
 
@@ -271,9 +272,9 @@ func TestPatch(t *testing.T) {
 		}
 		w.revokeGrant(id)
 		_, err = patch(client.GrantPatch{Status: "active"})
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		_, _, err = w.sh.Service.RevokeGrant(t.Context(), w.nextKey(), id)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 	})
 }
 
@@ -288,11 +289,11 @@ func TestAccept(t *testing.T) {
 			t.Errorf("with a pending grant: %s", declineCodes(p))
 		}
 		_, _, err := w.sh.Service.PatchGrant(t.Context(), w.nextKey(), id, client.GrantPatch{Status: "suspended"})
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		_, _, err = w.bj.Service.AcceptGrant(t.Context(), w.nextKey(), id)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, _, err = w.fz.Service.AcceptGrant(t.Context(), w.nextKey(), "none")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		key := w.nextKey()
 		if _, _, err = w.fz.Service.AcceptGrant(t.Context(), key, id); err != nil {
 			t.Fatal(err)
@@ -303,7 +304,7 @@ func TestAccept(t *testing.T) {
 			t.Errorf("a repeat: %+v %+v %v", g, replay, err)
 		}
 		_, _, err = w.fz.Service.AcceptGrant(t.Context(), w.nextKey(), id)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		if g, err = w.sh.Service.Grant(t.Context(), id); err != nil || g.Status != "active" {
 			t.Errorf("at the payer's home: %s, %v", g.Status, err)
 		}
@@ -326,12 +327,12 @@ func TestNotLeading(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _, err = follower.CreateGrant(t.Context(), w.nextKey(), f)
-		wantRefusal(t, err, policy.Code(consensus.ErrNoLeader.Error()))
+		wantRefusal(t, err, code.Code(consensus.ErrNoLeader.Error()))
 		_, _, err = follower.CreatePayment(t.Context(), w.nextKey(), w.sh.PaymentRequest(grandson, "v", "1.00"))
-		wantRefusal(t, err, policy.Code(consensus.ErrNoLeader.Error()))
+		wantRefusal(t, err, code.Code(consensus.ErrNoLeader.Error()))
 		w.sh.Group.SetLeader(-1)
 		_, _, err = w.sh.Service.RevokeGrant(t.Context(), w.nextKey(), "g-310000-x")
-		wantRefusal(t, err, policy.Code(consensus.ErrNoLeader.Error()))
+		wantRefusal(t, err, code.Code(consensus.ErrNoLeader.Error()))
 		if ready, _ := w.sh.Service.Ready(); !slices.Contains(ready, "no leader") {
 			t.Errorf("ready for %v", ready)
 		}
@@ -346,12 +347,12 @@ func TestUnreachable(t *testing.T) {
 		w.Bus.Cut(federation.Lane{From: fuzhou, To: shanghai})
 		for range 2 { // not answered in time; then known to be unreachable
 			_, err := w.sh.MakeGrant(t.Context(), payers[1], grandson)
-			wantRefusal(t, err, policy.CodeRegionUnreachable)
+			wantRefusal(t, err, code.RegionUnreachable)
 			if regionOf(err) != string(fuzhou) {
 				t.Errorf("names %q", regionOf(err))
 			}
 			_, err = w.sh.MakePayment(t.Context(), grandson, "v", "1.00")
-			wantRefusal(t, err, policy.CodeRegionUnreachable)
+			wantRefusal(t, err, code.RegionUnreachable)
 		}
 		list, _, err := w.sh.Service.SearchPayments(t.Context(), searchForAll("test"),
 			client.PaymentSearch{VisitID: "v", Limit: 1})

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -101,20 +101,20 @@ func (w *testFederation) nextKey() ledger.Request {
 }
 
 // codeOf is the code of a refusal; other errors show as they are.
-func codeOf(err error) policy.Code {
+func codeOf(err error) code.Code {
 	if err == nil {
 		return "none"
 	}
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e.Code
 	}
-	if code := policy.CodeOf(err); code != "" {
+	if code := code.Of(err); code != "" {
 		return code
 	}
-	return policy.Code(err.Error())
+	return code.Code(err.Error())
 }
 
-func wantRefusal(t *testing.T, err error, want policy.Code) {
+func wantRefusal(t *testing.T, err error, want code.Code) {
 	t.Helper()
 	if got := codeOf(err); got != want {
 		t.Errorf("answered %s, want %s", got, want)

@@ -9,7 +9,7 @@ import (
 	"fmt"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -36,7 +36,7 @@ func (s *Service) RebuildIndex(ctx context.Context) error {
 			continue
 		}
 		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: lane.To})
-		if err != nil && o.Code != policy.CodeWrongState {
+		if err != nil && o.Code != code.WrongState {
 			failed = errors.Join(failed, fmt.Errorf("service: grants of %s: %w", lane.To, err))
 		}
 	}

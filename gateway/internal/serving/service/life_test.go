@@ -7,6 +7,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/exchange"
@@ -77,7 +79,7 @@ func TestSweep(t *testing.T) {
 				at, err = v.Sweep()
 				return err
 			})
-			if err != nil || at.Finished != policy.Day(time.Now()) {
+			if err != nil || at.Finished != date.Of(time.Now()) {
 				t.Errorf("%s: %+v, %v", r.Code, at, err)
 			}
 		}
@@ -94,15 +96,15 @@ func TestLookUpEnds(t *testing.T) {
 		wrong := grandson
 		wrong.Name = "周无此人"
 		_, err := w.sh.MakePayment(t.Context(), wrong, "v-1", "1.00")
-		wantRefusal(t, err, policy.CodeIdentityMismatch)
+		wantRefusal(t, err, code.IdentityMismatch)
 		w.setInsurance(grandson, policy.StatusSuspended)
 		_, err = w.sh.MakePayment(t.Context(), grandson, "v-2", "1.00")
-		wantRefusal(t, err, policy.CodeBeneficiaryNotInsured)
+		wantRefusal(t, err, code.BeneficiaryNotInsured)
 		letPass(2 * time.Second)
 		w.wantGrant(w.bj, ids[0], "active", "", grandson)
 		w.setInsurance(grandson, policy.StatusTerminated)
 		_, err = w.sh.MakePayment(t.Context(), grandson, "v-3", "1.00")
-		wantRefusal(t, err, policy.CodeBeneficiaryNotInsured)
+		wantRefusal(t, err, code.BeneficiaryNotInsured)
 		letPass(2 * time.Second)
 		w.wantGrant(w.bj, ids[0], "ended", "beneficiary_insurance_ended", grandson)
 		w.wantGrant(w.sh, ids[1], "ended", "beneficiary_insurance_ended", grandson)
@@ -121,9 +123,9 @@ func TestRenounce(t *testing.T) {
 		grandson, payers := w.newFamily()
 		pending, active := w.makeGrant(payers[1], grandson), w.makeGrant(payers[0], grandson)
 		_, _, err := w.bj.Service.RenounceGrant(t.Context(), w.nextKey(), active)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, _, err = w.fz.Service.RenounceGrant(t.Context(), w.nextKey(), "none")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		key := w.nextKey()
 		for n, id := range []string{pending, active} {
 			g, replay, err := w.fz.Service.RenounceGrant(t.Context(), key, id)
@@ -138,7 +140,7 @@ func TestRenounce(t *testing.T) {
 		w.wantGrant(w.sh, pending, "revoked", "beneficiary_renounced", grandson)
 		w.wantGrant(w.bj, active, "revoked", "beneficiary_renounced", grandson)
 		_, _, err = w.fz.Service.AcceptGrant(t.Context(), w.nextKey(), pending)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 	})
 }
 
@@ -152,7 +154,7 @@ func TestVirtualLimit(t *testing.T) {
 			return func(f *client.GrantRequest) { f.Funding, f.Limit = client.FundingVirtualLimit, amount }
 		}
 		_, err := w.sh.MakeGrant(t.Context(), payers[1], grandson, limited("700.01"))
-		wantRefusal(t, err, policy.CodeAnnualQuota)
+		wantRefusal(t, err, code.AnnualQuota)
 		id, err := w.sh.MakeGrant(t.Context(), payers[1], grandson, limited("50.00"))
 		if err != nil {
 			t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/audit/evidence"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -94,7 +94,7 @@ func (s *Service) isMakerByRequest(
 		return false, err
 	}
 	if maker == "" && len(source.MissingArchives()) > 0 {
-		refusal := s.newRefusal(policy.CodeTimeout)
+		refusal := s.newRefusal(code.Timeout)
 		refusal.Detail = "The archive that says who made the grant is not on this node's disk; ask again later."
 		refusal.DetailZH = "记载该授权由谁提交的存档不在本节点磁盘上，请稍后重试。"
 		return false, refusal

@@ -7,7 +7,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/archive"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -62,15 +62,15 @@ func TestMakers(t *testing.T) {
 			}
 		}
 		_, err = w.sh.Service.IsGrantMaker(t.Context(), "g-310000-none", []string{"app"})
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, err = w.bj.Service.IsGrantMaker(t.Context(), g.GrantID, []string{"app"})
-		wantRefusal(t, err, policy.CodeNotHomeRegion)
+		wantRefusal(t, err, code.NotHomeRegion)
 		p := w.makePayment(w.sh, grandson, "1.00")
 		if maker, err := w.sh.Service.PaymentMaker(t.Context(), p.PaymentID); err != nil || maker != "test" {
 			t.Errorf("the payment is of %q, %v", maker, err)
 		}
 		_, err = w.sh.Service.PaymentMaker(t.Context(), "p-310000-none")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 	})
 }
 
@@ -114,6 +114,6 @@ func TestMakerNobodyNames(t *testing.T) {
 		}
 		w.sh.Service.Exchange.Archives = archive.Folder{Dir: dir, Hash: w.sh.Sealer.Hash}
 		_, err = ask(ledger.RequestDays + 1)
-		wantRefusal(t, err, policy.CodeTimeout)
+		wantRefusal(t, err, code.Timeout)
 	})
 }

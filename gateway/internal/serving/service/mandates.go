@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -55,7 +57,7 @@ func (s *Service) Mandate(ctx context.Context, id string) (client.Mandate, error
 	})
 	at := slices.IndexFunc(list.Mandates, func(m client.Mandate) bool { return m.MandateID == id })
 	if err == nil && at < 0 {
-		err = s.newRefusal(policy.CodeNotFound)
+		err = s.newRefusal(code.NotFound)
 	}
 	if err != nil {
 		return client.Mandate{}, err
@@ -81,7 +83,7 @@ func (s *Service) readMandates(v ledger.View, grantID string) (client.MandateLis
 	if err != nil || rec == nil {
 		return out, err
 	}
-	over := g.EffectiveStatus(policy.Day(s.Now())).Final()
+	over := g.EffectiveStatus(date.Of(s.Now())).Final()
 	for i := range rec.List {
 		m := &rec.List[i]
 		shown := client.Mandate{

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -42,6 +42,6 @@ func TestNamesStoredInAnotherForm(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _, err = w.sh.Service.CreateGrant(t.Context(), w.nextKey(), f)
-		wantRefusal(t, err, policy.CodeIdentityMismatch)
+		wantRefusal(t, err, code.IdentityMismatch)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
@@ -59,11 +60,11 @@ func (s *Service) checkOrder(o *payment.Order) error {
 		s.Audit("impersonation", slog.String("beneficiary", o.Beneficiary.Number.Mask()),
 			slog.String("home", o.Beneficiary.Region), slog.String("credential", o.Credential),
 			slog.String("institution", o.Institution), slog.String("visit", o.VisitID))
-		return s.newRefusal(policy.CodeCredentialMismatch)
+		return s.newRefusal(code.CredentialMismatch)
 	case o.Beneficiary.Region != string(s.Self) && o.Credential != payment.ECredential && !o.RemoteUse:
-		return s.newRefusal(policy.CodeRemoteUseRequired)
+		return s.newRefusal(code.RemoteUseRequired)
 	case !rules.IsDesignated(o.Institution, o.InstitutionKind, o.Purpose):
-		return s.newRefusal(policy.CodeInstitutionNotDesignated)
+		return s.newRefusal(code.InstitutionNotDesignated)
 	}
 	return s.checkMayBegin(federation.Region(o.Beneficiary.Region))
 }
@@ -73,19 +74,19 @@ func (s *Service) checkOrder(o *payment.Order) error {
 func (s *Service) checkMayBegin(with federation.Region) error {
 	in, now := s.Ledger.InForce(), s.Now()
 	if in.DirectoryExpired(now) {
-		e := s.newRefusal(policy.CodeRegionUnreachable)
+		e := s.newRefusal(code.RegionUnreachable)
 		e.Detail = "The federation's directory has expired: no new hold begins before the next one is in force."
 		e.DetailZH = "联网目录已过期，新目录生效前不办理新的资金冻结。"
 		return e
 	}
 	if in.IsPaused(with) {
-		e := s.newRefusal(policy.CodeRegionPairClosed)
+		e := s.newRefusal(code.RegionPairClosed)
 		e.Detail = "The region's operators have paused new payments: pay in another way, or ask them."
 		e.DetailZH = "统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。"
 		return e
 	}
 	if !in.PairOpen(now, with) {
-		return s.newRefusal(policy.CodeRegionPairClosed)
+		return s.newRefusal(code.RegionPairClosed)
 	}
 	return s.checkRoom()
 }
@@ -111,13 +112,13 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 	if ticket == nil || ticket.GetPaymentId() != paymentID || ticket.GetVisitRegion() != string(s.Self) {
 		return nil, nil, s.queryError(errAnswer, home)
 	}
-	if code := policy.Code(ticket.GetCode()); code != "" {
-		e := s.newRefusal(code)
+	if errCode := code.Code(ticket.GetCode()); errCode != "" {
+		e := s.newRefusal(errCode)
 		e.Origin = string(home)
-		if code == policy.CodeIdentityMismatch || code == policy.CodeBeneficiaryNotInsured {
+		if errCode == code.IdentityMismatch || errCode == code.BeneficiaryNotInsured {
 			e.Field = "/beneficiary"
 		}
-		if code == policy.CodeBeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
+		if errCode == code.BeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
 			e.Detail = "A resident premium needs normal insured status in the resident scheme. Check the person's scheme."
 			e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
 		}
@@ -144,8 +145,8 @@ func (s *Service) CreatePayment(
 		return earlier, true, failed
 	}
 	p, err := s.awaitPayment(ctx, c.PaymentID, holdsWait, hasAnswer)
-	if slices.ContainsFunc(p.Declines, func(d client.Decline) bool { return d.Code == string(policy.CodePremiumPaid) }) {
-		return client.Payment{}, false, s.newRefusal(policy.CodePremiumPaid) // another payment reached the home first
+	if slices.ContainsFunc(p.Declines, func(d client.Decline) bool { return d.Code == string(code.PremiumPaid) }) {
+		return client.Payment{}, false, s.newRefusal(code.PremiumPaid) // another payment reached the home first
 	}
 	return p, false, err
 }
@@ -247,17 +248,17 @@ func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
 	for _, x := range ticket.GetOffers() {
 		o := ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion()}
 		if !s.Exchange.IsReachable(federation.Region(o.Region)) {
-			o.Code = policy.CodeRegionUnreachable
+			o.Code = code.RegionUnreachable
 		}
 		offers = append(offers, o)
 	}
 	for i, x := range ticket.GetDeclines() {
-		code := policy.Code(x.GetCode())
-		if !code.MayDecline() {
-			code = policy.CodeGrantNotActive
+		errCode := code.Code(x.GetCode())
+		if !errCode.MayDecline() {
+			errCode = code.GrantNotActive
 		}
 		at := min(i+max(int(x.GetOffersBefore()), 0), len(offers))
-		offers = slices.Insert(offers, at, ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: code})
+		offers = slices.Insert(offers, at, ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: errCode})
 	}
 	return offers
 }
@@ -294,7 +295,7 @@ func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error
 	p, err := orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) {
 		found, failed := v.Payment(id)
 		if failed == nil && v.IsIncomplete(&history, id, found) {
-			return nil, s.newRefusal(policy.CodeRegionRecovering)
+			return nil, s.newRefusal(code.RegionRecovering)
 		}
 		return found, failed
 	}))
@@ -313,7 +314,7 @@ func (s *Service) Confirm(
 		c.Amount = *amount
 	}
 	p, replay, err := s.decidePayment(ctx, c, id, wait)
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == policy.CodeInvalidAmount {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == code.InvalidAmount {
 		e.Field, e.Detail, e.DetailZH = "/amount", "Confirm at most what is held.", "确认金额不得超过已冻结金额（held）。"
 	}
 	return p, replay, err

@@ -8,8 +8,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/service"
@@ -65,9 +65,9 @@ func TestPaymentIsShown(t *testing.T) {
 		}
 		key.Digest[31]++
 		_, _, err = w.sh.Service.CreatePayment(t.Context(), key, f)
-		wantRefusal(t, err, policy.CodeConflict)
+		wantRefusal(t, err, code.Conflict)
 		_, err = w.bj.Service.Payment(t.Context(), p.PaymentID)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 	})
 }
 
@@ -87,33 +87,33 @@ func TestDecisions(t *testing.T) {
 		}
 		held := w.makePayment(w.sh, grandson, "10.00")
 		_, err := confirm(held, parseAmount(t, "10.01"))
-		wantRefusal(t, err, policy.CodeInvalidAmount)
+		wantRefusal(t, err, code.InvalidAmount)
 		done, err := confirm(held, nil)
 		if err != nil || done.Status != "captured" || done.Captured != "10.00" {
 			t.Errorf("%+v, %v", done, err)
 		}
 		_, err = confirm(held, nil)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 		_, err = cancel(held)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 
 		held = w.makePayment(w.sh, grandson, "10.00")
 		if done, err = cancel(held); err != nil || done.Status != "released" || done.CashDue != "10.00" {
 			t.Errorf("%+v, %v", done, err)
 		}
 		_, err = confirm(held, nil)
-		wantRefusal(t, err, policy.CodeWrongState)
+		wantRefusal(t, err, code.WrongState)
 
 		held = w.makePayment(w.sh, grandson, "10.00", func(f *client.PaymentRequest) { *f.DecideWithinSeconds = 5 })
 		letPass(5*time.Second + time.Millisecond)
 		_, err = confirm(held, nil)
-		wantRefusal(t, err, policy.CodeExpired)
+		wantRefusal(t, err, code.Expired)
 		letPass(time.Second)
 		if done, err = w.sh.Service.Payment(t.Context(), held.PaymentID); err != nil || done.Status != "expired" {
 			t.Errorf("%+v, %v", done, err)
 		}
 		_, err = cancel(client.Payment{PaymentID: "p-310000-none"})
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 
 		auto := w.makePayment(w.sh, grandson, "10.00", func(f *client.PaymentRequest) { f.Confirm = client.ConfirmAuto })
 		if auto.Status != "captured" || auto.Captured != "10.00" {
@@ -141,7 +141,7 @@ func TestOneBill(t *testing.T) {
 			if err := <-results; err == nil {
 				made++
 			} else {
-				wantRefusal(t, err, policy.CodeAmountExceedsSelfBorne)
+				wantRefusal(t, err, code.AmountExceedsSelfBorne)
 			}
 		}
 		if made != 1 {

@@ -13,6 +13,8 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -34,9 +36,9 @@ type PremiumOrder struct {
 // BeginPremium begins the payment of a premium at this region, the insured person's home. It returns the code why none
 // was begun, which is sent to the payers' homes, or an error if that is not known yet. Once a payment has begun, its
 // progress is in the log.
-func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (policy.Code, error) {
+func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (code.Code, error) {
 	if len(o.Grants) == 0 {
-		return policy.CodeGrantNotActive, nil
+		return code.GrantNotActive, nil
 	}
 	_, f, err := s.Exchange.PersonFacts(ctx, o.Who)
 	if err != nil {
@@ -45,7 +47,7 @@ func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (policy.Code
 	resident := o.Premium.Purpose == policy.PurposeResidentPremium
 	insured := f.Known && policy.InsuredStatus(f.Status) == policy.StatusNormal
 	if !insured || (resident && policy.Scheme(f.Scheme) != policy.SchemeResident) {
-		return policy.CodeBeneficiaryNotInsured, nil
+		return code.BeneficiaryNotInsured, nil
 	}
 	order, err := s.premiumOrder(o)
 	if err != nil {
@@ -59,11 +61,11 @@ func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (policy.Code
 	if _, err = s.propose(ctx, c); err == nil {
 		return "", nil
 	}
-	code, err := premiumRefusal(err)
-	if code == policy.CodeWrongState {
+	errCode, err := premiumRefusal(err)
+	if errCode == code.WrongState {
 		return "", nil // the premium has changed meanwhile: this attempt is out of date
 	}
-	return code, err
+	return errCode, err
 }
 
 // checkEarlierPremium refuses a premium if the payment that the person's home has registered for it still counts. That
@@ -74,7 +76,7 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 	}
 	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
 	if err == nil && (p == nil || p.UsedAmount() > 0) {
-		return s.newRefusal(policy.CodePremiumPaid)
+		return s.newRefusal(code.PremiumPaid)
 	}
 	return err
 }
@@ -86,8 +88,8 @@ func (s *Service) KeepsPremiums(home federation.Region) bool {
 
 // premiumRefusal returns the code of a refusal, which counts until the next attempt. Other errors are returned and
 // tried again.
-func premiumRefusal(err error) (policy.Code, error) {
-	if r, ok := policy.AsRefusal(err); ok {
+func premiumRefusal(err error) (code.Code, error) {
+	if r, ok := code.AsRefusal(err); ok {
 		return r.Code, nil
 	}
 	e, ok := errors.AsType[*api.Error](err)
@@ -109,14 +111,14 @@ func (s *Service) premiumOrder(o PremiumOrder) (payment.Order, error) {
 		return rules.IsDesignated(i.Code, policy.KindTax, p.Purpose)
 	})
 	if at < 0 {
-		return payment.Order{}, policy.Refuse(policy.CodeInstitutionNotDesignated, "")
+		return payment.Order{}, code.Refuse(code.InstitutionNotDesignated, "")
 	}
 	digest := s.Vault.Hash([]byte("premium"), []byte(p.Key()))
 	bill := fmt.Sprintf("%s-%d-%s", p.Purpose, p.Year, hex.EncodeToString(digest[:10]))
 	return payment.Order{
 		Beneficiary: o.Who, Credential: payment.ECredential, Holder: o.Who.Number,
 		Institution: rules.Institutions[at].Code, InstitutionKind: policy.KindTax, Purpose: p.Purpose,
-		VisitID: bill, VisitDate: policy.Day(s.Now()), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
+		VisitID: bill, VisitDate: date.Of(s.Now()), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
 		Amount: p.Amount, DecideWithin: premiumTimeLimit, Grants: o.Grants,
 	}, nil
 }

@@ -6,6 +6,8 @@ import (
 	"context"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -23,12 +25,12 @@ func (s *Service) Quota(ctx context.Context, who person.Person, limit int, curso
 		return client.Quota{}, s.queryError(err, s.Self)
 	}
 	if !facts.Known {
-		e := s.newRefusal(policy.CodeIdentityMismatch)
+		e := s.newRefusal(code.IdentityMismatch)
 		e.Field = "/person"
 		return client.Quota{}, e
 	}
 	if policy.Scheme(facts.Scheme) != policy.SchemeEmployee {
-		return client.Quota{}, policy.Refuse(policy.CodePayerScheme, "/person")
+		return client.Quota{}, code.Refuse(code.PayerScheme, "/person")
 	}
 	var out client.Quota
 	err = s.readState(ctx, func(v ledger.View) error {
@@ -87,7 +89,7 @@ func clientQuota(q *ledger.AccountQuota) client.Quota {
 
 func (s *Service) clientGrantQuotas(v ledger.View, q *ledger.AccountQuota) ([]client.GrantQuota, error) {
 	out := []client.GrantQuota{}
-	day := policy.Day(s.Now())
+	day := date.Of(s.Now())
 	for _, x := range q.Grants {
 		to, err := readPerson(v, string(x.Grant.Beneficiary))
 		if err != nil {

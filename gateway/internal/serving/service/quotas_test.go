@@ -7,6 +7,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -122,13 +123,13 @@ func TestQuotaReasons(t *testing.T) {
 			t.Errorf("%+v", q.Purposes)
 		}
 		_, err = w.askQuota(grandson)
-		wantRefusal(t, err, policy.CodePayerScheme)
+		wantRefusal(t, err, code.PayerScheme)
 		wrong := payers[0]
 		wrong.Name = "周建业"
 		_, err = w.askQuota(wrong)
-		wantRefusal(t, err, policy.CodeIdentityMismatch)
+		wantRefusal(t, err, code.IdentityMismatch)
 		_, err = w.sh.Service.Quota(t.Context(), client.QuotaRequest{Person: payers[0].Person, Limit: 1})
-		wantRefusal(t, err, policy.CodeNotHomeRegion)
+		wantRefusal(t, err, code.NotHomeRegion)
 		idle := regiontest.NewEmployee(string(beijing), "周停保", 46, 10_000)
 		idle.Facts.Status = int(policy.StatusSuspended)
 		w.openAccounts(idle)

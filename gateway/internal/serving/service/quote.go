@@ -7,9 +7,9 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 )
 
@@ -30,7 +30,7 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 	}
 	for _, x := range ticket.GetDeclines() {
 		p.Declines = append(p.Declines, payment.Decline{
-			GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: policy.Code(x.GetCode()),
+			GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: code.Code(x.GetCode()),
 		})
 	}
 	for _, x := range ticket.GetOffers() {
@@ -65,23 +65,23 @@ func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *paym
 		}
 		home := federation.Region(l.Region)
 		var got *wirepb.QuoteAnswer
-		code := policy.CodeRegionUnreachable
+		errCode := code.RegionUnreachable
 		if s.Ledger.InForce().PairOpen(s.Now(), home) {
 			if answer, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_Quote{Quote: q}},
 				o.Beneficiary); err == nil {
 				got = answer.Body.GetQuoteAnswer()
 			}
 		} else {
-			code = policy.CodeRegionPairClosed
+			errCode = code.RegionPairClosed
 		}
 		switch {
 		case got == nil:
-			effects = p.OnLegRefused(s.Now(), l.HoldID, code)
+			effects = p.OnLegRefused(s.Now(), l.HoldID, errCode)
 		case got.GetCode() != "":
-			effects = p.OnLegRefused(s.Now(), l.HoldID, policy.Code(got.GetCode()))
+			effects = p.OnLegRefused(s.Now(), l.HoldID, code.Code(got.GetCode()))
 		default:
 			l.Payer, l.PayerName = got.GetPayer(), got.GetPayerName()
-			effects = p.OnLegPlaced(s.Now(), l.HoldID, money.Amount(got.GetAmount()), policy.Code(got.GetLimitedBy()))
+			effects = p.OnLegPlaced(s.Now(), l.HoldID, money.Amount(got.GetAmount()), code.Code(got.GetLimitedBy()))
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -68,7 +68,7 @@ func (c *randomFamily) randomLimits(f *client.GrantRequest) {
 		f.AnnualLimit = money.Amount(1 + c.rng.IntN(30_000)).String()
 	}
 	if c.rng.IntN(8) == 0 {
-		f.ValidFrom = policy.Day(time.Now()).AddDays(3).String()
+		f.ValidFrom = date.Of(time.Now()).AddDays(3).String()
 	}
 }
 

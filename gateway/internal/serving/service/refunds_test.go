@@ -9,6 +9,7 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -77,7 +78,7 @@ func TestRefunds(t *testing.T) {
 			t.Errorf("the request made %+v, %v", made, err)
 		}
 		_, err = w.giveBack(p, "100.01")
-		wantRefusal(t, err, policy.CodeRefundExceedsCaptured)
+		wantRefusal(t, err, code.RefundExceedsCaptured)
 		if r, err = w.giveBack(p, "100.00"); err != nil || refundLine(r) != "done 100.00; 110000 done 100.00" {
 			t.Errorf("%s, %v", refundLine(r), err)
 		}
@@ -91,13 +92,13 @@ func TestRefunds(t *testing.T) {
 			t.Errorf("%+v, %v", list, err)
 		}
 		_, err = w.sh.Service.Refund(t.Context(), "r-310000-none-1")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, err = w.sh.Service.Refunds(t.Context(), "p-310000-none")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, err = w.bj.Service.Refund(t.Context(), r.RefundID)
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 		_, err = w.giveBack(client.Payment{PaymentID: "p-310000-none"}, "1.00")
-		wantRefusal(t, err, policy.CodeNotFound)
+		wantRefusal(t, err, code.NotFound)
 	})
 }
 
@@ -158,7 +159,7 @@ func TestRefundWaitsForARegion(t *testing.T) {
 			t.Fatalf("%s, %v", refundLine(r), err)
 		}
 		_, err = w.giveBack(p, "50.01")
-		wantRefusal(t, err, policy.CodeRefundExceedsCaptured)
+		wantRefusal(t, err, code.RefundExceedsCaptured)
 		letPass(20 * time.Minute)
 		if r = w.readRefund(r); r.Code != "region_unreachable" || r.Status != "requested" {
 			t.Errorf("%s", refundLine(r))

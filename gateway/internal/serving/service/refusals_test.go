@@ -6,6 +6,7 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -13,12 +14,12 @@ import (
 // flaw is one thing wrong with a request, and the code that it is refused with. The tables stand in the order that
 // package api promises: of two flaws the earlier one answers.
 type flaw[T any] struct {
-	code  policy.Code
+	code  code.Code
 	spoil func(*T)
 }
 
 // visitFlawPairs visits the good request, each flaw alone, and every two flaws together.
-func visitFlawPairs[T any](flaws []flaw[T], visit func(want policy.Code, spoil ...func(*T))) {
+func visitFlawPairs[T any](flaws []flaw[T], visit func(want code.Code, spoil ...func(*T))) {
 	visit("none")
 	for i := range flaws {
 		visit(flaws[i].code, flaws[i].spoil)
@@ -40,15 +41,15 @@ func grantFlaws() []flaw[grantOf] {
 		return func(g *grantOf) { g.change = append(g.change, change) }
 	}
 	return []flaw[grantOf]{
-		{policy.CodeInvalidRequest, with(func(f *client.GrantRequest) { f.Channel = "fax" })},
-		{policy.CodeNotHomeRegion, func(g *grantOf) { g.elsewhere = true }},
-		{policy.CodeIdentityMismatch, func(g *grantOf) { g.payerName = true }},
-		{policy.CodePayerScheme, func(g *grantOf) { g.payerResident = true }},
-		{policy.CodePayerNotInsured, func(g *grantOf) { g.payerSuspended = true }},
-		{policy.CodeIdentityMismatch, func(g *grantOf) { g.name = true }},
-		{policy.CodeBeneficiaryNotInsured, func(g *grantOf) { g.suspended = true }},
-		{policy.CodeRelationNotAllowed, with(func(f *client.GrantRequest) { f.Relation = "sibling" })},
-		{policy.CodeConsentOutdated, with(func(f *client.GrantRequest) { f.Consent.Version = "1999-01" })},
+		{code.InvalidRequest, with(func(f *client.GrantRequest) { f.Channel = "fax" })},
+		{code.NotHomeRegion, func(g *grantOf) { g.elsewhere = true }},
+		{code.IdentityMismatch, func(g *grantOf) { g.payerName = true }},
+		{code.PayerScheme, func(g *grantOf) { g.payerResident = true }},
+		{code.PayerNotInsured, func(g *grantOf) { g.payerSuspended = true }},
+		{code.IdentityMismatch, func(g *grantOf) { g.name = true }},
+		{code.BeneficiaryNotInsured, func(g *grantOf) { g.suspended = true }},
+		{code.RelationNotAllowed, with(func(f *client.GrantRequest) { f.Relation = "sibling" })},
+		{code.ConsentOutdated, with(func(f *client.GrantRequest) { f.Consent.Version = "1999-01" })},
 	}
 }
 
@@ -114,7 +115,7 @@ func TestGrantRefusals(t *testing.T) {
 	t.Parallel()
 	runFederation(t, regiontest.Config{Rules: withoutSiblings}, func(t *testing.T, w *testFederation) {
 		people := w.grantPeople()
-		visitFlawPairs(grantFlaws(), func(want policy.Code, spoil ...func(*grantOf)) {
+		visitFlawPairs(grantFlaws(), func(want code.Code, spoil ...func(*grantOf)) {
 			var g grantOf
 			for _, s := range spoil {
 				s(&g)
@@ -122,7 +123,7 @@ func TestGrantRefusals(t *testing.T) {
 			payer, beneficiary := people.personsOf(g)
 			id, err := w.sh.MakeGrant(t.Context(), payer, beneficiary, g.change...)
 			wantRefusal(t, err, want)
-			if g.elsewhere && want == policy.CodeNotHomeRegion && regionOf(err) != string(beijing) {
+			if g.elsewhere && want == code.NotHomeRegion && regionOf(err) != string(beijing) {
 				t.Errorf("421 names %q", regionOf(err))
 			}
 			if want == "none" { // it is in the way of the next good one
@@ -134,9 +135,9 @@ func TestGrantRefusals(t *testing.T) {
 		payer, beneficiary := people.personsOf(grantOf{})
 		w.makeGrant(payer, beneficiary)
 		_, err := w.sh.MakeGrant(t.Context(), payer, beneficiary)
-		wantRefusal(t, err, policy.CodeDuplicateGrant)
+		wantRefusal(t, err, code.DuplicateGrant)
 		_, err = w.sh.MakeGrant(t.Context(), payer, beneficiary, func(f *client.GrantRequest) { f.Consent.Digest = "0" })
-		wantRefusal(t, err, policy.CodeConsentOutdated)
+		wantRefusal(t, err, code.ConsentOutdated)
 		list, _, err := w.sh.Service.SearchGrants(t.Context(), client.GrantSearch{Payer: &payer.Person, Limit: 10})
 		if err != nil || len(list) != 2 {
 			t.Errorf("%d grants, %v; want the revoked one and the one in force", len(list), err)
@@ -165,14 +166,14 @@ func TestGrantClosedPair(t *testing.T) {
 		people := w.grantPeople()
 		payer, beneficiary := people.personsOf(grantOf{name: true})
 		_, err := w.sh.MakeGrant(t.Context(), payer, beneficiary)
-		wantRefusal(t, err, policy.CodeRegionPairClosed)
+		wantRefusal(t, err, code.RegionPairClosed)
 		_, err = w.sh.MakeGrant(t.Context(), payer, beneficiary, func(f *client.GrantRequest) { f.Relation = "sibling" })
-		wantRefusal(t, err, policy.CodeRelationNotAllowed)
+		wantRefusal(t, err, code.RelationNotAllowed)
 		payer.Name = "赵无此人"
 		_, err = w.sh.MakeGrant(t.Context(), payer, beneficiary)
-		wantRefusal(t, err, policy.CodeIdentityMismatch)
+		wantRefusal(t, err, code.IdentityMismatch)
 		_, err = w.sh.MakePayment(t.Context(), beneficiary, "v", "1.00")
-		wantRefusal(t, err, policy.CodeRegionPairClosed)
+		wantRefusal(t, err, code.RegionPairClosed)
 	})
 }
 
@@ -187,21 +188,21 @@ func payFlaws() []flaw[payOf] {
 		return func(p *payOf) { p.change = append(p.change, change) }
 	}
 	return []flaw[payOf]{
-		{policy.CodeKinAccount, with(func(f *client.PaymentRequest) { f.Credential.Type = client.CredentialKinAccount })},
-		{policy.CodePurposeForbidden, with(func(f *client.PaymentRequest) { f.Purpose = "fitness" })},
-		{policy.CodeAmountExceedsSelfBorne, with(func(f *client.PaymentRequest) { f.Bill.SelfBorne = "9.99" })},
-		{policy.CodeCredentialMismatch, with(func(f *client.PaymentRequest) {
+		{code.KinAccount, with(func(f *client.PaymentRequest) { f.Credential.Type = client.CredentialKinAccount })},
+		{code.PurposeForbidden, with(func(f *client.PaymentRequest) { f.Purpose = "fitness" })},
+		{code.AmountExceedsSelfBorne, with(func(f *client.PaymentRequest) { f.Bill.SelfBorne = "9.99" })},
+		{code.CredentialMismatch, with(func(f *client.PaymentRequest) {
 			f.Credential.HolderIDNumber = regiontest.IdentityNumber(string(fuzhou), 999)
 		})},
-		{policy.CodeRemoteUseRequired, with(func(f *client.PaymentRequest) {
+		{code.RemoteUseRequired, with(func(f *client.PaymentRequest) {
 			if *f.Credential.RemoteUse = false; f.Credential.Type == client.CredentialECredential {
 				f.Credential.Type = client.CredentialSocialCard
 			}
 		})},
-		{policy.CodeInstitutionNotDesignated, with(func(f *client.PaymentRequest) { f.Institution.Code = "H999" })},
-		{policy.CodeIdentityMismatch, func(p *payOf) { p.name = true }},
-		{policy.CodeBeneficiaryNotInsured, func(p *payOf) { p.suspended = true }},
-		{policy.CodeOwnAccountFirst, func(p *payOf) { p.own = true }},
+		{code.InstitutionNotDesignated, with(func(f *client.PaymentRequest) { f.Institution.Code = "H999" })},
+		{code.IdentityMismatch, func(p *payOf) { p.name = true }},
+		{code.BeneficiaryNotInsured, func(p *payOf) { p.suspended = true }},
+		{code.OwnAccountFirst, func(p *payOf) { p.own = true }},
 	}
 }
 
@@ -226,7 +227,7 @@ func TestPaymentRefusals(t *testing.T) {
 			}
 		}
 		made := 0
-		visitFlawPairs(payFlaws(), func(want policy.Code, spoil ...func(*payOf)) {
+		visitFlawPairs(payFlaws(), func(want code.Code, spoil ...func(*payOf)) {
 			var p payOf
 			for _, s := range spoil {
 				s(&p)

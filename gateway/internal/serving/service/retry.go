@@ -7,8 +7,8 @@ import (
 	"context"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -17,7 +17,7 @@ import (
 func (s *Service) isLostRequest(ctx context.Context, key ledger.Request, id string, o *payment.Order) (bool, error) {
 	history := s.Ledger.InForce().History
 	if history.InRecovery() {
-		return false, s.newRefusal(policy.CodeRegionRecovering)
+		return false, s.newRefusal(code.RegionRecovering)
 	}
 	if !history.MayBeRetry(o.VisitDate) || key.Platform == ledger.PremiumPlatform {
 		return false, nil
@@ -25,7 +25,7 @@ func (s *Service) isLostRequest(ctx context.Context, key ledger.Request, id stri
 	return read(ctx, s, func(v ledger.View) (bool, error) {
 		p, err := v.FindLostPayment(id)
 		if p == nil && err == nil && v.IsSuspect(&history, id) {
-			err = s.newRefusal(policy.CodeRegionRecovering)
+			err = s.newRefusal(code.RegionRecovering)
 		}
 		return p != nil, err
 	})
@@ -43,7 +43,7 @@ func (s *Service) retryCommand(key ledger.Request, id string, o *payment.Order) 
 func (s *Service) doubtRefusal(o *payment.Order, err error) error {
 	history := s.Ledger.InForce().History
 	if history.MayBeRetry(o.VisitDate) && history.IsUnsettled(federation.Region(o.Beneficiary.Region)) {
-		return s.newRefusal(policy.CodeRegionRecovering)
+		return s.newRefusal(code.RegionRecovering)
 	}
 	return err
 }

@@ -1,7 +1,7 @@
 package service
 
 import (
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 )
 
@@ -10,7 +10,7 @@ func (s *Service) checkRoom() error {
 	if !leader.LacksRoom(s.Log) {
 		return nil
 	}
-	e := s.newRefusal(policy.CodeRegionUnreachable)
+	e := s.newRefusal(code.RegionUnreachable)
 	e.Region = string(s.Self)
 	e.Detail = "The disks of this region's gateway are full: no new hold begins before its operators have made room. " +
 		"Confirm, cancel and refund work."

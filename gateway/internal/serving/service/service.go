@@ -17,6 +17,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
@@ -65,7 +67,7 @@ func New(d Deps) (*Service, error) {
 }
 
 // newRefusal makes an error with a code, from this region.
-func (s *Service) newRefusal(code policy.Code) *api.Error {
+func (s *Service) newRefusal(code code.Code) *api.Error {
 	return &api.Error{Code: code, Origin: string(s.Self), Outcome: client.OutcomeNone}
 }
 
@@ -78,18 +80,18 @@ func (s *Service) outcomeError(o state.Outcome) error {
 
 // queryError is the error of a query to a region that was not answered. A query has no effect.
 func (s *Service) queryError(err error, region federation.Region) error {
-	if _, ok := policy.AsRefusal(err); ok {
+	if _, ok := code.AsRefusal(err); ok {
 		return err
 	}
 	if errors.Is(err, exchange.ErrNotLeading) {
 		return consensus.ErrNoLeader
 	}
 	if errors.Is(err, exchange.ErrUnreachable) {
-		e := s.newRefusal(policy.CodeRegionUnreachable)
+		e := s.newRefusal(code.RegionUnreachable)
 		e.Region, e.Origin = string(region), string(s.Self)
 		return e
 	}
-	e := s.newRefusal(policy.CodeCoreUnavailable)
+	e := s.newRefusal(code.CoreUnavailable)
 	e.Origin = string(region)
 	return e
 }
@@ -119,7 +121,7 @@ func read[T any](ctx context.Context, s *Service, find func(v ledger.View) (T, e
 // orNotFound is a record that was found; without one the error is not_found.
 func orNotFound[T any](found *T, err error) (*T, error) {
 	if err == nil && found == nil {
-		err = &api.Error{Code: policy.CodeNotFound}
+		err = &api.Error{Code: code.NotFound}
 	}
 	return found, err
 }
@@ -128,7 +130,7 @@ func orNotFound[T any](found *T, err error) (*T, error) {
 func (s *Service) FindRequest(ctx context.Context, key ledger.Request) (*ledger.RequestRecord, error) {
 	rec, err := read(ctx, s, func(v ledger.View) (*ledger.RequestRecord, error) { return v.Request(key.Platform, key.ID) })
 	if err == nil && rec != nil && rec.Digest != key.Digest {
-		err = s.newRefusal(policy.CodeConflict)
+		err = s.newRefusal(code.Conflict)
 	}
 	return rec, err
 }
@@ -163,7 +165,7 @@ func (s *Service) Ready() ([]string, []string) {
 		reasons = append(reasons, "no leader")
 	}
 	in := s.Ledger.InForce()
-	if _, err := in.Rules.At(policy.Day(s.Now())); err != nil {
+	if _, err := in.Rules.At(date.Of(s.Now())); err != nil {
 		reasons = append(reasons, "no rules in force")
 	}
 	if in.Directory == nil {
@@ -190,7 +192,7 @@ func maskPerson(p person.Person) client.MaskedPerson {
 
 // currentRules are those in force today.
 func (s *Service) currentRules() (*policy.Rules, error) {
-	r, err := s.Ledger.InForce().Rules.At(policy.Day(s.Now()))
+	r, err := s.Ledger.InForce().Rules.At(date.Of(s.Now()))
 	if err != nil {
 		return nil, fmt.Errorf("%w: no rules in force yet", consensus.ErrNoLeader)
 	}

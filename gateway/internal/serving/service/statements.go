@@ -14,9 +14,10 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/exchange"
@@ -36,7 +37,7 @@ func (s *Service) Statement(
 		return client.Statement{}, err
 	}
 	if q.After != "" && !ledger.ValidMovementKey(q.After) {
-		return client.Statement{}, policy.Refuse(policy.CodeInvalidRequest, "/cursor")
+		return client.Statement{}, code.Refuse(code.InvalidRequest, "/cursor")
 	}
 	var err error
 	if q.Account, err = s.findPerson(ctx, who); err != nil {
@@ -60,7 +61,7 @@ func (s *Service) findPerson(ctx context.Context, who person.Person) (string, er
 		return "", s.queryError(err, s.Self)
 	}
 	if !facts.Known {
-		e := s.newRefusal(policy.CodeIdentityMismatch)
+		e := s.newRefusal(code.IdentityMismatch)
 		e.Field = "/person"
 		return "", e
 	}
@@ -244,7 +245,7 @@ func (s *Service) gatherEntries(ctx context.Context, source *statementSource, wh
 // isPlausible reports whether an entry is what was asked for: of that home, inside the days, behind the one before it.
 // A home may have entries of its own payers only.
 func isPlausible(e *wirepb.StatementEntry, from federation.Region, after string, q ledger.StatementQuery) bool {
-	day := policy.Day(time.UnixMicro(e.GetTime()))
+	day := date.Of(time.UnixMicro(e.GetTime()))
 	return e.GetKey() > after && ledger.ValidMovementKey(e.GetKey()) && day >= q.From && day <= q.To &&
 		e.GetCounterpartyRegion() == string(from) && e.GetAmount() > 0 && e.GetAmount() <= money.Max.Fen()
 }

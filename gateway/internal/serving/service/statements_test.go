@@ -9,7 +9,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -17,7 +18,7 @@ import (
 func (w *testFederation) askStatement(
 	who regiontest.Person, role string, change ...func(*client.StatementRequest),
 ) (client.Statement, error) {
-	day := policy.Day(time.Now()).String()
+	day := date.Of(time.Now()).String()
 	f := client.StatementRequest{Person: who.Person, Role: role, From: day, To: day, Limit: 100}
 	for _, c := range change {
 		c(&f)
@@ -87,7 +88,7 @@ func TestStatements(t *testing.T) {
 		}
 		w.checkPages(grandson, all)
 		yesterday := func(f *client.StatementRequest) {
-			f.To = policy.Day(time.Now()).AddDays(-1).String()
+			f.To = date.Of(time.Now()).AddDays(-1).String()
 			f.From = f.To
 		}
 		if none, err := w.askStatement(payers[0], client.RolePayer, yesterday); err != nil || len(none.Entries) != 0 {
@@ -167,24 +168,24 @@ func TestStatementRefused(t *testing.T) {
 		_, err := w.sh.Service.Statement(t.Context(), client.StatementRequest{
 			Person: grandson.Person, Role: client.RolePayer, From: "2026-11-01", To: "2026-11-30", Limit: 1,
 		})
-		wantRefusal(t, err, policy.CodeNotHomeRegion)
+		wantRefusal(t, err, code.NotHomeRegion)
 		for _, role := range []string{client.RolePayer, client.RoleBeneficiary} {
 			wrong := grandson
 			wrong.Name = "周大宝"
 			_, err = w.askStatement(wrong, role)
-			wantRefusal(t, err, policy.CodeIdentityMismatch)
+			wantRefusal(t, err, code.IdentityMismatch)
 			_, err = w.askStatement(regiontest.NewResident(string(fuzhou), "无名", 99), role)
-			wantRefusal(t, err, policy.CodeIdentityMismatch)
+			wantRefusal(t, err, code.IdentityMismatch)
 		}
 		_, err = w.askStatement(grandson, client.RoleBeneficiary, func(f *client.StatementRequest) { f.Cursor = "x" })
-		wantRefusal(t, err, policy.CodeInvalidRequest)
+		wantRefusal(t, err, code.InvalidRequest)
 		if s, err := w.askStatement(grandson, client.RolePayer); err != nil || len(s.Entries) != 0 {
 			t.Errorf("a resident as payer: %s, %v", movementsLine(s), err)
 		}
 		w.Bus.Cut(federation.Lane{From: beijing, To: fuzhou})
 		letPass(10 * time.Second)
 		_, err = w.askStatement(grandson, client.RoleBeneficiary)
-		wantRefusal(t, err, policy.CodeRegionUnreachable)
+		wantRefusal(t, err, code.RegionUnreachable)
 		s, err := w.askStatement(grandson, client.RoleBeneficiary, func(f *client.StatementRequest) { f.AllowMissing = true })
 		if err != nil || !slices.Equal(s.Missing, []string{"110000"}) || len(s.Entries) != 0 {
 			t.Errorf("%+v, %v", s, err)

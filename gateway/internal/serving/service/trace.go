@@ -16,8 +16,8 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
@@ -46,7 +46,7 @@ func (s *Service) checkPaymentOwner(v ledger.View, platform, id string) error {
 	}
 	if p == nil || p.Request.Platform != platform && platform != api.UnsignedPlatform &&
 		p.Request.Platform != api.UnsignedPlatform {
-		return s.newRefusal(policy.CodeNotFound)
+		return s.newRefusal(code.NotFound)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (s *Service) otherRegions(v ledger.View, id string, anywhere bool) ([]strin
 			holds, err = v.HoldsOf(id)
 		}
 		if err != nil || len(holds) == 0 {
-			return nil, cmp.Or[error](err, s.newRefusal(policy.CodeNotFound))
+			return nil, cmp.Or[error](err, s.newRefusal(code.NotFound))
 		}
 		for _, h := range holds {
 			all = append(all, h.Origin)
@@ -176,7 +176,7 @@ func (s *Service) EvidenceOf(
 			return err
 		}
 		if !ok {
-			return s.newRefusal(policy.CodeNotFound)
+			return s.newRefusal(code.NotFound)
 		}
 		if err = s.addOwnTicket(v, b, opening); err != nil {
 			return err

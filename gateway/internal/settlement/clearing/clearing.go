@@ -20,7 +20,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -46,8 +46,8 @@ type Clearer struct {
 }
 
 // FindLastMonth returns the last month that is over.
-func (c *Clearer) FindLastMonth() policy.Date {
-	return ledger.FindMonth(ledger.FindMonth(policy.Day(c.Now())) - 1)
+func (c *Clearer) FindLastMonth() date.Date {
+	return ledger.FindMonth(ledger.FindMonth(date.Of(c.Now())) - 1)
 }
 
 func (c *Clearer) listPeers() []federation.Region {
@@ -151,7 +151,7 @@ func (c *Clearer) answerQuery(
 	return tell, err
 }
 
-func (c *Clearer) listDue(ctx context.Context, month policy.Date) ([]ledger.ClearingLine, error) {
+func (c *Clearer) listDue(ctx context.Context, month date.Date) ([]ledger.ClearingLine, error) {
 	if !isMonthUpTo(month, c.FindLastMonth()) {
 		return nil, ErrForm
 	}

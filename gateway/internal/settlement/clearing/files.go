@@ -14,8 +14,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -212,16 +212,16 @@ func WriteMovements(
 	return out.Rows, total, cmp.Or(err, out.Flush())
 }
 
-func writeDay(ctx context.Context, out *spreadsheet.CSVWriter, v ledger.View, round, peer, date string) (money.Amount, error) {
+func writeDay(ctx context.Context, out *spreadsheet.CSVWriter, v ledger.View, round, peer, when string) (money.Amount, error) {
 	var total money.Amount
-	day, err := policy.ParseDate(date)
+	day, err := date.Parse(when)
 	unread := v.PairMovements(federation.Region(peer), day, "", func(m ledger.PairMovement) bool {
 		net := m.Owed()
 		if string(m.Origin()) == peer {
 			net = -net
 		}
 		total += net
-		err = cmp.Or(ctx.Err(), out.Write(round, peer, date, m.Of.String(), m.ID, m.PaymentID(), net.String()))
+		err = cmp.Or(ctx.Err(), out.Write(round, peer, when, m.Of.String(), m.ID, m.PaymentID(), net.String()))
 		return err == nil
 	})
 	return total, errors.Join(err, unread)

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -69,7 +69,7 @@ func (c *Clearer) Run(ctx context.Context) error {
 		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
 			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
 		}
-		var swept policy.Date
+		var swept date.Date
 		for ctx.Err() == nil {
 			// Regions that got in each other's way do not come again at the same moment.
 			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
@@ -93,15 +93,15 @@ func (c *Clearer) findRank() int {
 // takeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
 // the month's deadline, so that they make few rounds. From then on each region also organizes once a day for others,
 // because a pair that has left the directory can only be cleared by a common peer. swept is the day of that sweep.
-func (c *Clearer) takeTurn(ctx context.Context, swept *policy.Date) error {
+func (c *Clearer) takeTurn(ctx context.Context, swept *date.Date) error {
 	absent, err := c.CatchUp(ctx)
 	month, now, wait := c.FindLastMonth(), c.Now(), time.Duration(c.findRank())*turnLength
 	if err != nil || now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn+wait)) {
 		return err
 	}
 	urgent := !now.Before(findDeadline(month).Add(wait - lastTurn))
-	if urgent && *swept != policy.Day(now.Add(-wait)) {
-		*swept = policy.Day(now.Add(-wait))
+	if urgent && *swept != date.Of(now.Add(-wait)) {
+		*swept = date.Of(now.Add(-wait))
 		return c.organizeRound(ctx, month, absent)
 	}
 	due, err := c.listDue(ctx, month)
@@ -148,7 +148,7 @@ func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
 	return err
 }
 
-func (c *Clearer) organizeRound(ctx context.Context, month policy.Date, absent Absent) error {
+func (c *Clearer) organizeRound(ctx context.Context, month date.Date, absent Absent) error {
 	for range attemptsMax {
 		// The time is signed, and records keep only microseconds of it.
 		r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond)}
@@ -183,7 +183,7 @@ func (c *Clearer) decideRound(ctx context.Context, r *ledger.Round) error {
 }
 
 // collectLines returns the lines that both their regions offer, and the peers that differ from this region.
-func (c *Clearer) collectLines(ctx context.Context, month policy.Date, absent Absent) ([]ledger.ClearingLine, Absent) {
+func (c *Clearer) collectLines(ctx context.Context, month date.Date, absent Absent) ([]ledger.ClearingLine, Absent) {
 	var mu sync.Mutex
 	offers := map[ledger.ClearingLine][2]bool{}
 	absent.visitRegions(ctx, append(c.listPeers(), c.Self), func(ctx context.Context, region federation.Region) error {

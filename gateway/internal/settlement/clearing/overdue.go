@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -58,7 +58,7 @@ func (c *Clearer) visitRests(v ledger.View, visit func(peer federation.Region, r
 }
 
 func (c *Clearer) readRest(v ledger.View, peer federation.Region) (rest, error) {
-	today := policy.Day(c.Now())
+	today := date.Of(c.Now())
 	due, err := v.ListDue(c.Self, peer, 1, ledger.FindMonth(today))
 	days, unread := v.PairDays(peer, 1, today-1)
 	err = errors.Join(err, unread)
@@ -76,7 +76,7 @@ func (c *Clearer) readRest(v ledger.View, peer federation.Region) (rest, error) 
 	return r, err
 }
 
-func findDeadline(month policy.Date) time.Time {
+func findDeadline(month date.Date) time.Time {
 	return (ledger.FindMonthEnd(month) + 1).Start().Add(clearWithin)
 }
 

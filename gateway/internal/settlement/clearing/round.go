@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -26,7 +26,7 @@ const (
 	referenceMax = 64
 )
 
-func formatMonth(month policy.Date) string { return strings.TrimSuffix(month.String(), "-01") }
+func formatMonth(month date.Date) string { return strings.TrimSuffix(month.String(), "-01") }
 
 // formatRound is what all parties sign. Amounts are in fen.
 func formatRound(r *ledger.Round) string {
@@ -62,12 +62,12 @@ func compareLines(a, b ledger.ClearingLine) int {
 	return cmp.Or(cmp.Compare(a.A, b.A), cmp.Compare(a.B, b.B), cmp.Compare(a.Month, b.Month))
 }
 
-func isMonthUpTo(month, last policy.Date) bool {
+func isMonthUpTo(month, last date.Date) bool {
 	return month.Valid() && month <= last && month == ledger.FindMonth(month)
 }
 
 // isLineUpTo checks the region codes too: a line feed in one would give two different rounds the same text.
-func isLineUpTo(l ledger.ClearingLine, last policy.Date) bool {
+func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
 	return l.A.Valid() && l.B.Valid() && l.A < l.B && isMonthUpTo(l.Month, last) &&
 		l.Days>>(ledger.FindMonthEnd(l.Month)-l.Month+1) == 0 &&
 		min(l.AToB, l.BToA) >= -money.Max && max(l.AToB, l.BToA) <= money.Max

@@ -10,14 +10,14 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // MakeStatement returns a month's rounds as this region sees them, and what is not cleared or confirmed today. Only
 // with detail does it have days and signatures.
-func (c *Clearer) MakeStatement(ctx context.Context, month policy.Date, detail bool) (*admin.Clearing, error) {
+func (c *Clearer) MakeStatement(ctx context.Context, month date.Date, detail bool) (*admin.Clearing, error) {
 	return readState(ctx, c, func(v ledger.View) (*admin.Clearing, error) {
 		pledge, err := v.Pledge()
 		out := &admin.Clearing{Region: string(c.Self), Month: formatMonth(month), WaitsFor: string(pledge.Organizer)}

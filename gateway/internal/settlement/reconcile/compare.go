@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -69,7 +69,7 @@ func Describe(
 }
 
 func splitRange(
-	v ledger.View, hash federation.Hash, peer federation.Region, day policy.Date, within string,
+	v ledger.View, hash federation.Hash, peer federation.Region, day date.Date, within string,
 ) ([]ledger.RangeDigest, error) {
 	digests := make([]ledger.RangeDigest, parts)
 	if len(within) >= ledger.SummedLength {
@@ -89,7 +89,7 @@ func splitRange(
 }
 
 type comparison struct {
-	day         policy.Date
+	day         date.Date
 	here, there Side
 	split, list []string // ranges that differ; split is a stack, so that it stays short
 	suspects    map[string]bool
@@ -97,12 +97,12 @@ type comparison struct {
 }
 
 // Compare returns the differences of a day by their ids, at most FoundMax.
-func Compare(ctx context.Context, day policy.Date, here, there Side) ([]ledger.DayDifference, error) {
+func Compare(ctx context.Context, day date.Date, here, there Side) ([]ledger.DayDifference, error) {
 	return (&comparison{day: day, here: here, there: there}).findDifferences(ctx)
 }
 
 // CompareAll is Compare that reads every movement, and so also finds differences whose hashes cancel out.
-func CompareAll(ctx context.Context, day policy.Date, here, there Side) ([]ledger.DayDifference, error) {
+func CompareAll(ctx context.Context, day date.Date, here, there Side) ([]ledger.DayDifference, error) {
 	return (&comparison{day: day, here: here, there: there, all: true}).findDifferences(ctx)
 }
 

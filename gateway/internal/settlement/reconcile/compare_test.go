@@ -12,9 +12,9 @@ import (
 	"gongji/consensus"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/reconcile"
@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	home, origin             = "110000", "310000"
-	day          policy.Date = 740_000
-	planted                  = 1000
+	home, origin           = "110000", "310000"
+	day          date.Date = 740_000
+	planted                = 1000
 )
 
 var hash = emm.New().Sum

@@ -12,8 +12,8 @@ import (
 
 	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -23,7 +23,7 @@ const entriesMax = 32 << 20
 // Entries hands a day's entries to take, page by page.
 type Entries func(take func([]adapters.Movement) error) error
 
-func (r *Reconciler) fetchEntries(ctx context.Context, day policy.Date) Entries {
+func (r *Reconciler) fetchEntries(ctx context.Context, day date.Date) Entries {
 	return func(take func([]adapters.Movement) error) error {
 		for cursor := ""; ; {
 			page, next, err := r.Core.Entries(ctx, day.Start(), cursor)
@@ -41,7 +41,7 @@ func (r *Reconciler) fetchEntries(ctx context.Context, day policy.Date) Entries 
 type coreComparison struct {
 	*Reconciler
 
-	day   policy.Date
+	day   date.Date
 	seed  maphash.Seed
 	seen  []uint64 // hashes of the core's references
 	found map[string]ledger.DayDifference
@@ -49,7 +49,7 @@ type coreComparison struct {
 
 // CompareCore compares a day with a file's entries, or without one with the adapter's. It stores the differences and
 // returns them, at most FoundMax. Forgotten holds become alarms.
-func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entries) ([]ledger.DayDifference, error) {
+func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entries) ([]ledger.DayDifference, error) {
 	if r.Core == nil {
 		return nil, ErrNoCore
 	}
@@ -77,7 +77,7 @@ func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entr
 	if err != nil {
 		return nil, err
 	}
-	if file == nil && day >= policy.Day(r.Now())-1 { // the list is not that of a day, so older days do not repeat it
+	if file == nil && day >= date.Of(r.Now())-1 { // the list is not that of a day, so older days do not repeat it
 		r.compareOpenHolds(ctx)
 	}
 	found := slices.SortedFunc(maps.Values(c.found), func(a, b ledger.DayDifference) int {
@@ -87,7 +87,7 @@ func (r *Reconciler) CompareCore(ctx context.Context, day policy.Date, file Entr
 }
 
 // readEntry reports false for what moves no money, or is not the gateway's.
-func readEntry(e *adapters.Movement, day policy.Date) (ledger.PairMovement, bool) {
+func readEntry(e *adapters.Movement, day date.Date) (ledger.PairMovement, bool) {
 	m := ledger.PairMovement{ID: e.Ref, Day: day, Of: day}
 	ours := m.Origin().Valid() && m.IsValid(m.Origin(), m.Origin())
 	if m.Amount = money.Amount(e.Amount); m.IsRefund() != (e.Kind == adapters.KindRefund) {
@@ -143,8 +143,8 @@ func (c *coreComparison) checkLog(v ledger.View, origin federation.Region, withi
 // excuseCut drops the differences of movements that the core has made once, but on the other side of a midnight.
 func (c *coreComparison) excuseCut(ctx context.Context) error {
 	beside := map[string]money.Amount{}
-	for _, day := range []policy.Date{c.day - 1, c.day + 1} {
-		if len(c.found) == 0 || day > policy.Day(c.Now()) {
+	for _, day := range []date.Date{c.day - 1, c.day + 1} {
+		if len(c.found) == 0 || day > date.Of(c.Now()) {
 			break
 		}
 		if err := c.fetchEntries(ctx, day)(func(page []adapters.Movement) error {

@@ -15,7 +15,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -65,12 +65,12 @@ func (r *Reconciler) NamePeer(peer federation.Region) string {
 
 // IsDone reports whether a day is closed. A core system signs nothing: there it is enough that the whole day agreed.
 func (r *Reconciler) IsDone(d *ledger.PairDay) bool {
-	return d.Closed != nil || d.Peer == r.Self && d.Differences == 0 && policy.Day(d.Compared) > d.Day
+	return d.Closed != nil || d.Peer == r.Self && d.Differences == 0 && date.Of(d.Compared) > d.Day
 }
 
 // IsOverdue reports whether a day with movements or differences is not done by noon of the next one.
 func (r *Reconciler) IsOverdue(d *ledger.PairDay) bool {
-	return !r.IsDone(d) && (d.Moved || d.Differences > 0) && d.Day < policy.Day(r.Now().Add(-12*time.Hour))
+	return !r.IsDone(d) && (d.Moved || d.Differences > 0) && d.Day < date.Of(r.Now().Add(-12*time.Hour))
 }
 
 // Run closes days and counts the overdue ones by peer whenever this node leads, until ctx ends.
@@ -101,7 +101,7 @@ func (r *Reconciler) Run(ctx context.Context, overdue *prometheus.GaugeVec) erro
 	})
 }
 
-func (r *Reconciler) listDays(peer federation.Region, last policy.Date) ([]ledger.PairDay, error) {
+func (r *Reconciler) listDays(peer federation.Region, last date.Date) ([]ledger.PairDay, error) {
 	return leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]ledger.PairDay, error) {
 		return v.PairDays(peer, last.AddDays(-DaysMax), last)
 	})
@@ -111,7 +111,7 @@ func (r *Reconciler) listDays(peer federation.Region, last policy.Date) ([]ledge
 func (r *Reconciler) countOverdue(ctx context.Context, gauge *prometheus.GaugeVec) {
 	peers, _ := r.ListAllPeers() // what fails here is tried again in a minute
 	for _, peer := range peers {
-		days, err := r.listDays(peer, policy.Day(r.Now()))
+		days, err := r.listDays(peer, date.Of(r.Now()))
 		if err != nil {
 			continue
 		}
@@ -138,12 +138,12 @@ func (r *Reconciler) raiseDispute(ctx context.Context, d *ledger.PairDay) {
 // closePastDays goes from the first day that is known to yesterday. Empty days are closed too: only the peer's
 // signature says that it has nothing either.
 func (r *Reconciler) closePastDays(ctx context.Context, peer federation.Region) {
-	last := policy.Day(r.Now().Add(-closeEvery)) - 1
+	last := date.Of(r.Now().Add(-closeEvery)) - 1
 	days, err := r.listDays(peer, last)
-	first, skip := last, map[policy.Date]bool{}
+	first, skip := last, map[date.Date]bool{}
 	for _, d := range days {
 		// A core system has to give all its entries for a comparison, so only operators repeat one.
-		first, skip[d.Day] = min(first, d.Day), d.Closed != nil || peer == r.Self && policy.Day(d.Compared) > d.Day
+		first, skip[d.Day] = min(first, d.Day), d.Closed != nil || peer == r.Self && date.Of(d.Compared) > d.Day
 	}
 	for day := last; day >= first && (err == nil || errors.Is(err, ErrChanged) || errors.Is(err, ErrDigest)); day-- {
 		switch {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -27,14 +27,14 @@ func mustFollow(region federation.Region, own, other ledger.MovementSide) bool {
 		areAdjacent(own.Movement.Day, other.Movement.Day) && areAdjacent(own.Movement.Of, other.Movement.Of)
 }
 
-func areAdjacent(a, b policy.Date) bool { return max(a-b, b-a) <= 1 }
+func areAdjacent(a, b date.Date) bool { return max(a-b, b-a) <= 1 }
 
 // canHaveHappenedOn reports whether this region's own record of a movement allows a day. The record does not change
 // when the movement is moved, so a peer cannot push a debt away one day at a time.
-func canHaveHappenedOn(s ledger.MovementTimes, day policy.Date) bool {
-	within := day >= policy.Day(s.From.Add(-cutOffSlack)) && day <= policy.Day(s.Ended.Add(cutOffSlack))
-	return !s.Ended.IsZero() && areAdjacent(day, policy.Day(s.Ended)) &&
-		(within || !s.Repeated.IsZero() && day == policy.Day(s.Repeated))
+func canHaveHappenedOn(s ledger.MovementTimes, day date.Date) bool {
+	within := day >= date.Of(s.From.Add(-cutOffSlack)) && day <= date.Of(s.Ended.Add(cutOffSlack))
+	return !s.Ended.IsZero() && areAdjacent(day, date.Of(s.Ended)) &&
+		(within || !s.Repeated.IsZero() && day == date.Of(s.Repeated))
 }
 
 // mustRepeat reports whether the other side still waits for the end of a movement.

@@ -15,7 +15,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -156,7 +156,7 @@ func (p *pair) answerQuery(ctx context.Context, query []byte) (*ledger.DayTell, 
 
 // CompareDay compares a day with a peer, heals what it can, stores the differences that are left and returns them.
 func (r *Reconciler) CompareDay(
-	ctx context.Context, peer federation.Region, day policy.Date,
+	ctx context.Context, peer federation.Region, day date.Date,
 ) ([]ledger.DayDifference, error) {
 	ctx, cancel := context.WithTimeout(ctx, runMax)
 	defer cancel()
@@ -179,7 +179,7 @@ func (r *Reconciler) CompareDay(
 
 // keepReport spares the log a list of differences that it has already.
 func (r *Reconciler) keepReport(
-	ctx context.Context, peer federation.Region, day policy.Date, found []ledger.DayDifference,
+	ctx context.Context, peer federation.Region, day date.Date, found []ledger.DayDifference,
 ) error {
 	next := &ledger.ReportDay{Peer: peer, Day: day, Found: len(found), Differences: found[:min(len(found), keptMax)]}
 	if peer == r.Self || next.Found == 0 { // the time says whether the whole day was compared

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -33,7 +33,7 @@ type Chains struct {
 
 type pairDay struct {
 	peer federation.Region
-	day  policy.Date
+	day  date.Date
 }
 
 func (c *Chains) load(key pairDay) ledger.DayChain {
@@ -58,7 +58,7 @@ func (c *Chains) store(key pairDay, chain ledger.DayChain) {
 func (r *Reconciler) signsChains() bool { return r.Ledger.InForce().Format >= ledger.FormatAlarms }
 
 // extendChain hashes the next page of a day. It returns ErrHashing while pages are left.
-func (p *pair) extendChain(ctx context.Context, day policy.Date) (ledger.DayChain, error) {
+func (p *pair) extendChain(ctx context.Context, day date.Date) (ledger.DayChain, error) {
 	key := pairDay{p.peer, day}
 	chain := p.Chains.load(key)
 	err := p.readState(ctx, func(v ledger.View) error {
@@ -76,7 +76,7 @@ func (p *pair) extendChain(ctx context.Context, day policy.Date) (ledger.DayChai
 }
 
 // compareChains has both regions hash a day. It reports whether the peer signs chains, or returns ErrDigest.
-func (p *pair) compareChains(ctx context.Context, day policy.Date) (bool, error) {
+func (p *pair) compareChains(ctx context.Context, day date.Date) (bool, error) {
 	for p.signsChains() && ctx.Err() == nil {
 		began := time.Now()
 		ours, err := p.extendChain(ctx, day)
@@ -103,9 +103,9 @@ func (p *pair) compareChains(ctx context.Context, day policy.Date) (bool, error)
 
 // CloseDay compares a day that is over, and closes it in both regions unless it returns differences.
 func (r *Reconciler) CloseDay(
-	ctx context.Context, peer federation.Region, day policy.Date,
+	ctx context.Context, peer federation.Region, day date.Date,
 ) ([]ledger.DayDifference, error) {
-	if day >= policy.Day(r.Now()) {
+	if day >= date.Of(r.Now()) {
 		return nil, ErrNotOver
 	}
 	if found, err := r.CompareDay(ctx, peer, day); err != nil || len(found) > 0 {
@@ -133,7 +133,7 @@ func (r *Reconciler) CloseDay(
 }
 
 // findHidden compares every movement of a day whose sums agree and whose chains do not.
-func (p *pair) findHidden(ctx context.Context, day policy.Date) ([]ledger.DayDifference, error) {
+func (p *pair) findHidden(ctx context.Context, day date.Date) ([]ledger.DayDifference, error) {
 	found, err := CompareAll(ctx, day, p.askHere, p.askThere)
 	if err != nil || len(found) == 0 {
 		return nil, cmp.Or(err, error(ErrDigest))
@@ -142,7 +142,7 @@ func (p *pair) findHidden(ctx context.Context, day policy.Date) ([]ledger.DayDif
 }
 
 // answerChain gives no chain before this region's upgrade is complete, like a region of release 0.2.0.
-func (p *pair) answerChain(ctx context.Context, day policy.Date) (*ledger.DayTell, error) {
+func (p *pair) answerChain(ctx context.Context, day date.Date) (*ledger.DayTell, error) {
 	if !p.signsChains() {
 		return new(ledger.DayTell), nil
 	}
@@ -150,7 +150,7 @@ func (p *pair) answerChain(ctx context.Context, day policy.Date) (*ledger.DayTel
 	return &ledger.DayTell{Chain: chain.Digest[:]}, err
 }
 
-func (p *pair) answerClose(ctx context.Context, day policy.Date, theirs *ledger.ClosedDay) (*ledger.DayTell, error) {
+func (p *pair) answerClose(ctx context.Context, day date.Date, theirs *ledger.ClosedDay) (*ledger.DayTell, error) {
 	closing, err := p.signDay(ctx, day, len(theirs.Chain) > 0 && p.signsChains())
 	if err != nil {
 		return nil, err
@@ -163,8 +163,8 @@ func (p *pair) answerClose(ctx context.Context, day policy.Date, theirs *ledger.
 }
 
 // signDay signs the day as this region has it: never what a peer hands in.
-func (p *pair) signDay(ctx context.Context, day policy.Date, chained bool) (*ledger.CloseDay, error) {
-	if !day.Valid() || day >= policy.Day(p.Now()) {
+func (p *pair) signDay(ctx context.Context, day date.Date, chained bool) (*ledger.CloseDay, error) {
+	if !day.Valid() || day >= date.Of(p.Now()) {
 		return nil, ErrNotOver
 	}
 	c := &ledger.CloseDay{Closed: ledger.ClosedDay{A: min(p.Self, p.peer), B: max(p.Self, p.peer), Day: day}}

@@ -28,7 +28,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"
@@ -368,7 +368,7 @@ func TestHistoryIsLost(t *testing.T) {
 		w.expectAfter(2, "bj NoLeader history", "bj LinkStopped history", "bj InputRefused traffic",
 			"sh PeerUnreachable silent")
 		w.bj.stop()
-		w.bj.cfg.FreshStart = policy.Day(time.Now()).String()
+		w.bj.cfg.FreshStart = date.Of(time.Now()).String()
 		w.start()
 		w.expectAfter(1, "bj LinkStopped stopped", "bj LinkStopped history", "bj InputRefused traffic")
 	})

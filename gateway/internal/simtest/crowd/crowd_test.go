@@ -16,6 +16,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/membus"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -252,11 +253,11 @@ func (c *crowd) checkPayment(at federation.Region, id string) {
 }
 
 // codeOf is the code with which the gateway refused a request.
-func codeOf(err error) policy.Code {
+func codeOf(err error) code.Code {
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e.Code
 	}
-	return policy.CodeOf(err)
+	return code.Of(err)
 }
 
 // platform is one platform. Each act names the refusals that it may get; any other error fails the test.
@@ -318,7 +319,7 @@ func (p *platform) createPayments(ctx context.Context) {
 	for i, k := range keys {
 		both.Go(func() {
 			got, _, err := p.at.Service.CreatePayment(ctx, regiontest.RequestKey(k), f)
-			p.expectCodes(err, policy.CodeAmountExceedsSelfBorne, policy.CodeRegionUnreachable, policy.CodeTimeout)
+			p.expectCodes(err, code.AmountExceedsSelfBorne, code.RegionUnreachable, code.Timeout)
 			ids[i] = got.PaymentID
 		})
 	}
@@ -337,7 +338,7 @@ func (p *platform) createPayments(ctx context.Context) {
 }
 
 // expectCodes fails the test for an error that has none of these codes.
-func (p *platform) expectCodes(err error, codes ...policy.Code) {
+func (p *platform) expectCodes(err error, codes ...code.Code) {
 	if err == nil {
 		return
 	}
@@ -363,16 +364,16 @@ func (p *platform) confirmPayment(ctx context.Context) {
 		amount = &a
 	}
 	_, _, err := p.at.Service.Confirm(ctx, regiontest.RequestKey(p.nextRequestID()), id, amount, 5*time.Second)
-	p.expectCodes(err, policy.CodeInvalidAmount, policy.CodeWrongState, policy.CodeExpired)
+	p.expectCodes(err, code.InvalidAmount, code.WrongState, code.Expired)
 }
 
 func (p *platform) cancelPayment(ctx context.Context) {
 	_, _, err := p.at.Service.Cancel(ctx, regiontest.RequestKey(p.nextRequestID()), p.pickPayment())
-	p.expectCodes(err, policy.CodeWrongState, policy.CodeExpired)
+	p.expectCodes(err, code.WrongState, code.Expired)
 }
 
 func (p *platform) refundPayment(ctx context.Context) {
 	f, amount := client.RefundRequest{Reason: "returned"}, money.Amount(1+p.rng.IntN(200_00))
 	_, _, err := p.at.Service.CreateRefund(ctx, regiontest.RequestKey(p.nextRequestID()), p.pickPayment(), f, amount)
-	p.expectCodes(err, policy.CodeWrongState, policy.CodeRefundExceedsCaptured)
+	p.expectCodes(err, code.WrongState, code.RefundExceedsCaptured)
 }

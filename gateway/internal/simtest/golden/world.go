@@ -18,6 +18,7 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	amounts "gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -220,7 +221,7 @@ func (w *world) openAccount(ctx context.Context, p *situationPerson) error {
 	if core := w.cores[r.Code]; core != nil {
 		core.AddPerson(adapters.Person{IDType: p.IDType, Number: p.IDNumber, Name: p.Name}, adapters.Account{
 			Scheme: p.Facts.Scheme, Status: p.Facts.Status, Balance: int64(p.Facts.Balance),
-			Year: policy.Year(w.now()), Opening: int64(p.Facts.Opening),
+			Year: date.YearOf(w.now()), Opening: int64(p.Facts.Opening),
 		})
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	amounts "gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -249,12 +250,12 @@ func (w *world) setRules(words []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	now, err := r.Ledger.InForce().Rules.At(policy.Day(w.now()))
+	now, err := r.Ledger.InForce().Rules.At(date.Of(w.now()))
 	if err != nil {
 		return nil, err
 	}
 	next := now.Normalize()
-	next.EffectiveFrom = policy.Day(w.now())
+	next.EffectiveFrom = date.Of(w.now())
 	if err = w.applyFigures(&next, given); err != nil {
 		return nil, err
 	}
@@ -275,7 +276,7 @@ func (w *world) applyFigures(r *policy.Rules, given [][2]string) error {
 		var err error
 		switch name {
 		case "from":
-			r.EffectiveFrom, err = policy.ParseDate(w.parseDay(value))
+			r.EffectiveFrom, err = date.Parse(w.parseDay(value))
 		case "annual_share":
 			r.AnnualShare, err = amounts.ParseShare(value)
 		case "share":
@@ -311,8 +312,8 @@ func (w *world) applyFigures(r *policy.Rules, given [][2]string) error {
 			}
 			r.ScopePurposes = append(r.ScopePurposes, policy.ScopePurposes{Scope: policy.Scope(purpose), Purposes: open})
 		case "open": // open.310000=2026-12-01
-			var from policy.Date
-			from, err = policy.ParseDate(w.parseDay(value))
+			var from date.Date
+			from, err = date.Parse(w.parseDay(value))
 			r.Pairs = append(r.Pairs, policy.Pair{Region: purpose, From: from})
 		case "consent":
 			r.Consent = policy.Consent(value)

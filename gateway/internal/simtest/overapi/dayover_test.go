@@ -15,12 +15,12 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 )
 
 const firstBill = "/v1/daily-bills/2000-01-01"
 
-func untilMidnight() time.Duration { return time.Until((policy.Day(time.Now()) + 1).Start()) }
+func untilMidnight() time.Duration { return time.Until((date.Of(time.Now()) + 1).Start()) }
 
 // checkDayOver checks what the bill and both lists say about the first day, and returns the bill.
 func (w *world) checkDayOver(want bool) string {

@@ -20,8 +20,9 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -196,7 +197,7 @@ func TestManual(t *testing.T) {
 	withFederation(t, regiontest.Config{}, func(w *world) {
 		w.openAccounts(manualPeople()...)
 		w.allowAddress(shanghai, "https://his.example/gongji")
-		today := policy.Day(time.Now())
+		today := date.Of(time.Now())
 		day := strings.NewReplacer("2026-11-20", today.String(), "2027-11-19", today.AddDays(365).String(),
 			`"year": 2026`, `"year": `+today.String()[:4])
 		list := parseExamples(w.t, day.Replace(page))
@@ -360,7 +361,7 @@ func TestManualIsWhole(t *testing.T) {
 	}
 	for _, path := range []string{manualEnglish, manualChinese} {
 		page := readPage(t, path)
-		for _, code := range policy.Codes() {
+		for _, code := range code.All() {
 			if row := fmt.Sprintf("\n| `%s` | %d |", code, code.Status()); !strings.Contains(page, row) {
 				t.Errorf("%s has no row%s", path, row)
 			}

@@ -9,6 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
@@ -90,11 +92,11 @@ type holdInUse struct {
 	payer, grant, visit string
 }
 
-func parseDate(day string) policy.Date {
+func parseDate(day string) date.Date {
 	if day == "" {
 		return 0
 	}
-	d, err := policy.ParseDate(day)
+	d, err := date.Parse(day)
 	if err != nil {
 		panic(err)
 	}
@@ -110,7 +112,7 @@ func purposesOf(words []string) []policy.Purpose {
 }
 
 func newDomainModel(w *refmodel.World) *domainModel {
-	now, err := time.ParseInLocation("2006-01-02 15:04:05", w.Now, policy.Beijing())
+	now, err := time.ParseInLocation("2006-01-02 15:04:05", w.Now, date.Beijing())
 	if err != nil {
 		panic(err)
 	}
@@ -201,16 +203,16 @@ func (a *domainModel) sortCandidates(p *payment.Payment, r refmodel.Request) {
 			if e, ok := byID[id]; ok {
 				ordered = append(ordered, e)
 			} else {
-				p.Declines = append(p.Declines, payment.Decline{GrantID: id, Code: policy.CodeNotFound})
+				p.Declines = append(p.Declines, payment.Decline{GrantID: id, Code: code.NotFound})
 			}
 		}
 	}
 	for _, e := range ordered {
-		switch e.Disposition(policy.Day(a.now)) {
+		switch e.Disposition(date.Of(a.now)) {
 		case grant.Ask:
 			p.Candidates = append(p.Candidates, payment.Candidate{GrantID: e.ID})
 		case grant.Decline:
-			p.Declines = append(p.Declines, payment.Decline{GrantID: e.ID, Code: policy.CodeGrantNotActive})
+			p.Declines = append(p.Declines, payment.Decline{GrantID: e.ID, Code: code.GrantNotActive})
 		case grant.PassOver:
 		}
 	}
@@ -254,7 +256,7 @@ func (a *domainModel) playPayment(s situation) string {
 
 // decideHold plays a payer's home that is asked for a hold. It returns the amount, the limit that reduced it, and the
 // code of a refusal.
-func (a *domainModel) decideHold(l *payment.Leg, r refmodel.Request) (money.Amount, policy.Code, policy.Code) {
+func (a *domainModel) decideHold(l *payment.Leg, r refmodel.Request) (money.Amount, code.Code, code.Code) {
 	var g *refmodel.Grant
 	var e grant.Entry
 	for i, x := range a.grantEntries() {
@@ -264,7 +266,7 @@ func (a *domainModel) decideHold(l *payment.Leg, r refmodel.Request) (money.Amou
 	}
 	payer := a.world.Persons[g.Payer]
 	rules := a.rules[payer.Region]
-	visited, today := a.rules[r.VisitRegion], policy.Day(a.now)
+	visited, today := a.rules[r.VisitRegion], date.Of(a.now)
 	open := payer.Region == r.VisitRegion || !a.world.Closed[refmodel.PairName(payer.Region, r.VisitRegion)] &&
 		rules.PairOpen(r.VisitRegion, today) && visited.PairOpen(payer.Region, today)
 	use := policy.Use{
@@ -273,16 +275,16 @@ func (a *domainModel) decideHold(l *payment.Leg, r refmodel.Request) (money.Amou
 		Purpose: policy.Purpose(r.Purpose), Rules: rules, Scope: policy.ScopeOf(payer.Region, r.VisitRegion),
 	}
 	err := policy.CheckEligible(use)
-	if want := a.world.MayUse(g, r.VisitRegion, r.Purpose); string(policy.CodeOf(err)) != want {
-		return 0, "", "the home says " + policy.CodeOf(err) + " and not " + policy.Code(want)
+	if want := a.world.MayUse(g, r.VisitRegion, r.Purpose); string(code.Of(err)) != want {
+		return 0, "", "the home says " + code.Of(err) + " and not " + code.Code(want)
 	}
 	if !open { // the origin does not ask there
-		return 0, "", policy.CodeRegionPairClosed
+		return 0, "", code.RegionPairClosed
 	}
 	if err != nil {
-		return 0, "", policy.CodeOf(err)
+		return 0, "", code.Of(err)
 	}
-	year, visit := policy.Year(a.now), r.VisitRegion+"/"+r.Visit
+	year, visit := date.YearOf(a.now), r.VisitRegion+"/"+r.Visit
 	captured := a.sumCounted(func(h *holdInUse) bool { return h.payer == g.Payer && h.State == hold.Captured })
 	d := policy.Decide(policy.LimitFacts{
 		Amount: l.Asked, Balance: money.Amount(payer.Paid) - captured,

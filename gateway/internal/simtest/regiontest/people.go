@@ -8,9 +8,9 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -71,7 +71,7 @@ func (r *Region) GrantRequest(ctx context.Context, payer, beneficiary Person) (c
 		Payer: payer.Person, Beneficiary: beneficiary.Person, Relation: "parent", Channel: "national_app",
 		Consent:   client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2lnbmF0dXJl"},
 		Proofs:    []client.Proof{},
-		ValidFrom: policy.Day(r.clock()).String(),
+		ValidFrom: date.Of(r.clock()).String(),
 	}, nil
 }
 
@@ -102,7 +102,7 @@ func (r *Region) PaymentRequest(beneficiary Person, visit, amount string) client
 			Type: client.CredentialECredential, HolderIDNumber: beneficiary.IDNumber, RemoteUse: &remote,
 		},
 		Institution: client.Institution{Code: "H" + string(r.Code) + "00001", Kind: "hospital"},
-		Purpose:     "outpatient", VisitID: visit, VisitDate: policy.Day(r.clock()).String(),
+		Purpose:     "outpatient", VisitID: visit, VisitDate: date.Of(r.clock()).String(),
 		Bill:   client.Bill{ID: visit, Total: amount, FundPaid: "0.00", SelfBorne: amount, OwnAccountPaid: "0.00"},
 		Amount: amount, AllowPartial: &partial, Confirm: client.ConfirmManual, DecideWithinSeconds: &within,
 	}

@@ -28,6 +28,7 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -404,7 +405,7 @@ func (r *Region) OpenAccounts(ctx context.Context, people ...Person) error {
 			return err
 		}
 		facts := p.Facts
-		facts.Year = policy.Year(r.clock())
+		facts.Year = date.YearOf(r.clock())
 		c.Accounts = append(c.Accounts, ledger.NewAccount{Person: who, Facts: facts})
 	}
 	_, err := r.Put(ctx, c)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -46,7 +48,7 @@ func (r *reader) amount(text, field string) money.Amount {
 	return a
 }
 
-func (r *reader) day(text, field string) policy.Date {
+func (r *reader) day(text, field string) date.Date {
 	d, err := policy.ParseDay(text, field)
 	r.keep(err)
 	return d
@@ -77,7 +79,7 @@ func readOrder(f client.PaymentRequest) (payment.Order, error) {
 	var err error
 	o.Holder, err = person.ParseDocument(f.Beneficiary.IDType, f.Credential.HolderIDNumber)
 	if err != nil {
-		r.keep(policy.Refuse(policy.CodeInvalidIDNumber, "/credential/holder_id_number"))
+		r.keep(code.Refuse(code.InvalidIDNumber, "/credential/holder_id_number"))
 	}
 	return o, r.err
 }
@@ -140,7 +142,7 @@ func (s Service) CreateGrant(
 	for _, p := range f.Proofs {
 		in.Proofs = append(in.Proofs, grant.Proof(p))
 	}
-	g, err := grant.Parse(in, policy.Day(s.Now()))
+	g, err := grant.Parse(in, date.Of(s.Now()))
 	if r.keep(err); r.err != nil {
 		return client.Grant{}, false, r.err
 	}
@@ -158,7 +160,7 @@ func (s Service) PatchGrant(
 		ValidFrom: grant.Change{Set: f.ValidFrom != "", Text: f.ValidFrom}, ValidUntil: change(f.ValidUntil),
 		PerPaymentLimit: change(f.PerPaymentLimit), AnnualLimit: change(f.AnnualLimit),
 		Status: grant.Change{Set: f.Status != "", Text: f.Status},
-	}, policy.Day(s.Now()))
+	}, date.Of(s.Now()))
 	if err != nil {
 		return client.Grant{}, false, err
 	}

@@ -1,4 +1,4 @@
-package policy_test
+package date_test
 
 import (
 	"errors"
@@ -7,13 +7,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/date"
 )
 
 // day reads a date that a test is sure of.
-func day(t testing.TB, s string) policy.Date {
+func day(t testing.TB, s string) date.Date {
 	t.Helper()
-	d, err := policy.ParseDate(s)
+	d, err := date.Parse(s)
 	if err != nil {
 		t.Fatalf("%s: %v", s, err)
 	}
@@ -37,7 +37,7 @@ func TestParseDate(t *testing.T) {
 			t.Errorf("%s prints %s", s, d)
 		}
 		std, err := time.Parse(time.DateOnly, s)
-		if err != nil || d.Year() != std.Year() || policy.Day(std.Add(-8*time.Hour)) != d {
+		if err != nil || d.Year() != std.Year() || date.Of(std.Add(-8*time.Hour)) != d {
 			t.Errorf("%s is not package time's day", s)
 		}
 	}
@@ -45,11 +45,11 @@ func TestParseDate(t *testing.T) {
 		t.Error("days are counted from 0001-01-01")
 	}
 	for _, s := range badDates {
-		if d, err := policy.ParseDate(s); !errors.Is(err, policy.ErrDate) || d != 0 {
+		if d, err := date.Parse(s); !errors.Is(err, date.ErrInvalid) || d != 0 {
 			t.Errorf("ParseDate(%q) = %s, %v", s, d, err)
 		}
 	}
-	var none policy.Date
+	var none date.Date
 	if none.String() != "" || none.Valid() || none.Year() != 0 || none.AddDays(1) != 0 || !none.Start().IsZero() {
 		t.Error("the zero date is no date")
 	}
@@ -74,7 +74,7 @@ func TestNewDate(t *testing.T) {
 		{2026, 1, 32, false},
 		{-1 << 62, 1, 1, false},
 	} {
-		if _, err := policy.NewDate(c.y, c.m, c.d); c.ok != (err == nil) {
+		if _, err := date.New(c.y, c.m, c.d); c.ok != (err == nil) {
 			t.Errorf("NewDate(%d, %d, %d): %v", c.y, c.m, c.d, err)
 		}
 	}
@@ -95,19 +95,19 @@ func TestDayOfInstant(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := policy.Day(at).String(); got != want {
+		if got := date.Of(at).String(); got != want {
 			t.Errorf("Day(%s) = %s, want %s", s, got, want)
 		}
-		if got := policy.Year(at); got != day(t, want).Year() {
+		if got := date.YearOf(at); got != day(t, want).Year() {
 			t.Errorf("Year(%s) = %d", s, got)
 		}
 	}
 	for _, far := range []time.Time{{}, time.Unix(-1<<40, 0), time.Unix(1<<40, 0)} {
-		if d := policy.Day(far); d != 0 && !d.Valid() {
+		if d := date.Of(far); d != 0 && !d.Valid() {
 			t.Errorf("Day(%v) = %d", far, d)
 		}
 	}
-	if got := policy.Day(time.Unix(1<<40, 0)); got != 0 {
+	if got := date.Of(time.Unix(1<<40, 0)); got != 0 {
 		t.Errorf("a day after 9999 is %d", got)
 	}
 }
@@ -115,25 +115,25 @@ func TestDayOfInstant(t *testing.T) {
 func TestDateProperties(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		d := policy.Date(rapid.Int32Range(1, 3_652_059).Draw(t, "day"))
-		if back, err := policy.ParseDate(d.String()); err != nil || back != d {
+		d := date.Date(rapid.Int32Range(1, 3_652_059).Draw(t, "day"))
+		if back, err := date.Parse(d.String()); err != nil || back != d {
 			t.Fatalf("%d prints %s, which reads as %d, %v", d, d, back, err)
 		}
 		start := d.Start()
-		if policy.Day(start) != d || policy.Day(start.Add(-time.Nanosecond)) != d-1 || start.Year() != d.Year() {
+		if date.Of(start) != d || date.Of(start.Add(-time.Nanosecond)) != d-1 || start.Year() != d.Year() {
 			t.Fatalf("%s starts at %s", d, start)
 		}
-		if policy.Day(start.Add(24*time.Hour-1)) != d {
+		if date.Of(start.Add(24*time.Hour-1)) != d {
 			t.Fatalf("%s ends early", d)
 		}
 		n := rapid.IntRange(-4_000_000, 4_000_000).Draw(t, "n")
-		want := start.AddDate(0, 0, n).In(policy.Beijing())
+		want := start.AddDate(0, 0, n).In(date.Beijing())
 		if got := d.AddDays(n); got.Valid() && got.String() != want.Format(time.DateOnly) {
 			t.Fatalf("%s + %d = %s, want %s", d, n, got, want)
 		} else if !got.Valid() && want.Year() >= 1 && want.Year() <= 9999 {
 			t.Fatalf("%s + %d is none, want %s", d, n, want)
 		}
-		var read policy.Date
+		var read date.Date
 		text, err := d.MarshalText()
 		if err != nil || read.UnmarshalText(text) != nil || read != d {
 			t.Fatalf("%s does not come back from %s", d, text)
@@ -146,7 +146,7 @@ func FuzzParseDate(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		d, err := policy.ParseDate(s)
+		d, err := date.Parse(s)
 		std, stdErr := time.Parse(time.DateOnly, s)
 		ok := stdErr == nil && std.Year() > 0
 		if ok != (err == nil) || ok && d.String() != s {

@@ -1,6 +1,5 @@
-package policy
-
-// This file has days of the calendar in Beijing time, which decides everywhere what day and year it is.
+// Package date provides calendar days in Beijing time, which defines the business day and year in every region.
+package date
 
 import (
 	"errors"
@@ -8,8 +7,8 @@ import (
 	"time"
 )
 
-// ErrDate: not a day in the form YYYY-MM-DD.
-var ErrDate = errors.New("policy: not a date YYYY-MM-DD")
+// ErrInvalid: not a day in the form YYYY-MM-DD.
+var ErrInvalid = errors.New("date: not a valid date in the form YYYY-MM-DD")
 
 // Date is a day of the calendar, counted in days so that days compare as numbers and stand
 // compactly in the log: 1 is 0001-01-01. The zero value is no date.
@@ -28,8 +27,8 @@ const (
 // The zone has no name, for which package time keeps one value instead of making one a call.
 func Beijing() *time.Location { return time.FixedZone("", int(beijingOffset/time.Second)) }
 
-// Day is the Beijing day of an instant; no date outside the years 1 to 9999.
-func Day(t time.Time) Date {
+// Of is the Beijing day of an instant; no date outside the years 1 to 9999.
+func Of(t time.Time) Date {
 	seconds := t.Unix() + int64(beijingOffset/time.Second)
 	days := seconds / daySeconds
 	if seconds%daySeconds < 0 {
@@ -41,28 +40,28 @@ func Day(t time.Time) Date {
 	return Date(days + epochDate)
 }
 
-// Year is the Beijing business year of an instant; 0 outside the years 1 to 9999.
-func Year(t time.Time) int { return Day(t).Year() }
+// YearOf is the Beijing business year of an instant; 0 outside the years 1 to 9999.
+func YearOf(t time.Time) int { return Of(t).Year() }
 
-// NewDate makes a day; ErrDate if the calendar has none such within the years 1 to 9999.
-func NewDate(year int, month time.Month, day int) (Date, error) {
+// New makes a day; ErrInvalid if the calendar has none such within the years 1 to 9999.
+func New(year int, month time.Month, day int) (Date, error) {
 	if year < 1 || year > 9999 || month < time.January || month > time.December || day < 1 || day > 31 {
-		return 0, ErrDate
+		return 0, ErrInvalid
 	}
 	t := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 	if t.Day() != day {
-		return 0, ErrDate
+		return 0, ErrInvalid
 	}
 	return Date(t.Unix()/daySeconds + epochDate), nil // a midnight divides exactly, also before 1970
 }
 
-// ParseDate reads exactly YYYY-MM-DD and a day that exists; everything else is ErrDate.
-func ParseDate(s string) (Date, error) {
+// Parse reads exactly YYYY-MM-DD and a day that exists; everything else is ErrInvalid.
+func Parse(s string) (Date, error) {
 	t, err := time.Parse(time.DateOnly, s)
 	if err != nil {
-		return 0, ErrDate
+		return 0, ErrInvalid
 	}
-	return NewDate(t.Date())
+	return New(t.Date())
 }
 
 // midnight is midnight of the day in UTC.
@@ -99,19 +98,20 @@ func (d Date) MonthDay() int {
 // leapYear is any year that has a 29 February.
 const leapYear = 2000
 
-func validMonthDay(md int) bool {
-	_, err := NewDate(leapYear, time.Month(md/100), md%100)
+// ValidMonthDay reports whether md, written as month*100 + day, is a day of a leap year.
+func ValidMonthDay(md int) bool {
+	_, err := New(leapYear, time.Month(md/100), md%100)
 	return err == nil
 }
 
-// ParseMonthDay reads exactly MM-DD: 901 for 09-01. Else ErrDate.
+// ParseMonthDay reads exactly MM-DD: 901 for 09-01. Else ErrInvalid.
 func ParseMonthDay(s string) (int, error) {
-	d, err := ParseDate("2000-" + s)
+	d, err := Parse("2000-" + s)
 	return d.MonthDay(), err
 }
 
-// formatMonthDay writes a valid day of the year as MM-DD.
-func formatMonthDay(md int) string { return fmt.Sprintf("%02d-%02d", md/100, md%100) }
+// FormatMonthDay writes a valid day of the year as MM-DD.
+func FormatMonthDay(md int) string { return fmt.Sprintf("%02d-%02d", md/100, md%100) }
 
 // AddDays is the day n days later (earlier, if negative); no date if that leaves the years 1
 // to 9999, or d is none.
@@ -136,9 +136,9 @@ func (d Date) Start() time.Time {
 // MarshalText is String.
 func (d Date) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText is ParseDate.
+// UnmarshalText is Parse.
 func (d *Date) UnmarshalText(text []byte) error {
-	v, err := ParseDate(string(text))
+	v, err := Parse(string(text))
 	if err != nil {
 		return err
 	}
