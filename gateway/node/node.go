@@ -290,7 +290,7 @@ func (n *Node) openLog() error {
 		StateMachine: n.chooseStateMachine(), NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
 		StandingKeys: ledger.StandingKeys, ResidentKeys: ledger.ResidentKeys(),
 		ExpectsCommands: func() bool { return n.exchange.IsBusy() },
-		FirstCommand:    n.ledger.ChooseFirstCommand, Handler: n.answerRelayed,
+		FirstCommand:    n.ledger.ChooseFirstCommand, Handler: n.handleForwarded,
 		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,

@@ -8,17 +8,6 @@ import (
 	"gongji/gateway/internal/support/telemetry"
 )
 
-// answerRelayed answers what a fellow node hands to its leader: a query about a day, a search, a platform's request.
-func (n *Node) answerRelayed(ctx context.Context, request []byte) []byte {
-	if answer := n.exchange.RelayDay(ctx, request); answer != nil {
-		return answer
-	}
-	if answer := n.admin.AnswerRelay(ctx, request); answer != nil {
-		return answer
-	}
-	return n.api.LogHandler()(ctx, request)
-}
-
 func (n *Node) registerDays() error {
 	set := telemetry.NewMetricSet(n.registry)
 	n.overdueDays = set.GaugeVec("gongji_reconcile_overdue",

@@ -4,19 +4,15 @@ package admin
 // called has checked the operator, and audits the call.
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/leader"
 )
 
-const (
-	// relayMark begins question and answer. No frame of the platforms' API does, so an older leader just refuses it.
-	relayMark    = "operators:"
-	relayTimeout = 20 * time.Second // four rounds of queries, and the search itself
-)
+const relayTimeout = 20 * time.Second // four rounds of queries, and the search itself
 
 // relayCall asks for payments, or without a search for the links.
 type relayCall struct {
@@ -32,18 +28,13 @@ func askLeader[T any](ctx context.Context, s *Server, call relayCall) (T, bool) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 	defer cancel()
-	answer, err := s.Log.Ask(ctx, append([]byte(relayMark), request...))
-	answer, marked := bytes.CutPrefix(answer, []byte(relayMark))
-	ok := err == nil && marked && json.Unmarshal(answer, &out) == nil
+	answer, err := leader.RouteAdmin.Call(ctx, s.Log, request)
+	ok := err == nil && json.Unmarshal(answer, &out) == nil
 	return out, ok
 }
 
-// AnswerRelay answers another node's askLeader. It returns nil for any other request.
+// AnswerRelay handles leader.RouteAdmin, which another node's askLeader calls.
 func (s *Server) AnswerRelay(ctx context.Context, request []byte) []byte {
-	request, marked := bytes.CutPrefix(request, []byte(relayMark))
-	if !marked {
-		return nil
-	}
 	var call relayCall
 	var answer any
 	err := json.Unmarshal(request, &call)
@@ -56,7 +47,7 @@ func (s *Server) AnswerRelay(ctx context.Context, request []byte) []byte {
 	}
 	data, failed := json.Marshal(answer)
 	if err != nil || failed != nil {
-		data = nil // the other node answers from its own state
+		return nil // the other node answers from its own state
 	}
-	return append([]byte(relayMark), data...)
+	return data
 }

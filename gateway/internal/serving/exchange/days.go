@@ -4,18 +4,15 @@ package exchange
 // answers without them and without taking offence.
 
 import (
-	"bytes"
 	"context"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/settlement/reconcile"
 )
-
-// relayedDay begins a query that a node hands to its leader, and the answer. The peer's code follows it in a query.
-const relayedDay = "\x00gongji day\x00"
 
 // Reconciler returns what compares this region's days.
 func (s *Exchange) Reconciler() *reconcile.Reconciler {
@@ -29,15 +26,14 @@ func (s *Exchange) askDay(ctx context.Context, peer federation.Region, ask []byt
 	if !s.maySign(peer) {
 		return nil, nil, errRecovering
 	}
-	request := append([]byte(relayedDay+peer), ask...)
+	request := append([]byte(peer), ask...)
 	var answer []byte
 	var err error
 	if s.isLeader() {
 		answer = s.RelayDay(ctx, request)
-	} else if answer, err = s.Log.Ask(ctx, request); err != nil {
+	} else if answer, err = leader.RouteDay.Call(ctx, s.Log, request); err != nil {
 		return nil, nil, err
 	}
-	answer = bytes.TrimPrefix(answer, []byte(relayedDay))
 	proof, err := federation.DecodeProof(answer)
 	if err != nil {
 		return nil, nil, ErrUnreachable
@@ -46,16 +42,16 @@ func (s *Exchange) askDay(ctx context.Context, peer federation.Region, ask []byt
 	return body.GetLinkTell().GetDay(), answer, err
 }
 
-// RelayDay asks a peer for a fellow node, and returns the proof of its answer; nil for a request of another kind.
+// RelayDay handles leader.RouteDay. The request is a peer's region code followed by a query. RelayDay sends the query to
+// that peer and returns the proof of its response, or nothing if the peer did not respond.
 func (s *Exchange) RelayDay(ctx context.Context, request []byte) []byte {
-	const code = len("110000")
-	rest, ok := bytes.CutPrefix(request, []byte(relayedDay))
-	if !ok || len(rest) < code {
+	const regionLength = len("110000")
+	if len(request) < regionLength {
 		return nil
 	}
-	ask := &wirepb.Body{Kind: &wirepb.Body_LinkAsk{LinkAsk: &wirepb.LinkAsk{Day: rest[code:]}}}
-	a, _ := s.Ask(ctx, federation.Region(rest[:code]), ask, person.Person{}) // no proof says that no answer came
-	return append([]byte(relayedDay), a.Proof...)
+	ask := &wirepb.Body{Kind: &wirepb.Body_LinkAsk{LinkAsk: &wirepb.LinkAsk{Day: request[regionLength:]}}}
+	a, _ := s.Ask(ctx, federation.Region(request[:regionLength]), ask, person.Person{})
+	return a.Proof
 }
 
 func (t *term) answerLink(ctx context.Context, from federation.Region, ask *wirepb.LinkAsk) (*wirepb.LinkTell, error) {
