@@ -1,4 +1,4 @@
-package main
+package recordgen
 
 // This file writes the Walk methods by which a package's records are encoded, from the fields of their structs.
 
@@ -31,8 +31,8 @@ type source struct {
 	foreign  []*types.Named // types of the domain that records have, which know nothing of their encoding
 }
 
-// generate returns the Walk methods of the records in a folder.
-func generate(dir string) ([]byte, error) {
+// Generate returns the Walk methods of the records in a folder.
+func Generate(dir string) ([]byte, error) {
 	s, err := load(dir)
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func load(dir string) (*source, error) {
 	s := &source{handmade: map[string]bool{}, info: &types.Info{Defs: map[*ast.Ident]types.Object{}}}
 	set := token.NewFileSet()
 	for _, name := range names {
-		if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == output {
+		if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == Output {
 			continue
 		}
 		f, failed := parser.ParseFile(set, name, nil, parser.SkipObjectResolution)

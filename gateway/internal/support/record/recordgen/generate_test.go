@@ -1,27 +1,34 @@
-package main
+package recordgen_test
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gongji/gateway/internal/support/record/recordgen"
 )
 
-// TestGeneratedIsCurrent: the Walk methods in the repository are those of today's structs. go generate writes them
-// anew.
+var rewrite = flag.Bool("rewrite", false, "write the generated files before comparing them")
+
+// TestGeneratedIsCurrent: the Walk methods in the repository match the current structs.
 func TestGeneratedIsCurrent(t *testing.T) {
 	t.Parallel()
-	found, err := filepath.Glob("../../../*/*/" + output)
+	found, err := filepath.Glob("../../../*/*/" + recordgen.Output)
 	if err != nil || len(found) == 0 {
 		t.Fatalf("%d generated files: %v", len(found), err)
 	}
 	for _, file := range found {
-		want, err := generate(filepath.Dir(file))
+		want, err := recordgen.Generate(filepath.Dir(file))
+		if err == nil && *rewrite {
+			err = os.WriteFile(file, want, 0o644)
+		}
 		if err != nil {
 			t.Fatal(file, err)
 		}
 		if got, err := os.ReadFile(file); err != nil || string(got) != string(want) {
-			t.Errorf("%s is out of date (%v): go generate ./gateway/...", file, err)
+			t.Errorf("%s is out of date (%v): run go generate ./gateway/internal/support/...", file, err)
 		}
 	}
 }
@@ -42,7 +49,7 @@ func TestRefusals(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := generate(dir); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := recordgen.Generate(dir); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", source, err, want)
 		}
 	}

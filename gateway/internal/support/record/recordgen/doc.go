@@ -1,4 +1,6 @@
-// Command recordgen writes the Walk methods of a package's records, so that a record is its struct and nothing else.
+// Package recordgen writes the Walk methods of a package's records, so that a record is its struct and nothing else.
+// It runs from its own test, so that "go install ./..." does not install it. To give a new package its methods, create
+// an empty walk_gen.go there and run "go generate ./gateway/internal/support/...".
 //
 // A record is a struct in a file named command*.go or record*.go that has no Walk method of its own. Its fields are
 // encoded in the order in which they are declared, so a new field goes to the end of the struct. The tag
@@ -10,27 +12,9 @@
 // The structs of the domain that a record has are encoded in the same way, flat among its fields, unless the package
 // has a function that walks over them: walkHold for hold.Hold. A new field of such a struct would stand in the
 // middle of old records: then the record gets a Walk method by hand, which puts the field at the end.
-package main
+package recordgen
 
-import (
-	"flag"
-	"fmt"
-	"os"
-)
+//go:generate go test . -count=1 -run ^TestGeneratedIsCurrent$ -rewrite
 
-// output is the generated file, in each package that has records.
-const output = "walk_gen.go"
-
-func main() {
-	flag.Parse()
-	for _, dir := range flag.Args() {
-		text, err := generate(dir)
-		if err == nil {
-			err = os.WriteFile(dir+"/"+output, text, 0o644) //nolint:gosec // a source file is for everybody to read
-		}
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "recordgen:", err)
-			os.Exit(1)
-		}
-	}
-}
+// Output is the name of the generated file in each package that has records.
+const Output = "walk_gen.go"
