@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/peoplefile"
 	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // people are the commands about the insured persons of a region with the embedded book.
@@ -131,9 +132,9 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 		}
 	}
 	each(out.Renamed, func(row int) {
-		c.refusals.Add(&spreadsheet.RowError{Row: row, Reason: spreadsheet.Words{
+		c.refusals.Add(&spreadsheet.RowError{Row: row, Reason: bilingual.Text{
 			EN: "the region has this identity number under another name", ZH: "本地区已有该证件号码，但姓名不同",
-		}, Fix: spreadsheet.Words{
+		}, Fix: bilingual.Text{
 			EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
 		}})
 	})

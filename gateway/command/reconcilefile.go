@@ -12,6 +12,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // coreColumns are the only columns that are sent, so that the persons in any others never leave this machine.
@@ -49,8 +50,8 @@ func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 		}
 		ref := row.Cell("ref")
 		if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
-			return ref.Refuse(spreadsheet.Words{EN: "the reference was changed or has a note", ZH: "流水号被改动或带有附注"},
-				spreadsheet.Words{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
+			return ref.Refuse(bilingual.Text{EN: "the reference was changed or has a note", ZH: "流水号被改动或带有附注"},
+				bilingual.Text{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
 		}
 		kind, wrongKind := row.Code("kind")
 		amount, wrongAmount := row.Cell("amount").Amount()

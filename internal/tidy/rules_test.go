@@ -17,14 +17,15 @@ const tested = "package x_test\n\nimport \"testing\"\n\n// TestPlain (R-01, R-02
 func cleanTree() map[string]string {
 	const module = "module gongji\n\nrequire (\n\texample.org/a v1.0.0\n\texample.org/b v1.0.0 // indirect\n)\n"
 	files := map[string]string{
-		".gitignore":                         "/.testnet/\n*.out\n",
-		"go.mod":                             module,
-		"CHANGELOG.md":                       "# Changelog\n\n## Unreleased\n\n- something\n\n## 0.1.0\n",
-		"docs/adr/0006-dependencies.md":      "example.org/a: because.\n",
-		"docs/requirements.md":               "| id | test |\n",
-		"docs/threat-model.md":               "shown by `TestPlain`\n",
-		"docs/compliance.md":                 "shown by `TestPlain`\n",
-		"gateway/main.go":                    "// Command gateway serves.\npackage main\n\nimport _ \"gongji/gateway/node\"\n",
+		".gitignore":                    "/.testnet/\n*.out\n",
+		"go.mod":                        module,
+		"CHANGELOG.md":                  "# Changelog\n\n## Unreleased\n\n- something\n\n## 0.1.0\n",
+		"docs/adr/0006-dependencies.md": "example.org/a: because.\n",
+		"docs/requirements.md":          "| id | test |\n",
+		"docs/threat-model.md":          "shown by `TestPlain`\n",
+		"docs/compliance.md":            "shown by `TestPlain`\n",
+		"gateway/main.go": "// Command gateway serves.\npackage main\n\nimport _ " +
+			"\"gongji/gateway/node\"\n",
 		"gateway/node/node.go":               fileWithImport("node", "gongji/consensus/raftlog"),
 		"gateway/internal/serving/api/x.go":  fileWithImport("api", "gongji/consensus") + "\nvar gauge = float64(1)\n",
 		"gateway/internal/domain/money/x.go": fileWithImport("money", "github.com/shopspring/decimal"),
@@ -99,7 +100,9 @@ func importFaults() []faultCase {
 		{file: "gateway/node/x.go", text: fileWithImport("node", raft)},
 		{file: "consensus/consensustest/x_test.go", text: fileWithImport("consensustest", raft)},
 		{file: "gateway/node/x.go", text: fileWithImport("node", kafka)},
-		{file: "gateway/internal/serving/exchange/x.go", text: fileWithImport("exchange", "github.com/cockroachdb/pebble/v2")},
+		{
+			file: "gateway/internal/serving/exchange/x.go", text: fileWithImport("exchange", "github.com/cockroachdb/pebble/v2"),
+		},
 		{file: "gateway/node/x.go", text: fileWithImport("node", "github.com/twmb/franz-go/pkg/kfake")},
 		{file: "crypto/keyfile/x.go", text: fileWithImport("keyfile", "github.com/tjfoc/gmsm/sm2")},
 		{file: "crypto/cryptotest/x.go", text: fileWithImport("cryptotest", "github.com/emmansun/gmsm/sm2")},
@@ -126,7 +129,10 @@ func importFaults() []faultCase {
 		{rule: "allow-lists", file: "gateway/internal/domain/hold/x.go", text: fileWithImport("hold", "sync")},
 		{rule: "allow-lists", file: "gateway/internal/domain/policy/x.go", text: fileWithImport("policy",
 			"gongji/gateway/internal/fsm/vault")},
-		{rule: "allow-lists", file: "gateway/internal/domain/payment/x.go", text: fileWithImport("payment", "gongji/federation")},
+		{
+			rule: "allow-lists", file: "gateway/internal/domain/payment/x.go", text: fileWithImport("payment",
+				"gongji/federation"),
+		},
 		{rule: "allow-lists", file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "net/http")},
 		{rule: "allow-lists", file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "gongji/crypto")},
 		{rule: "secrets-in-constant-time", file: "crypto/x.go", text: fileWithImport("crypto", "bytes") +

@@ -1,5 +1,5 @@
-// Package auditwriter brings a node's audit events into the region's audit log, and lets the leader sign checkpoints over
-// it.
+// Package auditwriter brings a node's audit events into the region's audit log, and lets the leader sign checkpoints
+// over it.
 //
 // Events are gathered for a second. Equal ones become one line with a count, and the number of different ones is
 // bounded, so that a flood of refusals costs a bounded number of lines and nothing is lost without being counted. A

@@ -11,13 +11,11 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // Subject is the id of what a message is about.
 func Subject(body *wirepb.Body) string { return ledger.MessageSubject(body) }
-
-// sentence is what a message says, without sender and time: "asks to hold 1.00 …".
-type sentence struct{ zh, en string }
 
 func yuan(fen int64) string { return money.Amount(fen).String() }
 
@@ -28,8 +26,8 @@ func proofLine(at time.Time, from, to string, body *wirepb.Body) Line {
 	s := describeMessage(body)
 	return Line{
 		Time: at, Region: from,
-		ZH: fmt.Sprintf("%s 告知 %s：%s（%s 签名）", from, to, s.zh, from),
-		EN: fmt.Sprintf("%s told %s: %s (signed by %s)", from, to, s.en, from),
+		ZH: fmt.Sprintf("%s 告知 %s：%s（%s 签名）", from, to, s.ZH, from),
+		EN: fmt.Sprintf("%s told %s: %s (signed by %s)", from, to, s.EN, from),
 	}
 }
 
@@ -38,8 +36,8 @@ func receiptLine(at time.Time, from, to string, body *wirepb.Body) Line {
 	s := describeMessage(body)
 	return Line{
 		Time: at, Region: to,
-		ZH: fmt.Sprintf("%s 确认收到 %s 的报文：%s（%s 签名的回执）", to, from, s.zh, to),
-		EN: fmt.Sprintf("%s acknowledged what %s had told it: %s (receipt signed by %s)", to, from, s.en, to),
+		ZH: fmt.Sprintf("%s 确认收到 %s 的报文：%s（%s 签名的回执）", to, from, s.ZH, to),
+		EN: fmt.Sprintf("%s acknowledged what %s had told it: %s (receipt signed by %s)", to, from, s.EN, to),
 	}
 }
 
@@ -70,33 +68,35 @@ func missingArchivesLine(b *Bundle) Line {
 // requestLine is the line of a platform's request.
 func requestLine(region string, r *Request, pinned, shown bool) Line {
 	path, _, _ := strings.Cut(r.Target, "?")
-	act := sentence{r.Method + " " + path, r.Method + " " + path}
-	for suffix, s := range map[string]sentence{
-		"/v1/payments": {"发起支付", "to begin this payment"}, "/confirm": {"确认扣款", "to confirm it"},
-		"/cancel": {"取消支付", "to cancel it"}, "/complete": {"补办支付", "to complete it"},
-		"/refunds": {"退款", "to refund"}, "/v1/grants": {"建立共济关系", "to make this grant"},
-		"/accept": {"同意共济关系", "to accept it"}, "/mandates": {"变更代缴授权", "about a premium mandate"},
+	act := bilingual.Text{ZH: r.Method + " " + path, EN: r.Method + " " + path}
+	for suffix, s := range map[string]bilingual.Text{
+		"/v1/payments": {ZH: "发起支付", EN: "to begin this payment"}, "/confirm": {ZH: "确认扣款", EN: "to confirm it"},
+		"/cancel": {ZH: "取消支付", EN: "to cancel it"}, "/complete": {ZH: "补办支付", EN: "to complete it"},
+		"/refunds": {ZH: "退款", EN: "to refund"}, "/v1/grants": {ZH: "建立共济关系", EN: "to make this grant"},
+		"/accept": {ZH: "同意共济关系", EN: "to accept it"}, "/mandates": {ZH: "变更代缴授权", EN: "about a premium mandate"},
 	} {
 		if strings.HasSuffix(path, suffix) {
-			act = sentence{s.zh + "（" + act.zh + "）", s.en + " (" + act.en + ")"}
+			act = bilingual.Text{ZH: s.ZH + "（" + act.ZH + "）", EN: s.EN + " (" + act.EN + ")"}
 		}
 	}
-	key := sentence{
-		fmt.Sprintf("密钥 %s 由 %s 于 %s 登记", r.KeyID, region, r.Registered.Format(time.RFC3339)),
-		fmt.Sprintf("key %s as %s registered it on %s", r.KeyID, region, r.Registered.Format(time.RFC3339)),
+	key := bilingual.Text{
+		ZH: fmt.Sprintf("密钥 %s 由 %s 于 %s 登记", r.KeyID, region, r.Registered.Format(time.RFC3339)),
+		EN: fmt.Sprintf("key %s as %s registered it on %s", r.KeyID, region, r.Registered.Format(time.RFC3339)),
 	}
 	if pinned {
-		key = sentence{"密钥 " + r.KeyID + " 与另行给出者一致", "key " + r.KeyID + ", which is the one given as the platform's"}
+		key = bilingual.Text{
+			ZH: "密钥 " + r.KeyID + " 与另行给出者一致", EN: "key " + r.KeyID + ", which is the one given as the platform's",
+		}
 	}
-	body := sentence{"请求体摘要 " + r.Body, "digest of the body " + r.Body}
+	body := bilingual.Text{ZH: "请求体摘要 " + r.Body, EN: "digest of the body " + r.Body}
 	if shown {
-		body = sentence{"请求体即所出示者", "with the body that was shown"}
+		body = bilingual.Text{ZH: "请求体即所出示者", EN: "with the body that was shown"}
 	}
 	return Line{
 		Time: r.At, Region: region,
-		ZH: fmt.Sprintf("平台 %s 于 %s 请求 %s：%s，%s（平台签名，%s）", r.Platform, r.Time, region, act.zh, body.zh, key.zh),
-		EN: fmt.Sprintf("platform %s asked %s at %s %s, %s (signed by the platform, %s)", r.Platform, region, r.Time, act.en,
-			body.en, key.en),
+		ZH: fmt.Sprintf("平台 %s 于 %s 请求 %s：%s，%s（平台签名，%s）", r.Platform, r.Time, region, act.ZH, body.ZH, key.ZH),
+		EN: fmt.Sprintf("platform %s asked %s at %s %s, %s (signed by the platform, %s)", r.Platform, region, r.Time, act.EN,
+			body.EN, key.EN),
 	}
 }
 
@@ -110,14 +110,15 @@ func MessageKind(body *wirepb.Body) string {
 	return string(field.Name())
 }
 
-func describeMessage(body *wirepb.Body) sentence {
+func describeMessage(body *wirepb.Body) bilingual.Text {
 	switch k := body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
 		m := k.HoldRequest
-		return sentence{
-			fmt.Sprintf("请求为共济支付 %s 冻结 %s 元（冻结号 %s，共济关系 %s，用途 %s，机构 %s，%s 前决定）", m.GetPaymentId(),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("请求为共济支付 %s 冻结 %s 元（冻结号 %s，共济关系 %s，用途 %s，机构 %s，%s 前决定）", m.GetPaymentId(),
 				yuan(m.GetAmount()), m.GetHoldId(), m.GetGrantId(), m.GetPurpose(), m.GetInstitution(), timeText(m.GetDecideBy())),
-			fmt.Sprintf("asks to hold %s for payment %s (hold %s, grant %s, purpose %s, institution %s, to be decided by %s)",
+			EN: fmt.Sprintf("asks to hold %s for payment %s (hold %s, grant %s, purpose %s, institution %s, to be "+
+				"decided by %s)",
 				yuan(m.GetAmount()), m.GetPaymentId(), m.GetHoldId(), m.GetGrantId(), m.GetPurpose(), m.GetInstitution(),
 				timeText(m.GetDecideBy())),
 		}
@@ -125,57 +126,57 @@ func describeMessage(body *wirepb.Body) sentence {
 		return describeHoldAnswer(k.HoldAnswer)
 	case *wirepb.Body_Capture:
 		m := k.Capture
-		return sentence{
-			fmt.Sprintf("决定从冻结 %s 扣款 %s 元（指令 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetActId()),
-			fmt.Sprintf("decides to capture %s of hold %s (act %s)", yuan(m.GetAmount()), m.GetHoldId(), m.GetActId()),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("决定从冻结 %s 扣款 %s 元（指令 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetActId()),
+			EN: fmt.Sprintf("decides to capture %s of hold %s (act %s)", yuan(m.GetAmount()), m.GetHoldId(), m.GetActId()),
 		}
 	case *wirepb.Body_Release:
 		m := k.Release
-		return sentence{
-			fmt.Sprintf("决定解冻 %s（指令 %s）", m.GetHoldId(), m.GetActId()),
-			fmt.Sprintf("decides to release hold %s (act %s)", m.GetHoldId(), m.GetActId()),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("决定解冻 %s（指令 %s）", m.GetHoldId(), m.GetActId()),
+			EN: fmt.Sprintf("decides to release hold %s (act %s)", m.GetHoldId(), m.GetActId()),
 		}
 	case *wirepb.Body_Outcome:
 		m := k.Outcome
-		return sentence{
-			fmt.Sprintf("冻结 %s 的结果为 %s，实扣 %s 元", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
-			fmt.Sprintf("hold %s has ended %s, %s taken", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("冻结 %s 的结果为 %s，实扣 %s 元", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
+			EN: fmt.Sprintf("hold %s has ended %s, %s taken", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
 		}
 	case *wirepb.Body_Enquiry:
-		return sentence{
-			"询问冻结 " + k.Enquiry.GetHoldId() + " 的决定", "asks what was decided about hold " + k.Enquiry.GetHoldId(),
+		return bilingual.Text{
+			ZH: "询问冻结 " + k.Enquiry.GetHoldId() + " 的决定", EN: "asks what was decided about hold " + k.Enquiry.GetHoldId(),
 		}
 	case *wirepb.Body_EnquiryAnswer:
 		m := k.EnquiryAnswer
 		if m.GetUnknown() {
-			return sentence{"不知道冻结 " + m.GetHoldId(), "knows nothing of hold " + m.GetHoldId()}
+			return bilingual.Text{ZH: "不知道冻结 " + m.GetHoldId(), EN: "knows nothing of hold " + m.GetHoldId()}
 		}
-		return sentence{"冻结 " + m.GetHoldId() + " 尚未决定", "has not decided about hold " + m.GetHoldId() + " yet"}
+		return bilingual.Text{ZH: "冻结 " + m.GetHoldId() + " 尚未决定", EN: "has not decided about hold " + m.GetHoldId() + " yet"}
 	case *wirepb.Body_Ticket:
 		return describeTicket(k.Ticket)
 	}
 	return describeOther(body)
 }
 
-func describeHoldAnswer(m *wirepb.HoldAnswer) sentence {
+func describeHoldAnswer(m *wirepb.HoldAnswer) bilingual.Text {
 	if m.GetCode() != "" {
-		return sentence{
-			fmt.Sprintf("拒绝冻结 %s，原因 %s", m.GetHoldId(), m.GetCode()),
-			fmt.Sprintf("declines hold %s: %s", m.GetHoldId(), m.GetCode()),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("拒绝冻结 %s，原因 %s", m.GetHoldId(), m.GetCode()),
+			EN: fmt.Sprintf("declines hold %s: %s", m.GetHoldId(), m.GetCode()),
 		}
 	}
-	s := sentence{
-		fmt.Sprintf("已为 %s 冻结 %s 元（共济人 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetPayer()),
-		fmt.Sprintf("holds %s under %s (payer %s)", yuan(m.GetAmount()), m.GetHoldId(), m.GetPayer()),
+	s := bilingual.Text{
+		ZH: fmt.Sprintf("已为 %s 冻结 %s 元（共济人 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetPayer()),
+		EN: fmt.Sprintf("holds %s under %s (payer %s)", yuan(m.GetAmount()), m.GetHoldId(), m.GetPayer()),
 	}
 	if m.GetLimitedBy() != "" {
-		s.zh += "，受限于 " + m.GetLimitedBy()
-		s.en += ", limited by " + m.GetLimitedBy()
+		s.ZH += "，受限于 " + m.GetLimitedBy()
+		s.EN += ", limited by " + m.GetLimitedBy()
 	}
 	return s
 }
 
-func describeTicket(m *wirepb.Ticket) sentence {
+func describeTicket(m *wirepb.Ticket) bilingual.Text {
 	zh := fmt.Sprintf("参保地核验了使用人身份与凭证，许可 %s 就共济支付 %s 最多申请 %s 元，%s 前有效，可用共济关系：",
 		m.GetVisitRegion(), m.GetPaymentId(), yuan(m.GetAmount()), timeText(m.GetExpires()))
 	en := fmt.Sprintf("the beneficiary's home has seen person and credential and lets %s ask for up to %s for payment %s "+
@@ -184,42 +185,43 @@ func describeTicket(m *wirepb.Ticket) sentence {
 	for _, o := range m.GetOffers() {
 		offers.WriteString(" " + o.GetGrantId() + "@" + o.GetRegion())
 	}
-	return sentence{zh + offers.String(), en + offers.String()}
+	return bilingual.Text{ZH: zh + offers.String(), EN: en + offers.String()}
 }
 
-func describeOther(body *wirepb.Body) sentence {
+func describeOther(body *wirepb.Body) bilingual.Text {
 	switch k := body.GetKind().(type) {
 	case *wirepb.Body_Refund:
 		m := k.Refund
-		return sentence{
-			fmt.Sprintf("请求将冻结 %s 已扣款中的 %s 元退回（退款 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetRefundId()),
-			fmt.Sprintf("asks to give back %s of what hold %s took (refund %s)", yuan(m.GetAmount()), m.GetHoldId(),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("请求将冻结 %s 已扣款中的 %s 元退回（退款 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetRefundId()),
+			EN: fmt.Sprintf("asks to give back %s of what hold %s took (refund %s)", yuan(m.GetAmount()), m.GetHoldId(),
 				m.GetRefundId()),
 		}
 	case *wirepb.Body_RefundAnswer:
 		m := k.RefundAnswer
-		s := sentence{
-			fmt.Sprintf("退款 %s（冻结 %s）的状态为 %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
-			fmt.Sprintf("refund %s of hold %s is %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
+		s := bilingual.Text{
+			ZH: fmt.Sprintf("退款 %s（冻结 %s）的状态为 %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
+			EN: fmt.Sprintf("refund %s of hold %s is %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
 		}
 		if m.GetCode() != "" {
-			s.zh += "，原因 " + m.GetCode()
-			s.en += ": " + m.GetCode()
+			s.ZH += "，原因 " + m.GetCode()
+			s.EN += ": " + m.GetCode()
 		}
 		return s
 	case *wirepb.Body_GrantNotice:
 		m := k.GrantNotice
-		return sentence{
-			fmt.Sprintf("共济关系 %s（%s，经 %s 渠道）现为 %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(), m.GetStatus()),
-			fmt.Sprintf("grant %s (%s, made through %s) is %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(), m.GetStatus()),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("共济关系 %s（%s，经 %s 渠道）现为 %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(), m.GetStatus()),
+			EN: fmt.Sprintf("grant %s (%s, made through %s) is %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(),
+				m.GetStatus()),
 		}
 	case *wirepb.Body_MandateResult:
 		m := k.MandateResult
-		return sentence{
-			fmt.Sprintf("代缴授权 %s 的 %d 年度结果为 %s，%s 元", m.GetMandateId(), m.GetYear(), m.GetStatus(), yuan(m.GetAmount())),
-			fmt.Sprintf("the premium of %d under mandate %s is %s, %s", m.GetYear(), m.GetMandateId(), m.GetStatus(),
+		return bilingual.Text{
+			ZH: fmt.Sprintf("代缴授权 %s 的 %d 年度结果为 %s，%s 元", m.GetMandateId(), m.GetYear(), m.GetStatus(), yuan(m.GetAmount())),
+			EN: fmt.Sprintf("the premium of %d under mandate %s is %s, %s", m.GetYear(), m.GetMandateId(), m.GetStatus(),
 				yuan(m.GetAmount())),
 		}
 	}
-	return sentence{MessageKind(body) + " " + Subject(body), MessageKind(body) + " about " + Subject(body)}
+	return bilingual.Text{ZH: MessageKind(body) + " " + Subject(body), EN: MessageKind(body) + " about " + Subject(body)}
 }

@@ -2,8 +2,6 @@ package payment
 
 import "gongji/gateway/internal/domain/money"
 
-//go:generate go run ../../support/record/recordgen .
-
 // Bill is one bill of an institution.
 type Bill struct {
 	ID        string

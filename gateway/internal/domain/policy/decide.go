@@ -65,7 +65,8 @@ type Decision struct {
 // LimitCodes are the limits in the order of Decision.Limits.
 func LimitCodes() [LimitCount]code.Code {
 	return [LimitCount]code.Code{
-		code.BalanceInsufficient, code.AnnualQuota, code.RetainedFloor, code.VisitLimit, code.PaymentLimit, code.GrantAnnualLimit,
+		code.BalanceInsufficient, code.AnnualQuota, code.RetainedFloor, code.VisitLimit, code.PaymentLimit,
+		code.GrantAnnualLimit,
 	}
 }
 

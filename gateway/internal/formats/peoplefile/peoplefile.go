@@ -9,6 +9,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // columns are those of the list, with the headings that offices give them.
@@ -88,7 +89,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 				digest := sha256.Sum256([]byte(p.IDType + "/" + p.IDNumber))
 				key := [16]byte(digest[:16])
 				if first := seen[key]; first > 0 {
-					r.RefuseCell("id_number", spreadsheet.Words{
+					r.RefuseCell("id_number", bilingual.Text{
 						EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的证件号码重复", first),
 					})
 				} else {
@@ -150,9 +151,9 @@ func (r *reader) readBalances(p *config.Person) {
 	if p.Scheme == "390" {
 		for _, c := range []spreadsheet.Cell{balance, opening} {
 			if a, err := c.Amount(); !c.Omitted() && (err != nil || a != 0) {
-				r.Keep(c.Refuse(spreadsheet.Words{
+				r.Keep(c.Refuse(bilingual.Text{
 					EN: "residents' insurance has no personal account, and here is a balance", ZH: "居民医保没有个人账户，此处却有余额",
-				}, spreadsheet.Words{EN: "check the scheme, or leave it empty", ZH: "请核对险种，或留空"}))
+				}, bilingual.Text{EN: "check the scheme, or leave it empty", ZH: "请核对险种，或留空"}))
 			}
 		}
 		p.Balance, p.YearOpening = "0.00", "0.00"

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // exactDigits is how many digits of a number a spreadsheet keeps.
@@ -86,7 +87,7 @@ func cleanText(text string) (string, bool) {
 }
 
 // Refuse makes the RowError of this cell.
-func (c Cell) Refuse(reason, fix Words) *RowError {
+func (c Cell) Refuse(reason, fix bilingual.Text) *RowError {
 	return &RowError{Row: c.Row, Column: c.Column, Heading: c.Heading, Found: c.valueKind(), Reason: reason, Fix: fix}
 }
 
@@ -129,39 +130,40 @@ func endsInRoundedZeros(s string) bool {
 }
 
 // valueKind says what kind of value the cell has, without quoting more than its length.
-func (c Cell) valueKind() Words {
+func (c Cell) valueKind() bilingual.Text {
 	count := strconv.Itoa(utf8.RuneCountInString(c.Text))
 	switch {
 	case c.raw.is(flagNoResult):
-		return Words{"a formula", "公式"}
+		return bilingual.Text{EN: "a formula", ZH: "公式"}
 	case c.Text == "":
-		return Words{"nothing", "空"}
+		return bilingual.Text{EN: "nothing", ZH: "空"}
 	case c.isError():
-		return Words{"an error of the spreadsheet", "表格公式错误"}
+		return bilingual.Text{EN: "an error of the spreadsheet", ZH: "表格公式错误"}
 	case c.raw.isDate():
-		return Words{"a date", "日期"}
+		return bilingual.Text{EN: "a date", ZH: "日期"}
 	case c.isNumber():
-		return Words{"a number like 1.10101E+17", "形如1.10101E+17的数字"}
+		return bilingual.Text{EN: "a number like 1.10101E+17", ZH: "形如1.10101E+17的数字"}
 	case isDigits(c.Text):
-		return Words{count + " digits", count + "位数字"}
+		return bilingual.Text{EN: count + " digits", ZH: count + "位数字"}
 	}
-	return Words{count + " characters", count + "个字符"}
+	return bilingual.Text{EN: count + " characters", ZH: count + "个字符"}
 }
 
 // checkReadable rejects a cell whose value is lost or too long, whatever is expected there.
 func (c Cell) checkReadable() error {
 	switch {
 	case c.raw.is(flagNoResult):
-		return c.Refuse(Words{"the formula has no stored result", "公式没有保存计算结果"},
-			Words{"open the file in a spreadsheet, recalculate and save it", "请用表格软件打开文件，重新计算后保存"})
+		return c.Refuse(bilingual.Text{EN: "the formula has no stored result", ZH: "公式没有保存计算结果"},
+			bilingual.Text{EN: "open the file in a spreadsheet, recalculate and save it", ZH: "请用表格软件打开文件，重新计算后保存"})
 	case c.isError():
-		return c.Refuse(Words{"a formula gives no value", "公式没有结果"},
-			Words{"fix it, or paste the values", "请修正公式，或粘贴为数值"})
+		return c.Refuse(bilingual.Text{EN: "a formula gives no value", ZH: "公式没有结果"},
+			bilingual.Text{EN: "fix it, or paste the values", ZH: "请修正公式，或粘贴为数值"})
 	case strings.ContainsRune(c.Text, utf8.RuneError):
-		return c.Refuse(Words{"a character was lost when the file was saved", "保存文件时有字符丢失"},
-			Words{"save it as .xlsx, or as CSV in UTF-8", "请另存为.xlsx或“CSV UTF-8”"})
+		return c.Refuse(bilingual.Text{EN: "a character was lost when the file was saved", ZH: "保存文件时有字符丢失"},
+			bilingual.Text{EN: "save it as .xlsx, or as CSV in UTF-8", ZH: "请另存为.xlsx或“CSV UTF-8”"})
 	case len(c.Text) > CellMax && utf8.RuneCountInString(c.Text) > CellMax:
-		return c.Refuse(Words{"the cell is too long", "单元格内容过长"}, Words{"shorten it", "请缩短内容"})
+		return c.Refuse(bilingual.Text{EN: "the cell is too long", ZH: "单元格内容过长"},
+			bilingual.Text{EN: "shorten it", ZH: "请缩短内容"})
 	}
 	return nil
 }
@@ -189,7 +191,8 @@ func (c Cell) shown() (string, error) {
 	switch {
 	case c.column.use.Kind == Remarks:
 	case c.raw.isDate():
-		return text, c.Refuse(Words{"the spreadsheet has turned the value into a date", "表格软件已把该值变成日期"}, fixDigits())
+		return text, c.Refuse(bilingual.Text{EN: "the spreadsheet has turned the value into a date", ZH: "表格软件已把该值变成日期"},
+			fixDigits())
 	case s.changesValue(), c.raw.is(flagNumber) && !s.general && !isDigits(text):
 		return text, c.shownOtherwise()
 	}
@@ -205,22 +208,24 @@ func dateText(serial decimal.Decimal, otherwise string) string {
 	return day.Format("2006-01-02")
 }
 
-func fixDigits() Words {
-	return Words{"format the column as text and take the values from the source again", "请把该列设为“文本”格式，并从原始数据重新导入"}
+func fixDigits() bilingual.Text {
+	return bilingual.Text{
+		EN: "format the column as text and take the values from the source again", ZH: "请把该列设为“文本”格式，并从原始数据重新导入",
+	}
 }
 
 func (c Cell) lostDigits() error {
-	return c.Refuse(Words{
-		"a spreadsheet took the number for an amount (E notation or 15 digits), and its last digits are lost",
-		"表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失",
+	return c.Refuse(bilingual.Text{
+		EN: "a spreadsheet took the number for an amount (E notation or 15 digits), and its last digits are lost",
+		ZH: "表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失",
 	}, fixDigits())
 }
 
 func (c Cell) shownOtherwise() error {
-	return c.Refuse(Words{
-		"the cell's number format shows another value, unit or currency than the cell stores",
-		"单元格的数字格式使显示的数值、单位或币种与实际存储的不同",
-	}, Words{"set the format to General and check the value", "请把格式设为“常规”并核对数值"})
+	return c.Refuse(bilingual.Text{
+		EN: "the cell's number format shows another value, unit or currency than the cell stores",
+		ZH: "单元格的数字格式使显示的数值、单位或币种与实际存储的不同",
+	}, bilingual.Text{EN: "set the format to General and check the value", ZH: "请把格式设为“常规”并核对数值"})
 }
 
 // placeholders are what programs and people write for a missing value.
@@ -233,13 +238,17 @@ func (c Cell) checkIdentifier() error {
 	case c.isNumber():
 		return c.lostDigits()
 	case slices.Contains(placeholders, strings.ToLower(c.Text)):
-		return c.Refuse(Words{"this is a placeholder for a missing number", "这是表示缺失的占位文字，不是号码"},
-			Words{"write the number, or leave the cell empty", "请填写号码，或留空"})
+		return c.Refuse(bilingual.Text{EN: "this is a placeholder for a missing number", ZH: "这是表示缺失的占位文字，不是号码"},
+			bilingual.Text{EN: "write the number, or leave the cell empty", ZH: "请填写号码，或留空"})
 	case !isDigits(c.Text) && isVoidMark(fold(c.Text), false):
-		return c.Refuse(voidReason(), Words{"delete the row, or the mark", "请删除本行，或删去该标记"})
+		return c.Refuse(voidReason(), bilingual.Text{EN: "delete the row, or the mark", ZH: "请删除本行，或删去该标记"})
 	case !c.raw.is(flagText) && strings.ContainsAny(c.Text, "/.,年月JFMASOND") && reformatted.MatchString(c.Text):
-		return c.Refuse(Words{"a spreadsheet has turned the number into a date or an amount", "表格软件已把号码变成日期或金额的形式"},
-			Words{fixDigits().EN + "; if it is right, put an apostrophe (') before it", fixDigits().ZH + "；如无误，请在前面加半角单引号（'）"})
+		return c.Refuse(bilingual.Text{
+			EN: "a spreadsheet has turned the number into a date or an amount", ZH: "表格软件已把号码变成日期或金额的形式",
+		},
+			bilingual.Text{
+				EN: fixDigits().EN + "; if it is right, put an apostrophe (') before it", ZH: fixDigits().ZH + "；如无误，请在前面加半角单引号（'）",
+			})
 	case len(c.Text) <= exactDigits || !isDigits(c.Text):
 	case !endsInRoundedZeros(c.Text):
 		c.column.hasExact = true
@@ -254,8 +263,8 @@ func (c Cell) checkIdentifier() error {
 func (c Cell) Amount() (money.Amount, error) {
 	a, err := c.signedAmount()
 	if a < 0 {
-		return 0, c.Refuse(Words{"the amount is below zero", "金额小于零"},
-			Words{"check the row, and write the amount without a sign or brackets", "请核对本行，金额不带负号或括号"})
+		return 0, c.Refuse(bilingual.Text{EN: "the amount is below zero", ZH: "金额小于零"},
+			bilingual.Text{EN: "check the row, and write the amount without a sign or brackets", ZH: "请核对本行，金额不带负号或括号"})
 	}
 	return a, err
 }
@@ -270,21 +279,27 @@ func (c Cell) signedAmount() (money.Amount, error) {
 	a, err := money.ParseOfficeUnit(text, shift)
 	switch literal := s.before + s.after; {
 	case c.Empty():
-		return 0, c.Refuse(Words{"an amount is missing", "缺少金额"}, Words{"write 0.00 for nothing", "没有金额请填0.00"})
+		return 0, c.Refuse(bilingual.Text{EN: "an amount is missing", ZH: "缺少金额"},
+			bilingual.Text{EN: "write 0.00 for nothing", ZH: "没有金额请填0.00"})
 	case c.raw.isDate():
-		return 0, c.Refuse(Words{"the cell has a date, not an amount", "单元格中是日期，不是金额"},
-			Words{"set the format to General and enter the amount again", "请把格式设为“常规”并重新输入金额"})
+		return 0, c.Refuse(bilingual.Text{EN: "the cell has a date, not an amount", ZH: "单元格中是日期，不是金额"},
+			bilingual.Text{EN: "set the format to General and enter the amount again", ZH: "请把格式设为“常规”并重新输入金额"})
 	case s.changesValue(), literal != "" && !c.isOwnUnit(literal, shift):
 		return 0, c.shownOtherwise()
 	case !c.raw.is(flagNumber) && c.isNumber() && !hasPlaces(text, 2+shift):
-		return 0, c.Refuse(Words{"the amount is in E notation, so digits may be lost", "金额是科学计数法，末尾数字可能已丢失"},
-			Words{"take it from the source again, and write it as 4084.00", "请从原始数据重新取得，并写成4084.00"})
+		return 0, c.Refuse(bilingual.Text{EN: "the amount is in E notation, so digits may be lost", ZH: "金额是科学计数法，末尾数字可能已丢失"},
+			bilingual.Text{EN: "take it from the source again, and write it as 4084.00", ZH: "请从原始数据重新取得，并写成4084.00"})
 	case err != nil && shift != 0:
-		return 0, c.Refuse(Words{"this is not a plain number of whole fen in the heading's unit", "按表头的单位，这不是精确到分的纯数字"},
-			Words{"check the amount and the unit", "请核对金额和单位"})
+		return 0, c.Refuse(bilingual.Text{
+			EN: "this is not a plain number of whole fen in the heading's unit", ZH: "按表头的单位，这不是精确到分的纯数字",
+		},
+			bilingual.Text{EN: "check the amount and the unit", ZH: "请核对金额和单位"})
 	case err != nil:
-		return 0, c.Refuse(Words{"this is no amount in yuan with at most two places", "不是最多两位小数的金额（元）"},
-			Words{"write it as 4084.00; if a formula gives more places, use ROUND(…, 2)", "请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)"})
+		return 0, c.Refuse(bilingual.Text{EN: "this is no amount in yuan with at most two places", ZH: "不是最多两位小数的金额（元）"},
+			bilingual.Text{
+				EN: "write it as 4084.00; if a formula gives more places, use ROUND(…, 2)",
+				ZH: "请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)",
+			})
 	case !s.general && !decimal.New(a.Fen(), int32(s.places())-2-shift).IsInteger():
 		return 0, c.shownOtherwise()
 	}

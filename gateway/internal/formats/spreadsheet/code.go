@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // Code is one value of a dictionary and the words that stand for it.
@@ -106,9 +108,9 @@ func (r Row) Code(name string) (string, error) {
 		}
 	}
 	all, cell := strings.Join(listed, ", "), r.Cell(name)
-	reason := Words{"this is none of the accepted values", "不是可用的取值"}
+	reason := bilingual.Text{EN: "this is none of the accepted values", ZH: "不是可用的取值"}
 	if _, brackets := splitBrackets(fold(cell.Text)); len(brackets) > 0 {
-		reason = Words{"the text in brackets may change the meaning of the value", "括号中的文字可能改变该值的含义"}
+		reason = bilingual.Text{EN: "the text in brackets may change the meaning of the value", ZH: "括号中的文字可能改变该值的含义"}
 	}
-	return "", cell.Refuse(reason, Words{"write one of: " + all, "可填：" + all})
+	return "", cell.Refuse(reason, bilingual.Text{EN: "write one of: " + all, ZH: "可填：" + all})
 }

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // readRow is a row that was read ahead, or the error in its place.
@@ -94,8 +96,8 @@ func (t *Table) readTitle(title, header []readRow) {
 		switch {
 		case r.hasRecord():
 			t.report(&RowError{
-				Row: r.number, Reason: Words{"a row of the list is above the header", "表头上方有数据行"},
-				Fix: Words{"move it below the header, or delete it", "请移到表头下方，或删除"},
+				Row: r.number, Reason: bilingual.Text{EN: "a row of the list is above the header", ZH: "表头上方有数据行"},
+				Fix: bilingual.Text{EN: "move it below the header, or delete it", ZH: "请移到表头下方，或删除"},
 			})
 		case !t.readTotal(r.rawRow):
 			t.known[r.join()] = true
@@ -119,8 +121,8 @@ func (t *Table) checkGroupHeadings(title rawRow) {
 		word := normalize(title.cell(u.at).text)
 		if u.Kind == Amounts && otherPeriod.MatchString(word) && !strings.Contains(t.layout.columns[u.at].heading, word) {
 			t.report(t.layout.columns[u.at].rowError(title.number,
-				Words{"the text above the heading may change the meaning of the column", "表头上方的文字可能改变该列的含义"},
-				Words{"write the whole heading in one cell", "请把完整的表头写在一个单元格中"}))
+				bilingual.Text{EN: "the text above the heading may change the meaning of the column", ZH: "表头上方的文字可能改变该列的含义"},
+				bilingual.Text{EN: "write the whole heading in one cell", ZH: "请把完整的表头写在一个单元格中"}))
 		}
 	}
 }

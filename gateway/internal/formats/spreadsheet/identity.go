@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // oldNumber is the number of a first-generation identity card: region, YYMMDD, and three digits.
@@ -25,7 +26,7 @@ var oldNumber = regexp.MustCompile(`^[1-8][0-9]{7}(0[1-9]|1[0-2])[0-3][0-9]{4}$`
 // last digits a spreadsheet has lost is named as such.
 func (c Cell) IDNumber(idType string) (person.Number, error) {
 	if c.Empty() {
-		return person.Number{}, c.Refuse(Words{"the identity number is missing", "缺少证件号码"}, Words{})
+		return person.Number{}, c.Refuse(bilingual.Text{EN: "the identity number is missing", ZH: "缺少证件号码"}, bilingual.Text{})
 	}
 	text := c.documentNumber()
 	idType = cmp.Or(idType, person.IDTypeResident)
@@ -36,18 +37,18 @@ func (c Cell) IDNumber(idType string) (person.Number, error) {
 	case c.isNumber(), endsInRoundedZeros(text):
 		return n, c.lostDigits()
 	case idType == person.IDTypeResident && oldNumber.MatchString(text):
-		return n, c.Refuse(Words{"this is an old 15-digit identity number", "这是旧的15位身份证号码"},
-			Words{"use the 18-character number on the person's current card", "请改用现行身份证上的18位号码"})
+		return n, c.Refuse(bilingual.Text{EN: "this is an old 15-digit identity number", ZH: "这是旧的15位身份证号码"},
+			bilingual.Text{EN: "use the 18-character number on the person's current card", ZH: "请改用现行身份证上的18位号码"})
 	}
 	if idType != person.IDTypeResident {
-		return n, c.Refuse(Words{"the number has not the form of this kind of document", "号码与该证件类型的格式不符"},
-			Words{"check the number and the kind of document", "请核对证件号码和证件类型"})
+		return n, c.Refuse(bilingual.Text{EN: "the number has not the form of this kind of document", ZH: "号码与该证件类型的格式不符"},
+			bilingual.Text{EN: "check the number and the kind of document", ZH: "请核对证件号码和证件类型"})
 	}
-	return n, c.Refuse(Words{
-		"this is not a valid identity number: its length, date of birth or last character is wrong",
-		"证件号码不正确：长度、出生日期或末位校验码有误",
-	}, Words{
-		"another document, as a permit or a passport, needs its kind in a column of its own", "通行证、护照等其他证件须另设“证件类型”列",
+	return n, c.Refuse(bilingual.Text{
+		EN: "this is not a valid identity number: its length, date of birth or last character is wrong",
+		ZH: "证件号码不正确：长度、出生日期或末位校验码有误",
+	}, bilingual.Text{
+		EN: "another document, as a permit or a passport, needs its kind in a column of its own", ZH: "通行证、护照等其他证件须另设“证件类型”列",
 	})
 }
 
@@ -115,8 +116,11 @@ func (r Row) Document() (string, person.Number, error) {
 		}
 	}
 	return "", person.Number{}, number.Refuse(
-		Words{"the number does not decide between Hong Kong (H or 81) and Macao (M or 82)", "无法根据号码区分香港（H或81开头）和澳门（M或82开头）"},
-		Words{"check the number, and write 04 or 05 as the kind of document", "请核对号码，并将证件类型填为04或05"})
+		bilingual.Text{
+			EN: "the number does not decide between Hong Kong (H or 81) and Macao (M or 82)",
+			ZH: "无法根据号码区分香港（H或81开头）和澳门（M或82开头）",
+		},
+		bilingual.Text{EN: "check the number, and write 04 or 05 as the kind of document", ZH: "请核对号码，并将证件类型填为04或05"})
 }
 
 // PersonName reads the name of a person, and rejects one that is damaged, masked or annotated. Errors: a *RowError.
@@ -126,14 +130,20 @@ func (c Cell) PersonName() (person.Name, error) {
 	case err != nil:
 		return n, err
 	case strings.ContainsAny(name, openBrackets+closeBrackets+"（）［］｛｝"), containsAny(name, voidWords):
-		return person.Name{}, c.Refuse(Words{"the name has a note in it", "姓名中带有括号或附注"},
-			Words{"write only the name, or delete the row if it does not count", "请只填写姓名；如本行不应处理，请删除"})
+		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name has a note in it", ZH: "姓名中带有括号或附注"},
+			bilingual.Text{EN: "write only the name, or delete the row if it does not count", ZH: "请只填写姓名；如本行不应处理，请删除"})
 	case strings.ContainsFunc(name, unicode.IsDigit), maskedName.MatchString(fold(name)):
-		return person.Name{}, c.Refuse(Words{"the name has a digit, or a mask such as X or 某", "姓名中含有数字，或X、某等遮盖字符"},
-			Words{"write the name as it is on the document", "请按证件填写姓名"})
+		return person.Name{}, c.Refuse(bilingual.Text{
+			EN: "the name has a digit, or a mask such as X or 某", ZH: "姓名中含有数字，或X、某等遮盖字符",
+		},
+			bilingual.Text{EN: "write the name as it is on the document", ZH: "请按证件填写姓名"})
 	case isDamagedName(name):
-		return person.Name{}, c.Refuse(Words{"characters of the name are lost, garbled or masked", "姓名中有字符丢失、乱码或被遮盖"},
-			Words{"take the name from the source again, and save as .xlsx or CSV UTF-8", "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”"})
+		return person.Name{}, c.Refuse(bilingual.Text{
+			EN: "characters of the name are lost, garbled or masked", ZH: "姓名中有字符丢失、乱码或被遮盖",
+		},
+			bilingual.Text{
+				EN: "take the name from the source again, and save as .xlsx or CSV UTF-8", ZH: "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”",
+			})
 	}
 	return n, nil
 }
@@ -190,13 +200,13 @@ func isUTF8AsGBK(name string) bool {
 // StoredName reads a name that may have been stored with damage, so that a rename can correct it. Errors: a *RowError.
 func (c Cell) StoredName() (person.Name, error) {
 	if c.Empty() {
-		return person.Name{}, c.Refuse(Words{"the name is missing", "缺少姓名"}, Words{})
+		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name is missing", ZH: "缺少姓名"}, bilingual.Text{})
 	}
 	n, err := person.ParseName(c.Text)
 	if err != nil {
-		return n, c.Refuse(Words{
-			"this is no name: it has more than 50 characters, or some that cannot be shown", "姓名超过50个字符，或含有无法显示的字符",
-		}, Words{})
+		return n, c.Refuse(bilingual.Text{
+			EN: "this is no name: it has more than 50 characters, or some that cannot be shown", ZH: "姓名超过50个字符，或含有无法显示的字符",
+		}, bilingual.Text{})
 	}
 	return n, nil
 }

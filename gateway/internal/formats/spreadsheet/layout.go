@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // usedColumn is a column of the caller and its place in the file.
@@ -253,10 +255,12 @@ func (l *layout) check(row int, ignore []string) error {
 		c := &l.columns[u.at]
 		switch {
 		case c.doubtful:
-			return c.headingError(row, Words{"the text in brackets may change the meaning of the column", "表头括号中的文字可能改变该列的含义"},
-				Words{
-					"remove it if the column is " + u.Name + ", or else rename the column",
-					"如该列确为“" + u.Headings[0] + "”请删去括号，否则请改用其他表头",
+			return c.headingError(row, bilingual.Text{
+				EN: "the text in brackets may change the meaning of the column", ZH: "表头括号中的文字可能改变该列的含义",
+			},
+				bilingual.Text{
+					EN: "remove it if the column is " + u.Name + ", or else rename the column",
+					ZH: "如该列确为“" + u.Headings[0] + "”请删去括号，否则请改用其他表头",
 				})
 		case u.again >= 0:
 			a, b := c.letters, columnLetters(u.again)
@@ -265,8 +269,10 @@ func (l *layout) check(row int, ignore []string) error {
 					"or move a second list below the first", a, b, u.Name),
 				fmt.Sprintf("%s列和%s列都是“%s”：请删除或改名不用的一列；如为并排的两份名单，请上下排列", a, b, printable(c.heading)))
 		case u.Kind == Amounts && c.unit == "" && slices.ContainsFunc(l.columns, hasOtherUnit):
-			return c.headingError(row, Words{"another amount is not in yuan, and this one has no unit", "另一金额列的单位不是元，而本列未注明单位"},
-				Words{"write the unit in this heading too, as in （元） or （分）", "请在本列表头也注明单位，如（元）或（分）"})
+			return c.headingError(row, bilingual.Text{
+				EN: "another amount is not in yuan, and this one has no unit", ZH: "另一金额列的单位不是元，而本列未注明单位",
+			},
+				bilingual.Text{EN: "write the unit in this heading too, as in （元） or （分）", ZH: "请在本列表头也注明单位，如（元）或（分）"})
 		}
 	}
 	for _, name := range ignore {
@@ -280,11 +286,11 @@ func (l *layout) check(row int, ignore []string) error {
 
 func hasOtherUnit(c column) bool { return c.use != nil && unitShifts[c.unit] != 0 }
 
-func (c *column) rowError(row int, reason, fix Words) *RowError {
+func (c *column) rowError(row int, reason, fix bilingual.Text) *RowError {
 	return &RowError{Row: row, Column: c.letters, Heading: c.heading, Reason: reason, Fix: fix}
 }
 
-func (c *column) headingError(row int, reason, fix Words) error {
+func (c *column) headingError(row int, reason, fix bilingual.Text) error {
 	return fmt.Errorf("%w: %s", ErrFile, c.rowError(row, reason, fix).Error())
 }
 

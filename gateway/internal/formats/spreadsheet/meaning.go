@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // columnRole is what the heading of an unused column says about its values.
@@ -91,8 +93,8 @@ func direction(text string) int {
 	return 0
 }
 
-func voidReason() Words {
-	return Words{"the row is marked as void or as not final", "本行被标记为作废或未生效"}
+func voidReason() bilingual.Text {
+	return bilingual.Text{EN: "the row is marked as void or as not final", ZH: "本行被标记为作废或未生效"}
 }
 
 // checkOtherCells checks the remarks of a row and its cells in columns that are not used.
@@ -159,10 +161,10 @@ func (l *layout) hideNames(raw rawRow, text string) string {
 }
 
 // compareRival returns a reason if a second column of amounts disagrees with the one that is used.
-func (r Row) compareRival(c Cell) Words {
+func (r Row) compareRival(c Cell) bilingual.Text {
 	u := c.column.rivalOf
 	if u == nil {
-		return Words{}
+		return bilingual.Text{}
 	}
 	own, wrong := r.Cell(u.Name).signedAmount()
 	other, err := c.totalAmount()
@@ -173,9 +175,11 @@ func (r Row) compareRival(c Cell) Words {
 	case wrong != nil, err == nil && other == own:
 	case err != nil && strings.ContainsFunc(c.Text, unicode.IsDigit), other != 0, c.column.isFinal:
 		used := r.layout.columns[u.at].letters
-		return Words{"this amount differs from the one in column " + used + ", which is used", "该金额与实际采用的" + used + "列金额不一致"}
+		return bilingual.Text{
+			EN: "this amount differs from the one in column " + used + ", which is used", ZH: "该金额与实际采用的" + used + "列金额不一致",
+		}
 	}
-	return Words{}
+	return bilingual.Text{}
 }
 
 // hasCodesOf reports whether the row has the same codes as the row with these cells.
@@ -188,33 +192,35 @@ func (r Row) hasCodesOf(cells []Cell) bool {
 	return true
 }
 
-func (c *column) fixMeaning() Words {
+func (c *column) fixMeaning() bilingual.Text {
 	if c.use != nil {
-		return Words{"correct or delete the row, or reword the remark", "请更正或删除本行，或修改该文字"}
+		return bilingual.Text{EN: "correct or delete the row, or reword the remark", ZH: "请更正或删除本行，或修改该文字"}
 	}
-	return Words{
-		"correct or delete the row; if the column does not affect the rows, add --ignore-column " + c.letters,
-		"请更正或删除本行；如该列不影响处理，请加 --ignore-column " + c.letters,
+	return bilingual.Text{
+		EN: "correct or delete the row; if the column does not affect the rows, add --ignore-column " + c.letters,
+		ZH: "请更正或删除本行；如该列不影响处理，请加 --ignore-column " + c.letters,
 	}
 }
 
 // judgeCell returns how a cell that is not used changes the meaning of its row, or nothing.
-func (r Row) judgeCell(c Cell) Words {
+func (r Row) judgeCell(c Cell) bilingual.Text {
 	if c.Heading == "" && recordKey.MatchString(c.Text) {
-		return Words{"a second list seems to be beside the first", "名单旁边似乎还有另一份名单"}
+		return bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"}
 	}
 	role := c.column.role
 	free := role == roleOther || role == roleRemark
 	if role == roleEarlier || free && !strings.ContainsFunc(c.Text, unicode.IsLetter) {
-		return Words{}
+		return bilingual.Text{}
 	}
 	if !free && c.Lost() {
-		return Words{"the formula has no stored result, and the column may change the meaning", "公式没有结果，而该列可能改变本行的含义"}
+		return bilingual.Text{
+			EN: "the formula has no stored result, and the column may change the meaning", ZH: "公式没有结果，而该列可能改变本行的含义",
+		}
 	}
 	return r.judgeText(role, fold(c.Text))
 }
 
-func (r Row) judgeText(role columnRole, text string) Words {
+func (r Row) judgeText(role columnRole, text string) bilingual.Text {
 	word := normalize(text)
 	if word == "" && !isDash(text) {
 		word = text // a tick or another sign
@@ -222,24 +228,26 @@ func (r Row) judgeText(role columnRole, text string) Words {
 	agrees, reverses, conflict := r.compareCodes(word, role)
 	switch {
 	case conflict != nil:
-		return Words{"this contradicts the row's " + conflict.Name, "与本行的“" + conflict.Headings[0] + "”不一致"}
+		return bilingual.Text{EN: "this contradicts the row's " + conflict.Name, ZH: "与本行的“" + conflict.Headings[0] + "”不一致"}
 	case role == roleState && agrees:
-		return Words{}
+		return bilingual.Text{}
 	case role != roleVoidFlag && isVoidMark(text, reverses):
 		return voidReason()
 	case voids(role, word, reverses):
-		return Words{"this does not confirm the row, which may be void or outdated", "该值未确认本行有效，本行可能已作废或已过时"}
+		return bilingual.Text{EN: "this does not confirm the row, which may be void or outdated", ZH: "该值未确认本行有效，本行可能已作废或已过时"}
 	case !reverses && outflow.MatchString(text) && r.sign() >= 0:
-		return Words{"this says that money has left the account or is taken back", "此处表示资金已转出或被扣回"}
+		return bilingual.Text{EN: "this says that money has left the account or is taken back", ZH: "此处表示资金已转出或被扣回"}
 	case role == roleState && !saysCount.MatchString(word),
 		role == roleResult && !saysCount.MatchString(strings.TrimLeft(word, "0")):
-		return Words{"this status is not known to mean that the row counts", "无法确定该状态是否表示本行有效"}
+		return bilingual.Text{EN: "this status is not known to mean that the row counts", ZH: "无法确定该状态是否表示本行有效"}
 	case r.contradictsSign(role, text, word):
-		return Words{"this direction is unknown or contradicts the row's kind", "该收支方向无法识别，或与本行的业务类型不一致"}
+		return bilingual.Text{EN: "this direction is unknown or contradicts the row's kind", ZH: "该收支方向无法识别，或与本行的业务类型不一致"}
 	case r.contradictsUnit(role, text, word):
-		return Words{"this gives another unit or currency than the heading of the amount", "此处的单位或币种与金额列的表头不一致"}
+		return bilingual.Text{
+			EN: "this gives another unit or currency than the heading of the amount", ZH: "此处的单位或币种与金额列的表头不一致",
+		}
 	}
-	return Words{}
+	return bilingual.Text{}
 }
 
 // outflow is a clause that ends with money leaving the account.

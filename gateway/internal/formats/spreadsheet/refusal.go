@@ -6,19 +6,18 @@ package spreadsheet
 import (
 	"errors"
 	"fmt"
-)
 
-// Words is a text in both languages.
-type Words struct{ EN, ZH string }
+	"gongji/gateway/internal/support/bilingual"
+)
 
 // RowError is one thing that cannot be taken. It never quotes what stood there.
 type RowError struct {
-	Row     int    // as the spreadsheet shows it
-	Column  string // its letters; "" for the whole row
-	Heading string // above the column
-	Found   Words  // what kind of value stood there
-	Reason  Words
-	Fix     Words // "" where the reason says it
+	Row     int            // as the spreadsheet shows it
+	Column  string         // its letters; "" for the whole row
+	Heading string         // above the column
+	Found   bilingual.Text // what kind of value stood there
+	Reason  bilingual.Text
+	Fix     bilingual.Text // "" where the reason says it
 }
 
 // Error is one line in English and Chinese.
@@ -89,4 +88,6 @@ func (r *RowReader) Keep(err error) {
 }
 
 // RefuseCell refuses what stands in a column.
-func (r *RowReader) RefuseCell(column string, why Words) { r.Keep(r.Cell(column).Refuse(why, Words{})) }
+func (r *RowReader) RefuseCell(column string, why bilingual.Text) {
+	r.Keep(r.Cell(column).Refuse(why, bilingual.Text{}))
+}

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // rawRow is a row as the file stores it, from column A on.
@@ -186,12 +188,14 @@ func (t *Table) checkComment(raw rawRow, isRecord bool) error {
 	t.about.Comments.Add(raw.number)
 	reason, fix := t.judgeNote(raw.comment)
 	if reason.EN == "" && isRecord && isVoidMark(fold(raw.comment), false) {
-		reason, fix = voidReason(), Words{"delete the row, or the comment", "请删除本行，或删除批注"}
+		reason, fix = voidReason(), bilingual.Text{EN: "delete the row, or the comment", ZH: "请删除本行，或删除批注"}
 	}
 	if reason.EN == "" {
 		return nil
 	}
-	return &RowError{Row: raw.number, Found: Words{"a comment on a cell", "单元格批注"}, Reason: reason, Fix: fix}
+	return &RowError{
+		Row: raw.number, Found: bilingual.Text{EN: "a comment on a cell", ZH: "单元格批注"}, Reason: reason, Fix: fix,
+	}
 }
 
 // makeRow returns the row with all its cells, even if there is an error.
@@ -224,11 +228,13 @@ func (t *Table) isForeign(r Row) bool { return t.options.Foreign != nil && t.opt
 func (c Cell) readAs(kind ColumnKind) (string, error) {
 	switch {
 	case c.raw.is(flagStruck) && !c.Empty():
-		return c.Text, c.Refuse(Words{"the cell is struck through", "单元格带有删除线"},
-			Words{"delete the row or the struck text, or remove the line", "请删除本行或被划掉的文字，或取消删除线"})
+		return c.Text, c.Refuse(bilingual.Text{EN: "the cell is struck through", ZH: "单元格带有删除线"},
+			bilingual.Text{EN: "delete the row or the struck text, or remove the line", ZH: "请删除本行或被划掉的文字，或取消删除线"})
 	case c.raw.is(flagCovered) && kind != Remarks, c.raw.is(flagRepeated) && kind == Amounts && !c.Empty():
-		return c.Text, c.Refuse(Words{"the cell is merged, so it has no value of its own", "该单元格已与其他单元格合并，没有自己的值"},
-			Words{"unmerge the cells and fill in each one", "请取消合并，并逐格填写"})
+		return c.Text, c.Refuse(bilingual.Text{
+			EN: "the cell is merged, so it has no value of its own", ZH: "该单元格已与其他单元格合并，没有自己的值",
+		},
+			bilingual.Text{EN: "unmerge the cells and fill in each one", ZH: "请取消合并，并逐格填写"})
 	}
 	if err := c.checkReadable(); err != nil || kind == Amounts {
 		return c.Text, err
@@ -244,22 +250,28 @@ func (c Cell) readAs(kind ColumnKind) (string, error) {
 func (l *layout) checkShape(raw rawRow) error {
 	if raw.hidden {
 		return &RowError{
-			Row: raw.number, Reason: Words{"the row is hidden or filtered out", "本行已被隐藏或筛选掉"},
-			Fix: Words{"show all rows, and delete those that do not count", "请取消隐藏和筛选，并删除不应处理的行"},
+			Row: raw.number, Reason: bilingual.Text{EN: "the row is hidden or filtered out", ZH: "本行已被隐藏或筛选掉"},
+			Fix: bilingual.Text{EN: "show all rows, and delete those that do not count", ZH: "请取消隐藏和筛选，并删除不应处理的行"},
 		}
 	}
 	if !l.strict {
 		return nil
 	}
-	fix := Words{"an amount with a comma, as 4,084.00, must be in quotation marks", "含逗号的金额（如4,084.00）须加引号"}
+	fix := bilingual.Text{
+		EN: "an amount with a comma, as 4,084.00, must be in quotation marks", ZH: "含逗号的金额（如4,084.00）须加引号",
+	}
 	beyond := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}
 	for at := 1; at < len(raw.cells) && beyond.isEmpty(); at++ {
 		u, next := l.column(min(at-1, l.width)).use, raw.cells[at].text
 		afterAmount := l.commas && u != nil && u.Kind == Amounts && !l.column(at).expectsNumber(next)
 		if (afterAmount || len(raw.cells) > l.cells) && isSplitAmount(raw.cells[at-1].text, next) {
 			if len(raw.cells) <= l.cells {
-				return l.columns[at-1].rowError(raw.number, Words{"a comma seems to have split the amount", "金额似被逗号分成了两格"},
-					Words{fix.EN + "; if the amount is right, write it with two decimal places", fix.ZH + "；如金额无误，请写成两位小数"})
+				return l.columns[at-1].rowError(raw.number, bilingual.Text{
+					EN: "a comma seems to have split the amount", ZH: "金额似被逗号分成了两格",
+				},
+					bilingual.Text{
+						EN: fix.EN + "; if the amount is right, write it with two decimal places", ZH: fix.ZH + "；如金额无误，请写成两位小数",
+					})
 			}
 			beyond = raw
 		}
@@ -268,8 +280,9 @@ func (l *layout) checkShape(raw rawRow) error {
 		return nil
 	}
 	return &RowError{
-		Row: raw.number, Column: columnLetters(l.width), Found: Words{"a cell without a heading", "没有表头的单元格"},
-		Reason: Words{"the row has more cells than the header", "本行的单元格比表头多"}, Fix: fix,
+		Row: raw.number, Column: columnLetters(l.width),
+		Found:  bilingual.Text{EN: "a cell without a heading", ZH: "没有表头的单元格"},
+		Reason: bilingual.Text{EN: "the row has more cells than the header", ZH: "本行的单元格比表头多"}, Fix: fix,
 	}
 }
 

@@ -18,6 +18,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // Bounds of one file. A spreadsheet itself ends at 1,048,576 rows.
@@ -219,15 +221,16 @@ func (t *Table) finish() {
 		c := &t.layout.columns[i]
 		if c.firstEmpty > 0 && c.hasValues {
 			t.report(c.rowError(c.firstEmpty,
-				Words{"the cell is empty, although the column confirms other rows", "该列确认了其他行，本行却为空"}, c.fixMeaning()))
+				bilingual.Text{EN: "the cell is empty, although the column confirms other rows", ZH: "该列确认了其他行，本行却为空"},
+				c.fixMeaning()))
 		}
 		if c.rounded.Row > 0 && !c.hasExact {
-			t.report(c.rounded.Refuse(Words{
-				"all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
-				"本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",
-			}, Words{
-				fixDigits().EN + "; if the number is right, put an apostrophe (') before it",
-				fixDigits().ZH + "；如号码无误，请在其前面加半角单引号（'）",
+			t.report(c.rounded.Refuse(bilingual.Text{
+				EN: "all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
+				ZH: "本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",
+			}, bilingual.Text{
+				EN: fixDigits().EN + "; if the number is right, put an apostrophe (') before it",
+				ZH: fixDigits().ZH + "；如号码无误，请在其前面加半角单引号（'）",
 			}))
 		}
 	}

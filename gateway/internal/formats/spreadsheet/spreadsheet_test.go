@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // listColumns are those of a list of balances.
@@ -223,7 +224,7 @@ func TestRefusalsAreCounted(t *testing.T) {
 	c := spreadsheet.Cell{Row: 1, Column: "A"}
 	for i := range spreadsheet.RefusalsMax + 5 {
 		c.Row = i/2 + 1
-		if !all.Add(c.Refuse(spreadsheet.Words{EN: "a", ZH: "甲"}, spreadsheet.Words{})) {
+		if !all.Add(c.Refuse(bilingual.Text{EN: "a", ZH: "甲"}, bilingual.Text{})) {
 			t.Fatal("a refusal is not taken")
 		}
 	}

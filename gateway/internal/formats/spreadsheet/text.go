@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/text/transform"
 
+	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -105,9 +106,9 @@ func (s *textSource) nextRow() (rawRow, error) {
 		row := form.StartLine - s.folded
 		s.folded += form.Line - form.StartLine
 		return rawRow{number: row}, &RowError{
-			Row: row, Found: Words{"a quotation mark", "引号"},
-			Reason: Words{"a quotation mark stands alone or is not closed", "引号不成对"},
-			Fix:    Words{"delete it, or save the file again from a spreadsheet", "请删除该引号，或用表格软件重新保存"},
+			Row: row, Found: bilingual.Text{EN: "a quotation mark", ZH: "引号"},
+			Reason: bilingual.Text{EN: "a quotation mark stands alone or is not closed", ZH: "引号不成对"},
+			Fix:    bilingual.Text{EN: "delete it, or save the file again from a spreadsheet", ZH: "请删除该引号，或用表格软件重新保存"},
 		}
 	}
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/shopspring/decimal"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // sum adds up one column of amounts, by the direction of the rows.
@@ -190,7 +191,7 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 	if words := totalSign.FindAllString(text, 2); len(words) == 1 {
 		sign = direction(words[0])
 	}
-	fix := Words{"look for missing or changed rows, or correct the total", "请检查是否有行缺失或被改动，或更正合计"}
+	fix := bilingual.Text{EN: "look for missing or changed rows, or correct the total", ZH: "请检查是否有行缺失或被改动，或更正合计"}
 	cells := append(t.totalCells(raw, text), t.capitalCells(raw)...)
 	for _, c := range cells {
 		a, err := c.totalAmount()
@@ -198,9 +199,9 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 			return true, err
 		}
 		if accepted := s.sumOf(c.column.use).accepted(sign); !slices.Contains(accepted, a) {
-			return true, c.column.rowError(raw.number, Words{
-				fmt.Sprintf("the total is %s yuan, but the rows add up to %s", a, accepted[0]),
-				fmt.Sprintf("合计为%s元，但各行之和为%s元", a, accepted[0]),
+			return true, c.column.rowError(raw.number, bilingual.Text{
+				EN: fmt.Sprintf("the total is %s yuan, but the rows add up to %s", a, accepted[0]),
+				ZH: fmt.Sprintf("合计为%s元，但各行之和为%s元", a, accepted[0]),
 			}, fix)
 		}
 	}
@@ -209,9 +210,9 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 		return len(cells) > 0, nil
 	}
 	if count := strings.ReplaceAll(m[1]+m[2], ",", ""); count != strconv.Itoa(s.rows) {
-		return true, &RowError{Row: raw.number, Fix: fix, Reason: Words{
-			fmt.Sprintf("the total counts %s rows, but there are %d", printable(count), s.rows),
-			fmt.Sprintf("合计为%s条，但实际有%d条", printable(count), s.rows),
+		return true, &RowError{Row: raw.number, Fix: fix, Reason: bilingual.Text{
+			EN: fmt.Sprintf("the total counts %s rows, but there are %d", printable(count), s.rows),
+			ZH: fmt.Sprintf("合计为%s条，但实际有%d条", printable(count), s.rows),
 		}}
 	}
 	return true, nil

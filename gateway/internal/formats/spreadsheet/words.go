@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 const openBrackets, closeBrackets = "([{【〔〖<〈《", ")]}】〕〗>〉》"
@@ -124,10 +126,10 @@ type unitNote struct {
 	row  int
 }
 
-func fixUnit() Words {
-	return Words{
-		"convert the amounts to yuan and remove that text, or write the unit in each amount's heading, as in 金额（分）",
-		"请把金额换算为元并删除该说明，或在每个金额列的表头注明单位，如“金额（分）”",
+func fixUnit() bilingual.Text {
+	return bilingual.Text{
+		EN: "convert the amounts to yuan and remove that text, or write the unit in each amount's heading, as in 金额（分）",
+		ZH: "请把金额换算为元并删除该说明，或在每个金额列的表头注明单位，如“金额（分）”",
 	}
 }
 
@@ -203,33 +205,35 @@ var (
 )
 
 // judgeNote returns why a title or a note prevents reading the table, and the fix. Both are empty if it does not.
-func (t *Table) judgeNote(text string) (Words, Words) {
+func (t *Table) judgeNote(text string) (bilingual.Text, bilingual.Text) {
 	if unit := statedUnit(text); unit != "" && !t.layout.hasUnit(unit) {
-		return Words{"a note gives the unit " + unit + ", which the headings do not", "说明文字注明单位为" + unit + "，与表头不一致"},
+		return bilingual.Text{
+				EN: "a note gives the unit " + unit + ", which the headings do not", ZH: "说明文字注明单位为" + unit + "，与表头不一致",
+			},
 			fixUnit()
 	}
 	text = exclusion.ReplaceAllString(negatedVoid.ReplaceAllString(fold(text), ""), "")
 	if containsAny(text, voidWords) ||
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)) {
-		return Words{"a note says that rows are void", "说明文字表示有记录已作废"},
-			Words{"delete the rows that do not count, and the note", "请删除不应处理的行和该说明"}
+		return bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"},
+			bilingual.Text{EN: "delete the rows that do not count, and the note", ZH: "请删除不应处理的行和该说明"}
 	}
 	if amended.MatchString(text) || aboutRows.MatchString(text) && withheld.MatchString(text) {
-		return Words{"a note withholds a row or changes its amount", "说明文字表示某行暂不处理或金额有变"},
-			Words{"correct or delete the row, and delete the note", "请更正或删除该行，并删除说明"}
+		return bilingual.Text{EN: "a note withholds a row or changes its amount", ZH: "说明文字表示某行暂不处理或金额有变"},
+			bilingual.Text{EN: "correct or delete the row, and delete the note", ZH: "请更正或删除该行，并删除说明"}
 	}
 	for _, u := range t.layout.coded {
 		own := u.codes[normalize(u.Default)]
 		if said := u.mentioned(text, own); u.at < 0 && own != nil && said != nil && said != own {
-			return Words{
-					"a note speaks of " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
-					"说明文字提到“" + said.Words[0] + "”，与 --" + u.Name + " " + u.Default + " 不一致",
+			return bilingual.Text{
+					EN: "a note speaks of " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
+					ZH: "说明文字提到“" + said.Words[0] + "”，与 --" + u.Name + " " + u.Default + " 不一致",
 				},
-				Words{
-					"add the column " + u.Headings[0] + ", or correct the flag or the note",
-					"请添加“" + u.Headings[0] + "”列，或更正该参数或说明",
+				bilingual.Text{
+					EN: "add the column " + u.Headings[0] + ", or correct the flag or the note",
+					ZH: "请添加“" + u.Headings[0] + "”列，或更正该参数或说明",
 				}
 		}
 	}
-	return Words{}, Words{}
+	return bilingual.Text{}, bilingual.Text{}
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // Limits of a workbook. It is a zip archive, so a small file can unpack to a huge one.
@@ -100,8 +102,8 @@ func (t *Table) checkSheet(s *sheetSource) error {
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		if c.hidden = s.isHiddenColumn(i); c.hidden && c.use != nil {
-			return c.headingError(t.about.HeaderRow, Words{"the column is hidden", "该列已隐藏"},
-				Words{"unhide and check it, or delete it", "请取消隐藏并核对，或删除该列"})
+			return c.headingError(t.about.HeaderRow, bilingual.Text{EN: "the column is hidden", ZH: "该列已隐藏"},
+				bilingual.Text{EN: "unhide and check it, or delete it", ZH: "请取消隐藏并核对，或删除该列"})
 		}
 	}
 	if s.mayStrike {

@@ -4,8 +4,6 @@
 // Its commands are applied by package ledger, which lists them with its own.
 package access
 
-//go:generate go run ../../support/record/recordgen .
-
 import (
 	"time"
 

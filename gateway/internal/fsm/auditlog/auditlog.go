@@ -7,8 +7,6 @@
 // that stands here.
 package auditlog
 
-//go:generate go run ../../support/record/recordgen .
-
 import (
 	"encoding/binary"
 	"slices"

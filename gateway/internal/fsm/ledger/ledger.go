@@ -12,8 +12,6 @@
 // reads. Package state is the frame of all this, and package access the part of the state that knows no payment.
 package ledger
 
-//go:generate go run ../../support/record/recordgen .
-
 import (
 	"errors"
 	"sync/atomic"

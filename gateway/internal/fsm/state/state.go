@@ -4,8 +4,6 @@
 // Everything here is a function of the state and the commands, so that all nodes come to the same state.
 package state
 
-//go:generate go run ../../support/record/recordgen .
-
 import (
 	"time"
 

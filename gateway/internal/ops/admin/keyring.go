@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 const keyOrderMax = 1 << 10 // bytes of a body
@@ -117,20 +118,20 @@ func keyNeededProblem(why string) *client.Problem {
 	text := neededTexts[why]
 	return &client.Problem{
 		Title: "The key is needed.", TitleZH: "该密钥仍在使用。", Status: http.StatusConflict,
-		Code: string(ledger.CodeKeyNeeded), Detail: why + ": " + text.en, DetailZH: why + "：" + text.zh,
+		Code: string(ledger.CodeKeyNeeded), Detail: why + ": " + text.EN, DetailZH: why + "：" + text.ZH,
 	}
 }
 
 // neededTexts say what a key is needed for, and what has to be done first.
-var neededTexts = map[string]struct{ en, zh string }{
-	neededCurrent:         {"it is the newest of its use here; make another one first.", "它是本节点该用途最新的密钥，请先生成新密钥。"},
-	ledger.NeededInForce:  {"it is in force; rotate first.", "该密钥正在生效，请先完成轮换。"},
-	ledger.NeededRotation: {"a rotation of it is under way; wait for its end.", "该密钥正在轮换，请等待轮换结束。"},
+var neededTexts = map[string]bilingual.Text{
+	neededCurrent:         {EN: "it is the newest of its use here; make another one first.", ZH: "它是本节点该用途最新的密钥，请先生成新密钥。"},
+	ledger.NeededInForce:  {EN: "it is in force; rotate first.", ZH: "该密钥正在生效，请先完成轮换。"},
+	ledger.NeededRotation: {EN: "a rotation of it is under way; wait for its end.", ZH: "该密钥正在轮换，请等待轮换结束。"},
 	ledger.NeededPersons: {
-		"persons may be sealed under it; rotate the data key once, to the end.", "可能仍有人员信息由其加密，请先完成一次数据密钥轮换。",
+		EN: "persons may be sealed under it; rotate the data key once, to the end.", ZH: "可能仍有人员信息由其加密，请先完成一次数据密钥轮换。",
 	},
 	ledger.NeededListed: {
-		"the directory lists it, valid and not revoked; revoke it or let it end first.", "目录中该密钥仍有效，请先吊销或待其到期。",
+		EN: "the directory lists it, valid and not revoked; revoke it or let it end first.", ZH: "目录中该密钥仍有效，请先吊销或待其到期。",
 	},
 }
 

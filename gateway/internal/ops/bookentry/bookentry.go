@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // Bounds of one entry and of one call.
@@ -60,16 +61,10 @@ func Kinds() []KindWords {
 	}
 }
 
-// Words is a text in both languages.
-type Words struct {
-	EN string `json:"en"`
-	ZH string `json:"zh"`
-}
-
 // Problem is what is wrong with one field of an entry. It never quotes the field.
 type Problem struct {
-	Field  string `json:"field"`
-	Reason Words  `json:"reason"`
+	Field  string         `json:"field"`
+	Reason bilingual.Text `json:"reason"`
 }
 
 // ValidEntry is an entry whose form is good.
@@ -99,7 +94,7 @@ type checker struct {
 }
 
 func (c *checker) addProblem(field, en, zh string) {
-	c.problems = append(c.problems, Problem{field, Words{en, zh}})
+	c.problems = append(c.problems, Problem{field, bilingual.Text{EN: en, ZH: zh}})
 }
 
 func (c *checker) checkWords() {
@@ -184,10 +179,10 @@ func (c *checker) checkPersons(region string) (*person.Person, *person.Person) {
 }
 
 func (c *checker) addPersonProblem(err error, prefix string) {
-	fields := map[string]Words{
-		"id_type":   {"this kind of document is not served", "暂不支持该证件类型"},
-		"id_number": {"this is no valid identity number", "证件号码不正确"},
-		"name":      {"this is no valid name", "姓名不正确"},
+	fields := map[string]bilingual.Text{
+		"id_type":   {EN: "this kind of document is not served", ZH: "暂不支持该证件类型"},
+		"id_number": {EN: "this is no valid identity number", ZH: "证件号码不正确"},
+		"name":      {EN: "this is no valid name", ZH: "姓名不正确"},
 	}
 	for field, words := range fields {
 		if strings.HasPrefix(err.Error(), field+":") {

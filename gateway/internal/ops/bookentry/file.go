@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // anyRegion stands for the region when only the form of a person is checked: a file is checked without a node.
@@ -77,7 +78,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, e Entry) 
 			e, amount := readEntry(r)
 			digest := sha256.Sum256([]byte(norm.NFKC.String(e.Number)))
 			if first := seen[[16]byte(digest[:16])]; first > 0 && e.Number != "" {
-				r.RefuseCell("number", spreadsheet.Words{
+				r.RefuseCell("number", bilingual.Text{
 					EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
 				})
 			}
@@ -101,10 +102,10 @@ func readEntry(r *spreadsheet.RowReader) (Entry, money.Amount) {
 	text := func(column string) string { return r.Cell(column).Text }
 	e := Entry{Number: text("number"), Corrects: text("corrects"), Reason: text("reason"), NewName: text("new_name")}
 	if fullWidth.MatchString(e.Number) {
-		r.Keep(r.Cell("number").Refuse(spreadsheet.Words{
+		r.Keep(r.Cell("number").Refuse(bilingual.Text{
 			EN: "the number has full-width characters, so it differs from the same number in ordinary ones",
 			ZH: "流水号含有全角字符，与半角的同一号码会被当作两笔",
-		}, spreadsheet.Words{
+		}, bilingual.Text{
 			EN: "delete the row if it was already posted with this number, or else retype the number",
 			ZH: "如本行已按此号码入账，请删除本行；否则请改用半角字符",
 		}))
@@ -135,7 +136,7 @@ func readEntry(r *spreadsheet.RowReader) (Entry, money.Amount) {
 	}
 	_, problems := e.Check(anyRegion)
 	for _, p := range problems {
-		r.RefuseCell(p.Field, spreadsheet.Words(p.Reason))
+		r.RefuseCell(p.Field, p.Reason)
 	}
 	return e, amount
 }

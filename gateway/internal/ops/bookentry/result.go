@@ -5,6 +5,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // This file has the results of entries, with the reasons of refusals in both languages.
@@ -22,11 +23,11 @@ const (
 
 // Result is what became of one entry.
 type Result struct {
-	Number string `json:"number"`
-	State  State  `json:"state"`
-	Moved  string `json:"moved,omitempty"` // amount
-	Code   string `json:"code,omitempty"`
-	Reason *Words `json:"reason,omitempty"`
+	Number string          `json:"number"`
+	State  State           `json:"state"`
+	Moved  string          `json:"moved,omitempty"` // amount
+	Code   string          `json:"code,omitempty"`
+	Reason *bilingual.Text `json:"reason,omitempty"`
 }
 
 // Act is an act of two persons, which another operator approves by its digest.
@@ -74,52 +75,55 @@ func ResultOf(number string, r state.Part) Result {
 }
 
 // whyRefused names cause and cure.
-func whyRefused(r adapters.Reason) Words {
-	words := map[string]Words{ // by reason
+func whyRefused(r adapters.Reason) bilingual.Text {
+	words := map[string]bilingual.Text{ // by reason
 		string(adapters.ReasonConflict): {
-			"this number stands in the book with other content: nothing was changed; give the new entry a number of its own",
-			"该流水号已有内容不同的记录，账户未变动；新业务请使用新的流水号",
+			EN: "this number stands in the book with other content: nothing was changed; give the new entry a number of its own",
+			ZH: "该流水号已有内容不同的记录，账户未变动；新业务请使用新的流水号",
 		},
 		string(adapters.ReasonUnknownPerson): {
-			"nobody with this identity number has an account here: import the person first", "本统筹区无此人账户：请先导入人员",
+			EN: "nobody with this identity number has an account here: import the person first", ZH: "本统筹区无此人账户：请先导入人员",
 		},
 		string(adapters.ReasonIdentity): {
-			"the name does not belong to the identity number; a changed name is entered as a rename first",
-			"姓名与证件号码不符；如已更名，请先录入更名",
+			EN: "the name does not belong to the identity number; a changed name is entered as a rename first",
+			ZH: "姓名与证件号码不符；如已更名，请先录入更名",
 		},
 		string(adapters.ReasonNoEntry): {
-			"the account has no entry of the number that is corrected; to mend a correction, correct the first entry again",
-			"该账户没有所填的被更正流水号；更正有误时，请再次更正最初的那一笔",
+			EN: "the account has no entry of the number that is corrected; to mend a correction, correct the first entry again",
+			ZH: "该账户没有所填的被更正流水号；更正有误时，请再次更正最初的那一笔",
 		},
 		string(adapters.ReasonAbove): {
-			"more than is left of the entry that is corrected, or a balance above the largest amount", "超过被更正记录的剩余金额，或余额超出上限",
+			EN: "more than is left of the entry that is corrected, or a balance above the largest amount",
+			ZH: "超过被更正记录的剩余金额，或余额超出上限",
 		},
 		string(adapters.ReasonScheme): {
-			"only members of the employee scheme (310) have a personal account", "仅职工医保（310）参保人有个人账户",
+			EN: "only members of the employee scheme (310) have a personal account", ZH: "仅职工医保（310）参保人有个人账户",
 		},
 		string(adapters.ReasonClosed): {
-			"the account is closed or the insurance has ended, so it takes nothing in; if that is wrong, set the insured " +
+			EN: "the account is closed or the insurance has ended, so it takes nothing in; if that is wrong, set the insured " +
 				"status to normal first",
-			"账户已注销或参保关系已终止，不能入账；如有误，请先将参保状态恢复为正常",
+			ZH: "账户已注销或参保关系已终止，不能入账；如有误，请先将参保状态恢复为正常",
 		},
 		string(adapters.ReasonOpenHolds): {
-			"money is held for payments under way, or for the virtual limit of a grant: wait until they are settled, or have " +
+			EN: "money is held for payments under way, or for the virtual limit of a grant: wait until they are settled, " +
+				"or have " +
 				"the grant revoked, and send the entry again",
-			"账户有在途支付预扣或授权虚拟额度占用：请待其结清，或撤销授权后重新提交",
+			ZH: "账户有在途支付预扣或授权虚拟额度占用：请待其结清，或撤销授权后重新提交",
 		},
 		string(adapters.ReasonBalance): {
-			"the balance less what is held for others does not suffice", "可用余额不足（已扣除预扣金额）",
+			EN: "the balance less what is held for others does not suffice", ZH: "可用余额不足（已扣除预扣金额）",
 		},
 		string(ledger.ReasonFloor): {
-			"money is held for payments of relatives, and the region's rules retain a part of the balance meanwhile: enter it " +
-				"again when they are settled", "账户有亲属支付预扣，其间余额不得低于本统筹区规则规定的最低留存金额：请待其结清后重新提交",
+			EN: "money is held for payments of relatives, and the region's rules retain a part of the balance meanwhile: " +
+				"enter it " +
+				"again when they are settled", ZH: "账户有亲属支付预扣，其间余额不得低于本统筹区规则规定的最低留存金额：请待其结清后重新提交",
 		},
 		string(ledger.ReasonTwoNeeded): {
-			"this entry needs a second operator", "该业务须由第二名操作员复核",
+			EN: "this entry needs a second operator", ZH: "该业务须由第二名操作员复核",
 		},
 	}
 	if w, ok := words[string(r)]; ok {
 		return w
 	}
-	return Words{"the entry is not of its form", "记录格式不正确"}
+	return bilingual.Text{EN: "the entry is not of its form", ZH: "记录格式不正确"}
 }

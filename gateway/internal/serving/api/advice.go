@@ -13,17 +13,15 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
 )
 
-// advice says in English and Chinese how a request is mended.
-type advice struct{ en, zh string }
-
-func advisef(en, zh string, args ...any) advice {
-	return advice{fmt.Sprintf(en, args...), fmt.Sprintf(zh, args...)}
+func advisef(en, zh string, args ...any) bilingual.Text {
+	return bilingual.Text{EN: fmt.Sprintf(en, args...), ZH: fmt.Sprintf(zh, args...)}
 }
 
-func adviseWords(words ...string) advice {
+func adviseWords(words ...string) bilingual.Text {
 	return advisef("Write one of: %s.", "取值须为以下之一：%s。", strings.Join(words, ", "))
 }
 
@@ -48,57 +46,66 @@ func explainField(p *client.Problem) {
 	a := fieldAdvice[name]
 	switch errCode := code.Code(p.Code); {
 	case errCode == code.InvalidAmount:
-		a = advice{
-			`Write yuan as text with two places, as "20.00"; above "0.00" for what is paid, and for a limit.`,
-			`金额须为带两位小数的字符串（单位元），如 "20.00"；支付金额和限额须大于 "0.00"。`,
+		a = bilingual.Text{
+			EN: `Write yuan as text with two places, as "20.00"; above "0.00" for what is paid, and for a limit.`,
+			ZH: `金额须为带两位小数的字符串（单位元），如 "20.00"；支付金额和限额须大于 "0.00"。`,
 		}
 	case errCode == code.InvalidIDNumber:
-		a = advice{
-			"Check the number against id_type: an identity card has 18 characters, with a real birthday and its check digit.",
-			"请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。",
+		a = bilingual.Text{
+			EN: "Check the number against id_type: an identity card has 18 characters, with a real birthday and its " +
+				"check digit.",
+			ZH: "请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。",
 		}
 	case name == "relation":
 		a = adviseWords(wordsOf(policy.Relations())...)
 	case errCode == code.InvalidRelation:
-		a = advice{"Payer and beneficiary are the same person.", "共济人与使用人不能是同一人。"}
+		a = bilingual.Text{EN: "Payer and beneficiary are the same person.", ZH: "共济人与使用人不能是同一人。"}
 	}
-	p.Detail, p.DetailZH = a.en, a.zh
+	p.Detail, p.DetailZH = a.EN, a.ZH
 }
 
 // fieldAdvice says what fields take, by their names.
-var fieldAdvice = map[string]advice{
-	"addresses":   {"Name at most 4 addresses, each once.", "最多 4 个地址，且不得重复。"},
-	"channel":     adviseWords("national_app", "portal", "wechat", "alipay", "counter"),
-	"clerk_id":    {"The channel counter needs the clerk's id, and no other has one.", "仅窗口渠道（counter）须填写经办人编号。"},
-	"cursor":      {"Send next_cursor of the page before, with the same question.", "请原样传入上一页的 next_cursor，查询条件不变。"},
-	"digest":      {"Write the digest as 64 hex digits.", "摘要须为 64 位十六进制数。"},
-	"funding":     adviseWords(client.FundingBalance, client.FundingVirtualLimit),
-	"grants":      {"Name at most 256 grants, each once.", "最多 256 个共济关系，且不得重复。"},
-	"id_type":     adviseWords(person.IDTypes()...),
-	"kind":        {"Name the kind of document in a few words.", "请简要填写证明材料的种类。"},
-	"limit":       {"funding virtual_limit needs a limit, and no other has one.", "仅 funding 为 virtual_limit 时须填写 limit。"},
-	"name":        {"Write the name as on the document, at most 50 characters.", "请按证件填写姓名，最多 50 个字符。"},
-	"proofs":      {"Name at most 16 proofs.", "证明材料最多 16 份。"},
-	"region":      {"Write the six digits of a region that has joined, as 110000.", "请填写已联网统筹区的六位代码，如 110000。"},
-	"scan_digest": {"The channel counter needs 64 hex digits here, and no other has them.", "仅窗口渠道须填写，为 64 位十六进制数。"},
-	"signature":   {"Write the payer's signature in Base64.", "共济人的签名须为 Base64。"},
-	"status":      adviseWords(client.GrantActive, client.GrantSuspended),
-	"valid_from":  {"Write a day as YYYY-MM-DD, not after valid_until.", "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。"},
-	"valid_until": {"Write a day as YYYY-MM-DD, not before valid_from or today.", "日期格式为 YYYY-MM-DD，不得早于 valid_from 和今日。"},
-	"version":     {"Write the version that GET /v1/commitment has.", "请填写 GET /v1/commitment 返回的版本。"},
+var fieldAdvice = map[string]bilingual.Text{
+	"addresses": {EN: "Name at most 4 addresses, each once.", ZH: "最多 4 个地址，且不得重复。"},
+	"channel":   adviseWords("national_app", "portal", "wechat", "alipay", "counter"),
+	"clerk_id":  {EN: "The channel counter needs the clerk's id, and no other has one.", ZH: "仅窗口渠道（counter）须填写经办人编号。"},
+	"cursor": {
+		EN: "Send next_cursor of the page before, with the same question.", ZH: "请原样传入上一页的 next_cursor，查询条件不变。",
+	},
+	"digest":  {EN: "Write the digest as 64 hex digits.", ZH: "摘要须为 64 位十六进制数。"},
+	"funding": adviseWords(client.FundingBalance, client.FundingVirtualLimit),
+	"grants":  {EN: "Name at most 256 grants, each once.", ZH: "最多 256 个共济关系，且不得重复。"},
+	"id_type": adviseWords(person.IDTypes()...),
+	"kind":    {EN: "Name the kind of document in a few words.", ZH: "请简要填写证明材料的种类。"},
+	"limit": {
+		EN: "funding virtual_limit needs a limit, and no other has one.", ZH: "仅 funding 为 virtual_limit 时须填写 limit。",
+	},
+	"name":   {EN: "Write the name as on the document, at most 50 characters.", ZH: "请按证件填写姓名，最多 50 个字符。"},
+	"proofs": {EN: "Name at most 16 proofs.", ZH: "证明材料最多 16 份。"},
+	"region": {EN: "Write the six digits of a region that has joined, as 110000.", ZH: "请填写已联网统筹区的六位代码，如 110000。"},
+	"scan_digest": {
+		EN: "The channel counter needs 64 hex digits here, and no other has them.", ZH: "仅窗口渠道须填写，为 64 位十六进制数。",
+	},
+	"signature":  {EN: "Write the payer's signature in Base64.", ZH: "共济人的签名须为 Base64。"},
+	"status":     adviseWords(client.GrantActive, client.GrantSuspended),
+	"valid_from": {EN: "Write a day as YYYY-MM-DD, not after valid_until.", ZH: "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。"},
+	"valid_until": {
+		EN: "Write a day as YYYY-MM-DD, not before valid_from or today.", ZH: "日期格式为 YYYY-MM-DD，不得早于 valid_from 和今日。",
+	},
+	"version": {EN: "Write the version that GET /v1/commitment has.", ZH: "请填写 GET /v1/commitment 返回的版本。"},
 }
 
 // recoveryAdvice keeps a clerk from collecting money that was already paid before a restore.
-var recoveryAdvice = map[code.Code]advice{ //nolint:exhaustive // other codes need none
+var recoveryAdvice = map[code.Code]bilingual.Text{ //nolint:exhaustive // other codes need none
 	code.RegionRecovering: {
-		"The region is recovering after a restore. If you have sent this request before, it may have been carried out: " +
+		EN: "The region is recovering after a restore. If you have sent this request before, it may have been carried out: " +
 			"do not treat it as failed. Retry it later with the same request id.",
-		"统筹区正在进行灾后恢复。如此前发送过该请求，可能已经办理，请勿按失败处理。请稍后用同一请求号重试。",
+		ZH: "统筹区正在进行灾后恢复。如此前发送过该请求，可能已经办理，请勿按失败处理。请稍后用同一请求号重试。",
 	},
 	code.PossibleDuplicate: {
-		"A similar payment or refund was made before the region was restored. Do not settle this one in another way " +
+		EN: "A similar payment or refund was made before the region was restored. Do not settle this one in another way " +
 			"until the region's operators have checked it.",
-		"统筹区恢复之前已办理过相似的支付或退费。请联系统筹区运维人员核实，核实之前请勿以其他方式结算。",
+		ZH: "统筹区恢复之前已办理过相似的支付或退费。请联系统筹区运维人员核实，核实之前请勿以其他方式结算。",
 	},
 }
 
@@ -107,12 +114,12 @@ func refuseEncoding(body []byte) error {
 	if bytes.HasPrefix(body, []byte{0x1f, 0x8b}) {
 		return invalidRequest("", "The body is compressed with gzip: send it uncompressed.", "请求体经 gzip 压缩，请不要压缩。")
 	}
-	a := advice{"The body is not UTF-8: encode it so.", "请求体不是有效的 UTF-8，请改用 UTF-8 编码。"}
+	a := bilingual.Text{EN: "The body is not UTF-8: encode it so.", ZH: "请求体不是有效的 UTF-8，请改用 UTF-8 编码。"}
 	const en, zh = "The body looks like %s: encode it as UTF-8.", "请求体疑似 %s 编码，请改用 UTF-8。"
 	if bytes.Contains(body, []byte("\"\x00")) {
 		a = advisef(en, zh, "UTF-16")
 	} else if _, err := textfile.DecodeText(body); err == nil {
 		a = advisef(en, zh, "GBK")
 	}
-	return invalidRequest("", a.en, a.zh)
+	return invalidRequest("", a.EN, a.ZH)
 }

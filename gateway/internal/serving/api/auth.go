@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // The headers of a signed request, and of every answer.
@@ -120,11 +121,11 @@ type claimRefusal struct {
 	code   code.Code
 	reason string
 	key    string
-	advice advice
+	advice bilingual.Text
 }
 
 func (r *claimRefusal) apiError() *Error {
-	return &Error{Code: r.code, Detail: r.advice.en, DetailZH: r.advice.zh}
+	return &Error{Code: r.code, Detail: r.advice.EN, DetailZH: r.advice.ZH}
 }
 
 // identifyCaller returns the caller, or why there is none.

@@ -16,11 +16,12 @@ import (
 	"gongji/crypto"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // readClaim reads time, nonce and signature of a request. What it refuses follows from the headers and the clock alone.
 func readClaim(h http.Header, now time.Time) (claim, *claimRefusal) {
-	wrong := func(a advice) (claim, *claimRefusal) {
+	wrong := func(a bilingual.Text) (claim, *claimRefusal) {
 		return claim{}, &claimRefusal{code.Unauthenticated, "form", "", a}
 	}
 	for _, name := range signingHeaders() {
@@ -47,12 +48,12 @@ func readClaim(h http.Header, now time.Time) (claim, *claimRefusal) {
 	return claim{at: at, nonce: []byte(nonce), sig: signature}, nil
 }
 
-func adviseMissing(header string) advice {
+func adviseMissing(header string) bilingual.Text {
 	return advisef("%s is missing. A signed request has Gongji-Key, Gongji-Time, Gongji-Nonce and Gongji-Signature.",
 		"缺少 %s。签名请求须带 Gongji-Key、Gongji-Time、Gongji-Nonce 和 Gongji-Signature。", header)
 }
 
-func adviseTime(text string) advice {
+func adviseTime(text string) bilingual.Text {
 	const example = "2026-11-20T10:00:00.000+08:00"
 	if _, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1)+"Z"); err == nil {
 		return advisef("Gongji-Time has no time zone: write it as %s.", "Gongji-Time 缺少时区，应写作 %s。", example)
@@ -60,7 +61,7 @@ func adviseTime(text string) advice {
 	return advisef("Gongji-Time is not RFC 3339: write it as %s.", "Gongji-Time 不符合 RFC 3339，应写作 %s。", example)
 }
 
-func adviseClock(at, now time.Time) advice {
+func adviseClock(at, now time.Time) bilingual.Text {
 	en, zh := "behind", "慢"
 	if at.After(now) {
 		en, zh = "ahead of", "快"
@@ -74,34 +75,38 @@ func adviseClock(at, now time.Time) advice {
 const rawSignatureSize = 64
 
 // readSignature returns the DER of a signature, or nil and what the text is instead.
-func readSignature(text string) ([]byte, advice) {
+func readSignature(text string) ([]byte, bilingual.Text) {
 	const cure, cureZH = " Send the Base64 of its DER form.", "请发送 DER 编码的 Base64。"
 	der, err := base64.StdEncoding.Strict().DecodeString(text)
 	r, s := splitSignature(der)
 	switch {
 	case isHexSignature(text), isHexSignature(string(der)):
-		return nil, advice{"Gongji-Signature is written in hex." + cure, "Gongji-Signature 为十六进制，" + cureZH}
+		return nil, bilingual.Text{EN: "Gongji-Signature is written in hex." + cure, ZH: "Gongji-Signature 为十六进制，" + cureZH}
 	case err != nil:
-		return nil, advice{
-			"Gongji-Signature is not standard Base64: use + and /, pad with =, and break no line.",
-			"Gongji-Signature 不是标准 Base64：应使用 + 和 /，以 = 补齐，且不换行。",
+		return nil, bilingual.Text{
+			EN: "Gongji-Signature is not standard Base64: use + and /, pad with =, and break no line.",
+			ZH: "Gongji-Signature 不是标准 Base64：应使用 + 和 /，以 = 补齐，且不换行。",
 		}
 	case r == nil && len(der) == rawSignatureSize:
-		return nil, advice{"Gongji-Signature is raw R‖S of 64 bytes." + cure, "Gongji-Signature 为 64 字节的裸 R‖S，" + cureZH}
+		return nil, bilingual.Text{
+			EN: "Gongji-Signature is raw R‖S of 64 bytes." + cure, ZH: "Gongji-Signature 为 64 字节的裸 R‖S，" + cureZH,
+		}
 	case r == nil:
-		return nil, advice{"Gongji-Signature is no SM2 signature." + cure, "Gongji-Signature 不是 SM2 签名，" + cureZH}
+		return nil, bilingual.Text{
+			EN: "Gongji-Signature is no SM2 signature." + cure, ZH: "Gongji-Signature 不是 SM2 签名，" + cureZH,
+		}
 	case r[0] >= 0x80 || s[0] >= 0x80:
-		return nil, advice{
-			"The DER of Gongji-Signature lacks a leading zero byte: put 00 before an R or S that begins with 80 to FF.",
-			"Gongji-Signature 的 DER 缺少前导零字节：R 或 S 的首字节为 80 至 FF 时，须在其前补 00。",
+		return nil, bilingual.Text{
+			EN: "The DER of Gongji-Signature lacks a leading zero byte: put 00 before an R or S that begins with 80 to FF.",
+			ZH: "Gongji-Signature 的 DER 缺少前导零字节：R 或 S 的首字节为 80 至 FF 时，须在其前补 00。",
 		}
 	case hasNeedlessZero(r) || hasNeedlessZero(s):
-		return nil, advice{
-			"The DER of Gongji-Signature has a zero byte too many: R and S begin with 00 only before 80 to FF.",
-			"Gongji-Signature 的 DER 多了前导零字节：仅当 R 或 S 的首字节为 80 至 FF 时才补 00。",
+		return nil, bilingual.Text{
+			EN: "The DER of Gongji-Signature has a zero byte too many: R and S begin with 00 only before 80 to FF.",
+			ZH: "Gongji-Signature 的 DER 多了前导零字节：仅当 R 或 S 的首字节为 80 至 FF 时才补 00。",
 		}
 	}
-	return der, advice{}
+	return der, bilingual.Text{}
 }
 
 func isHexSignature(text string) bool {
@@ -121,24 +126,24 @@ func splitSignature(der cryptobyte.String) ([]byte, []byte) {
 }
 
 // adviseClaim explains a reason that only the owner of a key can come to. All others get one answer.
-func adviseClaim(reason string, op Operation) advice {
+func adviseClaim(reason string, op Operation) bilingual.Text {
 	switch reason {
 	case "replay":
-		return advice{"The nonce was used before: sign each try with a new one.", "该随机数已用过，每次发送都须换用新的并重新签名。"}
+		return bilingual.Text{EN: "The nonce was used before: sign each try with a new one.", ZH: "该随机数已用过，每次发送都须换用新的并重新签名。"}
 	case "before_term":
-		return advice{
-			"The request is dated before the region's leader began: sign it anew. If this stays, your clock is behind.",
-			"请求时间早于本届主节点上任时间，请重新签名；如持续出现，说明本机时钟偏慢。",
+		return bilingual.Text{
+			EN: "The request is dated before the region's leader began: sign it anew. If this stays, your clock is behind.",
+			ZH: "请求时间早于本届主节点上任时间，请重新签名；如持续出现，说明本机时钟偏慢。",
 		}
 	case "role":
 		roles := slices.DeleteFunc(Roles(), func(r Role) bool { return !r.May(op) })
 		return advisef("The key needs one of these roles for the call: %s. Ask the region's officers.",
 			"此接口要求密钥具有以下角色之一：%s。请联系统筹区安全管理员。", strings.Join(wordsOf(roles), ", "))
 	case "region", "rate", "nonces":
-		return advice{} // the code says it
+		return bilingual.Text{} // the code says it
 	}
-	return advice{
-		"Key, signature or client certificate is not accepted. Try them with gateway platform check.",
-		"密钥、签名或客户端证书未通过验证，请用 gateway platform check 排查。",
+	return bilingual.Text{
+		EN: "Key, signature or client certificate is not accepted. Try them with gateway platform check.",
+		ZH: "密钥、签名或客户端证书未通过验证，请用 gateway platform check 排查。",
 	}
 }

@@ -183,7 +183,8 @@ func (r BillRow) cells(words billWords) []string {
 	}
 	return []string{
 		kind, r.Entry.At.In(date.Beijing()).Format(time.DateTime), r.Entry.Captured.String(), r.Entry.Refunded.String(),
-		p.ID, refundID, spreadsheet.EscapeText(request), spreadsheet.EscapeText(p.Institution), spreadsheet.EscapeText(p.VisitID), spreadsheet.EscapeText(p.Bill.ID),
+		p.ID, refundID, spreadsheet.EscapeText(request), spreadsheet.EscapeText(p.Institution),
+		spreadsheet.EscapeText(p.VisitID), spreadsheet.EscapeText(p.Bill.ID),
 		visitDate, string(p.Purpose), total, selfBorne, spreadsheet.EscapeText(reason),
 	}
 }

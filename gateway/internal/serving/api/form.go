@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // Bounds of single fields. docs/api.md does not set them; they bound what is stored for good.
@@ -45,11 +46,12 @@ func (f *form) setFormError(field, detail, detailZH string) {
 
 // refuseType keeps that a field has another JSON type than it needs.
 func (f *form) refuseType(field string, want kind) {
-	name := [...]advice{
-		kindBool: {"true or false", "true 或 false"}, kindNumber: {"a number without quotes", "不带引号的数字"},
-		kindString: {"one text in quotes", "一个字符串"}, kindArray: {"a list", "数组"}, kindObject: {"an object", "对象"},
+	name := [...]bilingual.Text{
+		kindBool: {EN: "true or false", ZH: "true 或 false"}, kindNumber: {EN: "a number without quotes", ZH: "不带引号的数字"},
+		kindString: {EN: "one text in quotes", ZH: "一个字符串"}, kindArray: {EN: "a list", ZH: "数组"},
+		kindObject: {EN: "an object", ZH: "对象"},
 	}[want]
-	f.setFormError(field, "The field has the wrong type: it takes "+name.en+".", "字段类型不正确，应为"+name.zh+"。")
+	f.setFormError(field, "The field has the wrong type: it takes "+name.EN+".", "字段类型不正确，应为"+name.ZH+"。")
 }
 
 // refuseValue keeps the first refusal of a value; nil is none.
@@ -184,7 +186,7 @@ func (o *object) integerOr(key string, standard, lo, hi int) int {
 
 func errOutOfRange(field string, lo, hi int) error {
 	a := advisef("Write a number from %d to %d.", "取值范围为 %d 至 %d。", lo, hi)
-	return code.RefuseWith(code.InvalidRequest, field, a.en, a.zh)
+	return code.RefuseWith(code.InvalidRequest, field, a.EN, a.ZH)
 }
 
 // amount reads money; 0 if it is absent. Another JSON type is invalid_amount, not a failure of form: platforms tell the
@@ -242,7 +244,7 @@ func readWord[T ~string](o *object, key string, m presence, known []T) T {
 	word := T(o.text(key, m))
 	if o.has(key) && !slices.Contains(known, word) {
 		a := adviseWords(wordsOf(known)...)
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.en, a.zh))
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.EN, a.ZH))
 	}
 	return word
 }
@@ -256,7 +258,7 @@ func (o *object) printable(key string, m presence, most int) string {
 	if o.has(key) && !isPrintable(text, most) {
 		a := advisef("Write 1 to %d printable characters: no tab, line break or full-width blank.",
 			"须为 1 至 %d 个可见字符，不得含制表符、换行或全角空格。", most)
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.en, a.zh))
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.EN, a.ZH))
 	}
 	return text
 }

@@ -99,7 +99,7 @@ func errTooLarge() *Error {
 
 func (p *parser) syntaxError() error {
 	a := advisef("This is not JSON, from byte %d on.", "自第 %d 个字节起不是有效的 JSON。", p.at+1)
-	return invalidRequest(jsonPointer(p.path), a.en, a.zh)
+	return invalidRequest(jsonPointer(p.path), a.EN, a.ZH)
 }
 
 func (p *parser) skipSpace() {

@@ -83,7 +83,7 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 		explainField(&p)
 	}
 	if a, ok := recoveryAdvice[e.Code]; ok && p.Detail == "" {
-		p.Detail, p.DetailZH = a.en, a.zh
+		p.Detail, p.DetailZH = a.EN, a.ZH
 	}
 	if p.Detail == "" {
 		p.Detail = p.Title

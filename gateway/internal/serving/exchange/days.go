@@ -42,8 +42,8 @@ func (s *Exchange) askDay(ctx context.Context, peer federation.Region, ask []byt
 	return body.GetLinkTell().GetDay(), answer, err
 }
 
-// RelayDay handles leader.RouteDay. The request is a peer's region code followed by a query. RelayDay sends the query to
-// that peer and returns the proof of its response, or nothing if the peer did not respond.
+// RelayDay handles leader.RouteDay. The request is a peer's region code followed by a query. RelayDay sends the query
+// to that peer and returns the proof of its response, or nothing if the peer did not respond.
 func (s *Exchange) RelayDay(ctx context.Context, request []byte) []byte {
 	const regionLength = len("110000")
 	if len(request) < regionLength {

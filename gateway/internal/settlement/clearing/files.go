@@ -195,7 +195,8 @@ func WriteCSV(w io.Writer, s *admin.Clearing) error {
 func WriteMovements(
 	ctx context.Context, w io.Writer, v ledger.View, s *admin.Clearing, peer string,
 ) (int, money.Amount, error) {
-	out, err := spreadsheet.NewCSVWriter(w, "批次 round", "对方 peer", "日期 day", "所属日 belongs to", "流水号 movement", "支付 payment", "净额 net")
+	out, err := spreadsheet.NewCSVWriter(w, "批次 round", "对方 peer", "日期 day", "所属日 belongs to", "流水号 movement",
+		"支付 payment", "净额 net")
 	if err != nil {
 		return 0, 0, err
 	}
@@ -212,7 +213,9 @@ func WriteMovements(
 	return out.Rows, total, cmp.Or(err, out.Flush())
 }
 
-func writeDay(ctx context.Context, out *spreadsheet.CSVWriter, v ledger.View, round, peer, when string) (money.Amount, error) {
+func writeDay(
+	ctx context.Context, out *spreadsheet.CSVWriter, v ledger.View, round, peer, when string,
+) (money.Amount, error) {
 	var total money.Amount
 	day, err := date.Parse(when)
 	unread := v.PairMovements(federation.Region(peer), day, "", func(m ledger.PairMovement) bool {

@@ -35,8 +35,8 @@ type Span struct {
 	Payment string
 	Began   time.Time
 	Root    bool
-	// Message is what both ends know of a message. A SpanServer's or SpanConsumer's span is the child of the sender's span with
-	// the same Message; all others are children of the Root.
+	// Message is what both ends know of a message. A SpanServer's or SpanConsumer's span is the child of the sender's span
+	// with the same Message; all others are children of the Root.
 	Message []byte
 	Failed  bool
 

@@ -26,7 +26,8 @@ func TestOffIsFree(t *testing.T) {
 // TestChoice: a smaller share is a part of a larger one, and a text that may name a person is never traced.
 func TestChoice(t *testing.T) {
 	t.Parallel()
-	few, half, chosen := telemetry.NewTracer(telemetry.TracerDeps{Percent: 10}), telemetry.NewTracer(telemetry.TracerDeps{Percent: 50}), 0
+	few, half, chosen := telemetry.NewTracer(telemetry.TracerDeps{Percent: 10}),
+		telemetry.NewTracer(telemetry.TracerDeps{Percent: 50}), 0
 	for i := range 1000 {
 		if id := fmt.Sprint("p-310000-", i); few.TraceID(id) != "" {
 			if chosen++; few.TraceID(id) != half.TraceID(id) {
