@@ -1,5 +1,6 @@
-# Alerts of the gateway; docs/operations/alarms.md says how to set them up. Each has one page, and a rule for each cause.
-# They need the job "gongji", the label "region" on each node, and a scrape at least once a minute.
+# Prometheus alert rules for the gateway. For setup instructions, see docs/operations/alarms.md.
+# Each alert has one runbook, and one rule for each cause.
+# The rules require a job named "gongji", a "region" label on each node, and a scrape at least once a minute.
 groups:
   - name: gongji
     rules:
@@ -18,7 +19,7 @@ groups:
         for: 1m
         labels: {severity: critical, cause: faults}
         annotations:
-          summary: "{{ $labels.region }} 支付因故障失败 / payments fail through a fault"
+          summary: "{{ $labels.region }} 支付因故障失败 / payments are failing because of a technical fault"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-fail.md
 
       - alert: GongjiPaymentsSlow
@@ -36,14 +37,14 @@ groups:
         for: 30s
         labels: {severity: critical, cause: no_leader}
         annotations:
-          summary: "{{ $labels.region }} 没有领导者，无法支付 / no leader, nobody can pay"
+          summary: "{{ $labels.region }} 没有主节点，无法支付 / the region has no leader, so nobody can pay"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
       - alert: GongjiNoLeader
         expr: max by (region) (gongji_history_blocked) == 1
         for: 30s
         labels: {severity: critical, cause: history}
         annotations:
-          summary: "{{ $labels.region }} 节点以空目录启动或已被取代，无法支付 / the nodes started empty or were replaced, nobody can pay"
+          summary: "{{ $labels.region }} 节点以空目录启动或已被取代，无法支付 / the nodes started with empty data folders or were replaced, so nobody can pay"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
 
       - alert: GongjiNodeDown
@@ -51,7 +52,7 @@ groups:
         for: 2m
         labels: {severity: warning, cause: down}
         annotations: &node-down
-          summary: "{{ $labels.region }} 节点停止或失联 / a node is down or cut off"
+          summary: "{{ $labels.region }} 节点停止或失联 / a node is down or disconnected"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-down.md
       - alert: GongjiNodeDown
         expr: |
@@ -66,7 +67,7 @@ groups:
         for: 1m
         labels: {severity: warning, cause: refuses}
         annotations: &node-unfit
-          summary: "{{ $labels.region }} 节点无法接任领导者 / a node is not fit to take over"
+          summary: "{{ $labels.region }} 节点无法接任主节点 / a node may be unable to take over as leader"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-unfit.md
       - alert: GongjiNodeUnfit
         expr: abs(consensus_clock_offset_seconds) > 0.1
@@ -88,7 +89,7 @@ groups:
         for: 2m
         labels: {severity: warning, cause: low}
         annotations: &disk-fills
-          summary: "{{ $labels.region }} 数据盘将满或已满 / a disk fills up or is full"
+          summary: "{{ $labels.region }} 数据盘将满或已满 / a data disk is almost full or full"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-fills.md
       - alert: GongjiDiskFills
         expr: consensus_disk_full == 1
@@ -99,7 +100,7 @@ groups:
         expr: consensus_damage_total > 0
         labels: {severity: warning, cause: damage}
         annotations:
-          summary: "{{ $labels.region }} 磁盘损坏了文件 / a disk has damaged files"
+          summary: "{{ $labels.region }} 磁盘损坏了文件 / a node found corrupted files on its disk"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-damaged.md
 
       - alert: GongjiBackupOld
@@ -120,7 +121,7 @@ groups:
         for: 2m
         labels: {severity: warning, cause: lag}
         annotations: &backup-lags
-          summary: "{{ $labels.region }} 持续备份滞后 / continuous backup is behind"
+          summary: "{{ $labels.region }} 持续备份滞后 / continuous backup has fallen behind"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-lags.md
       - alert: GongjiBackupLags
         expr: sum by (region) (increase(gongji_backup_gaps_total[1h])) > 0
@@ -132,7 +133,7 @@ groups:
         for: 1m
         labels: {severity: critical, cause: away}
         annotations: &kafka-trouble
-          summary: "{{ $labels.region }} Kafka 故障 / trouble with Kafka"
+          summary: "{{ $labels.region }} Kafka 故障 / Kafka is unavailable, is misconfigured or has lost data"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/kafka-trouble.md
       - alert: GongjiKafkaTrouble
         expr: max by (region, trouble) (gongji_kafka_trouble{trouble=~"topic|right|quota"}) > 0
@@ -149,7 +150,7 @@ groups:
         for: 1m
         labels: {severity: warning, cause: silent}
         annotations: &peer-unreachable
-          summary: "{{ $labels.region }} 其他统筹区无响应 / another region does not answer"
+          summary: "{{ $labels.region }} 其他统筹区无响应 / a peer region does not respond"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/peer-unreachable.md
       - alert: GongjiPeerUnreachable
         expr: |
@@ -164,7 +165,7 @@ groups:
         expr: max by (region, peer, reason) (gongji_link_stopped{reason!~"new_epoch|reuniting"}) == 1
         labels: {severity: critical, cause: stopped}
         annotations: &link-stopped
-          summary: "{{ $labels.region }} 链路已停止，需人工处理 / a link has stopped and waits for people"
+          summary: "{{ $labels.region }} 链路已停止，需人工处理 / a link with a peer region has stopped and needs an operator"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/link-stopped.md
       # A link usually resumes automatically after a restore, and GongjiRecovery covers the links of the restored region.
       - alert: GongjiLinkStopped
@@ -201,7 +202,7 @@ groups:
           or sum by (region, peer) (increase(gongji_lane_delayed_seconds_total[10m])) > 30
         labels: {severity: warning, cause: traffic}
         annotations: &input-refused
-          summary: "{{ $labels.region }} 来自总线的数据被拒收 / what comes from other regions is refused"
+          summary: "{{ $labels.region }} 来自 Kafka 的数据被拒收 / data received through Kafka was rejected"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/input-refused.md
       - alert: GongjiInputRefused
         expr: sum by (region, source, reason) (increase(gongji_directories_refused_total{reason!="directory_older"}[10m])) > 0
@@ -212,7 +213,7 @@ groups:
         expr: max by (region) (gongji_directory_used_ratio) > 0.5
         labels: {severity: warning, cause: directory}
         annotations: &ends-soon
-          summary: "{{ $labels.region }} 即将到期或已到期 / something ends soon or has ended"
+          summary: "{{ $labels.region }} 密钥、证书、成员目录或缴费期即将到期或已到期 / a key, a certificate, the directory or the premium season expires soon or has expired"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/ends-soon.md
       - alert: GongjiEndsSoon
         expr: |
@@ -240,7 +241,7 @@ groups:
         for: 1m
         labels: {severity: critical, cause: away}
         annotations: &keys-trouble
-          summary: "{{ $labels.region }} 密钥故障 / trouble with keys"
+          summary: "{{ $labels.region }} 密钥故障 / a node cannot use its keys correctly"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/keys-trouble.md
       - alert: GongjiKeysTrouble
         expr: |
@@ -263,7 +264,7 @@ groups:
         for: 1m
         labels: {severity: critical, cause: calls}
         annotations: &core-away
-          summary: "{{ $labels.region }} 核心系统无法扣款 / the core system cannot take money"
+          summary: "{{ $labels.region }} 核心系统无法扣款 / the core system cannot process payments"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.md
       - alert: GongjiCoreAway
         expr: |
@@ -283,14 +284,15 @@ groups:
         expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 15 * 60
         labels: {severity: warning, cause: overdue}
         annotations: &money-waits
-          summary: "{{ $labels.region }} 资金业务超时未办结 / money waits past its time"
+          summary: "{{ $labels.region }} 资金业务超时未办结 / a payment, hold or refund is overdue"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-waits.md
       - alert: GongjiMoneyWaits
         expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 86400
         labels: {severity: critical, cause: a_day}
         annotations: *money-waits
 
-      # The two minutes bridge a change of leader. A region whose upgrade is not finished has the counter only.
+      # The two-minute window keeps the alert firing during a leader change.
+      # A region that has not finished its upgrade exports only the counter.
       - alert: GongjiMoneyDiffers
         expr: |
           max by (region, what) (max_over_time(gongji_alarms_open{
@@ -311,10 +313,10 @@ groups:
 
       - alert: GongjiDayOpen
         expr: max by (region, peer) (gongji_reconcile_overdue) > 0 or max by (region, peer) (gongji_clearing_overdue) > 0
-        for: 15m # a new leader closes days after ten minutes
+        for: 15m # A new leader waits ten minutes before it closes days.
         labels: {severity: warning, cause: noon}
         annotations:
-          summary: "{{ $labels.region }} 业务日逾期未关账或月度逾期未清算 / a business day is not closed by noon, or a month is not cleared in time"
+          summary: "{{ $labels.region }} 业务日逾期未关账或月度逾期未清算 / a business day was not closed by noon, or a month was not cleared on time"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/day-open.md
 
       - alert: GongjiNoticesFail
@@ -322,14 +324,14 @@ groups:
         for: 15m
         labels: {severity: warning, cause: address}
         annotations:
-          summary: "{{ $labels.region }} 平台未接收通知 / a platform does not take its notices"
+          summary: "{{ $labels.region }} 平台未接收通知 / notices (webhooks) cannot be delivered to a platform"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/notices-fail.md
 
       - alert: GongjiEvidenceAtRisk
         expr: gongji_archives_missing > 0
         labels: {severity: warning, cause: missing}
         annotations: &evidence-at-risk
-          summary: "{{ $labels.region }} 证据或审计记录可能缺失 / evidence or audit lines are at risk"
+          summary: "{{ $labels.region }} 证据或审计记录可能缺失 / evidence or audit records are at risk"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/evidence-at-risk.md
       - alert: GongjiEvidenceAtRisk
         expr: gongji_archive_newest < on (region) group_left () max by (region) (gongji_archive_newest)

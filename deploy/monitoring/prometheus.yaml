@@ -1,12 +1,13 @@
-# A Prometheus for one region. Put in your nodes' listen.admin, your region's code and your Alertmanager.
+# Prometheus configuration for one region.
+# Fill in the listen.admin address of each node, your region code and the address of your Alertmanager.
 global: {scrape_interval: 15s, evaluation_interval: 15s}
 rule_files: [alerts.yaml]
 # alerting: {alertmanagers: [{static_configs: [{targets: ["alertmanager.example:9093"]}]}]}
 scrape_configs:
   - job_name: gongji
-    # With admin_tls; no client certificate is needed:
+    # If the nodes use admin_tls, uncomment these lines. Prometheus does not need a client certificate.
     # scheme: https
     # tls_config: {ca_file: ca.crt}
     static_configs:
       - targets: ["node-1.example:18001", "node-2.example:18001", "node-3.example:18001"]
-        labels: {region: "110000"} # none for a host of many regions, which sets it itself
+        labels: {region: "110000"} # Omit this label for a multi-region host, which sets it automatically.
