@@ -52,7 +52,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	n.enter(b, "li")
 	b.await(`location.hash == "#/now" && !document.cookie`)
 	b.click("#language")
-	b.await(`document.documentElement.lang == "en" && $("h1").innerText == "Now"`)
+	b.await(`document.documentElement.lang == "en" && $("h1").innerText == "Overview"`)
 	b.click("#language")
 
 	t.Log("a complaint takes two steps: open the page, send the form")

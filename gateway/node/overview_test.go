@@ -75,7 +75,7 @@ func TestWayIntoConsole(t *testing.T) {
 	code = issue()
 	for _, by := range []time.Duration{10 * time.Minute, 20 * time.Minute} {
 		p.moveClock(&clock, by, wang)
-		awaitMore(wall, "Payments work", 3)
+		awaitMore(wall, "Payments are available", 3)
 	}
 	if works(code) {
 		t.Error("an old code works")

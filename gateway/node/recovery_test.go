@@ -96,7 +96,7 @@ func (r *lostRegion) checkRestored(bill client.PaymentRequest, lost string, noti
 		}
 	}
 	r.operate(command.ErrRefused, "status", "the region is in recovery")
-	r.operate(command.ErrRefused, "watch --once", "its recovery has not begun")
+	r.operate(command.ErrRefused, "watch --once", "its recovery has not started")
 	r.operate(nil, "recovery show", "may be lost", "$ gateway recovery begin", "revocation of a platform key")
 	r.operate(command.ErrRefused, "recovery finish", "gateway recovery begin first", "尚未开始")
 	r.staff.auditor.must(command.ErrRefused, r.staff.adminArgs("recovery", "begin")...)
@@ -170,7 +170,7 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 		report.Rebuilt.Holds < 3 || report.Rebuilt.Legs != 1 {
 		t.Fatalf("%+v, %v", report, err)
 	}
-	r.operate(nil, "recovery show", "Everything is compared", "$ gateway recovery finish")
+	r.operate(nil, "recovery show", "The comparison is complete", "$ gateway recovery finish")
 	r.operate(command.ErrRefused, "recovery attribute h-310000-1-1 g-110000-1", "no such hold")
 	paid, err := r.clients[shanghai].Payment(t.Context(), taken)
 	if err != nil {

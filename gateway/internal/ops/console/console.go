@@ -1,5 +1,5 @@
-// Package console has the operators' pages for the browser. They are files without a build step, and hold no data: all
-// that they show or do is a call of package admin in the operator's session.
+// Package console serves the operators' web console. The pages are static files without a build step and contain no
+// data. Everything that they show or do is a call to the admin API in the operator's session.
 package console
 
 import (

@@ -49,11 +49,11 @@ func (d *Diary) BeginRun(now time.Time, program string) {
 	case d.Started.IsZero():
 		cause = say("无更早的运行记录", "no earlier run is recorded")
 	case !d.Ended:
-		cause = say("上次未正常停止：被强制结束、崩溃或断电", "after a kill, a crash or a loss of power")
+		cause = say("上次未正常停止：被强制结束、崩溃或断电", "after a kill, a crash or a power failure")
 	case d.Error != "":
 		cause = say("上次因错误停止："+d.Error, "after an error: "+d.Error)
 	case d.Version != program:
-		cause = say("更换版本，原为 "+d.Version, "after a change from version "+d.Version)
+		cause = say("更换版本，原为 "+d.Version, "after a version change from "+d.Version)
 	}
 	*d = Diary{Version: program, Started: now, Cause: cause, Disk: d.Disk}
 }
@@ -140,7 +140,8 @@ func (w *Watch) writeDiary(ctx context.Context, d Diary) {
 	case <-time.After(writeWithin):
 	}
 	if err != nil {
-		w.Logger.WarnContext(ctx, "the node's diary was not written", slog.String("error", err.Error()))
+		w.Logger.WarnContext(ctx, "failed to write the node's record of starts and problems",
+			slog.String("error", err.Error()))
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

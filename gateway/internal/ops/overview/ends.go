@@ -21,20 +21,23 @@ const (
 
 var expiryWords = map[trust.Kind]admin.End{
 	trust.KindKey: {
-		Kind: say("统筹区密钥及证书", "Key and certificate of a region"),
-		Do:   say("该地区生成新密钥，由联盟办公室列入目录", "That region makes a new key, and the office lists it"),
+		Kind: say("统筹区密钥及证书", "Region key and certificate"),
+		Do: say("该地区生成新密钥，由联盟办公室列入目录",
+			"That region generates a new key, and the federation authority adds it to the directory."),
 	},
 	trust.KindAuthority: {
-		Kind: say("联盟 CA 证书", "Authority of the federation"), Do: say("由联盟办公室更换", "The office replaces it"),
+		Kind: say("联盟 CA 证书", "Federation CA certificate"), Do: say("由联盟办公室更换", "The federation authority replaces it."),
 	},
 	trust.KindList: {
-		Kind: say("证书吊销列表", "Revocation list"), Do: say("由联盟办公室签发下一份", "The office issues the next one"),
+		Kind: say("证书吊销列表",
+			"Certificate revocation list"), Do: say("由联盟办公室签发下一份", "The federation authority issues the next one."),
 	},
 	trust.KindNode: {
-		Kind: say("节点证书", "Certificate of a node"), Do: say("用 gateway region cert 换发", "Renew with gateway region cert"),
+		Kind: say("节点证书", "Node certificate"), Do: say("用 gateway region cert 换发",
+			"Renew it with gateway region cert."),
 	},
 	trust.KindNodeAuthority: {
-		Kind: say("节点 CA 证书", "Authority of the nodes"), Do: say("在所有节点上更换", "Replace it on all nodes"),
+		Kind: say("节点 CA 证书", "Node CA certificate"), Do: say("在所有节点上更换", "Replace it on all nodes."),
 	},
 }
 
@@ -51,11 +54,12 @@ func (j *judge) addEnds() {
 		j.out.Ends = append(j.out.Ends, admin.End{
 			Kind: say("联盟目录", "Directory"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
 			Level: j.rateEnd(d.Expires(), min(warnFrom, d.Expires().Sub(d.Issued())/2)),
-			Do:    say("请联盟办公室签发下一版", "Ask the office for the next version"),
+			Do:    say("请联盟办公室签发下一版", "Request the next version from the federation authority."),
 		})
 		for _, p := range d.Data().Pairs {
 			if last, err := date.Parse(p.Until); err == nil && (p.A == j.InForce.Self || p.B == j.InForce.Self) {
-				j.addPairEnd(string(p.A+" – "+p.B), last, say("请联盟办公室延期", "Ask the office to extend it"))
+				j.addPairEnd(string(p.A+" – "+p.B), last, say("请联盟办公室延期",
+					"Request an extension from the federation authority."))
 			}
 		}
 	}
@@ -112,13 +116,13 @@ func (j *judge) addRuleEnds() {
 	versions := j.InForce.Rules.Versions()
 	if i := slices.IndexFunc(versions, func(r policy.Rules) bool { return r.EffectiveFrom > today }); i >= 0 {
 		j.out.Ends = append(j.out.Ends, admin.End{
-			Kind: say("现行规则", "Rules in force"), Name: rules.EffectiveFrom.String(), At: versions[i].EffectiveFrom.Start(),
-			Level: admin.LevelGood, Do: say("下一版自动生效", "The next version follows by itself"),
+			Kind: say("现行规则", "Current rules"), Name: rules.EffectiveFrom.String(), At: versions[i].EffectiveFrom.Start(),
+			Level: admin.LevelGood, Do: say("下一版自动生效", "The next version takes effect automatically."),
 		})
 	}
 	for _, p := range rules.Pairs {
 		if p.Until != 0 {
-			j.addPairEnd(j.findName(p.Region), p.Until, say("在本区规则中延期", "Extend it in this region's rules"))
+			j.addPairEnd(j.findName(p.Region), p.Until, say("在本区规则中延期", "Extend it in this region's rules."))
 		}
 	}
 	for _, p := range rules.Premiums {
@@ -128,8 +132,8 @@ func (j *judge) addRuleEnds() {
 		}
 		if end != today {
 			j.out.Ends = append(j.out.Ends, admin.End{
-				Kind: say("集中缴费期", "Season of premiums"), Name: string(p.Purpose), At: end.Start(), Level: admin.LevelGood,
-				Do: say("此前处理完未结事项中的代缴", "Clear the premiums in Open work before then"),
+				Kind: say("集中缴费期", "Premium season"), Name: string(p.Purpose), At: end.Start(), Level: admin.LevelGood,
+				Do: say("此前处理完未结事项中的代缴", "Resolve the premiums on the Open work page before this date."),
 			})
 		}
 	}

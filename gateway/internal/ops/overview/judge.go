@@ -129,7 +129,7 @@ func (j *judge) judgeKafka() admin.Judgement {
 func (j *judge) judgeCore() admin.Judgement {
 	switch c := j.best.Core; {
 	case !j.best.Leads || c.State == "":
-		return rate(admin.LevelUnknown, "待主节点检测", "Not tried by a leader yet")
+		return rate(admin.LevelUnknown, "待主节点检测", "Not checked by a leader yet")
 	case c.State == admin.CoreAway:
 		return j.report("core", "", c.Cause, j.best.Since[sinceCore])
 	}
@@ -156,7 +156,7 @@ func (j *judge) judgeRegion() admin.Judgement {
 	case j.out.Core.Level == admin.LevelDown:
 		return j.out.Core
 	}
-	return rate(admin.LevelGood, "可以支付", "Payments work")
+	return rate(admin.LevelGood, "可以支付", "Payments are available")
 }
 
 func (j *judge) reportRecovery() admin.Judgement {
@@ -177,7 +177,7 @@ func (j *judge) addNeighbour(l admin.Link) {
 	case paused:
 		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.report("pair_paused", n.Name, p.By+": "+p.Reason, p.Since)
 	case !j.InForce.PairListed(j.Now, federation.Region(l.Region)):
-		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "目录或规则未开通", "Not opened by directory or rules")
+		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "目录或规则未开通", "Not enabled in the directory or the rules")
 	default:
 		n.Pay, n.Fault = j.judgeLink(&n, l)
 	}
@@ -199,7 +199,7 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 	case !l.Reachable:
 		return j.judgeSilence(n)
 	case l.Heard.IsZero(): // a new leader first takes everybody for reachable
-		return rate(admin.LevelUnknown, "等待对方首次应答", "Waiting for its first word"), ""
+		return rate(admin.LevelUnknown, "等待对方首次应答", "Waiting for its first response"), ""
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
 		return here, faultUs

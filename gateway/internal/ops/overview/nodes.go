@@ -56,7 +56,7 @@ func (j *judge) findLag(m Member) uint64 {
 func (j *judge) judgeNode(m Member) admin.Judgement {
 	switch r := m.Report; {
 	case m.Older:
-		return rate(admin.LevelUnknown, "运行旧版本，不报告状态", "Runs an older version, which gives no report")
+		return rate(admin.LevelUnknown, "运行旧版本，不报告状态", "Runs an older version that does not report its status")
 	case r == nil:
 		return j.report("node_away", m.ID, "", j.best.Since[sinceAway+m.ID])
 	case r.Log.Refused != "":
@@ -64,7 +64,7 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 	case r.Facts.Draining:
 		return j.report("draining", m.ID, "", time.Time{})
 	case j.out.Leader == "":
-		return rate(admin.LevelWarn, "运行中，等待主节点", "Runs, and waits for a leader")
+		return rate(admin.LevelWarn, "运行中，等待主节点", "Running and waiting for a leader")
 	case len(r.MissingKeys.Current) > 0 && r.Leads:
 		return j.report("key_missing_at_leader", m.ID, strings.Join(r.MissingKeys.Current, " "), time.Time{})
 	case len(r.MissingKeys.Current) > 0:
@@ -103,9 +103,9 @@ func (j *judge) judgeRestart(m Member) admin.Judgement {
 	}
 	switch {
 	case m.Report == nil && !m.Older:
-		return rate(admin.LevelUnknown, "如已停止，请启动它", "Start it if it does not run")
+		return rate(admin.LevelUnknown, "如已停止，请启动它", "Start this node if it is stopped")
 	case others > voters/2:
-		return rate(admin.LevelGood, "可以重启：其余节点仍过半数", "Safe to restart: a majority works without it")
+		return rate(admin.LevelGood, "可以重启：其余节点仍过半数", "Safe to restart: the other nodes form a quorum")
 	}
-	return rate(admin.LevelDown, "请勿重启：不能确保其余节点过半数", "Do not restart: no majority is known to work without it")
+	return rate(admin.LevelDown, "请勿重启：不能确保其余节点过半数", "Do not restart: the other nodes may not form a quorum")
 }

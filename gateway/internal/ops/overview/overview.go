@@ -1,8 +1,8 @@
-// Package overview finds out how a region is: whether citizens can pay, and what has to be done first.
+// Package overview assesses a region's health: whether citizens can pay, and which problem to fix first.
 //
-// It writes nothing to the log and needs no leader. The node that is asked collects a Report from each member, adds
-// what its own state has, and lets Judge put these Facts into words. While nobody looks, a node only notes since when
-// things are wrong, and how its disk fills.
+// It writes nothing to the log and needs no leader. The node that receives the request collects a Report from each
+// member, adds its own state, and passes these Facts to Judge, which describes them for operators. Between requests, a
+// node only records when each problem started and how fast its disk is filling.
 package overview
 
 import (

@@ -24,14 +24,14 @@ const (
 
 var alarmTexts = map[string]alarmText{
 	ledger.AlarmShortfall: {
-		"短款：实际扣款少于医院确认的金额。", "Less money was taken than the hospital confirmed.",
+		"短款：实际扣款少于医院确认的金额。", "The captured amount is less than the amount that the hospital confirmed.",
 		"与共济人参保地商定差额由谁承担，再用 gateway clearing settle 登记。",
 		"Agree with the payer's region who bears the difference, then record that with gateway clearing settle.",
 		showPayment,
 	},
 	ledger.AlarmCaptureFailed: {
 		"已向就医地承诺的款项未能从共济人账户扣除。",
-		"Money that was promised to the visit region could not be taken from the payer's account.",
+		"Money that was promised to the visit region could not be debited from the payer's account.",
 		"查明核心系统拒绝扣款的原因，与就医地商定差额由谁承担，再用 gateway clearing settle 登记。",
 		"Find out why the core system rejected the capture. Agree with the visit region who bears the difference, " +
 			"then record that with gateway clearing settle.",
@@ -45,75 +45,77 @@ var alarmTexts = map[string]alarmText{
 		showPayment,
 	},
 	ledger.AlarmCoreWon: {
-		"支付已取消或已过期，但核心系统已扣款。", "The core system took the money although the payment was cancelled or had expired.",
+		"支付已取消或已过期，但核心系统已扣款。", "The core system debited the account although the payment was canceled or had expired.",
 		"由就医地的医院平台对该笔支付发起退费；如以其他方式结清，请用 gateway clearing settle 登记。",
-		"Have the hospital's platform in the visit region refund the payment. " +
-			"If the money is settled in another way, record that with gateway clearing settle.",
+		"Ask the hospital's platform in the visit region to refund the payment. If the money is settled in another way, " +
+			"record that with gateway clearing settle.",
 		showPayment,
 	},
 	ledger.AlarmHoldForgotten: {
 		"核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。",
-		"This hold is still open in the core system, but the gateway does not know it or has ended it.",
+		"This hold is still open in the core system, but the gateway has no record of it or has already closed it.",
 		"向就医地核实该笔支付是否已确认，再在核心系统中扣款或解冻。",
 		"Ask the visit region whether the payment was confirmed, then capture or release the hold in the core system.", "",
 	},
 	ledger.AlarmLimitUncovered: {
-		"核心系统冻结的金额少于该授权剩余的虚拟额度。", "The core system holds less than is left of this grant's virtual limit.",
+		"核心系统冻结的金额少于该授权剩余的虚拟额度。", "The core system holds less than the remaining virtual limit of this grant.",
 		"告知共济人该授权下的支付可能不足额。网关每小时重试冻结。",
-		"Tell the payer that payments under this grant may fall short. The gateway retries the hold every hour.", "",
+		"Notify the payer that this grant may not cover payments in full. The gateway retries the hold every hour.", "",
 	},
 	ledger.AlarmPremiumUndecided: {
-		"保费已扣款，但核心系统尚未确认是否已登记。", "A premium was taken, but the core system has not confirmed its registration.",
+		"保费已扣款，但核心系统尚未确认是否已登记。", "A premium was debited, but the core system has not confirmed its registration.",
 		"恢复核心系统，再核实保费已登记或已退回。",
 		"Restore the core system, then check that the premium was registered or refunded.", showPayment,
 	},
 	ledger.AlarmPremiumOwed: {
 		"保费已登记但未扣款，或登记被拒且退费失败。",
-		"A premium was registered without its money, or it was rejected and its refund failed.",
+		"A premium was registered but not debited, or it was rejected and its refund failed.",
 		"与税务部门及共济人参保地核对，补收或退回该款项。",
 		"Check with the tax office and the payer's region, then collect or return the money.", showPayment,
 	},
 	ledger.AlarmPremiumTwice: {
-		"同一保费被扣缴两次。", "Two payments have taken the same premium.",
-		"请联系税务部门退回其中一笔。", "Have the tax office refund one of them.", showPayment,
+		"同一保费被扣缴两次。", "Two payments have paid the same premium.",
+		"请联系税务部门退回其中一笔。", "Ask the tax office to refund one of them.", showPayment,
 	},
 	ledger.AlarmPremiumPartial: {
-		"该笔支付只缴纳了部分保费，代缴委托因此暂停。", "This payment took only part of a premium, so the person's mandate waits.",
+		"该笔支付只缴纳了部分保费，代缴委托因此暂停。", "This payment covered only part of a premium, so the person's mandate is waiting.",
 		"向税务部门核实余款是否已缴。如未缴，请其补收，或全额退回该笔支付以便代缴。",
-		"Ask the tax office whether the rest is paid. If not, have it collect the rest, " +
-			"or refund the payment in full so that the mandate pays.",
+		"Ask the tax office whether the remainder is paid. If not, ask it to collect the remainder, or refund the " +
+			"payment in full so that the mandate pays the premium.",
 		showPayment,
 	},
 	ledger.AlarmPremiumLost: {
 		"对方统筹区从备份恢复后丢失了该笔保费支付，该保费仍被其占用。",
 		"The other region lost this payment in a restore, and it still blocks the person's premium.",
 		"向共济人参保地核实是否已扣款。如未扣款，请通知参保人直接向税务部门缴纳本年度保费。",
-		"Ask the payer's region whether the money was taken. " +
-			"If not, tell the person to pay this year's premium directly to the tax office.",
+		"Ask the payer's region whether the account was debited. If not, tell the person to pay this year's premium " +
+			"directly to the tax office.",
 		showPayment,
 	},
 	ledger.AlarmPremiumRefunded: {
-		"保费已退回，但核心系统中仍登记为已缴。", "A premium was refunded, but the core system still has it as paid.",
+		"保费已退回，但核心系统中仍登记为已缴。", "A premium was refunded, but the core system still lists it as paid.",
 		"请在核心系统中撤销该登记。告警处理后，网关重新以核心系统为准。",
-		"Withdraw the registration in the core system. The gateway trusts the core system again once you resolve this.",
+		"Withdraw the registration in the core system. After you resolve this alarm, the gateway relies on the core " +
+			"system's records again.",
 		showPayment,
 	},
 	ledger.AlarmRefundWaits: {
-		"一笔退费曾等待超过 15 分钟。", "A refund had to wait for more than 15 minutes.",
+		"一笔退费曾等待超过 15 分钟。", "A refund was delayed by more than 15 minutes.",
 		"恢复共济人参保地的网关或核心系统，再核实退费已完成。网关会自动重试。",
-		"Restore the payer's gateway or core system, then check that the refund is done. It is retried automatically.",
+		"Restore the gateway or core system of the payer's region, then check that the refund is complete. The gateway " +
+			"retries it automatically.",
 		showPayment,
 	},
 	ledger.AlarmRefundFailed: {
-		"退费失败，款项未退回共济人账户。", "A refund failed, and the money is not back in the payer's account.",
+		"退费失败，款项未退回共济人账户。", "A refund failed, so the money was not returned to the payer's account.",
 		"请共济人参保地排除原因，再由医院平台重新发起退费。",
-		"Ask the payer's region to fix the cause, then have the hospital's platform request the refund again.",
+		"Ask the payer's region to fix the cause, then ask the hospital's platform to request the refund again.",
 		showPayment,
 	},
 	ledger.AlarmRoundDropped: {
-		"该清算批次已被放弃，之后又被提交。", "This clearing round was dropped and then handed in.",
+		"该清算批次已被放弃，之后又被提交。", "This clearing round was dropped and later submitted anyway.",
 		"请勿付款。向组织方核实原因，并报告联盟办公室。",
-		"Do not pay. Ask the organizing region why, and report it to the federation's office.", showClearing,
+		"Do not pay. Ask the organizing region for the reason, and report it to the federation authority.", showClearing,
 	},
 	ledger.AlarmRoundOverlaps: {
 		"该清算批次包含已清算的业务日。", "This clearing round covers days that are already cleared.",
@@ -138,56 +140,58 @@ var alarmTexts = map[string]alarmText{
 		showClearing,
 	},
 	ledger.AlarmSettlementDiffers: {
-		"双方对该异常项的了结方式不一致。", "The two regions have ended this irregular item differently.",
+		"双方对该异常项的了结方式不一致。", "The two regions have settled this irregular item differently.",
 		"与对方核实款项是否已付，由有误一方再次执行 gateway clearing settle。",
-		"Find out with the other region whether it was paid. The region that is wrong runs gateway clearing settle again.",
+		"Check with the other region whether it was paid. The region with the wrong record then runs gateway clearing " +
+			"settle again.",
 		showClearing,
 	},
 	ledger.AlarmClearingLate: {
-		"与对方的该月清算未按时完成。", "This month was not cleared in time with the other region.",
+		"与对方的该月清算未按时完成。", "This month was not cleared with the other region on time.",
 		"查看未清算的业务日，将其关账后执行 gateway clearing run。",
-		"Look at the days that are not cleared, close them, then run gateway clearing run.",
+		"Find the days that are not cleared, close them, and then run gateway clearing run.",
 		showClearing + " --month {period}",
 	},
 	ledger.AlarmDayDisputed: {
-		"该业务日与对方存在差异，需要人工处理。", "This business day has a difference that operators have to decide.",
+		"该业务日与对方存在差异，需要人工处理。", "This business day has a difference that operators must resolve.",
 		"查看差异，与对方商定以哪一方的记录为准。",
-		"Look at the difference, and agree with the other region which record is right.",
+		"Review the difference, and agree with the other region which record is correct.",
 		"gateway reconcile show --day {period}",
 	},
 	ledger.AlarmUnattributed: {
 		"该笔冻结已重建，但共济人不明或其账户余额不足，因此未计入任何明细和额度。",
-		"This hold was recovered, but its payer is not known or has too little, so it counts in no statement or quota.",
+		"This hold was recovered, but its payer is unknown or has an insufficient balance. It is not included in any " +
+			"statement or quota.",
 		"通过核心系统或就医地查明对应的授权，再由两名操作员执行 gateway recovery attribute。",
 		"Find its grant in the core system or with the visit region. Then two operators run gateway recovery attribute.",
 		showPayment,
 	},
 	ledger.AlarmRecoveryIncomplete: {
 		"重建的支付或冻结可能与平台当时得到的结果不一致。",
-		"This recovered payment or hold may differ from what the platform was told.",
+		"This recovered payment or hold may differ from the response that the platform received.",
 		"与医院的记录核对。多扣的款项由医院平台发起退费，不足部分与对方统筹区商定。",
-		"Compare it with the hospital's record. Have the platform refund what was taken in excess, " +
-			"and agree with the other region on what is missing.",
+		"Compare it with the hospital's record. Ask the platform to refund any excess, and agree with the other region " +
+			"how to settle any missing amount.",
 		showPayment,
 	},
 	ledger.AlarmPossibleDuplicate: {
 		"有请求与这笔重建的支付或退费相似，已被拒绝。",
 		"Requests are rejected because they resemble this recovered payment or refund.",
 		"向医院核实是否为同一笔业务。如是，请其采用重建的记录；如否，请关闭告警，再由其使用新的请求号办理。",
-		"Ask the hospital whether it is the same bill or refund. If so, it uses the recovered one. " +
-			"If not, resolve this alarm, and have it send a new request id.",
+		"Ask the hospital whether it is the same bill or refund. If so, the hospital should use the recovered one. If " +
+			"not, resolve this alarm and ask the hospital to send the request with a new request ID.",
 		showPayment,
 	},
 	ledger.AlarmPaidTwice: {
 		"这笔重建的支付与之后的另一笔支付来自同一请求。", "This recovered payment has the same request as a later payment.",
-		"请医院平台对其中一笔全额退费。", "Have the hospital's platform refund one of the two in full.", showPayment,
+		"请医院平台对其中一笔全额退费。", "Ask the hospital's platform to refund one of the two payments in full.", showPayment,
 	},
 	ledger.AlarmEvidenceRejected: {
 		"恢复处理中，对方返回的消息无效或不完整，这些消息未被采用。",
 		"During the recovery, a peer returned invalid or incomplete messages. They were not used.",
 		"确认与对方的差异之前，请先与医院的记录核对，并报告联盟办公室。",
-		"Check that peer's differences against the hospitals' records before you accept them, " +
-			"and report it to the federation's office.",
+		"Check that peer's differences against the hospitals' records before you accept them, and report the problem to " +
+			"the federation authority.",
 		"gateway recovery show",
 	},
 }

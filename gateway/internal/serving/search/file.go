@@ -178,12 +178,13 @@ func addMoney(c *admin.Case, parts []part) {
 	case taken > 0:
 		c.Money = admin.MoneyRefunded
 	default:
-		c.Money, c.Summary = admin.MoneyNone, say("未扣款。", "No money was taken.")
+		c.Money, c.Summary = admin.MoneyNone, say("未扣款。", "No account was debited.")
 	}
 	if back > 0 {
 		c.Summary = joinWords(c.Summary, say("已退回 %s 元。", "%s yuan were refunded.", c.Refunded))
 	}
 	if c.Status == unknown {
-		c.Summary = joinWords(c.Summary, say("是否另有共济人，须由 %s 确认。", "Only %s knows of other payers.", c.Origin))
+		c.Summary = joinWords(c.Summary, say("是否另有共济人，须由 %s 确认。", "Only %s can confirm whether there are other payers.",
+			c.Origin))
 	}
 }

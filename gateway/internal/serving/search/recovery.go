@@ -28,11 +28,11 @@ type sourceText struct {
 
 // sourceTexts are in the order in which peers are listed.
 var sourceTexts = []sourceText{
-	{admin.SourceDifferences, admin.LevelDown, "存在差异，待确认", "Differences wait for acceptance"},
+	{admin.SourceDifferences, admin.LevelDown, "存在差异，待确认", "Differences must be accepted"},
 	{admin.SourceOperators, admin.LevelWarn, "等待对方操作员", "Waiting for its operators"},
 	{admin.SourceUnreachable, admin.LevelWarn, "无响应，正在重试", "No response, retrying"},
-	{admin.SourceReading, admin.LevelUnknown, "正在读取", "Being read"},
-	{admin.SourceComparing, admin.LevelUnknown, "正在比对", "Being compared"},
+	{admin.SourceReading, admin.LevelUnknown, "正在读取", "Reading"},
+	{admin.SourceComparing, admin.LevelUnknown, "正在比对", "Comparing"},
 	{admin.SourceDone, admin.LevelGood, "已完成", "Done"},
 }
 
@@ -93,21 +93,23 @@ func sumUpRecovery(s admin.RecoveryState) admin.Words {
 	case s.Stage == admin.RecoveryNone:
 		return say("本统筹区未从备份恢复过，无需恢复处理。", "This region has not been restored, so there is nothing to recover.")
 	case s.Practice:
-		return say("这是恢复演练：仅提供查询，无法恢复支付。", "This is a practice restore. It serves reads, and cannot be reopened.")
+		return say("这是恢复演练：仅提供查询，无法恢复支付。",
+			"This is a practice restore. The region serves read requests only and cannot be reopened.")
 	case s.Stage == admin.RecoveryRestored:
 		return say("已从备份恢复，恢复处理尚未开始。目前不受理支付。",
-			"The region is restored, and its recovery has not begun. It takes no payments.")
+			"The region was restored, but its recovery has not started. It accepts no payments.")
 	case s.MayFinish && s.Uncompared == 0:
 		return say("比对已全部完成。结束恢复处理后即可受理支付。",
-			"Everything is compared. The region takes payments again when you finish the recovery.")
+			"The comparison is complete. The region accepts payments again when you finish the recovery.")
 	case s.Stage == admin.RecoveryComparing:
 		return say("恢复处理已开始，尚有 %s 个统筹区未完成比对。目前不受理支付。",
-			"The recovery has begun, and the region takes no payments. Peers left to compare: %s.", strconv.Itoa(s.Uncompared))
+			"The recovery has started, and the region accepts no payments. Peers left to compare: %s.",
+			strconv.Itoa(s.Uncompared))
 	case s.Uncompared > 0:
-		return say("已恢复支付，尚有 %s 个统筹区未完成比对。", "The region takes payments again. Peers left to compare: %s.",
+		return say("已恢复支付，尚有 %s 个统筹区未完成比对。", "The region accepts payments again. Peers left to compare: %s.",
 			strconv.Itoa(s.Uncompared))
 	}
-	return say("恢复处理已完成，支付已恢复。", "The recovery is finished, and the region takes payments.")
+	return say("恢复处理已完成，支付已恢复。", "The recovery is finished, and the region accepts payments.")
 }
 
 func (j Judge) addSources(v ledger.View, h ledger.History, directory *federation.Directory, out *admin.Recovery) error {
@@ -181,15 +183,16 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 			"Make sure that the old nodes are stopped. Then two operators begin the recovery."), "gateway recovery begin")
 	case r.Core != nil && r.Core.State == admin.SourceUnreachable:
 		add("core", say("核心系统无响应，请恢复其连接。读取核心系统之前无法结束恢复处理。",
-			"The core system does not respond. Make it available: the recovery cannot be finished until it has been read."),
+			"The core system is not responding. Restore the connection to it. The recovery cannot be finished until the "+
+				"core system has been read."),
 			"gateway status")
 	}
 	tasks = append(tasks, listPeerTasks(r)...)
 	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销，以及对操作员的锁定和移除。网关无法重建或核实这些操作。",
-		"Security officers repeat each revocation of a platform key or an operator from the lost interval. "+
-			"The gateway can neither rebuild nor check this."), "gateway platforms list", "gateway operators list")
+		"Security officers must repeat every revocation of a platform key or an operator from the lost interval. The "+
+			"gateway cannot rebuild or check these revocations."), "gateway platforms list", "gateway operators list")
 	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停和账务登记。",
-		"Operators enter the lost interval's rule changes, pauses and book entries again."),
+		"Operators must enter the rule changes, pauses and account entries of the lost interval again."),
 		"gateway rules list", "gateway pause list")
 	if r.State.MayFinish {
 		add("finish", say("由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。",
@@ -223,7 +226,8 @@ func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 			Code: taskBlocksAll, Regions: peers, Commands: []string{"gateway recovery ignore " + peers[0]}, What: say(
 				"无法判断这些统筹区已支付哪些请求，因此就诊日期不晚于恢复当日的请求全部暂缓办理。请先完成比对；如无法等待，可由两名操作员承担重复支付的风险并解除暂缓。",
 				"It is not known which requests these peers have paid, so all requests for visits up to the day of the "+
-					"recovery wait. Get them compared. If you cannot wait, two operators can accept the risk of paying twice."),
+					"recovery are blocked. Complete the comparison with these peers. If you cannot wait, two operators can "+
+					"accept the risk of paying twice."),
 		})
 	}
 	if peers := byState[admin.SourceOperators]; len(peers) > 0 {
@@ -237,7 +241,8 @@ func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 		tasks = append(tasks, admin.RecoveryTask{
 			Code: admin.SourceUnreachable, Regions: peers, Commands: []string{"gateway links list"}, What: say(
 				"这些统筹区无响应。请检查 Kafka 并联系对方。对方恢复后自动比对。",
-				"These peers do not respond. Check Kafka, and call them. Each is compared automatically when it is back."),
+				"These peers are not responding. Check Kafka and contact their operators. Each peer is compared "+
+					"automatically when it responds again."),
 		})
 	}
 	return tasks

@@ -1,7 +1,8 @@
-// Package search finds payments for operators, and says in words where each stands and who acts next.
+// Package search finds payments for operators, and describes each one's status and who must act next.
 //
-// It has no index of its own, since that would cost every payment writes for the sake of a few searches a day. Bills,
-// visits and statements have indexes already. For the rest, ids sort by time: a day is one range of keys.
+// It has no index of its own, because an index would add writes to every payment for a few searches a day. Bills,
+// visits and statements already have indexes. Other searches use the order of IDs: they sort by time, so a day is one
+// range of keys.
 package search
 
 import (

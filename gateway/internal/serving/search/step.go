@@ -35,42 +35,47 @@ type Judge struct {
 type cause struct{ owner, whyZH, whyEN, whatZH, whatEN string }
 
 var causes = map[string]cause{
-	"under_way": {admin.OwnerGateway, "正在处理。", "It is under way.", "无需操作。", "Nothing to do."},
+	"under_way": {admin.OwnerGateway, "正在处理。", "This is in progress.", "无需操作。", "No action is needed."},
 	"undecided": {
-		admin.OwnerPlatform, "资金已冻结，等待医院的决定。", "The money is held for the hospital's decision.",
-		"确认或撤销；逾期由就医地释放。", "Confirm or cancel; after the deadline the visit region releases it.",
+		admin.OwnerPlatform, "资金已冻结，等待医院的决定。", "The money is held until the hospital confirms or cancels the payment.",
+		"确认或撤销；逾期由就医地释放。", "Confirm or cancel the payment. After the deadline, the visit region releases the hold.",
 	},
 	"core_silent": {
-		admin.OwnerCore, "核心系统尚未应答。", "The core system has not answered.",
-		"检查核心系统；网关会自动重试。", "See to the core system; the gateway repeats its call.",
+		admin.OwnerCore, "核心系统尚未应答。", "The core system has not responded.",
+		"检查核心系统；网关会自动重试。", "Check the core system. The gateway retries automatically.",
 	},
 	"home_silent": {
-		admin.OwnerOperators, "就医地尚未收到共济人参保地的答复。", "The visit region has no answer of the payer's home.",
-		"检查该地网关、核心系统及 Kafka；恢复后自动完成。", "See to that gateway, its core system and Kafka; it then ends by itself.",
+		admin.OwnerOperators, "就医地尚未收到共济人参保地的答复。", "The visit region has not received a response from the payer's region.",
+		"检查该地网关、核心系统及 Kafka；恢复后自动完成。",
+		"Check that region's gateway, its core system and Kafka. The work completes automatically when they recover.",
 	},
 	"origin_silent": {
-		admin.OwnerOperators, "就医地未应答。", "The visit region does not answer.",
-		"检查该地网关及 Kafka；恢复后自动继续。", "See to that gateway and Kafka; it then goes on by itself.",
+		admin.OwnerOperators, "就医地未应答。", "The visit region is not responding.",
+		"检查该地网关及 Kafka；恢复后自动继续。",
+		"Check that region's gateway and Kafka. The work continues automatically when they recover.",
 	},
 	"in_doubt": {
-		admin.OwnerOperators, "冻结存疑：未收到就医地的决定。", "The hold is in doubt: no decision of the visit region has come.",
-		"恢复该地网关或链路；仅凭其书面确认方可强制释放。", "Bring that gateway or link back; force a release only with its written word.",
+		admin.OwnerOperators, "冻结存疑：未收到就医地的决定。",
+		"The hold is in doubt because the visit region's decision has not arrived.",
+		"恢复该地网关或链路；仅凭其书面确认方可强制释放。",
+		"Restore that region's gateway or the link to it. Force a release only with that region's written confirmation.",
 	},
 	"shortfall": {
-		admin.OwnerOperators, "实际扣款少于医院确认的金额。", "Less was taken than the hospital confirmed.",
-		"如尚未清算，与共济人参保地清算差额。", "Settle the difference with the payer's home, unless that is done.",
+		admin.OwnerOperators, "实际扣款少于医院确认的金额。", "The captured amount is less than the amount that the hospital confirmed.",
+		"如尚未清算，与共济人参保地清算差额。", "Settle the difference with the payer's region, if that has not been done yet.",
 	},
 	"refund_failed": {
 		admin.OwnerPlatform, "退费失败。", "A refund has failed.",
-		"待参保地排除原因后重新发起退费。", "Ask for it anew when the payer's home has removed the cause.",
+		"待参保地排除原因后重新发起退费。", "Request the refund again after the payer's region has fixed the cause.",
 	},
 	"notice_failing": {
-		admin.OwnerPlatform, "平台的通知地址调用失败。", "The platform's address does not take its notices.",
-		"修复该地址（gateway notices list）后重发。", "Mend the address (gateway notices list), then have them sent again.",
+		admin.OwnerPlatform, "平台的通知地址调用失败。", "Notices cannot be delivered to the platform's webhook address.",
+		"修复该地址（gateway notices list）后重发。",
+		"Fix the webhook address (see gateway notices list), and then retry the notices.",
 	},
 	"premium_waits": {
-		admin.OwnerGateway, "保费尚未代缴成功。", "The premium could not be paid so far.",
-		"征缴期内每日自动重试。", "It is tried again on each day of the season.",
+		admin.OwnerGateway, "保费尚未代缴成功。", "The premium has not been paid yet.",
+		"征缴期内每日自动重试。", "The gateway retries on each day of the premium season.",
 	},
 	admin.KindAlarm: {
 		admin.OwnerOperators, "", "",
@@ -147,7 +152,7 @@ func (j Judge) judgeHold(h *wirepb.HoldFacts) *admin.Step {
 		s := j.newStep("in_doubt", origin, timeOf(min(h.GetDecideBy(), h.GetChanged())))
 		if h.GetRegion() == j.Self {
 			s.Offers = []admin.Offer{
-				newOffer("ask_again", "holds", h.GetId(), "ask-again", say("再次询问就医地", "Ask the visit region again")),
+				newOffer("ask_again", "holds", h.GetId(), "ask-again", say("再次询问就医地", "Query the visit region again")),
 				newOffer("force_release", "holds", h.GetId(), "force-release", say("强制释放", "Force a release")),
 			}
 			s.Offers[1].Two = true
@@ -213,7 +218,7 @@ func (j Judge) judgeRefund(r *wirepb.RefundFacts) *admin.Step {
 		why = "core_silent"
 	}
 	s := j.newStep(why, r.GetRegion(), created.Add(refund.AlarmAfter))
-	s.Cause = joinWords(say("退费未完成。", "A refund is open."), s.Cause)
+	s.Cause = joinWords(say("退费未完成。", "A refund is not complete."), s.Cause)
 	if origin == j.Self || r.GetRegion() == j.Self && why == "core_silent" {
 		s.Offers = []admin.Offer{newOffer("retry_refund", "refunds", r.GetId(), "retry", say("重试退费", "Retry the refund"))}
 	}

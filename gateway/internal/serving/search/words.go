@@ -37,26 +37,28 @@ const (
 )
 
 var gapWords = map[string][2]string{
-	GapNoAnswer: {"统筹区 %s 未应答，缺少该地的记录。", "Region %s did not answer: its part is missing."},
+	GapNoAnswer: {"统筹区 %s 未应答，缺少该地的记录。", "Region %s did not respond, so its records are missing."},
 	GapOlder: {
 		"统筹区 %s 的网关版本较旧，不支持查询，请联系对方。",
-		"Region %s runs an older version, which cannot be searched: call its operators.",
+		"Region %s runs an older version that does not support searches. Contact its operators.",
 	},
 	GapNotAsked: {
 		"未能询问统筹区 %s：本地没有可代为查询的主节点，请执行 gateway status。",
-		"Region %s was not asked: no leader of this version answers here. See gateway status.",
+		"Region %s was not queried because this region has no responding leader that supports searches. Run gateway " +
+			"status.",
 	},
 	GapIncomplete: {
 		"统筹区 %s 记录过多，只查了较新的部分，请指定日期或单据号。",
-		"Region %s looked through its newer records only: name a day, or the bill.",
+		"Region %s searched only its most recent records. Specify a date or a bill.",
 	},
 	GapNotRelayed: {
-		"统筹区 %s 未应答就医地的询问，或版本较旧。", "Region %s did not answer the visit region, or runs an older version.",
+		"统筹区 %s 未应答就医地的询问，或版本较旧。", "Region %s did not respond to the visit region, or runs an older version.",
 	},
-	GapTimeline: {"时间线缺少统筹区 %s 的部分记录。", "The time line lacks events of region %s."},
+	GapTimeline: {"时间线缺少统筹区 %s 的部分记录。", "The timeline is missing events from region %s."},
 	GapMaskOnly: {
 		"统筹区 %s 仅凭脱敏号码匹配，未经参保地确认，请核对姓名。",
-		"Region %s matched the masked number, and no home has confirmed it: check the name.",
+		"Region %s matched only the masked identity number, and the person's home region has not confirmed the match. " +
+			"Check the name.",
 	},
 }
 
@@ -69,14 +71,15 @@ func describePayer(p *admin.Payer, where string) admin.Words {
 	who := cmp.Or(strings.TrimSpace(p.Person.Name+" "+p.Person.IDNumber), "***") + " (" + p.Person.Region + ")"
 	switch where {
 	case admin.MoneyTaken:
-		return say("已从 %[2]s 扣款 %[1]s 元。", "%s yuan were taken from %s.", p.Taken, who)
+		return say("已从 %[2]s 扣款 %[1]s 元。", "%s yuan were debited from %s.", p.Taken, who)
 	case admin.MoneyHeld:
-		return say("已冻结 %[2]s 的 %[1]s 元，尚未扣款。", "%s yuan of %s are held, not taken.", p.Amount, who)
+		return say("已冻结 %[2]s 的 %[1]s 元，尚未扣款。", "%s yuan of %s are held but not debited yet.", p.Amount, who)
 	case admin.MoneyUnknown:
 		return say("已冻结 %[2]s 的 %[1]s 元并决定扣款，是否已扣尚不明确。",
-			"%s yuan of %s were held and the capture is decided; whether it is done is not known.", p.Amount, who)
+			"%s yuan of %s were held and the capture was decided. It is not known whether the capture is complete.",
+			p.Amount, who)
 	}
-	return say("未从 %s 扣款。", "Nothing was taken from %s.", who)
+	return say("未从 %s 扣款。", "Nothing was debited from %s.", who)
 }
 
 var statusesZH = map[string]string{
@@ -86,22 +89,23 @@ var statusesZH = map[string]string{
 }
 
 var noticeWords = map[string]admin.Words{
-	noticeTaken:   {ZH: "医院已签收该通知。", EN: "It has taken the notice of that."},
-	noticeWaiting: {ZH: "通知正在发送。", EN: "The notice is on its way."},
-	noticeFailing: {ZH: "通知未送达：医院的通知地址调用失败。", EN: "It was not told by notice: its address fails."},
+	noticeTaken:   {ZH: "医院已签收该通知。", EN: "The hospital has acknowledged the notice."},
+	noticeWaiting: {ZH: "通知正在发送。", EN: "The notice is being sent."},
+	noticeFailing: {ZH: "通知未送达：医院的通知地址调用失败。", EN: "The notice was not delivered because the hospital's webhook address " +
+		"is failing."},
 	noticeNoAddress: {
 		ZH: "医院当时未登记通知地址；如未收到应答，须自行查询。",
-		EN: "It had no address for notices: if it missed the answer, it has to ask.",
+		EN: "The hospital had no webhook address. If it missed the response, it must query the payment.",
 	},
-	unknown: {ZH: "通知记录已不在保存期内。", EN: "No record of a notice is kept any more."},
+	unknown: {ZH: "通知记录已不在保存期内。", EN: "The record of the notice is no longer retained."},
 }
 
 func describeTold(p *wirepb.PaymentFacts) admin.Told {
 	if p == nil {
 		return admin.Told{Notice: unknown, Words: say("医院得到的答复不明：缺少就医地的记录。",
-			"What the hospital was told is not known: the visit region's part is missing.")}
+			"The response to the hospital is not known because the visit region's records are missing.")}
 	}
-	status := say("对医院的答复为“%[2]s”。", "The answer to the hospital is %[1]q.", p.GetStatus(), statusesZH[p.GetStatus()])
+	status := say("对医院的答复为“%[2]s”。", "The response to the hospital is %[1]q.", p.GetStatus(), statusesZH[p.GetStatus()])
 	return admin.Told{
 		Platform: p.GetPlatform(), Notice: p.GetNotice(), Words: joinWords(status, noticeWords[p.GetNotice()]),
 	}

@@ -24,7 +24,7 @@ const isDecision = (act) => act.name === "approve" || act.name === "reject";
 /** @param {Act} act */
 export function drawAct(act) {
   const allowed = isDecision(act) ? hasRole("operator", "security_officer") : hasRole("operator");
-  const title = allowed ? act.subject : t("您的角色无权执行", "Your role may not do this");
+  const title = allowed ? act.subject : t("您的角色无权执行", "Your role does not allow this action");
   return h(
     "button",
     { type: "button", "data-act": act.name, disabled: !allowed, title, onclick: () => confirmAct(act) },
@@ -39,7 +39,7 @@ export function drawOffers(step, subject) {
       "force_release",
       t(
         "就医地可能已完成结算。须先取得对方书面确认；释放后不可撤销。",
-        "The visit region may have settled the bill. Get its written word first: a release cannot be undone.",
+        "The visit region may have settled the bill. Get its written confirmation first, because a release cannot be undone.",
       ),
     ],
     [
@@ -47,7 +47,7 @@ export function drawOffers(step, subject) {
       say(step.cause) +
         t(
           "关闭告警不会划转任何资金，且无法撤销。请在理由中说明款项是如何处理的。",
-          " Resolving the alarm moves no money and cannot be undone. Say in the reason what was done about the money.",
+          " Resolving the alarm moves no money and cannot be undone. In the reason, describe how the money was handled.",
         ),
     ],
   ]);
@@ -114,7 +114,7 @@ async function confirmAct(act) {
   const button = h(
     "button.primary",
     { type: "submit", disabled: true },
-    act.two ? t("提请复核", "Propose it") : act.label,
+    act.two ? t("提请复核", "Request approval") : act.label,
   );
   /** @param {Error} error */
   const showFailure = (error) => failure.replaceChildren(drawNote("down", error.message));
@@ -137,7 +137,7 @@ async function confirmAct(act) {
           "unknown",
           t(
             "另一名操作员在“未结事项”中批准后才生效。",
-            "It takes effect when another operator approves it in Open work.",
+            "The action takes effect when another operator approves it on the Open work page.",
           ),
         ),
       drawReason(""),
@@ -165,7 +165,9 @@ async function performAct(act, reason) {
   if (isDecision(act) && answer.status >= 400) throw new Error(explainRefusal(answer.result));
   state.notice =
     act.label +
-    (answer?.expires_in_seconds ? t("：等待第二人复核。", ": waits for a second person.") : t("：已执行。", ": done."));
+    (answer?.expires_in_seconds
+      ? t("：等待第二人复核。", ": waiting for a second operator's approval.")
+      : t("：已执行。", ": done."));
   /** @type {api.Words[]} */
   const results = answer?.summary?.result ?? [];
   if (results.length > 0) state.notice += ` ${results.map(say).join(t("；", "; "))}`;

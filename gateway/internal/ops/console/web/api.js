@@ -29,7 +29,10 @@ export async function enterSession() {
     sessionStorage.removeItem("wanted");
     tabs.postMessage(token);
   } catch {
-    state.notice = t("此地址已用过或已过期，请重新获取。", "That address is used up or too old: get a new one.");
+    state.notice = t(
+      "此地址已用过或已过期，请重新获取。",
+      "This login address was already used or has expired. Request a new one.",
+    );
   }
 }
 
@@ -77,7 +80,7 @@ export async function callNode(method, path, reason, body) {
     throw new Error(
       t(
         "节点无应答，结果未知。请先核实，或改用其他节点。",
-        "The node did not answer, and the outcome is unknown. Look before you repeat it, or use another node.",
+        "The node did not respond, so the outcome is unknown. Check the result before you retry, or use another node.",
       ),
     );
   });

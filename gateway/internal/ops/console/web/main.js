@@ -84,7 +84,7 @@ async function logOut() {
     alert(
       t(
         "未能结束会话，仅本标签页已退出。请稍后执行 gateway logout。",
-        "The session could not be ended; only this tab has left it. Run gateway logout later.",
+        "The session could not be ended. Only this tab is logged out. Run gateway logout later.",
       ),
     ),
   );
@@ -104,7 +104,8 @@ function drawLink(page, o) {
 }
 
 function drawDoor() {
-  if (!state.locked) return h("main", {}, h("p.empty", {}, state.refusal || t("正在连接节点…", "Calling the node…")));
+  if (!state.locked)
+    return h("main", {}, h("p.empty", {}, state.refusal || t("正在连接节点…", "Connecting to the node…")));
   if (location.hash.startsWith("#/")) sessionStorage.setItem("wanted", location.hash);
   return h(
     "main",
@@ -119,7 +120,7 @@ function drawDoor() {
         {},
         t(
           "尚未登录，或会话已结束。密钥和口令不会进入浏览器。",
-          "There is no session, or it has ended. Your key and passphrase never enter the browser.",
+          "You are not logged in, or your session has expired. Your key and passphrase never enter the browser.",
         ),
       ),
       h(
@@ -128,13 +129,13 @@ function drawDoor() {
         h(
           "li",
           {},
-          t("在终端登录（已登录可跳过）", "Log in at a terminal, unless you have"),
+          t("在终端登录（已登录可跳过）", "Log in from a terminal (skip this if you are already logged in)"),
           drawCommand("gateway login --admin URL --name NAME --key DIR --key-passphrase FILE --passphrase-file FILE"),
         ),
         h(
           "li",
           {},
-          t("获取一次性地址，在一分钟内打开", "Get an address, and open it within a minute"),
+          t("获取一次性地址，在一分钟内打开", "Get a one-time address and open it within one minute"),
           drawCommand("gateway console --admin URL"),
         ),
       ),
@@ -173,7 +174,7 @@ function drawMain(o) {
       {},
       maySee()
         ? page.draw(o)
-        : h("p.card.empty", {}, t(`本页仅限${roles}查看。`, `This page is for the role ${roles}.`)),
+        : h("p.card.empty", {}, t(`本页仅限${roles}查看。`, `This page requires the role ${roles}.`)),
     ),
     h("small", {}, t("时间均为北京时间。", "All times are Beijing time.")),
     h("div.unseen", { role: "status" }, say(o.troubles[0]?.title ?? o.pay.why)),
@@ -188,7 +189,7 @@ function drawAlert(o) {
       "down",
       t(
         `节点 ${o.node} 无应答，以下是 ${time} 的旧数据。正在重连，也可改用：`,
-        `Node ${o.node} does not answer: what you see is from ${time}. Trying again; or use:`,
+        `Node ${o.node} is not responding. The data shown is from ${time}. Retrying. You can also use:`,
       ),
       o.nodes.filter((n) => n.id !== o.node).map((n) => [" ", linkNode(n, n.id) || n.id]),
       h("small", {}, state.refusal),
@@ -199,7 +200,7 @@ function drawAlert(o) {
       "down",
       t(
         "本统筹区正在进行灾后恢复，不受理支付，此处的数据可能不完整。",
-        "The region is in recovery. It takes no payments, and what you see may be incomplete. ",
+        "The region is in recovery. It accepts no payments, and the data shown may be incomplete. ",
       ),
       h("a", { href: "#/recovery" }, recovery.title()),
     );
@@ -210,7 +211,7 @@ function drawAlert(o) {
       "warn",
       t(
         `没有主节点：业务数据截至 ${time}，节点状态是实时的。`,
-        `No leader: payments are shown as of ${time}; the nodes are shown live.`,
+        `There is no leader. Payments are shown as of ${time}, and node status is live.`,
       ),
     )
   );

@@ -8,10 +8,10 @@ import { formatSince, formatTime, say, t } from "./words.js";
 /** @param {string} level */
 export function nameLevel(level) {
   const names = {
-    good: t("正常", "Good"),
+    good: t("正常", "Healthy"),
     warn: t("注意", "Warning"),
     down: t("故障", "Fault"),
-    off: t("未开通", "Not open"),
+    off: t("未开通", "Not enabled"),
   };
   return new Map(Object.entries(names)).get(level) ?? t("未知", "Unknown");
 }
@@ -85,8 +85,8 @@ export function drawField(label, name, more) {
 
 /** @type {(value: string, required?: boolean) => HTMLElement} */
 export function drawReason(value, required = true) {
-  const placeholder = t("如工单号；勿填个人信息", "A ticket, say; name no citizen");
-  return drawField(t("理由（记入审计日志）", "Reason (goes into the audit log)"), "reason", {
+  const placeholder = t("如工单号；勿填个人信息", "For example, a ticket number. Do not enter personal data.");
+  return drawField(t("理由（记入审计日志）", "Reason (recorded in the audit log)"), "reason", {
     value,
     required,
     placeholder,
@@ -107,7 +107,7 @@ export function drawForm(submit, ...body) {
 
 /** @type {(answer: { busy: boolean, error: string, value: unknown }, done?: string) => HTMLElement} */
 export function drawProgress(answer, done) {
-  const text = answer.busy && !answer.value ? t("查询中…", "Asking…") : done;
+  const text = answer.busy && !answer.value ? t("查询中…", "Loading…") : done;
   return h("div", { role: "status" }, answer.error ? drawNote("down", answer.error) : text && h("p.muted", {}, text));
 }
 
@@ -119,7 +119,7 @@ export function drawAsOf(answer) {
         "warn",
         t(
           `主节点未应答：这是本节点截至 ${time} 的数据。`,
-          `No leader answered: this is what this node knew at ${time}.`,
+          `The leader did not respond. This is the node's own data as of ${time}.`,
         ),
       )
     : h("small", {}, t(`数据截至 ${time}`, `As of ${time}`));
@@ -150,12 +150,12 @@ export function drawTrouble(trouble, linked) {
       drawMark(trouble.level),
       h("h3", {}, title),
       h("small", {}, formatSince(trouble.since)),
-      linked && h("a.button", { href: `#/${trouble.page}`, "aria-description": title }, t("去处理", "Go there")),
+      linked && h("a.button", { href: `#/${trouble.page}`, "aria-description": title }, t("去处理", "Open the page")),
     ),
     drawFacts([
-      [t("影响", "What it means"), [say(trouble.means), h("small", {}, trouble.seen)]],
+      [t("影响", "Impact"), [say(trouble.means), h("small", {}, trouble.seen)]],
       [
-        t("谁处理", "Who acts"),
+        t("谁处理", "Owner"),
         [say(trouble.who), h("small", {}, `docs/operations/${trouble.manual}`.replace("operations/../", ""))],
       ],
       [t("怎么做", "What to do"), [say(trouble.do), trouble.command && drawCommand(trouble.command)]],

@@ -158,5 +158,20 @@ const terms = new Map(
   }),
 );
 
-/** A word of the API for people; one that is not known stands as it is. @param {string} word */
-export const nameTerm = (word) => t(terms.get(word) ?? word, word.replaceAll("_", " "));
+/** English labels for the API words that are unclear when they are only split at underscores. */
+const englishTerms = new Map(
+  Object.entries({
+    act: "approval request",
+    asked: "requested",
+    hold_answer: "hold response",
+    enquiry: "inquiry",
+    enquiry_answer: "inquiry response",
+    refund_answer: "refund response",
+    core_won: "captured after cancellation",
+    refund_waits: "refund delayed",
+    premium_twice: "premium paid twice",
+  }),
+);
+
+/** The label for a word of the API. An unknown word is shown as it is. @param {string} word */
+export const nameTerm = (word) => t(terms.get(word) ?? word, englishTerms.get(word) ?? word.replaceAll("_", " "));

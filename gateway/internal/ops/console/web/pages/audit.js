@@ -31,7 +31,7 @@ function load() {
 const listHeader = () => [
   t("时间", "Time"),
   t("事件", "Event"),
-  t("操作人", "Who"),
+  t("操作人", "Operator"),
   t("对象", "Object"),
   t("理由", "Reason"),
 ];
@@ -48,18 +48,21 @@ function drawLines(page) {
     !!page.archived &&
       drawNote(
         "warn",
-        t(`第 ${page.archived} 条及以前的记录只在归档中。`, `Lines up to ${page.archived} are only in the archive.`),
+        t(
+          `第 ${page.archived} 条及以前的记录只在归档中。`,
+          `Entries up to number ${page.archived} are available only in the archive.`,
+        ),
       ),
     !!page.partial &&
       drawNote(
         "warn",
-        t("此人可能还有未检索的支付，请按支付编号查询。", "This person may have more payments. Search by payment."),
+        t("此人可能还有未检索的支付，请按支付编号查询。", "This person may have more payments. Search by payment ID."),
       ),
     !!page.next &&
       h(
         "div.buttons",
         {},
-        t("之后还有记录，导出只含本页。", "More follows; the export has only this page."),
+        t("之后还有记录，导出只含本页。", "There are more entries. The export contains only this page."),
         h("button", { type: "button", onclick: () => submit(asked, page.next) }, t("下一页", "Next page")),
       ),
     drawTable(
@@ -74,7 +77,7 @@ function drawLines(page) {
         [h("span.id", {}, l.object), h("small.id", {}, formatAttrs(l))],
         l.reason,
       ]),
-      t("本页没有符合条件的记录。", "No line of this page matches."),
+      t("本页没有符合条件的记录。", "No entry on this page matches."),
     ),
   ];
 }
@@ -95,9 +98,9 @@ export const audit = {
         h(
           "div.fields",
           {},
-          drawField(t("日期", "Day"), "day", { type: "date", value: asked.day }),
+          drawField(t("日期", "Date"), "day", { type: "date", value: asked.day }),
           drawField(t("操作员或身份证号", "Operator or identity number"), "person"),
-          drawField(t("支付编号", "Payment"), "payment", { value: asked.payment }),
+          drawField(t("支付编号", "Payment ID"), "payment", { value: asked.payment }),
           drawReason("", false),
           h("button.primary", { type: "submit" }, t("查询", "Show")),
         ),

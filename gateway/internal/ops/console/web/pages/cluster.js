@@ -7,7 +7,7 @@ import { formatTime, say, t } from "../words.js";
 
 /** @param {number | null} days */
 function formatDays(days) {
-  if (days === null) return t("测量未满 6 小时", "known after 6 hours");
+  if (days === null) return t("测量未满 6 小时", "available after 6 hours");
   return days > 365 ? t("一年以上", "over a year") : t(`约 ${days} 天`, `about ${days} days`);
 }
 
@@ -16,21 +16,21 @@ function listFacts({ facts: f, lag, site }) {
   return [
     [t("机房", "Site"), site ?? "—"],
     [t("版本", "Version"), f ? f.version : "—"],
-    [t("滞后条目", "Lag, entries"), f ? String(lag) : "—"],
+    [t("滞后条目", "Lag (entries)"), f ? String(lag) : "—"],
     [
-      t("磁盘剩余", "Disk free"),
+      t("磁盘剩余", "Free disk space"),
       f ? `${(f.disk_free_bytes / 2 ** 30).toFixed(1)} GiB (${100 - f.disk_percent} %)` : "—",
     ],
-    [t("磁盘还可用", "Disk lasts"), f ? formatDays(f.disk_days) : "—"],
+    [t("磁盘还可用", "Disk full in"), f ? formatDays(f.disk_days) : "—"],
     [t("时钟偏差", "Clock offset"), f ? `${f.clock_offset_ms} ms` : "—"],
     [t("上次启动", "Last start"), formatTime(f?.started)],
-    [t("启动原因", "Why"), f ? say(f.start_cause) : "—"],
+    [t("启动原因", "Start reason"), f ? say(f.start_cause) : "—"],
   ];
 }
 
 /** @type {(n: api.NodeState, o: api.Overview) => import("../dom.js").Child} */
 function drawActs(n, o) {
-  if (n.id !== o.node) return n.facts && linkNode(n, t("到该节点的控制台操作", "Act in its own console"));
+  if (n.id !== o.node) return n.facts && linkNode(n, t("到该节点的控制台操作", "Open this node's console"));
   const drain = { subject: n.id, path: "/admin/v1/drain" };
   return [
     n.id === o.leader &&
@@ -39,15 +39,18 @@ function drawActs(n, o) {
         label: t("移交主节点", "Hand over leadership"),
         subject: n.id,
         path: "/admin/v1/leadership/hand-over",
-        effect: t("由另一节点接任，其间请求短暂等待。", "Another node takes over; requests wait a moment meanwhile."),
+        effect: t(
+          "由另一节点接任，其间请求短暂等待。",
+          "Another node becomes the leader. Requests are briefly delayed.",
+        ),
       }),
     n.facts?.draining
       ? drawAct({
           ...drain,
           name: "undrain",
           method: "DELETE",
-          label: t("恢复服务", "Put back into service"),
-          effect: t("节点重新接收请求。", "The node takes requests again."),
+          label: t("恢复服务", "Return to service"),
+          effect: t("节点重新接收请求。", "The node accepts requests again."),
         })
       : drawAct({
           ...drain,
@@ -55,7 +58,7 @@ function drawActs(n, o) {
           label: t("排空", "Drain"),
           effect: t(
             "节点退出负载均衡并移交主节点，以便维护。",
-            "The node leaves the balancer and gives up leadership, so that it can be worked on.",
+            "The node leaves the load balancer and gives up leadership, so that you can do maintenance.",
           ),
         }),
   ];
@@ -84,7 +87,7 @@ export const cluster = {
   listRows: (o) => [
     [
       t("节点", "Node"),
-      t("状态", "State"),
+      t("状态", "Status"),
       ...o.nodes
         .slice(0, 1)
         .flatMap(listFacts)

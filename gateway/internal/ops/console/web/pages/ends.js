@@ -6,12 +6,17 @@ import { formatSpan, formatTime, readClock, say, t } from "../words.js";
 
 const soonWithin = 90 * 86400e3;
 
-const listHeader = () => [t("剩余", "Left"), t("项目", "What"), t("到期时间", "Ends"), t("怎么做", "What to do")];
+const listHeader = () => [
+  t("剩余", "Time left"),
+  t("项目", "Item"),
+  t("到期时间", "Expires"),
+  t("怎么做", "What to do"),
+];
 
 /** @param {api.End} end */
 function formatLeft(end) {
   const left = Date.parse(end.at) - readClock();
-  return left > 0 ? formatSpan(left) : t("已过期", "ended");
+  return left > 0 ? formatSpan(left) : t("已过期", "expired");
 }
 
 /** @param {api.End[]} list */
@@ -22,13 +27,13 @@ function drawEnds(list) {
     h("span.time", {}, formatTime(e.at).slice(0, 16)),
     say(e.do),
   ]);
-  return drawTable(listHeader(), rows, t("90 天内没有到期事项。", "Nothing ends within 90 days."));
+  return drawTable(listHeader(), rows, t("90 天内没有到期事项。", "Nothing expires within 90 days."));
 }
 
 /** @type {import("../state.js").Page} */
 export const ends = {
   id: "ends",
-  title: () => t("即将到期", "Ends soon"),
+  title: () => t("即将到期", "Expiring soon"),
   draw(o) {
     const later = o.ends.filter((e) => Date.parse(e.at) - readClock() > soonWithin);
     return [
@@ -37,7 +42,7 @@ export const ends = {
         h(
           "details",
           {},
-          h("summary", {}, t(`90 天以后到期的 ${later.length} 项`, `In more than 90 days: ${later.length}`)),
+          h("summary", {}, t(`90 天以后到期的 ${later.length} 项`, `Items that expire after 90 days: ${later.length}`)),
           drawEnds(later),
         ),
     ];

@@ -66,7 +66,7 @@ function drawSearch() {
         "div.fields",
         {},
         drawField(
-          t("身份证号，或账单、就诊、支付、冻结编号", "Identity number, or id of a bill, visit, payment or hold"),
+          t("身份证号，或账单、就诊、支付、冻结编号", "Identity number, or the ID of a bill, visit, payment or hold"),
           "word",
           preset("payment"),
         ),
@@ -76,12 +76,12 @@ function drawSearch() {
       h(
         "details",
         { open: query.has("day") },
-        h("summary", {}, t("按机构、日期和金额", "By institution, day and amount")),
+        h("summary", {}, t("按机构、日期和金额", "Search by institution, date and amount")),
         h(
           "div.fields",
           {},
-          drawField(t("机构编码", "Institution's code"), "institution", preset("institution")),
-          drawField(t("日期", "Day"), "day", { type: "date", ...preset("day") }),
+          drawField(t("机构编码", "Institution code"), "institution", preset("institution")),
+          drawField(t("日期", "Date"), "day", { type: "date", ...preset("day") }),
           drawField(t("金额（元）", "Amount in yuan"), "amount", {
             inputmode: "decimal",
             placeholder: "80.00",
@@ -105,7 +105,7 @@ function describeEvent(e) {
   const [what, who] = [nameTerm(kind), nameRegion(peer)];
   if (verb === "sent") return t(`向 ${who} 发出${what}`, `sent ${what} to ${who}`);
   if (verb === "received") return t(`收到 ${who} 的${what}`, `received ${what} from ${who}`);
-  if (verb) return t(`${who} 已签收${what}`, `${who} signed for the ${what}`);
+  if (verb) return t(`${who} 已签收${what}`, `${who} acknowledged the ${what}`);
   const [thing = "", id] = e.what.split(" ");
   return e.to_state ? `${nameTerm(thing)}${id ? ` #${id.split("-").pop()}` : ""} → ${nameTerm(e.to_state)}` : e.what;
 }
@@ -118,11 +118,11 @@ function drawDetails(c) {
     drawTable(
       [
         t("共济人", "Payer"),
-        t("参保地", "Home"),
-        t("参保地记录", "At home"),
-        t("就医地记录", "At the visit region"),
+        t("参保地", "Home region"),
+        t("参保地记录", "Status in home region"),
+        t("就医地记录", "Status in visit region"),
         t("冻结", "Held"),
-        t("已扣", "Taken"),
+        t("已扣", "Captured"),
         t("已退", "Refunded"),
       ],
       c.payers.map((p) => [
@@ -132,7 +132,7 @@ function drawDetails(c) {
         nameTerm(p.at_origin || "unknown"),
         ...[p.amount, p.taken, p.refunded].map(formatMoney),
       ]),
-      t("没有共济人出资。", "No payer has a part."),
+      t("没有共济人出资。", "No payer contributed to this payment."),
     ),
     h(
       "div.buttons",
@@ -140,7 +140,7 @@ function drawDetails(c) {
       h(
         "button",
         { id: "persons", type: "button", onclick: open },
-        t("显示完整身份（记入审计）", "Show the persons (audited)"),
+        t("显示完整身份（记入审计）", "Show full identities (audited)"),
       ),
     ),
     drawProgress(persons),
@@ -148,10 +148,10 @@ function drawDetails(c) {
       drawFacts(
         persons.value.persons.map((p) => [
           nameTerm(p.part),
-          [formatPerson(p), !p.clear && h("small", {}, t("请向共济人参保地查询", "Ask the payer's home"))],
+          [formatPerson(p), !p.clear && h("small", {}, t("请向共济人参保地查询", "Contact the payer's region"))],
         ]),
       ),
-    h("h3", {}, t("时间线", "Time line")),
+    h("h3", {}, t("时间线", "Timeline")),
     h(
       "ol.timeline",
       {},
@@ -165,7 +165,7 @@ function drawDetails(c) {
             "span",
             {},
             describeEvent(e),
-            e.verified === false && h("span.tag.down", {}, t("验签失败", "signature fails")),
+            e.verified === false && h("span.tag.down", {}, t("验签失败", "invalid signature")),
           ),
         ),
       ),
@@ -190,7 +190,7 @@ function drawCase(c, alone) {
       `div.note.${c.next ? "warn" : "good"}`,
       {},
       drawFacts([
-        [t("医院得到的答复", "What the hospital was told"), say(c.told.words)],
+        [t("医院得到的答复", "Response to the hospital"), say(c.told.words)],
         [
           t("下一步", "Next step"),
           c.next
@@ -200,21 +200,21 @@ function drawCase(c, alone) {
                 drawSettle(c.next),
                 drawOffers(c.next, c.payment_id),
               ]
-            : t("无需处理", "Nothing is left to do"),
+            : t("无需处理", "No action is needed"),
         ],
         [
-          t("责任方与期限", "Owner, by when"),
+          t("责任方与期限", "Owner and deadline"),
           c.next ? [h("b.owner", {}, nameOwner(c.next)), h("small", {}, drawDeadline(c.next))] : "—",
         ],
       ]),
     ),
     drawFacts([
       [t("就医人", "Patient"), formatPerson(c.patient)],
-      [t("就医地与机构", "Place"), `${nameRegion(c.origin)} ${c.institution}`],
+      [t("就医地与机构", "Region and institution"), `${nameRegion(c.origin)} ${c.institution}`],
       [t("账单 / 就诊", "Bill / visit"), `${c.bill_id || "—"} / ${c.visit_id || "—"}`],
-      [t("申请金额", "Asked for"), formatMoney(c.amount)],
+      [t("申请金额", "Requested amount"), formatMoney(c.amount)],
     ]),
-    alone ? drawDetails(c) : h("div", {}, linkPayment(c.payment_id, t("共济人与时间线 →", "Payers and time line →"))),
+    alone ? drawDetails(c) : h("div", {}, linkPayment(c.payment_id, t("共济人与时间线 →", "Payers and timeline →"))),
     c.missing.map((gap) => drawNote("unknown", formatGap(gap))),
   );
 }
@@ -224,13 +224,13 @@ function sumUp({ payments, missing, more }) {
   if (more)
     return t(
       `找到 ${payments.length} 笔，可能还有更多：请指定日期。`,
-      `Found: ${payments.length}. There may be more: name a day.`,
+      `Payments found: ${payments.length}. There may be more. Specify a date to narrow the search.`,
     );
-  if (payments.length > 0) return t(`找到 ${payments.length} 笔。`, `Found: ${payments.length}.`);
+  if (payments.length > 0) return t(`找到 ${payments.length} 笔。`, `Payments found: ${payments.length}.`);
   return missing.length > 0
     ? t(
         "暂未找到，但有地区未答复，不能断定没有这笔支付。",
-        "None so far; but a region's part is missing, so there may be one.",
+        "No payment was found, but a region did not respond, so the payment may still exist.",
       )
     : t("没有符合条件的支付。", "No payment matches.");
 }
@@ -259,13 +259,13 @@ export const find = {
       t("支付编号", "Payment"),
       t("时间", "Time"),
       t("地区", "Region"),
-      t("情况", "What"),
+      t("情况", "Event"),
       t("账单", "Bill"),
       t("就医人", "Patient"),
-      t("已扣", "Taken"),
-      t("医院得到的答复", "Told"),
+      t("已扣", "Captured"),
+      t("医院得到的答复", "Response to the hospital"),
       t("责任方", "Owner"),
-      t("期限", "By"),
+      t("期限", "Deadline"),
     ],
     ...(answer.value?.missing ?? []).map((gap) => ["", "", gap.region, say(gap.why)]),
     ...(answer.value?.payments ?? []).flatMap((c) => [

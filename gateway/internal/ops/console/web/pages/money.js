@@ -59,8 +59,8 @@ function tabulateDays(days) {
   const shown = [...days.filter((d) => d.day === yesterday || d.overdue || d.found > 0), ...unknown];
   const open = shown.sort((a, b) => a.day.localeCompare(b.day)).find((d) => d.overdue || d.found > 0);
   return {
-    title: t("昨日及逾期的对账", "Yesterday, and days that are overdue"),
-    header: [t("对方", "With"), t("业务日", "Day"), t("状态", "State"), ...nameSums()],
+    title: t("昨日及逾期的对账", "Reconciliation of yesterday and of overdue days"),
+    header: [t("对方", "Counterpart"), t("业务日", "Business day"), t("状态", "Status"), ...nameSums()],
     rows: shown.map((d) => [
       d.peer === "core" ? t("核心系统", "Core system") : nameRegion(d.peer),
       d.day,
@@ -74,13 +74,13 @@ function tabulateDays(days) {
 /** @type {(c: api.Clearing) => Table} */
 function tabulateUncleared(c) {
   return {
-    title: t("已关账、尚未清算（含本月）", "Closed and not cleared yet, this month included"),
+    title: t("已关账、尚未清算（含本月）", "Closed but not yet cleared, including this month"),
     header: [
-      t("对方", "With"),
+      t("对方", "Peer"),
       ...nameSums(),
       t("未关账日净额", "Net of unsigned days"),
       t("有争议，未计入", "Disputed, not counted"),
-      t("逾期月份", "Late months"),
+      t("逾期月份", "Overdue months"),
     ],
     rows: (c.uncleared ?? []).map((u) => [
       nameRegion(u.peer) + (u.removed ? t("（已移出目录）", " (pair removed)") : ""),
@@ -91,7 +91,7 @@ function tabulateUncleared(c) {
     ]),
     below:
       c.waits_for &&
-      drawNote("warn", t("有批次等待发起方决定：", "A round waits for its organizer: "), nameRegion(c.waits_for)),
+      drawNote("warn", t("有批次等待发起方决定：", "A round is waiting for its organizer: "), nameRegion(c.waits_for)),
   };
 }
 
@@ -120,7 +120,7 @@ function tabulateStopped(c) {
         {},
         t(
           "请先与批次内各统筹区核实。无人付款则作废，已有人付款或批次属实则接受。",
-          "Check with all regions of the round first. Reject it if nobody has paid. Accept it if somebody has, or if it is genuine.",
+          "Check with all regions in the round first. Reject the round if no region has paid. Accept it if a region has paid or if the round is genuine.",
         ),
       ),
       ["reject", "accept"].map((verb) => drawCommand(`gateway clearing ${verb} ${next.id} --admin URL`)),
@@ -134,7 +134,7 @@ function tabulateIrregular(c) {
   const words = new Map([
     ["shortfall", t("短款", "Shortfall")],
     ["claim", t("追索", "Claim")],
-    ["cancelled_capture", t("已取消支付的扣款", "Capture of a cancelled payment")],
+    ["cancelled_capture", t("已取消支付的扣款", "Capture of a canceled payment")],
     ["open", t("未了结", "Open")],
     ["refunded", t("已退费", "Refunded")],
     ["paid", t("已付", "Paid")],
@@ -142,14 +142,14 @@ function tabulateIrregular(c) {
   ]);
   const next = c.irregular?.find((i) => i.state === "open" && i.kind !== "cancelled_capture");
   const table = {
-    title: t("异常项：未了结的及该月的", "Irregular items: open ones, and those of the month"),
+    title: t("异常项：未了结的及该月的", "Irregular items that are open or belong to this month"),
     header: [
       t("冻结号", "Hold"),
-      t("对方", "With"),
-      t("业务日", "Day"),
+      t("对方", "Peer"),
+      t("业务日", "Business day"),
       t("类型", "Kind"),
       t("金额", "Amount"),
-      t("状态", "State"),
+      t("状态", "Status"),
     ],
     rows: (c.irregular ?? []).map((i) => [
       i.id,
@@ -181,9 +181,9 @@ function tabulateTransfers(c) {
   return {
     title: t(
       `本区划款：${c.month} 及其他月份未到账的`,
-      `Our transfers of ${c.month}, and unconfirmed ones of other months`,
+      `This region's transfers for ${c.month}, and unconfirmed transfers of other months`,
     ),
-    header: [t("付款方", "From"), t("收款方", "To"), t("金额", "Amount"), t("状态", "State"), t("批次", "Round")],
+    header: [t("付款方", "From"), t("收款方", "To"), t("金额", "Amount"), t("状态", "Status"), t("批次", "Round")],
     rows: own.map((x) => [
       nameRegion(x.from),
       nameRegion(x.to),
@@ -192,8 +192,8 @@ function tabulateTransfers(c) {
       x.round,
     ]),
     empty: c.rounds
-      ? t("本区无须划款。", "We need no transfer.")
-      : t("该月尚无清算批次。", "This month has no round yet."),
+      ? t("本区无须划款。", "This region has no transfer to make or receive.")
+      : t("该月尚无清算批次。", "This month has no clearing round yet."),
     below:
       next &&
       drawCommand(
@@ -217,7 +217,7 @@ function tabulateRound(r) {
       {},
       t(
         `轧差后划款 ${r.transfers.length} 笔，共 ${after}；两两结算需 ${r.pair_transfers} 笔，共 ${before}。`,
-        `Transfers after netting: ${r.transfers.length}, for ${after}. Pair by pair: ${r.pair_transfers}, for ${before}.`,
+        `Transfers after netting: ${r.transfers.length}, totaling ${after}. Without netting: ${r.pair_transfers}, totaling ${before}.`,
       ),
     ),
   };
@@ -226,16 +226,19 @@ function tabulateRound(r) {
 /** @type {(o: api.Overview) => Table[]} */
 function listTables(o) {
   const held = {
-    title: t("当前已冻结、尚待决定的资金", "Held now, and not decided yet"),
+    title: t("当前已冻结、尚待决定的资金", "Money that is held and waiting for a decision"),
     header: [
       t("地区", "Region"),
-      t("本区账户，在对方就医", "Our accounts, for bills there"),
-      t("对方账户，在本区就医", "Their accounts, for bills here"),
+      t("本区账户，在对方就医", "Our accounts, for bills in that region"),
+      t("对方账户，在本区就医", "Their accounts, for bills in this region"),
     ],
     rows: o.neighbours.map((n) => [n.name, { yuan: n.held_here }, { yuan: n.held_away }]),
     below:
       o.held_cut &&
-      drawNote("warn", t("未结业务过多，以上只是部分合计。", "Too much is open: these sums are only a part.")),
+      drawNote(
+        "warn",
+        t("未结业务过多，以上只是部分合计。", "There are too many open items, so these totals are incomplete."),
+      ),
   };
   if (!answer.value) return [held];
   const [{ days }, c] = answer.value;
@@ -272,7 +275,7 @@ function drawMonthChoice() {
       writeAddress(values);
       load();
     },
-    drawField(t("其他清算月份", "Another month's clearing"), "month", {
+    drawField(t("其他清算月份", "Clearing of another month"), "month", {
       value,
       placeholder: "YYYY-MM",
       pattern: "\\d{4}-\\d\\d",

@@ -16,21 +16,21 @@ const formatAnswer = (ms) => (ms ? `${ms} ms` : t("无数据", "no data"));
 function listFacts(n) {
   /** @type {Record<string, string>} */
   const words = {
-    them: t("对方", "Them"),
+    them: t("对方", "The peer"),
     kafka: "Kafka",
-    us: t("我方", "Us"),
+    us: t("我方", "This region"),
     unclear: t("尚不明确", "Not clear"),
-    open: t("已开通", "Open"),
-    paused: t("我方已暂停", "Paused by us"),
-    closed: t("未开通", "Not open"),
+    open: t("已开通", "Enabled"),
+    paused: t("我方已暂停", "Paused by this region"),
+    closed: t("未开通", "Not enabled"),
   };
   return [
-    [t("问题在哪一方", "Them, Kafka or us"), words[n.fault ?? ""] ?? "—"],
-    [t("最近联络", "Last heard"), formatAgo(n.heard)],
-    [t("待确认消息", "Messages waiting"), String(n.waiting)],
-    [t("近一小时应答", "Answer, last hour"), formatAnswer(n.traffic.answer_ms)],
+    [t("问题在哪一方", "Source of the fault"), words[n.fault ?? ""] ?? "—"],
+    [t("最近联络", "Last contact"), formatAgo(n.heard)],
+    [t("待确认消息", "Unacknowledged messages"), String(n.waiting)],
+    [t("近一小时应答", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
     [t("上周同时段", "A week ago"), formatAnswer(n.traffic.last_week_ms)],
-    [t("互通", "Pair"), words[n.pair] ?? n.pair],
+    [t("互通", "Payments with this peer"), words[n.pair] ?? n.pair],
   ];
 }
 
@@ -50,12 +50,12 @@ function drawPause(r, paused, label) {
       subject,
       path: `${path}/reopen`,
       two: true,
-      effect: t("重新办理新支付。", "New payments are taken again."),
+      effect: t("重新办理新支付。", "New payments are accepted again."),
     });
   }
   const effect = t(
     "立即拒绝新支付；已开始的和退款照常完成。恢复须两名操作员。",
-    "New payments are refused at once; those under way and refunds are finished. It takes two operators to reopen.",
+    "New payments are rejected immediately. Refunds and payments in progress are completed. Reopening requires two operators.",
   );
   return drawAct({ name: "pause", label, subject, path, effect });
 }
@@ -70,7 +70,7 @@ function drawNeighbour(n, place) {
       {},
       h("h2", {}, h("a", { href: `#/neighbours?region=${n.region}` }, n.name)),
       h("small", {}, n.region),
-      n.pair !== "closed" && drawPause(n, n.pair === "paused", t("暂停互通", "Close this pair")),
+      n.pair !== "closed" && drawPause(n, n.pair === "paused", t("暂停互通", "Pause this peer")),
     ),
     drawJudgement(n.pay),
     drawFacts(listFacts(n)),
@@ -88,7 +88,7 @@ function listShown(o) {
 /** @type {import("../state.js").Page} */
 export const neighbours = {
   id: "neighbours",
-  title: () => t("互通地区", "Neighbours"),
+  title: () => t("互通地区", "Peers"),
   draw: (o) => [
     h("div.cards.wide", {}, listShown(o).map(drawNeighbour)),
     h(
@@ -97,7 +97,7 @@ export const neighbours = {
       h(
         "header",
         {},
-        h("h2", {}, t("我方", "Our side")),
+        h("h2", {}, t("我方", "This region")),
         h("small", {}, o.region),
         drawPause(o, o.paused, t("暂停全区支付", "Pause the whole region")),
       ),
@@ -112,7 +112,7 @@ export const neighbours = {
       {},
       t(
         "应答时间和拒绝原因，统计的是本区向对方申请的冻结。",
-        "Answer times and declines are those of the holds that we asked of them. ",
+        "Response times and declines refer to the holds that this region requested from each peer. ",
       ),
       o.sampled &&
         t("业务量大，每五分钟只统计前 500 笔。", "Only the first 500 payments of every five minutes are counted."),
@@ -121,7 +121,7 @@ export const neighbours = {
   listRows: (o) => [
     [
       t("地区", "Region"),
-      t("状态", "State"),
+      t("状态", "Status"),
       ...o.neighbours
         .slice(0, 1)
         .flatMap(listFacts)

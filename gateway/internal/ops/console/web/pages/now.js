@@ -16,7 +16,7 @@ function sumUp(o) {
   const open = listOpen(o);
   const down = open.filter((n) => n.pay.level === "down");
   const good = open.filter((n) => n.pay.level === "good").length;
-  const count = t(`${open.length} 个互通地区中 ${good} 个正常`, `Neighbours that are well: ${good} of ${open.length}`);
+  const count = t(`${open.length} 个互通地区中 ${good} 个正常`, `Healthy peers: ${good} of ${open.length}`);
   if (o.alarms > 0 && down.length === 0) {
     const headline = t(
       `可以支付，但有 ${o.alarms} 项资金告警未处理`,
@@ -26,8 +26,8 @@ function sumUp(o) {
   }
   if (good === open.length) return ["good", t("参保人可以正常支付", "Citizens can pay"), count];
   if (down.length === 0)
-    return ["warn", t("本区可以支付，跨区支付需留意", "Citizens can pay here; a neighbour wants a look"), count];
-  const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个地区`, `${down.length} neighbours`);
+    return ["warn", t("本区可以支付，跨区支付需留意", "Citizens can pay here, but a peer needs attention"), count];
+  const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个地区`, `${down.length} peers`);
   return ["warn", t(`本区可以支付，与${who}的支付中断`, `Citizens can pay here, but not with ${who}`), count];
 }
 
@@ -37,15 +37,15 @@ const drawTile = (name, href, j) => h(`a.card.tile.${j.level}`, { href }, h("b",
 /** @type {import("../state.js").Page} */
 export const now = {
   id: "now",
-  title: () => t("当前状况", "Now"),
+  title: () => t("当前状况", "Overview"),
   draw(o) {
     const [level, headline, detail] = sumUp(o);
     return [
       h(`div.hero.${level}`, {}, drawMark(level), h("div", {}, h("h2", {}, headline), h("p", {}, detail))),
       drawSection(
-        t("先做什么", "What comes first"),
+        t("先做什么", "Problems by priority"),
         o.troubles.length === 0
-          ? h("p.card.empty", {}, t("没有需要处理的问题。", "Nothing needs you."))
+          ? h("p.card.empty", {}, t("没有需要处理的问题。", "No problem needs your attention."))
           : o.troubles.map((trouble) => drawTrouble(trouble, true)),
       ),
       drawSection(
@@ -58,7 +58,7 @@ export const now = {
         ),
       ),
       drawSection(
-        t("本区系统", "Our systems"),
+        t("本区系统", "This region's systems"),
         h(
           "div.tiles",
           {},
@@ -72,10 +72,10 @@ export const now = {
   listRows: (o) => [
     [
       t("事项", "Subject"),
-      t("状态", "State"),
-      t("说明", "Meaning"),
+      t("状态", "Status"),
+      t("说明", "Impact"),
       t("开始时间", "Since"),
-      t("谁处理", "Who acts"),
+      t("谁处理", "Owner"),
       t("怎么做", "What to do"),
     ],
     ...o.troubles.map((x) => [

@@ -73,7 +73,7 @@ function drawSteps(r) {
       t("1. 开始", "1. Begin"),
       restored
         ? h("p", {}, t("请先确认旧节点均已停止。", "First make sure that the old nodes are stopped."))
-        : h("p", {}, t("开始于 ", "Begun at "), formatTime(r.state.lost_until)),
+        : h("p", {}, t("开始于 ", "Started at "), formatTime(r.state.lost_until)),
       restored && !practice && propose("begin", t("开始恢复处理", "Begin the recovery")),
     ),
     drawStep(
@@ -89,7 +89,7 @@ function drawSteps(r) {
               t(`已比对的统筹区：${done} / ${r.peers.length}`, `Peers compared: ${done} of ${r.peers.length}`),
             ),
           ]
-        : h("p", {}, t("开始后自动进行。", "It runs automatically after step 1.")),
+        : h("p", {}, t("开始后自动进行。", "The comparison runs automatically after step 1.")),
     ),
     drawStep(
       "finish",
@@ -99,8 +99,8 @@ function drawSteps(r) {
         "p",
         {},
         finished && [t("结束于 ", "Finished at "), formatTime(r.state.finished)],
-        may_finish && t("请先处理下方的待办事项。", "First go through the tasks below."),
-        !finished && !may_finish && t("须先读取核心系统。", "The core system has to be read first."),
+        may_finish && t("请先处理下方的待办事项。", "Complete the tasks below first."),
+        !finished && !may_finish && t("须先读取核心系统。", "The core system must be read first."),
       ),
       may_finish && propose("finish", t("恢复支付", "Reopen the region")),
     ),
@@ -141,7 +141,7 @@ const drawAlarm = (item) => [
 
 const listHeader = () => [
   t("统筹区", "Peer"),
-  t("状态", "State"),
+  t("状态", "Status"),
   t("已重建", "Rebuilt"),
   t("差异", "Differences"),
   t("备注", "Remark"),
@@ -150,7 +150,7 @@ const listHeader = () => [
 /** @param {api.RecoverySource} peer */
 function formatRemark(peer) {
   if (peer.rejected) return t(`${peer.rejected} 条消息无效或缺失`, `Invalid or missing messages: ${peer.rejected}`);
-  return peer.unproven ? t("旧版本，不返回签名消息", "Older release, returns no signed messages") : "—";
+  return peer.unproven ? t("旧版本，不返回签名消息", "Runs an older release that returns no signed messages") : "—";
 }
 
 /** @param {api.RecoverySource[]} peers */
@@ -186,13 +186,13 @@ function drawRecovery(r) {
       { id: "summary" },
       h("header", {}, drawMark(level), h("h2", {}, say(r.summary)), drawAsOf(r)),
       drawFacts([
-        [t("可能丢失的时段", "Changes may be lost"), `${formatTime(r.state.lost_from)} → ${until}`],
+        [t("可能丢失的时段", "Interval in which changes may be lost"), `${formatTime(r.state.lost_from)} → ${until}`],
         [t("已重建", "Rebuilt"), r.core ? formatRebuilt(r.rebuilt) : "—"],
       ]),
     ),
     drawSteps(r),
     drawSection(
-      t("待办事项", "What needs a person"),
+      t("待办事项", "Tasks for operators"),
       drawTable([t("事项", "Task"), t("下一步", "Next step")], tasks.map(drawTask)),
     ),
     h(

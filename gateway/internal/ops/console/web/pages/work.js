@@ -19,10 +19,10 @@ export const isAttended = () =>
   state.caller?.role === "observer" || !state.caller?.role || Date.now() - state.used < attendedFor;
 const listHeader = () => [
   t("已等待", "Waiting"),
-  t("事项", "What"),
+  t("事项", "Item"),
   t("金额", "Amount"),
   t("原因与下一步", "Cause and next step"),
-  t("责任方与期限", "Owner, by when"),
+  t("责任方与期限", "Owner and deadline"),
 ];
 
 function load() {
@@ -75,7 +75,10 @@ function drawWork(all) {
       !isAttended() &&
         drawNote(
           "warn",
-          t("无人操作，列表已停止刷新。按任意键继续。", "Nobody is here, so the list rests. Press any key."),
+          t(
+            "无人操作，列表已停止刷新。按任意键继续。",
+            "The list stopped refreshing because this page is idle. Press any key to continue.",
+          ),
         ),
     ),
     h(
@@ -87,13 +90,13 @@ function drawWork(all) {
       "div",
       {},
       acts.length > 0 &&
-        drawSection(t("等待第二人复核", "Waits for a second person"), drawTable(listHeader(), acts.map(drawRow))),
+        drawSection(t("等待第二人复核", "Waiting for approval"), drawTable(listHeader(), acts.map(drawRow))),
     ),
     drawSection(
       t("进行中的业务，最早的在前", "Work in progress, oldest first"),
-      drawTable(listHeader(), others.map(drawRow), t("没有此类业务。", "There is nothing.")),
+      drawTable(listHeader(), others.map(drawRow), t("没有此类业务。", "There are no such items.")),
     ),
-    all.more && drawNote("warn", t("事项过多，仅列出一部分。", "There is more than this list can show.")),
+    all.more && drawNote("warn", t("事项过多，仅列出一部分。", "There are too many items to list them all.")),
   ];
 }
 
@@ -110,12 +113,12 @@ export const work = {
     [
       t("开始时间", "Since"),
       t("类型", "Kind"),
-      t("编号", "Id"),
-      t("状态", "State"),
+      t("编号", "ID"),
+      t("状态", "Status"),
       t("金额", "Amount"),
       t("原因", "Cause"),
       t("责任方", "Owner"),
-      t("期限", "By"),
+      t("期限", "Deadline"),
     ],
     ...(answer.value?.items ?? []).map((i) => [
       formatTime(i.since),
