@@ -33,71 +33,121 @@ type method struct {
 }
 
 const (
-	othersGoOn = "another node leads; the node comes back by itself"
-	busMends   = "payments between regions wait or are declined; the links go on by themselves"
-	coreMends  = "payments that need it wait or are declined; the region goes on by itself"
+	othersGoOn = "Another node becomes the leader, and the affected node rejoins automatically."
+	busMends   = "Cross-region payments wait or are declined. The links resume automatically."
+	coreMends  = "Payments that need this core system wait or are declined. The region recovers automatically."
 )
 
 var methods = []method{
-	{"kill", "SIGKILL to a leader, which is started again afterwards", othersGoOn, needsNothing, (*drill).killLeader},
 	{
-		"kill_region", "SIGKILL to all nodes of a region", "the region comes back with all that it has answered",
+		"kill",
+		"The leader is killed with SIGKILL and later restarted.",
+		othersGoOn,
+		needsNothing, (*drill).killLeader,
+	},
+	{
+		"kill_region",
+		"All nodes of a region are killed with SIGKILL.",
+		"The region restarts with every change that it has acknowledged.",
 		needsNothing, (*drill).killRegion,
 	},
 	{
-		"lose_site", "SIGKILL to both nodes of the leader's site. For the whole run that region has five nodes in " +
-			"three sites",
-		"a node of another site leads; nothing is lost", needsSites, (*drill).loseSite,
+		"lose_site",
+		"Both nodes in the leader's site are killed with SIGKILL. This region has five nodes in three sites for " +
+			"the whole test.",
+		"A node in another site becomes the leader, and no data is lost.",
+		needsSites, (*drill).loseSite,
 	},
 	{
-		"lose_region", "SIGKILL to all nodes of a region, whose data folders are then deleted. `gateway restore` fills " +
-			"them from the continuous backup, and `gateway recovery begin`, `show` and `finish` reopen the region",
-		"every captured payment is rebuilt; the other regions' operators have nothing to do", needsBackup,
-		(*drill).loseRegion,
-	},
-	{"freeze", "SIGSTOP to a leader, then SIGCONT", othersGoOn, needsNothing, (*drill).freezeLeader},
-	{
-		"cut", "nftables drops all packets between a leader and its peers; platforms and Kafka still reach it. The nodes " +
-			"share the run's network namespace, each with a source address of its own",
-		othersGoOn, needsFirewall, (*drill).cutLeader,
+		"lose_region",
+		"All nodes of a region are killed with SIGKILL, and their data folders are deleted. `gateway restore` " +
+			"restores them from the continuous backup. `gateway recovery begin`, `show` and `finish` then reopen " +
+			"the region.",
+		"Every captured payment is rebuilt. The operators of the other regions do not need to do anything.",
+		needsBackup, (*drill).loseRegion,
 	},
 	{
-		"disk_slow", "a hook in the testnet's node process delays each sync of a leader's log and state by 200 ms",
-		"payments are slow, and some are declined", needsNothing, (*drill).slowDisk,
-	},
-	{"disk_stall", "the hook of `disk_slow` lets no sync of a leader end", othersGoOn, needsNothing, (*drill).stallDisk},
-	{
-		"disk_full", "a file fills a leader's disk until ENOSPC. For the whole run each node of that region has a tmpfs, " +
-			"in the run's mount namespace",
-		othersGoOn, needsMounts, (*drill).fillDisk,
+		"freeze",
+		"The leader is paused with SIGSTOP and later resumed with SIGCONT.",
+		othersGoOn,
+		needsNothing, (*drill).freezeLeader,
 	},
 	{
-		"flip", "a leader is killed, and one byte of an entry in its log file is inverted",
-		"the node finds the damage, and mends it from the others", needsNothing, (*drill).damageLog,
+		"cut",
+		"nftables drops all packets between the leader and the other nodes. Platforms and Kafka can still reach " +
+			"the leader. The nodes share the test's network namespace, and each has its own source address.",
+		othersGoOn,
+		needsFirewall, (*drill).cutLeader,
 	},
 	{
-		"clock", "a hook in the testnet's node process puts a leader's clock 10 minutes ahead (its timers stay right), " +
-			"then back; the run acknowledges the jump",
-		"another node leads; the node waits for an operator", needsNothing, (*drill).jumpClock,
+		"disk_slow",
+		"A hook in the testnet's node process delays each sync of the leader's log and state by 200 ms.",
+		"Payments are slow, and some are declined.",
+		needsNothing, (*drill).slowDisk,
 	},
 	{
-		"clock_step", "as `clock`, by 20 seconds, which only the other nodes' clocks reveal", othersGoOn, needsNothing,
-		(*drill).stepClock,
+		"disk_stall",
+		"The same hook as in `disk_slow` blocks every sync of the leader.",
+		othersGoOn,
+		needsNothing, (*drill).stallDisk,
 	},
-	{"kafka_kill", "SIGKILL to the broker, which starts again on its files", busMends, needsNothing, (*drill).killBroker},
 	{
-		"kafka_empty", "SIGKILL to the broker, which starts again without its files; the topics are made again", busMends,
+		"disk_full",
+		"A file fills the leader's disk until writes fail with ENOSPC. For the whole test, each node of this " +
+			"region uses a tmpfs in the test's mount namespace.",
+		othersGoOn,
+		needsMounts, (*drill).fillDisk,
+	},
+	{
+		"flip",
+		"The leader is killed, and one byte of an entry in its log file is inverted.",
+		"The node detects the corruption and repairs it from the other nodes.",
+		needsNothing, (*drill).damageLog,
+	},
+	{
+		"clock",
+		"A hook in the testnet's node process sets the leader's clock 10 minutes ahead and later resets it. " +
+			"Timers are not affected. The test then acknowledges the clock jump.",
+		"Another node becomes the leader, and the affected node waits for an operator.",
+		needsNothing, (*drill).jumpClock,
+	},
+	{
+		"clock_step",
+		"The leader's clock is set 20 seconds ahead, with the same hook as in `clock`. Only a comparison with " +
+			"the other nodes' clocks reveals such a small jump.",
+		othersGoOn,
+		needsNothing, (*drill).stepClock,
+	},
+	{
+		"kafka_kill",
+		"The broker is killed with SIGKILL and restarted with its data.",
+		busMends,
+		needsNothing, (*drill).killBroker,
+	},
+	{
+		"kafka_empty",
+		"The broker is killed with SIGKILL and restarted without its data. The topics are recreated.",
+		busMends,
 		needsNothing, (*drill).emptyBroker,
 	},
 	{
-		"kafka_topics", "the six topics between the regions are deleted and at once made anew, on the running broker",
-		busMends, needsNothing, (*drill).renewTopics,
+		"kafka_topics",
+		"The six topics between the regions are deleted and immediately recreated while the broker runs.",
+		busMends,
+		needsNothing, (*drill).renewTopics,
 	},
 	{
-		"core_rest", "SIGSTOP to Shanghai's core system, the Java reference server", coreMends, needsCores,
-		(*drill).freezeCore,
+		"core_rest",
+		"Shanghai's core system, the Java reference server, is paused with SIGSTOP.",
+		coreMends,
+		needsCores, (*drill).freezeCore,
 	},
-	{"core_sql", "a transaction locks Beijing's accounts in PostgreSQL", coreMends, needsCores, (*drill).lockCore},
+	{
+		"core_sql",
+		"A transaction locks Beijing's accounts in PostgreSQL.",
+		coreMends,
+		needsCores, (*drill).lockCore,
+	},
 }
 
 // AllFaults stands for every name of FaultNames.
