@@ -1,5 +1,5 @@
-# What a developer runs. "make help" lists the targets from the "#?" lines.
-# Everything needs Go alone, but: integration (Java and Maven, for a real Apache Kafka) and proto (protoc).
+# Development tasks. "make help" prints the lines that begin with "#?".
+# Most targets need only Go. "integration" also needs Java and Maven for a real Apache Kafka, and "proto" needs protoc.
 
 GO       ?= go
 SEEDS    ?= 200
@@ -9,54 +9,54 @@ TOOL     := $(GO) tool -modfile=tools/go.mod
 .DEFAULT_GOAL := help
 .PHONY: help build packages test race cover fuzz sim scenario integration mutants lint fmt golden vuln tidy-check check proto
 
-#? help: this list
+#? help: list the targets
 help:
 	@sed -n 's/^#? //p' $(MAKEFILE_LIST)
 
-#? build: all packages, and the two programs into bin/
+#? build: compile all packages and write gateway and testnet to bin/
 build:
 	$(GO) build ./...
 	mkdir -p bin
 	$(GO) build -o bin/ ./gateway ./testnet
 
-#? packages: deb, rpm and tar.gz into dist/ (docs/operations/install.md)
+#? packages: build the deb, rpm and tar.gz packages in dist/ (see docs/operations/install.md)
 packages:
 	GO=$(GO) bash deploy/build packages
 
-#? test: the tests that need Go alone
+#? test: run the tests that need only Go
 test:
 	$(GO) test ./...
 
-#? race: the same under the race detector
+#? race: run the same tests with the race detector
 race:
 	$(GO) test -race ./...
 
-#? cover: line coverage over all packages, into cover.out
+#? cover: measure the test coverage of all packages and write it to cover.out
 cover:
 	$(GO) test -coverpkg=./... -coverprofile=cover.out ./...
 	$(GO) tool cover -func=cover.out | tail -n 1
 
-#? fuzz: each fuzz test for FUZZTIME (30s)
+#? fuzz: run each fuzz test for FUZZTIME (default 30s)
 fuzz:
 	bash .ci/fuzz $(FUZZTIME)
 
-#? sim: the simulator over SEEDS (200) seeds, each its own plan of faults
+#? sim: run the simulator with SEEDS seeds (default 200), each with different faults
 sim:
 	$(GO) test ./gateway/internal/simtest -count=1 -timeout 4h -run TestSim -seeds $(SEEDS)
 
-#? scenario: the testnet's integration tests: real processes, real kills
+#? scenario: run the testnet's integration tests, which start and kill real processes
 scenario:
 	$(GO) test -count=1 -timeout 30m -tags integration ./testnet/...
 
-#? integration: all integration tests (a real Apache Kafka among them)
+#? integration: run all integration tests, including those with a real Apache Kafka
 integration:
 	bash .ci/integration
 
-#? mutants: plant each known bug and see that the simulator finds it
+#? mutants: inject each known bug and check that the simulator finds it
 mutants:
 	bash .ci/mutants
 
-#? lint: golangci-lint with .golangci.yml
+#? lint: run golangci-lint with .golangci.yml
 lint:
 	$(TOOL) golangci-lint run ./...
 
@@ -64,26 +64,26 @@ lint:
 fmt:
 	$(TOOL) golangci-lint fmt ./...
 
-#? golden: write the expected files of the tests anew; read the difference before you commit it
+#? golden: regenerate the golden files of the tests (review the diff before you commit)
 golden:
 	grep -rl --include='*_test.go' '"rewrite"' . | grep -v internal/simtest/ | xargs -r -n1 dirname | sort -u | xargs -r -I{} $(GO) test {} -count=1 -rewrite
 	$(GO) test ./gateway/internal/simtest -count=1 -run TestGolden -rewrite
 
-#? vuln: known vulnerabilities of the dependencies; needs a machine that reaches the database
+#? vuln: check the dependencies for known vulnerabilities (needs access to the Go vulnerability database)
 vuln:
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
-#? tidy-check: go.mod and go.sum are as go mod tidy would write them
+#? tidy-check: check that go mod tidy would not change go.mod or go.sum
 tidy-check:
 	$(GO) mod tidy -diff
 	cd tools && $(GO) mod verify
 
-#? proto: generate Go from the .proto files (Debian: protobuf-compiler)
+#? proto: generate Go code from the .proto files (needs protoc, in Debian: protobuf-compiler)
 proto:
 	mkdir -p bin
 	GOBIN=$(CURDIR)/bin $(GO) install -modfile=tools/go.mod google.golang.org/protobuf/cmd/protoc-gen-go
 	PATH="$(CURDIR)/bin:$$PATH" $(GO) generate -run protoc ./...
 
-#? check: all that the build machine runs
+#? check: run all CI checks
 check:
 	bash .ci/run

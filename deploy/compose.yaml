@@ -1,11 +1,11 @@
-# A federation to try out: three regions of three nodes, Apache Kafka, synthetic people (docs/operations/install.md).
-# Its requests are unsigned, which a node allows on loopback only. So all share the host's network, and listen on
-# 127.0.0.1 at the testnet's ports.
+# A demo federation with three regions of three nodes, Apache Kafka and fictitious people (docs/operations/install.md).
+# Its API requests are unsigned, which a node allows only on loopback. All containers therefore share the host's
+# network and listen on 127.0.0.1, on the same ports as the testnet.
 name: gongji
 
 x-program: &program
   image: gongji-gateway
-  pull_policy: never # it is built here; in a registry that name may be a stranger's
+  pull_policy: never # built locally, because an image with this name in a registry may belong to someone else
   network_mode: host
   read_only: true
   cap_drop: [ALL]
@@ -42,7 +42,8 @@ services:
       interval: 3s
       retries: 60
 
-  # Makes keys, directory and configurations, once. "run --rm testnet check" asks the running federation.
+  # Generates the keys, the directory (the signed member list) and the configurations once.
+  # "run --rm testnet check" checks the running federation.
   testnet:
     <<: *program
     build: {context: .., dockerfile: deploy/Containerfile, args: [GOPROXY, VERSION]}

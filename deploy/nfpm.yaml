@@ -1,4 +1,4 @@
-# The deb and the rpm. deploy/build fills dist/stage and sets the variables.
+# Defines the deb and rpm packages. deploy/build fills dist/stage and sets the variables.
 name: gongji-gateway
 version: ${VERSION}
 arch: ${ARCH}
@@ -7,7 +7,7 @@ section: net
 license: Apache-2.0
 description: |-
   Medical-insurance payments between regions
-  One node of a region's gateway, its operators' commands, and a testnet.
+  Contains the gateway node, the commands for operators, and a local testnet.
 contents:
   - {src: dist/stage/bin/*, dst: /usr/bin/}
   - {src: dist/stage/lib/systemd/system/*, dst: /usr/lib/systemd/system/}
@@ -24,7 +24,7 @@ scripts:
 overrides:
   deb: {depends: [passwd], recommends: [ca-certificates]}
   rpm: {depends: [/usr/sbin/useradd]}
-# Every dpkg and rpm reads gzip. Its highest level takes several times as long, and saves little.
+# Every version of dpkg and rpm can read gzip. The highest level takes several times as long and saves little space.
 deb:
   compression: gzip:2
 rpm:

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Starts and restarts nothing: a new node has no configuration yet, and an update that reaches all machines at once
-# must not take the region's majority away.
+# This script does not start or restart the node. A new node has no configuration yet, and an upgrade that reaches all
+# machines at the same time must not cause the region to lose its quorum.
 set -e
 getent group gongji >/dev/null || groupadd --system gongji
 getent passwd gongji >/dev/null ||
   useradd --system --gid gongji --home-dir /var/lib/gongji --no-create-home --shell /usr/sbin/nologin gongji
-# The package does not own these two, so that no removal takes keys or money with it.
+# The package does not own these two folders, so removing the package never deletes keys or payment data.
 [ -d /etc/gongji ] || install -d -m 0750 -g gongji /etc/gongji
 [ -d /var/lib/gongji ] || install -d -m 0700 -o gongji -g gongji /var/lib/gongji
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi

@@ -1,3 +1,3 @@
 #!/bin/sh
-# User, configuration, keys and data stay, also at a purge.
+# The user, the configuration, the keys and the data are kept, even when the package is purged.
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi

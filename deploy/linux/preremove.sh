@@ -1,5 +1,5 @@
 #!/bin/sh
-# This runs at an upgrade too. For a removal dpkg says "remove", and rpm that 0 versions remain.
+# This script also runs during an upgrade. For a removal, dpkg passes "remove" and rpm passes 0 (remaining versions).
 set -e
 case "$1" in
   remove | 0) if [ -d /run/systemd/system ]; then systemctl disable --now gongji-gateway.service; fi ;;

@@ -1,5 +1,5 @@
-# Runs before the node. The files of a Secret belong to root and cannot be written; the gateway takes secrets only if
-# they are its own alone, and writes into its key ring.
+# Copies the secrets before the node starts. The files of a Secret belong to root and are read-only. The gateway accepts
+# a secret only if no other user can access it, and it needs to write to its key ring.
 set -eu
 umask 077
 mkdir -p /run/gongji/private
@@ -9,13 +9,13 @@ ring=/var/lib/gongji/keys
 mkdir -p $ring
 for file in /etc/gongji/keys/*; do
   to=$ring/${file##*/}
-  # What the node has stays, and what it has destroyed never comes back.
+  # Never overwrite an existing key, and never restore a key that the node has destroyed.
   if [ -e "$to" ] || [ -e "${to%.key}.destroyed" ]; then continue; fi
-  # Only the region's two officers destroy a key that the node has.
+  # Do not mark an existing key as destroyed. Only two security officers of the region may destroy it.
   if [ -e "${to%.destroyed}.key" ]; then continue; fi
   cat "$file" >"$to.new"
   sync "$to.new"
   mv "$to.new" "$to"
 done
-# Kubernetes may have opened the volume to the pod's group.
+# Kubernetes may have given the pod's group access to the volume.
 chmod -R go= $ring

@@ -1,18 +1,19 @@
-# One release is one region: docs/operations/kubernetes.md. The first three values must be given.
+# One Helm release runs one region. See docs/operations/kubernetes.md. The first three values are required.
 
-image: ""        # built from deploy/Containerfile, with tag or digest
-filesSecret: ""  # Secret with kek, directory.json, operators.json, ca.crt, platforms-ca.crt, POD.crt and POD.key
-keysSecret: ""   # Secret with the files of the key ring
+image: ""        # The image built from deploy/Containerfile, with a tag or digest.
+filesSecret: ""  # The Secret with kek, directory.json, operators.json, ca.crt, platforms-ca.crt, POD.crt and POD.key.
+keysSecret: ""   # The Secret with the files of the key ring.
 
-# The text of one node's gateway.yaml, as gateway region init and join wrote it: --set-file regionConfig=FILE.
-# Without it, config must have region, kafka.brokers, directory.roots, and the federation's directory.threshold.
+# The content of one node's gateway.yaml, as written by "gateway region init" and "gateway region join".
+# Pass it with --set-file regionConfig=FILE.
+# Without it, config must set region, kafka.brokers, directory.roots and the federation's directory.threshold.
 regionConfig: ""
 
-# Keys of docs/gateway.example.yaml. They override regionConfig, unless they are empty, 0 or false.
+# Settings from docs/gateway.example.yaml. They override regionConfig, unless they are empty, 0 or false.
 # The chart sets node_id, data_dir, listen, peers and tls itself.
-# A file name without a folder means a file of filesSecret. Certificates, their keys, the directory and the officers are
-# read from /etc/gongji/files, which follows the Secret. Other files, such as passwords, are read from a copy in
-# /run/gongji/private that is made when the pod starts.
+# A file name without a folder refers to a file in filesSecret. Certificates, their keys, the directory (the signed
+# member list) and the list of security officers are read from /etc/gongji/files, which is updated when the Secret
+# changes. Other files, such as passwords, are copied to /run/gongji/private when the pod starts, and read from there.
 config:
   region: ""
   kafka:
@@ -25,23 +26,26 @@ config:
     kek_file: /run/gongji/private/kek
   operators:
     file: /etc/gongji/files/operators.json
-  api_tls:       # here and in admin_tls, cert_file and key_file are the pod's own unless given
+  api_tls:       # Here and in admin_tls, cert_file and key_file default to the pod's own certificate and key.
     client_ca_file: /etc/gongji/files/platforms-ca.crt
 
-# true: the pods run no node, so that you can restore their volumes. The region is stopped.
+# If true, the pods start without a node, so that you can restore their volumes. This stops the region.
 maintenance: false
 
-tmpVolume: {}          # the volume source of /tmp, which a restore needs for two copies of the state; empty: an emptyDir
-extraVolumes: []       # of the pod, for example a claim that all nodes share for config.backup.target
-extraVolumeMounts: []  # where the gateway sees them
+# The volume source of /tmp. A restore needs space there for two copies of the state. The default is an emptyDir.
+tmpVolume: {}
+extraVolumes: []       # Additional pod volumes, for example a claim that all nodes share for config.backup.target.
+extraVolumeMounts: []  # The mount points of those volumes in the gateway container.
 
-replicas: 3      # the members stand in the region's log: changing this alone adds or removes none
-topologyKey: kubernetes.io/hostname  # no two nodes share one of these; topology.kubernetes.io/zone for zones
+# The cluster membership is stored in the region's log. Changing only this value does not add or remove a member.
+replicas: 3
+# No two nodes run in the same topology domain. Use topology.kubernetes.io/zone to spread them across zones.
+topologyKey: kubernetes.io/hostname
 clusterDomain: cluster.local
-serviceType: ClusterIP  # of the platforms' API
+serviceType: ClusterIP  # The Service type of the platform API.
 storage:
   size: 100Gi
-  className: ""  # empty: the cluster's default; it must keep its promises about fsync
+  className: ""  # If empty, the cluster's default class is used. The storage must make writes durable on fsync.
 resources:
   requests: {cpu: "1", memory: 2Gi}
 initImage: busybox:1.37.0

@@ -40,16 +40,16 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 /**
- * A small core system that implements adapters/rest/openapi.yaml with the JDK alone (17 or later).
+ * A small core system that implements adapters/rest/openapi.yaml using only the JDK (17 or later).
  *
  * <pre>
  *   java Core.java serve --accounts accounts.json --data DIR [--listen 127.0.0.1:8480]
- *   java Core.java book --data DIR        prints balances and movements as JSON, also while it serves
+ *   java Core.java book --data DIR        prints balances and movements as JSON, even while the server runs
  * </pre>
  *
- * It is a reference to read and to test against. docs/core-api.md explains the five rules that it keeps; the places
- * that keep them are marked with "Rule". The book is a journal: each call that changed something is a line with a
- * checksum, on the disk before the call is answered, and carried out again at the start.
+ * Use it as an example and for tests. docs/core-api.md explains the five rules that it follows, and comments with
+ * "Rule" mark where they are implemented. The data is stored in a journal. Each call that changes something is written
+ * as one line with a checksum, and is on disk before the response is sent. The journal is replayed at startup.
  * 一个仅用 JDK 实现接口契约的小型核心系统，供阅读与对照测试；五条规则见 docs/core-api.zh-CN.md。
  */
 public final class Core {
@@ -58,7 +58,7 @@ public final class Core {
     static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSSxxx");
     static final int BODY_MAX = 64 << 10, REF_MAX = 64, PAGE = 1000, THREADS = 64, SKEW_MAX = 300;
 
-    /** A final refusal; captured is what a release or void that came too late finds taken or given back. */
+    /** A final rejection. For a late release or void, captured is the amount already captured or refunded. */
     static final class Refused extends RuntimeException {
         private static final long serialVersionUID = 1;
         final long captured;
@@ -89,20 +89,20 @@ public final class Core {
 
     interface Act { Map<String, Object> of(Map<String, Object> q); }
 
-    /** The accounts, and every reference that was ever answered. */
+    /** Stores the accounts and the response to every reference. */
     static final class Book {
         final Map<String, Account> byPerson = new HashMap<>(), byName = new LinkedHashMap<>();
         final Map<String, Answer> answers = new HashMap<>();
         final Map<String, Hold> holds = new HashMap<>();
-        final Map<String, Long> refunds = new HashMap<>(); // 0: made dead by a void
+        final Map<String, Long> refunds = new HashMap<>(); // 0 means that the refund was voided
         final Set<String> premiums = new HashSet<>();
         final List<Movement> movements = new ArrayList<>();
         final Map<String, Act> changing = new HashMap<>(), asking = new HashMap<>();
         final Journal journal;
         final boolean hasHolds;
-        String history = ""; // of the gateway's region, with its highest generation
+        String history = ""; // the history ID of the gateway's region, stored with its highest generation
         long generation;
-        long at; // of the call that is carried out, in milliseconds; it never runs backwards
+        long at; // the time of the current call in milliseconds, which never decreases
 
         Book(Path folder, boolean hasHolds, boolean toRead) throws IOException {
             this.hasHolds = hasHolds;
@@ -127,7 +127,7 @@ public final class Core {
             return !call.equals("open") && (asking.containsKey(call) || changing.containsKey(call));
         }
 
-        /** Carries out one call, or gives the answer that it got before. All that it saw is on the disk afterwards. */
+        /** Executes one call or returns its stored response. All data that it used is on disk when it returns. */
         Map<String, Object> answer(String call, Map<String, Object> q) throws IOException {
             Map<String, Object> said;
             long end;
@@ -161,9 +161,9 @@ public final class Core {
             try {
                 String key = call + " " + name(q, "ref");
                 Map<String, Object> content = new HashMap<>(q);
-                Object notAfter = content.remove("not_after"); // no part of the content: a repeat may carry another one
+                Object notAfter = content.remove("not_after"); // not compared, because a retry may change it
                 Answer first = answers.get(key);
-                if (first != null) { // Rule 1: the same reference, the same answer, for ever.
+                if (first != null) { // Rule 1: the same reference always gets the same response.
                     if (!first.content.equals(content)) throw new Refused("conflict");
                     return first.said;
                 }
@@ -183,14 +183,14 @@ public final class Core {
                         holds.put((String) q.get("ref"), refused);
                     }
                 }
-                answers.put(key, new Answer(content, said)); // Rules 1 and 4: refusals too, and nothing is deleted.
+                answers.put(key, new Answer(content, said)); // Rules 1 and 4: keep every response forever.
                 return said;
-            } catch (Refused no) { // invalid, or a conflict: told by the call itself, so not remembered
+            } catch (Refused no) { // Not stored: an invalid or conflicting request fails again on a retry.
                 return with(map("result", "refused"), head, map("reason", no.getMessage()));
             }
         }
 
-        /** Opens an account of the file; the journal has it from then on. */
+        /** Creates an account from the accounts file. From then on, the account is stored in the journal. */
         Map<String, Object> open(Map<String, Object> q) {
             Account a = new Account();
             a.idNumber = q.get("id_type") + " " + q.get("id_number");
@@ -212,7 +212,7 @@ public final class Core {
             for (Object listed : (List<?>) object(new Json(Files.readString(file)).read()).get("accounts")) {
                 Map<String, Object> a = new LinkedHashMap<>(object(listed));
                 String person = a.get("id_type") + " " + a.get("id_number");
-                if (byPerson.containsKey(person)) continue; // what is known keeps what it has
+                if (byPerson.containsKey(person)) continue; // an existing account is not changed
                 a.put("ref", "opening-" + (byName.size() + 1));
                 if (!"done".equals(answer("open", a).get("result"))) throw new IOException(a.get("ref") + " is wrong");
             }
@@ -221,7 +221,7 @@ public final class Core {
 
         int year() { return Instant.ofEpochMilli(at).atOffset(BEIJING).getYear(); }
 
-        /** Changes one account and writes the movement. */
+        /** Changes one account and records the movement. */
         void move(Account a, String kind, String ref, long amount) {
             beginYear(a);
             if (Set.of("refund", "credit", "give").contains(kind)) a.balance += amount;
@@ -286,14 +286,14 @@ public final class Core {
 
         Map<String, Object> hold(Map<String, Object> q) {
             long amount = fen(q.get("amount"), 1), floor = fen(q.get("floor"), 0);
-            if (holds.containsKey(q.get("ref"))) throw new Refused("released"); // Rule 2: a release came first.
+            if (holds.containsKey(q.get("ref"))) throw new Refused("released"); // Rule 2: a release arrived first.
             Account a = find(q);
             if (!a.scheme.equals("310")) throw new Refused("scheme");
             if (!a.status.equals("1")) throw new Refused("insured_status");
             Hold h = new Hold();
             h.account = a;
             h.placed = at;
-            h.state = "open"; // Rule 5: nothing here ever ends a hold by its age.
+            h.state = "open"; // Rule 5: a hold never expires.
             h.held = Math.min(amount, a.balance - a.held - floor);
             if (h.held < 1) throw new Refused("balance");
             holds.put((String) q.get("ref"), h);
@@ -326,7 +326,7 @@ public final class Core {
             Hold h = holds.computeIfAbsent(ref, unseen -> new Hold());
             if ("captured".equals(h.state)) throw new Refused("captured", h.captured);
             if ("open".equals(h.state)) move(h.account, "release", ref, h.held);
-            // Rule 2: also of a hold never seen. If it comes later, it finds this line and is refused.
+            // Rule 2: record the release even for an unknown hold, so that the hold is rejected if it arrives later.
             if (!"refused".equals(h.state)) h.state = "released";
             return map();
         }
@@ -334,7 +334,7 @@ public final class Core {
         Map<String, Object> refund(Map<String, Object> q) {
             long amount = fen(q.get("amount"), 1);
             String ref = (String) q.get("ref");
-            if (refunds.containsKey(ref)) throw new Refused("released"); // Rule 2: a void came first.
+            if (refunds.containsKey(ref)) throw new Refused("released"); // Rule 2: a void arrived first.
             Hold h = held(q);
             if (amount > h.captured - h.refunded) throw new Refused("above");
             if (h.account.status.equals("4")) throw new Refused("account_closed");
@@ -413,7 +413,7 @@ public final class Core {
             return map("state", first == null ? "none" : first.said.get("result"));
         }
 
-        /** Balances and movements, without persons. */
+        /** Returns the balances and movements, without personal data. */
         Map<String, Object> print() {
             List<Object> accounts = new ArrayList<>(), all = new ArrayList<>();
             byName.values().forEach(a ->
@@ -423,7 +423,7 @@ public final class Core {
         }
     }
 
-    /** A file of lines, each with its checksum before it. */
+    /** A file in which each line begins with its checksum. */
     static final class Journal {
         final FileChannel file;
         final Path path;
@@ -437,7 +437,7 @@ public final class Core {
             if (file != null && file.tryLock() == null) throw new IOException(path + " is in use by another process");
         }
 
-        /** Reads all lines. What a kill left unfinished at the end was never answered: it is cut off. */
+        /** Reads all lines. An incomplete last line from a crash is removed, because its call got no response. */
         List<Map<String, Object>> read() throws IOException {
             List<Map<String, Object>> lines = new ArrayList<>();
             String text = Files.exists(path) ? Files.readString(path, ISO_8859_1) : "";
@@ -472,7 +472,7 @@ public final class Core {
             written += text.length;
         }
 
-        /** Returns when all up to end is on the disk. Calls that come together share one wait. */
+        /** Returns when all data up to end is on disk. Concurrent calls share one sync. */
         void sync(long end) {
             synchronized (disk) {
                 if (synced >= end) return;
@@ -486,7 +486,7 @@ public final class Core {
             }
         }
 
-        /** Memory is ahead of the disk: nothing may be answered any more. */
+        /** The state in memory is ahead of the disk, so the server must not send any more responses. */
         void stop(IOException why) {
             System.err.println("Core: " + path + ": " + why.getMessage());
             Runtime.getRuntime().halt(1);
@@ -654,7 +654,7 @@ public final class Core {
         return name;
     }
 
-    /** A name without blanks and with one separator: it is typed in many ways, as 买买提•吐尔逊 and 买买提·吐尔逊. */
+    /** Normalizes the spaces and separators of a name, so that 买买提•吐尔逊 equals 买买提·吐尔逊. */
     static String spelling(String person) {
         return person.replaceAll("[\\s\u3000]", "").replaceAll("[•・･‧∙⋅․﹒.．]", "·");
     }
@@ -671,7 +671,7 @@ public final class Core {
         }
     }
 
-    /** Answers one request; any fault of ours is a 500, which the gateway takes for an unknown outcome. */
+    /** Handles one request. An internal error returns 500, which the gateway treats as an unknown outcome. */
     static void handle(Book book, String token, HttpExchange exchange) throws IOException {
         int status = 200;
         Map<String, Object> said;
@@ -720,7 +720,7 @@ public final class Core {
         }
     }
 
-    /** Mutual TLS from PEM files; the key is PKCS #8 ("BEGIN PRIVATE KEY"). */
+    /** Sets up mutual TLS from PEM files. The key must be in PKCS #8 format ("BEGIN PRIVATE KEY"). */
     static HttpServer secured(InetSocketAddress address, String cert, String key, String clientCA) throws Exception {
         CertificateFactory x509 = CertificateFactory.getInstance("X.509");
         KeyStore ours = KeyStore.getInstance("PKCS12"), theirs = KeyStore.getInstance("PKCS12");

@@ -2,10 +2,10 @@
 """A small core system that implements adapters/rest/openapi.yaml with Python's standard library.
 
   python3 core.py serve --accounts accounts.json --data DIR [--listen 127.0.0.1:8480]
-  python3 core.py book --data DIR        prints balances and movements as JSON, also while it serves
+  python3 core.py book --data DIR        prints balances and movements as JSON, even while the server runs
 
-It is a reference to read and to test against. docs/core-api.md explains the five rules that it keeps; the places
-that keep them are marked with "Rule". Every call is one transaction of SQLite: what was answered survives a kill.
+Use it as an example and for tests. docs/core-api.md explains the five rules that it follows, and comments with "Rule"
+mark where they are implemented. Every call is one SQLite transaction, so a call that got a response survives a crash.
 一个用 Python 标准库实现接口契约的小型核心系统，供阅读与对照测试；五条规则见 docs/core-api.zh-CN.md。
 """
 import argparse
@@ -28,7 +28,7 @@ BODY_MAX = 64 << 10  # bytes
 CONNECTIONS_MAX = 200
 REF_MAX = 64  # bytes
 PAGE = 1000
-SKEW_MAX = 300  # seconds that a signature may be old
+SKEW_MAX = 300  # maximum age of a signature, in seconds
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS accounts (
@@ -54,7 +54,7 @@ CREATE INDEX IF NOT EXISTS movements_by_account ON movements (account, seq);
 
 
 class Refused(Exception):
-    """A final refusal; captured is what a release or void that came too late finds taken or given back."""
+    """A final rejection. For a late release or void, captured is the amount already captured or refunded."""
 
     def __init__(self, reason, captured=None):
         super().__init__(reason)
@@ -81,7 +81,7 @@ def name(text):
 
 
 def spelling(person):
-    """A name without blanks and with one separator: it is typed in many ways, as 买买提•吐尔逊 and 买买提·吐尔逊."""
+    """Normalizes the spaces and separators of a name, so that 买买提•吐尔逊 equals 买买提·吐尔逊."""
     return re.sub(r"[•・･‧∙⋅․﹒.．]", "·", re.sub(r"\s", "", person))
 
 
@@ -97,7 +97,7 @@ def milliseconds(text):
 
 
 class Book:
-    """The accounts, and every reference that was ever answered."""
+    """Stores the accounts and the response to every reference."""
 
     def __init__(self, folder, has_holds=True):
         folder.mkdir(parents=True, exist_ok=True)
@@ -121,7 +121,7 @@ class Book:
         return self.db.execute(sql, values).fetchone()
 
     def open_accounts(self, path):
-        """Opens the accounts of a file that are not known yet; those that are known keep what they have."""
+        """Creates the new accounts that a file lists. Existing accounts are not changed."""
         listed = json.loads(path.read_text(encoding="utf-8-sig"))["accounts"]
         with self.lock, self.db:
             self.db.execute("BEGIN IMMEDIATE")
@@ -142,7 +142,7 @@ class Book:
             return self.one("SELECT count(*) FROM accounts")[0]
 
     def now(self):
-        """Milliseconds that never run backwards, so that the movements of a day stay in order."""
+        """Returns the time in milliseconds. It never decreases, so that a day's movements stay in order."""
         last = self.one("SELECT time FROM movements ORDER BY id DESC LIMIT 1")
         return max(int(time.time() * 1000), last[0] if last else 0)
 
@@ -150,7 +150,7 @@ class Book:
         return datetime.fromtimestamp(self.at / 1000, BEIJING).year
 
     def answer(self, call, q):
-        """Carries out one call in one transaction, or gives the answer that it got before."""
+        """Executes one call in one transaction, or returns the stored response for a retry."""
         with self.lock:
             self.db.execute("BEGIN IMMEDIATE")
             try:
@@ -173,11 +173,11 @@ class Book:
         said = {"ref": q["ref"]} if isinstance(q.get("ref"), str) else {}
         try:
             ref, not_after = name(q.get("ref")), milliseconds(q["not_after"]) if "not_after" in q else None
-            # not_after is no part of the content: a repeat may carry another one.
+            # not_after is not part of the content, because a retry may have a different value.
             content = json.dumps({k: v for k, v in q.items() if k != "not_after"}, sort_keys=True)
             content = hashlib.sha256(content.encode()).hexdigest()
             first = self.one("SELECT content, answer FROM answers WHERE kind = ? AND ref = ?", call, ref)
-            if first:  # Rule 1: the same reference, the same answer, for ever.
+            if first:  # Rule 1: the same reference always gets the same response.
                 if first["content"] != content:
                     raise Refused("conflict")
                 return json.loads(first["answer"])
@@ -195,14 +195,14 @@ class Book:
                 if call == "hold":
                     self.db.execute("INSERT OR IGNORE INTO holds (ref, state, reason) VALUES (?, 'refused', ?)",
                                     (ref, no.reason))
-            # Rules 1 and 4: refusals are remembered too, and nothing is ever deleted here.
+            # Rules 1 and 4: rejections are stored too, and no response is ever deleted.
             self.db.execute("INSERT INTO answers VALUES (?, ?, ?, ?)", (call, ref, content, json.dumps(done)))
             return done
-        except Refused as no:  # invalid, or a conflict: told by the call itself, so not remembered
+        except Refused as no:  # Not stored: an invalid or conflicting request fails again on a retry.
             return {"result": "refused", **said, "reason": no.reason}
 
     def move(self, account, kind, ref, amount):
-        """Changes one account and writes the movement."""
+        """Changes one account and records the movement."""
         balance = {"capture": -amount, "take": -amount, "refund": amount, "credit": amount, "give": amount}.get(kind, 0)
         held = {"hold": amount, "capture": -amount, "release": -amount}.get(kind, 0)
         self.begin_year(account)
@@ -242,7 +242,7 @@ class Book:
 
     def hold(self, ref, q):
         amount, floor = fen(q.get("amount")), fen(q.get("floor"), 0)
-        if self.one("SELECT 1 FROM holds WHERE ref = ?", ref):  # Rule 2: a release came first.
+        if self.one("SELECT 1 FROM holds WHERE ref = ?", ref):  # Rule 2: a release arrived first.
             raise Refused("released")
         a = self.find(q)
         free = a["balance"] - a["held"] - floor
@@ -253,7 +253,7 @@ class Book:
         if free < 1:
             raise Refused("balance")
         held = min(amount, free)
-        # Rule 5: nothing here ever ends a hold by its age.
+        # Rule 5: a hold never expires.
         self.db.execute("INSERT INTO holds (ref, account, state, held) VALUES (?, ?, 'open', ?)",
                         (ref, a["account"], held))
         self.move(a["account"], "hold", ref, held)
@@ -277,13 +277,13 @@ class Book:
             return
         self.db.execute("UPDATE holds SET state = 'captured', captured = ? WHERE ref = ?", (amount, h["ref"]))
         self.move(h["account"], "capture", h["ref"], amount)
-        if h["held"] > amount:  # Rule 3: the rest is free in the same transaction.
+        if h["held"] > amount:  # Rule 3: the remainder is released in the same transaction.
             self.move(h["account"], "release", h["ref"], h["held"] - amount)
 
     def release(self, _, q):
         ref = name(q.get("hold"))
         h = self.one("SELECT * FROM holds WHERE ref = ?", ref)
-        if not h:  # Rule 2: a hold that comes later finds this line and is refused.
+        if not h:  # Rule 2: this row causes a hold that arrives later to be rejected.
             self.db.execute("INSERT INTO holds (ref, state) VALUES (?, 'released')", (ref,))
         elif h["state"] == "captured":
             raise Refused("captured", h["captured"])
@@ -293,7 +293,7 @@ class Book:
 
     def refund(self, ref, q):
         amount = fen(q.get("amount"))
-        if self.one("SELECT 1 FROM refunds WHERE ref = ? AND amount = 0", ref):  # Rule 2: a void came first.
+        if self.one("SELECT 1 FROM refunds WHERE ref = ? AND amount = 0", ref):  # Rule 2: a void arrived first.
             raise Refused("released")
         h = self.held(q)
         if h["state"] == "released":
@@ -405,7 +405,7 @@ class Book:
         return {"state": json.loads(first[0])["result"] if first else "none"}
 
     def print(self):
-        """Writes balances and movements, without persons."""
+        """Prints the balances and movements, without personal data."""
         accounts = [{"account": a["account"], "balance": yuan(a["balance"]), "held": yuan(a["held"])}
                     for a in self.db.execute("SELECT * FROM accounts ORDER BY account")]
         movements = [{"account": m["account"], **movement(m)}
@@ -420,8 +420,8 @@ def movement(m):
 
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    timeout = 60  # of a silent connection
-    wbufsize = -1  # headers and body leave together
+    timeout = 60  # seconds until an idle connection is closed
+    wbufsize = -1  # send the headers and the body together
     book, token = None, None
 
     def do_POST(self):
@@ -458,7 +458,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def log_message(self, *_):  # addresses hold no person, but nobody reads a line for each call either
+    def log_message(self, *_):  # URLs contain no personal data, but a line for each call is too much output
         pass
 
 
@@ -490,7 +490,7 @@ def serve(o):
     server = Server((host, int(port)), Handler)
     if o.cert:
         context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=o.client_ca)
-        context.verify_mode = ssl.CERT_REQUIRED  # mutual TLS: the gateway shows a certificate of client_ca
+        context.verify_mode = ssl.CERT_REQUIRED  # mutual TLS: client_ca must have issued the certificate
         context.load_cert_chain(o.cert, o.key)
         server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
     scheme = "https" if o.cert else "http"
@@ -501,14 +501,14 @@ def serve(o):
 def main():
     parser = argparse.ArgumentParser(description="A small core system behind a Gongji Gateway. 共济网关核心系统示例。")
     commands = parser.add_subparsers(required=True)
-    run = commands.add_parser("serve", help="answer the gateway / 启动服务")
+    run = commands.add_parser("serve", help="serve requests from the gateway / 启动服务")
     run.add_argument("--accounts", type=Path, required=True, help="JSON file of accounts, see accounts.json")
-    run.add_argument("--data", type=Path, required=True, help="folder of the book; made if missing")
-    run.add_argument("--listen", default="127.0.0.1:8480", help="address; port 0 takes a free one")
-    run.add_argument("--without-holds", action="store_true", help="offer take and give in place of holds")
+    run.add_argument("--data", type=Path, required=True, help="data folder, created if it does not exist")
+    run.add_argument("--listen", default="127.0.0.1:8480", help="address to listen on (port 0 selects a free port)")
+    run.add_argument("--without-holds", action="store_true", help="provide take and give instead of holds")
     run.add_argument("--tif-token-file", type=Path, help="accept only calls signed with this token (x-tif- headers)")
     for option in ("--cert", "--key", "--client-ca"):
-        run.add_argument(option, help="PEM file; the three belong together: mutual TLS")
+        run.add_argument(option, help="PEM file for mutual TLS (all three options are needed)")
     run.set_defaults(do=serve)
     book = commands.add_parser("book", help="print balances and movements as JSON / 输出账簿")
     book.add_argument("--data", type=Path, required=True)

@@ -17,7 +17,7 @@
 {{- end }}
 {{- end }}
 
-{{/* Replaces each plain file name in a section of the configuration by its path in the pod. */}}
+{{/* Replaces each plain file name in a section of the configuration with its path in the pod. */}}
 {{- define "gongji.placeFiles" -}}
 {{- $section := . }}
 {{- range $key, $value := $section }}

@@ -16,7 +16,7 @@ metadata:
   labels: {{ include "gongji.labels" . }}
 spec:
   clusterIP: None
-  # No node gets ready before the nodes have found each other.
+  # The nodes must reach each other before any of them can become ready.
   publishNotReadyAddresses: true
   selector: {{ include "gongji.labels" . }}
   ports:

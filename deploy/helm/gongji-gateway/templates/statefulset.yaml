@@ -6,7 +6,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-nodes
   replicas: {{ .Values.replicas }}
-  # The first node does not get ready alone. Updates still go one pod at a time.
+  # The first node cannot become ready without the others. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -61,8 +61,8 @@ spec:
             - {name: admin, containerPort: 18001}
             - {name: peer, containerPort: 18002}
           {{- if not .Values.maintenance }}
-          # The operators' listener answers these without a client certificate. A node that is not ready needs the
-          # others, not a restart.
+          # The admin listener serves these paths without a client certificate. Liveness does not use /readyz, because
+          # a node that is not ready is waiting for the other nodes, and a restart does not help.
           startupProbe:
             httpGet: {path: /healthz, port: admin, scheme: HTTPS}
             periodSeconds: 5
@@ -95,7 +95,7 @@ spec:
         - {name: config, configMap: {name: {{ .Release.Name }}}}
         - {name: files, secret: {secretName: {{ quote .Values.filesSecret }}, defaultMode: 0440}}
         - {name: keys, secret: {secretName: {{ quote .Values.keysSecret }}, defaultMode: 0440}}
-        # In memory, so that the KEK never lies on the disk that has the keys.
+        # This volume is in memory, so that the key-encryption key (KEK) is never on the same disk as the keys.
         - {name: private, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
         - {{ merge (dict "name" "tmp") (.Values.tmpVolume | default (dict "emptyDir" dict)) | toJson }}
         {{- range .Values.extraVolumes }}
