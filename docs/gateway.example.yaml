@@ -1,20 +1,22 @@
-# A gateway node's configuration. Start it with: go run ./gateway --config FILE
+# Example configuration of a gateway node. Start the node with: go run ./gateway --config FILE
 #
-# The first part must be said; its values here are examples. Everything below "defaults" may be left out and
-# shows what then holds. Paths that are not absolute stand relative to this file. Codes stand in quotes.
+# The settings in the first part are required, and their values here are examples. Settings below a "defaults" comment
+# are optional, and show their default values. Relative paths are resolved against the folder of this file.
+# Put region codes in quotes.
 
-region: "110000"            # this pooling region
-node_id: "110000-1"         # this node; stands in peers
-data_dir: data/110000-1     # log, state and snapshots of this node alone
+region: "110000"            # The code of this pooling region.
+node_id: "110000-1"         # The ID of this node. It must be listed in peers.
+data_dir: data/110000-1     # Raft log, state and snapshots. Each node needs its own folder.
 
 listen:
-  api: 127.0.0.1:18000      # platforms; off loopback only with api_tls (or listen_anywhere)
-  admin: 127.0.0.1:18001    # operators; loopback only (or listen_anywhere)
-  api_front: ""             # trusted fronts that end their clients' TLCP (docs/tlcp.md); needs front
-  peer: 10.0.0.1:18002      # the region's other nodes, TLS 1.3 with certificates of the cluster's CA
+  api: 127.0.0.1:18000      # Platform API. A non-loopback address requires api_tls with client_ca_file,
+                            # or listen_anywhere.
+  admin: 127.0.0.1:18001    # Admin API. A non-loopback address requires admin_tls or listen_anywhere.
+  api_front: ""             # For trusted proxies that terminate TLCP (docs/tlcp.md). Requires the section front.
+  peer: 10.0.0.1:18002      # For the region's other nodes. Uses TLS 1.3 with certificates from the cluster's CA.
 
-peers:                      # all nodes of the region, this one too; three lose nothing when one is lost
-                            # each may name its data centre, as in site: east (docs/operations/sites.md)
+peers:                      # All nodes of the region, including this one. Three nodes tolerate the loss of one.
+                            # Each entry can name its data center, as in site: east (docs/operations/sites.md).
   - {id: "110000-1", addr: "10.0.0.1:18002", api: "http://10.0.0.1:18000"}
   - {id: "110000-2", addr: "10.0.0.2:18002", api: "http://10.0.0.2:18000"}
   - {id: "110000-3", addr: "10.0.0.3:18002", api: "http://10.0.0.3:18000"}
@@ -22,168 +24,193 @@ peers:                      # all nodes of the region, this one too; three lose 
 kafka:
   brokers: ["10.0.1.1:9092", "10.0.1.2:9092", "10.0.1.3:9092"]
   # defaults
-  create_topics: false      # true: make the topics of this region's lanes if they are missing
-  replicas: 1               # of topics that are made here
-  tls:                      # with the brokers (docs/kafka.md); read again when changed; all empty: no TLS
-    ca_file: ""             # who vouches for the brokers; empty: the system's authorities
-    cert_file: ""           # of this region, for brokers that ask for one
+  create_topics: false      # If true, creates the missing topics of this region's lanes (one-way topics).
+  replicas: 1               # Replication factor of the topics that this node creates.
+  tls:                      # TLS to the brokers (docs/kafka.md). Off if all fields are empty.
+                            # The files are reloaded when they change.
+    ca_file: ""             # CA certificates of the brokers. If empty, the system's CAs are used.
+    cert_file: ""           # This region's client certificate, for brokers that require one.
     key_file: ""
-    server_name: ""         # the name in the brokers' certificates; empty: each broker's host
-  sasl:                     # all empty: no login
-    mechanism: ""           # plain, scram-sha-256, scram-sha-512
+    server_name: ""         # The name in the brokers' certificates. If empty, each broker's host name is used.
+  sasl:                     # SASL authentication. Off if all fields are empty.
+    mechanism: ""           # plain, scram-sha-256 or scram-sha-512.
     user: ""
-    password_file: ""       # read again when changed
+    password_file: ""       # Reloaded when it changes.
 
-directory:
-  file: directory.json      # the first version; later ones arrive through Kafka
-  threshold: 2              # how many of the roots must have signed. Always set it: if it is left out, 1 is enough
-  roots:                    # copy threshold and roots from the office's roots.yaml
+directory:                  # The federation's signed member list.
+  file: directory.json      # The first version. Later versions arrive through Kafka.
+  threshold: 2              # Number of root keys that must have signed. Always set it, because the default is 1.
+  roots:                    # Copy threshold and roots from the federation authority's roots.yaml.
     - {id: root-1, public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="}
     - {id: root-2, public: "BPzQSW4Z+CG93OIeOmax+GRavH7qB3vDH120xYY0V2eF/F0+U9oErknVb8oxymX0e19+M2ob9f3NbS2tk2edKGc="}
     - {id: root-3, public: "BI5tPDLd4a0xIzlVHFvH3EY/y2NMreZ+hINLFpE2PRIMn09wpPhtn267d976j+y117V3ifw+zJuNPynY2Hsozzs="}
   # defaults
-  require_certificates: true # a directory whose keys have no certificates is refused; false: a pilot without an authority
+  require_certificates: true # Rejects a directory whose keys have no certificates.
+                             # Set it to false only for a pilot that has no CA.
 
 keys:
-  dir: keys                 # wrapped keys, see crypto/keyfile
-  kek_file: kek             # what they are wrapped with; or passphrase_file
+  dir: keys                 # The folder of encrypted keys (see crypto/keyfile).
+  kek_file: kek             # The key-encryption key (KEK). Set either this or passphrase_file.
   # defaults
   passphrase_file: ""
-  module: ""                # instead of a folder: unix:///path of a key module (gateway keys serve), with
-  pin_file: ""              #   the PIN to work with its keys, and
-  officer_pin_file: ""      #   the PIN to destroy keys; empty: this node cannot
+  module: ""                # unix:///path of a key module (gateway keys serve), used instead of dir.
+  pin_file: ""              # The PIN for using the module's keys.
+  officer_pin_file: ""      # The PIN for destroying the module's keys. If empty, this node cannot destroy them.
 
-# Who may ask this region: brought into its state once; then "gateway platforms" registers and revokes. roles: all, read,
-# payments, grants, refunds, statements (or role: platform, which is all, or reader, which is read). for: whose payments and
-# grants it reaches too (all, or names of platforms); empty: its own.
+# The platform keys that may call this region. They are imported into the region's state once. After that, use
+# "gateway platforms" to register and revoke keys.
+#   roles: Any of all, read, payments, grants, refunds and statements.
+#   role:  An alternative to roles. platform means all, and reader means read.
+#   for:   The other platforms whose payments and grants the key can access (all, or a list of platform names).
+#          If empty, the key can access only those of its own platform.
 platforms:
   - {key_id: bj-hospitals, platform: bj, region: "110000", public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA=", role: platform, roles: [], for: [], rate_per_second: 500, revoked: false, certificate_digest: "", certificate_subject: ""}
 
-tls:
+tls:                        # Mutual TLS between the region's nodes.
   cert_file: node.crt
   key_file: node.key
   ca_file: ca.crt
-  shared_ca: false   # true: the CA serves other regions too, and certificates name their region (operations/hosts.md)
+  shared_ca: false          # Set to true if the CA also serves other regions. Certificates must then name their
+                            # region (docs/operations/hosts.md).
 
 # defaults
 
-unsigned: false             # true: unsigned requests speak for the region's platform; loopback only
-listen_anywhere: false      # true: the plain API and the admin listener may leave loopback: something guards them
-core_dumps: false           # true: the system may write this process's memory to disk; for developers only
-fresh_start: ""             # a day, as "2026-12-01", on which empty nodes may discard the region's history (operations/generations.md)
-rules_file: ""              # a document of rules for a region that has none yet (gateway rules check FILE); empty: a pilot region's invented sample
+unsigned: false             # If true, unsigned requests are accepted as the region's platform. Loopback only.
+listen_anywhere: false      # If true, the platform API and the admin API may use non-loopback addresses without
+                            # the required TLS. Something else must then protect them.
+core_dumps: false           # If true, the system may write this process's memory to disk. For developers only.
+fresh_start: ""             # A date, such as "2026-12-01", on which empty nodes may discard the region's history
+                            # (docs/operations/generations.md).
+rules_file: ""              # The rules for a region that has none yet (check them with gateway rules check FILE).
+                            # If empty, invented sample rules for a pilot region are used.
 
 crypto:
-  engine: emm               # emm or gmsm
-  variable_time: false      # true: secret keys may be worked with in a time that depends on them (gmsm, or no AES instructions)
+  engine: emm               # emm or gmsm.
+  variable_time: false      # If true, allows operations with secret keys that are not constant-time.
+                            # Required for gmsm, and for a CPU without AES instructions.
 
 adapter:
-  kind: embedded            # the book inside the region's own log; rest, postgres: the region's core system
-  people_file: ""           # embedded: persons and openings, imported once
-  rest:                     # a core system behind the published HTTP contract: docs/core-api.md
-    url: ""                 # as https://core.example/gongji/v1
-    ca_file: ""             # authorities of its certificate; empty: those of the machine. All files are read anew
-    cert_file: ""           # what the gateway shows: mutual TLS
+  kind: embedded            # embedded keeps the accounts in the region's own replicated state.
+                            # rest and postgres connect to the region's core system.
+  people_file: ""           # For embedded only. People and opening balances, which are imported once.
+  rest:                     # A core system that implements the published HTTP contract (docs/core-api.md).
+                            # All files in this section are reloaded when they change.
+    url: ""                 # For example, https://core.example/gongji/v1.
+    ca_file: ""             # CA certificates of the core system. If empty, the system's CAs are used.
+    cert_file: ""           # The gateway's client certificate for mutual TLS.
     key_file: ""
-    server_name: ""         # in its certificate, if that is not the host of url
-    sign:                   # who calls, beside or in place of a certificate
-      dialect: ""           # tif, ca or key
-      id: ""                # tif, ca: who calls, as the core system knows it
-      secret_file: ""       # readable by its owner only
-    timeout: 2s             # of one attempt
-    attempts: 3             # of one call, all under the same reference
-    connections: 16         # at most, of one node
-    native_holds: true      # false: it knows no holds, the adapter keeps them in the database of postgres
-    remembers_refusals: true  # rule 1, for refusals
-    release_is_final: true  # rule 2
-    premiums: false         # it registers premiums
-  postgres:                 # accounts in a database of PostgreSQL: docs/core-postgres.md
-    connection_file: ""     # the connection string, readable by its owner only
-    schema: gongji          # of the adapter's own tables
-    connections: 16         # at most, of one node
-    timeout: 5s             # of one statement
-    take_at: hold           # money leaves the account at the hold, or at the capture (a weaker promise)
-    account: ""             # the region's SQL: finds an account
-    take: ""                # the region's SQL: takes money out of it
-    give: ""                # the region's SQL: gives money back
+    server_name: ""         # The name in the core system's certificate, if it differs from the host in url.
+    sign:                   # Authenticates the gateway, in addition to a client certificate or instead of one.
+      dialect: ""           # tif, ca or key.
+      id: ""                # For tif and ca. The gateway's caller ID in the core system.
+      secret_file: ""       # Must be readable only by its owner.
+    timeout: 2s             # Timeout for one attempt.
+    attempts: 3             # Attempts for each call. All of them use the same reference.
+    connections: 16         # Maximum number of connections from each node.
+    native_holds: true      # Set to false if the core system has no holds. The adapter then stores them in the
+                            # database that the section postgres specifies.
+    remembers_refusals: true # The core system rejects a retry of a rejected call again (contract rule 1).
+    release_is_final: true  # The core system rejects a hold that arrives after its release (contract rule 2).
+    premiums: false         # Set to true if the core system registers premiums.
+  postgres:                 # Accounts in a PostgreSQL database (docs/core-postgres.md).
+    connection_file: ""     # Contains the connection string. Must be readable only by its owner.
+    schema: gongji          # The schema of the adapter's own tables.
+    connections: 16         # Maximum number of connections from each node.
+    timeout: 5s             # Timeout for one statement.
+    take_at: hold           # When the account is debited: hold, or capture (a weaker guarantee).
+    account: ""             # The region's SQL statement that finds an account.
+    take: ""                # The region's SQL statement that debits an account.
+    give: ""                # The region's SQL statement that returns money to an account.
 
-api_tls:                    # of the API, TLS 1.3; with client_ca_file clients must show a certificate; read again when changed
+api_tls:                    # TLS 1.3 for the platform API. The files are reloaded when they change.
+  cert_file: ""
+  key_file: ""
+  client_ca_file: ""        # If set, clients must present a certificate.
+
+front:                      # Mutual TLS 1.3 with the proxies that connect to listen.api_front.
   cert_file: ""
   key_file: ""
   client_ca_file: ""
+  pins: []                  # SHA-256 of the SubjectPublicKeyInfo of each proxy's certificate, in lower-case hex.
 
-front:                      # of listen.api_front: mutual TLS 1.3 with the fronts
-  cert_file: ""
-  key_file: ""
-  client_ca_file: ""
-  pins: []                  # lower-case hex SHA-256 of the SubjectPublicKeyInfo of the fronts' certificates
-
-national:                   # the national mobile-payment convention
-  secrets_file: ""          # lines "appId secret", readable by the owner only; empty: not spoken
+national:                   # The national mobile-payment convention.
+  secrets_file: ""          # Contains lines of "appId secret". Must be readable only by its owner.
+                            # If empty, the convention is disabled.
 
 log:
-  level: info               # debug, info, warn, error
+  level: info               # debug, info, warn or error.
 
-traces:                     # OpenTelemetry: docs/operations/traces.md
-  endpoint: ""              # OTLP over HTTP, as http://127.0.0.1:4318; empty: no traces
-  ca_file: ""               # checks an https endpoint; empty: the system's authorities
-  percent: 100              # of the payments
+traces:                     # OpenTelemetry tracing (docs/operations/traces.md).
+  endpoint: ""              # OTLP over HTTP, such as http://127.0.0.1:4318. If empty, tracing is off.
+  ca_file: ""               # CA certificates of an https endpoint. If empty, the system's CAs are used.
+  percent: 100              # Percentage of payments that are traced.
 
-tuning:                     # sizes; there is no switch for fsync
-  snapshot_entries: 65536   # log entries between two snapshots
-  snapshot_every: 1h        # the newest snapshot, which a backup copies, gets no older
-  trailing_entries: 16384   # kept behind a snapshot for slow nodes
-  segment_bytes: 67108864   # of one file of the log, preallocated
-  memtable_bytes: 67108864  # of the state store, which has two
-  cache_bytes: 134217728    # of the state store, beside its memtables
-  resident_mib: 1024        # at most, for persons, grants and accounts: about 1.5 KB a grant; 0: all are read from the disk
-  disk_reserve_mib: 2048    # a disk with more free is not full, even at 95 %; 0 is 2048 too
-  linger: 2ms               # a busy leader waits so long for more commands; three times as long if requests wait for peers
-  entries_in_flight: 64     # to one follower, not yet answered
-  gc_percent: 400           # of the Go runtime
-  memory_limit_bytes: 0     # soft limit of the Go runtime; 0: none
+tuning:                     # Sizes and limits. There is no setting that disables fsync.
+  snapshot_entries: 65536   # Number of log entries between two snapshots.
+  snapshot_every: 1h        # Maximum age of the newest snapshot, which a backup copies.
+  trailing_entries: 16384   # Log entries that are kept after a snapshot, so that slow nodes can catch up.
+  segment_bytes: 67108864   # Size of one preallocated log file.
+  memtable_bytes: 67108864  # Size of each of the state store's two memtables.
+  cache_bytes: 134217728    # Size of the state store's cache, in addition to its memtables.
+  resident_mib: 1024        # Memory limit for people, grants and accounts (about 1.5 KB for each grant).
+                            # If 0, they are always read from disk.
+  disk_reserve_mib: 2048    # A disk with more free space than this is not full, even at 95%. 0 also means 2048.
+  linger: 2ms               # How long a busy leader waits to batch more commands.
+                            # It waits three times as long while requests are waiting for peer regions.
+  entries_in_flight: 64     # Maximum number of unacknowledged entries for each follower.
+  gc_percent: 400           # Garbage collection target of the Go runtime.
+  memory_limit_bytes: 0     # Soft memory limit of the Go runtime. 0 means no limit.
 
-timing:                     # time limits of this node; those of holds and payments are protocol
-  election: 1s              # without a heartbeat, a follower stands for leader
-  resend_after: 1s          # a message without an ack is sent again
-  heartbeat: 1s             # to each peer region, when nothing else flows
-  unreachable_after: 5s     # a region not heard of for so long is unreachable
-  query_timeout: 3s         # a look-up at the beneficiary's home
-  drain: 5s                 # after SIGTERM the node serves on while requests come, at most so long
-  shutdown: 5s              # requests under way may end
-operators:                  # who may ask the operators' listener; docs/operations/operators.md says how they come in
-  none: false               # true asks nobody who he is: testnets, on loopback only
-  file: operators.json      # the first security officers, two at least, as gateway operators enroll makes them
+timing:                     # This node's timeouts. The protocol fixes the timeouts of holds and payments.
+  election: 1s              # A follower starts an election after this time without a heartbeat.
+  resend_after: 1s          # An unacknowledged message is resent after this time.
+  heartbeat: 1s             # Interval of heartbeats to each peer region when there is no other traffic.
+  unreachable_after: 5s     # A peer region is considered unreachable after this time without a message.
+  query_timeout: 3s         # Timeout for a lookup in the beneficiary's home region.
+  drain: 5s                 # After SIGTERM, the node keeps serving while requests arrive, for at most this time.
+  shutdown: 5s              # Time allowed for requests in progress to finish.
 
-admin_tls:                  # of the operators' listener, TLS 1.3; empty: plain HTTP, on loopback
+operators:                  # Access to the admin API. docs/operations/operators.md explains enrollment.
+  none: false               # If true, authentication is disabled. For testnets only, and only on loopback.
+  file: operators.json      # The first security officers (at least two), as created by gateway operators enroll.
+
+admin_tls:                  # TLS 1.3 for the admin API. If empty, it uses plain HTTP on loopback.
   cert_file: ""
   key_file: ""
   client_ca_file: ""
 
-audit:                      # the audit log
-  archive_dir: ""           # files of the log; empty: audit below data_dir
-  keep_days: 183            # lines stay in the state at least that long; files are never removed by the gateway
-evidence:                   # what regions signed to each other
-  archive_dir: ""           # files, the same on every node; empty: evidence below data_dir
-  keep_days: 90             # evidence stays in the state, and in bundles, at least that long; files are never removed
-  archive_messages: 50000   # an archive is closed when the day is over, or after so many messages
-sweep:                      # the leader's daily look at the insurance of everybody behind a grant
-  from_hour: 0              # it begins at this hour in Beijing
-  grants_per_second: 700    # at most: ten million grants, seen from both sides, in eight hours
-rotation:                   # the leader's walk while a key at rest is replaced
-  records_per_second: 1000  # at most: ten million persons in three hours
-backup:                     # continuous backup by the leader, the same on all nodes; docs/operations/backup.md
-  target: ""                # a folder that all nodes share, or s3://BUCKET/PREFIX; empty: off
-  s3_file: ""               # private file with the endpoint and keys, for s3://
-  snapshot_every: 1h        # the log is shipped twice a second, an incremental snapshot this often
-  keep_last: 3              # newest snapshots that are kept, with the log after them
-  keep_days: 7              # days whose newest snapshot is kept
-  keep_months: 6            # months whose newest snapshot is kept
-  keep_all: false           # true removes nothing, for a store that forbids deleting
-upgrade:                    # when the region takes a newer effects version; docs/operations/upgrade.md
-  hold: false               # true: not yet, so that all nodes can still go back
-  without: []               # members that are lost for good, and are not waited for
+audit:                      # The audit log.
+  archive_dir: ""           # The folder of archive files. If empty, the folder audit in data_dir is used.
+  keep_days: 183            # Minimum time that lines stay in the state. The gateway never deletes the files.
 
-notices:                    # how platforms are called; docs/operations/notices.md
-  ca_file: ""               # authorities of their certificates, in PEM; empty: the system's
-  allow_local: false        # true also calls loopback and link-local addresses, loopback by plain HTTP too
+evidence:                   # The signed messages that regions have exchanged.
+  archive_dir: ""           # The folder of archive files, which are identical on every node.
+                            # If empty, the folder evidence in data_dir is used.
+  keep_days: 90             # Minimum time that evidence stays in the state and is available for bundles.
+                            # The gateway never deletes the files.
+  archive_messages: 50000   # An archive is closed at the end of the day, or after this many messages.
+
+sweep:                      # The leader's daily check of the insurance status of everyone who is party to a grant.
+  from_hour: 0              # The hour at which the check starts, in Beijing time.
+  grants_per_second: 700    # Rate limit. Ten million grants, checked from both sides, take eight hours.
+
+rotation:                   # The leader's scan of records while a key for data at rest is rotated.
+  records_per_second: 1000  # Rate limit. Ten million people take three hours.
+
+backup:                     # Continuous backup by the leader (docs/operations/backup.md).
+                            # Use the same settings on all nodes.
+  target: ""                # A folder that all nodes share, or s3://BUCKET/PREFIX. If empty, it is off.
+  s3_file: ""               # For s3:// only. A private file with the endpoint and access keys.
+  snapshot_every: 1h        # Interval of incremental snapshots. The log is uploaded twice a second.
+  keep_last: 3              # Number of most recent snapshots to keep, together with the log that follows them.
+  keep_days: 7              # Number of days for which each day's last snapshot is kept.
+  keep_months: 6            # Number of months for which each month's last snapshot is kept.
+  keep_all: false           # If true, nothing is deleted. Use it for a store that forbids deletion.
+
+upgrade:                    # When the region activates a newer effects version (docs/operations/upgrade.md).
+  hold: false               # If true, activation is postponed, so that all nodes can still be rolled back.
+  without: []               # Members that are permanently lost. The upgrade does not wait for them.
+
+notices:                    # Webhook calls to platforms (docs/operations/notices.md).
+  ca_file: ""               # CA certificates of the platforms, in PEM. If empty, the system's CAs are used.
+  allow_local: false        # If true, loopback and link-local addresses are allowed, and loopback may use plain HTTP.

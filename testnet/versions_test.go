@@ -46,7 +46,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 	stop := f.startPayments()
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version stays "+strconv.Itoa(effects))
+		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
 	}
 	f.replaceAll(older, "")
 	if effects > 1 { // release 0.1.0 closes no days

@@ -64,7 +64,8 @@ func (a Adapter) validate(p *problems) {
 	default:
 		p.add("adapter.kind", "must be embedded, rest or postgres")
 	}
-	p.check(a.Kind == AdapterEmbedded || a.PeopleFile == "", "adapter.people_file", "is for kind embedded only")
+	p.check(a.Kind == AdapterEmbedded || a.PeopleFile == "", "adapter.people_file",
+		"is allowed only when adapter.kind is embedded")
 }
 
 const (
@@ -77,7 +78,7 @@ const (
 func (s Postgres) validateTables(p *problems) {
 	p.check(s.ConnectionFile != "", "adapter.postgres.connection_file", "is missing")
 	p.check(schemaForm.MatchString(s.Schema), "adapter.postgres.schema",
-		"must be 1 to 63 of a-z 0-9 _ and begin with a letter")
+		"must be 1 to 63 characters from a-z 0-9 _ and begin with a letter")
 	checkRange(p, "adapter.postgres.connections", s.Connections, 1, connectionsMax)
 	checkRange(p, "adapter.postgres.timeout", s.Timeout, timeoutMin, timeoutMax)
 }
@@ -86,8 +87,9 @@ func (s Postgres) validateStatements(p *problems) {
 	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), "adapter.postgres.take_at",
 		"must be hold or capture")
 	for _, f := range []struct{ field, text string }{{"account", s.Account}, {"take", s.Take}, {"give", s.Give}} {
-		p.check(f.text != "", "adapter.postgres."+f.field, "is missing: the SQL statement, see docs/core-postgres.md")
+		p.check(f.text != "", "adapter.postgres."+f.field,
+			"is missing: specify the SQL statement (see docs/core-postgres.md)")
 		p.check(len(f.text) <= statementMax, "adapter.postgres."+f.field,
-			fmt.Sprintf("must have at most %d bytes", statementMax))
+			fmt.Sprintf("must be at most %d bytes long", statementMax))
 	}
 }

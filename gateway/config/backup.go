@@ -24,7 +24,7 @@ func (b Backup) validate(p *problems) {
 	p.check(b.isFolder() || strings.HasPrefix(b.Target, "s3://"), "backup.target",
 		"must be a folder or s3://BUCKET/PREFIX / 必须是目录或 s3://桶/前缀")
 	p.check(b.isFolder() == (b.S3File == ""), "backup.s3_file",
-		"is needed for an s3:// target, and only for that / 仅在 s3:// 备份位置时填写，且此时必填")
+		"is required for an s3:// target, and not allowed otherwise / 仅在 s3:// 备份位置时填写，且此时必填")
 	if b.Target == "" {
 		return
 	}

@@ -1,12 +1,13 @@
-// Package config is the configuration of one gateway node: one YAML file, read once at the start.
+// Package config reads and validates the configuration of one gateway node. The configuration is a single YAML file,
+// which the node reads once at startup.
 //
-// It is strict. An unknown field, a field given twice or a value of another type is refused, and Validate names
-// everything that is wrong at once, each with its field. Every field that is left out has a default that works (see
-// Default); docs/gateway.example.yaml shows all of them, and a test compares that file with this package. Paths that
-// are not absolute stand relative to the file.
+// Parsing is strict. Unknown fields, duplicate fields and values of the wrong type are rejected. Validate reports all
+// problems together, each with its field name. An optional field that is omitted gets a working default (see Default).
+// docs/gateway.example.yaml shows every field, and a test compares that file with this package. Relative paths are
+// resolved against the folder of the configuration file.
 //
-// What must be equal on all nodes of a region (its rules, the directory in force) is not here but
-// in the region's replicated state; the file only names where the first leader takes it from.
+// Settings that must be identical on all nodes of a region, such as its rules and the current directory, are stored in
+// the region's replicated state. The file only specifies where the first leader imports them from.
 package config
 
 import (
@@ -31,7 +32,7 @@ import (
 const FileMax = 1 << 20
 
 // ErrInvalid: the configuration cannot be used; the text says what is wrong, a line each.
-var ErrInvalid = errors.New("config: invalid")
+var ErrInvalid = errors.New("config: invalid configuration")
 
 // Config is the configuration of one node.
 type Config struct {
@@ -362,7 +363,7 @@ func Read(path string) (Config, error) {
 		},
 	})
 	if err != nil {
-		const hint = "(codes stand in quotes, times have a unit)"
+		const hint = "(put codes in quotes, and give durations a unit)"
 		problems := strings.Join(strings.Fields(err.Error()), " ") // the decoder's list, on one line
 		return Config{}, fmt.Errorf("%w: %s: %s %s", ErrInvalid, path, problems, hint)
 	}

@@ -27,7 +27,8 @@ func (h Host) Validate() error {
 	for _, addr := range append([]string{h.Monitor}, h.Listen...) {
 		port := addr[strings.LastIndex(addr, ":")+1:]
 		if !isHostPort(addr) || port[0] < '1' || seen[port] {
-			p.add("--listen, --monitor", "%q: must be host:port, each with a port of its own / 应为 主机:端口，端口不得重复", addr)
+			p.add("--listen, --monitor",
+				"%q: must be host:port, and each address must have a different port / 应为 主机:端口，端口不得重复", addr)
 		}
 		seen[port] = true
 	}
@@ -44,6 +45,6 @@ func (c Config) CheckNodeNames(names []string) error {
 	if !c.TLS.SharedCA || len(names) > 0 && !slices.ContainsFunc(names, isForeign) {
 		return nil
 	}
-	return fmt.Errorf("the certificate is for %[1]q: with tls.shared_ca issue one whose names are all %[2]s.HOST"+
-		" / 启用 tls.shared_ca 时，证书中的名称须均为 %[2]s.主机名", names, c.Region)
+	return fmt.Errorf("the certificate is for %[1]q: with tls.shared_ca, issue a certificate whose names all have the "+
+		"form %[2]s.HOST / 启用 tls.shared_ca 时，证书中的名称须均为 %[2]s.主机名", names, c.Region)
 }

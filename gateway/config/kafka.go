@@ -42,14 +42,15 @@ type KafkaSASL struct {
 
 func (k *Kafka) validate(p *problems) {
 	p.check(len(k.Brokers) > 0 && len(k.Brokers) <= brokersMax, "kafka.brokers",
-		fmt.Sprintf("must be 1 to %d addresses", brokersMax))
+		fmt.Sprintf("must list 1 to %d addresses", brokersMax))
 	local := true
 	for i, b := range k.Brokers {
 		p.check(isHostPort(b), "kafka.brokers["+strconv.Itoa(i)+"]", "must be host:port")
 		local = local && isLoopback(b)
 	}
 	checkRange(p, "kafka.replicas", k.Replicas, 1, 9)
-	p.check((k.TLS.CertFile == "") == (k.TLS.KeyFile == ""), "kafka.tls", "needs both cert_file and key_file, or none")
+	p.check((k.TLS.CertFile == "") == (k.TLS.KeyFile == ""), "kafka.tls",
+		"must have both cert_file and key_file, or neither")
 	if k.SASL == (KafkaSASL{}) {
 		return
 	}
@@ -59,5 +60,5 @@ func (k *Kafka) validate(p *problems) {
 	p.check(k.SASL.User != "", "kafka.sasl.user", "is missing")
 	p.check(k.SASL.PasswordFile != "", "kafka.sasl.password_file", "is missing")
 	p.check(k.SASL.Mechanism != SASLPlain || k.TLS != (KafkaTLS{}) || local, "kafka.sasl.mechanism",
-		"plain sends the password readable: set kafka.tls, or take scram-sha-512")
+		"plain sends the password unencrypted: set kafka.tls, or use scram-sha-512")
 }

@@ -61,10 +61,10 @@ func ReadPeople(r io.Reader) (People, error) {
 	d := json.NewDecoder(r)
 	d.DisallowUnknownFields()
 	if d.Decode(&p) != nil || d.More() {
-		return People{}, fmt.Errorf("%w: the people file is not of its form", ErrInvalid)
+		return People{}, fmt.Errorf("%w: the people file has an invalid format", ErrInvalid)
 	}
 	if len(p.People) > PeopleMax {
-		return People{}, fmt.Errorf("%w: more than %d persons", ErrInvalid, PeopleMax)
+		return People{}, fmt.Errorf("%w: the people file has more than %d people", ErrInvalid, PeopleMax)
 	}
 	return p, nil
 }

@@ -85,11 +85,11 @@ const (
 )
 
 func (c Config) validatePlatforms(p *problems) {
-	p.check(len(c.Platforms) <= platformsMax, "platforms", fmt.Sprintf("are at most %d", platformsMax))
+	p.check(len(c.Platforms) <= platformsMax, "platforms", fmt.Sprintf("must have at most %d entries", platformsMax))
 	ids := map[string]bool{}
 	for i, f := range c.Platforms {
 		field := "platforms[" + strconv.Itoa(i) + "]"
-		p.check(!ids[f.KeyID], field+".key_id", "stands twice")
+		p.check(!ids[f.KeyID], field+".key_id", "is a duplicate")
 		ids[f.KeyID] = true
 		f.validate(p, field)
 	}
@@ -99,16 +99,16 @@ func (p Platform) validate(out *problems, field string) {
 	out.checkName(field+".key_id", p.KeyID)
 	out.checkName(field+".platform", p.Platform)
 	out.check(p.Region == "" || regionForm.MatchString(p.Region), field+".region", "must have six digits")
-	out.check(isPublicKey(p.Public), field+".public", "must be the base64 of an SM2 key, 04 ‖ x ‖ y")
+	out.check(isPublicKey(p.Public), field+".public", "must be an SM2 public key (04 ‖ x ‖ y) in base64")
 	out.check(p.Role == "" || p.Role == RolePlatform || p.Role == RoleReader, field+".role", "must be platform or reader")
-	out.check((p.Role == "") != (len(p.Roles) == 0), field+".roles", "either role or roles must be set")
-	out.check(len(p.Roles) <= rolesMax, field+".roles", fmt.Sprintf("are at most %d", rolesMax))
+	out.check((p.Role == "") != (len(p.Roles) == 0), field+".roles", "exactly one of role and roles must be set")
+	out.check(len(p.Roles) <= rolesMax, field+".roles", fmt.Sprintf("must have at most %d entries", rolesMax))
 	out.check(len(p.For) <= worksForMax, field+".for",
-		fmt.Sprintf("names at most %d platforms; all stands for everybody", worksForMax))
+		fmt.Sprintf("must list at most %d platforms (use all for every platform)", worksForMax))
 	alone := !slices.Contains(p.For, "all") && !slices.Contains(p.For, "own") || len(p.For) == 1
-	out.check(alone, field+".for", "all and own stand alone")
+	out.check(alone, field+".for", "all and own cannot be combined with other values")
 	out.check(!slices.ContainsFunc(p.For, func(s string) bool { return !nameForm.MatchString(s) }), field+".for",
-		"must have names of platforms")
+		"must contain valid platform names")
 	checkRange(out, field+".rate_per_second", p.RatePerSecond, 0, 1_000_000)
 	out.check(p.CertDigest == "" || isDigest(p.CertDigest), field+".certificate_digest",
 		"must be 64 lower-case hex digits")
@@ -124,14 +124,14 @@ func isDigest(s string) bool {
 func (c Config) validateFront(p *problems) {
 	if c.Listen.APIFront == "" {
 		p.check(c.Front.CertFile == "" && c.Front.KeyFile == "" && c.Front.ClientCAFile == "" && len(c.Front.Pins) == 0,
-			"front", "needs listen.api_front")
+			"front", "requires listen.api_front")
 		return
 	}
 	p.check(c.Front.CertFile != "", "front.cert_file", "is missing")
 	p.check(c.Front.KeyFile != "", "front.key_file", "is missing")
 	p.check(c.Front.ClientCAFile != "", "front.client_ca_file", "is missing")
 	p.check(len(c.Front.Pins) > 0 && len(c.Front.Pins) <= pinsMax, "front.pins",
-		fmt.Sprintf("must be 1 to %d digests", pinsMax))
+		fmt.Sprintf("must list 1 to %d digests", pinsMax))
 	p.check(!slices.ContainsFunc(c.Front.Pins, func(s string) bool { return !isDigest(s) }), "front.pins",
 		"must have 64 lower-case hex digits each")
 }

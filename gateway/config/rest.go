@@ -52,21 +52,22 @@ func (r REST) validate(p *problems) {
 	if err := rest.CheckURL(r.URL); err != nil {
 		p.add("adapter.rest.url", "%v", err)
 	}
-	p.check((r.CertFile == "") == (r.KeyFile == ""), "adapter.rest.cert_file", "and key_file belong together")
+	p.check((r.CertFile == "") == (r.KeyFile == ""), "adapter.rest.cert_file", "must be set together with key_file")
 	u, err := url.Parse(r.URL)
 	p.check(err != nil || u.Scheme != "https" || r.CertFile != "" || r.Sign.Dialect != "", "adapter.rest.cert_file",
-		"or sign.dialect is needed: the core system has to know who calls")
+		"is required unless sign.dialect is set, because the core system must authenticate the gateway")
 	checkRange(p, "adapter.rest.timeout", r.Timeout, timeoutMin, timeoutMax)
 	checkRange(p, "adapter.rest.attempts", r.Attempts, 1, 10)
 	checkRange(p, "adapter.rest.connections", r.Connections, 1, connectionsMax)
 	p.check(r.RemembersRefusals || r.ReleaseIsFinal, "adapter.rest.release_is_final",
-		"or remembers_refusals must be true: otherwise a late call undoes what was settled")
+		"must be true unless remembers_refusals is true, or else a delayed call could undo a settled result")
 	r.Sign.validate(p)
 }
 
 func (s Sign) validate(p *problems) {
 	p.check(slices.Contains([]string{"", SignTIF, SignCA, SignKey}, s.Dialect), "adapter.rest.sign.dialect",
 		"must be tif, ca, key or empty")
-	p.check((s.Dialect == "") == (s.SecretFile == ""), "adapter.rest.sign.secret_file", "belongs to a dialect")
+	p.check((s.Dialect == "") == (s.SecretFile == ""), "adapter.rest.sign.secret_file",
+		"must be set together with sign.dialect")
 	p.check(s.ID != "" || s.Dialect != SignTIF && s.Dialect != SignCA, "adapter.rest.sign.id", "is missing")
 }

@@ -46,13 +46,13 @@ func (p *problems) check(ok bool, field, text string) {
 // checkRange checks a value that has a lowest and a highest.
 func checkRange[T cmp.Ordered](p *problems, field string, value, low, high T) {
 	if value < low || value > high {
-		p.add(field, "must be %v to %v", low, high)
+		p.add(field, "must be between %v and %v", low, high)
 	}
 }
 
 // checkName checks an id or a name of a program.
 func (p *problems) checkName(field, name string) {
-	p.check(nameForm.MatchString(name), field, "must be 1 to 64 of A-Z a-z 0-9 . _ -")
+	p.check(nameForm.MatchString(name), field, "must be 1 to 64 characters from A-Z a-z 0-9 . _ -")
 }
 
 // sweepRateMax bounds what a sweep may ask of a core system in a second.
@@ -72,7 +72,7 @@ func (c Config) Validate() error {
 	p.checkName("node_id", c.NodeID)
 	p.check(c.DataDir != "", "data_dir", "is missing")
 	_, notDay := time.Parse(time.DateOnly, c.FreshStart)
-	p.check(c.FreshStart == "" || notDay == nil, "fresh_start", `must be a day in quotes, as "2026-12-01"`)
+	p.check(c.FreshStart == "" || notDay == nil, "fresh_start", "must be a date in quotes, such as \"2026-12-01\"")
 	c.validateAddresses(&p)
 	c.validatePeers(&p)
 	c.Traces.validate(&p)
@@ -82,9 +82,9 @@ func (c Config) Validate() error {
 	c.validateTLS(&p)
 	c.validateFront(&p)
 	p.check(!c.Operators.None || isLoopback(c.Listen.Admin), "operators.none",
-		"is allowed only where listen.admin is a loopback address")
+		"is allowed only when listen.admin is a loopback address")
 	p.check(c.Operators.None == (c.Operators.File == ""), "operators.file",
-		"must name the first security officers; or, on a testnet, operators.none instead")
+		"must name the file with the first security officers (on a testnet, set operators.none instead)")
 	c.Backup.validate(&p)
 	c.Tuning.validate(&p)
 	c.Timing.validate(&p)
@@ -122,22 +122,23 @@ func (c Config) validateAddresses(p *problems) {
 			continue
 		}
 		if other, twice := seen[l.addr]; twice {
-			p.add(l.field, "is the address of %s too", other)
+			p.add(l.field, "is the same address as %s", other)
 		}
 		seen[l.addr] = l.field
 	}
 	if c.Unsigned && !isLoopback(c.Listen.API) {
-		p.add("unsigned", "is allowed only where listen.api is a loopback address")
+		p.add("unsigned", "is allowed only when listen.api is a loopback address")
 	}
 	if c.ListenAnywhere {
 		return
 	}
 	if c.APITLS.ClientCAFile == "" && isHostPort(c.Listen.API) && !isLoopback(c.Listen.API) {
-		p.add("listen.api", "is not loopback and has no mutual TLS: set api_tls with client_ca_file, or listen_anywhere if "+
-			"something else guards it")
+		p.add("listen.api", "is not a loopback address and has no mutual TLS: set api_tls with client_ca_file, or set "+
+			"listen_anywhere if something else protects the listener")
 	}
 	if c.AdminTLS.CertFile == "" && isHostPort(c.Listen.Admin) && !isLoopback(c.Listen.Admin) {
-		p.add("listen.admin", "is not loopback and has no TLS: set admin_tls, or listen_anywhere if something else guards it")
+		p.add("listen.admin", "is not a loopback address and has no TLS: set admin_tls, or set listen_anywhere if "+
+			"something else protects the listener")
 	}
 }
 
@@ -145,16 +146,17 @@ func (c Config) validateAddresses(p *problems) {
 var siteForm = regexp.MustCompile(`^[\p{L}\p{N}._-]{0,64}$`)
 
 func (c Config) validatePeers(p *problems) {
-	p.check(len(c.Peers) > 0 && len(c.Peers) <= peersMax, "peers", fmt.Sprintf("must be 1 to %d nodes", peersMax))
+	p.check(len(c.Peers) > 0 && len(c.Peers) <= peersMax, "peers", fmt.Sprintf("must list 1 to %d nodes", peersMax))
 	ids, addrs := map[string]bool{}, map[string]bool{}
 	for i, peer := range c.Peers {
 		field := "peers[" + strconv.Itoa(i) + "]"
 		p.checkName(field+".id", peer.ID)
-		p.check(!ids[peer.ID], field+".id", "stands twice")
+		p.check(!ids[peer.ID], field+".id", "is a duplicate")
 		p.check(isHostPort(peer.Addr), field+".addr", "must be host:port")
-		p.check(!addrs[peer.Addr], field+".addr", "stands twice")
+		p.check(!addrs[peer.Addr], field+".addr", "is a duplicate")
 		p.check(isBaseURL(peer.API), field+".api", "must be http://host:port or https://host:port")
-		p.check(siteForm.MatchString(peer.Site), field+".site", "must be at most 64 letters, digits and . _ -")
+		p.check(siteForm.MatchString(peer.Site), field+".site",
+			"must be at most 64 characters from letters, digits and . _ -")
 		ids[peer.ID], addrs[peer.Addr] = true, true
 	}
 	p.check(ids[c.NodeID], "peers", "must contain node_id")
@@ -164,15 +166,15 @@ func (c Config) validateFederation(p *problems) {
 	c.Kafka.validate(p)
 	p.check(c.Directory.File != "", "directory.file", "is missing")
 	n := len(c.Directory.Roots)
-	p.check(n > 0 && n <= rootsMax, "directory.roots", fmt.Sprintf("must be 1 to %d keys", rootsMax))
+	p.check(n > 0 && n <= rootsMax, "directory.roots", fmt.Sprintf("must list 1 to %d keys", rootsMax))
 	p.check(c.Directory.Threshold >= 1 && c.Directory.Threshold <= max(n, 1), "directory.threshold",
-		"must be 1 to the number of roots")
+		"must be between 1 and the number of roots")
 	ids := map[string]bool{}
 	for i, r := range c.Directory.Roots {
 		field := "directory.roots[" + strconv.Itoa(i) + "]"
 		p.checkName(field+".id", r.ID)
-		p.check(!ids[r.ID], field+".id", "stands twice")
-		p.check(isPublicKey(r.Public), field+".public", "must be the base64 of an SM2 key, 04 ‖ x ‖ y")
+		p.check(!ids[r.ID], field+".id", "is a duplicate")
+		p.check(isPublicKey(r.Public), field+".public", "must be an SM2 public key (04 ‖ x ‖ y) in base64")
 		ids[r.ID] = true
 	}
 }
@@ -181,7 +183,7 @@ func (c Config) validateRegion(p *problems) {
 	c.Keys.validate(p)
 	p.check(slices.Contains([]string{EngineEMM, EngineGMSM}, c.Crypto.Engine), "crypto.engine", "must be emm or gmsm")
 	p.check(c.Crypto.Engine != EngineGMSM || c.Crypto.VariableTime, "crypto.variable_time",
-		"must be true for engine gmsm: the time it takes depends on the secret keys")
+		"must be true for engine gmsm, which does not process secret keys in constant time")
 	c.Adapter.validate(p)
 	p.check(slices.Contains([]string{"debug", "info", "warn", "error"}, c.Log.Level), "log.level",
 		"must be debug, info, warn or error")
@@ -189,17 +191,17 @@ func (c Config) validateRegion(p *problems) {
 
 func (k Keys) validate(p *problems) {
 	if k.Module == "" {
-		p.check(k.Dir != "", "keys.dir", "is missing (or keys.module)")
+		p.check(k.Dir != "", "keys.dir", "is required unless keys.module is set")
 		p.check((k.KEKFile == "") != (k.PassphraseFile == ""), "keys",
-			"needs exactly one of kek_file and passphrase_file")
-		p.check(k.PINFile == "" && k.OfficerPINFile == "", "keys.pin_file", "is for keys.module only")
+			"must have exactly one of kek_file and passphrase_file")
+		p.check(k.PINFile == "" && k.OfficerPINFile == "", "keys.pin_file", "is allowed only with keys.module")
 		return
 	}
 	path, ok := strings.CutPrefix(k.Module, ModuleScheme)
 	p.check(ok && strings.HasPrefix(path, "/") && len(path) <= socketMax, "keys.module",
-		fmt.Sprintf("must be unix:// and an absolute path of at most %d bytes", socketMax))
+		fmt.Sprintf("must be unix:// followed by an absolute path of at most %d bytes", socketMax))
 	p.check(k.Dir == "" && k.KEKFile == "" && k.PassphraseFile == "", "keys",
-		"are in a folder or in a module, not in both")
+		"must specify either a folder or a key module, but not both")
 	p.check(k.PINFile != "", "keys.pin_file", "is missing")
 }
 
@@ -210,11 +212,12 @@ func (c Config) validateTLS(p *problems) {
 	p.check(c.TLS.CertFile != "", "tls.cert_file", "is missing")
 	p.check(c.TLS.KeyFile != "", "tls.key_file", "is missing")
 	p.check(c.TLS.CAFile != "", "tls.ca_file", "is missing")
-	p.check((c.APITLS.CertFile == "") == (c.APITLS.KeyFile == ""), "api_tls", "needs both cert_file and key_file, or none")
+	p.check((c.APITLS.CertFile == "") == (c.APITLS.KeyFile == ""), "api_tls",
+		"must have both cert_file and key_file, or neither")
 	p.check((c.AdminTLS.CertFile == "") == (c.AdminTLS.KeyFile == ""), "admin_tls",
-		"needs both cert_file and key_file, or none")
-	p.check(c.AdminTLS.ClientCAFile == "" || c.AdminTLS.CertFile != "", "admin_tls.client_ca_file", "needs cert_file")
-	p.check(c.APITLS.ClientCAFile == "" || c.APITLS.CertFile != "", "api_tls.client_ca_file", "needs cert_file")
+		"must have both cert_file and key_file, or neither")
+	p.check(c.AdminTLS.ClientCAFile == "" || c.AdminTLS.CertFile != "", "admin_tls.client_ca_file", "requires cert_file")
+	p.check(c.APITLS.ClientCAFile == "" || c.APITLS.CertFile != "", "api_tls.client_ca_file", "requires cert_file")
 }
 
 func (t Tuning) validate(p *problems) {
@@ -242,7 +245,7 @@ func (t Timing) validate(p *problems) {
 	checkRange(p, "timing.query_timeout", t.QueryTimeout, 100*time.Millisecond, time.Minute)
 	checkRange(p, "timing.drain", t.Drain, 0, time.Minute)
 	checkRange(p, "timing.shutdown", t.Shutdown, 0, time.Minute)
-	p.check(t.Heartbeat < t.UnreachableAfter, "timing.heartbeat", "is not shorter than unreachable_after")
+	p.check(t.Heartbeat < t.UnreachableAfter, "timing.heartbeat", "must be shorter than unreachable_after")
 }
 
 func isHostPort(addr string) bool {

@@ -157,7 +157,8 @@ func (n *Node) linkWarnings() []string {
 	if len(stopped) == 0 {
 		return nil
 	}
-	return []string{"links are stopped, as after a restore, and take no new holds: " + strings.Join(stopped, ", ") +
-		"; see gateway links list and docs/operations/recovery.md / 与这些统筹区的链路已停止（如从备份恢复后），" +
-		"不受理新的冻结：请查看 gateway links list 并按手册重新开始"}
+	return []string{"the links to these regions are stopped (for example, after a restore) and accept no new " +
+		"holds: " + strings.Join(stopped, ", ") +
+		". See gateway links list and docs/operations/recovery.md " +
+		"/ 与这些统筹区的链路已停止（如从备份恢复后），不受理新的冻结：请查看 gateway links list 并按手册重新开始"}
 }

@@ -29,7 +29,7 @@ type busWatch struct {
 func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
 	w := &busWatch{troubles: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "gongji_kafka_trouble",
-		Help: "What is wrong with Kafka now, by trouble: the number of topics or brokers that it is about; 0 is well.",
+		Help: "Number of Kafka topics or brokers that currently have a problem, by type of problem. 0 means healthy.",
 	}, []string{"trouble"})}
 	w.setTroubles(nil, nil)
 	return w, errors.Join(registry.Register(w.troubles), w.registerReachable(registry))
@@ -76,8 +76,7 @@ func (n *Node) checkBus(ctx context.Context) bool {
 		standing[t.Kind] += len(t.Names)
 	}
 	if err != nil {
-		warnings = append(warnings, "the bus between the regions cannot be reached: payments inside the region go on"+
-			" / 统筹区之间的消息总线不可用：区内支付照常")
+		warnings = append(warnings, "Kafka is unreachable, but payments within the region continue / 统筹区之间的消息总线不可用：区内支付照常")
 	}
 	n.busWatch.setTroubles(warnings, standing)
 	n.busWatch.setReachable(standing, err)

@@ -34,7 +34,7 @@ func TestClearingCommands(t *testing.T) {
 			if err := p.Run(t.Context(), append(strings.Fields(line+" --admin "+at.URL), more...)); err != nil {
 				out.WriteString(err.Error())
 			}
-			if strings.Contains(out.String(), "do not understand each other") { // no repeat may hide that
+			if strings.Contains(out.String(), "between the regions is invalid") { // no repeat may hide that
 				t.Fatalf("%s: %s", line, &out)
 			}
 			found = regexp.MustCompile(want).FindString(out.String())

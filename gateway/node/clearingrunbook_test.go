@@ -145,7 +145,7 @@ func TestClearingRunbook(t *testing.T) {
 	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = []federation.Pair{} }, all...)
 	for p, peer := range map[*testNode]string{bj: "310000", sh: "110000"} {
 		p.runUntil(t, "pair removed", "clearing show")
-		p.runUntil(t, "was created|has uncleared signed days", "clearing close-out --peer "+peer)
+		p.runUntil(t, "was created|has signed but uncleared days", "clearing close-out --peer "+peer)
 		p.runUntil(t, "rounds: 2", "clearing show")
 	}
 	f.publishDirectory(func(d *federation.DirectoryData) { d.Pairs = pairs }, all...)

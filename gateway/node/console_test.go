@@ -98,7 +98,7 @@ func TestConsole(t *testing.T) { //nolint:paralleltest // the folder of sessions
 	all := logInOperators(t, p, "officer.one", "officer.two", "li", "wang")
 	one, two, li, wang := all[0], all[1], all[2], all[3]
 	bare := remoteConsole{console: li.console, admin: append(append([]string{}, li.admin[:4]...), li.admin[8:]...)}
-	bare.mustSay(command.ErrRefused, "Show a client certificate", "whoami")
+	bare.mustSay(command.ErrRefused, "A client certificate is required", "whoami")
 	deceived := remoteConsole{console: li.console, admin: append(append([]string{}, li.admin[:2]...), li.admin[4:]...)}
 	if out, err := deceived.runRemote("whoami"); err == nil || !strings.Contains(err.Error(), "the node was not reached") {
 		t.Errorf("a listener of others: %v %s", err, out)
@@ -124,7 +124,11 @@ func TestConsole(t *testing.T) { //nolint:paralleltest // the folder of sessions
 		if !errors.Is(err, command.ErrRefused) || !strings.Contains(out, "not_found: ") || !strings.Contains(out, "。") {
 			t.Errorf("%q: %v %s", args, err, out)
 		}
-		one.mustSay(command.ErrRefused, "forbidden: Your role has no such duty. / 您的角色没有此项职责。", args...)
+		denied := one.mustSay(command.ErrRefused, "forbidden: Your role (security_officer) is not allowed to do this.",
+			args...)
+		if !strings.Contains(denied, "您的角色（security_officer）无权执行此操作。") {
+			t.Errorf("%q: %s", args, denied)
+		}
 	}
 	release := []string{"holds", "force-release", "h-110000-none-1", "--reason", "x"}
 	m := approvalPattern.FindStringSubmatch(li.mustSay(command.ErrWaits, "", release...))

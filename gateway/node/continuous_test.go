@@ -239,7 +239,7 @@ func TestRestoreFromElsewhereIsComparedWithTheTarget(t *testing.T) {
 			t.Errorf("the time of the last entry is missing or wrong: %s", text)
 		}
 	}
-	r.wantText(restore(nil, "--from", elsewhere), "backup.target reaches further")
+	r.wantText(restore(nil, "--from", elsewhere), "backup.target has newer data")
 	r.must(os.RemoveAll(r.dir))
 	r.wantText(restore(nil, "--from", elsewhere), "not compared with backup.target")
 	r.must(must(backup.Open(r.dir, "", backup.Deps{})).RaiseGeneration(t.Context(), adapters.Generation{History: "x"}))

@@ -55,7 +55,7 @@ func (n *Node) SetDraining(ctx context.Context, on bool) error {
 		}
 	}
 	n.setLeaving(&n.relief.drained, on)
-	n.deps.Logger.InfoContext(ctx, "draining is switched", slog.Bool("draining", on))
+	n.deps.Logger.InfoContext(ctx, "the drain mode changed", slog.Bool("draining", on))
 	return nil
 }
 
@@ -94,7 +94,7 @@ func (n *Node) shedLeadership(ctx context.Context) error {
 }
 
 // ErrStopAtOnce: as the cause of its context, it makes RunGracefully stop as Run does.
-var ErrStopAtOnce = errors.New("node: stop at once")
+var ErrStopAtOnce = errors.New("node: immediate stop requested")
 
 // RunGracefully is Run with a planned stop when ctx ends: /readyz answers 503, leadership is handed over, the balancer
 // gets time to turn away, and requests end before anything that they need does.
@@ -104,7 +104,7 @@ func (n *Node) RunGracefully(ctx context.Context) error {
 	stopper.Go(func() {
 		select {
 		case <-ctx.Done():
-			n.logMilestone(ctx, slog.LevelInfo, "gateway stops", slog.Any("cause", context.Cause(ctx)))
+			n.logMilestone(ctx, slog.LevelInfo, "gateway stopping", slog.Any("cause", context.Cause(ctx)))
 			if !errors.Is(context.Cause(ctx), ErrStopAtOnce) {
 				n.prepareStop(running)
 			}
@@ -128,14 +128,15 @@ func (n *Node) prepareStop(ctx context.Context) {
 	n.setLeaving(&n.relief.stopping, true)
 	err := n.HandOver(ctx, "")
 	if errors.Is(err, admin.ErrNoHeir) {
-		n.deps.Logger.InfoContext(ctx, "no other node can take over")
+		n.deps.Logger.InfoContext(ctx, "no other node can take over leadership")
 	}
 	if t := n.cfg.Timing; n.api.IdleTime() < t.Drain/quietShare && len(n.log.ListHeirs(ctx)) > 0 {
 		awaitCondition(ctx, t.Drain, func(context.Context) bool { return n.api.IdleTime() >= t.Drain/quietShare })
 		_ = n.HandOver(ctx, "") // in case it was elected meanwhile
 	}
 	if cut := n.relief.closeDoors(ctx, n.cfg.Timing.Shutdown); cut > 0 {
-		n.deps.Logger.WarnContext(ctx, "connections outlasted timing.shutdown and were closed", slog.Int("connections", cut))
+		n.deps.Logger.WarnContext(ctx, "closed connections that were still open after timing.shutdown",
+			slog.Int("connections", cut))
 	}
 }
 

@@ -47,7 +47,8 @@ func (n *Node) openGenerations() error {
 		core.ActAs(func() uint64 { return n.ledger.InForce().History.Generation })
 	}
 	set := telemetry.NewMetricSet(n.registry)
-	set.GaugeFunc("gongji_history_blocked", "1 while the node takes no payments because it started empty or was replaced.",
+	set.GaugeFunc("gongji_history_blocked",
+		"1 while the node rejects payments because it started with empty data or was superseded.",
 		func() float64 {
 			if why, _ := n.generations.Objection(); why != "" {
 				return 1

@@ -58,11 +58,11 @@ func (n *Node) HandOver(ctx context.Context, to string) error {
 	defer n.api.ResumeRequests()
 	n.awaitRequests(n.api.PauseRequests())
 	if err := n.passLeadership(ctx, heirs, before.Term); err != nil {
-		n.deps.Logger.WarnContext(ctx, "leadership could not be handed over", slog.Any("error", err))
+		n.deps.Logger.WarnContext(ctx, "failed to transfer leadership", slog.Any("error", err))
 		return err
 	}
 	now, _ := n.log.Leadership()
-	n.deps.Logger.InfoContext(ctx, "leadership is handed over", slog.String("leader", now.LeaderID),
+	n.deps.Logger.InfoContext(ctx, "transferred leadership", slog.String("leader", now.LeaderID),
 		slog.Float64("took_seconds", time.Since(began).Seconds()))
 	return nil
 }

@@ -86,19 +86,19 @@ func (n *Node) registerKeyMetrics(chosen crypto.Suite) error {
 	}
 	set := telemetry.NewMetricSet(n.registry)
 	leaks := set.Gauge("gongji_crypto_variable_time",
-		"1 if the time of operations with secret keys depends on the keys: engine gmsm, or no AES instructions.")
+		"1 if operations with secret keys are not constant-time (engine gmsm, or a CPU without AES instructions).")
 	if n.keyWatch.timingLeak != nil {
 		leaks.Set(1)
 	}
 	n.keyWatch.reachable = set.Gauge("gongji_keys_reached",
-		"1 if this node can work with the region's keys, 0 if their module is away.")
+		"1 if this node can use the region's keys, 0 if the key module is unavailable.")
 	n.keyWatch.reachable.Set(1)
 	n.registerListedKeys(set)
 	return set.Err()
 }
 
 // ErrVariableTime: engine gmsm takes a time that depends on the secret keys, and the configuration does not allow that.
-var ErrVariableTime = errors.New("engine gmsm works with secret keys in a time that depends on them")
+var ErrVariableTime = errors.New("engine gmsm does not process secret keys in constant time")
 
 // openModule connects to the process that has the keys. The engine of this process then works with public keys and
 // content keys only.
@@ -138,7 +138,7 @@ func (n *Node) readKEK() (*keyfile.KEK, error) {
 // until ctx ends.
 func (n *Node) monitorKeys(ctx context.Context) error {
 	if why := n.keyWatch.timingLeak; why != nil {
-		n.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "secret keys are not worked with in constant time",
+		n.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "operations with secret keys are not constant-time",
 			slog.String("reason", why.Error()))
 		n.writeAudit(ctx, "keys_variable_time", slog.String("reason", "variable_time"))
 	}
@@ -164,7 +164,7 @@ func (n *Node) checkKeys(ctx context.Context, reload bool) {
 	case err != nil && !n.keyWatch.away:
 		n.keyWatch.away = true
 		n.keyWatch.reachable.Set(0)
-		n.deps.Logger.LogAttrs(ctx, slog.LevelError, "the keys cannot be worked with", slog.String("error", err.Error()))
+		n.deps.Logger.LogAttrs(ctx, slog.LevelError, "the region's keys are unavailable", slog.String("error", err.Error()))
 		n.writeAudit(ctx, "keys_away", slog.String("reason", "away"))
 	case err == nil && n.keyWatch.away:
 		n.keyWatch.away = false

@@ -60,7 +60,7 @@ type listedKeys struct {
 func (n *Node) registerListedKeys(set *telemetry.MetricSet) {
 	n.listed.gap.Store(&keyGap{})
 	n.listed.missing = set.GaugeVec("gongji_directory_keys_missing",
-		"Keys that the directory lists for this region and that this node lacks: current ones and upcoming ones.", "kind")
+		"Current and upcoming keys that the directory lists for this region but that this node does not have.", "kind")
 	n.showKeyGap(&keyGap{})
 }
 
@@ -83,10 +83,10 @@ func (n *Node) listKeyFaults() []string {
 		lacking = append(lacking, gap.Current...)
 	}
 	if len(lacking) > 0 {
-		reasons = append(reasons, "keys in force are missing here: "+strings.Join(lacking, " "))
+		reasons = append(reasons, "this node is missing active keys: "+strings.Join(lacking, " "))
 	}
 	if _, err := n.keys.Current(crypto.UseSign); err != nil {
-		reasons = append(reasons, "the keys cannot be worked with")
+		reasons = append(reasons, "the region's keys are unavailable")
 	}
 	return reasons
 }
@@ -95,13 +95,13 @@ func (n *Node) listKeyWarnings() []string {
 	var warnings []string
 	gap := n.listed.gap.Load()
 	if ids := strings.Join(gap.Current, " "); ids != "" && len(gap.better) == 0 {
-		warnings = append(warnings, "this node lacks current keys of the directory, and no node that has them can lead, "+
-			"so payments with other regions may fail: restore the keys / 本节点缺少目录中的现行密钥，且没有持有该密钥的节点可以接替，"+
-			"跨区支付可能失败：请恢复密钥: "+ids)
+		warnings = append(warnings, "this node is missing current keys that the directory lists, and no node that has "+
+			"them can become the leader, so payments with other regions may fail: restore the keys "+
+			"/ 本节点缺少目录中的现行密钥，且没有持有该密钥的节点可以接替，跨区支付可能失败：请恢复密钥: "+ids)
 	}
 	if ids := strings.Join(gap.Upcoming, " "); ids != "" {
-		warnings = append(warnings, "this node lacks upcoming keys of the directory: restore them before they become valid"+
-			" / 本节点缺少目录中即将生效的密钥：请在生效前恢复: "+ids)
+		warnings = append(warnings, "this node is missing upcoming keys that the directory lists: restore them before "+
+			"they become valid / 本节点缺少目录中即将生效的密钥：请在生效前恢复: "+ids)
 	}
 	return warnings
 }

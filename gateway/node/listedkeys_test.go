@@ -235,14 +235,14 @@ func TestNodeWithoutCurrentKeyDoesNotLead(t *testing.T) {
 		defer setStart(d, time.Now().Add(time.Hour))
 		return root.Rotate(d, beijing, offer.Keys, time.Time{})
 	})
-	c.awaitReadiness(lacking, `"ready":true`, "lacks upcoming keys", `gongji_directory_keys_missing{kind="upcoming"} 2`)
+	c.awaitReadiness(lacking, `"ready":true`, "missing upcoming keys", `gongji_directory_keys_missing{kind="upcoming"} 2`)
 
 	c.publish(func(d *federation.DirectoryData) error {
 		setStart(d, time.Now())
 		return nil
 	})
 	for _, p := range []*testNode{lacking, c.bj[2]} {
-		c.awaitReadiness(p, `"ready":false`, "keys in force are missing", `gongji_directory_keys_missing{kind="current"} 2`)
+		c.awaitReadiness(p, `"ready":false`, "missing active keys", `gongji_directory_keys_missing{kind="current"} 2`)
 	}
 	until(t, "the node with the keys leads, and hands over to no other", func() bool {
 		return errors.Is(holder.node.HandOver(t.Context(), ""), admin.ErrNoHeir)
@@ -259,7 +259,7 @@ func TestNodeWithoutCurrentKeyDoesNotLead(t *testing.T) {
 
 	holder.stop()
 	for _, p := range []*testNode{lacking, c.bj[2]} {
-		c.awaitReadiness(p, `"ready":true`, "no node that has them can lead")
+		c.awaitReadiness(p, `"ready":true`, "no node that has them can become the leader")
 	}
 	c.restoreKeys(c.bj[2])
 	until(t, "the node with the restored keys leads", func() bool { return c.leads(c.bj[2]) })

@@ -32,7 +32,7 @@ func (n *Node) checkFitness(ctx context.Context) []string {
 	n.checkListedKeys(ctx)
 	reasons := n.notReady(ctx)
 	if len(reasons) == 0 && len(n.rotator.TryKeys()) > 0 {
-		return []string{"keys in force are missing here"}
+		return []string{"this node is missing active keys"}
 	}
 	return reasons
 }
@@ -83,9 +83,9 @@ func MoveOffline(c config.Config) error {
 	err := raftlog.MoveOffline(vfs.Default, c.DataDir, listPeers(c))
 	switch {
 	case errors.Is(err, raftlog.ErrInUse):
-		return fmt.Errorf("%w\nStop the node, and run this as its user / 目录被占用：请先停止节点，并以节点的用户执行", err)
+		return fmt.Errorf("%w\nStop the node, and run this command as the node's user / 目录被占用：请先停止节点，并以节点的用户执行", err)
 	case errors.Is(err, raftlog.ErrNoState):
-		return fmt.Errorf("%w\nBring the node's data_dir here first / 目录中没有日志：请先迁入该节点的 data_dir", err)
+		return fmt.Errorf("%w\nMove the node's data_dir to this machine first / 目录中没有日志：请先迁入该节点的 data_dir", err)
 	}
 	return err
 }

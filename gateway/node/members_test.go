@@ -96,7 +96,7 @@ func TestMembersChange(t *testing.T) {
 	}
 
 	dead.stop()
-	a.runMembers(command.ErrRefused, "no working majority", "remove", b.cfg.NodeID)
+	a.runMembers(command.ErrRefused, "no quorum", "remove", b.cfg.NodeID)
 	a.runMembers(command.ErrRefused, "host:port", "add", "x", "--peer", "no port")
 	fresh.start()
 	a.runMembers(command.ErrRefused, "Correct the address or the id", "add", "x", "--peer", fresh.cfg.Listen.Peer)
@@ -120,7 +120,7 @@ func TestMembersChange(t *testing.T) {
 	b.start()
 	until(t, "the node tells that its address is not the log's", func() bool {
 		cure := []byte("gateway members move " + b.cfg.NodeID + " --peer " + b.cfg.Listen.Peer)
-		return bytes.Contains(b.askAPI("/readyz"), []byte("log disagree")) && bytes.Contains(f.log.bytes(), cure)
+		return bytes.Contains(b.askAPI("/readyz"), []byte("list different members")) && bytes.Contains(f.log.bytes(), cure)
 	})
 	if bytes.Contains(b.askAPI("/readyz"), []byte(b.cfg.Listen.Peer)) {
 		t.Error("platforms can read an address between the nodes")

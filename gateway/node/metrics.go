@@ -29,7 +29,7 @@ func (n *Node) declarePeers(dir *federation.Directory) {
 func (w *busWatch) registerReachable(registry prometheus.Registerer) error {
 	set := telemetry.NewMetricSet(registry)
 	w.reachable = set.Gauge("gongji_kafka_reachable",
-		"1 if a broker has answered this node's last check and let it in; 0 also before the first directory.")
+		"1 if a Kafka broker responded to this node's last check and accepted its login. 0 before the first directory.")
 	return set.Err()
 }
 

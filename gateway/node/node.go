@@ -1,9 +1,9 @@
-// Package node assembles one node of a region's gateway, and runs it.
+// Package node assembles and runs one node of a region's gateway.
 //
-// New connects the parts: key ring and crypto engine, bus, the region's Raft log with the ledger, the exchange with
-// peers and core systems, the use cases in package service, and the two HTTP APIs: package api for platforms,
-// admin for operators. Run starts them. At the end the API and the exchange stop first, then the log, which they need
-// to finish what they have begun, and then the bus.
+// New connects the components: the key ring and crypto engine, the bus, the region's Raft log with the ledger, the
+// exchange with peer regions and core systems, the use cases in package service, and the two HTTP APIs (package api for
+// platforms and package admin for operators). Run starts them. On shutdown, the API and the exchange stop first,
+// because they need the log to finish their work. The log stops next, and the bus stops last.
 package node
 
 import (
@@ -377,10 +377,10 @@ func (n *Node) notReady(ctx context.Context) []string {
 	defer cancel()
 	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons())
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
-		reasons = append(reasons, "the state cannot be read up to date")
+		reasons = append(reasons, "the node cannot read the latest state")
 	}
 	if n.upgrader.IsDue() {
-		reasons = append(reasons, "the leader has not begun the newest data format yet")
+		reasons = append(reasons, "the leader has not activated the newest data format yet")
 	}
 	reasons = append(reasons, n.admin.MissingImports(ctx)...)
 	return append(reasons, n.listKeyFaults()...)

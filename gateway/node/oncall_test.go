@@ -90,7 +90,7 @@ func TestOnCall(t *testing.T) {
 	n.await("audrey", 0, id, "payment", "find", "--institution=H11000000001", "--day", day.String(), "--amount=3",
 		"--reason=x")
 	n.await("li", 1, "not in doubt", "holds", "ask-again", hold, "--reason", "ticket 5")
-	n.await("li", 1, "No such refund waits", "refunds", "retry", "r"+hold[1:], "--reason", "x")
+	n.await("li", 1, "has no pending refund", "refunds", "retry", "r"+hold[1:], "--reason", "x")
 	n.await("li", 1, `{"digest"`, "holds", "force-release", hold, "--reason", "letter 7", "--output", "json")
 	n.await("olga", 0, "li wants to force the release of hold "+hold+" (¥3.00). Reason: letter 7", "payment", "stuck")
 

@@ -28,7 +28,7 @@ func (n *Node) openOverview() *overview.Watch {
 
 func (n *Node) registerCoreFault() error {
 	set := telemetry.NewMetricSet(n.registry)
-	set.GaugeFunc("gongji_core_fault", "1 while the leader's probe finds that the core system cannot take money.",
+	set.GaugeFunc("gongji_core_fault", "1 while the leader's probe finds that the core system cannot debit accounts.",
 		func() float64 {
 			if n.overview.HasCoreFault() {
 				return 1

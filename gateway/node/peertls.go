@@ -105,8 +105,8 @@ func readAuthorities(path string) ([]*x509.Certificate, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s has no certificate in PEM form: put the cluster's CA there"+
-			" / 文件中没有 PEM 格式的证书：请放入集群的 CA 证书", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate: put the cluster's CA certificate in this file "+
+			"/ 文件中没有 PEM 格式的证书：请放入集群的 CA 证书", path)
 	}
 	return all, nil
 }
@@ -128,14 +128,14 @@ func (n *Node) listCertificateWarnings() []string {
 	c, now := n.peerCerts.get(), n.deps.Clock()
 	for _, e := range c.expiries {
 		if e.DaysLeft(now) <= certificateWarningDays {
-			warnings = append(warnings, fmt.Sprintf("the certificate of %[1]s %[2]s is valid until %[3]s: replace its file,"+
-				" no restart is needed / 节点间证书 %[2]s 有效期至 %[3]s：请更换文件，无需重启",
+			warnings = append(warnings, fmt.Sprintf("the certificate of %[1]s %[2]s is valid until %[3]s: replace its file "+
+				"(no restart is needed) / 节点间证书 %[2]s 有效期至 %[3]s：请更换文件，无需重启",
 				e.Kind, e.Name, e.At.Format(time.RFC3339)))
 		}
 	}
 	if err := n.verifyOwnCertificate(c, now); err != nil {
-		warnings = append(warnings, "other nodes will refuse this node's certificate: correct the files of tls"+
-			" / 其他节点将拒绝本节点的证书：请更正 tls 配置的文件: "+err.Error())
+		warnings = append(warnings, "other nodes will reject this node's certificate: correct the files in the tls "+
+			"section / 其他节点将拒绝本节点的证书：请更正 tls 配置的文件: "+err.Error())
 	}
 	return warnings
 }

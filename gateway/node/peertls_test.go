@@ -38,7 +38,7 @@ func TestExpiredPeerCertificate(t *testing.T) {
 		p.cfg.TLS.CertFile, p.cfg.TLS.KeyFile, p.cfg.TLS.CAFile = own+".crt", own+".key", filepath.Join(f.dir, "ca.crt")
 		ca.issueUntil(t, p, time.Now().Add(-day))
 		p.start()
-		if r := p.readReadiness(); r.Ready || !r.hasWarning("will refuse") {
+		if r := p.readReadiness(); r.Ready || !r.hasWarning("will reject") {
 			t.Errorf("with a certificate that has ended: %+v", r)
 		}
 	}

@@ -99,7 +99,8 @@ func (n *Node) nationalKeys() (*api.NationalKeys, error) {
 	}
 	blocks, ok := n.sealer.suite.(crypto.Blocks)
 	if !ok {
-		return nil, fmt.Errorf("node: engine %s has no bare SM4 for the national convention", n.sealer.suite.Name())
+		return nil, fmt.Errorf("node: engine %s does not provide raw SM4, which the national convention requires",
+			n.sealer.suite.Name())
 	}
 	var err error
 	n.platforms.secrets, err = newFileCache(n.deps.Clock, n.deps.Logger, func() (map[string]string, error) {
@@ -137,7 +138,8 @@ func readSecrets(path string) (map[string]string, error) {
 			continue
 		}
 		if len(fields) != secretsFields || len(fields[1]) < secretMin || out[fields[0]] != "" {
-			return nil, fmt.Errorf("node: %s, line %d: must be an appId, once, and a secret of at least %d characters", path,
+			return nil, fmt.Errorf("node: %s, line %d: must contain a unique appId and a secret of at least %d characters",
+				path,
 				i+1, secretMin) // never quotes the line
 		}
 		out[fields[0]] = fields[1]

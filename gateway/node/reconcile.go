@@ -13,7 +13,7 @@ func (n *Node) registerDays() error {
 	n.overdueDays = set.GaugeVec("gongji_reconcile_overdue",
 		"Business days with movements or differences that were not closed by noon of the next day.", "peer")
 	n.overdueMonths = set.GaugeVec("gongji_clearing_overdue",
-		"Months that were not cleared within ten days after their end.", "peer")
+		"Months that were not cleared within ten days after they ended.", "peer")
 	return set.Err()
 }
 

@@ -74,12 +74,12 @@ func (r *fileCache[T]) get() T {
 	r.stamps = stamps
 	value, err := r.load()
 	if err != nil {
-		r.log.Error("changed files cannot be used; what was read before stays in force",
+		r.log.Error("failed to reload changed files; the previous contents remain in use",
 			slog.Any("files", r.paths), slog.String("error", err.Error()))
 		return r.value
 	}
 	r.value = value
-	r.log.Info("changed files were read", slog.Any("files", r.paths))
+	r.log.Info("reloaded changed files", slog.Any("files", r.paths))
 	return value
 }
 

@@ -36,7 +36,7 @@ type sealer struct {
 var _ federation.Sealer = (*sealer)(nil)
 
 // errSeal is the same for all causes on purpose: a sender must not learn from it why a message could not be opened.
-var errSeal = errors.New("node: cannot seal or open")
+var errSeal = errors.New("node: failed to encrypt or decrypt")
 
 func newSealer(suite crypto.Suite, ring crypto.KeyRing, opinion *secondopinion.Opinion, random func([]byte)) *sealer {
 	return &sealer{

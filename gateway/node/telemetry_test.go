@@ -102,7 +102,7 @@ func TestTraceAndLog(t *testing.T) {
 	}
 	nodes[0].stop()
 	for _, line := range []string{
-		`"operation":"createPayment","status":201`, `"request_id":"\(withheld\)"`, `"gateway stops"`, `"gateway stopped"`,
+		`"operation":"createPayment","status":201`, `"request_id":"\(withheld\)"`, `"gateway stopping"`, `"gateway stopped"`,
 		fmt.Sprintf(`"INFO".*"took_seconds":.*"platform":"unsigned","request_id":%q,"payment_id":%q,.*"trace_id":"%x"`,
 			bill.RequestID, p.PaymentID, trace[:16]),
 	} {

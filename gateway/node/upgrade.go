@@ -54,9 +54,9 @@ func (n *Node) openUpgrade() error {
 		Log: n.log, Ledger: n.ledger, Ask: n.members.AskEffects, Without: n.cfg.Upgrade.Without, Logger: n.deps.Logger,
 	})
 	set := telemetry.NewMetricSet(n.registry)
-	set.GaugeFunc("gongji_effects_version", "The effects version that is in force in the region.",
+	set.GaugeFunc("gongji_effects_version", "The effects version that is active in the region.",
 		func() float64 { return float64(n.upgrader.Version()) })
-	set.Gauge("gongji_effects_version_known", "The newest effects version that this program knows.").
+	set.Gauge("gongji_effects_version_known", "The newest effects version that this program supports.").
 		Set(ledger.FormatNewest)
 	return set.Err()
 }

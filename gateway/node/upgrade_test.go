@@ -32,7 +32,7 @@ func TestEffectsVersion(t *testing.T) {
 			strings.NewReader(allowBody))
 		q.Header.Set("Content-Type", "application/json")
 		nodes[0].node.Admin().ServeHTTP(w, q)
-		if w.Code != http.StatusConflict || !strings.Contains(w.Body.String(), "once all nodes of the region are upgraded") {
+		if w.Code != http.StatusConflict || !strings.Contains(w.Body.String(), "after all nodes of the region are upgraded") {
 			t.Fatalf("a new command: %d %s", w.Code, w.Body)
 		}
 	}
@@ -53,7 +53,7 @@ func TestEffectsVersion(t *testing.T) {
 
 const allowBody = `{"platform":"hospital","url":"https://his.example/"}`
 
-// TestActsBesideRelease (R-28): two persons can act before the effects version has risen, and only once.
+// TestActsBesideRelease (R-28): two persons can act before the effects version increased, and only once.
 func TestActsBesideRelease(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, beijing)

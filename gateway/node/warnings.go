@@ -22,11 +22,11 @@ func (n *Node) listDiskWarnings() []string {
 	if !room.Low {
 		return nil
 	}
-	warnings := []string{fmt.Sprintf("the disk of data_dir is %.0[1]f %% full, %[2]d MiB are free: make room"+
-		" / 数据盘已用 %.0[1]f%%，剩余 %[2]d MiB：请腾出空间", 100*room.Used, room.Free>>20)}
+	warnings := []string{fmt.Sprintf("the disk of data_dir is %.0[1]f%% full, with %[2]d MiB free: free up disk space "+
+		"/ 数据盘已用 %.0[1]f%%，剩余 %[2]d MiB：请腾出空间", 100*room.Used, room.Free>>20)}
 	if n.log.GroupLacksRoom() {
-		warnings = append(warnings, "no node has room on its disk: the region takes no new holds before room is made"+
-			" / 所有节点磁盘已满：腾出空间前不办理新的资金冻结")
+		warnings = append(warnings,
+			"all nodes are out of disk space: the region accepts no new holds until space is freed / 所有节点磁盘已满：腾出空间前不办理新的资金冻结")
 	}
 	return warnings
 }
@@ -34,14 +34,14 @@ func (n *Node) listDiskWarnings() []string {
 // listDiskFaults returns how the disk keeps this node from working.
 func (n *Node) listDiskFaults() []string {
 	if n.log.Room().Exhausted {
-		return []string{"the disk has no room left: make room, the node goes on by itself / 磁盘已无空间：腾出空间后节点自行恢复"}
+		return []string{"the disk is full: free up disk space, and the node resumes automatically / 磁盘已无空间：腾出空间后节点自行恢复"}
 	}
 	switch why := n.log.Status().Refused; why {
 	case raftlog.RefusedLog, raftlog.RefusedState:
-		return []string{"the disk has damaged this node's files, which are mended from the other nodes: " + why}
+		return []string{"this node's files are corrupted and are being repaired from the other nodes: " + why}
 	case raftlog.RefusedDiskSlow:
-		return []string{"the disk does not answer: look at the storage, the node goes on by itself" +
-			" / 磁盘无响应：请检查存储，恢复后节点自行继续"}
+		return []string{"the disk is not responding: check the storage, and the node resumes automatically when the disk " +
+			"recovers / 磁盘无响应：请检查存储，恢复后节点自行继续"}
 	}
 	return nil
 }
@@ -51,6 +51,6 @@ func (n *Node) listMemberWarnings() []string {
 	if len(n.members.ListDisagreements()) == 0 {
 		return nil
 	}
-	return []string{"peers: configuration and log disagree about the members or their addresses: this node's log and " +
-		"gateway members list name the cure / 配置与日志中的成员或其地址不一致：处理办法见本节点日志或 gateway members list"}
+	return []string{"peers: the configuration and the Raft log list different members or addresses: see this node's " +
+		"log output or gateway members list for the fix / 配置与日志中的成员或其地址不一致：处理办法见本节点日志或 gateway members list"}
 }

@@ -21,17 +21,17 @@ func checkPlatforms(t *testing.T, node topology.Node) {
 		status              int
 		want                string
 	}{
-		{id: "hospital", register: "--role payments", want: "may pay, refund, read payments; may not make grants"},
-		{id: "app", register: "--role grants", want: "may make grants, read grants, read statements; may not pay"},
-		{id: "reader", register: "--role read", want: "may not pay, refund, make grants\n"},
-		{id: "counter", register: "--role statements", want: "none for this key's roles"},
+		{id: "hospital", register: "--role payments", want: "may pay, refund, read payments; may not create grants"},
+		{id: "app", register: "--role grants", want: "may create grants, read grants, read statements; may not pay"},
+		{id: "reader", register: "--role read", want: "may not pay, refund, create grants\n"},
+		{id: "counter", register: "--role statements", want: "not available for this key's roles"},
 		{id: "slow", register: "--role all --rate 5", want: "this region: 310000"},
 		{id: "drifting", register: "--role all", clock: 2 * time.Minute, want: "your clock is ahead"},
-		{id: "zone", register: "--role all", clock: -8 * time.Hour, status: 1, want: "a signed read is accepted"},
-		{id: "foreign", register: "--role all --region 110000", status: 1, want: "another region than: 310000"},
-		{id: "unknown", status: 1, want: "under the id: unknown"},
-		{id: "other", flags: "--key-id hospital", status: 1, want: "under the id: hospital"},
-		{id: "port", flags: "--url " + node.AdminURL(), status: 1, want: "the operators' port"},
+		{id: "zone", register: "--role all", clock: -8 * time.Hour, status: 1, want: "request was accepted"},
+		{id: "foreign", register: "--role all --region 110000", status: 1, want: "is in region: 310000"},
+		{id: "unknown", status: 1, want: "with the key ID: unknown"},
+		{id: "other", flags: "--key-id hospital", status: 1, want: "with the key ID: hospital"},
+		{id: "port", flags: "--url " + node.AdminURL(), status: 1, want: "port of the admin API"},
 		{id: "half", flags: "--tls-cert own.crt", status: 2},
 	} {
 		key, err := emm.New().Generate()

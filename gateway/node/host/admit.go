@@ -21,7 +21,7 @@ func (r *region) admitConfig() (config.Config, error) {
 		return c, err
 	}
 	if c.Region != r.code {
-		return c, fmt.Errorf("region: is %[1]s: name the folder so / 目录名应为 %[1]s", c.Region)
+		return c, fmt.Errorf("region: is %[1]s, so the folder must have that name / 目录名应为 %[1]s", c.Region)
 	}
 	if err = r.host.checkListeners(c); err != nil {
 		return c, err
@@ -45,15 +45,15 @@ func (h *host) checkListeners(c config.Config) error {
 	} {
 		// A node that believed itself on loopback would be allowed to do without signatures and logins.
 		if port := portOf(l.addr); h.ports[port] != nil && (l.addr != ":"+port || !l.has) {
-			errs = append(errs, fmt.Errorf(`listen.%[1]s: the port is shared: write ":%[2]s" and set %[3]s, or take another`+
-				` / 该端口为共用端口：请写作 ":%[2]s" 并设置 %[3]s，或另选端口`, l.field, port, l.needs))
+			errs = append(errs, fmt.Errorf("listen.%[1]s: the port is shared: use \":%[2]s\" and set %[3]s, or choose "+
+				"another port / 该端口为共用端口：请写作 \":%[2]s\" 并设置 %[3]s，或另选端口", l.field, port, l.needs))
 		}
 	}
 	self, _ := c.Peer(c.NodeID)
 	if h.ports[portOf(c.Listen.Peer)] != nil && !strings.HasPrefix(self.Addr, c.Region+".") ||
 		h.ports[portOf(c.Listen.API)] != nil && !c.ListenAnywhere && !strings.HasPrefix(self.API, "https://"+c.Region+".") {
-		errs = append(errs, fmt.Errorf("peers: on shared ports this node is reached as %[1]s.HOST only: mend addr and api"+
-			" / 共用端口上本节点只能以 %[1]s.主机名 访问：请更正 addr 和 api", c.Region))
+		errs = append(errs, fmt.Errorf("peers: on shared ports, this node is reachable only as %[1]s.HOST: correct addr "+
+			"and api / 共用端口上本节点只能以 %[1]s.主机名 访问：请更正 addr 和 api", c.Region))
 	}
 	return errors.Join(errs...)
 }
@@ -101,6 +101,6 @@ func markOwner(c config.Config) error {
 }
 
 func refuseFolder(dir, owner string) error {
-	return fmt.Errorf("%[1]s belongs to region %[2]s: give each region folders of its own"+
-		" / 该目录属于统筹区 %[2]s：各统筹区须使用各自的目录", dir, owner)
+	return fmt.Errorf("%[1]s belongs to region %[2]s: give each region its own folders / 该目录属于统筹区 %[2]s：各统筹区须使用各自的目录",
+		dir, owner)
 }

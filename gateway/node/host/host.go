@@ -1,8 +1,9 @@
-// Package host runs nodes of many regions in one process: docs/operations/hosts.md.
+// Package host runs the nodes of many regions in one process. See docs/operations/hosts.md.
 //
-// Each is a whole node.Node with its own configuration, keys, files and TLS. The host starts and stops them, passes
-// connections on by the name that the client asks for, evens out who leads, and gathers their metrics. It decrypts
-// nothing and decides nobody's rights, so a connection that goes astray meets the guards of the node where it arrives.
+// Each node is a complete node.Node with its own configuration, keys, files and TLS settings. The host starts and stops
+// the nodes, routes connections by TLS server name, balances leadership, and collects the nodes' metrics. It decrypts
+// nothing and makes no authorization decisions. A misrouted connection is therefore still subject to the checks of the
+// node that receives it.
 package host
 
 import (
@@ -70,7 +71,7 @@ func Run(ctx context.Context, cfg config.Host, output io.Writer) error {
 	for failed := false; pause(ctx, cfg.Interval); {
 		err := h.addRegions(ctx, &nodes)
 		if err != nil && !failed {
-			h.logger.ErrorContext(ctx, "no region can be added; those that run go on", slog.Any("error", err))
+			h.logger.ErrorContext(ctx, "failed to add regions; the running regions continue", slog.Any("error", err))
 		}
 		failed = err != nil
 	}
@@ -110,7 +111,7 @@ func portOf(addr string) string {
 func (h *host) addRegions(ctx context.Context, nodes *sync.WaitGroup) error {
 	entries, err := os.ReadDir(h.cfg.Dir)
 	if err != nil {
-		return fmt.Errorf("host: %w: check --dir and its rights / 请检查 --dir 及其权限", err)
+		return fmt.Errorf("host: %w: check --dir and its permissions / 请检查 --dir 及其权限", err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

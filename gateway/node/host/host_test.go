@@ -57,7 +57,7 @@ func TestProvince(t *testing.T) {
 
 	t.Log("a node whose data are taken away stops, and waits while another is tried again and again")
 	p.check(os.Remove(p.path("m0/" + putian + "/data/region-" + putian)))
-	p.awaitState(putian, "failed", "taken away")
+	p.awaitState(putian, "failed", "was removed while")
 
 	t.Log("one node stops, is misconfigured, and is mended")
 	const file = "m0/" + fuzhou + "/gateway.yaml"
@@ -72,7 +72,7 @@ func TestProvince(t *testing.T) {
 	payAt(p.dialRegion(fuzhou, fuzhou)) // a new client begins with the node that is away
 	p.write(file, right)
 	p.awaitState(fuzhou, "running", "")
-	p.awaitState(putian, "failed", "taken away")
+	p.awaitState(putian, "failed", "was removed while")
 	p.write("m0/"+putian+"/stop", "")
 	p.awaitState(putian, "stopped", "")
 	if starts := strings.Count(p.read("log"), `"region":"`+xiamen+`","state":"running"`); starts != machines+1 {
@@ -157,12 +157,12 @@ func TestRefusals(t *testing.T) {
 	p.write("taken/region-"+xiamen, "")
 	cases := [][3]string{
 		{"node_id:", "node:", "invalid keys: node"},
-		{`region: "` + fuzhou, `region: "` + xiamen, "name the folder so"},
+		{`region: "` + fuzhou, `region: "` + xiamen, "must have that name"},
 		{`admin: ":`, `admin: "127.0.0.1:`, "listen.admin: the port is shared"},
 		{"api_tls:", "listen_anywhere: true #", "listen.api: the port is shared"},
 		{", shared_ca: true", "", "listen.peer: the port is shared"},
-		{`addr: "` + fuzhou, `addr: "other`, "mend addr and api"},
-		{"https://" + fuzhou, "https://" + xiamen, "mend addr and api"},
+		{`addr: "` + fuzhou, `addr: "other`, "correct addr and api"},
+		{"https://" + fuzhou, "https://" + xiamen, "correct addr and api"},
 		{`data_dir: "data"`, "data_dir: ../../taken", "belongs to region " + xiamen},
 	}
 	for i, c := range cases {
@@ -191,7 +191,7 @@ func TestRefusals(t *testing.T) {
 		p.hostLine(0):                                          "free the port",
 		p.hostLine(1) + " --dir @none":                         "check --dir",
 		p.hostLine(1) + " --interval 0s":                       "--interval: must be",
-		p.hostLine(1) + " --monitor " + p.socketOf(1, apiPort): "a port of its own",
+		p.hostLine(1) + " --monitor " + p.socketOf(1, apiPort): "its own port",
 		initLine + "--shared @province --nodes a=127.0.0.1":    "DNS name",
 		initLine + "--nodes a --shared @" + fuzhou:             "one region's own folder",
 	} {

@@ -39,7 +39,7 @@ func (h *host) openMonitor(ctx context.Context) error {
 	s := &http.Server{Handler: mux, ReadTimeout: monitorTimeout, WriteTimeout: monitorTimeout}
 	h.work.Go(func() {
 		if served := s.Serve(l); !errors.Is(served, http.ErrServerClosed) {
-			h.logger.ErrorContext(ctx, "the monitor's listener has ended", slog.Any("error", served))
+			h.logger.ErrorContext(ctx, "the monitoring listener stopped", slog.Any("error", served))
 		}
 	})
 	h.work.Go(func() {
@@ -58,7 +58,7 @@ func (h *host) serveRegions(w http.ResponseWriter, q *http.Request) {
 	out := json.NewEncoder(w)
 	out.SetIndent("", "  ")
 	if err := out.Encode(all); err != nil {
-		h.logger.DebugContext(q.Context(), "an answer was not sent", slog.Any("error", err))
+		h.logger.DebugContext(q.Context(), "failed to send a response", slog.Any("error", err))
 	}
 }
 
@@ -67,11 +67,13 @@ func (h *host) gatherMetrics() ([]*dto.MetricFamily, error) {
 	own := prometheus.NewRegistry()
 	own.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	set := telemetry.NewMetricSet(own)
-	unrouted := set.CounterVec("gongji_host_unrouted_total", "Connections to a shared port that reached no node.", "port")
+	unrouted := set.CounterVec("gongji_host_unrouted_total",
+		"Connections to a shared port that could not be routed to a node.", "port")
 	for number, p := range h.ports {
 		unrouted.WithLabelValues(number).Add(float64(p.unrouted.Load()))
 	}
-	states := set.GaugeVec("gongji_host_region", "Always 1; the labels name a region's state here.", "region", "state")
+	states := set.GaugeVec("gongji_host_region", "Always 1. The labels give the state of each region on this host.",
+		"region", "state")
 	all := prometheus.Gatherers{own}
 	for _, r := range h.listRegions() {
 		s := r.readStatus()

@@ -28,7 +28,7 @@ const (
 	alertUnknownName = "\x15\x03\x03\x00\x02\x02\x70"
 )
 
-var errHelloRead = errors.New("host: the hello is read")
+var errHelloRead = errors.New("host: finished reading the TLS ClientHello")
 
 type sharedPort struct {
 	socket   net.Listener
@@ -55,7 +55,7 @@ func (p *sharedPort) acceptConnections(ctx context.Context) {
 			if !pause(ctx, acceptPause) {
 				return
 			}
-			p.logger.WarnContext(ctx, "accepting a connection failed", slog.Any("error", err))
+			p.logger.WarnContext(ctx, "failed to accept a connection", slog.Any("error", err))
 			continue
 		}
 		if waits[i] != nil {
@@ -107,8 +107,8 @@ func (p *sharedPort) openRoute(code string) (net.Listener, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.routes[code] != nil {
-		return nil, fmt.Errorf("host: region %s listens on %s already: give each listener a port of its own"+
-			" / 该统筹区已在此端口监听：各监听地址须使用不同端口", code, p.socket.Addr())
+		return nil, fmt.Errorf("host: region %s already listens on %s: give each listener its own port "+
+			"/ 该统筹区已在此端口监听：各监听地址须使用不同端口", code, p.socket.Addr())
 	}
 	p.routes[code] = &route{port: p, code: code, backlog: make(chan net.Conn, backlogMax)}
 	return p.routes[code], nil

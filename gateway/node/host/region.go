@@ -30,12 +30,12 @@ const (
 	stateFailed   = "failed"
 )
 
-var errDiskFailed = errors.New("a write may still be under way: mend the disk, then restart this process" +
-	" / 可能仍有未完成的写入：请修复磁盘后重启本进程")
+var errDiskFailed = errors.New("a write may still be in progress: repair the disk, then restart this process " +
+	"/ 可能仍有未完成的写入：请修复磁盘后重启本进程")
 
-var errFolderGone = errors.New("the node's folder or data_dir was taken away while it ran: make the file stop," +
-	" wait for stopped, put all back, remove stop / 节点运行时其目录或 data_dir 被移走：请创建 stop 文件，" +
-	"待状态为 stopped 后放回目录，再删除 stop")
+var errFolderGone = errors.New("the node's folder or data_dir was removed while the node was running: create a file " +
+	"named stop, wait for the state stopped, put the folders back, then delete the stop file " +
+	"/ 节点运行时其目录或 data_dir 被移走：请创建 stop 文件，待状态为 stopped 后放回目录，再删除 stop")
 
 // region is the place of one region's node, whether that runs or not. It is the node's node.Host.
 type region struct {
@@ -129,7 +129,7 @@ func (r *region) watchNode(ctx context.Context, n *node.Node, mark string) error
 			if gone = cmp.Or(gone, r.checkFolders(mark)); gone != nil {
 				stop(node.ErrStopAtOnce)
 			} else if r.hasStopFile() {
-				stop(errors.New("the file stop is there"))
+				stop(errors.New("the region's folder contains a stop file"))
 			}
 		case err := <-ended:
 			if n.Log().HasDiskFailed() {
@@ -158,7 +158,7 @@ func (r *region) setState(ctx context.Context, state string, n *node.Node, err e
 	r.node, r.state, r.failure, r.since = n, state, failure, time.Now()
 	r.mu.Unlock()
 	if changed {
-		r.host.logger.LogAttrs(ctx, level, "a hosted region has a new state", slog.String("region", r.code),
+		r.host.logger.LogAttrs(ctx, level, "the state of a hosted region changed", slog.String("region", r.code),
 			slog.String("state", state), slog.String("error", failure))
 	}
 }

@@ -60,7 +60,7 @@ func (h *host) handOverOne(ctx context.Context) {
 			continue
 		}
 		if err == nil {
-			h.logger.InfoContext(ctx, "leadership is handed to a host that leads fewer regions",
+			h.logger.InfoContext(ctx, "transferred leadership to a host that leads fewer regions",
 				slog.String("region", o.region.code), slog.String("peer", o.to))
 		}
 		o.region.handOverAt = time.Now()

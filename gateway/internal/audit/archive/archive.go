@@ -1,14 +1,15 @@
-// Package archive moves what has to be provable for years from the state into files: the evidence of what regions and
-// platforms have signed, and the lines of the audit log.
+// Package archive moves long-term records from the replicated state into files. It archives evidence of the messages
+// that regions and platforms have signed, and the lines of the audit log.
 //
-// Both are archived in the same way. The log says where a file ends, so every node writes the same file from its own
-// state, and the region signs its digest. Each node confirms in the log which files it has on its disk. When a majority
-// has a file and its time in the state is over, the leader deletes the content from the state. So the state stays
-// bounded, and a minority of disks may be lost. After a crash at any point a file is written again, whole.
+// Both are archived in the same way. The Raft log determines where a file ends, so every node writes an identical file
+// from its own state, and the region signs its digest. Each node confirms in the Raft log which files it has on disk.
+// When a quorum has a file and its retention period in the state has passed, the leader deletes the content from the
+// state. This limits the size of the state, and tolerates the loss of a minority of disks. After a crash at any point,
+// the whole file is written again.
 //
-// Evidence: evidence.go says when a file closes, pace.go how fast it is written; evidencefile.go has its form,
-// evidenceindex.go the index beside it, evidencereader.go reads it for bundles and traces, evidenceverify.go checks a
-// folder. Audit lines: audit.go, auditfile.go, auditverify.go.
+// For evidence, evidence.go decides when a file is closed, and pace.go limits the write rate. evidencefile.go defines
+// the file format, and evidenceindex.go defines its index. evidencereader.go reads archives for bundles and traces, and
+// evidenceverify.go verifies a folder. The code for the audit log is in audit.go, auditfile.go and auditverify.go.
 package archive
 
 import (
@@ -48,7 +49,7 @@ const (
 const partSuffix = ".part"
 
 // errDropped: the content of a file is leaving the state, or has left it. That can begin after the files were listed.
-var errDropped = errors.New("archive: the state does not have the file any more")
+var errDropped = errors.New("archive: the file's content is no longer in the state")
 
 // Deps are what an Archivist is made of; all are needed.
 type Deps struct {
@@ -116,15 +117,16 @@ type Archivist struct {
 func newArchivist(d Deps, s series) (*Archivist, error) {
 	if !d.Region.Valid() || d.Log == nil || d.Ledger == nil || d.Sealer == nil || d.Dir == "" || d.Keep <= 0 ||
 		d.Interval <= 0 || d.Node == "" || d.Members == nil || d.Now == nil || d.Logger == nil || d.Audit == nil {
-		return nil, errors.New("archive: something is missing in Deps")
+		return nil, errors.New("archive: a required field of Deps is missing")
 	}
 	return &Archivist{
 		Deps: d, series: s,
 		newest: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "gongji_archive_newest", Help: "Number of the newest archive of evidence that stands on this node's disk.",
+			Name: "gongji_archive_newest", Help: "Number of the newest evidence archive on this node's disk.",
 		}),
 		missing: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "gongji_archives_missing", Help: "Archives that this node's folder misses and the state no longer has.",
+			Name: "gongji_archives_missing", Help: "Archives that are missing from this node's folder and whose content is " +
+				"no longer in the state.",
 		}),
 	}, nil
 }
@@ -138,7 +140,7 @@ func (a *Archivist) Run(ctx context.Context) error {
 			if errors.Is(err, consensus.ErrNoLeader) { // so at every start; there are other alarms if it lasts
 				level = slog.LevelDebug
 			}
-			a.Logger.LogAttrs(ctx, level, "archives could not be brought up to date", slog.String("folder", a.Dir),
+			a.Logger.LogAttrs(ctx, level, "failed to update the archives; retrying", slog.String("folder", a.Dir),
 				slog.String("error", err.Error()))
 		}
 		leader.Pause(ctx, a.Interval)

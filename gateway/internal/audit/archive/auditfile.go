@@ -168,7 +168,7 @@ type FormatError struct{ Row int }
 
 // Error names the line.
 func (e *FormatError) Error() string {
-	return fmt.Sprintf("auditlog: line %d of the file is damaged, cut or not of this form", e.Row)
+	return fmt.Sprintf("auditlog: line %d of the file is corrupted, truncated or in the wrong format", e.Row)
 }
 
 // EncodeCheckpoint writes a checkpoint that is kept alone, outside of any file of lines.

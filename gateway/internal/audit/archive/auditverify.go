@@ -33,14 +33,14 @@ type AuditError struct {
 // Error says it in both languages.
 func (e *AuditError) Error() string {
 	words := map[string]string{
-		WrongFormat:     "the file is damaged here / 文件此处损坏",
-		WrongRegion:     "it belongs to another region / 属于其他统筹区",
-		WrongNumber:     "a line is missing, repeated or moved / 记录缺失、重复或次序被改",
+		WrongFormat:     "the file is corrupted at this position / 文件此处损坏",
+		WrongRegion:     "the file belongs to another region / 属于其他统筹区",
+		WrongNumber:     "a line is missing, duplicated or out of order / 记录缺失、重复或次序被改",
 		WrongDigest:     "a line was changed or removed / 记录被篡改或删除",
-		WrongCheckpoint: "a checkpoint does not agree with the lines / 检查点与记录不符",
-		WrongSignature:  "a checkpoint's signature is not the region's / 检查点签名无效",
-		WrongTail:       "lines at the end were cut off / 末尾记录被截断",
-		WrongUnsigned:   "no checkpoint signs these lines / 没有检查点为这些记录签名",
+		WrongCheckpoint: "a checkpoint does not match the lines / 检查点与记录不符",
+		WrongSignature:  "a checkpoint does not have a valid signature of the region / 检查点签名无效",
+		WrongTail:       "lines at the end were truncated / 末尾记录被截断",
+		WrongUnsigned:   "no signed checkpoint covers these lines / 没有检查点为这些记录签名",
 	}
 	return fmt.Sprintf("auditlog: %s, row %d, line number %d: %s: %s", e.File, e.Row, e.Number, e.What, words[e.What])
 }

@@ -19,7 +19,7 @@ import (
 // copyName is the file of a copy until it is checked.
 const copyName = "copy" + partSuffix
 
-var errName = errors.New("archive: not the name of an archive")
+var errName = errors.New("archive: invalid archive name")
 
 // parseName returns the number in the name of one of this folder's files. Seals and indexes are none: each node makes
 // its own.
@@ -116,7 +116,7 @@ func (a *Archivist) checkCopy(name string, in io.Reader) error {
 	}
 	digest, err := fileDigest(in, a.Sealer.Hash)
 	if err == nil && (sealed == nil || digest != sealed.Digest) {
-		err = fmt.Errorf("archive: %s is not the file that the region has sealed", name)
+		err = fmt.Errorf("archive: %s does not match the digest that the region signed", name)
 	}
 	return err
 }

@@ -166,7 +166,7 @@ func (s *evidenceSeries) fileOf(a *ledger.ArchiveRecord) *file {
 				return err
 			}
 			s.Audit("archive_differs", slog.Uint64("archive", a.No), slog.String("reason", "digest"))
-			return fmt.Errorf("archive: %s is another file here than on the node that sealed it", EvidenceName(a.No))
+			return fmt.Errorf("archive: %s on this node differs from the file on the node that signed it", EvidenceName(a.No))
 		},
 		isGood: func(in io.Reader) (bool, error) {
 			if s.isFresh(a) {

@@ -291,7 +291,7 @@ func (r *archivingRegion) wantDamageFound(last uint64) {
 			r.t.Fatal(err)
 		}
 	}
-	refused("a missing tail", "the tail is missing")
+	refused("a missing tail", "the latest archives are missing")
 	if err := os.Remove(filepath.Join(r.dirs[1], name)); err != nil {
 		r.t.Fatal(err)
 	}

@@ -30,9 +30,9 @@ const lineMax = 2 << 20
 const lineDigits = 2 * federation.HashSize
 
 // ErrArchive: an archive is not good. The text names the file and the line.
-var ErrArchive = errors.New("evidence: archive")
+var ErrArchive = errors.New("evidence: invalid archive")
 
-var errLine = errors.New("is not as it was written")
+var errLine = errors.New("was modified or corrupted")
 
 // Names of the files in a folder of archives.
 const (
@@ -229,7 +229,7 @@ func readLines(
 	err := scanLines(in, func(n uint64, raw []byte) error {
 		lines = n
 		if ended {
-			return fmt.Errorf("%w: line %d stands behind the end", ErrArchive, n)
+			return fmt.Errorf("%w: line %d comes after the end line", ErrArchive, n)
 		}
 		l, err := parseLine(raw)
 		if err == nil {
@@ -239,10 +239,10 @@ func readLines(
 		case err != nil:
 			return fmt.Errorf("%w: line %d %w", ErrArchive, n, err)
 		case (n == 1) != (l.Kind == lineHead):
-			return fmt.Errorf("%w: line %d is not in its place", ErrArchive, n)
+			return fmt.Errorf("%w: line %d is out of order", ErrArchive, n)
 		case l.Kind == lineEnd:
 			if ended = true; l.Entries != entries {
-				return fmt.Errorf("%w: it ends with %d records and has %d", ErrArchive, l.Entries, entries)
+				return fmt.Errorf("%w: the end line counts %d records, but the file has %d", ErrArchive, l.Entries, entries)
 			}
 			return nil
 		case l.Kind != lineHead:
@@ -254,7 +254,7 @@ func readLines(
 		return nil
 	})
 	if err == nil && !ended {
-		err = fmt.Errorf("%w: it ends after line %d without its last line", ErrArchive, lines)
+		err = fmt.Errorf("%w: the file is truncated after line %d", ErrArchive, lines)
 	}
 	return last, entries, err
 }
@@ -286,7 +286,7 @@ func (l *evidenceLine) sentMessage() (*ledger.OutMessage, error) {
 	chain, good := digestFrom(l.Chain)
 	persons, known := digestFrom(l.Persons)
 	if !good || !known {
-		return nil, fmt.Errorf("%w: message %d to %s", ErrArchive, l.Number, l.Peer)
+		return nil, fmt.Errorf("%w: message %d to %s is malformed", ErrArchive, l.Number, l.Peer)
 	}
 	m := &ledger.OutMessage{Chain: chain, Body: l.Body, At: l.timestamp()}
 	if persons != [federation.HashSize]byte{} {
@@ -305,7 +305,7 @@ func (l *evidenceLine) receivedParcel() (*ledger.Evidence, error) {
 		chain, good := digestFrom(m.Chain)
 		persons, known := digestFrom(m.Persons)
 		if !good || !known || len(m.Salt) != federation.SaltSize {
-			return nil, fmt.Errorf("%w: message %d of %s", ErrArchive, m.Number, l.Peer)
+			return nil, fmt.Errorf("%w: message %d from %s is malformed", ErrArchive, m.Number, l.Peer)
 		}
 		e.Parcel.Messages = append(e.Parcel.Messages, ledger.InMessage{
 			Number: m.Number, Chain: chain, Salt: [federation.SaltSize]byte(m.Salt), Body: m.Body, PersonsDigest: persons,
@@ -346,7 +346,7 @@ func sealMessage(region federation.Region, no, entries uint64, digest [federatio
 func DecodeSeal(data []byte) (*Seal, error) {
 	s := new(Seal)
 	if n := len(data) - 1; n < 0 || data[n] != '\n' || !parseRow(data[:n], s) {
-		return nil, fmt.Errorf("%w: a seal is not in its form", ErrArchive)
+		return nil, fmt.Errorf("%w: the seal file is malformed", ErrArchive)
 	}
 	return s, nil
 }

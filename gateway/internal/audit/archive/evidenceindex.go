@@ -29,7 +29,7 @@ const (
 )
 
 // errIndex: an index is not that of its archive. It is made again.
-var errIndex = errors.New("archive: index")
+var errIndex = errors.New("archive: invalid index")
 
 // lineKey is what a line is found by: kind, peer, epoch and number. The index is sorted by it.
 func lineKey(kind string, peer federation.Region, epoch, number uint64) []byte {
@@ -62,7 +62,7 @@ func makeIndex(in io.Reader, h federation.Hash) ([]byte, error) {
 	err := scanLines(in, func(_ uint64, raw []byte) error {
 		var l evidenceLine
 		if len(raw) <= lineDigits || json.Unmarshal(raw[lineDigits+1:], &l) != nil {
-			return fmt.Errorf("%w: a line is damaged", ErrArchive)
+			return fmt.Errorf("%w: a line is corrupted", ErrArchive)
 		}
 		x.addLine(&l, len(raw)+1)
 		return nil
@@ -154,14 +154,14 @@ type index struct {
 func openIndex(in io.ReaderAt, length, size int64) (*index, error) {
 	head := make([]byte, indexHead)
 	if _, err := in.ReadAt(head, 0); err != nil || string(head[:len(indexMagic)]) != indexMagic {
-		return nil, fmt.Errorf("%w: its head", errIndex)
+		return nil, fmt.Errorf("%w: the header is malformed", errIndex)
 	}
 	n := head[len(indexMagic):]
 	of, lines, subjects := binary.BigEndian.Uint64(n), binary.BigEndian.Uint64(n[8:]), binary.BigEndian.Uint64(n[16:])
 	most := uint64(length)                                      //nolint:gosec // a file's size
 	if of != uint64(size) || lines > most || subjects > most || //nolint:gosec // a file's size
 		uint64(indexHead)+lines*uint64(indexLine)+subjects*uint64(indexSubject) != most {
-		return nil, fmt.Errorf("%w: of another file", errIndex)
+		return nil, fmt.Errorf("%w: it belongs to another file", errIndex)
 	}
 	return &index{in: in, lines: int(lines), subjects: int(subjects)}, nil //nolint:gosec // bounded by the length
 }
@@ -210,7 +210,7 @@ func (x *index) findSubject(h federation.Hash, subject string) []mention {
 		}
 		i := int(binary.BigEndian.Uint32(s[16:]))
 		if i >= x.lines {
-			x.err = fmt.Errorf("%w: a line that is not there", errIndex)
+			x.err = fmt.Errorf("%w: it refers to a line that does not exist", errIndex)
 			break
 		}
 		offset := binary.BigEndian.Uint64(x.lineAt(i)[indexLine-8:])

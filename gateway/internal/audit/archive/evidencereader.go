@@ -252,7 +252,8 @@ func (l *evidenceLine) messageEvidence(number uint64) (*ledger.MessageEvidence, 
 		}
 		s.Index = slices.IndexFunc(s.Evidence.Parcel.Messages, func(x ledger.InMessage) bool { return x.Number == number })
 		if s.Index < 0 {
-			return nil, fmt.Errorf("%w: there is no message %d of %s where the index says", ErrArchive, number, l.Peer)
+			return nil, fmt.Errorf("%w: message %d from %s is not at the position that the index gives",
+				ErrArchive, number, l.Peer)
 		}
 		return s, nil
 	}

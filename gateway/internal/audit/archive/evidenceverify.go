@@ -91,12 +91,13 @@ func (v *EvidenceVerifier) Verify(root *os.Root) (*EvidenceReport, error) {
 	}
 	for _, no := range sealed {
 		if !slices.Contains(numbers, no) {
-			return nil, fmt.Errorf("%w: %s is missing: its seal is here", ErrArchive, EvidenceName(no))
+			return nil, fmt.Errorf("%w: %s is missing, but its seal file exists", ErrArchive, EvidenceName(no))
 		}
 	}
 	x.out.First, x.out.Last, x.out.Digest = numbers[0], numbers[len(numbers)-1], hex.EncodeToString(x.last[:])
 	if c := v.Checkpoint; c != nil && c.No > x.out.Last {
-		return nil, fmt.Errorf("%w: the folder ends with %s, the checkpoint is of archive %d: the tail is missing",
+		return nil, fmt.Errorf("%w: the folder ends with %s, but the checkpoint is for archive %d: the latest archives "+
+			"are missing",
 			ErrArchive, EvidenceName(x.out.Last), c.No)
 	}
 	return &x.out, nil
@@ -122,7 +123,7 @@ func listArchives(root *os.Root) ([]uint64, []uint64, []string, error) {
 		case name == SealName(no):
 			sealed = append(sealed, no)
 		case strings.HasSuffix(name, evidenceSuffix), strings.HasSuffix(name, sealSuffix):
-			return nil, nil, nil, fmt.Errorf("%w: %s is no archive", ErrArchive, name)
+			return nil, nil, nil, fmt.Errorf("%w: %s is not a valid archive name", ErrArchive, name)
 		case !strings.HasSuffix(name, indexSuffix) && !strings.HasSuffix(name, partSuffix):
 			extra = append(extra, name)
 		}
@@ -130,7 +131,7 @@ func listArchives(root *os.Root) ([]uint64, []uint64, []string, error) {
 	slices.Sort(numbers)
 	slices.Sort(sealed)
 	if len(numbers) == 0 {
-		return nil, nil, nil, fmt.Errorf("%w: there is none", ErrArchive)
+		return nil, nil, nil, fmt.Errorf("%w: the folder contains no archives", ErrArchive)
 	}
 	return numbers, sealed, extra, nil
 }
@@ -149,7 +150,7 @@ func (x *evidenceCheck) checkFile(root *os.Root, no uint64, first bool) error {
 	x.last = digest
 	x.out.Records += entries
 	if c := x.Checkpoint; c != nil && c.No == no && c.Digest != hex.EncodeToString(digest[:]) {
-		return fmt.Errorf("%w: it is another file than the checkpoint's", ErrArchive)
+		return fmt.Errorf("%w: the file does not match the checkpoint's digest", ErrArchive)
 	}
 	return nil
 }
@@ -158,10 +159,11 @@ func (x *evidenceCheck) checkLine(l *evidenceLine, no uint64, first bool) error 
 	switch l.Kind {
 	case lineHead:
 		if l.Format != evidenceFormat || l.No != no || (!first && l.Region != x.out.Region) {
-			return fmt.Errorf("%w: it says that it is archive %d of %s, %s", ErrArchive, l.No, l.Region, l.Format)
+			return fmt.Errorf("%w: the header unexpectedly identifies it as archive %d of region %s, format %s",
+				ErrArchive, l.No, l.Region, l.Format)
 		}
 		if !first && l.Previous != hex.EncodeToString(x.last[:]) {
-			return fmt.Errorf("%w: it does not follow the file before", ErrArchive)
+			return fmt.Errorf("%w: the file does not continue the hash chain of the previous file", ErrArchive)
 		}
 		x.out.Region = l.Region
 		return nil
@@ -174,7 +176,7 @@ func (x *evidenceCheck) checkLine(l *evidenceLine, no uint64, first bool) error 
 	case lineRequest:
 		return x.checkRequest(l)
 	}
-	return fmt.Errorf("%w: a line of kind %q", ErrArchive, l.Kind)
+	return fmt.Errorf("%w: unknown line kind %q", ErrArchive, l.Kind)
 }
 
 // checkChain checks a message's chain against the message before it on the link, if that is known.
@@ -183,7 +185,7 @@ func (x *evidenceCheck) checkChain(
 ) error {
 	if before, ok := links[link]; ok && before.number+1 == number || number == 1 {
 		if federation.Chain(x.Sealer.Hash, before.chain, number, content) != chain {
-			return fmt.Errorf("%w: message %d of %s has another chain", ErrArchive, number, link)
+			return fmt.Errorf("%w: message %d of %s does not match the hash chain", ErrArchive, number, link)
 		}
 	}
 	links[link] = linkPoint{number, chain}
@@ -194,7 +196,7 @@ func linkName(l *evidenceLine) string { return fmt.Sprintf("%s, epoch %d", l.Pee
 
 func (x *evidenceCheck) checkReceived(l *evidenceLine) error {
 	if len(l.Leaves)%federation.HashSize != 0 || len(l.Messages) == 0 {
-		return fmt.Errorf("%w: a parcel without its leaves", ErrArchive)
+		return fmt.Errorf("%w: a parcel has no Merkle leaves", ErrArchive)
 	}
 	h, err := x.checkHeader(l)
 	if err != nil {
@@ -206,7 +208,7 @@ func (x *evidenceCheck) checkReceived(l *evidenceLine) error {
 	}
 	leaves := evidence.Leaves(&e.Parcel)
 	if federation.Root(x.Sealer.Hash, leaves) != h.Root || int(h.Count) != len(leaves) || h.Epoch != l.Epoch {
-		return fmt.Errorf("%w: the leaves are not those of the signed header", ErrArchive)
+		return fmt.Errorf("%w: the Merkle leaves do not match the signed header", ErrArchive)
 	}
 	for i := range e.Parcel.Messages {
 		m := &e.Parcel.Messages[i]
@@ -228,7 +230,7 @@ func (x *evidenceCheck) checkHeader(l *evidenceLine) (federation.Header, error) 
 		return h, fmt.Errorf("%w: %w", ErrArchive, err)
 	}
 	if h.From != l.Peer || string(h.To) != x.out.Region {
-		return h, fmt.Errorf("%w: a header from %s to %s under %s", ErrArchive, h.From, h.To, l.Peer)
+		return h, fmt.Errorf("%w: a header from %s to %s is stored under peer %s", ErrArchive, h.From, h.To, l.Peer)
 	}
 	if x.Directories == nil {
 		return h, nil
@@ -258,7 +260,7 @@ func (x *evidenceCheck) checkSent(l *evidenceLine) error {
 func (x *evidenceCheck) checkRequest(l *evidenceLine) error {
 	before, known := x.links[linkName(l)]
 	if l.Asked == nil || string(l.Peer) != x.out.Region || l.Epoch != 1 || known && l.Number != before.number+1 {
-		return fmt.Errorf("%w: request %d of a platform is not in its place", ErrArchive, l.Number)
+		return fmt.Errorf("%w: platform request %d is out of order", ErrArchive, l.Number)
 	}
 	x.links[linkName(l)] = linkPoint{number: l.Number}
 	if err := l.Asked.CheckSignature(x.Sealer); err != nil {
@@ -279,7 +281,7 @@ func (x *evidenceCheck) checkReceipt(l *evidenceLine) error {
 	}
 	chain, ok := x.chains[fmt.Sprint(linkName(l), l.Number)]
 	if ok && !l.Forked && (h.Ack.Epoch != l.Epoch || h.Ack.Number != l.Number || h.Ack.Chain != chain) {
-		return fmt.Errorf("%w: the receipt is for something else", ErrArchive)
+		return fmt.Errorf("%w: the receipt is for different messages", ErrArchive)
 	}
 	return nil
 }
@@ -294,7 +296,7 @@ func (x *evidenceCheck) checkSeal(root *os.Root, no uint64) error {
 		return err
 	}
 	if s.No != no || s.Region != x.out.Region || s.Digest != hex.EncodeToString(x.last[:]) {
-		return fmt.Errorf("%w: the seal is of another file", ErrArchive)
+		return fmt.Errorf("%w: the seal belongs to another file", ErrArchive)
 	}
 	x.out.Seals++
 	if x.Directories == nil {
@@ -322,15 +324,15 @@ func CheckSeal(s federation.Sealer, dirs *evidence.Directories, seal *Seal) erro
 	region := federation.Region(seal.Region)
 	key, ok := dir.Key(region, seal.KeyID)
 	if !ok || key.Use != federation.UseSign || key.Revoked || !key.ValidAt(seal.Time) {
-		return fmt.Errorf("%w: the seal is signed with key %q, which was not in force", ErrArchive, seal.KeyID)
+		return fmt.Errorf("%w: the seal is signed with key %q, which was not valid at that time", ErrArchive, seal.KeyID)
 	}
 	raw, err := hex.DecodeString(seal.Digest)
 	if err != nil || len(raw) != federation.HashSize {
-		return fmt.Errorf("%w: the digest of the seal", ErrArchive)
+		return fmt.Errorf("%w: the seal's digest is malformed", ErrArchive)
 	}
 	message := sealMessage(region, seal.No, seal.Entries, [federation.HashSize]byte(raw), seal.Time)
 	if s.Verify(key.Public, message, seal.Signature) != nil {
-		return fmt.Errorf("%w: the signature of the seal is not good", ErrArchive)
+		return fmt.Errorf("%w: the seal's signature is invalid", ErrArchive)
 	}
 	return nil
 }

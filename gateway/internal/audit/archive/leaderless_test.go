@@ -42,7 +42,7 @@ func TestStartWithoutLeader(t *testing.T) {
 			synctest.Wait()
 			cancel()
 			synctest.Wait()
-			if told := strings.Contains(out.String(), "could not be brought up to date"); told != c.told {
+			if told := strings.Contains(out.String(), "failed to update the archives"); told != c.told {
 				r.t.Errorf("%v: %q", c.why, out.String())
 			}
 		}

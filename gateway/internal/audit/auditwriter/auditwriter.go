@@ -1,11 +1,11 @@
-// Package auditwriter brings a node's audit events into the region's audit log, and lets the leader sign checkpoints
-// over it.
+// Package auditwriter writes a node's audit events to the region's audit log. On the leader, it also signs checkpoints
+// of that log.
 //
-// Events are gathered for a second. Equal ones become one line with a count, and the number of different ones is
-// bounded, so that a flood of refusals costs a bounded number of lines and nothing is lost without being counted. A
-// batch is one command, proposed by the node that saw the events, and proposed again with the same id until the log
-// has it: so each line is in the chain once, whoever leads. The node's ordinary log has each line at once; a crash
-// loses at most the second that was being gathered.
+// Events are collected in batches of one second. Identical events become one line with a count, and the number of
+// distinct events is limited. A flood of rejected requests therefore produces a limited number of lines, and every
+// event is still counted. The node that saw the events proposes the batch as one command, and retries with the same ID
+// until it is committed. Each line therefore enters the hash chain exactly once, even if the leader changes. The node
+// also writes each line to its ordinary log immediately. A crash loses at most the batch that was being collected.
 package auditwriter
 
 import (
@@ -40,7 +40,7 @@ const (
 const leadershipEvent = "leadership_began"
 
 // errRefused: the command is in the log and had no effect.
-var errRefused = errors.New("auditwriter: refused")
+var errRefused = errors.New("auditwriter: the command was rejected")
 
 // Deps are what a Writer is made of; all are needed but Registerer.
 type Deps struct {
@@ -67,7 +67,7 @@ type Writer struct {
 // New makes a Writer. It starts nothing.
 func New(d Deps) (*Writer, error) {
 	if d.Log == nil || d.Ledger == nil || d.Now == nil || d.Random == nil || d.Sign == nil || d.Logger == nil {
-		return nil, errors.New("auditwriter: not complete")
+		return nil, errors.New("auditwriter: a required field of Deps is missing")
 	}
 	if d.Registerer == nil {
 		d.Registerer = prometheus.NewRegistry()
@@ -75,8 +75,9 @@ func New(d Deps) (*Writer, error) {
 	set := telemetry.NewMetricSet(d.Registerer)
 	a := &Writer{
 		deps: d, events: &eventBatch{node: d.Node, index: map[string]int{}, wake: make(chan struct{}, 1)},
-		lines: set.CounterVec("gongji_audit_events_total", "Events for the audit log, by event.", "event"),
-		waits: set.Gauge("gongji_audit_waits", "1 while a batch of the audit log cannot be brought into the region's log."),
+		lines: set.CounterVec("gongji_audit_events_total", "Audit events, by event name.", "event"),
+		waits: set.Gauge("gongji_audit_waits",
+			"1 while a batch of audit events cannot be written to the region's Raft log."),
 	}
 	telemetry.Declare(a.lines, knownEvents)
 	return a, set.Err()
@@ -140,7 +141,8 @@ func (a *Writer) proposeOnce(ctx context.Context, c *access.WriteAudit) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	if err := a.propose(ctx, c); err != nil {
-		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "the last lines of the audit log stand in this log only",
+		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn,
+			"failed to replicate the last audit events; they are recorded only in this node's log output",
 			slog.Int("lines", len(c.Lines)), slog.String("error", err.Error()))
 	}
 }
@@ -163,7 +165,8 @@ func (a *Writer) RunCheckpoints(ctx context.Context) error {
 		leader.Pause(ctx, 2*gatherFor) // the line stands in the log by then
 		for began := true; ctx.Err() == nil; began = false {
 			if err := a.signCheckpoint(ctx, began); err != nil && ctx.Err() == nil {
-				a.deps.Logger.LogAttrs(ctx, leader.JudgeError(err), "the audit log was not signed", slog.Any("error", err))
+				a.deps.Logger.LogAttrs(ctx, leader.JudgeError(err), "failed to sign a checkpoint of the audit log",
+					slog.Any("error", err))
 			}
 			leader.Pause(ctx, checkpointEvery/12)
 		}

@@ -75,16 +75,18 @@ func (r *Request) CheckSignature(s federation.Sealer) error {
 	body, wrong := hex.DecodeString(r.Body)
 	switch {
 	case err != nil || wrong != nil || len(body) != federation.HashSize || r.Body != strings.ToLower(r.Body):
-		return fmt.Errorf("%w: a request of platform %s is not in its form", ErrBundle, r.Platform)
+		return fmt.Errorf("%w: a request from platform %s is malformed", ErrBundle, r.Platform)
 	case r.At.Sub(said).Abs() > requestWindow:
-		return fmt.Errorf("%w: the request of platform %s was signed at %s and done at %s", ErrBundle, r.Platform, r.Time,
+		return fmt.Errorf("%w: the request from platform %s was signed at %s but processed at %s",
+			ErrBundle, r.Platform, r.Time,
 			r.At.Format(time.RFC3339))
 	case r.Registered.After(r.At):
 		return fmt.Errorf("%w: key %s of platform %s was registered after its request", ErrBundle, r.KeyID, r.Platform)
 	case r.pathSubject() != "" && r.pathSubject() != r.Subject:
-		return fmt.Errorf("%w: the request of platform %s is about %s", ErrBundle, r.Platform, r.pathSubject())
+		return fmt.Errorf("%w: the request from platform %s refers to another subject, %s",
+			ErrBundle, r.Platform, r.pathSubject())
 	case s.Verify(r.Public, r.signedBytes(), r.Signature) != nil:
-		return fmt.Errorf("%w: the request of platform %s was not signed with its key %s", ErrBundle, r.Platform, r.KeyID)
+		return fmt.Errorf("%w: the request from platform %s was not signed with its key %s", ErrBundle, r.Platform, r.KeyID)
 	}
 	return nil
 }
@@ -103,14 +105,15 @@ func (r *Request) pathSubject() string {
 // checkRequest checks one request of the bundle and says it in words.
 func (x *bundleCheck) checkRequest(r *Request) error {
 	if r.Subject != x.b.Subject {
-		return fmt.Errorf("%w: a request about something else than %s", ErrBundle, x.b.Subject)
+		return fmt.Errorf("%w: a request does not refer to %s", ErrBundle, x.b.Subject)
 	}
 	if err := r.CheckSignature(x.Sealer); err != nil {
 		return err
 	}
 	pinned, known := x.Platforms[r.KeyID]
 	if known && string(pinned) != string(r.Public) {
-		return fmt.Errorf("%w: key %s of platform %s is another one than was given as the platform's", ErrBundle, r.KeyID,
+		return fmt.Errorf("%w: key %s of platform %s differs from the key that was specified for the platform",
+			ErrBundle, r.KeyID,
 			r.Platform)
 	}
 	x.out.Requests++

@@ -1,11 +1,12 @@
-// Package evidence proves what regions and platforms have signed: by tickets for holds (tickets.go), and by bundles of
-// all that was said about one payment, grant or mandate (bundle.go, collect.go, verify.go). Package archive has what
-// has left the state.
+// Package evidence creates and verifies proofs of the messages that regions and platforms have signed. A ticket
+// authorizes a hold (tickets.go). A bundle contains all signed messages about one payment, grant or mandate (bundle.go,
+// collect.go, verify.go). Package archive stores the evidence that has been removed from the state.
 //
-// A ticket is the answer of a beneficiary's home to a look-up: it saw the credential, and it offers these grants for
-// this payment. Every hold request carries the ticket as a federation.Proof, and the payer's home checks it here, so a
-// visit region cannot invent a visit for somebody else's relative. A refused one is answered like an unknown
-// grant, so that nobody learns of grants by asking.
+// A ticket is the response of the beneficiary's home region to a lookup. It states that the region has seen the
+// credential, and lists the grants that it offers for this payment. Every hold request carries the ticket as a
+// federation.Proof, and the payer's region verifies it with this package. A visit region therefore cannot invent a
+// visit for another person's relative. A rejected ticket gets the same response as an unknown grant, so that
+// requests cannot be used to discover grants.
 package evidence
 
 import (

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrDirectories: no directory that was given can answer for a signature.
-var ErrDirectories = errors.New("evidence: directories")
+var ErrDirectories = errors.New("evidence: cannot verify with these directories")
 
 // Directories are versions of the federation's directory. Keys rotate, so each signature is judged by the version that
 // was in force when it was made.
@@ -31,14 +31,14 @@ type Directories struct {
 // NewDirectories takes versions, in any order, whose own signatures were checked.
 func NewDirectories(list ...*federation.Directory) (*Directories, error) {
 	if len(list) == 0 {
-		return nil, fmt.Errorf("%w: none was given", ErrDirectories)
+		return nil, fmt.Errorf("%w: no directory was specified", ErrDirectories)
 	}
 	sorted := slices.Clone(list)
 	slices.SortFunc(sorted, func(a, b *federation.Directory) int { return cmp.Compare(a.Version(), b.Version()) })
 	for i := 1; i < len(sorted); i++ {
 		before, d := sorted[i-1], sorted[i]
 		if d.Version() == before.Version() && d.Digest() != before.Digest() {
-			return nil, fmt.Errorf("%w: two different versions %d", ErrDirectories, d.Version())
+			return nil, fmt.Errorf("%w: two different directories have version %d", ErrDirectories, d.Version())
 		}
 		digest := before.Digest()
 		if d.Version() == before.Version()+1 && d.Data().Previous != hex.EncodeToString(digest[:]) {
@@ -55,7 +55,7 @@ func (d *Directories) At(t time.Time) (*federation.Directory, error) {
 			return dir, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: the oldest that was given was issued on %s, after the signature of %s", ErrDirectories,
+	return nil, fmt.Errorf("%w: the oldest one was issued on %s, after the signature time %s", ErrDirectories,
 		d.list[0].Issued().Format(time.RFC3339), t.Format(time.RFC3339))
 }
 
@@ -159,19 +159,20 @@ func (x *bundleCheck) checkBundle() error {
 	key, ok := dir.Key(region, x.b.KeyID)
 	switch {
 	case !ok || key.Use != federation.UseSign:
-		return fmt.Errorf("%w: it is signed with key %q, which the directory does not know of %s", ErrBundle, x.b.KeyID,
+		return fmt.Errorf("%w: it is signed with key %q, which the directory does not list as a signing key of %s",
+			ErrBundle, x.b.KeyID,
 			region)
 	case key.Revoked:
-		return fmt.Errorf("%w: it is signed with key %q, which was revoked by then", ErrBundle, x.b.KeyID)
+		return fmt.Errorf("%w: it is signed with key %q, which had already been revoked", ErrBundle, x.b.KeyID)
 	case !key.ValidAt(x.b.Prepared):
-		return fmt.Errorf("%w: it is signed with key %q, which was not valid then", ErrBundle, x.b.KeyID)
+		return fmt.Errorf("%w: it is signed with key %q, which was not valid at that time", ErrBundle, x.b.KeyID)
 	}
 	message, err := x.b.signedBytes()
 	if err != nil {
 		return err
 	}
 	if x.Sealer.Verify(key.Public, message, x.b.Signature) != nil {
-		return fmt.Errorf("%w: something in it was changed after %s had signed it", ErrBundle, region)
+		return fmt.Errorf("%w: it was modified after %s signed it", ErrBundle, region)
 	}
 	x.noteRevokedKey(region, x.b.KeyID, x.b.Prepared)
 	return nil
@@ -213,11 +214,11 @@ func (x *bundleCheck) checkProof(data []byte) error {
 	ticket := body.GetTicket()
 	switch {
 	case Subject(body) != x.b.Subject:
-		return fmt.Errorf("%w: it is about something else than %s", ErrBundle, x.b.Subject)
+		return fmt.Errorf("%w: the message does not refer to %s", ErrBundle, x.b.Subject)
 	case string(h.To) != x.b.Region && ticket == nil:
-		return fmt.Errorf("%w: it was not told to %s", ErrBundle, x.b.Region)
+		return fmt.Errorf("%w: the message was not addressed to %s", ErrBundle, x.b.Region)
 	case ticket != nil && p.Class != federation.Answer, ticket == nil && p.Class != federation.Numbered:
-		return fmt.Errorf("%w: a message of the wrong class", ErrBundle)
+		return fmt.Errorf("%w: the message has the wrong class", ErrBundle)
 	}
 	x.out.Proofs++
 	x.noteRevokedKey(h.From, h.SignKey, h.Time)
@@ -276,7 +277,7 @@ func (x *bundleCheck) checkReceipt(r *Receipt) error {
 		chain = federation.Chain(x.Sealer.Hash, chain, r.First+uint64(i), content) //nolint:gosec // an index
 	}
 	if chain != h.Ack.Chain {
-		return fmt.Errorf("%w: %s signed for other content", ErrBundle, h.From)
+		return fmt.Errorf("%w: %s signed a receipt for different content", ErrBundle, h.From)
 	}
 	x.out.Receipts++
 	x.noteRevokedKey(h.From, h.SignKey, h.Time)
@@ -294,13 +295,13 @@ func (x *bundleCheck) checkContent(c *Content) ([federation.HashSize]byte, *wire
 	var persons [federation.HashSize]byte
 	if len(c.Digest) > 0 {
 		if len(c.Digest) != federation.HashSize || len(c.Body) > 0 || len(c.Persons) > 0 {
-			return persons, nil, fmt.Errorf("%w: a content in two forms", ErrBundle)
+			return persons, nil, fmt.Errorf("%w: a message's digest is malformed or is combined with a body", ErrBundle)
 		}
 		return [federation.HashSize]byte(c.Digest), nil, nil
 	}
 	if len(c.Persons) > 0 {
 		if len(c.Persons) != federation.HashSize || bytes.Equal(c.Persons, persons[:]) {
-			return persons, nil, fmt.Errorf("%w: the digest of persons", ErrBundle)
+			return persons, nil, fmt.Errorf("%w: the digest of the identities is malformed", ErrBundle)
 		}
 		persons = [federation.HashSize]byte(c.Persons)
 	}
@@ -309,7 +310,7 @@ func (x *bundleCheck) checkContent(c *Content) ([federation.HashSize]byte, *wire
 		return persons, nil, fmt.Errorf("%w: %w", ErrBundle, err)
 	}
 	if Subject(body) != x.b.Subject {
-		return persons, nil, fmt.Errorf("%w: a message about something else than %s", ErrBundle, x.b.Subject)
+		return persons, nil, fmt.Errorf("%w: a message does not refer to %s", ErrBundle, x.b.Subject)
 	}
 	return federation.ContentDigest(x.Sealer.Hash, c.Body, persons), body, nil
 }

@@ -27,7 +27,7 @@ func proofLine(at time.Time, from, to string, body *wirepb.Body) Line {
 	return Line{
 		Time: at, Region: from,
 		ZH: fmt.Sprintf("%s 告知 %s：%s（%s 签名）", from, to, s.ZH, from),
-		EN: fmt.Sprintf("%s told %s: %s (signed by %s)", from, to, s.EN, from),
+		EN: fmt.Sprintf("message from %s to %s: %s (signed by %s)", from, to, s.EN, from),
 	}
 }
 
@@ -37,7 +37,7 @@ func receiptLine(at time.Time, from, to string, body *wirepb.Body) Line {
 	return Line{
 		Time: at, Region: to,
 		ZH: fmt.Sprintf("%s 确认收到 %s 的报文：%s（%s 签名的回执）", to, from, s.ZH, to),
-		EN: fmt.Sprintf("%s acknowledged what %s had told it: %s (receipt signed by %s)", to, from, s.EN, to),
+		EN: fmt.Sprintf("%s acknowledged the message from %s: %s (receipt signed by %s)", to, from, s.EN, to),
 	}
 }
 
@@ -48,8 +48,9 @@ func revokedKeyLine(r federation.Region, key string, signed time.Time, version u
 		ZH: fmt.Sprintf("%s 的密钥 %s 在目录第 %d 版（%s）中被吊销，晚于该签名所称时间。签名本身有效，但持有该密钥的人可以倒签时间："+
 			"须另有在吊销之前存在的佐证（对方回执、已封存的档案）方可采信。", r, key, version, at.Format(time.RFC3339)),
 		EN: fmt.Sprintf("key %s of %s was revoked by version %d of the directory (%s), after the time that the signature "+
-			"claims. The signature is good, but whoever has the key could have dated it back: rely on it only with "+
-			"something that shows that it existed before (the other side's receipt, a sealed archive).",
+			"claims. The signature is valid, but anyone who has the key could have backdated it. Rely on it only if "+
+			"other evidence shows that it existed before the revocation, such as the other region's receipt or a signed "+
+			"archive.",
 			key, r, version, at.Format(time.RFC3339)),
 	}
 }
@@ -60,7 +61,7 @@ func missingArchivesLine(b *Bundle) Line {
 	return Line{
 		Time: b.Prepared, Region: b.Region,
 		ZH: fmt.Sprintf("%s 制作本证据包时缺少档案 %s：所列内容成立，但可能不全", b.Region, names),
-		EN: fmt.Sprintf("%s made this bundle without the archives %s: what it says holds, and more may have been said",
+		EN: fmt.Sprintf("%s created this bundle without the archives %s: its contents are valid, but may be incomplete",
 			b.Region, names),
 	}
 }
@@ -70,9 +71,9 @@ func requestLine(region string, r *Request, pinned, shown bool) Line {
 	path, _, _ := strings.Cut(r.Target, "?")
 	act := bilingual.Text{ZH: r.Method + " " + path, EN: r.Method + " " + path}
 	for suffix, s := range map[string]bilingual.Text{
-		"/v1/payments": {ZH: "发起支付", EN: "to begin this payment"}, "/confirm": {ZH: "确认扣款", EN: "to confirm it"},
+		"/v1/payments": {ZH: "发起支付", EN: "to start this payment"}, "/confirm": {ZH: "确认扣款", EN: "to confirm it"},
 		"/cancel": {ZH: "取消支付", EN: "to cancel it"}, "/complete": {ZH: "补办支付", EN: "to complete it"},
-		"/refunds": {ZH: "退款", EN: "to refund"}, "/v1/grants": {ZH: "建立共济关系", EN: "to make this grant"},
+		"/refunds": {ZH: "退款", EN: "to refund"}, "/v1/grants": {ZH: "建立共济关系", EN: "to create this grant"},
 		"/accept": {ZH: "同意共济关系", EN: "to accept it"}, "/mandates": {ZH: "变更代缴授权", EN: "about a premium mandate"},
 	} {
 		if strings.HasSuffix(path, suffix) {
@@ -81,16 +82,16 @@ func requestLine(region string, r *Request, pinned, shown bool) Line {
 	}
 	key := bilingual.Text{
 		ZH: fmt.Sprintf("密钥 %s 由 %s 于 %s 登记", r.KeyID, region, r.Registered.Format(time.RFC3339)),
-		EN: fmt.Sprintf("key %s as %s registered it on %s", r.KeyID, region, r.Registered.Format(time.RFC3339)),
+		EN: fmt.Sprintf("key %s, which %s registered on %s", r.KeyID, region, r.Registered.Format(time.RFC3339)),
 	}
 	if pinned {
 		key = bilingual.Text{
-			ZH: "密钥 " + r.KeyID + " 与另行给出者一致", EN: "key " + r.KeyID + ", which is the one given as the platform's",
+			ZH: "密钥 " + r.KeyID + " 与另行给出者一致", EN: "key " + r.KeyID + ", which matches the key specified for the platform",
 		}
 	}
-	body := bilingual.Text{ZH: "请求体摘要 " + r.Body, EN: "digest of the body " + r.Body}
+	body := bilingual.Text{ZH: "请求体摘要 " + r.Body, EN: "body digest " + r.Body}
 	if shown {
-		body = bilingual.Text{ZH: "请求体即所出示者", EN: "with the body that was shown"}
+		body = bilingual.Text{ZH: "请求体即所出示者", EN: "with the body that was provided"}
 	}
 	return Line{
 		Time: r.At, Region: region,
@@ -117,7 +118,7 @@ func describeMessage(body *wirepb.Body) bilingual.Text {
 		return bilingual.Text{
 			ZH: fmt.Sprintf("请求为共济支付 %s 冻结 %s 元（冻结号 %s，共济关系 %s，用途 %s，机构 %s，%s 前决定）", m.GetPaymentId(),
 				yuan(m.GetAmount()), m.GetHoldId(), m.GetGrantId(), m.GetPurpose(), m.GetInstitution(), timeText(m.GetDecideBy())),
-			EN: fmt.Sprintf("asks to hold %s for payment %s (hold %s, grant %s, purpose %s, institution %s, to be "+
+			EN: fmt.Sprintf("requests a hold of %s for payment %s (hold %s, grant %s, purpose %s, institution %s, to be "+
 				"decided by %s)",
 				yuan(m.GetAmount()), m.GetPaymentId(), m.GetHoldId(), m.GetGrantId(), m.GetPurpose(), m.GetInstitution(),
 				timeText(m.GetDecideBy())),
@@ -128,30 +129,31 @@ func describeMessage(body *wirepb.Body) bilingual.Text {
 		m := k.Capture
 		return bilingual.Text{
 			ZH: fmt.Sprintf("决定从冻结 %s 扣款 %s 元（指令 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetActId()),
-			EN: fmt.Sprintf("decides to capture %s of hold %s (act %s)", yuan(m.GetAmount()), m.GetHoldId(), m.GetActId()),
+			EN: fmt.Sprintf("decides to capture %s of hold %s (operation %s)",
+				yuan(m.GetAmount()), m.GetHoldId(), m.GetActId()),
 		}
 	case *wirepb.Body_Release:
 		m := k.Release
 		return bilingual.Text{
 			ZH: fmt.Sprintf("决定解冻 %s（指令 %s）", m.GetHoldId(), m.GetActId()),
-			EN: fmt.Sprintf("decides to release hold %s (act %s)", m.GetHoldId(), m.GetActId()),
+			EN: fmt.Sprintf("decides to release hold %s (operation %s)", m.GetHoldId(), m.GetActId()),
 		}
 	case *wirepb.Body_Outcome:
 		m := k.Outcome
 		return bilingual.Text{
 			ZH: fmt.Sprintf("冻结 %s 的结果为 %s，实扣 %s 元", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
-			EN: fmt.Sprintf("hold %s has ended %s, %s taken", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
+			EN: fmt.Sprintf("hold %s ended as %s, with %s captured", m.GetHoldId(), m.GetState(), yuan(m.GetCaptured())),
 		}
 	case *wirepb.Body_Enquiry:
 		return bilingual.Text{
-			ZH: "询问冻结 " + k.Enquiry.GetHoldId() + " 的决定", EN: "asks what was decided about hold " + k.Enquiry.GetHoldId(),
+			ZH: "询问冻结 " + k.Enquiry.GetHoldId() + " 的决定", EN: "requests the decision on hold " + k.Enquiry.GetHoldId(),
 		}
 	case *wirepb.Body_EnquiryAnswer:
 		m := k.EnquiryAnswer
 		if m.GetUnknown() {
-			return bilingual.Text{ZH: "不知道冻结 " + m.GetHoldId(), EN: "knows nothing of hold " + m.GetHoldId()}
+			return bilingual.Text{ZH: "不知道冻结 " + m.GetHoldId(), EN: "has no record of hold " + m.GetHoldId()}
 		}
-		return bilingual.Text{ZH: "冻结 " + m.GetHoldId() + " 尚未决定", EN: "has not decided about hold " + m.GetHoldId() + " yet"}
+		return bilingual.Text{ZH: "冻结 " + m.GetHoldId() + " 尚未决定", EN: "has not decided on hold " + m.GetHoldId() + " yet"}
 	case *wirepb.Body_Ticket:
 		return describeTicket(k.Ticket)
 	}
@@ -179,8 +181,9 @@ func describeHoldAnswer(m *wirepb.HoldAnswer) bilingual.Text {
 func describeTicket(m *wirepb.Ticket) bilingual.Text {
 	zh := fmt.Sprintf("参保地核验了使用人身份与凭证，许可 %s 就共济支付 %s 最多申请 %s 元，%s 前有效，可用共济关系：",
 		m.GetVisitRegion(), m.GetPaymentId(), yuan(m.GetAmount()), timeText(m.GetExpires()))
-	en := fmt.Sprintf("the beneficiary's home has seen person and credential and lets %s ask for up to %s for payment %s "+
-		"until %s, under the grants", m.GetVisitRegion(), yuan(m.GetAmount()), m.GetPaymentId(), timeText(m.GetExpires()))
+	en := fmt.Sprintf("the beneficiary's home region has verified the person and credential, and allows %s to request "+
+		"up to %s for payment %s until %s, under the grants",
+		m.GetVisitRegion(), yuan(m.GetAmount()), m.GetPaymentId(), timeText(m.GetExpires()))
 	var offers strings.Builder
 	for _, o := range m.GetOffers() {
 		offers.WriteString(" " + o.GetGrantId() + "@" + o.GetRegion())
@@ -194,7 +197,8 @@ func describeOther(body *wirepb.Body) bilingual.Text {
 		m := k.Refund
 		return bilingual.Text{
 			ZH: fmt.Sprintf("请求将冻结 %s 已扣款中的 %s 元退回（退款 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetRefundId()),
-			EN: fmt.Sprintf("asks to give back %s of what hold %s took (refund %s)", yuan(m.GetAmount()), m.GetHoldId(),
+			EN: fmt.Sprintf("requests a refund of %s from the amount captured for hold %s (refund %s)",
+				yuan(m.GetAmount()), m.GetHoldId(),
 				m.GetRefundId()),
 		}
 	case *wirepb.Body_RefundAnswer:
@@ -212,14 +216,14 @@ func describeOther(body *wirepb.Body) bilingual.Text {
 		m := k.GrantNotice
 		return bilingual.Text{
 			ZH: fmt.Sprintf("共济关系 %s（%s，经 %s 渠道）现为 %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(), m.GetStatus()),
-			EN: fmt.Sprintf("grant %s (%s, made through %s) is %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(),
+			EN: fmt.Sprintf("grant %s (%s, created through %s) is %s", m.GetGrantId(), m.GetRelation(), m.GetChannel(),
 				m.GetStatus()),
 		}
 	case *wirepb.Body_MandateResult:
 		m := k.MandateResult
 		return bilingual.Text{
 			ZH: fmt.Sprintf("代缴授权 %s 的 %d 年度结果为 %s，%s 元", m.GetMandateId(), m.GetYear(), m.GetStatus(), yuan(m.GetAmount())),
-			EN: fmt.Sprintf("the premium of %d under mandate %s is %s, %s", m.GetYear(), m.GetMandateId(), m.GetStatus(),
+			EN: fmt.Sprintf("the premium for %d under mandate %s is %s, %s", m.GetYear(), m.GetMandateId(), m.GetStatus(),
 				yuan(m.GetAmount())),
 		}
 	}

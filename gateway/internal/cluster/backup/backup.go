@@ -1,17 +1,19 @@
-// Package backup keeps the backups of one region in a target: a folder, or a prefix in an S3-compatible store.
+// Package backup creates, verifies and restores the backups of one region. Backups are stored in a target, which is a
+// folder or a prefix in an S3-compatible store:
 //
 //	NAME/state/…               a snapshot that gateway backup copied
-//	NAME/backup.json           every file of that backup with its checksum; written last, removed first
-//	snapshots/NAME.json        the same for a snapshot that the leader shipped
-//	tables/SUM                 the files of shipped snapshots, by content
-//	log/GENERATION/…           signed segments of the log
+//	NAME/backup.json           the manifest of that backup, with checksums (written last, deleted first)
+//	snapshots/NAME.json        the manifest of a snapshot that the leader uploaded
+//	tables/SUM                 the files of uploaded snapshots, named by checksum
+//	log/GENERATION/…           signed segments of the Raft log
 //	directories/VERSION.json   the federation's newest directories, which list the signing keys
-//	generations/NUMBER-ID      the history that the target holds, and its generations; never removed
-//	generations/NUMBER.…       what leaders found when they compared their log; see continuity.go
-//	archives/KIND/FILE.SUM     archives of evidence and of the audit log; shared by all backups, never removed
+//	generations/NUMBER-ID      the history that the target belongs to, and its generations (never deleted)
+//	generations/NUMBER.…       the results of comparing a leader's log with the target (see continuity.go)
+//	archives/KIND/FILE.SUM     evidence and audit log archives (shared by all backups, never deleted)
 //
-// So a backup is there whole or not at all, and several nodes may write to one target without a lock. take.go makes a
-// backup, restore.go verifies and restores one, thin.go removes old ones. ship.go and snapshots.go run in the node.
+// With this layout a backup is either complete or absent, and several nodes can write to one target without a lock.
+// take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go and
+// snapshots.go run inside the node.
 package backup
 
 import (
@@ -46,15 +48,15 @@ import (
 var (
 	ErrNone = errors.New("no such backup: see gateway backup list / 没有该备份：请查看 gateway backup list")
 
-	ErrDamaged = errors.New("a file of the backup is missing or changed: move it away and back up again, or use " +
-		"another backup (--name) / 备份文件缺失或损坏：请移走该文件后重新备份，或改用其他备份（--name）")
+	ErrDamaged = errors.New("a backup file is missing or corrupted: move it away and back up again, or use another " +
+		"backup (--name) / 备份文件缺失或损坏：请移走该文件后重新备份，或改用其他备份（--name）")
 
-	ErrIncomplete = errors.New("the backup lacks archives that its state needs: copy good ones from another node and " +
-		"back up again; gateway restore --incomplete goes on without them / 备份缺少状态所需的归档：" +
-		"请从其他节点复制完好的归档后重新备份；gateway restore --incomplete 可在缺少归档时恢复")
+	ErrIncomplete = errors.New("the backup is missing archives that its state requires: copy intact ones from another " +
+		"node and back up again, or run gateway restore --incomplete to restore without them " +
+		"/ 备份缺少状态所需的归档：请从其他节点复制完好的归档后重新备份；gateway restore --incomplete 可在缺少归档时恢复")
 
-	ErrOtherRegion = errors.New("these backups are another region's: give each region a target of its own" +
-		" / 此处是其他统筹区的备份：请为每个统筹区使用单独的位置")
+	ErrOtherRegion = errors.New("these backups belong to another region: give each region its own target " +
+		"/ 此处是其他统筹区的备份：请为每个统筹区使用单独的位置")
 )
 
 const (
@@ -187,7 +189,7 @@ func (m *Manifest) checkComplete() error {
 		return nil
 	}
 	shown := strings.Join(m.Missing[:min(len(m.Missing), missingShown)], ", ")
-	return fmt.Errorf("%s: %d missing or damaged: %s: %w", m.Name, len(m.Missing), shown, ErrIncomplete)
+	return fmt.Errorf("%s: %d missing or corrupted: %s: %w", m.Name, len(m.Missing), shown, ErrIncomplete)
 }
 
 // store holds files under keys with slashes.
@@ -225,7 +227,7 @@ func (t *Target) listBackupFiles(ctx context.Context) (map[string]int64, error) 
 	return sizes, err
 }
 
-var errTooMany = errors.New("the target has too many files: begin a new one / 备份位置的文件过多：请改用新的位置")
+var errTooMany = errors.New("the backup target has too many files: use a new target / 备份位置的文件过多：请改用新的位置")
 
 // Deps are what a Target works with.
 type Deps struct {
@@ -325,7 +327,8 @@ func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, erro
 		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
 	}
 	if m.Version != manifestVersion && m.Version != shippedVersion {
-		return nil, fmt.Errorf("%s is of a later version: use that program / 备份由更新的版本生成：请使用该版本", key)
+		return nil, fmt.Errorf("%s was written by a later version of the gateway: use that version / 备份由更新的版本生成：请使用该版本",
+			key)
 	}
 	if m.Name != name || !m.hasPlainNames() {
 		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)

@@ -60,7 +60,7 @@ func openBucket(address, file string) (*bucket, error) {
 	rest, ok := strings.CutPrefix(address, "s3://")
 	rest = strings.TrimRight(rest, "/")
 	if !ok || file == "" || !fs.ValidPath(rest) || strings.ContainsAny(rest, "@:?#") {
-		return nil, fmt.Errorf("%w: give s3://BUCKET/PREFIX together with --s3-file / 请同时给出 s3://桶/前缀 和 --s3-file",
+		return nil, fmt.Errorf("%w: specify s3://BUCKET/PREFIX together with --s3-file / 请同时给出 s3://桶/前缀 和 --s3-file",
 			ErrSettings)
 	}
 	client, err := newClient(file)
@@ -81,8 +81,8 @@ func readSettings(file string) (bucketSettings, error) {
 	decoder.KnownFields(true)
 	// The decoder's own words would quote the file.
 	if decoder.Decode(&s) != nil || s.Endpoint == "" || s.AccessKey == "" || s.SecretKey == "" {
-		return s, errors.New("write YAML with endpoint, access_key, secret_key, and at most region, ca_file, virtual_host" +
-			" / 请用 YAML 写明前三项，后三项可选")
+		return s, errors.New("the file must be YAML with endpoint, access_key and secret_key, and optionally region, " +
+			"ca_file and virtual_host / 请用 YAML 写明前三项，后三项可选")
 	}
 	if s.CAFile != "" && !filepath.IsAbs(s.CAFile) {
 		s.CAFile = filepath.Join(filepath.Dir(file), s.CAFile)
@@ -97,8 +97,8 @@ func newClient(file string) (*minio.Client, error) {
 	}
 	u, err := url.Parse(s.Endpoint)
 	if err != nil || !isSafeEndpoint(u) {
-		return nil, errors.New("write endpoint as https://HOST[:PORT]; http is for loopback only" +
-			" / endpoint 应写作 https://主机[:端口]；http 仅限本机回环地址")
+		return nil, errors.New("endpoint must be https://HOST[:PORT] (http is allowed only for loopback addresses) " +
+			"/ endpoint 应写作 https://主机[:端口]；http 仅限本机回环地址")
 	}
 	secure := &tls.Config{MinVersion: tls.VersionTLS12}
 	if s.CAFile != "" {
@@ -138,8 +138,8 @@ func (b *bucket) explainError(key string, err error) error {
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		err = fs.ErrNotExist
 	}
-	return fmt.Errorf("s3://%s/%s%s: %w: check --s3-file, the bucket, its rights and the clock"+
-		" / 请检查 --s3-file、存储桶及其权限和时钟", b.name, b.prefix, key, err)
+	return fmt.Errorf("s3://%s/%s%s: %w: check --s3-file, the bucket, its permissions and the clock "+
+		"/ 请检查 --s3-file、存储桶及其权限和时钟", b.name, b.prefix, key, err)
 }
 
 func (b *bucket) listFiles(ctx context.Context, from, until string) (map[string]int64, error) {

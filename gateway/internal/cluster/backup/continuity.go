@@ -146,7 +146,8 @@ func (x *session) continueSpan(ctx context.Context, s span, shipped string) erro
 		return err
 	}
 	x.gaps.Inc()
-	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the backed up log could not be compared with this node's: it is kept, and a "+
-		"snapshot is shipped", slog.String("detail", s.uncheckedKey()))
+	x.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to compare the backed-up log with this node's log; keeping it and "+
+		"uploading a snapshot",
+		slog.String("detail", s.uncheckedKey()))
 	return nil
 }

@@ -82,7 +82,7 @@ func explainDisk(dir string, err error) error {
 	if _, ok := errors.AsType[*fs.PathError](err); !ok {
 		return err
 	}
-	return fmt.Errorf("%s: %w: check the path, its rights and the free space / 请检查路径、权限和剩余空间", dir, err)
+	return fmt.Errorf("%s: %w: check the path, its permissions and the free disk space / 请检查路径、权限和剩余空间", dir, err)
 }
 
 // writeFile writes a file so that it is there whole or not at all, also after a crash.

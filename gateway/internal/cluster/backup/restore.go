@@ -80,8 +80,8 @@ func (t *Target) checkHistory(ctx context.Context, m *Manifest) error {
 		return fmt.Errorf("%s: %w", m.Name, ErrOtherHistory)
 	}
 	if g.Number > m.Generation {
-		m.warn(fmt.Sprintf("the backup is of generation %[1]d, and lacks what the region did in generation %[2]d / "+
-			"该备份属于第 %[1]d 代，不含第 %[2]d 代的业务", m.Generation, g.Number))
+		m.warn(fmt.Sprintf("the backup is from generation %[1]d, and does not contain the region's changes in generation "+
+			"%[2]d / 该备份属于第 %[1]d 代，不含第 %[2]d 代的业务", m.Generation, g.Number))
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		if err := t.checkArchive(ctx, m, f); err == nil {
 			good = append(good, f)
 		} else if !incomplete || !errors.Is(err, ErrDamaged) {
-			return fmt.Errorf("%w\n--incomplete goes on without damaged archives / --incomplete 可跳过损坏的归档", err)
+			return fmt.Errorf("%w\nUse --incomplete to restore without the corrupted archives / --incomplete 可跳过损坏的归档", err)
 		}
 	}
 	m.Archives = good
@@ -151,7 +151,7 @@ func (t *Target) checkArchive(ctx context.Context, m *Manifest, f File) error {
 func checkPlace(f File, place string) error {
 	there, err := describeFile(f.Name, place, nil)
 	if err == nil && there.SHA256 != f.SHA256 {
-		return fmt.Errorf("%s: %w with other content: move its folder away / 已有内容不同的文件：请先移走该目录", place, fs.ErrExist)
+		return fmt.Errorf("%s: %w with different content: move its folder away / 已有内容不同的文件：请先移走该目录", place, fs.ErrExist)
 	}
 	return explainDisk(place, ignoreMissing(err))
 }
@@ -159,7 +159,7 @@ func checkPlace(f File, place string) error {
 func (t *Target) restoreArchives(ctx context.Context, m *Manifest, c config.Config) error {
 	for _, f := range m.Archives {
 		if err := t.saveFile(ctx, m, f, archivePath(c, f.Name)); err != nil {
-			return fmt.Errorf("%w\nThe restore is half done: empty data_dir and repeat it / 恢复未完成：请清空 data_dir 后重试", err)
+			return fmt.Errorf("%w\nThe restore is incomplete: empty data_dir and run it again / 恢复未完成：请清空 data_dir 后重试", err)
 		}
 	}
 	return nil

@@ -27,11 +27,11 @@ import (
 )
 
 // ErrGap means that entries are missing between a snapshot and the index to restore.
-var ErrGap = errors.New("the shipped log has a gap: --incomplete restores up to it, and the recovery looks for the " +
-	"rest / 已备份的日志有缺口：--incomplete 可恢复到缺口之前，其余由恢复流程找回")
+var ErrGap = errors.New("the backed-up log has a gap: use --incomplete to restore up to the gap, and the recovery " +
+	"then looks for the rest / 已备份的日志有缺口：--incomplete 可恢复到缺口之前，其余由恢复流程找回")
 
 // ErrBeyondEnd means that the index to restore is higher than that of any shipped entry.
-var ErrBeyondEnd = errors.New("--index is beyond the end of the shipped log: check the number and --from, or omit " +
+var ErrBeyondEnd = errors.New("--index is beyond the end of the backed-up log: check the number and --from, or omit " +
 	"--index / --index 超出已备份日志的末尾：请检查该数值和 --from，或省略 --index")
 
 const (
@@ -257,7 +257,7 @@ func (l *ShippedLog) walkSegments(ctx context.Context, visit func(consensus.Entr
 func (l *ShippedLog) skipSegment(s segment, err error) bool {
 	switch {
 	case errors.Is(err, ErrDamaged):
-		l.m.warn("skipped a damaged segment / 已跳过损坏的日志段: " + s.key)
+		l.m.warn("skipped a corrupted log segment / 已跳过损坏的日志段: " + s.key)
 	case l.incomplete && errors.Is(err, ErrUntrusted):
 		l.m.warn("skipped a segment whose key is not trusted / 已跳过密钥不受信任的日志段: " + s.key)
 	default:
@@ -285,8 +285,8 @@ func (l *ShippedLog) compareOverlap(s segment, entries []consensus.Entry) error 
 	for _, e := range entries {
 		sum := maphash.Bytes(l.seed, e.Data) + e.Term
 		if before, ok := known[e.Index]; ok && before != sum && e.Index <= l.until {
-			return fmt.Errorf("%s: two clusters shipped different entries %[2]d: restore with --index %[3]d / "+
-				"两个集群备份的第 %[2]d 条日志不同：请用 --index %[3]d 恢复: %[4]w", s.key, e.Index, e.Index-1, ErrDamaged)
+			return fmt.Errorf("%s: two clusters backed up different versions of entry %[2]d: restore with --index %[3]d "+
+				"/ 两个集群备份的第 %[2]d 条日志不同：请用 --index %[3]d 恢复: %[4]w", s.key, e.Index, e.Index-1, ErrDamaged)
 		}
 		known[e.Index] = sum
 	}

@@ -36,14 +36,14 @@ const (
 )
 
 var (
-	errNoHistory = errors.New("the region has no history id yet: finish the upgrade of all nodes, or see why they are " +
-		"not ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
+	errNoHistory = errors.New("the region has no history ID yet: finish upgrading all nodes, or check why they are not " +
+		"ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
 
 	errTargetLost = errors.New("backups have disappeared from the target, which is being filled again: check that it " +
 		"is still mounted / 备份位置中的备份已消失，正在重新写入：请检查该位置是否仍已挂载")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
-	errBeginAgain = errors.New("backup: the target must be surveyed again")
+	errBeginAgain = errors.New("backup: the target must be scanned again")
 )
 
 // ShipLog is what a Shipper needs of a node's log.
@@ -89,7 +89,7 @@ const (
 func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
 	set := telemetry.NewMetricSet(registry)
 	set.GaugeFunc("gongji_backup_lag_seconds",
-		"On the leader: how much time a restore from backup.target would lose. 0 on other nodes, and without a target.",
+		"Seconds of data that a restore from backup.target would lose. 0 on followers and when no target is set.",
 		func() float64 {
 			if status := s.Status(); status != nil {
 				return float64(status.LagMS) / 1000
@@ -97,7 +97,7 @@ func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
 			return 0
 		})
 	s.gaps = set.Counter("gongji_backup_gaps_total",
-		"Times that the log was truncated before it was shipped, or that the target lost its backups.")
+		"Number of times that the log was truncated before it was backed up, or that the target lost its backups.")
 	return set.Err()
 }
 
@@ -193,7 +193,7 @@ func (s *Shipper) report(ctx context.Context, of int, err error) {
 	expected := errors.Is(err, ErrRestored) || errors.Is(err, errNoHistory) && now.Sub(s.ledAt) < logEvery
 	if err != nil && !expected && now.Sub(s.loggedAt).Abs() >= logEvery {
 		s.loggedAt = now
-		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed and is retried", slog.String("error", err.Error()))
+		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed; retrying", slog.String("error", err.Error()))
 	}
 }
 
@@ -384,7 +384,7 @@ func (x *session) shipSegment(ctx context.Context) (bool, error) {
 func (x *session) skipGap(ctx context.Context) {
 	covered := max(x.Log.Status().Snapshot, x.next)
 	x.gaps.Inc()
-	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the log was truncated before it was backed up: a snapshot is shipped instead",
+	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the log was truncated before it was backed up; uploading a snapshot instead",
 		slog.String("detail", fmt.Sprintf("entries %d to %d", x.next, covered)))
 	x.next = covered + 1
 	x.needed.Store(covered)

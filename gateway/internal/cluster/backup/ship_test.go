@@ -160,7 +160,7 @@ func TestFailingWritesRaiseTheLagAndDeleteNothing(t *testing.T) {
 		n := s.newNode("a", 99_990, generation(0)).start().advance(9)
 		blocked := filepath.Dir(s.glob("log/*/*")[0]) + "/000000000000001" // the folder of the next segment
 		must(s.t, makeFile(blocked))
-		s.wantUnchanged(func() { n.advance(1).advance(1).wantProblem("free space") })
+		s.wantUnchanged(func() { n.advance(1).advance(1).wantProblem("free disk space") })
 		if status := n.shipper.Status(); status.LagMS < 4000 || status.Index != 99_999 {
 			s.t.Errorf("%+v", status)
 		}

@@ -144,7 +144,7 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 	return m, x.Log.ViewSnapshot(ctx, func(s consensus.Snapshot) error {
 		err := j.collectArchives(ctx, s)
 		if err == nil && (s.Index < applied || m.Generation != x.place.Generation) {
-			err = fmt.Errorf("the snapshot is at entry %d, the state at %d", s.Index, applied)
+			err = fmt.Errorf("the snapshot is at entry %d, but the state is at entry %d", s.Index, applied)
 		}
 		if err == nil {
 			m.EntrySum, err = x.sumOwnEntry(s.Index)

@@ -31,8 +31,8 @@ var (
 	ErrUnsigned = errors.New("the backup is not signed, so anyone who can write to the target may have changed it" +
 		" / 备份没有签名，任何能写入备份位置的人都可能改动过它")
 
-	ErrUntrusted = errors.New("no directory signed by the roots lists this key as valid; a newer one can be given with " +
-		"--directory / 根密钥签署的目录均未将该密钥列为有效；可用 --directory 提供更新的目录")
+	ErrUntrusted = errors.New("no directory signed by the root keys lists this key as valid: specify a newer directory " +
+		"with --directory / 根密钥签署的目录均未将该密钥列为有效；可用 --directory 提供更新的目录")
 )
 
 const (
@@ -83,7 +83,7 @@ type fileVersion struct {
 func (s *Signer) SignSnapshot(snapshot []consensus.SnapshotFile) []byte {
 	_, signature, err := s.signFiles(snapshot)
 	if err != nil && !errors.Is(err, context.Canceled) {
-		s.Logger.Warn("a snapshot could not be signed", slog.String("error", err.Error()))
+		s.Logger.Warn("failed to sign a snapshot", slog.String("error", err.Error()))
 	}
 	return signature
 }
@@ -172,7 +172,7 @@ type Trust struct {
 // checkStateSignature checks the signature of the snapshot in dir, whose files are known to be those of the manifest.
 func (t *Target) checkStateSignature(ctx context.Context, m *Manifest, dir string) error {
 	if t.Trust == nil {
-		m.warn("signatures were not checked: give --config / 未校验签名：请提供 --config")
+		m.warn("signatures were not checked: specify --config to check them / 未校验签名：请提供 --config")
 		return nil
 	}
 	var signed stateSignature
@@ -200,7 +200,7 @@ func (t *Target) checkStateSignature(ctx context.Context, m *Manifest, dir strin
 // excuse turns an error into a warning if the operator has accepted unsigned backups.
 func (t *Target) excuse(m *Manifest, err error) error {
 	if !t.Trust.AcceptsUnsigned {
-		return fmt.Errorf("%w\n--unsigned accepts the backup anyway / --unsigned 可仍然接受该备份", err)
+		return fmt.Errorf("%w\nUse --unsigned to accept the backup anyway / --unsigned 可仍然接受该备份", err)
 	}
 	m.warn(err.Error())
 	return nil
@@ -215,7 +215,7 @@ func (t *Target) checkSignature(m *Manifest, name, keyID string, message, signat
 		case !ok || key.Use != federation.UseSign:
 			continue
 		case t.Trust.Checker.Verify(key.Public, message, signature) != nil:
-			return fmt.Errorf("%s: wrong signature / 签名不符: %w", name, ErrDamaged)
+			return fmt.Errorf("%s: invalid signature / 签名不符: %w", name, ErrDamaged)
 		case key.Revoked:
 			return t.excuse(m, fmt.Errorf("key %q is revoked / 密钥已吊销: %w", keyID, ErrUntrusted))
 		case !m.stamp.Before(key.NotAfter):

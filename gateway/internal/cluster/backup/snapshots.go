@@ -39,9 +39,9 @@ const (
 )
 
 // ErrNoSnapshot: the node did not answer RequestSnapshot.
-var ErrNoSnapshot = errors.New("the node took no up-to-date snapshot: it does not run, has no leader, or needs a " +
-	"longer --wait; without --now its newest snapshot is copied / 节点未生成最新快照：节点未运行、没有领导者，" +
-	"或需要更长的 --wait；不加 --now 则复制其现有的最新快照")
+var ErrNoSnapshot = errors.New("the node did not take an up-to-date snapshot: it is not running, has no leader, or " +
+	"needs a longer --wait. Omit --now to copy its newest existing snapshot " +
+	"/ 节点未生成最新快照：节点未运行、没有主节点，或需要更长的 --wait；不加 --now 则复制其现有的最新快照")
 
 // freshness says that the state at Index has all that the region did before At. Neither a file's time nor the last
 // stamp says so: a node that is cut off takes new snapshots of an old state, and an idle region has old stamps.
@@ -109,14 +109,15 @@ type Snapshots struct {
 func (s *Snapshots) RegisterMetrics(registry prometheus.Registerer) error {
 	set, began := telemetry.NewMetricSet(registry), s.Now()
 	set.GaugeFunc("gongji_snapshot_age_seconds",
-		"Age of the state in this node's newest snapshot, at most; before the first, the time since the start.",
+		"Maximum age of the state in this node's newest snapshot. Before the first snapshot, the time since startup.",
 		func() float64 {
 			if last := readNote[freshness](s.DataDir, snapshotNote); last != nil {
 				return s.Now().Sub(last.At).Seconds()
 			}
 			return s.Now().Sub(began).Seconds()
 		})
-	set.GaugeFunc("gongji_backup_age_seconds", "Age of the state in this node's last whole backup; +Inf without one.",
+	set.GaugeFunc("gongji_backup_age_seconds",
+		"Age of the state in this node's last complete backup. +Inf if there is none.",
 		func() float64 {
 			if last := Last(s.DataDir); last != nil {
 				return s.Now().Sub(last.StateAt).Seconds()
@@ -142,7 +143,7 @@ func (s *Snapshots) Run(ctx context.Context) error {
 			continue
 		}
 		if !failing && ctx.Err() == nil {
-			s.Logger.LogAttrs(ctx, slog.LevelWarn, "no up-to-date snapshot could be taken", slog.String("error", err.Error()))
+			s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to take an up-to-date snapshot", slog.String("error", err.Error()))
 		}
 		failing = true
 		leader.Pause(ctx, min(period, retryAfter))
@@ -178,7 +179,7 @@ func (s *Snapshots) takeSnapshot(ctx context.Context, now time.Time, requests []
 		return err
 	}
 	if have := s.Log.Status().Snapshot; have < status.AppliedIndex { // raft has not replayed its log yet
-		return fmt.Errorf("the snapshot is at entry %d, the state at %d", have, status.AppliedIndex)
+		return fmt.Errorf("the snapshot is at entry %d, but the state is at entry %d", have, status.AppliedIndex)
 	}
 	if err = writeNote(s.DataDir, snapshotNote, freshness{status.AppliedIndex, now.UTC()}); err != nil {
 		return err

@@ -27,8 +27,8 @@ import (
 )
 
 // inDataDir is only a warning, because earlier releases accepted such a folder.
-const inDataDir = "the folder is inside the node's data_dir, and would be lost with it: name a folder " +
-	"elsewhere / 该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录"
+const inDataDir = "the folder is inside the node's data_dir, and would be lost with it: specify a folder elsewhere " +
+	"/ 该目录位于节点的 data_dir 内，会随之一同丢失：请指定其他位置的目录"
 
 // Mover copies a snapshot from a node into a new folder, or from a folder into an empty node.
 type Mover func(dir string) error
@@ -50,7 +50,7 @@ type job struct {
 // archives were new. With ErrIncomplete the backup is there all the same: a lost archive must not cost the state too.
 func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*Manifest, int, error) {
 	if t.isBareSnapshot() {
-		return nil, 0, fmt.Errorf("%s is a snapshot itself: name another folder / 该目录本身是一份快照：请指定其他目录", t.dir)
+		return nil, 0, fmt.Errorf("%s is itself a snapshot: specify another folder / 该目录本身是一份快照：请指定其他目录", t.dir)
 	}
 	m := &Manifest{Version: manifestVersion, Region: c.Region, Node: c.NodeID, At: t.Now().UTC()}
 	j := &job{Target: t, node: c, m: m}

@@ -48,13 +48,13 @@ func Warnings(d *federation.Directory, now time.Time) []string {
 	at := d.Expires().UTC().Format(time.RFC3339)
 	switch StageOf(d, now) {
 	case StageExpired:
-		return []string{"the directory has expired at " + at + ": new holds are refused, all else goes on" +
-			" / 目录已于 " + at + " 过期：不再办理新的资金冻结，其余业务照常"}
+		return []string{"the directory expired at " + at +
+			": new holds are rejected, but all other operations continue / 目录已于 " + at + " 过期：不再办理新的资金冻结，其余业务照常"}
 	case StageLate:
-		return []string{"four fifths of the directory's validity are over: it expires at " + at +
+		return []string{"80% of the directory's validity period has passed: it expires at " + at +
 			" / 目录有效期已过五分之四，将于 " + at + " 过期"}
 	case StageHalf:
-		return []string{"half of the directory's validity is over: it expires at " + at +
+		return []string{"half of the directory's validity period has passed: it expires at " + at +
 			" / 目录有效期已过半，将于 " + at + " 过期"}
 	case StageFresh:
 	}
@@ -73,7 +73,8 @@ func (w *Watch) auditAge(ctx context.Context) {
 			}
 			if now != stage {
 				stage = now
-				w.Logger.LogAttrs(ctx, slog.LevelWarn, "the directory ages", slog.String("stage", string(now)),
+				w.Logger.LogAttrs(ctx, slog.LevelWarn, "the directory is nearing expiry or has expired",
+					slog.String("stage", string(now)),
 					slog.Uint64("version", version), slog.Time("expires", d.Expires()))
 				w.Audit("directory_ages", slog.String("stage", string(now)), slog.Uint64("version", version),
 					slog.Time("expires", d.Expires()))
@@ -94,9 +95,9 @@ func NewMetrics(reg prometheus.Registerer, l *ledger.Ledger, now func() time.Tim
 	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
 		taken: set.CounterVec("gongji_directories_taken_total",
-			"Directories that came into force here, by source: topic or file.", "source"),
+			"Directories that took effect on this node, by source (topic or file).", "source"),
 		refused: set.CounterVec("gongji_directories_refused_total",
-			"Directories that were refused, by source and reason.", "source", "reason"),
+			"Directories that were rejected, by source and reason.", "source", "reason"),
 	}
 	gauge := func(name, help string, value func(d *federation.Directory) float64) {
 		set.GaugeFunc(name, help, func() float64 {
@@ -106,11 +107,12 @@ func NewMetrics(reg prometheus.Registerer, l *ledger.Ledger, now func() time.Tim
 			return 0
 		})
 	}
-	gauge("gongji_directory_version", "Version of the directory in force on this node; 0 before the first.",
+	gauge("gongji_directory_version", "Version of the current directory on this node. 0 before the first directory.",
 		func(d *federation.Directory) float64 { return float64(d.Version()) })
-	gauge("gongji_directory_seconds_left", "Seconds until the directory in force expires; negative once it has.",
+	gauge("gongji_directory_seconds_left", "Seconds until the current directory expires. Negative after it has expired.",
 		func(d *federation.Directory) float64 { return d.Expires().Sub(now()).Seconds() })
-	gauge("gongji_directory_used_ratio", "Used part of the directory's validity: 0.5 and 0.8 are alarms, 1 is expired.",
+	gauge("gongji_directory_used_ratio",
+		"Elapsed fraction of the directory's validity period. Warnings start at 0.5 and 0.8, and 1 means expired.",
 		func(d *federation.Directory) float64 {
 			return now().Sub(d.Issued()).Seconds() / d.Expires().Sub(d.Issued()).Seconds()
 		})

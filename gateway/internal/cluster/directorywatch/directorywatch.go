@@ -1,13 +1,14 @@
-// Package directorywatch brings new versions of the federation's directory into the region's log: from the board,
-// which is the compacted topic that all regions read, and from a file.
+// Package directorywatch imports new versions of the directory (the federation's signed member list) into the region's
+// Raft log. It reads them from a file and from the board, which is the compacted Kafka topic that all regions read.
 //
-// Only the leader works. It checks the signatures of the federation's root and that the version follows the one in
-// force; the ledger checks both again, by the log's clock. Whoever operates the broker may put anything on the board.
-// So each record is judged alone and then forgotten: junk neither hides a good directory behind it nor fills memory,
-// and takes at most half of one processor. Refusals are counted, and audited once for each content.
+// Only the leader does this work. It verifies the signatures of the federation's root keys, and checks that the version
+// follows the current one. The ledger checks both again, using the Raft log's clock. The operator of the broker can
+// write anything to the board, so each record is checked independently and then discarded. Invalid records therefore
+// cannot hide a later valid directory or fill memory, and they use at most half of one CPU core. Rejections are
+// counted, and each distinct content is audited once.
 //
-// Operators are warned when half and four fifths of a directory's validity are over, and when it has expired. An
-// expired directory stops new holds and nothing else.
+// Operators are warned when 50% and 80% of a directory's validity period have passed, and when it has expired. An
+// expired directory blocks new holds and nothing else.
 package directorywatch
 
 import (
@@ -71,7 +72,7 @@ type Watch struct {
 func New(d Deps) (*Watch, error) {
 	if d.Log == nil || d.Ledger == nil || d.Sealer == nil || d.Now == nil || d.Logger == nil || d.Audit == nil ||
 		d.Metrics == nil || (d.Board == nil && d.File == nil) {
-		return nil, errors.New("directorywatch: something is missing in Deps")
+		return nil, errors.New("directorywatch: a required field of Deps is missing")
 	}
 	if err := d.Roots.Check(); err != nil {
 		return nil, err
@@ -105,13 +106,14 @@ func (w *Watch) watchBoard(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, federation.ErrRewound):
-			w.Logger.LogAttrs(ctx, slog.LevelError, "the bus has lost the directories; the topic is read from its start",
+			w.Logger.LogAttrs(ctx, slog.LevelError,
+				"Kafka has lost records of the directory topic; reading the topic from the beginning",
 				slog.Int64("offset", offset))
 			offset, newest = 0, 0
 			continue
 		case err != nil:
 			if !failing {
-				w.Logger.LogAttrs(ctx, slog.LevelWarn, "the topic of directories cannot be read; it is tried on",
+				w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the directory topic; retrying",
 					slog.String("error", err.Error()))
 			}
 			failing = true
@@ -162,7 +164,7 @@ func (w *Watch) watchFile(ctx context.Context) {
 			}
 		case !failing:
 			failing = true
-			w.Logger.LogAttrs(ctx, slog.LevelWarn, "the directory's file cannot be read; it is tried on",
+			w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the directory file; retrying",
 				slog.String("error", err.Error()))
 		}
 		leader.Pause(ctx, fileEvery)
@@ -190,7 +192,7 @@ func (w *Watch) offerDirectory(ctx context.Context, signed []byte, source string
 		return d.Version(), federation.RefusedDirExpired
 	}
 	if err := w.judgeContent(ctx, d, present); err != nil {
-		w.Logger.LogAttrs(ctx, slog.LevelError, "a directory's content is refused",
+		w.Logger.LogAttrs(ctx, slog.LevelError, "rejected a directory because its content is invalid",
 			slog.Uint64("version", d.Version()), slog.String("error", err.Error()))
 		return d.Version(), refusedContent
 	}
@@ -203,7 +205,7 @@ func (w *Watch) offerDirectory(ctx context.Context, signed []byte, source string
 			w.reportTaken(d, source)
 			return d.Version(), ""
 		}
-		w.Logger.LogAttrs(ctx, slog.LevelWarn, "a directory is not in the log yet; it is tried again",
+		w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to write a directory to the Raft log; retrying",
 			slog.Uint64("version", d.Version()), slog.String("error", err.Error()))
 		leader.Pause(ctx, retryWait)
 	}

@@ -1,9 +1,9 @@
-// Package generation makes sure that only one cluster acts for a region, and that it is the one with the region's
-// history.
+// Package generation ensures that only one cluster acts for a region, and that this cluster has the region's history.
 //
-// The leader names the history and records its generation at every fence (fence.go). A node that finds a higher
-// generation there stops. A cluster that started with empty folders waits for a restore if anything shows an earlier
-// history (guard.go). Files in the data folder keep these findings for the next start and for commands (marker.go).
+// The leader assigns an ID to the history, and records its generation at every fence (fence.go). A fence is a system
+// outside the cluster: the core system or the backup target. A node that finds a higher generation at a fence stops. A
+// cluster that started with empty folders waits for a restore if there is any sign of an earlier history (guard.go).
+// Marker files in the data folder preserve these findings for the next start and for commands (marker.go).
 package generation
 
 import (
@@ -180,7 +180,7 @@ func (k *Keeper) publish(ctx context.Context, v verdict) {
 	close(k.changed)
 	k.changed = make(chan struct{})
 	if v.alarm {
-		k.Logger.ErrorContext(ctx, "this node takes no payments", slog.String("reason", v.reason))
+		k.Logger.ErrorContext(ctx, "this node is not accepting payments", slog.String("reason", v.reason))
 	}
 }
 

@@ -236,7 +236,7 @@ func (k *Keeper) proposeName(ctx context.Context, c *ledger.NameHistory) {
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
 	if out, err := leader.Propose(ctx, k.Log, c); err == nil && out.Code == "" && !out.Replay {
-		k.Logger.InfoContext(ctx, "the region's history is named", slog.String("history", c.ID),
+		k.Logger.InfoContext(ctx, "assigned an ID to the region's history", slog.String("history", c.ID),
 			slog.Uint64("generation", c.Generation))
 	}
 }

@@ -46,7 +46,7 @@ func (m Markers) CheckMayBackUp() error {
 		return errors.New("this node started with an empty folder and is waiting for gateway restore, so it is not " +
 			"backed up / 本节点以空目录启动，正在等待 gateway restore，因此不予备份")
 	case m.IsPractice():
-		return errors.New("this node is a practice restore: back up a real node / 本节点用于恢复演练：请备份正式节点")
+		return errors.New("this node is a practice restore: back up a production node instead / 本节点用于恢复演练：请备份正式节点")
 	}
 	return m.CheckMayStart()
 }

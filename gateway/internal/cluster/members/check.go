@@ -121,7 +121,7 @@ func (k *Keeper) checkStart(ctx context.Context, o *access.OrderMembers) error {
 	states := k.probeMembers(ctx, all)
 	for _, m := range all {
 		if states[m.ID] == stateOlder {
-			return waitFor("%s runs an older program, which the change would stop. Upgrade it first.",
+			return waitFor("%s runs an older version, which this change would stop. Upgrade it first.",
 				"%s 运行的是旧版程序，变更会使其停止。请先升级。", m.ID)
 		}
 	}
@@ -172,7 +172,8 @@ func (k *Keeper) checkAddress(ctx context.Context, o *access.OrderMembers) error
 	}
 	switch {
 	case err != nil && isJoin(o):
-		return waitFor("No node answers at %s (%v). Start it first, with a certificate of the region's CA for that host.",
+		return waitFor("No node responds at %s (%v). Start it first, with a certificate for that host from the region's "+
+			"CA.",
 			"%s 没有节点应答（%v）。请先启动该节点，并使用本统筹区 CA 为该主机签发的证书。", o.Peer, err)
 	case err != nil:
 		return nil //nolint:nilerr // a member may be started there afterwards; checkMajority does not count it
@@ -204,7 +205,8 @@ func checkMajority(after []consensus.Member, states map[string]string) error {
 			"不能移除最后一个成员，请使用 gateway members replace。")
 	}
 	if work := voters - len(idle); work <= voters/2 {
-		return waitFor("That would leave no working majority: %d of %d voters (%s). Bring those back or replace them first.",
+		return waitFor("The change would leave no quorum: only %d of %d voters would be working (%s). Restore or replace "+
+			"those nodes first.",
 			"变更后将没有可工作的多数：%d/%d 个投票成员（%s）。请先恢复或替换这些节点。", work, voters, strings.Join(idle, ", "))
 	}
 	return nil

@@ -97,10 +97,10 @@ func (k *Keeper) checkArchives(ctx context.Context, some []consensus.Member, sta
 			continue
 		}
 		if _, failed := k.askNode(ctx, m.Addr, request{Ask: askFetch}); failed != nil {
-			return waitFor("%s cannot copy archives: %v. Make room, or put a good copy into its folder.",
+			return waitFor("%s cannot copy archives: %v. Free up disk space, or put an intact copy into its folder.",
 				"%s 无法复制归档：%v。请腾出空间，或将完好的副本放入其目录。", m.ID, failed)
 		}
-		err = waitFor("%s copies archives: %d are left.", "%s 正在复制归档：还剩 %d 个。", m.ID, len(lacking))
+		err = waitFor("%s is copying archives: %d remaining.", "%s 正在复制归档：还剩 %d 个。", m.ID, len(lacking))
 	}
 	return err
 }
@@ -131,7 +131,7 @@ func (k *Keeper) fetchWhenAsked(ctx context.Context) error {
 		k.fetchError = failure
 		k.mu.Unlock()
 		if failure != "" {
-			k.Logger.ErrorContext(ctx, "archives could not be copied from the other nodes", slog.String("error", failure))
+			k.Logger.ErrorContext(ctx, "failed to copy archives from the other nodes", slog.String("error", failure))
 			leader.Pause(ctx, fetchPause)
 		}
 	}

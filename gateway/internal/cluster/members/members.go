@@ -1,12 +1,13 @@
-// Package members changes the nodes of a region while it works, and knows where they are.
+// Package members adds, removes, replaces and moves the nodes of a running region, and tracks their addresses.
 //
-// Two officers order a change, and the order stands in the state. Whoever leads carries it out in steps of one entry
-// each (steps.go), and checks before each that a majority works afterwards (check.go). No step remembers anything: the
-// next one follows from the order and the members in the log. A new member gets the log from the leader and the
-// archives from any node (files.go); only then it votes, and only then the one that it replaces leaves.
+// Two security officers order a change, and the order is stored in the replicated state. The leader carries it out in
+// steps of one log entry each (steps.go). Before each step, it checks that a quorum will remain (check.go). The steps
+// are stateless, because the next step follows from the order and from the members in the Raft log. A new member
+// receives the log from the leader and the archives from any node (files.go). Only then does it become a voter, and
+// only after that is the replaced node removed.
 //
-// The log has ids and the addresses between the nodes. Where a node serves platforms and operators it says itself
-// (calls.go), so that is right after every move and restore.
+// The Raft log contains the node IDs and peer addresses. Each node reports the addresses of its own platform API and
+// admin API (calls.go), so these remain correct after every move and restore.
 package members
 
 import (
@@ -94,7 +95,8 @@ func (k *Keeper) watchMembers(ctx context.Context) error {
 		if now := k.ListDisagreements(); !slices.Equal(now, told) {
 			told = now
 			for _, text := range now {
-				k.Logger.WarnContext(ctx, "configuration and log disagree about the members", slog.String("detail", text))
+				k.Logger.WarnContext(ctx, "the configuration and the Raft log list different members",
+					slog.String("detail", text))
 			}
 		}
 		if now := k.Group.Members(); !complete || look%refreshLooks == 0 || lead != led || !slices.Equal(now, known) {
@@ -219,20 +221,21 @@ func (k *Keeper) ListDisagreements() []string {
 	for _, m := range all {
 		switch p, named := k.Config.Peer(m.ID); {
 		case !named:
-			out = append(out, fmt.Sprintf("peers: %[1]s at %[2]s is a member in the log, but not in the configuration: "+
-				"add it there / %[1]s（%[2]s）是日志中的成员，但配置中没有：请补入配置", m.ID, m.Addr))
+			out = append(out, fmt.Sprintf("peers: %[1]s at %[2]s is a member in the Raft log, but is not in the "+
+				"configuration: add it to the configuration / %[1]s（%[2]s）是日志中的成员，但配置中没有：请补入配置", m.ID, m.Addr))
 		case p.Addr != m.Addr:
-			out = append(out, fmt.Sprintf("peers: the address of %[1]s is %[2]s in the log, which counts, and %[3]s in the "+
-				"configuration: correct the configuration. Only if the node is really there: "+
-				"gateway members move %[1]s --peer %[3]s; if all have moved: "+
-				"gateway members move --offline / %[1]s 的地址在日志中为 %[2]s（以此为准），在配置中为 %[3]s："+
-				"请改正配置；仅当节点确已迁至该地址时，执行 gateway members move（全部迁移时加 --offline）", m.ID, m.Addr, p.Addr))
+			out = append(out, fmt.Sprintf("peers: the address of %[1]s is %[2]s in the Raft log, which takes precedence, "+
+				"but %[3]s in the configuration: correct the configuration. If the node has really moved, run gateway "+
+				"members move %[1]s --peer %[3]s instead. If all nodes have moved, run gateway members move --offline / "+
+				"%[1]s 的地址在日志中为 %[2]s（以此为准），在配置中为 %[3]s：请改正配置；仅当节点确已迁至该地址时，执行 gateway members move（全部迁移时加 "+
+				"--offline）", m.ID, m.Addr, p.Addr))
 		}
 	}
 	for _, p := range k.Config.Peers {
 		if len(all) > 0 && findMember(all, p.ID) == nil {
-			out = append(out, fmt.Sprintf("peers: %[1]s is in the configuration, but no member in the log: take it out, "+
-				"or run gateway members add / %[1]s 在配置中，但不是日志中的成员：请删去，或执行 gateway members add", p.ID))
+			out = append(out, fmt.Sprintf("peers: %[1]s is in the configuration, but is not a member in the Raft log: "+
+				"remove it from the configuration, or run gateway members add "+
+				"/ %[1]s 在配置中，但不是日志中的成员：请删去，或执行 gateway members add", p.ID))
 		}
 	}
 	return out

@@ -198,10 +198,10 @@ func TestOrdersRefused(t *testing.T) {
 			order order
 			want  string
 		}{
-			{&r.nodes["c"].away, order{Leaves: "b"}, "no working majority"},
-			{&r.nodes["c"].behind, order{Leaves: "b"}, "no working majority"},
-			{&r.nodes["c"].away, order{ID: "b", From: "b", Peer: "nowhere"}, "no working majority"},
-			{&r.nodes["c"].older, order{ID: "d", Peer: "d"}, "older program"},
+			{&r.nodes["c"].away, order{Leaves: "b"}, "no quorum"},
+			{&r.nodes["c"].behind, order{Leaves: "b"}, "no quorum"},
+			{&r.nodes["c"].away, order{ID: "b", From: "b", Peer: "nowhere"}, "no quorum"},
+			{&r.nodes["c"].older, order{ID: "d", Peer: "d"}, "older version"},
 			{&r.nodes["d"].away, order{ID: "d", Peer: "d"}, "Start it first"},
 			{&r.nodes["d"].used, order{ID: "d", Peer: "d"}, "a log of its own"},
 			{new(bool), order{ID: "d", Peer: "e"}, "Correct the address"},
@@ -250,7 +250,7 @@ func TestRemovalIsCheckedAgain(t *testing.T) {
 		b := r.nodes["b"]
 		r.change(func() { b.behind, b.full, r.nodes["c"].files["1"] = true, true, []byte("evidence") })
 		r.putOrder(order{Leaves: "c"})
-		r.expect("ABC", "no working majority")
+		r.expect("ABC", "no quorum")
 		r.change(func() { b.behind = false })
 		r.expect("ABC", "cannot copy archives")
 		r.change(func() { b.full = false })

@@ -28,14 +28,14 @@ func (k *Keeper) carryOutOrders(ctx context.Context) error {
 		if o, ok := errors.AsType[*ObstacleError](err); ok {
 			waits = *o
 		} else if err != nil && !errors.Is(err, consensus.ErrNoLeader) {
-			waits = ObstacleError{Text: "A step is tried again: " + err.Error(), TextZH: "正在重试：" + err.Error()}
+			waits = ObstacleError{Text: "Retrying a failed step: " + err.Error(), TextZH: "正在重试：" + err.Error()}
 		}
 		k.mu.Lock()
 		before := k.waits
 		k.waits = waits
 		k.mu.Unlock()
 		if waits != before && waits.Text != "" && ctx.Err() == nil {
-			k.Logger.InfoContext(ctx, "the change of the members waits", slog.String("reason", waits.Text))
+			k.Logger.InfoContext(ctx, "the membership change is waiting", slog.String("reason", waits.Text))
 		}
 		leader.Pause(ctx, lookEvery)
 	}

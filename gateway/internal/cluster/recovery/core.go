@@ -36,7 +36,7 @@ const (
 	coreRetryFirst = 50 * time.Millisecond
 )
 
-var errCursor = errors.New("recovery: the core system repeats a cursor of its entries")
+var errCursor = errors.New("recovery: the core system returned the same cursor twice when listing entries")
 
 // coreReading is one reading of the core system.
 type coreReading struct {

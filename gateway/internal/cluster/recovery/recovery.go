@@ -1,7 +1,9 @@
-// Package recovery rebuilds what a restored region has lost, from its core system and from its peers.
+// Package recovery rebuilds the data that a restored region has lost, using its core system and its peer regions
+//
 //
-// The leader reads each source, turns it into facts, and writes those to the log. The ledger decides what they change.
-// Every step can be repeated, so a new leader starts an unfinished source again. ADR 23 has the reasons.
+// The leader reads each source, converts its records into facts, and writes the facts to the Raft log. The ledger
+// decides how they change the state. Every step is idempotent, so a new leader restarts an unfinished source. ADR 23
+// explains the design.
 package recovery
 
 import (
@@ -35,7 +37,7 @@ const (
 // Errors of Rebuilder.Ask.
 var (
 	ErrNotResumed = errors.New("recovery: the peer's operators have not resumed the link")
-	ErrOldPeer    = errors.New("recovery: the peer has resumed the link, and its release cannot return messages")
+	ErrOldPeer    = errors.New("recovery: the peer has resumed the link, but its version cannot return messages")
 )
 
 // Rebuilder works for one node. It is safe for concurrent use.
@@ -131,7 +133,7 @@ func (r *Rebuilder) reportResult(ctx context.Context, report *ledger.ReportSourc
 		return
 	}
 	if report.Waits != "" {
-		r.Logger.LogAttrs(ctx, slog.LevelWarn, "the recovery is waiting for a source, and will retry",
+		r.Logger.LogAttrs(ctx, slog.LevelWarn, "the recovery is waiting for a source; retrying",
 			slog.String("source", string(report.Source)), slog.String("error", err.Error()))
 	}
 	_ = r.propose(ctx, report) // the next attempt repeats it
@@ -150,7 +152,7 @@ func (r *Rebuilder) proposeFacts(ctx context.Context, report *ledger.ReportSourc
 func (r *Rebuilder) propose(ctx context.Context, c state.Command) error {
 	out, err := leader.Propose(ctx, r.Log, c)
 	if err == nil && out.Code != "" {
-		return fmt.Errorf("recovery: the log has refused %T: %s", c, out.Code)
+		return fmt.Errorf("recovery: the state machine rejected %T: %s", c, out.Code)
 	}
 	return err
 }

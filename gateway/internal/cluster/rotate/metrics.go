@@ -23,15 +23,15 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
 		stage: set.GaugeVec("gongji_key_rotation",
-			"1 for the use and stage of the rotation that is under way; absent without one.", "use", "stage"),
+			"1 for the key use and stage of the rotation in progress. Absent when there is no rotation.", "use", "stage"),
 		records: set.CounterVec("gongji_key_rotation_records_total",
-			"On the leader: records that rotations have made anew.", "step"),
-		seen: set.Gauge("gongji_key_rotation_seen", "Records that the newest rotation has looked at so far."),
+			"Records that key rotations have rewritten. Reported by the leader.", "step"),
+		seen: set.Gauge("gongji_key_rotation_seen", "Records that the latest key rotation has scanned so far."),
 		stalled: set.Gauge("gongji_key_rotation_stalled",
-			"On the leader: 1 while a rotation under way does not move."),
-		missingKeys: set.Gauge("gongji_keys_missing", "Keys in force that this node does not have."),
+			"1 while a key rotation is making no progress. Reported by the leader."),
+		missingKeys: set.Gauge("gongji_keys_missing", "Active keys that this node does not have."),
 		toDestroy: set.Gauge("gongji_keys_to_destroy",
-			"Keys that two officers had destroyed and that this node still has."),
+			"Keys that two security officers ordered to be destroyed and that this node still has."),
 	}
 	for step := ledger.StepTokens; step.String() != ""; step++ {
 		m.records.WithLabelValues(step.String())

@@ -1,10 +1,11 @@
-// Package rotate replaces the keys at rest of a running region: the key of the tokens by which persons are found, the
-// data key under which persons are encrypted, and the evidence key of the leaves' salts.
+// Package rotate rotates the keys that protect a running region's data at rest. The token key derives the tokens
+// by which people are looked up. The data key encrypts identities. The evidence key derives the salts of Merkle leaves.
 //
-// The state says which keys are in force and how far a rotation is (ledger, apply_keys.go). Every node confirms that
-// it has the new key. Then the leader brings it into force and goes through all that the old key made: it decrypts
-// each person, makes the token or the seal anew, and proposes the results page by page. Everything may be done twice
-// and by two leaders: a page counts only if it continues the one before.
+// The replicated state records the active keys and the progress of a rotation (see apply_keys.go in package ledger).
+// Every node first confirms that it has the new key. The leader then activates it and scans all records that depend on
+// the old key. It decrypts each identity, recomputes the token or re-encrypts the identity, and proposes the results
+// page by page. Any step can safely run twice, even on two leaders, because a page is applied only if it continues the
+// previous page.
 package rotate
 
 import (
@@ -75,7 +76,7 @@ func New(d Deps) (*Rotator, error) {
 	if d.Node == "" || d.Log == nil || d.Ledger == nil || d.Vault == nil || d.Ring == nil || d.HandOver == nil ||
 		d.Forget == nil || d.Now == nil || d.Logger == nil || d.Metrics == nil || d.Audit == nil || d.Timing.Look <= 0 ||
 		d.Timing.Rate <= 0 || d.Timing.Stalled <= 0 {
-		return nil, errors.New("rotate: something is missing in Deps")
+		return nil, errors.New("rotate: a required field of Deps is missing")
 	}
 	return &Rotator{Deps: d}, nil
 }
@@ -91,7 +92,7 @@ func (r *Rotator) Run(ctx context.Context) error {
 			return nil
 		}
 		if err := r.runDueSteps(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, consensus.ErrNoLeader) {
-			r.Logger.LogAttrs(ctx, slog.LevelWarn, "the rotation of a key waits", slog.String("error", err.Error()))
+			r.Logger.LogAttrs(ctx, slog.LevelWarn, "a key rotation step failed; retrying", slog.String("error", err.Error()))
 		}
 	}
 }
@@ -103,7 +104,7 @@ func (r *Rotator) runDueSteps(ctx context.Context) error {
 	r.Metrics.showRotation(&k)
 	if err := r.runOrders(ctx, state.Destructions); err != nil && !errors.Is(err, consensus.ErrNoLeader) &&
 		ctx.Err() == nil {
-		r.Logger.LogAttrs(ctx, slog.LevelWarn, "a destruction of keys waits", slog.String("error", err.Error()))
+		r.Logger.LogAttrs(ctx, slog.LevelWarn, "a key destruction step failed; retrying", slog.String("error", err.Error()))
 	}
 	r.checkKeys(ctx, &k)
 	lead, _ := r.Log.Leadership()
@@ -237,13 +238,13 @@ func (r *Rotator) reportStalled(under *ledger.RotationRecord, on bool) {
 // Errors of Start, Cancel and MayDestroy.
 var (
 	// ErrUnderWay: one rotation after the other.
-	ErrUnderWay = errors.New("rotate: a rotation is under way")
+	ErrUnderWay = errors.New("rotate: a rotation is already in progress")
 	// ErrNone: there is no rotation that could be given up; one that moves records goes on to its end.
 	ErrNone = errors.New("rotate: no rotation is being prepared")
 	// ErrUse: there is no such use of a key at rest.
-	ErrUse = errors.New("rotate: a key is for token, data or evidence")
+	ErrUse = errors.New("rotate: the key use must be token, data or evidence")
 	// ErrNeeded: a key is in force, or something in the state can only be read with it.
-	ErrNeeded = errors.New("rotate: the key is needed")
+	ErrNeeded = errors.New("rotate: the key is still in use")
 )
 
 // Start begins a rotation. The new key is the ring's newest if it is newer than the one in force: so it can be made and
@@ -261,7 +262,7 @@ func (r *Rotator) Start(ctx context.Context, use ledger.KeyUse, operator string)
 	}
 	old := k.InForce(use)
 	if old == "" {
-		return fmt.Errorf("%w: the state names no key yet", consensus.ErrNoLeader)
+		return fmt.Errorf("%w: no key is recorded in the state yet", consensus.ErrNoLeader)
 	}
 	id, err := r.newestKey(crypto.Use(use), old)
 	if err != nil {

@@ -16,8 +16,9 @@ import (
 // Refusal is the outcome of what needs a newer effects version than the region has.
 func Refusal() state.Outcome {
 	return state.Outcome{
-		Code:     code.WrongState,
-		Detail:   "This works once all nodes of the region are upgraded. /readyz names those that are waited for.",
+		Code: code.WrongState,
+		Detail: "This feature is available only after all nodes of the region are upgraded. /readyz lists the nodes " +
+			"that are not upgraded yet.",
 		DetailZH: "本统筹区全部节点升级后方可使用此功能。/readyz 会列出尚未升级的节点。",
 	}
 }

@@ -1,8 +1,9 @@
-// Package upgrade lets two versions of the program run side by side in one region.
+// Package upgrade supports rolling upgrades, during which two versions of the program run in one region.
 //
-// The effects version stands in the log. While it is that of the older program, the newer one proposes only commands
-// that the older knows (log.go), and its ledger writes the older one's bytes. The leader raises it when every member
-// announces the newer version, and then converts the older records page by page.
+// The effects version, which selects how commands are applied and stored, is recorded in the Raft log. While it is that
+// of the older program, the newer program proposes only commands that the older one knows (log.go), and its ledger
+// writes records in the older format. The leader raises the effects version when every member announces the newer
+// version, and then converts the older records page by page.
 package upgrade
 
 import (
@@ -67,7 +68,7 @@ func (u *Upgrader) Run(ctx context.Context) error {
 			_, _ = leader.Propose(ctx, u.Log, &ledger.Upgrade{Format: ledger.FormatNewest}) // the state says if it worked
 			pause = pagePause
 			if now := u.Version(); now > before {
-				u.Logger.InfoContext(ctx, "the effects version has risen", slog.Int("from", before), slog.Int("to", now))
+				u.Logger.InfoContext(ctx, "the effects version increased", slog.Int("from", before), slog.Int("to", now))
 			}
 		}
 		select {
@@ -120,7 +121,7 @@ func (u *Upgrader) ListWarnings() []string {
 	if len(u.waiting) == 0 || u.Version() == ledger.FormatNewest {
 		return nil
 	}
-	return []string{fmt.Sprintf("the effects version stays %[1]d, and what is new is refused: start %[2]s with this "+
-		"program and without upgrade.hold / 效果版本仍为 %[1]d，新功能暂不可用：请以本版程序启动 %[2]s，且不设 upgrade.hold",
+	return []string{fmt.Sprintf("the effects version remains %[1]d, so new features are unavailable: start %[2]s with "+
+		"this version of the gateway and without upgrade.hold / 效果版本仍为 %[1]d，新功能暂不可用：请以本版程序启动 %[2]s，且不设 upgrade.hold",
 		u.Version(), strings.Join(u.waiting, ", "))}
 }

@@ -75,7 +75,7 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 	}
 	body, err := encodeRequest(c.request)
 	if err != nil || len(body) > access.ActBodyMax {
-		return nil, refuseWith(code.InvalidRequest, "The body is too large for an act of two persons.",
+		return nil, refuseWith(code.InvalidRequest, "The request body is too large for an approval request.",
 			"请求内容超过双人操作的上限。")
 	}
 	path := url.URL{Path: q.URL.Path} // written anew too, and without a query, which no such call reads
@@ -304,7 +304,7 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	}
 	pending := a != nil && a.State == access.ActPending
 	if pending && a.By == c.By {
-		return nil, refuseWith(code.Forbidden, "You cannot approve your own act. A second person has to approve it.",
+		return nil, refuseWith(code.Forbidden, "You cannot approve your own request. A second person must approve it.",
 			"不能批准本人发起的操作，须由另一人批准。")
 	}
 	if pending && a.Change == nil {

@@ -38,7 +38,8 @@ func (s *Server) findAlarm(q *http.Request) (*ledger.AlarmRecord, error) {
 	case stale:
 		return nil, refuse(code.NoLeader)
 	}
-	return nil, refuseWith(code.NotFound, "This region has no such alarm. See gateway alarms list.",
+	return nil, refuseWith(code.NotFound,
+		"This region has no such alarm event. Run gateway alarms list to see the alarm events.",
 		"本统筹区没有该告警，请用 gateway alarms list 核对。")
 }
 

@@ -29,7 +29,7 @@ type ownAnswer struct{}
 // refusalError refuses a call with a document: a *client.Problem, or admin.Problems.
 type refusalError struct{ document any }
 
-func (refusalError) Error() string { return "admin: the call is refused" }
+func (refusalError) Error() string { return "admin: the request was rejected" }
 
 // problemOf is the problem document (RFC 9457) of a code of the API, in both languages.
 func problemOf(code code.Code, detail, detailZH string) *client.Problem {
@@ -126,7 +126,7 @@ func (s *Server) sendAnswer(w http.ResponseWriter, q *http.Request, answer any) 
 	}
 	w.WriteHeader(statusOf(answer))
 	if err := json.NewEncoder(w).Encode(answer); err != nil {
-		s.Logger.LogAttrs(q.Context(), slog.LevelDebug, "an operator did not take an answer",
+		s.Logger.LogAttrs(q.Context(), slog.LevelDebug, "failed to send the response to an operator",
 			slog.String("error", err.Error()))
 	}
 }

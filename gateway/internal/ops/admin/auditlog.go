@@ -21,7 +21,8 @@ import (
 func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(q.URL.Query().Get("from"), "1"), 10, 64)
 	if err != nil || from == 0 {
-		return nil, refuseWith(code.InvalidRequest, "from is the number of a line, from 1.", "from 为记录编号，从 1 开始。")
+		return nil, refuseWith(code.InvalidRequest, "The parameter from must be a line number, starting at 1.",
+			"from 为记录编号，从 1 开始。")
 	}
 	begun := false
 	err = s.exportView(w, q, auditTimeout, func(_ context.Context, r consensus.Reader) error {

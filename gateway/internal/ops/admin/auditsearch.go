@@ -92,7 +92,8 @@ func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string,
 		}
 		who, failed := search.FindSubject(v, s.Vault, word)
 		if failed == nil && !who.Certain && (who.Mask == "" || !strings.ContainsAny(word, "0123456789")) {
-			return refuseWith(code.InvalidRequest, "Name an operator (gateway operators list) or an identity number.",
+			return refuseWith(code.InvalidRequest,
+				"Specify an operator's name (see gateway operators list) or an identity number.",
 				"请提供操作员名称（gateway operators list）或有效的证件号码。")
 		}
 		f.insured = map[string]bool{who.Mask: strings.Trim(who.Mask, "*") != ""}

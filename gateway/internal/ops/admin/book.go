@@ -46,7 +46,8 @@ func maskPerson(p *ledger.PersonRecord) string { return p.MaskedName + " " + p.M
 // requireBook refuses a call if the region has no embedded book.
 func (s *Server) requireBook() error {
 	if s.Ledger.Book() == nil {
-		return refuseWith(code.NotSupported, "This region's core system is outside.", "本统筹区使用外部核心系统。")
+		return refuseWith(code.NotSupported,
+			"This region uses an external core system, so it has no embedded account store.", "本统筹区使用外部核心系统。")
 	}
 	return nil
 }
@@ -303,7 +304,8 @@ func (s *Server) reviewChange(ctx context.Context, in reviewEntries) (*change, e
 	list := make([]bookentry.Entry, 0, len(in.Entries))
 	for i := range in.Entries {
 		if in.Entries[i].Account == "" {
-			return nil, refuseWith(code.InvalidRequest, "Send entries with identities to "+entriesPath+".",
+			return nil, refuseWith(code.InvalidRequest,
+				"Entries that contain identity details must be sent to "+entriesPath+".",
 				"含证件信息的业务请提交至 "+entriesPath+"。")
 		}
 		in.Entries[i].IDType = "" // an account has none
@@ -332,7 +334,7 @@ func (s *Server) checkMaskedPersons(ctx context.Context, entries []reviewEntry) 
 			if who == nil || entries[i].Person != maskPerson(who) {
 				wrong = append(wrong, admin.FieldProblem{
 					Line: i + 1, Field: fmt.Sprintf("entries/%d/person", i),
-					Reason: "this is not the person of the account", ReasonZH: "与账户所属人员不符",
+					Reason: "the person does not match the account holder", ReasonZH: "与账户所属人员不符",
 				})
 			}
 		}

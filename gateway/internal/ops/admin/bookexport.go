@@ -51,7 +51,8 @@ func (s *Server) exportBook(
 	from, errFrom := parseOptionalDay(q.URL.Query().Get("from"))
 	to, errTo := parseOptionalDay(q.URL.Query().Get("to"))
 	if errFrom != nil || errTo != nil {
-		return nil, refuseWith(code.InvalidRequest, "from and to are days YYYY-MM-DD.", "from 和 to 须为日期 YYYY-MM-DD。")
+		return nil, refuseWith(code.InvalidRequest, "The parameters from and to must be dates in the format YYYY-MM-DD.",
+			"from 和 to 须为日期 YYYY-MM-DD。")
 	}
 	e := &bookExport{s: s, from: from, to: to}
 	err := s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
@@ -79,7 +80,8 @@ func (s *Server) exportBook(
 	case e.sheet == nil:
 		return nil, err
 	default:
-		s.Logger.WarnContext(q.Context(), "an export of the book was cut off", slog.String("error", err.Error()))
+		s.Logger.WarnContext(q.Context(), "the export of the embedded account store was interrupted",
+			slog.String("error", err.Error()))
 	}
 	return ownAnswer{}, nil
 }

@@ -56,7 +56,7 @@ func (s *Server) readClearing(q *http.Request, detail bool) (*admin.Clearing, er
 	if text := q.URL.Query().Get("month"); text != "" {
 		var err error
 		if month, err = date.Parse(text + "-01"); err != nil {
-			return nil, refuseWith(code.InvalidRequest, "Write the month as YYYY-MM.", "月份应为 YYYY-MM。")
+			return nil, refuseWith(code.InvalidRequest, "The month must have the format YYYY-MM.", "月份应为 YYYY-MM。")
 		}
 	}
 	out, err := c.MakeStatement(q.Context(), month, detail)
@@ -107,7 +107,7 @@ func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, er
 		return nil, err
 	}
 	if err != nil {
-		s.Logger.WarnContext(q.Context(), "an export of the clearing was cut off", slog.String("error", err.Error()))
+		s.Logger.WarnContext(q.Context(), "the clearing export was interrupted", slog.String("error", err.Error()))
 	}
 	return ownAnswer{}, nil
 }

@@ -153,7 +153,7 @@ func (s *Server) streamOverview(w http.ResponseWriter, q *http.Request) (any, er
 	case s.browsers.streams <- struct{}{}:
 		defer func() { <-s.browsers.streams }()
 	default:
-		return nil, refuseWith(code.RateLimited, "Too many consoles are open at this node: close one, or use another.",
+		return nil, refuseWith(code.RateLimited, "Too many consoles are open on this node. Close one, or use another node.",
 			"本节点打开的控制台过多：请关闭一些，或改用其他节点。")
 	}
 	w.Header().Set("Content-Type", "text/event-stream")

@@ -23,7 +23,7 @@ const directoryBodyMax = 500 << 10
 func (s *Server) setDirectory(w http.ResponseWriter, q *http.Request) (*change, error) {
 	signed, err := io.ReadAll(http.MaxBytesReader(w, q.Body, directoryBodyMax))
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, "The directory is too large to be brought in by hand.",
+		return nil, refuseWith(code.InvalidRequest, "The directory is too large to import manually.",
 			"目录过大，不能人工导入。")
 	}
 	present := s.Ledger.InForce().Directory
@@ -52,7 +52,8 @@ func (s *Server) showDirectory(w http.ResponseWriter, q *http.Request) (any, err
 	}
 	if d == nil {
 		return nil, refuseWith(code.NotFound,
-			"This region does not have that version. Ask the federation authority for it.", "本统筹区没有该版本的目录，请向联盟管理机构索取。")
+			"This region does not have that version of the directory. Request it from the federation authority.",
+			"本统筹区没有该版本的目录，请向联盟管理机构索取。")
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(d.Signed()) //nolint:gosec // signed JSON, not a page; the caller notices a broken connection

@@ -30,7 +30,7 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 		subject, _ = payment.OfHold(h)
 	}
 	if subject == "" {
-		return nil, refuseWith(code.InvalidRequest, "payment, hold, grant or mandate is needed.",
+		return nil, refuseWith(code.InvalidRequest, "Specify a payment, hold, grant or mandate.",
 			"需要 payment、hold、grant 或 mandate 之一。")
 	}
 	s.Audit(r.Context(), "evidence_read", slog.String("operator", callerOf(r.Context()).name),
@@ -65,7 +65,7 @@ func (s *Server) refuseEvidence(ctx context.Context, err error) error {
 	if refused, ok := errors.AsType[*api.Error](err); ok {
 		return refuse(refused.Code)
 	}
-	s.Logger.LogAttrs(ctx, slog.LevelError, "evidence could not be read", slog.String("error", err.Error()))
+	s.Logger.LogAttrs(ctx, slog.LevelError, "failed to read evidence", slog.String("error", err.Error()))
 	return refuse(code.NoLeader)
 }
 
@@ -76,7 +76,7 @@ const archivesMax = 1000
 func (s *Server) listArchives(_ http.ResponseWriter, r *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("from"), "0"), 10, 64)
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, "from is the number of an archive.", "from 应为档案编号。")
+		return nil, refuseWith(code.InvalidRequest, "The parameter from must be an archive number.", "from 应为档案编号。")
 	}
 	out := admin.Archives{Archives: []admin.Archive{}}
 	err = s.readState(r.Context(), func(v ledger.View) error {

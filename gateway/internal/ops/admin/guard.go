@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -266,7 +267,9 @@ func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who call
 	}
 	detail, zh := "", ""
 	if errCode == code.Forbidden {
-		detail, zh = "Your role has no such duty.", "您的角色没有此项职责。"
+		detail = fmt.Sprintf("Your role (%s) is not allowed to do this. Ask someone who has the required role, "+
+			"which docs/operations/operators.md lists.", who.role)
+		zh = fmt.Sprintf("您的角色（%s）无权执行此操作。请交由具有相应角色的人员办理，各角色的权限见 docs/operations/operators.md。", who.role)
 	}
 	s.sendAnswer(w, q, problemOf(errCode, detail, zh))
 }
@@ -331,7 +334,7 @@ func decodeBody(w http.ResponseWriter, q *http.Request, limit int64, into any) e
 		return err
 	}
 	if !errors.Is(d.Decode(new(any)), io.EOF) {
-		return errors.New("more than one object")
+		return errors.New("the body contains more than one JSON object")
 	}
 	return nil
 }

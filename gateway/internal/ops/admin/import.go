@@ -35,14 +35,16 @@ const (
 // RunImport imports whenever this node leads, until ctx ends.
 func (s *Server) RunImport(ctx context.Context) error {
 	if s.Config.Adapter.PeopleFile == "" && s.Ledger.Book() != nil {
-		s.Logger.LogAttrs(ctx, slog.LevelInfo, "no people file: the book starts without accounts")
+		s.Logger.LogAttrs(ctx, slog.LevelInfo,
+			"no people file is configured, so the embedded account store starts without accounts")
 	}
 	return leader.Run(ctx, s.Log, func(ctx context.Context) error {
 		for ctx.Err() == nil {
 			wait := importEvery
 			err := errors.Join(s.importPlatforms(ctx), s.importRules(ctx), s.importPeopleFile(ctx), s.importOfficers(ctx))
 			if err != nil && ctx.Err() == nil {
-				s.Logger.LogAttrs(ctx, leader.JudgeError(err), "what the configuration names could not be brought into the log",
+				s.Logger.LogAttrs(ctx, leader.JudgeError(err),
+					"failed to import the initial data that the configuration specifies; retrying",
 					slog.String("error", err.Error()))
 				wait = importRetry
 			}
@@ -58,7 +60,7 @@ func (s *Server) applyCommand(ctx context.Context, c state.Command) error {
 
 func refusalOf(o state.Outcome, err error) error {
 	if err == nil && o.Code != "" {
-		return fmt.Errorf("admin: refused: %s %s", o.Code, o.Detail)
+		return fmt.Errorf("admin: the command was rejected: %s %s", o.Code, o.Detail)
 	}
 	return err
 }
@@ -87,10 +89,10 @@ func (s *Server) MissingImports(ctx context.Context) []string {
 	var missing []string
 	known := s.Ledger.InForce().Platforms
 	if slices.ContainsFunc(s.Config.Platforms, func(p config.Platform) bool { return known[p.KeyID] == nil }) {
-		missing = append(missing, "the platforms' keys are not in the state yet")
+		missing = append(missing, "the platform keys have not been imported yet")
 	}
 	if s.checkImported(ctx) != nil {
-		missing = append(missing, "the accounts are not imported yet")
+		missing = append(missing, "the accounts have not been imported yet")
 	}
 	return missing
 }
@@ -190,20 +192,20 @@ func (s *Server) parseInsured(p config.Person, year int) (person.Person, ledger.
 	f := ledger.Facts{Known: true, Year: year}
 	who, err := person.Parse(cmp.Or(p.IDType, person.IDTypeResident), p.IDNumber, p.Name, s.Config.Region)
 	if err != nil {
-		return who, f, fmt.Errorf("admin: a person of the people file: %w", err)
+		return who, f, fmt.Errorf("admin: invalid person in the people file: %w", err)
 	}
 	if _, err = fmt.Sscanf(p.Scheme+" "+p.Status, "%d %d", &f.Scheme, &f.Status); err != nil {
-		return who, f, fmt.Errorf("admin: scheme or status of a person: %w", err)
+		return who, f, fmt.Errorf("admin: invalid scheme or status in the people file: %w", err)
 	}
 	if f.Balance, err = money.Parse(p.Balance); err != nil {
-		return who, f, fmt.Errorf("admin: balance of a person: %w", err)
+		return who, f, fmt.Errorf("admin: invalid balance in the people file: %w", err)
 	}
 	if p.YearOpening == "" {
 		f.Opening, f.Provisional = f.Balance, true
 		return who, f, nil
 	}
 	if f.Opening, err = money.Parse(p.YearOpening); err != nil {
-		return who, f, fmt.Errorf("admin: opening of a person: %w", err)
+		return who, f, fmt.Errorf("admin: invalid year_opening in the people file: %w", err)
 	}
 	return who, f, nil
 }

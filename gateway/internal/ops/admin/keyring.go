@@ -28,7 +28,8 @@ func (s *Server) listKeys(http.ResponseWriter, *http.Request) (any, error) {
 	for _, use := range rotate.KeyUses() {
 		ids, err := s.Keys.IDs(use)
 		if err != nil {
-			return nil, refuseWith(code.Timeout, "The keys cannot be reached.", "密钥模块暂不可用。")
+			return nil, refuseWith(code.Timeout, "The region's keys are unavailable. Check the key module or the key folder.",
+				"本统筹区的密钥暂不可用，请检查密钥模块或密钥目录。")
 		}
 		for _, id := range ids {
 			out.Keys = append(out.Keys, admin.Key{ID: id, Use: string(use), NeededFor: s.keyNeededFor(use, id)})
@@ -89,7 +90,7 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 	}
 	id := q.PathValue("id")
 	if in.ID != id || !(crypto.Order{Who: "x", Reason: in.Reason}).Valid() {
-		return nil, refuseWith(code.InvalidRequest, "The id must stand in the body again, with a reason.",
+		return nil, refuseWith(code.InvalidRequest, "The request body must repeat the key ID and give a reason.",
 			"请求体须重复密钥标识并注明原因。")
 	}
 	use, err := s.useOf(id)
@@ -98,10 +99,11 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 	case err != nil && known != nil:
 		use = crypto.Use(known.Use)
 	case errors.Is(err, crypto.ErrNoKey):
-		return nil, refuseWith(code.NotFound, "This node has no such key: ask one that has it.",
+		return nil, refuseWith(code.NotFound, "This node does not have that key. Send the request to a node that has it.",
 			"本节点没有该密钥，请向持有该密钥的节点提出。")
 	case err != nil:
-		return nil, refuseWith(code.Timeout, "The keys cannot be reached.", "密钥模块暂不可用。")
+		return nil, refuseWith(code.Timeout, "The region's keys are unavailable. Check the key module or the key folder.",
+			"本统筹区的密钥暂不可用，请检查密钥模块或密钥目录。")
 	default:
 		if why := s.keyNeededFor(use, id); why != "" {
 			s.Audit(q.Context(), "key_destroy_refused", slog.String("key", id), slog.String("reason", why))
@@ -117,21 +119,23 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 func keyNeededProblem(why string) *client.Problem {
 	text := neededTexts[why]
 	return &client.Problem{
-		Title: "The key is needed.", TitleZH: "该密钥仍在使用。", Status: http.StatusConflict,
+		Title: "The key is still in use.", TitleZH: "该密钥仍在使用。", Status: http.StatusConflict,
 		Code: string(ledger.CodeKeyNeeded), Detail: why + ": " + text.EN, DetailZH: why + "：" + text.ZH,
 	}
 }
 
 // neededTexts say what a key is needed for, and what has to be done first.
 var neededTexts = map[string]bilingual.Text{
-	neededCurrent:         {EN: "it is the newest of its use here; make another one first.", ZH: "它是本节点该用途最新的密钥，请先生成新密钥。"},
-	ledger.NeededInForce:  {EN: "it is in force; rotate first.", ZH: "该密钥正在生效，请先完成轮换。"},
-	ledger.NeededRotation: {EN: "a rotation of it is under way; wait for its end.", ZH: "该密钥正在轮换，请等待轮换结束。"},
+	neededCurrent: {EN: "this is the newest key for its purpose on this node. Generate a new key first.",
+		ZH: "它是本节点该用途最新的密钥，请先生成新密钥。"},
+	ledger.NeededInForce:  {EN: "the key is active. Rotate it first.", ZH: "该密钥正在生效，请先完成轮换。"},
+	ledger.NeededRotation: {EN: "the key is being rotated. Wait until the rotation finishes.", ZH: "该密钥正在轮换，请等待轮换结束。"},
 	ledger.NeededPersons: {
-		EN: "persons may be sealed under it; rotate the data key once, to the end.", ZH: "可能仍有人员信息由其加密，请先完成一次数据密钥轮换。",
+		EN: "personal data may still be encrypted with this key. Complete a rotation of the data key first.",
+		ZH: "可能仍有人员信息由其加密，请先完成一次数据密钥轮换。",
 	},
 	ledger.NeededListed: {
-		EN: "the directory lists it, valid and not revoked; revoke it or let it end first.", ZH: "目录中该密钥仍有效，请先吊销或待其到期。",
+		EN: "the directory lists the key as valid. Revoke it or wait until it expires.", ZH: "目录中该密钥仍有效，请先吊销或待其到期。",
 	},
 }
 

@@ -68,7 +68,7 @@ func (s *Server) linkChange(event string, command func(federation.Region, *ledge
 			_, known = dir.Member(peer)
 		}
 		if !known || peer == federation.Region(s.Config.Region) {
-			return nil, refuseWith(code.NotFound, "The directory has no other member of that code.", "目录中没有该统筹区。")
+			return nil, refuseWith(code.NotFound, "The directory lists no peer region with that code.", "目录中没有该统筹区。")
 		}
 		link, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (ledger.LinkRecord, error) {
 			return v.Link(peer)

@@ -83,7 +83,7 @@ func (s *Server) cancelMembers(_ http.ResponseWriter, q *http.Request) (any, err
 		return nil, err
 	}
 	if !r.IsOpen() {
-		return nil, refuseWith(code.WrongState, "No change of the members is under way.", "没有正在进行的成员变更。")
+		return nil, refuseWith(code.WrongState, "No membership change is in progress.", "没有正在进行的成员变更。")
 	}
 	return s.applyChange(q.Context(), &change{
 		event: eventMembersCancelled, object: r.Order.Describe(),
@@ -96,14 +96,15 @@ func checkPeer(id, addr string) error {
 		return nil
 	}
 	return refuseWith(code.InvalidRequest,
-		"An id is 1 to 64 of A-Z a-z 0-9 . _ -, and peer is the host:port that the other nodes dial.",
+		"The ID must be 1 to 64 characters from A-Z a-z 0-9 . _ -, and peer must be the host:port that the other nodes "+
+			"connect to.",
 		"编号须为 1 至 64 个 A-Z a-z 0-9 . _ - 字符，peer 须为其他节点可连接的 主机:端口。")
 }
 
 func explainObstacle(err error) error {
 	if o, ok := errors.AsType[*members.ObstacleError](err); ok {
 		p := problemOf(code.WrongState, o.Text, o.TextZH)
-		p.Title, p.TitleZH = "The members cannot be changed in this way.", "无法这样变更成员。"
+		p.Title, p.TitleZH = "This membership change is not possible.", "无法这样变更成员。"
 		return refusalError{p}
 	}
 	return err

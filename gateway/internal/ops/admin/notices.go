@@ -37,7 +37,8 @@ func (s *Server) checkPlatform(ctx context.Context, name string) error {
 			return nil
 		}
 	}
-	return refuseWith(code.NotFound, "No key is registered for this platform: see gateway platforms list.",
+	return refuseWith(code.NotFound,
+		"No key is registered for this platform. Run gateway platforms list to see the registered keys.",
 		"该平台未登记任何密钥，请用 gateway platforms list 核对名称。")
 }
 

@@ -49,7 +49,8 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 		return nil, err
 	}
 	if in.Registration.Check(s.Suite) != nil {
-		return nil, refuseWith(code.InvalidRequest, "The registration is not signed by its own key, or out of bounds.",
+		return nil, refuseWith(code.InvalidRequest,
+			"The registration is not signed with its own key, or one of its values is out of range.",
 			"登记信息未由本人密钥签名或超出范围。")
 	}
 	return &change{command: &access.PutOperator{
@@ -86,11 +87,12 @@ func (s *Server) readOfficers() ([]admin.Enrollment, error) {
 		return nil, fmt.Errorf("admin: operators: %w", err)
 	}
 	if len(in.Officers) < 2 { //nolint:mnd // the rule of two persons
-		return nil, errors.New("admin: operators: the file must name two security officers at least")
+		return nil, errors.New("admin: operators: the file must list at least two security officers")
 	}
 	for _, o := range in.Officers {
 		if o.Role != operator.RoleSecurity {
-			return nil, fmt.Errorf("admin: operators: %q is no security officer; the officers take in the others",
+			return nil, fmt.Errorf("admin: operators: %q is not a security officer: list only security officers, who then "+
+				"enroll the other operators",
 				o.Registration.Name)
 		}
 		if err = o.Registration.Check(s.Suite); err != nil {

@@ -34,7 +34,8 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 	ask := &wirepb.Search{Word: strings.TrimSpace(in.Word), Institution: strings.TrimSpace(in.Institution), Day: in.Day}
 	if ask.GetWord() == "" && (ask.GetInstitution() == "" || in.Day == "") || len(in.Word) > search.WordMax {
 		return nil, refuseWith(code.InvalidRequest,
-			"Name an identity number, a bill, visit, payment, hold or refund; or an institution and a day.",
+			"Specify an identity number, or the ID of a bill, visit, payment, hold or refund. You can also specify an "+
+				"institution and a date.",
 			"请提供证件号码、单据号、就诊号、支付号、冻结号或退费号；或同时提供机构编码和日期。")
 	}
 	if _, err := parseDay(in.Day); err != nil {
@@ -44,7 +45,8 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 		yuan, fen, _ := strings.Cut(in.Amount, ".")
 		amount, err := money.Parse(yuan + "." + fen + "00"[min(len(fen), 2):])
 		if err != nil || amount <= 0 {
-			return nil, refuseWith(code.InvalidRequest, "Write the amount in yuan, as 300.50.", "金额以元为单位，如 300.50。")
+			return nil, refuseWith(code.InvalidRequest, "The amount must be in yuan, for example 300.50.",
+				"金额以元为单位，如 300.50。")
 		}
 		ask.Amount = amount.Fen()
 	}
@@ -58,7 +60,7 @@ func parseSearch(in admin.Search) (*wirepb.Search, error) {
 func parseDay(text string) (date.Date, error) {
 	day, err := date.Parse(text)
 	if text != "" && err != nil {
-		return 0, refuseWith(code.InvalidRequest, "Write the day as YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
+		return 0, refuseWith(code.InvalidRequest, "The date must have the format YYYY-MM-DD.", "日期格式为 YYYY-MM-DD。")
 	}
 	return day, nil
 }
@@ -132,7 +134,8 @@ func parsePaymentID(word string) (string, error) {
 	if id := search.PaymentOf(word); id != "" {
 		return id, nil
 	}
-	return "", refuseWith(code.InvalidRequest, "That is no id of a payment, hold or refund: search for it first.",
+	return "", refuseWith(code.InvalidRequest,
+		"That is not the ID of a payment, hold or refund. Search for the payment first to find its ID.",
 		"这不是支付号、冻结号或退费号，请先查询。")
 }
 

@@ -56,7 +56,8 @@ func (s *Server) listPlatforms(_ http.ResponseWriter, r *http.Request) (any, err
 // requireType requires the media type of a body, which a web page of somebody else cannot set.
 func requireType(r *http.Request, want string) error {
 	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != want {
-		return refuseInput(http.StatusUnsupportedMediaType, "The body must be "+want+".", "请求内容类型须为 "+want+"。")
+		return refuseInput(http.StatusUnsupportedMediaType,
+			"The Content-Type of the request must be "+want+".", "请求内容类型须为 "+want+"。")
 	}
 	return nil
 }
@@ -68,7 +69,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
 	}
 	if decodeBody(w, r, platformBodyMax, to) != nil {
 		return refuseWith(code.InvalidRequest,
-			"The body is not what this call takes: see docs/operations/platforms.md.",
+			"The request body is not valid for this endpoint. See docs/operations/platforms.md.",
 			"请求内容与此接口不符，见 docs/operations/platforms.md。")
 	}
 	return nil
@@ -114,8 +115,8 @@ func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, err
 			Scalars: national.Scalars(p.National.Scalars), Timestamp: national.Timestamp(p.National.Timestamp),
 		}
 		if !d.Valid() || len(p.KeyID) < national.AppIDMin {
-			return k, fmt.Errorf("national: scalars are keep, strings or first_level, timestamp is yyyyMMddHHmmss, unix or "+
-				"unix_ms, and the key_id, which is the appId, has at least %d characters", national.AppIDMin)
+			return k, fmt.Errorf("national: scalars must be keep, strings or first_level, timestamp must be "+
+				"yyyyMMddHHmmss, unix or unix_ms, and key_id (the appId) must have at least %d characters", national.AppIDMin)
 		}
 		k.National = &access.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp}
 	}
@@ -129,7 +130,8 @@ func (s *Server) revokePlatform(w http.ResponseWriter, r *http.Request) (any, er
 		return nil, err
 	}
 	if body.Reason == "" || len(body.Reason) > reasonMax {
-		return nil, refuseInput(http.StatusUnprocessableEntity, fmt.Sprintf("reason: 1 to %d bytes.", reasonMax),
+		return nil, refuseInput(http.StatusUnprocessableEntity, fmt.Sprintf("reason: must be 1 to %d bytes long.",
+			reasonMax),
 			fmt.Sprintf("须填写 1 至 %d 字节的理由。", reasonMax))
 	}
 	id := r.PathValue("key")
@@ -140,11 +142,11 @@ func (s *Server) revokePlatform(w http.ResponseWriter, r *http.Request) (any, er
 // explainPlatformRefusal says why the log has refused a change of a platform's key.
 func explainPlatformRefusal(o *state.Outcome) {
 	if o.Code == code.Conflict {
-		o.Detail = "A key of that id is registered for another platform, region or public key; take another id."
+		o.Detail = "This key ID is already registered with a different platform, region or public key. Use another ID."
 		o.DetailZH = "该密钥编号已用于其他平台、统筹区或公钥，请使用其他编号。"
 	}
 	if o.Code == code.WrongState {
-		o.Detail = "The key was revoked and does not come back; register a new one."
+		o.Detail = "The key was revoked and cannot be restored. Register a new key."
 		o.DetailZH = "该密钥已吊销，不可恢复，请登记新密钥。"
 	}
 }

@@ -36,7 +36,7 @@ func readReason(q *http.Request, needed bool) (string, error) {
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 	if !valid || needed && text == "" || utf8.RuneCountInString(text) > admin.ReasonMax {
 		return "", refuseWith(code.InvalidRequest,
-			"Give a reason of 1 to 200 characters: --reason, or the header Gongji-Reason in percent-encoded UTF-8.",
+			"Give a reason of 1 to 200 characters. Use --reason, or the header Gongji-Reason with percent-encoded UTF-8.",
 			"请填写 1 至 200 字的理由：--reason，或请求头 Gongji-Reason（UTF-8 百分号编码）。")
 	}
 	return maskNumbers(text), nil

@@ -67,7 +67,7 @@ func (s *Server) findDayPeer(name string, orCore bool) (federation.Region, error
 	if name == admin.CorePeer && orCore {
 		return "", refuseDay(reconcile.ErrNoCore)
 	}
-	return "", refuseWith(code.NotFound, "Name a region that gateway links list shows.",
+	return "", refuseWith(code.NotFound, "Specify one of the regions that gateway links list shows.",
 		"请指定 gateway links list 所列的统筹区。")
 }
 
@@ -79,7 +79,8 @@ func (s *Server) parseBusinessDay(text string) (date.Date, error) {
 	}
 	day, err := date.Parse(text)
 	if err != nil || day > today {
-		return 0, refuseWith(code.InvalidRequest, "A day is YYYY-MM-DD, today or yesterday, and has begun.",
+		return 0, refuseWith(code.InvalidRequest,
+			"The date must be YYYY-MM-DD, today or yesterday, and must not be in the future.",
 			"日期应为 YYYY-MM-DD、today 或 yesterday，且不晚于今日。")
 	}
 	return day, nil
@@ -246,7 +247,7 @@ func readCoreEntries(body io.Reader) reconcile.Entries {
 				return take(page)
 			}
 			if err != nil || e.Ref == "" || e.Kind == "" {
-				return refuseWith(code.InvalidRequest, "Send lines of JSON with ref, kind and fen.",
+				return refuseWith(code.InvalidRequest, "Each line must be a JSON object with the fields ref, kind and fen.",
 					"请逐行发送含 ref、kind 和 fen 的 JSON。")
 			}
 			page = append(page, adapters.Movement{Ref: e.Ref, Kind: adapters.Kind(e.Kind), Amount: e.Fen})

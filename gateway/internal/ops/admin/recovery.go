@@ -57,7 +57,7 @@ func (s *Server) readHistory(ctx context.Context) (ledger.History, error) {
 // refuseStep refuses a step that does not fit the stage of the recovery.
 func refuseStep(detail, detailZH string) error {
 	p := problemOf(code.WrongState, detail, detailZH)
-	p.Title, p.TitleZH = "The recovery does not allow this step now.", "恢复处理的当前阶段不允许此操作。"
+	p.Title, p.TitleZH = "This step is not allowed at the current stage of the recovery.", "恢复处理的当前阶段不允许此操作。"
 	return refusalError{p}
 }
 
@@ -65,8 +65,9 @@ func refuseStep(detail, detailZH string) error {
 func checkRecovering(h ledger.History) error {
 	switch {
 	case !h.InRecovery():
-		return refuseStep("This region is not in recovery: it was not restored, or its recovery is finished. "+
-			"See gateway recovery show.", "本统筹区不在恢复处理中：未从备份恢复，或恢复处理已结束。请查看 gateway recovery show。")
+		return refuseStep("This region is not in recovery. Either it was not restored, or its recovery has finished. See "+
+			"gateway recovery show.",
+			"本统筹区不在恢复处理中：未从备份恢复，或恢复处理已结束。请查看 gateway recovery show。")
 	case h.Practice:
 		return refuseStep("This is a practice restore, which contacts no other system and cannot be reopened. "+
 			"To recover the region, run gateway restore without --practice.",
@@ -142,7 +143,7 @@ func (s *Server) ignorePeer(peer federation.Region, _ *ledger.LinkRecord) state.
 func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change, error) {
 	var in admin.Attribution
 	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
-		return nil, refuseWith(code.InvalidRequest, `Name the grant in the body: {"grant_id": "g-…"}.`,
+		return nil, refuseWith(code.InvalidRequest, "Specify the grant in the request body: {\"grant_id\": \"g-…\"}.",
 			`请在请求体中指明授权：{"grant_id": "g-…"}。`)
 	}
 	c := &ledger.AttributeHold{HoldID: q.PathValue("id"), GrantID: in.GrantID}
@@ -167,7 +168,8 @@ func checkAttribution(v ledger.View, c *ledger.AttributeHold) error {
 		return refuseWith(code.NotFound, "This region has no such hold. See gateway recovery show.",
 			"本统筹区没有该笔冻结，请用 gateway recovery show 核对。")
 	case g == nil:
-		return refuseWith(code.NotFound, "This region has no such grant. If it was lost, the payer creates it again.",
+		return refuseWith(code.NotFound,
+			"This region has no such grant. If the grant was lost, the payer must create it again.",
 			"本统筹区没有该授权。如已丢失，请共济人重新建立。")
 	}
 	return nil

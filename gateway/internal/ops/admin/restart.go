@@ -14,7 +14,7 @@ import (
 
 // Errors of a Relief.
 var (
-	ErrNotLeader = errors.New("admin: this node does not lead")
+	ErrNotLeader = errors.New("admin: this node is not the leader")
 	ErrNoHeir    = errors.New("admin: no other node can take over")
 	ErrStopping  = errors.New("admin: this node is stopping")
 )
@@ -63,16 +63,16 @@ func (s *Server) answerRelief(err error) (any, error) {
 	case errors.Is(err, ErrNotLeader) && lead.LeaderID == "":
 		return nil, refuse(code.NoLeader)
 	case errors.Is(err, ErrNotLeader):
-		p.Detail = "This node does not lead. Call the leader, " + lead.LeaderID + "."
+		p.Detail = "This node is not the leader. Send the request to the leader, " + lead.LeaderID + "."
 		p.DetailZH = "本节点不是主节点，请在主节点 " + lead.LeaderID + " 上操作。"
 	case errors.Is(err, ErrNoHeir):
-		p.Detail = "No other node can take over, or not the one named: it must answer, be caught up, have room and not " +
-			"be drained. See gateway members list."
+		p.Detail = "No other node can take over, or the specified node cannot. The new leader must be reachable, be " +
+			"caught up, have free disk space and not be drained. See gateway members list."
 		p.DetailZH = "没有可接替的节点，或指定的节点无法接替：该节点须在线、已同步、磁盘有空间且未排空。请查看 gateway members list。"
 	case errors.Is(err, ErrStopping):
-		p.Detail, p.DetailZH = "This node is stopping. Start it again afterwards.", "本节点正在停止，请在停止后重新启动。"
+		p.Detail, p.DetailZH = "This node is stopping. Start it again after it has stopped.", "本节点正在停止，请在停止后重新启动。"
 	default:
-		p.Detail = "No other node took over in time. See who leads with gateway members list, and try again."
+		p.Detail = "No other node took over in time. Run gateway members list to find the leader, and try again."
 		p.DetailZH = "其他节点未能及时接替。请用 gateway members list 查看主节点后重试。"
 	}
 	return nil, refusalError{p}

@@ -22,14 +22,14 @@ const (
 // platform alone.
 func (s *Server) setRights(k *access.PlatformKey, roles, worksFor []string) error {
 	if k.Roles = roles; len(k.OwnRoles()) != len(roles) {
-		return fmt.Errorf("roles: %q has a word that is no role", roles)
+		return fmt.Errorf("roles: %q contains an unknown role", roles)
 	}
 	made, err := s.Platform(k)
 	if err != nil {
 		return err
 	}
 	if s.Ledger.InForce().Platforms[k.ID] == nil && (k.Platform == client.ForAll || k.Platform == client.ForOwn) {
-		return fmt.Errorf("platform: %q is a word of \"for\", take another name", k.Platform)
+		return fmt.Errorf("platform: %q is a reserved word in \"for\": choose another name", k.Platform)
 	}
 	names, err := parseWorksFor(worksFor)
 	if err != nil {
@@ -44,14 +44,14 @@ func (s *Server) setRights(k *access.PlatformKey, roles, worksFor []string) erro
 // parseWorksFor reads the platforms that a key is to work for: "all", "own", or names.
 func parseWorksFor(words []string) ([]string, error) {
 	if len(words) > worksForMax {
-		return nil, fmt.Errorf("for: names at most %d platforms; \"all\" stands for everybody", worksForMax)
+		return nil, fmt.Errorf("for: must list at most %d platforms (use \"all\" for every platform)", worksForMax)
 	}
 	for _, w := range words {
 		if (w == client.ForAll || w == client.ForOwn) && len(words) > 1 {
-			return nil, fmt.Errorf("for: %q stands alone", w)
+			return nil, fmt.Errorf("for: %q cannot be combined with other values", w)
 		}
 		if w == "" || len(w) > nameMax || !utf8.ValidString(w) {
-			return nil, fmt.Errorf("for: %q is no platform's name", w)
+			return nil, fmt.Errorf("for: %q is not a valid platform name", w)
 		}
 	}
 	switch {

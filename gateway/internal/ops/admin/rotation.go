@@ -28,7 +28,7 @@ func (s *Server) orderRotation(
 	var o admin.RotationOrder
 	err := decodeBody(w, r, rotationMax, &o)
 	if err == nil && (o.Operator == "" || len(o.Operator) > orderedByMax) {
-		err = errors.New("one object with an operator of 1 to 64 bytes")
+		err = errors.New("the field operator must be 1 to 64 bytes long")
 	}
 	if err != nil {
 		return nil, refuseRotation(http.StatusBadRequest, "invalid_request", err, "请求格式不正确")
@@ -77,7 +77,7 @@ func (s *Server) answerRotation(r *http.Request, err error) (any, error) {
 
 func refuseRotation(status int, code string, why error, whyZH string) error {
 	return refusalError{&client.Problem{
-		Title: "The rotation was refused.", TitleZH: "密钥轮换请求被拒绝。", Status: status, Code: code,
+		Title: "The key rotation request was rejected.", TitleZH: "密钥轮换请求被拒绝。", Status: status, Code: code,
 		Detail: why.Error(), DetailZH: whyZH, Retryable: status == http.StatusServiceUnavailable,
 	}}
 }

@@ -64,12 +64,13 @@ func (s *Server) showRules(w http.ResponseWriter, r *http.Request) (any, error) 
 	if from := r.PathValue("from"); from != "current" {
 		var err error
 		if day, err = date.Parse(from); err != nil {
-			return nil, refuseWith(code.InvalidRequest, "A day YYYY-MM-DD, or current.", "请填写日期 YYYY-MM-DD 或 current。")
+			return nil, refuseWith(code.InvalidRequest, "Specify a date in the format YYYY-MM-DD, or current.",
+				"请填写日期 YYYY-MM-DD 或 current。")
 		}
 	}
 	rules, err := s.Ledger.InForce().Rules.At(day)
 	if err != nil || r.PathValue("from") != "current" && rules.EffectiveFrom != day {
-		return nil, refuseWith(code.NotFound, "No version holds from that day.", "没有自该日起施行的版本。")
+		return nil, refuseWith(code.NotFound, "No version of the rules takes effect on that date.", "没有自该日起施行的版本。")
 	}
 	doc, err := rulebook.Write(*rules)
 	if err != nil {
@@ -110,7 +111,7 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, error) {
 	from, err := date.Parse(r.PathValue("from"))
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, "A day YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
+		return nil, refuseWith(code.InvalidRequest, "Specify a date in the format YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
 	}
 	return s.proposeRules(r.Context(), "rules_withdrawn", from, &ledger.WithdrawRules{From: from})
 }
@@ -154,7 +155,7 @@ func (s *Server) listDecisions(_ http.ResponseWriter, r *http.Request) (any, err
 		return err
 	})
 	if err == nil && len(out.Decisions) == 0 {
-		return nil, refuseWith(code.NotFound, "No hold of this region's payers has that id.",
+		return nil, refuseWith(code.NotFound, "No hold on an account in this region has that ID.",
 			"本统筹区没有该编号的预扣记录。")
 	}
 	return out, err

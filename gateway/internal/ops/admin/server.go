@@ -1,8 +1,8 @@
-// Package admin is the API on the operators' listener of a node, and what the configuration brings
-// into the region's state in the operators' stead.
+// Package admin implements a node's admin API. It also imports the initial data that the configuration specifies into
+// the region's state.
 //
-// routes lists the calls; guard.go checks who makes one, and acts.go has those that two persons agree on. The JSON
-// types are in gateway/client/admin.
+// Server.routes lists the endpoints. guard.go authenticates and authorizes callers, and acts.go implements approval
+// requests (dual control). The JSON types are in gateway/client/admin.
 package admin
 
 import (
@@ -156,7 +156,8 @@ func (s *Server) requireCert(next http.Handler) http.Handler {
 			return
 		}
 		s.setHeaders(w)
-		s.sendAnswer(w, q, problemOf(code.Forbidden, "Show a client certificate: --tls-cert and --tls-key.",
+		s.sendAnswer(w, q, problemOf(code.Forbidden,
+			"A client certificate is required. Specify it with --tls-cert and --tls-key.",
 			"请出示客户端证书：--tls-cert 和 --tls-key。"))
 	})
 }

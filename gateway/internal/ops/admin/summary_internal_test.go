@@ -48,7 +48,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"operators/{name}/unlock":  {&access.SetOperatorState{Name: "li"}, "unlock the operator li"},
 		"holds/{id}/force-release": {&ledger.ForceRelease{HoldID: "h-1"}, "This region has no such hold."},
 		"directory":                {&ledger.SetDirectory{Signed: directory}, "Added: member 310000 上海 (paused)"},
-		"platforms":                {&access.RegisterPlatform{Platform: key}, "other platforms that it works for: all"},
+		"platforms":                {&access.RegisterPlatform{Platform: key}, "other platforms that it may act for: all"},
 		"notices/allow":            {&ledger.AllowAddress{URL: "https://a.example"}, "notices at https://a.example"},
 		"keyring/{id}/destroy":     {&ledger.DestroyKey{ID: "k2"}, "permanently destroy the key k2"},
 		"links/{peer}/epoch":       {&ledger.BeginEpoch{Peer: "310000"}, "restart the link with region 310000"},

@@ -95,7 +95,8 @@ func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, 
 			return &change{event: eventReopened, object: region, command: &ledger.Reopen{Region: p.Region, Since: p.Since}}, nil
 		}
 	}
-	return nil, refuseWith(code.WrongState, "This region's operators have not paused that: see gateway pause list.",
+	return nil, refuseWith(code.WrongState,
+		"This region's operators have not paused payments with that region. See gateway pause list.",
 		"本统筹区未暂停该地，请用 gateway pause list 查看。")
 }
 

@@ -35,7 +35,7 @@ func formatTime(t time.Time) string { return cmp.Or(client.FormatTime(t), "-") }
 
 func warnOfOperator() admin.Words {
 	return say("之后可以锁定该人员，但其在此之前的操作和查阅无法撤销。",
-		"The person can be locked later, but what they do and read until then cannot be undone.")
+		"The operator can be locked later, but anything that they do or read before then cannot be undone.")
 }
 
 func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, error) {
@@ -52,7 +52,7 @@ func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, err
 		s.Facts = append(s.Facts, say("该人员的密钥将被替换。", "The operator's key is replaced."))
 	}
 	if !slices.Equal(old.Registration.Hash, c.Registration.Hash) {
-		s.Facts = append(s.Facts, say("该人员的口令将被重新设置。", "The operator's passphrase is set again."))
+		s.Facts = append(s.Facts, say("该人员的口令将被重新设置。", "The operator's passphrase is reset."))
 	}
 	return s, nil
 }
@@ -74,14 +74,14 @@ func describeRights(k *access.PlatformKey) admin.Words {
 	} else if len(others) == 0 {
 		scope = say("无", "none")
 	}
-	return say("角色 %s；可代办的其他平台：%s", "roles %s; other platforms that it works for: %s",
+	return say("角色 %s；可代办的其他平台：%s", "roles: %s, other platforms that it may act for: %s",
 		strings.Join(k.OwnRoles(), ", "), scope)
 }
 
 func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary {
 	k, before := c.Platform, say("这是新密钥。", "This is a new key.")
 	if old := r.InForce.Platforms[k.ID]; old != nil {
-		before = say("当前权限：%s", "Current rights: %s", describeRights(old))
+		before = say("当前权限：%s", "Current permissions: %s", describeRights(old))
 		if c.KeepsFor && slices.Equal(old.OwnRoles(), k.OwnRoles()) {
 			k.Roles = old.Roles
 		}
@@ -89,7 +89,7 @@ func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary 
 	s := newSummary(say("为平台 %[2]s 登记密钥 %[1]s", "register the key %s for platform %s", k.ID, k.Platform), say(
 		"之后可以吊销该密钥，但此前用它发起的支付和查询无法撤销。",
 		"The key can be revoked later, but the payments and queries made with it until then cannot be undone."),
-		before, say("批准后的权限：%s", "Rights after the approval: %s", describeRights(&k)), describeKey(k.Public),
+		before, say("批准后的权限：%s", "Permissions after approval: %s", describeRights(&k)), describeKey(k.Public),
 		say("统筹区 %s，有效期自 %s 至 %s", "Region %s, valid from %s until %s", k.Region, formatTime(k.From),
 			formatTime(k.Until)))
 	if k.Rate > 0 {
@@ -107,7 +107,8 @@ func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary 
 func summarizeAddress(c *ledger.AllowAddress) *admin.ActSummary {
 	return newSummary(say("许可平台 %s 使用通知地址 %s", "allow platform %s to receive notices at %s", c.Platform, c.URL), say(
 		"该地址将收到该平台的支付信息。之后可以撤销许可，但已发送的通知无法收回。",
-		"The address receives this platform's payments. It can be withdrawn later, but sent notices cannot be recalled."))
+		"The address will receive this platform's payment data. The permission can be withdrawn later, but notices that "+
+			"were already sent cannot be recalled."))
 }
 
 func summarizeDestruction(c *ledger.DestroyKey) *admin.ActSummary {
@@ -115,7 +116,7 @@ func summarizeDestruction(c *ledger.DestroyKey) *admin.ActSummary {
 		"所有节点都将销毁该密钥，无法撤销。仅由它加密的数据（包括备份中的）将无法解密。",
 		"Every node destroys the key, and that cannot be undone. Data that only this key decrypts becomes unreadable, "+
 			"also in backups."),
-		say("密钥用途：%s", "Use of the key: %s", c.Use), say("销毁记录中的理由：%q", "Recorded reason: %q", c.Reason))
+		say("密钥用途：%s", "Key purpose: %s", c.Use), say("销毁记录中的理由：%q", "Recorded reason: %q", c.Reason))
 }
 
 func summarizeMembers(c *access.OrderMembers) *admin.ActSummary {
@@ -125,7 +126,7 @@ func summarizeMembers(c *access.OrderMembers) *admin.ActSummary {
 	case c.ID == "":
 		return newSummary(say("移除节点 %s", "remove the node %s", c.Leaves), say(
 			"该节点不再参与表决，只能作为新节点重新加入。",
-			"The node no longer counts towards the quorum, and can only return as a new node."))
+			"The node no longer counts toward the quorum, and can only rejoin as a new node."))
 	case c.Leaves != "":
 		return newSummary(say("用节点 %[2]s（%[3]s）替换节点 %[1]s", "replace the node %s with %s at %s", c.Leaves, c.ID, c.Peer),
 			copied)
@@ -138,7 +139,7 @@ func summarizeMembers(c *access.OrderMembers) *admin.ActSummary {
 func summarizeLink(title admin.Words) *admin.ActSummary {
 	return newSummary(title, say("链路进入新纪元后无法回退。", "The link cannot return to its previous epoch."),
 		say("双方比对记录并处理差异之前，不办理新的支付。",
-			"New payments wait until both regions have compared their records and dealt with any differences."))
+			"New payments are blocked until both regions have compared their records and resolved any differences."))
 }
 
 func (r Reader) summarizeReopening(c *ledger.Reopen) *admin.ActSummary {
@@ -166,10 +167,10 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 	if r.InForce.Directory != nil {
 		old = r.InForce.Directory.Data()
 	}
-	s := newSummary(say("手工导入第 %d 版联盟目录", "import version %d of the directory by hand", next.Version), say(
-		"目录无法回退到旧版本，只能由联盟办公室签发新版本。",
-		"An older directory cannot be restored. Only the federation's office can issue a newer one."),
-		say("当前生效的是第 %d 版。", "Version %d is in force now.", old.Version),
+	s := newSummary(say("手工导入第 %d 版联盟目录", "manually import version %d of the directory", next.Version), say(
+		"目录无法回退到旧版本，只能由联盟管理机构签发新版本。",
+		"An older directory cannot be restored. Only the federation authority can issue a newer one."),
+		say("当前生效的是第 %d 版。", "The current version is %d.", old.Version),
 		say("成员 %d 个，互通关系 %d 对，有效期至 %s", "Members: %d, pairs: %d, valid until %s", len(next.Members),
 			len(next.Pairs), formatTime(next.Expires)))
 	if !slices.EqualFunc(old.Authorities, next.Authorities, bytes.Equal) {

@@ -1,8 +1,9 @@
-// Package approval tells a second approver what an act of two persons does: how many items it has, their sum, the
-// largest ones, and what cannot be undone. It reads the command that the approval applies and the region's state. It
-// never reads the proposer's request.
+// Package approval summarizes an approval request for the second approver. A summary gives the number of items, their
+// sum, the largest items, and the effects that cannot be undone. It is derived from the region's state and from the
+// command that the approval applies, and never from the proposer's HTTP request.
 //
-// A new kind of act needs a case in Reader.Summarize. A test of package admin fails for a call that has none.
+// A new kind of approval request needs a case in Reader.Summarize. A test in package admin fails for an endpoint that
+// has none.
 package approval
 
 import (
@@ -37,7 +38,7 @@ type Reader struct {
 func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
 	out := newSummary(say("调用 %s", "call %s", a.Act.Target), say(
 		"此处无法显示摘要。请先执行 gateway acts show；如仍无摘要，请勿批准。",
-		"No summary is available here. Run gateway acts show, and do not approve the act if that has none either."))
+		"No summary is available here. Run gateway acts show. If it shows no summary either, do not approve the request."))
 	if a.Change == nil {
 		return out
 	}

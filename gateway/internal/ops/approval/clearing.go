@@ -14,14 +14,14 @@ import (
 func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error) {
 	s := newSummary(say("接受清算批次 %s", "accept clearing round %s", c.Round.ID), say(
 		"批准后该批次的划款即应支付，确认划款后不能再作废。请先与批次内所有统筹区商定。",
-		"The round's transfers become payable, and it cannot be rejected once a transfer is confirmed. "+
-			"Agree with all its regions first."))
+		"The round's transfers become payable, and the round cannot be rejected once a transfer is confirmed. Get the "+
+			"agreement of all its regions first."))
 	switch c.Verdict.Why {
 	case ledger.RoundRejected:
 		s = newSummary(say("作废清算批次 %s", "reject clearing round %s", c.Round.ID), say(
 			"其业务日将重新清算，已按该批次支付的款项不会抵扣。请先向银行核实无人付款。",
-			"Its days are cleared again, and money that was paid for this round is not deducted. "+
-				"Check with the bank that nobody has paid."))
+			"The round's business days are cleared again, and money that was already paid for this round is not deducted. "+
+				"Check with the bank that no region has paid."))
 	case ledger.RoundAlone:
 		s = newSummary(say("单方结清已移出目录的统筹区对", "close out a removed pair without the peer's signature"), say(
 			"这些业务日将在本统筹区记为已清算，对方网关不会收到通知。请先取得对方的书面确认。",
@@ -39,7 +39,8 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 	err := r.View.JudgedRounds("", func(other *ledger.Round, verdict ledger.RoundVerdict) error {
 		if verdict.Clears() && c.Round.Overlaps(other, r.InForce.Self) {
 			s.Facts = append(s.Facts, say("批次 %s 已清算其中的业务日。两个批次同时生效时，重复部分由下一批次退回。",
-				"Round %s has already cleared some of its days. If both count, the next round returns the excess.", other.ID))
+				"Round %s has already cleared some of the same days. If both rounds take effect, the next round returns the "+
+					"excess.", other.ID))
 		}
 		return nil
 	})
@@ -60,14 +61,16 @@ func (r Reader) listRoundFacts(round *ledger.Round) ([]admin.Words, error) {
 		fact := say("%s 月：%s 应付 ¥%s，%s 应付 ¥%s。", "In %s, %s owes ¥%s and %s owes ¥%s.", l.Month.String()[:7], l.A, l.AToB,
 			l.B, l.BToA)
 		if !verdict.Clears() && !slices.Contains(due, l) {
-			fact = say("%s注意：与本统筹区记录的未清算金额不符。", "%s WARNING: this is not what is due in this region's records.", fact)
+			fact = say("%s注意：与本统筹区记录的未清算金额不符。", "%s WARNING: this differs from the amount due in this region's records.",
+				fact)
 		}
 		facts = append(facts, fact)
 	}
 	marks, unread := r.View.TransferMarks(round.ID)
 	for _, m := range marks {
 		t := round.Transfers[m.Transfer]
-		facts = append(facts, say("划款 %s → %s（¥%s）已被确认，流水号 %q。", "The transfer from %s to %s (¥%s) is confirmed under %q.",
+		facts = append(facts, say("划款 %s → %s（¥%s）已被确认，流水号 %q。",
+			"The transfer from %s to %s (¥%s) is already confirmed with reference %q.",
 			t.From, t.To, t.Amount, m.Reference))
 	}
 	return facts, errors.Join(err, unread)
@@ -85,8 +88,8 @@ func summarizeSettlement(c *ledger.SettleIrregular) *admin.ActSummary {
 	left := c.Item.Amount - c.Item.Refunded
 	return addItems(newSummary(say("了结异常项 %s：%s", "settle %s as %s", c.Item.ID, end), say(
 		"该项及其告警将关闭，此后只能更正了结方式。网关不会划转资金，也不会变动账户。",
-		"The item and its alarm are closed, and only its end can be corrected later. "+
-			"The gateway moves no money and changes no account.")),
+		"The item and its alarm event are closed. Only the way in which it was settled can be corrected later. The "+
+			"gateway moves no money and changes no account.")),
 		[]item{{left, say("¥%s %s，对方 %s，日期 %s，凭证号 %q", "¥%s %s with region %s on %s, reference %q",
 			left, kind, c.Item.Peer, c.Item.Day, c.Reference)}})
 }

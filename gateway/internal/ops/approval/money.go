@@ -19,7 +19,7 @@ var entryKinds = map[ledger.EntryKind]admin.Words{
 	ledger.EntrySpend:       {ZH: "本人支出", EN: "own spending"},
 	ledger.EntryCorrectUp:   {ZH: "更正增加", EN: "upward correction"},
 	ledger.EntryCorrectDown: {ZH: "更正减少", EN: "downward correction"},
-	ledger.EntryClose:       {ZH: "销户清退", EN: "closing and payout"},
+	ledger.EntryClose:       {ZH: "销户清退", EN: "account closure and payout"},
 	ledger.EntryRename:      {ZH: "更名", EN: "change of name"},
 }
 
@@ -49,7 +49,7 @@ func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, erro
 		len(accounts), slices.Max(slices.AppendSeq([]money.Amount{0}, maps.Values(accounts)))))
 	if counts[ledger.EntryClose] > 0 {
 		s.Irreversible = say("%s销户将清退批准时的全部余额，且无法撤销。",
-			"%s A closing pays out the whole balance at the time of approval, and cannot be undone.", s.Irreversible)
+			"%s Closing an account pays out its whole balance at the time of approval, and cannot be undone.", s.Irreversible)
 	}
 	return addItems(s, items), nil
 }
@@ -146,7 +146,7 @@ func (r Reader) summarizeAmendments(c *ledger.AmendDays) *admin.ActSummary {
 	} else if receivable < 0 {
 		net = say("本统筹区少收或多付 ¥%s。", "This region receives ¥%s less, or pays that much more.", -receivable)
 	}
-	return addItems(newSummary(say("采用统筹区 %s 的对账记录", "accept the movements as region %s has them", c.Peer), say(
+	return addItems(newSummary(say("采用统筹区 %s 的对账记录", "accept the movements as region %s has recorded them", c.Peer), say(
 		"业务日关账后即按此签署并清算，不能再修改。参保人账户不会随之变动。",
 		"Once their days are closed, these movements are signed and cleared, and cannot be changed. "+
 			"No citizen's account is adjusted."), net), items)
@@ -190,7 +190,7 @@ func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSum
 	var items []item
 	err := r.View.Differences(c.Peer, func(d *ledger.Difference) bool {
 		items = append(items, item{max(d.AmountHere, d.AmountThere), say("%s：本方 %s ¥%s，对方 %s ¥%s",
-			"%s: here %s ¥%s, there %s ¥%s", d.ID, d.Here, d.AmountHere, d.There, d.AmountThere)})
+			"%s: this region %s ¥%s, peer region %s ¥%s", d.ID, d.Here, d.AmountHere, d.There, d.AmountThere)})
 		return true // the ledger keeps at most DifferencesMax
 	})
 	if err != nil {
@@ -203,14 +203,15 @@ func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSum
 	if slices.Contains(r.InForce.History.Unsettled, c.Peer) {
 		s.Irreversible = say("批准后恢复新的支付，且无法撤回。对方声称已从其账户扣除或退回的款项将在本统筹区入账并参与清算，"+
 			"尽管没有本方签名可以佐证。请先与医院的记录核对。其他差异须另行结清。",
-			"New payments resume, and the acceptance cannot be withdrawn. What the peer claims to have captured from or "+
-				"refunded to its accounts is recorded here and cleared, although no signature of this region proves it. "+
-				"Compare it with the hospitals' records first. Other differences must be settled separately.")
+			"New payments resume, and the acceptance cannot be withdrawn. The captures and refunds that the peer claims "+
+				"for its accounts are recorded here and cleared, although no signature of this region proves them. Compare "+
+				"them with the hospitals' records first. Other differences must be settled separately.")
 	}
 	link, err := r.View.Link(c.Peer)
 	if link.Recovery != nil && link.Recovery.DifferenceCount > len(items) {
 		s.Facts = []admin.Words{say("共发现 %d 项差异，仅保存并合计了其中一部分。",
-			"%d differences were found. Only some of them are stored and added up.", link.Recovery.DifferenceCount)}
+			"%d differences were found. Only some of them are stored and included in the sum.",
+			link.Recovery.DifferenceCount)}
 	}
 	return addItems(s, items), err
 }

@@ -35,8 +35,9 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 	h := r.InForce.History
 	s := newSummary(say("结束恢复处理并恢复支付", "finish the recovery and reopen this region"), say(
 		"批准后立即受理支付，且无法撤回。请先确认已重新执行丢失时段内对平台密钥和操作员的吊销，并已补录规则变更、暂停和账务登记。",
-		"Payments resume immediately, and this cannot be withdrawn. First make sure that the lost interval's "+
-			"revocations of platform keys and operators, rule changes, pauses and book entries were entered again."),
+		"Payments resume immediately, and this cannot be withdrawn. First make sure that these changes from the lost "+
+			"interval were entered again: revocations of platform keys and operators, rule changes, pauses and account "+
+			"entries."),
 		describeLoss(h))
 	sources, err := r.View.Sources()
 	var sum ledger.RebuildCounts
@@ -52,7 +53,7 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 		"Rebuilt: holds %d, legs %d, refunds %d, grants %d", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
 	if len(open) > 0 {
 		s.Facts = append(s.Facts, say("尚有 %d 个统筹区未完成比对，其中有 %s。可能已由其支付的请求仍将被拒绝。",
-			"Peers left to compare: %d, among them %s. Requests that they might have paid are still rejected.",
+			"Peers left to compare: %d, including %s. Requests that they might have paid are still rejected.",
 			len(open), strings.Join(open[:min(len(open), itemsShown)], ", ")))
 	}
 	if len(h.Opaque) > 0 {
@@ -64,17 +65,19 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 }
 
 func summarizeIgnoring(c *ledger.IgnorePeer) *admin.ActSummary {
-	return newSummary(say("不再因统筹区 %s 暂缓全部请求", "stop holding back all requests for region %s", c.Peer), say(
+	return newSummary(say("不再因统筹区 %s 暂缓全部请求", "stop blocking all requests because of region %s", c.Peer), say(
 		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付；内置账本的账户可能透支。",
 		"This cannot be withdrawn. A request that this peer paid in the lost interval may be paid twice when it is "+
-			"retried, if the grant that paid is no longer offered. Accounts of an embedded book may be overdrawn."))
+			"retried, if the grant that paid is no longer offered. Accounts in the embedded account store may be "+
+			"overdrawn."))
 }
 
 func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {
 	s := newSummary(say("将冻结 %s 归入授权 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID), say(
 		"归入后无法撤销。该款项将计入共济人的明细和额度；使用内置账本时，还将从其账户扣除。请先与核心系统或就医地核对。",
-		"This cannot be undone. The money counts in the payer's statement and quotas, and an embedded book debits "+
-			"the payer's account. Check it with the core system or the visit region first."))
+		"This cannot be undone. The amount counts toward the payer's statement and quotas. If the region uses the "+
+			"embedded account store, the payer's account is also debited. Check with the core system or the visit region "+
+			"first."))
 	h, err := r.View.Hold(c.HoldID)
 	if h == nil {
 		s.Facts = []admin.Words{say("本统筹区没有该笔冻结。", "This region has no such hold.")}

@@ -1,6 +1,6 @@
-// Package bookentry has the entries that a region's office makes in the embedded account book, through the operators'
-// API or a daily file. It checks them before anything is written to the log, with reasons in English and Chinese, and
-// has the results.
+// Package bookentry parses and validates the entries that a regional agency posts to the embedded account store,
+// through the admin API or a daily file. Entries are validated before anything is written to the Raft log. The package
+// also defines their results, and explains rejections in English and Chinese.
 package bookentry
 
 import (
@@ -100,23 +100,25 @@ func (c *checker) addProblem(field, en, zh string) {
 func (c *checker) checkWords() {
 	switch {
 	case c.e.Number == "" || len(c.e.Number) > adapters.RefMax || !isPrintable(c.e.Number, false):
-		c.addProblem("number", "the office's own number has 1 to 64 bytes and no blanks", "业务流水号须为1至64字节，且不含空白")
+		c.addProblem("number", "the entry number must be 1 to 64 bytes long, without spaces", "业务流水号须为1至64字节，且不含空白")
 	case c.e.Number == adapters.RefOpening:
-		c.addProblem("number", "this word names the opening balance", "该词专指期初余额，不能作流水号")
+		c.addProblem("number", "this word is reserved for the opening balance and cannot be an entry number",
+			"该词专指期初余额，不能作流水号")
 	case HoldsIdentity(c.e.Number):
-		c.addProblem("number", "it holds an identity number: use a running number", "流水号中含有身份证号：请改用顺序号")
+		c.addProblem("number", "the entry number contains an identity number: use a sequence number instead",
+			"流水号中含有身份证号：请改用顺序号")
 	}
 	if !slices.ContainsFunc(Kinds(), func(k KindWords) bool { return k.Kind == c.kind }) {
-		c.addProblem("kind", "write credit, spend, correct_up, correct_down, close or rename",
+		c.addProblem("kind", "the kind must be credit, spend, correct_up, correct_down, close or rename",
 			"可填：credit 划入、spend 本人支出、correct_up 更正增加、correct_down 更正减少、close 销户、rename 更名")
 	}
 	switch {
 	case utf8.RuneCountInString(c.e.Reason) > ReasonMax || !isPrintable(c.e.Reason, true):
-		c.addProblem("reason", "at most 200 characters in one line", "事由最多200字，且不能换行")
+		c.addProblem("reason", "the reason must be a single line of at most 200 characters", "事由最多200字，且不能换行")
 	case HoldsIdentity(c.e.Reason):
-		c.addProblem("reason", "it holds an identity number: leave it out", "事由中含有身份证号：请删去")
+		c.addProblem("reason", "the reason contains an identity number: remove it", "事由中含有身份证号：请删去")
 	case c.e.Reason == "" && adapters.Kind(c.kind).Correction():
-		c.addProblem("reason", "a correction says why", "更正须写明事由")
+		c.addProblem("reason", "a correction requires a reason", "更正须写明事由")
 	}
 }
 
@@ -124,14 +126,15 @@ func (c *checker) checkAmount() money.Amount {
 	moves := c.kind != ledger.EntryClose && c.kind != ledger.EntryRename
 	if !moves {
 		if c.e.Amount != "" && c.e.Amount != "0.00" {
-			c.addProblem("amount", "leave it empty: a closing pays out what is left, and a new name moves nothing",
+			c.addProblem("amount", "leave the amount empty: close pays out the remaining balance, and rename moves no money",
 				"请留空：销户时退还全部余额，更名不涉及金额")
 		}
 		return 0
 	}
 	a, err := money.Parse(c.e.Amount)
 	if err != nil || a == 0 {
-		c.addProblem("amount", "an amount above zero in yuan with two places, as 412.30", "金额须大于零，两位小数，例如412.30")
+		c.addProblem("amount", "the amount must be above zero, in yuan with two decimal places, for example 412.30",
+			"金额须大于零，两位小数，例如412.30")
 	}
 	return a
 }
@@ -140,22 +143,23 @@ func (c *checker) checkCorrects() {
 	corrects := adapters.Kind(c.kind).Correction()
 	switch {
 	case !corrects && c.e.Corrects != "":
-		c.addProblem("corrects", "only a correction names another entry", "只有更正才填写被更正的流水号")
+		c.addProblem("corrects", "only a correction can refer to another entry", "只有更正才填写被更正的流水号")
 	case corrects && c.e.Corrects == "":
-		c.addProblem("corrects", "name the number of the entry that was wrong, or opening for the opening balance",
+		c.addProblem("corrects", "specify the number of the entry to correct, or opening for the opening balance",
 			"请填写被更正的业务流水号；更正期初余额填opening")
 	case len(c.e.Corrects) > adapters.RefMax || !isPrintable(c.e.Corrects, false):
-		c.addProblem("corrects", "this is no number of an entry", "这不是业务流水号")
+		c.addProblem("corrects", "this is not a valid entry number", "这不是业务流水号")
 	}
 }
 
 func (c *checker) checkPersons(region string) (*person.Person, *person.Person) {
 	if c.kind != ledger.EntryRename && c.e.NewName != "" {
-		c.addProblem("new_name", "only a rename has a new name", "只有更名才填写新姓名")
+		c.addProblem("new_name", "only a rename entry can have a new name", "只有更名才填写新姓名")
 	}
 	if c.e.Account != "" {
 		if c.e.IDNumber != "" || c.e.Name != "" || c.kind == ledger.EntryRename || len(c.e.Account) > adapters.RefMax {
-			c.addProblem("account", "name the person by account, or by identity number and name", "账户编号与证件信息只能填其一")
+			c.addProblem("account", "identify the person either by account or by identity number and name, but not both",
+				"账户编号与证件信息只能填其一")
 		}
 		return nil, nil
 	}
@@ -173,16 +177,16 @@ func (c *checker) checkPersons(region string) (*person.Person, *person.Person) {
 	case err != nil:
 		c.addPersonProblem(err, "new_")
 	case named.Name.Equal(who.Name):
-		c.addProblem("new_name", "the new name is the old one", "新旧姓名相同")
+		c.addProblem("new_name", "the new name is the same as the old name", "新旧姓名相同")
 	}
 	return &who, &named
 }
 
 func (c *checker) addPersonProblem(err error, prefix string) {
 	fields := map[string]bilingual.Text{
-		"id_type":   {EN: "this kind of document is not served", ZH: "暂不支持该证件类型"},
-		"id_number": {EN: "this is no valid identity number", ZH: "证件号码不正确"},
-		"name":      {EN: "this is no valid name", ZH: "姓名不正确"},
+		"id_type":   {EN: "this type of identity document is not supported", ZH: "暂不支持该证件类型"},
+		"id_number": {EN: "the identity number is not valid", ZH: "证件号码不正确"},
+		"name":      {EN: "the name is not valid", ZH: "姓名不正确"},
 	}
 	for field, words := range fields {
 		if strings.HasPrefix(err.Error(), field+":") {
@@ -190,7 +194,7 @@ func (c *checker) addPersonProblem(err error, prefix string) {
 			return
 		}
 	}
-	c.addProblem("id_number", "the person cannot be read", "人员信息无法识别")
+	c.addProblem("id_number", "the person's details are not valid", "人员信息无法识别")
 }
 
 // isPrintable reports whether a text can be shown in one line; blanks only where they are allowed.

@@ -79,7 +79,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, e Entry) 
 			digest := sha256.Sum256([]byte(norm.NFKC.String(e.Number)))
 			if first := seen[[16]byte(digest[:16])]; first > 0 && e.Number != "" {
 				r.RefuseCell("number", bilingual.Text{
-					EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
+					EN: fmt.Sprintf("row %d already has this entry number", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
 				})
 			}
 			seen[[16]byte(digest[:16])] = row.Number
@@ -103,10 +103,10 @@ func readEntry(r *spreadsheet.RowReader) (Entry, money.Amount) {
 	e := Entry{Number: text("number"), Corrects: text("corrects"), Reason: text("reason"), NewName: text("new_name")}
 	if fullWidth.MatchString(e.Number) {
 		r.Keep(r.Cell("number").Refuse(bilingual.Text{
-			EN: "the number has full-width characters, so it differs from the same number in ordinary ones",
+			EN: "the number contains full-width characters, so it differs from the same number in half-width characters",
 			ZH: "流水号含有全角字符，与半角的同一号码会被当作两笔",
 		}, bilingual.Text{
-			EN: "delete the row if it was already posted with this number, or else retype the number",
+			EN: "delete the row if it was already posted with this number, or otherwise retype the number",
 			ZH: "如本行已按此号码入账，请删除本行；否则请改用半角字符",
 		}))
 	}

@@ -78,52 +78,52 @@ func ResultOf(number string, r state.Part) Result {
 func whyRefused(r adapters.Reason) bilingual.Text {
 	words := map[string]bilingual.Text{ // by reason
 		string(adapters.ReasonConflict): {
-			EN: "this number stands in the book with other content: nothing was changed; give the new entry a number of its own",
+			EN: "an entry with this number and different content already exists, so nothing was changed: use a new number " +
+				"for a new entry",
 			ZH: "该流水号已有内容不同的记录，账户未变动；新业务请使用新的流水号",
 		},
 		string(adapters.ReasonUnknownPerson): {
-			EN: "nobody with this identity number has an account here: import the person first", ZH: "本统筹区无此人账户：请先导入人员",
+			EN: "this region has no account for this identity number: import the person first", ZH: "本统筹区无此人账户：请先导入人员",
 		},
 		string(adapters.ReasonIdentity): {
-			EN: "the name does not belong to the identity number; a changed name is entered as a rename first",
+			EN: "the name does not match the identity number: if the name has changed, post a rename entry first",
 			ZH: "姓名与证件号码不符；如已更名，请先录入更名",
 		},
 		string(adapters.ReasonNoEntry): {
-			EN: "the account has no entry of the number that is corrected; to mend a correction, correct the first entry again",
+			EN: "the account has no entry with the number to correct: to fix a correction, correct the original entry again",
 			ZH: "该账户没有所填的被更正流水号；更正有误时，请再次更正最初的那一笔",
 		},
 		string(adapters.ReasonAbove): {
-			EN: "more than is left of the entry that is corrected, or a balance above the largest amount",
+			EN: "the amount exceeds the remainder of the corrected entry, or the balance would exceed the maximum",
 			ZH: "超过被更正记录的剩余金额，或余额超出上限",
 		},
 		string(adapters.ReasonScheme): {
 			EN: "only members of the employee scheme (310) have a personal account", ZH: "仅职工医保（310）参保人有个人账户",
 		},
 		string(adapters.ReasonClosed): {
-			EN: "the account is closed or the insurance has ended, so it takes nothing in; if that is wrong, set the insured " +
-				"status to normal first",
+			EN: "the account cannot be credited because it is closed or the insurance has ended: if that is wrong, set the " +
+				"insurance status to normal first",
 			ZH: "账户已注销或参保关系已终止，不能入账；如有误，请先将参保状态恢复为正常",
 		},
 		string(adapters.ReasonOpenHolds): {
-			EN: "money is held for payments under way, or for the virtual limit of a grant: wait until they are settled, " +
-				"or have " +
-				"the grant revoked, and send the entry again",
+			EN: "funds are held for payments in progress or for a grant's virtual limit: wait until the payments are " +
+				"settled or have the grant revoked, then send the entry again",
 			ZH: "账户有在途支付预扣或授权虚拟额度占用：请待其结清，或撤销授权后重新提交",
 		},
 		string(adapters.ReasonBalance): {
-			EN: "the balance less what is held for others does not suffice", ZH: "可用余额不足（已扣除预扣金额）",
+			EN: "the available balance (the balance minus held funds) is insufficient", ZH: "可用余额不足（已扣除预扣金额）",
 		},
 		string(ledger.ReasonFloor): {
-			EN: "money is held for payments of relatives, and the region's rules retain a part of the balance meanwhile: " +
-				"enter it " +
-				"again when they are settled", ZH: "账户有亲属支付预扣，其间余额不得低于本统筹区规则规定的最低留存金额：请待其结清后重新提交",
+			EN: "the region's rules require a minimum balance while funds are held for relatives' payments: send the entry " +
+				"again when those payments are settled",
+			ZH: "账户有亲属支付预扣，其间余额不得低于本统筹区规则规定的最低留存金额：请待其结清后重新提交",
 		},
 		string(ledger.ReasonTwoNeeded): {
-			EN: "this entry needs a second operator", ZH: "该业务须由第二名操作员复核",
+			EN: "this entry requires approval by a second operator", ZH: "该业务须由第二名操作员复核",
 		},
 	}
 	if w, ok := words[string(r)]; ok {
 		return w
 	}
-	return bilingual.Text{EN: "the entry is not of its form", ZH: "记录格式不正确"}
+	return bilingual.Text{EN: "the entry has an invalid format", ZH: "记录格式不正确"}
 }

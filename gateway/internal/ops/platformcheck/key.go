@@ -54,10 +54,10 @@ func (c *checker) checkKey() Finding {
 			err = failed.Err // the path may be the key itself, pasted by mistake
 		}
 		return finding.Fail("无法读取密钥文件", "the key file cannot be read").Show(err).
-			Cure("--key 后应为文件名，请核对路径和权限。", "--key takes the name of a file: check its path and rights.")
+			Cure("--key 后应为文件名，请核对路径和权限。", "--key takes a file name. Check the file's path and permissions.")
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return finding.Fail("密钥文件为空", "the key file is empty").Cure("请生成："+makeKey, "Make a key: "+makeKey)
+		return finding.Fail("密钥文件为空", "the key file is empty").Cure("请生成："+makeKey, "Generate a key: "+makeKey)
 	}
 	if decoded, failed := textfile.DecodeText(data); failed == nil {
 		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
@@ -93,12 +93,12 @@ func (c *checker) readPEM(blocks [][]string) Finding {
 	}
 	switch label, body := blocks[0][1], blocks[0][2]; {
 	case len(private) > 1:
-		return finding.Fail("文件中有多个私钥", "the file has several private keys").
-			Cure("请只保留签名私钥。", "Keep only the one that signs.")
+		return finding.Fail("文件中有多个私钥", "the file contains more than one private key").
+			Cure("请只保留签名私钥。", "Keep only the signing key.")
 	case strings.Contains(body, "4,ENCRYPTED"):
 		return refuseEncrypted()
 	case strings.Contains(label, "CERTIFICATE"):
-		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
+		return notPrivate("这是证书或证书请求", "this is a certificate or a certificate request")
 	case strings.HasPrefix(label, "RSA"), strings.HasPrefix(label, "DSA"), strings.HasPrefix(label, "OPENSSH"):
 		return notSM2(strings.Fields(label)[0])
 	default:
@@ -193,11 +193,11 @@ func (c *checker) readDER(der []byte) Finding {
 	case isDER(der, &locked):
 		return refuseEncrypted()
 	case isDER(der, &certificate):
-		return notPrivate("这是证书或证书请求", "this is a certificate, or a request for one")
+		return notPrivate("这是证书或证书请求", "this is a certificate or a certificate request")
 	case isDER(der, &pkcs12):
 		const command = "openssl pkcs12 -in FILE -nocerts -noenc -out plain.pem"
 		return finding.Fail("这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
-			Cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy afterwards: "+command)
+			Cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy after use: "+command)
 	}
 	return c.readSEC1(der)
 }
@@ -226,11 +226,12 @@ func (c *checker) takePrivate(d, point []byte) Finding {
 		return noKey()
 	}
 	if len(point) == crypto.PublicSize && !bytes.Equal(point[1:], key.Public()[1:]) {
-		return finding.Fail("文件中的公钥与私钥不匹配", "the two halves of the key do not match").
-			Cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is damaged, or not of SM2: export it again.")
+		return finding.Fail("文件中的公钥与私钥不匹配", "the public key in the file does not match the private key").
+			Cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is corrupted or is not an SM2 key. Export the key again.")
 	}
 	c.private, c.public = key, key.Public()
-	return finding.Pass("SM2 私钥，应登记的公钥", "SM2 private key; the office registers").Show(c.publicText())
+	return finding.Pass("SM2 私钥，应登记的公钥",
+		"found an SM2 private key, and the public key to register is").Show(c.publicText())
 }
 
 func (c *checker) takePublic(point []byte) Finding {
@@ -241,25 +242,28 @@ func (c *checker) takePublic(point []byte) Finding {
 	if c.URL != "" {
 		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").Show(c.publicText())
 	}
-	return finding.Pass("仅有 SM2 公钥，应登记为", "SM2 public key only; the office registers").Show(c.publicText())
+	return finding.Pass("仅有 SM2 公钥，应登记为", "found only an SM2 public key, which is registered as").Show(c.publicText())
 }
 
 func noKey() Finding {
-	return finding.Fail("文件中没有完整的 SM2 密钥", "the file has no whole SM2 key").Cure(
+	return finding.Fail("文件中没有完整的 SM2 密钥", "the file does not contain a complete SM2 key").Cure(
 		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。",
-		"Give PKCS#8 or SEC1 (PEM, DER, Base64), or 64 hex digits with their leading zeros. Was it cut off in copying?")
+		"Provide PKCS#8 or SEC1 (PEM, DER or Base64), or 64 hex digits including leading zeros. Check that the key was "+
+			"not truncated when it was copied.")
 }
 
 func notSM2(name string) Finding {
-	return finding.Fail("不是 SM2 密钥", "the key is not SM2").Show(name).Cure("请生成："+makeKey, "Make one: "+makeKey)
+	return finding.Fail("不是 SM2 密钥", "the key is not an SM2 key").Show(name).Cure("请生成："+makeKey,
+		"Generate an SM2 key: "+makeKey)
 }
 
 func notPrivate(zh, en string) Finding {
-	return finding.Fail(zh, en).Cure("请用 --key 指定签名私钥的文件。", "Give --key the file of the private key that signs.")
+	return finding.Fail(zh, en).Cure("请用 --key 指定签名私钥的文件。",
+		"Use --key to specify the file that contains the private signing key.")
 }
 
 func refuseEncrypted() Finding {
 	const command = "openssl pkey -in FILE -out plain.pem"
 	return finding.Fail("私钥已用口令加密", "the key is encrypted").
-		Cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it afterwards: "+command)
+		Cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it after use: "+command)
 }

@@ -58,13 +58,16 @@ func (s signing) text() []byte {
 type rule = [2]string
 
 var (
-	ruleLines  = [2]string{`五行各以一个 \n 结尾，最后一行也是。`, `End each of the five lines with one \n, the last one too.`}
-	ruleTarget = [2]string{"方法、路径和查询串须与请求行完全一致。", "Sign method, path and query exactly as the request line has them."}
-	ruleDigest = [2]string{"第五行是请求体（空的也算）SM3 的小写十六进制。", "Line five is the lower-case hex SM3 of the body, if empty too."}
-	ruleBody   = [2]string{"只序列化一次（UTF-8），对同一份字节求摘要并发送。", "Serialize once, in UTF-8; hash and send the same bytes."}
-	ruleSM2    = [2]string{
+	ruleLines  = [2]string{`五行各以一个 \n 结尾，最后一行也是。`, "End each of the five lines with one \\n, including the last line."}
+	ruleTarget = [2]string{"方法、路径和查询串须与请求行完全一致。",
+		"Sign the method, path and query exactly as they appear in the request line."}
+	ruleDigest = [2]string{"第五行是请求体（空的也算）SM3 的小写十六进制。",
+		"The fifth line is the SM3 digest of the body in lower-case hex, even if the body is empty."}
+	ruleBody = [2]string{"只序列化一次（UTF-8），对同一份字节求摘要并发送。",
+		"Serialize the body once, in UTF-8. Hash and send the same bytes."}
+	ruleSM2 = [2]string{
 		"请用 SM3withSM2 对原文签名，用户标识为 " + crypto.UserID + "（OpenSSL：-sigopt distid:…）。",
-		"Sign the text itself with SM3withSM2 and the user id " + crypto.UserID + " (OpenSSL: -sigopt distid:…).",
+		"Sign the text itself with SM3withSM2 and the user ID " + crypto.UserID + " (OpenSSL: -sigopt distid:…).",
 	}
 )
 
@@ -83,36 +86,37 @@ var mistakes = []mistake{
 	{"换行写成了反斜杠和 n", "lines end with a backslash and an n", ruleLines, func(s *signing) { s.lineEnd = `\n` }},
 	{"各行之间没有换行", "there are no line feeds", ruleLines, func(s *signing) { s.lineEnd = "" }},
 	{"方法为小写", "the method is in lower case", ruleTarget, func(s *signing) { s.method = strings.ToLower(s.method) }},
-	{"遗漏了查询串", "the query is left out", ruleTarget, func(s *signing) { s.target, _, _ = strings.Cut(s.target, "?") }},
-	{"签的是编码前的查询串", "the query is signed unescaped", ruleTarget, func(s *signing) {
+	{"遗漏了查询串", "the query string is missing",
+		ruleTarget, func(s *signing) { s.target, _, _ = strings.Cut(s.target, "?") }},
+	{"签的是编码前的查询串", "the query string was signed before URL encoding", ruleTarget, func(s *signing) {
 		if plain, err := url.QueryUnescape(s.target); err == nil {
 			s.target = plain
 		}
 	}},
-	{"签了完整的 URL", "the whole URL is signed", ruleTarget, func(s *signing) { s.target = "http://" + s.host + s.target }},
-	{"签了完整的 URL", "the whole URL is signed", ruleTarget, func(s *signing) { s.target = "https://" + s.host + s.target }},
+	{"签了完整的 URL", "the full URL was signed", ruleTarget, func(s *signing) { s.target = "http://" + s.host + s.target }},
+	{"签了完整的 URL", "the full URL was signed", ruleTarget, func(s *signing) { s.target = "https://" + s.host + s.target }},
 	{"摘要为大写十六进制", "the digest is in upper-case hex", ruleDigest, func(s *signing) {
 		s.encode = func(sum []byte) string { return strings.ToUpper(hex.EncodeToString(sum)) }
 	}},
 	{"摘要为 Base64", "the digest is Base64", ruleDigest, func(s *signing) { s.encode = base64.StdEncoding.EncodeToString }},
-	{"遗漏了摘要", "the digest is left out", ruleDigest, func(s *signing) { s.encode = func([]byte) string { return "" } }},
+	{"遗漏了摘要", "the digest is missing", ruleDigest, func(s *signing) { s.encode = func([]byte) string { return "" } }},
 	{"摘要为 SHA-256", "the digest is SHA-256", ruleDigest, func(s *signing) {
 		s.sum = func(parts ...[]byte) [crypto.HashSize]byte { return sha256.Sum256(parts[0]) }
 	}},
-	{"摘要按空请求体计算", "an empty body is hashed", ruleBody, func(s *signing) { s.body = nil }},
-	{"摘要按不含空白的 JSON 计算", "the body is hashed without its white space", ruleBody, func(s *signing) {
+	{"摘要按空请求体计算", "the digest was computed over an empty body", ruleBody, func(s *signing) { s.body = nil }},
+	{"摘要按不含空白的 JSON 计算", "the digest was computed over the body without its white space", ruleBody, func(s *signing) {
 		if compact := new(bytes.Buffer); json.Compact(compact, s.body) == nil {
 			s.body = compact.Bytes()
 		}
 	}},
-	{"摘要按 GBK 计算", "the body is hashed in GBK", ruleBody, func(s *signing) {
+	{"摘要按 GBK 计算", "the digest was computed over the body in GBK encoding", ruleBody, func(s *signing) {
 		if gbk, err := simplifiedchinese.GBK.NewEncoder().Bytes(s.body); err == nil {
 			s.body = gbk
 		}
 	}},
-	{"SM2 用户标识为空", "the SM2 user id is empty", ruleSM2, func(s *signing) { s.userID = "" }},
-	{"未计入 Z 值", "SM2's value Z is left out", ruleSM2, func(s *signing) { s.noZ = true }},
-	{"签的是原文的摘要", "the text is hashed before it is signed", ruleSM2, func(s *signing) { s.hashedFirst = true }},
+	{"SM2 用户标识为空", "the SM2 user ID is empty", ruleSM2, func(s *signing) { s.userID = "" }},
+	{"未计入 Z 值", "the SM2 Z value was omitted", ruleSM2, func(s *signing) { s.noZ = true }},
+	{"签的是原文的摘要", "the text was hashed before it was signed", ruleSM2, func(s *signing) { s.hashedFirst = true }},
 }
 
 // findMistakes returns the fewest of some mistakes with which a signature fits, or nil.

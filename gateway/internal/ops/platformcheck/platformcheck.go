@@ -1,5 +1,5 @@
-// Package platformcheck tries a platform's key and its way to a region, and says what is wrong and how to mend it, in
-// Chinese and English. It changes nothing of the region's business, and no finding has anything of a private key.
+// Package platformcheck tests a platform's key and its connection to a region. It reports each problem with a suggested
+// fix, in Chinese and English. It changes no business data, and its findings never contain private key material.
 package platformcheck
 
 import (

@@ -92,15 +92,20 @@ func TestKeyForms(t *testing.T) {
 		"JSON":        fmt.Sprintf("%q", pem),
 	} {
 		t.Run(name, func(t *testing.T) {
-			expect(t, platformcheck.Options{KeyFile: save(t, text)}, 0, "private key; the office registers: "+public+"\n")
+			expect(t, platformcheck.Options{KeyFile: save(t, text)}, 0,
+				"private key, and the public key to register is: "+public+"\n")
 		})
 	}
 	for _, file := range []string{"public.pem", save(t, public)} {
-		expect(t, platformcheck.Options{KeyFile: file}, 0, "public key only", public)
+		expect(t, platformcheck.Options{KeyFile: file}, 0, "only an SM2 public key", public)
 		expect(t, platformcheck.Options{KeyFile: file, URL: "none"}, 2, "cannot sign")
 	}
 	for _, o := range []platformcheck.Options{{KeyFile: digits}, {KeyFile: "key.pem", RequestFile: save(t, digits)}} {
-		if out := expect(t, o, 1, "cannot be read"); strings.Contains(out, digits) {
+		want := "cannot be read"
+		if o.RequestFile != "" {
+			want = "cannot be parsed"
+		}
+		if out := expect(t, o, 1, want); strings.Contains(out, digits) {
 			t.Error("the private key is printed")
 		}
 	}
@@ -111,7 +116,7 @@ func TestWrongKeys(t *testing.T) {
 	for _, c := range [][2]string{
 		{"cat tls.key", "P-256"},
 		{"openssl ec -in tls.key -no_public", "P-256"},
-		{"openssl ec -in tls.key -no_public -param_enc explicit", "not SM2"},
+		{"openssl ec -in tls.key -no_public -param_enc explicit", "not an SM2 key"},
 		{"openssl pkey -in tls.key -pubout", "P-256"},
 		{"openssl genrsa 1024", "RSA"},
 		{"openssl genrsa -traditional 1024", "RSA"},
@@ -120,11 +125,11 @@ func TestWrongKeys(t *testing.T) {
 		{"openssl pkcs12 -export -nocerts -inkey key.pem -passout pass:test", "PKCS#12"},
 		{"cat tls.crt", "certificate"},
 		{"openssl x509 -in tls.crt -outform DER", "certificate"},
-		{"cat key.pem tls.key", "several"},
-		{"openssl ec -in key.pem -outform DER | head -c 113; printf 12345678", "do not match"},
-		{"sed 3d key.pem", "no whole"},
-		{"printf %064d 0", "no whole"},
-		{"printf " + hex.EncodeToString(d[:16]), "no whole"},
+		{"cat key.pem tls.key", "more than one"},
+		{"openssl ec -in key.pem -outform DER | head -c 113; printf 12345678", "does not match"},
+		{"sed 3d key.pem", "a complete SM2 key"},
+		{"printf %064d 0", "a complete SM2 key"},
+		{"printf " + hex.EncodeToString(d[:16]), "a complete SM2 key"},
 		{"true", "is empty"},
 	} {
 		expect(t, platformcheck.Options{KeyFile: save(t, shell(t, c[0]))}, 1, c[1])
@@ -151,21 +156,21 @@ func TestRequests(t *testing.T) {
 		{"Host: node", "Content-Length: 15"},
 		{"Host: node", "Content-Length: 13", "Content-Length is not"},
 		{"Gongji-Key", "Key", "Gongji-Key"},
-		{"+08:00", "", "Gongji-Time", "another text"},
+		{"+08:00", "", "Gongji-Time", "signed text differs"},
 		{nonce, "1", "Gongji-Nonce", digest},
-		{good, strings.Repeat("ab", 70), "in hex"},
+		{good, strings.Repeat("ab", 70), "hex-encoded"},
 		{good, strings.Repeat("A", 86) + "==", "raw"},
 		{good, "a_b-", "not standard Base64"},
 		{good, "MAYCAYACAQE=", "not strict DER"},
 		{good, sign(id, digest+"\n", digest), "last line feed"},
 		{good, sign(id, "\n", "\r\n"), "CRLF"},
 		{good, sign(id, "\n", ""), "no line feeds"},
-		{good, sign(id, "%2B", "+"), "unescaped"},
-		{good, sign(id, "/v1", "https://node/v1"), "whole URL"},
+		{good, sign(id, "%2B", "+"), "before URL encoding"},
+		{good, sign(id, "/v1", "https://node/v1"), "full URL"},
 		{good, sign(id, digest, sum("")), "empty body"},
 		{good, sign(id, digest, sum("{\"name\":\"\xd5\xc5\"}")), "white space", "GBK"},
 		{good, sign(id, right, shell(t, "openssl dgst -sm3 -binary "+save(t, right))), "hashed before"},
-		{good, sign("-sigopt distid:", "?a=%2B", "", digest, strings.ToUpper(digest)), "id is empty", "query", "upper-case"},
+		{good, sign("-sigopt distid:", "?a=%2B", "", digest, strings.ToUpper(digest)), "ID is empty", "query", "upper-case"},
 	} {
 		file := save(t, strings.ReplaceAll(request, c[0], c[1]))
 		expect(t, platformcheck.Options{KeyFile: "public.pem", RequestFile: file}, len(c[2:]), c[2:]...)
@@ -220,25 +225,26 @@ func TestAddresses(t *testing.T) {
 		return (&net.Dialer{}).DialContext(ctx, network, addr)
 	}
 	for want, o := range map[string]platformcheck.Options{
-		"not the address":        {URL: plain},
-		"without a path":         {URL: "http://" + plain + "/v1"},
-		"name is not found":      {URL: "https://unknown.test"},
-		"no answer in time":      {URL: "https://silent.test"},
-		"connection is refused":  {URL: "http://" + freeport.Addr(t)},
-		"not a gateway":          {URL: "http://" + plain},
-		"redirected":             {URL: "http://" + serve(t, nil, http.RedirectHandler("/in", http.StatusFound).ServeHTTP)},
-		"plain HTTP":             {URL: "https://" + plain},
-		"https://.":              {URL: "http://" + secured},
-		"not trusted":            {URL: "https://" + secured},
-		"files for TLS":          {URL: "https://" + secured, CAFile: "key.pem"},
-		"for another name":       {URL: "https://alias.test", CAFile: "tls.crt"},
-		"wants a client":         {URL: "https://" + secured, CAFile: "tls.crt"},
-		"certificate is refused": {URL: "https://" + strict, CAFile: "tls.crt", TLSCertFile: "tls.crt"},
+		"not a valid node address": {URL: plain},
+		"without a path":           {URL: "http://" + plain + "/v1"},
+		"cannot be resolved":       {URL: "https://unknown.test"},
+		"request timed out":        {URL: "https://silent.test"},
+		"connection was refused":   {URL: "http://" + freeport.Addr(t)},
+		"not a gateway":            {URL: "http://" + plain},
+		"redirected":               {URL: "http://" + serve(t, nil, http.RedirectHandler("/in", http.StatusFound).ServeHTTP)},
+		"plain HTTP":               {URL: "https://" + plain},
+		"https:// instead":         {URL: "http://" + secured},
+		"not trusted":              {URL: "https://" + secured},
+		"TLS files":                {URL: "https://" + secured, CAFile: "key.pem"},
+		"different host name":      {URL: "https://alias.test", CAFile: "tls.crt"},
+		"requires a client":        {URL: "https://" + secured, CAFile: "tls.crt"},
+		"certificate was rejected": {URL: "https://" + strict, CAFile: "tls.crt", TLSCertFile: "tls.crt"},
 	} {
 		o.KeyFile, o.TLSKeyFile, o.Dial = "key.pem", "tls.key", dial
 		expect(t, o, 1, want)
 	}
 	expect(t, platformcheck.Options{
 		KeyFile: "key.pem", URL: "https://" + secured, CAFile: "tls.crt", TLSCertFile: "tls.crt", TLSKeyFile: "tls.key",
-	}, 2, "not ready: no directory", "calls fail: a", "HTTP 500", "took them: b", "no call fails: c")
+	}, 2, "not ready: no directory", "delivery is failing: a", "HTTP 500",
+		"were delivered: b", "no deliveries are failing: c")
 }

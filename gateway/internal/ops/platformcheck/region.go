@@ -60,8 +60,8 @@ func (c *checker) ask(ctx context.Context, path, body string) answer {
 }
 
 func refuseAnswer(a answer) Finding {
-	return finding.Fail("未得到预期的应答", "not answered as expected").Show(a.describe()).
-		Cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later; if it stays, send this line to the office.")
+	return finding.Fail("未得到预期的应答", "the response was not the expected one").Show(a.describe()).
+		Cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later. If the problem persists, send this line to the regional agency.")
 }
 
 // readiness is the answer of /readyz. Reasons is nil if no gateway has answered.
@@ -80,14 +80,17 @@ func (c *checker) readiness(ctx context.Context) readiness {
 }
 
 func (c *checker) checkReady(ctx context.Context) Finding {
-	const zh, en = "问题不在贵方：请换一个节点，或告知统筹区。", "This is on the region's side: try another node, or tell the office."
+	const zh, en = "问题不在贵方：请换一个节点，或告知统筹区。",
+		"The problem is on the region's side. Try another node, or notify the regional agency."
 	switch r := c.readiness(ctx); {
 	case r.Reasons == nil:
-		return finding.Warn("/readyz 无应答，可能被代理屏蔽", "/readyz does not answer; a proxy may hide it").Cure(zh, en)
+		return finding.Warn("/readyz 无应答，可能被代理屏蔽",
+			"/readyz does not respond, possibly because a proxy blocks it").Cure(zh, en)
 	case !r.Ready:
 		return finding.Fail("节点未就绪", "the node is not ready").Show(strings.Join(r.Reasons, "; ")).Cure(zh, en)
 	case len(r.Warnings) > 0:
-		return finding.Warn("已就绪，但有告警", "ready, with warnings").Show(strings.Join(r.Warnings, "; ")).Cure(zh, en)
+		return finding.Warn("已就绪，但有告警",
+			"the node is ready, but has warnings").Show(strings.Join(r.Warnings, "; ")).Cure(zh, en)
 	}
 	return finding.Pass("节点已就绪", "the node is ready")
 }
@@ -95,10 +98,12 @@ func (c *checker) checkReady(ctx context.Context) Finding {
 // checkClock counts only what neither a slow answer nor the whole seconds of Date explain. Later steps sign with the
 // node's time, so that one run finds the other faults too.
 func (c *checker) checkClock(a answer) Finding {
-	const zh, en = "请校对时区并启用 NTP；偏差超过 300 秒的请求会被拒绝。", "Check the time zone, and use NTP. Above 300 s requests are refused."
+	const zh, en = "请校对时区并启用 NTP；偏差超过 300 秒的请求会被拒绝。",
+		"Check the time zone, and use NTP. Requests are rejected if the clocks differ by more than 300 seconds."
 	theirs, err := http.ParseTime(a.header.Get("Date"))
 	if err != nil {
-		return finding.Warn("应答缺少 Date，无法比对", "no Date in the answer to compare with").Cure(zh, en)
+		return finding.Warn("应答缺少 Date，无法比对",
+			"the clocks cannot be compared because the response has no Date header").Cure(zh, en)
 	}
 	c.skew = max(0, theirs.Sub(a.came)) + min(0, theirs.Add(time.Second).Sub(a.sent))
 	if c.skew.Abs() < skewNamed {
@@ -117,26 +122,28 @@ func (c *checker) checkClock(a answer) Finding {
 func (c *checker) checkSignature(read answer) Finding {
 	switch {
 	case read.status == http.StatusOK, read.is(code.RegionMismatch):
-		return finding.Pass("签名通过，密钥编号", "a signed read is accepted with the key id").Show(c.KeyID)
+		return finding.Pass("签名通过，密钥编号", "a signed request was accepted with the key ID").Show(c.KeyID)
 	case read.is(code.Unauthenticated) && strings.Contains(read.problem.Detail, "Gongji-"):
-		return finding.Fail("签名头未能完整到达", "the signing headers do not arrive whole").Show(read.describe()).
-			Cure("请让代理原样转发所有 Gongji- 请求头。", "Have your proxy pass on all Gongji- headers as they are.")
+		return finding.Fail("签名头未能完整到达", "the signature headers did not arrive intact").Show(read.describe()).
+			Cure("请让代理原样转发所有 Gongji- 请求头。", "Configure your proxy to forward all Gongji- headers unchanged.")
 	case read.is(code.Unauthenticated):
-		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key under the id").Show(c.KeyID).Cure(
+		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key with the key ID").Show(c.KeyID).Cure(
 			"请用 --key-id 指定登记的编号，并请统筹区核对：已在本区登记上述公钥、在有效期内、未吊销、未绑定其他客户端证书。",
-			"Give the registered id with --key-id. Ask the office whether it is registered here with the public key above, "+
-				"in force, not revoked, and not bound to another client certificate.")
+			"Specify the registered ID with --key-id. Ask the regional agency to check that the key is registered in this "+
+				"region with the public key above, is currently valid, is not revoked, and is not bound to another client "+
+				"certificate.")
 	}
 	return refuseAnswer(read)
 }
 
 func (c *checker) checkHome(ctx context.Context, read answer) Finding {
 	if read.is(code.RegionMismatch) {
-		return finding.Fail("密钥属于其他统筹区，此处为", "the key is for another region than").Show(read.problem.Origin).
-			Cure("请连接本统筹区的节点，或请其更正登记。", "Ask a node of your own region, or have the registration corrected.")
+		return finding.Fail("密钥属于其他统筹区，此处为",
+			"the key belongs to another region, but this node is in region").Show(read.problem.Origin).
+			Cure("请连接本统筹区的节点，或请其更正登记。", "Connect to a node of your own region, or have the registration corrected.")
 	}
 	// Every problem names its region, that of an unknown path too.
-	return finding.Pass("密钥属于本统筹区", "the key is for this region").Show(c.send(ctx, "/v1/-", "", false).problem.Origin)
+	return finding.Pass("密钥属于本统筹区", "the key belongs to this region").Show(c.send(ctx, "/v1/-", "", false).problem.Origin)
 }
 
 // rights has one call of each kind that the roles tell apart.
@@ -144,7 +151,7 @@ var rights = []struct{ zh, en, path string }{
 	{"支付", "pay", "/v1/payments"},
 	{"退费", "refund", "/v1/payments/none/refunds"},
 	{"查询支付", "read payments", "/v1/payments/search"},
-	{"办理授权", "make grants", "/v1/grants"},
+	{"办理授权", "create grants", "/v1/grants"},
 	{"查询授权", "read grants", "/v1/grants/search"},
 	{"查询明细", "read statements", "/v1/statements"},
 }
@@ -172,27 +179,31 @@ func (c *checker) checkNotices(ctx context.Context) []Finding {
 	var list client.AddressList
 	switch a := c.ask(ctx, "/v1/notices/addresses", ""); {
 	case a.is(code.Forbidden), a.is(code.NotFound):
-		return []Finding{finding.Pass("此密钥的角色或此网关版本没有通知", "none for this key's roles, or in this gateway's version")}
+		return []Finding{finding.Pass("此密钥的角色或此网关版本没有通知",
+			"notices are not available for this key's roles or in this gateway version")}
 	case a.status != http.StatusOK || json.Unmarshal(a.body, &list) != nil:
 		return []Finding{refuseAnswer(a)}
 	case len(list.Addresses) == 0:
-		return []Finding{finding.Warn("未登记通知地址，已获准的地址", "no address is registered; allowed").
+		return []Finding{finding.Warn("未登记通知地址，已获准的地址", "no notice address is registered, and the allowed addresses are").
 			Show(cmp.Or(strings.Join(list.Allowed, " "), "无 / none")).Cure(
 			"可轮询 GET /v1/notices；或经统筹区允许后，用 PUT /v1/notices/addresses 登记地址。",
-			"Fetch GET /v1/notices, or register an address that the office has allowed with PUT /v1/notices/addresses.")}
+			"Poll GET /v1/notices, or use PUT /v1/notices/addresses to register an address that the regional agency has "+
+				"allowed.")}
 	}
 	all := make([]Finding, len(list.Addresses))
 	for i, a := range list.Addresses {
 		state := fmt.Sprintf("%s taken=%d waiting=%d missed=%d", a.URL, a.Taken, a.Waiting, a.Missed)
 		switch {
 		case a.Failure != "":
-			all[i] = finding.Fail("推送失败", "calls fail").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Cure(
-				"接收方须在 10 秒内应答 2xx；修复后会自动重发。", "The receiver must answer 2xx within 10 s. The region repeats by itself.")
+			all[i] = finding.Fail("推送失败",
+				"notice delivery is failing").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Cure(
+				"接收方须在 10 秒内应答 2xx；修复后会自动重发。",
+				"The receiver must respond with a 2xx status within 10 seconds. The region retries automatically.")
 		case a.Missed > 0:
-			all[i] = finding.Warn("有通知未送达即被删除", "some were deleted before it took them").Show(state).
+			all[i] = finding.Warn("有通知未送达即被删除", "some notices were deleted before they were delivered").Show(state).
 				Cure("请用日对账单核对相应日期。", "Reconcile those days with the daily bills.")
 		default:
-			all[i] = finding.Pass("无推送失败", "no call fails").Show(state)
+			all[i] = finding.Pass("无推送失败", "no deliveries are failing").Show(state)
 		}
 	}
 	return all

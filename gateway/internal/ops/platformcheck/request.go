@@ -62,8 +62,9 @@ func readRequest(path string) (*http.Request, [][]byte, error) {
 func (c *checker) checkRequest() []Finding {
 	r, bodies, err := readRequest(c.RequestFile)
 	if err != nil {
-		return []Finding{finding.Fail("无法读取请求", "the request cannot be read").Show(err).
-			Cure("请按发送时的原样保存：请求行、请求头、空行、请求体。", "Save it as it is sent: request line, headers, an empty line, body.")}
+		return []Finding{finding.Fail("无法读取请求", "the request cannot be parsed").Show(err).
+			Cure("请按发送时的原样保存：请求行、请求头、空行、请求体。",
+				"Save the request exactly as it is sent: the request line, the headers, an empty line and the body.")}
 	}
 	var all []Finding
 	header := func(name string, good bool, zh, en string) {
@@ -73,10 +74,10 @@ func (c *checker) checkRequest() []Finding {
 	}
 	const example = "2026-11-20T10:00:00.000+08:00"
 	_, err = time.Parse(time.RFC3339, r.Header.Get("Gongji-Time"))
-	header("Gongji-Key", r.Header.Get("Gongji-Key") != "", "请填写登记的密钥编号。", "Send the registered id of the key.")
-	header("Gongji-Time", err == nil, "须带时区，写作 "+example, "Write it with its zone, as "+example)
+	header("Gongji-Key", r.Header.Get("Gongji-Key") != "", "请填写登记的密钥编号。", "Send the registered key ID.")
+	header("Gongji-Time", err == nil, "须带时区，写作 "+example, "Include the time zone, for example "+example)
 	header("Gongji-Nonce", validNonce.MatchString(r.Header.Get("Gongji-Nonce")),
-		"应为 16 至 64 个 A-Z a-z 0-9 _ - 字符。", "It needs 16 to 64 of A-Z a-z 0-9 _ -.")
+		"应为 16 至 64 个 A-Z a-z 0-9 _ - 字符。", "Use 16 to 64 characters from A-Z a-z 0-9 _ -.")
 	return append(all, c.checkSigned(r, bodies)...)
 }
 
@@ -84,7 +85,7 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	refuse := func(zh, en string) []Finding {
 		return []Finding{finding.Fail("Gongji-Signature "+zh, "Gongji-Signature "+en).Cure(
 			"请发送 DER 的标准 Base64；R、S 当且仅当首字节为 80 至 FF 时在前面补 00。",
-			"Send standard Base64 of DER, in which R and S begin with 00 exactly before a byte of 80 to FF.")}
+			"Send the DER signature in standard Base64. Prefix R or S with 00 if, and only if, its first byte is 80 to FF.")}
 	}
 	const rawSize = 64
 	var pair signature
@@ -92,9 +93,9 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	der, err := base64.StdEncoding.Strict().DecodeString(text)
 	switch {
 	case hexText.MatchString(text), hexText.Match(der):
-		return refuse("为十六进制", "is written in hex")
+		return refuse("为十六进制", "is hex-encoded")
 	case err != nil || text == "":
-		return refuse("缺失或不是标准 Base64", "is missing, or not standard Base64")
+		return refuse("缺失或不是标准 Base64", "is missing or is not standard Base64")
 	case len(der) == rawSize:
 		return refuse("为裸 R‖S", "is raw R‖S")
 	case !isDER(der, &pair) || pair.R.Sign() <= 0 || pair.S.Sign() <= 0:
@@ -103,7 +104,7 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	verifier, err := c.Suite.Verifier(c.public)
 	for _, body := range bodies {
 		if err == nil && verifier.Verify(c.signingOf(r, body).text(), der) == nil {
-			return []Finding{finding.Pass("签名正确", "the signature is right")}
+			return []Finding{finding.Pass("签名正确", "the signature is valid")}
 		}
 	}
 	fits := c.fitOf(pair.R, pair.S)
@@ -112,7 +113,9 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 			return made
 		}
 	}
-	return []Finding{finding.Fail("签名所用密钥或原文不符，原文应为", "signed with another key, or another text than").
+	return []Finding{finding.Fail("签名所用密钥或原文不符，原文应为",
+		"the request was signed with a different key, or the signed text differs from").
 		Show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).Cure(
-		"请与程序的待签原文逐字节比对，并确认密钥相同。", "Compare it with your program's text byte by byte, and check that the key is the same.")}
+		"请与程序的待签原文逐字节比对，并确认密钥相同。",
+		"Compare this text byte by byte with the text that your program signs, and check that the key is the same.")}
 }

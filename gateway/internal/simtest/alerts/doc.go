@@ -1,3 +1,4 @@
-// Package alerts tests deploy/monitoring. Real nodes meet faults in virtual time and are scraped once a minute;
-// promtool then says which alerts those series fire. The tests stand behind the tag integration: run .ci/monitoring.
+// Package alerts tests the alert rules in deploy/monitoring. It injects faults into real nodes in virtual time, and
+// scrapes their metrics once a minute. promtool then determines which alerts fire for those series. The tests require
+// the build tag integration. Run them with .ci/monitoring.
 package alerts

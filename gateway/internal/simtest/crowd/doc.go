@@ -1,6 +1,6 @@
-// Package crowd lets many platforms pay from the same accounts at the same time, in three regions in virtual time, and
-// checks every limit after every single command (I-1, I-2, I-4, I-7).
+// Package crowd tests concurrent payments. Many platforms pay from the same accounts at the same time, in three regions
+// in virtual time. Every limit is checked after every command (I-1, I-2, I-4, I-7).
 //
-// It has tests only. A seed decides what each platform asks for; the order in which the goroutines run differs each
-// time. More seeds: go test ./gateway/internal/simtest/crowd -seeds 50.
+// The package contains only tests. A seed determines each platform's requests, but goroutines run in a different order
+// each time. To run more seeds, use go test ./gateway/internal/simtest/crowd -seeds 50.
 package crowd

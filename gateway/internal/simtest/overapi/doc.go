@@ -1,6 +1,7 @@
-// Package overapi sends requests to a small federation over its HTTP API, and compares the answers with package
-// secondopinion: the first failing check of every request, how much is held from which payer, which limit is named,
-// and what is due in cash. It also sends malformed and very large amounts, and every example of the manual.
+// Package overapi tests a small federation through its HTTP API, and compares the responses with package refmodel. For
+// every request it compares the first failing check, the amount held from each payer, the reported limit and the cash
+// due. It also sends malformed and very large amounts, and every example in the manual.
 //
-// It has tests only. More random requests: go test ./gateway/internal/simtest/overapi -requests 3000.
+// The package contains only tests. To send more random requests, use go test ./gateway/internal/simtest/overapi
+// -requests 3000.
 package overapi

@@ -1,7 +1,8 @@
-// Package regiontest is a small federation for component tests. Each region is one node, or a few, with the log and
-// the bus in memory, the real cryptography, ledger, exchange and service, and a Book or a core system that the test
-// hands in. It takes the time only from package time, so it runs in a testing/synctest bubble.
+// Package regiontest provides a small federation for component tests. Each region has one or a few nodes, with an
+// in-memory log and bus. It uses the real cryptography, ledger, exchange and service, and either the embedded account
+// store or a core system that the test supplies. It reads the time only from package time, so it can run in a
+// testing/synctest bubble.
 //
-// A region in Config.Absent stands in the directory and has keys, but no nodes: the test itself opens and makes its
-// parcels.
+// A region in Config.Absent is listed in the directory and has keys, but has no nodes. The test itself decrypts and
+// creates that region's parcels.
 package regiontest
