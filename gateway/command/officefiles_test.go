@@ -109,7 +109,7 @@ func TestCoreFileSendsOnlyCertainMovements(t *testing.T) {
 		{ref + ",扣款,8000,失败", "row 2, column D (交易状态)", true},
 		{strings.ToUpper(ref) + ",扣款,8000,", "the reference was changed", true},
 		{ref + "（作废）,扣款,8000,", "the reference was changed", true},
-		{"#REF!,扣款,8000,", "a formula gives no value", true},
+		{"#REF!,扣款,8000,", "the formula does not return a value", true},
 	} {
 		out, err := readOfficeFile(t, 'c', writeFile(t, "core.csv", "流水号,类型,金额（分）,交易状态\n"+c.rows))
 		if (err != nil) != c.rejected || !strings.Contains(out, c.want) || strings.Contains(out, "X1") {

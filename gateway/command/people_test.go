@@ -34,7 +34,7 @@ func TestPeopleDryRun(t *testing.T) {
 		"陈二," + two + ",居民医保,正常,30\n" // 6
 	out, errs, err = run(t, "people", "import", "--dry-run", writeFile(t, "bad.csv", bad))
 	for _, want := range []string{
-		"row 2, column E", "第2行E列", "row 3, column B (身份证号): row 2 has this number already",
+		"row 2, column E", "第2行E列", "row 3, column B (身份证号): row 2 already has this number",
 		"row 4, column B", "last digits are lost",
 		"row 4, column C", "310 职工基本医疗保险, 390", "row 5, column A", "row 5, column B", "row 5, column D", "row 5, column E",
 		"row 6, column E (账户余额): residents' insurance has no personal account",

@@ -1,6 +1,6 @@
 package code
 
-// codeFact is what is fixed about one code.
+// codeFact holds the fixed properties of one code.
 type codeFact struct {
 	code      Code
 	status    int
@@ -9,107 +9,180 @@ type codeFact struct {
 	messageZH string
 }
 
-// codeFacts says of each code with which status and texts the API answers. The texts say what to check when making a
-// grant has failed; package api adds the region's hotline.
+// codeFacts lists the HTTP status and the titles of each code. A title says what happened and, where the caller can
+// act, what to check. Package api adds the region's hotline. The titles of limits are single sentences, because
+// declines and explanations quote them.
 var codeFacts = []codeFact{
-	{InvalidRequest, 400, false, "The request is not well formed.", "请求格式不正确。"},
-	{InvalidIDNumber, 400, false, "The identity number is not valid.", "公民身份号码无效。"},
-	{InvalidAmount, 400, false, "The amount is not valid.", "金额无效。"},
-	{InvalidRelation, 400, false, "This is not a relation that a grant can have.", "亲属关系无效。"},
-	{InvalidRegion, 400, false, "The region code is not valid.", "统筹区代码无效。"},
-	{Unauthenticated, 401, false, "The caller could not be identified.", "调用方身份验证失败。"},
-	{StaleRequest, 401, false, "The request is too old or was seen before.", "请求已过期或重复。"},
-	{Forbidden, 403, false, "The caller's role does not allow this.", "调用方无此权限。"},
-	{RegionMismatch, 403, false, "A platform may ask only its own region.", "平台只能访问本统筹区。"},
-	{NotFound, 404, false, "There is no such thing here.", "未找到相应记录。"},
-	{Conflict, 409, false, "The request id was used with other content.", "该请求号已用于其他内容。"},
-	{WrongState, 409, false, "The present state does not allow this.", "当前状态不允许此操作。"},
-	{Expired, 409, false, "The deadline has passed.", "已超过办理期限。"},
+	{
+		InvalidRequest, 400, false,
+		"The request is malformed. Correct it and send it again.",
+		"请求格式不正确，请更正后重新发送。",
+	},
+	{
+		InvalidIDNumber, 400, false,
+		"The identity number is not valid. Check it against the person's document.",
+		"公民身份号码无效，请对照证件核对。",
+	},
+	{
+		InvalidAmount, 400, false,
+		"The amount is not valid. Check its format and value.",
+		"金额无效，请核对格式和数值。",
+	},
+	{
+		InvalidRelation, 400, false,
+		"The family relation is not valid for a grant. Check the relation and both persons.",
+		"亲属关系无效，请核对亲属关系和双方身份。",
+	},
+	{
+		InvalidRegion, 400, false,
+		"The region code is not valid. Use the six-digit code of a member region.",
+		"统筹区代码无效，请填写联盟成员统筹区的六位代码。",
+	},
+	{
+		Unauthenticated, 401, false,
+		"Authentication failed. Check the caller's credentials.",
+		"调用方身份验证失败，请核对凭据。",
+	},
+	{
+		StaleRequest, 401, false,
+		"The request has expired or was replayed. Check your clock and sign the request again.",
+		"请求已过期或重复，请核对时钟并重新签名。",
+	},
+	{
+		Forbidden, 403, false,
+		"The caller is not permitted to perform this operation. Ask the region's security officers for access.",
+		"调用方无此权限，请向统筹区安全员申请。",
+	},
+	{
+		RegionMismatch, 403, false,
+		"A platform can call only its own region. Send the request to that region's gateway.",
+		"平台只能访问本统筹区，请将请求发往本统筹区网关。",
+	},
+	{
+		NotFound, 404, false,
+		"The requested resource was not found in this region. Check the ID and the URL.",
+		"本统筹区未找到相应记录，请核对编号和请求地址。",
+	},
+	{
+		Conflict, 409, false,
+		"The ID was already used with different content. Use a new ID for a new request.",
+		"该编号已用于其他内容，新的请求请使用新编号。",
+	},
+	{
+		WrongState, 409, false,
+		"The current state does not allow this operation. Query the state before you retry.",
+		"当前状态不允许此操作，请先查询状态再重试。",
+	},
+	{
+		Expired, 409, false,
+		"The deadline for this operation has passed. Query the current state before you start again.",
+		"已超过办理期限，请先查询当前状态再重新办理。",
+	},
 	{
 		DuplicateGrant, 409, false,
-		"These two persons have a grant already; check it before making another.",
+		"This payer and beneficiary already have a grant. Check it before you create another.",
 		"双方已存在共济关系，请先核对，避免重复绑定。",
 	},
-	{NotHomeRegion, 421, false, "Another region is responsible.", "应由其他统筹区办理。"},
+	{
+		NotHomeRegion, 421, false,
+		"Another region is responsible for this request. Send the request to that region.",
+		"应由其他统筹区办理，请将请求发往该统筹区。",
+	},
 	{
 		PayerScheme, 422, false,
-		"Only a person insured in the employee scheme can be a payer; check the payer's scheme.",
+		"The payer must be insured in the employee scheme. Check the payer's scheme.",
 		"共济人须参加职工基本医疗保险，请核对共济人参保险种。",
 	},
 	{
 		RelationNotAllowed, 422, false,
-		"The payer's home region does not allow this relation.",
+		"The payer's region does not allow grants for this family relation.",
 		"共济人参保地不支持该亲属关系。",
 	},
 	{
 		PayerNotInsured, 422, false,
-		"The payer is not in normal insured status; check the payer's insurance.",
+		"The payer's insurance is not active. Check the payer's insurance status.",
 		"共济人未处于正常参保状态，请核对共济人参保状态。",
 	},
 	{
 		BeneficiaryNotInsured, 422, false,
-		"The beneficiary is not in normal insured status; check the beneficiary's insurance.",
+		"The beneficiary's insurance is not active. Check the beneficiary's insurance status.",
 		"使用人未处于正常参保状态，请核对使用人参保状态。",
 	},
-	{RegionPairClosed, 422, false, "The two regions are not open to each other.", "两地尚未开通跨统筹区共济。"},
+	{
+		RegionPairClosed, 422, false,
+		"Account sharing is not enabled between these two regions.",
+		"两地尚未开通跨统筹区共济。",
+	},
 	{
 		ConsentOutdated, 422, false,
-		"The consent cites a commitment text that is not in force.",
+		"The consent refers to a commitment text that is not current. Sign the current version.",
 		"所签承诺书不是现行版本，请重新签署。",
 	},
-	{GrantNotActive, 422, false, "The grant is not active.", "共济关系未生效、已暂停或已终止。"},
+	{
+		GrantNotActive, 422, false,
+		"The grant is not yet in effect, is suspended, or has ended.",
+		"共济关系未生效、已暂停或已终止。",
+	},
 	{
 		IdentityMismatch, 422, false,
-		"The home region does not know this number under this name; check name and number.",
+		"The home region has no person with this name and identity number. Check both.",
 		"参保地查无此人或姓名与证件号码不符，请核对姓名和证件号码。",
 	},
 	{
 		KinAccount, 422, false,
-		"A kin account shows a relative's own code and cannot use a payer's money.",
+		"A kin account only displays a relative's insurance code. It cannot use a payer's funds.",
 		"亲情账户不是家庭共济，不能使用共济人资金。",
 	},
 	{
 		AmountExceedsSelfBorne, 422, false,
-		"More than the self-borne part of the bill was asked.",
-		"申请金额超过账单个人负担部分。",
+		"The requested amount exceeds the patient's share of the bill (self_borne). Reduce the amount.",
+		"申请金额超过账单个人负担部分，请调低金额。",
 	},
 	{
 		OwnAccountFirst, 422, false,
-		"The beneficiary's own personal account has to be used first.",
+		"The beneficiary's own personal account must be used first.",
 		"应先使用使用人本人个人账户。",
 	},
 	{
 		CredentialMismatch, 422, false,
-		"The credential does not belong to the beneficiary.",
-		"就医凭证与使用人不符。",
+		"The credential does not belong to the beneficiary. Use the beneficiary's own credential.",
+		"就医凭证与使用人不符，请出示使用人本人的凭证。",
 	},
 	{
 		RemoteUseRequired, 422, false,
-		"Away from home, remote use must be switched on or the e-credential be used.",
+		"Outside the home region, the beneficiary must enable remote use or present the electronic credential.",
 		"异地使用须开通异地使用或出示医保电子凭证。",
 	},
-	{PurposeForbidden, 422, false, "This purpose is never allowed.", "该用途不属于共济支付范围。"},
-	{
-		PurposeNotOpen, 422, false,
-		"The payer's home region has not opened this purpose.",
-		"共济人参保地未开通该用途。",
-	},
+	{PurposeForbidden, 422, false, "Shared funds can never be used for this purpose.", "该用途不属于共济支付范围。"},
+	{PurposeNotOpen, 422, false, "The payer's region has not enabled this purpose.", "共济人参保地未开通该用途。"},
 	{
 		InstitutionNotDesignated, 422, false,
 		"The institution is not designated for this purpose.",
 		"该机构不是该用途的定点机构。",
 	},
-	{BalanceInsufficient, 422, false, "The balance does not suffice.", "个人账户可用余额不足。"},
-	{AnnualQuota, 422, false, "The account's quota of the year is used up.", "已达个人账户年度共济额度。"},
 	{
-		RetainedFloor, 422, false,
-		"What remains must stay in the account.",
-		"个人账户余额须保留规定金额。",
+		BalanceInsufficient, 422, false,
+		"The personal account's available balance is insufficient.",
+		"个人账户可用余额不足。",
 	},
-	{VisitLimit, 422, false, "The limit for one visit is reached.", "已达单次就诊限额。"},
-	{PaymentLimit, 422, false, "The payer's limit for one payment is reached.", "已达共济人设定的单笔限额。"},
-	{GrantAnnualLimit, 422, false, "The payer's limit for the year is reached.", "已达共济人设定的年度限额。"},
-	{RefundExceedsCaptured, 422, false, "More than was captured cannot be refunded.", "退款金额超过已扣金额。"},
+	{AnnualQuota, 422, false, "The account has reached its annual sharing quota.", "已达个人账户年度共济额度。"},
+	{RetainedFloor, 422, false, "The account must keep its minimum balance.", "个人账户余额须保留规定金额。"},
+	{VisitLimit, 422, false, "The per-visit limit has been reached.", "已达单次就诊限额。"},
+	{
+		PaymentLimit, 422, false,
+		"The per-payment limit set by the payer has been reached.",
+		"已达共济人设定的单笔限额。",
+	},
+	{
+		GrantAnnualLimit, 422, false,
+		"The annual limit set by the payer has been reached.",
+		"已达共济人设定的年度限额。",
+	},
+	{
+		RefundExceedsCaptured, 422, false,
+		"The refunds would exceed the captured amount. Reduce the refund amount.",
+		"退费金额合计超过已扣金额，请调低退费金额。",
+	},
 	{AccountClosed, 422, false, "The personal account is closed.", "个人账户已注销。"},
 	{
 		PremiumPaid, 422, false,
@@ -121,15 +194,39 @@ var codeFacts = []codeFact{
 		"This request may have been carried out before the region was restored. Ask the region's operators to check it.",
 		"该请求可能在统筹区恢复之前已经办理，请联系统筹区运维人员核实。",
 	},
-	{RateLimited, 429, true, "Too many requests.", "请求过于频繁。"},
-	{NotSupported, 501, false, "This part is not built yet.", "该功能尚未开通。"},
-	{CoreUnavailable, 502, true, "The region's core system cannot be reached.", "参保地核心业务系统暂不可用。"},
-	{RegionUnreachable, 502, true, "The region did not answer.", "相关统筹区暂无响应。"},
+	{
+		RateLimited, 429, true,
+		"There are too many requests. Wait and retry the same request.",
+		"请求过于频繁，请稍后用同一请求重试。",
+	},
+	{
+		NotSupported, 501, false,
+		"This region does not support the requested feature or document type.",
+		"本统筹区不支持该功能或证件类型。",
+	},
+	{
+		CoreUnavailable, 502, true,
+		"The region's core system is unavailable. Retry the same request later.",
+		"参保地核心业务系统暂不可用，请稍后用同一请求重试。",
+	},
+	{
+		RegionUnreachable, 502, true,
+		"A region involved in the request did not respond. Retry the same request later.",
+		"相关统筹区暂无响应，请稍后用同一请求重试。",
+	},
 	{
 		RegionRecovering, 503, true,
 		"The region is recovering after a restore. Retry the same request later.",
 		"统筹区正在进行灾后恢复，请稍后用同一请求重试。",
 	},
-	{NoLeader, 503, true, "The region has no leader at the moment.", "系统正在切换主节点。"},
-	{Timeout, 504, true, "There was no answer in time.", "处理超时。"},
+	{
+		NoLeader, 503, true,
+		"The region's cluster currently has no leader. Retry the same request later.",
+		"系统正在切换主节点，请稍后用同一请求重试。",
+	},
+	{
+		Timeout, 504, true,
+		"The request timed out and may still take effect. Retry the same request.",
+		"处理超时，请求仍可能生效，请用同一请求重试。",
+	},
 }

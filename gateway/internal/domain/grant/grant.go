@@ -1,13 +1,13 @@
-// Package grant holds a payer's consent that one beneficiary may use the account (R-05 to
-// R-08), and what may happen to it.
+// Package grant implements the life cycle of a grant, which is a payer's consent that one beneficiary may use the
+// payer's account.
 //
-// A grant is a value. Every transition is a function of the grant and its arguments that
-// gives the next grant or a refusal, and leaves the old one as it was: no clock (the
-// instant is the command's stamp), no I/O. Persons are opaque references; no identity
-// number and no name stands in a grant.
+// A grant is a value. Every transition is a function that returns the next grant or an error, and leaves the old
+// grant unchanged. The package does no I/O and reads no clock: it uses the command's timestamp. People are opaque
+// references, so a grant contains no identity number and no name.
 //
-// How a grant comes to be: Parse turns a request into persons and Terms (all 400s), the caller finds out the Facts, New
-// checks them in a fixed order and makes the grant. Then Change, Revoke, Accept, End.
+// A grant is created in three steps. Parse converts a request into persons and Terms, and reports all errors with
+// status 400. The caller collects the Facts. New checks them in a fixed order and creates the grant. The later
+// transitions are Change, Revoke, Accept and End.
 package grant
 
 import (

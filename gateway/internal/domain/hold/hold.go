@@ -1,11 +1,13 @@
-// Package hold is the state machine of one hold at the payer's home region.
+// Package hold implements the state machine of one hold in the payer's region.
 //
-// A hold is asked for by the origin of a payment, checked against the region's rules in the log, placed in the core
-// system, and later captured or released as the origin decides. A placed hold is never released because of a deadline:
-// past it the hold is in doubt and the origin is asked; only the origin's decision, or two operators together, end it.
+// The visit region of a payment requests a hold. The payer's region checks the request against the rules in its log
+// and places the hold in its core system. The visit region later decides whether the hold is captured or released. A
+// deadline never releases a placed hold. After the deadline, the hold is in doubt and the visit region is queried.
+// Only the visit region's decision, or two operators together, can end the hold.
 //
-// The package is pure: a Hold takes an event and the time of the command that brought it, changes, and says what is
-// to be done. With a Book the core's answer comes in the same entry; with a Core it comes back through the log.
+// The package is pure. A Hold receives an event and the timestamp of the command that carried the event. It updates
+// its state and returns the work to do. The embedded account store (Book) responds within the same log entry. The
+// response of an external core system (Core) arrives in a later entry.
 package hold
 
 import (

@@ -1,8 +1,9 @@
-// Package money is the only place that turns text into money and back.
+// Package money parses, formats and calculates amounts of money. No other package converts between text and money
+//
 //
-// Money is decimal yuan with two places at every border and whole fen (1/100 yuan) inside and in the log.
-// shopspring/decimal reads the text; arithmetic is done on whole fen and every overflow is an error. There is no
-// floating point.
+// All external interfaces use decimal yuan with two decimal places. The code and the log use whole fen (1/100 yuan).
+// Text is parsed with shopspring/decimal. Arithmetic uses whole fen, and every overflow is an error. The package does
+// not use floating point.
 package money
 
 import (

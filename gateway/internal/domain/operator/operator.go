@@ -1,10 +1,11 @@
-// Package operator says who the operators of a region are and what each may do: roles made of duties, the registration
-// by which one becomes known, what is signed at a login, and what two persons agree on.
+// Package operator defines a region's operators and their permissions. It covers roles and their duties, the
+// registration of an operator, the message that is signed at login, and the content of an approval request (dual
+// control).
 //
-// An operator has two factors, as GB/T 22239-2019 asks at level 3: an SM2 key, which signs a challenge, and a
-// passphrase. The region keeps the public key and a derivation of the passphrase (PBKDF2 with HMAC-SM3), never more.
-// Duties are separate: who runs the system does not decide about keys and operators, and neither of them is who looks
-// at the records of both.
+// An operator authenticates with two factors, as GB/T 22239-2019 requires at level 3: an SM2 key that signs a
+// challenge, and a passphrase. The region stores only the public key and a value derived from the passphrase (PBKDF2
+// with HMAC-SM3). Duties are separated. One role runs the system, another manages keys and operators, and a third
+// audits the records of both.
 package operator
 
 import (
@@ -79,10 +80,11 @@ var nameForm = regexp.MustCompile(`^[a-z][a-z0-9._-]{1,31}$`)
 func ValidName(name string) bool { return nameForm.MatchString(name) }
 
 // ErrRegistration: a registration is not complete, out of bounds, or not signed by its own key.
-var ErrRegistration = errors.New("operator: not a good registration")
+var ErrRegistration = errors.New("operator: the registration is incomplete, exceeds a limit, or is not signed by its " +
+	"own key")
 
 // ErrPassphrase: a passphrase is shorter or longer than the bounds.
-var ErrPassphrase = fmt.Errorf("operator: a passphrase has %d to %d bytes", PassphraseMin, PassphraseMax)
+var ErrPassphrase = fmt.Errorf("operator: a passphrase must have %d to %d bytes", PassphraseMin, PassphraseMax)
 
 // Registration is what an operator hands to the security officers: never the key, never the passphrase.
 type Registration struct {

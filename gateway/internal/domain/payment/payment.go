@@ -1,13 +1,13 @@
-// Package payment is the state machine of a payment at its origin, the visit region.
+// Package payment implements the state machine of a payment in the visit region (the origin).
 //
-// A payment covers the self-borne part of one bill from one or more payers' accounts. Each payer asked is a leg, with
-// a hold in that payer's home region. The origin asks leg by leg until the amount is covered, waits for the platform's
-// decision, and sends each leg a capture or a release. The decision is the origin's log entry: once it says capturing,
-// it is final.
+// A payment covers the patient's share of one bill from the accounts of one or more payers. The part requested from
+// each payer is a leg, which has a hold in that payer's region. The visit region requests one leg after another until
+// the amount is covered. It then waits for the platform's decision, and sends a capture or a release for each leg.
+// The decision is final as soon as the visit region's log records the state capturing.
 //
-// The package is pure: a Payment takes an event and the time of the command that brought it, changes, and says what is
-// to be sent. It has no clock and carries nothing out. Every state that is not final has a time at which Expire has to
-// be called (Wake).
+// The package is pure. A Payment receives an event and the timestamp of the command that carried the event. It
+// updates its state and returns the messages to send. It reads no clock and does no I/O. Every state that is not
+// final has a time at which Expire must be called (Wake).
 package payment
 
 import (

@@ -1,9 +1,9 @@
-// Package person holds persons as they come in from outside: an identity number checked by
-// GB 11643-1999, a name, and the region where the person is insured.
+// Package person validates and represents a person's identity: an identity number that is checked according to GB
+// 11643-1999, a name, and the region where the person is insured.
 //
-// Clear numbers and names are in memory only. Every type here prints masked, with
-// fmt and in JSON; what needs the clear text asks for it by Clear. No error of this package
-// carries a number or a name.
+// Plaintext numbers and names exist only in memory. Every type in this package is masked when it is printed
+// with fmt or encoded as JSON. Code that needs the plaintext must call Clear. Errors from this package never contain
+// a number or a name.
 package person
 
 import (

@@ -22,7 +22,7 @@ func RefusePerson(err error, field string) error {
 	case errors.Is(err, person.ErrIDType):
 		served := strings.Join(person.IDTypes(), ", ")
 		return code.RefuseWith(code.NotSupported, field,
-			"Documents of this type are not served. Served are "+served+".", "暂不支持该证件类型，可用："+served+"。")
+			"This document type is not supported. The supported types are "+served+".", "暂不支持该证件类型，可用："+served+"。")
 	case errors.Is(err, person.ErrNumber):
 		return code.Refuse(code.InvalidIDNumber, field)
 	case errors.Is(err, person.ErrRegion):
@@ -54,7 +54,8 @@ func ParsePositive(s, field string) (money.Amount, error) {
 func ParseDay(s, field string) (date.Date, error) {
 	d, err := date.Parse(s)
 	if err != nil {
-		return 0, code.RefuseWith(code.InvalidRequest, field, "Write a day of the calendar as YYYY-MM-DD, as 2026-11-20.",
+		return 0, code.RefuseWith(code.InvalidRequest, field,
+			"Use a valid date in the format YYYY-MM-DD, for example 2026-11-20.",
 			"日期须真实存在，格式为 YYYY-MM-DD，如 2026-11-20。")
 	}
 	return d, nil

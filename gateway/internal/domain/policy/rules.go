@@ -1,12 +1,11 @@
-// Package policy holds a region's rules as dated data, and decides by them.
+// Package policy represents a region's rules as versioned data, and evaluates requests against them.
 //
-// Every figure is data of a region with the day from which it holds:
-// nothing in the code knows a share, a floor or a limit. Regions write theirs as documents,
-// which package rulebook reads. Rules are state changed by commands, so they have a strict,
-// bounded, canonical form in bytes (EncodeRules, DecodeRules).
+// Every value belongs to a region and has an effective date. No share, minimum balance or limit is
+// hard-coded. Regions write their rules in files, which package rulebook reads. Rules are part of the replicated
+// state, so they have a strict, canonical encoding of limited size (EncodeRules, DecodeRules).
 //
-// Decide and CheckEligible are functions of their arguments alone: no clock, no I/O. The
-// business day and year are Beijing's (Day, Year).
+// Decide and CheckEligible depend only on their arguments. They read no clock and do no I/O. Business days and years
+// use Beijing time (package date).
 package policy
 
 import (

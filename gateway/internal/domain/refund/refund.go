@@ -1,13 +1,13 @@
-// Package refund gives money of a captured payment back: one state machine for the refund at its origin, and
-// one for each leg at the payer's home.
+// Package refund implements the state machines that refund a captured payment. One machine tracks the refund
+// in the visit region (the origin). Another tracks each leg in the payer's region.
 //
-// The origin splits the amount over the legs of the payment, and sends each home a request until it has answered. A
-// home refunds through its core system under one reference that never changes. It reports a leg as failed only when no
-// call under that reference can succeed any more: after a refusal that the core remembers, or after a void. Until then
-// the leg is requested, however long that takes.
+// The visit region splits the amount over the legs of the payment. It sends a request to each payer's region until
+// that region responds. The payer's region refunds through its core system, always with the same reference. It
+// reports a leg as failed only when no call with that reference can succeed any more: after a rejection that the core
+// system remembers, or after a void. Until then, the leg stays in the requested state, without a time limit.
 //
-// The package is pure: an event and the time of the command that brought it come in, and what is to be done goes out.
-// Every state that is not final has a time at which Expire has to be called.
+// The package is pure. Its input is an event and the timestamp of the command that carried the event. Its output is
+// the work to do. Every state that is not final has a time at which Expire must be called.
 package refund
 
 import (

@@ -68,7 +68,8 @@ func ReadEnvelope(data []byte) (Envelope, error) {
 	}
 	_, open := o[memberData]
 	if o[memberEncType] != any(EncTypeSM4) || o[memberSignType] != any(SignTypeSM2) || open {
-		return Envelope{}, fmt.Errorf("%w: encType is SM4, signType SM2, and data is encrypted", ErrEnvelope)
+		return Envelope{}, fmt.Errorf("%w: encType must be SM4, signType must be SM2, and the data must be encrypted",
+			ErrEnvelope)
 	}
 	return e, nil
 }

@@ -1,12 +1,14 @@
-// Package national reads and writes messages by the national mobile-payment convention: JSON envelopes that are signed
-// with SM2, and whose data is encrypted with SM4. It does no I/O: keys, times and engines are handed in.
+// Package national encodes and decodes messages of the national mobile-payment convention. A message is a JSON
+// envelope that is signed with SM2, and its data is encrypted with SM4. The package does no I/O. The caller provides
+// the keys, times and cryptographic engines.
 //
-// A sender puts the clear data into the envelope, signs, encrypts the data into encData and removes it; a receiver
-// decrypts, puts the data back and verifies. Nothing of the data may be used before that.
+// A sender puts the plaintext data into the envelope and signs it. It then encrypts the data into encData and removes
+// the plaintext. A receiver decrypts the data, puts it back into the envelope and verifies the signature. The data
+// must not be used before it is verified.
 //
-// The convention's cipher is weak: SM4-ECB shows equal blocks, is not authenticated, and its key has at most 64 bits,
-// since it is made of 16 hex characters. It is here only because the convention demands it. It must travel inside TLS
-// or TLCP, and nothing is stored under it.
+// The convention's encryption is weak. SM4-ECB reveals equal blocks and is not authenticated. The key has at most 64
+// bits of entropy, because it consists of 16 hexadecimal characters. This encryption is implemented only because the
+// convention requires it. Messages must be sent over TLS or TLCP, and the encryption is never used for stored data.
 package national
 
 import (
@@ -38,8 +40,8 @@ const (
 
 // Errors. ErrEnvelope says what is wrong with the form; ErrData never says why.
 var (
-	ErrEnvelope = errors.New("national: bad envelope")
-	ErrData     = errors.New("national: data refused")
+	ErrEnvelope = errors.New("national: invalid envelope")
+	ErrData     = errors.New("national: the data was rejected")
 )
 
 // Block makes an SM4 of a key of 16 bytes.
@@ -98,13 +100,13 @@ func (t Timestamp) Parse(s string) (time.Time, error) {
 	if t == TimestampLocal {
 		at, err := time.ParseInLocation(localForm, s, beijingZone())
 		if err != nil || len(s) != len(localForm) {
-			return time.Time{}, fmt.Errorf("%w: timestamp", ErrEnvelope)
+			return time.Time{}, fmt.Errorf("%w: invalid timestamp", ErrEnvelope)
 		}
 		return at, nil
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n < 0 || strconv.FormatInt(n, 10) != s {
-		return time.Time{}, fmt.Errorf("%w: timestamp", ErrEnvelope)
+		return time.Time{}, fmt.Errorf("%w: invalid timestamp", ErrEnvelope)
 	}
 	if t == TimestampSeconds {
 		return time.Unix(n, 0), nil
@@ -115,7 +117,7 @@ func (t Timestamp) Parse(s string) (time.Time, error) {
 // DataKey derives the key that data travels under from an app's id and secret.
 func DataKey(sm4 Block, appID, secret string) ([]byte, error) {
 	if len(appID) < AppIDMin || secret == "" {
-		return nil, fmt.Errorf("%w: an appId has at least %d bytes, and a secret", ErrEnvelope, AppIDMin)
+		return nil, fmt.Errorf("%w: an appId of at least %d bytes and a secret are required", ErrEnvelope, AppIDMin)
 	}
 	b, err := sm4([]byte(appID[:AppIDMin]))
 	if err != nil {

@@ -36,12 +36,12 @@ func ParseObject(data []byte) (Object, error) {
 	}
 	o, ok := v.(Object)
 	if _, err = d.Token(); !ok || !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w: one JSON object is needed", ErrEnvelope)
+		return nil, fmt.Errorf("%w: expected exactly one JSON object", ErrEnvelope)
 	}
 	return o, nil
 }
 
-var errJSON = errors.New("bad JSON")
+var errJSON = errors.New("invalid JSON")
 
 func parseValue(d *json.Decoder, depth int) (any, error) {
 	t, err := d.Token()

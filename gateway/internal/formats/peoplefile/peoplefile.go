@@ -1,5 +1,5 @@
-// Package peoplefile reads the list of insured persons that an office has, as a table of package spreadsheet: names and
-// identity numbers, scheme, insured status and balances.
+// Package peoplefile reads a regional agency's list of insured people with package spreadsheet. The list contains
+// names, identity numbers, schemes, insurance statuses and balances.
 package peoplefile
 
 import (
@@ -90,7 +90,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 				key := [16]byte(digest[:16])
 				if first := seen[key]; first > 0 {
 					r.RefuseCell("id_number", bilingual.Text{
-						EN: fmt.Sprintf("row %d has this number already", first), ZH: fmt.Sprintf("与第%d行的证件号码重复", first),
+						EN: fmt.Sprintf("row %d already has this number", first), ZH: fmt.Sprintf("与第%d行的证件号码重复", first),
 					})
 				} else {
 					seen[key] = int32(row.Number) //nolint:gosec // at most spreadsheet.RowsMax
@@ -100,7 +100,8 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 				return nil
 			}
 			if s.People++; s.People > config.PeopleMax {
-				return fmt.Errorf("%w: more than %d persons: split it / 超过%d人：请拆分", spreadsheet.ErrFile, config.PeopleMax,
+				return fmt.Errorf("%w: it lists more than %d people: split it / 超过%d人：请拆分",
+					spreadsheet.ErrFile, config.PeopleMax,
 					config.PeopleMax)
 			}
 			if wrong := s.addPerson(&p); wrong != nil {
@@ -123,7 +124,7 @@ func (s *Summary) addPerson(p *config.Person) error {
 	}
 	s.Balance, err = s.Balance.Add(balance)
 	if err != nil {
-		return fmt.Errorf("%w: the balances together are too large / 余额合计过大", spreadsheet.ErrFile)
+		return fmt.Errorf("%w: the sum of the balances is too large / 余额合计过大", spreadsheet.ErrFile)
 	}
 	return nil
 }
@@ -152,8 +153,8 @@ func (r *reader) readBalances(p *config.Person) {
 		for _, c := range []spreadsheet.Cell{balance, opening} {
 			if a, err := c.Amount(); !c.Omitted() && (err != nil || a != 0) {
 				r.Keep(c.Refuse(bilingual.Text{
-					EN: "residents' insurance has no personal account, and here is a balance", ZH: "居民医保没有个人账户，此处却有余额",
-				}, bilingual.Text{EN: "check the scheme, or leave it empty", ZH: "请核对险种，或留空"}))
+					EN: "the row has a balance, but the resident scheme has no personal account", ZH: "居民医保没有个人账户，此处却有余额",
+				}, bilingual.Text{EN: "check the scheme, or leave the balance empty", ZH: "请核对险种，或留空"}))
 			}
 		}
 		p.Balance, p.YearOpening = "0.00", "0.00"

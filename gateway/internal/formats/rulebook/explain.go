@@ -14,7 +14,7 @@ import (
 )
 
 // ErrDecision: a decision whose amounts, share or limits cannot be read.
-var ErrDecision = errors.New("rulebook: not a recorded decision")
+var ErrDecision = errors.New("rulebook: invalid decision record")
 
 // Decisions is what an operator is given of a payment at a payer's home region.
 type Decisions struct {
@@ -103,7 +103,7 @@ func (d Decision) Explain() (Explanation, error) {
 	}
 	d.explainResult(&e)
 	if d.Facts == nil {
-		e.addSentence("No facts of a decision are recorded: the rules were not asked.", "没有记录裁定依据：未进入规则审核。")
+		e.addSentence("No decision details are recorded, because the rules were not evaluated.", "没有记录裁定依据：未进入规则审核。")
 		return e, nil
 	}
 	n, err := d.Facts.parseNumbers()
@@ -111,7 +111,8 @@ func (d Decision) Explain() (Explanation, error) {
 		return e, fmt.Errorf("%w: %s: %w", ErrDecision, safeText(d.HoldID), err)
 	}
 	from := safeText(d.Facts.RulesFrom)
-	e.addSentence(fmt.Sprintf("Decided at %s (Beijing) by the rules in force since %s.", beijingTime(d.CheckedAt), from),
+	e.addSentence(fmt.Sprintf("Decided at %s (Beijing time) under the rules in effect since %s.",
+		beijingTime(d.CheckedAt), from),
 		fmt.Sprintf("裁定时间：%s（北京时间），依据%s起施行的规则。", beijingTime(d.CheckedAt), from))
 	if d.Code != "" && len(d.Facts.Limits) == 0 {
 		d.explainRefusal(&e)
@@ -132,18 +133,18 @@ func (d Decision) explainResult(e *Explanation) {
 	p, pzh := safeText(d.Purpose), purposeZH(safeText(d.Purpose))
 	if d.Held == "0.00" {
 		code := code.Code(d.Code)
-		e.addSentence(fmt.Sprintf("Nothing of the %s asked for %s was given from %s: %s", d.Asked, p, account,
+		e.addSentence(fmt.Sprintf("The request of %s for %s was declined for %s: %s", d.Asked, p, account,
 			codeSentence(code)), fmt.Sprintf("本次申请（%s）%s元，未从%s支付：%s", pzh, d.Asked, accountZH, codeSentenceZH(code)))
 		return
 	}
-	e.addSentence(fmt.Sprintf("%s of the %s asked for %s was given from %s.", d.Held, d.Asked, p, account),
+	e.addSentence(fmt.Sprintf("%s of the %s requested for %s was approved from %s.", d.Held, d.Asked, p, account),
 		fmt.Sprintf("本次从%s支付%s元（%s，申请%s元）。", accountZH, d.Held, pzh, d.Asked))
 	if d.LimitedBy != "" {
-		e.addSentence("What decided: "+codeSentence(code.Code(d.LimitedBy)),
+		e.addSentence("Deciding limit: "+codeSentence(code.Code(d.LimitedBy)),
 			"起决定作用的限制："+codeSentenceZH(code.Code(d.LimitedBy)))
 	}
 	if d.Status == "captured" {
-		e.addSentence("Taken in the end: "+d.Captured+".", "最终扣款"+d.Captured+"元。")
+		e.addSentence("Amount captured: "+d.Captured+".", "最终扣款"+d.Captured+"元。")
 	}
 }
 
@@ -165,18 +166,22 @@ func codeSentenceZH(c code.Code) string {
 func (d Decision) explainRefusal(e *Explanation) {
 	switch d.Code {
 	case string(code.PayerScheme), string(code.PayerNotInsured):
-		e.addSentence(fmt.Sprintf("The payer's scheme was %d (310: employees), the insured status %d (1: normal).",
+		e.addSentence(fmt.Sprintf("The payer's scheme was %d (310 is the employee scheme), and the insurance status was "+
+			"%d (1 is active).",
 			d.Facts.Scheme, d.Facts.InsuredStatus),
 			fmt.Sprintf("共济人险种为%d（310为职工医保），参保状态为%d（1为正常参保）。", d.Facts.Scheme, d.Facts.InsuredStatus))
 	case string(code.RegionPairClosed):
-		e.addSentence(fmt.Sprintf("The pair %s and %s was not open.", safeText(d.Region), safeText(d.VisitRegion)),
+		e.addSentence(fmt.Sprintf("Account sharing was not enabled between %s and %s.",
+			safeText(d.Region), safeText(d.VisitRegion)),
 			fmt.Sprintf("当时%s与%s之间未开放。", safeText(d.Region), safeText(d.VisitRegion)))
 	case string(code.PurposeNotOpen):
-		e.addSentence(fmt.Sprintf("%s had not opened %s for its money used in %s.", safeText(d.Region), safeText(d.Purpose),
+		e.addSentence(fmt.Sprintf("%s had not enabled the purpose %s for payments in %s.",
+			safeText(d.Region), safeText(d.Purpose),
 			safeText(d.VisitRegion)),
 			fmt.Sprintf("当时%s未对在%s的“%s”开放。", safeText(d.Region), safeText(d.VisitRegion), purposeZH(safeText(d.Purpose))))
 	case string(code.GrantNotActive):
-		e.addSentence("The grant could not be used on that day: suspended, revoked, ended, or outside its validity.",
+		e.addSentence("The grant could not be used on that day. It was suspended, revoked, ended, or outside its "+
+			"validity period.",
 			"授权当日不可使用：已暂停、已撤销、已终止，或不在有效期内。")
 	}
 }

@@ -47,16 +47,16 @@ func TestExplain(t *testing.T) {
 	}
 	want := rulebook.Explanation{
 		EN: []string{
-			"120.00 of the 200.00 asked for outpatient was given from the account of 张* (110101********0011) at 110000.",
-			"What decided: " + strings.TrimSuffix(code.AnnualQuota.Message(), ".") + " (annual_quota).",
-			"Taken in the end: 100.00.",
-			"Decided at 2026-11-20 10:03:04 (Beijing) by the rules in force since 2026-01-01.",
-			"- balance_insufficient: balance 3000.00, held 50.00, left 2950.00",
-			"- annual_quota: year's quota 60% × year-opening 4084.00 = 2450.40, used 2330.40, left 120.00  <- decides",
-			"- retained_floor: 2000.00 must stay in the account, left 950.00",
-			"- visit_limit: 500.00 for one visit, used 10.00, left 490.00",
-			"- payment_limit: the payer's limit for one payment 300.00, left 300.00",
-			"- grant_annual_limit: the payer's limit for the year 1000.00, used 30.00, left 970.00",
+			"120.00 of the 200.00 requested for outpatient was approved from the account of 张* (110101********0011) at 110000.",
+			"Deciding limit: " + strings.TrimSuffix(code.AnnualQuota.Message(), ".") + " (annual_quota).",
+			"Amount captured: 100.00.",
+			"Decided at 2026-11-20 10:03:04 (Beijing time) under the rules in effect since 2026-01-01.",
+			"- balance_insufficient: balance 3000.00, held 50.00, remaining 2950.00",
+			"- annual_quota: annual quota 60% × opening balance 4084.00 = 2450.40, used 2330.40, remaining 120.00  <- decides",
+			"- retained_floor: minimum balance 2000.00, remaining 950.00",
+			"- visit_limit: per-visit limit 500.00, used 10.00, remaining 490.00",
+			"- payment_limit: payer's per-payment limit 300.00, remaining 300.00",
+			"- grant_annual_limit: payer's annual limit 1000.00, used 30.00, remaining 970.00",
 		},
 		ZH: []string{
 			"本次从110000张* (110101********0011)的账户支付120.00元（门诊，申请200.00元）。",
@@ -88,35 +88,35 @@ func TestExplainOther(t *testing.T) {
 	}{
 		"nothing left": {func(d *rulebook.Decision) {
 			d.Held, d.Captured, d.Status, d.Code, d.LimitedBy = "0.00", "0.00", "declined", "annual_quota", ""
-		}, "Nothing of the 200.00", "未从110000"},
+		}, "request of 200.00 for outpatient was declined", "未从110000"},
 		"the pair": {func(d *rulebook.Decision) {
 			d.Held, d.Code, d.Facts.Limits = "0.00", "region_pair_closed", nil
-		}, "pair 110000 and 310000 was not open", "110000与310000之间未开放"},
+		}, "not enabled between 110000 and 310000", "110000与310000之间未开放"},
 		"the scheme": {func(d *rulebook.Decision) {
 			d.Held, d.Code, d.Facts.Scheme, d.Facts.Limits = "0.00", "payer_scheme", 390, nil
 		}, "scheme was 390", "险种为390"},
 		"the status": {func(d *rulebook.Decision) {
 			d.Held, d.Code, d.Facts.InsuredStatus, d.Facts.Limits = "0.00", "payer_not_insured", 2, nil
-		}, "insured status 2", "参保状态为2"},
+		}, "insurance status was 2", "参保状态为2"},
 		"the purpose": {func(d *rulebook.Decision) {
 			d.Held, d.Code, d.Purpose, d.Facts.Limits = "0.00", "purpose_not_open", "checkup", nil
-		}, "had not opened checkup", "健康体检"},
+		}, "had not enabled the purpose checkup", "健康体检"},
 		"the grant": {func(d *rulebook.Decision) {
 			d.Held, d.Code, d.Facts.Limits = "0.00", "grant_not_active", nil
 		}, "could not be used on that day", "授权当日不可使用"},
 		"unknown": {func(d *rulebook.Decision) {
 			d.Held, d.Code, d.Facts, d.Payer, d.PayerName = "0.00", "not_found", nil, "", ""
-		}, "No facts", "没有记录"},
+		}, "No decision details", "没有记录"},
 		"the core": {func(d *rulebook.Decision) {
 			d.Held, d.LimitedBy = "80.00", "balance_insufficient"
-		}, "The rules gave 120.00; the core system then placed 80.00.", "规则允许120.00元，核心系统实际冻结80.00元。"},
+		}, "The rules allowed 120.00, and the core system then held 80.00.", "规则允许120.00元，核心系统实际冻结80.00元。"},
 		"provisional": {func(d *rulebook.Decision) { d.Facts.OpeningProvisional = true }, "not published yet", "尚未公布"},
 		"carried over": {func(d *rulebook.Decision) {
 			d.Facts.CarriedOverOnly, d.Facts.Credited = true, "77.00"
-		}, "77.00 credited this year stays", "本年划入的77.00元"},
+		}, "77.00 credited this year is excluded", "本年划入的77.00元"},
 		"virtual limit": {func(d *rulebook.Decision) {
 			d.Facts.FromVirtualLimit, d.Facts.Limits[2].InForce = true, false
-		}, "left of the virtual limit 3000.00", "虚拟额度余额3000.00"},
+		}, "remaining virtual limit 3000.00", "虚拟额度余额3000.00"},
 		"half a percent": {func(d *rulebook.Decision) { d.Facts.AnnualShare = "0.605" }, "60.5% ×", "60.5%×"},
 	} {
 		d := newDecision()

@@ -65,7 +65,7 @@ func (f *Facts) parseNumbers() (numbers, error) {
 func (d Decision) explainLimits(e *Explanation, n numbers) {
 	balance, balanceZH := "balance", "账户余额"
 	if d.Facts.FromVirtualLimit {
-		balance, balanceZH = "left of the virtual limit", "虚拟额度余额"
+		balance, balanceZH = "remaining virtual limit", "虚拟额度余额"
 	}
 	share, quota := percent(n.share), n.share.Of(n.opening)
 	lines := []struct {
@@ -78,20 +78,20 @@ func (d Decision) explainLimits(e *Explanation, n numbers) {
 		},
 		{
 			code.AnnualQuota,
-			fmt.Sprintf("year's quota %s × year-opening %s = %s, used %s", share, n.opening, quota, n.usedYear),
+			fmt.Sprintf("annual quota %s × opening balance %s = %s, used %s", share, n.opening, quota, n.usedYear),
 			fmt.Sprintf("年度可共济额度=%s×年初余额%s=%s，已用%s", share, n.opening, quota, n.usedYear),
 		},
-		{code.RetainedFloor, fmt.Sprintf("%s must stay in the account", n.floor), fmt.Sprintf("最低留存%s", n.floor)},
+		{code.RetainedFloor, fmt.Sprintf("minimum balance %s", n.floor), fmt.Sprintf("最低留存%s", n.floor)},
 		{
-			code.VisitLimit, fmt.Sprintf("%s for one visit, used %s", n.visitLimit, n.usedVisit),
+			code.VisitLimit, fmt.Sprintf("per-visit limit %s, used %s", n.visitLimit, n.usedVisit),
 			fmt.Sprintf("单次就诊限额%s，本次就诊已用%s", n.visitLimit, n.usedVisit),
 		},
 		{
-			code.PaymentLimit, fmt.Sprintf("the payer's limit for one payment %s", n.paymentLimit),
+			code.PaymentLimit, fmt.Sprintf("payer's per-payment limit %s", n.paymentLimit),
 			fmt.Sprintf("共济人设定的单笔限额%s", n.paymentLimit),
 		},
 		{
-			code.GrantAnnualLimit, fmt.Sprintf("the payer's limit for the year %s, used %s", n.grantLimit, n.usedGrant),
+			code.GrantAnnualLimit, fmt.Sprintf("payer's annual limit %s, used %s", n.grantLimit, n.usedGrant),
 			fmt.Sprintf("共济人设定的年度限额%s，已用%s", n.grantLimit, n.usedGrant),
 		},
 	}
@@ -104,7 +104,7 @@ func (d Decision) explainLimits(e *Explanation, n numbers) {
 		if string(l.code) == d.Facts.LimitedBy {
 			mark, markZH = "  <- decides", "  ← 起决定作用"
 		}
-		e.addSentence(fmt.Sprintf("- %s: %s, left %s%s", l.code, l.en, allows, mark),
+		e.addSentence(fmt.Sprintf("- %s: %s, remaining %s%s", l.code, l.en, allows, mark),
 			fmt.Sprintf("- %s，余%s%s", l.zh, allows, markZH))
 	}
 	d.explainNotes(e, n)
@@ -114,15 +114,16 @@ func (d Decision) explainLimits(e *Explanation, n numbers) {
 // the core.
 func (d Decision) explainNotes(e *Explanation, n numbers) {
 	if d.Facts.OpeningProvisional {
-		e.addSentence("The year-opening balance was not published yet: the balance at first touch stood for it.",
+		e.addSentence("The year's opening balance was not published yet, so the balance at the first use was used instead.",
 			"年初余额当时尚未公布，以首次使用时的余额代替。")
 	}
 	if d.Facts.CarriedOverOnly {
-		e.addSentence(fmt.Sprintf("Only the carried-over balance is shared: %s credited this year stays.", n.credited),
+		e.addSentence(fmt.Sprintf("Only the carried-over balance is shared. The %s credited this year is excluded.",
+			n.credited),
 			fmt.Sprintf("仅限共济历年结余：本年划入的%s元不参与共济。", n.credited))
 	}
 	if d.LimitedBy != d.Facts.LimitedBy && d.LimitedBy != "" {
-		e.addSentence(fmt.Sprintf("The rules gave %s; the core system then placed %s.", n.given, d.Held),
+		e.addSentence(fmt.Sprintf("The rules allowed %s, and the core system then held %s.", n.given, d.Held),
 			fmt.Sprintf("规则允许%s元，核心系统实际冻结%s元。", n.given, d.Held))
 	}
 }

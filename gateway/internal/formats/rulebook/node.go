@@ -54,7 +54,8 @@ func (r *reader) parseYAML(data []byte) *yaml.Node {
 		return nil
 	}
 	if err = d.Decode(&more); !errors.Is(err, io.EOF) {
-		r.addProblem(&yaml.Node{Line: max(more.Line, 1)}, "", "more than one YAML document in the file", "文件中有多个YAML文档")
+		r.addProblem(&yaml.Node{Line: max(more.Line, 1)}, "", "the file contains more than one YAML document",
+			"文件中有多个YAML文档")
 		return nil
 	}
 	return doc.Content[0]
@@ -68,7 +69,7 @@ func (r *reader) addYAMLProblem(err error) {
 			line = n
 		}
 	}
-	r.addProblem(&yaml.Node{Line: line}, "", "is not YAML: "+text, "不是有效的YAML："+text)
+	r.addProblem(&yaml.Node{Line: line}, "", "is not valid YAML: "+text, "不是有效的YAML："+text)
 }
 
 // checkPlain refuses anchors, aliases and tags: with them a value may differ from what the reader sees at its place.
@@ -112,7 +113,7 @@ func (r *reader) unknownKey(at string, k *yaml.Node, fields []field) {
 	for _, f := range fields {
 		names = append(names, f.name)
 	}
-	r.addProblem(k, joinPath(at, safeText(k.Value)), "is not a known key; known are "+strings.Join(names, ", "),
+	r.addProblem(k, joinPath(at, safeText(k.Value)), "is not a known key. The known keys are "+strings.Join(names, ", "),
 		"不是已知的键；可用的键："+strings.Join(names, "、"))
 }
 
@@ -139,11 +140,11 @@ func (r *reader) readEntries(at string, n *yaml.Node, most int, entry func(key s
 			continue
 		}
 		if k.Kind != yaml.ScalarNode {
-			r.addProblem(k, at, "a key must be a word", "键应为单词")
+			r.addProblem(k, at, "a key must be a plain string", "键应为单词")
 			continue
 		}
 		if line, twice := first[k.Value]; twice {
-			r.addProblem(k, joinPath(at, safeText(k.Value)), fmt.Sprintf("stands twice (first in line %d)", line),
+			r.addProblem(k, joinPath(at, safeText(k.Value)), fmt.Sprintf("appears twice (first in line %d)", line),
 				fmt.Sprintf("重复出现（首次在第%d行）", line))
 			continue
 		}
@@ -190,7 +191,7 @@ func (r *reader) readScalar(at string, n *yaml.Node, want, wantZH string, tags .
 	case slices.Contains(tags, tag):
 		return n.Value, true
 	case tag == tagNull:
-		r.addProblem(n, at, "is empty; it must be "+want, "为空；应为"+wantZH)
+		r.addProblem(n, at, "is empty, but must be "+want, "为空；应为"+wantZH)
 		return "", false
 	case slices.Contains(tags, tagText):
 		r.addProblem(n, at, "must be "+want+": put it in quotes", "应为"+wantZH+"：请加引号")
@@ -222,31 +223,32 @@ func parseScalar[T any](r *reader, at string, n *yaml.Node, want, wantZH string,
 }
 
 func (r *reader) amount(at string, n *yaml.Node) (money.Amount, bool) {
-	return parseScalar(r, at, n, `an amount in yuan with two places, like "500.00"`, "以元为单位、两位小数的金额，如\"500.00\"",
+	return parseScalar(r, at, n, "an amount in yuan with two decimal places, like \"500.00\"",
+		"以元为单位、两位小数的金额，如\"500.00\"",
 		money.Parse)
 }
 
 func (r *reader) positive(at string, n *yaml.Node) money.Amount {
 	a, ok := r.amount(at, n)
 	if ok && a == 0 {
-		r.addProblem(n, at, "must be above 0.00; leave it out where there is no limit", "应大于0.00；不设限额时请删除该项")
+		r.addProblem(n, at, "must be greater than 0.00: omit it if there is no limit", "应大于0.00；不设限额时请删除该项")
 	}
 	return a
 }
 
 func (r *reader) share(at string, n *yaml.Node) (money.Share, bool) {
-	return parseScalar(r, at, n, `a share from 0 to 1 with at most four places, like "0.60"`,
+	return parseScalar(r, at, n, "a share from 0 to 1 with at most four decimal places, like \"0.60\"",
 		"0至1之间、最多四位小数的比例，如\"0.60\"", money.ParseShare)
 }
 
 func (r *reader) date(at string, n *yaml.Node) date.Date {
-	d, _ := parseScalar(r, at, n, "a date YYYY-MM-DD that exists", "存在的日期，格式YYYY-MM-DD", date.Parse)
+	d, _ := parseScalar(r, at, n, "a valid date in the format YYYY-MM-DD", "存在的日期，格式YYYY-MM-DD", date.Parse)
 	return d
 }
 
 // text reads a string of so many bytes at most.
 func (r *reader) text(at string, n *yaml.Node, most int) string {
-	s, ok := r.readScalar(at, n, "a text", "文本", tagText)
+	s, ok := r.readScalar(at, n, "a string", "文本", tagText)
 	if ok && len(s) > most {
 		r.addProblem(n, at, fmt.Sprintf("has more than %d bytes", most), fmt.Sprintf("超过%d字节", most))
 		return ""
@@ -290,10 +292,11 @@ func readWord[T ~string](r *reader, at string, n *yaml.Node, table []T) T {
 
 func (r *reader) unknownWord(at string, n *yaml.Node, s, known string) {
 	if policy.Purpose(s).Forbidden() {
-		r.addProblem(n, at, s+" can never be opened (R-14)", s+"不得开放（R-14）")
+		r.addProblem(n, at, s+" can never be enabled (R-14)", s+"不得开放（R-14）")
 		return
 	}
-	r.addProblem(n, at, quoteText(s)+" is not known; known are "+known, quoteText(s)+"不是已知的词；可用："+known)
+	r.addProblem(n, at, quoteText(s)+" is not a known value. The known values "+
+		"are "+known, quoteText(s)+"不是已知的词；可用："+known)
 }
 
 // readWords reads a list of words of a table, none twice.
@@ -304,7 +307,7 @@ func readWords[T ~string](r *reader, at string, n *yaml.Node, table []T) []T {
 		switch {
 		case w == "":
 		case slices.Contains(out, w):
-			r.addProblem(n, at, string(w)+" stands twice", string(w)+"重复出现")
+			r.addProblem(n, at, string(w)+" appears twice", string(w)+"重复出现")
 		default:
 			out = append(out, w)
 		}

@@ -103,7 +103,7 @@ func (d *document) regionCode(at string, n *yaml.Node) string {
 }
 
 func (d *document) readHotline(at string, n *yaml.Node) {
-	s, ok := d.readScalar(at, n, "a hotline", "热线", tagText)
+	s, ok := d.readScalar(at, n, "a hotline number", "热线", tagText)
 	d.rules.Hotline = s
 	if ok && !policy.ValidHotline(s) {
 		d.addProblem(n, at, `must be the area code, a hyphen and 12393, like "0591-12393" (R-09)`,
@@ -163,7 +163,7 @@ func (d *document) readCommitment(at string, n *yaml.Node) {
 	d.readMapping(at, n, []field{
 		{"version", true, func(at string, n *yaml.Node) {
 			if c.Version = d.text(at, n, DocumentMax); c.Version != "" && !policy.ValidVersion(c.Version) {
-				d.addProblem(n, at, "must be 1 to 64 of A-Z a-z 0-9 . _ -", "应为1至64个字符，可用A-Z a-z 0-9 . _ -")
+				d.addProblem(n, at, "must have 1 to 64 characters from A-Z a-z 0-9 . _ -", "应为1至64个字符，可用A-Z a-z 0-9 . _ -")
 			}
 		}},
 		{"text", true, func(at string, n *yaml.Node) { c.Text = d.commitmentText(at, n) }},
@@ -173,7 +173,7 @@ func (d *document) readCommitment(at string, n *yaml.Node) {
 
 // commitmentText reads a text that persons sign.
 func (d *document) commitmentText(at string, n *yaml.Node) string {
-	s, ok := d.readScalar(at, n, "a text", "文本", tagText)
+	s, ok := d.readScalar(at, n, "a string", "文本", tagText)
 	if ok && !policy.ValidText(s) {
 		d.addProblem(n, at, "must be 1 to 20000 bytes without control or invisible characters",
 			"应为1至20000字节，不得含控制字符或不可见字符")
@@ -183,8 +183,9 @@ func (d *document) commitmentText(at string, n *yaml.Node) string {
 
 func (d *document) readPairs(at string, n *yaml.Node) {
 	if n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
-		d.addProblem(n, at, "is empty: leave it out to go by the federation's directory; to close other provinces set "+
-			"purposes_by_scope.cross_province to []", "为空：不设名单请删除该项；不开放外省请将purposes_by_scope.cross_province设为[]")
+		d.addProblem(n, at, "is empty: omit it to use the federation's directory, or set "+
+			"purposes_by_scope.cross_province to [] to block other provinces",
+			"为空：不设名单请删除该项；不开放外省请将purposes_by_scope.cross_province设为[]")
 	}
 	lines := make(map[string][]policy.Pair)
 	d.readList(at, n, policy.PairsMax, func(at string, n *yaml.Node) {
@@ -235,7 +236,8 @@ func (d *document) readPremiums(at string, n *yaml.Node) {
 			{"season_to", true, day(&p.SeasonTo)},
 		})
 		if p.SeasonFrom > 0 && p.SeasonTo > 0 && p.SeasonTo < p.SeasonFrom {
-			d.addProblem(v, joinPath(at, string(purpose)), "its season ends before it begins; a season lies within one year",
+			d.addProblem(v, joinPath(at, string(purpose)),
+				"the season must not end before it begins, and must be within one calendar year",
 				"缴费期结束早于开始；缴费期应在同一年内")
 		}
 		d.rules.Premiums = append(d.rules.Premiums, p)
@@ -250,7 +252,7 @@ func (d *document) readInstitutions(at string, n *yaml.Node) {
 		d.readMapping(at, n, []field{
 			{"code", true, func(at string, n *yaml.Node) {
 				if i.Code = d.text(at, n, DocumentMax); i.Code != "" && !policy.ValidInstitutionCode(i.Code) {
-					d.addProblem(n, at, "must be 1 to 32 of A-Z a-z 0-9", "应为1至32个字母或数字")
+					d.addProblem(n, at, "must have 1 to 32 characters from A-Z a-z 0-9", "应为1至32个字母或数字")
 				}
 			}},
 			{"name", true, func(at string, n *yaml.Node) {
@@ -266,7 +268,7 @@ func (d *document) readInstitutions(at string, n *yaml.Node) {
 			}},
 		})
 		if line, twice := first[i.Code]; twice && i.Code != "" {
-			d.addProblem(n, at+".code", fmt.Sprintf("%s stands twice (first in line %d)", i.Code, line),
+			d.addProblem(n, at+".code", fmt.Sprintf("%s appears twice (first in line %d)", i.Code, line),
 				fmt.Sprintf("%s重复出现（首次在第%d行）", i.Code, line))
 		}
 		first[i.Code] = n.Line
@@ -277,10 +279,10 @@ func (d *document) readInstitutions(at string, n *yaml.Node) {
 func (d *document) readSources(at string, n *yaml.Node) {
 	d.readEntries(at, n, policy.SourcesMax, func(key string, k, v *yaml.Node) {
 		if !policy.ValidFigure(key) {
-			d.addProblem(k, joinPath(at, safeText(key)), "is not a figure of the rules", "不是规则中的项目")
+			d.addProblem(k, joinPath(at, safeText(key)), "is not the name of a rule setting", "不是规则中的项目")
 			return
 		}
-		text, ok := d.readScalar(joinPath(at, key), v, "a text", "文本", tagText)
+		text, ok := d.readScalar(joinPath(at, key), v, "a string", "文本", tagText)
 		if ok && !policy.ValidSource(text) {
 			d.addProblem(v, joinPath(at, key), "must be 1 to 300 characters", "应为1至300个字符")
 		}
@@ -332,6 +334,6 @@ func (d *document) entriesOf(figure string) []string {
 }
 
 func (d *document) addMissingSource(n *yaml.Node, figure string) {
-	d.addProblem(n, figure, "has no entry under sources: say where it comes from, or that it is invented",
+	d.addProblem(n, figure, "has no entry under sources: state where the value comes from, or that it is invented",
 		"在sources中没有对应条目：请注明依据，或注明为虚构")
 }

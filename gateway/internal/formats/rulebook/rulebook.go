@@ -1,14 +1,15 @@
-// Package rulebook is the regional rules as documents that a region's own staff write, check and explain: one YAML file
-// for one version of one region's rules, with the day from which it holds.
+// Package rulebook reads, writes, compares and explains the rules files that a region's staff maintain. Each YAML
+// file contains one version of one region's rules and its effective date.
 //
-// Read is strict and names everything that is wrong at once, each with its line, its field and a reason in English and
-// Chinese: an unknown key, a key given twice, an amount without quotes (R-22: money is no floating point number), a
-// figure without a source. What it gives is a policy.Rules that the ledger takes as it is. rules.schema.json says
-// the same for editors, as far as a schema can; tests hold the two against each other.
+// Read is strict and reports all problems together, each with its line, field and reason in English and Chinese.
+// Examples are an unknown key, a duplicate key, a value without a source, and an amount without quotes (money is
+// never a floating-point number, R-22). Read returns a policy.Rules that the ledger accepts unchanged.
+// rules.schema.json gives editors the same constraints, as far as a schema can express them. Tests check that the two
+// agree.
 //
-// Write writes rules as a document, Diff compares two versions, and Explain says in words why a hold got its amount,
-// from the facts recorded with the decision alone. The documents of the pilot regions and a national default are part
-// of the program: LoadBuiltIn.
+// Write formats rules as a file, and Diff compares two versions. Explain describes why a hold received its amount,
+// using only the facts that were recorded with the decision. LoadBuiltIn returns the embedded rules of the pilot
+// regions and a national default.
 package rulebook
 
 import (
@@ -26,7 +27,7 @@ import (
 )
 
 // ErrDocument: the document is not one of rules. The error is a *ProblemsError, which lists what is wrong.
-var ErrDocument = errors.New("rulebook: not a valid document of rules")
+var ErrDocument = errors.New("rulebook: invalid rules file")
 
 // National is the region code of the national default: a document to begin from, in force nowhere.
 const National = "100000"
@@ -95,7 +96,7 @@ func Regions() []string {
 func Document(region string) ([]byte, error) {
 	data, err := fs.ReadFile(regions, "regions/"+region+".yaml")
 	if err != nil {
-		return nil, fmt.Errorf("rulebook: region %q has no built-in document: %w", region, policy.ErrNoRules)
+		return nil, fmt.Errorf("rulebook: region %q has no built-in rules file: %w", region, policy.ErrNoRules)
 	}
 	return data, nil
 }

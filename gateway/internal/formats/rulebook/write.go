@@ -39,7 +39,7 @@ func rulesTree(r policy.Rules) (*yaml.Node, error) {
 	}
 	var doc yaml.Node
 	if err = yaml.Unmarshal(data, &doc); err != nil {
-		return nil, fmt.Errorf("rulebook: internal error: the canonical form is no YAML: %w", err)
+		return nil, fmt.Errorf("rulebook: internal error: the canonical form is not valid YAML: %w", err)
 	}
 	return doc.Content[0], nil
 }

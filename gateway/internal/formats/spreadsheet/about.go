@@ -132,9 +132,9 @@ func (a *About) Summary() string {
 		{"columns used / 已使用的列", formatList(a.Columns, len(a.Columns))},
 		{"columns not used / 未使用的列", formatList(a.UnusedColumns, len(a.UnusedColumns))},
 		{"rows skipped as titles, notes or signatures / 作为标题、说明或签字跳过的行", a.Notes.String()},
-		{"rows of totals, checked / 已核对的合计行", a.Totals.String()},
-		{"rows of totals, NOT checked / 未能核对的合计行", a.Unchecked.String()},
-		{"rows with an empty cell that got the value of a flag / 空单元格采用命令行取值的行", a.Defaults.String()},
+		{"total rows, checked / 已核对的合计行", a.Totals.String()},
+		{"total rows, NOT checked / 未能核对的合计行", a.Unchecked.String()},
+		{"rows with an empty cell that was filled from a flag / 空单元格采用命令行取值的行", a.Defaults.String()},
 		{"rows with comments, which were not used / 带有批注（未使用）的行", a.Comments.String()},
 		{"rows with an amount in red, read as positive / 金额为红色、按正数读取的行", a.Red.String()},
 	} {

@@ -138,7 +138,7 @@ func (c Cell) valueKind() bilingual.Text {
 	case c.Text == "":
 		return bilingual.Text{EN: "nothing", ZH: "空"}
 	case c.isError():
-		return bilingual.Text{EN: "an error of the spreadsheet", ZH: "表格公式错误"}
+		return bilingual.Text{EN: "a formula error", ZH: "表格公式错误"}
 	case c.raw.isDate():
 		return bilingual.Text{EN: "a date", ZH: "日期"}
 	case c.isNumber():
@@ -156,7 +156,7 @@ func (c Cell) checkReadable() error {
 		return c.Refuse(bilingual.Text{EN: "the formula has no stored result", ZH: "公式没有保存计算结果"},
 			bilingual.Text{EN: "open the file in a spreadsheet, recalculate and save it", ZH: "请用表格软件打开文件，重新计算后保存"})
 	case c.isError():
-		return c.Refuse(bilingual.Text{EN: "a formula gives no value", ZH: "公式没有结果"},
+		return c.Refuse(bilingual.Text{EN: "the formula does not return a value", ZH: "公式没有结果"},
 			bilingual.Text{EN: "fix it, or paste the values", ZH: "请修正公式，或粘贴为数值"})
 	case strings.ContainsRune(c.Text, utf8.RuneError):
 		return c.Refuse(bilingual.Text{EN: "a character was lost when the file was saved", ZH: "保存文件时有字符丢失"},
@@ -210,20 +210,20 @@ func dateText(serial decimal.Decimal, otherwise string) string {
 
 func fixDigits() bilingual.Text {
 	return bilingual.Text{
-		EN: "format the column as text and take the values from the source again", ZH: "请把该列设为“文本”格式，并从原始数据重新导入",
+		EN: "format the column as text and copy the values from the source again", ZH: "请把该列设为“文本”格式，并从原始数据重新导入",
 	}
 }
 
 func (c Cell) lostDigits() error {
 	return c.Refuse(bilingual.Text{
-		EN: "a spreadsheet took the number for an amount (E notation or 15 digits), and its last digits are lost",
+		EN: "a spreadsheet program converted the number (E notation or 15 digits), and its last digits are lost",
 		ZH: "表格软件把号码当作数值（科学计数法或只保留15位），末尾几位已丢失",
 	}, fixDigits())
 }
 
 func (c Cell) shownOtherwise() error {
 	return c.Refuse(bilingual.Text{
-		EN: "the cell's number format shows another value, unit or currency than the cell stores",
+		EN: "the cell's number format shows a different value, unit or currency than the cell stores",
 		ZH: "单元格的数字格式使显示的数值、单位或币种与实际存储的不同",
 	}, bilingual.Text{EN: "set the format to General and check the value", ZH: "请把格式设为“常规”并核对数值"})
 }
@@ -263,7 +263,7 @@ func (c Cell) checkIdentifier() error {
 func (c Cell) Amount() (money.Amount, error) {
 	a, err := c.signedAmount()
 	if a < 0 {
-		return 0, c.Refuse(bilingual.Text{EN: "the amount is below zero", ZH: "金额小于零"},
+		return 0, c.Refuse(bilingual.Text{EN: "the amount is negative", ZH: "金额小于零"},
 			bilingual.Text{EN: "check the row, and write the amount without a sign or brackets", ZH: "请核对本行，金额不带负号或括号"})
 	}
 	return a, err
@@ -280,7 +280,7 @@ func (c Cell) signedAmount() (money.Amount, error) {
 	switch literal := s.before + s.after; {
 	case c.Empty():
 		return 0, c.Refuse(bilingual.Text{EN: "an amount is missing", ZH: "缺少金额"},
-			bilingual.Text{EN: "write 0.00 for nothing", ZH: "没有金额请填0.00"})
+			bilingual.Text{EN: "write 0.00 if there is no amount", ZH: "没有金额请填0.00"})
 	case c.raw.isDate():
 		return 0, c.Refuse(bilingual.Text{EN: "the cell has a date, not an amount", ZH: "单元格中是日期，不是金额"},
 			bilingual.Text{EN: "set the format to General and enter the amount again", ZH: "请把格式设为“常规”并重新输入金额"})
@@ -288,16 +288,17 @@ func (c Cell) signedAmount() (money.Amount, error) {
 		return 0, c.shownOtherwise()
 	case !c.raw.is(flagNumber) && c.isNumber() && !hasPlaces(text, 2+shift):
 		return 0, c.Refuse(bilingual.Text{EN: "the amount is in E notation, so digits may be lost", ZH: "金额是科学计数法，末尾数字可能已丢失"},
-			bilingual.Text{EN: "take it from the source again, and write it as 4084.00", ZH: "请从原始数据重新取得，并写成4084.00"})
+			bilingual.Text{EN: "copy it from the source again, and write it as 4084.00", ZH: "请从原始数据重新取得，并写成4084.00"})
 	case err != nil && shift != 0:
 		return 0, c.Refuse(bilingual.Text{
 			EN: "this is not a plain number of whole fen in the heading's unit", ZH: "按表头的单位，这不是精确到分的纯数字",
 		},
 			bilingual.Text{EN: "check the amount and the unit", ZH: "请核对金额和单位"})
 	case err != nil:
-		return 0, c.Refuse(bilingual.Text{EN: "this is no amount in yuan with at most two places", ZH: "不是最多两位小数的金额（元）"},
+		return 0, c.Refuse(bilingual.Text{EN: "this is not an amount in yuan with at most two decimal places",
+			ZH: "不是最多两位小数的金额（元）"},
 			bilingual.Text{
-				EN: "write it as 4084.00; if a formula gives more places, use ROUND(…, 2)",
+				EN: "write it as 4084.00, and use ROUND(…, 2) if a formula returns more decimal places",
 				ZH: "请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)",
 			})
 	case !s.general && !decimal.New(a.Fen(), int32(s.places())-2-shift).IsInteger():

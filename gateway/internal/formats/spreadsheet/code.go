@@ -108,7 +108,7 @@ func (r Row) Code(name string) (string, error) {
 		}
 	}
 	all, cell := strings.Join(listed, ", "), r.Cell(name)
-	reason := bilingual.Text{EN: "this is none of the accepted values", ZH: "不是可用的取值"}
+	reason := bilingual.Text{EN: "this is not one of the accepted values", ZH: "不是可用的取值"}
 	if _, brackets := splitBrackets(fold(cell.Text)); len(brackets) > 0 {
 		reason = bilingual.Text{EN: "the text in brackets may change the meaning of the value", ZH: "括号中的文字可能改变该值的含义"}
 	}

@@ -96,7 +96,7 @@ func (t *Table) readTitle(title, header []readRow) {
 		switch {
 		case r.hasRecord():
 			t.report(&RowError{
-				Row: r.number, Reason: bilingual.Text{EN: "a row of the list is above the header", ZH: "表头上方有数据行"},
+				Row: r.number, Reason: bilingual.Text{EN: "a data row is above the header", ZH: "表头上方有数据行"},
 				Fix: bilingual.Text{EN: "move it below the header, or delete it", ZH: "请移到表头下方，或删除"},
 			})
 		case !t.readTotal(r.rawRow):
@@ -228,7 +228,7 @@ func (l *layout) missingError(row int) error {
 			en, zh = append(en, u.Name), append(zh, append(u.Headings, u.Name)[0])
 		}
 	}
-	where, whereZH := "no row is a header", "没有找到表头"
+	where, whereZH := "no header row was found", "没有找到表头"
 	if row > 0 {
 		where, whereZH = fmt.Sprintf("the header in row %d is not complete", row), fmt.Sprintf("第%d行的表头不完整", row)
 	}

@@ -41,14 +41,16 @@ func (c Cell) IDNumber(idType string) (person.Number, error) {
 			bilingual.Text{EN: "use the 18-character number on the person's current card", ZH: "请改用现行身份证上的18位号码"})
 	}
 	if idType != person.IDTypeResident {
-		return n, c.Refuse(bilingual.Text{EN: "the number has not the form of this kind of document", ZH: "号码与该证件类型的格式不符"},
-			bilingual.Text{EN: "check the number and the kind of document", ZH: "请核对证件号码和证件类型"})
+		return n, c.Refuse(bilingual.Text{EN: "the number does not have the format of this document type",
+			ZH: "号码与该证件类型的格式不符"},
+			bilingual.Text{EN: "check the number and the document type", ZH: "请核对证件号码和证件类型"})
 	}
 	return n, c.Refuse(bilingual.Text{
 		EN: "this is not a valid identity number: its length, date of birth or last character is wrong",
 		ZH: "证件号码不正确：长度、出生日期或末位校验码有误",
 	}, bilingual.Text{
-		EN: "another document, as a permit or a passport, needs its kind in a column of its own", ZH: "通行证、护照等其他证件须另设“证件类型”列",
+		EN: "for other documents, such as permits and passports, add a column with the document type",
+		ZH: "通行证、护照等其他证件须另设“证件类型”列",
 	})
 }
 
@@ -117,10 +119,10 @@ func (r Row) Document() (string, person.Number, error) {
 	}
 	return "", person.Number{}, number.Refuse(
 		bilingual.Text{
-			EN: "the number does not decide between Hong Kong (H or 81) and Macao (M or 82)",
+			EN: "the number does not show whether the document is from Hong Kong (H or 81) or Macao (M or 82)",
 			ZH: "无法根据号码区分香港（H或81开头）和澳门（M或82开头）",
 		},
-		bilingual.Text{EN: "check the number, and write 04 or 05 as the kind of document", ZH: "请核对号码，并将证件类型填为04或05"})
+		bilingual.Text{EN: "check the number, and write 04 or 05 as the document type", ZH: "请核对号码，并将证件类型填为04或05"})
 }
 
 // PersonName reads the name of a person, and rejects one that is damaged, masked or annotated. Errors: a *RowError.
@@ -130,8 +132,9 @@ func (c Cell) PersonName() (person.Name, error) {
 	case err != nil:
 		return n, err
 	case strings.ContainsAny(name, openBrackets+closeBrackets+"（）［］｛｝"), containsAny(name, voidWords):
-		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name has a note in it", ZH: "姓名中带有括号或附注"},
-			bilingual.Text{EN: "write only the name, or delete the row if it does not count", ZH: "请只填写姓名；如本行不应处理，请删除"})
+		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name contains brackets or a note", ZH: "姓名中带有括号或附注"},
+			bilingual.Text{EN: "write only the name, or delete the row if it should not be processed",
+				ZH: "请只填写姓名；如本行不应处理，请删除"})
 	case strings.ContainsFunc(name, unicode.IsDigit), maskedName.MatchString(fold(name)):
 		return person.Name{}, c.Refuse(bilingual.Text{
 			EN: "the name has a digit, or a mask such as X or 某", ZH: "姓名中含有数字，或X、某等遮盖字符",
@@ -142,7 +145,8 @@ func (c Cell) PersonName() (person.Name, error) {
 			EN: "characters of the name are lost, garbled or masked", ZH: "姓名中有字符丢失、乱码或被遮盖",
 		},
 			bilingual.Text{
-				EN: "take the name from the source again, and save as .xlsx or CSV UTF-8", ZH: "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”",
+				EN: "copy the name from the source again, and save as .xlsx or CSV UTF-8",
+				ZH: "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”",
 			})
 	}
 	return n, nil
@@ -205,7 +209,8 @@ func (c Cell) StoredName() (person.Name, error) {
 	n, err := person.ParseName(c.Text)
 	if err != nil {
 		return n, c.Refuse(bilingual.Text{
-			EN: "this is no name: it has more than 50 characters, or some that cannot be shown", ZH: "姓名超过50个字符，或含有无法显示的字符",
+			EN: "the name is not valid: it has more than 50 characters, or unprintable characters",
+			ZH: "姓名超过50个字符，或含有无法显示的字符",
 		}, bilingual.Text{})
 	}
 	return n, nil

@@ -265,19 +265,19 @@ func (l *layout) check(row int, ignore []string) error {
 		case u.again >= 0:
 			a, b := c.letters, columnLetters(u.again)
 			return fileError(
-				fmt.Sprintf("columns %s and %s are both %s: delete or rename the one that does not count, "+
-					"or move a second list below the first", a, b, u.Name),
+				fmt.Sprintf("columns %s and %s are both %s: delete or rename the one that should not be used, or move a "+
+					"second list below the first", a, b, u.Name),
 				fmt.Sprintf("%s列和%s列都是“%s”：请删除或改名不用的一列；如为并排的两份名单，请上下排列", a, b, printable(c.heading)))
 		case u.Kind == Amounts && c.unit == "" && slices.ContainsFunc(l.columns, hasOtherUnit):
 			return c.headingError(row, bilingual.Text{
-				EN: "another amount is not in yuan, and this one has no unit", ZH: "另一金额列的单位不是元，而本列未注明单位",
+				EN: "another amount column is not in yuan, and this column has no unit", ZH: "另一金额列的单位不是元，而本列未注明单位",
 			},
 				bilingual.Text{EN: "write the unit in this heading too, as in （元） or （分）", ZH: "请在本列表头也注明单位，如（元）或（分）"})
 		}
 	}
 	for _, name := range ignore {
 		if !slices.ContainsFunc(l.columns, func(c column) bool { return c.isNamed(name) }) {
-			return fileError("--ignore-column "+quoteName(name)+" names no heading or letter of the header",
+			return fileError("--ignore-column "+quoteName(name)+" matches no column heading or column letter",
 				"--ignore-column "+quoteName(name)+" 不是表头中的列名或列号")
 		}
 	}

@@ -95,7 +95,7 @@ func TestOtherColumnsMustConfirmEachRow(t *testing.T) {
 		head + "停保日期\n" + lin + "1,2026-03-01":         "row 2, column D…does not confirm",
 		head + "终止日期\n" + lin + "1,9999-12-31":         "READ 01 1 1.00.",
 		head + "参保状态,停保日期\n" + lin + "1,暂停,2026-03-01": "READ 01 2 1.00.",
-		head + "备注\n" + lin + "1,已转出":                  "row 2, column D…left the account",
+		head + "备注\n" + lin + "1,已转出":                  "row 2, column D…withdrawn from the account",
 		head + "可用余额\n" + lin + "2,1":                  "row 2, column D…differs",
 	})
 }

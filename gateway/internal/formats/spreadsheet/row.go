@@ -229,7 +229,7 @@ func (c Cell) readAs(kind ColumnKind) (string, error) {
 	switch {
 	case c.raw.is(flagStruck) && !c.Empty():
 		return c.Text, c.Refuse(bilingual.Text{EN: "the cell is struck through", ZH: "单元格带有删除线"},
-			bilingual.Text{EN: "delete the row or the struck text, or remove the line", ZH: "请删除本行或被划掉的文字，或取消删除线"})
+			bilingual.Text{EN: "delete the row or the struck text, or remove the strikethrough", ZH: "请删除本行或被划掉的文字，或取消删除线"})
 	case c.raw.is(flagCovered) && kind != Remarks, c.raw.is(flagRepeated) && kind == Amounts && !c.Empty():
 		return c.Text, c.Refuse(bilingual.Text{
 			EN: "the cell is merged, so it has no value of its own", ZH: "该单元格已与其他单元格合并，没有自己的值",
@@ -251,14 +251,14 @@ func (l *layout) checkShape(raw rawRow) error {
 	if raw.hidden {
 		return &RowError{
 			Row: raw.number, Reason: bilingual.Text{EN: "the row is hidden or filtered out", ZH: "本行已被隐藏或筛选掉"},
-			Fix: bilingual.Text{EN: "show all rows, and delete those that do not count", ZH: "请取消隐藏和筛选，并删除不应处理的行"},
+			Fix: bilingual.Text{EN: "show all rows, and delete those that should not be processed", ZH: "请取消隐藏和筛选，并删除不应处理的行"},
 		}
 	}
 	if !l.strict {
 		return nil
 	}
 	fix := bilingual.Text{
-		EN: "an amount with a comma, as 4,084.00, must be in quotation marks", ZH: "含逗号的金额（如4,084.00）须加引号",
+		EN: "an amount with a comma, such as 4,084.00, must be in quotation marks", ZH: "含逗号的金额（如4,084.00）须加引号",
 	}
 	beyond := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}
 	for at := 1; at < len(raw.cells) && beyond.isEmpty(); at++ {

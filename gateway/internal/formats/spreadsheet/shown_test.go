@@ -92,7 +92,7 @@ func TestUnitsAreConvertedOrRejected(t *testing.T) {
 		head + "（分）,年初余额" + one:                      "row 1, column D…has no unit",
 		head + ",单位：分" + one:                         "row 1, column D…unit 分",
 		head + one + "注：金额以分为单位":                     "row 3, column A…unit 分",
-		head + ",单位\n" + lin + "12,万元":               "row 2, column D…another unit",
+		head + ",单位\n" + lin + "12,万元":               "row 2, column D…unit or currency differs",
 		head + ",币种\n" + lin + "12,344":              "row 2, column D…currency",
 		head + ",币种,单位\n" + lin + "12,人民币,万达公司第二分公司": "READ 01 1 12.00.",
 	}
@@ -208,7 +208,7 @@ func TestTotalsAreCheckedAndNotesListed(t *testing.T) {
 		"序号," + head + "以下为重复记录\n1," + first:                      "row 2, column A…void",
 		list + "张三,,":                                             "row 4, column B",
 		list + ",,3.50":                                           "row 4, column A",
-		first + head + second:                                     "row 1: a row of the list is above the header",
+		first + head + second:                                     "row 1: a data row is above the header",
 		"姓名,证件号码,余额,年初余额\n" + lin + "4,084.10":                    "row 2, column C…split",
 	})
 	const day = "流水号,类型,姓名,证件号码,金额\n1,划入," + lin + "5\n2,支出," + lin + "2\n"
@@ -233,7 +233,7 @@ func TestChangedNumbersAreRejected(t *testing.T) {
 		entries("N/A"):                                    "row 2, column A…placeholder",
 		entries("A1（作废）"):                                 "row 2, column A…void",
 		entries("Ａ-1"):                                    "row 2, column A…full-width…already posted",
-		entries("A(1)", "A（1）"):                           "row 3, column A…row 2 has this number",
+		entries("A(1)", "A（1）"):                           "row 3, column A…row 2 already has this entry number",
 		entries("3-Nov"):                                  "row 2, column A…date",
 		entries("2026/11/3"):                              "row 2, column A…date",
 		entries("2026-11-3", "3E10", "007"):               "READ 2026-11-3 credit 5.00; 3E10 credit 5.00; 007 credit",
@@ -262,7 +262,7 @@ func TestNamesAndDocuments(t *testing.T) {
 	const head = "姓名,证件类型,证件号码,余额\n陈一,"
 	expectAll(t, readPeople, map[string]string{
 		head + "港澳居民来往内地通行证,M12345678,1":     "READ 05 1",
-		head + "港澳居民来往内地通行证,12345678,1":      "row 2, column C…does not decide",
+		head + "港澳居民来往内地通行证,12345678,1":      "row 2, column C…does not show whether",
 		head + "港澳居民来往内地通行证（香港）,M12345678,1": "row 2, column C",
 	})
 	const rename = "流水号,类型,姓名,证件号码,新姓名\n1,更名,"

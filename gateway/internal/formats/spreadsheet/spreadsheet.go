@@ -1,12 +1,13 @@
-// Package spreadsheet reads the tables that offices save: CSV and tab-separated text in the encodings of package
-// charset, and XLSX workbooks. It gives them as a stream of rows in bounded memory, however long they are.
+// Package spreadsheet reads tables from XLSX workbooks, and from CSV and tab-separated text in the encodings that
+// package textfile supports. It streams the rows, so memory use is limited for files of any length.
 //
-// The caller says which columns it needs and by which headings people know them. Nothing else in the file is ignored
-// silently: titles, notes, other columns and other sheets are searched for what would change the meaning of a row (a
-// unit, a direction, a mark that voids it), totals are checked, and About lists what was not used.
+// The caller specifies the columns that it needs and their accepted headings. The rest of the file is never ignored
+// silently. Titles, notes, other columns and other sheets are searched for anything that would change the meaning of
+// a row, such as a unit, a direction or a void mark. Totals are checked. About lists the content that was not used.
 //
-// A row that cannot be accepted is a RowError with row, column, cause and fix, in English and Chinese. Rows and columns
-// are numbered as a spreadsheet shows them. An error never quotes a cell, which may hold somebody's identity.
+// A rejected row is reported as a RowError with the row, column, cause and suggested fix, in English and Chinese.
+// Rows and columns are numbered as in a spreadsheet program. An error never quotes a cell, because the cell may
+// contain personal data.
 package spreadsheet
 
 import (
@@ -31,7 +32,7 @@ const (
 )
 
 // ErrFile: the file as a whole cannot be read as a table. The text says why and what to do, in both languages.
-var ErrFile = errors.New("officefile: the file cannot be read as a table")
+var ErrFile = errors.New("spreadsheet: the file cannot be read as a table")
 
 // ColumnKind says what a column holds.
 type ColumnKind int
@@ -100,7 +101,7 @@ type Table struct {
 func Open(path string, o Options) (*Table, error) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil, fmt.Errorf("officefile: %w", err)
+		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, fileError("it is not a file", "这不是文件")
@@ -127,7 +128,7 @@ func Open(path string, o Options) (*Table, error) {
 func readHead(path string) ([]byte, error) {
 	f, err := os.Open(filepath.Clean(path))
 	if err != nil {
-		return nil, fmt.Errorf("officefile: %w", err)
+		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	head := make([]byte, 512)
 	n, err := io.ReadFull(f, head)
@@ -150,10 +151,11 @@ func notATable(head []byte) error {
 		return fileError("it is an old workbook (.xls, .et) or has a password: save it as .xlsx without a password",
 			"这是旧版工作簿（.xls、.et）或加密文件：请另存为不带密码的.xlsx")
 	case markupStart.MatchString(text):
-		return fileError("it is a web page or XML, whatever its name: open it in a spreadsheet and save it as .xlsx",
+		return fileError("it is a web page or XML, despite its file name: open it in a spreadsheet program and save it "+
+			"as .xlsx",
 			"文件内容是网页或XML（与扩展名不符）：请用表格软件打开并另存为.xlsx")
 	case strings.HasPrefix(text, "%pdf"):
-		return fileError("it is a PDF: ask for the table itself", "这是PDF文件：请索取原始表格")
+		return fileError("it is a PDF: ask for the original spreadsheet", "这是PDF文件：请索取原始表格")
 	case jsonStart.MatchString(text):
 		return fileError("it is JSON, not a table", "这是JSON文件，不是表格")
 	}

@@ -153,11 +153,11 @@ func TestRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
-		"row 2, column C (账户余额): this is no amount in yuan with at most two places (found: 8 characters)",
+		"row 2, column C (账户余额): this is not an amount in yuan with at most two decimal places (found: 8 characters)",
 		"row 3, column E: the row has more cells than the header", "row 4, column C (账户余额): an amount is missing",
 		"5: 赵六|4|100", "6: 钱七|5|100",
-		"row 7: a quotation mark stands alone", "row 8, column C (账户余额): a formula gives no value",
-		"row 9, column C (账户余额): the amount is below zero", "row 10, column A (姓名): a character was lost", "11: 冯一|10|100",
+		"row 7: a quotation mark is misplaced", "row 8, column C (账户余额): the formula does not return a value",
+		"row 9, column C (账户余额): the amount is negative", "row 10, column A (姓名): a character was lost", "11: 冯一|10|100",
 	}
 	if len(rows) != len(want) {
 		t.Fatalf("%d rows: %q", len(rows), rows)
@@ -178,7 +178,7 @@ func TestOtherFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "empty", " \r\n": "empty", "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1": ".xls", "<html><table>": "web page",
 		"%PDF-1.7": "PDF", `{"people": []}`: "JSON", "PK\x03\x04": "corrupted", "姓名,电话\n张三,1\n": "missing id_number, balance",
-		"张三,110101199003070011,1\n": "no row is a header", "姓名,证件号码,身份证号,账户余额\n": "columns B and C are both id_number",
+		"张三,110101199003070011,1\n": "no header row was found", "姓名,证件号码,身份证号,账户余额\n": "columns B and C are both id_number",
 		"姓名,证件号码,账户余额\n张三,1,\"" + strings.Repeat("x", 2<<20): "1 MiB",
 	} {
 		_, _, err := readRows(t, saveFile(t, "list.xlsx", text), spreadsheet.Options{Columns: listColumns()})

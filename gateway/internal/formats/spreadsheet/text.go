@@ -38,7 +38,7 @@ type textSource struct {
 func openText(path string, o Options) (*Table, error) {
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
-		return nil, fmt.Errorf("officefile: %w", err)
+		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	t, err := readText(file, o)
 	if err != nil {
@@ -50,16 +50,16 @@ func openText(path string, o Options) (*Table, error) {
 func readText(file *os.File, o Options) (*Table, error) {
 	encoded, err := textfile.Detect(file)
 	if err != nil {
-		return nil, fmt.Errorf("officefile: %w", err)
+		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	if _, err = file.Seek(0, io.SeekStart); err != nil {
-		return nil, fmt.Errorf("officefile: %w", err)
+		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	s := &textSource{}
 	decoded := bufio.NewReaderSize(transform.NewReader(file, encoded.Decoder()), probeSize)
 	head, err := decoded.Peek(probeSize)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("officefile: %w", err)
+		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	s.lines = newLines(decoded)
 	s.csv = newCSV(s.lines, findSeparator(string(head), newVocabulary(o)))
@@ -107,7 +107,7 @@ func (s *textSource) nextRow() (rawRow, error) {
 		s.folded += form.Line - form.StartLine
 		return rawRow{number: row}, &RowError{
 			Row: row, Found: bilingual.Text{EN: "a quotation mark", ZH: "引号"},
-			Reason: bilingual.Text{EN: "a quotation mark stands alone or is not closed", ZH: "引号不成对"},
+			Reason: bilingual.Text{EN: "a quotation mark is misplaced or not closed", ZH: "引号不成对"},
 			Fix:    bilingual.Text{EN: "delete it, or save the file again from a spreadsheet", ZH: "请删除该引号，或用表格软件重新保存"},
 		}
 	}
@@ -189,12 +189,12 @@ func (l *lines) endError() error {
 	case errors.Is(err, bufio.ErrTooLong):
 		return errLongRow()
 	case err != nil:
-		return fmt.Errorf("officefile: %w", err)
+		return fmt.Errorf("spreadsheet: %w", err)
 	}
 	return io.EOF
 }
 
 func errLongRow() error {
-	return fileError("a row is longer than 1 MiB: it is no table, or a quotation mark is not closed",
+	return fileError("a row is longer than 1 MiB: the file is not a table, or a quotation mark is not closed",
 		"有一行超过1 MiB：不是表格，或有引号没有闭合")
 }

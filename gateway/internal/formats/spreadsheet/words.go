@@ -216,7 +216,7 @@ func (t *Table) judgeNote(text string) (bilingual.Text, bilingual.Text) {
 	if containsAny(text, voidWords) ||
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)) {
 		return bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"},
-			bilingual.Text{EN: "delete the rows that do not count, and the note", ZH: "请删除不应处理的行和该说明"}
+			bilingual.Text{EN: "delete the rows that should not be processed, and delete the note", ZH: "请删除不应处理的行和该说明"}
 	}
 	if amended.MatchString(text) || aboutRows.MatchString(text) && withheld.MatchString(text) {
 		return bilingual.Text{EN: "a note withholds a row or changes its amount", ZH: "说明文字表示某行暂不处理或金额有变"},
@@ -226,7 +226,7 @@ func (t *Table) judgeNote(text string) (bilingual.Text, bilingual.Text) {
 		own := u.codes[normalize(u.Default)]
 		if said := u.mentioned(text, own); u.at < 0 && own != nil && said != nil && said != own {
 			return bilingual.Text{
-					EN: "a note speaks of " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
+					EN: "a note mentions " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
 					ZH: "说明文字提到“" + said.Words[0] + "”，与 --" + u.Name + " " + u.Default + " 不一致",
 				},
 				bilingual.Text{

@@ -53,7 +53,7 @@ func (b *workbook) chooseSheet(o Options) (*Table, error) {
 		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet):
 			unused = append(unused, name)
 		case len(tables) == sheetsMax:
-			return nil, fileError("it has more than 256 sheets: name one with --sheet", "工作表超过256个：请用 --sheet 指定其一")
+			return nil, fileError("it has more than 256 sheets: select one with --sheet", "工作表超过256个：请用 --sheet 指定其一")
 		default:
 			t, err := b.openSheet(s, o)
 			if err != nil {
@@ -108,7 +108,7 @@ func (t *Table) checkSheet(s *sheetSource) error {
 	}
 	if s.mayStrike {
 		return fileError("conditional formatting can strike through rows of sheet "+name+
-			": delete the rows that do not count, and clear the rule",
+			": delete the rows that should not be processed, and clear the rule",
 			"工作表"+name+"的条件格式会给部分行加删除线：请删除不应处理的行，并清除该规则")
 	}
 	for _, text := range append(s.notes, t.about.Sheet) {
@@ -142,7 +142,7 @@ func errDamaged() error {
 }
 
 func errTooLarge() error {
-	return fileError("the workbook unpacks to more than a table can have: copy the table alone into a new one",
+	return fileError("the workbook is too large when it is decompressed: copy only the table into a new workbook",
 		"工作簿解压后过大：请只把表格复制到新工作簿")
 }
 
@@ -157,7 +157,7 @@ func checkParts(parts []*zip.File) error {
 		all += min(size, unpackedMax+1)
 		switch {
 		case name == "mimetype", name == "xl/workbook.bin":
-			return fileError("it is another kind of workbook (.ods, .xlsb): save it as .xlsx",
+			return fileError("it is in an unsupported workbook format (.ods, .xlsb): save it as .xlsx",
 				"这是其他格式的工作簿（.ods、.xlsb）：请另存为.xlsx")
 		case all > unpackedMax, size > ratioFrom && size/ratioMax > p.CompressedSize64:
 			return errTooLarge()

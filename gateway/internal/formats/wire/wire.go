@@ -1,5 +1,5 @@
-// Package wire has the messages between gateways, as versioned protobuf (wire.proto), and reads them strictly: a
-// body is at most federation.BodyMax bytes, of a known version, and carries exactly one kind.
+// Package wire encodes and decodes the messages between gateways, which are versioned protobuf messages (wire.proto).
+// Decoding is strict. A body must have at most federation.BodyMax bytes, a known version, and exactly one kind.
 package wire
 
 import (
@@ -16,7 +16,7 @@ import (
 const Version = 1
 
 // ErrNotUnderstood: the bytes are no body, of a newer version, or of a kind that this program does not know.
-var ErrNotUnderstood = errors.New("wire: not understood")
+var ErrNotUnderstood = errors.New("wire: cannot decode the message")
 
 // Decode reads a body, or returns ErrNotUnderstood.
 func Decode(data []byte) (*wirepb.Body, error) {
@@ -28,13 +28,13 @@ func Decode(data []byte) (*wirepb.Body, error) {
 	}
 	b, err := unmarshalBody(data)
 	if err != nil {
-		return nil, fmt.Errorf("%w: not a protobuf", ErrNotUnderstood)
+		return nil, fmt.Errorf("%w: invalid protobuf", ErrNotUnderstood)
 	}
 	if b.GetVersion() != Version {
-		return nil, fmt.Errorf("%w: version %d", ErrNotUnderstood, b.GetVersion())
+		return nil, fmt.Errorf("%w: unsupported version %d", ErrNotUnderstood, b.GetVersion())
 	}
 	if b.GetKind() == nil {
-		return nil, fmt.Errorf("%w: no known kind", ErrNotUnderstood)
+		return nil, fmt.Errorf("%w: unknown kind", ErrNotUnderstood)
 	}
 	return b, nil
 }

@@ -1,7 +1,7 @@
-// Package access is the part of a region's state that knows no payment: who its operators are and what two of them have
-// agreed on, which platforms may speak to it, and the audit log, whose lines are chained.
+// Package access implements the part of a region's replicated state that is independent of payments: operators,
+// approval requests (dual control), platform keys, membership changes and the hash-chained audit log.
 //
-// Its commands are applied by package ledger, which lists them with its own.
+// Package ledger registers and applies these commands together with its own.
 package access
 
 import (

@@ -1,10 +1,10 @@
-// Package auditlog is the audit log of a region as data: lines, the chain of digests that binds them, and the signed
-// checkpoints over the chain. Package archive has its files.
+// Package auditlog defines the data of a region's audit log: its lines, the hash chain that links them, and the
+// signed checkpoints of that chain. Package archive stores the files.
 //
-// A line is numbered, dated and chained by the region's state machine: digest = SM3(0x04 ‖ digest before ‖ number ‖
-// line). Whoever changes, removes or moves a line breaks the chain behind it; whoever makes the whole chain anew
-// lacks the region's signing key for the checkpoints. No line names a person in the clear: masked numbers are the most
-// that stands here.
+// The region's state machine numbers, timestamps and chains each line: digest = SM3(0x04 ‖ previous digest ‖ number ‖
+// line). Changing, removing or moving a line breaks the chain from that line onward. An attacker who recomputes the
+// whole chain cannot sign the checkpoints without the region's signing key. A line never identifies a person in
+// plaintext. It contains at most a masked number.
 package auditlog
 
 import (

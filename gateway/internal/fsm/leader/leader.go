@@ -1,7 +1,7 @@
-// Package leader is for the work that one node does for its whole region: the one that leads.
+// Package leader supports the background work that the leader performs for its whole region.
 //
-// Such work may always be done twice, for a moment also by two nodes at once: whatever it changes goes through the log,
-// which takes it once.
+// This work must be safe to repeat, and to run briefly on two nodes at the same time. All its changes go through the
+// log, which applies each change only once.
 package leader
 
 import (
@@ -17,7 +17,7 @@ import (
 )
 
 // errOver ends the work of a node that does not lead any more.
-var errOver = errors.New("leader: the leadership is over")
+var errOver = errors.New("leader: this node is no longer the leader")
 
 // Run does work whenever this node leads, until ctx ends. The context of the work ends with the leadership, and the
 // next leadership's work begins when the one before has returned. Work that fails while the node leads ends Run with

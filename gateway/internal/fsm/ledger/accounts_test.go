@@ -50,7 +50,7 @@ func TestOtherAccounts(t *testing.T) {
 	captures := &ledger.Deliver{Peer: shanghai, Parcels: []ledger.Parcel{f.parcel(shanghai, beijing)}}
 	txn := f.regions[beijing].nodes[0].txn.Clone()
 	outside, err := f.openState(txn, nil)
-	if !errors.Is(err, ledger.ErrOtherAccounts) || !strings.Contains(err.Error(), "to embedded again") ||
+	if !errors.Is(err, ledger.ErrOtherAccounts) || !strings.Contains(err.Error(), "back to embedded") ||
 		!strings.Contains(err.Error(), "改回 embedded") {
 		t.Errorf("the start says %v", err)
 	}

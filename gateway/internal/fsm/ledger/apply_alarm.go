@@ -78,7 +78,7 @@ func (x *tx) raiseFoundAlarm(_ time.Time, c *RaiseAlarm) state.Outcome {
 func (x *tx) resolveAlarm(now time.Time, c *ResolveAlarm) state.Outcome {
 	if strings.TrimSpace(c.Reason) == "" {
 		return state.Outcome{
-			Code: code.InvalidRequest, Field: "reason", Detail: "Give a reason: say what was done about the money.",
+			Code: code.InvalidRequest, Field: "reason", Detail: "Give a reason that describes what was done about the money.",
 			DetailZH: "请填写原因，说明该笔资金是如何处理的。",
 		}
 	}

@@ -90,13 +90,13 @@ func (x *tx) hasBlockingGrant(pair string, day date.Date) bool {
 func (x *tx) sendGrantNotice(g *GrantRecord, who *Person) {
 	p := x.persons.Get(string(g.Payer))
 	if p == nil {
-		x.Fail(fmt.Errorf("ledger: a grant without its payer"))
+		x.Fail(fmt.Errorf("ledger: the payer of a grant is missing from the state"))
 		return
 	}
 	if who == nil {
 		b := x.persons.Get(string(g.Beneficiary))
 		if b == nil {
-			x.Fail(fmt.Errorf("ledger: a grant without its beneficiary"))
+			x.Fail(fmt.Errorf("ledger: the beneficiary of a grant is missing from the state"))
 			return
 		}
 		who = &Person{Number: string(g.Beneficiary), MaskedNumber: b.MaskedNumber, MaskedName: b.MaskedName, Region: b.Region}

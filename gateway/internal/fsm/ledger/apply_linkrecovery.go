@@ -44,7 +44,7 @@ func (x *tx) restartLink(now time.Time, peer federation.Region, link *LinkRecord
 	for n := old.Acked + 1; n <= old.Last; n++ {
 		m, err := state.Read[OutMessage](x.Txn, state.KeyOut, peerKey(peer, old.Epoch, n))
 		if err == nil && m == nil {
-			err = errors.New("ledger: a message that waits is not in the outbox")
+			err = errors.New("ledger: a pending message is missing from the outbox")
 		}
 		if err != nil {
 			x.Fail(err)

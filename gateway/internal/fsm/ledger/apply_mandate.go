@@ -54,7 +54,7 @@ func (x *tx) makeMandate(now time.Time, c *MakeMandate) state.Outcome {
 	if rec.activeMandate(c.Purpose) != nil {
 		return state.Outcome{
 			Code: code.Conflict, Field: "/purpose",
-			Detail:   "The grant has an active mandate for this premium already; end it before making another.",
+			Detail:   "The grant already has an active mandate for this premium. End that mandate before you create another.",
 			DetailZH: "该共济关系已有同一用途的有效代缴委托，请先终止原委托。",
 		}
 	}

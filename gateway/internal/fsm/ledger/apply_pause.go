@@ -44,7 +44,7 @@ func (x *tx) pauseRegion(now time.Time, c *Pause) state.Outcome {
 	}
 	if !known {
 		return state.Outcome{
-			Code: code.NotFound, Detail: "The directory has no such region: see gateway links list.",
+			Code: code.NotFound, Detail: "The directory does not list this region. See gateway links list.",
 			DetailZH: "目录中没有该统筹区，请用 gateway links list 核对。",
 		}
 	}
@@ -67,13 +67,13 @@ func (x *tx) askAgain(now time.Time, c *AskAgain) state.Outcome {
 	h := x.holds.Get(c.HoldID)
 	if h == nil {
 		return state.Outcome{
-			Code: code.NotFound, Detail: "This region has no such hold: ask at the payer's home.",
+			Code: code.NotFound, Detail: "This hold was not found in this region. Run the command in the payer's region.",
 			DetailZH: "本统筹区没有该笔冻结，请在共济人参保地办理。",
 		}
 	}
 	if h.State != hold.InDoubt {
 		return state.Outcome{
-			Code: code.WrongState, Detail: "The hold is not in doubt: see gateway payment show.",
+			Code: code.WrongState, Detail: "The hold is not in doubt. See gateway payment show.",
 			DetailZH: "该笔冻结并非存疑状态，请用 gateway payment show 查看。",
 		}
 	}
@@ -104,8 +104,9 @@ func (x *tx) retryRefund(now time.Time, c *RetryRefund) state.Outcome {
 	}
 	if !open {
 		return state.Outcome{
-			Code:     code.WrongState,
-			Detail:   "No such refund waits here: see gateway payment show. For one that has failed, its platform asks anew.",
+			Code: code.WrongState,
+			Detail: "This region has no pending refund with this ID. See gateway payment show. If the refund has failed, " +
+				"its platform must request a new one.",
 			DetailZH: "本统筹区没有该笔待办退费，请用 gateway payment show 查看；已失败的退费须由平台重新发起。",
 		}
 	}

@@ -22,7 +22,7 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 	}
 	if p.Refunds >= refund.Max {
 		return state.Outcome{
-			Code: code.WrongState, Detail: "The payment has had as many refunds as one can have.",
+			Code: code.WrongState, Detail: "The payment has reached the maximum number of refunds.",
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}

@@ -87,7 +87,8 @@ func (x *tx) setAddresses(now time.Time, c *SetAddresses) state.Outcome {
 		if !s.allows(url) {
 			return state.Outcome{
 				Code: code.Forbidden, Field: "/addresses/" + strconv.Itoa(i),
-				Detail:   "This address is not allowed for your platform: ask the region's officers (gateway notices allow).",
+				Detail: "This webhook address is not allowed for your platform. Ask the region's security officers to " +
+					"allow it (gateway notices allow).",
 				DetailZH: "该地址未获许可，请联系统筹区安全管理员办理（gateway notices allow）。",
 			}
 		}
@@ -123,7 +124,8 @@ func (x *tx) retryNotices(now time.Time, c *RetryNotices) state.Outcome {
 	}
 	if f := x.feedOf(c.Platform); c.From != 0 && (c.From <= f.Forgotten || c.From > f.Last) {
 		return state.Outcome{
-			Code: code.NotFound, Detail: fmt.Sprintf("Kept are the notices after %d, up to %d.", f.Forgotten, f.Last),
+			Code: code.NotFound, Detail: fmt.Sprintf("Only the notices after number %d and up to number %d are still stored.",
+				f.Forgotten, f.Last),
 			DetailZH: fmt.Sprintf("现存通知的序号大于 %d 且不大于 %d。", f.Forgotten, f.Last),
 		}
 	}

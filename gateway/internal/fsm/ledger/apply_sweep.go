@@ -142,7 +142,7 @@ func (v View) SweepPage(s SweepRecord, now time.Time) (SweepPage, error) {
 	for _, key := range keys {
 		parts := state.SplitKey([]byte(key))
 		if len(parts) != 2 {
-			return page, fmt.Errorf("ledger: a key of %d parts in the sweep", len(parts))
+			return page, fmt.Errorf("ledger: a sweep key has an unexpected number of parts (%d)", len(parts))
 		}
 		e, err := v.grantEntry(s.Side, key, parts[1])
 		if err != nil {

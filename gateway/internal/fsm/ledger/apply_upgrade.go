@@ -25,8 +25,8 @@ func checkFormat(format int) error {
 	if format <= FormatNewest {
 		return nil
 	}
-	return fmt.Errorf("ledger: the region has data format %d and this program knows %d at most: start the newer one "+
-		"(本统筹区的数据格式高于本程序所支持的版本，请使用新版程序)", format, FormatNewest)
+	return fmt.Errorf("ledger: the region uses data format %d, but this program supports formats only up to %d: start "+
+		"the newer version (本统筹区的数据格式高于本程序所支持的版本，请使用新版程序)", format, FormatNewest)
 }
 
 // FindFormat returns the data format that an encoded command needs; 0 if any will do.

@@ -46,7 +46,7 @@ func (x *tx) addUse(key string, by money.Amount) {
 	}
 	u.Used += by
 	if u.Used < 0 {
-		x.Fail(fmt.Errorf("ledger: a limit's use fell below zero"))
+		x.Fail(fmt.Errorf("ledger: the used amount of a limit became negative"))
 		return
 	}
 	x.uses.Put(key, u)

@@ -1,16 +1,6 @@
-// Package ledger is the region's replicated state machine: commands change the state and fill the outboxes.
-//
-// Apply is deterministic. Everything that is random, secret or read from a clock comes inside the command, made by
-// the leader that proposed it; the regional rules and the directory are state too. What is to be done outside
-// (messages to other regions, calls to a core system) is only written down here; package exchange carries it out on
-// the leader and brings the answers back as commands.
-//
-// kinds.go lists the commands. One file applies each kind: apply_payment.go the origin's side, apply_hold.go the home's
-// side, apply_refund.go and apply_return.go the two sides of a refund, apply_link.go what peers send, apply_grant.go
-// the grants, apply_mandate.go and apply_premium.go the collection of premiums, apply_directory.go the directory and
-// what a revoked key takes with it, apply_admin.go accounts and persons, apply_keys.go the rotation of keys. view.go
-// reads. Package state is the frame of all this, and package access the part of the state that knows no payment.
 package ledger
+
+// This file implements consensus.StateMachine.
 
 import (
 	"errors"
@@ -164,7 +154,7 @@ var _ consensus.StateMachine = (*Ledger)(nil)
 // New makes a Ledger. The state is read by Reset.
 func New(cfg Config) (*Ledger, error) {
 	if !cfg.Self.Valid() || cfg.Hash == nil {
-		return nil, errors.New("ledger: a region and a hash are needed")
+		return nil, errors.New("ledger: the configuration needs a valid region and a hash function")
 	}
 	if cfg.Notify == nil {
 		cfg.Notify = func(Effects) {}

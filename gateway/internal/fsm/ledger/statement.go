@@ -161,7 +161,7 @@ func (v View) Statement(q StatementQuery) ([]StatementLine, string, error) {
 func (v View) readMovement(key string) (StatementLine, error) {
 	ref, ok := parseMovementKey(key)
 	if !ok {
-		return StatementLine{}, fmt.Errorf("ledger: a movement's key of %d bytes", len(key))
+		return StatementLine{}, fmt.Errorf("ledger: a movement key has an invalid length (%d bytes)", len(key))
 	}
 	line := StatementLine{Key: key, At: ref.at, Kind: ref.kind}
 	h, err := v.Hold(ref.holdID)
@@ -189,7 +189,7 @@ func movementError(err error, what string) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("ledger: a movement without %s", what)
+	return fmt.Errorf("ledger: a movement is stored without %s", what)
 }
 
 // StatementForBeneficiary lists the movements under grants to one beneficiary, for the region that is their home.

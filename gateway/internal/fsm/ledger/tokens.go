@@ -18,7 +18,7 @@ import (
 const CodeStaleKeys code.Code = "stale_keys"
 
 // ErrStaleKeys: tokens were made under other keys than the state has in force. The caller makes them again.
-var ErrStaleKeys = errors.New("ledger: tokens of keys that are not in force")
+var ErrStaleKeys = errors.New("ledger: the tokens were created with keys that are no longer current")
 
 // Tokens are what a person is found by: under the key in force and, while tokens are being rotated, under the other.
 type Tokens []PersonToken

@@ -40,7 +40,7 @@ func (k Deadlines[M]) Fire(x *Tx, m M) {
 		x.removeDeadline(d)
 		pass := k[d.Kind]
 		if pass == nil {
-			x.Fail(fmt.Errorf("state: a deadline of kind %q", d.Kind))
+			x.Fail(fmt.Errorf("state: unknown deadline kind %q", d.Kind))
 			return
 		}
 		if pass(m, x.Now, d) {
@@ -82,7 +82,7 @@ func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
 	var failed error
 	r.Scan([]byte{KeyDeadline}, []byte{KeyDeadline + 1}, func(key, _ []byte) bool {
 		if len(key) < 11 {
-			failed = fmt.Errorf("state: a deadline key of %d bytes", len(key))
+			failed = fmt.Errorf("state: a deadline key is too short (%d bytes)", len(key))
 			return false
 		}
 		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[1:9]))).UTC() //nolint:gosec // written by appendKey

@@ -58,7 +58,7 @@ func (r Registry[M]) Find(c Command) *Kind[M] {
 			return &r[i]
 		}
 	}
-	panic(fmt.Sprintf("state: internal error: %T is no command", c))
+	panic(fmt.Sprintf("state: internal error: %T is not a registered command", c))
 }
 
 // Apply carries out a command.

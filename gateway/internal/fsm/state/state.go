@@ -1,7 +1,8 @@
-// Package state is the frame of a replicated state machine: a registry says how each command is encoded and applied,
-// tables keep records by their keys, and deadlines pass by the time of the log. It does not know what the records mean.
+// Package state is the framework of a replicated state machine. A registry defines how each command is encoded and
+// applied. Tables store records by key. Deadlines expire according to the log's timestamps. The package does not
+// interpret the records.
 //
-// Everything here is a function of the state and the commands, so that all nodes come to the same state.
+// Every result depends only on the state and the commands, so all nodes reach the same state.
 package state
 
 import (

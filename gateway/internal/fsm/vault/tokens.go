@@ -26,7 +26,7 @@ func (v *Vault) Tokens(i person.Person) (ledger.Tokens, error) {
 	k := v.keys()
 	id, err := v.KeyInForce(crypto.UseToken)
 	if err != nil {
-		return nil, fmt.Errorf("vault: token: %w", err)
+		return nil, fmt.Errorf("vault: compute a lookup token: %w", err)
 	}
 	first, err := v.TokensUnder(id, i)
 	if err != nil {
@@ -62,7 +62,7 @@ func (v *Vault) TokensUnder(id string, i person.Person) (ledger.PersonToken, err
 		t.Name, err = v.ring.MAC(id, []byte("nm\x00"), number, []byte{0}, name)
 	}
 	if err != nil {
-		return ledger.PersonToken{}, fmt.Errorf("vault: token: %w", err)
+		return ledger.PersonToken{}, fmt.Errorf("vault: compute a lookup token: %w", err)
 	}
 	return t, nil
 }
@@ -110,7 +110,8 @@ func (v *Vault) Propose(ctx context.Context, log consensus.Log, c state.Command)
 			return state.Outcome{}, err
 		}
 	}
-	return state.Outcome{}, fmt.Errorf("%w: the keys change faster than a command is made", consensus.ErrNoLeader)
+	return state.Outcome{}, fmt.Errorf("%w: the keys changed repeatedly while the command was being prepared",
+		consensus.ErrNoLeader)
 }
 
 // renewPersons makes the persons of a command anew, with the keys of now.
@@ -156,7 +157,7 @@ func (v *Vault) MakeProbe(use crypto.Use, id string) ([]byte, error) {
 }
 
 // ErrProbe: this node's key differs from the key of the same id elsewhere.
-var ErrProbe = errors.New("vault: another key of the same id")
+var ErrProbe = errors.New("vault: this node's key differs from the key with the same ID on other nodes")
 
 // CheckProbe checks a probe with this node's key. Errors: crypto.ErrNoKey, ErrProbe.
 func (v *Vault) CheckProbe(use crypto.Use, id string, probe []byte) error {

@@ -1,10 +1,10 @@
-// Package vault keeps clear identities out of the log and the state: it makes the tokens that persons are found by,
-// and seals the identities that the state keeps.
+// Package vault keeps plaintext identities out of the log and the replicated state. It computes the tokens that are
+// used to look up people, and encrypts the identities that the state stores.
 //
-// Clear identity numbers and names exist in memory, inside sealed parcels and in calls to a core system, and nowhere
-// else. The state knows a random person number; one index maps the keyed token of the identity number to it.
-// Rotating the token key rewrites that index alone. When a data key is destroyed, only digests are left of what it
-// sealed.
+// Plaintext identity numbers and names exist only in memory, inside encrypted parcels and in calls to a core system
+// . The state refers to a person by a random person number. One index maps the keyed token of the identity
+// number to that person number, so a rotation of the token key rewrites only that index. After a data key is
+// destroyed, only digests remain of the data that it encrypted.
 package vault
 
 import (
@@ -23,7 +23,7 @@ import (
 const sealedMax = 4 << 10
 
 // ErrSealed: a sealed identity cannot be opened, by this region's keys or at all.
-var ErrSealed = errors.New("vault: cannot open a sealed identity")
+var ErrSealed = errors.New("vault: cannot decrypt an identity")
 
 // Vault makes tokens and seals, under the keys that the state says are in force. Safe for concurrent use.
 type Vault struct {
@@ -63,7 +63,7 @@ const sealContext = "gongji-person-v1"
 func (v *Vault) Seal(i person.Person) ([]byte, error) {
 	id, err := v.KeyInForce(crypto.UseData)
 	if err != nil {
-		return nil, fmt.Errorf("vault: seal: %w", err)
+		return nil, fmt.Errorf("vault: encrypt an identity: %w", err)
 	}
 	return v.SealUnder(id, i)
 }
@@ -74,7 +74,7 @@ func (v *Vault) SealUnder(id string, i person.Person) ([]byte, error) {
 	defer clear(plain)
 	sealed, err := v.ring.Seal(id, plain, []byte(sealContext))
 	if err != nil {
-		return nil, fmt.Errorf("vault: seal: %w", err)
+		return nil, fmt.Errorf("vault: encrypt an identity: %w", err)
 	}
 	return record.Encode(&ledger.Envelope{Key: id, Sealed: sealed}), nil
 }
@@ -90,7 +90,7 @@ func (v *Vault) Open(sealed []byte) (person.Person, error) {
 		return person.Person{}, fmt.Errorf("%w: %w", ErrSealed, crypto.ErrNoKey)
 	}
 	if errors.Is(err, crypto.ErrAway) {
-		return person.Person{}, fmt.Errorf("vault: open: %w", err) // it may well open when the module is back
+		return person.Person{}, fmt.Errorf("vault: decrypt an identity: %w", err) // it may well open when the module is back
 	}
 	if err != nil {
 		return person.Person{}, ErrSealed
@@ -111,11 +111,11 @@ func EncodeClear(i person.Person) []byte { return record.Encode(&i) }
 func DecodeClear(persons []byte) (person.Person, error) {
 	var p person.Person
 	if err := record.Decode(persons, &p); err != nil {
-		return person.Person{}, fmt.Errorf("vault: persons: %w", err)
+		return person.Person{}, fmt.Errorf("vault: decode an identity: %w", err)
 	}
 	who, err := person.Parse(p.IDType, p.Number.Clear(), p.Name.Clear(), p.Region)
 	if err != nil {
-		return person.Person{}, fmt.Errorf("vault: persons: %w", err)
+		return person.Person{}, fmt.Errorf("vault: decode an identity: %w", err)
 	}
 	who.Name = p.Name
 	return who, nil

@@ -22,7 +22,7 @@ func advisef(en, zh string, args ...any) bilingual.Text {
 }
 
 func adviseWords(words ...string) bilingual.Text {
-	return advisef("Write one of: %s.", "取值须为以下之一：%s。", strings.Join(words, ", "))
+	return advisef("Use one of these values: %s.", "取值须为以下之一：%s。", strings.Join(words, ", "))
 }
 
 func wordsOf[T any](values []T) []string {
@@ -47,52 +47,59 @@ func explainField(p *client.Problem) {
 	switch errCode := code.Code(p.Code); {
 	case errCode == code.InvalidAmount:
 		a = bilingual.Text{
-			EN: `Write yuan as text with two places, as "20.00"; above "0.00" for what is paid, and for a limit.`,
+			EN: "Give the amount in yuan as a string with two decimal places, for example \"20.00\". Payment amounts and " +
+				"limits must be greater than \"0.00\".",
 			ZH: `金额须为带两位小数的字符串（单位元），如 "20.00"；支付金额和限额须大于 "0.00"。`,
 		}
 	case errCode == code.InvalidIDNumber:
 		a = bilingual.Text{
-			EN: "Check the number against id_type: an identity card has 18 characters, with a real birthday and its " +
-				"check digit.",
+			EN: "Check that the number matches id_type. A resident identity card number has 18 characters, with a valid " +
+				"date of birth and check digit.",
 			ZH: "请核对号码与证件类型：居民身份证为 18 位，出生日期和校验位须正确。",
 		}
 	case name == "relation":
 		a = adviseWords(wordsOf(policy.Relations())...)
 	case errCode == code.InvalidRelation:
-		a = bilingual.Text{EN: "Payer and beneficiary are the same person.", ZH: "共济人与使用人不能是同一人。"}
+		a = bilingual.Text{EN: "The payer and the beneficiary must be different people.", ZH: "共济人与使用人不能是同一人。"}
 	}
 	p.Detail, p.DetailZH = a.EN, a.ZH
 }
 
 // fieldAdvice says what fields take, by their names.
 var fieldAdvice = map[string]bilingual.Text{
-	"addresses": {EN: "Name at most 4 addresses, each once.", ZH: "最多 4 个地址，且不得重复。"},
+	"addresses": {EN: "List at most 4 addresses, without duplicates.", ZH: "最多 4 个地址，且不得重复。"},
 	"channel":   adviseWords("national_app", "portal", "wechat", "alipay", "counter"),
-	"clerk_id":  {EN: "The channel counter needs the clerk's id, and no other has one.", ZH: "仅窗口渠道（counter）须填写经办人编号。"},
+	"clerk_id": {EN: "clerk_id is required if the channel is counter, and is not allowed otherwise.",
+		ZH: "仅窗口渠道（counter）须填写经办人编号。"},
 	"cursor": {
-		EN: "Send next_cursor of the page before, with the same question.", ZH: "请原样传入上一页的 next_cursor，查询条件不变。",
+		EN: "Send the next_cursor value from the previous page, with the same search criteria.",
+		ZH: "请原样传入上一页的 next_cursor，查询条件不变。",
 	},
-	"digest":  {EN: "Write the digest as 64 hex digits.", ZH: "摘要须为 64 位十六进制数。"},
+	"digest":  {EN: "The digest must have 64 hexadecimal digits.", ZH: "摘要须为 64 位十六进制数。"},
 	"funding": adviseWords(client.FundingBalance, client.FundingVirtualLimit),
-	"grants":  {EN: "Name at most 256 grants, each once.", ZH: "最多 256 个共济关系，且不得重复。"},
+	"grants":  {EN: "List at most 256 grants, without duplicates.", ZH: "最多 256 个共济关系，且不得重复。"},
 	"id_type": adviseWords(person.IDTypes()...),
-	"kind":    {EN: "Name the kind of document in a few words.", ZH: "请简要填写证明材料的种类。"},
+	"kind":    {EN: "Describe the kind of document in a few words.", ZH: "请简要填写证明材料的种类。"},
 	"limit": {
-		EN: "funding virtual_limit needs a limit, and no other has one.", ZH: "仅 funding 为 virtual_limit 时须填写 limit。",
+		EN: "limit is required if funding is virtual_limit, and is not allowed otherwise.",
+		ZH: "仅 funding 为 virtual_limit 时须填写 limit。",
 	},
-	"name":   {EN: "Write the name as on the document, at most 50 characters.", ZH: "请按证件填写姓名，最多 50 个字符。"},
-	"proofs": {EN: "Name at most 16 proofs.", ZH: "证明材料最多 16 份。"},
-	"region": {EN: "Write the six digits of a region that has joined, as 110000.", ZH: "请填写已联网统筹区的六位代码，如 110000。"},
+	"name":   {EN: "Give the name as it appears on the document, with at most 50 characters.", ZH: "请按证件填写姓名，最多 50 个字符。"},
+	"proofs": {EN: "List at most 16 proofs.", ZH: "证明材料最多 16 份。"},
+	"region": {EN: "Use the six-digit code of a member region, for example 110000.", ZH: "请填写联盟成员统筹区的六位代码，如 110000。"},
 	"scan_digest": {
-		EN: "The channel counter needs 64 hex digits here, and no other has them.", ZH: "仅窗口渠道须填写，为 64 位十六进制数。",
+		EN: "scan_digest must have 64 hexadecimal digits if the channel is counter, and is not allowed otherwise.",
+		ZH: "仅窗口渠道须填写，为 64 位十六进制数。",
 	},
-	"signature":  {EN: "Write the payer's signature in Base64.", ZH: "共济人的签名须为 Base64。"},
-	"status":     adviseWords(client.GrantActive, client.GrantSuspended),
-	"valid_from": {EN: "Write a day as YYYY-MM-DD, not after valid_until.", ZH: "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。"},
+	"signature": {EN: "The payer's signature must be Base64-encoded.", ZH: "共济人的签名须为 Base64。"},
+	"status":    adviseWords(client.GrantActive, client.GrantSuspended),
+	"valid_from": {EN: "Use a date in the format YYYY-MM-DD that is not after valid_until.",
+		ZH: "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。"},
 	"valid_until": {
-		EN: "Write a day as YYYY-MM-DD, not before valid_from or today.", ZH: "日期格式为 YYYY-MM-DD，不得早于 valid_from 和今日。",
+		EN: "Use a date in the format YYYY-MM-DD that is not before valid_from or today.",
+		ZH: "日期格式为 YYYY-MM-DD，不得早于 valid_from 和今日。",
 	},
-	"version": {EN: "Write the version that GET /v1/commitment has.", ZH: "请填写 GET /v1/commitment 返回的版本。"},
+	"version": {EN: "Use the version that GET /v1/commitment returns.", ZH: "请填写 GET /v1/commitment 返回的版本。"},
 }
 
 // recoveryAdvice keeps a clerk from collecting money that was already paid before a restore.
@@ -112,10 +119,10 @@ var recoveryAdvice = map[code.Code]bilingual.Text{ //nolint:exhaustive // other 
 // refuseEncoding says what a body is that is not UTF-8.
 func refuseEncoding(body []byte) error {
 	if bytes.HasPrefix(body, []byte{0x1f, 0x8b}) {
-		return invalidRequest("", "The body is compressed with gzip: send it uncompressed.", "请求体经 gzip 压缩，请不要压缩。")
+		return invalidRequest("", "The body is compressed with gzip. Send it uncompressed.", "请求体经 gzip 压缩，请不要压缩。")
 	}
-	a := bilingual.Text{EN: "The body is not UTF-8: encode it so.", ZH: "请求体不是有效的 UTF-8，请改用 UTF-8 编码。"}
-	const en, zh = "The body looks like %s: encode it as UTF-8.", "请求体疑似 %s 编码，请改用 UTF-8。"
+	a := bilingual.Text{EN: "The body is not valid UTF-8. Encode it as UTF-8.", ZH: "请求体不是有效的 UTF-8，请改用 UTF-8 编码。"}
+	const en, zh = "The body appears to be encoded in %s. Encode it as UTF-8.", "请求体疑似 %s 编码，请改用 UTF-8。"
 	if bytes.Contains(body, []byte("\"\x00")) {
 		a = advisef(en, zh, "UTF-16")
 	} else if _, err := textfile.DecodeText(body); err == nil {

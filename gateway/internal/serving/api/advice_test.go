@@ -27,9 +27,9 @@ func TestAdviceOnHeaders(t *testing.T) {
 		{"Gongji-Signature", hex.EncodeToString([]byte(low + high)), "hex"},
 		{"Gongji-Signature", encode(hex.EncodeToString([]byte(low + high))), "hex"},
 		{"Gongji-Signature", encode("\x30\x44\x02\x20" + low + "\x02\x20" + high), "lacks a leading zero"},
-		{"Gongji-Signature", encode("\x30\x45\x02\x21\x00" + low + "\x02\x20" + low), "zero byte too many"},
+		{"Gongji-Signature", encode("\x30\x45\x02\x21\x00" + low + "\x02\x20" + low), "an extra zero byte"},
 		{"Gongji-Signature", "ab-_", "standard Base64"},
-		{"Gongji-Signature", encode("\x30\x44\x02\x20" + low + "\x02\x20" + low), "is not accepted"},
+		{"Gongji-Signature", encode("\x30\x44\x02\x20" + low + "\x02\x20" + low), "was rejected"},
 	} {
 		answers := map[string]bool{}
 		for _, k := range []key{a.writer, a.stranger, a.revoked} {

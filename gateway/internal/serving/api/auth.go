@@ -54,11 +54,11 @@ const KeyIDMax = 64
 func (p *Platform) Check() error {
 	switch {
 	case p.KeyID == "" || len(p.KeyID) > KeyIDMax || p.Verifier == nil || p.RatePerSecond < 0:
-		return fmt.Errorf("api: platform key %q is not complete", p.KeyID)
+		return fmt.Errorf("api: platform key %q is incomplete or invalid", p.KeyID)
 	case p.Platform == "" || p.Platform == UnsignedPlatform:
-		return fmt.Errorf("api: key %q has no platform of its own", p.KeyID)
+		return fmt.Errorf("api: key %q has an empty or reserved platform name", p.KeyID)
 	case !ValidRoles(p.Roles):
-		return fmt.Errorf("api: key %q has an unknown role, or none, in %q", p.KeyID, p.Roles)
+		return fmt.Errorf("api: key %q needs at least one role, and only known roles, but has %q", p.KeyID, p.Roles)
 	case !person.ValidRegion(p.Region):
 		return fmt.Errorf("api: key %q has no region", p.KeyID)
 	case p.CertDigest != "" && !ValidDigest(p.CertDigest):

@@ -35,7 +35,7 @@ func readClaim(h http.Header, now time.Time) (claim, *claimRefusal) {
 	}
 	nonce := h.Get(headerNonce)
 	if !validNonce(nonce) {
-		return wrong(advisef("Gongji-Nonce has %d characters; it needs 16 to 64, all of A-Z a-z 0-9 _ -.",
+		return wrong(advisef("Gongji-Nonce has %d characters. It must have 16 to 64 characters from A-Z a-z 0-9 _ -.",
 			"Gongji-Nonce 现有 %d 个字符，应为 16 至 64 个，且仅含 A-Z a-z 0-9 _ -。", utf8.RuneCountInString(nonce)))
 	}
 	signature, mistake := readSignature(h.Get(headerSignature))
@@ -49,16 +49,17 @@ func readClaim(h http.Header, now time.Time) (claim, *claimRefusal) {
 }
 
 func adviseMissing(header string) bilingual.Text {
-	return advisef("%s is missing. A signed request has Gongji-Key, Gongji-Time, Gongji-Nonce and Gongji-Signature.",
+	return advisef("%s is missing. A signed request needs the headers Gongji-Key, Gongji-Time, Gongji-Nonce and "+
+		"Gongji-Signature.",
 		"缺少 %s。签名请求须带 Gongji-Key、Gongji-Time、Gongji-Nonce 和 Gongji-Signature。", header)
 }
 
 func adviseTime(text string) bilingual.Text {
 	const example = "2026-11-20T10:00:00.000+08:00"
 	if _, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1)+"Z"); err == nil {
-		return advisef("Gongji-Time has no time zone: write it as %s.", "Gongji-Time 缺少时区，应写作 %s。", example)
+		return advisef("Gongji-Time has no time zone. Use the format %s.", "Gongji-Time 缺少时区，应写作 %s。", example)
 	}
-	return advisef("Gongji-Time is not RFC 3339: write it as %s.", "Gongji-Time 不符合 RFC 3339，应写作 %s。", example)
+	return advisef("Gongji-Time is not an RFC 3339 time. Use the format %s.", "Gongji-Time 不符合 RFC 3339，应写作 %s。", example)
 }
 
 func adviseClock(at, now time.Time) bilingual.Text {
@@ -66,7 +67,8 @@ func adviseClock(at, now time.Time) bilingual.Text {
 	if at.After(now) {
 		en, zh = "ahead of", "快"
 	}
-	return advisef("The request's time is %d s "+en+" the region's, %s; 300 s are allowed. Check clock and zone.",
+	return advisef("The request's time is %d s "+en+" the region's time, %s. At most 300 s are allowed. Check your "+
+		"clock and time zone.",
 		"请求时间比统筹区"+zh+" %d 秒（现为 %s），允许偏差 300 秒。请校对时钟和时区。",
 		int64(now.Sub(at).Abs().Round(time.Second)/time.Second), client.FormatTime(now))
 }
@@ -76,15 +78,15 @@ const rawSignatureSize = 64
 
 // readSignature returns the DER of a signature, or nil and what the text is instead.
 func readSignature(text string) ([]byte, bilingual.Text) {
-	const cure, cureZH = " Send the Base64 of its DER form.", "请发送 DER 编码的 Base64。"
+	const cure, cureZH = " Send the DER encoding of the signature in Base64.", "请发送 DER 编码的 Base64。"
 	der, err := base64.StdEncoding.Strict().DecodeString(text)
 	r, s := splitSignature(der)
 	switch {
 	case isHexSignature(text), isHexSignature(string(der)):
-		return nil, bilingual.Text{EN: "Gongji-Signature is written in hex." + cure, ZH: "Gongji-Signature 为十六进制，" + cureZH}
+		return nil, bilingual.Text{EN: "Gongji-Signature is encoded in hex." + cure, ZH: "Gongji-Signature 为十六进制，" + cureZH}
 	case err != nil:
 		return nil, bilingual.Text{
-			EN: "Gongji-Signature is not standard Base64: use + and /, pad with =, and break no line.",
+			EN: "Gongji-Signature is not standard Base64. Use + and /, pad with =, and do not insert line breaks.",
 			ZH: "Gongji-Signature 不是标准 Base64：应使用 + 和 /，以 = 补齐，且不换行。",
 		}
 	case r == nil && len(der) == rawSignatureSize:
@@ -93,16 +95,18 @@ func readSignature(text string) ([]byte, bilingual.Text) {
 		}
 	case r == nil:
 		return nil, bilingual.Text{
-			EN: "Gongji-Signature is no SM2 signature." + cure, ZH: "Gongji-Signature 不是 SM2 签名，" + cureZH,
+			EN: "Gongji-Signature is not an SM2 signature." + cure, ZH: "Gongji-Signature 不是 SM2 签名，" + cureZH,
 		}
 	case r[0] >= 0x80 || s[0] >= 0x80:
 		return nil, bilingual.Text{
-			EN: "The DER of Gongji-Signature lacks a leading zero byte: put 00 before an R or S that begins with 80 to FF.",
+			EN: "The DER encoding of Gongji-Signature lacks a leading zero byte. Put 00 before an R or S that begins with " +
+				"80 to FF.",
 			ZH: "Gongji-Signature 的 DER 缺少前导零字节：R 或 S 的首字节为 80 至 FF 时，须在其前补 00。",
 		}
 	case hasNeedlessZero(r) || hasNeedlessZero(s):
 		return nil, bilingual.Text{
-			EN: "The DER of Gongji-Signature has a zero byte too many: R and S begin with 00 only before 80 to FF.",
+			EN: "The DER encoding of Gongji-Signature has an extra zero byte. R and S may begin with 00 only before 80 to " +
+				"FF.",
 			ZH: "Gongji-Signature 的 DER 多了前导零字节：仅当 R 或 S 的首字节为 80 至 FF 时才补 00。",
 		}
 	}
@@ -129,21 +133,23 @@ func splitSignature(der cryptobyte.String) ([]byte, []byte) {
 func adviseClaim(reason string, op Operation) bilingual.Text {
 	switch reason {
 	case "replay":
-		return bilingual.Text{EN: "The nonce was used before: sign each try with a new one.", ZH: "该随机数已用过，每次发送都须换用新的并重新签名。"}
+		return bilingual.Text{EN: "The nonce was already used. Sign every attempt with a new nonce.",
+			ZH: "该随机数已用过，每次发送都须换用新的并重新签名。"}
 	case "before_term":
 		return bilingual.Text{
-			EN: "The request is dated before the region's leader began: sign it anew. If this stays, your clock is behind.",
+			EN: "The request's time is before the election of the region's leader. Sign the request again. If the error " +
+				"persists, your clock is behind.",
 			ZH: "请求时间早于本届主节点上任时间，请重新签名；如持续出现，说明本机时钟偏慢。",
 		}
 	case "role":
 		roles := slices.DeleteFunc(Roles(), func(r Role) bool { return !r.May(op) })
-		return advisef("The key needs one of these roles for the call: %s. Ask the region's officers.",
-			"此接口要求密钥具有以下角色之一：%s。请联系统筹区安全管理员。", strings.Join(wordsOf(roles), ", "))
+		return advisef("This call requires a key with one of these roles: %s. Ask the region's security officers.",
+			"此接口要求密钥具有以下角色之一：%s。请联系统筹区安全员。", strings.Join(wordsOf(roles), ", "))
 	case "region", "rate", "nonces":
 		return bilingual.Text{} // the code says it
 	}
 	return bilingual.Text{
-		EN: "Key, signature or client certificate is not accepted. Try them with gateway platform check.",
+		EN: "The key, signature or client certificate was rejected. Test them with gateway platform check.",
 		ZH: "密钥、签名或客户端证书未通过验证，请用 gateway platform check 排查。",
 	}
 }

@@ -48,10 +48,10 @@ func (f *form) setFormError(field, detail, detailZH string) {
 func (f *form) refuseType(field string, want kind) {
 	name := [...]bilingual.Text{
 		kindBool: {EN: "true or false", ZH: "true 或 false"}, kindNumber: {EN: "a number without quotes", ZH: "不带引号的数字"},
-		kindString: {EN: "one text in quotes", ZH: "一个字符串"}, kindArray: {EN: "a list", ZH: "数组"},
+		kindString: {EN: "a string", ZH: "一个字符串"}, kindArray: {EN: "an array", ZH: "数组"},
 		kindObject: {EN: "an object", ZH: "对象"},
 	}[want]
-	f.setFormError(field, "The field has the wrong type: it takes "+name.EN+".", "字段类型不正确，应为"+name.ZH+"。")
+	f.setFormError(field, "The field has the wrong type. It must be "+name.EN+".", "字段类型不正确，应为"+name.ZH+"。")
 }
 
 // refuseValue keeps the first refusal of a value; nil is none.
@@ -81,7 +81,7 @@ type object struct {
 func (f *form) rootObject(body *node) *object {
 	o := &object{form: f, node: body}
 	if body.kind != kindObject {
-		f.setFormError("", "The body must be an object.", "请求体必须是 JSON 对象。")
+		f.setFormError("", "The body must be a JSON object.", "请求体必须是 JSON 对象。")
 		o.node = &node{kind: kindObject}
 	}
 	return o
@@ -132,7 +132,8 @@ func (o *object) refuseUnknown() {
 				field = o.pointer(key)
 			}
 			known := cmp.Or(strings.Join(slices.Compact(slices.Sorted(slices.Values(o.usedKeys))), ", "), "-")
-			o.form.setFormError(field, "A field is unknown. Known here: "+known+".", "存在未知字段，此处可用："+known+"。")
+			o.form.setFormError(field,
+				"The request has an unknown field. The fields allowed here are: "+known+".", "存在未知字段，此处可用："+known+"。")
 			return
 		}
 	}
@@ -185,7 +186,7 @@ func (o *object) integerOr(key string, standard, lo, hi int) int {
 }
 
 func errOutOfRange(field string, lo, hi int) error {
-	a := advisef("Write a number from %d to %d.", "取值范围为 %d 至 %d。", lo, hi)
+	a := advisef("The value must be a number from %d to %d.", "取值范围为 %d 至 %d。", lo, hi)
 	return code.RefuseWith(code.InvalidRequest, field, a.EN, a.ZH)
 }
 
@@ -229,7 +230,7 @@ func (o *object) date(key string) date.Date {
 func (o *object) requestID() string {
 	id := o.text("request_id", required)
 	if o.has("request_id") && !validID(id) {
-		o.form.setFormError("/request_id", "request_id has 1 to 64 of A-Z a-z 0-9 . _ -",
+		o.form.setFormError("/request_id", "request_id must have 1 to 64 characters from A-Z a-z 0-9 . _ -",
 			"request_id 须为 1 至 64 个 A-Z a-z 0-9 . _ - 字符。")
 	}
 	return id
@@ -256,7 +257,7 @@ func (o *object) label(key string, m presence) string { return o.printable(key, 
 func (o *object) printable(key string, m presence, most int) string {
 	text := o.text(key, m)
 	if o.has(key) && !isPrintable(text, most) {
-		a := advisef("Write 1 to %d printable characters: no tab, line break or full-width blank.",
+		a := advisef("The value must have 1 to %d printable characters, without tabs, line breaks or full-width spaces.",
 			"须为 1 至 %d 个可见字符，不得含制表符、换行或全角空格。", most)
 		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer(key), a.EN, a.ZH))
 	}
@@ -293,7 +294,7 @@ func (o *object) idList(key string, m presence) []string {
 }
 
 func errNoID(field string) error {
-	return code.RefuseWith(code.InvalidRequest, field, "Write the id as the gateway has answered it.",
+	return code.RefuseWith(code.InvalidRequest, field, "Use the ID exactly as the gateway returned it.",
 		"请原样填写网关返回的编号。")
 }
 

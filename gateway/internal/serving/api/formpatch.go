@@ -59,7 +59,8 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 		c := can[named.items[i].text]
 		if named.items[i].kind != kindString || c == nil || c.Set {
 			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("remove")+"/"+strconv.Itoa(i),
-				"Can be removed: valid_until, per_payment_limit, annual_limit; each once, and not with a new value.",
+				"Only valid_until, per_payment_limit and annual_limit can be removed. List each field once, and do not also "+
+					"give it a new value.",
 				"可取消的字段为 valid_until、per_payment_limit、annual_limit，每个只能列一次，且不得同时赋值。"))
 			return
 		}

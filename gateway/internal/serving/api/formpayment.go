@@ -54,7 +54,7 @@ func (o *object) decideWithin() time.Duration {
 func (o *object) grantIDs() []string {
 	ids := o.idList("grants", optional)
 	if o.has("grants") && len(ids) == 0 {
-		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/grants", "The list is empty.", "列表不能为空。"))
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/grants", "The list must not be empty.", "列表不能为空。"))
 	}
 	return ids
 }
@@ -98,7 +98,7 @@ func (o *object) visitDate() date.Date {
 	day := o.date("visit_date")
 	if day.Valid() && (day > o.form.today || day < o.form.today.AddDays(-visitDaysMax)) {
 		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("visit_date"),
-			"visit_date lies in the future or more than 400 days back.", "就诊日期不得晚于今日或早于400天前。"))
+			"visit_date must not be in the future or more than 400 days in the past.", "就诊日期不得晚于今日或早于400天前。"))
 	}
 	return day
 }
@@ -116,7 +116,7 @@ func (o *object) bill() payment.Bill {
 	}
 	if b.OwnPaid > b.SelfBorne {
 		o.form.refuseValue(code.RefuseWith(code.InvalidAmount, o.pointer("own_account_paid"),
-			"own_account_paid is more than self_borne.", "本人账户支付金额大于个人负担金额。"))
+			"own_account_paid must not exceed self_borne.", "本人账户支付金额大于个人负担金额。"))
 	}
 	return b
 }
@@ -131,7 +131,7 @@ func (o *object) paymentSearch() client.PaymentSearch {
 	s.Limit, s.Cursor = o.pageOptions()
 	o.refuseUnknown()
 	if o.has("visit_id") && o.has("bill_id") {
-		o.form.setFormError("/bill_id", "Search by one of request_id, visit_id and bill_id.",
+		o.form.setFormError("/bill_id", "Search by exactly one of request_id, visit_id and bill_id.",
 			"只能按 request_id、visit_id 或 bill_id 之一查询。")
 	}
 	return s
@@ -158,6 +158,6 @@ func waitForm(f *form, values []string) time.Duration {
 			return time.Duration(seconds) * time.Second
 		}
 	}
-	f.setFormError("/wait", "wait has whole seconds, 0 to 30.", "wait 须为 0 至 30 的整秒数。")
+	f.setFormError("/wait", "wait must be a whole number of seconds from 0 to 30.", "wait 须为 0 至 30 的整秒数。")
 	return 0
 }

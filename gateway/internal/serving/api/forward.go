@@ -42,7 +42,7 @@ const (
 )
 
 // errFrame: the bytes are no frame of this version. Both sides are nodes of one region, so it is a fault.
-var errFrame = errors.New("api: not a frame")
+var errFrame = errors.New("api: malformed frame in a call that was forwarded between nodes")
 
 // signingHeaders are the headers that the leader needs.
 func signingHeaders() [4]string {
@@ -108,7 +108,7 @@ func cutText(data []byte, most int) ([]byte, []byte, error) {
 func encodeRequest(r *http.Request, body []byte) ([]byte, error) {
 	t := requestTarget(r)
 	if len(t) > targetMax {
-		return nil, invalidRequest("", "The address is too long.", "请求地址过长。")
+		return nil, invalidRequest("", "The URL is too long.", "请求地址过长。")
 	}
 	dst := make([]byte, 0, len(body)+len(t)+512)
 	at := peerOf(r)

@@ -130,7 +130,7 @@ func searchGrants(ctx context.Context, s *Server, c *call) (answer, error) {
 		limit, cursor = o.pageOptions()
 		o.refuseUnknown()
 		if o.has("payer") == o.has("beneficiary") {
-			o.form.setFormError("/payer", "Search by payer or by beneficiary.", "须且仅能按共济人或使用人查询。")
+			o.form.setFormError("/payer", "Search by either payer or beneficiary, but not by both.", "须且仅能按共济人或使用人查询。")
 		}
 	})
 	if err != nil {

@@ -190,7 +190,8 @@ func TestPanic(t *testing.T) {
 			t.Errorf("%d %s", r.status, r.body)
 		}
 	}
-	if logs := e.logs.String(); strings.Contains(logs, payerName) || !strings.Contains(logs, "panic in a request") {
+	if logs := e.logs.String(); strings.Contains(logs, payerName) || !strings.Contains(logs,
+		"panic while handling a request") {
 		t.Errorf("logs: %s", logs)
 	}
 }

@@ -79,7 +79,7 @@ func parseJSON(data []byte, keepNulls bool) (node, error) {
 	}
 	p.skipSpace()
 	if p.at != len(p.data) {
-		return node{}, invalidRequest("", "Bytes stand behind the document.", "JSON 文档之后有多余内容。")
+		return node{}, invalidRequest("", "The body has extra data after the JSON document.", "JSON 文档之后有多余内容。")
 	}
 	return root, nil
 }
@@ -98,7 +98,7 @@ func errTooLarge() *Error {
 }
 
 func (p *parser) syntaxError() error {
-	a := advisef("This is not JSON, from byte %d on.", "自第 %d 个字节起不是有效的 JSON。", p.at+1)
+	a := advisef("The body is not valid JSON, starting at byte %d.", "自第 %d 个字节起不是有效的 JSON。", p.at+1)
 	return invalidRequest(jsonPointer(p.path), a.EN, a.ZH)
 }
 
@@ -221,7 +221,7 @@ func (p *parser) parseMember(n *node, seen *keySet, depth int) error {
 	}
 	p.path = append(p.path, key)
 	if !seen.add(key) {
-		return invalidRequest(jsonPointer(p.path), "A key is given twice.", "同一字段出现两次。")
+		return invalidRequest(jsonPointer(p.path), "The JSON object has a duplicate key.", "同一字段出现两次。")
 	}
 	if p.peek() != ':' {
 		return p.syntaxError()

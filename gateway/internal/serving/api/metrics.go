@@ -77,9 +77,10 @@ type paymentMetrics struct {
 func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
 	m := &paymentMetrics{
 		outcomes: set.CounterVec("gongji_payments_total",
-			"Payments by their first answer: ok, declined by the rules, or failed for want of a region or core.", "outcome"),
+			"Payments by the outcome of their first response: ok, declined by the rules, or failed because a region or "+
+				"core system was unavailable.", "outcome"),
 		declines: set.CounterVec("gongji_declines_total",
-			"Declines in the first answers of payments, by the payer's home and reason.", "home", "reason"),
+			"Declines in the first responses to payments, by the payer's region and reason.", "home", "reason"),
 	}
 	telemetry.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
 	telemetry.Declare(m.declines, code.Declines(), labelOther)

@@ -74,7 +74,8 @@ func (s *Server) nationalCall(ctx context.Context, op *operation, r *http.Reques
 	}
 	envelope, err := national.ReadEnvelope(body)
 	if err != nil {
-		return s.refusalAnswerFor(ctx, op, invalidRequest("", "This is no envelope of the national convention.", "报文不符合规范。"))
+		return s.refusalAnswerFor(ctx, op, invalidRequest("",
+			"The body is not a valid envelope of the national convention.", "报文不符合规范。"))
 	}
 	key := s.auth.keys(envelope.AppID)
 	if key == nil || key.National == nil {
@@ -137,7 +138,7 @@ func ordinaryCall(ctx context.Context, op *operation, data national.Object) (*ca
 				text, ok = n.String(), true
 			}
 			if !ok {
-				return nil, invalidRequest("/"+k, "The value has another type.", "字段类型错误。")
+				return nil, invalidRequest("/"+k, "The value has the wrong type.", "字段类型错误。")
 			}
 			query.Set(k, text)
 		default:
@@ -145,7 +146,7 @@ func ordinaryCall(ctx context.Context, op *operation, data national.Object) (*ca
 		}
 	}
 	if strings.Contains(path, "{") {
-		return nil, invalidRequest("", "The id of what is asked for is missing.", "缺少业务编号。")
+		return nil, invalidRequest("", "The ID of the requested resource is missing.", "缺少业务编号。")
 	}
 	if len(query) > 0 {
 		path += "?" + query.Encode()
@@ -199,4 +200,4 @@ func (s *Server) sealAnswer(ctx context.Context, op *operation, a answer, w enve
 }
 
 // errEnvelopeSize: the answer is too long for an envelope; a search asks for fewer with limit.
-var errEnvelopeSize = errors.New("api: the answer does not fit into an envelope")
+var errEnvelopeSize = errors.New("api: the response is too large for an envelope")

@@ -73,7 +73,7 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 		Origin: e.Origin, Retryable: e.Code.Retryable(), Outcome: e.Outcome, Field: e.Field, Region: e.Region,
 	}
 	if e.Code == codeInternal {
-		p.Title, p.TitleZH = "The gateway has a fault.", "系统内部错误。"
+		p.Title, p.TitleZH = "The gateway had an internal error. Retry the same request.", "系统内部错误，请用同一请求重试。"
 		p.Retryable = true // the same request, with its id, has one effect at most
 	}
 	if e.status != 0 {

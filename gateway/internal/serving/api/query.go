@@ -13,7 +13,7 @@ import (
 func (s *Server) readQuery(c *call, read func(o *object)) error {
 	values, err := url.ParseQuery(c.r.URL.RawQuery)
 	if err != nil {
-		return invalidRequest("", "The query cannot be read: percent-encode its values.", "无法解析查询参数，请对取值做百分号编码。")
+		return invalidRequest("", "The query string cannot be parsed. Percent-encode its values.", "无法解析查询参数，请对取值做百分号编码。")
 	}
 	body := c.queryBody(slices.Sorted(maps.Keys(values))...)
 	for _, name := range []string{"limit", "after"} {

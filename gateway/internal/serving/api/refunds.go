@@ -36,7 +36,7 @@ func createRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 			reason = o.printable("reason", required, client.RefundReasonMax)
 			if namesNumber(reason) {
 				o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/reason",
-					"The reason must not hold an identity number.", "退费原因中不得包含公民身份号码。"))
+					"The reason must not contain an identity number.", "退费原因中不得包含公民身份号码。"))
 			}
 		},
 		check: s.checkPayment,

@@ -80,13 +80,14 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	set := telemetry.NewMetricSet(registerer)
 	m := &metrics{
 		requests: set.CounterVec("gongji_api_requests_total",
-			"Requests by operation, HTTP status and problem code (else ok, or declined).", "operation", "status", "code"),
+			"Requests by operation, HTTP status and error code. The code is ok or declined if there was no error.",
+			"operation", "status", "code"),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "gongji_api_request_seconds", Help: "How long requests took, the way to the leader included.",
+			Name: "gongji_api_request_seconds", Help: "Duration of requests in seconds, including forwarding to the leader.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 16),
 		}, []string{"operation"}),
-		inFlight: set.Gauge("gongji_api_requests_in_flight", "Requests that are worked on now."),
-		refused:  set.CounterVec("gongji_api_refused_total", "Callers that were refused, by reason.", "reason"),
+		inFlight: set.Gauge("gongji_api_requests_in_flight", "Requests that are currently being processed."),
+		refused:  set.CounterVec("gongji_api_refused_total", "Requests whose caller was rejected, by reason.", "reason"),
 		payments: newPaymentMetrics(set),
 	}
 	m.declareSeries()

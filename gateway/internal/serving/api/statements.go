@@ -26,7 +26,8 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 		allowMissing = o.flagOr("allow_missing", false)
 		if q.From.Valid() && q.To.Valid() && (q.To < q.From || q.To-q.From >= statementDaysMax) {
 			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/to",
-				"to lies before from, or more than 400 days are asked for.", "结束日期早于开始日期，或查询区间超过400天。"))
+				"The end date (to) must not be before the start date (from), and the range must not exceed 400 days.",
+				"结束日期早于开始日期，或查询区间超过400天。"))
 		}
 	})
 	if err != nil {

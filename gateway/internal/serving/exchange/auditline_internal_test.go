@@ -19,7 +19,7 @@ func TestFailureToldOnce(t *testing.T) {
 	for _, err := range []error{nil, revoked, revoked, revoked, away, revoked, nil, nil} {
 		l.logFailure(t.Context(), logger, "310000", err)
 	}
-	if got := strings.Count(out.String(), "\n"); got != 4 || strings.Count(out.String(), "made again") != 1 {
+	if got := strings.Count(out.String(), "\n"); got != 4 || strings.Count(out.String(), "works again") != 1 {
 		t.Errorf("%d lines: %s", got, out.String())
 	}
 }

@@ -70,7 +70,7 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	who := person.Person{}
 	if payer != nil && payer.Sealed != nil {
 		if who, err = t.s.Vault.Open(payer.Sealed); err != nil {
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "a payer cannot be opened", slog.String("hold", id))
+			t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of a payer", slog.String("hold", id))
 			return false, nil //nolint:nilerr // said above; the other calls go on
 		}
 	}

@@ -1,15 +1,20 @@
-// Package exchange is the leader's traffic with the other regions and with a core system outside. It sends the
-// messages in the outboxes and takes in those of peers, asks and answers queries, makes the calls to the core system
-// that the log intends, and has the ledger handle what is due.
+// Package exchange handles the leader's communication with peer regions and with an external core system. It sends
+// the messages in the outboxes, receives the messages of peers, and sends and responds to queries. It also makes the
+// core system calls that the log has recorded, and triggers the ledger's deadlines.
 //
-// Everything here may be done twice and by two leaders at once: messages are numbered, calls carry references, and
-// outcomes take effect only through the log. A node that loses leadership stops all of it; the next leader begins from
-// the state. Nothing here decides about money.
+// All of this work is safe to repeat, even by two leaders at the same time. Messages are numbered, calls carry
+// references, and results take effect only through the log. A node that loses leadership stops all the work, and the
+// next leader resumes it from the state. This package makes no decisions about money.
 //
-// Messages: send.go, receive.go, intake.go, protocol.go, budget.go, and recovery.go and linkrecovery.go after a
-// restore. Queries: query.go, serve.go, lookup.go, statement.go, trace.go. The core system: core.go, corequeue.go,
-// cover.go, refund.go, sweep.go. Deadlines: tick.go. Requests that wait for a change: waitlist.go. What operators see:
-// alarm.go, metrics.go.
+// The main files, by feature:
+//
+//   - Messages: send.go, receive.go, intake.go, protocol.go, budget.go.
+//   - Recovery after a restore: recovery.go, linkrecovery.go.
+//   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.
+//   - Core system calls: core.go, corequeue.go, cover.go, refund.go, sweep.go.
+//   - Deadlines: tick.go.
+//   - Requests that wait for a change: waitlist.go.
+//   - Monitoring: alarm.go, metrics.go.
 package exchange
 
 import (
@@ -160,17 +165,18 @@ const (
 var ErrUnreachable = errors.New("exchange: region unreachable")
 
 // ErrNotLeading: this node does not lead, so it asks nobody.
-var ErrNotLeading = errors.New("exchange: not leading")
+var ErrNotLeading = errors.New("exchange: this node is not the leader")
 
 // New checks Deps and makes an Exchange. It starts nothing.
 func New(d Deps) (*Exchange, error) {
 	if d.Log == nil || d.Ledger == nil || d.Bus == nil || d.Sealer == nil || d.Ring == nil || d.Vault == nil ||
 		d.Tickets == nil || d.Now == nil || d.Random == nil || d.Logger == nil || d.Metrics == nil || d.Audit == nil {
-		return nil, errors.New("exchange: something is missing in Deps")
+		return nil, errors.New("exchange: a required field of Deps is missing")
 	}
 	if d.Core != nil {
 		if c := d.Core.Capabilities(); !c.ReleaseIsFinal && !c.RemembersRefusals {
-			return nil, errors.New("exchange: the core system keeps neither rule 1 nor rule 2 of the contract: refused")
+			return nil, errors.New("exchange: cannot use a core system that guarantees neither rule 1 nor rule 2 of the " +
+				"adapter contract")
 		}
 	}
 	return &Exchange{Deps: d, waiters: waitList{waiting: map[string][]chan struct{}{}}}, nil

@@ -218,7 +218,8 @@ func (t *term) prepareInbound(ctx context.Context, p *peer, m *federation.Messag
 		if who, err = vault.DecodeClear(m.Persons); err != nil {
 			t.refuseMessage(p, refusedUnreadable, "")
 		} else if person, err := t.s.Vault.Person(who, t.s.Vault.NewPersonNumber()); err != nil {
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "a person could not be sealed; the message has to come again",
+			t.s.Logger.LogAttrs(ctx, slog.LevelError,
+				"failed to encrypt an identity; waiting for the peer to resend the message",
 				slog.String("peer", string(p.region)), slog.String("error", err.Error()))
 			return in, false
 		} else {

@@ -54,7 +54,7 @@ func (t *term) compareLinks(ctx context.Context) error {
 				continue
 			}
 			if err := t.compareLink(ctx, p.region); err != nil && ctx.Err() == nil {
-				t.s.Logger.LogAttrs(ctx, slog.LevelInfo, "a link that begins anew is not compared yet",
+				t.s.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to compare a restarted link with the peer; retrying",
 					slog.String("peer", string(p.region)), slog.String("error", err.Error()))
 			}
 		}
@@ -69,10 +69,10 @@ func (t *term) allPeers() []*peer {
 }
 
 // errOldEpoch: the peer's operators have not begun a new epoch with this region yet.
-var errOldEpoch = errors.New("exchange: the peer goes on with another epoch")
+var errOldEpoch = errors.New("exchange: the peer is still using another epoch")
 
 // errMessagesPending: what one side has sent is not applied by the other yet.
-var errMessagesPending = errors.New("exchange: messages of the new epoch are on their way")
+var errMessagesPending = errors.New("exchange: messages of the new epoch are still in transit")
 
 // compareLink goes through the peer's list of what the two regions share, then through this region's own, and writes
 // down the differences. It stops where an answer is missing, and goes on from there the next time.

@@ -77,7 +77,7 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 		return ledger.Facts{}, adapters.ReasonOf(err), nil
 	}
 	if err != nil {
-		return ledger.Facts{}, "", fmt.Errorf("exchange: the core was asked about a person: %w", err)
+		return ledger.Facts{}, "", fmt.Errorf("exchange: look up a person in the core system: %w", err)
 	}
 	return ledger.FactsOf(a, true), "", nil
 }

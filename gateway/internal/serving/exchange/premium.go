@@ -59,7 +59,7 @@ func (t *term) checkPremiumAtCore(
 	paid, err := register.PremiumPaid(ctx, ledger.CorePerson(i.Who), string(purpose), year)
 	t.s.Metrics.countCoreCall(ctx, err)
 	if err != nil {
-		return fmt.Errorf("exchange: the core was asked about a premium: %w", err)
+		return fmt.Errorf("exchange: check a premium in the core system: %w", err)
 	}
 	if paid {
 		ticket.Code = string(code.PremiumPaid)

@@ -253,7 +253,7 @@ func (t *term) askSelf(ctx context.Context, body *wirepb.Body, who person.Person
 	t.s.Random(c.ParcelID[:])
 	proof, err := federation.SignSingle(dir, t.s.Sealer, t.s.Self, c)
 	if err != nil {
-		return Answer{}, fmt.Errorf("exchange: a ticket could not be signed: %w", err)
+		return Answer{}, fmt.Errorf("exchange: sign a ticket: %w", err)
 	}
 	return Answer{Body: reply, Proof: federation.EncodeProof(proof)}, nil
 }

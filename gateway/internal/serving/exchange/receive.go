@@ -50,7 +50,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 		records, next, err := t.s.Bus.Fetch(ctx, lane, offset)
 		switch {
 		case errors.Is(err, federation.ErrRewound):
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "the bus has lost what it had; the lane is read from its start",
+			t.s.Logger.LogAttrs(ctx, slog.LevelError, "Kafka has lost data; reading the lane again from its start",
 				slog.String("peer", string(p.region)), slog.Int64("offset", offset))
 			t.s.Metrics.rewinds.WithLabelValues(string(p.region)).Inc()
 			p.leftovers.noteGap()
@@ -60,7 +60,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 			continue
 		case err != nil:
 			if !failing {
-				t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "the bus cannot be read; it is tried on",
+				t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read from Kafka; retrying",
 					slog.String("peer", string(p.region)), slog.String("error", err.Error()))
 			}
 			failing = true

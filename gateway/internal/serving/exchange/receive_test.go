@@ -336,7 +336,7 @@ func TestOldQueries(t *testing.T) {
 		p.sendParcel(federation.Content{Messages: []federation.Message{p.query()}})
 		passTime(500 * time.Millisecond)
 		if countAnswers(p.sentParcels()) != 1 {
-			t.Error("a query was not answered")
+			t.Error("failed to respond to a peer's query")
 		}
 	})
 }

@@ -24,7 +24,7 @@ import (
 // foundBytesMax keeps an answer within one message.
 const foundBytesMax = federation.BodyMax - 1<<10
 
-var errSearching = errors.New("exchange: another region's search is under way")
+var errSearching = errors.New("exchange: a search by another region is in progress")
 
 // SearchRegions asks regions at the same time. It returns their answers, and for the others why there is none.
 func (s *Exchange) SearchRegions(

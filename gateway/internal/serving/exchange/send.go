@@ -40,10 +40,10 @@ func (l *senderState) logFailure(ctx context.Context, logger *slog.Logger, to fe
 	switch {
 	case err == nil && l.failure != "":
 		l.failure = ""
-		logger.LogAttrs(ctx, slog.LevelInfo, "parcels are made again", slog.String("peer", string(to)))
+		logger.LogAttrs(ctx, slog.LevelInfo, "creating parcels works again", slog.String("peer", string(to)))
 	case err != nil && l.failure != err.Error():
 		l.failure = err.Error()
-		logger.LogAttrs(ctx, slog.LevelError, "no parcel can be made; it is tried on", slog.String("peer", string(to)),
+		logger.LogAttrs(ctx, slog.LevelError, "failed to create a parcel; retrying", slog.String("peer", string(to)),
 			slog.String("error", l.failure))
 	}
 }
@@ -271,7 +271,7 @@ func (t *term) publishParcel(
 ) error {
 	dir := t.s.Ledger.InForce().Directory
 	if dir == nil {
-		return errors.New("exchange: no directory")
+		return errors.New("exchange: no federation directory is in effect")
 	}
 	c := federation.Content{
 		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: t.s.announceProtocol(),
@@ -300,7 +300,7 @@ func (t *term) publishParcel(
 			return backoff.Permanent(err)
 		}
 		if attempts++; attempts == publishAlarm {
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "the bus takes no parcel; it is tried on",
+			t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to publish to Kafka; retrying",
 				slog.String("peer", string(p.region)), slog.Int("attempts", attempts), slog.String("error", err.Error()))
 		}
 		return err

@@ -152,7 +152,7 @@ func TestBusDown(t *testing.T) {
 		p.Bus.Cut(outLane())
 		p.requestHold()
 		passTime(30 * time.Second)
-		if got := strings.Count(p.sh.Output.String(), "the bus takes no parcel"); got != 1 {
+		if got := strings.Count(p.sh.Output.String(), "failed to publish to Kafka"); got != 1 {
 			t.Errorf("an operator was told %d times", got)
 		}
 		p.sentParcels()

@@ -176,7 +176,7 @@ func (t *term) askCoreForEnded(
 func (t *term) askCoreIfEnded(ctx context.Context, sealed []byte, over func(policy.Standing) bool) (bool, error) {
 	who, opening := t.s.Vault.Open(sealed)
 	if opening != nil {
-		t.s.Logger.LogAttrs(ctx, slog.LevelError, "a person of the sweep cannot be opened")
+		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
 		return false, nil //nolint:nilerr // nobody can be asked about them; the others go on
 	}
 	f, reason, err := t.s.coreFacts(ctx, who)

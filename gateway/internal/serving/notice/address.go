@@ -32,8 +32,8 @@ func CheckForm(address, field string) error {
 	if len(address) <= addressMax && addressForm.MatchString(address) {
 		return nil
 	}
-	return code.RefuseWith(code.InvalidRequest, field, "Write https://host[:port]/path: the host in small "+
-		"letters, the path of A-Z a-z 0-9 . _ ~ -, no query, at most 512 characters.",
+	return code.RefuseWith(code.InvalidRequest, field, "Use the format https://host[:port]/path, with at most 512 "+
+		"characters and no query. The host must be lowercase. The path may contain A-Z a-z 0-9 . _ ~ -.",
 		"地址格式为 https://主机[:端口]/路径：主机名小写，路径仅含 A-Z a-z 0-9 . _ ~ -，不带查询参数，最长 512 个字符。")
 }
 
@@ -49,7 +49,7 @@ func CheckAddress(address string, allowLocal bool) error {
 		ip = netip.IPv6Loopback()
 	}
 	if u.Scheme != "https" && !ip.IsLoopback() {
-		return code.RefuseWith(code.InvalidRequest, "", "Notices go over HTTPS only.", "通知只通过 HTTPS 发送。")
+		return code.RefuseWith(code.InvalidRequest, "", "Notices can be sent only over HTTPS.", "通知只通过 HTTPS 发送。")
 	}
 	return checkIP(ip, allowLocal)
 }
@@ -59,7 +59,7 @@ func checkIP(ip netip.Addr, allowLocal bool) error {
 		return nil
 	}
 	return code.RefuseWith(code.InvalidRequest, "",
-		"The address is loopback or link-local: take another, or set notices.allow_local on every node.",
+		"The address is a loopback or link-local address. Use another address, or set notices.allow_local on every node.",
 		"该地址为本机回环或链路本地地址，请改用其他地址，或在每个节点上设置 notices.allow_local。")
 }
 

@@ -205,13 +205,13 @@ func TestFailureNamesItsCause(t *testing.T) {
 	t.Parallel()
 	always := func(int, client.NoticeList) bool { return true }
 	judges := map[string]judge{
-		"name is not found": refuseIf(0, &net.DNSError{IsNotFound: true}, always),
-		"DNS lookup failed": refuseIf(0, &net.DNSError{IsTimeout: true}, always),
-		"has expired":       refuseIf(0, x509.CertificateInvalidError{Reason: x509.Expired}, always),
-		"No answer in 10 s": refuseIf(0, nil, always),
-		"too large":         refuseIf(http.StatusRequestEntityTooLarge, nil, always),
-		"redirects":         refuseIf(http.StatusFound, nil, always),
-		"is 500":            refuseIf(http.StatusInternalServerError, nil, always),
+		"name was not found":      refuseIf(0, &net.DNSError{IsNotFound: true}, always),
+		"DNS lookup failed":       refuseIf(0, &net.DNSError{IsTimeout: true}, always),
+		"has expired":             refuseIf(0, x509.CertificateInvalidError{Reason: x509.Expired}, always),
+		"No response within 10 s": refuseIf(0, nil, always),
+		"too large":               refuseIf(http.StatusRequestEntityTooLarge, nil, always),
+		"redirects":               refuseIf(http.StatusFound, nil, always),
+		"is 500":                  refuseIf(http.StatusInternalServerError, nil, always),
 	}
 	for words, err := range realErrors(t) {
 		judges[words] = refuseIf(0, err, always)

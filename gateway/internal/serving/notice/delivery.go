@@ -90,7 +90,8 @@ func (d *delivery) recordResult(ctx context.Context, list client.NoticeList, fai
 		return false
 	}
 	if d.failure = failure; failure != "" {
-		d.Logger.LogAttrs(ctx, slog.LevelWarn, "a platform does not take its notices", slog.String("platform", d.platform),
+		d.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to deliver notices to a platform; retrying",
+			slog.String("platform", d.platform),
 			slog.String("reason", failure))
 		return false
 	}
@@ -101,19 +102,19 @@ func (d *delivery) recordResult(ctx context.Context, list client.NoticeList, fai
 // postList makes one call, and returns why it has failed; the zero value if the list was taken.
 func (d *delivery) postList(ctx context.Context, list client.NoticeList) callFailure {
 	if isShutOut(d.Ledger.InForce(), d.platform, d.Now()) {
-		return unrelated("No key of the platform is in force: register one. 该平台没有有效密钥，请先登记。")
+		return unrelated("The platform has no valid key. Register one. 该平台没有有效密钥，请先登记。")
 	}
 	body, err := json.Marshal(list)
 	signature, failed := Sign(d.Sealer, d.Now(), body)
 	if err != nil || failed != nil {
-		return unrelated("The region cannot sign: its operators must look at /readyz. 统筹区暂时无法签名，请运维人员查看 /readyz。")
+		return unrelated("The region cannot sign notices. Its operators must check /readyz. 统筹区暂时无法签名，请运维人员查看 /readyz。")
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var progress callProgress
 	q, err := http.NewRequestWithContext(progress.trace(ctx), http.MethodPost, d.url, bytes.NewReader(body))
 	if err != nil {
-		return unrelated("The address cannot be read: register it again. 无法解析该地址，请重新登记。")
+		return unrelated("The address cannot be parsed. Register it again. 无法解析该地址，请重新登记。")
 	}
 	q.Header.Set("Content-Type", "application/json")
 	signature.SetHeaders(q.Header)

@@ -47,7 +47,7 @@ func describeStatus(response *http.Response, notices []client.Notice) callFailur
 	status := response.StatusCode
 	seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16)
 	f := callFailure{kind: failureUnclear, wait: time.Duration(seconds) * time.Second}
-	advice, adviceZH := "only 2xx counts as taken", "仅 2xx 视为已接收"
+	advice, adviceZH := "only 2xx counts as delivered", "仅 2xx 视为已接收"
 	switch {
 	case status/100 == 2:
 		return callFailure{}
@@ -60,10 +60,11 @@ func describeStatus(response *http.Response, notices []client.Notice) callFailur
 	}
 	alone, aloneZH := "", ""
 	if len(notices) == 1 && f.kind != failureUnrelated {
-		alone = fmt.Sprintf(" Notice %d was sent alone and refused; later ones wait behind it.", notices[0].Number)
+		alone = fmt.Sprintf(" Notice %d was sent alone and rejected. Later notices wait behind it.", notices[0].Number)
 		aloneZH = fmt.Sprintf("第 %d 号通知单独发送仍被拒收，后续通知在其后等待。", notices[0].Number)
 	}
-	f.text = fmt.Sprintf("The answer is %d: %s.%s 响应状态码为 %[1]d，%[4]s。%[5]s", status, advice, alone, adviceZH, aloneZH)
+	f.text = fmt.Sprintf("The response status is %d: %s.%s 响应状态码为 %[1]d，%[4]s。%[5]s",
+		status, advice, alone, adviceZH, aloneZH)
 	return f
 }
 
@@ -102,11 +103,12 @@ func (p *callProgress) describeError(err error) callFailure {
 	dns, isDNS := errors.AsType[*net.DNSError](err)
 	switch {
 	case isDNS && dns.IsNotFound:
-		return unrelated("The host's name is not found: check the DNS. 无法解析主机名，请检查 DNS。")
+		return unrelated("The host name was not found. Check the DNS. 无法解析主机名，请检查 DNS。")
 	case isDNS || stage == stageDNS:
 		return unrelated("The DNS lookup failed: check the region's DNS servers. DNS 查询失败，请检查统筹区的 DNS 服务器。")
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return unrelated("The connection was refused: check the port, and that the server runs. 连接被拒绝，请检查端口并确认服务已启动。")
+		return unrelated("The connection was refused. Check the port, and check that the server is running. 连接被拒绝，" +
+			"请检查端口并确认服务已启动。")
 	case stage == stageConnect && timedOut:
 		return unrelated("Connecting timed out after 10 s: check the address and the firewall. 连接超时（10 秒），请检查地址和防火墙。")
 	case stage == stageConnect:
@@ -117,8 +119,8 @@ func (p *callProgress) describeError(err error) callFailure {
 		return unrelated("The TLS handshake failed: check that the port serves HTTPS with TLS 1.2 or 1.3. " +
 			"TLS 握手失败，请确认该端口提供 HTTPS 并支持 TLS 1.2 或 1.3。")
 	case timedOut:
-		return callFailure{kind: failureTimeout, text: "No answer in 10 s (timeout): store the notices and respond " +
-			"before long work. 10 秒内无响应（超时），请先保存通知并响应，再做耗时处理。"}
+		return callFailure{kind: failureTimeout, text: "No response within 10 s (timeout). Store the notices and respond " +
+			"before you process them. 10 秒内无响应（超时），请先保存通知并响应，再做耗时处理。"}
 	case isClosed(err):
 		return callFailure{kind: failureUnclear, text: "The server closed or reset the connection without a response: " +
 			"check its log and its body limit. 服务器未响应即关闭或重置连接，请检查其日志和请求体大小限制。"}

@@ -1,6 +1,8 @@
-// Package notice brings platforms their notices. The ledger writes each with the change that it tells of; here they are
-// made into signed lists, and the leader posts those to the platforms' addresses until they are taken. How far each
-// address has come stands in the log, so a new leader goes on there and repeats one list at most.
+// Package notice delivers notices (webhooks) to platforms.
+//
+// The ledger writes each notice in the same log entry as the change that it reports. This package groups notices into
+// signed lists. The leader posts each list to the platform's addresses and retries until the list is accepted. The
+// log records the progress of each address, so a new leader resumes at that position and resends at most one list.
 package notice
 
 import (

@@ -149,8 +149,8 @@ func TestDelivery(t *testing.T) {
 		r.causeNotice(2)
 		r.letPass(30 * time.Minute)
 		list, err := r.Service.Addresses(t.Context(), r.platform)
-		if err != nil || !strings.Contains(list.Addresses[0].Failure, "No answer") || list.Addresses[0].Waiting != 2 ||
-			!strings.Contains(list.Addresses[1].Failure, "302") || strings.Count(r.Output.String(), "does not take") != 2 {
+		if err != nil || !strings.Contains(list.Addresses[0].Failure, "No response") || list.Addresses[0].Waiting != 2 ||
+			!strings.Contains(list.Addresses[1].Failure, "302") || strings.Count(r.Output.String(), "failed to deliver") != 2 {
 			t.Errorf("%+v, %v, %s", list, err, r.Output)
 		}
 		if calls, _ := r.setRefusing(false); calls < 15 || calls > 27 { // the waits are random by half

@@ -50,9 +50,12 @@ func NewSender(d Deps) (*Sender, error) {
 	set := telemetry.NewMetricSet(d.Registerer)
 	s := &Sender{
 		Deps: d, changed: make(chan struct{}, 1), signals: map[string]chan struct{}{},
-		waiting: set.Gauge("gongji_notices_waiting", "On the leader: notices that an address has not taken yet."),
-		failing: set.Gauge("gongji_notice_addresses_failing", "On the leader: addresses whose last call has failed."),
-		missed:  set.Gauge("gongji_notices_missed", "On the leader: notices that were deleted before an address took them."),
+		waiting: set.Gauge("gongji_notices_waiting",
+			"On the leader: notices that have not yet been delivered to a webhook address."),
+		failing: set.Gauge("gongji_notice_addresses_failing",
+			"On the leader: webhook addresses whose last delivery failed."),
+		missed: set.Gauge("gongji_notices_missed",
+			"On the leader: notices that were deleted before they were delivered to a webhook address."),
 	}
 	return s, set.Err()
 }

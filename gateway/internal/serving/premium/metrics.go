@@ -20,11 +20,13 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
-		premiums: set.GaugeVec("gongji_premiums", "On the leader: premiums of the newest season by state.",
+		premiums: set.GaugeVec("gongji_premiums", "On the leader: premiums of the latest collection season, by state.",
 			"purpose", "state"),
 		left: set.GaugeVec("gongji_premium_season_left_seconds",
-			"On the leader: whole days until the end of the season, today included; absent outside of it.", "purpose"),
-		undecided: set.Counter("gongji_premium_undecided_total", "Times that nothing was found out about a premium."),
+			"On the leader: whole days until the collection season ends, including today, in seconds. Absent outside the "+
+				"season.", "purpose"),
+		undecided: set.Counter("gongji_premium_undecided_total",
+			"Attempts to process a premium that ended without a known outcome."),
 	}
 	return m, set.Err()
 }

@@ -1,10 +1,10 @@
-// Package premium collects, on the leader of a region, the yearly premiums of the region's insured from their
-// relatives' accounts.
+// Package premium collects the annual premiums of a region's insured people from their relatives' accounts. It
+// runs on the leader.
 //
-// The state of every premium (one for each person, purpose and year) is in the log, see ledger. Here the leader does
-// what needs calls or a clock: it proposes the next step of the season, asks an outside core system whether a premium
-// is paid, registers paid premiums there, and begins the payments. Every step may be repeated, also by another leader:
-// an attempt has one request id and one reference.
+// Package ledger stores the state of every premium. There is one premium for each person, purpose and year. This
+// package does the work that needs a clock or an external call. It proposes the next step of the collection season,
+// checks with an external core system whether a premium is paid, registers paid premiums there, and starts the
+// payments. Any leader can safely retry any step, because each attempt has one request ID and one reference.
 package premium
 
 import (
@@ -78,13 +78,14 @@ type term struct {
 func New(d Deps) (*Collector, error) {
 	if d.Log == nil || d.Ledger == nil || d.Service == nil || d.Vault == nil || d.Now == nil || d.Logger == nil ||
 		d.Metrics == nil {
-		return nil, errors.New("premium: something is missing in Deps")
+		return nil, errors.New("premium: a required field of Deps is missing")
 	}
 	c := &Collector{Deps: d}
 	if d.Core != nil && d.Core.Capabilities().Premiums {
 		register, ok := d.Core.(adapters.Premiums)
 		if !ok {
-			return nil, errors.New("premium: the core system claims premiums and its adapter does not implement them")
+			return nil, errors.New("premium: the core system reports that it supports premiums, but its adapter does not " +
+				"implement them")
 		}
 		c.register = register
 	}

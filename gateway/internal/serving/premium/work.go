@@ -40,7 +40,7 @@ func (t *term) handlePremium(ctx context.Context, key string) error {
 	switch report, failed := t.resolvePremium(ctx, o); {
 	case failed != nil:
 		t.c.Metrics.undecided.Inc()
-		t.c.Logger.LogAttrs(ctx, slog.LevelDebug, "a premium is tried again",
+		t.c.Logger.LogAttrs(ctx, slog.LevelDebug, "failed to process a premium; retrying",
 			slog.String("state", o.Premium.State.String()), slog.String("error", failed.Error()))
 	case report != nil:
 		report.Key, report.Attempt = key, o.Premium.Attempt
@@ -72,7 +72,7 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 	}
 	who, failed := t.c.Vault.Open(sealed)
 	if failed != nil { // nothing can be done but wait for the keys
-		t.c.Logger.LogAttrs(ctx, slog.LevelError, "an insured person cannot be opened")
+		t.c.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of an insured person")
 		o = nil
 	} else {
 		o.Who = who
@@ -125,7 +125,7 @@ func (t *term) registerPaid(ctx context.Context, o *service.PremiumOrder) (*ledg
 	defer cancel()
 	p := &o.Premium
 	if t.c.register == nil {
-		return nil, errors.New("premium: its registration began at a core system that is not configured any more")
+		return nil, errors.New("premium: the registration was started in a core system that is no longer configured")
 	}
 	err := t.c.register.PayPremium(ctx, adapters.Call{Ref: p.PaymentID}, ledger.CorePerson(o.Who), string(p.Purpose),
 		p.Year, p.Amount.Fen())

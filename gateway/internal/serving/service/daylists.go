@@ -138,6 +138,6 @@ func checkUpgraded(v ledger.View) error {
 		return err
 	}
 	return code.RefuseWith(code.Timeout, "",
-		"The region is being upgraded and has not listed its older payments yet: ask again later.",
+		"The region is being upgraded and has not indexed its older payments yet. Retry later.",
 		"系统正在升级，历史支付记录尚未整理完毕，请稍后重试。")
 }

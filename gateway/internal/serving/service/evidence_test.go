@@ -107,11 +107,12 @@ func TestEvidence(t *testing.T) {
 			text.WriteString(l.EN + "\n" + l.ZH + "\n")
 		}
 		for _, want := range []string{
-			"350100 told 310000: the beneficiary's home has seen", "110000 told 310000: holds 120.00",
-			"350100 told 310000: holds 80.00", "350100 acknowledged what 310000 had told it: asks to hold",
-			"110000 acknowledged what 310000 had told it: decides to capture 120.00", "has ended captured, 120.00 taken",
-			"asks to give back 10.00", "is done", "确认收到",
-			"platform test asked 310000", "to begin this payment (POST /v1/payments)", "平台 test 于", "确认扣款",
+			"from 350100 to 310000: the beneficiary's home region has verified", "from 110000 to 310000: holds 120.00",
+			"from 350100 to 310000: holds 80.00", "350100 acknowledged the message from 310000: requests a hold",
+			"110000 acknowledged the message from 310000: decides to capture 120.00",
+			"ended as captured, with 120.00 captured",
+			"requests a refund of 10.00", "is done", "确认收到",
+			"platform test asked 310000", "to start this payment (POST /v1/payments)", "平台 test 于", "确认扣款",
 		} {
 			if !strings.Contains(text.String(), want) {
 				t.Errorf("the report does not say %q:\n%s", want, text.String())

@@ -20,7 +20,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-var errAnswer = errors.New("service: the answer does not fit the question")
+var errAnswer = errors.New("service: the response does not match the query")
 
 // homeOf is the region in a grant's id, empty for another form.
 func homeOf(grantID string) string {

@@ -20,7 +20,7 @@ func (s *Service) RebuildIndex(ctx context.Context) error {
 	for after := ""; ; {
 		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: s.Self, After: after})
 		if err != nil {
-			return fmt.Errorf("service: own grants: %w", err)
+			return fmt.Errorf("service: rebuild the index of this region's grants: %w", err)
 		}
 		if after = o.ID; after == "" {
 			break
@@ -37,7 +37,7 @@ func (s *Service) RebuildIndex(ctx context.Context) error {
 		}
 		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: lane.To})
 		if err != nil && o.Code != code.WrongState {
-			failed = errors.Join(failed, fmt.Errorf("service: grants of %s: %w", lane.To, err))
+			failed = errors.Join(failed, fmt.Errorf("service: rebuild the index of the grants from %s: %w", lane.To, err))
 		}
 	}
 	return failed

@@ -95,7 +95,8 @@ func (s *Service) isMakerByRequest(
 	}
 	if maker == "" && len(source.MissingArchives()) > 0 {
 		refusal := s.newRefusal(code.Timeout)
-		refusal.Detail = "The archive that says who made the grant is not on this node's disk; ask again later."
+		refusal.Detail = "The archive that records which platform created the grant is not on this node's disk. Retry " +
+			"later."
 		refusal.DetailZH = "记载该授权由谁提交的存档不在本节点磁盘上，请稍后重试。"
 		return false, refusal
 	}

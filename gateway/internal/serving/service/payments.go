@@ -75,13 +75,13 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 	in, now := s.Ledger.InForce(), s.Now()
 	if in.DirectoryExpired(now) {
 		e := s.newRefusal(code.RegionUnreachable)
-		e.Detail = "The federation's directory has expired: no new hold begins before the next one is in force."
-		e.DetailZH = "联网目录已过期，新目录生效前不办理新的资金冻结。"
+		e.Detail = "The federation's directory has expired. New holds are blocked until a new directory takes effect."
+		e.DetailZH = "联盟目录已过期，新目录生效前不办理新的资金冻结。"
 		return e
 	}
 	if in.IsPaused(with) {
 		e := s.newRefusal(code.RegionPairClosed)
-		e.Detail = "The region's operators have paused new payments: pay in another way, or ask them."
+		e.Detail = "The region's operators have paused new payments. Use another payment method, or contact the operators."
 		e.DetailZH = "统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。"
 		return e
 	}
@@ -119,7 +119,8 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 			e.Field = "/beneficiary"
 		}
 		if errCode == code.BeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
-			e.Detail = "A resident premium needs normal insured status in the resident scheme. Check the person's scheme."
+			e.Detail = "A resident premium requires active insurance in the resident scheme. Check the person's scheme and " +
+				"insurance status."
 			e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
 		}
 		return nil, nil, e
@@ -315,7 +316,8 @@ func (s *Service) Confirm(
 	}
 	p, replay, err := s.decidePayment(ctx, c, id, wait)
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == code.InvalidAmount {
-		e.Field, e.Detail, e.DetailZH = "/amount", "Confirm at most what is held.", "确认金额不得超过已冻结金额（held）。"
+		e.Field, e.Detail, e.DetailZH = "/amount", "The confirmed amount must not exceed the held amount.",
+			"确认金额不得超过已冻结金额（held）。"
 	}
 	return p, replay, err
 }

@@ -12,8 +12,8 @@ func (s *Service) checkRoom() error {
 	}
 	e := s.newRefusal(code.RegionUnreachable)
 	e.Region = string(s.Self)
-	e.Detail = "The disks of this region's gateway are full: no new hold begins before its operators have made room. " +
-		"Confirm, cancel and refund work."
-	e.DetailZH = "本统筹区网关磁盘已满，运维人员腾出空间前不办理新的资金冻结；确认、撤销和退款照常。"
+	e.Detail = "The disks of this region's gateway are full. New holds are blocked until its operators free disk " +
+		"space. You can still confirm, cancel and refund payments."
+	e.DetailZH = "本统筹区网关磁盘已满，运维人员腾出空间前不办理新的资金冻结；确认、取消和退费照常。"
 	return e
 }

@@ -1,9 +1,10 @@
-// Package service carries out the calls of the API on the leader. Package api has checked the form of a request; here
-// it is checked against what this region knows, the beneficiary's home is asked, the command is written to the log,
-// and the answer is read from the state.
+// Package service executes API calls on the leader, after package api has validated the request. It checks the
+// request against this region's state, queries the beneficiary's region, writes the command to the log, and builds
+// the response from the state.
 //
-// Whatever two requests can race for is decided by the log. A refusal before that only saves an entry that the log
-// would refuse, or follows from the answer of the beneficiary's home: nothing is written, and no payment exists.
+// The log decides every race between two requests. The service rejects a request earlier in only two cases: the log
+// would also reject it, or the response of the beneficiary's region requires it. In both cases, nothing is written
+// and no payment is created.
 package service
 
 import (
@@ -61,7 +62,7 @@ var _ api.Service = (*Service)(nil)
 func New(d Deps) (*Service, error) {
 	if d.Log == nil || d.Ledger == nil || d.Exchange == nil || d.Vault == nil || d.Now == nil || d.Audit == nil ||
 		d.NotReady == nil {
-		return nil, errors.New("service: something is missing in Deps")
+		return nil, errors.New("service: a required field of Deps is missing")
 	}
 	return &Service{d}, nil
 }

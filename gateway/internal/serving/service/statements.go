@@ -226,7 +226,7 @@ func (s *Service) gatherEntries(ctx context.Context, source *statementSource, wh
 		}
 		for _, e := range answer.GetEntries() {
 			if !isPlausible(e, source.region, after, q) {
-				return fmt.Errorf("%w: a statement out of order", errAnswer)
+				return fmt.Errorf("%w: the statement's entries are out of order or invalid", errAnswer)
 			}
 			after = e.GetKey()
 			source.got = append(source.got, e)
@@ -235,11 +235,11 @@ func (s *Service) gatherEntries(ctx context.Context, source *statementSource, wh
 			return nil
 		}
 		if answer.GetNext() < after || !ledger.ValidMovementKey(answer.GetNext()) {
-			return fmt.Errorf("%w: a statement goes on nowhere", errAnswer)
+			return fmt.Errorf("%w: the statement has an invalid cursor", errAnswer)
 		}
 		after = answer.GetNext()
 	}
-	return fmt.Errorf("%w: a statement does not end", exchange.ErrUnreachable)
+	return fmt.Errorf("%w: the statement has too many pages", exchange.ErrUnreachable)
 }
 
 // isPlausible reports whether an entry is what was asked for: of that home, inside the days, behind the one before it.

@@ -1,12 +1,15 @@
-// Package clearing nets the closed days of past months over all pairs of regions, and tracks the transfers.
+// Package clearing nets the closed days of past months across all pairs of regions, and tracks the resulting
+// transfers.
 //
-// Regions cannot each work the transfers out alone: they see different days closed, and different regions away. So any
-// one of them organizes a round, from the lines that both regions of a pair offer alike. Each party checks its own
-// lines in its log and pledges itself to one round at a time; the organizer's log decides. A round in force carries all
-// signatures, so a region that has lost it takes it from any other party.
+// Regions cannot compute the transfers independently, because they may see different closed days and different
+// unavailable regions. Therefore, any one region organizes a round. The round uses the lines on which both regions of
+// a pair agree. Each participant checks its own lines in its log, and commits to only one round at a time. The
+// organizer's log decides whether the round takes effect. A round in effect carries all signatures, so a region that
+// has lost it can fetch it from any other participant.
 //
-// Signatures alone do not make a round payable, because an organizer keeps those of a round that it has dropped. Each
-// party therefore also checks its own history, and warns the others of a round that it will not pay.
+// Signatures alone do not make a round payable, because an organizer still has the signatures of a round that it has
+// dropped. Each participant therefore also checks its own history, and warns the others about a round that it will
+// not pay.
 package clearing
 
 import (

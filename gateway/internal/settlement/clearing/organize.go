@@ -75,7 +75,8 @@ func (c *Clearer) Run(ctx context.Context) error {
 			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
 			err := errors.Join(c.takeTurn(ctx, &swept), c.RaiseAlarms(ctx))
 			if err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
-				c.Logger.LogAttrs(ctx, slog.LevelInfo, "a month is not cleared yet", slog.String("error", err.Error()))
+				c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to clear a month; retrying later",
+					slog.String("error", err.Error()))
 			}
 		}
 		return nil

@@ -24,49 +24,55 @@ const (
 )
 
 var errorWords = map[Error][2]string{
-	ErrVersion: {"The region's version does not clear. Upgrade all its nodes.", "该统筹区版本尚不支持清算，请升级其全部节点。"},
-	ErrSilent:  {"The region does not answer. See gateway links list.", "该统筹区未应答，请用 gateway links list 检查链路。"},
-	ErrForm:    {"The regions do not understand each other. Compare versions and clocks.", "清算报文无效，请核对双方版本和时钟。"},
+	ErrVersion: {"The region's version does not support clearing. Upgrade all its nodes.", "该统筹区版本尚不支持清算，请升级其全部节点。"},
+	ErrSilent: {"The region does not respond. Check the link with gateway links list.",
+		"该统筹区未应答，请用 gateway links list 检查链路。"},
+	ErrForm: {"A clearing message between the regions is invalid. Compare their versions and clocks.",
+		"清算报文无效，请核对双方版本和时钟。"},
 	ErrBusy: {
-		"Another round is being signed, or days have closed meanwhile. See gateway clearing show, and try again.",
+		"Another round is being signed, or more days have been closed in the meantime. See gateway clearing show, and " +
+			"try again.",
 		"另一批次正在签署或刚有业务日关账，请查看 gateway clearing show 后重试。",
 	},
 	ErrDiffers: {
-		"The two regions have not closed or cleared the same days. See gateway reconcile show and gateway clearing " +
-			"show in both.",
+		"The two regions have not closed or cleared the same days. Run gateway reconcile show and gateway clearing show " +
+			"in both regions.",
 		"双方已关账或已清算的业务日不一致，请双方查看 gateway reconcile show 和 gateway clearing show。",
 	},
 	ErrSignature: {"A signature does not verify. Compare the regions' directories.", "签名验证失败，请核对各方的目录。"},
 	ErrTransfer: {
-		"This region has no such transfer. Give round, peer and amount as gateway clearing show lists them.",
+		"This region has no such transfer. Give the round, peer and amount exactly as gateway clearing show lists them.",
 		"本统筹区没有这笔划款，请按 gateway clearing show 所列填写批次、对方和金额。",
 	},
 	ErrReference: {"Give a reference of 1 to 64 printable bytes.", "请填写流水号或文号：1 至 64 字节的可见字符。"},
-	ErrMarked:    {"That is confirmed already. See gateway clearing show.", "本统筹区已确认过，请查看 gateway clearing show。"},
+	ErrMarked: {"This region has already confirmed the transfer. See gateway clearing show.",
+		"本统筹区已确认过，请查看 gateway clearing show。"},
 	ErrRemoved: {
-		"The directory no longer lists this pair. Run the clearing in a common peer, or use gateway clearing close-out.",
+		"The directory no longer lists this pair of regions. Run the clearing in a region that is a peer of both, or use " +
+			"gateway clearing close-out.",
 		"目录中已无此统筹区对，请由双方共同的对端发起清算，或使用 gateway clearing close-out。",
 	},
 	ErrDoNotPay: {
-		"This round must not be paid. Agree with its other regions, then run gateway clearing accept or reject.",
+		"This round must not be paid. Reach an agreement with the other regions in the round, then run gateway clearing " +
+			"accept or reject.",
 		"该批次不得付款。请与批次内其他统筹区商定后执行 gateway clearing accept 或 reject。",
 	},
 	ErrNotStopped: {
-		"Name a round that gateway clearing show lists under \"do not pay\".",
+		"Specify a round that gateway clearing show lists under \"do not pay\".",
 		"请指定 gateway clearing show 中列为“不得付款”的批次。",
 	},
 	ErrCloseOut: {
-		"Name a region whose pair has left the directory and that has uncleared signed days in past months.",
+		"Specify a region whose pair was removed from the directory and that has signed but uncleared days in past months.",
 		"请指定已从目录移除、且以往月份尚有已关账未清算业务日的统筹区。",
 	},
 	ErrItem: {
-		"Name the hold (h-…) of an open item that gateway clearing show lists under \"irregular\", or of a settled one " +
-			"whose end is to change.",
+		"Specify the hold (h-…) of an open item that gateway clearing show lists under \"irregular\", or of a settled " +
+			"item whose resolution you want to change.",
 		"请指定 gateway clearing show 中“异常项”所列、尚未了结或需更正了结方式的冻结号（h-…）。",
 	},
 	ErrEnd: {
-		"A shortfall or claim ends as paid or written_off. The capture of a cancelled payment is refunded by the " +
-			"platform, or ends as written_off.",
+		"Resolve a shortfall or claim as paid or written_off. For the capture of a cancelled payment, have the platform " +
+			"refund it, or resolve it as written_off.",
 		"短款和追索以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结。",
 	},
 }

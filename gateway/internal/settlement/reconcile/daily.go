@@ -155,7 +155,8 @@ func (r *Reconciler) closePastDays(ctx context.Context, peer federation.Region) 
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		r.Logger.LogAttrs(ctx, slog.LevelInfo, "a day is not reconciled yet", slog.String("peer", r.NamePeer(peer)),
+		r.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
+			slog.String("peer", r.NamePeer(peer)),
 			slog.String("error", err.Error()))
 	}
 }

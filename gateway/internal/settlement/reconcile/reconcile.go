@@ -1,8 +1,9 @@
-// Package reconcile compares a region's business days with its peers' and with its core system, heals what needs no
-// person, and has days that agree signed by both regions.
+// Package reconcile compares a region's business days with the records of its peer regions and its core system
+// . It repairs the differences that need no operator. When both regions agree on a day, both sign it.
 //
-// Any node can compare; its queries go through the leader. Every step may be done twice, or by both regions at once: a
-// day is closed only if it still has the sum that was signed, and a closed day wins over an open one.
+// Any node can run a comparison, and its queries go through the leader. Every step is safe to repeat, and both
+// regions can run it at the same time. A day is closed only if it still has the sum that was signed. A closed day
+// takes precedence over an open day.
 package reconcile
 
 import (

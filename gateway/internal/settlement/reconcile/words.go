@@ -24,16 +24,18 @@ const (
 var errorWords = map[Error][2]string{
 	ErrUpgrading: {"This region's upgrade is not finished. Upgrade all its nodes.", "本统筹区尚未完成升级，请升级全部节点。"},
 	ErrOldPeer: {
-		"The peer's version does not reconcile. The day stays open until it has upgraded.",
+		"The peer's version does not support reconciliation. The day stays open until the peer has upgraded.",
 		"对方版本尚不支持对账，待其完成升级后方可关账。",
 	},
-	ErrSilent:    {"The peer does not answer. See gateway links list.", "对方未应答，请用 gateway links list 检查链路。"},
-	ErrForm:      {"The regions do not understand each other. Compare their versions.", "对账报文无法识别，请核对双方版本。"},
-	ErrNotOver:   {"The day is not over in both regions. Close it after midnight.", "该业务日尚未结束，请于次日关账。"},
-	ErrChanged:   {"The day has changed meanwhile. Try again.", "该业务日刚有变动，请重试。"},
+	ErrSilent: {"The peer does not respond. Check the link with gateway links list.",
+		"对方未应答，请用 gateway links list 检查链路。"},
+	ErrForm: {"A reconciliation message between the regions is invalid. Compare their versions.",
+		"对账报文无法识别，请核对双方版本。"},
+	ErrNotOver:   {"The business day has not yet ended in both regions. Close it after midnight.", "该业务日尚未结束，请于次日关账。"},
+	ErrChanged:   {"The business day has changed in the meantime. Try again.", "该业务日刚有变动，请重试。"},
 	ErrSignature: {"A signature does not verify. Compare both regions' directories.", "签名验证失败，请核对双方的目录。"},
 	ErrIDs: {
-		"Name 1 to 128 differing movements as gateway reconcile show lists them.",
+		"Specify 1 to 128 differing movements, exactly as gateway reconcile show lists them.",
 		"请按 gateway reconcile show 所列填写 1 至 128 个差异流水号。",
 	},
 	ErrHashing: {"The day's digest is still being computed. Try again.", "该业务日的摘要仍在计算，请重试。"},
@@ -49,9 +51,9 @@ var errorWords = map[Error][2]string{
 		"The directory no longer lists this pair. Ask the federation authority to list it again as a closed pair.",
 		"目录中已无此统筹区对，请联盟管理机构将其作为已关闭的统筹区对重新列入。",
 	},
-	ErrNoCore: {"This region has no core system outside. Name a peer.", "本统筹区未接外部核心系统，请指定对方统筹区。"},
+	ErrNoCore: {"This region has no external core system. Specify a peer region.", "本统筹区未接外部核心系统，请指定对方统筹区。"},
 	ErrCore: {
-		"The core system did not give the day's entries. Check it, or use --file.",
+		"The core system did not return the day's entries. Check the core system, or use --file.",
 		"核心系统未能提供当日流水，请检查核心系统或使用 --file。",
 	},
 }
@@ -76,14 +78,15 @@ func readRefusal(word string) error {
 func Advise(kind string) (string, string) {
 	switch kind {
 	case "":
-		return "Both regions count it alike.", "双方记录一致。"
+		return "The records of both regions agree.", "双方记录一致。"
 	case Timing:
-		return "The regions have it on different days. gateway reconcile run corrects one day around midnight. " +
-				"Otherwise check the times in the evidence: the region that is wrong runs gateway reconcile accept.",
+		return "The regions recorded the movement on different days. gateway reconcile run automatically corrects a " +
+				"difference of one day around midnight. Otherwise, check the times in the evidence. The region whose record " +
+				"is wrong then runs gateway reconcile accept.",
 			"双方记入的业务日不同。gateway reconcile run 只自动调整日切前后一天的差异，其余情况请核对证据中的时间，" +
 				"由有误一方执行 gateway reconcile accept。"
 	}
-	return "If gateway reconcile run does not heal it, compare both regions' evidence of the payment. " +
-			"The side that is wrong corrects its accounts and runs gateway reconcile accept.",
+	return "If gateway reconcile run does not resolve the difference, compare both regions' evidence of the payment. " +
+			"The region whose record is wrong corrects its accounts and runs gateway reconcile accept.",
 		"若 gateway reconcile run 未能消除差异，请核对双方的支付证据，由有误一方更正账户后执行 gateway reconcile accept。"
 }

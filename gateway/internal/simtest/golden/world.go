@@ -180,7 +180,7 @@ const joinWait = 1200 * time.Millisecond
 var errNode = errors.New("golden: a node's log")
 
 // busCutMessage is the one error that a node logs rightly, when a situation has cut its bus.
-const busCutMessage = "the bus takes no parcel"
+const busCutMessage = "failed to publish to Kafka"
 
 // checkLogs checks the nodes' logs: no errors, and no identity number or name.
 func (w *world) checkLogs() error {

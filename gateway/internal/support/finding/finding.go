@@ -1,4 +1,5 @@
-// Package finding is how commands that check something say what they have found, and its cure, in Chinese and English.
+// Package finding represents the results of diagnostic commands. A result says what was found and suggests a fix, in
+// Chinese and English.
 package finding
 
 import (

@@ -1,4 +1,4 @@
-// Package jsonstring reads and writes the strings of JSON: strictly, and in one form for each text.
+// Package jsonstring encodes and decodes JSON strings. Decoding is strict, and each text has exactly one encoding.
 package jsonstring
 
 import (

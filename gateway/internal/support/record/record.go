@@ -1,9 +1,9 @@
-// Package record is the compact codec of what stands in the log and in the state: one walk
-// over a record's fields both writes and reads it.
+// Package record implements the compact binary encoding of the log and the replicated state. One Walk method over a
+// record's fields both encodes and decodes the record.
 //
-// Fields stand in the order of the walk, without tags. New fields are added at the end of a record; a reader
-// that knows fewer ignores the rest, a reader that knows more finds zero values. Nested records carry their
-// length, so the same holds inside them. The encoding of a value is one and the same on every node.
+// Fields are stored in the order of the walk, without tags. New fields are added at the end of a record. An older
+// reader ignores the extra fields, and a newer reader gets zero values for missing fields. Nested records carry their
+// length, so the same rules apply inside them. A value has the same encoding on every node.
 package record
 
 import (
@@ -22,7 +22,7 @@ const (
 )
 
 // ErrDamaged: the bytes are not an encoding of the record. Whoever reads log or state stops on it.
-var ErrDamaged = errors.New("record: damaged")
+var ErrDamaged = errors.New("record: corrupted data")
 
 // Coder walks over fields, writing or reading. The zero value writes.
 type Coder struct {
@@ -131,7 +131,7 @@ func (c *Coder) Bool(v *bool) {
 		return
 	}
 	if u > 1 {
-		c.Fail("truth value")
+		c.Fail("invalid boolean")
 	}
 	*v = u == 1
 }

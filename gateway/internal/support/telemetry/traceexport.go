@@ -85,12 +85,13 @@ func (t *Tracer) Run(ctx context.Context) {
 		}
 		lost := t.lost.Load()
 		if lost == told && err != nil {
-			t.Logger.WarnContext(ctx, "the collector has a warning / 采集器返回警告", slog.Any("error", err))
+			t.Logger.WarnContext(ctx, "the trace collector returned a warning / 采集器返回警告", slog.Any("error", err))
 		}
 		if lost > told {
 			told = lost
-			t.Logger.WarnContext(ctx, "spans are lost: check the collector, or lower traces.percent"+
-				" / 追踪数据丢失：请检查采集器，或调低 traces.percent", slog.Int64("lost_spans", lost), slog.Any("error", err))
+			t.Logger.WarnContext(ctx, "spans were dropped: check the collector, or lower traces.percent "+
+				"/ 追踪数据丢失：请检查采集器，或调低 traces.percent",
+				slog.Int64("lost_spans", lost), slog.Any("error", err))
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestExporterFollowsOTLP(t *testing.T) {
 		"bad request":            {[]reply{{400, "", "\x08\x03\x12\x03bad"}}, 1, 0, `400: \"bad\"`},
 		"server error":           {[]reply{{500, "1", ""}}, 1, 0, "lost_spans=1"},
 		"partial success":        {[]reply{{200, "", "\x0a\x02\x08\x01"}}, 1, 0, "lost_spans=1"},
-		"warning":                {[]reply{{200, "", "\x0a\x05\x12\x03old"}}, 1, 0, "has a warning"},
+		"warning":                {[]reply{{200, "", "\x0a\x05\x12\x03old"}}, 1, 0, "returned a warning"},
 		"empty partial success":  {[]reply{{200, "", "\x0a\x00"}}, 1, 0, ""},
 		"large response":         {[]reply{{503, "", strings.Repeat("x", responseMax+1)}}, 1, 0, "more than"},
 	} {

@@ -41,7 +41,7 @@ func (c Charset) String() string { return charsets[c].name }
 func (c Charset) Decoder() transform.Transformer { return charsets[c].encoding.NewDecoder() }
 
 // ErrText: a small text is in none of the encodings.
-var ErrText = errors.New("charset: the text is neither UTF-8 nor UTF-16 nor GBK: save it as UTF-8 " +
+var ErrText = errors.New("textfile: the text is not UTF-8, UTF-16 or GBK: save it as UTF-8 " +
 	"/ 文本既不是UTF-8、UTF-16，也不是GBK编码：请另存为UTF-8")
 
 // DecodeText decodes a whole small text, such as a file of configuration. Text that is UTF-8 comes back as it is,

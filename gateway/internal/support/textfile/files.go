@@ -66,7 +66,7 @@ func ReadPrivate(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s must be readable by its owner alone: chmod 600 %s", path, path)
+		return nil, fmt.Errorf("%s must be readable only by its owner: run chmod 600 %s", path, path)
 	}
 	return Read(path, limit)
 }
@@ -79,7 +79,7 @@ func ReadCertPool(path string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate in PEM form", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate", path)
 	}
 	return pool, nil
 }

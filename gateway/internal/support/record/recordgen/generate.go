@@ -175,7 +175,7 @@ func exportData(dir string) (map[string]string, error) {
 func (s *source) writeFields(b *bytes.Buffer, t types.Type) error {
 	declared, ok := t.Underlying().(*types.Struct)
 	if !ok {
-		return errors.New("is no struct")
+		return errors.New("is not a struct")
 	}
 	for i := range declared.NumFields() {
 		field, tag := declared.Field(i), recordTag(declared.Tag(i))
@@ -237,7 +237,7 @@ func hasValue(field *types.Var) (string, error) {
 	case *types.Pointer:
 		return "r." + field.Name() + " != nil", nil
 	}
-	return "", fmt.Errorf("field %s: a rare field is a truth value, a list or an optional record", field.Name())
+	return "", fmt.Errorf("field %s: a rare field must be a boolean, a list or an optional record", field.Name())
 }
 
 // codeField is the call that encodes and decodes one field.
