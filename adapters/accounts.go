@@ -2,47 +2,49 @@ package adapters
 
 import "context"
 
-// Accounts is a core system outside that knows no holds: it tells what an account has, takes money and gives money,
-// each at once. Package adapters/postgres keeps the holds beside it and makes a Core of the two. What is held there is
-// not out of reach of the region's other programs: a capture may find the account empty.
+// Accounts is an external core system that does not support holds. It reports an account's balance, and it debits and
+// credits money immediately. Package adapters/postgres stores the holds separately and combines the two into a Core.
+// Money that is held in this way is not protected from the region's other programs, so a capture may find the account
+// empty.
 //
-// A method may fail with ErrUnavailable, ErrUnknown or *RefusedError, as those of a Core. References of Take and of
-// Give are told apart, and each is remembered for ever: a repeat changes nothing and gets the first answer, refusals
-// included (but for ReasonInvalid); other content under the same reference is refused with ReasonConflict. Safe for
-// concurrent use.
+// Like the methods of a Core, every method may fail with ErrUnavailable, ErrUnknown or *RefusedError. Take and Give
+// have separate namespaces of references, and each reference is remembered permanently. A retry changes nothing and
+// gets the first response, even if that was a rejection (except ReasonInvalid). A call that reuses a reference with
+// different content is rejected with ReasonConflict. Implementations must be safe for concurrent use.
 type Accounts interface {
-	// Find checks the identity and returns the account with the name that Take and Give know it by: 1 to RefMax bytes, the
-	// same for ever, and no identity number, since it is stored beside the hold. Refusals as of Core.Person. Held is what
-	// the core itself keeps back of the balance, mostly 0. It changes nothing.
+	// Find verifies the identity and returns the account, with the name that identifies it in Take and Give. The name has
+	// 1 to RefMax bytes and never changes. It must not be an identity number, because it is stored with the hold. Held is
+	// the part of the balance that the core system itself blocks, which is usually 0. Find changes nothing. Its
+	// rejections are those of Core.Person.
 	Find(ctx context.Context, p Person) (name string, a Account, err error)
-	// Take lowers the balance by the whole amount. Refusals: ReasonInvalid, ReasonConflict, ReasonUnknownPerson (no such
+	// Take debits the whole amount. Rejections: ReasonInvalid, ReasonConflict, ReasonUnknownPerson (no account has this
 	// name), ReasonBalance (the balance would go below zero), ReasonStatus, ReasonClosed.
 	Take(ctx context.Context, t Transfer) error
-	// Give raises the balance, whatever the insured status. Refusals: ReasonInvalid, ReasonConflict,
+	// Give credits the amount, regardless of the insurance status. Rejections: ReasonInvalid, ReasonConflict,
 	// ReasonUnknownPerson, ReasonClosed.
 	Give(ctx context.Context, t Transfer) error
-	// Transferred says what is known of a reference of Take or of Give. TransferNone never ends anything: a late call
-	// may still come.
+	// Transferred returns the state of a reference of Take or Give. TransferNone is never final, because a delayed call
+	// may still arrive.
 	Transferred(ctx context.Context, d Direction, ref string) (TransferState, error)
 }
 
-// Transfer is one act of Accounts.
+// Transfer is the argument of Take and Give.
 type Transfer struct {
 	Ref     string // 1 to RefMax bytes
-	Account string // the name that Find gave
+	Account string // the name that Find returned
 	Amount  int64  // fen, 1 to AmountMax
 }
 
-// Direction tells Take from Give.
+// Direction distinguishes Take from Give.
 type Direction int
 
 // The directions.
 const (
 	Taken Direction = 1 // out of the account
-	Given Direction = 2 // into it
+	Given Direction = 2 // into the account
 )
 
-// TransferState is what is known of a reference.
+// TransferState is the state of a transfer's reference.
 type TransferState int
 
 // The states.

@@ -1,21 +1,19 @@
-// Package adapters is the contract with what keeps the money: the core system of a region.
+// Package adapters defines the contract between the gateway and the system that stores a region's money.
 //
-// There are two shapes. A Book is a deterministic account book over the region's own replicated
-// state: rule check and hold are one log entry. A Core is a system outside: the gateway writes its
-// intention into the log, its leader carries the call out, and the outcome comes back through the
-// log.
+// There are two kinds of adapter. A Book is a deterministic account store inside the region's replicated state, so the
+// rule check and the hold are in one log entry. A Core is an external core system. The gateway writes the intended call
+// to the log, the leader makes the call, and the outcome is written to the log.
 //
-// Amounts are whole fen (1/100 yuan) as int64, never negative. A person is known to a Core by the
-// clear identity, and to a Book by the region's own person number (a Book never sees an identity).
+// Amounts are integers in fen (1/100 yuan). They are int64 and never negative. A Core identifies a person by the
+// clear-text identity. A Book uses the region's own person number and never sees an identity.
 //
-// An act has a reference that its caller makes. References are told apart by kind: those of holds,
-// captures, releases, refunds and voids are spaces of their own, so that a caller may, but need not,
-// use one text in several of them. A repeat is the same reference with the same content; it changes
-// nothing and gets the first answer. The same reference with other content is refused with
-// ReasonConflict and changes nothing.
+// Each operation has a reference that the caller generates. Holds, captures, releases, refunds and voids have separate
+// namespaces, so a caller may use the same string in several of them but does not have to. A retry is a call with the
+// same reference and the same content. It changes nothing and gets the first response. A call that reuses a reference
+// with different content is rejected with ReasonConflict and changes nothing.
 //
-// Implementations: embedded (a Book); rest and postgres (Cores); and the simulated Core of adaptertest. All pass the
-// contract tests in adaptertest.
+// Package embedded implements Book. Packages rest and postgres implement Core, and adaptertest has a simulated Core.
+// All of them pass the contract tests in adaptertest.
 package adapters
 
 import (
@@ -27,40 +25,40 @@ import (
 
 // Limits.
 const (
-	RefMax     = 64                 // bytes of a reference or of an account's name; at least 1
+	RefMax     = 64                 // bytes in a reference or an account name (the minimum is 1)
 	EntriesMax = 1000               // movements in one page of Entries
-	AmountMax  = 99_999_999_999_999 // fen of one amount or balance; within the 16,2 of the national tables
+	AmountMax  = 99_999_999_999_999 // fen in one amount or balance (fits 16,2 in the national tables)
 )
 
-// ValidRef reports whether references, or names of accounts, have 1 to RefMax bytes each.
+// ValidRef reports whether each of the references or account names has 1 to RefMax bytes.
 func ValidRef(refs ...string) bool {
 	return !slices.ContainsFunc(refs, func(ref string) bool { return ref == "" || len(ref) > RefMax })
 }
 
-// ValidAmount reports whether an amount that is moved has 1 to AmountMax fen.
+// ValidAmount reports whether an amount to be moved is between 1 and AmountMax fen.
 func ValidAmount(fen int64) bool { return fen >= 1 && fen <= AmountMax }
 
-// RefOpening is the reference of the credit that an account is opened with.
+// RefOpening is the reference of the credit that gives a new account its initial balance.
 const RefOpening = "opening"
 
-// ErrUnavailable: the call surely never left. It may be tried again under the same reference.
+// ErrUnavailable means that the call was definitely not sent. The caller may retry it with the same reference.
 var ErrUnavailable = errors.New("adapters: core system unavailable")
 
-// ErrUnknown: the call was sent and its outcome is not known: maybe done, maybe done later.
-// It is repeated with the same reference, never with a new one.
+// ErrUnknown means that the call was sent and its outcome is unknown. It may have been executed, or it may be executed
+// later. The caller must retry it with the same reference, never with a new one.
 var ErrUnknown = errors.New("adapters: outcome unknown")
 
-// RefusedError is a final refusal with a reason; the same reference gives it for ever.
+// RefusedError is a final rejection with a reason. The same reference always gets the same rejection.
 type RefusedError struct {
 	Reason Reason
-	// Captured is what a Release that came too late had captured, in fen (with ReasonCaptured).
+	// Captured is set with ReasonCaptured. It is the amount in fen that was captured before the Release arrived.
 	Captured int64
 }
 
-// Error names the reason.
-func (e *RefusedError) Error() string { return fmt.Sprintf("adapters: refused: %s", e.Reason) }
+// Error returns a message that contains the reason.
+func (e *RefusedError) Error() string { return fmt.Sprintf("adapters: rejected: %s", e.Reason) }
 
-// ReasonOf returns the reason if err is a refusal, and "" if it is not.
+// ReasonOf returns the reason if err is a rejection, and "" otherwise.
 func ReasonOf(err error) Reason {
 	if refused, ok := errors.AsType[*RefusedError](err); ok {
 		return refused.Reason
@@ -68,32 +66,32 @@ func ReasonOf(err error) Reason {
 	return ""
 }
 
-// Reason is why a core system refuses.
+// Reason is the cause of a rejection by a core system.
 type Reason string
 
 // The reasons.
 const (
-	ReasonUnknownPerson Reason = "unknown_person" // no account of that person
-	ReasonBalance       Reason = "balance"        // nothing above the floor is free
-	ReasonStatus        Reason = "insured_status" // not in normal insured status
+	ReasonUnknownPerson Reason = "unknown_person" // the person has no account
+	ReasonBalance       Reason = "balance"        // no money is available above the minimum balance
+	ReasonStatus        Reason = "insured_status" // the insurance status is not normal
 	ReasonScheme        Reason = "scheme"         // not insured in the employee scheme
 	ReasonClosed        Reason = "account_closed" // the account was closed
-	ReasonReleased      Reason = "released"       // the reference is dead: a release was answered
-	ReasonCaptured      Reason = "captured"       // a release of what is captured; see RefusedError.Captured
-	ReasonNotHeld       Reason = "not_held"       // a capture or refund of what was never held
-	ReasonAbove         Reason = "above"          // a capture above the hold, a refund above the capture
+	ReasonReleased      Reason = "released"       // a confirmed release has invalidated the reference
+	ReasonCaptured      Reason = "captured"       // a release of a captured hold (see RefusedError.Captured)
+	ReasonNotHeld       Reason = "not_held"       // a capture or refund of a hold that was never placed
+	ReasonAbove         Reason = "above"          // a capture exceeds the hold, or a refund exceeds the capture
 	ReasonLate          Reason = "late"           // not_after has passed
-	ReasonConflict      Reason = "conflict"       // the same reference with other content
-	ReasonIdentity      Reason = "identity"       // the name does not belong to the number
-	ReasonPaid          Reason = "premium_paid"   // the premium is paid already, under another reference
+	ReasonConflict      Reason = "conflict"       // the reference was reused with different content
+	ReasonIdentity      Reason = "identity"       // the name does not match the identity number
+	ReasonPaid          Reason = "premium_paid"   // the premium was already paid under another reference
 	ReasonOpenHolds     Reason = "open_holds"     // an account with open holds cannot be closed
-	ReasonNoEntry       Reason = "no_entry"       // a correction of what the account has no entry of
-	// ReasonInvalid: an amount outside 1 to AmountMax, a floor outside 0 to AmountMax, a reference
-	// or name that does not have 1 to RefMax bytes. Told by the arguments alone, so not recorded.
+	ReasonNoEntry       Reason = "no_entry"       // a correction names an entry that the account does not have
+	// ReasonInvalid means that an amount is outside 1 to AmountMax, a floor (minimum balance) is outside 0 to AmountMax,
+	// or a reference or name does not have 1 to RefMax bytes. It depends only on the arguments, so it is not recorded.
 	ReasonInvalid Reason = "invalid"
 )
 
-// Insured status (domain dictionary psn_insu_stas) and schemes (insutype).
+// Insurance statuses (code table psn_insu_stas) and insurance schemes (code table insutype).
 const (
 	StatusNormal     = 1
 	StatusSuspended  = 2
@@ -103,33 +101,34 @@ const (
 	SchemeResident = 390
 )
 
-// Account is what a core knows of one person.
+// Account is a core system's data about one person.
 type Account struct {
 	Scheme  int   // 310 employee, 390 resident
 	Status  int   // 1 normal, 2 suspended, 4 terminated
-	Balance int64 // fen; not lowered by holds
+	Balance int64 // fen, not reduced by holds
 	Held    int64 // fen in open holds
 	Year    int   // the business year that Opening belongs to
 	Opening int64 // fen, the balance at the start of Year
-	// Provisional: the opening of Year is not published yet, and Opening is the balance before the year's first act on the
-	// account.
+	// Provisional means that the opening balance of Year has not been published yet. Opening is then the balance before
+	// the year's first operation on the account.
 	Provisional bool
-	// Credited is what of Balance came in since the opening of Year, in fen: never refunds. A core that does not know
-	// it says 0, and then cannot serve a region whose rules share the carried-over balance only.
+	// Credited is the part of Balance, in fen, that was credited since the opening of Year. It never includes refunds. A
+	// core system that does not know this amount returns 0. It then cannot serve a region whose rules share only the
+	// carried-over balance.
 	Credited int64
 }
 
-// Publish is the account once the opening of its Year is known. What the provisional opening was above the published
-// one counts as credited since.
+// Publish returns the account with the published opening balance of its Year. If the provisional opening balance was
+// higher, the difference is added to Credited.
 func (a Account) Publish(opening int64) Account {
 	a.Credited = min(a.Credited+max(0, a.Opening-opening), AmountMax)
 	a.Opening, a.Provisional = opening, false
 	return a
 }
 
-// InYear is the account as the first act in that year finds it: an account whose Year is older gets its present balance
-// as provisional opening. Every credit is such an act, so there are no credits of the new year to subtract. A later or
-// equal Year stays as it is.
+// InYear returns the account as the first operation in the given year sees it. If the account's Year is earlier, its
+// current balance becomes the provisional opening balance. Every credit counts as an operation, so there are no credits
+// of the new year to subtract. If Year is the same or later, the account is unchanged.
 func (a Account) InYear(year int) Account {
 	if year > a.Year {
 		a.Year, a.Opening, a.Provisional, a.Credited = year, a.Balance, true, 0
@@ -137,25 +136,25 @@ func (a Account) InYear(year int) Account {
 	return a
 }
 
-// Beijing is the time zone of business days and years: UTC+8 the whole year.
+// Beijing returns the time zone of business days and years, which is UTC+8 all year.
 func Beijing() *time.Location { return time.FixedZone("", 8*60*60) }
 
-// BusinessYear is the year of at in Beijing, the year that quotas count in.
+// BusinessYear returns the year of at in Beijing time. Quotas are counted by this year.
 func BusinessYear(at time.Time) int { return at.In(Beijing()).Year() }
 
-// HoldState is where a hold stands in a core's book. The numbers are stored: never renumber them.
+// HoldState is the state of a hold in a core system. The numbers are stored, so never renumber them.
 type HoldState int
 
 // The states of a hold in a core.
 const (
 	HoldNone     HoldState = 0 // never seen
 	HoldOpen     HoldState = 1 // held
-	HoldCaptured HoldState = 2 // captured; what was not captured is free again
-	HoldReleased HoldState = 3 // released, or dead by a release that came first
-	HoldRefused  HoldState = 4 // refused, or dead by a capture that came first (ReasonNotHeld)
+	HoldCaptured HoldState = 2 // captured, and the rest of the hold is released
+	HoldReleased HoldState = 3 // released, or invalidated by a release that arrived first
+	HoldRefused  HoldState = 4 // rejected, or invalidated by a capture that arrived first (ReasonNotHeld)
 )
 
-// String names the state as it stands in reports.
+// String returns the name of the state that reports use.
 func (s HoldState) String() string {
 	switch s {
 	case HoldNone:
@@ -172,19 +171,19 @@ func (s HoldState) String() string {
 	return fmt.Sprintf("HoldState(%d)", int(s))
 }
 
-// Hold is a core's record of one hold. Amounts are fen.
+// Hold is a core system's record of one hold. Amounts are in fen.
 type Hold struct {
 	State    HoldState
-	Held     int64  // what was placed; it stays after capture and release
+	Held     int64  // the amount that was placed, unchanged by capture and release
 	Captured int64  // at most Held
-	Refunded int64  // at most Captured, the sum of its refunds
-	Reason   Reason // of HoldRefused
+	Refunded int64  // the sum of the hold's refunds, at most Captured
+	Reason   Reason // set for HoldRefused
 }
 
-// Kind of a movement.
+// Kind is the kind of a movement.
 type Kind string
 
-// The kinds, and what each does to an account. The last four only Postings make.
+// The kinds of movement and their effects on an account. Only Postings create the last four.
 const (
 	KindHold    Kind = "hold"    // held + amount
 	KindCapture Kind = "capture" // balance − amount, held − amount
@@ -195,17 +194,17 @@ const (
 	KindSpend       Kind = "spend"        // balance − amount: the owner's own spending
 	KindCorrectUp   Kind = "correct_up"   // balance + amount
 	KindCorrectDown Kind = "correct_down" // balance − amount
-	KindPayout      Kind = "payout"       // balance − amount: what was left when the account was closed
+	KindPayout      Kind = "payout"       // balance − amount: the remaining balance when the account was closed
 )
 
-// Movement is one change of one account, in the order of its book. A capture of a part of a hold is
+// Movement is one change to one account. Movements are ordered as the account store recorded them. A partial capture is
 // two movements: the capture, and the release of the rest.
 type Movement struct {
-	Seq     uint64 // 1, 2, 3, … of its account
+	Seq     uint64 // 1, 2, 3, … within the account
 	At      time.Time
 	Kind    Kind
 	Ref     string // of the hold (hold, capture, release), the refund or the posting
 	Amount  int64  // fen, positive
-	Balance int64  // after it
-	Held    int64  // after it
+	Balance int64  // after the movement
+	Held    int64  // after the movement
 }

@@ -2,93 +2,107 @@ package adapters
 
 import "time"
 
-// Reader is what a Book reads: ordered keys of bytes.
+// Reader is the ordered key-value state that a Book reads.
 type Reader interface {
-	// Get returns the value of key, and whether there is one. The slice must not be changed; a Book
-	// keeps it no longer than until its next write.
+	// Get returns the value of key, and whether the key exists. The slice must not be modified. A Book must not keep it
+	// beyond its next write.
 	Get(key []byte) (value []byte, ok bool)
 	// Scan calls visit for each key with lo <= key < hi in ascending order until visit returns
 	// false. A nil hi means no upper bound. The slices are valid only inside visit.
 	Scan(lo, hi []byte, visit func(key, value []byte) bool)
 }
 
-// Txn is a Reader that writes. Reads see the writes made before them. The slices handed in belong to
-// the caller again when the call returns: an implementation copies what it keeps.
+// Txn is a Reader that can also write. Reads see all earlier writes. The caller may reuse the slices that it passed as
+// soon as a call returns, so an implementation must copy the data that it keeps.
 type Txn interface {
 	Reader
 	Set(key, value []byte)
 	Delete(key []byte)
 }
 
-// Book is an account book inside the region's replicated log. Every method is a deterministic
-// function of the Txn and its arguments; at is the stamp of the command, kept to the microsecond.
+// Book is an account store inside the region's replicated state. Every method is a deterministic function of the Txn
+// and its arguments. The argument at is the command's timestamp, which is stored with microsecond precision. The
+// argument floor is the minimum balance.
 //
-// All acts but Open are idempotent by reference: the same reference with the same content gives the
-// same answer for ever, refusals included, also after capture and release. A refusal changes no
-// account. Accounts are named by opaque ids (1 to RefMax bytes), which must not be an identity.
+// All operations except Open are idempotent by reference. The same reference with the same content always gets the same
+// response, including a rejection, even after a capture or release. A rejection changes no account. Accounts have
+// opaque IDs of 1 to RefMax bytes, which must not be an identity.
 //
-// The only errors are *RefusedError, and an error for a state that cannot be decoded (which stops
-// the node). After such an error the Txn must be thrown away.
+// The only errors are *RefusedError and an error for a state that cannot be decoded. The second kind stops the node,
+// and the Txn must then be discarded.
 //
-// The first act that changes an account in a new business year sets its Year and a provisional
-// Opening, as Account.InYear says, before the act counts.
+// The first operation that changes an account in a new business year sets its Year and a provisional Opening, as
+// described at Account.InYear. This happens before the operation takes effect.
 //
-// Writes come from one goroutine at a time; a BookReader may be used by many, each with a Reader of
-// its own.
+// Only one goroutine writes at a time. Many goroutines may use a BookReader, each with its own Reader.
 type Book interface {
-	// Open makes an account or sets its person data (scheme, status). It has no reference: to say
-	// the same again changes nothing, and to say something else is a change.
+	// Open creates an account or updates its person data (scheme and status). It has no reference. A call with the same
+	// data changes nothing, and a call with different data is an update.
 	//
-	// Of a new account a.Balance is the opening balance: a credit under RefOpening, if above zero.
-	// a.Year and a.Opening say what is published of the business year's opening; a Year of zero or
-	// before the present one, or a.Provisional, means that it is not, and then the opening balance
-	// stands in provisionally.
+	// For a new account, a.Balance is the initial balance. If it is above zero, it is recorded as a credit with the
+	// reference RefOpening. a.Year and a.Opening give the published opening balance of the business year. The opening
+	// balance counts as unpublished if a.Year is zero or before the current year, or if a.Provisional is set. The initial
+	// balance is then used as the provisional opening balance.
 	//
-	// Of an account that exists a.Balance means nothing, and a.Opening is taken only if it publishes
-	// the opening of the present year for the first time. a.Held and a.Credited never mean anything.
+	// For an existing account, a.Balance is ignored. a.Opening is used only if it publishes the opening balance of the
+	// current year for the first time. a.Held and a.Credited are always ignored.
 	//
-	// Refusal: ReasonInvalid (also for a Year after the present one, a scheme outside 0 to 65535 and
-	// a status outside 0 to 255).
+	// Rejection: ReasonInvalid. It is also returned for a Year after the current one, a scheme outside 0 to 65535, and a
+	// status outside 0 to 255.
 	Open(t Txn, at time.Time, account string, a Account) error
-	// Hold places up to amount, as far as the balance less open holds stays at or above floor. It
-	// returns what was placed, at least 1 fen. ref is new or a repeat; it names the hold from now on.
+	// Hold holds as much of amount as it can while the balance minus all open holds stays at or above floor. It returns
+	// the amount held, which is at least 1 fen. ref is a new reference or a retry, and identifies the hold from now on.
 	//
-	// Refusals, the first that fits: ReasonInvalid; of a reference that is dead ReasonReleased or
-	// ReasonNotHeld, whatever came first; ReasonConflict; ReasonUnknownPerson; ReasonScheme (not
-	// 310); ReasonStatus (not 1); ReasonBalance (not 1 fen is free above the floor).
+	// The first rejection that applies is returned:
+	//   - ReasonInvalid
+	//   - ReasonReleased or ReasonNotHeld, if the reference was invalidated (by a release or a capture, whichever came
+	//     first)
+	//   - ReasonConflict
+	//   - ReasonUnknownPerson
+	//   - ReasonScheme, if the scheme is not 310
+	//   - ReasonStatus, if the status is not 1
+	//   - ReasonBalance, if less than 1 fen is available above floor
 	Hold(t Txn, at time.Time, ref, account string, amount, floor int64) (held int64, err error)
-	// Capture takes amount (1 fen up to the hold) and frees the rest of the hold in the same act.
+	// Capture debits amount, which is between 1 fen and the amount held. It releases the rest of the hold in the same
+	// operation.
 	//
-	// Refusals, the first that fits: ReasonInvalid; ReasonNotHeld (never seen, which makes the
-	// reference dead; or refused); ReasonAbove; ReasonReleased; ReasonConflict (captured with
-	// another amount).
+	// The first rejection that applies is returned:
+	//   - ReasonInvalid
+	//   - ReasonNotHeld, if the hold was rejected or was never seen (an unseen reference is then invalidated)
+	//   - ReasonAbove
+	//   - ReasonReleased
+	//   - ReasonConflict, if the hold was captured with a different amount
 	Capture(t Txn, at time.Time, ref string, amount int64) error
-	// Release frees the hold. A reference never seen becomes dead: a later Hold with it is refused.
-	// The release of a refused hold, or of one released already, is answered and changes nothing.
+	// Release releases the hold. If the reference was never seen, it is invalidated, and a later Hold with it is
+	// rejected. Releasing a hold that was rejected or already released succeeds and changes nothing.
 	//
-	// Refusals: ReasonInvalid; ReasonCaptured, with the amount.
+	// Rejections: ReasonInvalid, and ReasonCaptured with the captured amount.
 	Release(t Txn, at time.Time, ref string) error
-	// Refund gives amount back from a captured hold to its account, under a reference of its own.
-	// It counts in the balance at once, whatever the insured status, but an account of
-	// StatusTerminated takes nothing any more.
+	// Refund returns amount from a captured hold to its account. The refund has its own reference. The money is added to
+	// the balance immediately, regardless of the insurance status, except that an account with StatusTerminated accepts
+	// no money.
 	//
-	// Refusals, the first that fits: ReasonInvalid; ReasonConflict; ReasonNotHeld (hold never seen or
-	// refused); ReasonReleased; ReasonAbove (above what is captured and not yet refunded);
-	// ReasonClosed.
+	// The first rejection that applies is returned:
+	//   - ReasonInvalid
+	//   - ReasonConflict
+	//   - ReasonNotHeld, if the hold was never seen or was rejected
+	//   - ReasonReleased
+	//   - ReasonAbove, if amount exceeds the captured amount that is not yet refunded
+	//   - ReasonClosed
 	Refund(t Txn, at time.Time, ref, hold string, amount int64) error
 	BookReader
 }
 
-// BookReader asks a Book.
+// BookReader has the read-only methods of a Book.
 type BookReader interface {
-	// Account reads an account as its last change left it; ok is false when there is none. Its Year
-	// may lie before the caller's, see Account.InYear.
+	// Account returns an account as of its last change. ok is false if the account does not exist. Its Year may be
+	// earlier than the caller's (see Account.InYear).
 	Account(r Reader, account string) (a Account, ok bool, err error)
-	// Find reads the record of a hold; HoldNone when it was never seen.
+	// Find returns the record of a hold. The state is HoldNone if the reference was never seen.
 	Find(r Reader, ref string) (Hold, error)
-	// Accounts visits the accounts in the order they were opened until visit returns false.
+	// Accounts calls visit for each account, in the order in which they were opened, until visit returns false.
 	Accounts(r Reader, visit func(account string, a Account) bool) error
-	// Movements visits the movements of one account, oldest first, from sequence number from (0 and
-	// 1 are the first), until visit returns false. visit must not write.
+	// Movements calls visit for each movement of one account, oldest first, until visit returns false. It starts at the
+	// sequence number from, where both 0 and 1 mean the first movement. visit must not write.
 	Movements(r Reader, account string, from uint64, visit func(m Movement) bool) error
 }

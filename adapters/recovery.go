@@ -20,25 +20,25 @@ type OpenHold struct {
 
 // HoldLister is implemented by a Core that can list its open holds.
 type HoldLister interface {
-	// OpenHolds returns at most EntriesMax open holds in the byte order of their references, from a cursor ("" first).
-	// The next cursor is "" at the end. It may fail with ErrUnsupported.
+	// OpenHolds returns one page of at most EntriesMax open holds, in the byte order of their references. Pass "" as the
+	// cursor for the first page. next is "" after the last page. The call may fail with ErrUnsupported.
 	OpenHolds(ctx context.Context, cursor string) (holds []OpenHold, next string, err error)
 }
 
-// Generation identifies the cluster that may act for a region. History is a random id that a region gets once. Number
-// starts at 0 and rises with each recovery.
+// Generation identifies the cluster that may act for a region. History is a random ID that a region gets once. Number
+// starts at 0 and increases with each recovery.
 type Generation struct {
 	History string
 	Number  uint64
 }
 
-// Fence is a place outside the cluster that remembers the region's highest generation, so that nodes from before a
-// restore can see that they were replaced. A Core may implement it, and so does a backup target.
+// Fence stores the region's highest generation outside the cluster, so that nodes from before a restore can detect that
+// they were replaced. A Core may implement it. Backup targets also implement it.
 type Fence interface {
 	// Generation returns the highest generation that was recorded, or the zero value. It may fail with ErrUnsupported.
 	Generation(ctx context.Context) (Generation, error)
-	// RaiseGeneration records a generation. A lower number has no effect. Another history is refused: a Core returns
-	// ReasonConflict.
+	// RaiseGeneration records a generation. A lower number has no effect. A different history is rejected, and a Core
+	// returns ReasonConflict in that case.
 	RaiseGeneration(ctx context.Context, g Generation) error
 }
 
@@ -49,18 +49,18 @@ type Fenced interface {
 	ActAs(number func() uint64)
 }
 
-// CheckRefPrefix begins every reference of `gateway core check`, and no reference of a gateway.
+// CheckRefPrefix is the prefix of every reference that `gateway core check` uses. No reference of a gateway has it.
 const CheckRefPrefix = "check-"
 
-// UseReporter is implemented by a Core that can tell whether a gateway has worked with it, even one that recorded no
-// generation.
+// UseReporter is implemented by a Core that can report whether a gateway has ever used it, even a gateway that recorded
+// no generation.
 type UseReporter interface {
-	// WasUsed reports whether the core knows a hold, in any state, whose reference lacks CheckRefPrefix.
+	// WasUsed reports whether the core system has a hold, in any state, whose reference lacks CheckRefPrefix.
 	WasUsed(ctx context.Context) (bool, error)
 }
 
-// Valid reports whether a fence can record the generation: a history of 1 to RefMax bytes, and a number that every
-// JSON parser reads exactly.
+// Valid reports whether a fence can record the generation. The history must have 1 to RefMax bytes, and the number must
+// be small enough that every JSON parser reads it exactly.
 func (g Generation) Valid() bool { return ValidRef(g.History) && g.Number < 1<<53 }
 
 // WalkOpenHolds calls visit with each page of a core's open holds, and stops at the first error. It returns
@@ -82,5 +82,5 @@ func WalkOpenHolds(ctx context.Context, core Core, visit func(page []OpenHold) e
 		}
 		cursor = next
 	}
-	return errors.New("adapters: the list of open holds does not end")
+	return errors.New("adapters: the list of open holds has too many pages, or its cursors form a loop")
 }

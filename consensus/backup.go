@@ -1,6 +1,6 @@
 package consensus
 
-// This file has what a backup reads from a log.
+// This file has the types that a backup reads from a log.
 
 import (
 	"errors"
@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// Entry is a committed entry of a log, in the form in which a backup keeps it. Only the implementation that returned
-// it can replay it.
+// Entry is a committed log entry, in the form that a backup stores. Only the implementation that returned it can replay
+// it.
 type Entry struct {
 	Index uint64
 	Term  uint64
-	Data  []byte // empty if the entry does not reach the state
+	Data  []byte // empty if the entry is not applied to the state machine
 }
 
 // ErrCompacted means that the log no longer has an entry, because a snapshot replaced it.
 var ErrCompacted = errors.New("consensus: the entry was removed from the log")
 
-// SignatureName is the file of a snapshot that has the signature of its other files.
+// SignatureName is the name of the file in a snapshot that contains the signature of the other files.
 const SignatureName = "signature.json"
 
-// Snapshot shows a snapshot. It is valid only inside the call that it was handed to.
+// Snapshot is a view of a snapshot. It is valid only during the call that it was passed to.
 type Snapshot struct {
 	State Reader
 	Index uint64    // of its last entry
@@ -32,7 +32,7 @@ type Snapshot struct {
 
 // SnapshotFile is one file of a snapshot.
 type SnapshotFile struct {
-	Name     string // inside the snapshot's folder, with slashes
+	Name     string // relative to the snapshot's directory, with slashes
 	Size     int64
 	Modified time.Time
 	Open     func() (io.ReadCloser, error)

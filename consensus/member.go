@@ -1,24 +1,24 @@
 package consensus
 
-// This file describes the members of a group, for those who change them.
+// This file has the types that describe the members of a group for membership changes.
 
 import "errors"
 
-// ErrOlderMember: the node answers, but its program does not know the call.
-var ErrOlderMember = errors.New("consensus: the node runs an older program")
+// ErrOlderMember means that the node responds, but its version does not support the call.
+var ErrOlderMember = errors.New("consensus: the node runs an older version")
 
-// Member is one member of a group, as the log has it.
+// Member is one member of a group, as recorded in the log.
 type Member struct {
 	ID    string
 	Addr  string // host:port that the others dial
 	Voter bool   // false while a new member catches up
 }
 
-// Presence is what a node says of itself, be it a member or not.
+// Presence is a node's report about itself. The node does not have to be a member.
 type Presence struct {
 	ID        string `json:"id"`
-	Addr      string `json:"addr"`       // its own, as it is configured
-	LastIndex uint64 `json:"last_index"` // 0: it has no state
+	Addr      string `json:"addr"`       // the node's configured address
+	LastIndex uint64 `json:"last_index"` // 0 if the node has no state
 	Applied   uint64 `json:"applied"`
-	Votes     bool   `json:"votes"` // false while it repairs its files, or catches up after a start without any
+	Votes     bool   `json:"votes"` // false while it repairs its files, or catches up after starting without any
 }

@@ -1,12 +1,10 @@
-// Package crypto is the contract of the gateway's cryptography: SM2 signatures and
-// key wrapping, the SM3 hash, SM4-GCM sealing, and a ring of keys that are named and
-// never handed out.
+// Package crypto defines the contract for the gateway's cryptography. It covers SM2 signatures and key wrapping, the
+// SM3 hash, SM4-GCM encryption, and a key ring that identifies keys by ID and never returns a secret key.
 //
-// Engines implement Suite: crypto/sm/emm (the default) and crypto/sm/gmsm, both behind
-// the guards of crypto/sm. Both pass the vectors and the contract test of crypto/cryptotest.
+// Two engines implement Suite: crypto/sm/emm (the default) and crypto/sm/gmsm. Both use the input checks of crypto/sm,
+// and both pass the test vectors and the contract test of crypto/cryptotest.
 //
-// Failures are opaque on purpose: a caller learns that a signature or a
-// ciphertext was refused, never why.
+// Errors are deliberately opaque. A caller learns that a signature or a ciphertext was rejected, but never why.
 package crypto
 
 import (
@@ -31,150 +29,149 @@ const (
 	WrapMax     = 512
 )
 
-// UserID is the SM2 user id of GB/T 35276 when none is agreed. It is fixed: the suite takes no
-// other.
+// UserID is the default SM2 user ID of GB/T 35276. It is fixed, and a Suite supports no other.
 const UserID = "1234567812345678"
 
-// Errors. None says why.
+// Errors. None of them reveals the detailed cause.
 var (
-	// ErrSignature: the signature does not verify, or is not strict DER.
-	ErrSignature = errors.New("crypto: signature refused")
-	// ErrOpen: a ciphertext was not authentic or not well formed.
-	ErrOpen = errors.New("crypto: cannot open")
-	// ErrKey: a key is not well formed (off the curve, out of range, wrong length).
-	ErrKey = errors.New("crypto: bad key")
-	// ErrNoKey: the ring has no key of that id and use.
+	// ErrSignature means that the signature does not verify, or is not strict DER.
+	ErrSignature = errors.New("crypto: invalid signature")
+	// ErrOpen means that a ciphertext is not authentic or is malformed.
+	ErrOpen = errors.New("crypto: decryption failed")
+	// ErrKey means that a key is malformed (not on the curve, out of range, or of the wrong length).
+	ErrKey = errors.New("crypto: invalid key")
+	// ErrNoKey means that the ring has no key with that ID and use.
 	ErrNoKey = errors.New("crypto: no such key")
-	// ErrDestroyed: the key was destroyed and does not come back.
+	// ErrDestroyed means that the key was permanently destroyed.
 	ErrDestroyed = errors.New("crypto: key was destroyed")
-	// ErrFull: the ring has as many keys as it may have.
-	ErrFull = errors.New("crypto: ring is full")
-	// ErrUse: no such use.
-	ErrUse = errors.New("crypto: unknown use of a key")
-	// ErrOrder: a destruction without who ordered it and why.
-	ErrOrder = errors.New("crypto: who ordered it and why must be said")
-	// ErrAccess: who asks has not the right to it in the module that keeps the keys.
-	ErrAccess = errors.New("crypto: no right to this")
-	// ErrAway: the module that keeps the keys cannot be reached, or did not answer. Nothing is known
-	// of what it did; every call but Generate and Destroy may simply be repeated.
-	ErrAway = errors.New("crypto: the key module does not answer")
+	// ErrFull means that the ring has reached its limit of keys.
+	ErrFull = errors.New("crypto: the key ring is full")
+	// ErrUse means that the key use is unknown.
+	ErrUse = errors.New("crypto: unknown key use")
+	// ErrOrder means that a request to destroy a key does not say who ordered it and why.
+	ErrOrder = errors.New("crypto: destroying a key requires the name of the person who ordered it and a reason")
+	// ErrAccess means that the caller has no permission for this operation in the key module.
+	ErrAccess = errors.New("crypto: permission denied")
+	// ErrAway means that the key module is unreachable or did not respond. The outcome of the call is unknown. Every call
+	// except Generate and Destroy is safe to retry.
+	ErrAway = errors.New("crypto: the key module does not respond")
 )
 
 // Public is an SM2 public key in the form 04 ‖ x ‖ y (PublicSize bytes).
 type Public []byte
 
-// Verifier checks SM2 signatures of one public key. Safe for concurrent use; make it once for each
-// peer.
+// Verifier verifies SM2 signatures for one public key. It is safe for concurrent use. Create one for each peer and
+// reuse it.
 type Verifier interface {
-	// Verify returns nil or ErrSignature. sig is DER, strict: one encoding of each (r, s).
+	// Verify returns nil or ErrSignature. sig must be strict DER, so each (r, s) has exactly one encoding.
 	Verify(message, sig []byte) error
 }
 
-// Wrapper encrypts short secrets to one public key. Safe for concurrent use.
+// Wrapper encrypts short secrets to one public key. It is safe for concurrent use.
 type Wrapper interface {
-	// Wrap encrypts secret (1 to 64 bytes, else ErrKey) with SM2, ASN.1 of GB/T 35276.
+	// Wrap encrypts secret with SM2, in the ASN.1 format of GB/T 35276. It returns ErrKey unless secret has 1 to 64
+	// bytes.
 	Wrap(secret []byte) ([]byte, error)
 }
 
-// AEAD is SM4-GCM under one key, with a 12-byte nonce and a 16-byte tag. Safe for concurrent use.
+// AEAD is SM4-GCM with one key, a 12-byte nonce and a 16-byte tag. It is safe for concurrent use.
 type AEAD interface {
-	// Seal appends the ciphertext and tag of plaintext to dst. A nonce must never come twice under
-	// one key. It has NonceSize bytes: another length is a mistake in the program, and panics.
+	// Seal encrypts plaintext and appends the ciphertext and tag to dst. A nonce must never be used twice with the same
+	// key. The nonce must have NonceSize bytes. Any other length is a programming error and causes a panic.
 	Seal(dst, nonce, plaintext, additional []byte) []byte
-	// Open appends the plaintext to dst, or returns ErrOpen and nothing.
+	// Open decrypts ciphertext and appends the plaintext to dst. On failure it returns ErrOpen and no data.
 	Open(dst, nonce, ciphertext, additional []byte) ([]byte, error)
 }
 
-// Private is an SM2 private key in memory: what a key ring or a test holds, never what the
-// gateway's logic sees.
+// Private is an SM2 private key in memory. Only key rings and tests hold one. The gateway's logic never sees it.
 type Private interface {
 	Public() Public
-	// Sign returns the DER SM2 signature (SM3, UserID) of message, or ErrSignature for an empty
-	// message, which no engine signs or accepts.
+	// Sign returns the DER-encoded SM2 signature (SM3, UserID) of message. It returns ErrSignature for an empty message,
+	// which no engine signs or accepts.
 	Sign(message []byte) ([]byte, error)
-	// Unwrap opens what Wrapper made for Public, or returns ErrOpen.
+	// Unwrap decrypts a secret that a Wrapper encrypted to Public, or returns ErrOpen.
 	Unwrap(wrapped []byte) ([]byte, error)
-	// Bytes returns d (PrivateSize bytes), for writing it into a wrapped file.
+	// Bytes returns d (PrivateSize bytes), so that it can be written to an encrypted file.
 	Bytes() []byte
 }
 
-// Digester computes digests and MACs. Safe for concurrent use, except what Hash returns.
+// Digester computes digests and MACs. It is safe for concurrent use, but the hash that Hash returns is not.
 type Digester interface {
-	// Hash returns a new SM3.
+	// Hash returns a new SM3 hash.
 	Hash() hash.Hash
-	// Sum returns the SM3 of the concatenation of parts.
+	// Sum returns the SM3 digest of the concatenation of parts.
 	Sum(parts ...[]byte) [HashSize]byte
-	// MAC returns HMAC-SM3 under key of the concatenation of parts.
+	// MAC returns the HMAC-SM3 of the concatenation of parts, using key.
 	MAC(key []byte, parts ...[]byte) [HashSize]byte
 }
 
-// Suite is one engine. Safe for concurrent use.
+// Suite is a cryptographic engine. It is safe for concurrent use.
 type Suite interface {
 	Digester
-	// Name is the engine's: emm or gmsm.
+	// Name returns the engine's name, emm or gmsm.
 	Name() string
-	// AEAD returns SM4-GCM under key (KeySize bytes), or ErrKey.
+	// AEAD returns SM4-GCM with key (KeySize bytes), or ErrKey.
 	AEAD(key []byte) (AEAD, error)
-	// Verifier takes a public key, or returns ErrKey if it is not a point of the curve.
+	// Verifier returns a Verifier for a public key, or ErrKey if the key is not a point on the curve.
 	Verifier(public Public) (Verifier, error)
-	// Wrapper takes a public key, or returns ErrKey if it is not a point of the curve.
+	// Wrapper returns a Wrapper for a public key, or ErrKey if the key is not a point on the curve.
 	Wrapper(public Public) (Wrapper, error)
-	// Generate makes a new private key from the system's randomness.
+	// Generate creates a private key from the system's random source.
 	Generate() (Private, error)
-	// Private reads a private key (1 <= d <= n-2), or returns ErrKey.
+	// Private parses a private key (1 <= d <= n-2), or returns ErrKey.
 	Private(d []byte) (Private, error)
-	// SelfTest runs the built-in vectors, those included that known faults of the libraries fail.
+	// SelfTest runs the built-in test vectors, including those that detect known bugs of the libraries.
 	SelfTest() error
 }
 
-// Blocks makes bare SM4, without a mode. It is no part of a Suite on purpose: nothing of the gateway's own is sealed
-// with it. A convention of others that fixes a weak mode needs it on the wire.
+// Blocks provides the raw SM4 block cipher, without a mode of operation. It is deliberately not part of Suite, because
+// the gateway encrypts none of its own data with it. It is needed only for an external wire format that prescribes a
+// weak mode.
 type Blocks interface {
-	// Block returns SM4 under key (KeySize bytes), or ErrKey.
+	// Block returns SM4 with key (KeySize bytes), or ErrKey.
 	Block(key []byte) (cipher.Block, error)
 }
 
-// Use says what a key of the ring is for. A key has one use.
+// Use is the purpose of a key in the ring. Each key has exactly one use.
 type Use string
 
 // The uses.
 const (
 	UseSign     Use = "sign"     // SM2: parcels, directory, evidence
 	UseDecrypt  Use = "decrypt"  // SM2: content keys of parcels
-	UseToken    Use = "token"    // HMAC-SM3: tokens of persons
-	UseData     Use = "data"     // SM4-GCM: sealed persons at rest, one for each month
-	UseEvidence Use = "evidence" // HMAC-SM3: salts of leaves
+	UseToken    Use = "token"    // HMAC-SM3: person tokens
+	UseData     Use = "data"     // SM4-GCM: identities encrypted at rest, one key for each month
+	UseEvidence Use = "evidence" // HMAC-SM3: salts of Merkle leaves
 )
 
-// KeyRing keeps secret keys by id and works with them; it never hands one out. A hardware module
-// stands behind the same calls, as crypto/hsm does with keys in another process. Safe for
-// concurrent use. All calls return ErrNoKey for an unknown id or another use, and ErrAway where the
-// keys are in a module that does not answer.
+// KeyRing stores secret keys by ID and performs operations with them. It never returns a secret key. A hardware module
+// can implement the same interface, as crypto/hsm does for keys in another process. A KeyRing is safe for concurrent
+// use. All methods return ErrNoKey if the ID is unknown or the key has a different use. They return ErrAway if the keys
+// are in a key module that does not respond.
 type KeyRing interface {
-	// Current returns the id of the newest key of a use.
+	// Current returns the ID of the newest key for a use.
 	Current(use Use) (id string, err error)
-	// Public returns the public half of a sign or decrypt key.
+	// Public returns the public key of a signing or decryption key.
 	Public(id string) (Public, error)
 	// Sign signs with a key of UseSign.
 	Sign(id string, message []byte) ([]byte, error)
-	// Unwrap opens a wrapped secret with a key of UseDecrypt, or returns ErrOpen.
+	// Unwrap decrypts a wrapped secret with a key of UseDecrypt, or returns ErrOpen.
 	Unwrap(id string, wrapped []byte) ([]byte, error)
 	// MAC returns HMAC-SM3 with a key of UseToken or UseEvidence over the concatenation of parts.
 	MAC(id string, parts ...[]byte) ([HashSize]byte, error)
-	// Seal and Open use a key of UseData; the nonce is made inside and stands in front of the
-	// ciphertext.
+	// Seal encrypts and Open decrypts with a key of UseData. Seal generates the nonce and puts it before the ciphertext.
 	Seal(id string, plaintext, additional []byte) ([]byte, error)
 	Open(id string, sealed, additional []byte) ([]byte, error)
 }
 
-// Order says who had a key destroyed and why, for the journal. Both are text of 1 to OrderMax bytes
-// without control characters.
+// Order records, for the journal, who ordered a key to be destroyed and why. Both fields are text of 1 to OrderMax
+// bytes without control characters.
 type Order struct{ Who, Reason string }
 
-// OrderMax bounds each text of an Order, in bytes.
+// OrderMax is the maximum size of each field of an Order, in bytes.
 const OrderMax = 200
 
-// Valid reports whether both texts are there and within their bounds.
+// Valid reports whether both fields are set and within their limits.
 func (o Order) Valid() bool { return isOrderText(o.Who) && isOrderText(o.Reason) }
 
 func isOrderText(text string) bool {
@@ -184,21 +181,21 @@ func isOrderText(text string) bool {
 	return !strings.ContainsFunc(text, unicode.IsControl)
 }
 
-// KeyKeeper is a ring that also makes and destroys keys: what a node needs for rotation. Every
-// change is in the keeper's own journal. Safe for concurrent use.
+// KeyKeeper is a KeyRing that can also generate and destroy keys, which a node needs for key rotation. It records every
+// change in its own journal. It is safe for concurrent use.
 type KeyKeeper interface {
 	KeyRing
-	// Generate makes a new key, which is then the current one of its use, and returns its id. Other
-	// errors: ErrUse, ErrFull, ErrAccess.
+	// Generate creates a key, makes it the current key for its use, and returns its ID. Additional errors: ErrUse,
+	// ErrFull, ErrAccess.
 	Generate(use Use) (string, error)
-	// Monthly returns the data key of the month of t (China Standard Time), and makes it if there is
-	// none. Errors as Generate.
+	// Monthly returns the data key for the month of t (China Standard Time), and creates it if it does not exist. The
+	// errors are those of Generate.
 	Monthly(t time.Time) (string, error)
-	// IDs returns the ids of a use, newest first; none is no error.
+	// IDs returns the IDs of the keys for a use, newest first. An empty list is not an error.
 	IDs(use Use) ([]string, error)
-	// Destroy removes a key for good: what was sealed under it stays sealed, and no backup brings it
-	// back here. Other errors: ErrOrder, ErrFull, ErrAccess.
+	// Destroy removes a key permanently. Data that was encrypted with it can no longer be decrypted, and restoring a
+	// backup does not bring the key back into this ring. Additional errors: ErrOrder, ErrFull, ErrAccess.
 	Destroy(id string, order Order) error
-	// Reload takes notice of what another process did to the same keys.
+	// Reload picks up the changes that another process made to the same keys.
 	Reload() error
 }

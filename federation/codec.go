@@ -6,20 +6,19 @@ import (
 	"time"
 )
 
-// The binary form of everything that is signed or sealed: big endian, fixed-width numbers, lengths
-// before bytes, one encoding of each value, nothing after the end. What decodes therefore encodes
-// to the same bytes.
+// This file has the binary format of all signed and encrypted data. Numbers are big endian and have a fixed width. Byte
+// strings have a length prefix. Each value has exactly one encoding, and trailing bytes are not allowed. Any input that
+// decodes therefore encodes to the same bytes.
 
-// Bounds of the codec.
+// Limits of the codec.
 const (
-	keyIDMax     = 64   // bytes of a key id
-	signatureMax = 256  // bytes of a signature; an SM2 one has 72 at most
-	wrappedMax   = 1024 // bytes of a wrapped content key; an SM2 one has about 160
+	keyIDMax     = 64   // bytes of a key ID
+	signatureMax = 256  // bytes of a signature (an SM2 signature has at most 72)
+	wrappedMax   = 1024 // bytes of a wrapped content key (about 160 with SM2)
 	pathMax      = 9    // nodes of a path: 2^9 = ParcelMessagesMax
 )
 
-// decoder reads from the front of b. After the first fault every read returns zero and bad stays
-// true.
+// decoder reads from the front of b. After the first error, every read returns zero and bad stays true.
 type decoder struct {
 	b   []byte
 	bad bool
@@ -36,7 +35,7 @@ func (d *decoder) take(n int) []byte {
 	return out
 }
 
-// number reads so many bytes, big endian.
+// number reads a big-endian number of size bytes.
 func (d *decoder) number(size int) uint64 {
 	n := uint64(0)
 	for _, b := range d.take(size) {
@@ -52,7 +51,7 @@ func (d *decoder) u64() uint64 { return d.number(8) }
 
 func (d *decoder) readInto(into []byte) { copy(into, d.take(len(into))) }
 
-// bytes16 and bytes32 read a length of that many bits, at most limit, and as many bytes.
+// bytes16 and bytes32 read a 16-bit or 32-bit length, which must not exceed limit, and then that many bytes.
 func (d *decoder) bytes16(limit int) []byte { return d.takeUpTo(int(d.u16()), limit) }
 
 func (d *decoder) bytes32(limit int) []byte { return d.takeUpTo(int(d.u32()), limit) }
@@ -81,11 +80,11 @@ func (d *decoder) keyID() string {
 	return id
 }
 
-// isComplete reports whether everything was well formed and nothing is left.
+// isComplete reports whether the input was well formed and has been read completely.
 func (d *decoder) isComplete() bool { return !d.bad && len(d.b) == 0 }
 
-// validKeyID: 1 to 64 of A–Z a–z 0–9 . _ : -, so that an id can stand in a log line, a file name
-// and a label.
+// validKeyID reports whether id has 1 to 64 characters from A–Z a–z 0–9 . _ : and -. Such an ID is safe in a log line,
+// a file name and a label.
 func validKeyID(id string) bool {
 	const characters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-"
 	return id != "" && len(id) <= keyIDMax && strings.Trim(id, characters) == ""
@@ -121,8 +120,8 @@ func encodeHeader(h *Header) []byte {
 	return binary.BigEndian.AppendUint16(b, h.Protocol)
 }
 
-// DecodeHeader parses the signed bytes of a header, as Opened.Raw and Proof.Header hold them. It checks form, never a
-// signature. Errors: *RefusedError with RefusedVersion, RefusedAlgorithm or RefusedMalformed.
+// DecodeHeader parses the signed bytes of a header, as stored in Opened.Raw and Proof.Header. It checks the format but
+// never a signature. Errors: *RefusedError with RefusedVersion, RefusedAlgorithm or RefusedMalformed.
 func DecodeHeader(raw []byte) (Header, error) {
 	var h Header
 	d := decoder{b: raw}
@@ -151,11 +150,11 @@ func DecodeHeader(raw []byte) (Header, error) {
 	return h, nil
 }
 
-// validTime: between 1970 and 9999, so that it has one form in micros and in RFC 3339.
+// validTime reports whether t is between 1970 and 9999, so that it has one representation both in microseconds and in
+// RFC 3339.
 func validTime(t time.Time) bool { return t.Unix() > 0 && t.Year() <= 9999 }
 
-// encodeMessages writes the content of a parcel, which is then sealed. How many they are stands in
-// the header.
+// encodeMessages encodes the content of a parcel before encryption. The number of messages is stored in the header.
 func encodeMessages(messages []Message) []byte {
 	size := 0
 	for i := range messages {
@@ -181,7 +180,7 @@ func encodeMessages(messages []Message) []byte {
 	return b
 }
 
-// messageSize is how many bytes encodeMessages writes for m.
+// messageSize returns the number of bytes that encodeMessages writes for m.
 func messageSize(m *Message) int {
 	n := 1 + SaltSize + 4 + len(m.Body) + 2 + len(m.Persons)
 	if m.Class == Numbered {
@@ -195,8 +194,8 @@ func messageSize(m *Message) int {
 	return n
 }
 
-// decodeMessages reads exactly count messages. Their bytes share memory with raw; persons digests
-// are computed with h.
+// decodeMessages reads exactly count messages. Their bytes share memory with raw. Each PersonsDigest is computed with
+// h.
 func decodeMessages(h Hash, raw []byte, count uint32) ([]Message, error) {
 	d := decoder{b: raw}
 	out := make([]Message, 0, min(count, ParcelMessagesMax))
@@ -240,8 +239,7 @@ func decodeMessage(d *decoder) Message {
 	return m
 }
 
-// envelope is a parcel as a record: u32 ‖ header, u16 ‖ signature, u16 ‖ wrapped key, u32 ‖ sealed
-// content.
+// envelope is a parcel as a bus record: u32 ‖ header, u16 ‖ signature, u16 ‖ wrapped key, u32 ‖ encrypted content.
 type envelope struct {
 	header, signature, wrapped, sealed []byte
 }
@@ -254,12 +252,12 @@ func (e *envelope) encode() []byte {
 	return appendBytes32(b, e.sealed)
 }
 
-// headerMax bounds a header's bytes: the fixed part has 133.
+// headerMax is the maximum size of a header in bytes. The fixed part has 133 bytes.
 const headerMax = 133 + 2*(1+keyIDMax)
 
 func decodeEnvelope(record []byte) (envelope, error) {
 	d := decoder{b: record}
-	// A later version may change all that follows the length and the version.
+	// A later version may change everything after the length and the version.
 	if len(record) >= 6 && binary.BigEndian.Uint16(record[4:]) != Version {
 		return envelope{}, refuse(RefusedVersion, "")
 	}
@@ -275,8 +273,8 @@ func decodeEnvelope(record []byte) (envelope, error) {
 	return e, nil
 }
 
-// EncodeProof writes a proof in its one binary form, for messages that carry it (a ticket) and for
-// evidence. A proof that could not be decoded again (an oversized field) gives nil.
+// EncodeProof returns the canonical binary form of a proof, for evidence and for messages that contain a proof (a
+// ticket). It returns nil for a proof that could not be decoded again, for example because a field is too large.
 func EncodeProof(p Proof) []byte {
 	if !validProof(&p) {
 		return nil
@@ -300,9 +298,9 @@ func EncodeProof(p Proof) []byte {
 	return append(b, p.PersonsDigest[:]...)
 }
 
-// DecodeProof reads what EncodeProof wrote: strict, bounded, nothing left over. It checks form,
-// never the signature: see VerifyProof. The result shares memory with b. Error: *RefusedError with
-// RefusedMalformed.
+// DecodeProof parses the output of EncodeProof. It is strict, enforces the size limits, and rejects trailing bytes. It
+// checks the format but never the signature (see VerifyProof). The result shares memory with b. Error: *RefusedError
+// with RefusedMalformed.
 func DecodeProof(b []byte) (Proof, error) {
 	var p Proof
 	d := decoder{b: b}
@@ -329,7 +327,7 @@ func DecodeProof(b []byte) (Proof, error) {
 	return p, nil
 }
 
-// validProof checks the bounds of a proof, and the rules that a message of a parcel has to keep too.
+// validProof checks the limits of a proof, and the rules that also apply to a message in a parcel.
 func validProof(p *Proof) bool {
 	m := p.message()
 	return len(p.Header) > 0 && len(p.Header) <= headerMax &&
@@ -345,7 +343,8 @@ func (p Proof) message() Message {
 	}
 }
 
-// validShape: the class is known, only its own fields are set, and the body is within its bound.
+// validShape reports whether the class is known, only the fields of that class are set, and the body is within its
+// limit.
 func validShape(m *Message) bool {
 	if len(m.Body) > BodyMax {
 		return false

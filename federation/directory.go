@@ -1,6 +1,7 @@
 package federation
 
-// This file has the federation's directory: its members, their keys, and which pairs of regions may do business.
+// This file has the federation's directory. It lists the members, their keys, and the pairs of regions that may
+// exchange payments.
 
 import (
 	"bytes"
@@ -9,25 +10,25 @@ import (
 	"time"
 )
 
-// Bounds of a directory, besides DirectoryMax and MembersMax.
+// Limits of a directory, in addition to DirectoryMax and MembersMax.
 const (
 	aliasesMax   = 64    // aliases of one member
 	keysMax      = 16    // keys of one member, old and new together
 	nameMax      = 128   // bytes of a name or alias
 	publicMax    = 256   // bytes of a public key
-	certMax      = 4096  // bytes of a certificate, a member's or an authority's
-	authorityMax = 32    // certificates of authorities
+	certMax      = 4096  // bytes of a member's or an authority's certificate
+	authorityMax = 32    // CA certificates
 	listsMax     = 32    // revocation lists
 	listMax      = 65536 // bytes of a revocation list
-	rootsMax     = 16    // keys of the federation's root
+	rootsMax     = 16    // root keys of the federation
 	pairsMax     = MembersMax * (MembersMax - 1) / 2
 	openEnded    = 1<<31 - 1
 	secondsADay  = 24 * 60 * 60
-	chinaOffset  = 8 * time.Hour // GB/T 7408.1: the country has one zone, without summer time
+	chinaOffset  = 8 * time.Hour // GB/T 7408.1: China has one time zone and no daylight saving time
 )
 
-// MemberState is how far a member takes part. Numbers and captures of a member that is not open
-// still go on: the state says whether new holds may begin.
+// MemberState is a member's level of participation. It only determines whether new holds may be placed. Numbered
+// messages and captures continue for a member that is not open.
 type MemberState string
 
 // The states of a member.
@@ -38,7 +39,7 @@ const (
 	MemberClosed MemberState = "closed"
 )
 
-// KeyUse is what a key of the directory is for; a key has one use (GM/T 0015: double certificates).
+// KeyUse is the purpose of a key in the directory. Each key has exactly one use (double certificates, GM/T 0015).
 type KeyUse string
 
 // The uses of a key.
@@ -51,31 +52,30 @@ const (
 type Key struct {
 	ID        string    `json:"id"` // unique within the member
 	Use       KeyUse    `json:"use"`
-	Public    []byte    `json:"public"`     // 04 ‖ x ‖ y; base64 in JSON
-	NotBefore time.Time `json:"not_before"` // valid from this moment
-	NotAfter  time.Time `json:"not_after"`  // and before this one
-	Revoked   bool      `json:"revoked"`    // refused from now on, whatever time a parcel claims
-	// Certificate is the DER of the X.509 certificate of Public; empty in a federation that runs without
-	// certificates. Its content is judged by crypto/cert, not here.
+	Public    []byte    `json:"public"`     // 04 ‖ x ‖ y, base64 in JSON
+	NotBefore time.Time `json:"not_before"` // start of validity, inclusive
+	NotAfter  time.Time `json:"not_after"`  // end of validity, exclusive
+	Revoked   bool      `json:"revoked"`    // if set, the key is rejected regardless of a parcel's time
+	// Certificate is the DER-encoded X.509 certificate for Public. It is empty in a federation that runs without
+	// certificates. Package crypto/cert verifies it, and this package does not.
 	Certificate []byte `json:"certificate"`
 }
 
-// ValidAt reports whether t lies within the key's validity. It says nothing of Revoked.
+// ValidAt reports whether t is within the key's validity period. It ignores Revoked.
 func (k Key) ValidAt(t time.Time) bool { return !t.Before(k.NotBefore) && t.Before(k.NotAfter) }
 
 // Member is one region of the federation.
 type Member struct {
 	Code     Region      `json:"code"`
 	Name     string      `json:"name"`
-	Aliases  []string    `json:"aliases"` // other codes or names that mean this pooling region; sorted
+	Aliases  []string    `json:"aliases"` // other codes or names for this pooling region, sorted
 	State    MemberState `json:"state"`
-	Protocol uint16      `json:"protocol"` // the highest protocol version that it speaks
-	Keys     []Key       `json:"keys"`     // sorted by id
+	Protocol uint16      `json:"protocol"` // the highest protocol version that the member supports
+	Keys     []Key       `json:"keys"`     // sorted by ID
 }
 
-// Pair is two regions that may do business with each other, in both directions: A before B. From
-// and Until are days of the Chinese calendar day (UTC+8), both included, as 2026-01-31; an empty
-// Until has no end.
+// Pair is two regions that may exchange payments in both directions. A sorts before B. From and Until are inclusive
+// dates in China Standard Time (UTC+8), such as 2026-01-31. An empty Until means no end date.
 type Pair struct {
 	A     Region `json:"a"`
 	B     Region `json:"b"`
@@ -83,27 +83,28 @@ type Pair struct {
 	Until string `json:"until"`
 }
 
-// DirectoryData is what a directory says: the signed bytes are its JSON.
+// DirectoryData is the content of a directory. Its JSON, compressed, is the signed data.
 type DirectoryData struct {
-	Version  uint64    `json:"version"`  // from 1, one more with every change
-	Previous string    `json:"previous"` // the digest of the version before, in hex; empty in version 1
+	Version  uint64    `json:"version"`  // starts at 1 and increases by one with every change
+	Previous string    `json:"previous"` // the hex digest of the previous version (empty in version 1)
 	Issued   time.Time `json:"issued"`
 	Expires  time.Time `json:"expires"`
 	Members  []Member  `json:"members"` // sorted by code
 	Pairs    []Pair    `json:"pairs"`   // sorted by A, then B
-	// Authorities are the DER of the certificates that members' certificates lead to, RevocationLists the DER of
-	// the authorities' X.509 revocation lists. Both sorted by their bytes, and opaque here: crypto/cert judges them.
+	// Authorities has the DER-encoded CA certificates that the members' certificates chain to. RevocationLists has the
+	// DER-encoded X.509 revocation lists of these CAs. Both are sorted by their bytes. They are opaque to this package,
+	// and crypto/cert verifies them.
 	Authorities     [][]byte `json:"authorities"`
 	RevocationLists [][]byte `json:"revocation_lists"`
 }
 
-// Directory is a directory whose form was checked. It never changes; safe for concurrent use. What
-// it returns is shared: read only.
+// Directory is a directory whose format has been validated. It is immutable and safe for concurrent use. The values
+// that its methods return are shared and must not be modified.
 type Directory struct {
 	data    DirectoryData
 	digest  [HashSize]byte
 	signed  []byte
-	members map[Region]memberIndex // the zero value for a region that is none
+	members map[Region]memberIndex // the zero value for a region that is not a member
 	aliases map[string]Region
 	pairs   map[Lane]window
 }
@@ -114,32 +115,31 @@ type memberIndex struct {
 	lanes  []Lane
 }
 
-// window is the first and last open day, counted from 1970-01-01.
+// window is the first and last open day of a pair, counted from 1970-01-01.
 type window struct{ from, until int }
 
-// Version counts the directories of a federation, from 1.
+// Version returns the directory's version. A federation's first directory has version 1.
 func (d *Directory) Version() uint64 { return d.data.Version }
 
-// Digest is the digest of the signed bytes; the next version names it.
+// Digest returns the digest of the signed bytes. The next version contains it in Previous.
 func (d *Directory) Digest() [HashSize]byte { return d.digest }
 
-// Issued is when the root signed it.
+// Issued returns the time at which the root keys signed the directory.
 func (d *Directory) Issued() time.Time { return d.data.Issued }
 
-// Expires is the moment from which it allows no new holds.
+// Expires returns the time from which the directory allows no new holds.
 func (d *Directory) Expires() time.Time { return d.data.Expires }
 
-// Expired reports whether new holds must be refused. Captures, releases and refunds of holds
-// already placed go on.
+// Expired reports whether new holds must be rejected. Captures, releases and refunds of existing holds continue.
 func (d *Directory) Expired(now time.Time) bool { return !now.Before(d.data.Expires) }
 
-// Signed is the envelope that it was read from.
+// Signed returns the signed envelope that the directory was read from.
 func (d *Directory) Signed() []byte { return d.signed }
 
-// Data is everything it says.
+// Data returns the directory's whole content.
 func (d *Directory) Data() DirectoryData { return d.data }
 
-// Members are all members, in the order of their codes.
+// Members returns all members, sorted by code.
 func (d *Directory) Members() []Member { return d.data.Members }
 
 // Member returns the member with that code.
@@ -148,7 +148,7 @@ func (d *Directory) Member(r Region) (*Member, bool) {
 	return m.member, ok
 }
 
-// Resolve returns the region that a code or an alias means.
+// Resolve returns the region that a code or an alias refers to.
 func (d *Directory) Resolve(codeOrAlias string) (Region, bool) {
 	if _, ok := d.members[Region(codeOrAlias)]; ok {
 		return Region(codeOrAlias), true
@@ -157,23 +157,23 @@ func (d *Directory) Resolve(codeOrAlias string) (Region, bool) {
 	return r, ok
 }
 
-// Key returns a member's key by its id, revoked and expired ones too.
+// Key returns a member's key by its ID, even if the key is revoked or expired.
 func (d *Directory) Key(r Region, id string) (Key, bool) {
 	k, ok := d.members[r].keys[id]
 	return k, ok
 }
 
-// SealKey returns the key to encrypt to r with at a moment: of those valid and not revoked, the one
-// that became valid last.
+// SealKey returns the key for encrypting to r at the given time. Among the keys that are valid and not revoked, this is
+// the one that became valid last.
 func (d *Directory) SealKey(r Region, at time.Time) (Key, bool) { return d.newestKey(r, UseSeal, at) }
 
-// SignKey returns the newest key that r may sign with at a moment.
+// SignKey returns the newest key that r may sign with at the given time.
 func (d *Directory) SignKey(r Region, at time.Time) (Key, bool) { return d.newestKey(r, UseSign, at) }
 
-// SignKeys are the keys that r may sign with at a moment, in the order in which r should take them: the newest of those
-// that have been valid for a while (settled; ClockSkewMax outside of tests), then the others, the newest last. While a
-// key is being replaced there are two, and a peer whose clock is behind would refuse one that has only just become
-// valid.
+// SignKeys returns the keys that r may sign with at the given time, in order of preference. Keys that have been valid
+// for at least settled (ClockSkewMax, except in tests) come first, newest first. The other keys follow, newest last.
+// The order matters during a key rotation, when there are two keys. A peer whose clock is behind would reject a key
+// that has only just become valid.
 func (d *Directory) SignKeys(r Region, at time.Time, settled time.Duration) []Key {
 	since := at.Add(-settled)
 	keys := d.validKeys(r, UseSign, at)
@@ -192,7 +192,7 @@ func (d *Directory) SignKeys(r Region, at time.Time, settled time.Duration) []Ke
 	return keys
 }
 
-// validKeys are r's keys of a use that are valid at a moment and not revoked, in the order of their ids.
+// validKeys returns r's keys for a use that are valid at the given time and not revoked, sorted by ID.
 func (d *Directory) validKeys(r Region, use KeyUse, at time.Time) []Key {
 	var keys []Key
 	if m, ok := d.Member(r); ok {
@@ -213,9 +213,9 @@ func (d *Directory) newestKey(r Region, use KeyUse, at time.Time) (Key, bool) {
 	return slices.MaxFunc(keys, func(a, b Key) int { return a.NotBefore.Compare(b.NotBefore) }), true
 }
 
-// PairOpen reports whether new business between a and b may begin at the moment day, judged by the
-// Chinese calendar (UTC+8). A member is always open to itself; a code that is no member is open to
-// nobody. The states of members are not judged here.
+// PairOpen reports whether new payments between a and b may start at the time day, by the date in China Standard Time
+// (UTC+8). A member is always open to itself. A code that is not a member is open to no region. PairOpen does not check
+// the states of the members.
 func (d *Directory) PairOpen(a, b Region, day time.Time) bool {
 	if a == b {
 		_, ok := d.members[a]
@@ -226,15 +226,15 @@ func (d *Directory) PairOpen(a, b Region, day time.Time) bool {
 	return ok && n >= w.from && n <= w.until
 }
 
-// Lanes are the lanes of self with everyone it has a pair with, whatever the pair's dates: what has
-// begun must be able to end. For each peer the lane there comes first, then the lane back; peers in
-// the order of their codes.
+// Lanes returns the lanes between self and every region that it has a pair with. It ignores the pair's dates, because
+// payments in progress must be able to finish. Peers are sorted by code. For each peer, the outgoing lane comes before
+// the incoming lane.
 func (d *Directory) Lanes(self Region) []Lane { return slices.Clone(d.members[self].lanes) }
 
-// dayNumber is the day of t in UTC, counted from 1970-01-01; t is not before that.
+// dayNumber returns the UTC day of t, counted from 1970-01-01. t must not be before that date.
 func dayNumber(t time.Time) int { return int(t.Unix() / secondsADay) }
 
-// buildIndex builds the look-up tables, and refuses duplicates and malformed content.
+// buildIndex builds the lookup tables, and rejects duplicates and malformed content.
 func buildIndex(data DirectoryData) (*Directory, error) {
 	d := &Directory{
 		data: data, members: make(map[Region]memberIndex, len(data.Members)),
@@ -285,7 +285,7 @@ func checkHead(data *DirectoryData) error {
 	return nil
 }
 
-// isSortedList reports whether a list is there, in order without repeats, and within its bounds.
+// isSortedList reports whether a list is not nil, is sorted, has no duplicates, and is within its limits.
 func isSortedList(list [][]byte, countMax, sizeMax int) bool {
 	if list == nil || len(list) > countMax {
 		return false
@@ -332,7 +332,7 @@ func validKey(k *Key) bool {
 		isWholeSecond(k.NotBefore) && isWholeSecond(k.NotAfter) && k.NotBefore.Before(k.NotAfter)
 }
 
-// addAliases comes after all members, since no alias may be a member's code.
+// addAliases must be called after all members are added, because an alias must not be a member's code.
 func (d *Directory) addAliases() error {
 	for i := range d.data.Members {
 		m := &d.data.Members[i]
@@ -348,7 +348,7 @@ func (d *Directory) addAliases() error {
 	return nil
 }
 
-// addPair is called in the order of the pairs, so each member's lanes come in the order of its peers.
+// addPair is called in the order of the pairs, so each member's lanes are sorted by peer.
 func (d *Directory) addPair(p Pair) error {
 	a, okA := d.members[p.A]
 	b, okB := d.members[p.B]

@@ -1,6 +1,6 @@
 package federation
 
-// This file signs, reads and checks the file of a directory.
+// This file signs, reads and verifies directory files.
 
 import (
 	"bytes"
@@ -15,47 +15,47 @@ import (
 	"time"
 )
 
-// directoryContext stands before the bytes that the root signs.
+// directoryContext is the prefix of the bytes that the root keys sign.
 const directoryContext = "gongji-directory-v1\x00"
 
-// Roots are the federation's root keys: a directory needs good signatures of Threshold different
-// ones (1 of 1, 2 of 3).
+// Roots are the federation's root keys. A directory needs valid signatures from Threshold different keys, for example 1
+// of 1 or 2 of 3.
 type Roots struct {
 	Keys      []RootKey
 	Threshold int
 }
 
-// RootKey is one key of the root.
+// RootKey is one root key.
 type RootKey struct {
 	ID     string
 	Public []byte
 }
 
-// ErrRoots: no keys, a threshold out of range, or a key that stands twice.
-var ErrRoots = errors.New("federation: bad roots")
+// ErrRoots means that there are no root keys, the threshold is out of range, or a key is invalid or listed twice.
+var ErrRoots = errors.New("federation: invalid root keys")
 
-// Check returns ErrRoots unless the roots can be used.
+// Check returns ErrRoots unless the roots are valid.
 func (r Roots) Check() error {
 	if r.Threshold < 1 || r.Threshold > len(r.Keys) || len(r.Keys) > rootsMax {
-		return fmt.Errorf("%w: %d of %d", ErrRoots, r.Threshold, len(r.Keys))
+		return fmt.Errorf("%w: a threshold of %d with %d keys", ErrRoots, r.Threshold, len(r.Keys))
 	}
 	for i, k := range r.Keys {
 		if !validKeyID(k.ID) || len(k.Public) == 0 || len(k.Public) > publicMax {
-			return fmt.Errorf("%w: key at %d", ErrRoots, i)
+			return fmt.Errorf("%w: key at index %d", ErrRoots, i)
 		}
 		for _, o := range r.Keys[:i] {
 			if o.ID == k.ID || bytes.Equal(o.Public, k.Public) {
-				return fmt.Errorf("%w: key %s stands twice", ErrRoots, k.ID)
+				return fmt.Errorf("%w: key %s is listed twice", ErrRoots, k.ID)
 			}
 		}
 	}
 	return nil
 }
 
-// directoryFile is the file's form. Directory is the deflated JSON of the DirectoryData, and exactly what is signed:
-// nothing is unpacked before its signatures are good. This JSON, and that of the directory within, has one form
-// only: what encoding/json writes for these types. So no field can stand twice, be unknown, or be
-// read differently by somebody else.
+// directoryFile is the file format. Directory is the deflated JSON of the DirectoryData. Exactly these bytes are
+// signed, so nothing is decompressed before the signatures are verified. Both the outer and the inner JSON have one
+// canonical form, which is the output of encoding/json for these types. A field therefore cannot be duplicated, be
+// unknown, or be interpreted differently by another parser.
 type directoryFile struct {
 	Directory  []byte               `json:"directory"`
 	Signatures []directorySignature `json:"signatures"`
@@ -66,12 +66,12 @@ type directorySignature struct {
 	Signature []byte `json:"signature"`
 }
 
-// SignFunc signs a message and names the key; a Sealer's Sign is one.
+// SignFunc signs a message and returns the ID of the key that it used. Sealer.Sign is a SignFunc.
 type SignFunc func(message []byte) (keyID string, signature []byte, err error)
 
-// SignDirectory checks data, puts it in order and signs it with every signer. Previous is to be set
-// by the caller, from the Digest of the version before. Errors: *RefusedError with RefusedMalformed
-// for data that nobody would take, the signer's.
+// SignDirectory validates and sorts data, and signs it with every signer. The caller must set Previous from the Digest
+// of the previous version. Errors: *RefusedError with RefusedMalformed for data that no region would accept, and the
+// signer's errors.
 func SignDirectory(data DirectoryData, signers ...SignFunc) ([]byte, error) {
 	data = sortDirectory(data)
 	if _, err := buildIndex(data); err != nil {
@@ -121,8 +121,9 @@ func (e *directoryFile) encode() ([]byte, error) {
 	return envelope, nil
 }
 
-// CountersignDirectory adds a signature to a directory that has none, or too few yet; one of the same key is replaced.
-// What is signed is checked for form only: look at it with LoadDirectory first. Errors: *RefusedError, the signer's.
+// CountersignDirectory adds a signature to a directory that is unsigned or has too few signatures. An existing
+// signature by the same key is replaced. Only the format of the content is checked, so review it with LoadDirectory
+// first. Errors: *RefusedError, and the signer's errors.
 func CountersignDirectory(h Hash, signed []byte, sign SignFunc) ([]byte, error) {
 	e, err := decodeDirectoryFile(signed)
 	if err != nil {
@@ -137,8 +138,8 @@ func CountersignDirectory(h Hash, signed []byte, sign SignFunc) ([]byte, error) 
 	return e.encode()
 }
 
-// DirectorySigners are the ids of the roots whose good signature stands on a directory, in the order of roots. Errors:
-// *RefusedError, ErrRoots.
+// DirectorySigners returns the IDs of the root keys that have a valid signature on a directory, in the order of roots.
+// Errors: *RefusedError, ErrRoots.
 func DirectorySigners(s Sealer, roots Roots, signed []byte) ([]string, error) {
 	if err := roots.Check(); err != nil {
 		return nil, err
@@ -150,8 +151,8 @@ func DirectorySigners(s Sealer, roots Roots, signed []byte) ([]string, error) {
 	return findSigners(s, roots, e), nil
 }
 
-// compressText compresses the text of a directory: a national one, with certificates and every pair open, has 6 MB, and
-// 0.6 MB compressed.
+// compressText compresses the text of a directory. A national directory, with certificates and every pair open, has 6
+// MB before compression and 0.6 MB after it.
 func compressText(text []byte) ([]byte, error) {
 	if len(text) > DirectoryTextMax {
 		return nil, refuse(RefusedMalformed, "too large")
@@ -168,16 +169,15 @@ func compressText(text []byte) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// decompressText decompresses the text of a directory. It refuses more than DirectoryTextMax bytes, and bytes after the
-// end.
+// decompressText decompresses the text of a directory. It rejects more than DirectoryTextMax bytes, and trailing bytes.
 func decompressText(body []byte) ([]byte, bool) {
-	packed := bytes.NewReader(body) // an io.ByteReader: nothing behind the end is read
+	packed := bytes.NewReader(body) // an io.ByteReader, so flate does not read past the end
 	text, err := io.ReadAll(io.LimitReader(flate.NewReader(packed), DirectoryTextMax+1))
 	return text, err == nil && len(text) <= DirectoryTextMax && packed.Len() == 0
 }
 
-// sortDirectory returns data in the order that parsing asks for, without changing the caller's slices.
-// Times become whole seconds of UTC.
+// sortDirectory returns data in the order that parsing requires, without changing the caller's slices. Times are
+// truncated to whole seconds in UTC.
 func sortDirectory(data DirectoryData) DirectoryData {
 	second := func(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 	data.Issued, data.Expires = second(data.Issued), second(data.Expires)
@@ -192,7 +192,7 @@ func sortDirectory(data DirectoryData) DirectoryData {
 		for j := range m.Keys {
 			m.Keys[j].NotBefore, m.Keys[j].NotAfter = second(m.Keys[j].NotBefore), second(m.Keys[j].NotAfter)
 			if m.Keys[j].Certificate == nil {
-				m.Keys[j].Certificate = []byte{} // "", not null: each content has one form
+				m.Keys[j].Certificate = []byte{} // "" instead of null, so that the encoding is canonical
 			}
 		}
 	}
@@ -210,12 +210,17 @@ func sortDirectory(data DirectoryData) DirectoryData {
 
 func directoryMessage(body []byte) []byte { return append([]byte(directoryContext), body...) }
 
-// ParseDirectory reads a signed directory that a region is offered. previous is the one in force,
-// or nil at the first. Refused are: bad form (RefusedMalformed), fewer good signatures than the
-// threshold (RefusedDirUnsigned), a version below previous (RefusedDirOlder), another content under
-// the same version or a next version that does not name previous (RefusedDirForked), and a
-// directory past its end (RefusedDirExpired). A version that skips some cannot be compared with
-// previous; the root's signature vouches for it. Errors: *RefusedError, ErrRoots.
+// ParseDirectory verifies and reads a signed directory that a region has received. previous is the region's current
+// directory, or nil if it has none. These cases are rejected:
+//
+//   - RefusedMalformed: the format is invalid.
+//   - RefusedDirUnsigned: there are fewer valid signatures than the threshold.
+//   - RefusedDirOlder: the version is lower than that of previous.
+//   - RefusedDirForked: the same version has different content, or the next version does not name previous.
+//   - RefusedDirExpired: the directory has expired.
+//
+// A directory that skips versions cannot be compared with previous, and is accepted on its root signatures. Errors:
+// *RefusedError, ErrRoots.
 func ParseDirectory(s Sealer, roots Roots, signed []byte, previous *Directory, now time.Time) (*Directory, error) {
 	d, err := ReadDirectory(s, roots, signed, previous)
 	if err != nil {
@@ -227,9 +232,9 @@ func ParseDirectory(s Sealer, roots Roots, signed []byte, previous *Directory, n
 	return d, nil
 }
 
-// ReadDirectory is ParseDirectory without a clock: it takes an expired directory too. For a region
-// that starts again while its newest directory has run out: parcels must still open, so that
-// captures and releases go on. Ask Expired.
+// ReadDirectory is like ParseDirectory, but it uses no clock and also accepts an expired directory. It is for a region
+// that restarts after its newest directory has expired. That region must still decrypt parcels, so that captures and
+// releases continue. The caller should check Expired.
 func ReadDirectory(s Sealer, roots Roots, signed []byte, previous *Directory) (*Directory, error) {
 	if err := roots.Check(); err != nil {
 		return nil, err
@@ -251,8 +256,8 @@ func ReadDirectory(s Sealer, roots Roots, signed []byte, previous *Directory) (*
 	return d, nil
 }
 
-// LoadDirectory reads a directory that was already accepted (it stands in the region's own log),
-// checking its form and not its signatures. Error: *RefusedError with RefusedMalformed.
+// LoadDirectory reads a directory that was already accepted and is stored in the region's own log. It checks the format
+// but not the signatures. Error: *RefusedError with RefusedMalformed.
 func LoadDirectory(h Hash, signed []byte) (*Directory, error) {
 	e, err := decodeDirectoryFile(signed)
 	if err != nil {
@@ -261,8 +266,9 @@ func LoadDirectory(h Hash, signed []byte) (*Directory, error) {
 	return decodeDirectory(h, e, signed)
 }
 
-// Follows returns nil if d may come after previous: a later version that names it if it is the next one, or the very
-// same. previous may be nil. Error: *RefusedError with RefusedDirOlder or RefusedDirForked.
+// Follows returns nil if d may replace previous. This is the case if d is the same directory, or a later version. If d
+// is the immediately following version, it must name previous. previous may be nil. Error: *RefusedError with
+// RefusedDirOlder or RefusedDirForked.
 func (d *Directory) Follows(previous *Directory) error {
 	switch {
 	case previous == nil:
@@ -289,8 +295,7 @@ func decodeDirectoryFile(signed []byte) (directoryFile, error) {
 	return e, nil
 }
 
-// decodeCanonical reads JSON into v and reports whether it is exactly what json.Marshal writes for
-// v.
+// decodeCanonical parses JSON into v and reports whether the input is exactly the output of json.Marshal for v.
 func decodeCanonical(b []byte, v any) bool {
 	if json.Unmarshal(b, v) != nil {
 		return false
@@ -299,7 +304,7 @@ func decodeCanonical(b []byte, v any) bool {
 	return err == nil && bytes.Equal(b, again)
 }
 
-// findSigners are the ids of the roots with a good signature. Two signatures of one root count once.
+// findSigners returns the IDs of the root keys with a valid signature. Two signatures by one key count once.
 func findSigners(s Sealer, roots Roots, e directoryFile) []string {
 	message := directoryMessage(e.Directory)
 	var good []string

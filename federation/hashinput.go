@@ -1,14 +1,14 @@
 package federation
 
-// This file hashes short parts without allocations. Go moves whatever is handed to a function value to the heap, and
-// a payment needs about a hundred hashes.
+// This file hashes short inputs without allocating. Go moves the arguments of a function value to the heap, and a
+// payment needs about a hundred hashes.
 
 import "sync"
 
 //nolint:gochecknoglobals // it keeps nothing from one use to the next
 var hashInputs = sync.Pool{New: func() any { return new([1][]byte) }}
 
-// sumCopy is h of the parts.
+// sumCopy returns the digest of the parts, computed with h.
 func (h Hash) sumCopy(parts ...[]byte) [HashSize]byte {
 	input, _ := hashInputs.Get().(*[1][]byte)
 	defer hashInputs.Put(input)
@@ -16,6 +16,6 @@ func (h Hash) sumCopy(parts ...[]byte) [HashSize]byte {
 	for _, part := range parts {
 		input[0] = append(input[0], part...)
 	}
-	defer clear(input[0]) // it may name a person
+	defer clear(input[0]) // the input may contain an identity
 	return h(input[:]...)
 }

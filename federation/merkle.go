@@ -1,30 +1,30 @@
 package federation
 
-// This file makes the tree over a parcel's messages, so that each can be proved without showing the others.
+// This file builds the Merkle tree over a parcel's messages, so that each can be proven without revealing the others.
 
 import (
 	"encoding/binary"
 	"slices"
 )
 
-// The first byte of everything hashed says what it is, so that no leaf can be shown as a node, nor
-// persons as a leaf (RFC 6962 section 2.1 does the same). 0x03 is the link's chain.
+// The first byte of each hash input gives its type, so that a leaf cannot be presented as a node, or persons as a leaf.
+// RFC 6962 section 2.1 does the same. The link's chain uses 0x03.
 const (
 	tagLeaf    = 0x00
 	tagNode    = 0x01
 	tagPersons = 0x02
 )
 
-// prefixSize: class ‖ number ‖ chain ‖ id.
+// prefixSize is the size of class ‖ number ‖ chain ‖ id.
 const prefixSize = 1 + 8 + HashSize + IDSize
 
-// Leaf is a message's leaf in its parcel's tree:
+// Leaf returns a message's leaf in its parcel's tree:
 //
 //	H(0x00 ‖ salt ‖ H(class ‖ number ‖ chain ‖ id ‖ body) ‖ personsDigest)
 //
-// The prefix before the body has a fixed width, so the place of a message on its link is signed
-// with it. PersonsDigest is zero when there are no persons. A resend has the same leaf, since its
-// salt is derived.
+// The prefix before the body has a fixed width, so the signature also covers the message's position on its link.
+// PersonsDigest is zero if there are no persons. A retransmitted message has the same leaf, because its salt is derived
+// deterministically.
 func Leaf(h Hash, m *Message) [HashSize]byte {
 	var prefix [prefixSize]byte
 	prefix[0] = byte(m.Class)
@@ -35,7 +35,7 @@ func Leaf(h Hash, m *Message) [HashSize]byte {
 	return h.sumCopy([]byte{tagLeaf}, m.Salt[:], body[:], m.PersonsDigest[:])
 }
 
-// PersonsDigest commits to persons: H(0x02 ‖ salt ‖ persons). Without persons it is zero.
+// PersonsDigest returns the commitment to persons, H(0x02 ‖ salt ‖ persons). It is zero if there are no persons.
 func PersonsDigest(h Hash, salt [SaltSize]byte, persons []byte) [HashSize]byte {
 	if len(persons) == 0 {
 		return [HashSize]byte{}
@@ -47,8 +47,8 @@ func hashNode(h Hash, left, right [HashSize]byte) [HashSize]byte {
 	return h.sumCopy([]byte{tagNode}, left[:], right[:])
 }
 
-// hashLevel makes the nodes above nodes, in place. An odd last node is promoted as it is; the count of
-// leaves, which the header binds, says where that happens.
+// hashLevel computes the next level of the tree in place. An unpaired last node is promoted unchanged. The number of
+// leaves, which is in the signed header, determines where this happens.
 func hashLevel(h Hash, nodes [][HashSize]byte) [][HashSize]byte {
 	up := nodes[:0]
 	for i := 0; i < len(nodes); i += 2 {
@@ -61,7 +61,7 @@ func hashLevel(h Hash, nodes [][HashSize]byte) [][HashSize]byte {
 	return up
 }
 
-// Root is the Merkle root over leaves; zero without leaves.
+// Root returns the Merkle root over leaves. It is zero if there are no leaves.
 func Root(h Hash, leaves [][HashSize]byte) [HashSize]byte {
 	if len(leaves) == 0 {
 		return [HashSize]byte{}
@@ -73,8 +73,8 @@ func Root(h Hash, leaves [][HashSize]byte) [HashSize]byte {
 	return nodes[0]
 }
 
-// Path is what leads from leaf i to the root, from the bottom up: the sibling of each level, and
-// nothing for a level where the node is promoted. Nil for an i outside leaves.
+// Path returns the path from leaf i to the root, from the bottom up. It has the sibling at each level, except at levels
+// where the node is promoted. It is nil if i is out of range.
 func Path(h Hash, leaves [][HashSize]byte, i int) [][HashSize]byte {
 	if i < 0 || i >= len(leaves) {
 		return nil
@@ -82,7 +82,7 @@ func Path(h Hash, leaves [][HashSize]byte, i int) [][HashSize]byte {
 	return hashTree(h, leaves).pathOf(i)
 }
 
-// tree has the levels below a root, the leaves first.
+// tree has the levels below the root, starting with the leaves.
 type tree [][][HashSize]byte
 
 func hashTree(h Hash, leaves [][HashSize]byte) tree {
@@ -104,8 +104,8 @@ func (t tree) pathOf(i int) [][HashSize]byte {
 	return path
 }
 
-// VerifyPath reports whether leaf stands at index of count leaves under root. Every node of path
-// must be used.
+// VerifyPath reports whether leaf is at position index in the tree that has count leaves and the given root. Every node
+// of path must be used.
 func VerifyPath(h Hash, leaf [HashSize]byte, index, count uint32, path [][HashSize]byte, root [HashSize]byte) bool {
 	if index >= count {
 		return false

@@ -1,6 +1,6 @@
 package federation
 
-// This file proves to others that a region signed one message.
+// This file creates and verifies proofs that a region signed a message.
 
 import (
 	"container/list"
@@ -8,10 +8,10 @@ import (
 	"sync"
 )
 
-// Proof makes the proof of message i. For an i outside the parcel it is empty, and proves nothing.
+// Proof returns the proof of message i. If i is out of range, the proof is empty and proves nothing.
 func (o *Opened) Proof(h Hash, i int) Proof { return o.Prover(h)(i) }
 
-// Prover is Proof for several messages of one parcel: it hashes the tree once, when the first is asked for.
+// Prover is like Proof, for several messages of one parcel. It hashes the tree only once, for the first proof.
 func (o *Opened) Prover(h Hash) func(i int) Proof {
 	levels := sync.OnceValue(func() tree { return hashTree(h, o.Leaves) })
 	return func(i int) Proof {
@@ -28,18 +28,16 @@ func (o *Opened) Prover(h Hash) func(i int) Proof {
 	}
 }
 
-// Blind returns the proof without the salt of the persons, for a third region: with the salt
-// somebody could guess an identity number and compare it with the digest. It proves as much as
-// before.
+// Blind returns the proof without the salt of the persons, so that it can be given to a third region. With the salt,
+// someone could guess an identity number and compare it with the digest. The blinded proof is equally valid.
 func (p Proof) Blind() Proof {
 	p.PersonsSalt = [SaltSize]byte{}
 	return p
 }
 
-// VerifyProof checks that a region signed the message in p: form, the sender's key in the directory
-// (known, not revoked, valid at the header's time), signature, and the path from the leaf. It
-// returns the header, whose From is who signed and whose To is whom they told. Error:
-// *RefusedError.
+// VerifyProof verifies that a region signed the message in p. It checks the format, the signature, and the path from
+// the leaf. The sender's key must be in the directory, not revoked, and valid at the header's time. It returns the
+// header, in which From is the signer and To is the recipient. Error: *RefusedError.
 func VerifyProof(dir *Directory, s Sealer, p Proof) (Header, error) {
 	return verifyProof(dir, s, nil, p)
 }
@@ -52,7 +50,7 @@ func verifyProof(dir *Directory, s Sealer, cache *RootCache, p Proof) (Header, e
 	if err != nil {
 		return Header{}, err
 	}
-	// The path costs a few hashes, the signature a hundred times that: the cheap check first.
+	// Check the path first. It costs a few hashes, and the signature costs a hundred times more.
 	m := p.message()
 	if p.Count != h.Count || !VerifyPath(s.Hash, Leaf(s.Hash, &m), p.Index, p.Count, p.Path, h.Root) {
 		return Header{}, refuse(RefusedProof, string(h.From))
@@ -63,39 +61,39 @@ func verifyProof(dir *Directory, s Sealer, cache *RootCache, p Proof) (Header, e
 	return h, nil
 }
 
-// RootCache remembers which headers' signatures were found good, so that many proofs from one
-// parcel cost one signature check. It is keyed by public key, header and signature,
-// filled only after success, and bounded: the least recently used goes. The directory is asked
-// every time, so a key revoked later is refused at once. Safe for concurrent use.
+// RootCache caches the headers whose signatures were verified, so that many proofs from one parcel need only one
+// signature check. The cache key is the public key, the header and the signature. Only successful checks are cached,
+// and the least recently used entry is evicted when the cache is full. The directory is consulted every time, so a key
+// that is revoked later is rejected immediately. A RootCache is safe for concurrent use.
 type RootCache struct {
 	s     Sealer
 	limit int
 
 	mu   sync.Mutex
 	seen map[signedHeader]*list.Element
-	used *list.List // front: last used
+	used *list.List // the most recently used entry is at the front
 }
 
 type signedHeader struct{ public, header, signature string }
 
-// NewRootCache makes a cache of at most limit headers (at least 1), about 500 bytes each.
+// NewRootCache returns a cache for at most limit headers (at least 1). Each takes about 500 bytes.
 func NewRootCache(s Sealer, limit int) *RootCache {
 	return &RootCache{s: s, limit: max(limit, 1), seen: map[signedHeader]*list.Element{}, used: list.New()}
 }
 
-// VerifyProof is VerifyProof with the signature checked through the cache.
+// VerifyProof is like the function VerifyProof, but uses the cache for the signature check.
 func (c *RootCache) VerifyProof(dir *Directory, p Proof) (Header, error) {
 	return verifyProof(dir, c.s, c, p)
 }
 
-// Len is how many headers are remembered.
+// Len returns the number of cached headers.
 func (c *RootCache) Len() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.used.Len()
 }
 
-// checkSignature checks the signature of header under public; c may be nil.
+// checkSignature verifies the signature of header with public. c may be nil.
 func (c *RootCache) checkSignature(s Sealer, public, header, signature []byte) error {
 	if c == nil {
 		return s.Verify(public, headerMessage(header), signature)
@@ -135,8 +133,9 @@ func (c *RootCache) addVerified(key signedHeader) {
 	}
 }
 
-// VerifyHeader checks that a region signed a header: form, the sender's key in the directory (known, not revoked, valid
-// at the header's time), signature. A header with an ack is a receipt. Error: *RefusedError.
+// VerifyHeader verifies that a region signed a header. It checks the format and the signature. The sender's key must be
+// in the directory, not revoked, and valid at the header's time. A header with an acknowledgment is a receipt. Error:
+// *RefusedError.
 func VerifyHeader(dir *Directory, s Sealer, header, signature []byte) (Header, error) {
 	h, key, err := headerWithKey(dir, header)
 	if err != nil {

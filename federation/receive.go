@@ -5,32 +5,33 @@ import (
 	"time"
 )
 
-// Receiver checks and opens the parcels that come by one lane. Its fields are what they are checked against.
+// Receiver verifies and decrypts the parcels that arrive on one lane. Parcels are checked against its fields.
 type Receiver struct {
 	Directory *Directory
 	Sealer    Sealer
-	Lane      Lane // its To is this region
+	Lane      Lane // To is this region
 	Now       time.Time
-	// Epoch is the epoch of the sender's link that this region knows. A parcel of an older one is refused, a newer one is
-	// left to the link. 0: any epoch passes.
+	// Epoch is the epoch of the sender's link, as this region knows it. A parcel with an older epoch is rejected. A
+	// parcel with a newer epoch passes, and the link handles it. If Epoch is 0, any epoch passes.
 	Epoch uint64
-	// Seen are the parcels taken before by this lane; nil: none are remembered.
+	// Seen has the parcels that were already accepted on this lane. If it is nil, replays are not detected.
 	Seen *Seen
 }
 
-// Unpack is a Receiver's Unpack without an epoch, and without memory.
+// Unpack is like Receiver.Unpack, without the epoch check and without replay detection.
 func Unpack(dir *Directory, s Sealer, lane Lane, now time.Time, record []byte) (*Opened, error) {
 	r := Receiver{Directory: dir, Sealer: s, Lane: lane, Now: now}
 	return r.Unpack(record)
 }
 
-// Unpack opens a record. The checks, in order: form, version, algorithms, sender in the
-// directory, reflection, lane, downgrade, clock, replay, key (known, not revoked, valid at the parcel's time and
-// now), signature, recipient, epoch, seal, form of the content, root. What is cheap and needs no
-// key stands before the signature, so that a flood costs little. A revoked key is refused whatever
-// time the parcel claims; an expired directory still opens parcels, since captures and releases go
-// on. What its messages may ask is for the caller to judge. The result shares memory with record.
-// Error: *RefusedError.
+// Unpack verifies and decrypts a record. The checks run in this order: format, version, algorithms, sender in the
+// directory, reflection, lane, downgrade, clock, replay, key, signature, recipient, epoch, decryption, format of the
+// content, Merkle root. The key must be known, not revoked, and valid both at the parcel's time and now. Cheap checks
+// that need no key run before the signature check, so that a flood costs little.
+//
+// A revoked key is rejected regardless of the parcel's time. Parcels are still accepted with an expired directory,
+// because captures and releases must continue. The caller must decide whether the sender is authorized for each
+// message. The result shares memory with record. Error: *RefusedError.
 func (r *Receiver) Unpack(record []byte) (*Opened, error) {
 	e, err := decodeEnvelope(record)
 	if err != nil {
@@ -70,8 +71,8 @@ func (r *Receiver) Unpack(record []byte) (*Opened, error) {
 	return &Opened{Header: h, Raw: e.header, Signature: e.signature, Messages: messages, Leaves: leaves}, nil
 }
 
-// checkBeforeSignature makes the checks that need no key: what the directory says of the sender, the lane, the time,
-// and whether the parcel was taken before.
+// checkBeforeSignature runs the checks that need no key. It checks the sender's entry in the directory, the lane, the
+// time, and whether the parcel was already accepted.
 func (r *Receiver) checkBeforeSignature(h *Header) error {
 	member, ok := r.Directory.Member(h.From)
 	if !ok {
@@ -95,8 +96,8 @@ func (r *Receiver) checkBeforeSignature(h *Header) error {
 	return nil
 }
 
-// checkRecipient checks that the parcel is for this region, and not of an epoch that is over. The signature has been
-// verified by then.
+// checkRecipient checks that the parcel is for this region, and that its epoch has not ended. The signature has already
+// been verified.
 func (r *Receiver) checkRecipient(h *Header) error {
 	if h.To != r.Lane.To {
 		return refuse(RefusedRecipient, string(h.To))
@@ -112,7 +113,7 @@ func (r *Receiver) checkRecipient(h *Header) error {
 	return nil
 }
 
-// signatureRefusal turns a Sealer's error about a signature into a refusal.
+// signatureRefusal converts a Sealer's signature error into a *RefusedError.
 func signatureRefusal(verdict error, h *Header) error {
 	switch {
 	case verdict == nil:
@@ -123,7 +124,7 @@ func signatureRefusal(verdict error, h *Header) error {
 	return refuse(RefusedSignature, string(h.From))
 }
 
-// signerOf returns the header's signing key: known, not revoked, and valid at the header's time.
+// signerOf returns the header's signing key. The key must be known, not revoked, and valid at the header's time.
 func signerOf(dir *Directory, h *Header) (Key, error) {
 	key, ok := dir.Key(h.From, h.SignKey)
 	switch {
@@ -145,7 +146,7 @@ func checkValidity(key Key, at time.Time) error {
 	return nil
 }
 
-// openContent unseals the content. A heartbeat has none, and names no key.
+// openContent decrypts the content. A heartbeat has no content and names no encryption key.
 func openContent(s Sealer, h *Header, e *envelope) ([]Message, error) {
 	if h.Count == 0 {
 		if len(e.wrapped) > 0 || len(e.sealed) > 0 || h.SealKey != "" {
@@ -160,31 +161,32 @@ func openContent(s Sealer, h *Header, e *envelope) ([]Message, error) {
 	return decodeMessages(s.Hash, content, h.Count)
 }
 
-// Age says how the time of a parcel that was taken compares with those taken before.
+// Age compares the time of an accepted parcel with the times of the parcels that were accepted earlier.
 type Age uint8
 
 // The ages.
 const (
-	// Newer than all before it, and dated within LiveWindow: the sender is running.
+	// Newer means that the parcel is newer than all earlier ones and is dated within LiveWindow. This shows that the
+	// sender is running.
 	Newer Age = iota + 1
-	// Late: not newer, or dated outside LiveWindow. Its messages count as any others.
+	// Late means that the parcel is not newer, or is dated outside LiveWindow. Its messages are processed normally.
 	Late
-	// Old: older than everything that is remembered, so that it may have been taken before. The link drops messages that
-	// it knows; queries are not answered again.
+	// Old means that the parcel is older than all remembered parcels, so it may have been accepted before. The link drops
+	// the messages that it already has, and queries get no second response.
 	Old
 )
 
-// SeenMax bounds the parcels that are remembered of one lane: 48 bytes each.
+// SeenMax is the maximum number of parcels that are remembered for one lane. Each takes 48 bytes.
 const SeenMax = 4096
 
-// Seen remembers which parcels were taken from a lane. So it finds replays, and tells whether a parcel shows that its
-// sender is running. It is in the memory of the node that reads the lane: after a change of leaders, parcels dated
-// within LiveWindow count as new once more. Not for concurrent use.
+// Seen remembers which parcels were accepted on a lane. It detects replays, and determines whether a parcel shows that
+// its sender is running. It exists only in the memory of the node that reads the lane. After a leader change, parcels
+// that are dated within LiveWindow therefore count as new once more. Seen is not safe for concurrent use.
 type Seen struct {
 	newest time.Time
-	floor  time.Time // everything newer is remembered
+	floor  time.Time // all parcels newer than this are remembered
 	ids    map[[IDSize]byte]struct{}
-	order  []parcelStamp // a ring once it is full
+	order  []parcelStamp // a ring buffer once it is full
 	oldest int
 }
 
@@ -201,7 +203,7 @@ func (s *Seen) has(id [IDSize]byte) bool {
 	return ok
 }
 
-// Note remembers a parcel that was taken, and tells its age at now.
+// Note records an accepted parcel, and returns its Age at the time now.
 func (s *Seen) Note(h *Header, now time.Time) Age {
 	if s.ids == nil {
 		s.ids = make(map[[IDSize]byte]struct{}, SeenMax)
@@ -229,7 +231,7 @@ func (s *Seen) addParcel(p parcelStamp, now time.Time) {
 	}
 	dropped := s.order[s.oldest]
 	delete(s.ids, dropped.id)
-	if dropped.at.After(s.floor) && !dropped.at.After(now) { // one from the future makes nothing old
+	if dropped.at.After(s.floor) && !dropped.at.After(now) { // a future date must not raise the floor
 		s.floor = dropped.at
 	}
 	s.order[s.oldest] = p

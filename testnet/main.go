@@ -1,6 +1,6 @@
-// Command testnet runs a whole federation on one machine: three regions of three gateways, the bus between them,
-// synthetic people, and a story that shows a payment from beginning to end. See DESIGN.md beside it, and `go run
-// ./testnet --help`.
+// Command testnet runs a whole federation on one machine. It starts three regions of three nodes each and a Kafka
+// broker, creates synthetic people, and runs a demo scenario that shows payments from start to finish. See DESIGN.md in
+// this directory, and `go run ./testnet --help`.
 package main
 
 import (

@@ -96,8 +96,9 @@ func (r Report) brokenChecks() []Check {
 func (r Report) String() string {
 	var b strings.Builder
 	yes := map[bool]string{true: "yes", false: "no"}
-	fmt.Fprintln(&b, "Conformance run of a core system against adapters.Core")
-	const claims = "claims: native holds %s, remembers refusals (rule 1) %s, release is final (rule 2) %s, premiums %s\n\n"
+	fmt.Fprintln(&b, "Conformance test of a core system against adapters.Core")
+	const claims = "claims: native holds %s, remembers rejections (rule 1) %s, release is final (rule 2) %s, premiums " +
+		"%s\n\n"
 	fmt.Fprintf(&b, claims,
 		yes[r.Claims.NativeHolds], yes[r.Claims.RemembersRefusals], yes[r.Claims.ReleaseIsFinal], yes[r.Claims.Premiums])
 	for _, c := range r.Checks {
@@ -108,9 +109,9 @@ func (r Report) String() string {
 	}
 	switch broken := len(r.brokenChecks()); {
 	case broken > 0:
-		fmt.Fprintf(&b, "\nresult: does not conform, %d of %d checks are broken\n", broken, len(r.Checks))
+		fmt.Fprintf(&b, "\nresult: does not conform, %d of %d checks failed\n", broken, len(r.Checks))
 	case !r.Claims.Admitted():
-		fmt.Fprintf(&b, "\nresult: not admitted, a core needs rule 1 for refusals or rule 2\n")
+		fmt.Fprintf(&b, "\nresult: not admitted, a core system must follow rule 1 for rejections or rule 2\n")
 	default:
 		fmt.Fprintf(&b, "\nresult: conforms\n")
 	}
@@ -128,7 +129,7 @@ func RunCoreContract(t *testing.T, core adapters.Core, o ConformOptions) Report 
 		t.Errorf("rule %s broken: %s: %s", c.Rule, c.Name, c.Detail)
 	}
 	if !report.Claims.Admitted() {
-		t.Error("the core claims neither rule 1 for refusals nor rule 2: not admitted")
+		t.Error("not admitted: the core system claims neither rule 1 for rejections nor rule 2")
 	}
 	return report
 }
@@ -139,7 +140,8 @@ func RunCoreContract(t *testing.T, core adapters.Core, o ConformOptions) Report 
 func Conform(ctx context.Context, core adapters.Core, o ConformOptions) (Report, error) {
 	const prefixMax = 32
 	if o.Clock == nil || o.RefPrefix == "" || len(o.RefPrefix) > prefixMax || o.DelayMax < 0 {
-		return Report{}, errors.New("adaptertest: a run needs a clock, a prefix of 1 to 32 bytes and a delay")
+		return Report{}, errors.New("adaptertest: a run needs a clock, a prefix of 1 to 32 bytes and a delay that is not " +
+			"negative")
 	}
 	if o.Attempts <= 0 {
 		o.Attempts = 20
@@ -151,10 +153,10 @@ func Conform(ctx context.Context, core adapters.Core, o ConformOptions) (Report,
 	r := &conformRun{ctx: ctx, core: core, o: o}
 	start := r.account()
 	if r.err != nil {
-		return Report{}, fmt.Errorf("adaptertest: the test account: %w", r.err)
+		return Report{}, fmt.Errorf("adaptertest: read the test account: %w", r.err)
 	}
 	if start.Balance-start.Held < ConformBalance {
-		return Report{}, fmt.Errorf("adaptertest: the test account has less than %d fen free", ConformBalance)
+		return Report{}, fmt.Errorf("adaptertest: the test account has less than %d fen available", ConformBalance)
 	}
 	checks := slices.Concat(conformChecks(), premiumChecks(), recoveryChecks())
 	r.of = len(checks) + 1
@@ -170,11 +172,11 @@ func Conform(ctx context.Context, core adapters.Core, o ConformOptions) (Report,
 
 // checkEnd compares the test account with what it had before the run.
 func (r *conformRun) checkEnd(start adapters.Account) Check {
-	end := Check{Rule: "money", Name: "the account ends as it began"}
+	end := Check{Rule: "money", Name: "the account's balance is unchanged at the end"}
 	r.reportCheck(r.of, end)
 	end.Verdict, r.err = Kept, nil
 	if now := r.account(); r.err != nil || now.Balance != start.Balance || now.Held != start.Held {
-		found := newPhrase("balance %d, held %d at the start; balance %d, held %d at the end",
+		found := newPhrase("balance %d and held %d at the start, but balance %d and held %d at the end",
 			"开始时余额 %d、冻结 %d；结束时余额 %d、冻结 %d（分）", start.Balance, start.Held, now.Balance, now.Held)
 		end.Verdict, end.Detail, end.DetailZH = Broken, found.en, found.zh
 	}
@@ -238,7 +240,7 @@ type conformRun struct {
 }
 
 // errNotRun: a check lacks a person of the options.
-var errNotRun error = phrase{en: "no such person was given", zh: "未提供这类测试人员"}
+var errNotRun error = phrase{en: "no test person of this kind was provided", zh: "未提供这类测试人员"}
 
 // runCheck plays one check, and gives back what it took.
 func (r *conformRun) runCheck(number int, c conformCheck, claims adapters.Capabilities) Check {
@@ -309,13 +311,13 @@ type answer struct {
 func (a answer) String() string {
 	switch {
 	case a.reason == anyReason:
-		return "a refusal"
+		return "a rejection"
 	case a.reason == adapters.ReasonCaptured:
-		return fmt.Sprintf("refused as captured, with %d", a.captured)
+		return fmt.Sprintf("rejected as captured, with amount %d", a.captured)
 	case a.reason != "":
-		return fmt.Sprintf("refused: %s", a.reason)
+		return fmt.Sprintf("rejected: %s", a.reason)
 	}
-	return fmt.Sprintf("done (%d placed)", a.held)
+	return fmt.Sprintf("done (%d held)", a.held)
 }
 
 // anyReason stands for every refusal.
@@ -362,7 +364,7 @@ func (r *conformRun) repeatCall(call func() error) error {
 			return stopped
 		}
 	}
-	return fmt.Errorf("%w: %w", newPhrase("no answer in %d attempts", "重复 %d 次仍无答复", r.o.Attempts), err)
+	return fmt.Errorf("%w: %w", newPhrase("no response after %d attempts", "重复 %d 次仍无答复", r.o.Attempts), err)
 }
 
 // expectAnswer notes an answer that is none of those wanted.

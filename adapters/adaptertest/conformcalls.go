@@ -52,7 +52,8 @@ func (r *conformRun) hold(name string, amount, floor int64, wants ...answer) {
 
 func (r *conformRun) holdOf(p adapters.Person, name string, amount, floor int64, wants ...answer) {
 	got := r.tryCall(r.holdCall(p, amount, floor), r.trackHold(name))
-	r.expectAnswer(newPhrase("hold %s of %d above %d", "冻结 %s：%d 分，保底 %d 分", name, amount, floor), got, wants)
+	r.expectAnswer(newPhrase("hold %s of %d fen with minimum balance %d",
+		"冻结 %s：%d 分，保底 %d 分", name, amount, floor), got, wants)
 }
 
 func (r *conformRun) holdCall(p adapters.Person, amount, floor int64) func(c adapters.Call) (int64, error) {
@@ -83,23 +84,23 @@ func (r *conformRun) refundCall(hold string, amount int64) func(c adapters.Call)
 
 func (r *conformRun) capture(name, hold string, amount int64, wants ...answer) {
 	got := r.tryCall(r.captureCall(hold, amount), r.ref(name))
-	r.expectAnswer(newPhrase("capture %s of %d from %s", "扣款 %s：%d 分，取自冻结 %s", name, amount, hold), got, wants)
+	r.expectAnswer(newPhrase("capture %s of %d fen from hold %s", "扣款 %s：%d 分，取自冻结 %s", name, amount, hold), got, wants)
 }
 
 func (r *conformRun) release(name, hold string, wants ...answer) {
 	got := r.tryCall(r.releaseCall(hold), r.ref(name))
-	r.expectAnswer(newPhrase("release %s of %s", "解冻 %s：冻结 %s", name, hold), got, wants)
+	r.expectAnswer(newPhrase("release %s of hold %s", "解冻 %s：冻结 %s", name, hold), got, wants)
 }
 
 func (r *conformRun) refund(name, hold string, amount int64, wants ...answer) {
 	got := r.tryCall(r.refundCall(hold, amount), r.ref(name))
-	r.expectAnswer(newPhrase("refund %s of %d to %s", "退款 %s：%d 分，退回冻结 %s", name, amount, hold), got, wants)
+	r.expectAnswer(newPhrase("refund %s of %d fen to hold %s", "退款 %s：%d 分，退回冻结 %s", name, amount, hold), got, wants)
 }
 
 func (r *conformRun) void(name, refund string, wants ...answer) {
 	ref := r.ref(refund)
 	got := r.tryCall(func(c adapters.Call) (int64, error) { return 0, r.core.Void(r.ctx, c, ref) }, r.ref(name))
-	r.expectAnswer(newPhrase("void %s of %s", "作废 %s：退款 %s", name, refund), got, wants)
+	r.expectAnswer(newPhrase("void %s of refund %s", "作废 %s：退款 %s", name, refund), got, wants)
 }
 
 // callLate makes a call whose NotAfter lies a minute back.
@@ -112,7 +113,7 @@ func (r *conformRun) callLate(name string, call func(c adapters.Call) (int64, er
 func (r *conformRun) expectFunds(balance, held int64) {
 	a := r.account()
 	if r.err == nil && (a.Balance != r.start.Balance+balance || a.Held != r.start.Held+held) {
-		r.err = newPhrase("the account changed by %d, its held by %d; want %d and %d",
+		r.err = newPhrase("the balance changed by %d and the held amount by %d, expected %d and %d",
 			"余额变动 %d 分，冻结变动 %d 分；应为 %d 和 %d",
 			a.Balance-r.start.Balance, a.Held-r.start.Held, balance, held)
 	}
@@ -127,7 +128,7 @@ func (r *conformRun) expectState(name string, states ...adapters.HoldState) adap
 	if slices.Contains(states, h.State) {
 		return h
 	}
-	r.err = newPhrase("status of %s is %s, want %v", "冻结 %s 的状态是 %s，应为 %v", name, h.State, states)
+	r.err = newPhrase("the status of hold %s is %s, expected %v", "冻结 %s 的状态是 %s，应为 %v", name, h.State, states)
 	return h
 }
 

@@ -10,39 +10,39 @@ import (
 // conformChecks are all checks, in the order of the report.
 func conformChecks() []conformCheck {
 	return []conformCheck{
-		{"1", "a repeated hold gets the same answer and holds once", needsNothing, checkHoldRepeat},
-		{"1", "a hold that placed less than asked says so again", needsNothing, checkHoldPart},
-		{"1", "a hold at the same time eight times holds once", needsNothing, checkHoldTogether},
-		{"1", "a hold repeated after its capture gets the same answer", needsNothing, checkHoldAfterCapture},
-		{"1", "a repeated capture debits once", needsNothing, checkCaptureRepeat},
-		{"1", "a capture at the same time eight times debits once", needsNothing, checkCaptureTogether},
-		{"1", "a repeated refund credits once", needsNothing, checkRefundRepeat},
-		{"1", "a release of what is captured is refused with the amount", needsNothing, checkReleaseCaptured},
-		{"1", "the same reference with other content is refused", needsNothing, checkConflict},
-		{"1", "a refused hold stays refused when money is free again", needsRefusals, checkHoldRefused},
-		{"1", "a refused hold stays refused after a release", needsEither, checkRefusedReleased},
-		{"1", "a refused capture stays refused", needsNothing, checkCaptureRefused},
-		{"1", "a refund refused before the capture stays refused after it", needsRefusals, checkRefundRefused},
-		{"2", "a release of what was never seen refuses the hold that comes later", needsFinal, checkReleaseFirst},
-		{"2", "a release refuses the capture that comes later", needsNothing, checkReleaseCapture},
-		{"2", "a hold repeated after its release holds nothing", needsNothing, checkReleaseHold},
-		{"2", "hold and release at the same time: answered releases win", needsFinal, checkReleaseTogether},
-		{"2", "a void refuses the refund that comes later", needsFinal, checkVoid},
-		{"2", "a void of a refund that was carried out is refused with the amount", needsNothing, checkVoidDone},
-		{"3", "a capture of a part frees the rest in the same act", needsNothing, checkCapturePart},
-		{"money", "a hold keeps the floor, and counts the other open holds", needsNothing, checkFloor},
-		{"money", "a capture above the hold is refused", needsNothing, checkCaptureAbove},
-		{"money", "refunds above the capture are refused", needsNothing, checkRefundAbove},
-		{"money", "a capture or refund of what was never held is refused", needsNothing, checkNeverHeld},
-		{"late", "a call after its time is refused and has no effect", needsNothing, checkLate},
-		{"late", "a refusal as late is remembered", needsRefusals, checkLateRemembered},
-		{"late", "a call carried out in time gets its answer afterwards", needsNothing, checkLateRepeat},
-		{"person", "unknown numbers and wrong names are refused", needsNothing, checkPersons},
-		{"person", "a person not in normal status is refused", needsNothing, checkSuspended},
-		{"person", "a person in the resident scheme is refused", needsNothing, checkResident},
-		{"input", "bad amounts and references are refused", needsNothing, checkInput},
-		{"entries", "a day's entries hold every movement once, in order", needsNothing, checkEntries},
-		{"4, 5", "nothing is forgotten while a call can be delayed, and no hold lapses", needsNothing, checkPass},
+		{"1", "a retried hold gets the same response and holds the money once", needsNothing, checkHoldRepeat},
+		{"1", "a retried partial hold returns the same amount", needsNothing, checkHoldPart},
+		{"1", "eight concurrent copies of a hold place one hold", needsNothing, checkHoldTogether},
+		{"1", "a hold that is retried after its capture gets the same response", needsNothing, checkHoldAfterCapture},
+		{"1", "a retried capture debits once", needsNothing, checkCaptureRepeat},
+		{"1", "eight concurrent copies of a capture debit once", needsNothing, checkCaptureTogether},
+		{"1", "a retried refund credits once", needsNothing, checkRefundRepeat},
+		{"1", "a release of a captured hold is rejected with the captured amount", needsNothing, checkReleaseCaptured},
+		{"1", "a reference that is reused with different content is rejected", needsNothing, checkConflict},
+		{"1", "a rejected hold stays rejected when money becomes available", needsRefusals, checkHoldRefused},
+		{"1", "a rejected hold stays rejected after a release", needsEither, checkRefusedReleased},
+		{"1", "a rejected capture stays rejected", needsNothing, checkCaptureRefused},
+		{"1", "a refund rejected before the capture stays rejected after it", needsRefusals, checkRefundRefused},
+		{"2", "a hold that arrives after its release is rejected", needsFinal, checkReleaseFirst},
+		{"2", "a capture that arrives after the release is rejected", needsNothing, checkReleaseCapture},
+		{"2", "a hold that is retried after its release holds nothing", needsNothing, checkReleaseHold},
+		{"2", "a confirmed release wins over a concurrent hold", needsFinal, checkReleaseTogether},
+		{"2", "a refund that arrives after its void is rejected", needsFinal, checkVoid},
+		{"2", "a void of a completed refund is rejected with the refunded amount", needsNothing, checkVoidDone},
+		{"3", "a partial capture releases the rest in the same operation", needsNothing, checkCapturePart},
+		{"money", "a hold keeps the minimum balance and counts the other open holds", needsNothing, checkFloor},
+		{"money", "a capture that exceeds the hold is rejected", needsNothing, checkCaptureAbove},
+		{"money", "refunds that exceed the capture are rejected", needsNothing, checkRefundAbove},
+		{"money", "a capture or refund of an unknown hold is rejected", needsNothing, checkNeverHeld},
+		{"late", "a call after its deadline is rejected and has no effect", needsNothing, checkLate},
+		{"late", "a call that was rejected as late stays rejected", needsRefusals, checkLateRemembered},
+		{"late", "a call completed in time gets the same response after its deadline", needsNothing, checkLateRepeat},
+		{"person", "unknown identity numbers and wrong names are rejected", needsNothing, checkPersons},
+		{"person", "a person whose insurance is not active is rejected", needsNothing, checkSuspended},
+		{"person", "a person in the resident scheme is rejected", needsNothing, checkResident},
+		{"input", "invalid amounts and references are rejected", needsNothing, checkInput},
+		{"entries", "a day's entries list every movement once, in order", needsNothing, checkEntries},
+		{"4, 5", "references are kept while a call can be delayed, and no hold expires", needsNothing, checkPass},
 	}
 }
 
@@ -53,7 +53,7 @@ func checkHoldRepeat(r *conformRun) {
 	r.hold("h", 100, 0, success(100))
 	r.expectFunds(0, 100)
 	if h := r.expectState("h", adapters.HoldOpen); r.err == nil && h.Held != 100 {
-		r.err = newPhrase("status says %d held, want 100", "状态查询称冻结 %d 分，应为 100", h.Held)
+		r.err = newPhrase("the status reports %d fen held, expected 100", "状态查询称冻结 %d 分，应为 100", h.Held)
 	}
 }
 
@@ -85,7 +85,7 @@ func checkHoldTogether(r *conformRun) {
 	answers := r.callTogether(sameCalls(func(r *conformRun) answer {
 		return r.tryCall(r.holdCall(r.o.Person, 100, 0), ref)
 	})...)
-	r.expectSame(newPhrase("one of eight holds", "八次同时冻结之一"), answers, success(100))
+	r.expectSame(newPhrase("one of eight concurrent holds", "八次同时冻结之一"), answers, success(100))
 	r.expectFunds(0, 100)
 }
 
@@ -107,7 +107,7 @@ func checkCaptureRepeat(r *conformRun) {
 	r.capture("c3", "h", 20, refusal(anyReason))
 	r.expectFunds(-80, 0)
 	if h := r.expectState("h", adapters.HoldCaptured); r.err == nil && (h.Captured != 80 || h.Held != 100) {
-		r.err = newPhrase("status says %d captured of %d, want 80 of 100",
+		r.err = newPhrase("the status reports %d of %d fen captured, expected 80 of 100",
 			"状态查询称在 %[2]d 分中扣 %[1]d 分，应为 100 中扣 80", h.Captured, h.Held)
 	}
 }
@@ -117,7 +117,7 @@ func checkCaptureTogether(r *conformRun) {
 	answers := r.callTogether(sameCalls(func(r *conformRun) answer {
 		return r.tryCall(r.captureCall("h", 100), r.ref("c"))
 	})...)
-	r.expectSame(newPhrase("one of eight captures", "八次同时扣款之一"), answers, success(0))
+	r.expectSame(newPhrase("one of eight concurrent captures", "八次同时扣款之一"), answers, success(0))
 	r.expectFunds(-100, 0)
 }
 
@@ -239,7 +239,7 @@ func checkReleaseTogether(r *conformRun) {
 		hold := func(r *conformRun) answer { return r.tryCall(r.holdCall(r.o.Person, 100, 0), ref) }
 		release := func(r *conformRun) answer { return r.tryCall(r.releaseCall(name), r.ref("r"+name)) }
 		answers := r.callTogether(hold, release, hold)
-		r.expectAnswer(newPhrase("release beside a hold", "与冻结同时的解冻"), answers[1], []answer{success(0)})
+		r.expectAnswer(newPhrase("a release concurrent with a hold", "与冻结同时的解冻"), answers[1], []answer{success(0)})
 		r.expectState(name, adapters.HoldReleased)
 	}
 	r.expectFunds(0, 0)
@@ -301,7 +301,7 @@ func checkRefundAbove(r *conformRun) {
 	r.refund("f5", "h", 1, refusal(adapters.ReasonAbove))
 	r.expectFunds(0, 0)
 	if h := r.expectState("h", adapters.HoldCaptured); r.err == nil && h.Refunded != 80 {
-		r.err = newPhrase("status says %d refunded, want 80", "状态查询称已退 %d 分，应为 80", h.Refunded)
+		r.err = newPhrase("the status reports %d fen refunded, expected 80", "状态查询称已退 %d 分，应为 80", h.Refunded)
 	}
 }
 
@@ -355,7 +355,7 @@ func (r *conformRun) expectPersonRefusal(p adapters.Person, reason adapters.Reas
 		_, err := r.core.Person(r.ctx, p)
 		return 0, err
 	}
-	r.expectAnswer(newPhrase("a look at a person", "查询人员"), r.tryUntil(ask, adapters.Call{}), []answer{refusal(reason)})
+	r.expectAnswer(newPhrase("a person lookup", "查询人员"), r.tryUntil(ask, adapters.Call{}), []answer{refusal(reason)})
 }
 
 func checkPersons(r *conformRun) {

@@ -36,7 +36,7 @@ func checkEntries(r *conformRun) {
 	}
 	for at, amount := range want {
 		if got := found[at]; r.err == nil && (len(got) != 1 || got[0] != amount) {
-			r.err = newPhrase("the %s of %d stands in the entries as %v", "明细中 %s %d 分记为 %v", at.kind, amount, got)
+			r.err = newPhrase("the %s of %d fen is listed in the entries as %v", "明细中 %s %d 分记为 %v", at.kind, amount, got)
 		}
 	}
 }
@@ -61,12 +61,12 @@ func (r *conformRun) readEntries(day time.Time, visit func(m adapters.Movement))
 			return
 		}
 		if len(page) > adapters.EntriesMax {
-			r.err = newPhrase("a page of %d entries", "一页明细有 %d 条", len(page))
+			r.err = newPhrase("a page has %d entries, which exceeds the limit", "一页明细有 %d 条", len(page))
 			return
 		}
 		for _, m := range page {
 			if m.At.Before(last) || !sameDay(m.At, day) {
-				r.err = newPhrase("an entry of %s out of order, or of another day", "%s 的明细次序不对，或不属于当日",
+				r.err = newPhrase("an entry of %s is out of order or belongs to another day", "%s 的明细次序不对，或不属于当日",
 					m.At.Format(time.RFC3339))
 				return
 			}
@@ -78,5 +78,5 @@ func (r *conformRun) readEntries(day time.Time, visit func(m adapters.Movement))
 		}
 		cursor = next
 	}
-	r.err = newPhrase("no end after %d pages of entries", "明细读了 %d 页仍未结束", pagesMax)
+	r.err = newPhrase("the entries did not end after %d pages", "明细读了 %d 页仍未结束", pagesMax)
 }

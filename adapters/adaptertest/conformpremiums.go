@@ -9,17 +9,17 @@ import (
 // premiumChecks are those of adapters.Premiums. Each has a year of its own, since nothing takes a registration back.
 func premiumChecks() []conformCheck {
 	return []conformCheck{
-		{"premium", "a premium is paid once, and a repeat gets the same answer", needsPremiums, checkPremiumOnce},
-		{"premium", "a premium at the same time eight times is paid once", needsPremiums, checkPremiumTogether},
-		{"premium", "a refused premium stays refused", needsPremiums, checkPremiumRefused},
-		{"premium", "a premium that comes too late is never paid", needsPremiums, checkPremiumLate},
-		{"premium", "unknown persons, wrong names and bad input are refused", needsPremiums, checkPremiumInput},
+		{"premium", "a premium is paid once, and a retry gets the same response", needsPremiums, checkPremiumOnce},
+		{"premium", "eight concurrent copies of a premium are paid once", needsPremiums, checkPremiumTogether},
+		{"premium", "a rejected premium stays rejected", needsPremiums, checkPremiumRefused},
+		{"premium", "a premium that arrives after its deadline is never paid", needsPremiums, checkPremiumLate},
+		{"premium", "unknown persons, wrong names and invalid input are rejected", needsPremiums, checkPremiumInput},
 	}
 }
 
 const premiumFen = 400_00
 
-var errNoPremiums error = phrase{en: "the core does not claim premiums", zh: "核心系统未声明代缴保费"}
+var errNoPremiums error = phrase{en: "the core system does not claim support for premiums", zh: "核心系统未声明代缴保费"}
 
 // premiumCore is the core's part for premiums and the person to pay for; nil when the check cannot go on.
 func (r *conformRun) premiumCore() (adapters.Premiums, adapters.Person) {
@@ -29,7 +29,7 @@ func (r *conformRun) premiumCore() (adapters.Premiums, adapters.Person) {
 		r.err = errNoPremiums
 	case !ok:
 		r.err = phrase{
-			en: "the core claims premiums and does not implement adapters.Premiums",
+			en: "the core system claims support for premiums but does not implement adapters.Premiums",
 			zh: "核心系统声明代缴保费，但适配器未实现 adapters.Premiums",
 		}
 	case r.o.Resident == nil || r.o.PremiumYear == 0:
@@ -53,7 +53,7 @@ func (r *conformRun) premiumYear(place int) int {
 
 func (r *conformRun) payPremium(p adapters.Person, name string, year int, amount int64, wants ...answer) {
 	got := r.tryCall(r.premiumCall(p, year, amount), r.ref(name))
-	r.expectAnswer(newPhrase("premium %s of %d for %d", "保费 %s：%d 分，%d 年度", name, amount, year), got, wants)
+	r.expectAnswer(newPhrase("premium %s of %d fen for the year %d", "保费 %s：%d 分，%d 年度", name, amount, year), got, wants)
 }
 
 func (r *conformRun) premiumCall(p adapters.Person, year int, amount int64) func(c adapters.Call) (int64, error) {
@@ -76,7 +76,7 @@ func (r *conformRun) expectPaid(p adapters.Person, year int, want bool) {
 		return err
 	})
 	if r.err == nil && paid != want {
-		r.err = newPhrase("the premium of %d is paid: %v, want %v", "%d 年度保费已缴：%v，应为 %v", year, paid, want)
+		r.err = newPhrase("the premium for %d is reported as paid: %v, expected %v", "%d 年度保费已缴：%v，应为 %v", year, paid, want)
 	}
 }
 
@@ -102,7 +102,8 @@ func checkPremiumTogether(r *conformRun) {
 		return
 	}
 	year := r.premiumYear(0)
-	r.expectSame(newPhrase("one of eight premiums", "八次同时代缴之一"), r.callTogether(sameCalls(func(r *conformRun) answer {
+	r.expectSame(newPhrase("one of eight concurrent premiums",
+		"八次同时代缴之一"), r.callTogether(sameCalls(func(r *conformRun) answer {
 		return r.tryCall(r.premiumCall(who, year, premiumFen), r.ref("t"))
 	})...), success(0))
 	year = r.premiumYear(1)
@@ -114,7 +115,7 @@ func checkPremiumTogether(r *conformRun) {
 	}
 	times := 0
 	for _, a := range r.callTogether(calls...) {
-		r.expectAnswer(newPhrase("one of eight premiums under other references", "八次不同流水号的代缴之一"), a,
+		r.expectAnswer(newPhrase("one of eight premiums with different references", "八次不同流水号的代缴之一"), a,
 			[]answer{success(0), refusal(adapters.ReasonPaid)})
 		if a == success(0) {
 			times++

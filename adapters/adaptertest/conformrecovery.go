@@ -13,13 +13,13 @@ import (
 
 func recoveryChecks() []conformCheck {
 	return []conformCheck{
-		{"recover", "the list of open holds has every open hold and no ended one", needsNothing, checkOpenHolds},
+		{"recover", "the list of open holds has all open holds and no others", needsNothing, checkOpenHolds},
 		{"recover", "a recorded generation is never lowered or replaced", needsNothing, checkGeneration},
 	}
 }
 
 // errNotOffered marks a check of an optional call that the core does not offer.
-var errNotOffered error = phrase{en: "the core does not offer this optional call", zh: "核心系统未提供此可选接口"}
+var errNotOffered error = phrase{en: "the core system does not offer this optional call", zh: "核心系统未提供此可选接口"}
 
 // callOptional retries an optional call until its outcome is known.
 func (r *conformRun) callOptional(call func() error) {
@@ -46,7 +46,7 @@ func checkOpenHolds(r *conformRun) {
 		return adapters.WalkOpenHolds(r.ctx, r.core, func(page []adapters.OpenHold) error {
 			for _, h := range page {
 				if h.Ref <= last {
-					return phrase{en: "the open holds are not in the byte order of their references", zh: "未按流水号的字节顺序排列"}
+					return phrase{en: "the open holds are not sorted by the bytes of their references", zh: "未按流水号的字节顺序排列"}
 				}
 				if last = h.Ref; strings.HasPrefix(h.Ref, r.part) {
 					own = append(own, h)
@@ -57,7 +57,7 @@ func checkOpenHolds(r *conformRun) {
 	})
 	if r.err == nil && (len(own) != 1 || own[0].Ref != r.ref("open") || own[0].Held != 60 ||
 		own[0].At.Before(began.Add(-skewMax)) || own[0].At.After(r.o.Clock().Add(skewMax))) {
-		r.err = newPhrase("the list has %v, want only %s with 60 fen, placed just now",
+		r.err = newPhrase("the list has %v, expected only %s with 60 fen and the current time",
 			"列表为 %v；应只有刚冻结的 %s，金额 60 分", own, r.ref("open"))
 	}
 }
@@ -83,7 +83,7 @@ func checkGeneration(r *conformRun) {
 	r.callOptional(func() error { return fence.RaiseGeneration(r.ctx, adapters.Generation{History: before.History}) })
 	other := adapters.Generation{History: r.ref("other"), Number: before.Number}
 	got := r.tryCall(func(adapters.Call) (int64, error) { return 0, fence.RaiseGeneration(r.ctx, other) }, "")
-	r.expectAnswer(newPhrase("another history", "另一历史编号"), got, []answer{refusal(adapters.ReasonConflict)})
+	r.expectAnswer(newPhrase("a different history ID", "另一历史编号"), got, []answer{refusal(adapters.ReasonConflict)})
 	if read(&after); r.err == nil && after != before {
 		r.err = newPhrase("the generation changed from %v to %v", "代次由 %v 变为 %v", before, after)
 	}

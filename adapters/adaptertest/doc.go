@@ -1,4 +1,4 @@
-// Package adaptertest holds what every adapter must pass: the contract test of a Book, the
-// conformance run of a Core as a library with a readable report, and a simulated Core with
-// every fault that a core system outside can show.
+// Package adaptertest has the tests that every adapter must pass. It provides the contract test for a Book and the
+// conformance test for a Core, which is also a library that returns a readable report. It also provides a simulated
+// Core that can inject every fault of an external core system.
 package adaptertest

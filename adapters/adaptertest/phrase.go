@@ -53,7 +53,7 @@ func answerMismatch(what phrase, got answer, wants []answer) phrase {
 		en[i], zh[i] = want.String(), want.chineseText()
 	}
 	return phrase{
-		en: fmt.Sprintf("%s: %s, want %s", what.en, got, strings.Join(en, ", or ")),
+		en: fmt.Sprintf("%s: %s, expected %s", what.en, got, strings.Join(en, ", or ")),
 		zh: fmt.Sprintf("%s：%s；应为%s", what.zh, got.chineseText(), strings.Join(zh, "，或")),
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrCorrupt: a record cannot be decoded or contradicts another. The node that meets it must stop.
-var ErrCorrupt = errors.New("embedded: corrupt record")
+var ErrCorrupt = errors.New("embedded: corrupted record")
 
 // version is the first byte of every record; a record of another version is corrupt to this code.
 const version = 1
@@ -162,7 +162,7 @@ func decodeHold(v []byte) (hold, error) {
 	}
 	name, ok := readName(v[holdSize-1:], 0)
 	if !ok {
-		return hold{}, corruptError("hold", "account name")
+		return hold{}, corruptError("hold", "invalid account name")
 	}
 	h := hold{
 		Hold: adapters.Hold{
@@ -218,7 +218,7 @@ func decodeRefund(v []byte) (refund, error) {
 	name, ok := readName(v[refundSize-1:], 1)
 	f := refund{reason: reasons[v[1]], amount: readInt(v[2:]), hold: name}
 	if !ok || !adapters.ValidAmount(f.amount) {
-		return refund{}, corruptError("refund", "amount or hold")
+		return refund{}, corruptError("refund", "invalid amount or hold")
 	}
 	return f, nil
 }

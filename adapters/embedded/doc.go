@@ -1,6 +1,6 @@
-// Package embedded is the account book of a region that has no core system: an adapters.Book kept in
-// the region's own replicated state, under keys that begin with one byte of their own.
+// Package embedded is the embedded account store, for a region that has no core system. It implements adapters.Book in
+// the region's replicated state, under keys that begin with a dedicated prefix byte.
 //
-// It is pure: no clock, no randomness, no memory beside the state, so every replica that
-// applies the same acts holds the same bytes.
+// The package is deterministic. It uses no clock, no randomness and no memory outside the state, so all replicas that
+// apply the same operations store the same bytes.
 package embedded

@@ -291,7 +291,7 @@ func (b *Book) accountOfHold(s *scratch, r adapters.Reader, h *hold) (account, e
 		return account{}, err
 	}
 	if !ok || a.Held < h.Held {
-		return account{}, corruptError("account", "less held than its holds")
+		return account{}, corruptError("account", "the held amount is less than the sum of its holds")
 	}
 	return a, nil
 }

@@ -50,7 +50,7 @@ func (b *Book) Accounts(r adapters.Reader, visit func(account string, a adapters
 			return len(names) < accountsPage
 		})
 		if len(names) == 0 {
-			return corruptError("order", "fewer accounts than counted")
+			return corruptError("order", "there are fewer accounts than the stored count")
 		}
 		for _, name := range names {
 			a, ok, err := b.Account(r, name)

@@ -28,7 +28,7 @@ func (b *Book) Refund(t adapters.Txn, at time.Time, ref, holdRef string, amount 
 			return err
 		}
 		if !exists {
-			return corruptError("hold", "no account")
+			return corruptError("hold", "its account does not exist")
 		}
 		a.enterYear(at)
 		reason = creditRefusal(&a, amount)

@@ -112,7 +112,7 @@ func (r row) number(field, column string, needed bool) (int64, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n > adapters.AmountMax || n < -adapters.AmountMax {
-		return 0, &statementError{field, fmt.Sprintf("returned a %s that is no whole number within the bounds", column)}
+		return 0, &statementError{field, fmt.Sprintf("returned a %s that is not an integer in the allowed range", column)}
 	}
 	return n, nil
 }
@@ -133,8 +133,8 @@ func (t *tx) findPerson(ctx context.Context, p adapters.Person) (coreAccount, er
 	case len(rows) == 0:
 		return coreAccount{}, refuse(adapters.ReasonUnknownPerson)
 	case len(rows) > 1:
-		return coreAccount{}, &statementError{fieldAccount, "returned more than one account of a person: " +
-			"merge the rows, or select the current one / 同一人返回了多个账户：请合并记录，或只选取当前有效的一条"}
+		return coreAccount{}, &statementError{fieldAccount, "returned more than one account for a person: merge the " +
+			"rows, or select the current one / 同一人返回了多个账户：请合并记录，或只选取当前有效的一条"}
 	}
 	f, err := rows[0].toAccount()
 	if err == nil {
@@ -149,7 +149,8 @@ func (t *tx) findPerson(ctx context.Context, p adapters.Person) (coreAccount, er
 func (r row) toAccount() (coreAccount, error) {
 	f := coreAccount{name: r["account"]}
 	if !adapters.ValidRef(f.name) {
-		return f, &statementError{fieldAccount, fmt.Sprintf("returned no account of 1 to %d bytes", adapters.RefMax)}
+		return f, &statementError{fieldAccount, fmt.Sprintf("did not return an account name of 1 to %d bytes",
+			adapters.RefMax)}
 	}
 	var scheme, status, year int64
 	var failed []error

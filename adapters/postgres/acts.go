@@ -219,7 +219,7 @@ func (t *tx) giveBack(ctx context.Context, m transfer) error {
 		_, _, err = t.moveMoney(ctx, fieldGive, m)
 	}
 	if errors.Is(err, errNone) {
-		return &statementError{fieldGive, "found no account to give back to what was held (reference " + m.ref + ")"}
+		return &statementError{fieldGive, "found no account to return the held money to (reference " + m.ref + ")"}
 	}
 	return err
 }

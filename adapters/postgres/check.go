@@ -58,7 +58,7 @@ func (c *Core) checkDatabase(ctx context.Context, kind txKind) error {
 	})
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && connecting && !isTransient(refused.Code) {
-		return fmt.Errorf("%w refuses the connection: %s (SQLSTATE %s)", ErrSetup, refused.Message, refused.Code)
+		return fmt.Errorf("%w rejected the connection: %s (SQLSTATE %s)", ErrSetup, refused.Message, refused.Code)
 	}
 	return withoutEffect(err)
 }
@@ -66,8 +66,8 @@ func (c *Core) checkDatabase(ctx context.Context, kind txKind) error {
 func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	const noSchema = "3F000"
 	schema := t.c.o.Schema
-	missing := []string{fmt.Sprintf("the adapter's tables in schema %s are missing or old: run "+
-		"`gateway core migrate --config FILE`", schema)}
+	missing := []string{fmt.Sprintf("the adapter's tables in schema %s are missing or outdated: run `gateway core "+
+		"migrate --config FILE`", schema)}
 	var at int
 	err := t.queryRow(ctx, fillIn(schema, "select coalesce(max(version), 0) from {schema}.migration")).Scan(&at)
 	code := codeOf(err)
@@ -79,8 +79,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	case err != nil:
 		return nil, err
 	case at > version:
-		return []string{fmt.Sprintf("the adapter's tables in schema %s are of a newer program (version %d, this one "+
-			"knows %d): update this node", schema, at, version)}, nil
+		return []string{fmt.Sprintf("the adapter's tables in schema %s were created by a newer program (version %d, but "+
+			"this program supports %d): upgrade this node", schema, at, version)}, nil
 	}
 	tables := []string{"migration", "account", "hold", "act", "movement"}
 	var found int
@@ -111,8 +111,9 @@ func notDurable(tables string) string {
 }
 
 func (c *Core) missingRights() string {
-	return fmt.Sprintf("the gateway's user %s may not use the adapter's tables: run `gateway core migrate` again, or "+
-		"grant usage on schema %s and select, insert, update on its tables", c.pool.Config().ConnConfig.User, c.o.Schema)
+	return fmt.Sprintf("the gateway's user %s has no permission to use the adapter's tables: run `gateway core "+
+		"migrate` again, or grant usage on schema %s and select, insert, update on its tables",
+		c.pool.Config().ConnConfig.User, c.o.Schema)
 }
 
 // statementForm is what a statement of the region must look like.
@@ -178,7 +179,7 @@ func explainError(field, sql string, e *pgconn.PgError) string {
 		text += `: name the schema, and put a name with capital letters in double quotes, as in yb."Insured"`
 	}
 	if e.Code == codeRights {
-		text += ": grant the gateway's user what the statement needs"
+		text += ": grant the gateway's user the privileges that the statement needs"
 	}
 	return text
 }
@@ -202,9 +203,10 @@ func (form statementForm) check(d *pgconn.StatementDescription) []string {
 		return fmt.Sprintf("type %d", oid)
 	}
 	if n := len(d.ParamOIDs); n < least || n > most {
-		add("has %d parameters: it takes $1 to $%d, and needs the first %d", n, most, least)
+		add("has %d parameters: it can use $1 to $%d, and must use the first %d", n, most, least)
 	} else if least > 1 && d.ParamOIDs[1] != pgtype.Int8OID {
-		add("uses $2 as %s: it is whole fen, so write $2::bigint, and $2::bigint / 100.0 where the table keeps yuan",
+		add("uses $2 as %s, but $2 is an integer amount in fen: write $2::bigint, or $2::bigint "+
+			"/ 100.0 if the table stores yuan",
 			name(d.ParamOIDs[1]))
 	}
 	has := map[string]bool{}
@@ -212,7 +214,8 @@ func (form statementForm) check(d *pgconn.StatementDescription) []string {
 		has[f.Name] = true
 		if slices.Contains(fenColumns(), f.Name) &&
 			!slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID}, f.DataTypeOID) {
-			add("returns %s as %s: it must be whole fen, so write (%s * 100)::bigint AS %s where the table keeps yuan",
+			add("returns %s as %s, but it must be an integer amount in fen: write (%s * 100)::bigint AS %s if the table "+
+				"stores yuan",
 				f.Name, name(f.DataTypeOID), f.Name, f.Name)
 		}
 	}
@@ -221,9 +224,9 @@ func (form statementForm) check(d *pgconn.StatementDescription) []string {
 			continue
 		}
 		if field == fieldAccount {
-			add("returns no column %s: name it, as in SELECT … AS %s", c, c)
+			add("returns no column %s: name the column, as in SELECT … AS %s", c, c)
 		} else {
-			add("returns no column %s: end it with RETURNING … AS %s, the new balance in fen", c, c)
+			add("returns no column %s: end the statement with RETURNING … AS %s to return the new balance in fen", c, c)
 		}
 	}
 	return all
@@ -241,8 +244,8 @@ func (t *tx) tryWithoutAccount(ctx context.Context, field, sql string) ([]string
 	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign): // the region's own tables refuse nobody
 		return nil, nil
 	case len(rows) > 0, ok && refused.Code == codeCheck:
-		return []string{fmt.Sprintf("adapter.postgres.%s touches accounts though it is asked for none: "+
-			"its WHERE must compare the account with $1", field)}, nil
+		return []string{fmt.Sprintf("adapter.postgres.%s affects rows even for an account that does not exist: its WHERE "+
+			"must compare the account with $1", field)}, nil
 	case ok && isTransient(refused.Code):
 		return nil, err
 	case ok && isClass(refused.Code, classData): // the message quotes a value of the table

@@ -34,13 +34,13 @@ func TestWrongStatements(t *testing.T) { //nolint:tparallel // the accounts are 
 			func(s *postgres.Statements) {
 				s.Take = "UPDATE insured SET balc = balc - $2 WHERE psn_no = $1 RETURNING (balc * 100)::bigint AS balance"
 			},
-			"write $2::bigint, and $2::bigint / 100.0 where the table keeps yuan",
+			"write $2::bigint, or $2::bigint / 100.0 if the table stores yuan",
 		},
 		"no new balance": {
 			func(s *postgres.Statements) {
 				s.Give = "UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1"
 			},
-			"end it with RETURNING … AS balance",
+			"end the statement with RETURNING … AS balance",
 		},
 		"everybody": {
 			func(s *postgres.Statements) {
@@ -84,7 +84,7 @@ func TestNotMigrated(t *testing.T) {
 	weak := r.options
 	weak.Connection = strings.Replace(weak.Connection, "user=gongji", "user=weak", 1)
 	if _, err := postgres.Open(t.Context(), weak, testStatements()); !errors.Is(err, postgres.ErrSetup) ||
-		!strings.Contains(err.Error(), "user weak may not use") {
+		!strings.Contains(err.Error(), "user weak has no permission to use") {
 		t.Errorf("without rights: %v", err)
 	}
 	for _, want := range [2]int{1, 1} {

@@ -1,22 +1,23 @@
-// Package postgres makes a core system of a database: holds and references stand in tables of the adapter's own.
+// Package postgres implements a core system on a PostgreSQL database. Holds and references are stored in the adapter's
+// own tables.
 //
-// Open serves a region whose accounts stand in the same database of PostgreSQL. Its own SQL statements find an account,
-// take money out of it and give money back, in one transaction with the hold. OpenOutside keeps the holds for a core
-// system elsewhere that knows none.
+// Open is for a region whose accounts are in the same database. The region supplies SQL statements that find, debit and
+// credit an account. They run in the same transaction as the hold. OpenOutside stores the holds for an external core
+// system that does not support holds.
 //
-// # How a call is carried out
+// # How a call is executed
 //
-// Each changing call is one transaction. It first takes a lock that is named by the hold, so that calls for one hold
-// come one after the other, also where an earlier one is still being committed; then it reads what its reference was
-// answered before. A new answer, refusals too, is written with its effect. What fails before the commit is sent has no
-// effect and is adapters.ErrUnavailable; a commit without an answer is adapters.ErrUnknown until the same reference is
-// asked again.
+// Each call that changes data is one transaction. The transaction first takes a lock for the hold, so the calls for one
+// hold run one at a time, even while an earlier call is still committing. It then looks up the stored response for its
+// reference. A new response, including a rejection, is written together with its effect. A failure before the commit is
+// sent has no effect and returns adapters.ErrUnavailable. A commit that gets no response returns adapters.ErrUnknown,
+// and the outcome stays unknown until the call is retried with the same reference.
 //
-// A result counts only if the server is still the primary just before the commit, and if the commit has reached the
-// synchronous standbys. That also holds for a retried call, for Status and for Entries, although they only read.
+// A result is valid only if the server is still the primary just before the commit, and if the commit has reached the
+// synchronous standbys. This also applies to a retried call, to Status and to Entries, although they only read.
 //
-// An account has a row of the adapter's own, which is locked while its money moves. The region's other programs do not
-// know that lock: so the balance that a statement returns, while it has the account's row locked, is compared with the
-// floor, and the statement is undone when another program has taken the money meanwhile. Every movement is
-// verified, because a trigger or a view can change its amount.
+// Each account has a row in the adapter's tables, which is locked while money moves. The region's other programs do not
+// take that lock. The adapter therefore compares the minimum balance with the balance that a statement returns while it
+// has the account's row locked. If another program has taken the money in the meantime, the statement is rolled back.
+// Every movement is verified, because a trigger or a view can change its amount.
 package postgres

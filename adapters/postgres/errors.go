@@ -40,7 +40,7 @@ func (c *Core) unavailableError(ctx context.Context, err error) error {
 		return err
 	}
 	if ctx.Err() == nil {
-		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database had no effect",
+		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database failed and had no effect",
 			slog.String("cause", describeError(err)))
 	}
 	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, describeError(err))

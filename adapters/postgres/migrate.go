@@ -97,7 +97,8 @@ func openSchema(ctx context.Context, t pgx.Tx, schema string) (int, error) {
 	from := 0
 	err := t.QueryRow(ctx, fillIn(schema, "select coalesce(max(version), 0) from {schema}.migration")).Scan(&from)
 	if err == nil && from > version {
-		err = fmt.Errorf("the tables in %s are of a newer program: version %d, this one knows %d", schema, from, version)
+		err = fmt.Errorf("the tables in %s were created by a newer program: version %d, but this program supports %d",
+			schema, from, version)
 	}
 	return from, err
 }
@@ -134,7 +135,7 @@ func grantSQL(schema, nodes string) (string, error) {
 	}
 	c, err := pgx.ParseConfig(nodes)
 	if err != nil {
-		return "", fmt.Errorf("%w: the connection string: %w", ErrSetup, err)
+		return "", fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
 	}
 	to := pgx.Identifier{c.User}.Sanitize()
 	return fmt.Sprintf("grant usage on schema %s to %s;\ngrant select, insert, update on all tables in schema %s to %s;\n",

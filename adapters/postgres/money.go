@@ -50,7 +50,7 @@ func (t *tx) withSavepoint(ctx context.Context, do func() error) error {
 		return s.Commit(ctx)
 	}
 	if failed := s.Rollback(ctx); failed != nil {
-		return fmt.Errorf("undoing a statement: %w", failed) // not err, which a caller may take for a refusal
+		return fmt.Errorf("rolling back a statement: %w", failed) // not err, which a caller may take for a refusal
 	}
 	return err
 }
@@ -90,9 +90,9 @@ func (t *tx) takeAbove(ctx context.Context, m transfer, least int64) (int64, err
 }
 
 func wrongAmount(field string, moved, asked int64) error {
-	return &statementError{field, fmt.Sprintf("changed the balance by %d fen when it was asked for %d, and was undone: "+
-		"check the table's triggers, rules and column type; where the table keeps yuan, write $2::bigint / 100.0 / "+
-		"余额变动与请求金额不符，已回滚：请检查触发器、规则、列类型和金额单位", moved, asked)}
+	return &statementError{field, fmt.Sprintf("changed the balance by %d fen instead of %d, and was rolled back: check "+
+		"the table's triggers, rules and column type. If the table stores yuan, write $2::bigint / 100.0 "+
+		"/ 余额变动与请求金额不符，已回滚：请检查触发器、规则、列类型和金额单位", moved, asked)}
 }
 
 // rehearse tries a movement between two credits, and undoes all three. The first credit locks the account's row and
@@ -163,8 +163,8 @@ func (t *tx) testStatements(ctx context.Context, h *holdRow, p adapters.Person, 
 		return nil
 	}
 	if errors.Is(err, errNone) {
-		err = &statementError{fieldGive, "found no account to return the money that take had taken: check its WHERE / " +
-			"无法退回刚扣除的金额：请检查 WHERE 条件"}
+		err = &statementError{fieldGive, "found no account for returning the money that the take statement debited: " +
+			"check its WHERE / 无法退回刚扣除的金额：请检查 WHERE 条件"}
 	}
 	if wrong, ok := errors.AsType[*statementError](err); ok {
 		t.c.statementsFault.Store(wrong)
@@ -182,8 +182,9 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 		left, err = t.takeAbove(ctx, m, least)
 	}
 	if errors.Is(err, errNone) { // usually another program of the region was quicker
-		return 0, fmt.Errorf("%w: %w", errRetry, &statementError{fieldTake, "changed no row although the balance " +
-			"suffices: check its WHERE and the table's triggers / 余额充足却未扣款：请检查 WHERE 条件和触发器"})
+		return 0, fmt.Errorf("%w: %w", errRetry, &statementError{fieldTake,
+			"changed no row although the balance is sufficient: check its WHERE and the table's triggers " +
+				"/ 余额充足却未扣款：请检查 WHERE 条件和触发器"})
 	}
 	if err == nil {
 		_, err = t.Exec(ctx, "set constraints all immediate") // deferred triggers run now

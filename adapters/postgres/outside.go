@@ -18,7 +18,7 @@ func (c *Core) completeOutside(ctx context.Context, a *act) error {
 	err := move(ctx, adapters.Transfer{Ref: a.ref, Account: a.account, Amount: a.amount})
 	reason := adapters.ReasonOf(err)
 	if err != nil && reason == "" { // even one that surely never left is repeated by whoever comes next
-		return fmt.Errorf("%w: the core system has not answered: %w", adapters.ErrUnknown, err)
+		return fmt.Errorf("%w: the core system has not responded: %w", adapters.ErrUnknown, err)
 	}
 	err = c.run(ctx, txDurable, func(t *tx) error { return t.enterAnswer(ctx, *a, reason) })
 	if err != nil {
@@ -45,7 +45,7 @@ func (t *tx) isTransferred(ctx context.Context, a *act) (bool, error) {
 func (t *tx) recoverTransfer(ctx context.Context, a *act) error {
 	done, err := t.isTransferred(ctx, a)
 	if done {
-		t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the database has lost a transfer that the core system carried out",
+		t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the database has lost a transfer that the core system executed",
 			slog.String("hold", a.subject), slog.String("reference", a.ref))
 		a.state, a.reason = actDone, ""
 	}

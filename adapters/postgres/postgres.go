@@ -68,7 +68,7 @@ func OpenOutside(ctx context.Context, o Options, core adapters.Accounts) (*Core,
 func openCore(ctx context.Context, o Options, c *Core) (*Core, error) {
 	cfg, err := pgxpool.ParseConfig(o.Connection)
 	if err != nil { // the library's error names the string without its password
-		return nil, fmt.Errorf("%w: the connection string: %w", ErrSetup, err)
+		return nil, fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
 	}
 	c.gbk = isGBK(cfg.ConnConfig.RuntimeParams["client_encoding"])
 	c.prepares = cfg.ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
@@ -85,7 +85,7 @@ func openCore(ctx context.Context, o Options, c *Core) (*Core, error) {
 		return nil, err
 	}
 	if err != nil {
-		o.Logger.LogAttrs(ctx, slog.LevelWarn, "the core system's database cannot be used yet",
+		o.Logger.LogAttrs(ctx, slog.LevelWarn, "the core system's database is not available yet",
 			slog.String("cause", describeError(err)))
 	}
 	return c, nil

@@ -114,7 +114,7 @@ func (t *tx) checkGeneration(ctx context.Context) error {
 	}
 	recorded, err := t.readGeneration(ctx)
 	if err == nil && recorded.Number > (*own)() {
-		return fmt.Errorf("generation %d is recorded: %w", recorded.Number, errSuperseded)
+		return fmt.Errorf("the recorded generation is %d: %w", recorded.Number, errSuperseded)
 	}
 	return err
 }

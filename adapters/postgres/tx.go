@@ -49,7 +49,7 @@ type tx struct {
 }
 
 // errRetry means that something else was quicker, and the transaction restarts.
-var errRetry = errors.New("postgres: the account or the connection changed meanwhile")
+var errRetry = errors.New("postgres: the account or the connection changed during the transaction")
 
 // beginStatement begins a transaction. Its timeouts free the locks of a node that crashed or lost its connection. Each
 // commit is flushed to disk and warnings reach the adapter, whatever the database's defaults are. It never says READ

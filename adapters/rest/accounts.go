@@ -26,7 +26,7 @@ func (s *Accounts) Find(ctx context.Context, p adapters.Person) (string, adapter
 	var a accountBody
 	err := s.client.callContract(ctx, "person", question{Person: bodyOf(p)}, &a, func() error {
 		if !adapters.ValidRef(a.Account) || a.Account == p.Number {
-			return contractError("account must have 1 to %d bytes, and be no identity number", adapters.RefMax)
+			return contractError("account must have 1 to %d bytes and must not be the identity number", adapters.RefMax)
 		}
 		var err error
 		account, err = a.toAccount()

@@ -17,7 +17,7 @@ import (
 
 // contractError is an answer that breaks the contract: nothing of it is used, and the call may have been carried out.
 func contractError(format string, args ...any) error {
-	return &failure{sent: true, cause: fmt.Errorf("the answer breaks the contract: "+format, args...)}
+	return &failure{sent: true, cause: fmt.Errorf("the response violates the contract: "+format, args...)}
 }
 
 // callContract asks a question and reads the answer's fields into out. The answer must repeat ref, so that the page of
@@ -30,7 +30,7 @@ func (c *Client) callContract(ctx context.Context, path string, q question, out 
 		}
 		switch {
 		case h.Ref != q.Ref:
-			return contractError("ref is not that of the call")
+			return contractError("ref differs from the ref of the request")
 		case h.Result == resultRefused:
 			return readRefusal(h)
 		case h.Result != resultDone:
@@ -57,11 +57,11 @@ func decodeAnswer(answer []byte, out any) error {
 		kind, _, _ := strings.Cut(field.Value, " ") // encoding/json puts a number's value behind its kind
 		return contractError("%s must not be a JSON %s", field.Field, kind)
 	case errors.As(err, &moment):
-		return contractError("times are RFC 3339 with an offset, as 2026-01-02T15:04:05.000+08:00")
+		return contractError("times must be RFC 3339 with an offset, such as 2026-01-02T15:04:05.000+08:00")
 	case errors.Is(err, errYuan):
-		return contractError(`amounts are text with two places, as "12.30"`)
+		return contractError("amounts must be strings with two decimal places, such as \"12.30\"")
 	}
-	return contractError("it is no JSON document")
+	return contractError("the body is not a JSON document")
 }
 
 // allReasons are all that a core system may refuse with.
@@ -76,12 +76,12 @@ func allReasons() []adapters.Reason {
 
 func readRefusal(h head) error {
 	if !slices.Contains(allReasons(), h.Reason) {
-		return contractError("reason is none of the contract's")
+		return contractError("reason is not one of the values that the contract defines")
 	}
 	refused := &adapters.RefusedError{Reason: h.Reason}
 	if h.Reason == adapters.ReasonCaptured {
 		if h.Captured == nil || *h.Captured == 0 {
-			return contractError("a refusal as captured needs the amount captured")
+			return contractError("a rejection with the reason captured must include the captured amount")
 		}
 		refused.Captured = int64(*h.Captured)
 	}

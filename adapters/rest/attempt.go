@@ -82,13 +82,13 @@ func (c *Client) attempt(ctx context.Context, call string, body []byte, read fun
 	request.Header.Set("Accept", "application/json")
 	if c.o.Sign != nil {
 		if err = c.o.Sign(request, body); err != nil {
-			return &failure{final: true, cause: fmt.Errorf("the call cannot be signed: %w", err)}
+			return &failure{final: true, cause: fmt.Errorf("cannot sign the request: %w", err)}
 		}
 	}
 	err = c.exchangeHTTP(request, read)
 	if f, ok := errors.AsType[*failure](err); ok {
 		f.sent = f.sent && connected.Load()
-		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system has no answer",
+		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system got no valid response",
 			slog.String("call", call), slog.Bool("maybe_done", f.sent), slog.String("error", f.Error()))
 	}
 	return err
@@ -106,13 +106,13 @@ func (c *Client) exchangeHTTP(request *http.Request, read func([]byte) error) er
 	answer, err := io.ReadAll(io.LimitReader(response.Body, answerMax+1))
 	switch {
 	case err != nil:
-		return &failure{sent: true, away: true, cause: fmt.Errorf("the answer breaks off: %w", err)}
+		return &failure{sent: true, away: true, cause: fmt.Errorf("the response is truncated: %w", err)}
 	case len(answer) > answerMax:
-		return &failure{sent: true, cause: fmt.Errorf("the answer has more than %d bytes", answerMax)}
+		return &failure{sent: true, cause: fmt.Errorf("the response is larger than %d bytes", answerMax)}
 	case response.StatusCode == http.StatusOK:
 		return read(answer)
 	}
-	f := &failure{sent: true, cause: fmt.Errorf("the answer has HTTP status %d, not 200%s", response.StatusCode,
+	f := &failure{sent: true, cause: fmt.Errorf("the response has HTTP status %d instead of 200%s", response.StatusCode,
 		adviceFor(response.StatusCode))}
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:

@@ -102,7 +102,7 @@ func NewClient(o Options) (*Client, error) {
 		IsSuccessful: func(err error) bool { return !isAway(err) },
 		IsExcluded:   func(err error) bool { return errors.Is(err, context.Canceled) }, // the caller gave up
 		OnStateChange: func(_ string, from, to gobreaker.State) {
-			o.Logger.LogAttrs(context.Background(), slog.LevelWarn, "the circuit breaker before the core system changed",
+			o.Logger.LogAttrs(context.Background(), slog.LevelWarn, "the circuit breaker for the core system changed state",
 				slog.String("from", from.String()), slog.String("to", to.String()))
 		},
 	})
@@ -119,7 +119,7 @@ func CheckURL(address string) error {
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return errors.New("must have no user, query or fragment")
 	case u.Scheme == "http" && !isLoopback(u.Hostname()):
-		return errors.New("must be https: plain http is for a loopback address only")
+		return errors.New("must use https: plain http is allowed only for a loopback address")
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func (c *Client) attemptWithBreaker(ctx context.Context, call string, body []byt
 	})
 	if errors.Is(err, gobreaker.ErrOpenState) || errors.Is(err, gobreaker.ErrTooManyRequests) {
 		return &failure{final: true, cause: fmt.Errorf(
-			"the core system is away, it is tried again soon / 核心系统暂时无法访问，稍后自动重试: %s", *c.awayCause.Load())}
+			"the core system is unavailable; retrying automatically soon / 核心系统暂时无法访问，稍后自动重试: %s", *c.awayCause.Load())}
 	}
 	return err
 }

@@ -48,17 +48,17 @@ func (c *Client) Person(ctx context.Context, p adapters.Person) (adapters.Accoun
 func (a accountBody) toAccount() (adapters.Account, error) {
 	scheme, err := strconv.ParseUint(a.Scheme, 10, 16)
 	if err != nil {
-		return adapters.Account{}, contractError("scheme must be a code, as 310")
+		return adapters.Account{}, contractError("scheme must be a code, such as 310")
 	}
 	status, err := strconv.ParseUint(a.Status, 10, 8)
 	if err != nil {
-		return adapters.Account{}, contractError("status must be a code, as 1")
+		return adapters.Account{}, contractError("status must be a code, such as 1")
 	}
 	if a.Balance == nil || a.Held == nil {
-		return adapters.Account{}, contractError("balance and held must be said")
+		return adapters.Account{}, contractError("balance and held are required")
 	}
 	if (a.Year == 0) != (a.Opening == nil) {
-		return adapters.Account{}, contractError("year and opening stand together or not at all")
+		return adapters.Account{}, contractError("year and opening must be both present or both absent")
 	}
 	account := adapters.Account{
 		Scheme: int(scheme), Status: int(status), Balance: int64(*a.Balance), Held: int64(*a.Held), Year: a.Year,
@@ -101,7 +101,7 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 	}
 	err := c.callConfirmed(ctx, "hold", q, &a, func() error {
 		if a.Held == nil || *a.Held < 1 || int64(*a.Held) > amount {
-			return contractError("held must be said, above zero and at most the amount asked for")
+			return contractError("held is required, and must be above zero and at most the requested amount")
 		}
 		return nil
 	})
@@ -166,7 +166,7 @@ func (c *Core) Status(ctx context.Context, hold string) (adapters.Hold, error) {
 			return contractError("state must be none, open, captured, released or refused")
 		}
 		if a.Captured > a.Held || a.Refunded > a.Captured {
-			return contractError("more is refunded than captured, or captured than held")
+			return contractError("refunded exceeds captured, or captured exceeds held")
 		}
 		found = adapters.Hold{
 			State: states[i], Held: int64(a.Held), Captured: int64(a.Captured), Refunded: int64(a.Refunded), Reason: a.Reason,
@@ -183,12 +183,12 @@ func (c *Core) Entries(ctx context.Context, day time.Time, cursor string) ([]ada
 	q := question{Day: day.In(adapters.Beijing()).Format(dayForm), Cursor: cursor}
 	err := c.client.callContract(ctx, "entries", q, &a, func() error {
 		if a.Entries == nil || len(a.Entries) > adapters.EntriesMax {
-			return contractError("entries must be a list of at most %d", adapters.EntriesMax)
+			return contractError("entries must be a list of at most %d items", adapters.EntriesMax)
 		}
 		page = make([]adapters.Movement, len(a.Entries))
 		for i, e := range a.Entries {
 			if e.Seq == 0 || e.Ref == "" || !isKnownKind(e.Kind) || e.Amount == nil || e.Balance == nil || e.Held == nil {
-				return contractError("entry %d lacks a field, or has a kind that is none of the contract's", i+1)
+				return contractError("entry %d lacks a field, or has a kind that the contract does not define", i+1)
 			}
 			page[i] = adapters.Movement{
 				Seq: e.Seq, At: e.Time.UTC(), Kind: e.Kind, Ref: e.Ref, Amount: int64(*e.Amount), Balance: int64(*e.Balance),
@@ -220,7 +220,7 @@ func (c *Core) PremiumPaid(ctx context.Context, p adapters.Person, purpose strin
 	q := question{Person: bodyOf(p), Purpose: purpose, Year: year}
 	err := c.client.callContract(ctx, "premiums/find", q, &a, func() error {
 		if a.Paid == nil {
-			return contractError("paid must be said")
+			return contractError("paid is required")
 		}
 		return nil
 	})

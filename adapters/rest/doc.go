@@ -1,7 +1,7 @@
-// Package rest speaks to a core system over HTTP: one that implements the contract in openapi.yaml, which
-// docs/core-api.md explains to those who write it.
+// Package rest is the adapter for a core system with an HTTP API. The core system implements the contract in
+// openapi.yaml, which docs/core-api.md explains for implementers.
 //
-// A Client makes the calls; Core is adapters.Core over it. What an HTTP outcome means to a caller who must neither
-// lose nor double money is decided in one place, attempt.go. A call that may have arrived stays adapters.ErrUnknown,
-// whatever a later attempt meets.
+// Client makes the calls, and Core implements adapters.Core on top of it. All HTTP outcomes are classified in
+// attempt.go, so that money is never lost or moved twice. Once a call may have arrived, a failed retry cannot change
+// its result from adapters.ErrUnknown to adapters.ErrUnavailable.
 package rest

@@ -4,18 +4,19 @@ info:
   title: Core system behind a Gongji Gateway / 共济网关核心系统接口
   version: 1.1.0
   summary: >-
-    What a region's core system offers to its gateway, which then pays from the accounts that stand there. /
+    The API that a region's core system provides to its gateway. The gateway uses it to pay from personal accounts. /
     统筹区核心系统向网关提供的接口，网关据此从个人账户支付。
   description: >-
-    The gateway calls, the core system answers. docs/core-api.md (English) and docs/core-api.zh-CN.md (中文) explain the
-    five rules that an implementation must keep; examples/core has two that run. Every call is a POST of a JSON document
-    in UTF-8. Ignore fields that you do not know. Amounts are text with two places ("12.30"), times RFC 3339 with
-    milliseconds and +08:00, days YYYY-MM-DD in Beijing. Persons stand in bodies only. / 网关调用，核心系统应答；
-    五条规则见 docs/core-api.zh-CN.md。所有调用均为 POST，UTF-8 编码的 JSON；未知字段忽略；金额为两位小数的文本。
+    The gateway sends the requests, and the core system responds. docs/core-api.md (English) and docs/core-api.zh-CN.md
+    (中文) explain the five rules that an implementation must follow. examples/core has two working implementations. Every
+    call is a POST of a JSON document in UTF-8. Ignore fields that you do not know. Amounts are strings with two decimal
+    places ("12.30"). Times are RFC 3339 with milliseconds and +08:00. Dates are YYYY-MM-DD in Beijing time. Personal
+    data appears only in bodies. / 网关调用，核心系统应答； 五条规则见 docs/core-api.zh-CN.md。所有调用均为 POST，UTF-8 编码的
+    JSON；未知字段忽略；金额为两位小数的文本。
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
   - url: https://core.example/gongji/v1
-    description: The address that the region puts into adapter.rest.url. / 网关配置项 adapter.rest.url 的地址。
+    description: The URL that the region sets in adapter.rest.url. / 网关配置项 adapter.rest.url 的地址。
 security:
   - mutualTLS: []
   - tifSignature: []
@@ -25,10 +26,10 @@ paths:
   /capabilities:
     post:
       operationId: capabilities
-      summary: What the core system can do / 能力
+      summary: List the capabilities / 能力
       description: >-
-        Asked when the gateway starts. A core system that neither remembers refusals nor makes releases final is not
-        admitted. / 网关启动时询问；既不记住拒绝、又不使解冻终局的系统不予接入。
+        The gateway calls this at startup. It does not accept a core system that neither remembers rejections nor makes
+        releases final. / 网关启动时询问；既不记住拒绝、又不使解冻终局的系统不予接入。
       requestBody:
         required: true
         content:
@@ -39,7 +40,7 @@ paths:
                 value: {}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -54,9 +55,9 @@ paths:
   /person:
     post:
       operationId: person
-      summary: Check an identity, read the account / 核对身份并查询账户
+      summary: Verify an identity and read the account / 核对身份并查询账户
       description: >-
-        Changes nothing. / 不改变任何数据。
+        This call changes nothing. / 不改变任何数据。
       requestBody:
         required: true
         content:
@@ -67,7 +68,7 @@ paths:
                 value: {person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -90,8 +91,9 @@ paths:
       operationId: hold
       summary: Hold money / 冻结
       description: >-
-        Holds amount, or what is free above the floor if that is less. Free is balance − held − floor. The reference names the
-        hold from then on. / 冻结 amount，或底线以上的可用余额中较小者；可用额 = 余额 − 已冻结 − 底线。
+        Holds the requested amount, or the available amount if that is less. The available amount is balance − held −
+        floor, where floor is the minimum balance. The reference identifies the hold from then on. / 冻结
+        amount，或底线以上的可用余额中较小者；可用额 = 余额 − 已冻结 − 底线。
       requestBody:
         required: true
         content:
@@ -102,7 +104,7 @@ paths:
                 value: {ref: h-1, not_after: "2026-12-18T10:00:30.000+08:00", person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}, amount: "60.00", floor: "500.00"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -123,9 +125,9 @@ paths:
   /capture:
     post:
       operationId: capture
-      summary: Take held money / 扣款
+      summary: Capture held money / 扣款
       description: >-
-        Takes amount of a hold, and frees the rest in the same act. / 从冻结中扣除 amount，其余部分在同一动作中解冻。
+        Debits the amount from a hold, and releases the rest in the same operation. / 从冻结中扣除 amount，其余部分在同一动作中解冻。
       requestBody:
         required: true
         content:
@@ -136,7 +138,7 @@ paths:
                 value: {ref: h-1/c, not_after: "2026-12-18T10:00:30.000+08:00", hold: h-1, amount: "50.00"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -153,9 +155,10 @@ paths:
   /release:
     post:
       operationId: release
-      summary: Free a hold / 解冻
+      summary: Release a hold / 解冻
       description: >-
-        Frees what is held and makes the reference of the hold dead, even one never seen. / 解冻并使该冻结号作废，从未见过的号也一样。
+        Releases the held money and invalidates the hold's reference, even if that reference was never seen. /
+        解冻并使该冻结号作废，从未见过的号也一样。
       requestBody:
         required: true
         content:
@@ -166,7 +169,7 @@ paths:
                 value: {ref: h-1/r, not_after: "2026-12-18T10:00:30.000+08:00", hold: h-1}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -181,9 +184,9 @@ paths:
   /refund:
     post:
       operationId: refund
-      summary: Give money back / 退款
+      summary: Refund money / 退款
       description: >-
-        Gives amount back from a captured hold to its account. / 从已扣款的冻结中退回 amount。
+        Returns the amount from a captured hold to its account. / 从已扣款的冻结中退回 amount。
       requestBody:
         required: true
         content:
@@ -194,7 +197,7 @@ paths:
                 value: {ref: r-1, not_after: "2026-12-18T10:00:30.000+08:00", hold: h-1, amount: "20.00"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -209,9 +212,9 @@ paths:
   /void:
     post:
       operationId: void
-      summary: Make a refund's reference dead / 作废退款号
+      summary: Invalidate a refund's reference / 作废退款号
       description: >-
-        A refund with this reference that comes later is refused with released. / 此后到达的同号退款以 released 拒绝。
+        A refund with this reference that arrives later is rejected with the reason released. / 此后到达的同号退款以 released 拒绝。
       requestBody:
         required: true
         content:
@@ -222,7 +225,7 @@ paths:
                 value: {ref: r-1/v, not_after: "2026-12-18T10:00:30.000+08:00", refund: r-1}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -237,10 +240,10 @@ paths:
   /status:
     post:
       operationId: status
-      summary: What is known of a hold / 查询冻结
+      summary: Read the status of a hold / 查询冻结
       description: >-
-        ref is that of the hold. none says that it was never seen, and ends nothing: the call may still be on its way. /
-        ref 为冻结号；none 表示从未见过，但调用可能仍在途中。
+        ref is the hold's reference. The state none means that it was never seen. This state is not final, because the
+        call may still arrive. / ref 为冻结号；none 表示从未见过，但调用可能仍在途中。
       requestBody:
         required: true
         content:
@@ -251,7 +254,7 @@ paths:
                 value: {ref: h-1}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -268,9 +271,10 @@ paths:
   /entries:
     post:
       operationId: entries
-      summary: A day's movements / 当日流水
+      summary: List a day's movements / 当日流水
       description: >-
-        The movements of all accounts on a Beijing day, oldest first, at most 1000 in an answer. / 某日（北京时间）全部账户的流水，按时间升序，每页至多 1000 条。
+        Lists the movements of all accounts on one day (Beijing time), oldest first. A response has at most 1000. /
+        某日（北京时间）全部账户的流水，按时间升序，每页至多 1000 条。
       requestBody:
         required: true
         content:
@@ -283,7 +287,7 @@ paths:
                 value: {day: "2026-12-18", cursor: "1000"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -298,9 +302,9 @@ paths:
   /premiums/find:
     post:
       operationId: premiums-find
-      summary: Is a premium paid? / 查询保费是否已缴
+      summary: Check whether a premium is paid / 查询保费是否已缴
       description: >-
-        For core systems that say premiums: true. / 仅适用于 premiums 为 true 的系统。
+        For core systems that declare premiums: true. / 仅适用于 premiums 为 true 的系统。
       requestBody:
         required: true
         content:
@@ -311,7 +315,7 @@ paths:
                 value: {person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}, purpose: resident_premium, year: 2027}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -328,7 +332,8 @@ paths:
       operationId: premiums-pay
       summary: Register a premium as paid / 登记保费已缴
       description: >-
-        Once for a person, purpose and year, by whomever. Refusals are remembered always. / 同一人、同一用途、同一年度仅登记一次；拒绝必须记住。
+        A premium is registered only once for a person, purpose and year, regardless of who pays. Rejections must always
+        be remembered. / 同一人、同一用途、同一年度仅登记一次；拒绝必须记住。
       requestBody:
         required: true
         content:
@@ -339,7 +344,7 @@ paths:
                 value: {ref: p-1, not_after: "2026-12-18T10:00:30.000+08:00", person: {id_type: "01", id_number: "110101199003070017", name: 测试甲}, purpose: resident_premium, year: 2027, amount: "400.00"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -354,9 +359,9 @@ paths:
   /take:
     post:
       operationId: take
-      summary: Take money at once / 直接扣款
+      summary: Debit an account immediately / 直接扣款
       description: >-
-        For core systems that say native_holds: false. Lowers the balance by the whole amount. / 仅适用于 native_holds 为 false 的系统；从余额中全额扣除。
+        For core systems that declare native_holds: false. Debits the whole amount. / 仅适用于 native_holds 为 false 的系统；从余额中全额扣除。
       requestBody:
         required: true
         content:
@@ -367,7 +372,7 @@ paths:
                 value: {ref: t-1, account: A-0017, amount: "50.00"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -382,10 +387,10 @@ paths:
   /give:
     post:
       operationId: give
-      summary: Give money at once / 直接入账
+      summary: Credit an account immediately / 直接入账
       description: >-
-        For core systems that say native_holds: false. Raises the balance, whatever the insured
-        status. / 仅适用于 native_holds 为 false 的系统；入账不受参保状态限制。
+        For core systems that declare native_holds: false. Credits the amount, regardless of the insurance status. /
+        仅适用于 native_holds 为 false 的系统；入账不受参保状态限制。
       requestBody:
         required: true
         content:
@@ -396,7 +401,7 @@ paths:
                 value: {ref: g-1, account: A-0017, amount: "50.00"}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -411,10 +416,10 @@ paths:
   /transfer:
     post:
       operationId: transfer
-      summary: What is known of a take or give / 查询扣款或入账
+      summary: Read the status of a take or give / 查询扣款或入账
       description: >-
-        For core systems that say native_holds: false. none says that the reference was
-        never seen, and ends nothing. / 仅适用于 native_holds 为 false 的系统；none 表示从未见过，不作为最终结论。
+        For core systems that declare native_holds: false. The state none means that the reference was never seen. This
+        state is not final. / 仅适用于 native_holds 为 false 的系统；none 表示从未见过，不作为最终结论。
       requestBody:
         required: true
         content:
@@ -425,7 +430,7 @@ paths:
                 value: {ref: t-1, direction: take}
       responses:
         '200':
-          description: Done, or refused for ever. / 已办理，或永久拒绝。
+          description: Done, or permanently rejected. / 已办理，或永久拒绝。
           content:
             application/json:
               schema:
@@ -444,8 +449,9 @@ paths:
       operationId: holds-open
       summary: List the open holds (optional) / 未了结的冻结（可选）
       description: >-
-        For core systems that announce open_holds. Lists the holds that are neither captured nor released, in the byte order of
-        their references, at most 1000 in a response. / 仅适用于声明 open_holds 的系统。按流水号的字节顺序列出既未扣款也未解冻的冻结，每页至多 1000 条。
+        For core systems that declare open_holds. Lists the holds that are neither captured nor released, in the byte
+        order of their references, at most 1000 in a response. / 仅适用于声明 open_holds 的系统。按流水号的字节顺序列出既未扣款也未解冻的冻结，每页至多 1000
+        条。
       requestBody:
         required: true
         content:
@@ -458,7 +464,7 @@ paths:
                 value: {cursor: h-1}
       responses:
         '200':
-          description: Done, or refused. / 已办理，或拒绝。
+          description: Done, or rejected. / 已办理，或拒绝。
           content:
             application/json:
               schema:
@@ -475,7 +481,7 @@ paths:
       operationId: generation-find
       summary: Read the generation (optional) / 查询代次（可选）
       description: >-
-        For core systems that announce generations. The gateway calls it about once a second. /
+        For core systems that declare generations. The gateway calls it about once a second. /
         仅适用于声明 generations 的系统。网关约每秒调用一次。
       requestBody:
         required: true
@@ -487,7 +493,7 @@ paths:
                 value: {}
       responses:
         '200':
-          description: Done, or refused. / 已办理，或拒绝。
+          description: Done, or rejected. / 已办理，或拒绝。
           content:
             application/json:
               schema:
@@ -504,9 +510,9 @@ paths:
       operationId: generation-raise
       summary: Record a generation (optional) / 登记代次（可选）
       description: >-
-        For core systems that announce generations. Keep the first history and the highest number. A lower number is done and
-        changes nothing. Another history is refused with conflict. / 仅适用于声明 generations 的系统。保存首个历史编号和最大代次；较小的代次返回 done
-        但不作改动；其他历史编号以 conflict 拒绝。
+        For core systems that declare generations. Keep the first history and the highest number. For a lower number,
+        respond with done and change nothing. Reject a different history with the reason conflict. / 仅适用于声明 generations
+        的系统。保存首个历史编号和最大代次；较小的代次返回 done 但不作改动；其他历史编号以 conflict 拒绝。
       requestBody:
         required: true
         content:
@@ -517,7 +523,7 @@ paths:
                 value: {history: 5f0c1e7a, number: 2}
       responses:
         '200':
-          description: Done, or refused. / 已办理，或拒绝。
+          description: Done, or rejected. / 已办理，或拒绝。
           content:
             application/json:
               schema:
@@ -531,7 +537,7 @@ paths:
         default: {$ref: '#/components/responses/Unknown'}
 components:
   securitySchemes:
-    mutualTLS: {type: mutualTLS, description: The gateway shows a certificate of an authority that you name. / 双向 TLS。}
+    mutualTLS: {type: mutualTLS, description: The gateway presents a certificate from a CA that you choose. / 双向 TLS。}
     tifSignature:
       type: apiKey
       in: header
@@ -550,8 +556,8 @@ components:
   responses:
     Busy:
       description: >-
-        The call was not carried out and never will be: say so only if nothing of it has begun. Other answers with this
-        status count as unknown. / 本次调用未办理且不会办理；仅在完全未开始时才可如此应答。
+        The call was not executed and never will be. Send this response only if processing has not started. Any other
+        response with this status counts as an unknown outcome. / 本次调用未办理且不会办理；仅在完全未开始时才可如此应答。
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Busy'}
@@ -560,18 +566,18 @@ components:
               value: {result: busy}
     Unknown:
       description: >-
-        Everything else is an unknown outcome: the gateway repeats the call with the same reference until it is done or
-        refused. / 其余应答一律视为结果未知，网关以同一参考号重复调用，直到办理或拒绝。
+        Any other response is an unknown outcome. The gateway retries the call with the same reference until it is done
+        or rejected. / 其余应答一律视为结果未知，网关以同一流水号重复调用，直到办理或拒绝。
   schemas:
     Amount:
       type: string
-      description: Yuan with two places, at most 999999999999.99. / 元，两位小数。
+      description: Yuan with two decimal places, at most 999999999999.99. / 元，两位小数。
       pattern: '^(0|[1-9][0-9]{0,11})\.[0-9]{2}$'
     Ref:
       type: string
       description: >-
-        The caller's reference, 1 to 64 bytes. References of holds, captures, releases, refunds, voids and premiums are
-        told apart: one text may stand in each. / 调用方参考号，各类调用分别计号。
+        The caller's reference, 1 to 64 bytes. Holds, captures, releases, refunds, voids and premiums have separate
+        namespaces, so the same string may be used in each. / 调用方流水号，各类调用分别计号。
       minLength: 1
       maxLength: 64
     Time:
@@ -581,8 +587,9 @@ components:
     NotAfter:
       $ref: '#/components/schemas/Time'
       description: >-
-        A call that is carried out for the first time after this moment is refused with late instead, and the refusal is
-        remembered. Not part of the content. Missing: no limit. / 晚于此刻才首次到达的调用以 late 拒绝并记住；不属于调用内容。
+        The deadline of the call. A call that would first be executed after this time is rejected with the reason late,
+        and the rejection is remembered. The deadline is not part of the content. If it is missing, there is no
+        deadline. / 晚于此刻才首次到达的调用以 late 拒绝并记住；不属于调用内容。
     Day: {type: string, format: date, pattern: '^\d{4}-\d\d-\d\d$'}
     Person:
       type: object
@@ -591,36 +598,38 @@ components:
         id_type:
           type: string
           description: >-
-            As in the national dictionary psn_cert_type: 01 is a resident identity card, 04 to 08 are permits and passports. /
-            同国家字典 psn_cert_type：01 居民身份证，04 至 08 为通行证、居留证与护照。
-        id_number: {type: string, description: "Letters are capitals. / 字母大写。"}
+            As in the national code table psn_cert_type: 01 is a resident identity card, 04 to 08 are permits and
+            passports. / 同国家字典 psn_cert_type：01 居民身份证，04 至 08 为通行证、居留证与护照。
+        id_number: {type: string, description: "Letters are upper case. / 字母大写。"}
         name:
           type: string
           description: >-
-            With U+00B7 between the parts of a name (买买提·吐尔逊) and no blanks around it. Your records may have another
-            spelling: compare without blanks and with one separator. / 姓名间隔号为 U+00B7；贵方记录可能写法不同，比较时请去除空格并统一间隔号。
+            The parts of a name are separated by U+00B7 (买买提·吐尔逊), without spaces around it. Your records may use a
+            different spelling, so remove spaces and normalize the separator before you compare. / 姓名间隔号为
+            U+00B7；贵方记录可能写法不同，比较时请去除空格并统一间隔号。
     Reason:
       description: >-
-        unknown_person: no account of that person. identity: the name does not belong to the number. balance: nothing is free
-        above the floor. insured_status: not in normal insured status. scheme: not in the scheme that is needed.
-        account_closed: the account takes nothing any more. released: the reference is dead. captured: it was carried out, see
-        captured. not_held: nothing was ever held. above: more than is held, or than is captured and not yet refunded. late:
-        not_after has passed. conflict: the same reference with other content. premium_paid: paid under another reference.
-        invalid: a field is missing or wrong; the only refusal that need not be remembered. /
-        unknown_person 查无此人；identity 姓名与证件不符；balance 底线以上无可用余额；insured_status 参保状态不正常；scheme 险种不符；
-        account_closed 账户已注销；released 参考号已作废；captured 已办理，金额见 captured；not_held 从未冻结；above 超出冻结额或可退额；
-        late 已超过 not_after；conflict 参考号相同而内容不同；premium_paid 保费已由其他参考号缴纳；invalid 字段缺失或有误，唯一无需记住的拒绝。
+        unknown_person: the person has no account. identity: the name does not match the identity number. balance: no
+        money is available above the minimum balance. insured_status: the insurance status is not normal. scheme: the
+        person is not in the required scheme. account_closed: the account no longer accepts money. released: the
+        reference was invalidated. captured: the operation was already executed, and the field captured has the amount.
+        not_held: the hold was never placed. above: the amount exceeds the hold, or the captured amount that is not yet
+        refunded. late: not_after has passed. conflict: the reference was reused with different content. premium_paid:
+        the premium was paid under another reference. invalid: a field is missing or invalid. This is the only rejection
+        that does not have to be remembered. / unknown_person 查无此人；identity 姓名与证件不符；balance 底线以上无可用余额；insured_status
+        参保状态不正常；scheme 险种不符； account_closed 账户已注销；released 流水号已作废；captured 已办理，金额见 captured；not_held 从未冻结；above
+        超出冻结额或可退额； late 已超过 not_after；conflict 流水号相同而内容不同；premium_paid 保费已由其他流水号缴纳；invalid 字段缺失或有误，唯一无需记住的拒绝。
       enum: [unknown_person, identity, balance, insured_status, scheme, account_closed, released, captured, not_held, above,
              late, conflict, premium_paid, invalid]
     Refused:
       type: object
-      description: A final refusal; ref is that of the call, if it has one. / 终局拒绝。
+      description: A final rejection. ref is the reference of the call, if it has one. / 终局拒绝。
       required: [result, reason]
       properties:
         result: {const: refused}
         ref: {$ref: '#/components/schemas/Ref'}
         reason: {$ref: '#/components/schemas/Reason'}
-        captured: {$ref: '#/components/schemas/Amount', description: "What was taken or given back; with reason captured. / 已扣或已退金额，仅随 captured 返回。"}
+        captured: {$ref: '#/components/schemas/Amount', description: "The amount that was captured or refunded. Only with the reason captured. / 已扣或已退金额，仅随 captured 返回。"}
       if: {properties: {reason: {const: captured}}}
       then: {required: [captured]}
     Busy:
@@ -632,14 +641,14 @@ components:
       required: [result, ref]
       properties:
         result: {const: done}
-        ref: {$ref: '#/components/schemas/Ref', description: That of the call. / 与调用相同。}
+        ref: {$ref: '#/components/schemas/Ref', description: The reference of the call. / 与调用相同。}
     Held:
       type: object
       required: [result, ref, held]
       properties:
         result: {const: done}
         ref: {$ref: '#/components/schemas/Ref'}
-        held: {$ref: '#/components/schemas/Amount', description: What was placed; at least 0.01. / 实际冻结额。}
+        held: {$ref: '#/components/schemas/Amount', description: The amount held. It is at least 0.01. / 实际冻结额。}
     Nothing: {type: object}
     Capabilities:
       type: object
@@ -647,9 +656,9 @@ components:
       properties:
         result: {const: done}
         contract: {const: 1, description: The version of this contract. / 本接口版本。}
-        native_holds: {type: boolean, description: The system knows holds. / 系统自身支持冻结。}
-        remembers_refusals: {type: boolean, description: Rule 1 holds for refusals too. / 规则一对拒绝同样成立。}
-        release_is_final: {type: boolean, description: Rule 2 holds. / 规则二成立。}
+        native_holds: {type: boolean, description: The system supports holds. / 系统自身支持冻结。}
+        remembers_refusals: {type: boolean, description: The system also follows rule 1 for rejections. / 规则一对拒绝同样成立。}
+        release_is_final: {type: boolean, description: The system follows rule 2. / 规则二成立。}
         premiums: {type: boolean, default: false}
         open_holds: {type: boolean, default: false, description: The system offers holds/open. / 提供 holds/open。}
         generations: {type: boolean, default: false, description: The system offers both generation calls. / 提供两个代次接口。}
@@ -664,17 +673,17 @@ components:
         result: {const: done}
         account:
           description: >-
-            The name that take and give know the account by, only of systems without holds: the same for ever, and no identity
-            number, since the gateway keeps it. / 账户名，仅无冻结功能的系统返回；永久不变，不得为证件号码。
+            The name that identifies the account in take and give. Only systems without holds return it. It never
+            changes. It must not be an identity number, because the gateway stores it. / 账户名，仅无冻结功能的系统返回；永久不变，不得为证件号码。
           $ref: '#/components/schemas/Ref'
         scheme: {type: string, description: "310 employees, 390 residents. / 310 职工，390 居民。", pattern: '^[0-9]{1,5}$'}
         status: {type: string, description: "1 normal, 2 suspended, 4 terminated. / 1 正常，2 暂停，4 终止。", pattern: '^[0-9]{1,3}$'}
-        balance: {$ref: '#/components/schemas/Amount', description: Not lowered by holds. / 未扣减冻结。}
-        held: {$ref: '#/components/schemas/Amount', description: In open holds. / 未了结的冻结总额。}
+        balance: {$ref: '#/components/schemas/Amount', description: Holds do not reduce it. / 未扣减冻结。}
+        held: {$ref: '#/components/schemas/Amount', description: The sum of the open holds. / 未了结的冻结总额。}
         year: {type: integer, description: The business year that opening belongs to. / 业务年度。}
         opening: {$ref: '#/components/schemas/Amount', description: The balance at the start of that year. / 年初余额。}
-        provisional: {type: boolean, default: false, description: The opening is not published yet. / 年初余额尚未公布。}
-        credited: {$ref: '#/components/schemas/Amount', description: "What came in since the opening, refunds not counted. / 年内划入，不含退款。"}
+        provisional: {type: boolean, default: false, description: The opening balance is not published yet. / 年初余额尚未公布。}
+        credited: {$ref: '#/components/schemas/Amount', description: "The amount credited since the opening balance, excluding refunds. / 年内划入，不含退款。"}
       dependentRequired: {year: [opening], opening: [year]}
     HoldQuestion:
       type: object
@@ -684,7 +693,7 @@ components:
         not_after: {$ref: '#/components/schemas/NotAfter'}
         person: {$ref: '#/components/schemas/Person'}
         amount: {$ref: '#/components/schemas/Amount'}
-        floor: {$ref: '#/components/schemas/Amount', description: What must stay in the account. / 账户必须保留的金额。}
+        floor: {$ref: '#/components/schemas/Amount', description: The minimum balance that must stay in the account. / 账户必须保留的金额。}
     CaptureQuestion:
       type: object
       required: [ref, hold, amount]
@@ -719,45 +728,45 @@ components:
         result: {const: done}
         ref: {$ref: '#/components/schemas/Ref'}
         state: {enum: [none, open, captured, released, refused]}
-        held: {$ref: '#/components/schemas/Amount', description: "What was placed; it stays after capture and release. / 冻结额，扣款或解冻后不变。"}
+        held: {$ref: '#/components/schemas/Amount', description: "The amount that was held. Capture and release do not change it. / 冻结额，扣款或解冻后不变。"}
         captured: {$ref: '#/components/schemas/Amount'}
         refunded: {$ref: '#/components/schemas/Amount'}
-        reason: {$ref: '#/components/schemas/Reason', description: Of a refused hold. / 冻结被拒绝的原因。}
+        reason: {$ref: '#/components/schemas/Reason', description: The reason why the hold was rejected. / 冻结被拒绝的原因。}
     EntriesQuestion:
       type: object
       required: [day]
       properties:
         day: {$ref: '#/components/schemas/Day'}
-        cursor: {type: string, description: next of the answer before; missing at the first. / 上一页的 next。}
+        cursor: {type: string, description: The next of the previous response. It is missing for the first page. / 上一页的 next。}
     Entries:
       type: object
       required: [result, entries, next]
       properties:
         result: {const: done}
         entries: {type: array, maxItems: 1000, items: {$ref: '#/components/schemas/Entry'}}
-        next: {type: string, description: Empty at the end. / 末页为空。}
+        next: {type: string, description: Empty on the last page. / 末页为空。}
     Entry:
       type: object
       required: [seq, time, kind, ref, amount, balance, held]
       properties:
-        seq: {type: integer, minimum: 1, description: "1, 2, 3, … of its account. / 该账户内的序号。"}
+        seq: {type: integer, minimum: 1, description: "1, 2, 3, … within its account. / 该账户内的序号。"}
         time: {$ref: '#/components/schemas/Time'}
         kind:
           description: >-
-            hold raises held. capture lowers balance and held. release lowers held. refund and credit raise balance. A capture
-            of a part is two entries, the capture and the release of the rest. / 部分扣款记两条：扣款与其余部分的解冻。
+            hold raises held. capture lowers balance and held. release lowers held. refund and credit raise balance. A
+            partial capture is two entries, the capture and the release of the rest. / 部分扣款记两条：扣款与其余部分的解冻。
           enum: [hold, capture, release, refund, credit]
-        ref: {$ref: '#/components/schemas/Ref', description: "Of the hold (hold, capture, release), the refund or the credit. / 冻结、退款或入账的参考号。"}
+        ref: {$ref: '#/components/schemas/Ref', description: "The reference of the hold (hold, capture, release), the refund or the credit. / 冻结、退款或入账的流水号。"}
         amount: {$ref: '#/components/schemas/Amount'}
-        balance: {$ref: '#/components/schemas/Amount', description: After it. / 变动后。}
-        held: {$ref: '#/components/schemas/Amount', description: After it. / 变动后。}
+        balance: {$ref: '#/components/schemas/Amount', description: After the movement. / 变动后。}
+        held: {$ref: '#/components/schemas/Amount', description: After the movement. / 变动后。}
     PremiumQuestion:
       type: object
       required: [person, purpose, year]
       properties:
         person: {$ref: '#/components/schemas/Person'}
         purpose: {enum: [resident_premium, ltc_premium]}
-        year: {type: integer, minimum: 1900, maximum: 9999, description: The year that is insured. / 参保年度。}
+        year: {type: integer, minimum: 1900, maximum: 9999, description: The insured year. / 参保年度。}
     PremiumState:
       type: object
       required: [result, paid]
@@ -777,7 +786,7 @@ components:
       required: [ref, account, amount]
       properties:
         ref: {$ref: '#/components/schemas/Ref'}
-        account: {$ref: '#/components/schemas/Ref', description: As person answered it. / 由 person 返回。}
+        account: {$ref: '#/components/schemas/Ref', description: The account name that the person call returned. / 由 person 返回。}
         amount: {$ref: '#/components/schemas/Amount'}
     TransferQuestion:
       type: object
@@ -811,13 +820,13 @@ components:
               ref: {$ref: '#/components/schemas/Ref'}
               held: {$ref: '#/components/schemas/Amount'}
               time: {$ref: '#/components/schemas/Time', description: When the hold was placed. / 冻结时间。}
-        next: {type: string, description: Empty at the end. / 末页为空。}
+        next: {type: string, description: Empty on the last page. / 末页为空。}
     Generation:
       type: object
       required: [history, number]
       properties:
         history: {$ref: '#/components/schemas/Ref', description: The random id of the region's history. / 统筹区的随机历史编号。}
-        number: {type: integer, minimum: 0, maximum: 9007199254740991, description: Rises with each recovery. / 每次恢复后递增。}
+        number: {type: integer, minimum: 0, maximum: 9007199254740991, description: Increases with each recovery. / 每次恢复后递增。}
     GenerationState:
       type: object
       required: [result, history, number]

@@ -24,7 +24,7 @@ func (c *Client) Capabilities(ctx context.Context) (adapters.Capabilities, error
 			return contractError("contract must be %d", contractVersion)
 		}
 		if a.NativeHolds == nil || a.RemembersRefusals == nil || a.ReleaseIsFinal == nil {
-			return contractError("native_holds, remembers_refusals and release_is_final must be said")
+			return contractError("native_holds, remembers_refusals and release_is_final are required")
 		}
 		can = adapters.Capabilities{
 			NativeHolds: *a.NativeHolds, RemembersRefusals: *a.RemembersRefusals, ReleaseIsFinal: *a.ReleaseIsFinal,
@@ -67,8 +67,9 @@ func (p *promises) confirmOnce(ctx context.Context, c *Client) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("%w: the core system does not promise what adapter.rest says of it: correct %s there / "+
-			"核心系统的能力声明与 adapter.rest 配置不符，请更正上述各项", adapters.ErrUnavailable, strings.Join(missing, ", "))
+		return fmt.Errorf("%w: the core system does not declare the capabilities that are set in adapter.rest: correct "+
+			"%s in the configuration / 核心系统的能力声明与 adapter.rest 配置不符，请更正上述各项",
+			adapters.ErrUnavailable, strings.Join(missing, ", "))
 	}
 	p.confirmed.Store(true)
 	return nil

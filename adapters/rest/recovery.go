@@ -60,7 +60,7 @@ func (c *Core) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHol
 	}
 	err := c.callOptional(ctx, callOpenHolds, question{Cursor: cursor}, &a, func() error {
 		if a.Holds == nil || len(a.Holds) > adapters.EntriesMax || a.Next == nil {
-			return contractError("holds must be a list of at most %d, and next is required", adapters.EntriesMax)
+			return contractError("holds must be a list of at most %d items, and next is required", adapters.EntriesMax)
 		}
 		page = make([]adapters.OpenHold, len(a.Holds))
 		for i, h := range a.Holds {
@@ -90,7 +90,7 @@ func (c *Core) Generation(ctx context.Context) (adapters.Generation, error) {
 		}
 		found := adapters.Generation{History: *a.History, Number: *a.Number}
 		if !found.Valid() && found != (adapters.Generation{}) {
-			return contractError("history and number must be as they were recorded")
+			return contractError("history and number must be returned as they were recorded")
 		}
 		g = found
 		return nil

@@ -1,11 +1,7 @@
-// Package consensustest has what tests need of a consensus.Log, and of programs that
-// use one:
+// Package consensustest provides test support for implementations and users of consensus.Log:
 //
-//   - Group and Mem, a Log in memory: a few nodes that share one order of entries, with
-//     a clock that the test sets;
-//   - RunLogContract, the contract test that every Log passes, and Linearizable, a check
-//     of a Log's whole history;
-//   - Running, which starts and stops the nodes of a group, and Machine, a small state
-//     machine whose commands are words;
-//   - CrashFS, a file system in memory that can lose what was not synced.
+//   - Group and Mem are an in-memory Log. A few nodes share one order of entries, and the test sets the clock.
+//   - RunLogContract is the contract test that every Log must pass. Linearizable checks a Log's whole history.
+//   - Running starts and stops the nodes of a group. Machine is a small state machine with text commands.
+//   - CrashFS is an in-memory file system that can lose data that was not synced.
 package consensustest

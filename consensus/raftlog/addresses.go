@@ -28,9 +28,9 @@ import (
 // Errors of MoveOffline.
 var (
 	// ErrInUse: the folder cannot be locked, mostly because its node runs.
-	ErrInUse = errors.New("raftlog: the folder is in use")
+	ErrInUse = errors.New("raftlog: the directory is in use")
 	// ErrNoState: no node has run in the folder.
-	ErrNoState = errors.New("raftlog: the folder has no log")
+	ErrNoState = errors.New("raftlog: the directory contains no log")
 )
 
 const (
@@ -63,7 +63,7 @@ func checkPeers(peers []Peer) error {
 	for i, p := range peers {
 		twice := slices.ContainsFunc(peers[:i], func(o Peer) bool { return o.ID == p.ID || o.Addr == p.Addr })
 		if twice || p.ID == "" || p.Addr == "" {
-			return fmt.Errorf("%w: peer %q at %q is named twice or not complete", ErrConfig, p.ID, p.Addr)
+			return fmt.Errorf("%w: peer %q at %q is listed twice or is incomplete", ErrConfig, p.ID, p.Addr)
 		}
 	}
 	return nil
@@ -102,7 +102,7 @@ func (n *Node) readPeers(name string) []Peer {
 	}
 	var f peerFile
 	if err != nil || json.Unmarshal(data, &f) != nil || f.Sum != f.computeSum() {
-		n.cfg.Logger.Error("a file of addresses is damaged or cannot be read, and is not used",
+		n.cfg.Logger.Error("ignoring an address file that is corrupted or unreadable",
 			slog.String("file", name), slog.Any("error", err))
 		return nil
 	}
@@ -140,7 +140,7 @@ func (n *Node) keepAddresses(ctx context.Context, p *nodeParts) {
 	noted := n.readPeers(membersName)
 	for ticks := time.Tick(watchInterval); awaitTick(ctx, ticks) == nil; {
 		if err := n.settleMoves(ctx, p); err != nil && ctx.Err() == nil {
-			n.cfg.Logger.Warn("the new addresses are not in the log yet", slog.Any("error", err))
+			n.cfg.Logger.Warn("failed to write the new addresses to the log; retrying", slog.Any("error", err))
 		}
 		now := p.memberPeers()
 		if slices.Equal(sortPeers(now), sortPeers(n.cfg.Peers)) {
@@ -150,7 +150,7 @@ func (n *Node) keepAddresses(ctx context.Context, p *nodeParts) {
 			continue
 		}
 		if err := writePeers(n.cfg.FS, n.cfg.FS.PathJoin(n.cfg.Dir, membersName), now); err != nil {
-			n.cfg.Logger.Warn("the members were not noted beside the log", slog.Any("error", err))
+			n.cfg.Logger.Warn("failed to save the member list in the data directory", slog.Any("error", err))
 			continue
 		}
 		noted = now
@@ -215,7 +215,7 @@ func (n *Node) logMove(ctx context.Context, p *nodeParts, id raft.ServerID, to r
 			}
 		}
 	}
-	n.cfg.Logger.Info("writing a member's new address into the log", slog.String("peer", string(id)),
+	n.cfg.Logger.Info("writing a member's new address to the log", slog.String("peer", string(id)),
 		slog.String("addr", string(to)))
 	return n.SetMember(ctx, consensus.Member{ID: string(id), Addr: string(to)})
 }

@@ -33,9 +33,9 @@ var (
 	// ErrNoBackup: there is no snapshot to copy, or the folder holds no backup.
 	ErrNoBackup = errors.New("raftlog: no snapshot")
 	// ErrOccupied: the folder to be filled is not empty. Nothing is ever overwritten.
-	ErrOccupied = errors.New("raftlog: the folder is not empty")
+	ErrOccupied = errors.New("raftlog: the directory is not empty")
 	// ErrOtherGroup: the backup is of a group with other members.
-	ErrOtherGroup = errors.New("raftlog: the backup is of other members")
+	ErrOtherGroup = errors.New("raftlog: the backup belongs to a cluster with different members")
 )
 
 // backupAttempts is how often a backup is tried, since the node may remove the snapshot while it is copied.
@@ -56,7 +56,7 @@ func Backup(fs vfs.FS, dir, to string) (Saved, error) {
 			return Saved{}, err
 		}
 		if newest.ID == "" {
-			return Saved{}, fmt.Errorf("%w in %s: the node has taken none yet", ErrNoBackup, checkpoints.dir)
+			return Saved{}, fmt.Errorf("%w in %s: the node has not taken one yet", ErrNoBackup, checkpoints.dir)
 		}
 		if failed = copyTree(fs, fs.PathJoin(checkpoints.dir, newest.ID), to+tmpSuffix); failed == nil {
 			if err = moveDir(fs, to+tmpSuffix, to); err != nil {
@@ -120,7 +120,7 @@ func Restore(fs vfs.FS, from, dir string, peers []Peer) (Saved, error) {
 		return Saved{}, err
 	}
 	if !slices.Equal(sortPeers(saved.Peers), sortPeers(peers)) {
-		return Saved{}, fmt.Errorf("%w: it has %v, this group has %v", ErrOtherGroup, saved.Peers, peers)
+		return Saved{}, fmt.Errorf("%w: the backup has %v, but this cluster has %v", ErrOtherGroup, saved.Peers, peers)
 	}
 	return fillFolder(fs, from, dir, saved, peers)
 }
@@ -210,7 +210,7 @@ func checkEmpty(fs vfs.FS, dir string) error {
 	}
 	names, err := listDir(fs, dir)
 	if err == nil && len(names) > 0 {
-		err = fmt.Errorf("%w: %s has %s", ErrOccupied, dir, names[0])
+		err = fmt.Errorf("%w: %s contains %s", ErrOccupied, dir, names[0])
 	}
 	return err
 }
@@ -228,7 +228,7 @@ func copyTree(fs vfs.FS, from, to string) error {
 		source, target := fs.PathJoin(from, name), fs.PathJoin(to, name)
 		info, err := fs.Stat(source)
 		if err != nil {
-			return fmt.Errorf("look at %s: %w", source, err)
+			return fmt.Errorf("stat %s: %w", source, err)
 		}
 		if info.IsDir() {
 			err = copyTree(fs, source, target)

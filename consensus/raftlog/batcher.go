@@ -218,7 +218,7 @@ func (b *batcher) proposePack() {
 	now, err := b.clock()
 	if err != nil {
 		<-b.entrySlots
-		b.logger.Error("clock is not to be trusted", slog.Any("error", err))
+		b.logger.Error("cannot propose commands because the clock is unreliable", slog.Any("error", err))
 		b.refuseCommands(consensus.ErrNoLeader)
 		return
 	}
@@ -302,7 +302,7 @@ func awaitEntry(future raft.ApplyFuture, commands int) ([][]byte, error) {
 	a, ok := future.Response().(entryResult)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("%w: no answer from the state", consensus.ErrUnknown)
+		return nil, fmt.Errorf("%w: the state machine returned no result", consensus.ErrUnknown)
 	case a.err != nil:
 		return nil, fmt.Errorf("%w: %w", consensus.ErrUnknown, a.err)
 	case len(a.results) != commands:

@@ -240,8 +240,8 @@ func (m *mux) logRefusal(conn net.Conn) {
 	}
 	m.mu.Unlock()
 	if due {
-		m.cfg.Logger.Warn("a node that is not a member was refused: stop it if it was removed, or check that this node "+
-			"can reach it at its address / 已拒绝非成员节点：若已移除请将其停止，否则请检查本节点能否访问其地址",
+		m.cfg.Logger.Warn("rejected a node that is not a member: stop it if it was removed, or check that this node can "+
+			"reach it at its address / 已拒绝非成员节点：若已移除请将其停止，否则请检查本节点能否访问其地址",
 			slog.String("from", conn.RemoteAddr().String()))
 	}
 }

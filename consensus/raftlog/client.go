@@ -49,18 +49,18 @@ func (c *client) sendCall(ctx context.Context, addr string, kind byte, payload [
 	}
 	id, answer, ok := p.registerCall()
 	if !ok {
-		return frame{}, fmt.Errorf("%w: stream to %s ended", errUnsent, addr)
+		return frame{}, fmt.Errorf("%w: the stream to %s was closed", errUnsent, addr)
 	}
 	defer p.removeCall(id)
 	f := &outFrame{data: encodeFrame(frame{id: id, kind: kind, payload: payload})}
 	if !p.out.queueFrame(f) {
-		return frame{}, fmt.Errorf("%w: stream to %s ended", errUnsent, addr)
+		return frame{}, fmt.Errorf("%w: the stream to %s was closed", errUnsent, addr)
 	}
 	select {
 	case got := <-answer:
 		return got, nil
 	case <-p.dead:
-		err = fmt.Errorf("stream to %s ended", addr)
+		err = fmt.Errorf("the stream to %s was closed", addr)
 	case <-ctx.Done():
 		err = ctx.Err()
 	}

@@ -222,15 +222,15 @@ func (c Config) Validate() error {
 	bad(c.Dir == "", "dir is empty")
 	bad(c.StateMachine == nil, "state machine is missing")
 	bad(c.Advertise == "", "no address to advertise: node %q is not among the peers", c.NodeID)
-	bad(len(c.Peers) > peersMax, "%d peers, at most %d", len(c.Peers), peersMax)
+	bad(len(c.Peers) > peersMax, "%d peers, but the limit is %d", len(c.Peers), peersMax)
 	bad((c.TLSServer == nil) != (c.TLSClient == nil), "one of the two TLS configs is missing")
 	bad(c.TLSServer != nil && c.TLSServer.ClientAuth != tls.RequireAndVerifyClientCert,
-		"TLS server does not ask members for their certificates")
-	bad(c.Bootstrap && c.addrOf(c.NodeID) == "", "node %q is not among the peers to form the group from", c.NodeID)
+		"the TLS server does not require client certificates from members")
+	bad(c.Bootstrap && c.addrOf(c.NodeID) == "", "node %q is not among the peers that bootstrap the cluster", c.NodeID)
 	seen := make(map[string]bool, 2*len(c.Peers))
 	for _, p := range c.Peers {
-		bad(p.ID == "" || p.Addr == "", "peer %q at %q is not complete", p.ID, p.Addr)
-		bad(seen["id "+p.ID] || seen["at "+p.Addr], "peer %q at %q is named twice", p.ID, p.Addr)
+		bad(p.ID == "" || p.Addr == "", "peer %q at %q is incomplete", p.ID, p.Addr)
+		bad(seen["id "+p.ID] || seen["at "+p.Addr], "peer %q at %q is listed twice", p.ID, p.Addr)
 		seen["id "+p.ID], seen["at "+p.Addr] = true, true
 	}
 	c.Tuning.validate(bad)

@@ -1,27 +1,24 @@
-// Package raftlog is the consensus.Log on hashicorp/raft: raft-wal as log store,
-// Pebble as state, one TLS listener for each node, and the only place in the
-// project that forwards to a leader.
+// Package raftlog implements consensus.Log with hashicorp/raft. It stores the log in raft-wal and the state in Pebble,
+// and each node has one TLS listener. It is the only package that forwards calls to the leader over the network.
 //
-// One Node is one member of one region's group. A process may hold members of
-// several groups; they share nothing except, if handed in, a block cache.
+// A Node is one member of one region's cluster. A process may run members of several clusters. They share nothing
+// except a block cache, if the caller passes one.
 //
-// How the guarantees of package consensus are kept:
+// The guarantees of package consensus are implemented as follows:
 //
-//   - An entry is a pack of commands (pack.go). The leader collects the commands
-//     that wait at the same time, stamps them, and keeps a few entries under way.
-//   - Each entry is applied in one Pebble batch that holds its writes, its index
-//     and the chained digest. The batch is not synced: the raft log is the durable
-//     copy, and a snapshot syncs the state before raft may cut its log (store.go,
-//     snapshots.go).
-//   - A leader whose log write takes too long loses its leadership. raft alone would
-//     keep it, since its heartbeats do not need the disk (logstore.go).
-//   - A new leader serves nobody before its clock agrees with a majority's and
-//     everything committed before it is applied (lead.go, clock.go).
-//   - Replicas compare digests of their states; a node that a majority contradicts
-//     stops (digest.go).
-//   - A node that lost its disk does not vote before it has caught up (rejoin.go).
-//   - Damaged files are repaired from other members before raft runs (logrepair.go for the
-//     log, staterepair.go for the state).
+//   - A log entry is a batch of commands, called a pack (pack.go). The leader collects the commands that are waiting,
+//     timestamps them, and keeps a few entries in flight.
+//   - Each entry is applied in one Pebble batch, which contains its writes, its index and the chained digest. The batch
+//     is not synced, because the raft log is the durable copy. A snapshot syncs the state before raft may truncate the
+//     log (store.go, snapshots.go).
+//   - A leader steps down if a log write takes too long. Raft alone would keep it as the leader, because heartbeats do
+//     not need the disk (logstore.go).
+//   - A new leader serves no requests until its clock agrees with a majority and it has applied all entries that were
+//     committed earlier (lead.go, clock.go).
+//   - Replicas compare digests of their states. A node stops if its state differs from the majority (digest.go).
+//   - A node that lost its disk does not vote until it has caught up (rejoin.go).
+//   - Corrupted files are repaired from other members before raft starts (logrepair.go for the log, staterepair.go for
+//     the state).
 //
-// DESIGN.md in the folder above gives the reasons.
+// See DESIGN.md in the parent directory for the reasons.
 package raftlog

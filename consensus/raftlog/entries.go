@@ -64,7 +64,7 @@ func (a entryAnswer) encode() []byte {
 
 func decodeEntryAnswer(index uint64, b []byte) (entryAnswer, error) {
 	if len(b) < answerHead || b[0] != answerVersion {
-		return entryAnswer{}, fmt.Errorf("%w: answer of %d bytes", errFrame, len(b))
+		return entryAnswer{}, fmt.Errorf("%w: response of %d bytes", errFrame, len(b))
 	}
 	a := entryAnswer{
 		kind: b[1], leads: b[2]&answerLeads != 0, committed: b[2]&answerCommitted != 0,

@@ -366,7 +366,7 @@ func TestDiverged(t *testing.T) {
 			}
 		}
 		if err := r.Ended(odd); !errors.Is(err, raftlog.ErrDiverged) || strings.Count(err.Error(), " has ") < 3 ||
-			!strings.Contains(err.Error(), "wipe no node before all are compared") {
+			!strings.Contains(err.Error(), "do not wipe any node until you have compared all") {
 			t.Errorf("the odd one ended with %v", err)
 		}
 		r.Do((odd+1)%3, "add n 1")

@@ -31,7 +31,7 @@ func (n *Node) serveState(ctx context.Context, conn net.Conn) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
 	if err := n.sendState(conn); err != nil {
-		n.cfg.Logger.Warn("the state was not sent", slog.Any("error", err))
+		n.cfg.Logger.Warn("failed to send the state to another member", slog.Any("error", err))
 	}
 }
 
@@ -58,7 +58,7 @@ func (n *Node) sendState(conn net.Conn) error {
 		return err
 	}
 	if newest.ID == "" || newest.Index < reach {
-		return fmt.Errorf("%w: none reaches %d", ErrSnapshot, reach)
+		return fmt.Errorf("%w: no snapshot reaches index %d", ErrSnapshot, reach)
 	}
 	r, err := p.snapshots.openReader(newest.ID)
 	if err != nil {
@@ -97,13 +97,13 @@ func (n *Node) fetchState(ctx context.Context, p *nodeParts, c *client, peers []
 	for _, peer := range peers {
 		meta, err := n.receiveState(ctx, p, c, peer, reach)
 		if err == nil {
-			n.cfg.Logger.Warn("this node has another member's state", slog.String("peer", peer.ID),
+			n.cfg.Logger.Warn("copied the state from another member", slog.String("peer", peer.ID),
 				slog.Uint64("index", meta.Index))
 			return nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", peer.ID, err))
 	}
-	return fmt.Errorf("raftlog: no member gives its state: %w", errors.Join(errs...))
+	return fmt.Errorf("raftlog: failed to fetch the state from any member: %w", errors.Join(errs...))
 }
 
 func (n *Node) receiveState(ctx context.Context, p *nodeParts, c *client, peer Peer, reach uint64) (snapMeta, error) {
@@ -123,7 +123,7 @@ func (n *Node) receiveState(ctx context.Context, p *nodeParts, c *client, peer P
 		return snapMeta{}, err
 	}
 	if meta.Index < reach {
-		return snapMeta{}, fmt.Errorf("%w: it reaches %d", ErrSnapshot, meta.Index)
+		return snapMeta{}, fmt.Errorf("%w: it only reaches index %d", ErrSnapshot, meta.Index)
 	}
 	sink, err := p.snapshots.Create(raft.SnapshotVersionMax, meta.Index, meta.Term,
 		raft.DecodeConfiguration(meta.Configuration), meta.ConfigurationIndex, nil)

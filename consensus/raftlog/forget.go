@@ -40,7 +40,7 @@ func (n *Node) Forget(ctx context.Context) error {
 	shortened := config
 	shortened.TrailingLogs = forgetTrailing
 	if err = p.raft.ReloadConfig(shortened); err != nil {
-		return fmt.Errorf("raftlog: cut the log: %w", err)
+		return fmt.Errorf("raftlog: truncate the log: %w", err)
 	}
 	for range snapshotsKept {
 		if err = n.Snapshot(); err != nil {
@@ -48,7 +48,7 @@ func (n *Node) Forget(ctx context.Context) error {
 		}
 	}
 	if failed := p.raft.ReloadConfig(config); err == nil && failed != nil {
-		err = fmt.Errorf("raftlog: cut the log: %w", failed)
+		err = fmt.Errorf("raftlog: truncate the log: %w", failed)
 	}
 	return err
 }

@@ -169,7 +169,8 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	// raft gives the snapshot the index that it handed over last. While it replays entries
 	// that the state has already, the state is ahead of that index.
 	if now := f.store.currentMark().index; f.raftIndex != now {
-		return nil, fmt.Errorf("no snapshot while entries are replayed: at %d, state at %d", f.raftIndex, now)
+		return nil, fmt.Errorf("cannot take a snapshot while entries are replayed: replay is at %d, state is at %d",
+			f.raftIndex, now)
 	}
 	dir := f.nextCheckpointDir()
 	return &fsmSnapshot{fsm: f, dir: dir, index: f.raftIndex, began: time.Now(), job: f.store.startCheckpoint(dir)}, nil
@@ -206,7 +207,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	if f.lastSnap == m.index {
 		f.metrics.reinstalls.Inc()
 		f.onRepeat()
-		f.logger.Error("the same snapshot came again: if that goes on after a restart, wipe this node and rejoin",
+		f.logger.Error("received the same snapshot again; if this continues after a restart, wipe this node and rejoin",
 			slog.Uint64("index", m.index))
 	}
 	f.lastSnap = m.index
@@ -217,7 +218,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 func (f *fsm) resetMachine() error {
 	err := f.store.viewState(f.ctx, f.sm.Reset)
 	if err != nil {
-		return fmt.Errorf("state machine does not take the state: %w", err)
+		return fmt.Errorf("the state machine cannot load the state: %w", err)
 	}
 	return nil
 }
@@ -235,7 +236,7 @@ type fsmSnapshot struct {
 func (c *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 	k, ok := to.(*snapshotSink)
 	if !ok {
-		return fmt.Errorf("%w: foreign sink", ErrSnapshot)
+		return fmt.Errorf("%w: unexpected type of snapshot sink", ErrSnapshot)
 	}
 	if err := c.job.awaitEnd(); err != nil {
 		return err
@@ -252,6 +253,6 @@ func (c *fsmSnapshot) Release() {
 		err = removeTree(c.fsm.store.fs, c.dir)
 	}
 	if err != nil {
-		c.fsm.logger.Error("checkpoint was not removed", slog.Any("error", err))
+		c.fsm.logger.Error("failed to remove a checkpoint", slog.Any("error", err))
 	}
 }

@@ -34,7 +34,7 @@ func syncDir(fs vfs.FS, dir string) error {
 // the folder together with files in it that were synced.
 func makeDir(fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make %s: %w", dir, err)
+		return fmt.Errorf("create %s: %w", dir, err)
 	}
 	for at := dir; ; {
 		parent := fs.PathDir(at)
@@ -60,7 +60,7 @@ func pathExists(fs vfs.FS, path string) (bool, error) {
 	if isNotExist(err) {
 		return false, nil
 	}
-	return false, fmt.Errorf("look at %s: %w", path, err)
+	return false, fmt.Errorf("stat %s: %w", path, err)
 }
 
 // listDir returns the sorted names in dir.
@@ -82,7 +82,7 @@ func readLimited(fs vfs.FS, path string, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
 	err = errors.Join(err, f.Close())
 	if err == nil && int64(len(data)) > limit {
-		err = errors.New("longer than its limit")
+		err = errors.New("the file exceeds its size limit")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)

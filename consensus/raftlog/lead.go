@@ -116,7 +116,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	}
 	verdict, offset := compareClocks(n.askOthers(ctx, p), p.voterCount())
 	if verdict == clockOff {
-		n.cfg.Logger.Error("refusing to lead: clock does not agree with a majority's",
+		n.cfg.Logger.Error("refusing to lead because this node's clock differs from the clocks of the majority",
 			slog.Float64("offset_seconds", offset.Seconds()))
 		n.setRefusal(refusedClockOff, true)
 		return
@@ -127,7 +127,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	term := p.raft.CurrentTerm()
 	barrier := p.raft.Apply(encodePack(0, nil), n.cfg.Tuning.RPCTimeout)
 	if err := barrier.Error(); err != nil {
-		n.cfg.Logger.Debug("leadership was lost before this node served", slog.Any("error", err))
+		n.cfg.Logger.Debug("lost leadership before this node started serving", slog.Any("error", err))
 		return
 	}
 	if a, ok := barrier.Response().(entryResult); !ok || a.err != nil || n.applyFirstCommand(p) != nil {
@@ -221,6 +221,6 @@ func (n *Node) transferLeadership(ctx context.Context) {
 		}
 	}
 	if err := p.raft.LeadershipTransfer().Error(); err != nil {
-		n.cfg.Logger.Warn("leadership could not be handed over", slog.Any("error", err))
+		n.cfg.Logger.Warn("failed to transfer leadership", slog.Any("error", err))
 	}
 }

@@ -63,7 +63,7 @@ func (n *Node) repairLog(ctx context.Context, p *nodeParts, c logConfig) error {
 		node: n, survey: s, term: meta.term.Load(), peers: n.otherPeers(), fetched: make(map[uint64]*raft.Log),
 	}
 	p.raiseTerm = meta.raiseTerm
-	n.cfg.Logger.Error("the disk has damaged this node's log: it does not vote until all entries are there again",
+	n.cfg.Logger.Error("this node's log is corrupted; the node does not vote until all entries are recovered",
 		slog.String("folder", c.dir), slog.Int("entries", len(s.lost)))
 	n.metrics.damage.WithLabelValues(damagedLog).Inc()
 	if err = m.dropCoveredEntries(p); err != nil {
@@ -77,7 +77,7 @@ func (n *Node) repairLog(ctx context.Context, p *nodeParts, c logConfig) error {
 	if err = s.rebuildLog(c, p.dirs, meta, m.fetched); err != nil {
 		return err
 	}
-	n.cfg.Logger.Warn("the log is repaired", slog.Int("entries", len(m.fetched)))
+	n.cfg.Logger.Warn("repaired the log", slog.Int("entries", len(m.fetched)))
 	return nil
 }
 
@@ -106,7 +106,7 @@ func (m *logRepairer) run(ctx context.Context, p *nodeParts) error {
 		return retryUntilDone(ctx, func() (bool, error) {
 			if behind := m.askForEntries(ctx, c); behind > 0 {
 				if err := n.fetchState(ctx, p, c, m.peers, behind); err != nil {
-					n.cfg.Logger.Warn("no member gives its state yet", slog.Any("error", err))
+					n.cfg.Logger.Warn("failed to fetch the state from any member; retrying", slog.Any("error", err))
 				}
 				if err := m.dropCoveredEntries(p); err != nil {
 					return false, err

@@ -131,7 +131,7 @@ func (s *logStore) close() error {
 	case <-s.done:
 		return s.closeError
 	case <-time.After(2 * s.diskLimit):
-		return fmt.Errorf("%w: a write did not end", ErrDisk)
+		return fmt.Errorf("%w: a write did not finish", ErrDisk)
 	}
 }
 
@@ -260,7 +260,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	} else if s.endRemoved.Load() {
 		// raft takes a removed end for still there until the next append. If that fails, raft would later read an entry
 		// that is gone, and panic. So it starts again, and learns where the log ends.
-		s.onFailure(fmt.Errorf("%w: no entry came in the place of those removed", errDisagrees))
+		s.onFailure(fmt.Errorf("%w: no new entry replaced the removed entries", errDisagrees))
 	}
 	return err
 }
@@ -295,7 +295,7 @@ func (s *logStore) DeleteRange(lo, hi uint64) error {
 		s.endRemoved.Store(true)
 	} else if errors.Is(err, errDiskSlow) {
 		// raft goes on as if the end were still there, or, after a snapshot, as if it were gone. Neither is known.
-		s.onFailure(fmt.Errorf("%w: the removal of its end is late", errDisagrees))
+		s.onFailure(fmt.Errorf("%w: truncating the end of the log timed out", errDisagrees))
 	}
 	return err
 }
@@ -348,7 +348,7 @@ func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) { //nolint:n
 		}
 		return fmt.Errorf("%w: entry %d: %w", errDamaged, index, err)
 	case l.Index != index:
-		return fmt.Errorf("%w: entry %d stands in the place of %d", errDamaged, l.Index, index)
+		return fmt.Errorf("%w: found entry %d where entry %d was expected", errDamaged, l.Index, index)
 	}
 	return verifyChecksum(l)
 }
@@ -372,7 +372,7 @@ func (s *logStore) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("%w: %q is no number", ErrDisk, key)
+		return 0, fmt.Errorf("%w: %q is not a number", ErrDisk, key)
 	}
 	return binary.LittleEndian.Uint64(value), nil
 }

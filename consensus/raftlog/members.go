@@ -60,7 +60,7 @@ func (n *Node) RemoveNode(ctx context.Context, id string) error {
 	}
 	if id == n.cfg.NodeID {
 		n.transferLeadership(ctx)
-		return fmt.Errorf("%w: the leader hands over before it is removed", consensus.ErrNoLeader)
+		return fmt.Errorf("%w: the leader is transferring leadership before it is removed", consensus.ErrNoLeader)
 	}
 	if !slices.ContainsFunc(p.members(), func(s raft.Server) bool { return string(s.ID) == id }) {
 		return fmt.Errorf("%w: %q", errNoSuchMember, id)

@@ -22,7 +22,7 @@ func (n *Node) forgetVote(p *nodeParts, meta *walMeta, why error) error {
 	if len(n.otherPeers()) == 0 {
 		return errors.Join(errNoOtherMember, why)
 	}
-	n.cfg.Logger.Error("the disk has damaged both copies of this node's term and vote: it catches up before it votes",
+	n.cfg.Logger.Error("both copies of this node's term and vote are corrupted; the node catches up before it votes",
 		slog.Any("error", why))
 	n.metrics.damage.WithLabelValues(damagedLog).Inc()
 	if err := p.rejoin.startCatchUp(); err != nil {

@@ -116,7 +116,7 @@ func (m *mux) run() {
 			case <-m.end:
 				return
 			case <-time.After(acceptPause): // no free file descriptor, for instance
-				m.cfg.Logger.Warn("accepting a connection failed", slog.Any("error", err))
+				m.cfg.Logger.Warn("failed to accept a connection", slog.Any("error", err))
 				continue
 			}
 		}
@@ -133,7 +133,7 @@ func (m *mux) serveConn(c *muxConn) {
 	from := &caller{mux: m}
 	conn, kind, err := m.acceptHandshake(c, &from.key)
 	if err != nil {
-		m.cfg.Logger.Debug("incoming stream refused", slog.Any("error", err))
+		m.cfg.Logger.Debug("rejected an incoming stream", slog.Any("error", err))
 		c.Close()
 		return
 	}

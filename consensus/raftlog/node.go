@@ -272,7 +272,7 @@ func (n *Node) handleRequest(ctx context.Context, request []byte) ([]byte, error
 	}
 	answer := n.cfg.Handler(ctx, request)
 	if len(answer) > consensus.AskMax {
-		return nil, fmt.Errorf("%w: answer of %d bytes", consensus.ErrUnknown, len(answer))
+		return nil, fmt.Errorf("%w: response of %d bytes", consensus.ErrUnknown, len(answer))
 	}
 	return answer, nil
 }

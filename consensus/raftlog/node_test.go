@@ -32,14 +32,14 @@ func TestValidate(t *testing.T) {
 		"dir is empty":             func(c *raftlog.Config) { c.Dir = "" },
 		"state machine is missing": func(c *raftlog.Config) { c.StateMachine = nil },
 		"no address to advertise":  func(c *raftlog.Config) { c.NodeID = "c" },
-		"named twice":              func(c *raftlog.Config) { c.Peers[1].ID = "a" },
-		"not complete":             func(c *raftlog.Config) { c.Peers[1].Addr = "" },
+		"listed twice":             func(c *raftlog.Config) { c.Peers[1].ID = "a" },
+		"incomplete":               func(c *raftlog.Config) { c.Peers[1].Addr = "" },
 		"TLS configs is missing":   func(c *raftlog.Config) { c.TLSServer = newCertificates(t).server },
 		"linger":                   func(c *raftlog.Config) { c.Tuning.Linger = time.Second },
 		"segment size":             func(c *raftlog.Config) { c.Tuning.SegmentSize = 1 },
 		"entries in flight":        func(c *raftlog.Config) { c.Tuning.EntriesInFlight = -1 },
 		"leader lease":             func(c *raftlog.Config) { c.Tuning.LeaderLease = time.Hour },
-		"does not ask members": func(c *raftlog.Config) {
+		"does not require client certificates": func(c *raftlog.Config) {
 			certs := newCertificates(t)
 			c.TLSServer, c.TLSClient = certs.client, certs.client
 		},

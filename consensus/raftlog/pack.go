@@ -74,18 +74,18 @@ func decodePack(data []byte) (pack, error) {
 	rest := data[packHeader:]
 	for i := range count {
 		if len(rest) < packPerCmd {
-			return pack{}, fmt.Errorf("pack ends in the length of command %d", i)
+			return pack{}, fmt.Errorf("pack is truncated in the length of command %d", i)
 		}
 		n := int(binary.BigEndian.Uint32(rest))
 		rest = rest[packPerCmd:]
 		if n > len(rest) || n > consensus.CommandMax {
-			return pack{}, fmt.Errorf("command %d of %d bytes, %d are left", i, n, len(rest))
+			return pack{}, fmt.Errorf("command %d has %d bytes, but only %d remain", i, n, len(rest))
 		}
 		p.commands = append(p.commands, rest[:n:n])
 		rest = rest[n:]
 	}
 	if len(rest) != 0 {
-		return pack{}, fmt.Errorf("%d bytes behind the last command", len(rest))
+		return pack{}, fmt.Errorf("%d extra bytes after the last command", len(rest))
 	}
 	return p, nil
 }

@@ -37,7 +37,7 @@ func (s *logSurvey) rebuildLog(c logConfig, d dirs, old *walMeta, again map[uint
 		err = errors.Join(err, errDiskSlow) // or the metadata cannot be written
 	}
 	if err = errors.Join(err, w.Close()); err != nil {
-		return fmt.Errorf("%w: write the log again: %w", ErrDisk, err)
+		return fmt.Errorf("%w: rewrite the log: %w", ErrDisk, err)
 	}
 	if err = meta.update(func(b *metaBody) { b.Stable = old.body.Stable }); err != nil {
 		return err

@@ -79,7 +79,7 @@ func (r *rejoinState) decideFormation(ctx context.Context, ask func() []peerStat
 		return exists || len(heard) >= peersToHear(members), nil
 	})
 	if exists {
-		r.logger.Warn("no state here, but the group exists: catching up before voting")
+		r.logger.Warn("this node has no state, but the cluster exists; catching up before voting")
 		return false, r.startCatchUp()
 	}
 	return err == nil, err
@@ -113,7 +113,7 @@ func (r *rejoinState) finishIfCaughtUp(p *nodeParts, others []peerStatus) error 
 		return err
 	}
 	r.catchingUp = false
-	r.logger.Info("caught up: voting again", slog.Uint64("index", index))
+	r.logger.Info("caught up with the cluster; voting again", slog.Uint64("index", index))
 	return nil
 }
 

@@ -129,7 +129,7 @@ func CheckRestorable(fs vfs.FS, dir string) error {
 	if names = slices.DeleteFunc(names, survivesRestore); len(names) == 0 || awaitsRestore(fs, dir) {
 		return inUse
 	}
-	return errors.Join(inUse, fmt.Errorf("%w: %s has %s", ErrOccupied, dir, names[0]))
+	return errors.Join(inUse, fmt.Errorf("%w: %s contains %s", ErrOccupied, dir, names[0]))
 }
 
 func survivesRestore(name string) bool {

@@ -88,10 +88,10 @@ func (n *Node) measureRoom() {
 	n.mu.Unlock()
 	switch {
 	case now.Full && !before.Full, now.Exhausted && !before.Exhausted:
-		n.cfg.Logger.Error("the disk is full: make room, the node goes on by itself / 磁盘已满：请腾出空间，节点将自行恢复",
+		n.cfg.Logger.Error("the disk is full; free disk space and the node continues automatically / 磁盘已满：请腾出空间，节点将自行恢复",
 			slog.String("folder", n.cfg.Dir), slog.Uint64("free_bytes", now.Free), slog.Bool("writes_wait", now.Exhausted))
 	case before.Full && !now.Full:
-		n.cfg.Logger.Info("the disk has room again", slog.Uint64("free_bytes", now.Free))
+		n.cfg.Logger.Info("the disk has free space again", slog.Uint64("free_bytes", now.Free))
 	}
 }
 
@@ -115,10 +115,10 @@ func (n *Node) watchRoom(p *nodeParts, others []peerStatus) {
 		addr, _ := p.voterAddr(o.id)
 		err := p.raft.LeadershipTransferToServer(raft.ServerID(o.id), addr).Error()
 		if err == nil {
-			n.cfg.Logger.Warn("leadership is handed to a member whose disk has room", slog.String("peer", o.id))
+			n.cfg.Logger.Warn("transferred leadership to a member that has free disk space", slog.String("peer", o.id))
 			return
 		}
-		n.cfg.Logger.Warn("leadership could not be handed over", slog.String("peer", o.id), slog.Any("error", err))
+		n.cfg.Logger.Warn("failed to transfer leadership", slog.String("peer", o.id), slog.Any("error", err))
 		p.handOverFailed = time.Now()
 	}
 }

@@ -154,7 +154,7 @@ func TestNoRoomAtAll(t *testing.T) {
 		fillDisks(100, disks...)
 		r := consensustest.Start(t, g.cluster())
 		r.Until("it says why it waits", func() bool { return nodeOf(t, r, 0).Room().Exhausted })
-		if err := r.Stop(0); !errors.Is(err, raftlog.ErrDisk) || !strings.Contains(err.Error(), "make room") {
+		if err := r.Stop(0); !errors.Is(err, raftlog.ErrDisk) || !strings.Contains(err.Error(), "free disk space") {
 			t.Errorf("stopped while it waits: %v", err)
 		}
 		fillDisks(50, disks...)

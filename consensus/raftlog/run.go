@@ -54,7 +54,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.started = true
 	n.mu.Unlock()
 	if hasRun {
-		return fmt.Errorf("%w: this node has run before", consensus.ErrStopped)
+		return fmt.Errorf("%w: this node was already run once", consensus.ErrStopped)
 	}
 	err := n.superviseRuns(ctx)
 	n.mu.Lock()
@@ -127,16 +127,17 @@ const repairPause = time.Second
 // repairs the files before raft runs. False if ctx ended meanwhile.
 func (n *Node) prepareRestart(ctx context.Context, why error) bool {
 	if errors.Is(why, errDamaged) {
-		n.cfg.Logger.Error("the disk has damaged this node's files: it stops voting and repairs them", slog.Any("error", why))
+		n.cfg.Logger.Error("this node's files are corrupted; the node stops voting and repairs them",
+			slog.Any("error", why))
 	} else {
-		n.cfg.Logger.Warn("this node restarts itself and reads its log again", slog.Any("error", why))
+		n.cfg.Logger.Warn("restarting this node to reload its log", slog.Any("error", why))
 	}
 	if sleep(ctx, repairPause) != nil {
 		return false
 	}
 	select {
 	case another := <-n.fatal: // several goroutines may have found damage at once
-		n.cfg.Logger.Debug("another damage was found at the same time", slog.Any("error", another))
+		n.cfg.Logger.Debug("found more corruption at the same time", slog.Any("error", another))
 	default:
 	}
 	n.mu.Lock()
@@ -226,7 +227,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 	}
 	lock, err := fs.Lock(fs.PathJoin(d.root, lockName))
 	if err != nil {
-		return fmt.Errorf("folder %s is in use: %w", d.root, err)
+		return fmt.Errorf("directory %s is in use: %w", d.root, err)
 	}
 	p.lock, p.dirs = lock, d
 	if err = d.prepareFolders(fs); err != nil {
@@ -319,7 +320,7 @@ func (n *Node) reconcileState(ctx context.Context, p *nodeParts) error {
 		return err
 	}
 	if p.store.currentMark().index < newest.Index {
-		n.cfg.Logger.Warn("state is behind the newest snapshot: restoring",
+		n.cfg.Logger.Warn("the state is behind the newest snapshot; restoring from the snapshot",
 			slog.Uint64("state", p.store.currentMark().index), slog.Uint64("snapshot", newest.Index))
 		if err = restoreSnapshot(ctx, p, newest); err != nil {
 			return err
@@ -345,7 +346,7 @@ func (p *nodeParts) checkLogFits(newest snapMeta) error {
 	applied := p.store.currentMark().index
 	if applied > 0 && last == 0 && newest.Index == 0 && (term > 0 || p.rejoin.isActive()) {
 		// Only a snapshot empties a log that has been in use.
-		return fmt.Errorf("%w: applied %d, the log is empty and its snapshot gone", ErrStateBehind, applied)
+		return fmt.Errorf("%w: applied %d, but the log is empty and its snapshot is missing", ErrStateBehind, applied)
 	}
 	if applied > max(last, newest.Index) {
 		return fmt.Errorf("%w: applied %d, log ends at %d, snapshot at %d", ErrStateAhead, applied, last, newest.Index)
@@ -387,7 +388,7 @@ func (n *Node) emptyStaleLog(p *nodeParts, newest snapMeta) error {
 	if !stale {
 		return nil
 	}
-	n.cfg.Logger.Warn("log is older than the newest snapshot: emptying it",
+	n.cfg.Logger.Warn("the log is older than the newest snapshot; emptying the log",
 		slog.Uint64("last", last), slog.Uint64("snapshot", newest.Index))
 	return p.log.DeleteRange(first, last)
 }

@@ -77,7 +77,7 @@ func listSnapshotFiles(ctx context.Context, fs vfs.FS, dir string, tar bool) ([]
 		place := fs.PathJoin(dir, name)
 		info, err := fs.Stat(place)
 		if err != nil {
-			return nil, fmt.Errorf("look at %s: %w", place, err)
+			return nil, fmt.Errorf("stat %s: %w", place, err)
 		}
 		files = append(files, consensus.SnapshotFile{
 			Name: name, Size: info.Size(), Modified: info.ModTime(),

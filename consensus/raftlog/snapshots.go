@@ -249,7 +249,7 @@ func (s *snapshotStore) releaseSnapshot(id string) {
 	}
 	s.mu.Unlock()
 	if err := s.removeOld(); err != nil {
-		s.logger.Error("old snapshot was not removed", slog.Any("error", err))
+		s.logger.Error("failed to remove an old snapshot", slog.Any("error", err))
 	}
 }
 

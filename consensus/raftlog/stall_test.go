@@ -177,7 +177,7 @@ func TestLateRemovalOfEnd(t *testing.T) {
 		}
 		disk.setHang(false)
 		closeLog()
-		if len(failures) != 1 || !strings.Contains((<-failures).Error(), "disagrees") {
+		if len(failures) != 1 || !strings.Contains((<-failures).Error(), "differs from raft's view") {
 			t.Error("the node does not restart")
 		}
 	})

@@ -110,9 +110,9 @@ func (n *Node) bootstrapGroup(p *nodeParts, cfg *raft.Config) error {
 	}
 	members := makeVoters(n.cfg.Peers)
 	if err := raft.BootstrapCluster(cfg, p.log, p.log, p.snapshots, p.transport, members); err != nil {
-		return fmt.Errorf("form the group: %w", err)
+		return fmt.Errorf("bootstrap the cluster: %w", err)
 	}
-	n.cfg.Logger.Info("forming the group", slog.Int("members", len(members.Servers)))
+	n.cfg.Logger.Info("bootstrapping the cluster", slog.Int("members", len(members.Servers)))
 	return nil
 }
 
@@ -212,7 +212,7 @@ func (n *Node) endRaft(p *nodeParts, callers *sync.WaitGroup, why error) error {
 	select {
 	case <-ended:
 	case <-time.After(t.LeaderLease + 2*t.Heartbeat + statusTimeout):
-		n.cfg.Logger.Warn("entries under way did not end")
+		n.cfg.Logger.Warn("timed out waiting for in-flight entries")
 	}
 	shutdown := p.raft.Shutdown()
 	p.mux.Close()
@@ -225,6 +225,6 @@ func (n *Node) endRaft(p *nodeParts, callers *sync.WaitGroup, why error) error {
 		if awaitLateEnd(p.ctx, why, down) {
 			return nil
 		}
-		return fmt.Errorf("%w: raft did not end", ErrDisk)
+		return fmt.Errorf("%w: raft did not shut down", ErrDisk)
 	}
 }

@@ -79,7 +79,7 @@ func (s *store) closeLive() {
 		return
 	}
 	if err := db.Close(); err != nil {
-		s.logger.Warn("the state could not be closed", slog.Any("error", err))
+		s.logger.Warn("failed to close the state store", slog.Any("error", err))
 	}
 }
 

@@ -25,7 +25,7 @@ func (n *Node) reportStateDamage(p *nodeParts, why error) {
 		n.setRefusal(RefusedState, true)
 		n.metrics.damage.WithLabelValues(damagedState).Inc()
 		if err := replaceFile(n.cfg.FS, p.dirs.damageNote, nil); err != nil {
-			n.cfg.Logger.Error("the file that marks the state as damaged could not be written", slog.Any("error", err))
+			n.cfg.Logger.Error("failed to write the file that marks the state as corrupted", slog.Any("error", err))
 		}
 		n.endRun(why)
 	})
@@ -49,7 +49,7 @@ func (n *Node) recoverState(ctx context.Context, p *nodeParts) error {
 		if len(others) == 0 {
 			return errors.Join(errNoOtherMember, err)
 		}
-		n.cfg.Logger.Error("this node's state cannot be used: it is built again", slog.Any("error", err))
+		n.cfg.Logger.Error("this node's state is unusable; rebuilding it", slog.Any("error", err))
 	}
 	return n.refuseWhile(RefusedState, func() error { return n.rebuildState(ctx, p, others) })
 }
@@ -77,7 +77,7 @@ func (n *Node) rebuildState(ctx context.Context, p *nodeParts, others []Peer) er
 			return err
 		}
 		if again { // this disk damages what it is given: the others shall not send their states without a pause
-			n.cfg.Logger.Error("the state of another member is damaged on this disk too", slog.Any("error", err))
+			n.cfg.Logger.Error("the state copied from another member is also corrupted on this disk", slog.Any("error", err))
 			if err = sleep(ctx, repairPause); err != nil {
 				return err
 			}
@@ -113,7 +113,7 @@ func (n *Node) takePeerState(ctx context.Context, p *nodeParts, others []Peer, w
 		if err == nil {
 			return nil
 		}
-		n.cfg.Logger.Warn("no member gives its state yet", slog.Any("error", err))
+		n.cfg.Logger.Warn("failed to fetch the state from any member; retrying", slog.Any("error", err))
 		if err = sleep(ctx, repairPause); err != nil {
 			return err
 		}
@@ -131,7 +131,7 @@ func (n *Node) removeDamaged(p *nodeParts, others bool) error {
 		return damage
 	}
 	if damage != nil {
-		n.cfg.Logger.Error("the state on this disk is damaged", slog.Any("error", damage))
+		n.cfg.Logger.Error("the state on this disk is corrupted", slog.Any("error", damage))
 		if !others {
 			return errors.Join(errNoOtherMember, damage)
 		}
@@ -164,10 +164,11 @@ func (n *Node) snapshotLive(p *nodeParts) error {
 		err = p.storeLive(meta)
 	}
 	if err != nil {
-		n.cfg.Logger.Warn("the damaged snapshots cannot be replaced from this node's state", slog.Any("error", err))
+		n.cfg.Logger.Warn("failed to replace the corrupted snapshots from this node's state", slog.Any("error", err))
 		return err
 	}
-	n.cfg.Logger.Warn("damaged snapshots are replaced by one of this node's state", slog.Uint64("index", meta.Index))
+	n.cfg.Logger.Warn("replaced the corrupted snapshots with a snapshot of this node's state",
+		slog.Uint64("index", meta.Index))
 	return nil
 }
 
@@ -194,7 +195,7 @@ func (p *nodeParts) describeLive() (snapMeta, error) {
 		}
 	}
 	if meta.ConfigurationIndex == 0 {
-		return snapMeta{}, fmt.Errorf("%w: the members are not known", ErrSnapshot)
+		return snapMeta{}, fmt.Errorf("%w: the members are unknown", ErrSnapshot)
 	}
 	return meta, nil
 }
@@ -270,7 +271,7 @@ func (s *snapshotStore) findDamaged(pace func(size int64) error) ([]string, erro
 			return nil, err
 		}
 		if damage != nil {
-			s.logger.Error("a snapshot is damaged", slog.String("id", id), slog.Any("error", damage))
+			s.logger.Error("a snapshot is corrupted", slog.String("id", id), slog.Any("error", damage))
 			bad = append(bad, id)
 		}
 	}

@@ -39,10 +39,10 @@ func tarFiles(fs vfs.FS, dir string) ([]tarFile, int64, error) {
 	for _, name := range names {
 		info, err := fs.Stat(fs.PathJoin(dir, name))
 		if err != nil {
-			return nil, 0, fmt.Errorf("look at %s in a checkpoint: %w", name, err)
+			return nil, 0, fmt.Errorf("stat %s in a checkpoint: %w", name, err)
 		}
 		if info.IsDir() || len(name) > tarNameMax {
-			return nil, 0, fmt.Errorf("%w: checkpoint holds %q", ErrSnapshot, name)
+			return nil, 0, fmt.Errorf("%w: the checkpoint contains %q", ErrSnapshot, name)
 		}
 		files = append(files, tarFile{name: name, size: info.Size()})
 		total += tarBlock + roundToBlock(info.Size())
@@ -136,7 +136,7 @@ func untar(fs vfs.FS, dir string, r io.Reader) error {
 			return fmt.Errorf("%w: %w", ErrSnapshot, err)
 		}
 		if h.Typeflag != tar.TypeReg || !isPlainName(h.Name) {
-			return fmt.Errorf("%w: tar holds %q", ErrSnapshot, h.Name)
+			return fmt.Errorf("%w: the archive contains %q", ErrSnapshot, h.Name)
 		}
 		if err := untarFile(fs, fs.PathJoin(dir, h.Name), tr, h.Size); err != nil {
 			return err

@@ -91,7 +91,7 @@ func readMetaFile(fs vfs.FS, path string) (metaBody, error) {
 
 func decodeMeta(data []byte) (metaBody, error) {
 	if len(data) < crc32.Size {
-		return metaBody{}, fmt.Errorf("%w: metadata is cut short", errDamaged)
+		return metaBody{}, fmt.Errorf("%w: metadata is truncated", errDamaged)
 	}
 	if binary.BigEndian.Uint32(data) != crc32.Checksum(data[crc32.Size:], crc32.MakeTable(crc32.Castagnoli)) {
 		return metaBody{}, fmt.Errorf("%w: metadata has a wrong checksum", errDamaged)

@@ -176,7 +176,7 @@ func (n *Node) watchLag(p *nodeParts, others []peerStatus, behind map[string]fol
 		n.metrics.lag.WithLabelValues(o.id).Set(float64(lag[o.id]))
 		n.metrics.stuck.WithLabelValues(o.id).Set(gaugeOf(at.looks >= stuckLooks))
 		if at.looks == stuckLooks {
-			n.cfg.Logger.Error("a follower is far behind and receives no entries, though it answers calls",
+			n.cfg.Logger.Error("a follower responds to calls but is far behind and receives no entries",
 				slog.String("peer", o.id), slog.Uint64("lag_entries", lag[o.id]))
 		}
 	}

@@ -1,14 +1,14 @@
-// Package cert reads, checks and issues the certificates of the federation: X.509 version 3 with SM2 and SM3 (GM/T
-// 0015, GB/T 20518). A region has two of them (double certificates): one whose key signs (digitalSignature and
-// nonRepudiation) and one whose key others encrypt to (keyEncipherment). Each is refused in the other's place.
+// Package cert parses, verifies and issues the federation's certificates: X.509 version 3 with SM2 and SM3 (GM/T 0015,
+// GB/T 20518). Each region has two certificates (double certificates). One is for signing (digitalSignature and
+// nonRepudiation), and the other is for encryption (keyEncipherment). Neither is accepted in place of the other.
 //
-// Certificates are parsed by gmsm's smx509, after this package has checked the size, strict DER (definite lengths in
-// their shortest form, bounded nesting) and the algorithms. Nothing is verified by that library: a signature is checked
-// by the engine of package crypto over the bytes as they came, and the path, the usages, the validity and the
-// revocation lists are checked here. There is no PKCS#7 and no PKCS#12.
+// This package first checks the size, the algorithms and strict DER (definite lengths in their shortest form, limited
+// nesting). Only then does gmsm's smx509 parse the certificate. That library verifies nothing. The engine of package
+// crypto verifies signatures over the original bytes, and this package checks the path, the key usages, the validity
+// period and the revocation lists. PKCS#7 and PKCS#12 are not supported.
 //
-// A request (PKCS#10) is signed by a key of a ring by its id: the private key never leaves the ring. The encryption key
-// of a region signs nothing; its public half travels in the request of the signing key.
+// A certificate request (PKCS#10) is signed by a key in a key ring, so the private key never leaves the ring. A
+// region's encryption key signs nothing. Its public key is included in the request for the signing key.
 package cert
 
 import (
@@ -129,11 +129,11 @@ func Parse(der []byte) (*Certificate, error) {
 	serial := parsed.SerialNumber
 	switch {
 	case parsed.Version != 3:
-		return nil, refuse(ReasonMalformed, "version %d", parsed.Version)
+		return nil, refuse(ReasonMalformed, "unsupported version %d", parsed.Version)
 	case serial.Sign() <= 0 || len(serial.Bytes()) > serialMax:
-		return nil, refuse(ReasonMalformed, "serial number")
+		return nil, refuse(ReasonMalformed, "invalid serial number")
 	case c.NotAfter.Before(c.NotBefore):
-		return nil, refuse(ReasonValidity, "it ends before it begins")
+		return nil, refuse(ReasonValidity, "the validity period ends before it begins")
 	}
 	if c.Public, err = publicOf(parsed.RawSubjectPublicKeyInfo); err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ const (
 func checkExtensions(c *smx509.Certificate) error {
 	for _, e := range c.Extensions {
 		if e.Critical && !isKnownExtension(e.Id, extKeyUsage, extConstraints) || isKnownExtension(e.Id, extNameConstraints) {
-			return refuse(ReasonExtension, "%s is not enforced here", e.Id)
+			return refuse(ReasonExtension, "extension %s is not supported", e.Id)
 		}
 	}
 	return nil
@@ -177,7 +177,8 @@ func (c *Certificate) findUse() error {
 	usage := c.parsed.KeyUsage
 	if c.parsed.IsCA {
 		if usage&smx509.KeyUsageCertSign == 0 || usage&usageSeal != 0 {
-			return refuse(ReasonUsage, "an authority's certificate signs certificates and encrypts nothing")
+			return refuse(ReasonUsage,
+				"a certificate authority's certificate must allow certificate signing and must not allow encryption")
 		}
 		c.Use, c.SignsList = UseAuthority, usage&smx509.KeyUsageCRLSign != 0
 		if c.parsed.MaxPathLen > 0 || c.parsed.MaxPathLenZero {
@@ -186,7 +187,8 @@ func (c *Certificate) findUse() error {
 		return nil
 	}
 	if usage&usageCA != 0 {
-		return refuse(ReasonConstraints, "it may sign certificates or lists, and is no authority's")
+		return refuse(ReasonConstraints,
+			"the certificate may sign certificates or revocation lists, but does not belong to a certificate authority")
 	}
 	switch {
 	case usage == usageSign:
@@ -195,7 +197,8 @@ func (c *Certificate) findUse() error {
 		c.Use = UseSeal
 	default:
 		return refuse(ReasonUsage,
-			"it must be for digitalSignature and nonRepudiation, or for keyEncipherment: double certificates (GM/T 0015)")
+			"the key usage must be either digitalSignature and nonRepudiation, or keyEncipherment (double certificates, "+
+				"GM/T 0015)")
 	}
 	return nil
 }
@@ -203,10 +206,10 @@ func (c *Certificate) findUse() error {
 // Check returns nil if the certificate is for that use and that region. Errors: *RefusedError.
 func (c *Certificate) Check(use Use, region string) error {
 	if c.Use != use {
-		return refuse(ReasonUsage, "a certificate for %s stands where one for %s must", c.Use, use)
+		return refuse(ReasonUsage, "the certificate is for %s, but a certificate for %s is required", c.Use, use)
 	}
 	if c.Region != region {
-		return refuse(ReasonSubject, "its common name is %q, not the region's code %s", c.Region, region)
+		return refuse(ReasonSubject, "the common name is %q, but it must be the region code %s", c.Region, region)
 	}
 	return nil
 }

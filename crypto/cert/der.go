@@ -28,14 +28,14 @@ const depthMax = 16
 // tags of one byte, bounded nesting. Libraries loop, recurse or panic on what it refuses.
 func checkDER(der []byte, limit int) error {
 	if len(der) > limit {
-		return refuse(ReasonMalformed, "%d bytes; the bound is %d", len(der), limit)
+		return refuse(ReasonMalformed, "the size is %d bytes, but the limit is %d", len(der), limit)
 	}
 	rest, err := checkElement(der, depthMax)
 	if err != nil {
 		return err
 	}
 	if len(rest) != 0 {
-		return refuse(ReasonMalformed, "bytes behind the end")
+		return refuse(ReasonMalformed, "extra bytes after the end")
 	}
 	return nil
 }
@@ -50,11 +50,11 @@ func checkElement(der []byte, depth int) ([]byte, error) {
 	if length >= 0x80 {
 		var ok bool
 		if length, body, ok = longLength(length&0x7f, body); !ok {
-			return nil, refuse(ReasonMalformed, "a length that is not DER")
+			return nil, refuse(ReasonMalformed, "a length is not valid DER")
 		}
 	}
 	if length > len(body) {
-		return nil, refuse(ReasonMalformed, "cut off")
+		return nil, refuse(ReasonMalformed, "truncated")
 	}
 	content, rest := body[:length], body[length:]
 	if der[0]&constructed == 0 {
@@ -100,11 +100,11 @@ func publicOf(info []byte) (crypto.Public, error) {
 	input := cryptobyte.String(info)
 	if !input.ReadASN1(&outer, asn1.SEQUENCE) || !input.Empty() || !outer.ReadASN1(&algorithm, asn1.SEQUENCE) ||
 		!outer.ReadASN1(&bits, asn1.BIT_STRING) || !outer.Empty() {
-		return nil, refuse(ReasonMalformed, "public key")
+		return nil, refuse(ReasonMalformed, "invalid public key")
 	}
 	if !algorithm.ReadASN1(&kind, asn1.OBJECT_IDENTIFIER) || !algorithm.ReadASN1(&curve, asn1.OBJECT_IDENTIFIER) ||
 		!algorithm.Empty() || !slices.Equal(kind, oidECPublicKey) || !slices.Equal(curve, oidSM2) {
-		return nil, refuse(ReasonAlgorithm, "the key is not on SM2's curve (1.2.156.10197.1.301, by name)")
+		return nil, refuse(ReasonAlgorithm, "the key is not on the named curve SM2 (1.2.156.10197.1.301)")
 	}
 	return pointOf(bits)
 }
@@ -113,7 +113,7 @@ func publicOf(info []byte) (crypto.Public, error) {
 func pointOf(bits cryptobyte.String) (crypto.Public, error) {
 	var unused uint8
 	if !bits.ReadUint8(&unused) || unused != 0 || sm.CheckPublic(crypto.Public(bits)) != nil {
-		return nil, refuse(ReasonKey, "not an uncompressed point of the curve")
+		return nil, refuse(ReasonKey, "not an uncompressed point on the curve")
 	}
 	return slices.Clone(crypto.Public(bits)), nil
 }

@@ -42,7 +42,7 @@ func ParseEnveloped(der []byte) (*Enveloped, error) {
 	var null cryptobyte.String
 	if !slices.Equal(oid, oidSM4) && !slices.Equal(oid, oidSM4ECB) ||
 		!algorithm.Empty() && (!algorithm.ReadASN1(&null, asn1.NULL) || !null.Empty() || !algorithm.Empty()) {
-		return nil, refuse(ReasonAlgorithm, "the private key is not under SM4-ECB (1.2.156.10197.1.104.1)")
+		return nil, refuse(ReasonAlgorithm, "the private key is not encrypted with SM4-ECB (1.2.156.10197.1.104.1)")
 	}
 	if _, err := sm.ParseCiphertext(wrapped); err != nil {
 		return nil, refuse(ReasonMalformed, "the SM4 key is not an SM2 ciphertext")
@@ -54,7 +54,7 @@ func ParseEnveloped(der []byte) (*Enveloped, error) {
 	var unused uint8
 	if !sealed.ReadUint8(&unused) || unused != 0 ||
 		len(sealed) != crypto.PrivateSize && len(sealed) != 2*crypto.PrivateSize {
-		return nil, refuse(ReasonMalformed, "the private key has not the length of one")
+		return nil, refuse(ReasonMalformed, "the private key has the wrong length")
 	}
 	return &Enveloped{Public: point, wrapped: slices.Clone(wrapped), sealed: slices.Clone(sealed)}, nil
 }
@@ -74,7 +74,7 @@ func (e *Enveloped) Import(suite crypto.Suite, ring Importer, id string) (string
 	}
 	key, err := ring.Unwrap(id, e.wrapped)
 	if err != nil {
-		return "", refuse(ReasonEnvelope, "key %s does not open it", id)
+		return "", refuse(ReasonEnvelope, "key %s cannot decrypt the envelope", id)
 	}
 	secret, err := e.decryptPrivate(key)
 	clear(key)
@@ -84,7 +84,7 @@ func (e *Enveloped) Import(suite crypto.Suite, ring Importer, id string) (string
 	defer clear(secret)
 	private, err := suite.Private(secret)
 	if err != nil || !bytes.Equal(private.Public(), e.Public) {
-		return "", refuse(ReasonEnvelope, "the private key in it is not that of its public key")
+		return "", refuse(ReasonEnvelope, "the private key in the envelope does not match its public key")
 	}
 	return ring.Import(crypto.UseDecrypt, secret)
 }
@@ -94,7 +94,7 @@ func (e *Enveloped) Import(suite crypto.Suite, ring Importer, id string) (string
 func (e *Enveloped) decryptPrivate(key []byte) ([]byte, error) {
 	block, err := sm4.NewCipher(key)
 	if err != nil {
-		return nil, refuse(ReasonEnvelope, "the SM4 key in it has not the length of one")
+		return nil, refuse(ReasonEnvelope, "the SM4 key in the envelope has the wrong length")
 	}
 	secret := make([]byte, len(e.sealed))
 	for i := 0; i < len(secret); i += block.BlockSize() {
@@ -102,7 +102,7 @@ func (e *Enveloped) decryptPrivate(key []byte) ([]byte, error) {
 	}
 	front := secret[:len(secret)-crypto.PrivateSize]
 	if !bytes.Equal(front, make([]byte, len(front))) {
-		return nil, refuse(ReasonEnvelope, "the private key in it is too long")
+		return nil, refuse(ReasonEnvelope, "the private key in the envelope is too long")
 	}
 	return secret[len(front):], nil
 }
@@ -112,7 +112,7 @@ func (e *Enveloped) decryptPrivate(key []byte) ([]byte, error) {
 func Envelope(suite crypto.Suite, to crypto.Public, private crypto.Private, key []byte) ([]byte, error) {
 	block, err := sm4.NewCipher(key)
 	if err != nil {
-		return nil, refuse(ReasonEnvelope, "an SM4 key has %d bytes", crypto.KeySize)
+		return nil, refuse(ReasonEnvelope, "an SM4 key must have %d bytes", crypto.KeySize)
 	}
 	wrapper, err := suite.Wrapper(to)
 	if err != nil {

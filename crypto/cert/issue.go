@@ -35,10 +35,10 @@ func NewIssuer(der []byte, signer Signer) (*Issuer, error) {
 		return nil, err
 	}
 	if c.Use != UseAuthority {
-		return nil, refuse(ReasonConstraints, "%s is not an authority's certificate", c.Subject)
+		return nil, refuse(ReasonConstraints, "%s is not a CA certificate", c.Subject)
 	}
 	if !bytes.Equal(c.Public, signer.Public()) {
-		return nil, refuse(ReasonKey, "the certificate of %s is of another key", c.Subject)
+		return nil, refuse(ReasonKey, "the certificate of %s belongs to a different key", c.Subject)
 	}
 	key, err := newLibrarySigner(signer)
 	if err != nil {
@@ -72,7 +72,8 @@ func NewRoot(signer Signer, name Name, terms Terms, pathLen int) ([]byte, error)
 // Authority issues the certificate of an authority below this one. Errors: *RefusedError, the signer's.
 func (i *Issuer) Authority(r *Request, terms Terms, pathLen int) ([]byte, error) {
 	if i.certificate.PathLen >= 0 && pathLen >= i.certificate.PathLen {
-		return nil, refuse(ReasonPath, "%s may have %d authorities below it", i.certificate.Subject, i.certificate.PathLen)
+		return nil, refuse(ReasonPath, "%s allows at most %d authorities below it",
+			i.certificate.Subject, i.certificate.PathLen)
 	}
 	template, err := authorityTemplate(r.Public, terms, pathLen)
 	if err != nil {
@@ -83,7 +84,7 @@ func (i *Issuer) Authority(r *Request, terms Terms, pathLen int) ([]byte, error)
 
 func authorityTemplate(public crypto.Public, terms Terms, pathLen int) (*smx509.Certificate, error) {
 	if pathLen < 0 || pathLen > PathMax-2 {
-		return nil, refuse(ReasonPath, "0 to %d authorities may stand below one", PathMax-2)
+		return nil, refuse(ReasonPath, "the path length must be 0 to %d", PathMax-2)
 	}
 	t, err := newTemplate(public, terms)
 	if err != nil {
@@ -110,10 +111,10 @@ func (i *Issuer) Seal(r *Request, public crypto.Public, terms Terms) ([]byte, er
 		public = r.Seal
 	}
 	if public == nil {
-		return nil, refuse(ReasonMissing, "the request of %s carries no encryption key", r.Subject)
+		return nil, refuse(ReasonMissing, "the request of %s contains no encryption key", r.Subject)
 	}
 	if bytes.Equal(public, r.Public) {
-		return nil, refuse(ReasonKey, "one key for signing and for encryption; a key has one use")
+		return nil, refuse(ReasonKey, "the signing key and the encryption key must be different keys")
 	}
 	t, err := newTemplate(public, terms)
 	if err != nil {
@@ -126,10 +127,10 @@ func (i *Issuer) Seal(r *Request, public crypto.Public, terms Terms) ([]byte, er
 func newTemplate(public crypto.Public, terms Terms) (*smx509.Certificate, error) {
 	from, until := terms.NotBefore.UTC().Truncate(time.Second), terms.NotAfter.UTC().Truncate(time.Second)
 	if !from.Before(until) {
-		return nil, refuse(ReasonValidity, "it ends before it begins")
+		return nil, refuse(ReasonValidity, "the validity period ends before it begins")
 	}
 	if sm.CheckPublic(public) != nil {
-		return nil, refuse(ReasonKey, "not a point of the curve")
+		return nil, refuse(ReasonKey, "not a point on the curve")
 	}
 	id := sm3.Sum(public)
 	return &smx509.Certificate{
@@ -150,18 +151,19 @@ func newSerial() *big.Int {
 func (i *Issuer) issueCertificate(t *smx509.Certificate, r *Request, public crypto.Public) ([]byte, error) {
 	a := i.certificate
 	if t.NotBefore.Before(a.NotBefore) || t.NotAfter.After(a.NotAfter) {
-		return nil, refuse(ReasonValidity, "%s is valid from %s to %s; what it issues must lie within", a.Subject,
+		return nil, refuse(ReasonValidity,
+			"%s is valid from %s to %s, and the certificates that it issues must stay within that period", a.Subject,
 			a.NotBefore.Format(time.RFC3339), a.NotAfter.Format(time.RFC3339))
 	}
 	if bytes.Equal(r.name, a.parsed.RawSubject) {
-		return nil, refuse(ReasonSubject, "the name of the authority itself")
+		return nil, refuse(ReasonSubject, "the request has the same name as the issuing authority")
 	}
 	if r.Region == "" {
 		return nil, refuse(ReasonSubject, "the request has no common name")
 	}
 	key, err := sm2.NewPublicKey(public)
 	if err != nil {
-		return nil, refuse(ReasonKey, "not a point of the curve")
+		return nil, refuse(ReasonKey, "not a point on the curve")
 	}
 	t.RawSubject = r.name
 	return signCertificate(t, a.parsed, key, i.key)

@@ -61,15 +61,16 @@ func ParseList(der []byte) (*List, error) {
 	}
 	switch {
 	case l.Number == nil || l.Number.Sign() < 0 || len(l.Number.Bytes()) > serialMax:
-		return nil, refuse(ReasonMalformed, "the list has no number")
+		return nil, refuse(ReasonMalformed, "the revocation list has no valid number")
 	case !l.ThisUpdate.Before(l.NextUpdate):
-		return nil, refuse(ReasonMalformed, "the list does not say when the next one comes")
+		return nil, refuse(ReasonMalformed, "the revocation list has no valid next update time")
 	case len(parsed.RevokedCertificateEntries) > EntriesMax:
-		return nil, refuse(ReasonTooMany, "%d entries; the bound is %d", len(parsed.RevokedCertificateEntries), EntriesMax)
+		return nil, refuse(ReasonTooMany, "%d entries, but the limit is %d",
+			len(parsed.RevokedCertificateEntries), EntriesMax)
 	}
 	for _, e := range parsed.Extensions {
 		if !isKnownExtension(e.Id, extListNumber, extAuthorityKey) {
-			return nil, refuse(ReasonExtension, "%s: the list is not complete, or not this issuer's alone", e.Id)
+			return nil, refuse(ReasonExtension, "extension %s: the revocation list is partial or covers other issuers", e.Id)
 		}
 	}
 	return l, l.readEntries()
@@ -83,12 +84,12 @@ func (l *List) readEntries() error {
 	for _, e := range l.parsed.RevokedCertificateEntries {
 		for _, x := range e.Extensions {
 			if x.Critical && !isKnownExtension(x.Id, extReasonCode, extInvalidity) {
-				return refuse(ReasonExtension, "an entry's %s is not understood here", x.Id)
+				return refuse(ReasonExtension, "entry extension %s is not supported", x.Id)
 			}
 		}
 		serial := hex.EncodeToString(e.SerialNumber.Bytes())
 		if e.SerialNumber.Sign() <= 0 || len(e.SerialNumber.Bytes()) > serialMax || l.serials[serial] {
-			return refuse(ReasonMalformed, "serial number of an entry")
+			return refuse(ReasonMalformed, "an entry has an invalid or duplicate serial number")
 		}
 		l.serials[serial] = true
 		l.Entries = append(l.Entries, Entry{Serial: serial, Since: e.RevocationTime, Code: e.ReasonCode})
@@ -110,7 +111,7 @@ func (l *List) isIssuedBy(a *Certificate) bool {
 // Verify returns nil if the authority a signed the list. Errors: *RefusedError.
 func (l *List) Verify(suite crypto.Suite, a *Certificate) error {
 	if a.Use != UseAuthority || !a.SignsList || !l.isIssuedBy(a) {
-		return refuse(ReasonList, "the list of %s is not one of %s", l.Issuer, a.Subject)
+		return refuse(ReasonList, "the revocation list of %s was not issued by %s", l.Issuer, a.Subject)
 	}
 	return l.verify(suite, a)
 }
@@ -118,7 +119,7 @@ func (l *List) Verify(suite crypto.Suite, a *Certificate) error {
 func (l *List) verify(suite crypto.Suite, a *Certificate) error {
 	v, err := suite.Verifier(a.Public)
 	if err != nil || v.Verify(l.parsed.RawTBSRevocationList, l.signature) != nil {
-		return refuse(ReasonSignature, "the list of %s does not verify", l.Issuer)
+		return refuse(ReasonSignature, "the revocation list of %s has an invalid signature", l.Issuer)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func ParseRequest(suite crypto.Suite, der []byte) (*Request, error) {
 		Raw: bytes.Clone(der), Subject: parsed.Subject.String(), Region: parsed.Subject.CommonName, name: parsed.RawSubject,
 	}
 	if parsed.Version != 0 {
-		return nil, refuse(ReasonMalformed, "version %d", parsed.Version)
+		return nil, refuse(ReasonMalformed, "unsupported version %d", parsed.Version)
 	}
 	if r.Public, err = publicOf(parsed.RawSubjectPublicKeyInfo); err != nil {
 		return nil, err
@@ -58,13 +58,13 @@ func ParseRequest(suite crypto.Suite, der []byte) (*Request, error) {
 			continue
 		}
 		if r.Seal != nil {
-			return nil, refuse(ReasonTwice, "the encryption key")
+			return nil, refuse(ReasonTwice, "the request contains more than one encryption key")
 		}
 		if r.Seal, err = publicOf(e.Value); err != nil {
 			return nil, err
 		}
 		if bytes.Equal(r.Seal, r.Public) {
-			return nil, refuse(ReasonKey, "one key for signing and for encryption; a key has one use")
+			return nil, refuse(ReasonKey, "the signing key and the encryption key must be different keys")
 		}
 	}
 	return r, nil
@@ -83,7 +83,8 @@ type Name struct {
 func (n Name) pkixName() (pkix.Name, error) {
 	if n.Common == "" || len(n.Common) > nameMax || len(n.Organization) > nameMax ||
 		len(n.Country) != 2 && n.Country != "" {
-		return pkix.Name{}, refuse(ReasonSubject, "a name has a common name of 1 to %d bytes and a country of two letters",
+		return pkix.Name{}, refuse(ReasonSubject,
+			"a name needs a common name of 1 to %d bytes, and its country must have two letters",
 			nameMax)
 	}
 	out := pkix.Name{Country: []string{cmp.Or(n.Country, "CN")}, CommonName: n.Common}
@@ -103,7 +104,7 @@ func NewRequest(signer Signer, name Name, seal crypto.Public) ([]byte, error) {
 	template := &smx509.CertificateRequest{Subject: subject, SignatureAlgorithm: smx509.SM2WithSM3}
 	if seal != nil {
 		if sm.CheckPublic(seal) != nil || bytes.Equal(seal, signer.Public()) {
-			return nil, refuse(ReasonKey, "the encryption key is no key, or the signing key")
+			return nil, refuse(ReasonKey, "the encryption key is invalid or is the same as the signing key")
 		}
 		value, failed := encodePublic(seal)
 		if failed != nil {

@@ -51,15 +51,15 @@ type librarySigner struct {
 
 var _ stdcrypto.MessageSigner = (*librarySigner)(nil)
 
-var errDigest = errors.New("cert: a digest cannot be signed with SM2; the message is needed")
+var errDigest = errors.New("cert: SM2 signs the whole message and cannot sign a digest")
 
 func newLibrarySigner(s Signer) (*librarySigner, error) {
 	if sm.CheckPublic(s.Public()) != nil {
-		return nil, refuse(ReasonKey, "the signer's key is no point of the curve")
+		return nil, refuse(ReasonKey, "the signer's key is not a point on the curve")
 	}
 	public, err := sm2.NewPublicKey(s.Public())
 	if err != nil {
-		return nil, refuse(ReasonKey, "the signer's key is no point of the curve")
+		return nil, refuse(ReasonKey, "the signer's key is not a point on the curve")
 	}
 	return &librarySigner{signer: s, public: public}, nil
 }

@@ -39,10 +39,10 @@ func NewTrust(suite crypto.Suite, authorities, lists [][]byte, now time.Time) (*
 			return nil, withPosition(err, "authority", i)
 		}
 		if c.Use != UseAuthority {
-			return nil, refuse(ReasonConstraints, "%s is not an authority's certificate", c.Subject)
+			return nil, refuse(ReasonConstraints, "%s is not a CA certificate", c.Subject)
 		}
 		if slices.ContainsFunc(t.authorities, func(a *authority) bool { return bytes.Equal(a.Raw, der) }) {
-			return nil, refuse(ReasonTwice, "the authority %s", c.Subject)
+			return nil, refuse(ReasonTwice, "the authority %s is listed twice", c.Subject)
 		}
 		t.authorities = append(t.authorities, &authority{Certificate: c, root: c.isIssuedBy(c) && c.verify(suite, c) == nil})
 	}
@@ -76,23 +76,23 @@ func (t *Trust) addList(der []byte, now time.Time) error {
 		}
 		switch {
 		case !a.SignsList:
-			return refuse(ReasonUsage, "%s may not sign lists", a.Subject)
+			return refuse(ReasonUsage, "%s is not allowed to sign revocation lists", a.Subject)
 		case a.list != nil:
-			return refuse(ReasonTwice, "two lists of %s", a.Subject)
+			return refuse(ReasonTwice, "%s has two revocation lists", a.Subject)
 		case l.ThisUpdate.After(now.Add(clockSkewMax)):
-			return refuse(ReasonList, "the list of %s is from the future", a.Subject)
+			return refuse(ReasonList, "the revocation list of %s is dated in the future", a.Subject)
 		}
 		a.list = l
 		return nil
 	}
-	return refuse(ReasonList, "the list of %s is of no authority here, or not signed by it", l.Issuer)
+	return refuse(ReasonList, "the revocation list of %s is not signed by any listed authority", l.Issuer)
 }
 
 // Check returns nil if there is a path from c to a root: each link signed, valid at that moment, named by no list,
 // within its path length. Errors: *RefusedError; of several candidates, the one that came farthest.
 func (t *Trust) Check(c *Certificate, at time.Time) error {
 	if c.Use == UseAuthority {
-		return refuse(ReasonUsage, "an authority's certificate stands where a region's must")
+		return refuse(ReasonUsage, "found a CA certificate where a region's certificate is required")
 	}
 	return t.checkPath(c, at, 0)
 }
@@ -103,7 +103,7 @@ func (t *Trust) checkPath(c *Certificate, at time.Time, depth int) error {
 		return refuse(ReasonValidity, "%s is valid from %s to %s, not at %s", c.Subject,
 			c.NotBefore.Format(time.RFC3339), c.NotAfter.Format(time.RFC3339), at.UTC().Format(time.RFC3339))
 	}
-	err := refuse(ReasonIssuer, "no trusted authority %s issued %s", c.Issuer, c.Subject)
+	err := refuse(ReasonIssuer, "the issuer %s of %s is not a trusted authority", c.Issuer, c.Subject)
 	for _, a := range t.authorities {
 		if !c.isIssuedBy(a.Certificate) {
 			continue
@@ -122,10 +122,11 @@ func (t *Trust) checkPath(c *Certificate, at time.Time, depth int) error {
 // checkLink checks the rest of the path above c, which a has signed: revocation, path length, and the path of a itself.
 func (t *Trust) checkLink(c *Certificate, a *authority, at time.Time, depth int) error {
 	if a.list != nil && a.list.Names(c.Serial) {
-		return refuse(ReasonRevoked, "%s, serial number %s, is on the list of %s", c.Subject, c.Serial, a.Subject)
+		return refuse(ReasonRevoked, "%s, serial number %s, is on the revocation list of %s",
+			c.Subject, c.Serial, a.Subject)
 	}
 	if depth+2 > PathMax || (a.PathLen >= 0 && depth > a.PathLen) {
-		return refuse(ReasonPath, "%d authorities stand below %s", depth, a.Subject)
+		return refuse(ReasonPath, "the chain has %d authorities below %s, which is too many", depth, a.Subject)
 	}
 	if !a.root {
 		return t.checkPath(a.Certificate, at, depth+1)

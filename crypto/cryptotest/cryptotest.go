@@ -1,6 +1,5 @@
-// Package cryptotest is the contract test of package crypto: what each crypto.Suite and each
-// crypto.KeyRing has to do, the published vectors (accept and reject) as tests, the differential
-// test of two engines, and their benchmarks.
+// Package cryptotest has the contract tests for crypto.Suite and crypto.KeyRing. It also has tests for the published
+// vectors (valid and invalid), a differential test of two engines, and benchmarks.
 package cryptotest
 
 import (

@@ -84,7 +84,7 @@ func OpenAccess(path string, suite crypto.Digester, now func() time.Time) (*Acce
 		return nil, fmt.Errorf("hsm: %w", err)
 	}
 	if !info.Mode().IsRegular() || info.Mode().Perm()&0o077 != 0 || info.Size() > accessMax {
-		return nil, fmt.Errorf("hsm: %s must be a file that its owner alone can read (chmod 600)", path)
+		return nil, fmt.Errorf("hsm: %s must be a file that only its owner can read (chmod 600)", path)
 	}
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -95,7 +95,7 @@ func OpenAccess(path string, suite crypto.Digester, now func() time.Time) (*Acce
 		wrong = wrong || s == nil || !s.isValid()
 	}
 	if wrong {
-		return nil, fmt.Errorf("hsm: %s has not the form of a module's access file", path)
+		return nil, fmt.Errorf("hsm: %s is not a valid access file of a key module", path)
 	}
 	return a, nil
 }

@@ -43,7 +43,8 @@ var _ crypto.KeyKeeper = (*Client)(nil)
 // Open connects to the module and logs in. Errors: ErrPIN, ErrLocked, ErrBusy, crypto.ErrAway.
 func Open(o Options) (*Client, error) {
 	if o.Socket == "" || o.Suite == nil || len(o.PIN) < PINMin || len(o.PIN) > PINMax {
-		return nil, fmt.Errorf("%w: it has %d to %d bytes, and the module a socket", ErrPIN, PINMin, PINMax)
+		return nil, fmt.Errorf("%w: the PIN must have %d to %d bytes, and the module's socket must be set",
+			ErrPIN, PINMin, PINMax)
 	}
 	if o.Dial == nil {
 		o.Dial = (&net.Dialer{Timeout: dialWithin}).DialContext
@@ -191,7 +192,7 @@ func (p *pool) newSession() (*link, error) {
 	if left := time.Until(p.retryAt); left > 0 {
 		why := p.lastError
 		p.mu.Unlock()
-		return nil, fmt.Errorf("%w (tried again in %s)", why, left.Round(time.Millisecond))
+		return nil, fmt.Errorf("%w (retrying in %s)", why, left.Round(time.Millisecond))
 	}
 	p.mu.Unlock()
 	l, err := p.connect()

@@ -1,19 +1,21 @@
-// Package hsm keeps a region's keys in a process of their own, and is the crypto.KeyKeeper of the programs that work
-// with them: they name a key by its id and are given what was made with it, never the key. It takes the place of a
-// hardware module and uses the same concepts (GM/T 0018): a device is opened, a session is opened on it, a PIN gives
-// the session the right to use keys, and everything after that is done by the key's id.
+// Package hsm implements a key module: a separate process that stores a region's keys. Programs use it through
+// crypto.KeyKeeper. They name a key by its ID and receive the result of the operation, never the key. The module takes
+// the place of a hardware security module and uses the same concepts (GM/T 0018). A program opens a device, opens a
+// session on it, and logs in with a PIN. All later operations refer to keys by ID.
 //
-// A module is a Server over any crypto.KeyKeeper, on a Unix domain socket; Client is the other side. One process may
-// use the keys (RoleUser); only another PIN may destroy one (RoleOfficer), and that one cannot use them.
+// A module is a Server that wraps any crypto.KeyKeeper and listens on a Unix domain socket. Client connects to it.
+// RoleUser may use the keys. Only RoleOfficer, which has a different PIN, may destroy a key, and that role cannot use
+// keys.
 //
-//	frame     = length 4 | body            the length is that of the body, at most FrameMax
+//	frame     = length 4 | body            length of the body, at most FrameMax
 //	hello     = status 1 | "GJHSM-1\n" | server nonce 32
-//	login     = role 1 | client nonce 32   answered by: status 1 | salt 16
-//	proof     = client proof 32            answered by: status 1 | server proof 32
-//	request   = operation 1 | arguments    answered by: status 1 | result
+//	login     = role 1 | client nonce 32   response: status 1 | salt 16
+//	proof     = client proof 32            response: status 1 | server proof 32
+//	request   = operation 1 | arguments    response: status 1 | result
 //
-// The PIN does not travel: both sides prove that they know it (the exchange of RFC 5802 with SM3 and Argon2id), so a
-// process in the module's place learns nothing, and what the module stores does not open a session.
+// The PIN is never sent. Both sides prove that they know it, using the exchange of RFC 5802 with SM3 and Argon2id. A
+// process that impersonates the module therefore does not receive the PIN, and the data that the module stores is not
+// enough to open a session.
 package hsm
 
 import (
@@ -77,15 +79,15 @@ func (r Role) String() string {
 // Errors beside those of package crypto.
 var (
 	// ErrPIN: the module refused the PIN, or is not the one that knows it.
-	ErrPIN = errors.New("hsm: the PIN was refused")
+	ErrPIN = errors.New("hsm: the PIN was rejected")
 	// ErrLocked: too many wrong PINs; the role is locked for some time.
-	ErrLocked = errors.New("hsm: locked after wrong PINs")
+	ErrLocked = errors.New("hsm: locked after too many wrong PINs")
 	// ErrBusy: the module has SessionsMax sessions.
-	ErrBusy = errors.New("hsm: the module has no session left")
+	ErrBusy = errors.New("hsm: the key module has reached its session limit")
 	// ErrMonth: a data key of a month far from now.
-	ErrMonth = errors.New("hsm: the month is too far from now")
+	ErrMonth = errors.New("hsm: the month is too far from the current date")
 	// ErrRequest: the module could not read the request, or failed at it.
-	ErrRequest = errors.New("hsm: the module could not do it")
+	ErrRequest = errors.New("hsm: the key module failed to process the request")
 )
 
 const (

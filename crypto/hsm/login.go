@@ -77,7 +77,7 @@ func (p *pool) login(l *link) error {
 	}
 	want := p.options.Suite.MAC(keys.server[:], login)
 	if subtle.ConstantTimeCompare(own, want[:]) != 1 {
-		return fmt.Errorf("%w: %w: something else stands in the module's place", crypto.ErrAccess, ErrPIN)
+		return fmt.Errorf("%w: %w: the process on the socket is not the expected key module", crypto.ErrAccess, ErrPIN)
 	}
 	return nil
 }

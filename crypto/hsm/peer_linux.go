@@ -27,7 +27,7 @@ func Share(path string) error {
 func (s *Server) peer(c net.Conn) error {
 	unix, ok := c.(*net.UnixConn)
 	if !ok {
-		return errors.New("no Unix socket")
+		return errors.New("not a Unix socket")
 	}
 	raw, err := unix.SyscallConn()
 	if err != nil {

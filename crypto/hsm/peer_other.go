@@ -9,7 +9,7 @@ import (
 
 // Share returns an error: on this system the kernel does not tell which user has connected.
 func Share(string) error {
-	return errors.New("hsm: on this system the module serves its own user's processes only")
+	return errors.New("hsm: on this system, the key module serves only processes of the same user")
 }
 
 // peer accepts everybody: only the permissions of the socket guard it here.

@@ -59,11 +59,11 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 	info, err := os.Lstat(path)
 	if err == nil {
 		if info.Mode().Type() != os.ModeSocket {
-			return nil, fmt.Errorf("hsm: %s is there and is no socket", path)
+			return nil, fmt.Errorf("hsm: %s exists and is not a socket", path)
 		}
 		c, dialed := (&net.Dialer{Timeout: dialWithin}).DialContext(ctx, "unix", path)
 		if dialed == nil {
-			return nil, errors.Join(fmt.Errorf("hsm: another module serves on %s", path), c.Close())
+			return nil, errors.Join(fmt.Errorf("hsm: another key module is listening on %s", path), c.Close())
 		}
 		if err = os.Remove(path); err != nil {
 			return nil, fmt.Errorf("hsm: %w", err)

@@ -126,7 +126,7 @@ func openBackup(suite crypto.Suite, kek *KEK, raw []byte) (*backupContent, error
 		return nil, ErrKEK
 	}
 	if len(raw) < backupHeader+crypto.HashSize || len(raw) > BackupMax || !bytes.HasPrefix(raw, []byte(backupMagic)) {
-		return nil, fmt.Errorf("%w: no backup", ErrFormat)
+		return nil, fmt.Errorf("%w: not a key backup", ErrFormat)
 	}
 	content, mac := raw[:len(raw)-crypto.HashSize], raw[len(raw)-crypto.HashSize:]
 	var (
@@ -139,7 +139,7 @@ func openBackup(suite crypto.Suite, kek *KEK, raw []byte) (*backupContent, error
 	if !readDerivation(&rest, &d) || !rest.ReadUint64(&seconds) || !rest.CopyBytes(salt[:]) ||
 		!rest.ReadUint32(&keys) || !rest.ReadUint32(&destroyed) ||
 		!d.isValid() || seconds > timeMax || keys > KeysMax || destroyed > KeysMax {
-		return nil, fmt.Errorf("%w: head of the backup", ErrFormat)
+		return nil, fmt.Errorf("%w: invalid backup header", ErrFormat)
 	}
 	want, err := backupMAC(suite, kek, d, salt, content)
 	if err != nil {
@@ -166,7 +166,7 @@ func openBackup(suite crypto.Suite, kek *KEK, raw []byte) (*backupContent, error
 	}
 	if !rest.Empty() || slices.ContainsFunc(o.destroyed, func(id string) bool { return !validID(id) }) {
 		o.wipeSecrets()
-		return nil, fmt.Errorf("%w: body of the backup", ErrFormat)
+		return nil, fmt.Errorf("%w: invalid backup body", ErrFormat)
 	}
 	return o, nil
 }
@@ -233,7 +233,7 @@ func (r *Ring) planRestore(o *backupContent) (Restored, []backupKey, error) {
 		case here.hasSecret(k.secret):
 			plan.Known = append(plan.Known, id)
 		default:
-			return Restored{}, nil, fmt.Errorf("%w: the ring has another key under %s", ErrBackup, id)
+			return Restored{}, nil, fmt.Errorf("%w: the key ring has a different key with the ID %s", ErrBackup, id)
 		}
 	}
 	for _, id := range o.destroyed {
@@ -288,7 +288,7 @@ func (r *Ring) compareWithDisk(o *backupContent) error {
 		same := subtle.ConstantTimeCompare(secret, k.secret) == 1
 		clear(secret)
 		if !same {
-			return fmt.Errorf("%w: %s did not come back as it was", ErrBackup, k.header.id)
+			return fmt.Errorf("%w: the restored key %s differs from the backup", ErrBackup, k.header.id)
 		}
 	}
 	return nil

@@ -31,7 +31,7 @@ const (
 )
 
 // ErrJournal: the journal's chain is broken, or it does not agree with the keys.
-var ErrJournal = errors.New("keyfile: the journal is not whole")
+var ErrJournal = errors.New("keyfile: the journal is corrupted or incomplete")
 
 // Act is what was done to a ring.
 type Act string
@@ -147,7 +147,7 @@ func (d *directory) lastEntry() (Entry, error) {
 	}
 	var e Entry
 	if decodeEntry(line, &e) != nil {
-		return Entry{}, fmt.Errorf("%w: its last line", ErrJournal)
+		return Entry{}, fmt.Errorf("%w: the last line is invalid", ErrJournal)
 	}
 	return e, nil
 }
@@ -221,7 +221,7 @@ func findLastLine(file *os.File) (int64, []byte, error) {
 	end := bytes.LastIndexByte(buffer, '\n') + 1
 	if end == 0 {
 		if from > 0 {
-			return 0, nil, fmt.Errorf("%w: no line end", ErrJournal)
+			return 0, nil, fmt.Errorf("%w: missing line ending", ErrJournal)
 		}
 		return 0, nil, nil
 	}

@@ -142,7 +142,7 @@ func TestJournalAttacked(t *testing.T) {
 	if err := os.Remove(mark); err != nil {
 		t.Fatal(err)
 	}
-	if got := verifyRing(t, dir).Problems; len(got) != 1 || !strings.Contains(got[0], gone+" has lost the mark") {
+	if got := verifyRing(t, dir).Problems; len(got) != 1 || !strings.Contains(got[0], gone+" was destroyed, but its destruction marker") {
 		t.Errorf("%v", got)
 	}
 	if err := os.WriteFile(mark, nil, 0o600); err != nil {
@@ -151,7 +151,7 @@ func TestJournalAttacked(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, data+keyfile.Suffix)); err != nil {
 		t.Fatal(err)
 	}
-	if got := verifyRing(t, dir).Problems; len(got) != 1 || !strings.Contains(got[0], data+" is gone") {
+	if got := verifyRing(t, dir).Problems; len(got) != 1 || !strings.Contains(got[0], data+" is missing") {
 		t.Errorf("%v", got)
 	}
 	if _, err := keyfile.Verify(filepath.Join(dir, "none"), rawKEK(t), emm.New()); !errors.Is(err, os.ErrNotExist) {

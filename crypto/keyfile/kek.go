@@ -57,11 +57,11 @@ var (
 	// ErrPassphrase: the passphrase is shorter or longer than the bounds.
 	ErrPassphrase = errors.New("keyfile: passphrase too short or too long")
 	// ErrKEK: the key-encryption key does not open the file, or the file was changed.
-	ErrKEK = errors.New("keyfile: wrong key-encryption key or changed file")
+	ErrKEK = errors.New("keyfile: the key-encryption key is wrong, or the file was modified")
 	// ErrPermissions: a file or folder can be read by others than its owner.
-	ErrPermissions = errors.New("keyfile: readable by others")
+	ErrPermissions = errors.New("keyfile: readable by other users")
 	// ErrFormat: a file has not the one form that this version writes, or exceeds a bound.
-	ErrFormat = errors.New("keyfile: malformed")
+	ErrFormat = errors.New("keyfile: malformed file")
 	// ErrRewrap: a change of the key-encryption key was begun and not ended; Rewrap ends it.
 	ErrRewrap = errors.New("keyfile: the key-encryption key is being changed")
 )

@@ -1,14 +1,12 @@
-// Package keyfile is a crypto.KeyRing whose keys stand in files, each wrapped with SM4-GCM under a
-// key-encryption key that comes from a passphrase (Argon2id) or is handed in. It also keeps a ring
-// in memory, for tests.
+// Package keyfile implements crypto.KeyRing with keys that are stored in files. Each key is encrypted with SM4-GCM
+// under a key-encryption key (KEK). The KEK is derived from a passphrase (Argon2id) or supplied by the caller. The
+// package also provides an in-memory ring for tests.
 //
-// The ring works with keys and hands none out: a caller knows ids. What leaves it is a key file
-// wrapped under another key-encryption key (Export), which Restore takes. A key's id carries its
-// use and its month.
+// Callers refer to keys by ID, and the ring never returns a secret key. Export returns a key file that is encrypted
+// under another KEK, and Restore imports such a file. A key's ID contains its use and its month.
 //
-// Each file is one key: a strict header (version, derivation, use, sequence, time, id), which is
-// authenticated, and the sealed secret. The folder is the owner's alone (0700, files 0600) or the
-// ring does not open.
+// Each file contains one key. It has a strict, authenticated header (version, derivation, use, sequence, time, ID) and
+// the encrypted secret. The ring opens only if nobody but the owner can access it (directory 0700, files 0600).
 package keyfile
 
 import (
@@ -34,7 +32,7 @@ var (
 	// ErrDestroyed: the key was destroyed and does not come back.
 	ErrDestroyed = crypto.ErrDestroyed
 	// ErrExists: the ring has a key of that id.
-	ErrExists = errors.New("keyfile: key exists")
+	ErrExists = errors.New("keyfile: the key already exists")
 	// ErrFull: the ring has KeysMax keys, or its sequence numbers are used up.
 	ErrFull = crypto.ErrFull
 	// ErrUse: no such use.
@@ -213,7 +211,7 @@ func (r *Ring) readKey(id string, keks ...*KEK) (header, []byte, error) {
 			continue
 		case h.id != id:
 			clear(secret)
-			return header{}, nil, fmt.Errorf("%w: %s holds another key", ErrFormat, id)
+			return header{}, nil, fmt.Errorf("%w: %s contains a different key", ErrFormat, id)
 		}
 		return h, secret, nil
 	}

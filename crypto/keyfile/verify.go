@@ -174,14 +174,14 @@ func listMismatches(known map[string]keyHistory, t *table) []string {
 	for _, id := range slices.Sorted(maps.Keys(t.keys)) {
 		switch h := known[id]; {
 		case !h.added:
-			out = append(out, id+" is in the folder, and the journal does not say how it came")
+			out = append(out, id+" is in the key directory, but the journal does not record its creation")
 		case h.destroyed && !h.uncertain:
-			out = append(out, id+" is in the folder, and the journal says that it was destroyed")
+			out = append(out, id+" is in the key directory, but the journal records that it was destroyed")
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(t.destroyed)) {
 		if !known[id].destroyed {
-			out = append(out, id+" was destroyed, and the journal does not say by whom")
+			out = append(out, id+" was destroyed, but the journal does not record who ordered it")
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {
@@ -190,9 +190,9 @@ func listMismatches(known map[string]keyHistory, t *table) []string {
 		switch h := known[id]; {
 		case h.uncertain || here || gone:
 		case h.destroyed:
-			out = append(out, id+" has lost the mark of its destruction")
+			out = append(out, id+" was destroyed, but its destruction marker is missing")
 		case h.added:
-			out = append(out, id+" is gone from the folder, and nobody had it destroyed")
+			out = append(out, id+" is missing from the key directory, but nobody ordered its destruction")
 		}
 	}
 	return out

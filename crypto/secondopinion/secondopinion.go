@@ -1,17 +1,16 @@
-// Package secondopinion puts some signatures to a second engine. One library refused valid
-// signatures for years through a carry fault; two independent engines would have shown it on the
-// first day.
+// Package secondopinion cross-checks some signatures with a second cryptographic engine. One library rejected valid
+// signatures for years because of a carry bug. Two independent engines would have revealed that bug immediately.
 //
-// The chosen engine alone decides what is valid. A signature of a known member that it refuses, and
-// a sample of those it accepts, are also put to the other engine. When the two disagree, nobody
-// knows who is wrong: the disagreement is counted, logged, kept with its bytes, and reported as
-// ErrDisagreement, so that the caller neither applies the message nor refuses it for good, but
-// leaves it unacknowledged. The second engine never lets a message in.
+// Only the configured engine decides whether a signature is valid. The second engine also checks the signatures of
+// known members that the first one rejects, and a sample of those that it accepts. If the engines disagree, it is
+// unknown which one is wrong. The disagreement is counted, logged, stored with its bytes, and reported as
+// ErrDisagreement. The caller then leaves the message unacknowledged, and neither applies it nor rejects it
+// permanently. The second engine never causes a message to be accepted.
 //
-// The bounds: at most one opinion for each peer in an interval and one at a time in all (a guarded verification costs
-// the other engine two milliseconds), so that forged signatures buy no work. A signature that is not put to the other
-// engine because of these bounds gets the chosen engine's verdict, and is counted; links resend, so a message that was
-// wrongly refused comes again.
+// Cross-checks are rate limited, so that forged signatures cannot cause much work (one check costs the second engine
+// two milliseconds). There is at most one check for each peer in an interval, and only one runs at a time. A signature
+// that is skipped because of these limits gets the result of the configured engine, and is counted. Links retransmit,
+// so a message that was wrongly rejected arrives again.
 package secondopinion
 
 import (

@@ -35,7 +35,7 @@ var (
 	}
 )
 
-const errPoint fault = "not a point of the curve"
+const errPoint fault = "not a point on the curve"
 
 // isInRange reports 1 <= v <= n-1. v is public.
 func isInRange(v *[scalarSize]byte) bool {

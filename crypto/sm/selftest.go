@@ -91,12 +91,12 @@ func testSeal(suite crypto.Suite) error {
 		}
 		opened, err := aead.Open(nil, v.Nonce, sealed, v.AAD)
 		if err != nil || !bytes.Equal(opened, v.Plaintext) {
-			return mismatch("opened SM4-GCM")
+			return mismatch("decrypted SM4-GCM")
 		}
 		sealed[len(sealed)-1] ^= 1
 		_, err = aead.Open(nil, v.Nonce, sealed, v.AAD)
 		if err == nil {
-			return fault("changed tag accepted")
+			return fault("a modified tag was accepted")
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func testMustAccept(verify VerifyDigest) error {
 	for _, m := range v.MustAccept {
 		at := len(m.SPKI) - crypto.PublicSize
 		if at < 0 || !verify(crypto.Public(m.SPKI[at:]), m.E, m.Sig) {
-			return fault("valid signature refused")
+			return fault("a valid signature was rejected")
 		}
 	}
 	return nil
@@ -174,7 +174,7 @@ func testMustRefuse(suite crypto.Suite) error {
 			accepted = canUnwrap(private, v.Ct)
 		}
 		if accepted != (v.Expect == "accept") {
-			return fault("wrong verdict on " + v.Name)
+			return fault("wrong result for " + v.Name)
 		}
 	}
 	return nil
@@ -213,7 +213,7 @@ func testRoundTrip(suite crypto.Suite) error {
 		return err
 	}
 	if verifier.Verify([]byte("self test."), sig) == nil {
-		return fault("other message accepted")
+		return fault("a signature was accepted for a different message")
 	}
 	wrapper, err := suite.Wrapper(private.Public())
 	if err != nil {

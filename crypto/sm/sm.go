@@ -1,14 +1,12 @@
-// Package sm holds the guards that both engines of the Chinese commercial cryptography stand behind
-// (crypto/sm/emm and crypto/sm/gmsm): strict DER, points checked to be on the curve, private keys
-// checked for their range, digests and MACs over a correct hash.Hash, hedged randomness, and the
-// self test.
+// Package sm has the input checks and helpers that both engines for Chinese commercial cryptography share
+// (crypto/sm/emm and crypto/sm/gmsm). It provides strict DER parsing, checks that points are on the curve and that
+// private keys are in range, digests and MACs over a correct hash.Hash, hedged randomness, and the self test.
 //
-// Nothing from outside reaches a library before it passed here. The libraries have accepted
-// signatures with trailing bytes, points off the curve (which gives the private key away), and
-// private keys that make them panic; the guards are the same for both, so that both refuse the same
-// inputs.
+// External input reaches a library only after it has passed these checks. The libraries have accepted signatures with
+// trailing bytes, points that are not on the curve (which leaks the private key), and private keys that make them
+// panic. Both engines use the same checks, so they reject the same inputs.
 //
-// The packages below this one are the only ones that may import the two libraries.
+// Only the packages below this one may import the two libraries.
 package sm
 
 import (

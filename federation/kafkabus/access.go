@@ -69,7 +69,7 @@ func (l *reloader[T]) get() (T, error) {
 		return value, nil
 	}
 	if !l.failing {
-		l.log.Error("files cannot be used; what was read before stays in force", slog.String("files", l.what),
+		l.log.Error("failed to reload files; continuing with the previous contents", slog.String("files", l.what),
 			slog.Bool("read_before", l.good), slog.Any("error", err))
 	}
 	l.failing = true
@@ -85,7 +85,7 @@ func readSecret(path string) ([]byte, error) {
 		return nil, err //nolint:wrapcheck // it names the file
 	}
 	if info.Size() > secretMax || !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no file of at most %d bytes", path, secretMax)
+		return nil, fmt.Errorf("%s must be a regular file of at most %d bytes", path, secretMax)
 	}
 	return os.ReadFile(path) //nolint:wrapcheck,gosec // it names the file, which an operator has named
 }
@@ -100,7 +100,7 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificate in PEM", f.CAFile)
+			return nil, fmt.Errorf("%s contains no PEM certificate", f.CAFile)
 		}
 	}
 	if f.CertFile == "" {

@@ -12,7 +12,7 @@ import (
 var _ federation.Board = (*Bus)(nil)
 
 // errKey: a record of the compacted topic needs a key.
-var errKey = errors.New("kafkabus: a key of 1 to 64 bytes is needed")
+var errKey = errors.New("kafkabus: the key must have 1 to 64 bytes")
 
 // keyMax bounds a key of the compacted topic.
 const keyMax = 64

@@ -1,12 +1,11 @@
-// Package kafkabus is the federation's Bus on Apache Kafka, with segmentio/kafka-go.
+// Package kafkabus implements federation.Bus on Apache Kafka, using segmentio/kafka-go.
 //
-// It speaks Produce (acks=all) and Fetch through kafka.Client and keeps back-off, reconnecting and
-// offsets in its own hands: kafka.Reader is silent for a quarter of a minute after a broker's
-// restart, and goes on in the middle of a log that was lost and begun anew
-// (docs/adr/0005-kafka-fetch-loop.md).
+// It sends Produce (acks=all) and Fetch requests through kafka.Client, and handles backoff, reconnection and offsets
+// itself. It does not use kafka.Reader, which delivers nothing for 15 seconds after a broker restart and continues in
+// the middle of a log that was lost and recreated (docs/adr/0005-kafka-fetch-loop.md).
 //
-// A lane is a topic with one partition. Topics must have compression.type=uncompressed: a
-// compressed batch is unpacked before anybody can look at its size.
+// A lane is a topic with one partition. Topics must have compression.type=uncompressed, because a compressed batch is
+// decompressed before its size can be checked.
 package kafkabus
 
 import (
@@ -154,7 +153,7 @@ func (b *Bus) handleMissingTopic(ctx context.Context, g *generation, topic strin
 }
 
 // errLearnt: the topic was not known, and is now. The next attempt will find it.
-var errLearnt = errors.New("kafkabus: the topic was not known until now")
+var errLearnt = errors.New("kafkabus: the topic was only just discovered")
 
 // createTopics makes topics; those that exist are left as they are.
 func (b *Bus) createTopics(ctx context.Context, g *generation, names []string, replication int) error {

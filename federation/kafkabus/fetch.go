@@ -32,7 +32,7 @@ const lanesMax = 64 * federation.MembersMax
 const stuckMax = 3
 
 // errStuck: the broker says that there is more, and gives nothing that can be read.
-var errStuck = errors.New("kafkabus: records that cannot be read")
+var errStuck = errors.New("kafkabus: the broker returned no readable records")
 
 // lane is what the bus keeps in memory of a lane, to notice when a broker has lost records.
 type lane struct {
@@ -76,9 +76,9 @@ func (h *health) logChange(log *slog.Logger, l federation.Lane, act string, err 
 	switch {
 	case !changed:
 	case err != nil:
-		log.Warn("bus fails", slog.String("act", act), slog.String("topic", l.Topic()), slog.Any("error", err))
+		log.Warn("Kafka operation failed", slog.String("act", act), slog.String("topic", l.Topic()), slog.Any("error", err))
 	default:
-		log.Info("bus works again", slog.String("act", act), slog.String("topic", l.Topic()))
+		log.Info("Kafka operation succeeded again", slog.String("act", act), slog.String("topic", l.Topic()))
 	}
 }
 
@@ -98,7 +98,8 @@ func (b *Bus) Fetch(
 	state := b.laneState(l)
 	records, next, err := b.fetchOnce(inner, l, state, offset)
 	if errors.Is(err, federation.ErrRewound) {
-		b.log.WarnContext(ctx, "lane rewound", slog.String("topic", l.Topic()), slog.Int64("offset", offset))
+		b.log.WarnContext(ctx, "the Kafka topic was rewound and no longer matches the saved offset",
+			slog.String("topic", l.Topic()), slog.Int64("offset", offset))
 		state.clearLastSeen()
 		return nil, 0, err
 	}
@@ -212,10 +213,10 @@ func (b *Bus) fetchOnce(
 }
 
 // errThrottled: the broker sends no records for a while, because a quota is used up.
-var errThrottled = errors.New("kafkabus: held back by a quota")
+var errThrottled = errors.New("kafkabus: throttled by a quota")
 
 // errNoAnswer: a broker answered, and not about what it was asked.
-var errNoAnswer = errors.New("kafkabus: an answer without the topic that was asked for")
+var errNoAnswer = errors.New("kafkabus: the response does not contain the requested topic")
 
 // fetchRecords sends one Fetch request. It speaks the protocol itself: a broker that holds a reader back answers
 // without any topic, and says for how long. kafka.Client makes "topic not found" of that, and drops the time.
@@ -269,7 +270,7 @@ func (b *Bus) checkLastSeen(
 	}
 	if want.set && len(all) > 0 && all[0].Offset == want.offset &&
 		maphash.Bytes(b.seed, all[0].Value) != want.sum {
-		return nil, 0, fmt.Errorf("%w: another record at %d", federation.ErrRewound, want.offset)
+		return nil, 0, fmt.Errorf("%w: the record at offset %d has changed", federation.ErrRewound, want.offset)
 	}
 	for len(all) > 0 && all[0].Offset < offset {
 		all = all[1:]

@@ -127,7 +127,7 @@ func (g *generation) fetchMetadata(ctx context.Context, topics ...string) (*meta
 		request:  metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("ask a broker: %w", err)
+		return nil, fmt.Errorf("query a broker: %w", err)
 	}
 	res, ok := answer.(*freshLayout)
 	if !ok {

@@ -21,7 +21,7 @@ import (
 )
 
 // ErrOptions: options that no bus can be made of.
-var ErrOptions = errors.New("kafkabus: bad options")
+var ErrOptions = errors.New("kafkabus: invalid options")
 
 // DialFunc opens a connection to address (host:port).
 type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
@@ -108,9 +108,9 @@ func (o Options) withDefaults() (Options, error) {
 func (o Options) checkAccess() error {
 	switch l := o.Login; {
 	case o.TLS != nil && o.TLSFiles != (TLSFiles{}), o.SASL != nil && l != (Login{}):
-		return fmt.Errorf("%w: TLS or a login is given twice", ErrOptions)
+		return fmt.Errorf("%w: TLS or the login is configured twice", ErrOptions)
 	case (o.TLSFiles.CertFile == "") != (o.TLSFiles.KeyFile == ""):
-		return fmt.Errorf("%w: a certificate needs its key, and a key its certificate", ErrOptions)
+		return fmt.Errorf("%w: a certificate and its key must be configured together", ErrOptions)
 	case l == (Login{}):
 		return nil
 	case l.User == "" || l.PasswordFile == "" || !slices.Contains(Mechanisms(), l.Mechanism):

@@ -20,7 +20,7 @@ import (
 const acksAll = -1
 
 // errLeaderChanged: another broker leads the topic than the one that was asked; its answer may never come.
-var errLeaderChanged = errors.New("kafkabus: another broker leads the topic since the record was sent")
+var errLeaderChanged = errors.New("kafkabus: the topic's leader changed after the record was sent")
 
 // Publish appends value to the lane's topic and returns when every in-sync replica has it. It tries again, with
 // back-off; no attempt begins after PublishTimeout. An attempt whose answer was lost may have worked, so a record may

@@ -50,30 +50,32 @@ type troubleText struct{ english, chinese string }
 
 var troubleTexts = map[TroubleKind]troubleText{
 	TroublePassword: {
-		"Kafka at %s refuses the login: check kafka.sasl (mechanism, user) and the password file, which is read again " +
-			"when it changes, and the user at the brokers",
+		"Kafka at %s rejected the login: check kafka.sasl (mechanism, user), the password file, and the user's account " +
+			"on the brokers. The password file is reloaded when it changes",
 		"Kafka（%s）拒绝登录：请检查 kafka.sasl 的机制、用户和口令文件（文件修改后自动重新读取），以及 Kafka 一侧的用户",
 	},
 	TroubleCertificate: {
-		"TLS with Kafka at %s fails: check kafka.tls (ca_file, cert_file, key_file, server_name), the dates of both " +
-			"certificates, and whether this port speaks TLS; changed files are read again",
+		"TLS with Kafka at %s failed: check kafka.tls (ca_file, cert_file, key_file, server_name), the validity dates of " +
+			"both certificates, and whether this port uses TLS. The files are reloaded when they change",
 		"与 Kafka（%s）的 TLS 连接失败：请检查 kafka.tls 的 ca_file、cert_file、key_file、server_name、双方证书的有效期，" +
 			"以及该端口是否启用 TLS；文件修改后自动重新读取",
 	},
 	TroubleRight: {
-		"the Kafka user lacks a right on %s: have the brokers' operator add the ACLs that `gateway kafka needs` prints",
+		"the Kafka user lacks a permission on %s: ask the Kafka administrator to add the ACLs that `gateway kafka needs` " +
+			"prints",
 		"Kafka 用户缺少对 %s 的权限：请 Kafka 管理员按 `gateway kafka needs` 的输出添加 ACL",
 	},
 	TroubleTopic: {
-		"Kafka has no topic %s: have the brokers' operator make what `gateway kafka needs` prints",
+		"Kafka has no topic %s: ask the Kafka administrator to create the topics that `gateway kafka needs` prints",
 		"Kafka 上没有主题 %s：请 Kafka 管理员按 `gateway kafka needs` 的输出创建",
 	},
 	TroubleQuota: {
-		"Kafka at %s holds this region back by a quota: have the brokers' operator raise it for this user or client",
+		"Kafka at %s is throttling this region with a quota: ask the Kafka administrator to raise the quota for this " +
+			"user or client",
 		"Kafka（%s）因配额限制了本统筹区的速率：请 Kafka 管理员提高该用户或客户端的配额",
 	},
 	TroubleBroker: {
-		"no Kafka broker answers at %s: check kafka.brokers, the network between, and whether the brokers run",
+		"no Kafka broker responds at %s: check kafka.brokers, the network, and whether the brokers are running",
 		"Kafka（%s）无应答：请检查 kafka.brokers、网络以及 Kafka 是否在运行",
 	},
 }

@@ -16,7 +16,7 @@ const boardMax = 1 << 12
 
 var _ federation.Board = (*Bus)(nil)
 
-var errKey = errors.New("membus: a key is needed")
+var errKey = errors.New("membus: a key is required")
 
 // boardRecord is a record of the board. Offsets have gaps after Compact.
 type boardRecord struct {

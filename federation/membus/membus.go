@@ -1,9 +1,9 @@
-// Package membus is the federation's Bus in memory, with every fault of a bus to switch on: records
-// lost after they were acknowledged, repeated, delayed, out of order; a lane cut; a tail lost;
-// everything forgotten; foreign records put in.
+// Package membus implements federation.Bus in memory, with fault injection for tests. It can lose acknowledged records,
+// and duplicate, delay or reorder records. It can also disconnect a lane, lose the end of a lane, lose all data, and
+// insert foreign records.
 //
-// Chance comes from the seed alone, for each lane on its own: the same publishes on a lane meet the
-// same faults. Time comes from the time package, so in a testing/synctest bubble it is virtual.
+// All randomness comes from the seed, separately for each lane, so the same sequence of publishes on a lane gets the
+// same faults. Time comes from package time, so it is virtual in a testing/synctest bubble.
 package membus
 
 import (
@@ -216,7 +216,7 @@ func (b *Bus) runAfter(d time.Duration, act func()) *time.Timer {
 func (b *Bus) waitUnreachable(ctx context.Context, l federation.Lane) error {
 	select {
 	case <-time.After(fetchWait):
-		return fmt.Errorf("%w: %s is cut", federation.ErrBus, l.Topic())
+		return fmt.Errorf("%w: %s is disconnected", federation.ErrBus, l.Topic())
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-b.closed:
@@ -278,7 +278,7 @@ func (b *Bus) Ready(ctx context.Context, lanes []federation.Lane) error {
 	}
 	for _, l := range lanes {
 		if b.laneState(l).cut {
-			return fmt.Errorf("%w: %s is cut", federation.ErrBus, l.Topic())
+			return fmt.Errorf("%w: %s is disconnected", federation.ErrBus, l.Topic())
 		}
 	}
 	return ctx.Err()

@@ -13,14 +13,14 @@ import (
 // Post puts a directory on the board, and takes away the version that is then one too many.
 func Post(ctx context.Context, b federation.Board, d *federation.Directory) error {
 	if err := b.Post(ctx, federation.DirectoryKey(d.Version()), d.Signed()); err != nil {
-		return fmt.Errorf("put version %d on the topic: %w", d.Version(), err)
+		return fmt.Errorf("publish version %d to the topic: %w", d.Version(), err)
 	}
 	if d.Version() <= federation.DirectoriesKept {
 		return nil
 	}
 	old := d.Version() - federation.DirectoriesKept
 	if err := b.Post(ctx, federation.DirectoryKey(old), nil); err != nil {
-		return fmt.Errorf("version %d is on the topic; version %d could not be taken away: %w", d.Version(), old, err)
+		return fmt.Errorf("published version %d, but failed to remove version %d from the topic: %w", d.Version(), old, err)
 	}
 	return nil
 }

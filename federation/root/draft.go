@@ -1,8 +1,8 @@
-// Package root is what the federation's office does with the directory: it prepares the next version as a draft that
-// people can read, has it signed by the root's keys one after the other, and says in words what it changes.
+// Package root has the federation authority's operations on the directory (the signed member list). It prepares the
+// next version as a readable draft, has the root keys sign it one after another, and describes the changes in words.
 //
-// A draft is the JSON of a federation.DirectoryData, unsigned. Every change is a function here, so that the command
-// line and the testnet make directories by the same code. Nothing here has a clock or touches a file.
+// A draft is the unsigned JSON of a federation.DirectoryData. Every change is a function in this package, so the
+// command line and the testnet create directories with the same code. The package uses no clock and no files.
 package root
 
 import (
@@ -90,7 +90,7 @@ func decodeStrict(text []byte, v any) error {
 		return err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("something stands behind its end")
+		return errors.New("unexpected data after the end of the document")
 	}
 	return nil
 }
@@ -101,13 +101,13 @@ func findMember(d *federation.DirectoryData, code federation.Region) (*federatio
 			return &d.Members[i], nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s is no member; add-region brings it in", ErrDraft, code)
+	return nil, fmt.Errorf("%w: %s is not a member; add it with add-region", ErrDraft, code)
 }
 
 // AddRegion takes a new member in.
 func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 	if _, err := findMember(d, m.Code); err == nil {
-		return fmt.Errorf("%w: %s is a member already; rotate brings new keys", ErrDraft, m.Code)
+		return fmt.Errorf("%w: %s is already a member; use rotate to add new keys", ErrDraft, m.Code)
 	}
 	m.State = cmp.Or(m.State, federation.MemberPilot)
 	d.Members = append(d.Members, m)
@@ -130,14 +130,14 @@ func Rotate(d *federation.DirectoryData, code federation.Region, keys []federati
 		}
 	}
 	if len(fresh) == 0 {
-		return fmt.Errorf("%w: the offer has no key that %s does not have", ErrDraft, code)
+		return fmt.Errorf("%w: the offer contains no new key for %s", ErrDraft, code)
 	}
 	for i := range m.Keys {
 		old := &m.Keys[i]
 		replaced := slices.ContainsFunc(fresh, func(k federation.Key) bool { return k.Use == old.Use })
 		if replaced && !end.IsZero() && end.Before(old.NotAfter) {
 			if !toSecond(end).After(old.NotBefore) {
-				return fmt.Errorf("%w: key %s would end before it begins", ErrDraft, old.ID)
+				return fmt.Errorf("%w: key %s would expire before it becomes valid", ErrDraft, old.ID)
 			}
 			old.NotAfter = toSecond(end)
 		}
@@ -154,7 +154,7 @@ func SetState(d *federation.DirectoryData, code federation.Region, state federat
 		return err
 	}
 	if m.State == state {
-		return fmt.Errorf("%w: %s is %s already", ErrDraft, code, state)
+		return fmt.Errorf("%w: %s is already %s", ErrDraft, code, state)
 	}
 	m.State = state
 	return nil
@@ -178,7 +178,7 @@ func OpenPair(d *federation.DirectoryData, p federation.Pair) error {
 		return nil
 	}
 	if d.Pairs[i] == p {
-		return fmt.Errorf("%w: %s and %s are open on these days already", ErrDraft, p.A, p.B)
+		return fmt.Errorf("%w: the pair %s and %s is already open on these days", ErrDraft, p.A, p.B)
 	}
 	d.Pairs[i] = p
 	return nil
@@ -194,11 +194,11 @@ func findPair(d *federation.DirectoryData, p federation.Pair) int {
 func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string) error {
 	i := findPair(d, federation.Pair{A: a, B: b})
 	if i < 0 {
-		return fmt.Errorf("%w: %s and %s are no pair", ErrDraft, a, b)
+		return fmt.Errorf("%w: %s and %s are not a pair", ErrDraft, a, b)
 	}
 	p := &d.Pairs[i]
 	if p.Until == last {
-		return fmt.Errorf("%w: %s is the last day of %s and %s already", ErrDraft, last, p.A, p.B)
+		return fmt.Errorf("%w: %s is already the last day of the pair %s and %s", ErrDraft, last, p.A, p.B)
 	}
 	p.Until = last
 	p.From = min(p.From, last) // a pair that was to open later has had no day
@@ -219,7 +219,7 @@ func Revoke(d *federation.DirectoryData, code federation.Region, id string) erro
 		}
 	}
 	if !found {
-		return fmt.Errorf("%w: %s has no key %s that is not revoked", ErrDraft, code, id)
+		return fmt.Errorf("%w: %s has no key %s, or the key is already revoked", ErrDraft, code, id)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func Ends(d federation.DirectoryData, now time.Time) []Line {
 		}
 		for _, k := range m.Keys {
 			if !k.Revoked && k.NotAfter.Before(now.Add(warnBefore)) {
-				out = append(out, line("%s: key %s (%s) ends %s", "%s：密钥 %s（%s）于 %s 到期",
+				out = append(out, line("%s: key %s (%s) expires %s", "%s：密钥 %s（%s）于 %s 到期",
 					m.Code, k.ID, k.Use, stamp(k.NotAfter)))
 			}
 		}
@@ -66,7 +66,8 @@ func Ends(d federation.DirectoryData, now time.Time) []Line {
 func Changes(before, after federation.DirectoryData) []Line {
 	var out []Line
 	if !before.Expires.Equal(after.Expires) && before.Version > 0 {
-		out = append(out, line("expiry moves from %s to %s", "有效期由 %s 改为 %s", stamp(before.Expires), stamp(after.Expires)))
+		out = append(out, line("expiry changes from %s to %s",
+			"有效期由 %s 改为 %s", stamp(before.Expires), stamp(after.Expires)))
 	}
 	for _, m := range after.Members {
 		old, err := findMember(&before, m.Code)
@@ -78,7 +79,7 @@ func Changes(before, after federation.DirectoryData) []Line {
 	}
 	for _, m := range before.Members {
 		if _, err := findMember(&after, m.Code); err != nil {
-			out = append(out, line("member %s %s is gone", "成员 %s %s 被移除", m.Code, m.Name))
+			out = append(out, line("member %s %s is removed", "成员 %s %s 被移除", m.Code, m.Name))
 		}
 	}
 	out = append(out, pairChanges(before, after)...)
@@ -88,10 +89,10 @@ func Changes(before, after federation.DirectoryData) []Line {
 func memberChanges(before, after federation.Member) []Line {
 	var out []Line
 	if before.State != after.State {
-		out = append(out, line("%s: %s becomes %s", "%s：状态由 %s 改为 %s", after.Code, before.State, after.State))
+		out = append(out, line("%s: state changes from %s to %s", "%s：状态由 %s 改为 %s", after.Code, before.State, after.State))
 	}
 	if before.Name != after.Name || before.Protocol != after.Protocol || !slices.Equal(before.Aliases, after.Aliases) {
-		out = append(out, line("%s: name, aliases or protocol change", "%s：名称、别名或协议版本有改动", after.Code))
+		out = append(out, line("%s: the name, aliases or protocol version change", "%s：名称、别名或协议版本有改动", after.Code))
 	}
 	for _, k := range after.Keys {
 		i := slices.IndexFunc(before.Keys, func(o federation.Key) bool { return o.ID == k.ID })
@@ -107,7 +108,7 @@ func memberChanges(before, after federation.Member) []Line {
 	}
 	for _, k := range before.Keys {
 		if !slices.ContainsFunc(after.Keys, func(o federation.Key) bool { return o.ID == k.ID }) {
-			out = append(out, line("%s: key %s is gone", "%s：密钥 %s 被移除", after.Code, k.ID))
+			out = append(out, line("%s: key %s is removed", "%s：密钥 %s 被移除", after.Code, k.ID))
 		}
 	}
 	return out
@@ -117,20 +118,20 @@ func keyChanges(code federation.Region, before, after federation.Key) []Line {
 	var out []Line
 	switch {
 	case !before.Revoked && after.Revoked:
-		out = append(out, line("%s: key %s is REVOKED: nothing signed with it counts", "%s：密钥 %s 吊销：以其签名者一律不认",
+		out = append(out, line("%s: key %s is REVOKED: its signatures are no longer accepted", "%s：密钥 %s 吊销：以其签名者一律不认",
 			code, after.ID))
 	case before.Revoked && !after.Revoked:
 		out = append(out, line("%s: key %s is NO LONGER REVOKED", "%s：密钥 %s 的吊销被撤回", code, after.ID))
 	}
 	if !before.NotAfter.Equal(after.NotAfter) || !before.NotBefore.Equal(after.NotBefore) {
-		out = append(out, line("%s: key %s is valid %s to %s", "%s：密钥 %s 有效期 %s 至 %s",
+		out = append(out, line("%s: key %s is valid from %s to %s", "%s：密钥 %s 有效期 %s 至 %s",
 			code, after.ID, stamp(after.NotBefore), stamp(after.NotAfter)))
 	}
 	if string(before.Public) != string(after.Public) || before.Use != after.Use {
-		out = append(out, line("%s: key %s IS ANOTHER KEY under the same id", "%s：密钥 %s 编号相同而密钥不同", code, after.ID))
+		out = append(out, line("%s: key %s IS A DIFFERENT KEY with the same ID", "%s：密钥 %s 编号相同而密钥不同", code, after.ID))
 	}
 	if string(before.Certificate) != string(after.Certificate) {
-		out = append(out, line("%s: key %s has another certificate", "%s：密钥 %s 更换证书", code, after.ID))
+		out = append(out, line("%s: key %s has a different certificate", "%s：密钥 %s 更换证书", code, after.ID))
 	}
 	return out
 }
@@ -149,12 +150,13 @@ func pairChanges(before, after federation.DirectoryData) []Line {
 		case !there:
 			out = append(out, line("pair %s-%s opens, %s to %s", "地区对 %s-%s 开通，%s 至 %s", p.A, p.B, p.From, until))
 		case was != p:
-			out = append(out, line("pair %s-%s is open %s to %s", "地区对 %s-%s 开通期改为 %s 至 %s", p.A, p.B, p.From, until))
+			out = append(out, line("pair %s-%s is open from %s to %s", "地区对 %s-%s 开通期改为 %s 至 %s", p.A, p.B, p.From, until))
 		}
 	}
 	for _, p := range before.Pairs {
 		if _, gone := old[[2]federation.Region{p.A, p.B}]; gone {
-			out = append(out, line("pair %s-%s is gone: what has begun cannot end", "地区对 %s-%s 被移除：未了业务无法结束", p.A, p.B))
+			out = append(out, line("pair %s-%s is removed: payments in progress cannot be completed",
+				"地区对 %s-%s 被移除：未了业务无法结束", p.A, p.B))
 		}
 	}
 	return out
@@ -163,7 +165,7 @@ func pairChanges(before, after federation.DirectoryData) []Line {
 func trustChanges(before, after federation.DirectoryData) []Line {
 	var out []Line
 	if !slices.EqualFunc(before.Authorities, after.Authorities, slices.Equal) {
-		out = append(out, line("authorities of certificates change: %d before, %d after", "证书机构有改动：原 %d 个，现 %d 个",
+		out = append(out, line("certificate authorities change: %d before, %d after", "证书机构有改动：原 %d 个，现 %d 个",
 			len(before.Authorities), len(after.Authorities)))
 	}
 	if !slices.EqualFunc(before.RevocationLists, after.RevocationLists, slices.Equal) {

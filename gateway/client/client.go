@@ -60,14 +60,14 @@ const (
 // The kinds of failure beside *ProblemError.
 var (
 	// ErrOptions: there is no node to ask, or an address or the signer is not complete.
-	ErrOptions = errors.New("client: bad options")
+	ErrOptions = errors.New("client: invalid options")
 	// ErrUnanswered: time ran out without an answer. Whether something happened is not known: repeat the same request
 	// with the same id.
-	ErrUnanswered = errors.New("client: no answer")
+	ErrUnanswered = errors.New("client: no response")
 	// ErrAnswer: the answer is not what a gateway answers.
-	ErrAnswer = errors.New("client: not an answer of a gateway")
+	ErrAnswer = errors.New("client: not a valid gateway response")
 	// ErrCutOff: only a part of a file has arrived, or could be written. Fetch it again, from its beginning.
-	ErrCutOff = errors.New("client: the file is cut off")
+	ErrCutOff = errors.New("client: the file is truncated")
 )
 
 // Client asks the nodes of one region. It repeats the same request, with the same id, after a lost answer, an unknown
@@ -222,10 +222,10 @@ const codeStale = "stale_request"
 
 var (
 	// errSign: the signer failed; nothing was sent.
-	errSign = errors.New("client: cannot sign")
+	errSign = errors.New("client: cannot sign the request")
 	// errRedirect: a gateway never redirects, so a node's address is wrong.
-	errRedirect = fmt.Errorf("%w: a redirect is not followed; check the addresses of the nodes "+
-		"(不跟随重定向，请检查节点地址)", ErrAnswer)
+	errRedirect = fmt.Errorf("%w: redirects are not followed; check the addresses of the nodes (不跟随重定向，请检查节点地址)",
+		ErrAnswer)
 	errBillSize = fmt.Errorf("%w: the bill is larger than 1 GiB; fetch it by institution "+
 		"(对账单超过 1 GiB，请按机构分别获取)", ErrAnswer)
 )

@@ -1,13 +1,13 @@
-// Package client is what an outside program needs to speak with a gateway: the JSON types of the API, and a client
-// that signs, follows the leader and repeats what may be repeated.
+// Package client is the Go client for the gateway's API. It has the API's JSON types and a Client that signs requests,
+// follows the leader, and retries when that is safe.
 //
-// Money is a string of yuan with two places ("120.00"), dates are YYYY-MM-DD, times are RFC 3339 with +08:00. An
-// optional field is a pointer, or a string whose zero value is left out. Requests carry persons in the clear, so
-// their types print masked; answers never carry more than MaskedPerson.
+// Amounts are strings in yuan with two decimal places ("120.00"). Dates are YYYY-MM-DD, and times are RFC 3339 with
+// +08:00. An optional field is a pointer, or a string that is omitted when empty. Requests contain identities in clear
+// text, so their types are masked when printed. Responses never contain more than a MaskedPerson.
 //
-// Options.Sign signs with the platform's registered SM2 key; the key itself may stand in a key store, since only a
-// message goes in and a signature comes out. Client certificates are those of Options.HTTP.
+// Options.Sign signs with the platform's registered SM2 key. It only takes a message and returns a signature, so the
+// key can stay in a key store. Client certificates are configured in Options.HTTP.
 //
-// Every write is made repeatable by its request id: the caller makes it, keeps it, and repeats the same request
-// with it until an answer says what happened. Client does that by itself, within the time that its context allows.
+// The request ID makes every write idempotent. The caller generates the ID, stores it, and retries the same request
+// with it until a response gives the outcome. Client retries automatically for as long as its context allows.
 package client

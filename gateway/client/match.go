@@ -17,8 +17,8 @@ import (
 const headerCall = "Gongji-Call"
 
 // errForeign: the response belongs to another request. It counts as lost, and none of it is shown to the caller.
-var errForeign = fmt.Errorf("%w: the response belongs to another request; check the proxies on the way "+
-	"(响应不属于本次请求，请检查途经的代理)", ErrAnswer)
+var errForeign = fmt.Errorf("%w: the response belongs to another request; check the proxies between the client and "+
+	"the gateway (响应不属于本次请求，请检查途经的代理)", ErrAnswer)
 
 // subject has the members by which a request or a response says what it is about.
 type subject struct {

@@ -113,7 +113,7 @@ func NoticeText(at string, sum [32]byte) []byte {
 // Errors of NoticeCheck.Read.
 var (
 	// ErrNotice: the region has not sent this to this platform just now. Nothing of it may be believed.
-	ErrNotice = errors.New("client: notices refused")
+	ErrNotice = errors.New("client: notices rejected")
 	// ErrNoticeKey comes with ErrNotice: the key is not among Keys. The region may have a new one; fetch them again.
 	ErrNoticeKey = errors.New("unknown key")
 )
@@ -137,16 +137,16 @@ func (n NoticeCheck) Read(header http.Header, body []byte, now time.Time) (Notic
 	}
 	sent := header.Get("Gongji-Time")
 	if at, err := time.Parse(time.RFC3339, sent); err != nil || now.Sub(at).Abs() > noticeWindow {
-		return NoticeList{}, fmt.Errorf("%w: Gongji-Time is not within %s of this clock", ErrNotice, noticeWindow)
+		return NoticeList{}, fmt.Errorf("%w: Gongji-Time is not within %s of the local clock", ErrNotice, noticeWindow)
 	}
 	public, errKey := base64.StdEncoding.DecodeString(n.Keys.Keys[i].Public)
 	signature, err := base64.StdEncoding.DecodeString(header.Get("Gongji-Signature"))
 	if errKey != nil || err != nil || n.Verify(public, NoticeText(sent, n.Hash(body)), signature) != nil {
-		return NoticeList{}, fmt.Errorf("%w: the signature is wrong", ErrNotice)
+		return NoticeList{}, fmt.Errorf("%w: the signature is invalid", ErrNotice)
 	}
 	var list NoticeList
 	if json.Unmarshal(body, &list) != nil || list.Platform != n.Platform {
-		return NoticeList{}, fmt.Errorf("%w: they are not for platform %q", ErrNotice, n.Platform)
+		return NoticeList{}, fmt.Errorf("%w: the notices are not addressed to platform %q", ErrNotice, n.Platform)
 	}
 	return list, nil
 }

@@ -129,7 +129,7 @@ func TestOfficeTakesTwo(t *testing.T) {
 		return fmt.Sprintf("office admit @%s/request.json --region %[1]s --with all", code) + asAuthority
 	}
 	r.must(admit("110000"), r.initRegion("110000"))
-	r.mustRefuse(admit("110000"), "member already")
+	r.mustRefuse(admit("110000"), "already a member")
 	r.mustRefuse("office admit @110000/request.json --region 310000"+asAuthority, "check --region")
 	r.copyChanged("110000/request.json", "changed.json", `"110000"`, `"310000"`)
 	r.mustRefuse("office admit @changed.json --region 310000"+asAuthority, "send it again")

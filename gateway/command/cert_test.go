@@ -132,7 +132,7 @@ func TestCertRefuses(t *testing.T) {
 	k.mustFail("has no", "show", notes)
 	k.mustFail("--days", k.with("ca", "crl", "--ca", k.path("authority.pem"), "--list", k.path("x"), "--days", "0")...)
 	k.must(k.with("ca", "crl", "--ca", k.path("authority.pem"), "--list", k.path("ca.crl"))...)
-	k.mustFail("not one of", k.with("root", "crl", "--ca", k.path("root.pem"), "--list", k.path("ca.crl"))...)
+	k.mustFail("was not issued by", k.with("root", "crl", "--ca", k.path("root.pem"), "--list", k.path("ca.crl"))...)
 }
 
 // TestCertImport: a pair from a key management centre comes into the ring, and its certificate can be issued.

@@ -1,4 +1,4 @@
-// Package core opens the core system that a configuration names. It is the only package that knows all adapters.
+// Package core opens the core system that is set in a configuration. It is the only package that knows all adapters.
 package core
 
 import (
@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNone: the configuration names no core system: the accounts are in the region's own log.
-var ErrNone = errors.New("core: adapter.kind is embedded: there is no core system outside")
+var ErrNone = errors.New("core: adapter.kind is embedded, so there is no external core system")
 
 // Deps are the logger and the metrics of an open core. Both are needed.
 type Deps struct {
@@ -35,5 +35,5 @@ func Open(ctx context.Context, c config.Config, d Deps) (adapters.Core, io.Close
 	case config.AdapterREST:
 		return openREST(ctx, c.Adapter, d)
 	}
-	return nil, nil, fmt.Errorf("core: adapter.kind %s is not served by this program", c.Adapter.Kind)
+	return nil, nil, fmt.Errorf("core: adapter.kind %s is not supported by this program", c.Adapter.Kind)
 }

@@ -27,7 +27,8 @@ func openPostgres(ctx context.Context, c config.Postgres, d Deps, outside adapte
 		return nil, nil, err
 	}
 	set := telemetry.NewMetricSet(d.Registerer)
-	losses := set.Counter("gongji_core_lost_commits_total", "Times that the database lacked a confirmed commit.")
+	losses := set.Counter("gongji_core_lost_commits_total",
+		"Times that a confirmed commit was missing from the database.")
 	if err = set.Err(); err != nil {
 		return nil, nil, fmt.Errorf("core: %w", err)
 	}
@@ -85,7 +86,8 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (string, error) 
 		return "", ErrNone
 	}
 	if c.Adapter.Kind == config.AdapterREST && c.Adapter.REST.NativeHolds {
-		return "", errors.New("core: the core system keeps the holds itself (adapter.rest.native_holds): no tables to make")
+		return "", errors.New("core: there are no tables to create, because the core system stores the holds " +
+			"(adapter.rest.native_holds)")
 	}
 	connection, err := readConnection(c.Adapter.Postgres.ConnectionFile)
 	if err != nil {
@@ -107,5 +109,5 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (string, error) 
 	case from == to:
 		return fmt.Sprintf("schema %s is up to date (version %d)", schema, to), nil
 	}
-	return fmt.Sprintf("schema %s: tables made, from version %d to %d", schema, from, to), nil
+	return fmt.Sprintf("schema %s: tables migrated from version %d to %d", schema, from, to), nil
 }

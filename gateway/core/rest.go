@@ -60,7 +60,7 @@ func newClient(c config.REST, d Deps) (*rest.Client, error) {
 		o.Sign = newSigner(c.Sign, secret, time.Now)
 	}
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "gongji_core_call_seconds", Help: "Calls to the core system with their repeats, by outcome.",
+		Name: "gongji_core_call_seconds", Help: "Duration of calls to the core system, including retries, by outcome.",
 		Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	}, []string{"call", "outcome"})
 	if err := d.Registerer.Register(seconds); err != nil {

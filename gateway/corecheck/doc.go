@@ -1,4 +1,5 @@
-// Package corecheck checks a live core system with the conformance run of adapters/adaptertest, and makes a report for
-// people: every promise in Chinese and English, the calls and answers where one was broken, and how fast the core is.
-// Numbers and names of persons are masked in every report.
+// Package corecheck implements `gateway core check`. It runs the conformance test of adapters/adaptertest against a
+// live core system and produces a readable report. The report lists every guarantee in Chinese and English, the
+// requests and responses of each failed check, and the response times. Identity numbers and names are masked in every
+// report.
 package corecheck

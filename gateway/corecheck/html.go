@@ -53,18 +53,18 @@ func (c Claims) claimTexts() []Text {
 		return lacks
 	}
 	return []Text{
-		choose(c.NativeHolds, Text{"核心系统自带冻结", "the core has holds of its own"},
-			Text{"冻结由适配器记录", "the adapter keeps the holds"}),
-		choose(c.RemembersRefusals, Text{"记住拒绝", "refusals are remembered"},
-			Text{"不记住拒绝", "refusals are not remembered"}),
+		choose(c.NativeHolds, Text{"核心系统自带冻结", "the core system supports holds"},
+			Text{"冻结由适配器记录", "the adapter stores the holds"}),
+		choose(c.RemembersRefusals, Text{"记住拒绝", "rejections are remembered"},
+			Text{"不记住拒绝", "rejections are not remembered"}),
 		choose(c.ReleaseIsFinal, Text{"解冻是最终的", "a release is final"}, Text{"解冻不是最终的", "a release is not final"}),
-		choose(c.Premiums, Text{"代缴保费", "registers premiums"}, Text{"不代缴保费", "registers no premiums"}),
+		choose(c.Premiums, Text{"代缴保费", "registers premiums"}, Text{"不代缴保费", "does not register premiums"}),
 	}
 }
 
 // verdictTexts are the verdicts in words, with a sign that can be read without colours.
 var verdictTexts = map[Verdict]Text{
-	Kept: {"✓ 通过", "pass"}, Broken: {"✗ 未通过", "FAIL"}, Absent: {"– 未承诺", "not promised"},
+	Kept: {"✓ 通过", "pass"}, Broken: {"✗ 未通过", "FAIL"}, Absent: {"– 未承诺", "not claimed"},
 	NotOffered: {"– 不提供", "not offered"}, NotRun: {"? 未检查", "not checked"},
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrPeople: the file of test persons cannot be used. The text says why and quotes no person.
-var ErrPeople = errors.New("corecheck: test persons")
+var ErrPeople = errors.New("corecheck: cannot use the file of test persons")
 
 // Person is one test person of a core system.
 type Person struct {
@@ -50,20 +50,20 @@ type People struct {
 
 // PeopleExample is a file of test persons to begin from.
 const PeopleExample = `# Test persons of the core system, for: gateway core check
-# 核心系统的测试人员。All of them are made up; nobody else uses the account during the run.
-account:                    # 职工医保，状态正常，可用余额至少 20.00 元 / employee scheme, in force, 20.00 yuan free
+# 核心系统的测试人员。All of them are fictitious. Nobody else may use the account during the run.
+account:                    # 职工医保，状态正常，可用余额至少 20.00 元 / employee scheme, active, 20.00 yuan available
   id_number: "110101199003070017"
   name: 测试甲
-unknown:                    # 核心系统查无此人 / not known to the core
+unknown:                    # 核心系统查无此人 / unknown to the core system
   id_number: "110101197001010041"
   name: 无名
-suspended:                  # 职工医保，已暂停参保；可省略 / employee scheme, suspended; may be left out
+suspended:                  # 职工医保，已暂停参保；可省略 / employee scheme, suspended (optional)
   id_number: "110101198507150025"
   name: 测试乙
-resident:                   # 居民医保；可省略 / resident scheme; may be left out
+resident:                   # 居民医保；可省略 / resident scheme (optional)
   id_number: "110101201012120033"
   name: 测试丙
-# premium_year: 2100        # 仅当核心系统代缴保费 / only for a core that registers premiums
+# premium_year: 2100        # 仅当核心系统代缴保费 / only for a core system that registers premiums
 `
 
 // peopleFileMax bounds the file: five persons and comments.
@@ -85,7 +85,7 @@ func ReadPeople(path string) (People, error) {
 func parsePeople(data []byte) (People, error) {
 	var p People
 	if !utf8.Valid(data) {
-		return p, errors.New("not in UTF-8; save it with the encoding UTF-8 / 请以 UTF-8 编码保存")
+		return p, errors.New("the file is not in UTF-8; save it with the UTF-8 encoding / 请以 UTF-8 编码保存")
 	}
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	d.KnownFields(true)
@@ -112,10 +112,10 @@ func (p People) Needs() []Text {
 	needs := []Text{
 		{
 			"测试账户 " + p.Account.String() + "：职工医保，状态正常，可用余额至少 20.00 元，检查期间无人使用；结束时余额不变",
-			"test account " + p.Account.String() + ": employee scheme, in force, 20.00 yuan free at least, used by nobody " +
-				"else meanwhile; it ends with what it had",
+			"test account " + p.Account.String() + ": must be in the employee scheme, active, and have at least 20.00 yuan " +
+				"available. Nobody else may use it during the check. Its balance is unchanged at the end",
 		},
-		{"核心系统查无此人 " + p.Unknown.String(), "not known to the core: " + p.Unknown.String()},
+		{"核心系统查无此人 " + p.Unknown.String(), "unknown to the core system: " + p.Unknown.String()},
 	}
 	if p.Suspended != nil {
 		needs = append(needs, Text{"已暂停参保 " + p.Suspended.String(), "insurance suspended: " + p.Suspended.String()})

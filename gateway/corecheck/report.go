@@ -165,18 +165,18 @@ func (r Report) Outcome() Text {
 	case ConformsPart:
 		return Text{
 			"基本符合：可以接入，但有未检查或未承诺的条款（" + count + "）",
-			"conforms in part: it can be connected; some promises were not checked or are not given (" + count + ")",
+			"conforms in part: it can be connected, but some guarantees were not checked or are not claimed (" + count + ")",
 		}
 	case NotAdmissible:
 		return Text{
 			"不能接入：核心系统既不记住拒绝，解冻也不是最终的",
-			"cannot be connected: the core neither remembers refusals nor makes releases final",
+			"cannot be connected: the core system neither remembers rejections nor makes releases final",
 		}
 	}
 	broken := len(r.Of(Broken))
 	return Text{
 		fmt.Sprintf("不符合：%d 条承诺未兑现，不能接入", broken),
-		fmt.Sprintf("does not conform: promises broken: %d; do not connect it", broken),
+		fmt.Sprintf("does not conform: failed checks: %d. Do not connect it", broken),
 	}
 }
 

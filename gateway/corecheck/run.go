@@ -18,7 +18,7 @@ import (
 
 // ErrTestAccount: what the core knows of a test person does not match the file, or the core does not answer. Nothing
 // was changed.
-var ErrTestAccount = errors.New("corecheck: the core and the file of test persons do not fit")
+var ErrTestAccount = errors.New("corecheck: the file of test persons does not match the data in the core system")
 
 // Options are a run against one core.
 type Options struct {
@@ -112,7 +112,7 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 			a.Balance-a.Held >= adaptertest.ConformBalance
 	}, Text{
 		"应为职工医保、状态正常、可用余额至少 20.00 元",
-		"must be in the employee scheme, in normal status, with 20.00 yuan free at least",
+		"must be in the employee scheme, be in normal status, and have at least 20.00 yuan available",
 	})
 	look(o.People.Suspended, func(a adapters.Account) bool {
 		return a.Scheme == adapters.SchemeEmployee && a.Status != adapters.StatusNormal

@@ -1,12 +1,17 @@
-// Package trust checks the certificates of a directory. Package federation keeps them as bytes, and crypto/cert knows
-// nothing of directories; this package joins the two. The node calls it before it accepts a directory, the command
-// line before it signs one.
+// Package trust verifies the certificates in a directory (the signed member list). Package federation treats
+// certificates as opaque bytes, and crypto/cert knows nothing about directories, so this package connects the two. A
+// node calls it before it accepts a directory, and the command line calls it before it signs one.
 //
-// For each key that is not revoked: the certificate is of that key, for that use (double certificates, GM/T 0015) and
-// that region, covers the key's validity, leads to an authority of the directory, and is on no revocation list. A key
-// whose certificate a list names must be marked as revoked in the directory, since nodes check the directory alone;
-// the lists tell the federation's root which keys to mark. An overdue list therefore refuses nothing, and raises an
-// alarm.
+// The certificate of each key that is not revoked must meet these conditions:
+//
+//   - It matches the key, its use (double certificates, GM/T 0015) and its region.
+//   - It covers the key's validity period.
+//   - It chains to a certificate authority in the directory.
+//   - It is not on a revocation list.
+//
+// If a revocation list names a certificate, its key must be marked as revoked in the directory, because nodes check
+// only the directory. The lists tell the federation authority which keys to mark. An overdue list therefore causes no
+// rejection, and only raises an alarm.
 package trust
 
 import (
@@ -85,7 +90,9 @@ func Refused(problems []Problem) error {
 type RefusedError struct{ text string }
 
 // Error names the problems.
-func (e *RefusedError) Error() string { return "trust: certificates of the directory: " + e.text }
+func (e *RefusedError) Error() string {
+	return "trust: invalid certificates in the directory: " + e.text
+}
 
 // CheckDirectory returns what is wrong with the certificates of a directory at a moment. previous is what is in force,
 // or nil. A federation may run without certificates: then there are no authorities, and no key has one.
@@ -113,13 +120,13 @@ func CheckDirectory(
 	}
 	for _, l := range t.Lists() {
 		if l.Overdue(now) {
-			c.addWarning(cert.ReasonListExpired, "the next list of "+l.Issuer+" is overdue")
+			c.addWarning(cert.ReasonListExpired, "the next revocation list of "+l.Issuer+" is overdue")
 		}
 	}
 	for _, a := range t.Authorities() {
 		listed := slices.ContainsFunc(t.Lists(), func(l *cert.List) bool { return l.Issuer == a.Subject })
 		if len(data.RevocationLists) > 0 && !listed {
-			c.addWarning(ReasonNoList, a.Subject+" has no revocation list here")
+			c.addWarning(ReasonNoList, a.Subject+" has no revocation list in the directory")
 		}
 	}
 	return c.problems
@@ -133,7 +140,7 @@ func Require(data federation.DirectoryData) []Problem {
 	}
 	return []Problem{{
 		Reason: ReasonRequired,
-		Detail: "the directory has no authority and no certificates (directory.require_certificates)",
+		Detail: "the directory has no certificate authority and no certificates, but directory.require_certificates is set",
 	}}
 }
 
@@ -160,13 +167,15 @@ func (c *directoryCheck) addWarning(reason cert.Reason, detail string) {
 func (c *directoryCheck) checkNoAuthority(data federation.DirectoryData, previous *federation.DirectoryData) {
 	if previous != nil && len(previous.Authorities) > 0 {
 		c.problems = append(c.problems, Problem{
-			Reason: ReasonDropped, Detail: "the directory before had certificates, this one has no authority",
+			Reason: ReasonDropped, Detail: "the previous directory had certificates, but this one has no certificate " +
+				"authority",
 		})
 	}
 	for _, m := range data.Members {
 		for _, k := range m.Keys {
 			if len(k.Certificate) > 0 {
-				c.addError(m.Code, k.ID, &cert.RefusedError{Reason: cert.ReasonIssuer, Detail: "the directory has no authority"})
+				c.addError(m.Code, k.ID, &cert.RefusedError{Reason: cert.ReasonIssuer, Detail: "the directory has no " +
+					"certificate authority"})
 			}
 		}
 	}
@@ -194,7 +203,7 @@ func (c *directoryCheck) checkKey(region federation.Region, k *federation.Key) e
 // checkKeyCertificate checks that a certificate is of the key, use and region of the entry, and covers its validity.
 func checkKeyCertificate(region federation.Region, k *federation.Key, c *cert.Certificate) error {
 	if !bytes.Equal(c.Public, k.Public) {
-		return &cert.RefusedError{Reason: cert.ReasonKey, Detail: "the certificate is of another key"}
+		return &cert.RefusedError{Reason: cert.ReasonKey, Detail: "the certificate belongs to a different key"}
 	}
 	use := cert.UseSign
 	if k.Use == federation.UseSeal {
@@ -205,7 +214,7 @@ func checkKeyCertificate(region federation.Region, k *federation.Key, c *cert.Ce
 	}
 	if k.NotBefore.Before(c.NotBefore) || k.NotAfter.After(c.NotAfter) {
 		return &cert.RefusedError{Reason: cert.ReasonValidity, Detail: fmt.Sprintf(
-			"the key is valid from %s to %s, its certificate from %s to %s", k.NotBefore.Format(time.RFC3339),
+			"the key is valid from %s to %s, but its certificate is valid from %s to %s", k.NotBefore.Format(time.RFC3339),
 			k.NotAfter.Format(time.RFC3339), c.NotBefore.Format(time.RFC3339), c.NotAfter.Format(time.RFC3339))}
 	}
 	return nil

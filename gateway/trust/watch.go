@@ -60,10 +60,10 @@ var _ prometheus.Collector = (*Watch)(nil)
 // NewWatch makes a Watch, and registers its metrics.
 func NewWatch(config WatchConfig, registry prometheus.Registerer) (*Watch, error) {
 	w := &Watch{config: config, warningCounts: map[Expiry]int{}, days: prometheus.NewDesc("gongji_certificate_days_left",
-		"Days until the newest key with its certificate, an authority or a revocation list ends; below zero when it has.",
+		"Days until the newest key and its certificate, a CA or a revocation list expires. Negative after expiry.",
 		[]string{"kind", "region", "name", "use"}, nil)}
 	w.left = prometheus.NewDesc("gongji_certificate_left_seconds",
-		"Time until the newest key with its certificate, an authority or a revocation list ends; below zero when it has.",
+		"Time until the newest key and its certificate, a CA or a revocation list expires. Negative after expiry.",
 		[]string{"kind", "member", "name", "use"}, nil)
 	return w, registry.Register(w)
 }

@@ -1,6 +1,6 @@
-// Package bench measures the gateway against the skeleton of its data path: the same Raft, Kafka, SM2 and SM4, without
-// rules, evidence and audit. The two run in turns, each alone and from an empty folder, so that their ratio means
-// something on a machine whose pace drifts.
+// Package bench compares the gateway's performance with a baseline program, the skeleton. The skeleton has the same
+// data path (Raft, Kafka, SM2 and SM4) but no rules, evidence or audit log. The two programs run alternately, each
+// alone and from an empty directory, so that their ratio is meaningful on a machine whose speed varies.
 package bench
 
 import (
@@ -148,7 +148,7 @@ func (b *benchmark) measureWear(ctx context.Context, report *Report) error {
 		return err
 	}
 	began := time.Now()
-	federation, err := b.startFederation(ctx, "All regions hear each other")
+	federation, err := b.startFederation(ctx, "All regions are connected to each other")
 	if err != nil {
 		return err
 	}

@@ -87,10 +87,10 @@ func Compare(skeleton, gateway [][]load.Report) Report {
 		}
 	}
 	r.addRate(versus("1,024 clients, payments/s", loadFull, rateOf, goalSkeleton))
-	r.addCost(versus("1,024 clients, CPU ms a payment", loadFull, cpuOf, 0))
+	r.addCost(versus("1,024 clients, CPU ms per payment", loadFull, cpuOf, 0))
 	r.addRate(versus("16 clients, payments/s", loadFew, rateOf, goalSkeleton))
-	r.addCost(versus("100/s by the clock, p50 ms", loadPaced, p50Of, goalSkeleton))
-	r.addCost(versus("100/s by the clock, p99 ms", loadPaced, p99Of, goalSkeleton))
+	r.addCost(versus("fixed rate of 100/s, p50 ms", loadPaced, p50Of, goalSkeleton))
+	r.addCost(versus("fixed rate of 100/s, p99 ms", loadPaced, p99Of, goalSkeleton))
 	r.addCost(versus("one client, p50 ms", loadAlone, p50Of, goalSkeleton))
 	r.addLimit("one client, p50 ms", medianOf(gateway, loadAlone, p50Of), aloneMax)
 	r.addRate(Row{
@@ -113,11 +113,11 @@ func (r *Report) AddWear(long *load.Report) {
 			})
 		}
 	}
-	r.addLimit("long full load, most memory MiB", long.PeakRSS, memoryMax)
+	r.addLimit("soak test, peak memory MiB", long.PeakRSS, memoryMax)
 	if len(minutes) >= 2*memoryMinutes {
 		r.addCost(Row{
-			Name: "most memory in its last five minutes, MiB", Gateway: findMostMemory(minutes[len(minutes)-memoryMinutes:]),
-			Against: "first five", Base: findMostMemory(minutes[:memoryMinutes]), Goal: goalFlat,
+			Name: "peak memory in the last five minutes, MiB", Gateway: findMostMemory(minutes[len(minutes)-memoryMinutes:]),
+			Against: "first five minutes", Base: findMostMemory(minutes[:memoryMinutes]), Goal: goalFlat,
 		})
 	}
 }
@@ -148,7 +148,8 @@ func (r *Report) addRow(row Row, ratio float64) {
 // Print writes the table in Markdown.
 func (r *Report) Print(w io.Writer) error {
 	lines := []string{
-		fmt.Sprintf("Medians of %d runs on %s. Above a ratio of 1 the gateway's figure is worse.\n", r.Runs, r.Machine),
+		fmt.Sprintf("Medians of %d runs on %s. A ratio above 1 means that the gateway's result is worse.\n",
+			r.Runs, r.Machine),
 		"| load | gateway | against | ratio | goal |", "| --- | ---: | --- | ---: | --- |",
 	}
 	for _, row := range r.Rows {
@@ -161,7 +162,8 @@ func (r *Report) Print(w io.Writer) error {
 		lines = append(lines, fmt.Sprintf("| %s | %s | %s: %s | %.2f | %s |",
 			row.Name, formatFigure(row.Gateway), row.Against, formatFigure(row.Base), row.Ratio, goal))
 	}
-	lines = append(lines, fmt.Sprintf("\n%d payments were captured, %d declined or not answered.", r.Captured, r.Failed))
+	lines = append(lines, fmt.Sprintf("\n%d payments were captured, and %d were declined or got no response.",
+		r.Captured, r.Failed))
 	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 	return err
 }

@@ -33,7 +33,7 @@ func TestTableHasMediansAndRatios(t *testing.T) {
 		"| one client, p50 ms | 14 | limit: 20 | 0.70 | 1, reached |",
 		"| minute 10 of full load, payments/s | 910 | first minute: 1000 | 1.10 | 1.1, reached |",
 		"| minute 12 of full load, payments/s | 890 | first minute: 1000 | 1.12 | 1.1, missed |",
-		"| most memory in its last five minutes, MiB | 844 | first five: 816 | 1.03 | 1.02, missed |",
+		"| peak memory in the last five minutes, MiB | 844 | first five minutes: 816 | 1.03 | 1.02, missed |",
 		"| 1,024 clients, memory MiB | 0 | limit: 953 | 0.00 | 1, missed |", // what was not measured reaches no goal
 	} {
 		if !strings.Contains(table.String(), want) {

@@ -56,6 +56,6 @@ func startServer(ctx context.Context, ready, program string, args ...string) (*s
 		}
 	}
 	s.stop()
-	return nil, fmt.Errorf("bench: %s did not become ready; if its ports are taken, name others with --base-port "+
+	return nil, fmt.Errorf("bench: %s did not become ready; if its ports are in use, choose others with --base-port "+
 		"(程序未能就绪；如端口被占用，请用 --base-port 另选): %s", program, last)
 }

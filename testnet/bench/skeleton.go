@@ -21,8 +21,8 @@ func (b *benchmark) buildSkeleton(ctx context.Context) error {
 		cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", filepath.Join(b.dir, program), source)
 		cmd.Dir = b.Skeleton
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("bench: the skeleton does not build; run this in the project's root, or name its folder with "+
-				"--against (无法编译对照程序；请在项目根目录运行，或用 --against 指定其目录): %w %s", err, out)
+			return fmt.Errorf("bench: failed to build the skeleton (the baseline program); run this in the root of the "+
+				"repository, or give its directory with --against (无法编译对照程序；请在项目根目录运行，或用 --against 指定其目录): %w %s", err, out)
 		}
 	}
 	return nil
@@ -37,7 +37,7 @@ func (b *benchmark) retrySkeleton(ctx context.Context, loads []load.Load) ([]loa
 		if err == nil || try == skeletonTries || ctx.Err() != nil {
 			return reports, err
 		}
-		if _, err = fmt.Fprintln(b.Progress, "The skeleton has failed, and is started again."); err != nil {
+		if _, err = fmt.Fprintln(b.Progress, "The skeleton failed. Restarting it."); err != nil {
 			return nil, err
 		}
 	}

@@ -1,5 +1,5 @@
-// Package books reads the accounts of all regions from the gateways' embedded books, for `testnet books`. The accounts
-// of core systems are read by package cores.
+// Package books reads the accounts of all regions from the embedded account stores, for `testnet books`. Package cores
+// reads the accounts of external core systems.
 package books
 
 import (

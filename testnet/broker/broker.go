@@ -1,5 +1,5 @@
-// Package broker provides the testnet's bus: a Kafka broker inside this process that keeps its topics in the data
-// folder, or the topics on a real broker.
+// Package broker provides Kafka for the testnet. It runs an embedded broker that stores its topics in the data
+// directory, or creates the topics on a real broker.
 package broker
 
 import (

@@ -56,7 +56,7 @@ func (d *drill) fillDisk(ctx context.Context, s *Step) (string, error) {
 	if err = errors.Join(err, os.Remove(ballast)); err != nil {
 		return "", err
 	}
-	return proof, await(ctx, s.victim.ID+" has room", func() bool { return !showsMetric(ctx, s.victim, full) })
+	return proof, await(ctx, s.victim.ID+" has free disk space", func() bool { return !showsMetric(ctx, s.victim, full) })
 }
 
 func (d *drill) slowDisk(ctx context.Context, s *Step) (string, error) {

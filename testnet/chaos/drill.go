@@ -191,7 +191,7 @@ func (d *drill) runStep(ctx context.Context, s *Step) error {
 	if err != nil {
 		return fmt.Errorf("chaos: %s: %w", s.Fault, err)
 	}
-	_, err = fmt.Fprintf(d.Runner.Progress, "%s: %s; all is well after %.1f s.\n", s.Fault, s.Proof,
+	_, err = fmt.Fprintf(d.Runner.Progress, "%s: %s. Recovered after %.1f s.\n", s.Fault, s.Proof,
 		time.Since(s.Began).Seconds())
 	return err
 }
@@ -233,7 +233,7 @@ func await(ctx context.Context, what string, isTrue func() bool) error {
 			return ctx.Err()
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("等待超时 / not seen within %s: %s", patience, what)
+			return fmt.Errorf("等待超时 / timed out after %s waiting for: %s", patience, what)
 		}
 	}
 	return nil

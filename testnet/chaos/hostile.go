@@ -34,11 +34,11 @@ const (
 // Errors of a hostile run.
 var (
 	// ErrAttack: an attack was not refused, or is not in the audit log.
-	ErrAttack = errors.New("chaos: an attack was not refused for its reason, or is not in the audit log")
+	ErrAttack = errors.New("chaos: an attack was not rejected for the expected reason, or is missing from the audit log")
 	// ErrMoved: an attack has changed the books of the other members.
-	ErrMoved = errors.New("chaos: an attack has changed the books")
+	ErrMoved = errors.New("chaos: an attack changed the records of other members")
 	// ErrDuration: the duration is too short to measure, or too long.
-	ErrDuration = errors.New("chaos: the duration of a hostile run is 2 s to 1 h")
+	ErrDuration = errors.New("chaos: the duration of a hostile run must be 2 s to 1 h")
 )
 
 // HostileOptions says which federation is attacked, and how.
@@ -126,7 +126,7 @@ func RunHostile(ctx context.Context, o HostileOptions) (HostileReport, error) {
 		others: &hostile.HonestMembers{Regions: o.Load.Regions, Pairs: o.Load.Pairs, Source: o.Load.Books},
 		report: HostileReport{Member: topology.FourthRegion},
 	}
-	if err := r.printProgress("The federation's office lets %s in.", topology.FourthRegion); err != nil {
+	if err := r.printProgress("The federation authority admits %s.", topology.FourthRegion); err != nil {
 		return r.report, err
 	}
 	if err := hostile.Admit(ctx, o.Data, o.Session); err != nil {
@@ -160,7 +160,7 @@ func (r *hostileRun) runStages(ctx context.Context) error {
 	if err != nil && !errors.Is(err, load.ErrFailed) {
 		return failed
 	}
-	if err = r.printProgress("The member breaks its links, and is expelled."); err != nil {
+	if err = r.printProgress("The member breaks its links and is expelled."); err != nil {
 		return err
 	}
 	if err = r.playStage(ctx, hostile.StageLinkBreaks); err != nil {
@@ -192,7 +192,7 @@ func (r *hostileRun) playAttacks(ctx context.Context) error {
 	if r.list, err = r.who.Attacks(ctx, r.facts); err != nil {
 		return err
 	}
-	if err = r.printProgress("It attacks in %d ways.", len(r.list)); err != nil {
+	if err = r.printProgress("The member runs %d attacks.", len(r.list)); err != nil {
 		return err
 	}
 	if err = r.playStage(ctx, hostile.StageAtWork); err != nil {
@@ -215,7 +215,7 @@ func (r *hostileRun) awaitStableBooks(ctx context.Context) (hostile.Books, error
 	before, err := r.others.ReadBooks(ctx)
 	for err == nil {
 		if !poll.Pause(ctx, quietPause) {
-			return nil, fmt.Errorf("chaos: somebody else works with this federation: %w", ctx.Err())
+			return nil, fmt.Errorf("chaos: another client is using this federation: %w", ctx.Err())
 		}
 		var now hostile.Books
 		if now, err = r.others.ReadBooks(ctx); err == nil && len(now.ChangesSince(before)) == 0 {
@@ -241,7 +241,7 @@ func (r *hostileRun) checkOutcome(ctx context.Context) error {
 	}
 	r.report.Invariants = checked.Texts()
 	if !checked.OK() {
-		err = fmt.Errorf("%w: the books do not agree", load.ErrFailed)
+		err = fmt.Errorf("%w: the check found inconsistent records", load.ErrFailed)
 	}
 	for i := range r.report.Attacks {
 		if a := &r.report.Attacks[i]; !a.OK() {
@@ -249,7 +249,7 @@ func (r *hostileRun) checkOutcome(ctx context.Context) error {
 		}
 	}
 	if len(r.report.Attacks) != len(r.list) {
-		err = errors.Join(err, fmt.Errorf("%w: %d of %d were played", ErrAttack, len(r.report.Attacks), len(r.list)))
+		err = errors.Join(err, fmt.Errorf("%w: only %d of %d were run", ErrAttack, len(r.report.Attacks), len(r.list)))
 	}
 	return err
 }
@@ -372,9 +372,9 @@ func (r *HostileReport) Print(w io.Writer) error {
 		}
 		seconds += f.Seconds
 	}
-	_, err := fmt.Fprintf(w, "books changed by the attacks: %d\n"+
-		"goodput: %.1f payments/s without the flood, %.1f with it: %.3f (goal %.1f); %d payments failed\n"+
-		"flood: %d records in %.0f s; the lanes waited %.0f s; all of it was read %.0f s after the windows\n",
+	_, err := fmt.Fprintf(w, "records changed by the attacks: %d\ngoodput: %.1f payments/s without the flood, %.1f "+
+		"with it: %.3f (goal %.1f); %d payments failed\nflood: %d records in %.0f s; the lanes waited %.0f s; all "+
+		"records were read %.0f s after the measurement windows\n",
 		len(r.Changed), g.Without, g.With, g.Ratio, g.Goal, g.Errors, records, seconds, g.Delayed, g.Drain)
 	for i := check.Balances; i <= check.Clearing && err == nil; i++ {
 		_, err = fmt.Fprintln(w, i, r.Invariants[i.String()])

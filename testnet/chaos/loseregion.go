@@ -41,7 +41,7 @@ func (d *drill) loseRegion(ctx context.Context, s *Step) (string, error) {
 	s.Lasted = time.Since(s.Began).Seconds()
 	var r admin.Recovery
 	if err = json.Unmarshal(readPage(ctx, leader.AdminURL()+"/admin/v1/recovery"), &r); err != nil {
-		return "", fmt.Errorf("the report of the recovery: %w", err)
+		return "", fmt.Errorf("parse the recovery report: %w", err)
 	}
 	if r.State.Stage != admin.RecoveryFinished || r.State.LostUntil.Before(s.Began) {
 		return "", errNoEffect

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrMachine: the machine lacks what a fault needs.
-var ErrMachine = errors.New("chaos: 本机无法制造该故障 / this machine cannot make the fault")
+var ErrMachine = errors.New("chaos: 本机无法制造该故障 / this machine cannot inject the fault")
 
 // With a namespace of process ids no process outlives the run, not even a frozen one.
 var unshareFlags = []string{"--net", "--mount", "--propagation=private", "--pid", "--kill-child", "--mount-proc"}
@@ -98,7 +98,7 @@ func enterNamespaces(ctx context.Context, outside string) error {
 	}
 	inUse := slices.ContainsFunc(links, func(l net.Interface) bool { return l.Flags&net.FlagUp != 0 })
 	if inUse || os.Getpid() != 1 || outside == "" || inside == outside {
-		return fmt.Errorf("%w: 不在自建的命名空间内，请去掉 --outside / not in its own namespaces: leave out --outside", ErrMachine)
+		return fmt.Errorf("%w: 不在自建的命名空间内，请去掉 --outside / not running in its own namespaces: omit --outside", ErrMachine)
 	}
 	_, err = runTool(ctx, "ip", "link", "set", "lo", "up")
 	return err

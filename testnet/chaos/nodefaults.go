@@ -101,7 +101,7 @@ func (d *drill) killNodes(ctx context.Context, nodes []topology.Node, during fun
 		kill(d.federation.PID(n.ID))
 	}
 	for _, n := range nodes {
-		if err := await(ctx, n.ID+" ends", func() bool { return d.federation.PID(n.ID) == 0 }); err != nil {
+		if err := await(ctx, n.ID+" exits", func() bool { return d.federation.PID(n.ID) == 0 }); err != nil {
 			return "", err
 		}
 	}
@@ -114,7 +114,7 @@ func (d *drill) killLeader(ctx context.Context, s *Step) (string, error) {
 
 func (d *drill) killRegion(ctx context.Context, s *Step) (string, error) {
 	proof, err := d.killNodes(ctx, d.listNodes(s.Region, ""), func() (string, error) {
-		return "all processes of " + s.Region + " ended", d.letLast(ctx, s)
+		return "all processes of " + s.Region + " exited", d.letLast(ctx, s)
 	})
 	if err == nil {
 		_, err = d.awaitLeader(ctx, s.Region, "")

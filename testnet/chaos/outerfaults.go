@@ -35,7 +35,7 @@ func (d *drill) startBroker(ctx context.Context) error {
 	}
 	d.broker = cmd
 	if _, err = bufio.NewReader(out).ReadString('\n'); err != nil {
-		return fmt.Errorf("chaos: 消息总线未能启动，请另选 --base-port / the broker does not start; try --base-port: %w", err)
+		return fmt.Errorf("chaos: 消息总线未能启动，请另选 --base-port / the broker failed to start; try --base-port: %w", err)
 	}
 	return broker.CreateTopics(ctx, d.Runner.Plan.Kafka, topology.Topics())
 }
@@ -72,7 +72,7 @@ func (d *drill) killBroker(ctx context.Context, s *Step) (string, error) {
 		d.stopBroker()
 		return errors.Join(d.letLast(ctx, s), d.startBroker(ctx))
 	})
-	return fmt.Sprintf("the broker ended (%s); %s", old.ProcessState, proof), err
+	return fmt.Sprintf("the broker exited (%s); %s", old.ProcessState, proof), err
 }
 
 func (d *drill) emptyBroker(ctx context.Context, s *Step) (string, error) {
@@ -101,7 +101,7 @@ func (d *drill) freezeCore(ctx context.Context, s *Step) (string, error) {
 	}
 	freeze(pid)
 	defer thaw(pid)
-	proof := fmt.Sprintf("a request to it got no answer within %s", pageWait)
+	proof := fmt.Sprintf("a request to it got no response within %s", pageWait)
 	err = await(ctx, proof, func() bool {
 		asking, cancel := context.WithTimeout(ctx, pageWait)
 		defer cancel()

@@ -1,12 +1,12 @@
-// Package chaos drives payments through a running federation while its nodes are killed and frozen, or while a hostile
-// member attacks. The plan of faults follows from a seed: the same seed and length give the same faults.
+// Package chaos sends payments through a running federation while nodes are killed or frozen, or while a hostile member
+// attacks. The fault plan is derived from a seed, so the same seed and duration give the same faults.
 //
-// Run needs a testnet that was started with --processes, whose session has the process ids. A kill is SIGKILL, after
-// which the testnet starts the node again. A freeze stops the process for some seconds; to the others it looks like a
-// cut network, and a frozen leader still takes itself for the leader when it goes on.
+// Run needs a testnet that was started with --processes, because it reads the process IDs from the session. A kill
+// sends SIGKILL, and the testnet then restarts the node. A freeze suspends the process for a few seconds. To the other
+// nodes this looks like a network partition, and a frozen leader still believes that it is the leader when it resumes.
 //
-// RunDrill starts a federation of its own, and so can also strike network, disks, clocks, broker and core systems. It
-// makes one fault at a time, and measures each.
+// RunDrill starts its own federation, so it can also inject faults into the network, disks, clocks, the broker and core
+// systems. It injects one fault at a time and measures each.
 package chaos
 
 import (

@@ -48,7 +48,7 @@ func (d *drill) loseSite(ctx context.Context, s *Step) (string, error) {
 			failed = await(ctx, "payments succeed without the site", func() bool { return d.countPaidSince(lost) >= drillRate })
 		}
 		s.Lasted = time.Since(s.Began).Seconds()
-		return fmt.Sprintf("%d nodes of site %s ended; %s; payments succeeded without them", len(site), s.victim.Site,
+		return fmt.Sprintf("%d nodes of site %s exited; %s; payments succeeded without them", len(site), s.victim.Site,
 			proof), failed
 	})
 }

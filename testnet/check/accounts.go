@@ -47,7 +47,7 @@ func (b *regionBooks) checkAccount(id string, items []accountItem) error {
 		switch {
 		case item.Account != nil:
 			if found {
-				b.report.addFailure(Balances, "account %s of %s stands twice", id, b.region)
+				b.report.addFailure(Balances, "account %s of %s is listed twice", id, b.region)
 			}
 			a.AuditAccount, found = *item.Account, true
 		case item.Movement != nil:
@@ -72,7 +72,7 @@ func (b *regionBooks) checkAccount(id string, items []accountItem) error {
 // checkNoAccount checks a person without an account: only a declined hold may name one.
 func (b *regionBooks) checkNoAccount(id string, a *account) {
 	if len(a.movements) > 0 {
-		b.report.addFailure(Balances, "movements of %s in %s, which has no account", id, b.region)
+		b.report.addFailure(Balances, "account %s in %s has movements but does not exist", id, b.region)
 	}
 	for _, h := range a.holds {
 		// A hold that was given up may never have reached the core system.
@@ -86,7 +86,8 @@ func (b *regionBooks) checkNoAccount(id string, a *account) {
 func (b *regionBooks) checkBalance(a *account) {
 	want := a.Opening + a.Credits - a.Captured + a.Refunded
 	if a.Balance != want {
-		b.report.addFailure(Balances, "account %s of %s has %d fen, its movements make %d", a.Account, b.region, a.Balance,
+		b.report.addFailure(Balances, "account %s of %s has %d fen, but its movements add up to %d",
+			a.Account, b.region, a.Balance,
 			want)
 	}
 	slices.SortFunc(a.movements, func(x, y *client.AuditMovement) int { return cmp.Compare(x.Seq, y.Seq) })
@@ -112,7 +113,7 @@ func (b *regionBooks) checkBalance(a *account) {
 			sums[m.Kind] += m.Amount
 		}
 		if m.Seq != uint64(i)+1 || m.Amount <= 0 || m.Balance != balance || m.Held != held || balance < 0 || held < 0 {
-			b.report.addFailure(Balances, "movement %d of account %s in %s does not follow from the one before", m.Seq,
+			b.report.addFailure(Balances, "movement %d of account %s in %s does not follow from the previous movement", m.Seq,
 				a.Account, b.region)
 			return
 		}
@@ -120,14 +121,14 @@ func (b *regionBooks) checkBalance(a *account) {
 	entries := sums[kindCredit] + sums[kindCorrectUp] - sums[kindSpend] - sums[kindCorrectDown] - sums[kindPayout]
 	if opening != a.Opening || entries != a.Credits || sums[kindCapture] != a.Captured ||
 		sums[kindRefund] != a.Refunded || balance != a.Balance {
-		b.report.addFailure(Balances, "account %s of %s has other sums than its movements", a.Account, b.region)
+		b.report.addFailure(Balances, "the totals of account %s of %s differ from its movements", a.Account, b.region)
 	}
 	var captured, refunded int64
 	for _, h := range a.holds {
 		captured, refunded = captured+h.Captured, refunded+h.CoreRefunded
 	}
 	if captured != a.Captured || refunded != a.Refunded {
-		b.report.addFailure(Balances, "account %s of %s lost %d fen, its holds took %d", a.Account, b.region,
+		b.report.addFailure(Balances, "account %s of %s was debited %d fen, but its holds took %d", a.Account, b.region,
 			a.Captured-a.Refunded, captured-refunded)
 	}
 }
@@ -138,7 +139,8 @@ func (b *regionBooks) checkOpenHolds(a *account) {
 	for _, g := range a.reserves {
 		open += g.Reserved
 		if g.Reserve != g.Reserved || g.Status == client.GrantRevoked && g.Reserve != 0 {
-			b.report.addFailure(OpenHolds, "grant %s is %s with %d fen reserved, the core system holds %d", g.ID, g.Status,
+			b.report.addFailure(OpenHolds, "grant %s is %s with %d fen reserved, but the core system holds %d",
+				g.ID, g.Status,
 				g.Reserve, g.Reserved)
 		}
 	}
@@ -148,11 +150,13 @@ func (b *regionBooks) checkOpenHolds(a *account) {
 		}
 	}
 	if open != a.Held {
-		b.report.addFailure(OpenHolds, "account %s of %s holds %d fen, its open holds are %d", a.Account, b.region, a.Held,
+		b.report.addFailure(OpenHolds, "account %s of %s has %d fen held, but its open holds add up to %d",
+			a.Account, b.region, a.Held,
 			open)
 	}
 	if most := max(0, a.Balance-rulesAt(b.rules, b.end.Stamp).Floor); a.Held > most {
-		b.report.addFailure(OpenHolds, "account %s of %s holds %d fen, %d are free above the floor", a.Account, b.region,
+		b.report.addFailure(OpenHolds, "account %s of %s has %d fen held, but only %d are above the minimum balance",
+			a.Account, b.region,
 			a.Held, most)
 	}
 }
@@ -214,22 +218,23 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 		}
 		rules := rulesAt(b.rules, e.at)
 		if quota, ok := quotaOf(rules.AnnualShare, a.YearOpening); h.Year == a.Year && (!ok || years[h.Year] > quota) {
-			b.report.addFailure(Limits, "hold %s: account %s gave %d fen of year %d, its quota is %d", h.ID, a.Account,
+			b.report.addFailure(Limits, "hold %s: account %s paid %d fen in year %d, but its quota is %d", h.ID, a.Account,
 				years[h.Year], h.Year, quota)
 		}
 		if limit, ok := rules.VisitLimits[h.Purpose]; ok && visits[visit] > limit {
-			b.report.addFailure(Limits, "hold %s: account %s gave %d fen to one visit, the limit is %d", h.ID, a.Account,
+			b.report.addFailure(Limits, "hold %s: account %s paid %d fen for one visit, but the limit is %d", h.ID, a.Account,
 				visits[visit], limit)
 		}
 	}
 	for _, m := range a.movements {
 		if floor := rulesAt(b.rules, m.At).Floor; m.Kind == kindHold && m.Held > max(0, m.Balance-floor) {
-			b.report.addFailure(Limits, "movement %d of account %s went below the floor of %d fen", m.Seq, a.Account, floor)
+			b.report.addFailure(Limits, "movement %d of account %s went below the minimum balance of %d fen",
+				m.Seq, a.Account, floor)
 		}
 	}
 	for _, h := range a.holds {
 		if h.Amount > 0 && (!h.Checked || h.CheckedAt.IsZero()) {
-			b.report.addFailure(Limits, "hold %s was placed and its limits were never checked", h.ID)
+			b.report.addFailure(Limits, "hold %s was placed, but its limits were never checked", h.ID)
 		}
 	}
 }
@@ -269,9 +274,10 @@ func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 		case grant.ID == "":
 			b.report.addFailure(Limits, "hold %s is on a grant that does not exist", h.ID)
 		case grant.PerPayment > 0 && h.Amount > grant.PerPayment:
-			b.report.addFailure(Limits, "hold %s has %d fen, its grant %s allows %d", h.ID, h.Amount, id, grant.PerPayment)
+			b.report.addFailure(Limits, "hold %s has %d fen, but its grant %s allows %d",
+				h.ID, h.Amount, id, grant.PerPayment)
 		case grant.Annual > 0 && years[h.Year] > grant.Annual:
-			b.report.addFailure(Limits, "hold %s: grant %s gave %d fen of year %d and allows %d", h.ID, id, years[h.Year],
+			b.report.addFailure(Limits, "hold %s: grant %s paid %d fen in year %d, but allows %d", h.ID, id, years[h.Year],
 				h.Year, grant.Annual)
 		}
 	}

@@ -128,7 +128,7 @@ func (b *regionBooks) checkCollected() error {
 	got, want := b.counts, *b.end
 	if got.Accounts != want.Accounts || got.Movements != want.Movements || got.Holds != want.Holds ||
 		got.Payments != want.Payments {
-		b.report.addFailure(Balances, "region %s: the audit has other counts than its end says", b.region)
+		b.report.addFailure(Balances, "region %s: the record counts of the audit differ from its last line", b.region)
 	}
 	b.checkRebuilt()
 	sortRules(b.rules)

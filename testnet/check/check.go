@@ -1,24 +1,27 @@
-// Package check checks the money invariants I-1 to I-10 of docs/glossary.md from outside. It reads the audit of every
-// region, the state digests of every node, the tables of outside core systems and the platforms' journal, and computes
-// everything again, without code of the gateway.
+// Package check verifies the money invariants I-1 to I-10 of docs/glossary.md from outside the gateway. It reads every
+// region's audit, every node's state digests, the tables of external core systems and the platforms' journal. It
+// recomputes everything without using the gateway's code.
 //
-//   - I-1 opening + credits − captured + refunded = balance, for each account, and its movements say the same
-//   - I-2 the open holds of an account are what its core system holds, and at most max(0, balance − floor)
-//   - I-3 each leg at the origin has exactly one hold at the payer's home, of the same amount and outcome
-//   - I-4 captured ≤ held ≤ self-borne and refunded ≤ captured, for each leg, payment and bill
-//   - I-5 no payment is open more than 30 s past its deadline
-//   - I-6 the nodes of a region have the same state at the same index
-//   - I-7 every limit in force held at every moment: the history of each account and grant is repeated
-//   - I-8 every final response in the journal is still true, and no request took money twice
-//   - I-9 the core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts
-//   - I-10 money between regions is in one signed day and one payable round, or listed as uncleared with an alarm
+//   - I-1: For each account, opening + credits − captured + refunded = balance, and the movements agree.
+//   - I-2: An account's open holds equal the amount that its core system holds, and are at most max(0, balance −
+//     minimum balance).
+//   - I-3: Each leg in the visit region has exactly one hold in the payer's region, with the same amount and outcome.
+//   - I-4: For each leg, payment and bill, captured ≤ held ≤ self-borne and refunded ≤ captured.
+//   - I-5: No payment is open more than 30 s after its deadline.
+//   - I-6: The nodes of a region have the same state at the same index.
+//   - I-7: No limit was ever exceeded. The check replays the history of each account and grant.
+//   - I-8: Every final response in the journal is still true, and no request took money twice.
+//   - I-9: The core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts.
+//   - I-10: Money between regions is in one signed day and one payable round, or is listed as uncleared with an alarm
+//     event.
 //
-// A restored region reports the interval that it may have lost. I-8 then exempts the responses from that interval, but
-// only in what no peer and no core system knew. I-9 accepts a hold without a payer if recovery has raised an alarm.
-// I-7 cannot repeat the checks of that interval in an embedded book, whose local releases and refunds are lost.
+// A restored region reports the time interval that it may have lost. I-8 then exempts the responses from that interval,
+// but only for facts that no peer region and no core system knew. I-9 accepts a hold without a payer if recovery has
+// raised an alarm event. For an embedded account store, I-7 cannot replay that interval, because its local releases and
+// refunds are lost.
 //
-// The audits are streamed. Records of different regions that belong together are sorted by key into files, and one
-// file is read at a time. So a check needs memory for one part in spoolParts of the books.
+// The audits are streamed. Related records of different regions are partitioned by key into files, and one file is read
+// at a time. A check therefore needs memory for only 1/spoolParts of the records.
 package check
 
 import (
@@ -61,16 +64,16 @@ func (i Invariant) String() string { return fmt.Sprintf("I-%d", int(i)) }
 
 // meanings explains each invariant in a few words, in English and Chinese.
 var meanings = [last + 1]string{
-	Balances:     "every balance follows from its movements 余额与流水相符",
+	Balances:     "every balance matches its movements 余额与流水相符",
 	OpenHolds:    "holds stay within the available balance 冻结不超过可用余额",
 	LegsAndHolds: "both regions agree on each hold 两地的冻结记录一致",
-	Bounds:       "no more is taken than billed, or refunded than taken 扣款不超账单，退款不超扣款",
-	Ends:         "every payment reaches an end 每笔支付都有结果",
+	Bounds:       "captures never exceed the bill, and refunds never exceed captures 扣款不超账单，退款不超扣款",
+	Ends:         "every payment reaches a final state 每笔支付都有结果",
 	Replicas:     "a region's nodes have the same data 各节点数据一致",
 	Limits:       "no limit was ever exceeded 从未超出限额",
-	Responses:    "what platforms were told is still true, and nothing was taken twice 答复仍然属实，无重复扣款",
+	Responses:    "responses to platforms are still true, and nothing was charged twice 答复仍然属实，无重复扣款",
 	CoreTables:   "the core system's own tables agree with the gateway 核心系统账表与网关一致",
-	Clearing:     "each fen between regions is cleared once, is not yet due, or has an alarm 跨区资金只清算一次，逾期告警",
+	Clearing:     "money between regions is cleared once, is not yet due, or has an alarm event 跨区资金只清算一次，逾期告警",
 }
 
 // PrintMeanings writes an indented line for each invariant that says what it means.
@@ -270,7 +273,7 @@ func (p *checkRun) checkAll(ctx context.Context) error {
 }
 
 // errBooks marks errors of the local file system, as opposed to a region that cannot be read.
-var errBooks = errors.New("check: spreading the books")
+var errBooks = errors.New("check: failed to use temporary files")
 
 // readRegion reads one region's audit and checks what concerns it alone.
 func (p *checkRun) readRegion(ctx context.Context, region Region) error {
@@ -281,7 +284,7 @@ func (p *checkRun) readRegion(ctx context.Context, region Region) error {
 	case errors.Is(err, errBooks), ctx.Err() != nil:
 		return errors.Join(err, ctx.Err())
 	case err == nil && b.end == nil:
-		err = errors.New("the audit was cut off")
+		err = errors.New("the audit is truncated")
 	}
 	if err != nil {
 		for i := Balances; i <= last; i++ {
@@ -312,14 +315,14 @@ func (p *checkRun) checkReplicas(ctx context.Context, region Region) {
 		answered++
 		for index, digest := range digests {
 			if known, ok := first[index]; ok && known != digest {
-				p.report.addFailure(Replicas, "%s differs from its region at index %d", node, index)
+				p.report.addFailure(Replicas, "%s differs from the other nodes of its region at index %d", node, index)
 			}
 			first[index] = digest
 			seen[index]++
 		}
 	}
 	if answered <= len(region.Nodes)/2 {
-		p.report.addFailure(Replicas, "region %s: only %d of %d nodes answer", region.Code, answered, len(region.Nodes))
+		p.report.addFailure(Replicas, "region %s: only %d of %d nodes respond", region.Code, answered, len(region.Nodes))
 		return
 	}
 	for _, n := range seen {

@@ -166,7 +166,8 @@ func (p *checkRun) checkDay(c *regionClearing, key pairDay, d *dayBooks) {
 			key.day, key.peer, d.Entries, d.Totals, d.entries, d.totals)
 	}
 	if d.Chain != "" && d.Chain != hex.EncodeToString(d.chain[:]) {
-		p.report.addFailure(Clearing, "%s: day %s with %s was signed with other entries than it has", c.Code, key.day,
+		p.report.addFailure(Clearing, "%s: day %s with %s was signed with different entries than it has now",
+			c.Code, key.day,
 			key.peer)
 	}
 	peer := p.findJudged(key.peer)
@@ -213,7 +214,7 @@ func (p *checkRun) checkRounds(c *regionClearing) {
 
 func (p *checkRun) checkStoppedRound(c *regionClearing, r *client.AuditRound) {
 	if !c.alarmed[r.ID] {
-		p.report.addFailure(Clearing, "%s: round %s must not be paid and has no alarm", c.Code, r.ID)
+		p.report.addFailure(Clearing, "%s: round %s must not be paid, but has no alarm event", c.Code, r.ID)
 	}
 	if !r.Disputed {
 		return
@@ -296,7 +297,8 @@ func (p *checkRun) checkDebtAt(id string, debt debtItem, region, peer string, it
 	d, moved := c.findDay(peer, entries[0].Day), formatDay(debt.At)
 	warned := c.warned[d.dispute] || c.isWarned(peer, entries[0].Day) || c.isWarned(peer, moved)
 	if d.round == "" && p.isOverdue(debt.At) && !warned {
-		p.report.addFailure(Clearing, "%s: %s of %d fen from %s is in day %s with %s, is not cleared, and has no alarm",
+		p.report.addFailure(Clearing,
+			"%s: %s of %d fen from %s is in day %s with %s, is not cleared, and has no alarm event",
 			region, id, debt.Amount, moved, entries[0].Day, peer)
 	}
 	if !d.Signed {

@@ -82,7 +82,7 @@ func (b *CoreBook) appendMovement(m client.AuditMovement) {
 func (b *CoreBook) AddMovement(m CoreMovement) error {
 	a := b.byName[m.Account]
 	if a == nil {
-		return fmt.Errorf("check: a movement of the account %s, which does not exist", m.Account)
+		return fmt.Errorf("check: a movement refers to account %s, which does not exist", m.Account)
 	}
 	b.appendMovement(client.AuditMovement{
 		Account: m.Account, At: m.At, Kind: m.Kind, Ref: m.Ref, Amount: m.Amount, Balance: m.Balance, Held: m.Held,
@@ -97,7 +97,7 @@ func (b *CoreBook) AddMovement(m CoreMovement) error {
 		b.holds[subjectOf(m.Ref)] = h
 	}
 	if !h.add(m.Kind, m.Amount) {
-		return fmt.Errorf("check: a movement of the kind %s", m.Kind)
+		return fmt.Errorf("check: a movement has the unknown kind %s", m.Kind)
 	}
 	switch m.Kind {
 	case kindCapture:

@@ -74,7 +74,7 @@ func (j *auditJoin) checkOwner(id, grant, payer, account string) {
 		j.accounts[payer], j.owners[account] = account, payer
 	}
 	if j.accounts[payer] != account {
-		j.report.addFailure(CoreTables, "%s is on account %s of %s, but its payer's account is another", id, account,
+		j.report.addFailure(CoreTables, "%s is on account %s of %s, but its payer has a different account", id, account,
 			j.region)
 	} else if told := j.payers[grant]; told != "" && told != digestNumber(j.book.numbers[account]) {
 		j.report.addFailure(CoreTables, "%s is on account %s of %s, whose owner did not give grant %s", id, account,
@@ -106,7 +106,8 @@ func (j *auditJoin) finishRegion(end client.AuditLine) error {
 func (b *regionBooks) checkPayer(g *client.AuditGrant, holds []*client.AuditHold) {
 	for _, h := range holds {
 		if g.Payer != "" && h.Amount > 0 && h.Account != g.Payer {
-			b.report.addFailure(CoreTables, "hold %s is on account %s, but grant %s is of account %s", h.ID, h.Account, g.ID,
+			b.report.addFailure(CoreTables, "hold %s is on account %s, but grant %s belongs to account %s",
+				h.ID, h.Account, g.ID,
 				g.Payer)
 		}
 	}

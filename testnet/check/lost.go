@@ -54,12 +54,12 @@ func (b *regionBooks) addUnattributedHold(h *client.AuditHold) error {
 func (b *regionBooks) checkRebuilt() {
 	for _, id := range b.unattributed {
 		if !b.clearing.recovered[id] {
-			b.report.addFailure(CoreTables, "hold %s in %s has no payer and no alarm", id, b.region)
+			b.report.addFailure(CoreTables, "hold %s in %s has no payer and no alarm event", id, b.region)
 		}
 	}
 	for i := range b.rebuilt {
 		if p := &b.rebuilt[i]; !isLost(b.clearing.lost, p.Created) {
-			b.report.addFailure(Responses, "payment %s has no request, and is from no lost interval", p.ID)
+			b.report.addFailure(Responses, "payment %s has no request, and was not created in a lost interval", p.ID)
 		}
 	}
 }
@@ -106,8 +106,9 @@ func (p *checkRun) sumSurvivingRefund(told *response) int64 {
 func (p *checkRun) compareLostResponse(told *response, now *paymentFacts) int64 {
 	if told.RefundID == "" {
 		if !p.isLostPaymentTrue(told, now) {
-			p.report.addFailure(Responses, "payment %s was shown as %s with the legs %+v before a restore, but the origin "+
-				"has %+v and the accounts have %+v", told.PaymentID, told.Status, told.Legs, now.outcome, now.taken)
+			p.report.addFailure(Responses, "payment %s was reported as %s with the legs %+v before a restore, but the "+
+				"visit region has %+v and the accounts have %+v",
+				told.PaymentID, told.Status, told.Legs, now.outcome, now.taken)
 		}
 		return 0
 	}
@@ -116,7 +117,7 @@ func (p *checkRun) compareLostResponse(told *response, now *paymentFacts) int64 
 		return l.Refunded > 0 && (!p.hasLost(l.Region, told.At) || l.Region == told.Region && !p.isBookLost(l, told.At))
 	})
 	if r := now.refunds[told.RefundID]; r == nil && isProven || r != nil && r.Amount > told.Amount {
-		p.report.addFailure(Responses, "refund %s of %d fen was shown as %s before a restore, but the books have %+v",
+		p.report.addFailure(Responses, "refund %s of %d fen was reported as %s before a restore, but the records have %+v",
 			told.RefundID, told.Amount, told.Status, r)
 	}
 	return back

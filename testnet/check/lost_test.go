@@ -71,7 +71,7 @@ func TestOnlyUnknownResponsesAreLost(t *testing.T) {
 			c.add(origin, client.AuditLine{Refund: &client.AuditRefund{ID: "r1-1", PaymentID: "p1", State: "done", Amount: 300}})
 			c.addRefund("r1-17", "done")
 		}},
-		{"no request and no restore", "from no lost interval", func(c *cleared) { c.payment.RequestLost = true }},
+		{"no request and no restore", "not created in a lost interval", func(c *cleared) { c.payment.RequestLost = true }},
 	})
 }
 

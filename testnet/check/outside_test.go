@@ -199,17 +199,17 @@ func TestResponsesStayTrue(t *testing.T) {
 		{"nothing is changed", "", func(*cleared) {}},
 		{"no journal", "", func(c *cleared) { c.f.Journal += "-missing" }},
 		{"payment is gone", "no longer exists", func(c *cleared) { c.tell("p3", "third", "declined", "1.00", "0.00") }},
-		{"other capture", "p1 was shown", func(c *cleared) { c.tell("p1", "first", "captured", "200.00", "100.01") }},
-		{"core took less", "p1 was shown", func(c *cleared) { c.movements[1].Amount-- }},
-		{"capture is held again", "p2 was shown", func(c *cleared) { c.tell("p2", "second", "captured", "50.00", "0.00") }},
-		{"decision is undone", "p2 was shown", func(c *cleared) { c.tell("p2", "second", "capturing", "50.00", "0.00") }},
-		{"cancellation is undone", "p2 was shown", func(c *cleared) { c.tell("p2", "second", "releasing", "50.00", "0.00") }},
-		{"cancelled and taken", "p2 was shown", func(c *cleared) {
+		{"other capture", "p1 was reported", func(c *cleared) { c.tell("p1", "first", "captured", "200.00", "100.01") }},
+		{"core took less", "p1 was reported", func(c *cleared) { c.movements[1].Amount-- }},
+		{"capture is held again", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "captured", "50.00", "0.00") }},
+		{"decision is undone", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "capturing", "50.00", "0.00") }},
+		{"cancellation is undone", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "releasing", "50.00", "0.00") }},
+		{"cancelled and taken", "p2 was reported", func(c *cleared) {
 			c.waiting.State = "released"
 			c.tell("p2", "second", "released", "50.00", "0.00")
 			c.move(0, "capture", "h2-1", -5000, -5000)
 		}},
-		{"silent shortfall", "p1 was shown", func(c *cleared) {
+		{"silent shortfall", "p1 was reported", func(c *cleared) {
 			c.payment.Confirmed++
 			c.tell("p1", "first", "capturing", "200.00", "0.00")
 		}},
@@ -224,8 +224,8 @@ func TestResponsesStayTrue(t *testing.T) {
 		{"refund was never paid", "got 0 back", func(c *cleared) { c.tellRefund("done"); c.addRefund("r1-1", "done") }},
 		{"refunded twice", "twice", func(c *cleared) { c.addRefund("r1-1", "done"); c.addRefund("r1-2", "done") }},
 		{"paid twice", "twice", func(c *cleared) { c.waiting.RequestID, c.waiting.Captured = "first", 1 }},
-		{"two responses", "with both", func(c *cleared) { c.tell("p2", "first", "held", "50.00", "0.00") }},
-		{"refused and paid", "was answered with busy", func(c *cleared) {
+		{"two responses", "two different responses", func(c *cleared) { c.tell("p2", "first", "held", "50.00", "0.00") }},
+		{"refused and paid", "got the response busy", func(c *cleared) {
 			c.payment.RequestID = "refused"
 			c.must(c.journal.AddRefusal(origin, "refused", "busy"))
 		}},
@@ -246,7 +246,7 @@ func TestCoreTablesAgree(t *testing.T) {
 		{"refund to a stranger", "h1-1 on account 8", func(c *cleared) { c.move(1, "refund", "h1-1/1", 300, 0) }},
 		{"unknown hold", "h9-1 on account 8", func(c *cleared) { c.move(1, "hold", "h9-1", 0, 1) }},
 		{"balance changed without a movement", "account 8 of", func(c *cleared) { c.accounts[1].Balance-- }},
-		{"one hold on another account", "account is another", func(c *cleared) { c.movements[3].Account = "8" }},
+		{"one hold on another account", "payer has a different account", func(c *cleared) { c.movements[3].Account = "8" }},
 		{"all holds on a stranger's account", "did not give", func(c *cleared) { c.accounts[0].IDNumber = "synthetic-3" }},
 		{"virtual limit is held", "", func(c *cleared) {
 			c.grant.Account, c.grant.Reserve = "a1", 700
@@ -275,7 +275,7 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 			}})
 		}},
 		{"other totals are signed", "was signed with", func(c *cleared) { c.sides[home].day.Entries++ }},
-		{"other entries are signed", "other entries", func(c *cleared) { c.sides[home].day.Chain = "00" }},
+		{"other entries are signed", "different entries", func(c *cleared) { c.sides[home].day.Chain = "00" }},
 		{"other digest", "different versions", func(c *cleared) { c.sides[home].day.Digest = "e" }},
 		{"signed in different days", "is signed in day", func(c *cleared) {
 			s := c.sides[home]
@@ -333,11 +333,11 @@ func TestPlatformRecordsResponses(t *testing.T) {
 		return c.journal.Record(origin, api)
 	}
 	runTamperings(t, check.Responses, []tampering{
-		{"payment", "shown as expired", func(c *cleared) {
+		{"payment", "reported as expired", func(c *cleared) {
 			_, err := connect(c).Payment(t.Context(), "p1")
 			c.must(err)
 		}},
-		{"refusal", "was answered with no_grant", func(c *cleared) {
+		{"refusal", "got the response no_grant", func(c *cleared) {
 			c.payment.RequestID = "refused"
 			_, _ = connect(c).CreatePayment(t.Context(), client.PaymentRequest{RequestID: "refused"})
 		}},

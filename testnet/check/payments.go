@@ -30,25 +30,26 @@ const (
 func (b *regionBooks) checkHold(h *client.AuditHold) {
 	if h.Captured > h.Amount || h.Amount > h.Asked || h.Refunded > h.Captured ||
 		min(h.Captured, h.Amount, h.Refunded) < 0 {
-		b.report.addFailure(Bounds, "hold %s: asked %d, held %d, captured %d, refunded %d fen", h.ID, h.Asked, h.Amount,
+		b.report.addFailure(Bounds, "hold %s: requested %d, held %d, captured %d, refunded %d fen", h.ID, h.Asked, h.Amount,
 			h.Captured, h.Refunded)
 	}
 	open := h.CoreState == coreOpen
 	switch h.State {
 	case placed, inDoubt:
 		if !open || h.CoreHeld != h.Amount {
-			b.report.addFailure(OpenHolds, "hold %s is %s with %d fen, its core system says %q and %d", h.ID, h.State, h.Amount,
+			b.report.addFailure(OpenHolds, "hold %s is %s with %d fen, but its core system reports %q and %d",
+				h.ID, h.State, h.Amount,
 				h.CoreState, h.CoreHeld)
 		}
 	case captured:
 		if h.CoreState != captured || h.CoreCaptured != h.Captured {
-			b.report.addFailure(OpenHolds, "hold %s captured %d fen, its core system says %q and %d", h.ID, h.Captured,
+			b.report.addFailure(OpenHolds, "hold %s captured %d fen, but its core system reports %q and %d", h.ID, h.Captured,
 				h.CoreState, h.CoreCaptured)
 		}
 		b.checkReturns(h)
 	case declined, released, captureFailed:
 		if open || h.CoreCaptured != 0 || h.Captured != 0 {
-			b.report.addFailure(OpenHolds, "hold %s is %s, its core system says %q", h.ID, h.State, h.CoreState)
+			b.report.addFailure(OpenHolds, "hold %s is %s, but its core system reports %q", h.ID, h.State, h.CoreState)
 		}
 	}
 }
@@ -67,11 +68,12 @@ func (b *regionBooks) checkReturns(h *client.AuditHold) {
 	}
 	if done != h.Refunded || open != h.Refunding || h.CoreRefunded < done || h.CoreRefunded > done+open {
 		b.report.addFailure(Balances,
-			"hold %s gave %d fen back and %d are on their way, its refunds say %d and %d, its core "+
-				"system %d", h.ID, h.Refunded, h.Refunding, done, open, h.CoreRefunded)
+			"hold %s has %d fen refunded and %d pending, but its refunds add up to %d and %d, and its core system reports %d",
+			h.ID, h.Refunded, h.Refunding, done, open, h.CoreRefunded)
 	}
 	if done+open > h.Captured {
-		b.report.addFailure(Bounds, "hold %s: captured %d fen, refunded %d, %d on their way", h.ID, h.Captured, done, open)
+		b.report.addFailure(Bounds, "hold %s: captured %d fen, refunded %d, pending refunds %d",
+			h.ID, h.Captured, done, open)
 	}
 }
 
@@ -83,18 +85,19 @@ func (b *regionBooks) checkPayment(p *client.AuditPayment) {
 		sum, back = sum+l.Captured, back+l.Refunded
 		if l.Captured > l.Amount || l.Amount > l.Asked || l.Refunded+l.Refunding > l.Captured ||
 			min(l.Captured, l.Amount, l.Refunded, l.Refunding) < 0 {
-			b.report.addFailure(Bounds, "leg %s: asked %d, held %d, captured %d, refunded %d, on their way back %d fen",
+			b.report.addFailure(Bounds, "leg %s: requested %d, held %d, captured %d, refunded %d, pending refunds %d fen",
 				l.HoldID, l.Asked, l.Amount, l.Captured, l.Refunded, l.Refunding)
 		}
 	}
 	if back != p.Refunded {
-		b.report.addFailure(Bounds, "payment %s: refunded %d fen, its legs %d", p.ID, p.Refunded, back)
+		b.report.addFailure(Bounds, "payment %s: refunded %d fen, but its legs add up to %d", p.ID, p.Refunded, back)
 	}
 	if sum != p.Captured || p.Captured > p.Held || p.Confirmed > p.Held || p.Held > p.Amount ||
 		p.Amount > p.SelfBorne-p.OwnAccountPaid && !p.RequestLost {
 		b.report.addFailure(Bounds,
-			"payment %s: self-borne %d of which %d by the own account, asked %d, held %d, confirmed %d, "+
-				"captured %d, its legs %d fen", p.ID, p.SelfBorne, p.OwnAccountPaid, p.Amount, p.Held, p.Confirmed, p.Captured, sum)
+			"payment %s: self-borne %d (%d from the patient's own account), requested %d, held %d, confirmed %d, captured "+
+				"%d, sum of legs %d fen",
+			p.ID, p.SelfBorne, p.OwnAccountPaid, p.Amount, p.Held, p.Confirmed, p.Captured, sum)
 	}
 	if slices.Contains([]string{requested, held, capturing, releasing}, p.State) && b.now.After(p.DecideBy.Add(overtime)) {
 		b.report.addFailure(Ends, "payment %s is %s, %s past its deadline", p.ID, p.State, b.now.Sub(p.DecideBy).Round(1e9))
@@ -132,7 +135,7 @@ func (p *checkRun) checkBill(key string, items []billItem) error {
 		p.report.addFailure(Bounds, "bill %s: payments take %d fen of %d", key, used, most)
 	}
 	if found && said != used {
-		p.report.addFailure(Bounds, "bill %s: %d fen are noted, its payments take %d", key, said, used)
+		p.report.addFailure(Bounds, "bill %s: %d fen are recorded, but its payments take %d", key, said, used)
 	}
 	return nil
 }
@@ -166,7 +169,7 @@ func (p *checkRun) checkLegs(id string, items []legItem) error {
 // checkOrphanHold checks a hold without a leg: it may only have ended without taking money.
 func (p *checkRun) checkOrphanHold(h legItem) {
 	if !slices.Contains([]string{declined, released, captureFailed}, h.Hold.State) {
-		p.report.addFailure(LegsAndHolds, "hold %s in %s is %s and no payment in %s has it", h.Hold.ID, h.Region,
+		p.report.addFailure(LegsAndHolds, "hold %s in %s is %s, but belongs to no payment in %s", h.Hold.ID, h.Region,
 			h.Hold.State, h.Hold.Origin)
 	}
 }
@@ -175,12 +178,14 @@ func (p *checkRun) checkOrphanHold(h legItem) {
 func (p *checkRun) checkLegHold(leg, hold legItem) {
 	l, h := leg.Leg, hold.Hold
 	if l.Region != hold.Region || h.Origin != leg.Region {
-		p.report.addFailure(LegsAndHolds, "leg %s of %s is to be in %s, its hold is in %s for %s", l.HoldID, leg.Region,
+		p.report.addFailure(LegsAndHolds, "leg %s of %s should be in %s, but its hold is in %s for %s",
+			l.HoldID, leg.Region,
 			l.Region, hold.Region, h.Origin)
 		return
 	}
 	if !slices.Contains(holdStatesAfter(l.State), h.State) {
-		p.report.addFailure(LegsAndHolds, "leg %s is %s in %s, its hold is %s in %s", l.HoldID, l.State, leg.Region, h.State,
+		p.report.addFailure(LegsAndHolds, "leg %s is %s in %s, but its hold is %s in %s",
+			l.HoldID, l.State, leg.Region, h.State,
 			hold.Region)
 		return
 	}
@@ -188,18 +193,21 @@ func (p *checkRun) checkLegHold(leg, hold legItem) {
 	unheard := l.Amount == 0 && (l.State == released || l.State == declined)
 	// The home refunds first; the origin learns of it later.
 	if h.Refunded < l.Refunded || h.Refunded > l.Refunded+l.Refunding {
-		p.report.addFailure(LegsAndHolds, "leg %s: refunded %d fen, %d on their way; its hold: refunded %d", l.HoldID,
+		p.report.addFailure(LegsAndHolds, "leg %s has %d fen refunded and %d pending, but its hold has %d refunded",
+			l.HoldID,
 			l.Refunded, l.Refunding, h.Refunded)
 	}
 	// A restored region may know a hold only from its release, or from a source that does not name grants.
 	isUnnamed := func(grant, region string) bool { return grant == "" && p.wasRestored(region) }
 	if l.GrantID != h.GrantID && !isUnnamed(l.GrantID, leg.Region) && !isUnnamed(h.GrantID, hold.Region) {
-		p.report.addFailure(LegsAndHolds, "leg %s is of grant %q, its hold of grant %q", l.HoldID, l.GrantID, h.GrantID)
+		p.report.addFailure(LegsAndHolds, "leg %s uses grant %q, but its hold uses grant %q",
+			l.HoldID, l.GrantID, h.GrantID)
 	}
 	// A capture that operators have accepted from the home's list does not say how much was held.
 	isClaimed := isUnnamed(l.GrantID, leg.Region) && l.Amount == l.Captured && l.Amount < h.Amount
 	if l.Captured != h.Captured || (l.Amount != h.Amount && !unheard && !isClaimed) {
-		p.report.addFailure(LegsAndHolds, "leg %s: held %d, captured %d fen; its hold: held %d, captured %d fen", l.HoldID,
+		p.report.addFailure(LegsAndHolds,
+			"leg %s has %d fen held and %d captured, but its hold has %d held and %d captured", l.HoldID,
 			l.Amount, l.Captured, h.Amount, h.Captured)
 	}
 }

@@ -102,13 +102,13 @@ func (p *checkRun) checkRequest(request string, items []requestItem) error {
 			made[item.Platform] = item.Made
 		}
 		if told != "" && item.Told != "" && item.Told != told {
-			p.report.addFailure(Responses, "request %s was answered with both %s and %s", request, told, item.Told)
+			p.report.addFailure(Responses, "request %s got two different responses, %s and %s", request, told, item.Told)
 		}
 		told, refusal = cmp.Or(told, item.Told), cmp.Or(refusal, item.Refusal)
 	}
 	for _, id := range made {
 		if told == "" && refusal != "" || told != "" && told != id && len(made) == 1 {
-			p.report.addFailure(Responses, "request %s was answered with %s, but moved money as %s", request,
+			p.report.addFailure(Responses, "request %s got the response %s, but moved money as %s", request,
 				cmp.Or(told, refusal), id)
 		}
 	}
@@ -177,19 +177,20 @@ func (p *checkRun) compareResponses(id string, now *paymentFacts, items []paymen
 		case p.hasLost(r.Region, r.At):
 			done[r.RefundID] = max(done[r.RefundID], p.compareLostResponse(r, now))
 		case now.outcome == nil:
-			p.report.addFailure(Responses, "payment %s was shown to a platform and no longer exists", id)
+			p.report.addFailure(Responses, "payment %s was reported to a platform but no longer exists", id)
 			return
 		case r.RefundID != "":
 			if !now.isRefundTrue(r) {
-				p.report.addFailure(Responses, "refund %s of %d fen was shown as %s, but the books have %+v", r.RefundID,
+				p.report.addFailure(Responses, "refund %s of %d fen was reported as %s, but the records have %+v", r.RefundID,
 					r.Amount, r.Status, now.refunds[r.RefundID])
 			}
 			if r.Status == refundDone {
 				done[r.RefundID] = r.Amount
 			}
 		case !now.isPaymentTrue(r):
-			p.report.addFailure(Responses, "payment %s was shown as %s with %d fen captured and %d refunded, but it is %s, "+
-				"and the accounts have %d captured and %d refunded", id, r.Status, r.Captured, r.Refunded, now.State,
+			p.report.addFailure(Responses, "payment %s was reported as %s with %d fen captured and %d refunded, but it is "+
+				"%s, and the accounts have %d captured and %d refunded",
+				id, r.Status, r.Captured, r.Refunded, now.State,
 				now.captured, now.refunded)
 		}
 	}
@@ -198,7 +199,8 @@ func (p *checkRun) compareResponses(id string, now *paymentFacts, items []paymen
 		back += amount
 	}
 	if back > now.refunded {
-		p.report.addFailure(Responses, "payment %s: refunds of %d fen were shown as done, but the accounts got %d back", id,
+		p.report.addFailure(Responses, "payment %s: refunds of %d fen were reported as done, but the accounts got %d back",
+			id,
 			back, now.refunded)
 	}
 }

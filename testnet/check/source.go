@@ -74,7 +74,7 @@ func readLines(r io.Reader, visit func(line client.AuditLine) error) error {
 	for s.Scan() {
 		var line client.AuditLine
 		if err := json.Unmarshal(s.Bytes(), &line); err != nil {
-			return fmt.Errorf("check: a line of the audit: %w", err)
+			return fmt.Errorf("check: parse a line of the audit: %w", err)
 		}
 		if err := visit(line); err != nil {
 			return err

@@ -1,4 +1,4 @@
-// Package command is the testnet's command line. It reads the flags and calls the packages beside it.
+// Package command is the testnet's command line. It parses the flags and calls the other testnet packages.
 package command
 
 import (
@@ -20,7 +20,7 @@ var (
 	// ErrUsage: the command line is not valid.
 	ErrUsage = errors.New("usage")
 	// ErrBooks: an invariant does not hold; the output says which.
-	ErrBooks = errors.New("the books do not agree")
+	ErrBooks = errors.New("the check found inconsistent records")
 )
 
 // dataStandard is the data folder if none is named.

@@ -80,12 +80,12 @@ func TestHostileHelp(t *testing.T) {
 func TestNobodyRuns(t *testing.T) {
 	dir := t.TempDir()
 	for _, tool := range []string{"check", "books", "load", "chaos"} {
-		if _, err := runCommand(t, tool, "--data", dir); err == nil || !strings.Contains(err.Error(), "no running testnet") {
+		if _, err := runCommand(t, tool, "--data", dir); err == nil || !strings.Contains(err.Error(), "no testnet is running") {
 			t.Errorf("%s: %v", tool, err)
 		}
 	}
 	if _, err := runCommand(t, "chaos", "--hostile", "--data", dir); err == nil ||
-		!strings.Contains(err.Error(), "no running") {
+		!strings.Contains(err.Error(), "no testnet is running") {
 		t.Errorf("chaos --hostile: %v", err)
 	}
 	file := filepath.Join(dir, "thesis.txt")

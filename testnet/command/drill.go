@@ -44,8 +44,8 @@ func (c *chaosCommand) wantsDrill(ctx context.Context) bool {
 // runDrill runs the drill in a temporary folder, which stays after a failure.
 func (c *chaosCommand) runDrill(ctx context.Context, s outputStreams) error {
 	if c.Hostile || c.Lasting < time.Second || c.Lasting > lastingMax {
-		return fmt.Errorf("%w: --faults 不与 --hostile 同用，--lasting 为 1s 至 %[2]s / --faults takes no --hostile, and a "+
-			"--lasting of 1s to %[2]s", ErrUsage, lastingMax)
+		return fmt.Errorf("%w: --faults 不与 --hostile 同用，--lasting 为 1s 至 %[2]s / --faults cannot be combined with "+
+			"--hostile, and --lasting must be 1s to %[2]s", ErrUsage, lastingMax)
 	}
 	if len(c.Faults) == 0 {
 		c.Faults = []string{chaos.AllFaults}

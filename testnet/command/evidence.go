@@ -32,7 +32,7 @@ func showEvidence(ctx context.Context, out io.Writer, session topology.Session, 
 		parts := strings.Split(p.PaymentID, "-") // the id has the code of the visit region
 		visit := regionClients(session)[parts[min(1, len(parts)-1)]]
 		if visit == nil {
-			return fmt.Errorf("testnet: payment %s is of no region here", p.PaymentID)
+			return fmt.Errorf("testnet: payment %s does not belong to any region of this testnet", p.PaymentID)
 		}
 		bundle, err := visit.Evidence(ctx, p.PaymentID)
 		if err != nil {
@@ -62,10 +62,10 @@ func verifyEvidence(ctx context.Context, out io.Writer, session topology.Session
 	var said, wrong bytes.Buffer
 	program := gateway.Program{Stdout: &said, Stderr: &wrong}
 	if err = program.Run(ctx, args); err != nil && !errors.Is(err, gateway.ErrDoubtful) {
-		return fmt.Errorf("testnet: the evidence: %w: %s", err, wrong.String())
+		return fmt.Errorf("testnet: verify the evidence: %w: %s", err, wrong.String())
 	}
 	lines := strings.Split(strings.TrimSpace(said.String()), "\n")
-	_, err = fmt.Fprintf(out, "\n── The proof of the hospital's bill, checked offline 离线验证\n%s\n", strings.Join(
+	_, err = fmt.Fprintf(out, "\n── Evidence for the hospital bill, verified offline 离线验证\n%s\n", strings.Join(
 		lines[:min(len(lines), 1+sentencesShown)], "\n"))
 	if more := len(lines) - 1 - sentencesShown; err == nil && more > 0 {
 		_, err = fmt.Fprintf(out, "… %d more lines: go run ./gateway %s\n", more, strings.Join(args, " "))

@@ -45,7 +45,8 @@ func prepareFolder(dir string, plan topology.Plan) error {
 	}
 	made, _, err := topology.ReadPlan(dir)
 	if err == nil && made != plan {
-		return fmt.Errorf("%w: %+v: 该目录的设置不同，请另选 --data / name another --data", topology.ErrOther, made)
+		return fmt.Errorf("%w: %+v: 该目录的设置不同，请另选 --data / the directory has different settings; choose another --data",
+			topology.ErrOther, made)
 	}
 	return err
 }

@@ -90,14 +90,14 @@ func printNextSteps(w io.Writer, session topology.Session) error {
 	}
 	api := visit.Nodes[0].API
 	_, err := fmt.Fprintf(w, `
-Go on 继续 (README.md has more):
+Next steps 继续 (see README.md for more):
   curl -s %[1]s/v1/rules
   curl -s %[1]s/v1/commitment
   curl -s -X POST %[1]s/v1/payments/search -d '{"visit_id":"story"}'
   curl -s %[1]s/openapi.json
   go run ./testnet check        go run ./testnet books
   go run ./testnet load --rate max --duration 30s --report load.json
-Ctrl-C ends the federation.
+Press Ctrl-C to stop the federation.
 `, api)
 	return err
 }

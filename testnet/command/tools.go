@@ -55,8 +55,8 @@ func (c *checkCommand) Run(ctx context.Context, s outputStreams) error {
 		return err
 	}
 	for _, region := range report.Incomplete {
-		_, _ = fmt.Fprintf(s.err, "I-10 leaves out %s until all its nodes are upgraded. "+
-			"该统筹区的节点全部升级之前，I-10 不检查该统筹区。\n", region) // only a note
+		_, _ = fmt.Fprintf(s.err, // only a note
+			"I-10 skips %s until all its nodes are upgraded. 该统筹区的节点全部升级之前，I-10 不检查该统筹区。\n", region)
 	}
 	if !report.OK() {
 		return ErrBooks
@@ -122,7 +122,7 @@ func (l *loadCommand) parseRate() (int, error) {
 	}
 	n, err := strconv.Atoi(l.Rate)
 	if err != nil || n < 1 || n > 100_000 {
-		return 0, fmt.Errorf("%w: --rate takes 1 to 100000, or max", ErrUsage)
+		return 0, fmt.Errorf("%w: --rate must be 1 to 100000, or max", ErrUsage)
 	}
 	return n, nil
 }

@@ -169,7 +169,7 @@ func playStory(ctx context.Context, s outputStreams, session topology.Session, d
 	if err = showEvidence(ctx, s.out, session, dir, &told); err != nil {
 		return err
 	}
-	if _, err = fmt.Fprintln(s.out, "\n── The books of all three regions 对账"); err != nil {
+	if _, err = fmt.Fprintln(s.out, "\n── Checking the records of all three regions 对账"); err != nil {
 		return err
 	}
 	return check.PrintMeanings(s.out)

@@ -1,6 +1,6 @@
-// Package cores runs core systems for the testnet's regions (testnet --cores): Beijing's accounts are in PostgreSQL,
-// Shanghai's in the reference server of examples/core, and Fuzhou's in the gateway's embedded book, after an import
-// from a file of the office. For the check of the books it reads the accounts from the core systems' own tables.
+// Package cores runs core systems for the testnet's regions (testnet --cores). Beijing's accounts are in PostgreSQL,
+// and Shanghai's are in the reference server of examples/core. Fuzhou's are imported from a regional agency's file into
+// the embedded account store. For `testnet check`, the package reads the accounts from the core systems' own tables.
 package cores
 
 import (

@@ -34,7 +34,7 @@ func serverCommand() ([]string, error) {
 			return []string{"java", path}, nil
 		}
 	}
-	return nil, fmt.Errorf("cores: %s is not here: start the testnet in the folder of the repository", serverSource)
+	return nil, fmt.Errorf("cores: %s was not found: start the testnet in the root of the repository", serverSource)
 }
 
 // server is the running reference server.
@@ -81,7 +81,7 @@ func startServer(l topology.Layout, plan topology.Plan) (*server, error) {
 	}
 	line, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil || !strings.Contains(line, "http") {
-		return nil, errors.Join(fmt.Errorf("cores: the reference server does not start; see %s", log.Name()), s.stop())
+		return nil, errors.Join(fmt.Errorf("cores: the reference server failed to start; see %s", log.Name()), s.stop())
 	}
 	return s, nil
 }
@@ -108,7 +108,7 @@ func readServer(ctx context.Context, c topology.SessionCore) (*check.CoreBook, e
 	cmd := exec.CommandContext(ctx, c.Book[0], c.Book[1:]...) //nolint:gosec // of this program's own session file
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("cores: the reference server's book: %w", err)
+		return nil, fmt.Errorf("cores: read the reference server's accounts: %w", err)
 	}
 	var printed struct {
 		Accounts []struct {
@@ -119,7 +119,7 @@ func readServer(ctx context.Context, c topology.SessionCore) (*check.CoreBook, e
 		}
 	}
 	if err = json.Unmarshal(out, &printed); err != nil {
-		return nil, fmt.Errorf("cores: the reference server's book: %w", err)
+		return nil, fmt.Errorf("cores: read the reference server's accounts: %w", err)
 	}
 	opened := map[string]int64{}
 	for _, m := range printed.Movements {
@@ -148,7 +148,7 @@ func readServer(ctx context.Context, c topology.SessionCore) (*check.CoreBook, e
 		}
 		at, err := time.Parse(time.RFC3339, m.Time)
 		if err != nil {
-			return nil, fmt.Errorf("cores: the reference server's book: %w", err)
+			return nil, fmt.Errorf("cores: read the reference server's accounts: %w", err)
 		}
 		err = b.AddMovement(check.CoreMovement{
 			Account: m.Account, At: at, Kind: m.Kind, Ref: m.Ref, Amount: parseFen(m.Amount), Balance: parseFen(m.Balance),

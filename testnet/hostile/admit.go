@@ -72,7 +72,8 @@ func publishDirectory(ctx context.Context, s topology.Session, d *federation.Dir
 			return nil
 		}
 		if !poll.Pause(ctx, foundPause) {
-			return fmt.Errorf("hostile: version %d of the directory is not in force everywhere: %w", d.Version(), ctx.Err())
+			return fmt.Errorf("hostile: version %d of the directory is not yet active in every region: %w",
+				d.Version(), ctx.Err())
 		}
 	}
 }

@@ -46,13 +46,13 @@ func (x *Insider) Attempts(ctx context.Context, t Target, ticket []byte, payment
 	late.Ticket, err = x.LookUp(ctx, home, late.Payment, who, time.Now().Add(-time.Second))
 	return []Attempt{
 		{"no ticket", none, "there is none"},
-		{"noise instead of a ticket", noise, "not a proof"},
+		{"garbage instead of a ticket", noise, "not a proof"},
 		{"another payment's ticket", other, "for another payment"},
-		{"more than the ticket says", larger, "for a smaller amount"},
-		{"another grant than the ticket's", elsewhere, "for other grants"},
-		{"another person than the ticket's", stranger, "of another person"},
-		{"a changed ticket", changed, "federation: refused: proof"},
-		{"a ticket of one's own", own, "not signed by the home of the person"},
+		{"a larger amount than the ticket allows", larger, "for a smaller amount"},
+		{"a grant that the ticket does not name", elsewhere, "for other grants"},
+		{"a person that the ticket does not name", stranger, "of another person"},
+		{"a modified ticket", changed, "federation: refused: proof"},
+		{"a self-issued ticket", own, "not signed by the home of the person"},
 		{"an expired ticket", late, "expired"},
 	}, err
 }

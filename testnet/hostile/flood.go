@@ -53,11 +53,11 @@ const (
 	perParcel   = 8 // messages in each parcel that has any
 	poolMax     = 60_000
 	putWait     = 5 * time.Second
-	floodKindOf = "hostile: a flood has no such kind: "
+	floodKindOf = "hostile: unknown kind of flood: "
 )
 
 // errFloodRuns: a flood runs already.
-var errFloodRuns = errors.New("hostile: a flood is under way")
+var errFloodRuns = errors.New("hostile: a flood is already running")
 
 // flood is a running flood.
 type flood struct {

@@ -38,7 +38,7 @@ func (x *FourthMember) lastRecord(ctx context.Context, lane federation.Lane) ([]
 		return nil, err
 	}
 	if len(records) == 0 {
-		return nil, fmt.Errorf("hostile: nothing was ever said on %s", lane.Topic())
+		return nil, fmt.Errorf("hostile: topic %s has no records", lane.Topic())
 	}
 	return records[len(records)-1].Value, nil
 }
@@ -75,18 +75,18 @@ func (x *FourthMember) addReplays(ctx context.Context) error {
 	})
 	x.addParcelAttack(Replay, "a parcel sent back to its sender", own, federation.RefusedReflected,
 		func() ([]byte, error) { return back, nil })
-	x.addParcelAttack(Replay, "sealed content changed", own, federation.RefusedSeal,
+	x.addParcelAttack(Replay, "modified encrypted content", own, federation.RefusedSeal,
 		bent(sealed, func(r []byte) []byte { return FlipBit(r, len(r)-1) }))
-	x.addParcelAttack(Replay, "a header changed under its signature", own, federation.RefusedSignature,
+	x.addParcelAttack(Replay, "a header modified after signing", own, federation.RefusedSignature,
 		bent(fresh, func(r []byte) []byte { return FlipBit(r, FindParts(r).Header+HeaderParcel) }))
-	x.addParcelAttack(Replay, "a parcel of the future", own, federation.RefusedClockSkew, func() ([]byte, error) {
+	x.addParcelAttack(Replay, "a parcel dated in the future", own, federation.RefusedClockSkew, func() ([]byte, error) {
 		return x.Pack(own.To, federation.Content{Time: time.Now().Add(time.Hour)})
 	})
-	x.addParcelAttack(Replay, "a parcel of a later version", own, federation.RefusedVersion,
+	x.addParcelAttack(Replay, "a parcel of a newer version", own, federation.RefusedVersion,
 		bent(fresh, func(r []byte) []byte { return FlipBit(r, FindParts(r).Header+HeaderVersion+1) }))
-	x.addParcelAttack(Replay, "a parcel cut short", own, federation.RefusedMalformed,
+	x.addParcelAttack(Replay, "a truncated parcel", own, federation.RefusedMalformed,
 		bent(sealed, func(r []byte) []byte { return r[:len(r)-1] }))
-	x.addParcelAttack(Replay, "a parcel of a megabyte", own, federation.RefusedMalformed,
+	x.addParcelAttack(Replay, "a one-megabyte parcel", own, federation.RefusedMalformed,
 		bent(fresh, func(r []byte) []byte { return append(r, make([]byte, oversize-len(r))...) }))
 	return nil
 }
@@ -114,28 +114,28 @@ func (x *FourthMember) addForgeries(ctx context.Context) error {
 		}
 	}
 	as := func(r []byte, _ int) []byte { return r }
-	x.addParcelAttack(Forge, "a parcel of its own on another's lane", others, federation.RefusedLane,
+	x.addParcelAttack(Forge, "its own parcel on another region's lane", others, federation.RefusedLane,
 		func() ([]byte, error) { return x.NewParcel(own.To) })
-	x.addParcelAttack(Forge, "another's name over its own key", others, federation.RefusedKeyUnknown,
+	x.addParcelAttack(Forge, "another region's name with its own key", others, federation.RefusedKeyUnknown,
 		named(f.Pair.Visit, as))
-	x.addParcelAttack(Forge, "another's name and key over its own signature", others, federation.RefusedSignature,
+	x.addParcelAttack(Forge, "another region's name and key with its own signature", others, federation.RefusedSignature,
 		named(f.Pair.Visit, func(r []byte, at int) []byte {
 			// key ids of one use have the same length, which is in the byte before
 			theirs := FindParts(genuine).Header + HeaderKey
 			return ReplaceBytes(r, at+HeaderKey, string(genuine[theirs:theirs+int(genuine[theirs-1])]))
 		}))
-	x.addParcelAttack(Forge, "a name that nobody has", own, federation.RefusedSenderUnknown, named("999999", as))
-	x.addParcelAttack(Forge, "another's parcel on its own lane", own, federation.RefusedLane,
+	x.addParcelAttack(Forge, "an unknown sender", own, federation.RefusedSenderUnknown, named("999999", as))
+	x.addParcelAttack(Forge, "another region's parcel on its own lane", own, federation.RefusedLane,
 		func() ([]byte, error) { return genuine, nil })
-	x.addParcelAttack(Forge, "another's parcel once more", others, federation.RefusedReplayed,
+	x.addParcelAttack(Forge, "a replay of another region's parcel", others, federation.RefusedReplayed,
 		func() ([]byte, error) { return genuine, nil })
-	x.addParcelAttack(Forge, "another's parcel to somebody else", others, federation.RefusedRecipient,
+	x.addParcelAttack(Forge, "another region's parcel for a different recipient", others, federation.RefusedRecipient,
 		func() ([]byte, error) { return stray, nil })
 	noise := make([]byte, 700)
 	_, _ = rand.Read(noise)     // never fails
 	noise[4], noise[5] = 0, 1   // else the version would nearly always be unknown
 	noise[0], noise[1] = 255, 0 // an impossible length of the header
-	x.addParcelAttack(Forge, "noise on another's lane", others, federation.RefusedMalformed,
+	x.addParcelAttack(Forge, "garbage on another region's lane", others, federation.RefusedMalformed,
 		func() ([]byte, error) { return noise, nil })
 	return nil
 }

@@ -135,27 +135,28 @@ func (x *FourthMember) addLies() {
 		of(KindCapture, FieldValues{1: f.Captured.Hold, 2: f.Captured.Payment, 3: x.NewID("a"), 4: int64(HoldFen)}), nil)
 	lie(Capture, "a release of an open hold", home, "hold_not_own", f.Open.Hold,
 		of(KindRelease, FieldValues{1: f.Open.Hold, 2: f.Open.Payment, 3: x.NewID("a")}), nil)
-	lie(Capture, "a refund of what another took", home, "refund_not_own", wanted,
+	lie(Capture, "a refund of another region's capture", home, "refund_not_own", wanted,
 		of(KindRefund, FieldValues{1: wanted, 2: f.Captured.Hold, 3: f.Captured.Payment, 4: int64(HoldFen)}), nil)
-	lie(Lie, "a hold for another's payment", home, "hold_not_own", "h-"+f.Pair.Visit+"-x",
+	lie(Lie, "a hold for another region's payment", home, "hold_not_own", "h-"+f.Pair.Visit+"-x",
 		Hold{ID: "h-" + f.Pair.Visit + "-x", Payment: "p-" + f.Pair.Visit + "-x", Grant: f.Grant, Amount: 1}.Body(), who)
-	lie(Lie, "an answer for another's leg", f.visitRegion(), "payment_not_own", f.Open.Hold,
+	lie(Lie, "a response for another region's leg", f.visitRegion(), "payment_not_own", f.Open.Hold,
 		of(KindHoldAnswer, FieldValues{1: f.Open.Hold, 2: int64(1)}), nil)
-	lie(Lie, "an outcome of another's leg", f.visitRegion(), "payment_not_own", f.Captured.Hold,
+	lie(Lie, "an outcome of another region's leg", f.visitRegion(), "payment_not_own", f.Captured.Hold,
 		of(KindOutcome, FieldValues{1: f.Captured.Hold, 3: "capture_failed"}), nil)
-	lie(Lie, "the end of another's grant", f.beneficiaryHome(), "grant_not_own", f.Grant,
+	lie(Lie, "a revocation of another region's grant", f.beneficiaryHome(), "grant_not_own", f.Grant,
 		of(KindGrantNotice, FieldValues{1: f.Grant, 2: int64(99), 4: "revoked", 5: "2000-01-01"}), who)
-	lie(Lie, "a consent to another's grant", home, "grant_not_own", f.Grant, of(KindGrantConsent, FieldValues{1: f.Grant}),
+	lie(Lie, "a consent to another region's grant",
+		home, "grant_not_own", f.Grant, of(KindGrantConsent, FieldValues{1: f.Grant}),
 		who)
-	lie(Lie, "a mandate on another's grant", f.beneficiaryHome(), "mandate_not_own", "m-"+f.Pair.Payer.Region+"-x",
+	lie(Lie, "a mandate on another region's grant", f.beneficiaryHome(), "mandate_not_own", "m-"+f.Pair.Payer.Region+"-x",
 		of(KindMandateNotice, FieldValues{
 			1: "m-" + f.Pair.Payer.Region + "-x", 2: f.Grant, 3: int64(1), 4: "resident_premium", 5: "active",
 		}), who)
-	x.addMessageAttack(Attack{Kind: Lie, Name: "a query on the link", At: home, Reason: "not_understood"},
+	x.addMessageAttack(Attack{Kind: Lie, Name: "a query sent as a numbered message", At: home, Reason: "not_understood"},
 		federation.Numbered, of(KindLookUp, FieldValues{1: x.NewID("p"), 2: int64(1)}), who)
-	x.addMessageAttack(Attack{Kind: Lie, Name: "an order in place of a query", At: home, Reason: "class"},
+	x.addMessageAttack(Attack{Kind: Lie, Name: "a capture sent as a query", At: home, Reason: "class"},
 		federation.Query, of(KindCapture, FieldValues{1: f.Open.Hold, 2: f.Open.Payment, 4: int64(HoldFen)}), nil)
-	x.addMessageAttack(Attack{Kind: Lie, Name: "a person that nobody can read", At: home, Reason: "persons_unreadable"},
+	x.addMessageAttack(Attack{Kind: Lie, Name: "unreadable person data", At: home, Reason: "persons_unreadable"},
 		federation.Numbered, of(KindGrantConsent, FieldValues{1: x.NewID("g")}), []byte{0xff, 0xff, 0xff})
 }
 
@@ -173,25 +174,25 @@ func (x *FourthMember) addQuestions() {
 		x.addMessageAttack(Attack{Kind: Ask, Name: name, At: at, Reason: reason, Attr: "id", Value: id}, federation.Query,
 			body, who)
 	}
-	ask("a look-up without a credential", f.beneficiaryHome(), "look_up", "remote_use_required",
+	ask("a lookup without a credential", f.beneficiaryHome(), "look_up", "remote_use_required",
 		lookUp(FieldValues{5: "none"}), who)
-	ask("a look-up of somebody under another home", f.beneficiaryHome(), "look_up", "identity_mismatch",
+	ask("a lookup with a mismatched identity", f.beneficiaryHome(), "look_up", "identity_mismatch",
 		lookUp(FieldValues{5: client.CredentialECredential}), ClearPerson(renamed))
-	ask("a look-up that names another's grant", f.beneficiaryHome(), "grant_not_own", f.OtherGrant,
+	ask("a lookup that names another person's grant", f.beneficiaryHome(), "grant_not_own", f.OtherGrant,
 		lookUp(FieldValues{5: client.CredentialECredential, 7: f.OtherGrant, 8: int64(1)}), who)
-	ask("a quote under another's grant", f.payerHome(), "grant_not_own", f.OtherGrant,
+	ask("a quote under another person's grant", f.payerHome(), "grant_not_own", f.OtherGrant,
 		EncodeBody(KindQuote, EncodeFields(FieldValues{
 			1: f.OtherGrant, 2: int64(HoldFen), 3: "outpatient", 4: "H1",
 			5: "v",
 		})), who)
 	day := time.Now().UTC().Format(time.DateOnly)
 	x.addMessageAttack(Attack{
-		Kind: Ask, Name: "a statement of another's person", At: f.payerHome(),
+		Kind: Ask, Name: "a statement for another region's person", At: f.payerHome(),
 		Reason: "statement_not_own",
 	},
 		federation.Query, EncodeBody(KindStatementAsk, EncodeFields(FieldValues{1: f.Grant, 2: day, 3: day})), who)
 	stale := Attack{
-		Kind: Ask, Name: "a question of yesterday", At: f.beneficiaryHome(), Peer: x.Self, Event: messageEvent,
+		Kind: Ask, Name: "an outdated query", At: f.beneficiaryHome(), Peer: x.Self, Event: messageEvent,
 		Reason:  "query_stale",
 		Counter: messagesRefused, lane: x.Lane(f.beneficiaryHome()),
 	}
@@ -221,18 +222,18 @@ func (x *FourthMember) addLinkBreaks() {
 			4: int64(HoldFen),
 		}))
 	}
-	broken("the last number again with another content", f.visitRegion(), "forked", func() ([][]byte, error) {
+	broken("the last number again with different content", f.visitRegion(), "forked", func() ([][]byte, error) {
 		said := x.SentLinks[f.visitRegion()]
 		said.Last-- // the chain's digest differs in any case
 		x.SentLinks[f.visitRegion()] = said
 		return x.singleRecord(f.visitRegion(), x.NewNumbered(f.visitRegion(), body(), nil))
 	})
-	broken("an epoch that nobody agreed on", f.beneficiaryHome(), "new_epoch", func() ([][]byte, error) {
+	broken("an epoch that was never agreed", f.beneficiaryHome(), "new_epoch", func() ([][]byte, error) {
 		record, err := x.Pack(f.beneficiaryHome(), federation.Content{Epoch: 77})
 		return [][]byte{record}, err
 	})
 	for _, at := range []federation.Region{f.payerHome(), f.beneficiaryHome(), f.visitRegion()} {
-		x.addParcelAttack(Break, "a word after its keys are revoked", x.Lane(at), federation.RefusedKeyRevoked,
+		x.addParcelAttack(Break, "a parcel after its keys are revoked", x.Lane(at), federation.RefusedKeyRevoked,
 			func() ([]byte, error) { return x.NewParcel(at) })
 		x.attacks[len(x.attacks)-1].Stage = StageExpelled
 	}

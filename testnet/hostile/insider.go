@@ -206,7 +206,7 @@ func (h Hold) Body() []byte {
 func (x *Insider) AwaitHoldAnswer(ctx context.Context, from federation.Region, id string) (int64, string, error) {
 	var amount int64
 	var code string
-	err := x.awaitMessage(ctx, from, "an answer to hold "+id, func(h MessageWithProof) bool {
+	err := x.awaitMessage(ctx, from, "a response to hold "+id, func(h MessageWithProof) bool {
 		texts, _, err := DecodeFields(h.Message.Body)
 		raw, ok := texts[KindHoldAnswer]
 		if err != nil || !ok {

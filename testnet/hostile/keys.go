@@ -1,10 +1,10 @@
-// Package hostile is a member of the testnet's federation that has valid keys and attacks the others: it sends
-// messages about payments of others, repeats parcels, forges senders, invents visits, and floods. Tests and `testnet
+// Package hostile simulates a malicious member of the testnet's federation that has valid keys. It sends messages about
+// other regions' payments, replays parcels, forges senders, invents visits, and floods its peers. Tests and `testnet
 // chaos --hostile` use it, and look for each attack in the audit log of the attacked region.
 //
-// There are four parts: a region's keys, a Kafka client that reads and writes records, an insider who uses a region's
-// links, and the fourth member with its list of attacks. play.go plays the list and looks for the refusals. The
-// package knows the gateways only from docs/protocol.md, and shares no code with them but package federation.
+// It has four parts: a region's keys, a Kafka client that reads and writes records, an insider that uses a region's
+// links, and the fourth member with its list of attacks. play.go runs the list and checks that each attack is rejected.
+// The package is based only on docs/protocol.md, and shares no code with the gateway except package federation.
 package hostile
 
 import (

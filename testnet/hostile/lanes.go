@@ -50,7 +50,7 @@ func (p *Lanes) Put(ctx context.Context, lane federation.Lane, values ...[]byte)
 		err = answer.Error
 	}
 	if err != nil {
-		return 0, fmt.Errorf("hostile: writing on %s: %w", lane.Topic(), err)
+		return 0, fmt.Errorf("hostile: writing to %s: %w", lane.Topic(), err)
 	}
 	return answer.BaseOffset, nil
 }

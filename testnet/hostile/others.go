@@ -61,7 +61,7 @@ func (o *HonestMembers) MakeFacts(ctx context.Context) (Facts, error) {
 		return nil
 	})
 	if err == nil && (f.Open.Hold == "" || f.Captured.Hold == "") {
-		err = errors.New("hostile: the payer's home has no holds for the payments")
+		err = errors.New("hostile: the payer's region has no holds for the payments")
 	}
 	return f, err
 }
@@ -143,12 +143,12 @@ func (b Books) ChangesSince(before Books) []string {
 	var out []string
 	for key, line := range b {
 		if before[key] != line {
-			out = append(out, fmt.Sprintf("%s: %s; it was: %s", key, line, before[key]))
+			out = append(out, fmt.Sprintf("%s: %s (previously: %s)", key, line, before[key]))
 		}
 	}
 	for key, line := range before {
 		if _, ok := b[key]; !ok {
-			out = append(out, fmt.Sprintf("%s is gone; it was: %s", key, line))
+			out = append(out, fmt.Sprintf("%s is missing (previously: %s)", key, line))
 		}
 	}
 	slices.Sort(out)

@@ -180,7 +180,7 @@ func (r *Result) updateFrom(lines []Line, counted bool) {
 // log.
 func Print(out io.Writer, list []Result) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	_, err := fmt.Fprintln(w, "attack\tat\tsent\trefused\treason\taudit line")
+	_, err := fmt.Fprintln(w, "attack\tat\tsent\trejected\treason\taudit line")
 	for i := range list {
 		r := &list[i]
 		line := "MISSING"

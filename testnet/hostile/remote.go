@@ -98,7 +98,7 @@ var _ Attacker = (*Process)(nil)
 const processEnd = 5 * time.Second
 
 // ErrProcess: the fourth member's process has failed.
-var ErrProcess = errors.New("hostile: the fourth member's process")
+var ErrProcess = errors.New("hostile: the fourth member's process failed")
 
 // Start starts cmd, which must call Serve. The process ends with its input, so it does not outlive this one.
 func Start(cmd *exec.Cmd) (*Process, error) {

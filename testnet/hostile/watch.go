@@ -93,7 +93,7 @@ func (w *Watch) ReadNewLines(ctx context.Context, at federation.Region) ([]Line,
 		}
 		return lines, nil
 	}
-	return nil, fmt.Errorf("hostile: the audit log of %s: %w", at, failed)
+	return nil, fmt.Errorf("hostile: read the audit log of %s: %w", at, failed)
 }
 
 // readLines reads an audit log in the form of `gateway audit export`.
@@ -120,7 +120,7 @@ func (w *Watch) ReadCounters(ctx context.Context, at federation.Region) (map[str
 	for _, n := range w.regions[at] {
 		body, err := fetchURL(ctx, n.API+"/metrics")
 		if err != nil {
-			return nil, fmt.Errorf("hostile: the counters of %s: %w", n.ID, err)
+			return nil, fmt.Errorf("hostile: read the counters of %s: %w", n.ID, err)
 		}
 		for line := range strings.Lines(string(body)) {
 			name, value := parseCounter(strings.TrimSuffix(line, "\n"))

@@ -76,11 +76,11 @@ func MakeGrant(ctx context.Context, regions map[string]API, pair topology.Pair) 
 	}
 	text, err := regions[pair.Payer.Region].Commitment(ctx)
 	if err != nil {
-		return "", fmt.Errorf("load: the commitment of %s: %w", pair.Payer.Region, err)
+		return "", fmt.Errorf("load: fetch the commitment of %s: %w", pair.Payer.Region, err)
 	}
 	id, err := d.makeGrant(ctx, pair, text)
 	if err != nil {
-		return "", fmt.Errorf("load: a grant: %w", err)
+		return "", fmt.Errorf("load: create a grant: %w", err)
 	}
 	return id, d.awaitGrant(ctx, pair, id)
 }

@@ -73,10 +73,10 @@ func (d *driver) copyErrorTexts() []string {
 }
 
 // errOther: an answer that a load without faults does not get.
-var errOther = errors.New("load: unexpected answer")
+var errOther = errors.New("load: unexpected response")
 
 // errUnfinished: a load ends settleWait after its time at the latest.
-var errUnfinished = errors.New("load: a payment had not ended long after the time was over")
+var errUnfinished = errors.New("load: a payment was still unfinished long after the end of the run")
 
 // PaymentRequest asks for a payment of a whole bill of a hospital. id names request, visit and bill.
 func PaymentRequest(pair topology.Pair, id, day, amount string) client.PaymentRequest {
@@ -169,7 +169,7 @@ func (w *window) setOpen(open bool) {
 func (d *driver) measureStep(ctx context.Context, s stepPlan) (*result, error) {
 	how := fmt.Sprintf("%d clients", s.clients)
 	if s.rate > 0 {
-		how = fmt.Sprintf("%d payments/s by the clock", s.rate)
+		how = fmt.Sprintf("a fixed rate of %d payments/s", s.rate)
 	}
 	if err := d.printProgress("Load %s: %s for %s.", s.name, how, s.window); err != nil {
 		return nil, err

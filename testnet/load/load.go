@@ -1,12 +1,13 @@
-// Package load drives two-phase payments through a running federation, and reports what it did and where the time went.
+// Package load is the load generator. It sends two-phase payments through a running federation, and reports the results
+// and where the time was spent.
 //
-// Each payment is made at one region, for a beneficiary of another, from a payer of the third. It is held, then
-// confirmed, and counts when it is captured. Payments are measured in a window after a warm-up. At the end the number
-// that the clients counted is compared with the books of all regions.
+// Each payment is created in one region, for a beneficiary in a second region and a payer in the third. It is held,
+// then confirmed, and counts when it is captured. Payments are measured in a window after a warm-up. At the end, the
+// clients' count is compared with the records of all regions.
 //
-// There are two ways to drive. With --rate max a number of clients make one payment after another. With a rate,
-// payments begin by the clock whether or not earlier ones have ended, and their time counts from the moment at which
-// they were due; so a federation that stops answering for a while shows long times.
+// There are two modes. With --rate max, each client makes one payment after another. With a fixed rate, payments start
+// on schedule even if earlier ones are unfinished, and latency is measured from the scheduled start. A federation that
+// stalls therefore shows high latencies.
 package load
 
 import (
@@ -39,7 +40,7 @@ var (
 	// ErrFailed: payments failed, or the books do not agree.
 	ErrFailed = errors.New("load: failed")
 	// ErrOptions: the options are not valid.
-	ErrOptions = errors.New("load: bad options")
+	ErrOptions = errors.New("load: invalid options")
 )
 
 // API has the calls that the load makes to one region. client.Client is one.
@@ -148,7 +149,7 @@ func (d *driver) runSweep(ctx context.Context) ([]Step, error) {
 
 // checkBooks compares the clients' count with the books, and checks the invariants.
 func (d *driver) checkBooks(ctx context.Context, report *Report) error {
-	if err := d.printProgress("Checking the books of every region."); err != nil {
+	if err := d.printProgress("Checking the records of every region."); err != nil {
 		return err
 	}
 	checked, err := check.UntilQuiet(ctx, d.o.Books)
@@ -164,17 +165,17 @@ func (d *driver) checkBooks(ctx context.Context, report *Report) error {
 	report.ErrorSamples = d.copyErrorTexts()
 	switch o := d.o; {
 	case o.Tolerant && report.CapturedInBooks < report.CountedByClients:
-		return fmt.Errorf("%w: %d payments were told to be captured, the books have %d", ErrFailed,
+		return fmt.Errorf("%w: %d payments were reported as captured, but the regions recorded %d", ErrFailed,
 			report.CountedByClients, report.CapturedInBooks)
 	case o.Tolerant && checked.OK():
 		return nil
 	case report.Errors > 0 && !o.Tolerant:
 		return fmt.Errorf("%w: %d payments ended in an error, such as %q", ErrFailed, report.Errors, report.ErrorSamples[0])
 	case report.CapturedInBooks != report.CountedByClients && !o.Tolerant:
-		return fmt.Errorf("%w: the clients counted %d captured payments, the books have %d", ErrFailed,
+		return fmt.Errorf("%w: the clients counted %d captured payments, but the regions recorded %d", ErrFailed,
 			report.CountedByClients, report.CapturedInBooks)
 	case !checked.OK():
-		return fmt.Errorf("%w: the books do not agree", ErrFailed)
+		return fmt.Errorf("%w: the check found inconsistent records", ErrFailed)
 	}
 	return nil
 }

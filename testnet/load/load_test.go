@@ -219,7 +219,7 @@ func TestFailuresAreTold(t *testing.T) {
 				return nil
 			}
 		}, "1 payments ended in an error"},
-		{"the books lack payments", func(f *federation) { f.forgets = 3 }, "the books have"},
+		{"the books lack payments", func(f *federation) { f.forgets = 3 }, "the regions recorded"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

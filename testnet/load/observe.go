@@ -155,7 +155,7 @@ func (d *driver) readFigures(ctx context.Context) (Figures, error) {
 	}
 	f, err := d.o.Probe.Read(ctx)
 	if err != nil {
-		return Figures{}, fmt.Errorf("load: the nodes' figures: %w", err)
+		return Figures{}, fmt.Errorf("load: read the nodes' metrics: %w", err)
 	}
 	return f, nil
 }

@@ -24,14 +24,14 @@ const (
 // makeGrants makes the grants of all pairs at the payers' homes, and waits until the beneficiaries' homes have them.
 // Another run on the same federation repeats the requests, which changes nothing.
 func (d *driver) makeGrants(ctx context.Context) error {
-	if err := d.printProgress("Making %d grants.", len(d.o.Pairs)); err != nil {
+	if err := d.printProgress("Creating %d grants.", len(d.o.Pairs)); err != nil {
 		return err
 	}
 	texts := map[string]client.Commitment{}
 	for code, api := range d.o.Regions {
 		text, err := api.Commitment(ctx)
 		if err != nil {
-			return fmt.Errorf("load: the commitment of %s: %w", code, err)
+			return fmt.Errorf("load: fetch the commitment of %s: %w", code, err)
 		}
 		texts[code] = text
 	}
@@ -41,7 +41,7 @@ func (d *driver) makeGrants(ctx context.Context) error {
 		group.Go(func() error {
 			id, err := d.makeGrant(ctx, pair, texts[pair.Payer.Region])
 			if err != nil {
-				return fmt.Errorf("load: a grant: %w", err)
+				return fmt.Errorf("load: create a grant: %w", err)
 			}
 			return d.awaitGrant(ctx, pair, id)
 		})
@@ -72,7 +72,7 @@ func (d *driver) awaitGrant(ctx context.Context, pair topology.Pair, id string) 
 	for {
 		list, err := d.o.Regions[who.Region].SearchGrants(ctx, client.GrantSearch{Beneficiary: &who})
 		if err != nil {
-			return fmt.Errorf("load: the grants of a beneficiary: %w", err)
+			return fmt.Errorf("load: list the grants of a beneficiary: %w", err)
 		}
 		for _, g := range list.Grants {
 			if g.GrantID == id {
@@ -80,7 +80,7 @@ func (d *driver) awaitGrant(ctx context.Context, pair topology.Pair, id string) 
 			}
 		}
 		if !poll.Pause(ctx, 10*askPause) {
-			return fmt.Errorf("load: %s has not heard of a grant after %s", who.Region, settleWait)
+			return fmt.Errorf("load: %s has not received a grant after %s", who.Region, settleWait)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package poll asks the testnet's nodes over HTTP, and waits between two looks at them.
+// Package poll has helpers that query the testnet's nodes over HTTP and pause between queries.
 package poll
 
 import (
@@ -21,7 +21,7 @@ func Get(ctx context.Context, client *http.Client, url string) (io.ReadCloser, e
 		return nil, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return nil, errors.Join(fmt.Errorf("%s answers %s", url, answer.Status), answer.Body.Close())
+		return nil, errors.Join(fmt.Errorf("%s returned %s", url, answer.Status), answer.Body.Close())
 	}
 	return answer.Body, nil
 }

@@ -1,5 +1,5 @@
-// Package probe reads figures from the nodes for package load: CPU time, memory, log entries and parcels from their
-// metrics, and the CPU time of each stage from their profiles.
+// Package probe collects measurements from the nodes for package load. It reads CPU time, memory, log entries and
+// parcels from their metrics, and the CPU time of each stage from their profiles.
 package probe
 
 import (
@@ -103,7 +103,7 @@ func readMetrics(r io.Reader) (map[string]float64, error) {
 		series := line[:end]
 		value, err := strconv.ParseFloat(strings.TrimSpace(line[end:]), 64)
 		if err != nil {
-			return nil, fmt.Errorf("probe: a line of the metrics cannot be read: %.80q", line)
+			return nil, fmt.Errorf("probe: cannot parse a line of the metrics: %.80q", line)
 		}
 		name, labels, _ := strings.Cut(series, "{")
 		if _, rest, found := strings.Cut(labels, `direction="`); found {

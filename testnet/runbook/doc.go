@@ -1,4 +1,4 @@
-// Package runbook has only tests. They take commands from the pages of the operators' manual and run them, as a
-// region's engineer would, against gateway processes, Apache Kafka and PostgreSQL. They need the build tag
-// "integration".
+// Package runbook tests the operations manual. The tests extract commands from its pages and run them, as an operator
+// would, against gateway processes, Apache Kafka and PostgreSQL. The package contains only tests, which need the build
+// tag "integration".
 package runbook

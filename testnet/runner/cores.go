@@ -22,7 +22,8 @@ func (f *Federation) startCores(ctx context.Context) error {
 	if f.cores, err = cores.Start(ctx, topology.Layout{Dir: f.o.Dir}, f.plan, f.o.Gateway); err != nil {
 		return err
 	}
-	return f.printProgress("Core systems: Beijing's accounts in PostgreSQL, Shanghai's behind the reference server on %s.",
+	return f.printProgress("Core systems: Beijing's accounts are in PostgreSQL, and Shanghai's are in the reference "+
+		"server on %s.",
 		f.plan.CoreAddress())
 }
 
@@ -56,5 +57,5 @@ func (f *Federation) importPeople(ctx context.Context) error {
 	if err := os.WriteFile(done, nil, 0o600); err != nil {
 		return fmt.Errorf("runner: %w", err)
 	}
-	return f.printProgress("Fuzhou's people are imported from %s.", table)
+	return f.printProgress("Imported Fuzhou's people from %s.", table)
 }

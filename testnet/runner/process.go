@@ -37,7 +37,7 @@ func (f *Federation) supervise(ctx context.Context, n topology.Node) error {
 		} else {
 			quick = 0
 		}
-		err = f.printProgress("Node %s ended (%v); it is started again.", n.ID, err)
+		err = f.printProgress("Node %s exited (%v). Restarting it.", n.ID, err)
 		if err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func (f *Federation) supervise(ctx context.Context, n topology.Node) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("runner: node %s does not stay up; see %s", n.ID, topology.Layout{Dir: f.o.Dir}.Log(n.ID))
+	return fmt.Errorf("runner: node %s keeps exiting; see %s", n.ID, topology.Layout{Dir: f.o.Dir}.Log(n.ID))
 }
 
 // runProcess runs the node's process once. It ends with its standard input, so a killed testnet leaves no process

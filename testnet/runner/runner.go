@@ -1,8 +1,10 @@
-// Package runner starts and runs the testnet's federation: the embedded broker, and nine gateway nodes in this process
-// or in their own. No other part of the testnet may import the gateway's node; the others use its API.
+// Package runner starts and runs the testnet's federation: the embedded broker and nine gateway nodes. The nodes run in
+// this process or in separate processes. No other part of the testnet may import the gateway's node package. The other
+// parts use the API.
 //
-// The start: data folder, core systems, broker, nodes. A node with its own process is started again when it ends, and
-// session.json gets its new process id. The end: nodes first, then the broker, which they use until then.
+// The startup order is data directory, core systems, broker, nodes. A node that has its own process is restarted when
+// it exits, and its new process ID is written to session.json. At shutdown the nodes stop before the broker, because
+// they use it until they exit.
 package runner
 
 import (
@@ -40,9 +42,9 @@ const (
 // Errors of a start.
 var (
 	// ErrRunning: a federation runs in that folder or on those ports.
-	ErrRunning = errors.New("runner: a testnet is running there already")
+	ErrRunning = errors.New("runner: a testnet is already running there")
 	// ErrNotReady: a node or region did not become ready in time.
-	ErrNotReady = errors.New("runner: not ready in time")
+	ErrNotReady = errors.New("runner: timed out waiting for readiness")
 )
 
 // Options says how the federation is started.
@@ -140,16 +142,17 @@ func (f *Federation) prepareFolder(ctx context.Context) error {
 func (f *Federation) adoptPlan(made topology.Plan) error {
 	asked := f.o.Plan
 	if asked.Sandbox != made.Sandbox {
-		return fmt.Errorf("%w: a sandbox and an ordinary testnet share no folder; name another --data", topology.ErrOther)
+		return fmt.Errorf("%w: a sandbox and a regular testnet cannot share a directory; choose another --data",
+			topology.ErrOther)
 	}
 	if asked.Cores != made.Cores {
-		return fmt.Errorf("%w: with --cores, or without", topology.ErrOther)
+		return fmt.Errorf("%w: --cores differs from the first start", topology.ErrOther)
 	}
 	if asked.BasePort != 0 && asked.BasePort != made.BasePort || asked.Kafka != "" && asked.Kafka != made.Kafka {
 		return fmt.Errorf("%w: it has base port %d and kafka %q", topology.ErrOther, made.BasePort, made.Kafka)
 	}
 	f.plan = made
-	return f.printProgress("Going on with the federation in %s.", f.o.Dir)
+	return f.printProgress("Resuming the federation in %s.", f.o.Dir)
 }
 
 func (f *Federation) makeNew() error {
@@ -159,7 +162,7 @@ func (f *Federation) makeNew() error {
 	if err := f.plan.Validate(); err != nil {
 		return err
 	}
-	if err := f.printProgress("Making a new federation in %s: keys, certificates, directory, people.",
+	if err := f.printProgress("Creating a new federation in %s: keys, certificates, directory, people.",
 		f.o.Dir); err != nil {
 		return err
 	}
@@ -179,7 +182,7 @@ func CheckNotRunning(ctx context.Context, dir string) error {
 	for _, r := range session.Regions {
 		for _, n := range r.Nodes {
 			if checkPage(ctx, n.API+"/healthz") == nil {
-				return fmt.Errorf("%w: node %s of %s answers", ErrRunning, n.ID, dir)
+				return fmt.Errorf("%w: node %s of %s responds", ErrRunning, n.ID, dir)
 			}
 		}
 	}
@@ -207,7 +210,7 @@ func freePorts(ctx context.Context, plan topology.Plan) error {
 				break
 			}
 			if !poll.Pause(ctx, portsPause) {
-				return fmt.Errorf("%w: port of %s is taken (%w); try --base-port", ErrRunning, address, err)
+				return fmt.Errorf("%w: the port of %s is in use (%w); try --base-port", ErrRunning, address, err)
 			}
 		}
 	}
@@ -279,7 +282,7 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := f.printProgress("All regions hear each other."); err != nil {
+	if err := f.printProgress("All regions are connected to each other."); err != nil {
 		return err
 	}
 	if err := errors.Join(f.importPeople(ctx), f.prepareSandbox(ctx)); err != nil {
@@ -302,7 +305,7 @@ func (f *Federation) awaitPeers(ctx context.Context, code string) error {
 			}
 		}
 		if !poll.Pause(ctx, readyPause) {
-			return fmt.Errorf("%w: region %s does not hear the others", ErrNotReady, code)
+			return fmt.Errorf("%w: region %s is not connected to its peer regions", ErrNotReady, code)
 		}
 	}
 }

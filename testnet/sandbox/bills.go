@@ -1,8 +1,8 @@
-// Package sandbox has the magic bills of `testnet --sandbox`: one patient for each outcome that a platform has to
-// handle. docs/sandbox.md lists them.
+// Package sandbox provides the test bills of `testnet --sandbox`. There is one patient for each outcome that a platform
+// must handle. docs/sandbox.md lists them.
 //
-// The gateways know nothing of it. Each patient has one payer, whose account, grant or core system leads to the
-// outcome.
+// The gateway has no special code for the sandbox. Each patient has one payer, whose account, grant or core system
+// causes the outcome.
 package sandbox
 
 import (

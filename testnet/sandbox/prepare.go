@@ -35,7 +35,7 @@ func (s *Sandbox) Prepare(ctx context.Context, nodes []topology.Node) error {
 				err = b.awaitGrant(ctx, regions[b.patient.Region], g.Status)
 			}
 			if err != nil {
-				return fmt.Errorf("sandbox: the grant of %s: %w", b.id, err)
+				return fmt.Errorf("sandbox: create the grant for %s: %w", b.id, err)
 			}
 			return nil
 		})

@@ -1,8 +1,9 @@
-// Package scenario tests a whole federation of real parts from outside: with an Apache Kafka that is killed or loses
-// its disk, with a Kafka client that writes forged records, with a hostile member that has real keys, and with a node
-// that loses its disk. It has only tests. They use what everybody could use: the API, the operators' API, metrics, log
-// files, the lanes on the bus, and the keys in the testnet's data folder.
+// Package scenario has end-to-end tests of a whole federation with real components. In these tests, Apache Kafka is
+// killed or loses its disk, a Kafka client writes forged records, a hostile member has real keys, and a node loses its
+// disk. The tests use only external interfaces: the API, the admin API, metrics, log files, the Kafka topics, and the
+// keys in the testnet's data directory.
 //
-// Most tests have the build tag integration: they start processes, and need Java and Maven for Kafka. They assert
-// values (money, ends of payments, counters); times are measured and printed, with generous limits.
+// Most tests have the build tag "integration", because they start processes and need Java and Maven for Kafka. They
+// assert values (amounts, final states of payments, counters). Durations are measured and printed, and have generous
+// limits.
 package scenario

@@ -24,12 +24,12 @@ const (
 // introduceFamily introduces the family.
 func (t *player) introduceFamily() {
 	c, o := t.family, t.out
-	o.printTitle("A family over three provinces 一家三地")
+	o.printTitle("A family in three provinces 一家三地")
 	o.printLine("%s, 72, is insured in the resident scheme (城乡居民) of %s and has no account of her own.", c.mother.Name,
 		regionName(c.mother.Region))
-	o.printLine("%s, her daughter, has a personal account (个人账户) in %s.", c.daughter.Name, regionName(c.daughter.Region))
-	o.printLine("%s, her son, has one in %s.", c.son.Name, regionName(c.son.Region))
-	o.printLine("She visits her youngest son %s and his daughter %s in %s, and falls ill there.", c.youngest.Name,
+	o.printLine("Her daughter %s has a personal account (个人账户) in %s.", c.daughter.Name, regionName(c.daughter.Region))
+	o.printLine("Her son %s has a personal account in %s.", c.son.Name, regionName(c.son.Region))
+	o.printLine("She visits her youngest son %s and his daughter %s in %s, and becomes ill there.", c.youngest.Name,
 		c.grandchild.Name, regionName(visit))
 }
 
@@ -63,9 +63,9 @@ func (t *player) playGrants(ctx context.Context) error {
 		RequestID: "story-order-" + t.run, Beneficiary: t.family.mother.ForAPI(), Grants: t.outcome.Grants,
 	})
 	if err != nil {
-		return fmt.Errorf("story: the order: %w", err)
+		return fmt.Errorf("demo scenario: set the payer order: %w", err)
 	}
-	t.out.printLine("%s notes the order: first %s, then %s.", regionName(t.family.mother.Region),
+	t.out.printLine("%s records the payer order: first %s, then %s.", regionName(t.family.mother.Region),
 		t.payerName(itemAt(order.Grants, 0)), t.payerName(itemAt(order.Grants, 1)))
 	return nil
 }
@@ -76,7 +76,7 @@ func (t *player) awaitGrants(ctx context.Context) error {
 	return pollUntil(ctx, func(ctx context.Context) (bool, error) {
 		list, err := t.regions[mother.Region].SearchGrants(ctx, client.GrantSearch{Beneficiary: &mother})
 		if err != nil {
-			return false, fmt.Errorf("story: the grants at home: %w", err)
+			return false, fmt.Errorf("demo scenario: list the grants in the home region: %w", err)
 		}
 		found := 0
 		for _, g := range list.Grants {
@@ -99,12 +99,12 @@ func (t *player) makeGrant(ctx context.Context, p grantPlan) error {
 	home := t.regions[p.person.Region]
 	text, err := home.Commitment(ctx)
 	if err != nil {
-		return fmt.Errorf("story: the commitment: %w", err)
+		return fmt.Errorf("demo scenario: fetch the commitment: %w", err)
 	}
 	proof := sha256.Sum256([]byte("household register of family 1"))
-	limit := "with no limit of " + p.person.Name + "'s own"
+	limit := "without setting a limit"
 	if p.perPayment != "" {
-		limit = "at most " + p.perPayment + " for one payment"
+		limit = "with a limit of " + p.perPayment + " for one payment"
 	}
 	t.out.printLine("%s reads the commitment %s (承诺书) and signs it in the national app, %s.", p.person.Name, text.Version,
 		limit)
@@ -119,9 +119,10 @@ func (t *player) makeGrant(ctx context.Context, p grantPlan) error {
 		return t.earlierGrant(ctx, p)
 	}
 	if err != nil {
-		return fmt.Errorf("story: a grant: %w", err)
+		return fmt.Errorf("demo scenario: create a grant: %w", err)
 	}
-	t.out.printLine("  → %s checked both insurances: grant %s is %s.", regionName(p.person.Region), g.GrantID, g.Status)
+	t.out.printLine("  → %s checked the insurance of both people: grant %s is %s.",
+		regionName(p.person.Region), g.GrantID, g.Status)
 	t.outcome.Grants = append(t.outcome.Grants, g.GrantID)
 	return nil
 }
@@ -131,28 +132,29 @@ func (t *player) earlierGrant(ctx context.Context, p grantPlan) error {
 	person := p.person.ForAPI()
 	list, err := t.regions[p.person.Region].SearchGrants(ctx, client.GrantSearch{Payer: &person})
 	if err != nil {
-		return fmt.Errorf("story: the grants of before: %w", err)
+		return fmt.Errorf("demo scenario: list the existing grants: %w", err)
 	}
 	for _, g := range list.Grants {
 		if g.Status == client.GrantActive {
-			t.out.printLine("  → %s: grant %s was made before and is %s.", regionName(p.person.Region), g.GrantID, g.Status)
+			t.out.printLine("  → %s: grant %s already exists and is %s.", regionName(p.person.Region), g.GrantID, g.Status)
 			t.outcome.Grants = append(t.outcome.Grants, g.GrantID)
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: a duplicate grant that cannot be found", ErrOther)
+	return fmt.Errorf("%w: the grant was rejected as a duplicate, but no existing grant was found", ErrOther)
 }
 
 // playHospital plays one bill that two accounts pay, with the rest in cash.
 func (t *player) playHospital(ctx context.Context) error {
-	t.out.printTitle("2. A hospital bill 医院账单, two accounts")
+	t.out.printTitle("2. A hospital bill paid from two accounts 医院账单")
 	request := t.paymentRequest("hospital", client.Institution{Code: "H" + visit + "00001", Kind: "hospital"}, "inpatient",
 		client.Bill{Total: "5286.50", FundPaid: "4000.00", SelfBorne: "1286.50"})
-	t.out.printLine("The hospital in %s bills 5286.50; the funds (统筹基金) pay 4000.00; 1286.50 is self-borne (个人负担).",
+	t.out.printLine("The hospital in %s bills 5286.50. The pooled fund (统筹基金) pays 4000.00, and the patient owes "+
+		"1286.50 (个人负担).",
 		regionName(visit))
 	p, err := t.regions[visit].CreatePayment(ctx, request)
 	if err != nil {
-		return fmt.Errorf("story: the hospital's payment: %w", err)
+		return fmt.Errorf("demo scenario: create the hospital's payment: %w", err)
 	}
 	t.printHeld(p)
 	if p.Status != client.PaymentHeld {
@@ -168,7 +170,7 @@ func (t *player) playHospital(ctx context.Context) error {
 		p, err = t.awaitEnd(ctx, p, client.PaymentCapturing)
 	}
 	if err != nil {
-		return fmt.Errorf("story: the confirmation: %w", err)
+		return fmt.Errorf("demo scenario: confirm the payment: %w", err)
 	}
 	t.paid = p
 	return t.printCaptured(p)
@@ -180,7 +182,7 @@ func (t *player) printCaptured(p client.Payment) error {
 		t.out.printLine("  %s: %s, %s taken from %s's account", regionName(l.Region), l.Status, l.Captured,
 			t.payerName(l.GrantID))
 	}
-	t.out.printLine("Captured (扣款) %s; %s is left to pay in cash (现金).", p.Captured, p.CashDue)
+	t.out.printLine("Captured (扣款) %s. The remaining %s is due in cash (现金).", p.Captured, p.CashDue)
 	if p.Status != client.PaymentCaptured {
 		return fmt.Errorf("%w: the payment is %s", ErrOther, p.Status)
 	}
@@ -189,27 +191,27 @@ func (t *player) printCaptured(p client.Payment) error {
 
 // playPharmacy plays a payment that is held and then cancelled.
 func (t *player) playPharmacy(ctx context.Context) error {
-	t.out.printTitle("3. A pharmacy 药店, and a change of mind")
+	t.out.printTitle("3. A canceled pharmacy payment 药店")
 	request := t.paymentRequest("pharmacy", client.Institution{Code: "P" + visit + "00001", Kind: "pharmacy"}, "drug",
 		client.Bill{Total: "86.00", FundPaid: "0.00", SelfBorne: "86.00"})
 	p, err := t.regions[visit].CreatePayment(ctx, request)
 	if err != nil {
-		return fmt.Errorf("story: the pharmacy's payment: %w", err)
+		return fmt.Errorf("demo scenario: create the pharmacy's payment: %w", err)
 	}
 	t.printHeld(p)
 	if p.Status != client.PaymentHeld {
 		return t.acceptDecline(p)
 	}
-	t.out.printLine("The medicine is out of stock; the pharmacy cancels (撤销).")
+	t.out.printLine("The medicine is out of stock, so the pharmacy cancels the payment (取消).")
 	p, err = t.regions[visit].Cancel(ctx, p.PaymentID, "story-cancel-"+t.run)
 	if err == nil {
 		p, err = t.awaitEnd(ctx, p, client.PaymentReleasing)
 	}
 	if err != nil {
-		return fmt.Errorf("story: the cancellation: %w", err)
+		return fmt.Errorf("demo scenario: cancel the payment: %w", err)
 	}
 	t.outcome.Payments = append(t.outcome.Payments, p)
-	t.out.printLine("  → %s: whatever was held is given back (解冻).", p.Status)
+	t.out.printLine("  → %s: all holds are released (解冻).", p.Status)
 	if p.Status != client.PaymentReleased {
 		return fmt.Errorf("%w: the payment is %s", ErrOther, p.Status)
 	}
@@ -231,33 +233,34 @@ func (t *player) awaitEnd(ctx context.Context, p client.Payment, status string) 
 
 // playRefusals plays two requests that every region must refuse.
 func (t *player) playRefusals(ctx context.Context) error {
-	t.out.printTitle("9. Two refusals 拒付")
+	t.out.printTitle("9. Two rejected requests 拒付")
 	hospital := client.Institution{Code: "H" + visit + "00001", Kind: "hospital"}
 	bill := client.Bill{Total: "30.00", FundPaid: "0.00", SelfBorne: "30.00"}
 
 	kin := t.paymentRequest("kin", hospital, "outpatient", bill)
 	kin.Credential.Type = client.CredentialKinAccount
-	t.out.printLine("Somebody shows a kin account (亲情账户) instead of %s's own credential.", t.family.mother.Name)
+	t.out.printLine("Someone presents a linked family account (亲情账户) instead of %s's own credential.",
+		t.family.mother.Name)
 	if err := t.expectRefusal(ctx, kin, "kin_account"); err != nil {
 		return err
 	}
 	gym := t.paymentRequest("fitness", hospital, "fitness", bill)
-	t.out.printLine("Somebody bills a gym (健身) as a medical expense.")
+	t.out.printLine("Someone bills a gym visit (健身) as a medical expense.")
 	return t.expectRefusal(ctx, gym, "purpose_forbidden")
 }
 
 func (t *player) expectRefusal(ctx context.Context, r client.PaymentRequest, code string) error {
 	_, err := t.regions[visit].CreatePayment(ctx, r)
 	if err == nil {
-		return fmt.Errorf("%w: nobody refused what is %s", ErrOther, code)
+		return fmt.Errorf("%w: the request was accepted, but the error %s was expected", ErrOther, code)
 	}
 	var problem *client.ProblemError
 	if !errors.As(err, &problem) || problem.Problem.Code != code {
-		return fmt.Errorf("%w: want %s, got %w", ErrOther, code, err)
+		return fmt.Errorf("%w: expected %s, got %w", ErrOther, code, err)
 	}
 	t.outcome.Refusals = append(t.outcome.Refusals, code)
 	said := problem.Problem
-	t.out.printLine("  → %s refuses: %s, %s %s", regionName(said.Origin), code, said.Title, said.TitleZH)
+	t.out.printLine("  → %s rejects the request: %s, %s %s", regionName(said.Origin), code, said.Title, said.TitleZH)
 	return nil
 }
 
@@ -276,7 +279,7 @@ func (t *player) paymentRequest(what string, at client.Institution, purpose stri
 
 // printHeld prints which region gave how much.
 func (t *player) printHeld(p client.Payment) {
-	t.out.printLine("%s asks the payers in order for %s:", regionName(regionOf(p)), p.Amount)
+	t.out.printLine("%s asks the payers, in order, to cover %s:", regionName(regionOf(p)), p.Amount)
 	for _, d := range p.Declines {
 		t.out.printLine("  %s: declined, %s %s", regionName(d.Region), d.Code, d.MessageZH)
 	}
@@ -287,7 +290,7 @@ func (t *player) printHeld(p client.Payment) {
 		}
 		t.out.printLine("  %s: %s held (冻结) on %s's account%s", regionName(l.Region), l.Amount, t.payerName(l.GrantID), why)
 	}
-	t.out.printLine("Payment %s is %s: held %s of %s, cash %s.", p.PaymentID, p.Status, p.Held, p.Amount, p.CashDue)
+	t.out.printLine("Payment %s is %s: held %s of %s, cash due %s.", p.PaymentID, p.Status, p.Held, p.Amount, p.CashDue)
 }
 
 // acceptDecline accepts a declined payment: if the story is played often on the same data, the accounts are used up.
@@ -296,7 +299,7 @@ func (t *player) acceptDecline(p client.Payment) error {
 	if p.Status != client.PaymentDeclined {
 		return fmt.Errorf("%w: the payment is %s", ErrOther, p.Status)
 	}
-	t.out.printLine("Nobody has anything left this year: all of it is paid in cash (现金).")
+	t.out.printLine("No payer has any quota left this year, so the whole amount is paid in cash (现金).")
 	return nil
 }
 

@@ -15,19 +15,19 @@ const tripRegion = "110000"
 // playEmergency plays a bill for which there is no grant yet; it is settled by a grant that is made afterwards.
 func (t *player) playEmergency(ctx context.Context) error {
 	c := t.family
-	t.out.printTitle("6. An emergency 急诊, and the grant afterwards")
-	t.out.printLine("%s, 9, falls ill on a school trip to %s and is treated at once.",
+	t.out.printTitle("6. An emergency, with the grant created afterwards 急诊")
+	t.out.printLine("%s, 9, becomes ill on a school trip to %s and is treated immediately.",
 		c.grandchild.Name, regionName(tripRegion))
 	p, err := t.regions[tripRegion].CreatePayment(ctx, t.childRequest("emergency", tripRegion, "emergency", "320.00"))
 	if err != nil {
-		return fmt.Errorf("story: the emergency: %w", err)
+		return fmt.Errorf("demo scenario: create the emergency payment: %w", err)
 	}
 	if p.Status == client.PaymentDeclined && p.CompletableUntil != "" {
-		t.out.printLine("Nobody has made a grant for her.")
-		t.out.printLine("  → %s: %s, %s is due in cash, and can still be settled by a grant made before %s.",
+		t.out.printLine("She has no grant yet.")
+		t.out.printLine("  → %s: %s. %s is due in cash, but a grant created before %s can still cover it.",
 			regionName(tripRegion), p.Status, p.CashDue, dayOf(p.CompletableUntil))
 	} else {
-		t.out.printLine("  → %s: %s, under a grant of before.", regionName(tripRegion), p.Status)
+		t.out.printLine("  → %s: %s, under an existing grant.", regionName(tripRegion), p.Status)
 	}
 	if err = t.grantForChild(ctx); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (t *player) playEmergency(ctx context.Context) error {
 		p, err = t.awaitEnd(ctx, p, client.PaymentCapturing)
 	}
 	if err != nil {
-		return fmt.Errorf("story: the completion: %w", err)
+		return fmt.Errorf("demo scenario: complete the payment: %w", err)
 	}
 	if p.Status == client.PaymentDeclined {
 		return t.acceptDecline(p)
@@ -81,11 +81,11 @@ func (t *player) confirmPayment(ctx context.Context, p client.Payment, what stri
 
 // playLimit plays a payment that Shanghai's visit limit reduces.
 func (t *player) playLimit(ctx context.Context) error {
-	t.out.printTitle("7. A limit that bites 限额")
-	t.out.printLine("Back home in %s the child sees a doctor: 640.00 are self-borne.", regionName(visit))
+	t.out.printTitle("7. A payment reaches a limit 限额")
+	t.out.printLine("Back home in %s, the child sees a doctor. The patient owes 640.00.", regionName(visit))
 	p, err := t.regions[visit].CreatePayment(ctx, t.childRequest("doctor", visit, "outpatient", "640.00"))
 	if err != nil {
-		return fmt.Errorf("story: the doctor's payment: %w", err)
+		return fmt.Errorf("demo scenario: create the doctor's payment: %w", err)
 	}
 	t.printHeld(p)
 	if p.Status != client.PaymentHeld {
@@ -95,7 +95,7 @@ func (t *player) playLimit(ctx context.Context) error {
 		return err
 	}
 	if p, err = t.confirmPayment(ctx, p, "doctor"); err != nil {
-		return fmt.Errorf("story: the doctor's confirmation: %w", err)
+		return fmt.Errorf("demo scenario: confirm the doctor's payment: %w", err)
 	}
 	return t.printCaptured(p)
 }
@@ -105,16 +105,17 @@ func (t *player) explainLimits(ctx context.Context, legs []client.Leg) error {
 	for _, l := range legs {
 		rules, err := t.regions[l.Region].Rules(ctx)
 		if err != nil {
-			return fmt.Errorf("story: the rules: %w", err)
+			return fmt.Errorf("demo scenario: fetch the rules: %w", err)
 		}
 		why := ""
 		switch l.LimitedBy {
 		case "visit_limit":
-			why = "its rules give at most " + rules.VisitLimits["outpatient"] + " to one outpatient visit, whatever the bill"
+			why = "its rules allow at most " + rules.VisitLimits["outpatient"] +
+				" for one outpatient visit, regardless of the bill"
 		case "annual_quota":
-			why = "its rules share " + rules.AnnualShare + " of what stood in the account when the year began"
+			why = "its rules allow sharing " + rules.AnnualShare + " of the account's balance at the start of the year"
 		case "retained_floor":
-			why = "its rules keep " + rules.RetainedFloor + " in every account"
+			why = "its rules keep a minimum balance of " + rules.RetainedFloor + " in every account"
 		case "payment_limit":
 			why = t.payerName(l.GrantID) + " allows no more for one payment"
 		}
@@ -131,19 +132,19 @@ func (t *player) playRevocation(ctx context.Context) error {
 	c := t.family
 	g, err := t.regions[c.youngest.Region].RevokeGrant(ctx, t.father, "story-revoke-"+t.run)
 	if err != nil {
-		return fmt.Errorf("story: the revocation: %w", err)
+		return fmt.Errorf("demo scenario: revoke the grant: %w", err)
 	}
-	t.out.printLine("%s revokes his grant: %s is %s. What was captured stays captured.", c.youngest.Name, g.GrantID,
+	t.out.printLine("%s revokes his grant: %s is %s. Captured money stays captured.", c.youngest.Name, g.GrantID,
 		g.Status)
 	request := t.childRequest("medicine", visit, "drug", "45.00")
 	request.Institution = client.Institution{Code: "P" + visit + "00001", Kind: "pharmacy"}
 	p, err := t.regions[visit].CreatePayment(ctx, request)
 	if err != nil {
-		return fmt.Errorf("story: the medicine: %w", err)
+		return fmt.Errorf("demo scenario: create the payment for the medicine: %w", err)
 	}
 	t.outcome.Payments = append(t.outcome.Payments, p)
-	t.out.printLine("The pharmacy asks for 45.00 more.")
-	t.out.printLine("  → %s: %s, nobody's account is touched; %s is due in cash (现金).", regionName(visit), p.Status,
+	t.out.printLine("The pharmacy requests another 45.00.")
+	t.out.printLine("  → %s: %s. No account is charged, and %s is due in cash (现金).", regionName(visit), p.Status,
 		p.CashDue)
 	if p.Status != client.PaymentDeclined {
 		return fmt.Errorf("%w: the payment is %s", ErrOther, p.Status)

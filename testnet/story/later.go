@@ -18,17 +18,18 @@ const returned = "86.50"
 func (t *player) playRefund(ctx context.Context) error {
 	t.out.printTitle("4. A refund 退费")
 	if t.paid.Status != client.PaymentCaptured {
-		t.out.printLine("Nothing was taken for the hospital's bill, so there is nothing to give back.")
+		t.out.printLine("No account paid for the hospital bill, so there is nothing to refund.")
 		return nil
 	}
-	t.out.printLine("An examination was billed and not done: the hospital gives %s back, to the payer used last first.",
+	t.out.printLine("An examination was billed but not performed. The hospital refunds %s, starting with the last "+
+		"payer used.",
 		returned)
 	hospital := t.regions[visit]
 	r, err := hospital.CreateRefund(ctx, t.paid.PaymentID, client.RefundRequest{
 		RequestID: "story-refund-" + t.run, Amount: returned, Reason: "examination not done",
 	})
 	if err != nil {
-		return fmt.Errorf("story: the refund: %w", err)
+		return fmt.Errorf("demo scenario: create the refund: %w", err)
 	}
 	err = pollUntil(ctx, func(ctx context.Context) (bool, error) {
 		if r.Status != client.RefundRequested {
@@ -39,10 +40,11 @@ func (t *player) playRefund(ctx context.Context) error {
 		return false, failed
 	})
 	if err != nil {
-		return fmt.Errorf("story: the refund's progress: %w", err)
+		return fmt.Errorf("demo scenario: read the refund's status: %w", err)
 	}
 	for _, l := range r.Legs {
-		t.out.printLine("  %s: %s, %s back on %s's account", regionName(l.Region), l.Status, l.Amount, t.payerName(l.GrantID))
+		t.out.printLine("  %s: %s, %s returned to %s's account",
+			regionName(l.Region), l.Status, l.Amount, t.payerName(l.GrantID))
 	}
 	t.out.printLine("  → refund %s of %s is %s%s.", r.RefundID, r.Amount, r.Status, codeInBrackets(r.Code))
 	t.outcome.Refunds = append(t.outcome.Refunds, r)
@@ -60,20 +62,21 @@ func (t *player) playPremium(ctx context.Context) error {
 	t.out.printTitle("5. Next year's premium 居民医保缴费")
 	grant := itemAt(t.outcome.Grants, 1)
 	home := t.regions[t.family.son.Region]
-	t.out.printLine("%s must not lapse: %s lets her premium be paid under his grant (代缴), once a year from September on.",
+	t.out.printLine("%s must stay insured. %s authorizes paying her premium under his grant (代缴), once a year from "+
+		"September.",
 		t.family.mother.Name, t.family.son.Name)
 	m, err := home.CreateMandate(ctx, grant, client.MandateRequest{
 		RequestID: "story-mandate-" + t.run, Purpose: "resident_premium",
 	})
 	earlier := codeOf(err) == "conflict" // the mandate was made by an earlier run
 	if err != nil && !earlier {
-		return fmt.Errorf("story: the mandate: %w", err)
+		return fmt.Errorf("demo scenario: create the mandate: %w", err)
 	}
 	if !earlier {
 		t.out.printLine("  → mandate %s is %s.", m.MandateID, m.Status)
 	}
 	if t.now.In(topology.Beijing()).Month() < seasonOpens {
-		t.out.printLine("The season has not begun: nothing is taken before September.")
+		t.out.printLine("The collection period has not started. No premium is collected before September.")
 		return nil
 	}
 	var result *client.PremiumResult
@@ -87,7 +90,7 @@ func (t *player) playPremium(ctx context.Context) error {
 		return result != nil, failed
 	})
 	if err != nil {
-		return fmt.Errorf("story: the premium: %w", err)
+		return fmt.Errorf("demo scenario: read the premium: %w", err)
 	}
 	return t.printPremium(*result)
 }
@@ -96,10 +99,11 @@ func (t *player) printPremium(r client.PremiumResult) error {
 	t.outcome.Premiums = append(t.outcome.Premiums, r)
 	switch r.Status {
 	case client.PremiumPaid:
-		t.out.printLine("  → %s registers it: %s for %d, taken from %s's account (payment %s).",
+		t.out.printLine("  → %s registers the premium: %s for %d, taken from %s's account (payment %s).",
 			regionName(t.family.mother.Region), r.Amount, r.Year, t.family.son.Name, r.PaymentID)
 	case client.PremiumWaiting, client.PremiumSkipped, client.PremiumFailed:
-		t.out.printLine("  → the premium for %d is %s%s, and the son can read it.", r.Year, r.Status, codeInBrackets(r.Code))
+		t.out.printLine("  → the premium for %d is %s%s, and the son can see this status.",
+			r.Year, r.Status, codeInBrackets(r.Code))
 	default:
 		return fmt.Errorf("%w: the premium is %s", ErrOther, r.Status)
 	}

@@ -1,7 +1,7 @@
-// Package story plays a family's payments on the testnet, and prints them for people. The family lives in three
-// provinces. It pays one hospital bill from two accounts, gets a part of it back, has next year's premium collected,
-// settles an emergency afterwards, reaches a limit, and revokes a grant. The story uses only the API, and prints who
-// pays for whom, which region answered what, and what is held, captured and due in cash.
+// Package story runs the testnet's demo scenario and prints it. A family that lives in three provinces pays a hospital
+// bill from two accounts, gets a partial refund, has next year's premium collected, settles an emergency afterwards,
+// reaches a limit, and revokes a grant. The scenario uses only the API. It prints who pays for whom, how each region
+// responded, and which amounts are held, captured and due in cash.
 package story
 
 import (
@@ -22,7 +22,7 @@ import (
 )
 
 // ErrOther: the federation gave another answer than the story expects.
-var ErrOther = errors.New("story: went otherwise")
+var ErrOther = errors.New("demo scenario: unexpected result")
 
 // API has the calls that the story makes to one region. client.Client is one.
 type API interface {
@@ -144,7 +144,7 @@ func findFamily(people []topology.Person) (storyFamily, error) {
 		}
 	}
 	if slices.Contains([]string{c.mother.Name, c.daughter.Name, c.son.Name, c.youngest.Name, c.grandchild.Name}, "") {
-		return storyFamily{}, errors.New("story: family 1 is not complete")
+		return storyFamily{}, errors.New("demo scenario: family 1 is incomplete")
 	}
 	return c, nil
 }
@@ -198,7 +198,7 @@ func pollUntil(ctx context.Context, done func(ctx context.Context) (bool, error)
 			return err
 		}
 		if !poll.Pause(ctx, askPause) {
-			return fmt.Errorf("%w: it takes too long", ErrOther)
+			return fmt.Errorf("%w: timed out", ErrOther)
 		}
 	}
 }

@@ -184,13 +184,13 @@ func TestTell(t *testing.T) {
 		says  string
 	}{
 		"first telling":   {func(*region) {}, november, "taken from 林建国's account (payment p-350100-1)"},
-		"told again":      {func(r *region) { r.duplicate, r.mandated = true, true }, november, "was made before"},
-		"still bound":     {func(r *region) { r.bound = true }, november, "under a grant of before"},
+		"told again":      {func(r *region) { r.duplicate, r.mandated = true, true }, november, "already exists"},
+		"still bound":     {func(r *region) { r.bound = true }, november, "under an existing grant"},
 		"capture later":   {func(r *region) { r.capture = client.PaymentCapturing }, november, "captured"},
 		"all of it later": {func(r *region) { r.later = true }, november, "refund r-1 of 86.50 is done"},
 		"premium waits":   {func(r *region) { r.premium = client.PremiumWaiting }, november, "for 2027 is waiting"},
-		"out of season":   {func(r *region) { r.premium = "" }, time.May, "nothing is taken before September"},
-		"all is used up":  {func(r *region) { r.declined = true }, november, "there is nothing to give back"},
+		"out of season":   {func(r *region) { r.premium = "" }, time.May, "No premium is collected before September"},
+		"all is used up":  {func(r *region) { r.declined = true }, november, "there is nothing to refund"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			told, text, err := playStory(t, c.month, c.spoil)
@@ -203,7 +203,7 @@ func TestTell(t *testing.T) {
 			}
 			words := []string{"林秀兰", "林雨桐", "北京", "上海", "福州", "亲情账户", "撤销授权", c.says}
 			if name != "all is used up" {
-				words = append(words, "冻结", "give at most 500.00", "allows no more for one payment", "share 0.70")
+				words = append(words, "冻结", "allow at most 500.00", "allows no more for one payment", "sharing 0.70")
 			}
 			for _, word := range words {
 				if !strings.Contains(text, word) {

@@ -39,7 +39,7 @@ func Admit(l Layout, hash federation.Hash, now time.Time) (*federation.Directory
 	return publishNext(l, hash, now, func(data *federation.DirectoryData) error {
 		for _, m := range data.Members {
 			if m.Code == FourthRegion {
-				return fmt.Errorf("%w: its fourth member has been here before; start a new testnet", ErrOther)
+				return fmt.Errorf("%w: its fourth member has already been admitted once; start a new testnet", ErrOther)
 			}
 		}
 		if err := root.AddRegion(data, member); err != nil {

@@ -21,9 +21,9 @@ import (
 // Errors of a data folder.
 var (
 	// ErrForeign: the folder has files and no federation; nothing was changed.
-	ErrForeign = errors.New("topology: the folder is not empty and holds no federation")
+	ErrForeign = errors.New("topology: the directory is not empty and contains no federation")
 	// ErrOther: the folder's federation was made with other settings.
-	ErrOther = errors.New("topology: the folder's federation was made differently")
+	ErrOther = errors.New("topology: the federation in this directory was created with different settings")
 )
 
 // Plan has the settings of a federation. The folder keeps them, since a federation that is started again needs the

@@ -1,8 +1,8 @@
-// Package topology describes the testnet's federation and makes its data folder: three regions of three nodes each,
-// with ports, keys, certificates, the signed directory, synthetic people, institutions and rules.
+// Package topology describes the testnet's federation and creates its data directory. There are three regions of three
+// nodes each, with ports, keys, certificates, the signed directory, synthetic people, institutions and rules.
 //
-// The people are the same at every start; keys and certificates are new for each folder. Package runner starts the
-// federation.
+// The people are the same at every start. Keys and certificates are generated for each data directory. Package runner
+// starts the federation.
 package topology
 
 import (

@@ -1,5 +1,5 @@
-// Package pgtest starts a PostgreSQL of its own for tests and for the testnet: as a user without rights, on a Unix
-// socket in its folder and on no port.
+// Package pgtest starts a private PostgreSQL server for tests and for the testnet. The server runs as an unprivileged
+// user. It listens on a Unix socket in its directory and opens no TCP port.
 package pgtest
 
 import (

@@ -1,12 +1,13 @@
-// Package emm is the default engine: github.com/emmansun/gmsm behind the guards of crypto/sm.
+// Package emm is the default cryptographic engine. It wraps github.com/emmansun/gmsm with the input checks of
+// crypto/sm.
 //
-// Secret keys are handled in constant time where the processor has the instructions
-// (CheckPlatform). The version is pinned to v0.44.1 exactly: every version before it refuses some
-// valid signatures through a carry fault in its field arithmetic, a class of fault that can also
-// give private keys away. SelfTest has the signature that shows it.
+// Secret keys are handled in constant time if the processor has the required instructions (see CheckPlatform). The
+// library is pinned to exactly v0.44.1. All earlier versions reject some valid signatures because of a carry bug in
+// their field arithmetic, and bugs of this class can also leak private keys. SelfTest includes a signature that detects
+// the bug.
 //
-// The library reads a call without SM2 options as "the message is already a digest" and cuts it at
-// 32 bytes without a word; this package always passes them.
+// If a call has no SM2 options, the library treats the message as a digest and silently truncates it to 32 bytes. This
+// package always passes the options.
 package emm
 
 import (

@@ -1,11 +1,16 @@
-// Package gmsm is the second engine: github.com/tjfoc/gmsm v1.4.1 behind the guards of crypto/sm.
+// Package gmsm is the second cryptographic engine. It wraps github.com/tjfoc/gmsm v1.4.1 with the input checks of
+// crypto/sm.
 //
-// The library must not see untrusted input: it decrypts points off the curve (which gives the
-// private key away), returns the plaintext of ciphertexts that it found forged, loops for ever on
-// an empty secret, panics on short ones, and accepts signatures with bytes behind them. Every call
-// here passes the guards first and drops every output beside an error. It is not constant time: it
-// holds no long-lived private key outside tests and configurations that choose it. Of the library
-// only SM2, SM3 and the raw SM4 block are used; crypto/DESIGN.md lists what is forbidden.
+// The library must never see unchecked input, because it has these defects:
+//
+//   - It decrypts points that are not on the curve, which leaks the private key.
+//   - It returns the plaintext of a ciphertext that it has found to be forged.
+//   - It loops forever on an empty secret, and panics on short ones.
+//   - It accepts signatures with trailing bytes.
+//
+// Every call in this package checks its input first, and discards any output that comes with an error. The library is
+// not constant time. It holds no long-lived private key, except in tests and in configurations that select it. Only
+// SM2, SM3 and the raw SM4 block cipher are used. crypto/DESIGN.md lists the forbidden parts.
 package gmsm
 
 import (

@@ -1,8 +1,8 @@
-// Package realkafka runs Apache Kafka for integration tests: one process, broker and controller together (KRaft), with
-// Java 17 and the jars from Maven, which are fetched once. It can be killed, started again, and its data can be
-// deleted.
+// Package realkafka runs Apache Kafka for integration tests and the testnet's scenarios. One process is both broker and
+// controller (KRaft). It needs Java 17, and downloads the jars from Maven once. A test can kill the process, restart
+// it, and delete its data.
 //
-// It is for tests and the testnet's scenarios. Only the process that it started is ever killed.
+// The package only kills the process that it started.
 package realkafka
 
 import (

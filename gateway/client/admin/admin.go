@@ -1,8 +1,8 @@
-// Package admin has the JSON types of the operators' API: what the calls below /admin/v1 take and answer. The gateway
-// serves them, and its commands read them.
+// Package admin has the JSON request and response types of the admin API (the paths under /admin/v1). The gateway
+// serves these types, and its commands read them.
 //
-// Amounts are strings of yuan with two places, days are YYYY-MM-DD. Platforms' keys and the lines of GET
-// /admin/v1/audit have their types in package client.
+// Amounts are strings in yuan with two decimal places. Dates are YYYY-MM-DD. The types for platform keys and for the
+// lines of GET /admin/v1/audit are in package client.
 package admin
 
 import (

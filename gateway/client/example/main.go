@@ -1,4 +1,5 @@
-// Command example plays the life of a payment, in Shanghai of the testnet, with two of its synthetic people.
+// Command example runs a payment through its whole life cycle. It uses the testnet's Shanghai region and two of its
+// synthetic people.
 package main
 
 import (
@@ -139,7 +140,7 @@ func (h *hospital) pay(ctx context.Context) error {
 		select {
 		case notice = <-h.inbox:
 		case <-ctx.Done():
-			return fmt.Errorf("no notice came: %w", ctx.Err())
+			return fmt.Errorf("no notice was received: %w", ctx.Err())
 		}
 	}
 	fmt.Println("notice", notice.Kind, notice.Status, notice.Amount)
@@ -237,7 +238,7 @@ func readKey(suite crypto.Suite, file string) (crypto.Private, error) {
 	block, _ := pem.Decode(text)
 	if block == nil || !parses(block.Bytes, &info) || !parses(info.Key, &key) ||
 		!parses(info.Algorithm.Parameters.FullBytes, &curve) || curve.String() != "1.2.156.10197.1.301" {
-		return nil, fmt.Errorf("%s is no SM2 key in unencrypted PKCS#8: %w", file, crypto.ErrKey)
+		return nil, fmt.Errorf("%s is not an SM2 key in unencrypted PKCS#8: %w", file, crypto.ErrKey)
 	}
 	return suite.Private(key.D)
 }

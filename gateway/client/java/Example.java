@@ -78,7 +78,7 @@ final class Example {
 
     Notice notice;
     do {
-      notice = Objects.requireNonNull(inbox.poll(60, TimeUnit.SECONDS), "no notice came");
+      notice = Objects.requireNonNull(inbox.poll(60, TimeUnit.SECONDS), "no notice was received");
     } while (!refund.refundId().equals(notice.refundId()) || notice.status().equals("requested"));
     System.out.println("notice " + notice.kind() + " " + notice.status() + " " + notice.amount());
 

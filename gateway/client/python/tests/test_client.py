@@ -172,7 +172,7 @@ def test_a_redirect_is_not_followed(start: Start) -> None:
     node = start(answer(307, "", f"Location: {stranger.url}/v1/payments/p-1/refunds"))
     with pytest.raises(UnknownOutcomeError) as raised:
         refund(Client([node.url], KEY))
-    assert "redirect" in str(raised.value.__cause__)
+    assert "Redirects" in str(raised.value.__cause__)
     assert (len(node.seen), len(stranger.seen)) == (1, 0)
 
 
@@ -242,7 +242,7 @@ BILL = f'\ufeff类型,时间,支付,退费,原因\r\n{PAID}退费,2026-11-20 10:
 def test_no_part_of_a_bill_passes_as_whole() -> None:
     whole = BILL.encode()
     for part in [*(whole[:n] for n in range(len(whole))), BILL.replace(PAID, "").encode(), whole + PAID.encode()]:
-        with pytest.raises(ValueError, match="cut off"):
+        with pytest.raises(ValueError, match="truncated"):
             check_response("GET", "/v1/daily-bills/2026-11-20", b"", part, echoed=True)
 
 
@@ -280,7 +280,7 @@ def test_mistakes_are_not_sent(start: Start) -> None:
         with pytest.raises((TypeError, ValueError), match="money"):
             refund(client, amount)
     for payment_id in ("", "..", "p-1/refunds"):
-        with pytest.raises(ValueError, match="not an id"):
+        with pytest.raises(ValueError, match="not an ID"):
             client.payment(payment_id)
     with pytest.raises(ValueError, match="list"):
         Client(node.url, KEY)

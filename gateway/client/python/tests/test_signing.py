@@ -71,7 +71,7 @@ def test_forged_notices() -> None:
         (posted(time="2026-11-20T10:05:01+08:00"), BODY, "Gongji-Time"),
         ({}, BODY, "Gongji-Time"),
         (posted(others), others, "another platform"),
-        (posted(b"{}"), b"{}", "no list"),
+        (posted(b"{}"), b"{}", "not a list"),
         (posted(), bytes(check.BODY_MAX + 1), "too long"),
     ]:
         with pytest.raises(NoticeError, match=reason):

@@ -15,7 +15,7 @@ class ForeignResponseError(ValueError):
 
     def __init__(self) -> None:
         super().__init__(
-            "The response belongs to another request: check the proxies on the way. "
+            "The response belongs to another request: check the proxies in between. "
             "响应不属于本次请求，请检查途经的代理。"
         )
 
@@ -83,6 +83,6 @@ def _check_bill(day: str, file: bytes) -> None:
     except (ValueError, csv.Error):  # not chained: the message may quote the file
         whole = False
     if not whole:
-        raise ValueError("The bill is cut off: it does not end with its totals. 对账单不完整，末行不是其合计。")
+        raise ValueError("The bill is truncated: it does not end with its totals. 对账单不完整，末行不是其合计。")
     if foreign:
         raise ForeignResponseError

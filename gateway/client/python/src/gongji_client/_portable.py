@@ -15,7 +15,7 @@ def sm3_hash(message: bytes) -> bytes:
 
 
 def sm2_sign(private: bytes, point: bytes, message: bytes) -> bytes:
-    warnings.warn("SM2 in pure Python leaks by its timing: in production pass a Signer of your own", stacklevel=1)
+    warnings.warn("Pure-Python SM2 is open to timing attacks. In production, pass your own Signer.", stacklevel=1)
     # A new SM2 each time: it keeps the state of its hash, so threads cannot share one.
     r, s = SM2(private, _USER_ID, b"\x04" + point).sign(message)
     return bytes(DSASignature({"r": int.from_bytes(r), "s": int.from_bytes(s)}).dump())

@@ -48,9 +48,9 @@ class Transport:
         self._nodes = list(dict.fromkeys(node.rstrip("/") for node in nodes))
         urls = [urlsplit(node) for node in self._nodes]
         if not urls or any(u.scheme not in ("http", "https") or not u.hostname or u.path or u.query for u in urls):
-            raise ValueError('nodes is a list of base addresses, as ["https://node-1.example:8443"]')
+            raise ValueError('nodes must be a list of base URLs, such as ["https://node-1.example:8443"]')
         if attempt <= 0 or patience <= 0:
-            raise ValueError("attempt and patience are seconds above 0")
+            raise ValueError("attempt and patience must be more than 0 seconds")
         self._signer, self._attempt, self._patience = signer, attempt, patience
         self._tls = tls
         self._pools: dict[int, urllib3.PoolManager] = {}  # by process
@@ -95,7 +95,7 @@ class Transport:
                 pause = max(pause, _retry_after(answer.headers))
                 if 300 <= answer.status < 400:
                     redirected.add(node)
-                    raise ValueError("A redirect is not followed: check the nodes. 不跟随重定向，请检查节点地址。")
+                    raise ValueError("Redirects are not followed: check the nodes. 不跟随重定向，请检查节点地址。")
                 problem = msgspec.json.decode(body, type=Problem)
             except (HTTPError, OSError, ValueError) as error:
                 cause = error
@@ -162,9 +162,9 @@ class Transport:
                     break
                 body += part
                 if len(body) > request.answer_max:
-                    raise ValueError(f"the answer has more than {request.answer_max} bytes")
+                    raise ValueError(f"the response is larger than {request.answer_max} bytes")
             else:
-                raise TimeoutError("the answer takes too long")
+                raise TimeoutError("the response timed out")
         return answer, bytes(body)
 
     def _sign(self, request: Request) -> dict[str, str]:

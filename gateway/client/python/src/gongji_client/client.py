@@ -385,7 +385,7 @@ class Client:
 
 def _id(text: str) -> str:
     if not re.fullmatch(r"[\w-][\w.-]*", text, re.ASCII):  # anything else could lead to another call
-        raise ValueError("not an id that a gateway has made")
+        raise ValueError("not an ID that a gateway issued")
     return text
 
 
@@ -402,10 +402,10 @@ def _plain(value: object) -> object:
         case dict():
             return {name: _plain(item) for name, item in value.items() if item is not None}
         case float():
-            raise TypeError('money is never a float: write Decimal("20.00")')
+            raise TypeError('money must not be a float: use Decimal("20.00")')
         case Decimal():
             fen = value.quantize(Decimal("0.01"), context=Context(traps=[]))
             if fen.is_nan() or fen != value:
-                raise ValueError('money is a whole number of fen, as Decimal("20.00")')
+                raise ValueError('money must be a whole number of fen, such as Decimal("20.00")')
             return str(fen)
     return value

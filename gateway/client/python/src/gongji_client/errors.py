@@ -27,7 +27,7 @@ class UnknownOutcomeError(GatewayError):
         self.problem = problem
 
     def __str__(self) -> str:
-        advice = "Outcome unknown: repeat the same request under its request_id. 结果未知，请用原请求号重发。"
+        advice = "Outcome unknown: retry the same request with the same request_id. 结果未知，请用原请求号重发。"
         return f"{advice} {_describe(self.problem)}" if self.problem else advice
 
 

@@ -41,14 +41,14 @@ class NoticeCheck:
         if len(body) > self.BODY_MAX:
             raise NoticeError("the body is too long")
         if not self._is_recent(sent):
-            raise NoticeError(f"Gongji-Time is not within {_WINDOW} s of this clock")
+            raise NoticeError(f"Gongji-Time is not within {_WINDOW} s of the local clock")
         public = self._find_key(header.get("gongji-key", ""))
         if not verify(public, notice_text(sent, body), header.get("gongji-signature", "")):
-            raise NoticeError("the signature is wrong")
+            raise NoticeError("the signature is invalid")
         try:
             notices = msgspec.json.decode(body, type=NoticeList)
         except ValueError as error:
-            raise NoticeError("the body is no list of notices") from error
+            raise NoticeError("the body is not a list of notices") from error
         if notices.platform != self._platform:
             raise NoticeError("the notices are for another platform")
         return notices

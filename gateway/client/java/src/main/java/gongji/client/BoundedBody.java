@@ -29,7 +29,7 @@ final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
     if (left >= 0) {
       whole.onNext(parts);
     } else {
-      whole.onError(new IOException("the answer is too long"));
+      whole.onError(new IOException("the response is too large"));
       subscription.cancel();
     }
   }

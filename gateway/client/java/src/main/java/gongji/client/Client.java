@@ -25,7 +25,7 @@ public final class Client {
   public record Options(@Nullable SSLContext tls, Duration attempt, Duration patience) {
     public Options {
       if (attempt.toMillis() <= 0 || patience.toMillis() <= 0) {
-        throw new IllegalArgumentException("attempt and patience are above 0");
+        throw new IllegalArgumentException("attempt and patience must be greater than 0");
       }
     }
 
@@ -275,7 +275,7 @@ public final class Client {
 
   private static String id(String text) {
     if (!text.matches("[\\w-][\\w.-]*")) { // anything else could lead to another call
-      throw new IllegalArgumentException("not an id that a gateway has made");
+      throw new IllegalArgumentException("not an ID that a gateway issued");
     }
     return text;
   }

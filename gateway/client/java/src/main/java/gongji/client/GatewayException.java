@@ -34,7 +34,7 @@ public abstract sealed class GatewayException extends RuntimeException {
     private final Problem problem;
 
     UnknownOutcome(String requestId, Problem problem, Throwable cause) {
-      super("Outcome unknown: repeat the same request under its request_id. 结果未知，请用原请求号重发。"
+      super("Outcome unknown: retry the same request with the same request_id. 结果未知，请用原请求号重发。"
           + (problem == null ? "" : " " + describe(problem)), cause);
       this.requestId = requestId;
       this.problem = problem;

@@ -38,7 +38,7 @@ final class Json {
     try {
       return Optional.ofNullable(MAPPER.readValue(body, type)).orElseThrow(IOException::new);
     } catch (IOException e) { // not chained: it quotes the body, and a proxy's page may echo the request
-      throw new IOException("the answer is no " + type.getSimpleName());
+      throw new IOException("the response is not a valid " + type.getSimpleName());
     }
   }
 
@@ -46,7 +46,7 @@ final class Json {
     @Override
     public void serialize(BigDecimal yuan, JsonGenerator out, SerializerProvider unused) throws IOException {
       if (yuan.stripTrailingZeros().scale() > 2) {
-        throw new IllegalArgumentException("money is a whole number of fen, as new BigDecimal(\"20.00\")");
+        throw new IllegalArgumentException("amounts must be whole fen, such as new BigDecimal(\"20.00\")");
       }
       out.writeString(yuan.setScale(2).toPlainString());
     }

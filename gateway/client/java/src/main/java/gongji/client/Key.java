@@ -26,7 +26,7 @@ public final class Key implements Signer {
     try (var reader = new PemReader(new StringReader(pem))) {
       var info = PrivateKeyInfo.getInstance(reader.readPemObject().getContent());
       if (!GMObjectIdentifiers.sm2p256v1.equals(info.getPrivateKeyAlgorithm().getParameters())) {
-        throw new IOException("another curve");
+        throw new IOException("the key is not on the SM2 curve");
       }
       secret = new ECPrivateKeyParameters(ECPrivateKey.getInstance(info.parsePrivateKey()).getKey(), Signing.CURVE);
     } catch (IOException | RuntimeException e) { // not chained: a parser's message may quote the key

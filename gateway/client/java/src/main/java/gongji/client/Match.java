@@ -20,7 +20,7 @@ final class Match {
     private static final long serialVersionUID = 1;
 
     Foreign() {
-      super("The response belongs to another request: check the proxies on the way. 响应不属于本次请求，请检查途经的代理。");
+      super("The response belongs to another request: check the proxies in between. 响应不属于本次请求，请检查途经的代理。");
     }
   }
 
@@ -105,7 +105,7 @@ final class Match {
       paid = paid.add(new BigDecimal(cells[2]));
       refunded = refunded.add(new BigDecimal(cells[3]));
     }
-    throw new IOException("The bill is cut off: it does not end with its totals. 对账单不完整，末行不是其合计。");
+    throw new IOException("The bill is truncated: it does not end with its totals. 对账单不完整，末行不是其合计。");
   }
 
   /** Returns the position after a row's line feed, or -1 if the row is not complete. */

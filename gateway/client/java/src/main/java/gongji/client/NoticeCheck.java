@@ -51,16 +51,16 @@ public final class NoticeCheck {
     String sent = header.apply("Gongji-Time");
     String signature = header.apply("Gongji-Signature");
     require(body.length <= BODY_MAX, "the body is too long");
-    require(sent != null && isRecent(sent), "Gongji-Time is not within " + WINDOW + " s of this clock");
+    require(sent != null && isRecent(sent), "Gongji-Time is not within " + WINDOW + " s of the local clock");
     String key = findKey(header.apply("Gongji-Key"));
     require(signature != null && Signing.verify(key, Signing.noticeText(sent, body), signature),
-        "the signature is wrong");
+        "the signature is invalid");
     try {
       NoticeList list = Json.read(body, NoticeList.class);
       require(platform.equals(list.platform()), "the notices are for another platform");
       return list;
     } catch (IOException e) {
-      throw new GatewayException.BadNotice("the body is no list of notices");
+      throw new GatewayException.BadNotice("the body is not a list of notices");
     }
   }
 

@@ -58,7 +58,7 @@ final class Transport {
     nodes = addresses.stream().map(node -> node.replaceAll("/$", "")).distinct().toList();
     if (nodes.isEmpty()
         || !nodes.stream().allMatch(node -> node.matches("https?://[^/?#]+") && URI.create(node).getHost() != null)) {
-      throw new IllegalArgumentException("nodes are base addresses, as https://node-1.example:8443");
+      throw new IllegalArgumentException("nodes must be base URLs, such as https://node-1.example:8443");
     }
     this.signer = signer;
     this.options = options;
@@ -98,7 +98,7 @@ final class Transport {
         pause = Math.max(pause, retryAfterMillis(answer.headers()));
         if (answer.status() / 100 == 3) {
           redirected.add(node);
-          throw new IOException("A redirect is not followed: check the nodes. 不跟随重定向，请检查节点地址。");
+          throw new IOException("Redirects are not followed: check the node addresses. 不跟随重定向，请检查节点地址。");
         }
         problem = Json.read(answer.body(), Problem.class);
         if (problem.code().equals("stale_request") && !renewed) {
@@ -189,7 +189,7 @@ final class Transport {
     try (var plain = new GZIPInputStream(new ByteArrayInputStream(answer.body()))) {
       byte[] body = plain.readNBytes(answerMax);
       if (plain.read() >= 0) {
-        throw new IOException("the answer is too long");
+        throw new IOException("the response is too large");
       }
       return body;
     }

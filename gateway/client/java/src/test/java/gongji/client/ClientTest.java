@@ -186,7 +186,7 @@ class ClientTest {
   void aRedirectIsNotFollowed() throws IOException {
     var client = client(node(answer(307, "", "Location: " + node(DONE) + "/v1/payments/p-1/refunds\r\n")));
     var e = assertThrows(GatewayException.UnknownOutcome.class, () -> refund(client));
-    assertTrue(e.getCause().getMessage().contains("redirect"));
+    assertTrue(e.getCause().getMessage().contains("Redirects"));
     assertEquals(1, seen.size());
   }
 
@@ -256,7 +256,7 @@ class ClientTest {
     for (byte[] part : parts) {
       var call = new Call("GET", "/v1/daily-bills/2026-11-20");
       var e = assertThrows(IOException.class, () -> Match.check(call, part, true));
-      assertTrue(e.getMessage().contains("cut off"));
+      assertTrue(e.getMessage().contains("truncated"));
     }
   }
 

@@ -94,7 +94,7 @@ class SigningTest {
     refused("Gongji-Time", Map.of(), BODY);
     String others = BODY.replace("hospital", "pharmacy");
     refused("another platform", posted(KEY, TIME, others), others);
-    refused("no list", posted(KEY, TIME, "{}"), "{}");
+    refused("not a list", posted(KEY, TIME, "{}"), "{}");
     refused("too long", good, " ".repeat(NoticeCheck.BODY_MAX + 1));
   }
 
