@@ -137,9 +137,10 @@ func TestEvidenceVerify(t *testing.T) {
 	withEvidenceCase(t, func(c *caseFiles) {
 		text := c.verify(command.StatusGood, c.bundle, c.trust...)
 		for _, want := range []string{
-			"platform hospital asked 310000 at 2000-01-01T", "to begin this payment (POST /v1/payments)", "to confirm it (POST",
-			"平台 hospital 于 2000-01-01T", "发起支付（POST /v1/payments）", "key key-hospital as 310000 registered it",
-			"110000 told 310000: holds 100.00", "110000 acknowledged what 310000 had told it: asks to hold 100.00",
+			"platform hospital asked 310000 at 2000-01-01T", "to start this payment (POST /v1/payments)", "to confirm it (POST",
+			"平台 hospital 于 2000-01-01T", "发起支付（POST /v1/payments）", "key key-hospital, which 310000 registered",
+			"message from 110000 to 310000: holds 100.00",
+			"110000 acknowledged the message from 310000: requests a hold of 100.00",
 			"110000 告知 310000：已为", "2 requests of platforms",
 		} {
 			if !strings.Contains(text, want) {
@@ -153,7 +154,7 @@ func TestEvidenceVerify(t *testing.T) {
 			c.t.Error("English in Chinese")
 		}
 		text = c.verify(command.StatusGood, c.bundle, append(c.trust, "--platform", c.key, "--body", c.body)...)
-		for _, want := range []string{"which is the one given as the platform's", "with the body that was shown"} {
+		for _, want := range []string{"which matches the key specified for the platform", "with the body that was provided"} {
 			if !strings.Contains(text, want) {
 				c.t.Errorf("no %q in %s", want, text)
 			}
@@ -306,8 +307,10 @@ func TestEvidenceVerifyArchive(t *testing.T) {
 				c.copyFile(in(dir, archive.EvidenceName(1)), in(d, second))
 				c.copyFile(in(dir, archive.SealName(1)), in(d, archive.SealName(2)))
 			}, second},
-			"cut short":    {func(d string) { c.truncateFile(in(d, tail)) }, tail},
-			"missing tail": {func(d string) { c.remove(in(d, tail), in(d, archive.SealName(last))) }, "the tail is missing"},
+			"cut short": {func(d string) { c.truncateFile(in(d, tail)) }, tail},
+			"missing tail": {
+				func(d string) { c.remove(in(d, tail), in(d, archive.SealName(last))) }, "the latest archives are missing",
+			},
 			"of another region": {func(d string) {
 				c.copyFile(in(c.archives["110000"], second), in(d, second))
 				c.copyFile(in(c.archives["110000"], archive.SealName(2)), in(d, archive.SealName(2)))

@@ -132,7 +132,8 @@ func TestConsole(t *testing.T) { //nolint:paralleltest // the folder of sessions
 	}
 	release := []string{"holds", "force-release", "h-110000-none-1", "--reason", "x"}
 	m := approvalPattern.FindStringSubmatch(li.mustSay(command.ErrWaits, "", release...))
-	li.mustSay(command.ErrRefused, "forbidden: You cannot approve your own act", "acts", "approve", m[1], "--digest", m[2])
+	li.mustSay(command.ErrRefused, "forbidden: You cannot approve your own request",
+		"acts", "approve", m[1], "--digest", m[2])
 	wang.mustSay(nil, `"target":"/admin/v1/holds/h-110000-none-1/force-release"`, "acts", "show", m[1])
 	wang.mustSay(nil, "rejected", "acts", "reject", m[1], "--digest", m[2])
 	wang.mustSay(command.ErrRefused, "wrong_state", "acts", "approve", m[1], "--digest", m[2])

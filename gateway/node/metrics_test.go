@@ -36,7 +36,7 @@ func TestSeriesFromTheStart(t *testing.T) {
 		{"(parcels|directories)_refused_total", "exchange", find("../../federation", ` Refusal = "(\w+)"`)},
 		{"core_call_seconds_count", "core", find("../../adapters/rest", `(?:callCon\w+|moveMoney)\(ctx, "(.+?)"`)},
 		{"api_refused_total", "api", find("../internal/serving/api",
-			`(?:(?:wrong\(|claimRefusal\{|return )policy\.Code\w+, |wrong\(|auditRefusal\("\w+", )"(\w+)"`)},
+			`(?:(?:wrong\(|claimRefusal\{|return )code\.\w+, |wrong\(|auditRefusal\("\w+", )"(\w+)"`)},
 	} {
 		if len(c.words) < 10 {
 			t.Errorf("%s: the search finds only %q", c.metric, c.words)

@@ -168,7 +168,7 @@ func TestNoticesOverHTTPS(t *testing.T) {
 	c := h.dialAs("first", h.nodes[0])
 	must(c.SetNoticeAddresses(t.Context(), client.AddressRequest{RequestID: "a", Addresses: []string{h.url + "/n"}}))
 	h.payAs(t.Context(), "first")
-	await("The answer is 403", "list") // the inbox does not know the region's keys yet
+	await("The response status is 403", "list") // the inbox does not know the region's keys yet
 	check := client.NoticeCheck{Platform: "first", Keys: must(c.NoticeKeys(t.Context())), Hash: sumSM3, Verify: verifySM2}
 	h.inbox.mu.Lock()
 	h.inbox.check = check

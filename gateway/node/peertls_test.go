@@ -53,7 +53,7 @@ func TestExpiredPeerCertificate(t *testing.T) {
 			return p.readReadiness().Ready && strings.Contains(string(p.askAPI("/metrics")), metric)
 		})
 		r := p.readReadiness()
-		if r.hasWarning("of node "+p.cfg.NodeID) != (i == 0) || !r.hasWarning("node_authority") || r.hasWarning("refuse") {
+		if r.hasWarning("of node "+p.cfg.NodeID) != (i == 0) || !r.hasWarning("node_authority") || r.hasWarning("reject") {
 			t.Errorf("%s days before the end: %+v", days, r)
 		}
 	}

@@ -83,7 +83,7 @@ func TestReadyWithoutKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range bj {
-		until(t, "the loss is seen", func() bool { return n.readReadiness().hasWarning("bus") })
+		until(t, "the loss is seen", func() bool { return n.readReadiness().hasWarning("Kafka is unreachable") })
 		if r := n.readReadiness(); r.status != http.StatusOK || !r.Ready || len(r.Reasons) > 0 {
 			t.Errorf("%s: %+v", n.cfg.NodeID, r)
 		}

@@ -61,7 +61,7 @@ func TestRegionWithoutRoom(t *testing.T) {
 	}
 	fill(homeDisk, 80)
 	startAll(t, bj, sh)
-	if !sh.readReadiness().hasWarning("80 % full") ||
+	if !sh.readReadiness().hasWarning("80% full") ||
 		!strings.Contains(string(sh.askAPI("/metrics")), "consensus_disk_free_bytes 2e+07") {
 		t.Errorf("at 80 %%: %+v", sh.readReadiness())
 	}

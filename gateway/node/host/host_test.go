@@ -191,7 +191,7 @@ func TestRefusals(t *testing.T) {
 		p.hostLine(0):                                          "free the port",
 		p.hostLine(1) + " --dir @none":                         "check --dir",
 		p.hostLine(1) + " --interval 0s":                       "--interval: must be",
-		p.hostLine(1) + " --monitor " + p.socketOf(1, apiPort): "its own port",
+		p.hostLine(1) + " --monitor " + p.socketOf(1, apiPort): "a different port",
 		initLine + "--shared @province --nodes a=127.0.0.1":    "DNS name",
 		initLine + "--nodes a --shared @" + fuzhou:             "one region's own folder",
 	} {
