@@ -1,5 +1,5 @@
-// Command gateway runs one node of one region's gateway: `go run ./gateway --config FILE`; --help lists its other
-// commands. docs/gateway.example.yaml shows every field of the configuration; docs/operations says how to run a region.
+// Command gateway runs one node of a region's gateway: `go run ./gateway --config FILE`. `gateway help` lists its other
+// commands. docs/gateway.example.yaml shows every configuration key, and docs/operations explains how to run a region.
 package main
 
 import (
@@ -21,6 +21,7 @@ func main() {
 		Serve: func(ctx context.Context, path string) error { return serve(ctx, path, os.Stdout) },
 		Host:  func(ctx context.Context, c config.Host) error { return serveHost(ctx, c, os.Stdout) },
 		Ask:   command.AskTerminal, Secret: command.AskSecret, Backup: node.Backup, Restore: node.Restore,
+		Getenv: os.Getenv,
 	}
 	err := program.Run(ctx, os.Args[1:])
 	stop()

@@ -4,6 +4,7 @@ package command
 // go there only on a terminal, and otherwise to standard error.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,10 +22,10 @@ import (
 const actsPath = "/admin/v1/acts"
 
 type acts struct {
-	List    actList     `cmd:"" help:"Acts that wait, each with its summary, then those that are over."`
-	Show    actShow     `cmd:"" help:"What one act does: count, sum, largest items, and what cannot be undone."`
-	Approve actDecision `cmd:"" help:"Agree to exactly this act; it is carried out."`
-	Reject  actDecision `cmd:"" help:"Refuse it."`
+	List    actList     `cmd:"" help:"List pending approval requests with summaries, then finished ones."`
+	Show    actShow     `cmd:"" help:"Show what an approval request does and what cannot be undone."`
+	Approve actDecision `cmd:"" help:"Approve a request, which carries out its operation."`
+	Reject  actDecision `cmd:"" help:"Reject a request."`
 }
 
 // printForPeople prints rows where they do not disturb a script.
@@ -90,9 +91,9 @@ func (l *actList) Run(ctx context.Context, p *Program) error {
 type actShow struct {
 	remote
 
-	ID     string `arg:"" help:"The act."`
+	ID     string `arg:"" help:"ID of the approval request."`
 	All    bool   `help:"List every item, not only the largest."`
-	Output string `short:"o" enum:"auto,table,json" default:"auto" help:"table or json; auto sends json into a pipe."`
+	Output string `short:"o" enum:"auto,table,json" default:"auto" help:"Output format. auto prints JSON when piped."`
 }
 
 // Run prints the summary for people, and the node's document for scripts.
@@ -103,7 +104,7 @@ func (s *actShow) Run(ctx context.Context, p *Program) error {
 	}
 	var a admin.Act
 	if err = json.Unmarshal(data, &a); err != nil {
-		return fmt.Errorf("command: the node's answer: %w", err)
+		return fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	if s.Output == "json" || a.Summary == nil {
 		return p.print("%s", data)
@@ -128,8 +129,8 @@ type actDecision struct {
 	remote
 	reasonFlag
 
-	ID     string `arg:"" help:"The act."`
-	Digest string `required:"" help:"Its digest, as list, show or the first person gave it."`
+	ID     string `arg:"" help:"ID of the approval request."`
+	Digest string `required:"" help:"Digest of the request, from gateway acts show or from the requester."`
 }
 
 // Run prints the summary and sends the decision. The node's call has the same name as the command.
@@ -152,22 +153,31 @@ func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context
 }
 
 func (p *Program) printDecision(a *admin.Act) error {
-	head := fmt.Sprintf("%s: %s, status %d", a.ID, a.State, a.Status)
 	if a.Status >= http.StatusBadRequest {
-		if err := p.print("%s\n", head); err != nil {
+		if err := p.print("%s: approved, but the operation failed (HTTP %d %s) / 已批准，但操作失败\n", a.ID, a.Status,
+			http.StatusText(a.Status)); err != nil {
 			return err
 		}
 		if p.printProblem([]byte(a.Result)) {
-			return ErrRefused
+			return refuseWith("approval request %s is closed: fix the cause above, and submit the operation again",
+				"复核申请 %s 已结束：请排除上述原因后重新发起", a.ID)
 		}
-		return fmt.Errorf("%w: %q", ErrRefused, a.Result)
+		return refusedErrorf("the approved operation failed: %q", a.Result)
 	}
 	var result []admin.Words
 	if a.Summary != nil {
 		result = a.Summary.Result
 	}
-	if !isScreen(p.Stdout) {
-		head += fmt.Sprintf(" %q", a.Result)
+	rows := append([][]string{{a.ID + ": " + cmp.Or(decisionTexts[a.State], a.State)}}, explainWords("", result...)...)
+	var err error
+	if !isScreen(p.Stdout) { // scripts read the result of the operation from this line
+		err = p.print("%s: %s, status %d %q\n", a.ID, a.State, a.Status, a.Result)
 	}
-	return errors.Join(p.print("%s\n", head), p.printForPeople(explainWords("", result...)))
+	return errors.Join(err, p.printForPeople(rows))
+}
+
+// decisionTexts describe the states of an approval request after a decision.
+var decisionTexts = map[string]string{
+	"done":     "approved and carried out / 已批准并执行",
+	"rejected": "rejected, so nothing was changed / 已驳回，未作任何更改",
 }

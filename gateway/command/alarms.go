@@ -13,9 +13,9 @@ import (
 const alarmsPath = "/admin/v1/alarms"
 
 type alarmCommands struct {
-	List    alarmList    `cmd:"" help:"Open money alarms with cause and next step. Status 3: there is one."`
-	Show    alarmShow    `cmd:"" help:"One alarm; for a resolved one, who resolved it and why."`
-	Resolve alarmResolve `cmd:"" help:"Close an alarm after you have dealt with it. This moves no money."`
+	List    alarmList    `cmd:"" help:"List open alarms with cause and next step. Exits with 3 if there are any."`
+	Show    alarmShow    `cmd:"" help:"Show one alarm, including who resolved it and why."`
+	Resolve alarmResolve `cmd:"" help:"Close an alarm after you have fixed its cause. This moves no money."`
 }
 
 type alarmList struct{ remoteList }
@@ -26,12 +26,12 @@ func (l *alarmList) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	return l.printWork(p, &work, l.Admin)
+	return l.printWork(p, &work, l.nodeFlag())
 }
 
 type alarmName struct {
-	What string `arg:"" help:"The kind of alarm, such as shortfall."`
-	ID   string `arg:"" help:"Its id, as gateway alarms list shows it."`
+	What string `arg:"" help:"Kind of alarm, such as shortfall."`
+	ID   string `arg:"" help:"ID of the alarm, from gateway alarms list."`
 }
 
 func (n alarmName) path() string {
@@ -54,7 +54,7 @@ func (s *alarmShow) Run(ctx context.Context, p *Program) error {
 	}
 	rows := [][]string{{"告警 alarm", a.What + " " + a.ID + " " + a.Amount}, {"发生 raised", beijingTime(a.Raised)}}
 	if a.Next != nil {
-		rows = append(rows, explainStep(a.Next, s.Admin)...)
+		rows = append(rows, explainStep(a.Next, s.nodeFlag())...)
 	} else {
 		rows = append(rows, []string{"原因 cause", sayBoth(a.Cause)},
 			[]string{"已处理 resolved", beijingTime(a.Resolved) + " " + a.By}, []string{"理由 reason", a.Reason})

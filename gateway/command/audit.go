@@ -30,9 +30,9 @@ import (
 )
 
 type audit struct {
-	Export auditExport `cmd:"" help:"A running region's lines: all, or those of a day, person or payment."`
-	Show   auditShow   `cmd:"" help:"Read a file or folder in words."`
-	Verify auditVerify `cmd:"" help:"Prove a file or folder, without a gateway: chain, numbers, signatures."`
+	Export auditExport `cmd:"" help:"Export the whole log, or the lines of a day, person or payment."`
+	Show   auditShow   `cmd:"" help:"Print an exported file or archive in readable form."`
+	Verify auditVerify `cmd:"" help:"Verify the chain, numbers and signatures of a file or archive offline."`
 }
 
 type auditExport struct {
@@ -40,10 +40,10 @@ type auditExport struct {
 	reasonFlag
 
 	From    uint64 `default:"1" help:"Number of the first line."`
-	Out     string `placeholder:"FILE" help:"A new file, with one line of JSON each. Left out: the lines are printed."`
-	Day     string `placeholder:"YYYY-MM-DD" help:"Only the lines of this day."`
-	Person  string `placeholder:"WHO" help:"Only those of an operator's name, or of an identity number (with --reason)."`
-	Payment string `placeholder:"ID" help:"Only those about a payment, its holds and refunds."`
+	Out     string `placeholder:"FILE" help:"New file for the lines, in JSON Lines format. Default: print them."`
+	Day     string `placeholder:"YYYY-MM-DD" help:"Export only the lines of this day."`
+	Person  string `placeholder:"WHO" help:"Filter by operator name, or by identity number (needs --reason)."`
+	Payment string `placeholder:"ID" help:"Export only the lines about this payment, its holds and refunds."`
 }
 
 // selectionMax bounds the lines of a selection, which is kept in memory.
@@ -75,16 +75,17 @@ func (e *auditExport) exportSelection(ctx context.Context, p *Program) error {
 	}
 	if all.Partial {
 		_, _ = fmt.Fprintln(p.Stderr, "this person may have more payments than were searched: find them with gateway "+
-			"payment find, and use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
+			"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
 	}
 	if all.Archived != 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "lines up to %d were not searched: gateway audit show reads their archive / "+
-			"第 %[1]d 条及以前的记录已归档，未检索，请用 gateway audit show 查看\n", all.Archived)
+		_, _ = fmt.Fprintf(p.Stderr, "lines up to %d are archived and were not searched: read them with gateway audit "+
+			"show / 第 %[1]d 条及以前的记录已归档，未检索，请用 gateway audit show 查看\n", all.Archived)
 	}
 	if err := e.writeSelection(p, all); err != nil || all.Next == 0 {
 		return err
 	}
-	return doubtError(fmt.Sprintf("there is more: go on with --from %d / 记录未完，请用 --from %[1]d 继续", all.Next))
+	return doubtError(fmt.Sprintf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续",
+		all.Next))
 }
 
 func (e *auditExport) writeSelection(p *Program, all admin.AuditLines) error {
@@ -110,7 +111,7 @@ func (e *auditExport) writeSelection(p *Program, all admin.AuditLines) error {
 }
 
 type auditShow struct {
-	Path string `arg:"" help:"File, or folder of an archive."`
+	Path string `arg:"" help:"Exported file, or archive folder."`
 }
 
 // Run prints each line in words. It checks no signatures: verify does.
@@ -167,7 +168,7 @@ func describeEntry(e *auditlog.Entry) string {
 func eachFile(path string, visit func(name string, r io.Reader) error) error {
 	info, err := os.Stat(path)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	files := []string{path}
 	if info.IsDir() {
@@ -176,13 +177,13 @@ func eachFile(path string, visit func(name string, r io.Reader) error) error {
 		}
 		slices.Sort(files)
 		if len(files) == 0 {
-			return fmt.Errorf("%w: %s has no files audit-*.jsonl", ErrUsage, path)
+			return usageErrorf("folder %s contains no audit-*.jsonl files", path)
 		}
 	}
 	for _, name := range files {
 		f, err := os.Open(filepath.Clean(name))
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrUsage, err)
+			return usageErrorf("%w", err)
 		}
 		if err = errors.Join(visit(filepath.Base(name), f), f.Close()); err != nil {
 			return err
@@ -192,20 +193,21 @@ func eachFile(path string, visit func(name string, r io.Reader) error) error {
 }
 
 type auditVerify struct {
-	Path       string   `arg:"" help:"File, or folder of an archive."`
-	Directory  []string `required:"" placeholder:"FILE" help:"The federation's directory; older ones too."`
-	Checkpoint string   `placeholder:"FILE" help:"A checkpoint kept elsewhere: it finds a cut end."`
+	Path       string   `arg:"" help:"Exported file, or archive folder."`
+	Directory  []string `required:"" placeholder:"FILE" help:"Federation directory. Also pass its older versions."`
+	Checkpoint string   `placeholder:"FILE" help:"Checkpoint stored elsewhere, to detect a truncated log."`
 	rootFlags
 }
 
 // Run verifies the log, or names the first thing that is wrong.
 func (a *auditVerify) Run(p *Program) error {
 	if len(a.Root) == 0 {
-		_, _ = fmt.Fprintln(p.Stderr, "without --root the directory itself is taken as given / 未给出 --root,目录本身未经校验")
+		_, _ = fmt.Fprintln(p.Stderr,
+			"warning: the directory's own signatures are not verified, because --root is not set / 未给出 --root,目录本身未经校验")
 	}
 	directories, err := a.readDirectories(a.Directory, ErrRefused)
 	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	if err != nil {
 		return err
@@ -220,7 +222,7 @@ func (a *auditVerify) Run(p *Program) error {
 			newest, err = archive.DecodeCheckpoint(data)
 		}
 		if err != nil {
-			return fmt.Errorf("%w: %s: %w", ErrUsage, a.Checkpoint, err)
+			return usageErrorf("%s: %w", a.Checkpoint, err)
 		}
 	}
 	var r archive.AuditReport
@@ -228,13 +230,13 @@ func (a *auditVerify) Run(p *Program) error {
 		r, err = v.End(newest)
 	}
 	if _, bad := errors.AsType[*archive.AuditError](err); bad {
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return refusedErrorf("%w", err)
 	}
 	if err != nil {
 		return err
 	}
-	return p.print("region %s, lines %d to %d, %d events, %d checkpoints, the newest of %s with %q; %d lines behind it\n"+
-		"whole and signed / 完整且签名有效\n",
+	return p.print("region %s, lines %d to %d, %d events, %d checkpoints, newest signed %s with %q, %d lines after "+
+		"it\nthe log is complete and its signatures are valid / 完整且签名有效\n",
 		r.Region, r.First, r.Last, r.Events, r.Checkpoints, beijingTime(r.Newest.At), r.Newest.KeyID, r.TailLines())
 }
 

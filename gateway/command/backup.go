@@ -24,19 +24,19 @@ import (
 
 // backup has the commands about backups.
 type backup struct {
-	Take   backupTake   `cmd:"" default:"withargs" help:"Back up state and archives of a node (also: gateway backup)."`
-	List   backupList   `cmd:"" help:"List the backups in a folder or store, the newest first."`
-	Verify backupVerify `cmd:"" help:"Check every byte of a backup, and that no archive is missing; needs no node."`
+	Take   backupTake   `cmd:"" default:"withargs" help:"Back up a node's state and archives."`
+	List   backupList   `cmd:"" help:"List the backups in a folder or S3 store, newest first."`
+	Verify backupVerify `cmd:"" help:"Verify every byte of a backup, and that no archive is missing."`
 }
 
 // backupStore says how a target is reached.
 type backupStore struct {
-	S3File string `name:"s3-file" type:"path" placeholder:"FILE" help:"Private file with endpoint and keys, for s3://."`
+	S3File string `name:"s3-file" type:"path" placeholder:"FILE" help:"Private file with the S3 endpoint and keys."`
 }
 
 func (s backupStore) openTarget(p *Program, address string) (*backups.Target, error) {
 	if address == "" { // an unset variable of a script
-		return nil, fmt.Errorf("%w: name a folder or s3://BUCKET/PREFIX / 请指定目录或 s3://桶/前缀", ErrUsage)
+		return nil, usageErrorf("specify a folder or s3://BUCKET/PREFIX / 请指定目录或 s3://桶/前缀")
 	}
 	if !strings.Contains(address, "://") {
 		address = kong.ExpandPath(address)
@@ -45,21 +45,21 @@ func (s backupStore) openTarget(p *Program, address string) (*backups.Target, er
 }
 
 func describeBackup(m *backups.Manifest, now time.Time) string {
-	return fmt.Sprintf("%s: the state up to entry %d, of %s, age %s; %d files of archives", m.Name, m.Index,
+	return fmt.Sprintf("%s: state up to entry %d, as of %s, age %s, %d archive files", m.Name, m.Index,
 		m.StateAt.Format(time.RFC3339), max(now.Sub(m.StateAt), 0).Round(time.Second), len(m.Archives))
 }
 
 type backupTake struct {
 	backupStore
-	Config string        `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node, running or not."`
-	Out    string        `required:"" placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX; the same one each time."`
-	Now    bool          `help:"Have the running node take a snapshot first."`
+	Config string        `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
+	Out    string        `required:"" placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Use the same one each time."`
+	Now    bool          `help:"Make the running node take a snapshot first."`
 	Wait   time.Duration `default:"30s" help:"How long --now waits for the node."`
 
-	KeepLast   uint16 `default:"3" help:"Keep so many newest backups."`
-	KeepDays   uint16 `default:"7" help:"Keep the newest backup of each of so many days."`
-	KeepMonths uint16 `default:"6" help:"Keep the newest backup of each of so many months."`
-	KeepAll    bool   `help:"Remove nothing."`
+	KeepLast   uint16 `default:"3" help:"Number of most recent backups to keep."`
+	KeepDays   uint16 `default:"7" help:"Number of days for which to keep a daily backup."`
+	KeepMonths uint16 `default:"6" help:"Number of months for which to keep a monthly backup."`
+	KeepAll    bool   `help:"Do not remove old backups."`
 }
 
 // Run makes a backup, and thins out the old ones.
@@ -77,14 +77,14 @@ func (b *backupTake) Run(ctx context.Context, p *Program) error {
 	}
 	m, fresh, err := target.Take(ctx, c, func(dir string) error {
 		if _, failed := p.Backup(c, dir); failed != nil {
-			return fmt.Errorf("%w\nThe copy needs a snapshot (--now) and room / 复制需要快照（--now）和足够的空间", failed)
+			return fmt.Errorf("%w\nA backup needs a snapshot (--now) and enough disk space / 复制需要快照（--now）和足够的空间", failed)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	err = p.print("%s: %s, %d of them new\nThe keys are not in it: gateway keys backup.\n", b.Out,
+	err = p.print("%s: %s, %d of them new\nThe backup contains no keys. Back them up with gateway keys backup.\n", b.Out,
 		describeBackup(m, p.now()), fresh)
 	err = errors.Join(err, printBackupWarnings(p, m))
 	if err = errors.Join(err, b.thinTarget(ctx, p, target, m)); errors.Is(err, backups.ErrDamaged) {
@@ -103,7 +103,7 @@ func (b *backupTake) thinTarget(ctx context.Context, p *Program, target *backups
 	keep := backups.Keep{Last: int(b.KeepLast), Days: int(b.KeepDays), Months: int(b.KeepMonths)}
 	removed, err := target.Thin(ctx, m, keep)
 	if err != nil {
-		err = fmt.Errorf("old backups stay / 旧备份未清理: %w", err)
+		err = fmt.Errorf("failed to remove old backups / 旧备份未清理: %w", err)
 	}
 	for _, name := range removed {
 		err = errors.Join(err, p.print("removed %s\n", name))
@@ -114,7 +114,7 @@ func (b *backupTake) thinTarget(ctx context.Context, p *Program, target *backups
 // backupSource names a target that is read.
 type backupSource struct {
 	backupStore
-	From   *string `placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX; the default is backup.target."`
+	From   *string `placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Default: backup.target."`
 	Config string  `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node of the region."`
 }
 
@@ -132,7 +132,7 @@ func (s backupSource) openSource(p *Program, c config.Config) (*backups.Target, 
 		from, store = *s.From, s.backupStore
 	}
 	if _, err := os.Stat(kong.ExpandPath(from)); err != nil && !strings.Contains(from, "://") {
-		return nil, fmt.Errorf("%w: --from: %w: name the folder of the backups / 请指定备份所在的目录", ErrUsage, err)
+		return nil, usageErrorf("--from: %w: specify the folder that contains the backups / 请指定备份所在的目录", err)
 	}
 	return store.openTarget(p, from)
 }
@@ -159,7 +159,7 @@ func (b *backupList) Run(ctx context.Context, p *Program) error {
 	for _, name := range names {
 		m, failed := target.ReadManifest(ctx, name)
 		if failed == nil {
-			failed = p.print("%s, %d missing; node %s; generation %d\n", describeBackup(m, p.now()), len(m.Missing), m.Node,
+			failed = p.print("%s, %d missing, node %s, generation %d\n", describeBackup(m, p.now()), len(m.Missing), m.Node,
 				m.Generation)
 		}
 		err = errors.Join(err, failed)

@@ -14,37 +14,28 @@ import (
 
 // book are the commands about the embedded book of a region without a core system.
 type book struct {
-	Post bookPost `cmd:"" help:"Enter the office's daily file: contributions, spending, corrections, closings, new names."`
+	Post bookPost `cmd:"" help:"Post a daily file of contributions, spending, corrections, closures and names."`
 
-	Export bookExports `cmd:"" help:"Write balances or movements into a CSV file for the office's spreadsheets."`
-}
-
-// remoteOrNone has the same flags as remote, none of them required: the command also works without a node.
-type remoteOrNone struct {
-	Admin   string `placeholder:"URL" help:"Operators' listener of a node, as http://127.0.0.1:18001."`
-	CA      string `placeholder:"FILE" help:"Certificates (PEM) that the listener's own is checked against."`
-	TLSCert string `placeholder:"FILE" help:"Client certificate (PEM), where the listener asks for one."`
-	TLSKey  string `placeholder:"FILE" help:"Its key (PEM)."`
-
-	Session string `placeholder:"FILE" help:"Where the session's token is kept; else in the user's own folder."`
-
-	reason string
+	Export bookExports `cmd:"" help:"Export balances or movements to a CSV file."`
 }
 
 type bookPost struct {
-	remoteOrNone
+	remote
 	fileChoice
 
-	File   string `arg:"" help:"CSV, TSV or XLSX, as an office saves it."`
-	DryRun bool   `help:"Check the file and enter nothing; no node is asked."`
-	Kind   string `enum:",credit,spend" default:"" help:"What all rows are, where the file has no such column."`
+	File   string `arg:"" help:"CSV, TSV or XLSX file."`
+	DryRun bool   `help:"Only check the file. No node is contacted."`
+
+	Kind string `enum:",credit,spend" default:"" help:"Kind of all rows if the file has no such column: credit or spend."`
 }
+
+func (b *bookPost) isOffline() bool { return b.DryRun }
 
 // Run reads the whole file first and sends nothing if one row is wrong. Every entry has its own number, so a file that
 // was sent in part can be sent again.
 func (b *bookPost) Run(ctx context.Context, p *Program) error {
 	if !b.DryRun && b.Admin == "" {
-		return fmt.Errorf("%w: --admin URL says which node enters the file; --dry-run checks it without one", ErrUsage)
+		return usageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	file := bookentry.File{Path: b.File, Choice: b.choice(), Kind: b.Kind}
 	var refusals spreadsheet.Refusals
@@ -56,7 +47,7 @@ func (b *bookPost) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	if refusals.All > 0 {
-		return p.printRefusals(&refusals, "nothing was entered", "未录入任何业务")
+		return p.printRefusals(&refusals, "nothing was posted", "未录入任何业务")
 	}
 	for _, k := range bookentry.Kinds() {
 		if s := sum.Kinds[k.Kind]; s.Entries > 0 {
@@ -67,19 +58,19 @@ func (b *bookPost) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	if sum.Rows == 0 {
-		return errors.Join(ErrRefused, p.print("the file has no entries / 文件中没有业务记录\n"))
+		return errors.Join(p.print("the file has no entries / 文件中没有业务记录\n"), errEmptyFile)
 	}
 	if b.DryRun {
-		return p.print("%d rows are good; balances are checked when they are entered / %d行格式正确；余额在录入时核对\n",
+		return p.print("%d rows are valid (balances are checked only when you post the file) / %d行格式正确；余额在录入时核对\n",
 			sum.Rows, sum.Rows)
 	}
-	s := &entrySender{p: p, to: remote(b.remoteOrNone), total: sum.Rows, bar: p.newProgressBar("entering / 录入", sum.Rows)}
+	s := &entrySender{p: p, to: b.remote, total: sum.Rows, bar: p.newProgressBar("posting / 录入", sum.Rows)}
 	_, err = file.Each(&refusals, func(row int, e bookentry.Entry) error { return s.addEntry(ctx, row, e) })
 	if err == nil {
 		err = s.sendBatch(ctx)
 	}
 	if err == nil && refusals.All > 0 {
-		err = fmt.Errorf("%w: the file has changed while it was read / 文件在读取期间被改动", ErrRefused)
+		err = refusedErrorf("the file changed while it was being read / 文件在读取期间被改动")
 	}
 	return s.printSummary(err)
 }
@@ -148,20 +139,21 @@ func (s *entrySender) printSummary(err error) error {
 	}
 	a, p := s.sum, s.p
 	if rest := a.Refused - len(s.refused); rest > 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "%d more were refused / 另有%d条被拒绝\n", rest, rest)
+		_, _ = fmt.Fprintf(p.Stderr, "%d more entries were rejected / 另有%d条被拒绝\n", rest, rest)
 	}
 	var said error
 	for _, line := range s.acts {
 		said = errors.Join(said, p.print("%s\n", line))
 	}
-	said = errors.Join(said, p.print("entered %d, repeated %d, refused %d, waiting %d, of %d / "+
+	said = errors.Join(said, p.print("posted %d, already posted %d, rejected %d, waiting %d, of %d / "+
 		"录入%d，重复%d，拒绝%d，待复核%d，共%d\n", a.Done, a.Repeated, a.Refused, a.Waiting, s.total,
 		a.Done, a.Repeated, a.Refused, a.Waiting, s.total))
 	switch {
 	case err != nil:
-		return errors.Join(fmt.Errorf("not all was sent, send the file again / 未全部提交，请重新提交该文件: %w", err), said)
+		return errors.Join(fmt.Errorf("only part of the file was sent, so send it again / 未全部提交，请重新提交该文件: %w", err), said)
 	case a.Refused > 0:
-		return errors.Join(ErrRefused, said)
+		return errors.Join(refuseWith("some entries were rejected: correct them, and post the file again",
+			"部分业务被拒绝：请更正后重新提交该文件"), said)
 	}
 	return said
 }

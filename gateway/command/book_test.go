@@ -33,7 +33,7 @@ func TestBookDryRun(t *testing.T) {
 			t.Errorf("%q is not told: %s", want, errs)
 		}
 	}
-	if !errors.Is(err, command.ErrRefused) || !strings.Contains(out, "nothing was entered") ||
+	if !errors.Is(err, command.ErrRefused) || !strings.Contains(out, "nothing was posted") ||
 		strings.Contains(errs+out, id) || strings.Contains(errs+out, "林一") {
 		t.Errorf("%q %q %v", out, errs, err)
 	}

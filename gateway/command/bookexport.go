@@ -5,7 +5,6 @@ package command
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -21,14 +20,14 @@ const (
 )
 
 type bookExports struct {
-	Balances  bookBalances  `cmd:"" help:"A row for each account: balance, what is held, opening of the year."`
-	Movements bookMovements `cmd:"" help:"A row for each movement, with the office's entry or the payment behind it."`
+	Balances  bookBalances  `cmd:"" help:"Export each account's balance, held amount and opening balance."`
+	Movements bookMovements `cmd:"" help:"Export each movement with the entry or payment that caused it."`
 }
 
 type bookDownload struct {
 	remote
 
-	Out string `required:"" placeholder:"FILE" help:"The file; it must not exist."`
+	Out string `required:"" placeholder:"FILE" help:"Output file. It must not exist."`
 }
 
 type bookBalances struct{ bookDownload }
@@ -41,8 +40,8 @@ func (b *bookBalances) Run(ctx context.Context, p *Program) error {
 type bookMovements struct {
 	bookDownload
 
-	From string `placeholder:"DAY" help:"First day, YYYY-MM-DD; else from the beginning."`
-	To   string `placeholder:"DAY" help:"Last day, YYYY-MM-DD; else until now."`
+	From string `placeholder:"DAY" help:"First day, YYYY-MM-DD. Default: the beginning."`
+	To   string `placeholder:"DAY" help:"Last day, YYYY-MM-DD. Default: today."`
 }
 
 // Run writes the movements of some days.
@@ -53,7 +52,7 @@ func (b *bookMovements) Run(ctx context.Context, p *Program) error {
 			continue
 		}
 		if _, err := date.Parse(day); err != nil {
-			return fmt.Errorf("%w: --%s: %w", ErrUsage, name, err)
+			return usageErrorf("--%s: %w", name, err)
 		}
 		asked.Set(name, day)
 	}
@@ -75,13 +74,13 @@ func (e *bookDownload) downloadTo(ctx context.Context, p *Program, path string) 
 	}
 	f, err := os.OpenFile(e.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return errors.Join(fmt.Errorf("%w: %w", ErrUsage, err), response.Body.Close())
+		return errors.Join(usageErrorf("%w", err), response.Body.Close())
 	}
 	_, err = io.Copy(f, response.Body)
 	err = errors.Join(err, response.Body.Close(), f.Close())
 	summary := response.Trailer.Get(exportSummary)
 	if err == nil && summary == "" {
-		err = errors.New("command: the export was cut off: try again / 导出中断，请重试")
+		err = errors.New("the export was interrupted: run the command again / 导出中断，请重试")
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(e.Out))

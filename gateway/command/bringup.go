@@ -48,7 +48,7 @@ func (p *Program) printFingerprint(file string, content any) error {
 
 // refuseWith returns ErrRefused with a text in both languages, which take the same arguments.
 func refuseWith(en, zh string, args ...any) error {
-	return fmt.Errorf("%w: %s / %s", ErrRefused, fmt.Sprintf(en, args...), fmt.Sprintf(zh, args...))
+	return refusedErrorf("%s / %s", fmt.Sprintf(en, args...), fmt.Sprintf(zh, args...))
 }
 
 // redirectOutput returns the program for a command that runs as a step of another.
@@ -62,7 +62,7 @@ func (p *Program) redirectOutput(to io.Writer) *Program {
 func fillNewFolder(dir string, fill func() error) error {
 	err := os.Mkdir(dir, 0o700)
 	if errors.Is(err, fs.ErrExist) {
-		return refuseWith("%s is there already, and nothing is overwritten: name another folder",
+		return refuseWith("%s already exists and will not be overwritten: choose another folder",
 			"%s 已存在，不会覆盖：请另选目录", dir)
 	}
 	if err != nil {

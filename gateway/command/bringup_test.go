@@ -121,10 +121,10 @@ func (r *trial) initRegion(code string) string {
 func TestOfficeTakesTwo(t *testing.T) {
 	t.Parallel()
 	r := newTrial(t)
-	r.mustRefuse("office init --name T --roots @a.root,@b.root"+asAuthority, "nothing is overwritten")
-	r.mustRefuse("office init --name T --roots @a.root,@a.root"+asAuthority, "all different")
-	r.mustRefuse("office init --name T --roots @a.root,@b.root --threshold 1"+asAuthority, "nobody signs alone")
-	r.mustRefuse("office key --keys @a --kek-file @a.kek --out @new.root", "nothing is overwritten")
+	r.mustRefuse("office init --name T --roots @a.root,@b.root"+asAuthority, "will not be overwritten")
+	r.mustRefuse("office init --name T --roots @a.root,@a.root"+asAuthority, "a different file")
+	r.mustRefuse("office init --name T --roots @a.root,@b.root --threshold 1"+asAuthority, "must not sign alone")
+	r.mustRefuse("office key --keys @a --kek-file @a.kek --out @new.root", "will not be overwritten")
 	admit := func(code string) string {
 		return fmt.Sprintf("office admit @%s/request.json --region %[1]s --with all", code) + asAuthority
 	}
@@ -133,14 +133,14 @@ func TestOfficeTakesTwo(t *testing.T) {
 	r.mustRefuse("office admit @110000/request.json --region 310000"+asAuthority, "check --region")
 	r.copyChanged("110000/request.json", "changed.json", `"110000"`, `"310000"`)
 	r.mustRefuse("office admit @changed.json --region 310000"+asAuthority, "send it again")
-	r.mustRefuse(signAs("stranger"), "none of the roots")
+	r.mustRefuse(signAs("stranger"), "not a root key")
 	r.must(signAs("a"))
 	_, _ = r.want(signAs("a"))
 	r.mustRefuse(publishLine, "1 of 2")
 	r.must(signAs("b"), "2 of 2")
 	r.must(admit("310000"), r.initRegion("310000"))
 	r.mustRefuse(publishLine, "0 of 2")
-	r.must(signAs("b"), "all sign again", "1 of 2")
+	r.must(signAs("b"), "must sign again", "1 of 2")
 	r.must(signAs("a"))
 	r.must(publishLine, "version 1")
 	r.must(publishLine, "version 1")
@@ -158,13 +158,13 @@ func TestRegionInit(t *testing.T) {
 	r := &trial{t: t, dir: t.TempDir()}
 	const line = "region init 110000 --name 北京市 --out @r --brokers k.example:9093 --nodes "
 	for nodes, want := range map[string]string{
-		"a,a": "each id once", "../a": "write ID", "a=h:1": "--port", "a,b=127.0.0.1": "loopback",
+		"a,a": "unique IDs", "../a": "use ID", "a=h:1": "--port", "a,b=127.0.0.1": "loopback",
 		"a --port 65535": "listen.admin", "a --user u": "password_file", "a --platform @none": "cannot be read",
 	} {
 		r.mustRefuse(line+nodes, want)
 	}
 	r.must(line + "bj1,bj2=192.0.2.2,bj3=2001:db8::3") // so the refusals have left nothing
-	r.mustRefuse(line+"bj1", "nothing is overwritten")
+	r.mustRefuse(line+"bj1", "will not be overwritten")
 	r.must("region cert @r hospital --platform --out @r/hospital")
 	verify := func(pair, ca, host string) error {
 		c, err := tls.LoadX509KeyPair(r.path(pair+".crt"), r.path(pair+".key"))
@@ -186,7 +186,7 @@ func TestRegionInit(t *testing.T) {
 	}
 	r.check(filepath.Walk(r.path("r"), func(path string, info fs.FileInfo, err error) error {
 		if err == nil && info.Mode()&0o077 != 0 {
-			t.Errorf("%s is open to others", path)
+			t.Errorf("%s is other users can access", path)
 		}
 		return err
 	}))
@@ -218,7 +218,7 @@ func (r *trial) joinRegion() {
 	r.mustRefuse(strings.Replace(joinLine, "@lin", "@chen", 1), "two security officers")
 	r.must(joinLine)
 	r.must(joinLine)
-	r.mustRefuse("region join @110000 --office @office --officers @lin.card,@chen.card", "nothing is overwritten")
+	r.mustRefuse("region join @110000 --office @office --officers @lin.card,@chen.card", "will not be overwritten")
 }
 
 // TestNodeCheck: each mistake of an operator is found, and has a cure.
@@ -235,7 +235,7 @@ func TestNodeCheck(t *testing.T) {
 	r.write("copied.yaml", builtInRules(t, "110000", `"0.60"`, `"0.55"`))
 	r.write("own.yaml", strings.ReplaceAll(builtInRules(t, "110000", "", ""), "北京示例", "第一"))
 	for _, c := range [][3]string{
-		{"  threshold: 2\n", "", "warn +roots .*one root key alone.*1 of 2\n.*roots.yaml"},
+		{"  threshold: 2\n", "", "warn +roots .*a single root key.*1 of 2\n.*roots.yaml"},
 		{`rules_file: ""`, "rules_file: ../../copied.yaml", "warn +rules .*invented test data.*copied.yaml"},
 		{`rules_file: ""`, "rules_file: ../../own.yaml", "ok +rules"},
 	} {
@@ -252,13 +252,16 @@ func TestNodeCheck(t *testing.T) {
 	defer core.Close()
 	for _, c := range [][3]string{
 		{"node_id:", "node:", "config"},
-		{"kafka-password", "../../open", "files .*open to others"},
+		{"kafka-password", "../../open", "files .*other users can access"},
 		{"kafka-password", "../../one", "kafka .*password"},
 		{"node.crt, key_file: node.key", "../../moved/node.crt, key_file: ../../moved/node.key", "tls .*not 127.0.0.1"},
 		{"ca_file: ca.crt", "ca_file: platforms-ca.crt", "tls .*unknown authority"},
-		{"\nkeys:", "\napi_tls: {cert_file: node.crt, key_file: node.key, client_ca_file: ca.crt}\nkeys:", "api_tls .*pass"},
+		{
+			"\nkeys:", "\napi_tls: {cert_file: node.crt, key_file: node.key, client_ca_file: ca.crt}\nkeys:",
+			"api_tls .*impersonate",
+		},
 		{"kek_file: kek", "kek_file: ../../a.kek", "keys .*cannot be used"},
-		{"keys, kek_file: kek", "../../310000/n1/keys, kek_file: ../../310000/n1/kek", "keys .*not those"},
+		{"keys, kek_file: kek", "../../310000/n1/keys, kek_file: ../../310000/n1/kek", "keys .*do not match"},
 		{`{id: "sign-`, `{id: "other-`, "directory"},
 		{"file: operators.json", "file: ../../operators.json", "officers"},
 		{`rules_file: ""`, "rules_file: ../../rules.yaml", "rules .*310000"},
@@ -271,7 +274,7 @@ func TestNodeCheck(t *testing.T) {
 	r.ahead = -24 * time.Hour
 	r.mustRefuse("check"+good, "FAIL +clock")
 	r.ahead = 720 * 24 * time.Hour
-	r.mustRefuse("check"+good, "warn +tls .*ends soon", "FAIL +directory")
+	r.mustRefuse("check"+good, "warn +tls .*expires soon", "FAIL +directory")
 }
 
 // TestCommandsUseDirectoryInForce (R-25): kafka needs, kafka check and check see a region that was added after the
@@ -366,10 +369,10 @@ func TestRegionStatus(t *testing.T) {
 			"members":[{"id":"a","voter":true,"admin":"`+address+`"},{"id":"b","voter":true}]}`)
 	}
 	r.mustRefuse(follower("a", leader), "ok +leader .*: a", "ok +node .*a, leader, version v2", "version v1.*lag 7",
-		"does not answer the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
-		"FAIL +core .*timeout", "warn +backup .*there", "ends soon.*k1", "ends soon.*node b", "warn +ready .*a quota",
+		"does not respond to the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
+		"FAIL +core .*timeout", "warn +backup .*there", "expires soon.*k1", "expires soon.*node b", "warn +ready .*a quota",
 		"warn +roots .*: a, 1 of 3")
 	otherHost := strings.Replace(leader, "127.0.0.1", "localhost", 1) // gets no token in clear
-	r.must(follower("a", otherHost), "could not be asked: a", "link .*not known")
+	r.must(follower("a", otherHost), "could not be queried: a", "link .*is unknown")
 	r.mustRefuse(follower("", ""), "FAIL +leader")
 }

@@ -20,21 +20,21 @@ import (
 // certificates are the commands about the federation's certificates: a region requests its two, and an authority
 // issues, revokes and lists them. Private keys stay in a folder of key files; a command names them by id.
 type certificates struct {
-	Root      certRoot   `cmd:"" help:"Make an authority's key and the certificate that it signs for itself."`
-	CSR       certCSR    `cmd:"" name:"csr" help:"Ask for the certificates of a region (or of an authority below a root)."`
-	Issue     certIssue  `cmd:"" help:"Issue a region's two certificates, or that of an authority, for a request."`
-	Check     certCheck  `cmd:"" help:"Check certificates against authorities and lists; status 1 if one is refused."`
-	Show      certShow   `cmd:"" help:"Say what stands in certificates, requests and revocation lists."`
-	Revoke    certRevoke `cmd:"" help:"Put a certificate on the authority's revocation list."`
-	CRL       certCRL    `cmd:"" name:"crl" help:"Sign the authority's next revocation list."`
-	ImportKey certImport `cmd:"" help:"Take an encryption key that a key management centre has made (GB/T 35276)."`
+	Root      certRoot   `cmd:"" help:"Create a root CA key and its self-signed certificate."`
+	CSR       certCSR    `cmd:"" name:"csr" help:"Create a certificate request for a region or an intermediate CA."`
+	Issue     certIssue  `cmd:"" help:"Issue a region's two certificates, or a CA certificate."`
+	Check     certCheck  `cmd:"" help:"Check certificates against CAs and revocation lists."`
+	Show      certShow   `cmd:"" help:"Print certificates, requests and revocation lists."`
+	Revoke    certRevoke `cmd:"" help:"Add a certificate to the CA's revocation list."`
+	CRL       certCRL    `cmd:"" name:"crl" help:"Sign the CA's next revocation list."`
+	ImportKey certImport `cmd:"" help:"Import an encryption key from a key management center (GB/T 35276)."`
 }
 
 // ringFlags name a folder of key files and what opens it.
 type ringFlags struct {
-	Keys       string `required:"" placeholder:"DIR" help:"Folder of the key files."`
-	KEK        string `name:"kek" placeholder:"FILE" help:"Key-encryption key of the folder."`
-	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, instead of --kek."`
+	Keys       string `required:"" placeholder:"DIR" help:"Key folder."`
+	KEK        string `name:"kek-file" aliases:"kek" placeholder:"FILE" help:"Key-encryption key (KEK) of the folder."`
+	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, instead of --kek-file."`
 
 	known *keyfile.KEK // instead of both, from a command that has asked for the passphrase
 }
@@ -47,7 +47,7 @@ func (r ringFlags) withRing(work func(*keyfile.Ring) error) error {
 	}
 	ring, err := keyfile.Open(r.Keys, kek, emm.New())
 	if err != nil {
-		return fmt.Errorf("command: the key folder %s: %w", r.Keys, err)
+		return fmt.Errorf("failed to open the key folder %s: %w", r.Keys, err)
 	}
 	return errors.Join(work(ring), ring.Close())
 }
@@ -57,7 +57,7 @@ func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 	case r.known != nil:
 		return r.known, nil
 	case (r.KEK == "") == (r.Passphrase == ""):
-		return nil, fmt.Errorf("%w: either --kek or --passphrase-file says how the key files open", ErrUsage)
+		return nil, usageErrorf("specify exactly one of --kek-file and --passphrase-file to unlock the key folder")
 	case r.KEK != "":
 		return keyfile.ReadKEK(r.KEK)
 	}
@@ -73,12 +73,12 @@ func findSigner(ring *keyfile.Ring, id string) (cert.Signer, error) {
 	if id == "" {
 		var err error
 		if id, err = ring.Current(crypto.UseSign); err != nil {
-			return nil, fmt.Errorf("command: the ring has no signing key; make one first: %w", err)
+			return nil, fmt.Errorf("the key folder has no signing key (create one with gateway keys generate): %w", err)
 		}
 	}
 	key, err := cert.RingSigner(ring, id)
 	if err != nil {
-		return nil, fmt.Errorf("command: key %s: %w", id, err)
+		return nil, fmt.Errorf("failed to use key %s: %w", id, err)
 	}
 	return key, nil
 }
@@ -133,7 +133,7 @@ func readBlocks(path string, kinds ...string) ([]*pem.Block, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("command: %s has no %s in it", path, kinds[0])
+		return nil, fmt.Errorf("%s contains no PEM block of type %s", path, kinds[0])
 	}
 	return out, nil
 }
@@ -145,7 +145,7 @@ func readOneBlock(path, kind string) ([]byte, error) {
 		return nil, err
 	}
 	if len(all) != 1 {
-		return nil, fmt.Errorf("command: %s has %d of %s in it; one was expected", path, len(all), kind)
+		return nil, fmt.Errorf("%s contains %d PEM blocks of type %s, but exactly one is required", path, len(all), kind)
 	}
 	return all[0].Bytes, nil
 }
@@ -177,7 +177,7 @@ func readAllBlocks(paths []string, kind string) ([][]byte, error) {
 // writePEM writes a PEM file and prints its name. It replaces an existing file only if replace is set.
 func (p *Program) writePEM(path, kind string, der []byte, replace bool) error {
 	if _, err := os.Stat(path); err == nil && !replace {
-		return fmt.Errorf("command: %s is there already; take another name", path)
+		return fmt.Errorf("%s already exists: choose another file name", path)
 	}
 	if err := replaceFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
 		return err

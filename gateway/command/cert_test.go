@@ -117,11 +117,12 @@ func TestCert(t *testing.T) {
 func TestCertRefuses(t *testing.T) {
 	t.Parallel()
 	k := newPKI(t)
-	k.mustFail("is there already", k.with("root", "root", "--name", "x", "--out", k.path("root.pem"))...)
-	k.mustFail("must say the same", k.with("ca", "issue", "--ca", k.path("authority.pem"), "--region", "110000",
+	k.mustFail("already exists", k.with("root", "root", "--name", "x", "--out", k.path("root.pem"))...)
+	k.mustFail("must match it", k.with("ca", "issue", "--ca", k.path("authority.pem"), "--region", "110000",
 		"--out", k.dir, k.path("region.csr"))...)
-	k.mustFail("has not the key", k.with("region", "issue", "--ca", k.path("authority.pem"), "--region", "350100",
-		"--out", k.dir, k.path("region.csr"))...)
+	k.mustFail("does not contain the private key",
+		k.with("region", "issue", "--ca", k.path("authority.pem"), "--region", "350100",
+			"--out", k.dir, k.path("region.csr"))...)
 	k.mustFail("--region", k.with("region", "csr", "--region", "3501", "--out", k.path("x"))...)
 	k.mustFail("no encryption key", k.with("ca", "csr", "--region", "350100", "--out", k.path("x"))...)
 	k.mustFail("--kek", "csr", "--keys", k.path("region"), "--region", "350100", "--out", k.path("x"))
@@ -129,7 +130,7 @@ func TestCertRefuses(t *testing.T) {
 	if err := os.WriteFile(notes, []byte("no certificate\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	k.mustFail("has no", "show", notes)
+	k.mustFail("contains no", "show", notes)
 	k.mustFail("--days", k.with("ca", "crl", "--ca", k.path("authority.pem"), "--list", k.path("x"), "--days", "0")...)
 	k.must(k.with("ca", "crl", "--ca", k.path("authority.pem"), "--list", k.path("ca.crl"))...)
 	k.mustFail("was not issued by", k.with("root", "crl", "--ca", k.path("root.pem"), "--list", k.path("ca.crl"))...)

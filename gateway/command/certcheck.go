@@ -15,11 +15,11 @@ import (
 )
 
 type certCheck struct {
-	CA     []string `required:"" name:"ca" placeholder:"FILE" help:"Certificates of the authorities, root and below, PEM."`
+	CA     []string `required:"" name:"ca" placeholder:"FILE" help:"Root and intermediate CA certificates, PEM."`
 	CRL    []string `name:"crl" placeholder:"FILE" help:"Revocation lists, PEM."`
-	Region string   `placeholder:"CODE" help:"The region that the certificates must be of."`
-	Use    string   `enum:",sign,seal" default:"" help:"The use that they must have: sign or seal."`
-	At     string   `placeholder:"TIME" help:"Moment at which they are judged, RFC 3339; now if it is not named."`
+	Region string   `placeholder:"CODE" help:"Region that the certificates must belong to."`
+	Use    string   `enum:",sign,seal" default:"" help:"Required purpose: sign, or seal (encryption)."`
+	At     string   `placeholder:"TIME" help:"Time at which to check them, RFC 3339. Default: now."`
 	Files  []string `arg:"" name:"file" help:"Certificates, PEM."`
 }
 
@@ -29,7 +29,7 @@ func (c *certCheck) Run(p *Program) error {
 	if c.At != "" {
 		var err error
 		if now, err = time.Parse(time.RFC3339, c.At); err != nil {
-			return fmt.Errorf("%w: --at: %w", ErrUsage, err)
+			return usageErrorf("--at: %w", err)
 		}
 	}
 	authorities, err := readAllBlocks(c.CA, pemCertificate)
@@ -46,7 +46,7 @@ func (c *certCheck) Run(p *Program) error {
 	}
 	for _, l := range trust.Lists() {
 		if l.Overdue(now) {
-			_, _ = fmt.Fprintf(p.Stderr, "the next list of %q is overdue since %s\n", l.Issuer,
+			_, _ = fmt.Fprintf(p.Stderr, "warning: the next revocation list of %q has been overdue since %s\n", l.Issuer,
 				l.NextUpdate.Format(time.RFC3339))
 		}
 	}
@@ -74,7 +74,7 @@ func (c *certCheck) checkFiles(p *Program, trust *cert.Trust, now time.Time) err
 		}
 	}
 	if bad {
-		return ErrRefused
+		return refuseWith("a certificate is invalid: see the reason above", "证书无效：原因见上")
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (p *Program) printObject(path, kind string, der []byte) error {
 type certImport struct {
 	ringFlags
 
-	Key  string `placeholder:"ID" help:"Encryption key that the envelope is for; each is tried if none is named."`
+	Key  string `placeholder:"ID" help:"Encryption key that the envelope is for. Default: try all."`
 	File string `arg:"" help:"SM2EnvelopedKey, DER or PEM."`
 }
 
@@ -160,7 +160,7 @@ func (c *certImport) Run(p *Program) error {
 			return err
 		}
 		if len(ids) == 0 {
-			return fmt.Errorf("command: the ring has no encryption key: %w", crypto.ErrNoKey)
+			return fmt.Errorf("the key folder has no encryption key: %w", crypto.ErrNoKey)
 		}
 		for _, id := range ids {
 			made, failed := e.Import(emm.New(), ring, id)
@@ -169,6 +169,6 @@ func (c *certImport) Run(p *Program) error {
 			}
 			err = failed
 		}
-		return fmt.Errorf("command: no encryption key of the ring opens %s: %w", c.File, err)
+		return fmt.Errorf("no encryption key in the key folder can decrypt %s: %w", c.File, err)
 	})
 }

@@ -25,10 +25,10 @@ type certRoot struct {
 	ringFlags
 	nameFlags
 
-	Name    string `required:"" help:"Common name of the authority."`
+	Name    string `required:"" help:"Common name of the CA."`
 	Days    int    `default:"7300" help:"Validity in days."`
-	PathLen int    `default:"1" help:"How many authorities may stand below it."`
-	Out     string `required:"" placeholder:"FILE" help:"Certificate, PEM."`
+	PathLen int    `default:"1" help:"Maximum number of CA levels below this one."`
+	Out     string `required:"" placeholder:"FILE" help:"Output file for the certificate, PEM."`
 }
 
 // Run makes a new key in the ring, and its certificate.
@@ -58,18 +58,18 @@ type certCSR struct {
 	ringFlags
 	nameFlags
 
-	Region    string `placeholder:"CODE" help:"Six digits of the region that asks."`
-	Authority string `placeholder:"NAME" help:"Common name, if an authority asks instead of a region."`
-	Key       string `placeholder:"ID" help:"Signing key; the newest if it is not named."`
-	SealKey   string `placeholder:"ID" help:"Encryption key; the newest if it is not named."`
-	Out       string `required:"" placeholder:"FILE" help:"Request, PEM."`
+	Region    string `placeholder:"CODE" help:"Six-digit code of the requesting region."`
+	Authority string `placeholder:"NAME" help:"Common name, if the request is for a CA instead of a region."`
+	Key       string `placeholder:"ID" help:"Signing key. Default: the newest."`
+	SealKey   string `placeholder:"ID" help:"Encryption key. Default: the newest."`
+	Out       string `required:"" placeholder:"FILE" help:"Output file for the request, PEM."`
 }
 
 // Run signs a request with a key of the ring. The request of a region also has its encryption key.
 func (c *certCSR) Run(p *Program) error {
 	common := c.Region + c.Authority
 	if (c.Region == "") == (c.Authority == "") || c.Region != "" && !federation.Region(c.Region).Valid() {
-		return fmt.Errorf("%w: either --region with six digits, or --authority", ErrUsage)
+		return usageErrorf("specify either --region with a six-digit code, or --authority")
 	}
 	return c.withRing(func(ring *keyfile.Ring) error {
 		key, err := findSigner(ring, c.Key)
@@ -81,11 +81,11 @@ func (c *certCSR) Run(p *Program) error {
 			id := c.SealKey
 			if id == "" {
 				if id, err = ring.Current(crypto.UseDecrypt); err != nil {
-					return fmt.Errorf("command: the ring has no encryption key; make one first: %w", err)
+					return fmt.Errorf("the key folder has no encryption key (create one with gateway keys generate): %w", err)
 				}
 			}
 			if seal, err = ring.Public(id); err != nil {
-				return fmt.Errorf("command: key %s: %w", id, err)
+				return fmt.Errorf("failed to use key %s: %w", id, err)
 			}
 		}
 		der, err := cert.NewRequest(key, c.subjectName(common), seal)
@@ -100,8 +100,8 @@ func (c *certCSR) Run(p *Program) error {
 type issuerFlags struct {
 	ringFlags
 
-	CA  string `required:"" name:"ca" placeholder:"FILE" help:"Certificate of the authority, PEM."`
-	Key string `placeholder:"ID" help:"Key of the authority; the one of its certificate if it is not named."`
+	CA  string `required:"" name:"ca" placeholder:"FILE" help:"Certificate of the CA, PEM."`
+	Key string `placeholder:"ID" help:"Key of the CA. Default: the key that matches its certificate."`
 }
 
 // findIssuer finds the key that belongs to the authority's certificate.
@@ -128,18 +128,18 @@ func (i issuerFlags) findIssuer(ring *keyfile.Ring) (*cert.Issuer, error) {
 			return nil, failed
 		}
 	}
-	return nil, fmt.Errorf("command: the ring has not the key of %s", i.CA)
+	return nil, fmt.Errorf("the key folder does not contain the private key for %s: check --keys and --ca", i.CA)
 }
 
 type certIssue struct {
 	issuerFlags
 
-	Request   string `arg:"" help:"Request, PEM."`
-	Region    string `placeholder:"CODE" help:"Region whose identity you have checked; the request must be of it."`
-	Authority bool   `help:"Issue an authority's certificate instead of a region's."`
-	SealKey   string `placeholder:"FILE" help:"Enveloped key (GB/T 35276): issue the encryption certificate for its pair."`
+	Request   string `arg:"" help:"Certificate request, PEM."`
+	Region    string `placeholder:"CODE" help:"Region whose identity you have verified. The request must match."`
+	Authority bool   `help:"Issue a CA certificate instead of a region's certificates."`
+	SealKey   string `placeholder:"FILE" help:"Enveloped key (GB/T 35276) to issue the encryption certificate for."`
 	Days      int    `default:"1095" help:"Validity in days."`
-	Out       string `required:"" placeholder:"DIR" help:"Folder of the certificates."`
+	Out       string `required:"" placeholder:"DIR" help:"Output folder for the certificates."`
 }
 
 // Run issues. Of the request it takes only the subject and the keys: the authority decides what they may be used for.
@@ -157,7 +157,7 @@ func (c *certIssue) Run(p *Program) error {
 		return err
 	}
 	if !c.Authority && (c.Region == "" || r.Region != c.Region) {
-		return fmt.Errorf("%w: the request is of %q; --region must say the same", ErrUsage, r.Region)
+		return usageErrorf("the request is for region %q, and --region must match it", r.Region)
 	}
 	return c.withRing(func(ring *keyfile.Ring) error {
 		issuer, err := c.findIssuer(ring)
@@ -204,8 +204,8 @@ func (c *certIssue) issueForRegion(p *Program, issuer *cert.Issuer, r *cert.Requ
 type listFlags struct {
 	issuerFlags
 
-	List string `required:"" placeholder:"FILE" help:"The authority's list, PEM: replaced, or made if it is not there."`
-	Days int    `default:"30" help:"Days until the next list."`
+	List string `required:"" placeholder:"FILE" help:"Revocation list of the CA, PEM. It is created or replaced."`
+	Days int    `default:"30" help:"Days until the next list is due."`
 }
 
 type certCRL struct{ listFlags }
@@ -216,8 +216,8 @@ func (c *certCRL) Run(p *Program) error { return c.signNextList(p, nil) }
 type certRevoke struct {
 	listFlags
 
-	Certificate string `xor:"which" placeholder:"FILE" help:"The certificate, PEM."`
-	Serial      string `xor:"which" placeholder:"HEX" help:"Its serial number, if the certificate is not at hand."`
+	Certificate string `xor:"which" placeholder:"FILE" help:"Certificate to revoke, PEM."`
+	Serial      string `xor:"which" placeholder:"HEX" help:"Serial number, if you do not have the certificate."`
 	Reason      string `default:"unspecified" help:"One of ${reasons}."`
 }
 
@@ -234,7 +234,7 @@ func reasonNames() string { return strings.Join(slices.Sorted(maps.Keys(reasonCo
 func (c *certRevoke) Run(p *Program) error {
 	code, known := reasonCodes()[c.Reason]
 	if !known {
-		return fmt.Errorf("%w: --reason is one of %s", ErrUsage, reasonNames())
+		return usageErrorf("--reason must be one of %s", reasonNames())
 	}
 	entry := cert.Entry{
 		Serial: strings.ToLower(strings.ReplaceAll(c.Serial, ":", "")), Since: p.now(), Code: code,
@@ -247,13 +247,13 @@ func (c *certRevoke) Run(p *Program) error {
 		entry.Serial = parsed.Serial
 	}
 	if entry.Serial == "" {
-		return fmt.Errorf("%w: --certificate or --serial says what is revoked", ErrUsage)
+		return usageErrorf("specify the certificate to revoke with --certificate or --serial")
 	}
 	if err := c.signNextList(p, &entry); err != nil {
 		return err
 	}
-	return p.print("serial number %s is on the list. Publish the list in the federation's directory, and mark the key as "+
-		"revoked there: gateway directory revoke\n", entry.Serial)
+	return p.print("serial number %s is now on the revocation list. Publish the list in the federation's directory, "+
+		"and revoke the key there with gateway directory revoke.\n", entry.Serial)
 }
 
 // signNextList signs the list that follows the one in the file, with one more entry if entry is set.
@@ -273,7 +273,7 @@ func (l listFlags) signNextList(p *Program, entry *cert.Entry) error {
 		}
 		if entry != nil {
 			if slices.ContainsFunc(entries, func(e cert.Entry) bool { return e.Serial == entry.Serial }) {
-				return fmt.Errorf("command: serial number %s is on the list already", entry.Serial)
+				return fmt.Errorf("serial number %s is already on the revocation list", entry.Serial)
 			}
 			entries = append(entries, *entry)
 		}

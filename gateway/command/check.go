@@ -46,7 +46,7 @@ func (r *findingPrinter) report(step string, f finding.Finding) {
 // outcome is ErrRefused if a step has failed.
 func (r *findingPrinter) outcome() error {
 	if r.failed > 0 {
-		return errors.Join(r.err, refuseWith("%d failed", "%d 项未通过", r.failed))
+		return errors.Join(r.err, refuseWith("failed checks: %d (see the lines marked FAIL)", "%d 项未通过", r.failed))
 	}
 	return r.err
 }
@@ -59,16 +59,16 @@ func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) fin
 	seen := end.UTC().Format(time.DateOnly) + ", " + what
 	switch left := end.Sub(r.p.now()); {
 	case left <= 0:
-		return finding.Fail("已到期", "has ended").Show(seen).Cure(zh, en)
+		return finding.Fail("已到期", "expired").Show(seen).Cure(zh, en)
 	case left < endsSoon:
-		return finding.Warn("即将到期", "ends soon").Show(seen).Cure(zh, en)
+		return finding.Warn("即将到期", "expires soon").Show(seen).Cure(zh, en)
 	}
 	return finding.Pass("有效期至", "valid until").Show(seen)
 }
 
 func (r *findingPrinter) reportDirectoryEnd(version uint64, end time.Time) {
 	r.report("directory", r.judgeEnd(fmt.Sprint("version ", version), end,
-		"请联盟办公室续期：gateway directory renew。", "Have the office renew it: gateway directory renew."))
+		"请联盟办公室续期：gateway directory renew。", "Ask the federation authority to run gateway directory renew."))
 }
 
 type nodeCheck struct {
@@ -89,10 +89,11 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	conf, err := config.Load(k.Config)
 	c := nodeChecker{findingPrinter: findingPrinter{p: p}, conf: conf}
 	if err != nil {
-		f := finding.Fail("配置不可用", "the configuration cannot be used").Show(err).
-			Cure("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config; mend it by docs/gateway.example.yaml.")
+		f := finding.Fail("配置不可用", "the configuration is invalid").Show(err).
+			Cure("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config, and see docs/gateway.example.yaml.")
 		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
-			f = f.Cure("联盟办公室答复后，请执行 gateway region join。", "Run gateway region join when the office has answered.")
+			f = f.Cure("联盟办公室答复后，请执行 gateway region join。",
+				"Run gateway region join after the federation authority has replied.")
 		}
 		c.report("config", f)
 		return c.outcome()
@@ -124,13 +125,14 @@ const nodesLeast = 3
 func (c *nodeChecker) checkSettings() finding.Finding {
 	switch slow := emm.CheckPlatform(); {
 	case slow != nil && !c.conf.Crypto.VariableTime:
-		return finding.Fail("此处理器的运算时间可能泄露密钥", "this processor's timing may show keys").Show(slow).
-			Cure("请换用有 AES 指令的机器，或设置 crypto.variable_time。", "Take one with AES instructions, or set crypto.variable_time.")
+		return finding.Fail("此处理器的运算时间可能泄露密钥", "timing on this processor may leak keys").Show(slow).
+			Cure("请换用有 AES 指令的机器，或设置 crypto.variable_time。",
+				"Use a processor with AES instructions, or set crypto.variable_time.")
 	case c.conf.Unsigned:
-		return finding.Warn("接受未签名的请求", "unsigned requests are taken").
-			Cure("生产环境请删除 unsigned。", "Remove unsigned in production.")
+		return finding.Warn("接受未签名的请求", "unsigned requests are accepted").
+			Cure("生产环境请删除 unsigned。", "Remove the setting unsigned in production.")
 	case len(c.conf.Peers) < nodesLeast:
-		return finding.Warn("任一节点故障即停止服务", "the loss of one node stops the region").
+		return finding.Warn("任一节点故障即停止服务", "losing one node would stop the region").
 			Cure("请部署三个节点。", "Run three nodes.")
 	}
 	return finding.Pass("配置有效", "valid").Show(c.conf.Region + " " + c.conf.NodeID)
@@ -140,9 +142,10 @@ func (c *nodeChecker) checkSettings() finding.Finding {
 func judgeThreshold(nodeID string, threshold, roots int) finding.Finding {
 	seen := fmt.Sprintf("%s, %d of %d", nodeID, threshold, roots)
 	if threshold < twoPersons {
-		return finding.Warn("单个根密钥即可签发本节点接受的目录", "one root key alone can sign a directory that this node accepts").
+		return finding.Warn("单个根密钥即可签发本节点接受的目录", "a single root key can sign a directory that this node accepts").
 			Show(seen).Cure("请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。",
-			"Copy directory.threshold (at least 2) and directory.roots from the office's roots.yaml, and restart the node.")
+			"Copy directory.threshold (at least 2) and directory.roots from the federation authority's roots.yaml, and "+
+				"restart the node.")
 	}
 	return finding.Pass("目录所需的根签名数", "root signatures required for a directory").Show(seen)
 }
@@ -153,10 +156,10 @@ func (c *nodeChecker) checkDirectory(ctx context.Context) {
 	c.directory, c.newest = found.inForce, found.newest
 	const (
 		zh = "请向联盟办公室索取最新的 directory.json，并按其 roots.yaml 核对 directory.roots。"
-		en = "Get the office's newest directory.json, and compare directory.roots with its roots.yaml."
+		en = "Get the newest directory.json from the federation authority, and compare directory.roots with its roots.yaml."
 	)
 	if c.directory == nil {
-		c.report("directory", finding.Fail("联盟目录不可用", "the directory is refused").Show(found.rejected).Cure(zh, en))
+		c.report("directory", finding.Fail("联盟目录不可用", "the directory is rejected").Show(found.rejected).Cure(zh, en))
 		return
 	}
 	if found.rejected != nil {
@@ -169,11 +172,12 @@ func (c *nodeChecker) checkDirectory(ctx context.Context) {
 		open = open || c.directory.PairOpen(lane.From, lane.To, c.p.now())
 	}
 	if m, member := c.directory.Member(self); !member {
-		c.report("directory", finding.Fail("本统筹区不是成员", "this region is no member").Show(self).
-			Cure("请联盟办公室执行 gateway office admit。", "Have the office run gateway office admit."))
+		c.report("directory", finding.Fail("本统筹区不是成员", "this region is not a member").Show(self).
+			Cure("请联盟办公室执行 gateway office admit。", "Ask the federation authority to run gateway office admit."))
 	} else if !open || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
-		c.report("directory", finding.Warn("今日未与任何统筹区互通", "no other region is open to this one today").
-			Cure("请联盟办公室执行 gateway directory open-pair 或 resume。", "Have the office run gateway directory open-pair or resume."))
+		c.report("directory", finding.Warn("今日未与任何统筹区互通", "no pair with a peer region is open today").
+			Cure("请联盟办公室执行 gateway directory open-pair 或 resume。",
+				"Ask the federation authority to run gateway directory open-pair or resume."))
 	}
 }
 
@@ -196,7 +200,7 @@ func (c *nodeChecker) withKeys(work func(crypto.KeyKeeper) error) error {
 }
 
 func (c *nodeChecker) checkKeys() finding.Finding {
-	f := finding.Pass("密钥可以打开", "the keys open")
+	f := finding.Pass("密钥可以打开", "the keys can be unlocked")
 	err := c.withKeys(func(ring crypto.KeyKeeper) error {
 		for _, use := range []crypto.Use{crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseEvidence} {
 			if _, err := ring.Current(use); err != nil {
@@ -211,7 +215,7 @@ func (c *nodeChecker) checkKeys() finding.Finding {
 	if err != nil {
 		return finding.Fail("密钥不可用", "the keys cannot be used").Show(err).Cure(
 			"请从本区其他节点复制 keys 和 kek（cp -a），或启动密钥模块；切勿重新生成。",
-			"Copy keys and kek from another node of the region (cp -a), or start the key module. Make no new ones.")
+			"Copy keys and kek from another node of the region (cp -a), or start the key module. Do not generate new keys.")
 	}
 	return f
 }
@@ -222,8 +226,9 @@ func (c *nodeChecker) compareKeys(ring crypto.KeyKeeper) finding.Finding {
 	first := sign
 	for _, k := range []federation.Key{sign, seal} {
 		if public, err := ring.Public(k.ID); err != nil || !bytes.Equal(public, k.Public) {
-			return finding.Fail("密钥与目录中的有效密钥不符", "the keys are not those that are valid in the directory").Show(k.ID).Cure(
-				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。", "Copy keys from another node, or have the office list these.")
+			return finding.Fail("密钥与目录中的有效密钥不符", "the keys do not match the valid keys in the directory").Show(k.ID).Cure(
+				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。",
+				"Copy the keys from another node, or ask the federation authority to list these keys.")
 		}
 		if k.NotAfter.Before(first.NotAfter) {
 			first = k
@@ -235,28 +240,28 @@ func (c *nodeChecker) compareKeys(ring crypto.KeyKeeper) finding.Finding {
 // What to do about a key or a certificate of the federation that ends.
 const (
 	renewKeyZH = "请其持有方按 docs/operations/keys.md 更新。"
-	renewKeyEN = "Its owner renews it: docs/operations/keys.md."
+	renewKeyEN = "Its owner must renew it. See docs/operations/keys.md."
 )
 
 func (c *nodeChecker) checkOfficers() finding.Finding {
 	if c.conf.Operators.None {
-		return finding.Warn("运维接口无需登录", "operators need no login").
-			Cure("生产环境请改用 operators.file。", "Set operators.file instead, in production.")
+		return finding.Warn("运维接口无需登录", "the admin API requires no login").
+			Cure("生产环境请改用 operators.file。", "In production, set operators.file instead.")
 	}
 	officers, err := admin.ReadOfficers(c.conf, emm.New())
 	if err == nil {
 		err = requireTwoOfficers(officers)
 	}
 	if err != nil {
-		return finding.Fail("安全员文件不可用", "the officers' file cannot be used").Show(err).Cure(
+		return finding.Fail("安全员文件不可用", "the file of security officers is invalid").Show(err).Cure(
 			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
-			"Two persons run gateway operators enroll; then gateway region join --officers.")
+			"Two people must run gateway operators enroll. Then run gateway region join --officers.")
 	}
 	names := make([]string, len(officers))
 	for i, o := range officers {
 		names[i] = o.Registration.Name
 	}
-	return finding.Pass("首批安全员", "the first security officers").Show(strings.Join(names, ", "))
+	return finding.Pass("首批安全员", "initial security officers").Show(strings.Join(names, ", "))
 }
 
 func (c *nodeChecker) checkKafka(ctx context.Context) {
@@ -271,14 +276,14 @@ func (c *nodeChecker) checkKafka(ctx context.Context) {
 		err = errors.Join(err, bus.Close())
 	}
 	if err != nil {
-		c.report("kafka", finding.Fail("无法访问 Kafka", "Kafka cannot be asked").Show(err).
-			Cure("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the section kafka and its files: docs/kafka.md."))
+		c.report("kafka", finding.Fail("无法访问 Kafka", "cannot connect to Kafka").Show(err).
+			Cure("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the kafka section and its files. See docs/kafka.md."))
 	} else if len(troubles) == 0 {
-		c.report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs are well; topics").Show(len(lanes)))
+		c.report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs work, number of topics").Show(len(lanes)))
 	}
 	for _, t := range troubles {
 		en, zh, _ := strings.Cut((&kafkabus.Trouble{Kind: t.Kind, Names: t.Names}).Error(), " / ")
-		f := finding.Fail("Kafka 异常", "trouble with Kafka").Show(t.Kind).Cure(zh, en)
+		f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(t.Kind).Cure(zh, en)
 		if t.Cause != nil {
 			f.Seen += ": " + t.Cause.Error()
 		}
@@ -292,7 +297,7 @@ func (c *nodeChecker) checkKafka(ctx context.Context) {
 func (c *nodeChecker) checkRules() finding.Finding {
 	const (
 		zh = "请在 rules_file 中指定本区今日有效的规则（docs/rules.md），并用 gateway rules check 检查。"
-		en = "Name this region's rules of today in rules_file (docs/rules.md); try them with gateway rules check."
+		en = "Set rules_file to the region's current rules (docs/rules.md), and test them with gateway rules check."
 	)
 	read, from := rulebook.LoadBuiltIn, c.conf.Region
 	if c.conf.RulesFile != "" {
@@ -300,16 +305,17 @@ func (c *nodeChecker) checkRules() finding.Finding {
 	}
 	switch r, err := read(from); {
 	case err != nil:
-		return finding.Fail("没有可用的规则", "there are no rules to begin with").Show(err).Cure(zh, en)
+		return finding.Fail("没有可用的规则", "there are no initial rules").Show(err).Cure(zh, en)
 	case r.Region != c.conf.Region:
-		return finding.Fail("规则属于其他统筹区", "the rules are another region's").Show(r.Region).Cure(zh, en)
+		return finding.Fail("规则属于其他统筹区", "the rules belong to another region").Show(r.Region).Cure(zh, en)
 	case r.EffectiveFrom.String() > c.p.chinaDay(0):
 		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Cure(zh, en)
 	case rulebook.IsSample(r):
 		return finding.Warn("初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策",
-			"the first rules are a sample: its shares, limits and institutions are invented test data, not the region's policy").
+			"the initial rules are a sample: the shares, limits and institutions are invented test data, not the region's "+
+				"policy").
 			Show(cmp.Or(c.conf.RulesFile, "built-in")).Cure(zh+"已运行的统筹区还须执行 gateway rules apply。",
-			en+" A region that has already run also needs gateway rules apply.")
+			en+" If the region has already run, also run gateway rules apply.")
 	}
 	return finding.Pass("规则有效", "valid").Show(from)
 }
@@ -330,12 +336,13 @@ func (c *nodeChecker) checkCore(ctx context.Context) finding.Finding {
 
 func checkPeopleFile(file string) finding.Finding {
 	if file == "" {
-		return finding.Pass("内置账本", "the embedded book")
+		return finding.Pass("内置账本", "embedded account store")
 	}
 	list, err := config.LoadPeople(file)
 	if err != nil {
 		return finding.Fail("人员文件不可用", "the people file cannot be used").Show(err).
-			Cure("请清空 adapter.people_file，改用 gateway people import。", "Empty adapter.people_file; use gateway people import.")
+			Cure("请清空 adapter.people_file，改用 gateway people import。",
+				"Clear adapter.people_file, and use gateway people import.")
 	}
-	return finding.Pass("内置账本，初始人数", "the embedded book; persons to begin with").Show(len(list.People))
+	return finding.Pass("内置账本，初始人数", "embedded account store, initial number of persons").Show(len(list.People))
 }

@@ -42,17 +42,17 @@ func (c *nodeChecker) checkFiles(configFile string) {
 		switch mode, err := readMode(path); {
 		case err != nil:
 			c.report("files", finding.Fail("无法读取", "cannot be read").Show(err).
-				Cure("请放入该文件，并使其属于节点的用户（chown）。", "Put it there, and give it to the node's user (chown)."))
+				Cure("请放入该文件，并使其属于节点的用户（chown）。", "Create the file, and make the node's user its owner (chown)."))
 		case mode&0o077 != 0 && slices.Contains(secrets, path):
-			c.report("files", finding.Fail("他人可访问机密文件", "a secret is open to others").Show(path).
+			c.report("files", finding.Fail("他人可访问机密文件", "other users can access a secret file").Show(path).
 				Cure("请执行 chmod go= "+path, "Run chmod go= "+path))
 		case mode&0o002 != 0:
-			c.report("files", finding.Fail("任何人均可修改", "everybody may change it").Show(path).
+			c.report("files", finding.Fail("任何人均可修改", "any user can modify the file").Show(path).
 				Cure("请执行 chmod go-w "+path, "Run chmod go-w "+path))
 		}
 	}
 	if c.failed == before {
-		c.report("files", finding.Pass("文件齐全，权限正确", "all there, secrets for their owner alone").Show(len(all)))
+		c.report("files", finding.Pass("文件齐全，权限正确", "all files exist and secrets are private").Show(len(all)))
 	}
 }
 
@@ -73,9 +73,9 @@ func (c *nodeChecker) checkTLS() {
 	self, _ := c.conf.Peer(c.conf.NodeID)
 	host, _, _ := net.SplitHostPort(self.Addr) // the configuration is valid
 	issue := fmt.Sprintf("gateway region cert FOLDER %s --host %s --out DIR", self.ID, host)
-	zh, en := "请核对 tls.ca_file，或重新签发："+issue, "Check tls.ca_file, or issue another: "+issue
+	zh, en := "请核对 tls.ca_file，或重新签发："+issue, "Check tls.ca_file, or issue a new certificate: "+issue
 	if end, err := c.verifyNodeCertificate(host); err != nil {
-		c.report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would refuse the certificate").Show(err).Cure(zh, en))
+		c.report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would reject the certificate").Show(err).Cure(zh, en))
 	} else {
 		c.report("tls", c.judgeEnd(host, end, zh, en))
 	}
@@ -126,15 +126,15 @@ func (c *nodeChecker) checkListenerTLS(section string, t config.APITLS, host str
 	if err == nil && t.ClientCAFile != "" {
 		clients, err = textfile.ReadCertPool(t.ClientCAFile)
 	}
-	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Name a valid certificate of this host, and its key, in "+section+"."
+	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Set a valid certificate for this host, and its key, in "+section+"."
 	if err != nil {
 		c.report(section, finding.Fail("证书不可用", "the certificate cannot be used").Show(err).Cure(zh, en))
 		return
 	}
 	c.report(section, c.judgeEnd(t.CertFile, pair.Leaf.NotAfter, zh, en))
 	if nodes, failed := textfile.ReadCertPool(c.conf.TLS.CAFile); failed == nil && nodes.Equal(clients) {
-		c.report(section, finding.Fail("客户端可冒充节点", "clients could pass for nodes").Show(t.ClientCAFile).
-			Cure("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Give client_ca_file another authority than tls.ca_file."))
+		c.report(section, finding.Fail("客户端可冒充节点", "clients could impersonate nodes").Show(t.ClientCAFile).
+			Cure("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Use different CAs for client_ca_file and tls.ca_file."))
 	}
 }
 
@@ -149,8 +149,8 @@ func (c *nodeChecker) checkAddresses(ctx context.Context) {
 	for _, peer := range c.conf.Peers {
 		host, _, _ := net.SplitHostPort(peer.Addr) // the configuration is valid
 		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
-			c.report("peers", finding.Fail("无法解析节点的主机名", "a node's host is not known").Show(err).
-				Cure("请将其加入 DNS 或 hosts 文件，或更正 peers。", "Enter it in the DNS or the hosts file, or mend peers."))
+			c.report("peers", finding.Fail("无法解析节点的主机名", "a node's host name cannot be resolved").Show(err).
+				Cure("请将其加入 DNS 或 hosts 文件，或更正 peers。", "Add the name to DNS or the hosts file, or correct peers."))
 		}
 	}
 }
@@ -169,24 +169,24 @@ func checkListeners(ctx context.Context, at config.Listen) finding.Finding {
 			taken = append(taken, addr)
 		} else if err != nil {
 			return finding.Fail("无法监听", "cannot listen").Show(err).
-				Cure("请在节点所在机器上检查，或更正 listen。", "Check on the node's own machine, or mend listen.")
+				Cure("请在节点所在机器上检查，或更正 listen。", "Run this check on the node's own machine, or correct listen.")
 		}
 	}
 	if len(taken) > 0 {
 		return finding.Warn("端口已被占用", "ports are in use").Show(taken).
-			Cure("如非本节点正在运行，请用 ss -ltnp 查找占用者。", "Unless this node runs, find by whom: ss -ltnp.")
+			Cure("如非本节点正在运行，请用 ss -ltnp 查找占用者。", "If this node is not running, find the process with ss -ltnp.")
 	}
 	return finding.Pass("端口空闲", "the ports are free")
 }
 
 func (c *nodeChecker) checkClock() finding.Finding {
-	const zh, en = "请启用时间同步服务（如 chrony）。", "Run a time service, as chrony."
+	const zh, en = "请启用时间同步服务（如 chrony）。", "Run a time service such as chrony."
 	now := c.p.now().UTC().Format(time.RFC3339)
 	if c.newest != nil && c.newest.Issued().Sub(c.p.now()) > federation.ClockSkewMax {
-		return finding.Fail("时钟早于目录的签发时间", "the clock is behind the issue of the directory").Show(now).Cure(zh, en)
+		return finding.Fail("时钟早于目录的签发时间", "the clock is earlier than the directory's issue time").Show(now).Cure(zh, en)
 	}
 	if !isClockSynchronized() {
-		return finding.Warn("未发现时间同步", "no time service is known to set the clock").Show(now).Cure(zh, en)
+		return finding.Warn("未发现时间同步", "no time synchronization was detected").Show(now).Cure(zh, en)
 	}
 	return finding.Pass("时钟已同步", "synchronized").Show(now)
 }
@@ -201,24 +201,24 @@ func (c *nodeChecker) checkDisk(dir string) finding.Finding {
 	took, err := timeSync(dir)
 	if err != nil {
 		return finding.Fail("无法写入", "cannot be written").Show(err).
-			Cure("请创建该目录，并使其属于节点的用户（chown）。", "Make the folder, and give it to the node's user (chown).")
+			Cure("请创建该目录，并使其属于节点的用户（chown）。", "Create the folder, and make the node's user its owner (chown).")
 	}
 	room, err := raftlog.MeasureRoom(dir, uint64(c.conf.Tuning.DiskReserveMiB)<<20)
 	if err != nil {
-		return finding.Warn("剩余空间未知", "the free space is not known").Show(err).Cure("请用 df 查看。", "Look with df.")
+		return finding.Warn("剩余空间未知", "the free space is unknown").Show(err).Cure("请用 df 查看。", "Check it with df.")
 	}
 	seen := fmt.Sprintf("%s, %.0f %% used, %d MiB free, fsync %s", dir, 100*room.Used, room.Free>>20,
 		took.Round(time.Microsecond))
-	const zh, en = "请清理或扩容磁盘。", "Make room, or take a larger disk."
+	const zh, en = "请清理或扩容磁盘。", "Free some disk space, or use a larger disk."
 	switch {
 	case room.Full:
 		return finding.Fail("磁盘已满", "the disk is full").Show(seen).Cure(zh, en)
 	case room.Low:
-		return finding.Warn("磁盘将满", "the disk fills up").Show(seen).Cure(zh, en)
+		return finding.Warn("磁盘将满", "the disk is almost full").Show(seen).Cure(zh, en)
 	case took > syncSlow:
-		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Cure("请为节点配备独占的 SSD。", "Give the node an SSD of its own.")
+		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Cure("请为节点配备独占的 SSD。", "Use a dedicated SSD.")
 	}
-	return finding.Pass("可以写入", "can be written").Show(seen)
+	return finding.Pass("可以写入", "writable").Show(seen)
 }
 
 func timeSync(dir string) (time.Duration, error) {

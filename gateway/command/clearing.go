@@ -22,20 +22,20 @@ import (
 
 // clearingCommands are the commands about the monthly clearing.
 type clearingCommands struct {
-	Show     clearingShow     `cmd:"" help:"Show a month's positions and transfers, and what is not cleared."`
-	Export   clearingExport   `cmd:"" help:"Write a month's signed statement, or the movements behind it."`
-	Confirm  clearingConfirm  `cmd:"" help:"Say that this region has paid a transfer, or received it (two persons)."`
+	Show     clearingShow     `cmd:"" help:"Show a month's positions, transfers and uncleared items."`
+	Export   clearingExport   `cmd:"" help:"Export a month's signed statement, or its movements."`
+	Confirm  clearingConfirm  `cmd:"" help:"Confirm that this region paid or received a transfer (dual control)."`
 	Clear    clearingRun      `cmd:"" name:"run" help:"Clear the closed days of past months now."`
-	Accept   clearingAccept   `cmd:"" help:"Make a round payable that is marked do not pay (two persons)."`
-	Reject   clearingReject   `cmd:"" help:"Give up a round marked do not pay; its days fall due again (two persons)."`
-	CloseOut clearingCloseOut `cmd:"" help:"Clear a pair that has left the directory, without the peer (two persons)."`
-	Settle   clearingSettle   `cmd:"" help:"End a shortfall, a claim or the capture of a cancelled payment (two persons)."`
+	Accept   clearingAccept   `cmd:"" help:"Make a round that is marked do not pay payable (dual control)."`
+	Reject   clearingReject   `cmd:"" help:"Discard a do-not-pay round. Its days become due again (dual control)."`
+	CloseOut clearingCloseOut `cmd:"" help:"Clear alone with a peer whose pair has left the directory (dual control)."`
+	Settle   clearingSettle   `cmd:"" help:"Settle a shortfall, claim or capture of a canceled payment (dual control)."`
 }
 
 const clearingPath = "/admin/v1/clearing"
 
 type monthFlag struct {
-	Month string `placeholder:"YYYY-MM" help:"The month; else the last one that is over."`
+	Month string `placeholder:"YYYY-MM" help:"Month. Default: the last completed month."`
 }
 
 type clearingShow struct {
@@ -62,14 +62,14 @@ func (r *remoteList) printClearing(ctx context.Context, p *Program, method, path
 	}
 	for _, region := range slices.Sorted(maps.Keys(s.LeftOut)) {
 		_, _ = fmt.Fprintf(p.Stderr, "%s: %s\n", region, sayBoth(s.LeftOut[region]))
-		err = ErrRefused
+		err = refuseWith("some regions were left out: see the reasons above", "部分统筹区未纳入清算：原因见上")
 	}
 	if r.wantsJSON() {
 		return cmp.Or(p.encodeJSON(s), err)
 	}
 	parts := []string{fmt.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))}
 	if s.WaitsFor != "" {
-		parts = append(parts, "等待发起方决定 / a round waits for its organizer: "+s.WaitsFor+"\n")
+		parts = append(parts, "等待发起方决定 / a round is waiting for its organizer: "+s.WaitsFor+"\n")
 	}
 	for _, page := range clearing.MakeTables(&s) {
 		if page.Amounts > 0 { // signatures are for files
@@ -83,8 +83,8 @@ type clearingExport struct {
 	bookDownload
 	monthFlag
 
-	Movements bool   `help:"Each capture and refund instead, as CSV (role auditor)."`
-	Peer      string `placeholder:"CODE" help:"With --movements: only those with this region."`
+	Movements bool   `help:"Export each capture and refund as CSV instead (auditor role)."`
+	Peer      string `placeholder:"CODE" help:"With --movements, export only the movements with this region."`
 }
 
 // Run writes the form that the file's name ends in.
@@ -97,22 +97,22 @@ func (c *clearingExport) Run(ctx context.Context, p *Program) error {
 		".json": func(w io.Writer) error { return json.NewEncoder(w).Encode(s) },
 	}[form]
 	if write == nil || c.Movements && form != ".csv" || !c.Movements && c.Peer != "" {
-		return fmt.Errorf("%w: --out ends in .xlsx, .csv or .json; --movements needs .csv, and --peer needs --movements "+
-			"(--out 应以 .xlsx、.csv 或 .json 结尾；--movements 仅支持 .csv，--peer 须与其同用)", ErrUsage)
+		return usageErrorf("--out must end in .xlsx, .csv or .json. --movements needs .csv, and --peer needs --movements " +
+			"(--out 应以 .xlsx、.csv 或 .json 结尾；--movements 仅支持 .csv，--peer 须与其同用)")
 	}
 	s, err := fetchAnswer[admin.Clearing](ctx, p, c.remote, http.MethodGet, clearingPath+"?detail&"+query, nil)
 	switch {
 	case err != nil:
 		return err
 	case len(s.Rounds) == 0 && (c.Movements || len(s.DoNotPay)+len(s.Irregular) == 0):
-		return fmt.Errorf("%w: %s has no round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
-			ErrUsage, s.Month)
+		return usageErrorf("%s has no clearing round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
+			s.Month)
 	case c.Movements:
 		return c.downloadTo(ctx, p, clearingPath+"/movements?"+query)
 	}
 	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return fmt.Errorf("%w: %w: name a new file (请指定新文件)", ErrUsage, err)
+		return usageErrorf("%w: specify a new file (请指定新文件)", err)
 	}
 	if err = errors.Join(write(f), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(c.Out))
@@ -124,10 +124,10 @@ type clearingConfirm struct {
 	remoteList
 	reasonFlag
 
-	Round     string `arg:"" help:"The round, as gateway clearing show lists it."`
+	Round     string `arg:"" help:"Clearing round, from gateway clearing show."`
 	Peer      string `required:"" placeholder:"CODE" help:"The other region of the transfer."`
-	Amount    string `required:"" placeholder:"0.00" help:"What the bank has moved; it must be the whole transfer."`
-	Reference string `required:"" placeholder:"TEXT" help:"The bank's reference. All parties of the round see it."`
+	Amount    string `required:"" placeholder:"0.00" help:"Amount that the bank moved. It must be the whole transfer."`
+	Reference string `required:"" placeholder:"TEXT" help:"Bank reference. All participants of the round can see it."`
 }
 
 // Run confirms this region's side of a transfer.
@@ -135,7 +135,7 @@ func (c *clearingConfirm) Run(ctx context.Context, p *Program) error {
 	act := remoteAct{c.remote, c.outputFlag, c.Reason}
 	return act.postAct(ctx, p, clearingPath+"/confirm",
 		admin.ClearingConfirmation{Round: c.Round, Peer: c.Peer, Amount: c.Amount, Reference: c.Reference},
-		"已登记，对方约十分钟内可见 / recorded; the peer sees it in about ten minutes")
+		"已登记，对方约十分钟内可见 / recorded. The peer will see it in about ten minutes.")
 }
 
 // roundChoice has what the decisions about one round share.
@@ -143,7 +143,7 @@ type roundChoice struct {
 	remoteList
 	reasonFlag
 
-	Round string `arg:"" help:"The round, as gateway clearing show lists it under do not pay."`
+	Round string `arg:"" help:"Round that gateway clearing show lists under do not pay."`
 }
 
 func (c *roundChoice) decide(ctx context.Context, p *Program, verb, done string) error {
@@ -183,8 +183,8 @@ type clearingSettle struct {
 	remoteList
 	reasonFlag
 
-	Hold      string `arg:"" help:"The hold, as gateway clearing show lists it under irregular."`
-	As        string `required:"" enum:"paid,written_off" placeholder:"END" help:"How it ended: ${enum}."`
+	Hold      string `arg:"" help:"Hold that gateway clearing show lists under irregular."`
+	As        string `required:"" enum:"paid,written_off" placeholder:"END" help:"How the item was settled: ${enum}."`
 	Reference string `required:"" placeholder:"TEXT" help:"The reference of the bank transfer or the written decision."`
 }
 
@@ -192,5 +192,5 @@ type clearingSettle struct {
 func (c *clearingSettle) Run(ctx context.Context, p *Program) error {
 	act := remoteAct{c.remote, c.outputFlag, c.Reason}
 	return act.postAct(ctx, p, clearingPath+"/settle", admin.Settlement{ID: c.Hold, As: c.As, Reference: c.Reference},
-		"本统筹区已了结该项，账户未变动 / the item has ended in this region; no account was changed")
+		"本统筹区已了结该项，账户未变动 / the item is settled in this region, and no account was changed")
 }

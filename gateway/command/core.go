@@ -9,19 +9,19 @@ import (
 
 // coreSystem are the commands about the core system that a configuration names.
 type coreSystem struct {
-	Check   coreCheck   `cmd:"" help:"Check a live core system with a test account; writes a report."`
-	Migrate coreMigrate `cmd:"" help:"Make or bring up to date the adapter's own tables in the database."`
+	Check   coreCheck   `cmd:"" help:"Test a live core system with a test account, and write a report."`
+	Migrate coreMigrate `cmd:"" help:"Create or update the adapter's own tables in the database."`
 }
 
 // coreFlags names the configuration of the core system.
 type coreFlags struct {
-	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration; its section adapter is enough."`
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration with an adapter section."`
 }
 
 type coreMigrate struct {
 	coreFlags
 
-	Owner string `placeholder:"FILE" help:"Connection file of a user who may create a schema."`
+	Owner string `placeholder:"FILE" help:"Connection file of a database user who can create a schema."`
 	Print bool   `help:"Print the SQL for an empty database, and change nothing."`
 }
 

@@ -22,10 +22,11 @@ import (
 type coreCheck struct {
 	coreFlags
 
-	People  string        `default:"core-people.yaml" placeholder:"FILE" help:"Test persons; --example prints one."`
-	Out     string        `default:"core-check" placeholder:"NAME" help:"Writes NAME.html and NAME.json."`
-	Delay   time.Duration `default:"30s" help:"The longest that a call can be delayed; waited for once."`
-	Example bool          `help:"Print a file of test persons to begin from, and do nothing else."`
+	People string `default:"core-people.yaml" placeholder:"FILE" help:"File of test persons. --example prints one."`
+
+	Out     string        `default:"core-check" placeholder:"NAME" help:"Write the report to NAME.html and NAME.json."`
+	Delay   time.Duration `default:"30s" help:"Longest possible delay of a call. One check waits this long."`
+	Example bool          `help:"Print a template for --people, and exit."`
 }
 
 // Unanswered calls are repeated for long enough that a core system can be restarted, or a circuit breaker can close.
@@ -45,7 +46,7 @@ func (k *coreCheck) Run(ctx context.Context, p *Program) error {
 	}
 	people, err := corecheck.ReadPeople(k.People)
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%w\n  gateway core check --example > %s  makes one to begin from / 生成测试人员文件的样例", err, k.People)
+		return fmt.Errorf("%w\n  Create a template with gateway core check --example > %s / 生成测试人员文件的样例", err, k.People)
 	}
 	if err != nil {
 		return err
@@ -100,7 +101,7 @@ func (k *coreCheck) writeReport(p *Program, report corecheck.Report) error {
 		return err
 	}
 	if report.Result == corecheck.Fails || report.Result == corecheck.NotAdmissible {
-		return ErrRefused
+		return refuseWith("the core system did not pass the check: see the report", "核心系统未通过检查：请查看报告")
 	}
 	return nil
 }

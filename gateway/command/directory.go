@@ -25,31 +25,31 @@ const draftMax = 2 * federation.DirectoryTextMax
 
 // directory are the commands of the federation's office, and of the regions that send it their public keys.
 type directory struct {
-	RootKey     dirRootKey  `cmd:"" help:"Make a key of the root, and print its public half for the roots' file."`
-	Offer       dirOffer    `cmd:"" help:"Print what a region offers: code, name and the public halves of its keys."`
-	Init        dirInit     `cmd:"" help:"Begin the first version, as a draft."`
-	Renew       dirRenew    `cmd:"" help:"Move the expiry of a draft, or begin the next version with a new expiry."`
-	AddRegion   dirAdd      `cmd:"" help:"Take a region in, as it offers itself."`
-	Rotate      dirRotate   `cmd:"" help:"List a region's new keys beside the old ones."`
-	Pause       dirPause    `cmd:"" help:"Pause a region: no new holds, all else goes on."`
-	Resume      dirResume   `cmd:"" help:"Open a region, a paused one again."`
-	CloseRegion dirClose    `cmd:"" help:"Close a region: no new holds, all else goes on."`
-	OpenPair    dirOpenPair `cmd:"" help:"Open business between two regions."`
-	ClosePair   dirEndPair  `cmd:"" help:"Set the last day of business between two regions; yesterday closes at once."`
-	Revoke      dirRevoke   `cmd:"" help:"Revoke a key of a region, or all of them."`
-	Certify     dirCertify  `cmd:"" help:"List the certificate of a region's key."`
-	Trust       dirTrust    `cmd:"" help:"List certificates of authorities, and revocation lists."`
-	Sign        dirSign     `cmd:"" help:"Sign a draft, or a directory that others have signed, with one key of the root."`
-	Publish     dirPublish  `cmd:"" help:"Put a directory with enough signatures on the topic, or into a file."`
-	Show        dirShow     `cmd:"" help:"Say what a draft or directory says, and what ends soon."`
-	Verify      dirVerify   `cmd:"" help:"Check signatures, expiry and what went before; say what changes."`
+	RootKey     dirRootKey  `cmd:"" help:"Create a root key, and print its public key for the roots file."`
+	Offer       dirOffer    `cmd:"" help:"Print a region's offer: its code, name and public keys."`
+	Init        dirInit     `cmd:"" help:"Create the draft of the first version."`
+	Renew       dirRenew    `cmd:"" help:"Set a new expiry date in a draft, or start the next version."`
+	AddRegion   dirAdd      `cmd:"" help:"Add a region from its offer."`
+	Rotate      dirRotate   `cmd:"" help:"Add a region's new keys next to its old ones."`
+	Pause       dirPause    `cmd:"" help:"Pause a region. New holds are blocked, and other work continues."`
+	Resume      dirResume   `cmd:"" help:"Open a pilot region, or reopen a paused one."`
+	CloseRegion dirClose    `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
+	OpenPair    dirOpenPair `cmd:"" help:"Allow payments between two regions."`
+	ClosePair   dirEndPair  `cmd:"" help:"Set the last day of payments between two regions."`
+	Revoke      dirRevoke   `cmd:"" help:"Revoke one key or all keys of a region."`
+	Certify     dirCertify  `cmd:"" help:"Add the certificate of a region's key."`
+	Trust       dirTrust    `cmd:"" help:"Add CA certificates and revocation lists."`
+	Sign        dirSign     `cmd:"" help:"Sign a draft or a partly signed directory with one root key."`
+	Publish     dirPublish  `cmd:"" help:"Publish a signed directory to Kafka or to a file."`
+	Show        dirShow     `cmd:"" help:"Print a draft or a directory, and what expires soon."`
+	Verify      dirVerify   `cmd:"" help:"Verify signatures, expiry and version order, and print the changes."`
 }
 
 // draftFile is the draft that a command changes. If the file does not exist, the draft begins as the version after
 // Previous.
 type draftFile struct {
-	Draft    string `required:"" placeholder:"FILE" help:"The draft; begun from --previous if it is not there."`
-	Previous string `placeholder:"FILE" help:"The signed directory in force, which the draft is to follow."`
+	Draft    string `required:"" placeholder:"FILE" help:"Draft file. If it is missing, it is created from --previous."`
+	Previous string `placeholder:"FILE" help:"Current signed directory, on which the draft is based."`
 }
 
 // changeDraft reads the draft, changes it, writes it back, and prints a line for each change.
@@ -77,7 +77,7 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 		return err
 	}
 	return errors.Join(p.printLines(root.Changes(old, d)), p.print(
-		"%s: draft of version %d; sign it when it is complete / 第 %d 版草稿，完成后请签名\n", f.Draft, d.Version, d.Version))
+		"%s: draft of version %d. Sign it when it is complete / 第 %d 版草稿，完成后请签名\n", f.Draft, d.Version, d.Version))
 }
 
 // printLines prints what a directory says, or what changes in it.
@@ -95,7 +95,7 @@ func (f *draftFile) readDraft(p *Program) (federation.DirectoryData, error) {
 	}
 	if f.Previous == "" {
 		return federation.DirectoryData{}, fmt.Errorf(
-			"%s is not there: begin with init, or name the directory in force with --previous", f.Draft)
+			"%s does not exist: run gateway directory init, or specify the current directory with --previous", f.Draft)
 	}
 	d, err := readDirectory(f.Previous)
 	if err != nil {
@@ -145,14 +145,14 @@ func parseFile[T any](path string, limit int64, parse func([]byte) (T, error)) (
 }
 
 type dirInit struct {
-	Draft string `required:"" placeholder:"FILE" help:"The draft to write; it must not be there."`
-	Days  int    `default:"180" help:"Days until it expires."`
+	Draft string `required:"" placeholder:"FILE" help:"Draft file to create. It must not exist."`
+	Days  int    `default:"180" help:"Days until the directory expires."`
 }
 
 // Run writes the first draft.
 func (c *dirInit) Run(p *Program) error {
 	if _, err := os.Stat(c.Draft); err == nil {
-		return fmt.Errorf("%s is there already: remove it, or go on with it", c.Draft)
+		return fmt.Errorf("%s already exists: continue with that draft, or remove it", c.Draft)
 	}
 	expires, err := p.daysFromNow(c.Days, 10*yearDays)
 	if err != nil {
@@ -165,7 +165,7 @@ func (c *dirInit) Run(p *Program) error {
 	if err = replaceFile(c.Draft, text, publicMode); err != nil {
 		return err
 	}
-	return p.print("%s: draft of version 1, expires %s; now add regions / 第 1 版草稿，请添加成员\n",
+	return p.print("%s: draft of version 1, expires %s. Add regions next / 第 1 版草稿，请添加成员\n",
 		c.Draft, expires.UTC().Format(time.RFC3339))
 }
 
@@ -174,7 +174,7 @@ const yearDays = 366
 // daysFromNow returns the time some days from now, at most so many.
 func (p *Program) daysFromNow(days, most int) (time.Time, error) {
 	if days < 1 || days > most {
-		return time.Time{}, fmt.Errorf("%w: --days is from 1 to %d", ErrUsage, most)
+		return time.Time{}, usageErrorf("--days must be between 1 and %d", most)
 	}
 	return p.now().AddDate(0, 0, days), nil
 }
@@ -182,7 +182,7 @@ func (p *Program) daysFromNow(days, most int) (time.Time, error) {
 type dirRenew struct {
 	draftFile
 
-	Days int `default:"180" help:"Days until it expires, from now."`
+	Days int `default:"180" help:"Days from now until the directory expires."`
 }
 
 // Run moves the expiry.
@@ -200,8 +200,8 @@ func (c *dirRenew) Run(p *Program) error {
 type dirAdd struct {
 	draftFile
 
-	Offer string `required:"" placeholder:"FILE" help:"What the region offers: the output of offer."`
-	Open  bool   `help:"Open it at once, not as a pilot."`
+	Offer string `required:"" placeholder:"FILE" help:"The region's offer, from gateway directory offer."`
+	Open  bool   `help:"Add the region as open, not as a pilot."`
 }
 
 // Run adds a region.
@@ -219,8 +219,8 @@ func (c *dirAdd) Run(p *Program) error {
 type dirRotate struct {
 	draftFile
 
-	Offer   string `required:"" placeholder:"FILE" help:"What the region offers now, with its new keys."`
-	Overlap int    `default:"30" help:"Days for which the old keys of the same use stay valid; 0: until their own end."`
+	Offer   string `required:"" placeholder:"FILE" help:"The region's offer with its new keys."`
+	Overlap int    `default:"30" help:"Days for which the replaced keys stay valid. 0: until they expire."`
 
 	NotBefore string `placeholder:"WHEN" help:"When the new keys become valid: 24h, or 2027-01-05T10:00:00+08:00."`
 }
@@ -259,8 +259,8 @@ func (c *dirRotate) applyStart(now time.Time, keys []federation.Key) (time.Time,
 		start, err = now.Add(wait), nil
 	}
 	if err != nil || start.Before(now) {
-		return now, fmt.Errorf("%w: --not-before is a wait such as 24h, or a future time such as 2027-01-05T10:00:00+08:00"+
-			" / --not-before 应为时长（如 24h）或将来的时间", ErrUsage)
+		return now, usageErrorf("--not-before must be a duration such as 24h, or a future time such as " +
+			"2027-01-05T10:00:00+08:00 / --not-before 应为时长（如 24h）或将来的时间")
 	}
 	for i := range keys {
 		if !start.Before(keys[i].NotAfter) {
@@ -282,7 +282,7 @@ func requireKeysUntil(d *federation.DirectoryData, offer federation.Member, now,
 		if !slices.ContainsFunc(d.Members[at].Keys, func(old federation.Key) bool {
 			return old.Use == k.Use && !old.Revoked && !old.NotAfter.Before(start)
 		}) {
-			return refuseWith("%s has no %s key that lasts until --not-before: choose an earlier time, or 0s",
+			return refuseWith("%s has no %s key that is valid until --not-before: choose an earlier time, or 0s",
 				"%s 没有可用至 --not-before 的 %s 密钥：请选择更早的时间或 0s", offer.Code, k.Use)
 		}
 	}
@@ -321,8 +321,8 @@ type dirOpenPair struct {
 
 	A     string `arg:"" help:"Region code."`
 	B     string `arg:"" help:"Region code."`
-	From  string `placeholder:"DAY" help:"First day, as 2026-12-01, by the Chinese calendar day; today if left out."`
-	Until string `placeholder:"DAY" help:"Last day; none if left out."`
+	From  string `placeholder:"DAY" help:"First day in Beijing time, such as 2026-12-01. Default: today."`
+	Until string `placeholder:"DAY" help:"Last day. Default: no limit."`
 }
 
 // chinaDay returns the Chinese calendar day some days from today.
@@ -330,7 +330,7 @@ func (p *Program) chinaDay(days int) string { return date.Of(p.now()).AddDays(da
 
 func checkDay(name, day string) error {
 	if _, err := time.Parse(time.DateOnly, day); err != nil {
-		return fmt.Errorf("%w: --%s is a day as 2026-12-01, not %q", ErrUsage, name, day)
+		return usageErrorf("--%s must be a date such as 2026-12-01, not %q", name, day)
 	}
 	return nil
 }
@@ -358,7 +358,7 @@ type dirEndPair struct {
 
 	A    string `arg:"" help:"Region code."`
 	B    string `arg:"" help:"Region code."`
-	Last string `placeholder:"DAY" help:"Last day; yesterday if left out: closed at once."`
+	Last string `placeholder:"DAY" help:"Last day. Default: yesterday, which closes the pair immediately."`
 }
 
 // Run closes a pair.
@@ -377,13 +377,13 @@ type dirRevoke struct {
 
 	Region string `arg:"" help:"Region code."`
 	Key    string `placeholder:"ID" xor:"which" help:"The key to revoke."`
-	All    bool   `xor:"which" help:"Revoke all keys of the region: it can neither speak nor be spoken to."`
+	All    bool   `xor:"which" help:"Revoke all keys, so that the region can neither send nor receive."`
 }
 
 // Run revokes.
 func (c *dirRevoke) Run(p *Program) error {
 	if c.Key == "" && !c.All {
-		return fmt.Errorf("%w: name the key with --key, or say --all", ErrUsage)
+		return usageErrorf("specify the key with --key, or use --all")
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
 		return root.Revoke(d, federation.Region(c.Region), c.Key)
@@ -394,8 +394,8 @@ type dirCertify struct {
 	draftFile
 
 	Region      string `arg:"" help:"Region code."`
-	Key         string `placeholder:"ID" help:"The key; by default the one that the certificate is for."`
-	Certificate string `required:"" placeholder:"FILE" help:"Its certificate, PEM or DER."`
+	Key         string `placeholder:"ID" help:"Key to certify. Default: the key in the certificate."`
+	Certificate string `required:"" placeholder:"FILE" help:"Certificate, PEM or DER."`
 }
 
 // Run lists a certificate.
@@ -420,8 +420,8 @@ func (c *dirCertify) Run(p *Program) error {
 type dirTrust struct {
 	draftFile
 
-	Authority []string `placeholder:"FILE" help:"Certificate of an authority, PEM or DER."`
-	CRL       []string `placeholder:"FILE" help:"Revocation list of an authority, PEM or DER."`
+	Authority []string `placeholder:"FILE" help:"CA certificate, PEM or DER."`
+	CRL       []string `placeholder:"FILE" help:"Revocation list of a CA, PEM or DER."`
 }
 
 // Run lists authorities and revocation lists.

@@ -305,7 +305,7 @@ func TestPublishOnTheTopic(t *testing.T) {
 	o.mustRefuse("publish @v2.signed --roots @roots.yaml" + brokers)
 	o.must("publish @v1.signed --roots @roots.yaml"+brokers, "publish @v2.signed --roots @roots.yaml"+brokers)
 	o.mustRefuse("publish @v1.signed --roots @roots.yaml" + brokers)
-	if out := o.story.String(); !strings.Contains(out, federation.DirectoryTopic+": version 2 is on the topic") {
+	if out := o.story.String(); !strings.Contains(out, federation.DirectoryTopic+": version 2 is published") {
 		t.Error(out)
 	}
 	o.mustRefuse("publish @v2.signed --roots @roots.yaml --user u --brokers " + net.JoinHostPort("127.0.0.1", "1"))

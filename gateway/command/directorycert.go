@@ -30,7 +30,8 @@ func (p *Program) checkCertificates(file string, d *federation.Directory, before
 		_, _ = fmt.Fprintf(p.Stderr, "%s: %s: %s\n", file, kind, x)
 	}
 	if trusted.Refused(problems) != nil {
-		return ErrRefused
+		return refuseWith("the directory has invalid certificates: fix the problems above",
+			"目录中的证书无效：请更正上述问题")
 	}
 	return nil
 }
@@ -72,7 +73,7 @@ func limitKeyValidity(d *federation.DirectoryData, region federation.Region, id 
 				continue
 			}
 			if !bytes.Equal(k.Public, c.Public) {
-				return fmt.Errorf("the certificate is of another key than %s", id)
+				return fmt.Errorf("the certificate is not for key %s", id)
 			}
 			k.NotBefore = slices.MaxFunc([]time.Time{k.NotBefore, c.NotBefore}, time.Time.Compare)
 			k.NotAfter = slices.MinFunc([]time.Time{k.NotAfter, c.NotAfter}, time.Time.Compare)

@@ -35,11 +35,11 @@ func (c *dirRootKey) Run(p *Program) error {
 type dirOffer struct {
 	ringFlags
 
-	Code     string   `required:"" help:"The region's code."`
-	Name     string   `required:"" help:"Its name."`
+	Code     string   `required:"" help:"Region code."`
+	Name     string   `required:"" help:"Region name."`
 	Alias    []string `help:"Other codes or names of the pooling region."`
-	Days     int      `default:"730" help:"Days for which the keys are to be valid."`
-	Protocol uint16   `default:"1" help:"The highest version of the parcels' format that it speaks."`
+	Days     int      `default:"730" help:"Validity of the keys in days."`
+	Protocol uint16   `default:"1" help:"Highest parcel format version that the region supports."`
 }
 
 // skew is how long before now the validity of a key begins, for clocks that are a little behind.
@@ -59,11 +59,11 @@ func (c *dirOffer) Run(p *Program) error {
 		return err
 	}
 	if len(m.Keys) == 0 {
-		return fmt.Errorf("the ring %s has no signing and no decryption key", c.Keys)
+		return fmt.Errorf("the key folder %s has no signing key and no encryption key", c.Keys)
 	}
 	if len(m.Keys) > 2 { // more than one of each use: keys are being replaced
-		_, _ = fmt.Fprintln(p.Stderr, "warning: this does not check that every node has the keys; for a running region use "+
-			"gateway keyring offer / 提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keyring offer")
+		_, _ = fmt.Fprintln(p.Stderr, "warning: this command does not check that every node has the keys. For a running "+
+			"region, use gateway keyring offer / 提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keyring offer")
 	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
@@ -98,16 +98,18 @@ func addKeys(ring *keyfile.Ring, m *federation.Member, from, to time.Time) error
 
 // kafkaFlags name the brokers and how to log in to them.
 type kafkaFlags struct {
-	Brokers      []string `placeholder:"HOST:PORT" help:"Brokers of the topic."`
-	CreateTopic  bool     `help:"Make the topic if it is missing."`
-	Replicas     int      `default:"${replicas=1}" help:"Replicas of a topic that is made."`
-	BrokerCA     string   `name:"broker-ca" placeholder:"FILE" help:"CA of the brokers' certificates, PEM: TLS is spoken."`
-	BrokerCert   string   `name:"broker-cert" placeholder:"FILE" help:"Own certificate, for brokers that ask for one."`
-	BrokerKey    string   `name:"broker-key" placeholder:"FILE" help:"Its key."`
-	BrokerName   string   `name:"broker-name" placeholder:"NAME" help:"In the brokers' certificates, if not their host."`
-	Mechanism    string   `enum:"plain,scram-sha-256,scram-sha-512" default:"plain" help:"Of the login: ${enum}."`
-	User         string   `help:"User of the brokers; plain needs TLS."`
-	PasswordFile string   `placeholder:"FILE" help:"Its password."`
+	Brokers     []string `placeholder:"HOST:PORT" help:"Kafka brokers."`
+	CreateTopic bool     `help:"Create the topic if it is missing."`
+	Replicas    int      `default:"${replicas=1}" help:"Number of replicas for a new topic."`
+	BrokerCA    string   `name:"broker-ca" placeholder:"FILE" help:"CA certificate of the brokers, PEM. Enables TLS."`
+	BrokerCert  string   `name:"broker-cert" placeholder:"FILE" help:"Client certificate, if the brokers require one."`
+	BrokerKey   string   `name:"broker-key" placeholder:"FILE" help:"Key of the client certificate."`
+
+	BrokerName string `name:"broker-name" placeholder:"NAME" help:"Name in the brokers' certificates, if not the host."`
+
+	Mechanism    string `enum:"plain,scram-sha-256,scram-sha-512" default:"plain" help:"SASL mechanism: ${enum}."`
+	User         string `help:"Kafka user. The plain mechanism needs TLS."`
+	PasswordFile string `placeholder:"FILE" help:"File with the Kafka user's password."`
 }
 
 func (f *kafkaFlags) openBus() (*kafkabus.Bus, error) {
@@ -119,7 +121,7 @@ func (f *kafkaFlags) openBus() (*kafkabus.Bus, error) {
 	}
 	if f.User != "" {
 		if f.BrokerCA == "" && f.Mechanism == kafkabus.MechanismPlain {
-			return nil, fmt.Errorf("%w: --user needs --broker-ca: a password is not sent in clear", ErrUsage)
+			return nil, usageErrorf("--user requires --broker-ca, because the password must not be sent unencrypted")
 		}
 		o.Login = kafkabus.Login{Mechanism: f.Mechanism, User: f.User, PasswordFile: f.PasswordFile}
 	}

@@ -52,13 +52,13 @@ func parseRoots(text []byte) (federation.Roots, error) {
 }
 
 type dirSign struct {
-	File string `arg:"" help:"A draft, or a directory that others have signed."`
+	File string `arg:"" help:"Draft, or directory that other key holders have signed."`
 	ringFlags
 
-	Key      string `placeholder:"ID" help:"The key of the ring; the newest if left out."`
-	Roots    string `required:"" placeholder:"FILE" help:"The roots' file: threshold, and roots with id and public."`
-	Previous string `placeholder:"FILE" help:"The directory in force; needed from version 2 on."`
-	Out      string `required:"" placeholder:"FILE" help:"Where the signed directory is written."`
+	Key      string `placeholder:"ID" help:"Root key to sign with. Default: the newest."`
+	Roots    string `required:"" placeholder:"FILE" help:"Roots file, with the threshold and the public root keys."`
+	Previous string `placeholder:"FILE" help:"Current directory. Required from version 2."`
+	Out      string `required:"" placeholder:"FILE" help:"Output file for the signed directory."`
 }
 
 // Run signs, and prints how many signatures there are.
@@ -91,25 +91,25 @@ func (c *dirSign) Run(p *Program) error {
 		return err
 	}
 	if !slices.ContainsFunc(roots.Keys, func(k federation.RootKey) bool { return k.ID == id }) {
-		return fmt.Errorf("key %s is none of the roots in %s: nothing was written", id, c.Roots)
+		return fmt.Errorf("key %s is not a root key in %s, so nothing was written", id, c.Roots)
 	}
 	good, err := federation.DirectorySigners(s, roots, signed)
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(good, id) {
-		return fmt.Errorf("key %s is not the one that %s lists under that id: nothing was written", id, c.Roots)
+		return fmt.Errorf("key %s differs from the key with that ID in %s, so nothing was written", id, c.Roots)
 	}
 	if err = replaceFile(c.Out, signed, publicMode); err != nil {
 		return err
 	}
-	return p.print("%s: signed by %s: %d of %d signatures; %s\n", c.Out, strings.Join(good, ", "), len(good),
+	return p.print("%s: signed by %s: %d of %d signatures, %s\n", c.Out, strings.Join(good, ", "), len(good),
 		roots.Threshold, signaturesLeft(len(good), roots.Threshold))
 }
 
 func signaturesLeft(good, threshold int) string {
 	if good >= threshold {
-		return "it can be published / 签名已足，可以发布"
+		return "ready to publish / 签名已足，可以发布"
 	}
 	return fmt.Sprintf("%d more must sign / 尚缺 %d 个签名", threshold-good, threshold-good)
 }
@@ -129,7 +129,7 @@ func (c *dirSign) readEnvelope() ([]byte, error) {
 	}
 	envelope, err := federation.SignDirectory(d)
 	if err != nil {
-		return nil, fmt.Errorf("%s: the draft does not fit together: %w", c.File, err)
+		return nil, fmt.Errorf("%s: the draft is inconsistent: %w", c.File, err)
 	}
 	return envelope, nil
 }
@@ -139,11 +139,12 @@ func (c *dirSign) checkPrevious(
 	s checker, roots federation.Roots, d *federation.Directory, now time.Time,
 ) (federation.DirectoryData, error) {
 	if d.Expired(now) {
-		return federation.DirectoryData{}, fmt.Errorf("%s has expired: renew it", c.File)
+		return federation.DirectoryData{}, fmt.Errorf("%s has expired: run gateway directory renew", c.File)
 	}
 	if c.Previous == "" {
 		if d.Version() > 1 {
-			return federation.DirectoryData{}, errors.New("version 2 and above: name the directory in force with --previous")
+			return federation.DirectoryData{}, errors.New("version 2 and later need the current directory: specify it with " +
+				"--previous")
 		}
 		return federation.DirectoryData{}, nil
 	}
@@ -158,16 +159,16 @@ func (c *dirSign) checkPrevious(
 func checkNextVersion(d, previous *federation.Directory) error {
 	if previous == nil {
 		if d.Version() != 1 {
-			return fmt.Errorf("version %d needs version %d before it", d.Version(), d.Version()-1)
+			return fmt.Errorf("version %d cannot be published before version %d", d.Version(), d.Version()-1)
 		}
 		return nil
 	}
 	if d.Version() != previous.Version()+1 {
-		return fmt.Errorf("version %d cannot follow version %d: begin the draft anew from the directory in force",
+		return fmt.Errorf("version %d cannot follow version %d: create a new draft from the current directory",
 			d.Version(), previous.Version())
 	}
 	if err := d.Follows(previous); err != nil {
-		return fmt.Errorf("it names another version %d before it than this one: begin the draft anew: %w",
+		return fmt.Errorf("the draft is based on a different version %d: create a new draft from the current directory: %w",
 			previous.Version(), err)
 	}
 	return nil
@@ -180,7 +181,7 @@ func (c *dirSign) signWith(s checker, envelope []byte) ([]byte, string, error) {
 		var err error
 		if id == "" {
 			if id, err = ring.Current(crypto.UseSign); err != nil {
-				return fmt.Errorf("the ring has no signing key: make one with root-key: %w", err)
+				return fmt.Errorf("the key folder has no signing key (create one with gateway directory root-key): %w", err)
 			}
 		}
 		signed, err = federation.CountersignDirectory(s.Hash, envelope, func(message []byte) (string, []byte, error) {
@@ -193,8 +194,9 @@ func (c *dirSign) signWith(s checker, envelope []byte) ([]byte, string, error) {
 }
 
 type dirShow struct {
+	jsonOutput
+
 	File string `arg:"" help:"A draft or a directory."`
-	JSON bool   `help:"Print all of it as JSON."`
 }
 
 // Run prints the content of a directory.
@@ -209,7 +211,7 @@ func (c *dirShow) Run(p *Program) error {
 	} else if data, err = root.Decode(text); err != nil {
 		return fmt.Errorf("%s is neither a signed directory nor a draft: %w", c.File, err)
 	}
-	if c.JSON {
+	if c.wantsJSON() {
 		all, failed := root.Encode(data)
 		if failed != nil {
 			return failed
@@ -222,8 +224,8 @@ func (c *dirShow) Run(p *Program) error {
 
 type dirVerify struct {
 	File     string `arg:"" help:"A signed directory."`
-	Roots    string `required:"" placeholder:"FILE" help:"The roots' file."`
-	Previous string `placeholder:"FILE" help:"The directory before it."`
+	Roots    string `required:"" placeholder:"FILE" help:"Roots file."`
+	Previous string `placeholder:"FILE" help:"Previous directory."`
 }
 
 // Run verifies a directory as the regions do.
@@ -248,9 +250,9 @@ func (c *dirVerify) Run(p *Program) error {
 	d, err := federation.ParseDirectory(s, roots, signed, previous, p.now())
 	if err != nil {
 		good, _ := federation.DirectorySigners(s, roots, signed) // none where the form is bad
-		_, _ = fmt.Fprintf(p.Stderr, "%s: refused / 不予采用: %v; good signatures / 有效签名: %d of %d\n",
+		_, _ = fmt.Fprintf(p.Stderr, "%s: rejected / 不予采用: %v. Valid signatures / 有效签名: %d of %d\n",
 			c.File, err, len(good), roots.Threshold)
-		return ErrRefused
+		return refuseWith("regions would reject this directory: see the reason above", "各统筹区不会接受该目录：原因见上")
 	}
 	if err = p.checkCertificates(c.File, d, before); err != nil {
 		return err
@@ -260,22 +262,22 @@ func (c *dirVerify) Run(p *Program) error {
 		return err
 	}
 	lines := slices.Concat(root.Head(d.Data(), p.now()), root.Changes(before, d.Data()), root.Ends(d.Data(), p.now()))
-	return errors.Join(p.printLines(lines), p.print("%s: good, signed by %s / 签名有效\n", c.File, strings.Join(good, ", ")))
+	return errors.Join(p.printLines(lines), p.print("%s: valid, signed by %s / 签名有效\n", c.File, strings.Join(good, ", ")))
 }
 
 type dirPublish struct {
 	File string `arg:"" help:"The signed directory."`
 	kafkaFlags
 
-	Roots    string `required:"" placeholder:"FILE" help:"The roots' file."`
-	Previous string `placeholder:"FILE" help:"The directory in force; what stands on the topic or in --to if left out."`
-	To       string `placeholder:"FILE" help:"Write it to this file, which nodes watch."`
+	Roots    string `required:"" placeholder:"FILE" help:"Roots file."`
+	Previous string `placeholder:"FILE" help:"Current directory. Default: the one on the topic or in --to."`
+	To       string `placeholder:"FILE" help:"Write the directory to this file, which nodes watch."`
 }
 
 // Run publishes a directory that follows the previous one. Publishing the same directory again is no error.
 func (c *dirPublish) Run(ctx context.Context, p *Program) error {
 	if c.To == "" && len(c.Brokers) == 0 {
-		return fmt.Errorf("%w: name --brokers, --to or both", ErrUsage)
+		return usageErrorf("specify --brokers, --to or both")
 	}
 	roots, err := parseFile(c.Roots, config.FileMax, parseRoots)
 	if err != nil {
@@ -288,7 +290,7 @@ func (c *dirPublish) Run(ctx context.Context, p *Program) error {
 	s := checker{emm.New()}
 	d, err := federation.ParseDirectory(s, roots, signed, nil, p.now())
 	if err != nil {
-		return fmt.Errorf("%s is not published: %w", c.File, err)
+		return fmt.Errorf("failed to publish %s: %w", c.File, err)
 	}
 	var board federation.Board
 	if len(c.Brokers) > 0 {
@@ -305,7 +307,7 @@ func (c *dirPublish) Run(ctx context.Context, p *Program) error {
 	}
 	if previous == nil || previous.Digest() != d.Digest() {
 		if err = checkNextVersion(d, previous); err != nil {
-			return fmt.Errorf("%s is not published: %w", c.File, err)
+			return fmt.Errorf("failed to publish %s: %w", c.File, err)
 		}
 	}
 	return c.publishTo(ctx, p, board, d)
@@ -326,7 +328,7 @@ func (c *dirPublish) publishTo(ctx context.Context, p *Program, board federation
 	if err := root.Post(ctx, board, d); err != nil {
 		return err
 	}
-	return p.print("%s: version %d is on the topic / 第 %d 版已发布\n", federation.DirectoryTopic, d.Version(), d.Version())
+	return p.print("%s: version %d is published / 第 %d 版已发布\n", federation.DirectoryTopic, d.Version(), d.Version())
 }
 
 // findPrevious returns the newest directory that is known: from the file that --previous names, the topic, or the file
@@ -361,7 +363,7 @@ func (c *dirPublish) findPrevious(
 		take(o)
 	}
 	if newest != nil && newest.Version() == d.Version() && newest.Digest() != d.Digest() {
-		return nil, fmt.Errorf("another version %d is published already: begin the draft anew from it", d.Version())
+		return nil, fmt.Errorf("a different version %d is already published: create a new draft from it", d.Version())
 	}
 	return newest, nil
 }

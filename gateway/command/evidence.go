@@ -22,21 +22,22 @@ import (
 var (
 	// ErrDoubtful: everything verifies, but a key that signed was revoked afterwards, or an archive was missing when the
 	// bundle was made.
-	ErrDoubtful = errors.New("command: good, with a doubt: a key was revoked afterwards, or an archive was missing")
+	ErrDoubtful = errors.New("the evidence is valid, but a signing key was revoked later or an archive was missing")
 	// ErrUnjudged: nothing is known to be wrong, but none of the given directories has the key of a signature.
-	ErrUnjudged = errors.New("command: cannot be judged with the directories that were given")
+	ErrUnjudged = errors.New("cannot verify the evidence with these directories: pass every directory version with " +
+		"--directory")
 )
 
 // evidenceCommands are the commands about evidence. They need no running region and no network.
 type evidenceCommands struct {
-	Verify        verifyBundle  `cmd:"" help:"Check a bundle offline and say in words what it proves."`
-	VerifyArchive verifyArchive `cmd:"" help:"Check a folder of archives: chain, signatures, and that nothing is missing."`
+	Verify        verifyBundle  `cmd:"" help:"Verify an evidence bundle, and explain what it proves."`
+	VerifyArchive verifyArchive `cmd:"" help:"Verify the chain, signatures and completeness of an archive folder."`
 }
 
 // rootFlags name the roots of the federation.
 type rootFlags struct {
-	Root      []string `placeholder:"ID=KEY" help:"Root key that the directories are signed with, base64 of 04|x|y."`
-	Threshold int      `default:"1" help:"How many of the roots must have signed: use the threshold in roots.yaml."`
+	Root      []string `placeholder:"ID=KEY" help:"Root key that signs the directories, as base64 of 04|x|y."`
+	Threshold int      `default:"1" help:"Number of root signatures required. Use the threshold in roots.yaml."`
 }
 
 // readDirectories reads directories that the roots have signed; without roots they are taken as given. refused is the
@@ -64,7 +65,7 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 			d, err = federation.ReadDirectory(s, roots, data, nil)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: %s: %w", refused, path, err)
+			return nil, statusError{refused, fmt.Errorf("cannot use the directory %s: %w", path, err)}
 		}
 		list = append(list, d)
 	}
@@ -76,22 +77,21 @@ func idKey(flag, text string) (string, []byte, error) {
 	id, key, ok := strings.Cut(text, "=")
 	public, err := base64.StdEncoding.DecodeString(key)
 	if !ok || err != nil {
-		return "", nil, fmt.Errorf("%w: %s is ID=KEY with the key in base64, as in a configuration", ErrUsage, flag)
+		return "", nil, usageErrorf("%s must be ID=KEY, with the key in base64 as in the configuration file", flag)
 	}
 	return id, public, nil
 }
 
 // evidenceFlags name the directories that a check relies on, and the form of its result.
 type evidenceFlags struct {
-	Directory []string `placeholder:"FILE" help:"Signed directory; give every version, since keys rotate."`
+	Directory []string `placeholder:"FILE" help:"Signed directory. Pass every version, because keys rotate."`
 	rootFlags
-
-	JSON bool `help:"One JSON document instead of text. verdict: good, doubtful, bad or unjudged."`
+	jsonOutput
 }
 
 func (f *evidenceFlags) trustedDirectories() (*evidence.Directories, error) {
 	if len(f.Directory) == 0 || len(f.Root) == 0 {
-		return nil, fmt.Errorf("%w: --directory FILE and --root ID=KEY say whom to believe", ErrUsage)
+		return nil, usageErrorf("specify what to trust with --directory FILE and --root ID=KEY")
 	}
 	list, err := f.readDirectories(f.Directory, ErrUnjudged)
 	if err != nil {
@@ -118,13 +118,14 @@ func (f *evidenceFlags) printResult(p *Program, r evidenceResult) error {
 	verdict, what, result := "good", "", error(nil)
 	switch {
 	case errors.Is(r.wrong, evidence.ErrDirectories), errors.Is(r.wrong, ErrUnjudged):
-		verdict, what, result = "unjudged", "无法判定 / cannot be judged", ErrUnjudged
+		verdict, what, result = "unjudged", "无法判定 / inconclusive", ErrUnjudged
 	case r.wrong != nil:
-		verdict, what, result = "bad", "不成立 / not good", ErrRefused
+		verdict, what = "bad", "不成立 / invalid"
+		result = refuseWith("the evidence failed verification: do not rely on it", "证据校验未通过：不可采信")
 	case len(r.doubts) > 0:
 		verdict, result = "doubtful", ErrDoubtful
 	}
-	if !f.JSON {
+	if !f.wantsJSON() {
 		if r.wrong == nil {
 			return errors.Join(r.report(), result)
 		}
@@ -159,10 +160,10 @@ func linesJSON(lines []evidence.Line) []map[string]string {
 type verifyBundle struct {
 	evidenceFlags
 
-	File     string   `arg:"" help:"What GET /v1/payments/{id}/evidence gave; -: standard input."`
-	Platform []string `placeholder:"ID=KEY" help:"A platform's key, from the platform: it must have signed its requests."`
-	Body     []string `placeholder:"FILE" help:"Body of a request that somebody shows: is it the one that was signed?"`
-	Person   string   `placeholder:"TYPE:NUMBER:NAME:REGION" help:"Is it this person whom the bundle is about?"`
+	File     string   `arg:"" help:"Response of GET /v1/payments/{id}/evidence, or - for standard input."`
+	Platform []string `placeholder:"ID=KEY" help:"Key from a platform, which must have signed its requests."`
+	Body     []string `placeholder:"FILE" help:"Request body to compare with the signed requests."`
+	Person   string   `placeholder:"TYPE:NUMBER:NAME:REGION" help:"Person to compare with the persons in the bundle."`
 	Lang     string   `enum:"both,zh,en" default:"both" help:"Language: both, zh or en."`
 }
 
@@ -215,7 +216,7 @@ func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
 	if e.Person != "" {
 		parts := strings.SplitN(e.Person, ":", 4)
 		if len(parts) != 4 {
-			return nil, fmt.Errorf("%w: --person is TYPE:NUMBER:NAME:REGION, as 01:110101199001011237:张三:110000", ErrUsage)
+			return nil, usageErrorf("--person must be TYPE:NUMBER:NAME:REGION, such as 01:110101199001011237:张三:110000")
 		}
 		v.Person = new(person.AsWritten(parts[0], parts[1], parts[2], parts[3]))
 	}
@@ -223,7 +224,7 @@ func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
 }
 
 func (e *verifyBundle) printReport(p *Program, r *evidence.Report) error {
-	err := p.print("%s: ok: %s, prepared by %s at %s: %d signed messages, %d receipts, %d requests of platforms\n", e.File,
+	err := p.print("%s: ok: %s, prepared by %s at %s: %d signed messages, %d receipts, %d platform requests\n", e.File,
 		r.Subject, r.Region, r.Prepared.Format(time.RFC3339), r.Proofs, r.Receipts, r.Requests)
 	for _, l := range r.Lines {
 		err = errors.Join(err, e.printLine(p, "", l))
@@ -233,7 +234,7 @@ func (e *verifyBundle) printReport(p *Program, r *evidence.Report) error {
 			r.Persons, r.PersonsAll, r.PersonsAll, r.Persons))
 	}
 	if len(e.Body) > 0 {
-		err = errors.Join(err, p.print("body / 请求体: %d of %d requests were signed with what is shown / %d 个请求中 %d 个与所出示者相符\n",
+		err = errors.Join(err, p.print("body / 请求体: %d of %d requests match the given bodies / %d 个请求中 %d 个与所出示者相符\n",
 			r.Bodies, r.Requests, r.Requests, r.Bodies))
 	}
 	for _, l := range r.Doubts {

@@ -141,7 +141,7 @@ func TestEvidenceVerify(t *testing.T) {
 			"平台 hospital 于 2000-01-01T", "发起支付（POST /v1/payments）", "key key-hospital, which 310000 registered",
 			"message from 110000 to 310000: holds 100.00",
 			"110000 acknowledged the message from 310000: requests a hold of 100.00",
-			"110000 告知 310000：已为", "2 requests of platforms",
+			"110000 告知 310000：已为", "2 platform requests",
 		} {
 			if !strings.Contains(text, want) {
 				c.t.Errorf("it does not say %q:\n%s", want, text)
@@ -164,7 +164,7 @@ func TestEvidenceVerify(t *testing.T) {
 		if text = c.verify(command.StatusDoubtful, c.bundle, c.later...); !strings.Contains(text, "! ") {
 			c.t.Error(text)
 		}
-		if text = c.verify(command.StatusUnjudged, c.bundle, c.afterward...); !strings.Contains(text, "cannot be judged") {
+		if text = c.verify(command.StatusUnjudged, c.bundle, c.afterward...); !strings.Contains(text, "inconclusive") {
 			c.t.Error(text)
 		}
 		c.verify(command.StatusUnjudged, c.bundle, "--directory", c.trust[3], "--root", c.key)
@@ -220,7 +220,7 @@ func (c *caseFiles) checkChangedBytes() {
 		if err := os.WriteFile(bad, data, 0o600); err != nil {
 			c.t.Fatal(err)
 		}
-		if text := c.verify(command.StatusRefused, bad, c.trust...); !strings.Contains(text, "不成立 / not good") {
+		if text := c.verify(command.StatusRefused, bad, c.trust...); !strings.Contains(text, "不成立 / invalid") {
 			c.t.Errorf("byte %d: %s", i, text)
 		}
 	}
@@ -275,10 +275,10 @@ func TestEvidenceVerifyArchive(t *testing.T) {
 		last := c.countArchives(dir)
 		in := func(dir, name string) string { return filepath.Join(dir, name) }
 		text := verify(command.StatusGood, dir, c.trust...)
-		if !strings.Contains(text, "of 310000") || !strings.Contains(text, " 6 requests of platforms") {
+		if !strings.Contains(text, "of 310000") || !strings.Contains(text, " 6 platform requests") {
 			c.t.Error(text)
 		}
-		if text = verify(command.StatusGood, dir); !strings.Contains(text, "no signature of a region") {
+		if text = verify(command.StatusGood, dir); !strings.Contains(text, "no region signatures") {
 			c.t.Error(text)
 		}
 		verify(command.StatusDoubtful, dir, c.later...)
@@ -324,7 +324,7 @@ func TestEvidenceVerifyArchive(t *testing.T) {
 			bad := c.copyArchives()
 			x.damage(bad)
 			text := verify(command.StatusRefused, bad, append(c.trust, "--checkpoint", seal)...)
-			if !strings.Contains(text, x.named) || !strings.Contains(text, "不成立 / not good") {
+			if !strings.Contains(text, x.named) || !strings.Contains(text, "不成立 / invalid") {
 				c.t.Errorf("%s: %s", what, text)
 			}
 		}
@@ -332,7 +332,7 @@ func TestEvidenceVerifyArchive(t *testing.T) {
 			c.t.Fatal(err)
 		}
 		text = verify(command.StatusGood, dir, c.trust...)
-		if !strings.Contains(text, "not a part of it / 不属于档案: notes.txt") {
+		if !strings.Contains(text, "not part of the archive / 不属于档案: notes.txt") {
 			c.t.Error(text)
 		}
 	})

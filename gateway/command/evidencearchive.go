@@ -17,8 +17,8 @@ const sealMax = 1 << 16 // bytes
 type verifyArchive struct {
 	evidenceFlags
 
-	Dir        string `arg:"" help:"Folder of archives: NNNNNNNN.archive and .seal."`
-	Checkpoint string `placeholder:"FILE" help:"Seal that was kept elsewhere: the folder must reach it."`
+	Dir        string `arg:"" help:"Archive folder with NNNNNNNN.archive and .seal files."`
+	Checkpoint string `placeholder:"FILE" help:"Seal file stored elsewhere, to detect a truncated archive."`
 }
 
 // Run checks the folder. Without directories it checks digests, but no signature of a region. Errors: ErrRefused,
@@ -56,21 +56,23 @@ func (a *verifyArchive) Run(p *Program) error {
 }
 
 func (a *verifyArchive) printReport(p *Program, r *archive.EvidenceReport, signatures bool) error {
-	what := fmt.Sprintf("digests, %d signatures and %d requests of platforms", r.Signatures, r.Requests)
+	what := fmt.Sprintf("digests, %d signatures and %d platform requests", r.Signatures, r.Requests)
 	if !signatures {
-		what = fmt.Sprintf("digests and %d requests of platforms, no signature of a region: give --directory and --root",
+		what = fmt.Sprintf("digests and %d platform requests, but no region signatures (pass --directory and --root to "+
+			"check them)",
 			r.Requests)
 	}
-	err := p.print("%s: ok: archives %d to %d of %s, %d records, %d seals; checked %s; newest %s\n", a.Dir, r.First,
+	err := p.print("%s: ok: archives %d to %d of %s, %d records, %d seals. Checked %s. Newest digest %s\n",
+		a.Dir, r.First,
 		r.Last, r.Region, r.Records, r.Seals, what, r.Digest)
 	if r.First > 1 {
 		err = errors.Join(err, p.print("archives 1 to %d are not in the folder / 文件夹中没有第 1 至 %d 份档案\n", r.First-1, r.First-1))
 	}
 	if r.Unsealed {
-		err = errors.Join(err, p.print("the newest is not sealed yet / 最新一份尚未封存\n"))
+		err = errors.Join(err, p.print("the newest archive is not sealed yet / 最新一份尚未封存\n"))
 	}
 	for _, name := range r.Extra {
-		err = errors.Join(err, p.print("not a part of it / 不属于档案: %s\n", name))
+		err = errors.Join(err, p.print("not part of the archive / 不属于档案: %s\n", name))
 	}
 	for _, l := range r.Doubts {
 		err = errors.Join(err, p.print("! %s\n! %s\n", l.ZH, l.EN))

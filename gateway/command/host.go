@@ -4,7 +4,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"net"
 	"path/filepath"
 	"time"
@@ -14,22 +13,23 @@ import (
 )
 
 type hostServe struct {
-	Dir      string        `required:"" placeholder:"DIR" help:"Has a node's folder for each region, named by its code."`
-	Listen   []string      `default:":18000,:18001,:18002" help:"The listeners that the regions share."`
-	Monitor  string        `default:"127.0.0.1:18003" help:"Listener of /metrics and /regions: no TLS, no login."`
-	Interval time.Duration `default:"1s" help:"Between two looks at the folder, and at who leads."`
+	Dir string `required:"" placeholder:"DIR" help:"Folder with one node folder per region, named by region code."`
 
-	GCPercent      int `default:"400" help:"Of the Go runtime, in place of each region's tuning.gc_percent."`
-	MemoryLimitMiB int `name:"memory-limit-mib" help:"Soft limit of the Go runtime; 0: none."`
+	Listen   []string      `default:":18000,:18001,:18002" help:"Listen addresses that the regions share."`
+	Monitor  string        `default:"127.0.0.1:18003" help:"Address for /metrics and /regions, without TLS or login."`
+	Interval time.Duration `default:"1s" help:"How often to check the folder and the leaders."`
+
+	GCPercent      int `default:"400" help:"Go GC percent. Overrides each region's tuning.gc_percent."`
+	MemoryLimitMiB int `name:"memory-limit-mib" help:"Soft memory limit of the Go runtime. 0: no limit."`
 }
 
 // Run runs the nodes.
 func (h *hostServe) Run(ctx context.Context, p *Program) error {
 	if p.Host == nil {
-		return refuseWith("this program hosts no regions: use gateway", "此程序不能托管统筹区：请使用 gateway")
+		return refuseWith("this program cannot host regions: use gateway", "此程序不能托管统筹区：请使用 gateway")
 	}
 	if err := config.Host(*h).Validate(); err != nil {
-		return errors.Join(ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	return p.Host(ctx, config.Host(*h))
 }
@@ -40,7 +40,7 @@ func (c *regionInit) prefixHost(host string) (string, error) {
 		return host, nil
 	}
 	if net.ParseIP(host) != nil {
-		return "", refuseWith("%s: shared listeners tell regions apart by name: give the machine's DNS name",
+		return "", refuseWith("%s: shared listeners identify regions by host name, so specify the machine's DNS name",
 			"%s：共用端口按域名区分统筹区，请填写主机的域名", host)
 	}
 	return c.Code + "." + host, nil
@@ -55,7 +55,7 @@ func (c *regionInit) openNodesAuthority(now time.Time) ([]byte, error) {
 		return makeAuthority(c.Shared, nodesCA, "shared", now)
 	case !isMissing(filepath.Join(c.Shared, authorityFolder, platformsCA+".crt")):
 		// Its nodes take every certificate of their authority for one of their own.
-		return nil, refuseWith("%s is one region's own folder: name another for --shared",
+		return nil, refuseWith("%s belongs to a single region: choose another folder for --shared",
 			"%s 是某一统筹区的专用目录：请为 --shared 另选目录", c.Shared)
 	}
 	return textfile.Read(filepath.Join(c.Shared, authorityFolder, nodesCA+".crt"), pemFileMax)

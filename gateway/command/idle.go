@@ -8,7 +8,7 @@ type idle struct{}
 
 // Run returns when ctx ends.
 func (*idle) Run(ctx context.Context, p *Program) error {
-	if err := p.print("maintenance: no node runs here / 维护模式：此处未运行节点\n"); err != nil {
+	if err := p.print("maintenance mode: no node is running / 维护模式：此处未运行节点\n"); err != nil {
 		return err
 	}
 	<-ctx.Done()

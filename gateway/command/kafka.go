@@ -18,8 +18,8 @@ import (
 
 // kafkaCommands are the commands about the Kafka that a configuration names.
 type kafkaCommands struct {
-	Needs kafkaNeeds `cmd:"" help:"Print the topics and ACLs that the region needs, for Kafka's tools; or make them."`
-	Check kafkaCheck `cmd:"" help:"Log in as the region does, and say what is wrong."`
+	Needs kafkaNeeds `cmd:"" help:"Print or create the topics and ACLs that the region needs."`
+	Check kafkaCheck `cmd:"" help:"Log in to Kafka as the region, and report problems."`
 }
 
 // kafkaTimeout bounds the time for making topics and rights.
@@ -27,16 +27,16 @@ const kafkaTimeout = 30 * time.Second
 
 // needsFlags are the flags that gateway kafka needs and gateway office needs share.
 type needsFlags struct {
-	Principal string `placeholder:"USER" help:"Whom the ACLs are for, as User:NAME; left out: who logs in."`
-	Make      bool   `help:"Create what is missing, instead of printing it."`
-	AdminUser string `placeholder:"NAME" help:"With --make: a Kafka user who may create topics and ACLs."`
+	Principal string `placeholder:"USER" help:"Principal for the ACLs, as User:NAME. Default: the login user."`
+	Make      bool   `help:"Create the missing topics and ACLs instead of printing them."`
+	AdminUser string `placeholder:"NAME" help:"With --make, a Kafka user who can create topics and ACLs."`
 }
 
 // resolve checks the flags, and derives the principal from the login of the user whom the ACLs are for.
 func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile string) error {
 	if replicas < 1 || f.AdminUser != "" && (!f.Make || passwordFile == "") {
-		return fmt.Errorf("%w: --replicas is at least 1; --admin-user needs --make and a password file / "+
-			"--replicas 至少为 1；--admin-user 须与 --make 和密码文件同用", ErrUsage)
+		return usageErrorf("--replicas must be at least 1, and --admin-user requires --make and a password file " +
+			"/ --replicas 至少为 1；--admin-user 须与 --make 和密码文件同用")
 	}
 	var err error
 	if f.Principal == "" {
@@ -46,7 +46,7 @@ func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile strin
 }
 
 func (p *Program) printNeeds(needs kafkabus.Needs, brokers []string) error {
-	return p.print("# ADMIN: %s\n%s", "a file of client settings for a user who may do this / 有权限的管理员用户的客户端配置文件",
+	return p.print("# ADMIN: %s\n%s", "a client settings file for a Kafka administrator / 有权限的管理员用户的客户端配置文件",
 		needs.Script(brokers))
 }
 
@@ -63,12 +63,13 @@ func (p *Program) createNeeds(ctx context.Context, needs kafkabus.Needs, bus *ka
 }
 
 type kafkaNeeds struct {
-	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node, which may be running."`
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 	needsFlags
 
-	Replicas     int    `default:"3" help:"Replicas of each topic."`
-	PasswordFile string `aliases:"admin-password-file" placeholder:"FILE" help:"The password of --admin-user."`
-	Mechanism    string `enum:"plain,scram-sha-256,scram-sha-512" default:"scram-sha-512" help:"Of that login: ${enum}."`
+	Replicas          int    `default:"3" help:"Number of replicas for each topic."`
+	AdminPasswordFile string `aliases:"password-file" placeholder:"FILE" help:"File with the password of --admin-user."`
+
+	Mechanism string `enum:"plain,scram-sha-256,scram-sha-512" default:"scram-sha-512" help:"SASL for --admin-user."`
 }
 
 // Run prints or creates what the region needs.
@@ -77,11 +78,11 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	if err = c.resolve(conf.Kafka, c.Replicas, c.PasswordFile); err != nil {
+	if err = c.resolve(conf.Kafka, c.Replicas, c.AdminPasswordFile); err != nil {
 		return err
 	}
 	if c.AdminUser != "" {
-		conf.Kafka.SASL = config.KafkaSASL{Mechanism: c.Mechanism, User: c.AdminUser, PasswordFile: c.PasswordFile}
+		conf.Kafka.SASL = config.KafkaSASL{Mechanism: c.Mechanism, User: c.AdminUser, PasswordFile: c.AdminPasswordFile}
 		if err = conf.Validate(); err != nil {
 			return err
 		}
@@ -92,8 +93,9 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	if found.topicErr != nil {
-		_, _ = fmt.Fprintf(p.Stderr, "%s cannot be read, so a newer directory may need more: repeat this command when "+
-			"it can / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n", federation.DirectoryTopic, found.topicErr)
+		_, _ = fmt.Fprintf(p.Stderr, "%s cannot be read, and a newer directory may need more topics: run this command "+
+			"again when the topic is readable / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n",
+			federation.DirectoryTopic, found.topicErr)
 	}
 	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
 	if !c.Make {
@@ -111,13 +113,13 @@ type officeNeeds struct {
 	kafkaFlags `set:"replicas=3"`
 	needsFlags
 
-	AdminPasswordFile string `placeholder:"FILE" help:"The password of --admin-user."`
+	AdminPasswordFile string `placeholder:"FILE" help:"File with the password of --admin-user."`
 }
 
 // Run prints or creates the directory topic and the office's ACLs.
 func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
 	if len(c.Brokers) == 0 {
-		return fmt.Errorf("%w: name the brokers with --brokers / 请用 --brokers 指定 Kafka 地址", ErrUsage)
+		return usageErrorf("specify the Kafka brokers with --brokers / 请用 --brokers 指定 Kafka 地址")
 	}
 	office := config.Kafka{SASL: config.KafkaSASL{User: c.User}, TLS: config.KafkaTLS{CertFile: c.BrokerCert}}
 	if err := c.resolve(office, c.Replicas, c.AdminPasswordFile); err != nil {
@@ -138,7 +140,7 @@ func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
 }
 
 type kafkaCheck struct {
-	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node, which may be running."`
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 }
 
 // Run checks Kafka with the login of the region.
@@ -164,9 +166,10 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 		_, _ = fmt.Fprintf(p.Stderr, "%s: %v\n", t.Kind, t)
 	}
 	if len(troubles) > 0 {
-		return ErrRefused
+		return refuseWith("the Kafka check failed: fix the problems above (docs/kafka.md)",
+			"Kafka 检查未通过：请排除上述问题")
 	}
-	return p.print("Kafka is well: %d lanes / Kafka 正常：通道 %d 条\n", len(lanes), len(lanes))
+	return p.print("Kafka is healthy: %d lanes / Kafka 正常：通道 %d 条\n", len(lanes), len(lanes))
 }
 
 // lanesOf returns the region's lanes. Topics do not depend on trust, so a directory that the node would reject is used
@@ -181,7 +184,8 @@ func (s directorySearch) lanesOf(conf config.Config) ([]federation.Lane, error) 
 	}
 	lanes := d.Lanes(federation.Region(conf.Region))
 	if len(lanes) == 0 {
-		return nil, refuseWith("region %s has no pair in version %d of the directory: ask the office to open one",
+		return nil, refuseWith("region %s has no pair in version %d of the directory: ask the federation authority to "+
+			"open one",
 			"统筹区 %s 在第 %d 版目录中未与任何统筹区互通：请联盟办公室开通", conf.Region, d.Version())
 	}
 	return lanes, nil
@@ -209,7 +213,7 @@ func principalOf(k config.Kafka) (string, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return "", fmt.Errorf("%s has no certificate in PEM", k.TLS.CertFile)
+		return "", fmt.Errorf("%s contains no PEM certificate", k.TLS.CertFile)
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {

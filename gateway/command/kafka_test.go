@@ -85,7 +85,7 @@ func TestKafkaNeeds(t *testing.T) {
 			t.Fatalf("%v %s %s", err, out, errs)
 		}
 	}
-	if out, errs, err := o.run(check...); err != nil || !strings.Contains(out, "Kafka is well") {
+	if out, errs, err := o.run(check...); err != nil || !strings.Contains(out, "Kafka is healthy") {
 		t.Errorf("after: %v %s %s", err, out, errs)
 	}
 }
@@ -112,7 +112,7 @@ func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 		"'User:office' --operation Write --topic gongji.directory\n",
 		"'User:office' --operation Read --topic gongji.directory\n")
 	r.mustRefuse("office needs", "--brokers")
-	r.mustRefuse("office needs --admin-user admin"+login, "needs --make")
+	r.mustRefuse("office needs --admin-user admin"+login, "requires --make")
 	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "1 topics")
 	o.must(publish)
 }

@@ -17,11 +17,11 @@ import (
 
 // keyring are the commands about the keys of a running region. They show ids, never keys.
 type keyring struct {
-	List      keyringList         `cmd:"" help:"The keys that a node works with, and what each is needed for."`
-	Nodes     keyringNodes        `cmd:"" help:"List the signing and encryption keys, and the nodes that lack each."`
-	Offer     keyringOffer        `cmd:"" help:"Write the offer of the newest keys, if every node has them."`
-	Destroy   keyringDestroy      `cmd:"" help:"Destroy a key on every node of the region, for good (two officers)."`
-	Destroyed keyringDestructions `cmd:"" help:"Destructions that were ordered, and which nodes have carried them out."`
+	List      keyringList         `cmd:"" help:"List the keys that a node uses, and what each is needed for."`
+	Nodes     keyringNodes        `cmd:"" help:"List the signing and encryption keys, and the nodes that lack them."`
+	Offer     keyringOffer        `cmd:"" help:"Write an offer of the newest keys, if every node has them."`
+	Destroy   keyringDestroy      `cmd:"" help:"Permanently destroy a key on every node (two security officers)."`
+	Destroyed keyringDestructions `cmd:"" help:"List ordered destructions, and the nodes that carried them out."`
 }
 
 type keyringList struct{ remoteList }
@@ -92,8 +92,8 @@ func listNodesWithout(all admin.RegionKeys, id string, public []byte) string {
 type keyringDestroy struct {
 	remote
 
-	ID     string `arg:"" help:"The key. It is asked for again: what is sealed under it is lost for ever."`
-	Reason string `required:"" help:"Why: it stands in the audit log and in the journals of the keys."`
+	ID     string `arg:"" help:"Key ID. You must confirm it, because data encrypted with it is lost permanently."`
+	Reason string `required:"" help:"Reason, for the audit log and the key journals."`
 }
 
 // Run proposes the destruction after the user has typed the id again.
@@ -123,7 +123,7 @@ func (d *keyringDestructions) Run(ctx context.Context, p *Program) error {
 	for _, k := range all.Destroyed {
 		state := "destroyed everywhere"
 		if len(k.Waiting) > 0 {
-			state = "waits for " + strings.Join(k.Waiting, " ")
+			state = "waiting for " + strings.Join(k.Waiting, " ")
 		}
 		err = errors.Join(err, p.print("%q %s ordered %s by %q and %q, %q: %s\n",
 			k.ID, k.Use, k.Ordered.Format(time.RFC3339Nano), k.By, k.Second, k.Reason, state))

@@ -18,8 +18,8 @@ type keyringOffer struct {
 	remote
 	ringFlags
 
-	Days int    `default:"730" help:"Days for which the keys are to be valid."`
-	Out  string `required:"" placeholder:"FILE" help:"The offer, for gateway directory rotate."`
+	Days int    `default:"730" help:"Validity of the keys in days."`
+	Out  string `required:"" placeholder:"FILE" help:"Output file for gateway directory rotate."`
 }
 
 // Run writes the offer of the ring's newest signing and encryption key, which are the keys that gateway cert csr
@@ -35,7 +35,7 @@ func (c *keyringOffer) Run(ctx context.Context, p *Program) error {
 	}
 	m.Keys = slices.CompactFunc(m.Keys, func(a, b federation.Key) bool { return a.Use == b.Use }) // the newest is first
 	if len(m.Keys) == 0 {
-		return refuseWith("%s has no signing and no encryption key: check --keys", "%s 中没有签名密钥和加密密钥：请核对 --keys", c.Keys)
+		return refuseWith("%s has no signing key and no encryption key: check --keys", "%s 中没有签名密钥和加密密钥：请核对 --keys", c.Keys)
 	}
 	all, err := fetchAnswer[admin.RegionKeys](ctx, p, c.remote, http.MethodGet, nodeKeysPath, nil)
 	if err != nil {
@@ -44,8 +44,8 @@ func (c *keyringOffer) Run(ctx context.Context, p *Program) error {
 	for _, k := range m.Keys {
 		if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
 			err = errors.Join(err, refuseWith(
-				"key %s is missing or unconfirmed on %s: copy it with gateway keys backup and restore; "+
-					"start a node that is unavailable, and upgrade an older one",
+				"key %s is missing or unconfirmed on %s: copy it with gateway keys backup and restore, start any unavailable "+
+					"node, and upgrade any older node",
 				"密钥 %s 在节点 %s 上缺失或未确认：请用 gateway keys backup 和 restore 复制；不可用的节点须先启动，旧版本节点须先升级",
 				k.ID, nodes))
 		}
@@ -64,5 +64,5 @@ func (c *keyringOffer) Run(ctx context.Context, p *Program) error {
 	for _, k := range m.Keys {
 		err = errors.Join(err, p.print("%s: on all %d nodes / 所有节点均已持有\n", k.ID, len(all.Nodes)))
 	}
-	return errors.Join(err, p.print("%s: send it to the office / 请交给联盟办公室\n", c.Out))
+	return errors.Join(err, p.print("%s: send this file to the federation authority / 请交给联盟办公室\n", c.Out))
 }

@@ -21,22 +21,30 @@ import (
 // keys are the commands about the secret keys of a region that does not run. None prints a secret, and none takes one
 // as an argument, because the list of processes shows arguments to every user.
 type keys struct {
-	Init     keysInit     `cmd:"" help:"Make a key ring: a folder with a key of every use."`
-	List     keysList     `cmd:"" help:"List the keys: id, use, time, whether it is the current one, public half."`
-	Generate keysGenerate `cmd:"" help:"Make a new key, which is then the current one of its use."`
-	Backup   keysBackup   `cmd:"" help:"Write all keys into one file, under another key-encryption key, and read it back."`
-	Restore  keysRestore  `cmd:"" help:"Add the keys of a backup that the ring has not, and read them back."`
-	Destroy  keysDestroy  `cmd:"" help:"Destroy a key for good. The id must be typed again."`
-	Rewrap   keysRewrap   `cmd:"" help:"Wrap the ring under another key-encryption key or passphrase."`
-	Verify   keysVerify   `cmd:"" help:"Open and try every key, and compare the journal with the folder."`
-	PIN      keysPIN      `cmd:"" name:"pin" help:"Give a role of the key module a PIN."`
-	Serve    keysServe    `cmd:"" help:"Serve the keys to programs that must not have them, over a Unix socket."`
+	Init     keysInit     `cmd:"" help:"Create a key folder with one key for each purpose."`
+	List     keysList     `cmd:"" help:"List the keys in a key folder."`
+	Generate keysGenerate `cmd:"" help:"Generate a key, and make it the current key for its purpose."`
+	Backup   keysBackup   `cmd:"" help:"Write all keys to one encrypted file, and verify it."`
+	Restore  keysRestore  `cmd:"" help:"Add the missing keys from a backup, and verify them."`
+	Destroy  keysDestroy  `cmd:"" help:"Permanently destroy a key in one key folder, after confirmation."`
+	Rewrap   keysRewrap   `cmd:"" help:"Re-encrypt a key folder with a new key-encryption key or passphrase."`
+	Verify   keysVerify   `cmd:"" help:"Test every key, and compare the journal with the folder."`
+	PIN      keysPIN      `cmd:"" name:"pin" help:"Set the PIN for a role of the key module."`
+	Serve    keysServe    `cmd:"" help:"Run the key module, which lets nodes use keys over a Unix socket."`
+
+	Cluster  keyring  `cmd:"" help:"Manage the keys on all nodes of a running region."`
+	Rotation rotation `cmd:"" help:"Rotate a key at rest while the region is running."`
+}
+
+// Help is shown below the summary of the command.
+func (keys) Help() string {
+	return "The subcommands cluster and rotation call a running region. All others work on one key folder."
 }
 
 // kekFlags name the source of a key-encryption key. A command that needs two has a prefix before the flags of one.
 type kekFlags struct {
-	KEK        string `name:"kek-file" placeholder:"FILE" help:"File of ${whose=the} key-encryption key."`
-	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"File of ${whose=the} passphrase; else asked for."`
+	KEK        string `name:"kek-file" placeholder:"FILE" help:"File with ${whose=the} key-encryption key."`
+	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"File with ${whose=the} passphrase, or prompt."`
 }
 
 // open returns the key-encryption key of what exists.
@@ -49,7 +57,7 @@ func (f kekFlags) open(p *Program, label string) (*keyfile.KEK, error) {
 func (f kekFlags) openOrMake(p *Program, label string, fresh bool, derivation string) (*keyfile.KEK, error) {
 	switch {
 	case f.KEK != "" && f.Passphrase != "":
-		return nil, fmt.Errorf("%w: name a file of the key-encryption key or of the passphrase, not both", ErrUsage)
+		return nil, usageErrorf("specify either a key-encryption key file or a passphrase file, not both")
 	case f.KEK != "":
 		_, err := os.Lstat(f.KEK)
 		if fresh && errors.Is(err, os.ErrNotExist) {
@@ -74,23 +82,23 @@ func (p *Program) readSecret(path, label string, fresh bool) ([]byte, error) {
 		return keyfile.ReadPassphrase(path)
 	}
 	if p.Secret == nil {
-		return nil, fmt.Errorf("%w: there is no terminal to ask for the %s: name a file of it", ErrUsage, label)
+		return nil, usageErrorf("there is no terminal for the prompt \"%s\": pass the secret in a file", label)
 	}
 	one, err := p.Secret(label + ": ")
 	if err != nil || !fresh {
 		return one, err
 	}
-	two, err := p.Secret(label + ", again: ")
+	two, err := p.Secret(label + " (repeat): ")
 	defer clear(two)
 	if err == nil && string(one) != string(two) {
-		err = fmt.Errorf("%w: the two are not the same", ErrRefused)
+		err = refusedErrorf("the two entries do not match: run the command again")
 	}
 	return one, err
 }
 
 // keysFlags names a ring and what opens it.
 type keysFlags struct {
-	Dir string `default:"keys" placeholder:"FOLDER" help:"The ring's folder."`
+	Dir string `name:"keys" aliases:"dir" default:"keys" placeholder:"DIR" help:"Key folder."`
 	kekFlags
 }
 
@@ -98,10 +106,10 @@ type keysFlags struct {
 func (f keysFlags) checkFolder() error {
 	info, err := os.Stat(f.Dir)
 	if err == nil && !info.IsDir() {
-		err = errors.New("is no folder")
+		err = errors.New("not a folder")
 	}
 	if err != nil {
-		return fmt.Errorf("command: the ring's folder %s: %w (gateway keys init makes one)", f.Dir, err)
+		return fmt.Errorf("cannot use the key folder %s: %w (create one with gateway keys init)", f.Dir, err)
 	}
 	return nil
 }
@@ -143,17 +151,17 @@ func orderFor(reason string) crypto.Order {
 type keysInit struct {
 	keysFlags
 
-	Derivation string `enum:"argon2id,pbkdf2-sm3" default:"argon2id" help:"How a passphrase becomes a key: ${enum}."`
+	Derivation string `enum:"argon2id,pbkdf2-sm3" default:"argon2id" help:"Key derivation for a passphrase: ${enum}."`
 }
 
 // Run makes a key of every use.
 func (c *keysInit) Run(p *Program) error {
 	found, err := filepath.Glob(filepath.Join(c.Dir, "*.key"))
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	if len(found) > 0 {
-		return fmt.Errorf("%w: %s has %d keys already", ErrRefused, c.Dir, len(found))
+		return refusedErrorf("%s already contains %d keys: choose an empty folder", c.Dir, len(found))
 	}
 	kek, err := c.openOrMake(p, "New passphrase", true, c.Derivation)
 	if err != nil {
@@ -197,8 +205,8 @@ func (c *keysList) Run(p *Program) error {
 type keysGenerate struct {
 	keysFlags
 
-	Use    string `enum:"sign,decrypt,token,data,evidence" required:"" help:"What the key is for: ${enum}."`
-	Reason string `required:"" help:"Why, for the journal."`
+	Use    string `enum:"sign,decrypt,token,data,evidence" required:"" help:"Purpose of the key: ${enum}."`
+	Reason string `required:"" help:"Reason, for the key journal."`
 }
 
 // Run makes a key. A new signing key is used only when the directory lists it; see docs/operations/keys.md.
@@ -218,7 +226,7 @@ func (c *keysGenerate) Run(p *Program) error {
 
 func checkReason(reason string) error {
 	if !(crypto.Order{Who: "x", Reason: reason}).Valid() {
-		return fmt.Errorf("%w: --reason must be one line of at most %d bytes", ErrUsage, crypto.OrderMax)
+		return usageErrorf("--reason must be one line of at most %d bytes", crypto.OrderMax)
 	}
 	return nil
 }
@@ -226,8 +234,8 @@ func checkReason(reason string) error {
 type keysDestroy struct {
 	keysFlags
 
-	ID     string `arg:"" help:"Id of the key."`
-	Reason string `required:"" help:"Why, for the journal."`
+	ID     string `arg:"" help:"Key ID."`
+	Reason string `required:"" help:"Reason, for the key journal."`
 }
 
 // Run destroys a key that is not the current one, after the user has typed its id again.
@@ -238,10 +246,10 @@ func (c *keysDestroy) Run(p *Program) error {
 	return c.withRing(p, orderFor(c.Reason), func(r *keyfile.Ring) error {
 		at := slices.IndexFunc(r.Infos(), func(i keyfile.Info) bool { return i.ID == c.ID })
 		if at < 0 {
-			return fmt.Errorf("%w: the ring has no key %q", ErrRefused, c.ID)
+			return refusedErrorf("the key folder has no key %q: see gateway keys list", c.ID)
 		}
 		if r.Infos()[at].Current {
-			return fmt.Errorf("%w: %s is the current key of its use: make another one first", ErrRefused, c.ID)
+			return refusedErrorf("%s is the current key for its purpose: generate a new key first", c.ID)
 		}
 		if err := p.confirmID(c.ID); err != nil {
 			return err
@@ -256,14 +264,14 @@ func (c *keysDestroy) Run(p *Program) error {
 // confirmID asks the user to type the id of a key that is to be destroyed.
 func (p *Program) confirmID(id string) error {
 	if p.Ask == nil {
-		return fmt.Errorf("%w: there is no terminal to ask", ErrUsage)
+		return usageErrorf("this command asks for confirmation: run it in a terminal")
 	}
-	typed, err := p.Ask("What is sealed under " + id + " is lost for ever. Type the id again: ")
+	typed, err := p.Ask("Data encrypted with key " + id + " will be lost permanently. Type the key ID to confirm: ")
 	if err != nil {
 		return err
 	}
 	if typed != id {
-		return fmt.Errorf("%w: that is another id; nothing was destroyed", ErrRefused)
+		return refusedErrorf("the ID does not match, so nothing was destroyed")
 	}
 	return nil
 }
@@ -271,7 +279,7 @@ func (p *Program) confirmID(id string) error {
 type keysVerify struct {
 	keysFlags
 
-	Head string `help:"Digest of the journal's end as noted before: it must still stand in the journal."`
+	Head string `help:"Journal digest from an earlier check. The journal must still contain it."`
 }
 
 // Run prints how many keys there are, or everything that is wrong.
@@ -286,7 +294,7 @@ func (c *keysVerify) Run(p *Program) error {
 	}
 	known := slices.ContainsFunc(report.Journal, func(e keyfile.Entry) bool { return e.Hash == c.Head })
 	if c.Head != "" && !known {
-		report.Problems = append(report.Problems, "the journal was written anew: it has no line with digest "+c.Head)
+		report.Problems = append(report.Problems, "the journal was rewritten: it has no line with digest "+c.Head)
 	}
 	for _, problem := range report.Problems {
 		if _, err = io.WriteString(p.Stderr, problem+"\n"); err != nil {
@@ -294,8 +302,9 @@ func (c *keysVerify) Run(p *Program) error {
 		}
 	}
 	if len(report.Problems) > 0 {
-		return ErrRefused
+		return refuseWith("the key folder failed verification: see docs/operations/keys.md",
+			"密钥目录校验未通过：请参阅 docs/operations/keys.md")
 	}
-	return p.print("ok: %d keys, %d destroyed, %d lines of the journal, which ends in %s\n", len(report.Keys),
+	return p.print("ok: %d keys, %d destroyed, %d journal lines, last digest %s\n", len(report.Keys),
 		len(report.Destroyed), len(report.Journal), report.Head())
 }

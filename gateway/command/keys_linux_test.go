@@ -109,15 +109,15 @@ func TestKeys(t *testing.T) {
 	other := filepath.Join(t.TempDir(), "keys")
 	restore := []string{"keys", "restore", "--in", backup, "--backup-passphrase-file", secret, "--dir", other}
 	out = ok([]string{"of the new machine", "of the new machine"}, restore...)
-	if strings.Count(out, "read back") != 6 {
+	if strings.Count(out, "restored and verified") != 6 {
 		t.Errorf("%q", out)
 	}
 	out = ok([]string{"of the new machine"}, restore...)
-	if strings.Count(out, "was there already") != 6 {
+	if strings.Count(out, "already present") != 6 {
 		t.Errorf("%q", out)
 	}
 	out = ok(nil, append(restore[:6:6], ring...)...) // and where it was destroyed it stays so
-	if !strings.Contains(out, old+": was destroyed here, and stays so") {
+	if !strings.Contains(out, old+": not restored, because it was destroyed here") {
 		t.Errorf("%q", out)
 	}
 
@@ -129,7 +129,7 @@ func TestKeys(t *testing.T) {
 	verify := []string{"keys", "verify", "--dir", dir, "--kek-file", next}
 	ok(nil, append(verify, "--head", head)...)
 	if _, errs, err := runInput(t, nil, append(verify, "--head", "00")...); !errors.Is(err, command.ErrRefused) ||
-		!strings.Contains(errs, "anew") {
+		!strings.Contains(errs, "rewritten") {
 		t.Errorf("%q %v", errs, err)
 	}
 	if err := os.Remove(filepath.Join(dir, fresh+".key")); err != nil {

@@ -23,8 +23,8 @@ type keysBackup struct {
 	keysFlags
 	backupFlags
 
-	Out    string `required:"" placeholder:"FILE" help:"The backup; it must not be there yet."`
-	Reason string `default:"backup" help:"Why, for the journal."`
+	Out    string `required:"" placeholder:"FILE" help:"Backup file to create. It must not exist."`
+	Reason string `default:"backup" help:"Reason, for the key journal."`
 }
 
 // Run writes the backup, reads it back from the disk, and says what is in it.
@@ -32,7 +32,7 @@ func (c *keysBackup) Run(p *Program) error {
 	if err := checkReason(c.Reason); err != nil {
 		return err
 	}
-	kek, err := c.BackupKEK.openOrMake(p, "Passphrase of the backup", true, "")
+	kek, err := c.BackupKEK.openOrMake(p, "Backup passphrase", true, "")
 	if err != nil {
 		return err
 	}
@@ -49,9 +49,10 @@ func (c *keysBackup) Run(p *Program) error {
 			contents, err = keyfile.ReadBackup(emm.New(), kek, raw)
 		}
 		if err != nil {
-			return fmt.Errorf("command: %s was written and cannot be read back: %w", c.Out, err)
+			return fmt.Errorf("%s was written, but it cannot be read back: %w", c.Out, err)
 		}
-		return p.print("%s: %d keys and %d destroyed ids, read back\n", c.Out, len(contents.Keys), len(contents.Destroyed))
+		return p.print("%s: saved and verified %d keys and %d IDs of destroyed keys\n",
+			c.Out, len(contents.Keys), len(contents.Destroyed))
 	})
 }
 
@@ -69,8 +70,8 @@ type keysRestore struct {
 	keysFlags
 	backupFlags
 
-	In     string `required:"" placeholder:"FILE" help:"The backup."`
-	Reason string `default:"restore" help:"Why, for the journal."`
+	In     string `required:"" placeholder:"FILE" help:"Backup file."`
+	Reason string `default:"restore" help:"Reason, for the key journal."`
 }
 
 // Run adds the missing keys. If the folder does not exist, it makes a ring with a key-encryption key of its own.
@@ -82,15 +83,15 @@ func (c *keysRestore) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	backupKEK, err := c.BackupKEK.open(p, "Passphrase of the backup")
+	backupKEK, err := c.BackupKEK.open(p, "Backup passphrase")
 	if err != nil {
 		return err
 	}
 	if _, err = keyfile.ReadBackup(emm.New(), backupKEK, raw); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrRefused, c.In, err) // checked before a folder is made
+		return refusedErrorf("%s: %w", c.In, err) // checked before a folder is made
 	}
 	_, missing := os.Stat(c.Dir)
-	kek, err := c.openOrMake(p, "Passphrase of the ring", errors.Is(missing, os.ErrNotExist), "")
+	kek, err := c.openOrMake(p, "Key folder passphrase", errors.Is(missing, os.ErrNotExist), "")
 	if err != nil {
 		return err
 	}
@@ -108,10 +109,10 @@ func (p *Program) printRestored(done keyfile.Restored) error {
 		said string
 		ids  []string
 	}{
-		{"restored, and read back", done.Added},
-		{"was there already", done.Known},
-		{"was destroyed here, and stays so", done.Destroyed},
-		{"IS HERE, AND THE BACKUP KNOWS THAT IT WAS DESTROYED: destroy it again", done.Alive},
+		{"restored and verified", done.Added},
+		{"already present", done.Known},
+		{"not restored, because it was destroyed here", done.Destroyed},
+		{"WARNING: this key is present, but the backup records it as destroyed. Destroy it again.", done.Alive},
 	} {
 		for _, id := range part.ids {
 			err = errors.Join(err, p.print("%s: %s\n", id, part.said))
@@ -124,8 +125,8 @@ type keysRewrap struct {
 	keysFlags
 
 	NewKEK     kekFlags `embed:"" prefix:"new-" set:"whose=the new"`
-	Derivation string   `enum:"argon2id,pbkdf2-sm3" default:"argon2id" help:"How a passphrase becomes a key: ${enum}."`
-	Reason     string   `required:"" help:"Why, for the journal."`
+	Derivation string   `enum:"argon2id,pbkdf2-sm3" default:"argon2id" help:"Key derivation for a passphrase: ${enum}."`
+	Reason     string   `required:"" help:"Reason, for the key journal."`
 }
 
 // Run encrypts every key anew. After a failure it can be run again with the same two secrets.
@@ -149,5 +150,5 @@ func (c *keysRewrap) Run(p *Program) error {
 		return err
 	}
 	n := len(ring.Infos())
-	return errors.Join(p.print("%d keys are wrapped anew; start the programs that use them again\n", n), ring.Close())
+	return errors.Join(p.print("%d keys were re-encrypted. Restart the programs that use them.\n", n), ring.Close())
 }

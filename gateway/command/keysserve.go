@@ -6,7 +6,6 @@ package command
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 	"time"
@@ -21,9 +20,9 @@ import (
 const accessName = "access"
 
 type keysPIN struct {
-	Dir  string `default:"keys" placeholder:"FOLDER" help:"The ring's folder."`
-	Role string `enum:"user,officer" required:"" help:"user works with keys, officer destroys them."`
-	File string `name:"pin-file" placeholder:"FILE" help:"File of the PIN; else it is asked for."`
+	Dir  string `name:"keys" aliases:"dir" default:"keys" placeholder:"DIR" help:"Key folder."`
+	Role string `enum:"user,officer" required:"" help:"Role: user (uses keys) or officer (destroys keys)."`
+	File string `name:"pin-file" placeholder:"FILE" help:"File with the PIN. Default: prompt."`
 }
 
 // Run gives the role a PIN, and unlocks it. A running module reads it at its next start.
@@ -45,20 +44,20 @@ func (c *keysPIN) Run(p *Program) error {
 		role = hsm.RoleOfficer
 	}
 	if err = access.SetPIN(role, pin); errors.Is(err, hsm.ErrPIN) {
-		return fmt.Errorf("%w: a PIN has %d to %d bytes; make it of randomness", ErrRefused, hsm.PINMin, hsm.PINMax)
+		return refusedErrorf("a PIN must have %d to %d bytes, and should be random", hsm.PINMin, hsm.PINMax)
 	}
 	if err != nil {
 		return err
 	}
-	return p.print("%s has a PIN\n", c.Role)
+	return p.print("the PIN for role %s is set\n", c.Role)
 }
 
 type keysServe struct {
 	keysFlags
 
-	Socket    string `required:"" placeholder:"PATH" help:"Unix socket to serve on."`
-	UID       []int  `name:"uid" help:"Users whose processes may connect; default: the module's own only."`
-	CoreDumps bool   `help:"Let the system write this process's memory to disk: for developers only."`
+	Socket    string `required:"" placeholder:"PATH" help:"Unix socket to listen on."`
+	UID       []int  `name:"uid" help:"User IDs that may connect. Default: only the module's own user."`
+	CoreDumps bool   `help:"Allow core dumps, which contain keys. For developers only."`
 }
 
 // Run serves until ctx ends.
@@ -79,7 +78,7 @@ func (c *keysServe) Run(ctx context.Context, p *Program) error {
 			return err
 		}
 		if len(access.Roles()) == 0 {
-			return fmt.Errorf("%w: nobody has a PIN: gateway keys pin --role user --dir %s", ErrRefused, c.Dir)
+			return refusedErrorf("no role has a PIN: run gateway keys pin --role user --keys %s", c.Dir)
 		}
 		logger := slog.New(slog.NewJSONHandler(p.Stdout, nil))
 		server, err := hsm.NewServer(hsm.Module{Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: c.UID})
@@ -95,7 +94,7 @@ func (c *keysServe) Run(ctx context.Context, p *Program) error {
 				return errors.Join(err, l.Close())
 			}
 		}
-		logger.LogAttrs(ctx, slog.LevelInfo, "the key module serves", slog.String("socket", c.Socket))
+		logger.LogAttrs(ctx, slog.LevelInfo, "key module started", slog.String("socket", c.Socket))
 		return server.Serve(ctx, l)
 	})
 }

@@ -13,11 +13,14 @@ import (
 
 // links are the commands about the links with other regions.
 type links struct {
-	List        linkList        `cmd:"" help:"Say how every link stands: numbers, epochs, why nothing new is agreed."`
-	Begin       linkBegin       `cmd:"" help:"Begin a new epoch with a peer; after a restore, the recovery (two persons)."`
-	Resume      linkResume      `cmd:"" help:"Go along with a peer that has begun anew (two persons)."`
-	Differences linkDifferences `cmd:"" help:"Name every hold, leg and refund that both sides do not know alike."`
-	Accept      linkAccept      `cmd:"" help:"Say that the differences are dealt with: new holds again (two persons)."`
+	List linkList `cmd:"" help:"Show each link's sequence numbers and epoch, and why new holds are blocked."`
+
+	Begin linkBegin `cmd:"" help:"Start a new epoch with a peer, or a recovery after a restore (dual control)."`
+
+	Resume      linkResume      `cmd:"" help:"Accept the new epoch of a peer that has restarted the link (dual control)."`
+	Differences linkDifferences `cmd:"" help:"List every hold, leg and refund that differs between the two regions."`
+
+	Accept linkAccept `cmd:"" help:"Confirm that the differences are resolved, and allow new holds (dual control)."`
 }
 
 // linkPeer names the other region of a link.
@@ -25,7 +28,7 @@ type linkPeer struct {
 	remote
 	reasonFlag
 
-	Peer string `arg:"" help:"Code of the other region, as 310000."`
+	Peer string `arg:"" help:"Code of the peer region, such as 310000."`
 }
 
 func (l *linkPeer) changeLink(ctx context.Context, p *Program, what, done string) error {
@@ -42,14 +45,15 @@ type linkBegin struct{ linkPeer }
 // Run begins a new epoch.
 func (l *linkBegin) Run(ctx context.Context, p *Program) error {
 	return l.changeLink(ctx, p, "epoch",
-		"a new epoch has begun; see gateway links list, or after a restore gateway recovery show")
+		"a new epoch has begun. See gateway links list, or gateway recovery show after a restore.")
 }
 
 type linkResume struct{ linkPeer }
 
 // Run accepts the peer's new epoch.
 func (l *linkResume) Run(ctx context.Context, p *Program) error {
-	return l.changeLink(ctx, p, "resume", "the link goes on in the new epoch; both sides compare")
+	return l.changeLink(ctx, p, "resume",
+		"the link resumed in the new epoch, and both regions are comparing their records")
 }
 
 type linkAccept struct{ linkPeer }
@@ -99,11 +103,11 @@ func describeLink(l *admin.Link, fromLeader bool) string {
 	case l.Heard.IsZero() && fromLeader && !l.Reachable:
 		troubles = append(troubles, "无法连通 unreachable")
 	case l.Heard.IsZero():
-		troubles = append(troubles, "是否连通未知 not known whether it answers")
+		troubles = append(troubles, "是否连通未知 reachability unknown")
 	case !l.Reachable:
 		troubles = append(troubles, "无法连通 unreachable since "+beijingTime(l.Heard))
 	}
-	return cmp.Or(strings.Join(troubles, ", "), "goes on")
+	return cmp.Or(strings.Join(troubles, ", "), "active")
 }
 
 type linkDifferences struct {

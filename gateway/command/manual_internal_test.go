@@ -3,14 +3,13 @@ package command
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/alecthomas/kong"
 )
 
 // TestTypedCommands: the program can parse every command line in the manual.
@@ -21,7 +20,7 @@ func TestTypedCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	typed := 0
-	for _, name := range []string{"rules", "kafka", "book", "people"} {
+	for _, name := range []string{"rules", "kafka", "book", "people", "commands"} {
 		pages = append(pages, "../../docs/"+name+".md")
 	}
 	for _, page := range pages {
@@ -71,12 +70,9 @@ func splitWords(line string) []string {
 
 // parseLine parses a command line without running it. Folders that the manual names need not exist.
 func parseLine(ctx context.Context, args []string) error {
-	parser, err := kong.New(&commandLine{}, kong.Vars{"reasons": reasonNames()}, kong.BindTo(ctx, (*context.Context)(nil)))
-	if err != nil {
+	program := Program{Stdout: io.Discard, Stderr: io.Discard}
+	if _, _, err := program.describe(ctx).Parse(&commandLine{}, args); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if _, err = parser.Parse(args); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return nil
 }

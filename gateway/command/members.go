@@ -24,18 +24,18 @@ const (
 )
 
 type memberCommands struct {
-	List    memberList    `cmd:"" help:"The members, how they are, and the newest change."`
-	Add     memberAdd     `cmd:"" help:"Add a node that runs with an empty data_dir (two officers)."`
-	Replace memberReplace `cmd:"" help:"Add a node, and remove another when the new one has everything (two officers)."`
-	Move    memberMove    `cmd:"" help:"Give a member another address (two officers); with --offline, all at once."`
-	Remove  memberRemove  `cmd:"" help:"Remove a member (two officers)."`
-	Cancel  memberCancel  `cmd:"" help:"End the change that is under way."`
+	List    memberList    `cmd:"" help:"List the members, their status and the latest change."`
+	Add     memberAdd     `cmd:"" help:"Add a running node with an empty data_dir (two security officers)."`
+	Replace memberReplace `cmd:"" help:"Add a node, and remove another once it has caught up (two security officers)."`
+	Move    memberMove    `cmd:"" help:"Change a member's address (two security officers), or all with --offline."`
+	Remove  memberRemove  `cmd:"" help:"Remove a member (two security officers)."`
+	Cancel  memberCancel  `cmd:"" help:"Cancel the change that is in progress."`
 }
 
 type memberList struct {
 	remoteList
 
-	Wait bool `help:"Wait for the end of the newest change; status 1 unless it is done."`
+	Wait bool `help:"Wait for the latest change to finish. Exits with 1 unless it succeeds."`
 }
 
 // Run prints the members.
@@ -61,7 +61,7 @@ type memberAdd struct {
 	remote
 
 	ID   string `arg:"" help:"node_id of the new node."`
-	Peer string `required:"" placeholder:"HOST:PORT" help:"Where the other nodes reach it."`
+	Peer string `required:"" placeholder:"HOST:PORT" help:"Address at which the other nodes reach the new node."`
 }
 
 // Run adds the node.
@@ -72,9 +72,9 @@ func (a *memberAdd) Run(ctx context.Context, p *Program) error {
 type memberReplace struct {
 	remote
 
-	Old  string `arg:"" help:"The member that leaves, dead or alive."`
+	Old  string `arg:"" help:"Member to remove. It may be running or stopped."`
 	New  string `arg:"" help:"node_id of the new node."`
-	Peer string `required:"" placeholder:"HOST:PORT" help:"Where the other nodes reach the new one."`
+	Peer string `required:"" placeholder:"HOST:PORT" help:"Address at which the other nodes reach the new node."`
 }
 
 // Run replaces the member.
@@ -85,7 +85,7 @@ func (r *memberReplace) Run(ctx context.Context, p *Program) error {
 type memberRemove struct {
 	remote
 
-	ID string `arg:"" help:"The member that leaves."`
+	ID string `arg:"" help:"Member to remove."`
 }
 
 // Run removes the member.
@@ -100,33 +100,30 @@ func (c *memberCancel) Run(ctx context.Context, p *Program) error {
 	if _, err := c.doJSON(ctx, p, http.MethodPost, membersPath+"/cancel", nil); err != nil {
 		return err
 	}
-	return p.print("cancelled: a new member that does not vote yet is removed / 已取消：尚无投票权的新成员将被移除\n")
+	return p.print("canceled: a new member that cannot vote yet will be removed / 已取消：尚无投票权的新成员将被移除\n")
 }
 
-// memberMove has the flags of remote itself, since --offline goes without --admin.
 type memberMove struct {
-	ID      string `arg:"" optional:"" help:"The member that moves."`
-	Peer    string `placeholder:"HOST:PORT" help:"Where the other nodes reach it from now on."`
-	Admin   string `placeholder:"URL" help:"Operators' listener of another node, as http://127.0.0.1:18001."`
-	CA      string `placeholder:"FILE" help:"Certificates (PEM) that the listener's own is checked against."`
-	TLSCert string `placeholder:"FILE" help:"Client certificate (PEM), where the listener asks for one."`
-	TLSKey  string `placeholder:"FILE" help:"Its key (PEM)."`
-	Session string `placeholder:"FILE" help:"Where the session's token is kept; else in the user's own folder."`
-	Offline bool   `help:"On each stopped node: all members are now where peers of --config says."`
-	Config  string `default:"gateway.yaml" placeholder:"FILE" help:"With --offline: configuration file of the node."`
+	remote
+
+	ID      string `arg:"" optional:"" help:"Member to move. --admin must name another node."`
+	Peer    string `placeholder:"HOST:PORT" help:"New address at which the other nodes reach it."`
+	Offline bool   `help:"Apply the peers addresses of --config to this stopped node."`
+	Config  string `default:"gateway.yaml" placeholder:"FILE" help:"With --offline, the node's configuration file."`
 }
+
+func (m *memberMove) isOffline() bool { return m.Offline }
 
 // Run moves one member, or all.
 func (m *memberMove) Run(ctx context.Context, p *Program) error {
 	switch {
 	case !m.Offline && m.ID != "" && m.Peer != "" && m.Admin != "":
-		r := remote{Admin: m.Admin, CA: m.CA, TLSCert: m.TLSCert, TLSKey: m.TLSKey, Session: m.Session}
-		return r.changeMembers(ctx, p, "/"+url.PathEscape(m.ID)+"/move", admin.MemberMove{Peer: m.Peer})
-	case !m.Offline || m.ID+m.Peer+m.Admin != "":
-		return fmt.Errorf("%w: one of / 二选一: members move ID --peer HOST:PORT --admin URL; "+
-			"members move --offline --config FILE", ErrUsage)
+		return m.changeMembers(ctx, p, "/"+url.PathEscape(m.ID)+"/move", admin.MemberMove{Peer: m.Peer})
+	case !m.Offline || m.ID+m.Peer+m.Admin+m.Profile != "":
+		return usageErrorf("use one of these forms / 二选一: members move ID --peer HOST:PORT --admin URL; " +
+			"members move --offline --config FILE")
 	case p.MoveOffline == nil:
-		return fmt.Errorf("%w: this program has no --offline; use gateway / 本程序不支持 --offline，请使用 gateway", ErrUsage)
+		return usageErrorf("this program does not support --offline: use gateway / 本程序不支持 --offline，请使用 gateway")
 	}
 	c, err := config.Load(m.Config)
 	if err != nil {
@@ -138,13 +135,13 @@ func (m *memberMove) Run(ctx context.Context, p *Program) error {
 	for _, peer := range c.Peers {
 		err = errors.Join(err, p.print("%s  %s\n", peer.ID, peer.Addr))
 	}
-	return errors.Join(err, p.print("Do the same on every node, then start them. / 请在每个节点上执行，然后启动全部节点。\n"))
+	return errors.Join(err, p.print("Run this command on every node, and then start all nodes. / 请在每个节点上执行，然后启动全部节点。\n"))
 }
 
 func (r remote) changeMembers(ctx context.Context, p *Program, path string, body any) error {
 	_, err := r.doJSON(ctx, p, http.MethodPost, membersPath+path, body)
 	if errors.Is(err, ErrWaits) {
-		return errors.Join(err, p.print("Then / 批准后: gateway members list --wait --admin %s\n", r.Admin))
+		return errors.Join(err, p.print("After the approval / 批准后: gateway members list --wait %s\n", r.nodeFlag()))
 	}
 	if err != nil {
 		return err
@@ -157,13 +154,14 @@ func (r remote) awaitMembers(ctx context.Context, p *Program) error {
 	for told := ""; ; leader.Pause(ctx, membersEvery) {
 		all, err := fetchAnswer[admin.Members](ctx, p, r, http.MethodGet, membersPath, nil)
 		if err != nil {
-			return fmt.Errorf("%w\nA change goes on by itself / 变更会自行继续: gateway members list --wait", err)
+			return fmt.Errorf("%w\nThe change continues automatically / 变更会自行继续: gateway members list --wait", err)
 		}
 		switch c := all.Change; {
 		case c == nil || c.Result == access.MembersDone:
 			return p.printMembers(all)
 		case c.Result != "":
-			return errors.Join(p.printMembers(all), ErrRefused)
+			return errors.Join(p.printMembers(all),
+				refuseWith("the membership change did not complete", "成员变更未完成"))
 		case c.Why != told && c.Why != "":
 			told = c.Why
 			_, _ = fmt.Fprintf(p.Stderr, "%q / %q\n", c.Why, c.WhyZH)
@@ -180,7 +178,7 @@ func (p *Program) printMembers(all admin.Members) error {
 	}
 	err := w.Flush()
 	if c := all.Change; c != nil {
-		err = errors.Join(err, p.print("change %d, %s: %s\n", c.Number, c.What, cmp.Or(c.Result, "under way")))
+		err = errors.Join(err, p.print("change %d, %s: %s\n", c.Number, c.What, cmp.Or(c.Result, "in progress")))
 		if c.Why != "" {
 			err = errors.Join(err, p.print("%q / %q\n", c.Why, c.WhyZH))
 		}

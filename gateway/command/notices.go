@@ -14,16 +14,15 @@ import (
 
 // notices are the commands about notices.
 type notices struct {
-	List     noticeList     `cmd:"" help:"Say how far each address has come, and why one fails."`
-	Retry    noticeRetry    `cmd:"" help:"Call a platform's addresses at once, or send older notices again."`
-	Allow    noticeAllow    `cmd:"" help:"Let a platform register an address, and those below it (two officers)."`
-	Withdraw noticeWithdraw `cmd:"" help:"Take that back: the addresses are not called any more."`
+	List     noticeList     `cmd:"" help:"Show the delivery progress and errors of each address."`
+	Retry    noticeRetry    `cmd:"" help:"Retry a platform's addresses immediately, or resend older notices."`
+	Allow    noticeAllow    `cmd:"" help:"Allow a platform an address and its subpaths (two security officers)."`
+	Withdraw noticeWithdraw `cmd:"" help:"Withdraw an allowed address, and stop delivering to it."`
 }
 
 type noticeList struct {
-	remoteList
-
-	JSON bool `help:"Print what the node answered."`
+	remote
+	jsonOutput
 }
 
 // Run prints each platform with its addresses.
@@ -32,17 +31,18 @@ func (l *noticeList) Run(ctx context.Context, p *Program) error {
 	switch {
 	case err != nil:
 		return err
-	case l.JSON || l.wantsJSON():
+	case l.wantsJSON():
 		return json.NewEncoder(p.Stdout).Encode(all)
 	case len(all.Platforms) == 0:
-		return p.print("No address is allowed yet: gateway notices allow / 尚未许可任何通知地址\n")
+		return p.print("No address is allowed yet. Allow one with gateway notices allow / 尚未许可任何通知地址\n")
 	}
 	for _, list := range all.Platforms {
 		err = errors.Join(err, p.print("%q may register %s\n", list.Platform, strings.Join(list.Allowed, ", ")))
 		for _, a := range list.Addresses {
-			err = errors.Join(err, p.print("  %s: taken up to %d, %d waiting, %d missed\n", a.URL, a.Taken, a.Waiting, a.Missed))
+			err = errors.Join(err, p.print("  %s: delivered up to %d, %d waiting, %d missed\n",
+				a.URL, a.Taken, a.Waiting, a.Missed))
 			if a.Failure != "" {
-				err = errors.Join(err, p.print("    fails since %s: %s\n", a.FailsSince, a.Failure))
+				err = errors.Join(err, p.print("    failing since %s: %s\n", a.FailsSince, a.Failure))
 			}
 		}
 	}
@@ -54,8 +54,8 @@ type noticeRetry struct {
 	reasonFlag
 
 	Platform string `arg:"" help:"Name of the platform."`
-	URL      string `arg:"" optional:"" help:"One of its addresses; left out: all."`
-	From     uint64 `placeholder:"N" help:"Send the notices from this number on again."`
+	URL      string `arg:"" optional:"" help:"One of the platform's addresses. Default: all."`
+	From     uint64 `placeholder:"N" help:"Resend the notices starting with this number."`
 }
 
 // Run has the leader call the addresses.
@@ -64,7 +64,7 @@ func (r *noticeRetry) Run(ctx context.Context, p *Program) error {
 	if _, err := r.withReason(r.Reason).doJSON(ctx, p, http.MethodPost, "/admin/v1/notices/retry", body); err != nil {
 		return err
 	}
-	return p.print("%q is called now; gateway notices list shows the result\n", r.Platform)
+	return p.print("retrying delivery to %q. See the result with gateway notices list.\n", r.Platform)
 }
 
 // noticeAddress names an address of a platform.
@@ -72,7 +72,7 @@ type noticeAddress struct {
 	remote
 
 	Platform string `arg:"" help:"Name of the platform."`
-	URL      string `arg:"" help:"As https://his.example/gongji."`
+	URL      string `arg:"" help:"Address, such as https://his.example/gongji."`
 }
 
 func (a *noticeAddress) changeAddress(ctx context.Context, p *Program, what, done string) error {

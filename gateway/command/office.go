@@ -19,12 +19,12 @@ import (
 )
 
 type officeCommands struct {
-	Key     officeKey     `cmd:"" help:"Make one key of the root: each holder does, on a machine of their own."`
-	Init    officeInit    `cmd:"" help:"Make the office's folder, its authority and the first draft."`
-	Needs   officeNeeds   `cmd:"" help:"Print the Kafka topic and ACLs that the office needs to publish; or create them."`
-	Admit   officeAdmit   `cmd:"" help:"Issue the certificates of regions, and take them into the draft."`
-	Sign    officeSign    `cmd:"" help:"Say what the draft changes, and sign it with one key of the root."`
-	Publish officePublish `cmd:"" help:"Bring the signed draft into force: in the folder, and on the topic."`
+	Key     officeKey     `cmd:"" help:"Create one root key. Each key holder does this on their own machine."`
+	Init    officeInit    `cmd:"" help:"Create the federation authority's folder, its CA and the first draft."`
+	Needs   officeNeeds   `cmd:"" help:"Print or create the Kafka topic and ACLs for publishing the directory."`
+	Admit   officeAdmit   `cmd:"" help:"Issue certificates to regions, and add the regions to the draft."`
+	Sign    officeSign    `cmd:"" help:"Print the changes in the draft, and sign it with one root key."`
+	Publish officePublish `cmd:"" help:"Publish the signed draft to the folder and to Kafka."`
 }
 
 // Files of the office's folder, beside rootsName and directoryName.
@@ -45,14 +45,14 @@ const (
 const twoPersons = 2
 
 type officeFolder struct {
-	Office string `default:"office" placeholder:"DIR" help:"The office's folder (default: office); it has no secret."`
+	Office string `default:"office" placeholder:"DIR" help:"The federation authority's folder. It contains no secrets."`
 }
 
 func (o officeFolder) path(name string) string { return filepath.Join(o.Office, name) }
 
 func (o officeFolder) requireOffice() error {
 	if isMissing(o.path(rootsName)) {
-		return refuseWith("%s is not the folder that gateway office init has made: name it with --office",
+		return refuseWith("%s was not created by gateway office init: specify the correct folder with --office",
 			"%s 不是 gateway office init 生成的目录：请用 --office 指定", o.Office)
 	}
 	return nil
@@ -85,13 +85,13 @@ func (o officeFolder) hasSignedDraft() (bool, error) {
 
 // officeRing names the key ring of the authority, or of one holder.
 type officeRing struct {
-	Keys string `required:"" placeholder:"DIR" help:"Folder of the secret key, outside the office's."`
+	Keys string `required:"" placeholder:"DIR" help:"Folder of the secret key, outside the --office folder."`
 	kekFlags
 }
 
 func (r officeRing) unlockRing(p *Program) (ringFlags, error) {
 	if isMissing(r.Keys) {
-		return ringFlags{}, refuseWith("there is no folder %s: check --keys", "目录 %s 不存在：请核对 --keys", r.Keys)
+		return ringFlags{}, refuseWith("folder %s does not exist: check --keys", "目录 %s 不存在：请核对 --keys", r.Keys)
 	}
 	kek, err := r.open(p, "Passphrase")
 	return ringFlags{Keys: r.Keys, known: kek}, err
@@ -110,7 +110,7 @@ func (r officeRing) makeRing(p *Program, fill func(ringFlags) error) error {
 type officeKey struct {
 	officeRing
 
-	Out string `required:"" placeholder:"FILE" help:"The public half, for gateway office init."`
+	Out string `required:"" placeholder:"FILE" help:"Output file for the public key, for gateway office init."`
 }
 
 // Run makes a ring with one key.
@@ -123,7 +123,7 @@ func (c *officeKey) Run(p *Program) error {
 		if err := writeNew(c.Out, half.Bytes()); err != nil {
 			return err
 		}
-		return p.print("%s: hand it to the office, and nothing else / 请仅将此文件交给联盟办公室\n", c.Out)
+		return p.print("%s: send only this file to the federation authority / 请仅将此文件交给联盟办公室\n", c.Out)
 	})
 }
 
@@ -131,16 +131,16 @@ type officeInit struct {
 	officeFolder
 	officeRing
 
-	Name      string   `required:"" help:"Name of the authority that issues the regions' certificates."`
-	Roots     []string `required:"" placeholder:"FILE" help:"Public halves of the root's keys, from gateway office key."`
-	Threshold int      `default:"2" help:"How many of their holders must sign; two at least."`
+	Name      string   `required:"" help:"Name of the CA that issues the regions' certificates."`
+	Roots     []string `required:"" placeholder:"FILE" help:"Public root keys, from gateway office key."`
+	Threshold int      `default:"2" help:"Number of key holders who must sign. At least 2."`
 	Days      int      `default:"180" help:"Days until the first directory expires."`
 }
 
 // Run makes the office's folder and the authority's ring, or neither.
 func (c *officeInit) Run(p *Program) error {
 	if c.Threshold < twoPersons || c.Threshold > len(c.Roots) {
-		return refuseWith("nobody signs alone: --threshold is from 2 to the number of --roots, which is %d",
+		return refuseWith("one person must not sign alone: --threshold must be between 2 and the number of --roots (%d)",
 			"不得单人签发：--threshold 应不小于 2，且不大于 --roots 的个数（%d）", len(c.Roots))
 	}
 	text := fmt.Appendf(nil, "threshold: %d\nroots:\n", c.Threshold)
@@ -153,7 +153,7 @@ func (c *officeInit) Run(p *Program) error {
 	}
 	roots, err := parseRoots(text)
 	if err != nil || len(roots.Keys) != len(c.Roots) { // the error could quote a secret that was named by mistake
-		return refuseWith("--roots takes one file of gateway office key --out for each holder, all different",
+		return refuseWith("--roots needs a different file from gateway office key --out for each key holder",
 			"--roots 应为各持有人用 gateway office key --out 生成的文件，且互不相同")
 	}
 	err = fillNewFolder(c.Office, func() error {
@@ -192,7 +192,7 @@ func (c *officeSign) Run(p *Program) error {
 		return err
 	}
 	if isMissing(c.path(draftName)) {
-		return refuseWith("%s has no draft: gateway office admit or gateway directory renew begins one",
+		return refuseWith("%s has no draft: create one with gateway office admit or gateway directory renew",
 			"%s 中没有草稿：请先执行 gateway office admit 或 gateway directory renew", c.Office)
 	}
 	sign := dirSign{File: c.path(draftName), Roots: c.path(rootsName), Previous: c.previousFile(), Out: c.path(signedName)}
@@ -202,7 +202,7 @@ func (c *officeSign) Run(p *Program) error {
 	case begun:
 		sign.File = sign.Out
 	case !isMissing(sign.Out):
-		_, _ = fmt.Fprintln(p.Stderr, "the draft has changed: all sign again / 草稿已修改，须全部重新签名")
+		_, _ = fmt.Fprintln(p.Stderr, "the draft has changed, so all key holders must sign again / 草稿已修改，须全部重新签名")
 	}
 	var err error
 	if sign.ringFlags, err = c.unlockRing(p); err != nil {
@@ -249,7 +249,7 @@ func (c *officePublish) requireSignatures() error {
 		})
 	}
 	if err == nil && len(signers) < roots.Threshold {
-		return refuseWith("the draft as it stands has %d of %d signatures: gateway office sign",
+		return refuseWith("the current draft has %d of %d signatures: run gateway office sign",
 			"当前草稿有 %d 个签名，需要 %d 个：请执行 gateway office sign", len(signers), roots.Threshold)
 	}
 	return err

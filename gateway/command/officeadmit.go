@@ -20,16 +20,16 @@ type officeAdmit struct {
 	officeFolder
 	officeRing
 
-	Requests []string `arg:"" name:"request" help:"The request.json of gateway region init."`
-	Region   []string `required:"" placeholder:"CODE" help:"The regions whose identity you have checked, in that order."`
-	With     []string `placeholder:"CODE" help:"Open business with these members from today; all: with every open one."`
-	Pilot    bool     `help:"List them as pilots, not as open."`
+	Requests []string `arg:"" name:"request" help:"The request.json files from gateway region init."`
+	Region   []string `required:"" placeholder:"CODE" help:"Regions whose identity you have verified, in the same order."`
+	With     []string `placeholder:"CODE" help:"Open pairs with these members from today. all: every open member."`
+	Pilot    bool     `help:"Add the regions as pilots, not as open."`
 }
 
 // Run admits all regions or none.
 func (c *officeAdmit) Run(p *Program) error {
 	if len(c.Region) != len(c.Requests) {
-		return fmt.Errorf("%w: --region names one code for each request / 每份申请须在 --region 中对应一个代码", ErrUsage)
+		return usageErrorf("--region must list one code for each request / 每份申请须在 --region 中对应一个代码")
 	}
 	if err := c.requireOffice(); err != nil {
 		return err
@@ -72,11 +72,11 @@ func (p *Program) certifyRequest(issuer *cert.Issuer, file, code string) (federa
 	}
 	csr, err := cert.ParseRequest(emm.New(), request.CSR)
 	if err != nil || !isOfferOf(m, csr) {
-		return m, refuseWith("%s is not as gateway region init wrote it: have the region send it again",
+		return m, refuseWith("%s differs from what gateway region init wrote: ask the region to send it again",
 			"%s 与 gateway region init 生成的申请不符：请该统筹区重新提交", file)
 	}
 	if csr.Region != code {
-		return m, refuseWith("%s is the request of %q, not of %s: check --region", "%s 是 %q 的申请，而非 %s：请核对 --region",
+		return m, refuseWith("%s is the request of region %q, not %s: check --region", "%s 是 %q 的申请，而非 %s：请核对 --region",
 			file, csr.Region, code)
 	}
 	terms, err := p.validityOf(certificateDays)

@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"os"
@@ -23,19 +22,19 @@ import (
 )
 
 type operators struct {
-	Enroll opEnroll `cmd:"" help:"Make the key of an operator, and the registration for the security officers."`
-	List   opList   `cmd:"" help:"All operators."`
-	Add    opAdd    `cmd:"" help:"Take somebody in, or change role, key or passphrase: two officers."`
+	Enroll opEnroll `cmd:"" help:"Create an operator's key, and a registration for the security officers."`
+	List   opList   `cmd:"" help:"List all operators."`
+	Add    opAdd    `cmd:"" help:"Add an operator, or change role, key or passphrase (two security officers)."`
 
-	Lock   operatorChange `cmd:"" help:"Lock an operator at once; sessions end."`
-	Unlock operatorChange `cmd:"" help:"Take the lock off: two officers."`
-	Remove operatorChange `cmd:"" help:"Remove an operator for good."`
+	Lock   operatorChange `cmd:"" help:"Lock an operator immediately, and end their sessions."`
+	Unlock operatorChange `cmd:"" help:"Unlock an operator (two security officers)."`
+	Remove operatorChange `cmd:"" help:"Remove an operator permanently."`
 }
 
 type opEnroll struct {
 	loginFactors
 
-	Out string `required:"" placeholder:"FILE" help:"The registration; there is no secret in it."`
+	Out string `required:"" placeholder:"FILE" help:"Output file for the registration. It contains no secrets."`
 }
 
 // Run makes a key if the folder has none, and the registration.
@@ -61,7 +60,7 @@ func (e *opEnroll) Run(p *Program) error {
 		return ring.Sign(id, m)
 	})
 	if err = errors.Join(err, ring.Close()); err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	data, err := json.MarshalIndent(card, "", "  ")
 	if err != nil {
@@ -70,7 +69,7 @@ func (e *opEnroll) Run(p *Program) error {
 	if err = os.WriteFile(e.Out, append(data, '\n'), 0o600); err != nil {
 		return err
 	}
-	return p.print("%s: hand it to the security officers\n", e.Out)
+	return p.print("%s: send this file to the security officers\n", e.Out)
 }
 
 type opList struct{ remoteList }
@@ -98,18 +97,18 @@ type opAdd struct {
 	remote
 
 	File string `arg:"" help:"Registration, from gateway operators enroll."`
-	Role string `required:"" enum:"observer,operator,security_officer,auditor" help:"${enum}"`
+	Role string `required:"" enum:"observer,operator,security_officer,auditor" help:"Role: ${enum}."`
 }
 
 // Run proposes the operator.
 func (a *opAdd) Run(ctx context.Context, p *Program) error {
 	data, err := textfile.Read(a.File, textfile.SmallMax)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	var card operator.Registration
 	if json.Unmarshal(data, &card) != nil || card.Check(emm.New()) != nil {
-		return fmt.Errorf("%w: %s is no registration that its own key has signed", ErrRefused, a.File)
+		return refusedErrorf("%s is not a correctly signed registration: create one with gateway operators enroll", a.File)
 	}
 	_, err = a.doJSON(ctx, p, http.MethodPost, "/admin/v1/operators", admin.Enrollment{
 		Registration: card, Role: operator.Role(a.Role),
@@ -122,7 +121,7 @@ type operatorChange struct {
 	remote
 	reasonFlag
 
-	Name string `arg:"" help:"The operator."`
+	Name string `arg:"" help:"Name of the operator."`
 }
 
 // Run makes the change, or proposes it.
@@ -133,9 +132,10 @@ func (n *operatorChange) Run(ctx context.Context, p *Program, command *kong.Cont
 }
 
 type holds struct {
-	InDoubt      holdList     `cmd:"" name:"in-doubt" help:"Holds that wait for the origin's word, or for two operators."`
-	AskAgain     holdAskAgain `cmd:"" name:"ask-again" help:"Ask the origin of a hold in doubt at once."`
-	ForceRelease forceRelease `cmd:"" name:"force-release" help:"Give back what a hold in doubt reserves: two operators."`
+	InDoubt holdList `cmd:"" name:"in-doubt" help:"List holds that are waiting for the visit region or for two operators."`
+
+	AskAgain     holdAskAgain `cmd:"" name:"ask-again" help:"Query the visit region about a hold in doubt immediately."`
+	ForceRelease forceRelease `cmd:"" help:"Release the money that a hold in doubt reserves (two operators)."`
 }
 
 type holdList struct{ remoteList }
@@ -159,7 +159,7 @@ func (l *holdList) Run(ctx context.Context, p *Program) error {
 type forceRelease struct {
 	remoteAct
 
-	Hold string `arg:"" help:"The hold."`
+	Hold string `arg:"" help:"Hold ID."`
 }
 
 // Run proposes the release. The reason stands in the body too, where older nodes read it.

@@ -16,10 +16,19 @@ import (
 
 // outputFlag lets a command print for programs.
 type outputFlag struct {
-	Output string `short:"o" enum:"table,json" default:"table" help:"table for people, json for programs."`
+	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
 func (o outputFlag) wantsJSON() bool { return o.Output == "json" }
+
+// jsonOutput is outputFlag for the commands that also accept the old form --json.
+type jsonOutput struct {
+	outputFlag
+
+	JSON bool `hidden:"" replacedby:"--output json"`
+}
+
+func (o jsonOutput) wantsJSON() bool { return o.JSON || o.outputFlag.wantsJSON() }
 
 // remoteList is a command that prints what one call answers.
 type remoteList struct {
@@ -44,7 +53,7 @@ func (r remote) withReason(reason string) remote {
 
 // reasonFlag is for commands that need no reason.
 type reasonFlag struct {
-	Reason string `placeholder:"TEXT" help:"Why: it stands in the audit log. Name no insured person."`
+	Reason string `placeholder:"TEXT" help:"Reason, for the audit log. Do not name an insured person."`
 }
 
 // remoteAct is a command that needs a reason.
@@ -52,7 +61,7 @@ type remoteAct struct {
 	remote
 	outputFlag
 
-	Reason string `required:"" placeholder:"TEXT" help:"Why: it stands in the audit log. Name no insured person."`
+	Reason string `required:"" placeholder:"TEXT" help:"Reason, for the audit log. Do not name an insured person."`
 }
 
 // postAct makes a call, and says that it is done or waits for a second person.

@@ -13,8 +13,8 @@ import (
 const pausesPath = "/admin/v1/pauses"
 
 type pauseCommands struct {
-	List   pauseList   `cmd:"" help:"What is paused, by whom and why."`
-	Begin  pauseBegin  `cmd:"" help:"Refuse new payments at once; what has begun is finished, refunds go on."`
+	List   pauseList   `cmd:"" help:"List what is paused, by whom and why."`
+	Begin  pauseBegin  `cmd:"" help:"Reject new payments immediately. Started payments and refunds continue."`
 	Reopen pauseReopen `cmd:"" help:"End a pause (two operators)."`
 }
 
@@ -45,7 +45,7 @@ func (l *pauseList) Run(ctx context.Context, p *Program) error {
 type pauseTarget struct {
 	remoteAct
 
-	Region string `arg:"" help:"Another region's code: the pair with it. This region's own: all its payments."`
+	Region string `arg:"" help:"A peer's code for payments with that peer, or this region's code for all payments."`
 }
 
 type pauseBegin struct{ pauseTarget }
@@ -53,7 +53,7 @@ type pauseBegin struct{ pauseTarget }
 // Run begins the pause.
 func (b *pauseBegin) Run(ctx context.Context, p *Program) error {
 	return b.postAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
-		"已暂停，恢复须两人执行 / paused; two operators end it with: gateway pause reopen "+b.Region)
+		"已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen "+b.Region)
 }
 
 type pauseReopen struct{ pauseTarget }
@@ -63,12 +63,12 @@ func (r *pauseReopen) Run(ctx context.Context, p *Program) error {
 	return r.postAct(ctx, p, pausesPath+"/"+url.PathEscape(r.Region)+"/reopen", nil, "暂停已结束 / the pause has ended")
 }
 
-const repeatedNow = "已重新发起，结果见 / repeated now; for the result: gateway payment show "
+const repeatedNow = "已重新发起，结果见 / retrying now. For the result, run: gateway payment show "
 
 type holdAskAgain struct {
 	remoteAct
 
-	Hold string `arg:"" help:"The hold."`
+	Hold string `arg:"" help:"Hold ID."`
 }
 
 // Run has the origin asked.
@@ -77,13 +77,13 @@ func (a *holdAskAgain) Run(ctx context.Context, p *Program) error {
 }
 
 type refundCommands struct {
-	Retry refundRetry `cmd:"" help:"Repeat at once what an open refund waits for. It is never paid twice."`
+	Retry refundRetry `cmd:"" help:"Retry an unfinished refund immediately. It is never paid twice."`
 }
 
 type refundRetry struct {
 	remoteAct
 
-	Refund string `arg:"" help:"The refund."`
+	Refund string `arg:"" help:"Refund ID."`
 }
 
 // Run has the refund repeated.

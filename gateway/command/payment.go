@@ -17,9 +17,9 @@ import (
 )
 
 type paymentCommands struct {
-	Find  paymentFind  `cmd:"" help:"Find payments in all regions: was money taken, who acts next. Status 1: none."`
-	Show  paymentShow  `cmd:"" help:"One payment with its time line through all regions."`
-	Stuck paymentStuck `cmd:"" help:"All that is not finished, oldest first. Status 3: overdue work or a money alarm."`
+	Find  paymentFind  `cmd:"" help:"Search all regions for payments. Exits with 1 if none is found."`
+	Show  paymentShow  `cmd:"" help:"Show one payment with its timeline across all regions."`
+	Stuck paymentStuck `cmd:"" help:"List unfinished work. Exits with 3 for overdue work or a money alarm."`
 }
 
 // doubtError is ErrDoubtful with a text of its own.
@@ -32,10 +32,11 @@ func (doubtError) Unwrap() error { return ErrDoubtful }
 type paymentFind struct {
 	remoteAct
 
-	Word        string `arg:"" optional:"" help:"Identity number, bill, visit, payment, hold or refund; - asks for it."`
-	Institution string `placeholder:"CODE" help:"Only this institution's; with --day no word is needed."`
-	Day         string `placeholder:"YYYY-MM-DD" help:"Only those made on this day."`
-	Amount      string `placeholder:"YUAN" help:"Only those with this amount."`
+	Word string `arg:"" optional:"" help:"Identity number, or ID of a bill, visit, payment, hold or refund. - prompts."`
+
+	Institution string `placeholder:"CODE" help:"Filter by institution. With --day, no search term is needed."`
+	Day         string `placeholder:"YYYY-MM-DD" help:"Filter by the day of creation."`
+	Amount      string `placeholder:"YUAN" help:"Filter by amount."`
 }
 
 // Run prints the payments, newest first.
@@ -47,27 +48,27 @@ func (f *paymentFind) Run(ctx context.Context, p *Program) error {
 		}
 	}
 	if f.Word == "" && (f.Institution == "" || f.Day == "") {
-		return fmt.Errorf("%w: name a word, or --institution and --day / 请提供查询内容，或 --institution 和 --day", ErrUsage)
+		return usageErrorf("specify a search term, or both --institution and --day / 请提供查询内容，或 --institution 和 --day")
 	}
 	found, err := fetchAnswer[admin.Findings](ctx, p, f.withReason(f.Reason), http.MethodPost, "/admin/v1/payments/search",
 		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount})
 	if err != nil {
 		return err
 	}
-	return f.printFindings(p, &found, f.Admin)
+	return f.printFindings(p, &found, f.nodeFlag())
 }
 
 type paymentShow struct {
 	remoteAct
 
-	ID   string `arg:"" help:"Id of the payment, or of one of its holds or refunds."`
-	Open bool   `help:"Show in the clear the persons whom this region keeps; that is audited."`
+	ID   string `arg:"" help:"ID of the payment, or of one of its holds or refunds."`
+	Open bool   `help:"Show unmasked the identities that this region stores. This is audited."`
 }
 
 // Run prints the payment.
 func (s *paymentShow) Run(ctx context.Context, p *Program) error {
 	if search.PaymentOf(s.ID) == "" { // it may be an identity number, which stands in no address
-		return fmt.Errorf("%w: no id of a payment: use gateway payment find / 这不是支付号，请用 gateway payment find", ErrUsage)
+		return usageErrorf("this is not a payment ID: search with gateway payment find / 这不是支付号，请用 gateway payment find")
 	}
 	node, path := s.withReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(s.ID)
 	found, err := fetchAnswer[admin.Findings](ctx, p, node, http.MethodGet, path, nil)
@@ -81,7 +82,7 @@ func (s *paymentShow) Run(ctx context.Context, p *Program) error {
 		}
 		unmaskCase(&found.Payments[0], opened.Persons)
 	}
-	return s.printFindings(p, &found, s.Admin)
+	return s.printFindings(p, &found, s.nodeFlag())
 }
 
 func unmaskCase(c *admin.Case, persons []admin.Person) {
@@ -102,10 +103,10 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string
 	switch {
 	case len(found.Payments) > 0:
 	case len(found.Missing) > 0 || found.Stale:
-		verdict = doubtError("none found, but not everything could be searched / 未找到，但查询不完整")
+		verdict = doubtError("no payment was found, but the search was incomplete / 未找到，但查询不完整")
 	default:
-		verdict = fmt.Errorf("%w: no such payment: check what you typed, or ask the visit region / "+
-			"未找到支付，请核对输入或向就医地查询", ErrRefused)
+		verdict = refusedErrorf("no payment was found: check the search term, or ask the visit region " +
+			"/ 未找到支付，请核对输入或向就医地查询")
 	}
 	if o.wantsJSON() {
 		return errors.Join(p.encodeJSON(found), verdict)
@@ -119,7 +120,7 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string
 		notes = append(notes, []string{"!", sayBoth(g.Why)})
 	}
 	if found.More {
-		notes = append(notes, []string{"!", "仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: narrow it with --day"})
+		notes = append(notes, []string{"!", "仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: filter with --day"})
 	}
 	return errors.Join(p.print("%s%s", b.String(), formatTable(notes)), verdict)
 }
@@ -128,7 +129,7 @@ func noteStale(stale bool, at time.Time) [][]string {
 	if !stale {
 		return nil
 	}
-	return [][]string{{"!", "没有主节点，本节点数据截至 / no leader; this node's state as of " + beijingTime(at)}}
+	return [][]string{{"!", "没有主节点，本节点数据截至 / no leader, showing this node's state as of " + beijingTime(at)}}
 }
 
 func formatDeadline(s *admin.Step) string {
@@ -139,16 +140,17 @@ func formatDeadline(s *admin.Step) string {
 }
 
 // explainStep lists cause, remedy and commands. The commands have the flags that they require, and call the same node.
+// node is the result of remote.nodeFlag.
 func explainStep(s *admin.Step, node string) [][]string {
 	rows := [][]string{{"", s.Cause.ZH + " → " + s.What.ZH}, {"", s.Cause.EN + " → " + s.What.EN}}
 	for _, command := range []string{s.Settle, s.Command} {
 		if command != "" {
-			rows = append(rows, []string{"", "$ " + command + " --admin " + node})
+			rows = append(rows, []string{"", "$ " + command + " " + node})
 		}
 	}
 	for _, o := range s.Offers {
 		if !strings.HasPrefix(o.Command, "gateway acts ") { // scripts read these lines, which end with the digest
-			o.Command += " --reason TEXT --admin " + node
+			o.Command += " --reason TEXT " + node
 		}
 		rows = append(rows, []string{"", "$ " + o.Command})
 	}
@@ -169,7 +171,7 @@ func formatCase(c *admin.Case, node string) string {
 	rows = append(rows, []string{"资金 money", c.Summary.ZH}, []string{"", c.Summary.EN},
 		[]string{"医院 hospital", c.Told.Words.ZH}, []string{"", c.Told.Words.EN})
 	if c.Next == nil {
-		rows = append(rows, []string{"下一步 next", "无已知待办 / nothing is known to be open"})
+		rows = append(rows, []string{"下一步 next", "无已知待办 / no known action is needed"})
 	} else {
 		rows = append(rows, []string{"下一步 next", sayBoth(c.Next.Who) + ", 期限 by " + formatDeadline(c.Next)})
 		rows = append(rows, explainStep(c.Next, node)...)
@@ -183,7 +185,7 @@ func formatCase(c *admin.Case, node string) string {
 			e.What += " → " + e.ToState
 		}
 		if e.Verified != nil && !*e.Verified {
-			e.What += " (签名无效 / its signature does not verify)"
+			e.What += " (签名无效 / invalid signature)"
 		}
 		events = append(events, []string{"", e.Time, e.Region, e.What})
 	}
@@ -204,7 +206,7 @@ func (s *paymentStuck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	return s.printWork(p, &work, s.Admin)
+	return s.printWork(p, &work, s.nodeFlag())
 }
 
 func (o outputFlag) printWork(p *Program, work *admin.Work, node string) error {
@@ -213,7 +215,7 @@ func (o outputFlag) printWork(p *Program, work *admin.Work, node string) error {
 	case work.Alarms > 0:
 		verdict = doubtError(fmt.Sprintf("open money alarms: %d / 有 %[1]d 项资金告警未处理", work.Alarms))
 	case work.Overdue > 0:
-		verdict = doubtError("something is overdue / 有事项已逾期")
+		verdict = doubtError("some work is overdue / 有事项已逾期")
 	}
 	if o.wantsJSON() {
 		return errors.Join(p.encodeJSON(work), verdict)
@@ -229,7 +231,7 @@ func (o outputFlag) printWork(p *Program, work *admin.Work, node string) error {
 	}
 	notes := noteStale(work.Stale, work.AsOf)
 	if work.More {
-		notes = append(notes, []string{"!", "列表未显示全部，可用 --overdue / the list is cut: try --overdue"})
+		notes = append(notes, []string{"!", "列表未显示全部，可用 --overdue / the list is incomplete: try --overdue"})
 	}
 	return errors.Join(p.print("%s%s未办结 %d 项，逾期 %d 项 / %[3]d open, %[4]d overdue\n",
 		formatTable(rows), formatTable(notes), work.Total, work.Overdue), verdict)

@@ -18,15 +18,21 @@ import (
 
 // people are the commands about the insured persons of a region with the embedded book.
 type people struct {
-	Import peopleImport `cmd:"" help:"Bring an office's list of insured persons into a running region, or only check it."`
+	Import peopleImport `cmd:"" help:"Check a list of insured persons, and import it into a running region."`
 }
 
 // peoplePerCall is how many persons one call has.
 const peoplePerCall = 2000
 
+// Errors that follow the summary of an input file.
+var (
+	errEmptyFile   = refuseWith("nothing to send: check the file and --sheet", "没有可提交的内容：请核对文件和 --sheet")
+	errInvalidRows = refuseWith("correct the rows above, and run the command again", "请更正上述各行后重新执行")
+)
+
 // fileChoice has the flags of all commands that read an office file.
 type fileChoice struct {
-	Sheet        string   `help:"The sheet to read, if a workbook has several lists."`
+	Sheet        string   `help:"Sheet to read, if the workbook has several lists."`
 	IgnoreColumn []string `placeholder:"COLUMN" sep:"none" help:"Heading or letter of a column to ignore (repeatable)."`
 }
 
@@ -35,20 +41,22 @@ func (c *fileChoice) choice() spreadsheet.Choice {
 }
 
 type peopleImport struct {
-	remoteOrNone
+	remote
 	fileChoice
 
-	File   string `arg:"" help:"CSV, TSV or XLSX, as an office saves it."`
-	DryRun bool   `help:"Check the file and import nobody; no node is asked."`
-	Scheme string `enum:",310,390" default:"" help:"Scheme of all persons, where the file does not say it: 310 or 390."`
-	Status string `enum:",1,2,4" default:"" help:"Insured status of all persons, where the file does not say it."`
+	File   string `arg:"" help:"CSV, TSV or XLSX file."`
+	DryRun bool   `help:"Only check the file. No node is contacted."`
+	Scheme string `enum:",310,390" default:"" help:"Scheme of all persons if the file has none: 310 or 390."`
+	Status string `enum:",1,2,4" default:"" help:"Insurance status of all persons if the file has none: 1, 2 or 4."`
 }
+
+func (i *peopleImport) isOffline() bool { return i.DryRun }
 
 // Run reads the whole file first, and checks all persons with the region: if one row is wrong, nobody is imported.
 // Persons who are there already keep their balance, so a file that was sent in part can be sent again.
 func (i *peopleImport) Run(ctx context.Context, p *Program) error {
 	if !i.DryRun && i.Admin == "" {
-		return fmt.Errorf("%w: --admin URL says which node imports the file; --dry-run checks it without one", ErrUsage)
+		return usageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	file := peoplefile.File{Path: i.File, Choice: i.choice(), Scheme: i.Scheme, Status: i.Status}
 	var refusals spreadsheet.Refusals
@@ -66,10 +74,10 @@ func (i *peopleImport) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	if sum.People == 0 {
-		return errors.Join(ErrRefused, p.print("the file has no persons / 文件中没有人员\n"))
+		return errors.Join(p.print("the file has no persons / 文件中没有人员\n"), errEmptyFile)
 	}
 	if i.DryRun {
-		return p.print("all rows are good; nobody was imported / 全部正确，未导入\n")
+		return p.print("all rows are valid, and nobody was imported (dry run) / 全部正确，未导入\n")
 	}
 	return i.importPeople(ctx, p, file, sum.People)
 }
@@ -79,7 +87,8 @@ func (p *Program) printRefusals(refusals *spreadsheet.Refusals, result, resultZH
 	for _, r := range refusals.Kept {
 		_, _ = fmt.Fprintln(p.Stderr, r)
 	}
-	return errors.Join(ErrRefused, p.print("%d rows are wrong (%d reasons not shown): %s / %d行有误（另有%d条未列出），%s\n",
+	return errors.Join(errInvalidRows, p.print(
+		"%d rows are invalid (%d reasons not shown): %s / %d行有误（另有%d条未列出），%s\n",
 		refusals.Rows, refusals.Rest(), result, refusals.Rows, refusals.Rest(), resultZH))
 }
 
@@ -103,10 +112,10 @@ func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 			}
 		}
 	}
-	_, _ = fmt.Fprintf(&text, "balances together / 余额合计: %s\n", s.Balance)
+	_, _ = fmt.Fprintf(&text, "total balance / 余额合计: %s\n", s.Balance)
 	if s.NoYear > 0 {
-		_, _ = fmt.Fprintf(&text, "%d without a balance at the start of the year: it counts from the import, until a later "+
-			"list brings it / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear)
+		_, _ = fmt.Fprintf(&text, "%d persons have no opening balance for the year: the imported balance is used until a "+
+			"later list provides one / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear)
 	}
 	return p.print("%s", text.String())
 }
@@ -122,7 +131,7 @@ type peopleComparison struct {
 func (c *peopleComparison) add(rows []int, answer []byte) error {
 	var out admin.RenamedPeople
 	if err := json.Unmarshal(answer, &out); err != nil {
-		return fmt.Errorf("command: the response cannot be read: %w", err)
+		return fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	each := func(places []int, add func(row int)) {
 		for _, at := range places {
@@ -133,7 +142,7 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 	}
 	each(out.Renamed, func(row int) {
 		c.refusals.Add(&spreadsheet.RowError{Row: row, Reason: bilingual.Text{
-			EN: "the region has this identity number under another name", ZH: "本地区已有该证件号码，但姓名不同",
+			EN: "the region has this identity number under a different name", ZH: "本地区已有该证件号码，但姓名不同",
 		}, Fix: bilingual.Text{
 			EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
 		}})
@@ -160,7 +169,7 @@ func (c *peopleComparison) summary() string {
 		rows   *spreadsheet.Rows
 		format string
 	}{
-		{&c.balances, "balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s); to change a " +
+		{&c.balances, "balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s). To change a " +
 			"balance, use gateway book post / %[1]d人的余额与已存余额不同，不予更新（第%[2]s行）；如需调整请用gateway book post\n"},
 		{&c.openings, "opening balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s) / " +
 			"%[1]d人的年初余额与已存数据不同，不予更新（第%[2]s行）\n"},
@@ -175,7 +184,7 @@ func (c *peopleComparison) summary() string {
 
 // importPeople checks all persons with the region, and then imports them.
 func (i *peopleImport) importPeople(ctx context.Context, p *Program, file peoplefile.File, total int) error {
-	to := remote(i.remoteOrNone)
+	to := i.remote
 	var compared peopleComparison
 	b := p.newProgressBar("checking with the region / 与本地区核对", total)
 	err := sendPeople(ctx, file, func(rows []int, list config.People) error {
@@ -208,8 +217,8 @@ func (i *peopleImport) importPeople(ctx context.Context, p *Program, file people
 	})
 	b.end()
 	if err != nil {
-		return fmt.Errorf("%d of %d persons are imported; send the same file again, and the others follow / "+
-			"已导入%d人，共%d人；请重新提交同一文件以导入其余人员: %w", done, total, done, total, err)
+		return fmt.Errorf("only %d of %d persons were imported, so send the same file again to import the rest "+
+			"/ 已导入%d人，共%d人；请重新提交同一文件以导入其余人员: %w", done, total, done, total, err)
 	}
 	return p.print("imported %d persons / 已导入%d人\n", done, done)
 }
@@ -229,7 +238,7 @@ func sendPeople(ctx context.Context, file peoplefile.File, send func(rows []int,
 		return err
 	})
 	if err == nil && refusals.All > 0 {
-		err = fmt.Errorf("%w: the file has changed while it was read / 文件在读取期间被改动", ErrRefused)
+		err = refusedErrorf("the file changed while it was being read / 文件在读取期间被改动")
 	}
 	if err != nil || len(rows) == 0 {
 		return err

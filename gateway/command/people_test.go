@@ -43,7 +43,7 @@ func TestPeopleDryRun(t *testing.T) {
 			t.Errorf("%q is not told: %s", want, errs)
 		}
 	}
-	if !errors.Is(err, command.ErrRefused) || !strings.Contains(out, "5 rows are wrong") ||
+	if !errors.Is(err, command.ErrRefused) || !strings.Contains(out, "5 rows are invalid") ||
 		!strings.Contains(out, "未导入任何人") {
 		t.Errorf("%q, %v", out, err)
 	}

@@ -15,17 +15,17 @@ import (
 
 // platformCall is one call of the platforms' API by hand, as for a region's first payment.
 type platformCall struct {
-	Method string `arg:"" enum:"GET,POST,PUT,PATCH,DELETE" help:"${enum}"`
-	Path   string `arg:"" help:"As /v1/payments."`
+	Method string `arg:"" enum:"GET,POST,PUT,PATCH,DELETE" help:"HTTP method: ${enum}."`
+	Path   string `arg:"" help:"Path, such as /v1/payments."`
 	// A body has persons in it, and the list of processes shows arguments to every user.
-	Body string `arg:"" optional:"" help:"File with the body, JSON; - is the standard input."`
+	Body string `arg:"" optional:"" help:"File with the JSON body, or - for standard input."`
 
-	URL     []string `required:"" placeholder:"URL" help:"The API of a node, or of several with commas."`
+	URL     []string `required:"" placeholder:"URL" help:"Platform API of one or more nodes, separated by commas."`
 	Key     string   `required:"" placeholder:"FILE" help:"The platform's SM2 key: PEM, DER, hex or Base64."`
-	KeyID   string   `placeholder:"ID" help:"Its registered id (default: the file's name without its ending)."`
-	CA      string   `placeholder:"FILE" help:"Authority of the node's certificate (default: the system's)."`
+	KeyID   string   `placeholder:"ID" help:"Registered key ID. Default: the file name without its extension."`
+	CA      string   `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
 	TLSCert string   `placeholder:"FILE" help:"The platform's client certificate."`
-	TLSKey  string   `placeholder:"FILE" help:"The key of that certificate."`
+	TLSKey  string   `placeholder:"FILE" help:"Key of the client certificate."`
 }
 
 // callBodyMax is above the largest request that a gateway takes, in bytes.
@@ -44,12 +44,12 @@ func (c *platformCall) Run(ctx context.Context, p *Program) error {
 			return failed
 		}
 		if request.Body = json.RawMessage(body); !json.Valid(body) {
-			return refuseWith("the body is no JSON: check its quotes and commas", "请求体不是 JSON：请检查引号和逗号")
+			return refuseWith("the body is not valid JSON: check its quotes and commas", "请求体不是 JSON：请检查引号和逗号")
 		}
 	}
 	a, err := gateway.Do(ctx, request)
 	if errors.Is(err, client.ErrUnanswered) {
-		return errors.Join(err, errors.New("the outcome is unknown: send the same call again / 结果未知，请原样重发"))
+		return errors.Join(err, errors.New("the outcome is unknown: send the same request again / 结果未知，请原样重发"))
 	}
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
 		return errors.Join(err, errors.New(refused.Problem.DetailZH))
@@ -67,7 +67,7 @@ func (c *platformCall) openClient(p *Program) (*client.Client, error) {
 		return nil, err
 	}
 	if key == nil {
-		return nil, refuseWith("%s is a public key: name the private one", "%s 是公钥，请指定私钥", c.Key)
+		return nil, refuseWith("%s is a public key: specify the private key", "%s 是公钥，请指定私钥", c.Key)
 	}
 	web, err := remote{CA: c.CA, TLSCert: c.TLSCert, TLSKey: c.TLSKey}.httpClient()
 	if err != nil {

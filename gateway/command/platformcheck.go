@@ -15,18 +15,18 @@ import (
 
 // platformCommands are those of a platform's own staff.
 type platformCommands struct {
-	Check platformCheck `cmd:"" help:"Try a platform's key, address, clock and rights; say how to mend what is wrong."`
-	Call  platformCall  `cmd:"" help:"Sign one call of the API, send it, and print the answer."`
+	Check platformCheck `cmd:"" help:"For integrators: test a key, address, clock and permissions."`
+	Call  platformCall  `cmd:"" help:"For integrators: sign and send one request, and print the response."`
 }
 
 type platformCheck struct {
-	URL     string `placeholder:"URL" help:"A node's API, as https://HOST:PORT. Without it nothing is sent."`
+	URL     string `placeholder:"URL" help:"Platform API, such as https://HOST:PORT. Default: send nothing."`
 	Key     string `required:"" placeholder:"FILE" help:"The platform's SM2 key: PEM, DER, hex or Base64."`
-	KeyID   string `placeholder:"ID" help:"Its registered id (default: the file's name without its ending)."`
-	Request string `placeholder:"FILE" help:"An HTTP request that your program has signed; it is checked offline."`
-	CA      string `placeholder:"FILE" help:"Authority of the node's certificate (default: the system's)."`
+	KeyID   string `placeholder:"ID" help:"Registered key ID. Default: the file name without its extension."`
+	Request string `placeholder:"FILE" help:"HTTP request that your program has signed, to check offline."`
+	CA      string `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
 	TLSCert string `and:"tls" placeholder:"FILE" help:"The platform's client certificate."`
-	TLSKey  string `and:"tls" placeholder:"FILE" help:"The key of that certificate."`
+	TLSKey  string `and:"tls" placeholder:"FILE" help:"Key of the client certificate."`
 }
 
 // Run prints the findings. The error is ErrRefused if a step has failed.
@@ -39,7 +39,7 @@ func (k *platformCheck) Run(ctx context.Context, p *Program) error {
 		Report: func(f platformcheck.Finding) { err = errors.Join(err, p.print("%s\n", f)) },
 	})
 	if !good {
-		return errors.Join(ErrRefused, err)
+		return errors.Join(refuseWith("a check failed: see the lines marked FAIL", "检查未通过：见标有 FAIL 的各行"), err)
 	}
 	return err
 }

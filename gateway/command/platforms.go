@@ -18,15 +18,16 @@ import (
 
 // platforms are the commands about the keys of platforms.
 type platforms struct {
-	List     platformList     `cmd:"" help:"List the keys of a running region, revoked ones too."`
-	Register platformRegister `cmd:"" help:"Register a key, or change what a registered one may do."`
-	Revoke   platformRevoke   `cmd:"" help:"Revoke a key, at once and for good."`
+	List     platformList     `cmd:"" help:"List the platform keys of a running region, including revoked ones."`
+	Register platformRegister `cmd:"" help:"Register a key, or change its permissions."`
+	Revoke   platformRevoke   `cmd:"" help:"Revoke a key immediately and permanently."`
+
+	Integrators platformCommands `embed:""`
 }
 
 type platformList struct {
-	remoteList
-
-	JSON bool `help:"Print what the node answered."`
+	remote
+	jsonOutput
 }
 
 // Run prints a line for each key.
@@ -35,12 +36,12 @@ func (l *platformList) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	if l.JSON || l.wantsJSON() {
+	if l.wantsJSON() {
 		return p.print("%s\n", bytes.TrimSpace(data))
 	}
 	var all client.PlatformList
 	if err = json.Unmarshal(data, &all); err != nil {
-		return fmt.Errorf("command: the node's answer: %w", err)
+		return fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	for _, k := range all.Platforms {
 		state := "in force"
@@ -49,7 +50,7 @@ func (l *platformList) Run(ctx context.Context, p *Program) error {
 		}
 		worksFor := strings.Join(k.For, ",")
 		if k.ForByRoles {
-			worksFor += " by its roles"
+			worksFor += " (derived from its roles)"
 		}
 		err = errors.Join(err, p.print("%q %q %q %q %d/s %q for %q\n", k.KeyID, k.Platform, k.Region,
 			strings.Join(k.Roles, ","), k.RatePerSecond, state, worksFor))
@@ -60,18 +61,18 @@ func (l *platformList) Run(ctx context.Context, p *Program) error {
 type platformRegister struct {
 	remote
 
-	Key      string   `arg:"" help:"Id of the key: what the platform sends as Gongji-Key, or its appId."`
-	Platform string   `required:"" help:"Whose key it is; request ids belong to the platform."`
+	Key      string   `arg:"" help:"Key ID, which the platform sends as Gongji-Key or as appId."`
+	Platform string   `required:"" help:"Platform that owns the key. Request IDs are scoped to the platform."`
 	Public   string   `required:"" help:"Public key: base64 of 04, x and y (65 bytes)."`
-	Role     []string `required:"" help:"all, read, payments, grants, refunds, statements; several with commas."`
-	For      []string `help:"Whose payments and grants it reaches too: all, own, or platforms with commas."`
-	Region   string   `help:"Region that the platform speaks for; empty: the region asked."`
-	Rate     int      `help:"Requests a second; 0: no bound of its own."`
-	From     string   `help:"Not before this time (RFC 3339)."`
-	Until    string   `help:"Not from this time on (RFC 3339)."`
+	Role     []string `required:"" help:"Roles: all, read, payments, grants, refunds, statements."`
+	For      []string `help:"Other platforms whose payments and grants it can access, or all, or own."`
+	Region   string   `help:"Region that the platform acts for. Default: the region that it calls."`
+	Rate     int      `help:"Limit in requests per second. 0: no limit for this key."`
+	From     string   `help:"Time at which the key becomes valid (RFC 3339)."`
+	Until    string   `help:"Time at which the key expires (RFC 3339)."`
 
-	CertDigest  string `help:"Only with the client certificate of this key: hex SHA-256 of its SubjectPublicKeyInfo."`
-	CertSubject string `help:"Only with a client certificate of this subject (RFC 2253)."`
+	CertDigest  string `help:"Require a client certificate with this SubjectPublicKeyInfo SHA-256 (hex)."`
+	CertSubject string `help:"Require a client certificate with this subject (RFC 2253)."`
 	Scalars     string `enum:",keep,strings,first_level" default:"" help:"National convention: how numbers are signed."`
 	Timestamp   string `enum:",yyyyMMddHHmmss,unix,unix_ms" default:"" help:"National convention: how times are written."`
 }
@@ -83,7 +84,7 @@ func (r *platformRegister) Run(ctx context.Context, p *Program) error {
 		RatePerSecond: r.Rate, NotBefore: r.From, NotAfter: r.Until, CertDigest: r.CertDigest, CertSubject: r.CertSubject,
 	}
 	if (r.Scalars == "") != (r.Timestamp == "") {
-		return fmt.Errorf("%w: --scalars and --timestamp go together", ErrUsage)
+		return usageErrorf("--scalars and --timestamp must be used together")
 	}
 	if r.Scalars != "" {
 		k.National = &client.PlatformDialect{Scalars: r.Scalars, Timestamp: r.Timestamp}
@@ -94,8 +95,8 @@ func (r *platformRegister) Run(ctx context.Context, p *Program) error {
 type platformRevoke struct {
 	remote
 
-	Key    string `arg:"" help:"Id of the key."`
-	Reason string `required:"" help:"Why; it stands in the list and in the audit log."`
+	Key    string `arg:"" help:"Key ID."`
+	Reason string `required:"" help:"Reason, for the key list and the audit log."`
 }
 
 // Run revokes the key.
@@ -111,7 +112,7 @@ func (r remote) postChange(ctx context.Context, p *Program, path string, v any, 
 		return err
 	}
 	if c.Unchanged {
-		done = "was " + done + " before"
+		done = "already " + done
 	}
 	return p.print("%q: %s\n", c.KeyID, done)
 }

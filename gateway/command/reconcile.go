@@ -17,20 +17,20 @@ import (
 
 // reconcileCommands are the commands about business days.
 type reconcileCommands struct {
-	Compare reconcileRun     `cmd:"" name:"run" help:"Compare a day, today's so far too, and heal what needs no person."`
-	Show    reconcileShow    `cmd:"" help:"Say how days stand; for one day, with its differences."`
-	Explain reconcileExplain `cmd:"" help:"Show what both regions know of one movement, and what to do."`
-	Close   reconcileClose   `cmd:"" help:"Compare a day that is over, and have both regions sign it."`
-	Accept  reconcileAccept  `cmd:"" help:"Let the peer's version of movements count (two persons)."`
+	Compare reconcileRun     `cmd:"" name:"run" help:"Compare a day, even today, and fix what can be fixed automatically."`
+	Show    reconcileShow    `cmd:"" help:"Show the status of business days, or one day with its differences."`
+	Explain reconcileExplain `cmd:"" help:"Show both regions' records of one movement, and what to do."`
+	Close   reconcileClose   `cmd:"" help:"Compare a completed day, and have both regions sign it."`
+	Accept  reconcileAccept  `cmd:"" help:"Accept the peer's version of movements (dual control)."`
 }
 
 const reconcilePath = "/admin/v1/reconcile"
 
 type dayChoice struct {
 	remote
-	Peer string `placeholder:"CODE" help:"The other region, or core for the region's core system; else all."`
-	Day  string `placeholder:"DAY" help:"YYYY-MM-DD, today or yesterday. Without it, run and close take yesterday."`
-	JSON bool   `help:"Print JSON, a line for each day."`
+	jsonOutput
+	Peer string `placeholder:"CODE" help:"Peer region, or core for the core system. Default: all."`
+	Day  string `placeholder:"DAY" help:"YYYY-MM-DD, today or yesterday. run and close default to yesterday."`
 }
 
 // callPeers makes a call about the day for each peer; one that fails does not hold up the others.
@@ -58,7 +58,7 @@ func (c *dayChoice) callPeer(ctx context.Context, p *Program, peer string, q cal
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return fmt.Errorf("command: the node's answer: %w", err)
+		return fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	var d admin.Day
 	if response.StatusCode != http.StatusOK || json.Unmarshal(data, &d) != nil {
@@ -66,13 +66,14 @@ func (c *dayChoice) callPeer(ctx context.Context, p *Program, peer string, q cal
 		return p.printRefusal(response.Status, data)
 	}
 	if err = c.printDay(p, &d); err == nil && d.Found > 0 && q.method == http.MethodPost {
-		return ErrRefused
+		return refuseWith("differences remain: inspect them with gateway reconcile explain",
+			"仍有差异：请用 gateway reconcile explain 查看")
 	}
 	return err
 }
 
 func (c *dayChoice) printDay(p *Program, d *admin.Day) error {
-	if c.JSON {
+	if c.wantsJSON() {
 		return json.NewEncoder(p.Stdout).Encode(d)
 	}
 	line, result := d.Day+"  "+d.Peer+"  "+d.State, fmt.Sprint(d.Found, " differences")
@@ -106,7 +107,7 @@ func formatDayDifference(d *admin.DayDifference) string {
 		}
 		return s.Amount + " on " + s.Day
 	}
-	return fmt.Sprintf("%s %q: here %s, there %s", cmp.Or(d.Kind, "alike"), d.ID, side(d.Here), side(d.There))
+	return fmt.Sprintf("%s %q: here %s, there %s", cmp.Or(d.Kind, "identical"), d.ID, side(d.Here), side(d.There))
 }
 
 type reconcileRun struct {
@@ -121,7 +122,7 @@ func (c *reconcileRun) Run(ctx context.Context, p *Program) error {
 		return c.callPeers(ctx, p, http.MethodPost, "/run", nil)
 	}
 	if c.Peer = cmp.Or(c.Peer, admin.CorePeer); c.Peer != admin.CorePeer {
-		return fmt.Errorf("%w: --file is the core system's: leave out --peer (--file 仅用于核心系统，请去掉 --peer)", ErrUsage)
+		return usageErrorf("--file is only for the core system: remove --peer (--file 仅用于核心系统，请去掉 --peer)")
 	}
 	body, err := c.readFile(p)
 	if err != nil {
@@ -157,9 +158,9 @@ func (c *reconcileShow) Run(ctx context.Context, p *Program) error {
 
 type reconcileExplain struct {
 	remote
-	Peer string `required:"" placeholder:"CODE" help:"The other region."`
-	ID   string `arg:"" help:"The movement, as run and show list it."`
-	JSON bool   `help:"Print JSON, with the peer's signed answer."`
+	jsonOutput
+	Peer string `required:"" placeholder:"CODE" help:"Peer region."`
+	ID   string `arg:"" help:"Movement ID, from reconcile run or show."`
 }
 
 // Run asks the peer, and prints both sides.
@@ -169,13 +170,14 @@ func (c *reconcileExplain) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
+	if c.wantsJSON() {
 		return json.NewEncoder(p.Stdout).Encode(e)
 	}
 	err = p.print("%s\npayment %s\n%s\n%s\n", formatDayDifference(&e.DayDifference), e.PaymentID, e.Advice, e.AdviceZH)
 	for _, x := range e.Trace.Events {
 		if x.Verified != nil && err == nil {
-			err = p.print("  %s %q, kept in %q, signed by %q, verifies: %t\n", x.Time, x.What, x.Region, x.SignedBy, *x.Verified)
+			err = p.print("  %s %q, stored in %q, signed by %q, valid: %t\n",
+				x.Time, x.What, x.Region, x.SignedBy, *x.Verified)
 		}
 	}
 	return err
@@ -183,8 +185,8 @@ func (c *reconcileExplain) Run(ctx context.Context, p *Program) error {
 
 type reconcileAccept struct {
 	remote
-	Peer string   `required:"" placeholder:"CODE" help:"The other region."`
-	IDs  []string `arg:"" name:"id" help:"The movements, as run and show list them."`
+	Peer string   `required:"" placeholder:"CODE" help:"Peer region."`
+	IDs  []string `arg:"" name:"id" help:"Movement IDs, from reconcile run or show."`
 }
 
 // Run proposes the act.
@@ -193,5 +195,5 @@ func (c *reconcileAccept) Run(ctx context.Context, p *Program) error {
 	if _, err := c.doJSON(ctx, p, http.MethodPost, path, admin.DayAcceptance{IDs: c.IDs}); err != nil {
 		return err
 	}
-	return p.print("%s: its version counts; no account was changed\n", c.Peer)
+	return p.print("%s: the peer's version was accepted, and no account was changed\n", c.Peer)
 }

@@ -50,7 +50,7 @@ func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 		}
 		ref := row.Cell("ref")
 		if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
-			return ref.Refuse(bilingual.Text{EN: "the reference was changed or has a note", ZH: "流水号被改动或带有附注"},
+			return ref.Refuse(bilingual.Text{EN: "the reference was changed or contains a note", ZH: "流水号被改动或带有附注"},
 				bilingual.Text{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
 		}
 		kind, wrongKind := row.Code("kind")
@@ -63,8 +63,8 @@ func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 	}
 	_, _ = fmt.Fprint(p.Stderr, about.Summary())
 	if others := &about.Foreign; others.Count > 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "rows left out, since their reference does not begin with h-: %[1]d (rows %[2]s) / "+
-			"有 %[1]d 行的流水号不以 h- 开头，未参与对账（第%[2]s行）\n", others.Count, others)
+		_, _ = fmt.Fprintf(p.Stderr, "rows skipped because their reference does not begin with h-: %[1]d (rows %[2]s) "+
+			"/ 有 %[1]d 行的流水号不以 h- 开头，未参与对账（第%[2]s行）\n", others.Count, others)
 	}
 	if refusals.All > 0 {
 		onStderr := Program{Stdout: p.Stderr, Stderr: p.Stderr}

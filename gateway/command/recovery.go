@@ -27,18 +27,17 @@ const (
 )
 
 type recoveryCommands struct {
-	Begin     recoveryBegin     `cmd:"" help:"Fetch what peers and the core system know, and rebuild it (two operators)."`
-	Show      recoveryShow      `cmd:"" help:"Show the lost interval, progress by peer, and what needs a person."`
+	Begin     recoveryBegin     `cmd:"" help:"Rebuild lost data from peers and the core system (two operators)."`
+	Show      recoveryShow      `cmd:"" help:"Show the lost interval, progress by peer, and manual actions."`
 	Finish    recoveryFinish    `cmd:"" help:"Reopen the region for payments (two operators)."`
-	Ignore    recoveryIgnore    `cmd:"" help:"Stop holding back all requests for one peer (two operators)."`
-	Attribute recoveryAttribute `cmd:"" help:"Name the grant of a recovered hold with an unknown payer (two operators)."`
+	Ignore    recoveryIgnore    `cmd:"" help:"Stop blocking all requests because of one peer (two operators)."`
+	Attribute recoveryAttribute `cmd:"" help:"Assign a recovered hold with no payer to a grant (two operators)."`
 }
 
 // recoveryCall has the flags that all recovery commands share.
 type recoveryCall struct {
-	remoteList
-
-	JSON bool `help:"The same as --output json."`
+	remote
+	jsonOutput
 }
 
 func (c *recoveryCall) chooseOutput() outputFlag {
@@ -69,26 +68,26 @@ type recoveryFinish struct{ recoveryStep }
 
 // Run proposes to reopen the region.
 func (f *recoveryFinish) Run(ctx context.Context, p *Program) error {
-	return f.postStep(ctx, p, recoveryPath+"/finish", nil, "已恢复支付 / the region takes payments again")
+	return f.postStep(ctx, p, recoveryPath+"/finish", nil, "已恢复支付 / the region accepts payments again")
 }
 
 type recoveryIgnore struct {
 	recoveryStep
 
-	Peer string `arg:"" help:"The peer, as gateway recovery show names it."`
+	Peer string `arg:"" help:"Peer region, from gateway recovery show."`
 }
 
 // Run proposes to stop waiting for the peer.
 func (i *recoveryIgnore) Run(ctx context.Context, p *Program) error {
 	return i.postStep(ctx, p, "/admin/v1/links/"+url.PathEscape(i.Peer)+"/ignore", nil,
-		"不再因该统筹区暂缓全部请求 / the peer no longer holds back all requests")
+		"不再因该统筹区暂缓全部请求 / the peer no longer blocks all requests")
 }
 
 type recoveryAttribute struct {
 	recoveryStep
 
-	Hold  string `arg:"" help:"The hold, as the alarm hold_unattributed names it."`
-	Grant string `arg:"" help:"The grant under which it was placed."`
+	Hold  string `arg:"" help:"Hold ID, from the alarm hold_unattributed."`
+	Grant string `arg:"" help:"Grant under which the hold was placed."`
 }
 
 // Run proposes the attribution.
@@ -100,14 +99,14 @@ func (a *recoveryAttribute) Run(ctx context.Context, p *Program) error {
 type recoveryShow struct {
 	recoveryCall
 
-	Wait time.Duration `help:"Wait up to this long for all peers. Status 3: some are left. Status 1: cannot finish."`
+	Wait time.Duration `help:"How long to wait for peers. Exits with 3 if some remain, 1 if it cannot finish."`
 	All  bool          `help:"List every peer, not only the first 20."`
 }
 
 // Run prints the report. Only with --wait does the exit status depend on it.
 func (s *recoveryShow) Run(ctx context.Context, p *Program) error {
 	if s.Wait < 0 {
-		return fmt.Errorf("%w: --wait cannot be negative / --wait 不能为负数", ErrUsage)
+		return usageErrorf("--wait cannot be negative / --wait 不能为负数")
 	}
 	r, err := s.awaitReport(ctx, p)
 	if err != nil {
@@ -240,10 +239,10 @@ func (s *recoveryShow) formatTasks(tasks []admin.RecoveryTask) string {
 			rows = append(rows, []string{"", strings.Join(t.Regions, " ")})
 		}
 		for _, command := range t.Commands {
-			rows = append(rows, []string{"", "$ " + command + " --admin " + s.Admin})
+			rows = append(rows, []string{"", "$ " + command + " " + s.nodeFlag()})
 		}
 	}
-	return "待办事项 / What needs a person\n" + formatTable(rows)
+	return "待办事项 / Manual actions\n" + formatTable(rows)
 }
 
 func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
@@ -254,7 +253,7 @@ func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
 	for i := range r.Alarms {
 		a := &r.Alarms[i]
 		rows = append(rows, []string{"-", strings.TrimSpace(a.State + " " + a.ID + " " + a.Amount)})
-		rows = append(rows, explainStep(&a.Next, s.Admin)...)
+		rows = append(rows, explainStep(&a.Next, s.nodeFlag())...)
 	}
 	if more := r.AlarmCount - len(r.Alarms); more > 0 {
 		rows = append(rows, []string{"-", fmt.Sprintf("另有 %d 项 / %[1]d more: gateway alarms list", more)})
@@ -265,15 +264,16 @@ func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
 // reportRecovery is the first line of gateway status while a recovery needs anything.
 func (s *statusPrinter) reportRecovery() {
 	const zh, en = "请执行 gateway recovery show，见 docs/operations/recovery.md。",
-		"Run gateway recovery show: docs/operations/recovery.md."
+		"Run gateway recovery show. See docs/operations/recovery.md."
 	switch r := s.best.Recovery; {
 	case r == nil:
 	case r.Practice:
 		s.report("recovery", finding.Warn("这是恢复演练", "this is a practice restore").Show(beijingTime(r.LostFrom)))
 	case r.Stage != admin.RecoveryFinished:
-		s.report("recovery", finding.Fail("正在进行灾后恢复，不受理支付", "the region is in recovery and takes no payments").
+		s.report("recovery", finding.Fail("正在进行灾后恢复，不受理支付", "the region is in recovery and accepts no payments").
 			Show(r.Stage+", may be lost: "+describeLostInterval(r)).Cure(zh, en))
 	case r.Uncompared > 0:
-		s.report("recovery", finding.Warn("尚有统筹区未完成比对", "peers are left to compare").Show(r.Uncompared).Cure(zh, en))
+		s.report("recovery", finding.Warn("尚有统筹区未完成比对",
+			"some peers have not been compared yet").Show(r.Uncompared).Cure(zh, en))
 	}
 }

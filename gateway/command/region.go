@@ -32,9 +32,9 @@ import (
 )
 
 type regionCommands struct {
-	Init regionInit `cmd:"" help:"Make keys, certificates and configurations, and the request to the office."`
-	Join regionJoin `cmd:"" help:"Complete the nodes' folders with the office's answer and the first security officers."`
-	Cert regionCert `cmd:"" help:"Issue another TLS certificate: for a node, or for a platform."`
+	Init regionInit `cmd:"" help:"Create the nodes' folders, and the request to the federation authority."`
+	Join regionJoin `cmd:"" help:"Add the directory and the first security officers to the nodes' folders."`
+	Cert regionCert `cmd:"" help:"Issue a TLS certificate for a node or a platform."`
 }
 
 //go:embed region.yaml.tmpl
@@ -49,20 +49,20 @@ const (
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$`)
 
 type regionInit struct {
-	Code  string   `arg:"" help:"The region's code, as 110000."`
-	Name  string   `required:"" help:"Its name."`
-	Nodes []string `required:"" placeholder:"ID[=HOST]" help:"Its nodes; an id alone is also the name of the host."`
-	Sites []string `placeholder:"SITE" help:"The data centre of each node, in the order of --nodes."`
-	Host  string   `help:"One host for all nodes, as 127.0.0.1 for a trial."`
-	Port  int      `default:"18000" help:"Of the API; admin and peer follow. The next node on a host has 10 more."`
+	Code  string   `arg:"" help:"Region code, such as 110000."`
+	Name  string   `required:"" help:"Region name."`
+	Nodes []string `required:"" placeholder:"ID[=HOST]" help:"Nodes. The host defaults to the ID."`
+	Sites []string `placeholder:"SITE" help:"Data center of each node, in the order of --nodes."`
+	Host  string   `help:"One host for all nodes, such as 127.0.0.1 for a trial."`
+	Port  int      `default:"18000" help:"API port. Admin and peer ports follow. Each further node on a host adds 10."`
 	kafkaFlags
 
-	Out      string   `placeholder:"DIR" help:"The folder to make (default: the code)."`
-	DataDir  string   `placeholder:"DIR" help:"Nodes keep their data in DIR/ID (default: in their own folders)."`
-	Shared   string   `placeholder:"DIR" help:"For gateway host: folder of the CA that regions share; made if missing."`
-	Rules    string   `placeholder:"FILE" help:"The first rules; without it a pilot region gets invented sample rules."`
-	People   string   `placeholder:"FILE" help:"An office's list of insured persons, for the embedded book."`
-	Platform []string `placeholder:"FILE" help:"Public key of a first platform, whose id is the file's name."`
+	Out      string   `placeholder:"DIR" help:"Folder to create. Default: the region code."`
+	DataDir  string   `placeholder:"DIR" help:"Store each node's data in DIR/ID. Default: the node's folder."`
+	Shared   string   `placeholder:"DIR" help:"For gateway host: folder of the shared CA, created if missing."`
+	Rules    string   `placeholder:"FILE" help:"Initial rules. Default: invented sample rules for a pilot region."`
+	People   string   `placeholder:"FILE" help:"List of insured persons for the embedded account store."`
+	Platform []string `placeholder:"FILE" help:"Public key of an initial platform. The file name is its key ID."`
 }
 
 // nodePlan is where a new node will run.
@@ -100,7 +100,7 @@ func (c *regionInit) planNodes() ([]nodePlan, error) {
 		id, host, _ := strings.Cut(word, "=")
 		host = cmp.Or(host, c.Host, id)
 		if !plainName.MatchString(id) || !isHost(host) || taken[id] {
-			return nil, refuseWith("node %q at %q: write ID or ID=HOST, each id once; ports go into --port",
+			return nil, refuseWith("invalid node %q at %q: use ID or ID=HOST with unique IDs, and set the port with --port",
 				"节点 %q（主机 %q）：应写作 ID 或 ID=主机，ID 不得重复；端口请用 --port", id, host)
 		}
 		host, err := c.prefixHost(host)
@@ -113,7 +113,7 @@ func (c *regionInit) planNodes() ([]nodePlan, error) {
 			n.Listen = listenersAt("", port) // many systems resolve their own name to loopback
 		}
 		if nodes = append(nodes, n); n.Local != nodes[0].Local {
-			return nil, refuseWith("no other machine reaches a node on loopback: name its host",
+			return nil, refuseWith("other machines cannot reach a node on a loopback address: specify its host",
 				"其他机器无法访问回环地址上的节点：请指定其主机")
 		}
 		taken[id] = true
@@ -125,8 +125,8 @@ func (c *regionInit) planNodes() ([]nodePlan, error) {
 // Run makes the region's folder, whole or not at all.
 func (c *regionInit) Run(p *Program) error {
 	if !federation.Region(c.Code).Valid() || c.Name == "" || len(c.Nodes) == 0 || len(c.Brokers) == 0 || c.Port < 1 {
-		return fmt.Errorf("%w: it takes a code of six digits, --name, --nodes, --brokers, and a --port above 0 / "+
-			"须提供六位代码、--name、--nodes 和 --brokers，且 --port 大于 0", ErrUsage)
+		return usageErrorf("specify a six-digit region code, --name, --nodes, --brokers and a --port above 0 " +
+			"/ 须提供六位代码、--name、--nodes 和 --brokers，且 --port 大于 0")
 	}
 	c.Out = cmp.Or(c.Out, c.Code)
 	nodes, err := c.planNodes()
@@ -156,9 +156,11 @@ func (c *regionInit) Run(p *Program) error {
 			n.URL(n.Reach.Admin)))
 	}
 	return errors.Join(err,
-		p.print("%s: secret; keep it off the nodes / 机密，请勿放在节点上\n", filepath.Join(c.Out, authorityFolder)),
+		p.print("%s: this folder is secret, so do not copy it to the nodes / 机密，请勿放在节点上\n",
+			filepath.Join(c.Out, authorityFolder)),
 		p.printFingerprint(filepath.Join(c.Out, requestName), request),
-		p.print("send this request to the office; then / 请将此申请交给联盟办公室，之后: gateway region join %s\n", c.Out))
+		p.print("Send this request to the federation authority. After it replies, run "+
+			"/ 请将此申请交给联盟办公室，之后: gateway region join %s\n", c.Out))
 }
 
 // readInputs returns the user's files of which every node gets a copy.
@@ -187,7 +189,7 @@ func (c *regionInit) convertPeople(p *Program) ([]byte, error) {
 	var refusals spreadsheet.Refusals
 	sum, err := peoplefile.File{Path: c.People}.Each(&refusals, func(_ int, who config.Person) error {
 		if list.People = append(list.People, who); len(list.People) > config.PeopleMax {
-			return refuseWith("more than %d persons: use gateway people import after the start",
+			return refuseWith("the list has more than %d persons: start the region, and then use gateway people import",
 				"超过 %d 人：请在启动后用 gateway people import 导入", config.PeopleMax)
 		}
 		return nil
@@ -199,7 +201,7 @@ func (c *regionInit) convertPeople(p *Program) ([]byte, error) {
 		return nil, err
 	}
 	if refusals.All > 0 {
-		return nil, p.printRefusals(&refusals, "nothing was made", "未生成任何文件")
+		return nil, p.printRefusals(&refusals, "nothing was created", "未生成任何文件")
 	}
 	return json.Marshal(list)
 }

@@ -62,12 +62,12 @@ func makeAuthority(folder, name, code string, now time.Time) ([]byte, error) {
 }
 
 type regionCert struct {
-	Folder   string   `arg:"" help:"The folder that gateway region init has made."`
-	Name     string   `arg:"" help:"Id of the node, or name of the platform."`
-	Host     []string `xor:"whose" required:"" help:"For a node: the names and addresses at which it is reached."`
-	Platform bool     `xor:"whose" required:"" help:"For a platform: it opens the API, and no other listener."`
+	Folder   string   `arg:"" help:"Folder that gateway region init created."`
+	Name     string   `arg:"" help:"Node ID, or platform name."`
+	Host     []string `xor:"whose" required:"" help:"For a node: its host names and addresses."`
+	Platform bool     `xor:"whose" required:"" help:"For a platform: valid only for the platform API."`
 	Days     int      `default:"730" help:"Validity in days."`
-	Out      string   `required:"" placeholder:"DIR" help:"A new folder for certificate and key."`
+	Out      string   `required:"" placeholder:"DIR" help:"New folder for the certificate and its key."`
 }
 
 // Run writes a new key and its certificate.
@@ -79,7 +79,7 @@ func (c *regionCert) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	return p.print("%s: certificate and key are written / 证书和私钥已生成\n", c.Out)
+	return p.print("%s: created the certificate and its key / 证书和私钥已生成\n", c.Out)
 }
 
 func (c *regionCert) issuePair(p *Program) (folderContent, error) {
@@ -100,7 +100,7 @@ func (c *regionCert) issuePair(p *Program) (folderContent, error) {
 	for _, host := range c.Host {
 		switch ip := net.ParseIP(host); {
 		case !isHost(host):
-			return nil, refuseWith("--host %q: write a name or an address, without a port", "--host %q：应为不带端口的主机名或地址", host)
+			return nil, refuseWith("--host %q: specify a name or an address without a port", "--host %q：应为不带端口的主机名或地址", host)
 		case ip != nil:
 			form.IPAddresses = append(form.IPAddresses, ip)
 		default:
@@ -113,13 +113,13 @@ func (c *regionCert) issuePair(p *Program) (folderContent, error) {
 		return nil, errors.Join(err, refuseRegionFolder(c.Folder))
 	}
 	if form.NotAfter.After(issuer.Leaf.NotAfter) {
-		return nil, refuseWith("the authority ends on %s: take fewer --days", "签发机构于 %s 到期：请减小 --days",
+		return nil, refuseWith("the CA certificate expires on %s: reduce --days", "签发机构于 %s 到期：请减小 --days",
 			issuer.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	return makePair(name, form, &issuer)
 }
 
 func refuseRegionFolder(folder string) error {
-	return refuseWith("%s is not as gateway region init made it: name that folder",
+	return refuseWith("%s was not created by gateway region init, or was changed: specify that folder",
 		"%s 与 gateway region init 生成的目录不符：请指定该目录", folder)
 }

@@ -21,10 +21,10 @@ import (
 )
 
 type regionJoin struct {
-	Folder string `arg:"" help:"The folder that gateway region init has made."`
+	Folder string `arg:"" help:"Folder that gateway region init created."`
 	officeFolder
 
-	Officers []string `required:"" placeholder:"FILE" help:"Of two security officers, from gateway operators enroll."`
+	Officers []string `required:"" placeholder:"FILE" help:"Two security officers' registrations, from operators enroll."`
 }
 
 // Run looks at all nodes before it writes to one. It can be repeated with the same files.
@@ -53,14 +53,14 @@ func (c *regionJoin) Run(p *Program) error {
 		}
 	}
 	return errors.Join(p.printFingerprint(c.path(rootsName), roots), p.print(
-		"compare it with the office; move each node's folder to its machine; there / "+
-			"请与联盟办公室核对指纹，将各节点目录移至其主机并执行: gateway check --config %s\n", configName))
+		"Confirm the fingerprint with the federation authority. Move each node's folder to its machine, and run there "+
+			"/ 请与联盟办公室核对指纹，将各节点目录移至其主机并执行: gateway check --config %s\n", configName))
 }
 
 // readAnswer reads the office's roots and directory, which must list the keys that this region has asked for.
 func (c *regionJoin) readAnswer(p *Program) (federation.Roots, *federation.Directory, error) {
 	if c.previousFile() == "" {
-		return federation.Roots{}, nil, refuseWith("there is no %s: wait for gateway office publish, or check --office",
+		return federation.Roots{}, nil, refuseWith("%s does not exist: wait for gateway office publish, or check --office",
 			"%s 不存在：请等待 gateway office publish，或核对 --office", c.path(directoryName))
 	}
 	roots, err := parseFile(c.path(rootsName), config.FileMax, parseRoots)
@@ -72,12 +72,14 @@ func (c *regionJoin) readAnswer(p *Program) (federation.Roots, *federation.Direc
 		err = p.acceptDirectory(d, nil, true)
 	}
 	if err != nil {
-		return roots, nil, errors.Join(err, refuseWith("ask the office for both files again", "请向联盟办公室重新索取两个文件"))
+		return roots, nil, errors.Join(err, refuseWith("ask the federation authority to send both files again",
+			"请向联盟办公室重新索取两个文件"))
 	}
 	request, err := parseFile(filepath.Join(c.Folder, requestName), draftMax, parseJSON[admissionRequest])
 	for _, k := range request.Offer.Keys {
 		if listed, _ := d.Key(request.Offer.Code, k.ID); listed.Revoked || !bytes.Equal(listed.Public, k.Public) {
-			return roots, nil, refuseWith("the directory does not list the keys of %s: have the office admit its request.json",
+			return roots, nil, refuseWith("the directory does not list the keys of %s: ask the federation authority to "+
+				"admit its request.json",
 				"目录未列入 %s 的密钥：请联盟办公室受理其 request.json", c.Folder)
 		}
 	}
@@ -89,7 +91,8 @@ func (c *regionJoin) encodeOfficers() ([]byte, error) {
 	for _, file := range c.Officers {
 		card, err := parseFile(file, config.FileMax, parseJSON[operator.Registration])
 		if err != nil || card.Check(emm.New()) != nil {
-			return nil, errors.Join(err, refuseWith("%s is no registration: gateway operators enroll makes one",
+			return nil, errors.Join(err, refuseWith("%s is not a valid registration: create one with gateway operators "+
+				"enroll",
 				"%s 不是有效的登记文件：请用 gateway operators enroll 生成", file))
 		}
 		officers = append(officers, admin.Enrollment{Registration: card, Role: operator.RoleSecurity})
@@ -106,7 +109,7 @@ func requireTwoOfficers(officers []admin.Enrollment) error {
 		names[o.Registration.Name], publics[string(o.Registration.Public)] = true, true
 	}
 	if min(len(names), len(publics)) < max(twoPersons, len(officers)) {
-		return refuseWith("name two security officers at least, each with a name and a key of their own",
+		return refuseWith("specify at least two security officers with different names and keys",
 			"请指定至少两名安全员，姓名和密钥各不相同")
 	}
 	return nil
@@ -119,7 +122,8 @@ func planJoin(changes folderContent, file string, roots federation.Roots, added 
 		if old, err := textfile.Read(path, draftMax); errors.Is(err, fs.ErrNotExist) {
 			changes[path] = content
 		} else if !bytes.Equal(old, content) {
-			return refuseWith("another %s is there, and nothing is overwritten: remove it if it is wrong",
+			return refuseWith("%s already exists with different content and will not be overwritten: remove it if it is "+
+				"wrong",
 				"已有内容不同的 %s，不会覆盖：如其有误请先删除", path)
 		}
 	}
@@ -134,7 +138,8 @@ func planJoin(changes folderContent, file string, roots federation.Roots, added 
 	}
 	c, err := config.Read(file)
 	if c.Directory.File != "" || len(c.Directory.Roots) > 0 {
-		return refuseWith("%s has another section directory, and nothing is overwritten: remove it if it is wrong",
+		return refuseWith("%s already has a different directory section, which will not be overwritten: remove it if it "+
+			"is wrong",
 			"%s 已有不同的 directory 配置，不会覆盖：如其有误请先删除", file)
 	}
 	changes[file] = append(text, section...)

@@ -21,9 +21,10 @@ import (
 )
 
 type regionStatus struct {
-	remoteList
+	remote
 
-	JSON bool `help:"Print what the node answered, and judge nothing."`
+	Output string `short:"o" enum:"table,json,raw" default:"table" help:"table, json, or raw for the unchecked response."`
+	JSON   bool   `hidden:"" replacedby:"--output raw"`
 }
 
 const (
@@ -55,12 +56,13 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
+	if c.JSON || c.Output == "raw" {
 		return p.print("%s\n", bytes.TrimSpace(data))
 	}
 	first, err := parseJSON[nodeStatus](data)
 	if err != nil || first.Log.ID == "" {
-		return refuseWith("%s answers with no status: name a node's listen.admin", "%s 未返回状态：请指定节点的 listen.admin", c.Admin)
+		return refuseWith("%s returned no status: set --admin to a node's listen.admin address",
+			"%s 未返回状态：请指定节点的 listen.admin", c.Admin)
 	}
 	s := statusPrinter{findingPrinter: findingPrinter{p: p}, nodes: c.askMembers(ctx, &first), best: &first}
 	for _, n := range s.nodes {
@@ -68,7 +70,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 			s.best = n
 		}
 	}
-	if c.wantsJSON() { // judged as for people, for the exit status
+	if c.Output == "json" { // judged as for people, for the exit status
 		if err = p.encodeJSON(s.best); err != nil {
 			return err
 		}
@@ -131,7 +133,7 @@ func (c *regionStatus) maySendToken(address string) bool {
 }
 
 func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
-	const zh, en = "请查阅 docs/operations/health.md。", "Look it up in docs/operations/health.md."
+	const zh, en = "请查阅 docs/operations/health.md。", "See docs/operations/health.md."
 	type readiness struct {
 		Ready    bool     `json:"ready"`
 		Reasons  []string `json:"reasons"`
@@ -148,17 +150,17 @@ func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
 		s.report("ready", finding.Fail("未就绪", "not ready").Show(strings.Join(state.Reasons, "; ")).Cure(zh, en))
 	}
 	for _, w := range state.Warnings {
-		s.report("ready", finding.Warn("节点提示", "the node warns").Show(w).Cure(zh, en))
+		s.report("ready", finding.Warn("节点提示", "node warning").Show(w).Cure(zh, en))
 	}
 }
 
 func (s *statusPrinter) judgeLeader() finding.Finding {
 	switch b := s.best; {
 	case b.isLeader():
-		return finding.Pass("主节点", "leads").Show(fmt.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
+		return finding.Pass("主节点", "leader").Show(fmt.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
 	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
-		return finding.Warn("未能询问主节点", "the leader could not be asked").Show(b.Leader).
-			Cure("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only it knows the lag, and who answers: name it with --admin.")
+		return finding.Warn("未能询问主节点", "the leader could not be queried").Show(b.Leader).
+			Cure("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only the leader knows lag and reachability. Set --admin to its address.")
 	}
 	return finding.Fail("没有主节点", "there is no leader").
 		Cure("请启动过半数节点，并检查节点间网络。", "Start a majority of the nodes, and check the network between them.")
@@ -181,7 +183,7 @@ func (s *statusPrinter) reportNodes() {
 
 func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 	const zh, en = "请用 gateway keys backup 和 restore 复制密钥，见 docs/operations/keys.md。",
-		"Copy the keys with gateway keys backup and restore: docs/operations/keys.md."
+		"Copy the keys with gateway keys backup and restore. See docs/operations/keys.md."
 	if ids := strings.Join(n.MissingKeys.Current, " "); ids != "" {
 		s.report("keys", finding.Fail("缺少现行密钥", "current keys are missing").Show(n.Log.ID+": "+ids).Cure(zh, en))
 	}
@@ -211,20 +213,20 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	if heard {
 		seen += fmt.Sprint(", lag ", lag)
 	}
-	const zh, en = "请查看其进程、日志和网络。", "Look at its process, its log and the network."
+	const zh, en = "请查看其进程、日志和网络。", "Check its process, its log and the network."
 	switch {
 	case refused != "":
-		return finding.Warn("拒绝担任主节点", "refuses to lead").Show(seen+", "+refused).Cure(zh, en)
+		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Cure(zh, en)
 	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
-		return finding.Warn("未应答主节点", "does not answer the leader").Show(seen).Cure(zh, en)
+		return finding.Warn("未应答主节点", "does not respond to the leader").Show(seen).Cure(zh, en)
 	case lag > lagMuch:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Cure(zh, en)
 	case !m.Voter:
-		return finding.Warn("尚无表决权", "has no vote yet").Show(seen).Cure(zh, en)
+		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Cure(zh, en)
 	case at < 0 && !heard:
-		return finding.Warn("状态未知", "not known here").Show(seen)
+		return finding.Warn("状态未知", "status unknown").Show(seen)
 	}
-	return finding.Pass("运行中", "runs").Show(seen)
+	return finding.Pass("运行中", "running").Show(seen)
 }
 
 func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
@@ -237,10 +239,10 @@ func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	case l.Paused:
 		return finding.Warn("已暂停", "paused").Show(seen).Cure(seePausesZH, seePauses)
 	case !s.best.isLeader():
-		return finding.Warn("是否连通未知", "not known here whether it answers").Show(seen)
+		return finding.Warn("是否连通未知", "reachability is unknown on this node").Show(seen)
 	case !l.Reachable:
 		return finding.Warn("无法连通", "unreachable").Show(seen).
-			Cure("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check; if that is well, call that region.")
+			Cure("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check. If it passes, contact that region.")
 	}
 	return finding.Pass("连通", "reachable").Show(seen)
 }
@@ -249,13 +251,13 @@ func judgeCore(c admin.Core) finding.Finding {
 	if c.State != admin.CoreAnswers {
 		return failCore(c.Cause)
 	}
-	return finding.Pass("应答正常", "answers").Show(c.Kind)
+	return finding.Pass("应答正常", "responding").Show(c.Kind)
 }
 
 func failCore(cause any) finding.Finding {
-	return finding.Fail("核心系统不可用", "the core system cannot be used").Show(cause).Cure(
+	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(cause).Cure(
 		"请核对 adapter 配置及该系统是否运行；新数据库须先执行 gateway core migrate。",
-		"Check the section adapter, and that the system runs; a new database needs gateway core migrate.")
+		"Check the adapter section and that the system is running. For a new database, run gateway core migrate.")
 }
 
 // judgeBackup judges the backup with the newest state that any node knows of.
@@ -266,7 +268,7 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 	if c := s.best.ContinuousBackup; c != nil {
 		return judgeContinuousBackup(c)
 	}
-	const zh, en = "请配置 backup.target，或定时执行 gateway backup。", "Set backup.target, or run gateway backup by a timer."
+	const zh, en = "请配置 backup.target，或定时执行 gateway backup。", "Set backup.target, or run gateway backup on a schedule."
 	last := s.best.Backup
 	for _, n := range s.nodes {
 		if n.Backup != nil && (last == nil || n.Backup.StateAt.After(last.StateAt)) {
@@ -279,9 +281,9 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 	seen := fmt.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
 		s.p.now().Sub(last.StateAt).Round(time.Second), last.Target)
 	if s.p.now().Sub(last.At) > backupOld {
-		return finding.Warn("最近的备份已过旧", "the last backup is old").Show(seen).Cure(zh, en)
+		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Cure(zh, en)
 	}
-	return finding.Pass("最近的备份", "the last backup").Show(seen)
+	return finding.Pass("最近的备份", "last backup").Show(seen)
 }
 
 // reportEnds reports what ends soon, or else what ends first.

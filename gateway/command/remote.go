@@ -27,14 +27,15 @@ const (
 	answerMax    = 64 << 20 // bytes of an answer; the longest are lists of a large region
 )
 
-// remote names a node of the region by its operators' listener, and how to connect to it.
-type remote struct {
-	Admin   string `required:"" placeholder:"URL" help:"Operators' listener of a node, as http://127.0.0.1:18001."`
-	CA      string `placeholder:"FILE" help:"Certificates (PEM) that the listener's own is checked against."`
-	TLSCert string `placeholder:"FILE" help:"Client certificate (PEM), where the listener asks for one."`
-	TLSKey  string `placeholder:"FILE" help:"Its key (PEM)."`
-
-	Session string `placeholder:"FILE" help:"Where the session's token is kept; else in the user's own folder."`
+// remote names a node by the address of its admin API, and says how to connect to it. Program.fillConnection fills in
+// what the command line leaves out.
+type remote struct { //nolint:recvcheck // calls take a copy, and only fillConnection changes it
+	Admin   string `group:"connection" placeholder:"URL" help:"Admin API of a node (GONGJI_ADMIN)."`
+	CA      string `group:"connection" placeholder:"FILE" help:"CA certificates for the admin API, PEM (GONGJI_CA)."`
+	TLSCert string `group:"connection" placeholder:"FILE" help:"Client certificate, PEM (GONGJI_TLS_CERT)."`
+	TLSKey  string `group:"connection" placeholder:"FILE" help:"Key of the client certificate, PEM (GONGJI_TLS_KEY)."`
+	Session string `group:"connection" placeholder:"FILE" help:"Session file, if not the default one (GONGJI_SESSION)."`
+	Profile string `group:"connection" placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
 
 	reason string // goes with every call
 }
@@ -48,7 +49,7 @@ func fetchAnswer[T any](ctx context.Context, p *Program, r remote, method, path 
 		return out, err
 	}
 	if err = json.Unmarshal(data, &out); err != nil {
-		err = fmt.Errorf("command: the node's answer: %w", err)
+		err = fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	return out, err
 }
@@ -74,7 +75,7 @@ func (r remote) retryPost(ctx context.Context, p *Program, path string, document
 		case a.code == http.StatusOK, a.code == http.StatusNoContent:
 			return a.body, nil
 		case a.code == http.StatusServiceUnavailable, a.code == http.StatusGatewayTimeout:
-			return nil, fmt.Errorf("%w: %s", ErrRefused, a.status)
+			return nil, refusedErrorf("the region is unavailable (%s): check it with gateway status, and retry", a.status)
 		}
 		return nil, backoff.Permanent(p.printRefusal(a.status, a.body))
 	}, backoff.WithContext(wait, ctx))
@@ -120,7 +121,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return answer{}, fmt.Errorf("command: the node's answer: %w", err)
+		return answer{}, fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	return answer{response.StatusCode, response.Status, data}, nil
 }
@@ -129,7 +130,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, c.method, strings.TrimSuffix(r.Admin, "/")+c.path, bytes.NewReader(c.body))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUsage, err)
+		return nil, usageErrorf("%w", err)
 	}
 	if c.body != nil {
 		q.Header.Set("Content-Type", c.kind)
@@ -146,28 +147,32 @@ func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	}
 	response, err := listener.Do(q)
 	if err != nil {
-		return nil, fmt.Errorf("command: the node was not reached: %w", err)
+		return nil, fmt.Errorf("cannot reach the node: %w\nCheck that the node is running, and check --admin and --ca. "+
+			"/ 请确认节点正在运行，并核对 --admin 和 --ca。", err)
 	}
 	return response, nil
 }
 
+// errRejected follows the reasons that a node gave.
+var errRejected = refuseWith("the node did not accept the request: see the reason above", "节点未接受请求：原因见上")
+
 // printRefusal prints why the node refused, and returns ErrRefused.
 func (p *Program) printRefusal(status string, data []byte) error {
 	if p.printProblem(data) {
-		return ErrRefused
+		return errRejected
 	}
 	if bytes.HasPrefix(data, []byte("404 page not found")) {
-		return fmt.Errorf("%w: %s: no such call: name listen.admin of a node of this version / "+
-			"没有此接口，请指定同版本节点的 listen.admin", ErrRefused, status)
+		return refusedErrorf("%s: the node does not have this endpoint: set --admin to the listen.admin address of a "+
+			"node of this version / 没有此接口，请指定同版本节点的 listen.admin", status)
 	}
 	var refused admin.Problems
 	if json.Unmarshal(data, &refused) != nil || len(refused.Problems) == 0 {
-		return fmt.Errorf("%w: %s: %q", ErrRefused, status, strings.TrimSpace(string(data)))
+		return refusedErrorf("the node rejected the request: %s: %q", status, strings.TrimSpace(string(data)))
 	}
 	for _, x := range refused.Problems {
 		_, _ = fmt.Fprintf(p.Stderr, "%d: %q: %s / %s\n", x.Line, x.Field, x.Reason, x.ReasonZH)
 	}
-	return ErrRefused
+	return errRejected
 }
 
 type rulesList struct{ remoteList }
@@ -190,7 +195,7 @@ func (l *rulesList) Run(ctx context.Context, p *Program) error {
 type rulesApply struct {
 	remote
 
-	File string `arg:"" help:"Document."`
+	File string `arg:"" help:"Rules file."`
 }
 
 // Run checks the document here, and then sends it to the region.
@@ -198,7 +203,7 @@ func (a *rulesApply) Run(ctx context.Context, p *Program) error {
 	r, err := rulebook.ReadFile(a.File)
 	if err != nil {
 		p.printProblems(a.File, err)
-		return ErrRefused
+		return errInvalidRules
 	}
 	doc, err := textfile.Read(a.File, rulebook.DocumentMax)
 	if err != nil {
@@ -213,14 +218,14 @@ func (a *rulesApply) Run(ctx context.Context, p *Program) error {
 type rulesWithdraw struct {
 	remote
 
-	From string `arg:"" help:"The day from which the version would hold, YYYY-MM-DD."`
+	From string `arg:"" help:"Effective date of the version, YYYY-MM-DD."`
 }
 
 // Run withdraws the version.
 func (w *rulesWithdraw) Run(ctx context.Context, p *Program) error {
 	from, err := date.Parse(w.From)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usageErrorf("%w", err)
 	}
 	if _, err = w.doJSON(ctx, p, http.MethodDelete, "/admin/v1/rules/"+from.String(), nil); err != nil {
 		return err

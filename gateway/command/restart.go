@@ -12,20 +12,20 @@ import (
 )
 
 type leadershipCommands struct {
-	HandOver handOver `cmd:"" help:"The leader at --admin lets its requests end, and another node takes over."`
+	HandOver handOver `cmd:"" help:"Let the leader at --admin finish its requests and hand over to another node."`
 }
 
 type nodeAct struct {
 	remote
 	outputFlag
 
-	Reason string `required:"" placeholder:"TEXT" help:"Why; it stands in the audit log."`
+	Reason string `required:"" placeholder:"TEXT" help:"Reason, for the audit log."`
 }
 
 type handOver struct {
 	nodeAct
 
-	To string `placeholder:"ID" help:"The member that is to lead; else the fittest."`
+	To string `placeholder:"ID" help:"Member that becomes the leader. Default: the most suitable one."`
 }
 
 // Run hands leadership over.
@@ -58,7 +58,7 @@ func (a *nodeAct) changeRole(ctx context.Context, p *Program, method, path strin
 	}
 	state := "not drained / 未排空"
 	if role.Draining {
-		state = "drained, /readyz answers 503 / 已排空"
+		state = "drained, /readyz returns 503 / 已排空"
 	}
 	return p.print("%s: %s\nleader / 主节点: %s\n", role.Node, state, cmp.Or(role.Leader, "-"))
 }

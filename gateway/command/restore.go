@@ -28,9 +28,9 @@ import (
 // backupChoice names one backup, and how far its log is read.
 type backupChoice struct {
 	backupSource
-	Name      string   `help:"A name from gateway backup list; without it, the newest backup."`
-	Index     uint64   `placeholder:"N" help:"The last entry of the shipped log to use; without it, the newest."`
-	Directory []string `placeholder:"FILE" help:"A newer signed directory, which may revoke the signing key."`
+	Name      string   `help:"Name from gateway backup list. Default: the newest backup."`
+	Index     uint64   `placeholder:"N" help:"Last entry of the backed-up log to use. Default: the newest."`
+	Directory []string `placeholder:"FILE" help:"Newer signed directory, which may revoke the signing key."`
 	Unsigned  bool     `help:"Accept a backup that is not signed, or whose key is not trusted."`
 }
 
@@ -47,7 +47,7 @@ func (b backupChoice) findBackup(ctx context.Context, p *Program, c config.Confi
 	}
 	m, err := target.FindBefore(ctx, b.Name, b.Index)
 	if err == nil && m.Version == 0 && b.Index != 0 {
-		err = fmt.Errorf("%w: --index: this backup has no log / 该备份不含日志", ErrUsage)
+		err = usageErrorf("--index: this backup has no log / 该备份不含日志")
 	}
 	return target, m, err
 }
@@ -73,8 +73,8 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 			_, failed = federation.ReadDirectory(t.Checker, roots, signed, nil)
 		}
 		if failed != nil {
-			return nil, fmt.Errorf("%w: --directory %s: %w: give a directory that the roots have signed"+
-				" / 请提供根密钥签署的目录", ErrUsage, path, failed)
+			return nil, usageErrorf("--directory %s: %w: specify a directory that is signed by the root keys "+
+				"/ 请提供根密钥签署的目录", path, failed)
 		}
 		t.Directories = append(t.Directories, signed)
 	}
@@ -116,14 +116,14 @@ func (b *backupVerify) Run(ctx context.Context, p *Program) error {
 		}
 	}
 	return errors.Join(printBackupWarnings(p, m),
-		p.print("good: %s\nA restore reaches entry %d.\n", describeBackup(m, p.now()), max(log.Last, m.Index)))
+		p.print("verified: %s\nA restore reaches entry %d.\n", describeBackup(m, p.now()), max(log.Last, m.Index)))
 }
 
 // restore fills the folders of a node with a backup.
 type restore struct {
 	backupChoice
-	Incomplete bool `help:"Go on without archives that are missing or damaged, and stop at a gap in the log."`
-	Practice   bool `help:"The nodes will contact neither peers nor the core system, and write no backups."`
+	Incomplete bool `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
+	Practice   bool `help:"Practice restore: contact no peer or core system, and write no backups."`
 }
 
 // fillNode restores the snapshot in a folder, and replays entries on top of it. It returns the time of the last entry,
@@ -180,7 +180,7 @@ func explainRestore(err error) error {
 		errors.Is(err, backups.ErrUntrusted):
 		return err
 	}
-	return fmt.Errorf("%w\nA restore needs an empty data_dir, and room / 恢复需要空的 data_dir 和足够的空间", err)
+	return fmt.Errorf("%w\nA restore needs an empty data_dir and enough disk space / 恢复需要空的 data_dir 和足够的空间", err)
 }
 
 // Run fills them.
@@ -215,7 +215,7 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	}
 	err = printBackupWarnings(p, m)
 	for _, name := range m.Missing {
-		err = errors.Join(err, p.print("missing, copy it by hand / 缺失，请手工复制: %s\n", name))
+		err = errors.Join(err, p.print("missing, copy it manually / 缺失，请手工复制: %s\n", name))
 	}
 	same := fmt.Sprintf("--index %d", max(log.Last, m.Index))
 	if m.Version == 0 {
@@ -229,7 +229,7 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 		same, next = same+" --practice", "This practice region serves reads only / 该演练统筹区仅提供查询"
 	}
 	return errors.Join(err, p.print("%s: %s\nRestored up to entry %d. Its time / 该条日志的时间: %s\n"+
-		"Restore every other node with the same / 请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n",
+		"Restore every other node with the same flags / 请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n",
 		c.DataDir, describeBackup(m, p.now()), max(log.Last, m.Index),
 		cmp.Or(reached, m.Stamp()).UTC().Format(time.RFC3339), same, next))
 }

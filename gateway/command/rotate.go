@@ -13,9 +13,9 @@ import (
 
 // rotation are the commands about the rotation of a running region's keys at rest.
 type rotation struct {
-	Start  rotationStart  `cmd:"" help:"Begin: the newest key of that use comes into force when every node has it."`
-	Show   rotationShow   `cmd:"" help:"Print which keys are in force and how far the newest rotation is."`
-	Cancel rotationCancel `cmd:"" help:"Give up a rotation that not every node could follow yet."`
+	Start  rotationStart  `cmd:"" help:"Start a rotation. The newest key takes effect when every node has it."`
+	Show   rotationShow   `cmd:"" help:"Show the keys in use and the progress of the latest rotation."`
+	Cancel rotationCancel `cmd:"" help:"Cancel a rotation that some node has not confirmed yet."`
 }
 
 func (r remote) callRotation(ctx context.Context, p *Program, method, path string, order any) error {
@@ -27,10 +27,11 @@ func (r remote) callRotation(ctx context.Context, p *Program, method, path strin
 		err = errors.Join(err, p.print("in force %s: %s\n", use, s.InForce[use]))
 	}
 	if x := s.Rotation; x != nil {
-		err = errors.Join(err, p.print("rotation %s: %s, %s to %s, %d looked at, %d made anew\n", x.Use, x.Stage, x.Old,
+		err = errors.Join(err, p.print("rotation %s: %s, %s to %s, %d records checked, %d re-encrypted\n",
+			x.Use, x.Stage, x.Old,
 			x.New, x.Seen, x.Changed))
 		if len(x.Missing) > 0 {
-			err = errors.Join(err, p.print("waits for the key on: %s\n", strings.Join(x.Missing, " ")))
+			err = errors.Join(err, p.print("waiting for the key on: %s\n", strings.Join(x.Missing, " ")))
 		}
 	}
 	for _, id := range s.Destroyable {
@@ -42,8 +43,8 @@ func (r remote) callRotation(ctx context.Context, p *Program, method, path strin
 type rotationStart struct {
 	remote
 
-	Use      string `arg:"" enum:"token,data,evidence" help:"What the key is for: token, data or evidence."`
-	Operator string `required:"" help:"Who orders it."`
+	Use      string `arg:"" enum:"token,data,evidence" help:"Purpose of the key: token, data or evidence."`
+	Operator string `required:"" help:"Name of the operator who orders this."`
 }
 
 // Run begins a rotation.
@@ -62,7 +63,7 @@ func (s *rotationShow) Run(ctx context.Context, p *Program) error {
 type rotationCancel struct {
 	remote
 
-	Operator string `required:"" help:"Who orders it."`
+	Operator string `required:"" help:"Name of the operator who orders this."`
 }
 
 // Run cancels the rotation.

@@ -19,18 +19,21 @@ const decisionsMax = 1 << 20
 
 // rules are the commands about regional rules.
 type rules struct {
-	Check    rulesCheck    `cmd:"" help:"Say everything that is wrong with documents; status 1 if anything is."`
-	Diff     rulesDiff     `cmd:"" help:"Say what the second document changes in the first."`
-	Explain  rulesExplain  `cmd:"" help:"Say in words why a payment got what it got, from the recorded facts."`
-	Show     rulesShow     `cmd:"" help:"Print a built-in sample (invented test data); 100000 is the template."`
-	Schema   rulesSchema   `cmd:"" help:"Print the JSON Schema of a document, for editors."`
-	List     rulesList     `cmd:"" help:"List the versions of a running region."`
-	Apply    rulesApply    `cmd:"" help:"Bring a document into a running region's log."`
-	Withdraw rulesWithdraw `cmd:"" help:"Take back a version that is not yet in force."`
+	Check    rulesCheck    `cmd:"" help:"Report all problems in rules files. Exits with 1 if there are any."`
+	Diff     rulesDiff     `cmd:"" help:"Show the differences between two rules files."`
+	Explain  rulesExplain  `cmd:"" help:"Explain the decision about a payment from its recorded facts."`
+	Show     rulesShow     `cmd:"" help:"Print built-in sample rules (invented data). 100000 is the template."`
+	Schema   rulesSchema   `cmd:"" help:"Print the JSON Schema of a rules file, for editors."`
+	List     rulesList     `cmd:"" help:"List the rule versions of a running region."`
+	Apply    rulesApply    `cmd:"" help:"Add a rule version to a running region."`
+	Withdraw rulesWithdraw `cmd:"" help:"Withdraw a version that is not yet in force."`
 }
 
+// errInvalidRules follows the list of problems in a rules file.
+var errInvalidRules = refuseWith("the rules are invalid: fix the problems above", "规则有误：请更正上述问题")
+
 type rulesCheck struct {
-	Files []string `arg:"" name:"file" help:"Documents."`
+	Files []string `arg:"" name:"file" help:"Rules files."`
 }
 
 // Run reads every file.
@@ -48,7 +51,7 @@ func (c *rulesCheck) Run(p *Program) error {
 		}
 	}
 	if bad {
-		return ErrRefused
+		return errInvalidRules
 	}
 	return nil
 }
@@ -72,8 +75,8 @@ func (p *Program) print(format string, args ...any) error {
 }
 
 type rulesDiff struct {
-	A string `arg:"" help:"The document before."`
-	B string `arg:"" help:"The document after."`
+	A string `arg:"" help:"Old rules file."`
+	B string `arg:"" help:"New rules file."`
 }
 
 // Run prints a line for each change, and nothing if the documents say the same.
@@ -86,7 +89,7 @@ func (d *rulesDiff) Run(p *Program) error {
 		}
 	}
 	if errA != nil || errB != nil {
-		return ErrRefused
+		return errInvalidRules
 	}
 	changes, err := rulebook.Diff(a, b)
 	for _, c := range changes {
@@ -96,7 +99,7 @@ func (d *rulesDiff) Run(p *Program) error {
 }
 
 type rulesExplain struct {
-	Payment string `required:"" placeholder:"FILE" help:"What /admin/v1/decisions?payment=ID gave; -: standard input."`
+	Payment string `required:"" placeholder:"FILE" help:"Response of /admin/v1/decisions?payment=ID, or - for stdin."`
 	Lang    string `enum:"both,zh,en" default:"both" help:"Language: both, zh or en."`
 }
 
@@ -108,10 +111,10 @@ func (e *rulesExplain) Run(p *Program) error {
 	}
 	var all rulebook.Decisions
 	if err = json.Unmarshal(data, &all); err != nil {
-		return fmt.Errorf("command: %s is not what /admin/v1/decisions gives: %w", e.Payment, err)
+		return fmt.Errorf("%s is not a response of /admin/v1/decisions: %w", e.Payment, err)
 	}
 	if len(all.Decisions) == 0 {
-		return fmt.Errorf("command: %s has no decision in it", e.Payment)
+		return fmt.Errorf("%s contains no decision", e.Payment)
 	}
 	for i, d := range all.Decisions {
 		x, err := d.Explain()
@@ -140,7 +143,7 @@ type rulesShow struct {
 func (s *rulesShow) Run(p *Program) error {
 	doc, err := rulebook.Document(s.Region)
 	if errors.Is(err, policy.ErrNoRules) {
-		return fmt.Errorf("command: there is no built-in document of %q; there are %s and %s", s.Region,
+		return fmt.Errorf("there are no built-in rules for %q: choose one of %s or %s", s.Region,
 			strings.Join(rulebook.Regions(), ", "), rulebook.National)
 	}
 	if err != nil {

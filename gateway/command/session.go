@@ -27,7 +27,7 @@ import (
 )
 
 // ErrWaits: the act was stored and waits for a second person.
-var ErrWaits = errors.New("command: a second person must approve it")
+var ErrWaits = errors.New("the operation has not run yet: a second person must approve it / 操作尚未执行，须由第二人复核")
 
 // tokenFile returns where the token of the session is kept: the file of --session, or one in the user's own folder that
 // nobody else can read.
@@ -37,7 +37,7 @@ func (r remote) tokenFile() (string, error) {
 	}
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", fmt.Errorf("command: no folder for the session: %w", err)
+		return "", fmt.Errorf("cannot find a folder for the session file (set one with --session): %w", err)
 	}
 	name := sha256.Sum256([]byte(strings.TrimSuffix(r.Admin, "/"))) // only for a file name
 	return filepath.Join(dir, "gongji", "session-"+hex.EncodeToString(name[:8])), nil
@@ -61,16 +61,16 @@ func (r remote) httpClient() (*http.Client, error) {
 	if r.CA != "" {
 		var err error
 		if config.RootCAs, err = textfile.ReadCertPool(r.CA); err != nil {
-			return nil, fmt.Errorf("%w: --ca: %w", ErrUsage, err)
+			return nil, usageErrorf("--ca: %w", err)
 		}
 	}
 	if (r.TLSCert == "") != (r.TLSKey == "") {
-		return nil, fmt.Errorf("%w: --tls-cert and --tls-key go together", ErrUsage)
+		return nil, usageErrorf("--tls-cert and --tls-key must be used together")
 	}
 	if r.TLSCert != "" {
 		pair, err := textfile.ReadKeyPair(r.TLSCert, r.TLSKey)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --tls-cert: %w", ErrUsage, err)
+			return nil, usageErrorf("--tls-cert: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
@@ -87,7 +87,8 @@ func (p *Program) printProblem(data []byte) bool {
 	}
 	_, _ = fmt.Fprintf(p.Stderr, "%s: %s / %s\n", x.Code, x.Detail, x.DetailZH)
 	if x.Code == "unauthenticated" {
-		_, _ = fmt.Fprintln(p.Stderr, "No session, or it has ended: gateway login. / 会话不存在或已失效,请先 gateway login。")
+		_, _ = fmt.Fprintln(p.Stderr,
+			"You are not logged in, or your session has expired. Run gateway login. / 会话不存在或已失效,请先 gateway login。")
 	}
 	return true
 }
@@ -96,13 +97,13 @@ func (p *Program) printProblem(data []byte) bool {
 func (p *Program) printPendingAct(data []byte) error {
 	var a admin.PendingAct
 	if err := json.Unmarshal(data, &a); err != nil && len(data) > 0 {
-		return fmt.Errorf("command: the node's answer: %w", err)
+		return fmt.Errorf("failed to read the node's response: %w", err)
 	}
 	if a.ID == "" {
 		return nil // accepted for another reason: the work goes on
 	}
 	err := p.print("%s waits for a second person: gateway acts approve %s --digest %s\n", a.ID, a.ID, a.Digest)
-	_, _ = fmt.Fprintf(p.Stderr, "复核人请先阅读 / the second person reads it first: gateway acts show %s\n", a.ID)
+	_, _ = fmt.Fprintf(p.Stderr, "复核人请先阅读 / the second person should read it first: gateway acts show %s\n", a.ID)
 	return errors.Join(err, ErrWaits)
 }
 
@@ -119,15 +120,15 @@ func (r remote) doJSON(ctx context.Context, p *Program, method, path string, bod
 
 // loginFactors are what an operator logs in with: a key in an encrypted file, and a passphrase.
 type loginFactors struct {
-	Name           string `required:"" help:"The operator's name."`
-	Key            string `required:"" placeholder:"DIR" help:"Folder of the operator's key."`
-	KeyPassphrase  string `required:"" placeholder:"FILE" help:"File with the passphrase of that folder."`
-	PassphraseFile string `required:"" placeholder:"FILE" help:"File with the passphrase of the login, another one."`
+	Name              string `required:"" help:"The operator's name."`
+	Key               string `required:"" placeholder:"DIR" help:"Folder of the operator's key."`
+	KeyPassphraseFile string `aliases:"key-passphrase" required:"" placeholder:"FILE" help:"Passphrase file for --key."`
+	PassphraseFile    string `required:"" placeholder:"FILE" help:"File with the login passphrase, a different one."`
 }
 
 // openFactors opens the key and reads the passphrase of the login.
 func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
-	wrap, err := readPassphrase(f.KeyPassphrase)
+	wrap, err := readPassphrase(f.KeyPassphraseFile)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -136,11 +137,12 @@ func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
 		return nil, nil, err
 	}
 	if string(wrap) == string(word) {
-		return nil, nil, fmt.Errorf("%w: both passphrases are the same: whoever guesses one would have both", ErrUsage)
+		return nil, nil, usageErrorf("the key passphrase and the login passphrase must differ, so that one guess does " +
+			"not reveal both")
 	}
 	kek, err := keyfile.PassphraseKEK(wrap, keyfile.DefaultCost())
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %s: %w", ErrUsage, f.KeyPassphrase, err)
+		return nil, nil, usageErrorf("%s: %w", f.KeyPassphraseFile, err)
 	}
 	ring, err := keyfile.Open(f.Key, kek, emm.New())
 	return ring, word, err
@@ -150,7 +152,7 @@ func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
 func readPassphrase(path string) ([]byte, error) {
 	text, err := textfile.ReadPrivate(path, operator.PassphraseMax+2) // with a line end
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUsage, err)
+		return nil, usageErrorf("%w", err)
 	}
 	return bytes.TrimRight(text, "\r\n"), nil
 }
@@ -180,7 +182,7 @@ func (l *login) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	return p.print("%s, %s; the session ends after a quarter of an hour without use, or eight hours\n",
+	return p.print("%s, %s: logged in. The session expires after 15 minutes without use, or after 8 hours.\n",
 		in.Operator, in.Role)
 }
 
@@ -193,7 +195,7 @@ func (l *login) answerChallenge(
 	}
 	id, err := ring.Current(crypto.UseSign)
 	if err != nil {
-		return admin.Session{}, fmt.Errorf("%w: %s has no key: gateway operators enroll makes one", ErrUsage, l.Key)
+		return admin.Session{}, usageErrorf("%s contains no key: create one with gateway operators enroll", l.Key)
 	}
 	signature, err := ring.Sign(id, operator.LoginMessage(c.Region, c.Node, l.Name, c.Challenge))
 	if err != nil {

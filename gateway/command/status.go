@@ -2,15 +2,18 @@ package command
 
 // This file maps errors to exit statuses.
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Exit statuses of the program. Scripts rely on them.
 const (
 	StatusGood     = 0
-	StatusRefused  = 1 // not good, refused, or it could not be done
-	StatusUsage    = 2 // the command line cannot be understood
-	StatusDoubtful = 3 // good, with a doubt that is printed: a key was revoked, a part is missing, work is overdue
-	StatusUnjudged = 4 // cannot be decided: no given directory has the key of a signature
+	StatusRefused  = 1 // a check failed, the request was rejected, or the command could not be carried out
+	StatusUsage    = 2 // the command line is invalid
+	StatusDoubtful = 3 // success with a warning: a key was revoked, a part is missing, or work is overdue
+	StatusUnjudged = 4 // undecided: none of the given directories has the key of a signature
 )
 
 // Status is the exit status for what Run returned.
@@ -26,4 +29,24 @@ func Status(err error) int {
 		return StatusUnjudged
 	}
 	return StatusRefused
+}
+
+// statusError gives an error an exit status without changing its text.
+type statusError struct {
+	status error // ErrUsage, ErrRefused or ErrUnjudged
+	cause  error
+}
+
+func (e statusError) Error() string { return e.cause.Error() }
+
+func (e statusError) Unwrap() []error { return []error{e.status, e.cause} }
+
+// usageErrorf formats an error that is ErrUsage.
+func usageErrorf(format string, args ...any) error {
+	return statusError{ErrUsage, fmt.Errorf(format, args...)}
+}
+
+// refusedErrorf formats an error that is ErrRefused.
+func refusedErrorf(format string, args ...any) error {
+	return statusError{ErrRefused, fmt.Errorf(format, args...)}
 }

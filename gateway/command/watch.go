@@ -39,7 +39,7 @@ func (c *consoleLink) Run(ctx context.Context, p *Program) error {
 	if got.Code != "" {
 		address += "#code=" + got.Code
 		_, _ = fmt.Fprintln(p.Stderr, "请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / "+
-			"Open this in a browser within a minute. It works once; give it to nobody.")
+			"Open this link in a browser within a minute. It works once. Do not share it.")
 	}
 	return p.print("%s\n", dropControls(address))
 }
@@ -47,8 +47,8 @@ func (c *consoleLink) Run(ctx context.Context, p *Program) error {
 type regionWatch struct {
 	remote
 
-	Output string `default:"table" enum:"table,json" help:"table, or json: one line for each overview."`
-	Once   bool   `help:"Print one overview and end: with status 1 unless citizens can pay here and with all open pairs."`
+	Output string `short:"o" default:"table" enum:"table,json" help:"table, or json for one line per overview."`
+	Once   bool   `help:"Print one overview. Exits with 1 unless payments work here and with all open pairs."`
 
 	shown string // the last text, without its time
 }
@@ -71,7 +71,7 @@ func (c *regionWatch) Run(ctx context.Context, p *Program) error {
 		}
 		if c.shown != "" && ctx.Err() == nil {
 			c.shown = ""
-			_, _ = fmt.Fprintln(p.Stderr, "FAIL  连接中断，以上内容已过时；正在重连 / no connection: the above is old; trying again")
+			_, _ = fmt.Fprintln(p.Stderr, "FAIL  连接中断，以上内容已过时；正在重连 / connection lost: the overview is outdated, reconnecting")
 		}
 		leader.Pause(ctx, watchPause)
 	}
@@ -86,7 +86,7 @@ func checkPayable(o *admin.Overview) error {
 		}
 	}
 	if worst.Level != admin.LevelGood {
-		return ErrRefused
+		return refuseWith("payments are impaired: follow the advice above", "支付受到影响：请按上述建议处理")
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (c *regionWatch) followEvents(ctx context.Context, p *Program) error {
 			return err
 		}
 		if err = c.printOverview(p, &o); err != nil {
-			return errors.Join(ErrRefused, err)
+			return refusedErrorf("failed to print the overview: %w", err)
 		}
 	}
 	return lines.Err()
@@ -127,7 +127,7 @@ func (c *regionWatch) followEvents(ctx context.Context, p *Program) error {
 // printOverview draws a terminal anew; a file or pipe gets only what differs from the last.
 func (c *regionWatch) printOverview(p *Program, o *admin.Overview) error {
 	screen, before := !c.Once && isScreen(p.Stdout), c.shown
-	c.shown = formatOverview(o, screen) + formatAlarms(o, screen, c.Admin)
+	c.shown = formatOverview(o, screen) + formatAlarms(o, screen, c.nodeFlag())
 	head := dropControls(fmt.Sprintf("%s %s, %s, %s", o.Region, o.Name, o.Node, o.At.Format(time.RFC3339)))
 	switch {
 	case c.Output == "json":

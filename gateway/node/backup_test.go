@@ -248,7 +248,7 @@ func (d *backupDrill) checkLastGood() {
 	d.cfg.DataDir = own
 	d.flipByte(d.dir, "archives/"+firstEvidence+".*")
 	d.take(backup.ErrDamaged)
-	d.wantText(d.run(nil, "backup", "list", "--from", d.target), "; 0 files of archives, 0 missing")
+	d.wantText(d.run(nil, "backup", "list", "--from", d.target), ", 0 archive files, 0 missing")
 	if last := d.readLastBackup(); !last.At.Equal(before.At) {
 		d.t.Errorf("a bad backup stands in the status: %+v", last)
 	}

@@ -50,8 +50,8 @@ func TestBookFile(t *testing.T) {
 			t.Errorf("want %q: %s, %v", want, out.String(), err)
 		}
 	}
-	post("entered 2, repeated 0, refused 1, waiting 0, of 3")
-	post("entered 0, repeated 2, refused 1, waiting 0, of 3")
+	post("posted 2, already posted 0, rejected 1, waiting 0, of 3")
+	post("posted 0, already posted 2, rejected 1, waiting 0, of 3")
 	if _, body := p.callAs(nil, http.MethodGet, "/admin/v1/books", ""); !strings.Contains(string(body), `"500.00"`) {
 		t.Errorf("the book says %s", body)
 	}
@@ -130,7 +130,7 @@ func TestBookFileOfTwo(t *testing.T) {
 	}
 	out := by("li", nil, "book", "post", file)
 	m := approvalPattern.FindStringSubmatch(out)
-	if m == nil || !strings.Contains(out, "entered 1, repeated 0, refused 0, waiting 1, of 2") {
+	if m == nil || !strings.Contains(out, "posted 1, already posted 0, rejected 0, waiting 1, of 2") {
 		t.Fatalf("%s", out)
 	}
 	by("li", command.ErrRefused, "acts", "approve", m[1], "--digest", m[2])

@@ -45,12 +45,12 @@ func TestClearingCommands(t *testing.T) {
 	const id = "h-310000-a-1"
 	day := ledger.FindMonth(date.Of(time.Now())) - 1
 	origin.countClaim(t, id, day)
-	say(bj, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
+	say(bj, "version was accepted|1 to 128", "reconcile accept --peer 310000 "+id)
 	say(bj, "310000  closed", "reconcile close --day "+day.String())
 	say(bj, `(?s)rounds: 0.*310000 +1234.50 +0.00 +-1234.50`, "clearing show")
 	say(bj, "YYYY-MM", "clearing show --month 2026-13")
-	say(bj, "has no round", "clearing export", "--out", filepath.Join(f.dir, "s.csv"))
-	say(bj, "ends in", "clearing export", "--out", filepath.Join(f.dir, "s.pdf"))
+	say(bj, "has no clearing round", "clearing export", "--out", filepath.Join(f.dir, "s.csv"))
+	say(bj, "must end in", "clearing export", "--out", filepath.Join(f.dir, "s.pdf"))
 	confirm := "clearing confirm " + say(bj, `\d{4}-\d\d-\w{24}`, "clearing run") + " --reference==1+1 --peer "
 	say(bj, "no such transfer", confirm+"310000 --amount 1234.51")
 	say(bj, "already", confirm+"310000 --amount 1234.50")

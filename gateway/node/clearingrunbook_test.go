@@ -75,7 +75,7 @@ func (p *testNode) settleAsPrinted(t *testing.T, hold string) {
 	p.runUntil(t, "resolved", resolve)
 	p.runUntil(t, "(?s)irregular +"+hold+".*"+settle, "payment stuck")
 	p.runUntil(t, "(?s)has not been settled.*"+settle, show)
-	p.runUntil(t, "has ended in this region|of an open item", settle)
+	p.runUntil(t, "is settled in this region|of an open item", settle)
 	p.runUntil(t, `shortfall "`+hold+`": 300.00, paid`, "reconcile show")
 	if out := p.runUntil(t, `(?s).*\d+ open`, "payment stuck"); strings.Contains(out, hold) {
 		t.Errorf("the settled item is still open work:\n%s", out)
@@ -103,7 +103,7 @@ func TestClearingRunbook(t *testing.T) {
 	day := ledger.FindMonth(date.Of(time.Now())) - 1
 	owe := func(id string, on date.Date) {
 		sh.countClaim(t, id, on)
-		bj.runUntil(t, "its version counts|1 to 128", "reconcile accept --peer 310000 "+id)
+		bj.runUntil(t, "version was accepted|1 to 128", "reconcile accept --peer 310000 "+id)
 		bj.runUntil(t, "310000  closed", "reconcile close --peer 310000 --day "+on.String())
 	}
 	owe("h-310000-a-1", day)

@@ -100,7 +100,7 @@ func TestConsole(t *testing.T) { //nolint:paralleltest // the folder of sessions
 	bare := remoteConsole{console: li.console, admin: append(append([]string{}, li.admin[:4]...), li.admin[8:]...)}
 	bare.mustSay(command.ErrRefused, "A client certificate is required", "whoami")
 	deceived := remoteConsole{console: li.console, admin: append(append([]string{}, li.admin[:2]...), li.admin[4:]...)}
-	if out, err := deceived.runRemote("whoami"); err == nil || !strings.Contains(err.Error(), "the node was not reached") {
+	if out, err := deceived.runRemote("whoami"); err == nil || !strings.Contains(err.Error(), "cannot reach the node") {
 		t.Errorf("a listener of others: %v %s", err, out)
 	}
 	half := remoteConsole{console: li.console, admin: append(append([]string{}, li.admin[:6]...), li.admin[8:]...)}

@@ -173,8 +173,8 @@ func TestNoticesOverHTTPS(t *testing.T) {
 	h.inbox.mu.Lock()
 	h.inbox.check = check
 	h.inbox.mu.Unlock()
-	await("is called now", "retry", "first", "--from", "1")
-	await("taken up to 4, 0 waiting", "list")
+	await("retrying delivery", "retry", "first", "--from", "1")
+	await("delivered up to 4, 0 waiting", "list")
 	await("withdrawn", "withdraw", "first", h.url)
 	h.inbox.mu.Lock()
 	defer h.inbox.mu.Unlock()

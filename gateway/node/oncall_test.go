@@ -94,7 +94,7 @@ func TestOnCall(t *testing.T) {
 	n.await("li", 1, `{"digest"`, "holds", "force-release", hold, "--reason", "letter 7", "--output", "json")
 	n.await("olga", 0, "li wants to force the release of hold "+hold+" (¥3.00). Reason: letter 7", "payment", "stuck")
 
-	n.await("olga", 0, "goes on", "links", "list")
+	n.await("olga", 0, "active", "links", "list")
 	n.await("audrey", 1, "forbidden", "pause", "begin", "110000", "--reason", "x")
 	n.await("li", 0, "paused", "pause", "begin", "110000", "--reason", "wrong bills")
 	n.await("olga", 0, "wrong bills", "pause", "list")
@@ -132,7 +132,7 @@ func TestOnCall(t *testing.T) {
 	n.await("olga", 0, "unreachable", "links", "list")
 	sh[1].stop()
 	sh[2].stop()
-	if out = n.await("li", 0, "no leader; this node's state", find...); !strings.Contains(out, id) {
+	if out = n.await("li", 0, "no leader, showing this node's state", find...); !strings.Contains(out, id) {
 		t.Error("the payment is not found without a leader")
 	}
 }

@@ -50,7 +50,7 @@ func TestPeopleImport(t *testing.T) {
 			t.Errorf("want %q: %s, %v", want, out.String(), err)
 		}
 	}
-	send("郑二", "row 2: the region has this identity number under another name", true)
+	send("郑二", "row 2: the region has this identity number under a different name", true)
 	if strings.Contains(books(), first.IDNumber) {
 		t.Error("a part of a refused list was imported")
 	}

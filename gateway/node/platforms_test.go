@@ -112,7 +112,7 @@ func TestPlatformsByOperators(t *testing.T) {
 		return out.String() + wrong.String(), err
 	}
 	register := []string{"register", second.id, "--platform", "pharmacy", "--public", second.public(), "--role", "read"}
-	for _, want := range []string{"registered", "was registered before"} {
+	for _, want := range []string{"registered", "already registered"} {
 		if out, err := run(register...); err != nil || !strings.Contains(out, want) {
 			t.Fatalf("%s: %q, %v", want, out, err)
 		}

@@ -58,7 +58,7 @@ func TestReconcileCommands(t *testing.T) {
 	say(`missing_here "`+id, "close", day)
 	say("310000  differing, overdue", "show")
 	say("there 10.00 on", "explain", peer, id)
-	say("its version counts", "accept", peer, id)
+	say("version was accepted", "accept", peer, id)
 	say("310000  closed  payable 10.00", "close", peer, day)
 	say(`"signature":"`, "show", day, "--json")
 	say(`missing_there "`+id, "run", "--peer=core", day)

@@ -15,7 +15,7 @@ import (
 )
 
 type manual struct {
-	Out string `required:"" type:"existingdir" placeholder:"DIR" help:"Folder for the pages, as /usr/local/man/man1."`
+	Out string `required:"" type:"existingdir" placeholder:"DIR" help:"Folder for the pages, such as /usr/local/man/man1."`
 }
 
 // Run writes the pages.
@@ -23,7 +23,7 @@ func (m *manual) Run(k *kong.Context) error {
 	for _, n := range append(listChildren(k.Model.Node), k.Model.Node) {
 		name := filepath.Join(m.Out, joinPath(n, "-")+".1")
 		if err := os.WriteFile(name, []byte(formatPage(n)), 0o644); err != nil { //nolint:gosec // for everybody to read
-			return fmt.Errorf("无法写入手册，请用 --out 指定可写目录 / give --out a folder that you may write to: %w", err)
+			return fmt.Errorf("无法写入手册，请用 --out 指定可写目录 / failed to write the manual: set --out to a writable folder: %w", err)
 		}
 	}
 	return nil
@@ -69,6 +69,13 @@ func writeCommand(b *strings.Builder, n *kong.Node) {
 		if !f.Hidden {
 			writeItem(b, strings.Join(append([]string{f.String()}, listNames(f)[1:]...), ", "), describeValue(f.Value))
 		}
+	}
+	if examples := listExamples(n); n.Leaf() && len(examples) > 0 {
+		b.WriteString(".PP\nExamples:\n.RS\n")
+		for _, line := range examples {
+			b.WriteString(escapeText(line) + "\n.br\n")
+		}
+		b.WriteString(".RE\n")
 	}
 }
 

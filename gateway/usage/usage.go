@@ -1,5 +1,5 @@
-// Package usage lets a program tell of itself: its version, its manual pages, completion for shells. Pages and
-// completion are made from the model that parses the command line, so they know every command and no other.
+// Package usage provides a program's help, examples, suggestions for mistyped commands, version, manual pages and shell
+// completion. All of them are generated from the model that parses the command line, so they cannot disagree with it.
 package usage
 
 import (
@@ -13,7 +13,7 @@ import (
 // Commands is embedded in the command line of a program.
 type Commands struct {
 	Version    versionFlag `help:"Print the version."`
-	Completion completion  `cmd:"" help:"Print the script that completes commands and flags in a shell."`
+	Completion completion  `cmd:"" help:"Print the completion script for bash or zsh."`
 	Manual     manual      `cmd:"" help:"Write the manual pages into a folder."`
 }
 
@@ -21,11 +21,16 @@ type versionFlag bool
 
 // BeforeReset prints the version and ends the program as --help does, before any required flag is missed.
 func (versionFlag) BeforeReset(k *kong.Kong) error {
-	if _, err := fmt.Fprintln(k.Stdout, k.Model.Name, version.String()); err != nil {
+	if err := printVersion(k); err != nil {
 		return err
 	}
 	k.Exit(0)
 	return nil
+}
+
+func printVersion(k *kong.Kong) error {
+	_, err := fmt.Fprintln(k.Stdout, k.Model.Name, version.String())
+	return err
 }
 
 // listChildren returns the commands right below n that are not hidden.

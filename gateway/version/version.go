@@ -1,4 +1,4 @@
-// Package version tells which build of the programs this is.
+// Package version reports the version of the gateway and testnet programs.
 package version
 
 import (

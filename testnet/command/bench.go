@@ -17,13 +17,14 @@ import (
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
-	Against      string        `help:"The skeleton's source." default:"testnet/bench/testdata/skeleton" placeholder:"DIR"`
-	Runs         int           `help:"Of each side, in turns." default:"3"`
-	Window       time.Duration `help:"Of each load." default:"8s"`
-	Long         time.Duration `help:"Of the last full load (1 GB of disk a minute); 0: none." default:"10m"`
+	Against string `help:"Source folder of the skeleton." default:"testnet/bench/testdata/skeleton" placeholder:"DIR"`
+
+	Runs         int           `help:"Number of runs of each side, alternating." default:"3"`
+	Window       time.Duration `help:"Duration of each load." default:"8s"`
+	Long         time.Duration `help:"Duration of the last full load (1 GB of disk per minute). 0: skip it." default:"10m"`
 	BasePort     int           `help:"First port." default:"19000"`
-	LoadAccounts int           `help:"Payers' accounts." default:"3000"`
-	Report       string        `help:"Write the JSON here, not below the table." type:"path" placeholder:"FILE"`
+	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
+	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
 }
 
 // Run prints the table and its JSON, also what there is of them after a failure.

@@ -11,10 +11,10 @@ import (
 
 // brokerCommand is the Kafka for the trial of docs/operations/bring-up.md.
 type brokerCommand struct {
-	Port int    `default:"19092" placeholder:"N" help:"Its port, on loopback (default 19092)."`
-	Data string `required:"" type:"path" placeholder:"DIR" help:"Folder of its topics."`
+	Port int    `default:"19092" placeholder:"N" help:"Port on the loopback interface."`
+	Data string `required:"" type:"path" placeholder:"DIR" help:"Folder for the topics."`
 
-	Attached bool `hidden:"" help:"Print a line when ready, and end with standard input."`
+	Attached bool `hidden:"" help:"Print a line when ready, and exit when standard input closes."`
 }
 
 // Run serves until ctx ends.

@@ -26,26 +26,49 @@ var (
 // dataStandard is the data folder if none is named.
 const dataStandard = ".testnet"
 
-const description = "A whole federation of gateways on one machine. Without a command: testnet [--once] [--quiet] " +
-	"[--sandbox] [--cores] [--base-port N] [--data DIR] [--kafka ADDR] [--processes] [--report FILE]; " +
-	"see testnet up --help."
+const description = "Testnet runs a whole federation of gateways on one machine. Common flags of up:\n" +
+	"--once, --quiet, --sandbox, --cores, --base-port, --data, --kafka, --processes, --report."
 
-// commandLine is the command line: its fields are the commands, and their fields the flags.
+const examples = `# Play the demo scenario, check the balances, and exit.
+testnet up --once
+# Start a sandbox for platform developers.
+testnet up --sandbox
+testnet init --kafka 127.0.0.1:19092 --data .testnet
+testnet broker --data kafka-data --port 19092
+testnet check --data .testnet
+testnet books --data .testnet
+testnet load --rate 200 --duration 1m --report load.json
+testnet bench --runs 3 --long 0
+testnet chaos --faults all --report faults.json
+testnet sites --rounds 1
+`
+
+// groups are the headings of the commands in the help.
+var groups = []kong.Group{
+	{Key: "run", Title: "Run a federation"},
+	{Key: "check", Title: "Check a federation"},
+	{Key: "measure", Title: "Measure and inject faults"},
+}
+
+// commandLine is the command line. Its fields are the commands, and their fields are the flags.
 type commandLine struct {
-	Up    upCommand    `cmd:"" default:"withargs" help:"Start a federation, play the story, and stay up (the default)."`
-	Init  initCommand  `cmd:"" help:"Make the folder of a federation, and print how its nodes are started."`
-	Check checkCommand `cmd:"" help:"Check a running federation against the money invariants I-1 to I-10."`
-	Books booksCommand `cmd:"" help:"Print what the core systems themselves say of the accounts, as JSON."`
-	Load  loadCommand  `cmd:"" help:"Drive two-phase payments between the regions, and report."`
-	Bench benchCommand `cmd:"" help:"Measure a new federation against the skeleton of its data path."`
-	Chaos chaosCommand `cmd:"" help:"Drive payments under faults, or beside a hostile member."`
-	Sites sitesCommand `cmd:"" help:"Measure what the distance between the sites of a region costs."`
-	Node  nodeCommand  `cmd:"" hidden:"" help:"Run one node in this process."`
+	Up     upCommand     `cmd:"" default:"withargs" group:"run" help:"Start a federation, and play the demo scenario."`
+	Init   initCommand   `cmd:"" group:"run" help:"Create a federation's folder, and print how to start its nodes."`
+	Broker brokerCommand `cmd:"" group:"run" help:"Run only the embedded Kafka, for regions that you set up yourself."`
 
-	Broker brokerCommand `cmd:"" help:"Run the embedded Kafka alone, for regions that you bring up yourself."`
-	Fourth fourthCommand `cmd:"" hidden:"" help:"Be the fourth member of chaos --hostile, told by standard input."`
+	Check checkCommand `cmd:"" group:"check" help:"Check a running federation against the money invariants I-1 to I-10."`
+	Books booksCommand `cmd:"" group:"check" help:"Print the account balances that the core systems report, as JSON."`
 
-	Usage usage.Commands `embed:""`
+	Load  loadCommand  `cmd:"" group:"measure" help:"Send two-phase payments between the regions, and report throughput."`
+	Bench benchCommand `cmd:"" group:"measure" help:"Compare a new federation with a skeleton of its data path."`
+	Chaos chaosCommand `cmd:"" group:"measure" help:"Send payments while injecting faults or running a hostile member."`
+	Sites sitesCommand `cmd:"" group:"measure" help:"Measure the cost of the distance between a region's sites."`
+
+	Node   nodeCommand   `cmd:"" hidden:"" help:"Run one node in this process."`
+	Fourth fourthCommand `cmd:"" hidden:"" help:"Run the fourth member of chaos --hostile, driven by standard input."`
+
+	Help  usage.HelpCommands `embed:""`
+	Usage usage.Commands     `embed:""`
 }
 
 // outputStreams are where a command writes.
@@ -56,22 +79,23 @@ type outputStreams struct {
 // Run reads args and runs their command until it is done or ctx ends. Errors: ErrUsage, ErrBooks, those of the
 // packages that do the work.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	var l commandLine
-	helped := false
-	parser, err := kong.New(&l, kong.Name("testnet"), kong.Writers(stdout, stderr),
-		kong.Description(description), kong.Vars{"kinds": strings.Join(hostile.FloodKinds(), ", ")},
-		kong.Vars{"faults": strings.Join(chaos.FaultNames(), ", ")},
-		kong.Exit(func(int) { helped = true }), // --help was printed, and there is nothing more to do
-		kong.BindTo(ctx, (*context.Context)(nil)), kong.Bind(outputStreams{stdout, stderr}))
+	parsed, run, err := describe(ctx, stdout, stderr).Parse(&commandLine{}, args)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUsage, err)
 	}
-	parsed, err := parser.Parse(args)
-	if helped {
+	if !run {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
-	}
 	return parsed.Run()
+}
+
+func describe(ctx context.Context, stdout, stderr io.Writer) usage.Program {
+	return usage.Program{
+		Name: "testnet", Description: description, Examples: examples, Stdout: stdout, Stderr: stderr,
+		Options: []kong.Option{
+			kong.ExplicitGroups(groups),
+			kong.Vars{"kinds": strings.Join(hostile.FloodKinds(), ", "), "faults": strings.Join(chaos.FaultNames(), ", ")},
+			kong.BindTo(ctx, (*context.Context)(nil)), kong.Bind(outputStreams{stdout, stderr}),
+		},
+	}
 }

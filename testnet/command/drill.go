@@ -22,11 +22,12 @@ import (
 
 // drillFlags are the flags of chaos for a federation of its own.
 type drillFlags struct {
-	Faults   []string      `help:"On a new federation: all (default if none runs), or of ${faults}." placeholder:"NAME"`
-	Lasting  time.Duration `help:"Of each of --faults, at least." default:"8s"`
-	Page     string        `help:"Write the report of --faults (Markdown) to this file too." placeholder:"FILE"`
+	Faults []string `help:"Faults on a new federation: all (default if none runs), or ${faults}." placeholder:"NAME"`
+
+	Lasting  time.Duration `help:"Minimum duration of each fault." default:"8s"`
+	Page     string        `help:"Also write the report of --faults to this Markdown file." placeholder:"FILE"`
 	BasePort int           `help:"First port, with --faults." default:"18000" placeholder:"N"`
-	Outside  string        `hidden:"" help:"Set by the run for its process in new namespaces; --data is its folder."`
+	Outside  string        `hidden:"" help:"Internal: marks the process in new namespaces, whose folder is --data."`
 }
 
 // lastingMax leaves the load's payments time to end after a fault.

@@ -13,7 +13,7 @@ type initCommand struct {
 	Data         string `help:"Data folder." type:"path" default:".testnet" placeholder:"DIR"`
 	Kafka        string `help:"Address of the Kafka broker." required:"" placeholder:"ADDR"`
 	BasePort     int    `help:"First port." default:"18000" placeholder:"N"`
-	LoadAccounts int    `help:"Payers' accounts that the load can use." default:"3000" placeholder:"N"`
+	LoadAccounts int    `help:"Number of payer accounts for testnet load." default:"3000" placeholder:"N"`
 }
 
 // Run makes the folder. One that is complete stays as it is, since its nodes may be running.

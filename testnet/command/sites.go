@@ -16,10 +16,10 @@ import (
 
 // sitesCommand is the command that starts a federation with sites, and measures it with several delays.
 type sitesCommand struct {
-	Rounds       int           `help:"Each round measures every delay once." default:"3"`
-	Window       time.Duration `help:"Of each load." default:"5s"`
+	Rounds       int           `help:"Number of rounds. Each round measures every delay once." default:"3"`
+	Window       time.Duration `help:"Duration of each load." default:"5s"`
 	BasePort     int           `help:"First port." default:"19000"`
-	LoadAccounts int           `help:"Payers' accounts." default:"600"`
+	LoadAccounts int           `help:"Number of payer accounts." default:"600"`
 }
 
 // Run prints the table. It works in a temporary folder, which stays after a failure.

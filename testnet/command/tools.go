@@ -26,8 +26,8 @@ type dataFolder struct {
 
 // nodeCommand is the command that runs one node in this process.
 type nodeCommand struct {
-	Config string `help:"Its configuration." type:"path" required:"" placeholder:"FILE"`
-	Hooks  bool   `help:"Take faults of clock and disk from standard input."`
+	Config string `help:"Configuration file of the node." type:"path" required:"" placeholder:"FILE"`
+	Hooks  bool   `help:"Read clock and disk faults from standard input."`
 }
 
 // Run runs the node until ctx or standard input ends.
@@ -90,11 +90,13 @@ func (b *booksCommand) Run(ctx context.Context, s outputStreams) error {
 // loadCommand is the command that drives payments and measures.
 type loadCommand struct {
 	dataFolder
-	Rate     string        `help:"Payments a second by the clock, or max." default:"max" placeholder:"N|max"`
-	Duration time.Duration `help:"Of the measured window." default:"30s"`
-	Clients  int           `help:"That keep busy, with --rate max." default:"512" placeholder:"N"`
-	Sweep    bool          `default:"true" help:"After --rate max: 1 to 512 clients, 100/s, a hot account." negatable:""`
-	Report   string        `help:"Write the report (JSON) to this file." type:"path" placeholder:"FILE"`
+	Rate     string        `help:"Payments per second, or max." default:"max" placeholder:"N|max"`
+	Duration time.Duration `help:"Duration of the measurement." default:"30s"`
+	Clients  int           `help:"Number of concurrent clients, with --rate max." default:"512" placeholder:"N"`
+
+	Sweep bool `default:"true" help:"After --rate max, also run 1 to 512 clients, 100/s and a hot account." negatable:""`
+
+	Report string `help:"Write the report (JSON) to this file." type:"path" placeholder:"FILE"`
 }
 
 // Run drives payments. It writes the report also after a failure.
@@ -162,13 +164,15 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 type chaosCommand struct {
 	dataFolder
 	drillFlags
-	Seed     uint64        `help:"Of the plan of faults; the same seed repeats it." default:"1"`
-	Duration time.Duration `help:"On a running federation: of the kills, or of the load with --hostile." default:"60s"`
+	Seed     uint64        `help:"Seed of the fault plan. The same seed repeats the plan." default:"1"`
+	Duration time.Duration `help:"Duration of the kills or of --hostile, on a running federation." default:"60s"`
 	Report   string        `help:"Write the report (JSON) to this file." type:"path" placeholder:"FILE"`
-	Hostile  bool          `help:"Instead of faults: a fourth member, in a process of its own, attacks and floods."`
-	Flood    int           `help:"Its records a second to each region." default:"100" placeholder:"N"`
-	Clients  int           `help:"Of the others that keep busy, with --hostile." default:"128" placeholder:"N"`
-	Kinds    []string      `help:"Of the flood; all: ${kinds}." placeholder:"KIND"`
+	Hostile  bool          `help:"Instead of faults, run a fourth member that attacks and floods."`
+
+	Flood int `help:"Records per second that the hostile member sends to each region." default:"100" placeholder:"N"`
+
+	Clients int      `help:"Number of concurrent honest clients, with --hostile." default:"128" placeholder:"N"`
+	Kinds   []string `help:"Kinds of flood: ${kinds}. Default: all." placeholder:"KIND"`
 }
 
 // Run drives payments and injects faults. It writes the report also after a failure.

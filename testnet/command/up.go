@@ -20,16 +20,16 @@ import (
 
 // upCommand is the command that starts a federation.
 type upCommand struct {
-	Once         bool   `help:"End after the story and the check of the books."`
-	Quiet        bool   `help:"No story."`
-	Sandbox      bool   `help:"Magic bills for each outcome (docs/sandbox.md). No story; begins anew, with --data too."`
-	BasePort     int    `help:"First port (default 18000)." placeholder:"N"`
-	Data         string `help:"Data folder that goes on (default: a new .testnet)." type:"path" placeholder:"DIR"`
+	Once         bool   `help:"Exit after the demo scenario and the balance check."`
+	Quiet        bool   `help:"Skip the demo scenario."`
+	Sandbox      bool   `help:"Offer test bills for each outcome (docs/sandbox.md). No demo. Resets --data."`
+	BasePort     int    `help:"First port. Default: 18000." placeholder:"N"`
+	Data         string `help:"Data folder to keep between runs. Default: a new .testnet." type:"path" placeholder:"DIR"`
 	Kafka        string `help:"Use the Kafka broker at this address instead of the embedded one." placeholder:"ADDR"`
-	Processes    bool   `help:"Each node its own process."`
-	Cores        bool   `help:"Core systems of their own for the regions: PostgreSQL, a Java server, an imported book."`
+	Processes    bool   `help:"Run each node in its own process."`
+	Cores        bool   `help:"Use separate core systems: PostgreSQL, a Java server and imported accounts."`
 	Report       string `help:"Write a report (JSON) to this file." type:"path" placeholder:"FILE"`
-	LoadAccounts int    `help:"Payers' accounts that the load can use." default:"3000" placeholder:"N"`
+	LoadAccounts int    `help:"Number of payer accounts for testnet load." default:"3000" placeholder:"N"`
 }
 
 // upReport is the report for --report.

@@ -72,7 +72,7 @@ func (f *federation) setUp(configure func()) {
 	f.t.Helper()
 	block := func(heading string) string { return readSection(f.t, bringUp, heading).blocks(1)[0] }
 	f.run("", block("The office")+block("The regions ask")+block("The office answers"),
-		"2 of 2 signatures", "version 1 is on the topic")
+		"2 of 2 signatures", "version 1 is published")
 	join, start, _ := strings.Cut(block("The regions start"), "# 11.")
 	f.run("", join)
 	configure()

@@ -193,7 +193,7 @@ func TestRefusals(t *testing.T) {
 		p.hostLine(1) + " --interval 0s":                       "--interval: must be",
 		p.hostLine(1) + " --monitor " + p.socketOf(1, apiPort): "a different port",
 		initLine + "--shared @province --nodes a=127.0.0.1":    "DNS name",
-		initLine + "--nodes a --shared @" + fuzhou:             "one region's own folder",
+		initLine + "--nodes a --shared @" + fuzhou:             "belongs to a single region",
 	} {
 		if _, err = p.typeLine(t.Context(), line); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", line, err)

@@ -1,0 +1,109 @@
+package command_test
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"gongji/gateway/command"
+	"gongji/gateway/version"
+)
+
+func TestHelpAndVersionCommands(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"version":                  "gateway " + version.String() + "\n",
+		"--version":                "gateway " + version.String() + "\n",
+		"help keys cluster list":   "Usage: gateway keys cluster list",
+		"keys help list":           "Usage: gateway keys list",
+		"keys list --help":         "gateway keys list --keys keys --kek-file kek",
+		"help backup":              `Without a command, gateway backup runs "gateway backup take".`,
+		"help status":              "GONGJI_ADMIN",
+		"keyring list --help":      `This is an old form of "gateway keys cluster list".`,
+		"help --all":               "\n  book export balances --out=FILE",
+		"completion bash":          "'gateway keys rotation') commands='start show cancel'",
+		"rules show 100000 --help": "Usage: gateway rules show",
+	} {
+		if out, _, err := run(t, strings.Fields(line)...); err != nil || !strings.Contains(out, want) {
+			t.Errorf("%s: %v, no %q in:\n%s", line, err, want, out)
+		}
+	}
+	for _, line := range []string{"help --all", "completion bash", "help cert root", "help status", "help login"} {
+		out, _, _ := run(t, strings.Fields(line)...)
+		for _, old := range []string{"keyring", "--json", "--kek=", "--kek ", "--key-passphrase=", "gateway platform "} {
+			if strings.Contains(out, old) {
+				t.Errorf("%s shows the old form %q", line, old)
+			}
+		}
+	}
+}
+
+func TestMistypedCommandLineGetsASuggestion(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"stauts":                 "输入: gateway status\n",
+		"help stauts":            "输入: gateway status\n",
+		"payments find":          "输入: gateway payment\n",
+		"keys lsit":              "输入: gateway keys list\n",
+		"backup verfy":           "输入: gateway backup verify\n",
+		"keyrign list":           "输入: gateway keys cluster\n",
+		"approve":                "输入: gateway acts approve\n",
+		"--confg a":              "输入: --config\n",
+		"status --admni=x":       "输入: --admin\n",
+		"keys list --kek k":      "输入: --kek-file\n",
+		"notices list --jsn":     "输入: --output json\n",
+		"--admin x status":       "输入: gateway status --admin\n",
+		"rules":                  "check, diff, explain",
+		"dance":                  "未知命令\nFor usage and examples / 用法和示例: gateway help",
+		"acts approve --admin x": "gateway help acts approve",
+	} {
+		_, _, err := run(t, strings.Fields(line)...)
+		if command.Status(err) != command.StatusUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: no %q in: %v", line, want, err)
+		}
+	}
+}
+
+// serveJSON returns the address of a server that responds to every request with document.
+func serveJSON(t *testing.T, document string) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, document)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestJSONFlagPrintsTheSameAsOutputFlag(t *testing.T) {
+	t.Parallel()
+	node := " --session " + writeFile(t, "session", "") + " --admin " + serveJSON(t, `{"day":"2026-12-18"}`)
+	for line, format := range map[string]string{
+		"status" + node:                                   "raw",
+		"platforms list" + node:                           "json",
+		"notices list" + node:                             "json",
+		"recovery show" + node:                            "json",
+		"reconcile show --peer 310000 --day today" + node: "json",
+		"reconcile explain h-1 --peer 310000" + node:      "json",
+		"evidence verify-archive " + t.TempDir():          "json",
+	} {
+		old, _, oldErr := run(t, strings.Fields(line+" --json")...)
+		out, _, err := run(t, strings.Fields(line+" --output "+format)...)
+		if !strings.HasPrefix(out, "{") || out != old || command.Status(err) != command.Status(oldErr) {
+			t.Errorf("%s: %q, %v, but with --json %q, %v", line, out, err, old, oldErr)
+		}
+	}
+}
+
+func TestFailedApprovalSaysWhatHappened(t *testing.T) {
+	t.Parallel()
+	node := serveJSON(t, `{"id":"a-1","state":"done","status":404,"result":"{\"code\":\"not_found\"}"}`)
+	out, errs, err := run(t, "acts", "approve", "a-1", "--digest", "d", "--admin", node,
+		"--session", writeFile(t, "session", ""))
+	if !errors.Is(err, command.ErrRefused) || !strings.Contains(err.Error(), "submit the operation again") ||
+		!strings.HasPrefix(out, "a-1: approved, but the operation failed") || !strings.Contains(errs, "not_found") {
+		t.Errorf("%q, %q, %v", out, errs, err)
+	}
+}

@@ -1,0 +1,260 @@
+package command
+
+// This file fills in the connection flags from the environment or from a profile. docs/commands.md has the rules.
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+	"gopkg.in/yaml.v3"
+
+	"gongji/gateway/internal/support/textfile"
+)
+
+// Environment variables.
+const (
+	envAdmin       = "GONGJI_ADMIN"
+	envCA          = "GONGJI_CA"
+	envTLSCert     = "GONGJI_TLS_CERT"
+	envTLSKey      = "GONGJI_TLS_KEY"
+	envSession     = "GONGJI_SESSION"
+	envProfile     = "GONGJI_PROFILE"
+	envProfileFile = "GONGJI_PROFILE_FILE"
+)
+
+// profileFileMax limits the profile file, in bytes.
+const profileFileMax = 64 << 10
+
+// connection says how to reach one node. All fields but Admin are paths.
+type connection struct {
+	Admin   string `yaml:"admin"`
+	CA      string `yaml:"ca"`
+	TLSCert string `yaml:"tls_cert"`
+	TLSKey  string `yaml:"tls_key"`
+	Session string `yaml:"session"`
+}
+
+type profileFile struct {
+	Default  string                `yaml:"default"`
+	Profiles map[string]connection `yaml:"profiles"`
+}
+
+// remoteCommand is a command that embeds remote.
+type remoteCommand interface {
+	connectionFlags() *remote
+	// isOffline reports whether this run of the command calls no node.
+	isOffline() bool
+}
+
+func (r *remote) connectionFlags() *remote { return r }
+
+func (*remote) isOffline() bool { return false }
+
+func (p *Program) getenv(name string) string {
+	if p.Getenv == nil {
+		return ""
+	}
+	return p.Getenv(name)
+}
+
+func isSameNode(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }
+
+// fillConnection completes the connection flags of the selected command, if it has any.
+func (p *Program) fillConnection(parsed *kong.Context) error {
+	command, ok := parsed.Selected().Target.Addr().Interface().(remoteCommand)
+	if !ok || command.isOffline() {
+		return nil
+	}
+	given := map[string]bool{} // an empty value counts, so that a script's unset variable never selects a profile
+	for _, step := range parsed.Path {
+		if step.Flag != nil {
+			given[step.Flag.Name] = true
+		}
+	}
+	r := command.connectionFlags()
+	profile, err := p.chooseProfile(r, given)
+	if err != nil {
+		return err
+	}
+	env := connection{
+		p.getenv(envAdmin), p.getenv(envCA), p.getenv(envTLSCert), p.getenv(envTLSKey), p.getenv(envSession),
+	}
+	if !given["admin"] {
+		if r.Admin = cmp.Or(profile.Admin, env.Admin); r.Admin == "" {
+			return usageErrorf("no node is specified: use --admin URL, %s or a profile (docs/commands.md) / "+
+				"未指定节点：请使用 --admin URL、%[1]s 或连接配置", envAdmin)
+		}
+	}
+	if env.Admin != "" && !isSameNode(env.Admin, r.Admin) {
+		env = connection{} // these variables describe another node
+	}
+	r.fillPaths(given, env, profile)
+	if r.Profile != "" {
+		_, _ = fmt.Fprintf(p.Stderr, "profile / 连接配置 %s: %s\n", r.Profile, dropControls(r.Admin))
+	}
+	if given["session"] || given["admin"] && r.Session == "" {
+		return nil // as in the releases that had only flags
+	}
+	return r.checkSessionFile()
+}
+
+// fillPaths sets the flags that were not given.
+func (r *remote) fillPaths(given map[string]bool, env, profile connection) {
+	if !given["ca"] {
+		r.CA = cmp.Or(env.CA, profile.CA)
+	}
+	if !given["session"] {
+		r.Session = cmp.Or(env.Session, profile.Session)
+	}
+	if !given["tls-cert"] && !given["tls-key"] { // a certificate and its key come from one source
+		if env.TLSCert+env.TLSKey != "" {
+			profile = env
+		}
+		r.TLSCert, r.TLSKey = profile.TLSCert, profile.TLSKey
+	}
+}
+
+// checkSessionFile rejects a session file that other users can access.
+func (r remote) checkSessionFile() error {
+	path, err := r.tokenFile()
+	if err != nil {
+		return nil //nolint:nilerr // no session can be read, and login reports the error
+	}
+	if info, failed := os.Stat(path); failed == nil && info.Mode().Perm()&0o077 != 0 {
+		return usageErrorf("other users can access the session file: run chmod 600 %s / 其他用户可访问会话文件：请执行 chmod 600 %[1]s",
+			path)
+	}
+	return nil
+}
+
+// chooseProfile returns the profile that the command uses, and sets r.Profile to its name. It returns the zero value if
+// no profile applies. A profile is used only together with its own address.
+func (p *Program) chooseProfile(r *remote, given map[string]bool) (connection, error) {
+	fromEnv := p.getenv(envAdmin)
+	switch {
+	case given["profile"] && r.Profile == "":
+		return connection{}, usageErrorf("--profile is empty: specify a profile / --profile 为空：请指定连接配置")
+	case given["profile"]:
+		return p.loadProfileFor(r, r.Admin, "--admin")
+	case given["admin"]:
+		return connection{}, nil
+	}
+	if r.Profile = p.getenv(envProfile); r.Profile == "" && fromEnv != "" {
+		return connection{}, nil
+	}
+	return p.loadProfileFor(r, fromEnv, envAdmin)
+}
+
+// loadProfileFor loads the profile r.Profile, or the default one. address, which comes from source, must be empty or
+// the profile's own.
+func (p *Program) loadProfileFor(r *remote, address, source string) (connection, error) {
+	path := p.profilePath()
+	if r.Profile == "" && p.getenv(envProfileFile) == "" && isMissing(path) {
+		return connection{}, nil
+	}
+	file, err := readProfiles(path)
+	if err != nil {
+		return connection{}, err
+	}
+	if r.Profile = cmp.Or(r.Profile, file.Default); r.Profile == "" {
+		return connection{}, nil
+	}
+	c, ok := file.Profiles[r.Profile]
+	if !ok {
+		return c, usageErrorf("%s has no profile %q: choose one of [%s] / %[1]s 中没有连接配置 %[2]q：请从 [%[3]s] 中选择",
+			path, r.Profile, strings.Join(slices.Sorted(maps.Keys(file.Profiles)), ", "))
+	}
+	if address != "" && !isSameNode(address, c.Admin) {
+		return c, usageErrorf("profile %q is for %s, but %s is %s: use only one of them / "+
+			"连接配置 %[1]q 指向 %[2]s，而 %[3]s 为 %[4]s：请只使用其一", r.Profile, c.Admin, source, address)
+	}
+	for _, field := range []*string{&c.CA, &c.TLSCert, &c.TLSKey, &c.Session} {
+		if rest, inHome := strings.CutPrefix(*field, "~/"); inHome {
+			*field = filepath.Join(p.getenv("HOME"), rest)
+		} else if *field != "" && !filepath.IsAbs(*field) {
+			*field = filepath.Join(filepath.Dir(path), *field)
+		}
+	}
+	return c, nil
+}
+
+// profilePath returns an empty path if the environment names no folder for the user's configuration.
+func (p *Program) profilePath() string {
+	dir := p.getenv("XDG_CONFIG_HOME")
+	switch {
+	case p.getenv(envProfileFile) != "":
+		return p.getenv(envProfileFile)
+	case filepath.IsAbs(dir):
+	case p.getenv("HOME") != "":
+		dir = filepath.Join(p.getenv("HOME"), ".config")
+	default:
+		return ""
+	}
+	return filepath.Join(dir, "gongji", "profiles.yaml")
+}
+
+func readProfiles(path string) (profileFile, error) {
+	var file profileFile
+	text, err := readProfileText(path)
+	if err != nil {
+		return file, err
+	}
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	d.KnownFields(true)
+	if err = d.Decode(&file); err == nil && !errors.Is(d.Decode(new(yaml.Node)), io.EOF) {
+		err = errors.New("the file has more than one YAML document")
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return file, usageErrorf("invalid profile file / 连接配置文件有误: %s: %w\nThe allowed keys are / 可用的键: "+
+			"default, profiles (admin, ca, tls_cert, tls_key, session)", path, err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(file.Profiles)) {
+		u, failed := url.Parse(file.Profiles[name].Admin)
+		if !plainName.MatchString(name) || failed != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+			return file, usageErrorf("%s: profile %q needs a name of ASCII letters, digits, dots and dashes, and an admin "+
+				"URL such as https://HOST:18001 / 名称只能含英文字母、数字、点和连字符，admin 须为 https://主机:18001 形式的地址", path, name)
+		}
+	}
+	return file, nil
+}
+
+// readProfileText rejects a file that other users can modify, because they could redirect the operator's session.
+func readProfileText(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, usageErrorf("the profile file %q does not exist: create it (docs/commands.md), or set %s / "+
+			"连接配置文件不存在：请创建该文件，或设置 %[2]s", path, envProfileFile)
+	case err == nil && info.Mode().Perm()&0o022 != 0:
+		return nil, usageErrorf("other users can modify the profile file: run chmod 600 %s / "+
+			"其他用户可修改连接配置文件：请执行 chmod 600 %[1]s", path)
+	}
+	text, err := textfile.Read(path, profileFileMax)
+	switch {
+	case errors.Is(err, textfile.ErrTooLarge):
+		return nil, usageErrorf("the profile file %s is larger than %d KiB: remove unused profiles / "+
+			"连接配置文件超过 %[2]d KiB：请删除不用的配置", path, profileFileMax>>10)
+	case err != nil:
+		return nil, usageErrorf("failed to read the profile file / 无法读取连接配置文件: %w", err)
+	}
+	return text, nil
+}
+
+// nodeFlag returns the flag that makes a suggested command call the same node.
+func (r remote) nodeFlag() string {
+	if r.Profile != "" {
+		return "--profile " + r.Profile
+	}
+	return "--admin " + r.Admin
+}

@@ -1,0 +1,128 @@
+package usage
+
+// This file prints the help, and has the commands help and version.
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// HelpCommands is embedded in a command line that Program parses.
+type HelpCommands struct {
+	Help        helpCommand    `cmd:"" help:"Show the flags and examples of a command."`
+	ShowVersion versionCommand `cmd:"" name:"version" help:"Print the version."`
+}
+
+type helpCommand struct {
+	Command []string `arg:"" optional:"" help:"Command to describe."`
+	All     bool     `help:"List every command and subcommand."`
+}
+
+// Run lists all commands. Program.Parse has already handled every other use of help.
+func (h *helpCommand) Run(k *kong.Context) error {
+	n, _ := findCommand(k.Model.Node, h.Command)
+	var b strings.Builder
+	b.WriteString("Commands:\n")
+	for _, below := range listCommands(findDocumented(n)) {
+		if below.Leaf() {
+			fmt.Fprintf(&b, "  %s\n      %s\n", below.Summary(), below.Help)
+		}
+	}
+	_, err := io.WriteString(k.Stdout, b.String())
+	return err
+}
+
+type versionCommand struct{}
+
+// Run prints the same line as --version.
+func (versionCommand) Run(k *kong.Context) error { return printVersion(k.Kong) }
+
+func printHelp(options kong.HelpOptions, k *kong.Context) error {
+	n := k.Selected()
+	if n == nil {
+		_, err := io.WriteString(k.Stdout, formatOverview(k.Model.Node))
+		return err
+	}
+	var b strings.Builder
+	if n.Leaf() {
+		if err := kong.DefaultHelpPrinter(options, k); err != nil {
+			return err
+		}
+	} else {
+		fmt.Fprintf(&b, "Usage: %s <command> [flags]\n\n%s\n\nCommands:\n", joinPath(n, " "),
+			strings.TrimSpace(n.Help+"\n"+n.Detail))
+		writeCommandList(&b, listChildren(n), listChildren(n))
+		writeDefault(&b, n)
+	}
+	documented := findDocumented(n)
+	if examples := listExamples(documented); len(examples) > 0 {
+		fmt.Fprintf(&b, "\nExamples:\n  %s\n", strings.Join(examples, "\n  "))
+	}
+	if documented != n {
+		fmt.Fprintf(&b, "\nThis is an old form of %q. Both forms work.\n", joinPath(documented, " "))
+	} else if !n.Leaf() {
+		fmt.Fprintf(&b, "\nRun \"%s COMMAND\" for the flags of a command.\n", helpLine(n))
+	}
+	_, err := io.WriteString(k.Stdout, b.String())
+	return err
+}
+
+// formatOverview lists the top-level commands by group, in the order of the grammar.
+func formatOverview(root *kong.Node) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Usage: %s <command> [flags]\n%s\n\n", root.Name, root.Help)
+	all := listChildren(root)
+	var titles []string
+	groups := map[string][]*kong.Node{}
+	for _, n := range all {
+		title := "Get help"
+		if n.Group != nil {
+			title = n.Group.Title
+		}
+		if !slices.Contains(titles, title) {
+			titles = append(titles, title)
+		}
+		groups[title] = append(groups[title], n)
+	}
+	for _, title := range titles {
+		b.WriteString(title + ":\n")
+		writeCommandList(&b, groups[title], all)
+	}
+	writeDefault(&b, root)
+	fmt.Fprintf(&b, "Run \"%s help COMMAND\" for flags and examples, such as \"%[1]s help check\".\n", root.Name)
+	return b.String()
+}
+
+// writeCommandList writes one line for each command. The names are as wide as the longest one in all.
+func writeCommandList(b *strings.Builder, commands, all []*kong.Node) {
+	width := 0
+	for _, n := range all {
+		width = max(width, len(n.Name))
+	}
+	for _, n := range commands {
+		fmt.Fprintf(b, "  %-*s  %s\n", width, n.Name, n.Help)
+	}
+}
+
+func writeDefault(b *strings.Builder, n *kong.Node) {
+	if n.DefaultCmd != nil {
+		fmt.Fprintf(b, "\nWithout a command, %s runs %q.\n", joinPath(n, " "), joinPath(n.DefaultCmd, " "))
+	}
+}
+
+// helpLine returns the command line that shows the help of n.
+func helpLine(n *kong.Node) string {
+	return strings.TrimSpace(findRoot(n).Name + " help " + n.Path())
+}
+
+// formatValue adds the default of a flag where a placeholder hides it.
+func formatValue(v *kong.Value) string {
+	if v.Flag != nil && v.Flag.PlaceHolder != "" && v.Default != "" {
+		return v.Help + " Default: " + v.Default + "."
+	}
+	return v.Help
+}

@@ -1,0 +1,159 @@
+package usage
+
+// This file builds a program's parser and parses its command line.
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// Program describes a command line.
+type Program struct {
+	Name        string
+	Description string
+	// Examples has one command line for each line. Each must begin with Name and a command. Comment lines, which begin
+	// with #, are shown together with the next example.
+	Examples       string
+	Stdout, Stderr io.Writer
+	Options        []kong.Option
+}
+
+// Keys in the tag of a command or flag.
+const (
+	// replacedByKey marks a hidden, old form. Its value is the documented form.
+	replacedByKey = "replacedby"
+	examplesKey   = "examples"
+)
+
+// NewParser returns the parser for grammar, a pointer to a struct with kong's tags.
+func (p Program) NewParser(grammar any) (*kong.Kong, error) {
+	options := []kong.Option{
+		kong.Name(p.Name), kong.Description(p.Description), kong.Writers(p.Stdout, p.Stderr),
+		kong.Help(printHelp), kong.ValueFormatter(formatValue),
+	}
+	parser, err := kong.New(grammar, append(options, p.Options...)...)
+	if err != nil {
+		return nil, err
+	}
+	return parser, attachExamples(parser.Model.Node, p.Examples)
+}
+
+// Parse parses args into grammar. It returns false if nothing is left to run, because it has printed the help or the
+// version. An error says what is wrong with the command line, and suggests a correction.
+func (p Program) Parse(grammar any, args []string) (*kong.Context, bool, error) {
+	parser, err := p.NewParser(grammar)
+	if err != nil {
+		return nil, false, err
+	}
+	printed := false
+	parser.Exit = func(int) { printed = true }
+	args = rewriteHelp(parser.Model.Node, args)
+	parsed, err := parser.Parse(args)
+	if printed {
+		return nil, false, nil
+	}
+	if err != nil {
+		return nil, false, explainError(parser.Model.Node, args, err)
+	}
+	return parsed, true, nil
+}
+
+// rewriteHelp turns "help keys list" and "keys help list" into "keys list --help".
+func rewriteHelp(root *kong.Node, args []string) []string {
+	at := slices.Index(args, "help")
+	if at < 0 || at == 0 && len(args) > 1 && strings.HasPrefix(args[1], "-") {
+		return args
+	}
+	if n, rest := findCommand(root, args[:at]); n.Leaf() || len(rest) > 0 {
+		return args // the word is an argument
+	}
+	return slices.Concat(args[:at], args[at+1:], []string{"--help"})
+}
+
+// findCommand follows the leading words that name commands. It returns the last command and the remaining words.
+func findCommand(n *kong.Node, words []string) (*kong.Node, []string) {
+	for len(words) > 0 {
+		at := slices.IndexFunc(n.Children, func(child *kong.Node) bool { return child.Name == words[0] })
+		if at < 0 {
+			break
+		}
+		n, words = n.Children[at], words[1:]
+	}
+	return n, words
+}
+
+// findDocumented returns the documented form of a command, which is n itself unless n is an old form.
+func findDocumented(n *kong.Node) *kong.Node {
+	if n.Parent == nil {
+		return n
+	}
+	from, words := findDocumented(n.Parent), []string{n.Name}
+	if replacement := n.Tag.Get(replacedByKey); replacement != "" {
+		from, words = findRoot(n), strings.Fields(replacement)
+	}
+	found, _ := findCommand(from, words)
+	return found
+}
+
+func findRoot(n *kong.Node) *kong.Node {
+	for n.Parent != nil {
+		n = n.Parent
+	}
+	return n
+}
+
+// attachExamples stores each example in the tag of its command, where the help and the manual find it.
+func attachExamples(root *kong.Node, text string) error {
+	comments := ""
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		if words[0] == "#" {
+			comments += line
+			continue
+		}
+		n, _ := findCommand(root, words[1:])
+		if words[0] != root.Name || !n.Leaf() {
+			return fmt.Errorf("usage: the example %q names no command", strings.TrimSpace(line))
+		}
+		n.Tag.Vars = n.Tag.Vars.CloneWith(kong.Vars{examplesKey: n.Tag.Vars[examplesKey] + comments + line})
+		comments = ""
+	}
+	for _, n := range listChildren(root) {
+		if own := ownExamples[n.Name]; own != "" && n.Leaf() && n.Tag.Vars[examplesKey] == "" {
+			n.Tag.Vars = n.Tag.Vars.CloneWith(kong.Vars{examplesKey: strings.ReplaceAll(own, "PROGRAM", root.Name)})
+		}
+	}
+	return nil
+}
+
+// ownExamples are the examples of the commands that this package provides.
+var ownExamples = map[string]string{
+	"help":       "PROGRAM help check\nPROGRAM help --all\n",
+	"version":    "PROGRAM version\n",
+	"completion": "PROGRAM completion bash > /etc/bash_completion.d/PROGRAM\n",
+	"manual":     "PROGRAM manual --out /usr/local/man/man1\n",
+}
+
+// listExamples returns the lines of a command's examples. A command with subcommands borrows the first example of each
+// of its first three.
+func listExamples(n *kong.Node) []string {
+	if n.Leaf() {
+		return strings.FieldsFunc(n.Tag.Vars[examplesKey], func(r rune) bool { return r == '\n' })
+	}
+	const borrowedMax = 3
+	var lines []string
+	children := listChildren(n)
+	for _, child := range children[:min(len(children), borrowedMax)] {
+		all := listExamples(child)
+		first := slices.IndexFunc(all, func(line string) bool { return !strings.HasPrefix(line, "#") })
+		lines = append(lines, all[:first+1]...)
+	}
+	return lines
+}
