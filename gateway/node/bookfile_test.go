@@ -46,7 +46,7 @@ func TestBookFile(t *testing.T) {
 		program := command.Program{Stdout: &out, Stderr: &out}
 		err := program.Run(t.Context(), []string{"book", "post", path, "--admin", listener.URL})
 		if !errors.Is(err, command.ErrRefused) || !strings.Contains(out.String(), want) ||
-			!strings.Contains(out.String(), "row 3, 1102: the balance") {
+			!strings.Contains(out.String(), "row 3, 1102: the available balance") {
 			t.Errorf("want %q: %s, %v", want, out.String(), err)
 		}
 	}
