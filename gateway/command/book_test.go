@@ -26,7 +26,7 @@ func TestBookDryRun(t *testing.T) {
 		"2026-11-4,划入," + id[:17] + "?,林一,1,,\n2026-11-5,更名," + id + ",林一,,,\n"
 	out, errs, err = run(t, "book", "post", "--dry-run", writeFile(t, "bad.csv", bad))
 	for _, want := range []string{
-		"row 4, column E", "row 4, column A", "row 3 already has this number", "row 6, column E",
+		"row 4, column E", "row 4, column A", "row 3 already has this entry number", "row 6, column E",
 		"row 7, column C", "row 8", "第4行E列",
 	} {
 		if !strings.Contains(errs, want) {

@@ -141,7 +141,7 @@ func TestExplain(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := writeFile(t, "decisions.json", string(data))
-	const zh, en = "年度可共济额度=60%×年初余额100.00=60.00", "year's quota 60% × year-opening 100.00 = 60.00"
+	const zh, en = "年度可共济额度=60%×年初余额100.00=60.00", "annual quota 60% × opening balance 100.00 = 60.00"
 	for lang, want := range map[string][2]bool{"both": {true, true}, "zh": {true, false}, "en": {false, true}} {
 		out, _, err := run(t, "rules", "explain", "--payment", path, "--lang", lang)
 		if err != nil || strings.Contains(out, zh) != want[0] || strings.Contains(out, en) != want[1] {

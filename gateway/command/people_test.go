@@ -37,7 +37,7 @@ func TestPeopleDryRun(t *testing.T) {
 		"row 2, column E", "第2行E列", "row 3, column B (身份证号): row 2 already has this number",
 		"row 4, column B", "last digits are lost",
 		"row 4, column C", "310 职工基本医疗保险, 390", "row 5, column A", "row 5, column B", "row 5, column D", "row 5, column E",
-		"row 6, column E (账户余额): residents' insurance has no personal account",
+		"row 6, column E (账户余额): the row has a balance, but the resident scheme has no personal account",
 	} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("%q is not told: %s", want, errs)
