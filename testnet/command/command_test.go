@@ -80,7 +80,8 @@ func TestHostileHelp(t *testing.T) {
 func TestNobodyRuns(t *testing.T) {
 	dir := t.TempDir()
 	for _, tool := range []string{"check", "books", "load", "chaos"} {
-		if _, err := runCommand(t, tool, "--data", dir); err == nil || !strings.Contains(err.Error(), "no testnet is running") {
+		if _, err := runCommand(t, tool, "--data", dir); err == nil ||
+			!strings.Contains(err.Error(), "no testnet is running") {
 			t.Errorf("%s: %v", tool, err)
 		}
 	}
