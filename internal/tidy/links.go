@@ -1,6 +1,6 @@
 package tidy
 
-// This file checks that links between pages have a target.
+// This file checks that links between pages have a target, and that every page can be reached.
 
 import (
 	"path"
@@ -27,6 +27,31 @@ func checkLinks(t *Tree) []Finding {
 					found = append(found, Finding{f.Path, i + 1, "links to " + m[1] + ", which does not exist"})
 				}
 			}
+		}
+	}
+	return found
+}
+
+// checkReachable: a reader who starts at README.md can reach every page in docs by following links.
+func checkReachable(t *Tree) []Finding {
+	reached := map[string]bool{"README.md": true}
+	for queue := []string{"README.md"}; len(queue) > 0; queue = queue[1:] {
+		page := t.Find(queue[0])
+		if page == nil || path.Ext(page.Path) != ".md" {
+			continue
+		}
+		for _, m := range pageLink.FindAllStringSubmatch(string(page.Data), -1) {
+			name, _, _ := strings.Cut(m[1], "#")
+			if target := path.Join(page.Dir(), name); !reached[target] {
+				reached[target] = true
+				queue = append(queue, target)
+			}
+		}
+	}
+	var found []Finding
+	for _, f := range t.Files {
+		if f.IsIn("docs") && path.Ext(f.Path) == ".md" && !reached[f.Path] {
+			found = append(found, Finding{f.Path, 0, "cannot be reached from README.md: link it in docs/README.md"})
 		}
 	}
 	return found

@@ -209,6 +209,7 @@ func Rules() []Rule {
 		{"dependencies-have-reasons", checkDependencies},
 		{"cited-pages-exist", checkCitedPages},
 		{"links-lead-somewhere", checkLinks},
+		{"pages-are-reachable", checkReachable},
 	}
 }
 

@@ -3,10 +3,10 @@
 # Amounts, shares and codes stand in quotes: they are text, never floating point.
 
 region: "100000"
-effective_from: 1999-01-01 # the year in which the employee scheme began: rules for every day that a bill can bear
+effective_from: 1999-01-01 # the year in which the employee scheme began, so that the rules cover every possible bill date
 
 annual_share: "0.50"    # of the year-opening balance, to the fen
-retained_floor: "0.00"  # stays in the account; only what is above can be shared
+retained_floor: "0.00"  # the minimum balance; only money above it can be shared
 decide_within_seconds_max: 900 # between hold and confirm
 purposes: [outpatient, inpatient, emergency, chronic, drug, device, consumable, resident_premium, ltc_premium]
 relations: [spouse, parent, child, sibling, paternal_grandparent, maternal_grandparent, paternal_grandchild, maternal_grandchild]
@@ -32,7 +32,7 @@ institutions:              # examples; a region designates for other regions' mo
   - {code: P10000000001, name: 全国示例药店, kind: pharmacy, purposes: [drug, device, consumable]}
   - {code: T10000000001, name: 全国示例税务所, kind: tax, purposes: [resident_premium, ltc_premium]}
 
-sources:                   # where each figure comes from
+sources:                   # the source of each value
   annual_share: "R-16: 50 to 70 % are seen; the lowest, until the region decides"
   retained_floor: "R-16: a region's own decision; none"
   purposes: "国办发〔2021〕14号 and R-14; checkup, vaccine and supplementary insurance are a region's own decision"

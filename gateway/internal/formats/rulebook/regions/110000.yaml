@@ -1,18 +1,18 @@
 # Sample rules for Beijing (北京市): invented test data, not its policy. / 示例规则：虚构的测试数据，并非当地政策。
-# Check it: gateway rules check FILE. Amounts, shares and codes stand in quotes: they are text, never floating point.
+# Check it with: gateway rules check FILE. Quote amounts, shares and codes, so that YAML does not read them as numbers.
 
 region: "110000"
-effective_from: 1999-01-01 # the year in which the employee scheme began: rules for every day that a bill can bear
+effective_from: 1999-01-01 # the year in which the employee scheme began, so that the rules cover every possible bill date
 
 annual_share: "0.60"    # of the year-opening balance, to the fen
-retained_floor: "0.00"  # stays in the account; only what is above can be shared
+retained_floor: "0.00"  # the minimum balance; only money above it can be shared
 decide_within_seconds_max: 900 # between hold and confirm
 purposes: [outpatient, inpatient, emergency, chronic, drug, device, consumable, resident_premium, ltc_premium, checkup, vaccine, supplementary_insurance]
 relations: [spouse, parent, child, sibling, paternal_grandparent, maternal_grandparent, paternal_grandchild, maternal_grandchild]
 hotline: "010-12393"
 own_account: exhaust       # or zero_only: only where the beneficiary's own account is empty
 consent: payer             # or both: the beneficiary accepts too
-emergency_days: 14         # after the visit, for a grant that an emergency did not wait for
+emergency_days: 14         # days after the visit in which a declined emergency payment can be completed
 premiums:
   resident_premium: {amount: "400.00", season_from: "09-01", season_to: "12-31"}
 
@@ -23,13 +23,13 @@ commitment:                # the digest that a consent cites is the SM3 of text_
   text_zh: >-
     本人参加职工基本医疗保险，自愿授权所列近亲属在本人设定的限额和参保地规定的范围内，使用本人职工医保个人账户支付其医药费用中的个人负担部分。本人承诺所填亲属关系真实有效。本人可随时变更、暂停或撤销授权，撤销前已冻结的款项仍按规定结算。
 
-institutions:              # invented; a region designates for other regions' money too
+institutions:              # invented; the designation also applies to payers from other regions
   - {code: H11000000001, name: 北京示例医院, kind: hospital, purposes: [outpatient, inpatient, emergency, chronic, checkup, vaccine]}
   - {code: I11000000001, name: 北京示例保险公司, kind: insurer, purposes: [supplementary_insurance]}
   - {code: P11000000001, name: 北京示例药店, kind: pharmacy, purposes: [drug, device, consumable]}
   - {code: T11000000001, name: 北京示例税务所, kind: tax, purposes: [resident_premium, ltc_premium]}
 
-sources:                   # where each figure comes from
+sources:                   # the source of each value
   annual_share: "R-16: Beijing 60 %; no official document was found that confirms it"
   retained_floor: "R-16 names none for Beijing"
   purposes: "R-14: all of the list are open on the testnet"
