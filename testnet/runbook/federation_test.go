@@ -227,7 +227,7 @@ func (f *federation) awaitReady(r *region) {
 func (f *federation) status(n node) admin.Status {
 	f.t.Helper()
 	var s admin.Status
-	must(f.t, json.Unmarshal([]byte(f.retry("", f.as(operator, n, "gateway status --json --admin URL"))), &s))
+	must(f.t, json.Unmarshal([]byte(f.retry("", f.as(operator, n, "gateway status --output raw --admin URL"))), &s))
 	return s
 }
 

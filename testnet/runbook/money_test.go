@@ -39,7 +39,7 @@ func (f *federation) newRequestID() string {
 	return fmt.Sprint("request-", f.requests)
 }
 
-// call is gateway platform call. It runs in this process, so that it signs by the nodes' clock.
+// call is gateway platforms call. It runs in this process, so that it signs by the nodes' clock.
 func (f *federation) call(r *region, method, path, body string, response any) error {
 	args := []string{"platform", "call", "--key", f.path("hospital.pem"), method, path}
 	if body != "" {

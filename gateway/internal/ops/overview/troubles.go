@@ -117,7 +117,7 @@ var troubles = []admin.Trouble{
 			"Payments with other regions may fail. No node that has the key can take over."),
 		Do: say("将密钥恢复到所有节点。如密钥已丢失，请联盟办公室将其吊销。",
 			"Restore the key on all nodes. If the key is lost, ask the federation authority to revoke it."),
-		Command: "gateway keyring nodes --admin URL",
+		Command: "gateway keys cluster nodes --admin URL",
 	},
 	{
 		Code: "kafka_at_leader", Level: admin.LevelDown, Who: owners["us"], Page: "cluster",
@@ -231,7 +231,7 @@ var troubles = []admin.Trouble{
 		Means:  say("如果它成为主节点，跨区支付可能失败。", "If this node becomes the leader, payments with other regions may fail."),
 		Do: say("用 gateway keys backup 和 restore 将密钥复制到该节点，无需重启。",
 			"Copy the key to it with gateway keys backup and restore. No restart is needed."),
-		Command: "gateway keyring nodes --admin URL",
+		Command: "gateway keys cluster nodes --admin URL",
 	},
 	{
 		Code: "key_upcoming", Level: admin.LevelWarn, Who: owners["security"], Page: "cluster",
@@ -240,7 +240,7 @@ var troubles = []admin.Trouble{
 		Means:  say("密钥生效后，它将无法接替主节点。", "When the key becomes valid, this node can no longer take over."),
 		Do: say("用 gateway keys backup 和 restore 将密钥复制到该节点，无需重启。",
 			"Copy the key to it with gateway keys backup and restore. No restart is needed."),
-		Command: "gateway keyring nodes --admin URL",
+		Command: "gateway keys cluster nodes --admin URL",
 	},
 	{
 		Code: "node_not_ready", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",

@@ -149,7 +149,7 @@ func adviseClaim(reason string, op Operation) bilingual.Text {
 		return bilingual.Text{} // the code says it
 	}
 	return bilingual.Text{
-		EN: "The key, signature or client certificate was rejected. Test them with gateway platform check.",
-		ZH: "密钥、签名或客户端证书未通过验证，请用 gateway platform check 排查。",
+		EN: "The key, signature or client certificate was rejected. Test them with gateway platforms check.",
+		ZH: "密钥、签名或客户端证书未通过验证，请用 gateway platforms check 排查。",
 	}
 }

@@ -130,7 +130,9 @@ function drawDoor() {
           "li",
           {},
           t("在终端登录（已登录可跳过）", "Log in from a terminal (skip this if you are already logged in)"),
-          drawCommand("gateway login --admin URL --name NAME --key DIR --key-passphrase FILE --passphrase-file FILE"),
+          drawCommand(
+            "gateway login --admin URL --name NAME --key DIR --key-passphrase-file FILE --passphrase-file FILE",
+          ),
         ),
         h(
           "li",
