@@ -72,7 +72,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.await(`$("#node-%s.down")`, victim)
 	b.see("#node-"+n.desk.ID, "请勿重启")
 	b.takePictures("cluster")
-	b.checkExport("无应答")
+	b.checkExport("无响应")
 	n.startNode(victim)
 	b.see("#node-"+victim+".good", "未正常停止")
 	b.see("#node-"+n.desk.ID, "可以重启")
@@ -89,7 +89,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.checkExport(" ms")
 	b.act("#region-310000", "pause", markup)
 	b.see(`[data-trouble="pair_paused"]`, markup)
-	for page, text := range map[string]string{"money": "80.00", "ends": "联盟目录"} {
+	for page, text := range map[string]string{"money": "80.00", "ends": "成员目录"} {
 		b.visit(page)
 		b.await(`$("main").textContent.includes(%q)`, text)
 		b.takePictures(page)

@@ -94,13 +94,13 @@ func (r *conformRun) release(name, hold string, wants ...answer) {
 
 func (r *conformRun) refund(name, hold string, amount int64, wants ...answer) {
 	got := r.tryCall(r.refundCall(hold, amount), r.ref(name))
-	r.expectAnswer(newPhrase("refund %s of %d fen to hold %s", "退款 %s：%d 分，退回冻结 %s", name, amount, hold), got, wants)
+	r.expectAnswer(newPhrase("refund %s of %d fen to hold %s", "退费 %s：%d 分，退回冻结 %s", name, amount, hold), got, wants)
 }
 
 func (r *conformRun) void(name, refund string, wants ...answer) {
 	ref := r.ref(refund)
 	got := r.tryCall(func(c adapters.Call) (int64, error) { return 0, r.core.Void(r.ctx, c, ref) }, r.ref(name))
-	r.expectAnswer(newPhrase("void %s of refund %s", "作废 %s：退款 %s", name, refund), got, wants)
+	r.expectAnswer(newPhrase("void %s of refund %s", "作废 %s：退费 %s", name, refund), got, wants)
 }
 
 // callLate makes a call whose NotAfter lies a minute back.

@@ -11,7 +11,7 @@ info:
     (中文) explain the five rules that an implementation must follow. examples/core has two working implementations. Every
     call is a POST of a JSON document in UTF-8. Ignore fields that you do not know. Amounts are strings with two decimal
     places ("12.30"). Times are RFC 3339 with milliseconds and +08:00. Dates are YYYY-MM-DD in Beijing time. Personal
-    data appears only in bodies. / 网关调用，核心系统应答； 五条规则见 docs/core-api.zh-CN.md。所有调用均为 POST，UTF-8 编码的
+    data appears only in bodies. / 网关调用，核心系统响应； 五条规则见 docs/core-api.zh-CN.md。所有调用均为 POST，UTF-8 编码的
     JSON；未知字段忽略；金额为两位小数的文本。
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:
@@ -184,7 +184,7 @@ paths:
   /refund:
     post:
       operationId: refund
-      summary: Refund money / 退款
+      summary: Refund money / 退费
       description: >-
         Returns the amount from a captured hold to its account. / 从已扣款的冻结中退回 amount。
       requestBody:
@@ -212,9 +212,9 @@ paths:
   /void:
     post:
       operationId: void
-      summary: Invalidate a refund's reference / 作废退款号
+      summary: Invalidate a refund's reference / 作废退费号
       description: >-
-        A refund with this reference that arrives later is rejected with the reason released. / 此后到达的同号退款以 released 拒绝。
+        A refund with this reference that arrives later is rejected with the reason released. / 此后到达的同号退费以 released 拒绝。
       requestBody:
         required: true
         content:
@@ -557,7 +557,7 @@ components:
     Busy:
       description: >-
         The call was not executed and never will be. Send this response only if processing has not started. Any other
-        response with this status counts as an unknown outcome. / 本次调用未办理且不会办理；仅在完全未开始时才可如此应答。
+        response with this status counts as an unknown outcome. / 本次调用未办理且不会办理；仅在完全未开始时才可如此响应。
       content:
         application/json:
           schema: {$ref: '#/components/schemas/Busy'}
@@ -567,7 +567,7 @@ components:
     Unknown:
       description: >-
         Any other response is an unknown outcome. The gateway retries the call with the same reference until it is done
-        or rejected. / 其余应答一律视为结果未知，网关以同一流水号重复调用，直到办理或拒绝。
+        or rejected. / 其余响应一律视为结果未知，网关以同一流水号重复调用，直到办理或拒绝。
   schemas:
     Amount:
       type: string
@@ -683,7 +683,7 @@ components:
         year: {type: integer, description: The business year that opening belongs to. / 业务年度。}
         opening: {$ref: '#/components/schemas/Amount', description: The balance at the start of that year. / 年初余额。}
         provisional: {type: boolean, default: false, description: The opening balance is not published yet. / 年初余额尚未公布。}
-        credited: {$ref: '#/components/schemas/Amount', description: "The amount credited since the opening balance, excluding refunds. / 年内划入，不含退款。"}
+        credited: {$ref: '#/components/schemas/Amount', description: "The amount credited since the opening balance, excluding refunds. / 年内划入，不含退费。"}
       dependentRequired: {year: [opening], opening: [year]}
     HoldQuestion:
       type: object
@@ -756,7 +756,7 @@ components:
             hold raises held. capture lowers balance and held. release lowers held. refund and credit raise balance. A
             partial capture is two entries, the capture and the release of the rest. / 部分扣款记两条：扣款与其余部分的解冻。
           enum: [hold, capture, release, refund, credit]
-        ref: {$ref: '#/components/schemas/Ref', description: "The reference of the hold (hold, capture, release), the refund or the credit. / 冻结、退款或入账的流水号。"}
+        ref: {$ref: '#/components/schemas/Ref', description: "The reference of the hold (hold, capture, release), the refund or the credit. / 冻结、退费或入账的流水号。"}
         amount: {$ref: '#/components/schemas/Amount'}
         balance: {$ref: '#/components/schemas/Amount', description: After the movement. / 变动后。}
         held: {$ref: '#/components/schemas/Amount', description: After the movement. / 变动后。}

@@ -142,7 +142,8 @@ func TestJournalAttacked(t *testing.T) {
 	if err := os.Remove(mark); err != nil {
 		t.Fatal(err)
 	}
-	if got := verifyRing(t, dir).Problems; len(got) != 1 || !strings.Contains(got[0], gone+" was destroyed, but its destruction marker") {
+	if got := verifyRing(t, dir).Problems; len(got) != 1 || !strings.Contains(got[0],
+		gone+" was destroyed, but its destruction marker") {
 		t.Errorf("%v", got)
 	}
 	if err := os.WriteFile(mark, nil, 0o600); err != nil {

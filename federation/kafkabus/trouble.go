@@ -76,7 +76,7 @@ var troubleTexts = map[TroubleKind]troubleText{
 	},
 	TroubleBroker: {
 		"no Kafka broker responds at %s: check kafka.brokers, the network, and whether the brokers are running",
-		"Kafka（%s）无应答：请检查 kafka.brokers、网络以及 Kafka 是否在运行",
+		"Kafka（%s）无响应：请检查 kafka.brokers、网络以及 Kafka 是否在运行",
 	},
 }
 

@@ -29,7 +29,7 @@ func Head(d federation.DirectoryData, now time.Time) []Line {
 	out := []Line{
 		line("version %d, issued %s", "第 %d 版，签发于 %s", d.Version, stamp(d.Issued)),
 		line("expires %s, in %d days", "有效期至 %s，还有 %d 天", stamp(d.Expires), days),
-		line("%d members, %d pairs", "成员 %d 个，互通地区对 %d 个", len(d.Members), len(d.Pairs)),
+		line("%d members, %d pairs", "成员 %d 个，开通对 %d 个", len(d.Members), len(d.Pairs)),
 	}
 	if !now.Before(d.Expires) {
 		out[1] = line("EXPIRED %s: no new holds between regions", "已于 %s 过期：不再接受新的跨区冻结", stamp(d.Expires))

@@ -159,7 +159,7 @@ func (c *nodeChecker) checkDirectory(ctx context.Context) {
 		en = "Get the newest directory.json from the federation authority, and compare directory.roots with its roots.yaml."
 	)
 	if c.directory == nil {
-		c.report("directory", finding.Fail("联盟目录不可用", "the directory is rejected").Show(found.rejected).Cure(zh, en))
+		c.report("directory", finding.Fail("成员目录不可用", "the directory is rejected").Show(found.rejected).Cure(zh, en))
 		return
 	}
 	if found.rejected != nil {
@@ -253,7 +253,7 @@ func (c *nodeChecker) checkOfficers() finding.Finding {
 		err = requireTwoOfficers(officers)
 	}
 	if err != nil {
-		return finding.Fail("安全员文件不可用", "the file of security officers is invalid").Show(err).Cure(
+		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Cure(
 			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
 			"Two people must run gateway operators enroll. Then run gateway region join --officers.")
 	}
@@ -261,7 +261,7 @@ func (c *nodeChecker) checkOfficers() finding.Finding {
 	for i, o := range officers {
 		names[i] = o.Registration.Name
 	}
-	return finding.Pass("首批安全员", "initial security officers").Show(strings.Join(names, ", "))
+	return finding.Pass("首批安全管理员", "initial security officers").Show(strings.Join(names, ", "))
 }
 
 func (c *nodeChecker) checkKafka(ctx context.Context) {

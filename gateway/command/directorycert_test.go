@@ -80,7 +80,7 @@ func TestDirectoryCertificates(t *testing.T) {
 		o.path("110000-sign.pem"))
 	o.must("trust --draft @v2.json --previous @live.json --crl @list.pem")
 	o.mustRefuse(o.signLine("v2.json", "a", "v2.signed", " --previous @live.json"))
-	if !strings.Contains(o.story.String(), "证书已被撤销") {
+	if !strings.Contains(o.story.String(), "证书已被吊销") {
 		t.Error(o.story.String())
 	}
 	o.must("revoke --draft @v2.json 110000 --key "+o.keysOf("110000")[federation.UseSign],

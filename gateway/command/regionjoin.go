@@ -110,7 +110,7 @@ func requireTwoOfficers(officers []admin.Enrollment) error {
 	}
 	if min(len(names), len(publics)) < max(twoPersons, len(officers)) {
 		return refuseWith("specify at least two security officers with different names and keys",
-			"请指定至少两名安全员，姓名和密钥各不相同")
+			"请指定至少两名安全管理员，姓名和密钥各不相同")
 	}
 	return nil
 }

@@ -218,7 +218,7 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	case refused != "":
 		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Cure(zh, en)
 	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
-		return finding.Warn("未应答主节点", "does not respond to the leader").Show(seen).Cure(zh, en)
+		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Cure(zh, en)
 	case lag > lagMuch:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Cure(zh, en)
 	case !m.Voter:
@@ -251,7 +251,7 @@ func judgeCore(c admin.Core) finding.Finding {
 	if c.State != admin.CoreAnswers {
 		return failCore(c.Cause)
 	}
-	return finding.Pass("应答正常", "responding").Show(c.Kind)
+	return finding.Pass("响应正常", "responding").Show(c.Kind)
 }
 
 func failCore(cause any) finding.Finding {

@@ -31,7 +31,7 @@ var reportRules = []struct {
 	}},
 	{
 		"3",
-		Text{"扣款同时释放余下的冻结", "A capture releases the rest of its hold"},
+		Text{"扣款同时解冻余下的冻结", "A capture releases the rest of its hold"},
 		Text{"否则参保人的余款会一直被占用。", "Otherwise the unused amount stays blocked."},
 	},
 	{"4", Text{"流水号保存得足够久", "References are remembered longer than a call can be delayed"}, Text{
@@ -94,7 +94,7 @@ var promises = []struct {
 		"capture-together", "eight concurrent copies of a capture debit once",
 		"同一扣款同时到达八次，只扣一次", "Eight concurrent copies of a capture take the money once",
 	},
-	{"refund-repeated", "a retried refund credits once", "重发的退款只退一次", "A retried refund returns the money once"},
+	{"refund-repeated", "a retried refund credits once", "重发的退费只退一次", "A retried refund returns the money once"},
 	{
 		"release-captured", "a release of a captured hold is rejected with the captured amount",
 		"已扣款的冻结不能解冻，并告知已扣金额", "A release of a captured hold is rejected, and the response gives the captured amount",
@@ -103,7 +103,7 @@ var promises = []struct {
 	{"hold-refused", "a rejected hold stays rejected when money becomes available", "被拒绝的冻结，即使后来有余额也仍被拒绝", ""},
 	{"hold-refused-released", "a rejected hold stays rejected after a release", "被拒绝的冻结，解冻后仍被拒绝", ""},
 	{"capture-refused", "a rejected capture stays rejected", "被拒绝的扣款，重发仍被拒绝", ""},
-	{"refund-refused", "a refund rejected before the capture stays rejected after it", "扣款前被拒绝的退款，扣款后仍被拒绝", ""},
+	{"refund-refused", "a refund rejected before the capture stays rejected after it", "扣款前被拒绝的退费，扣款后仍被拒绝", ""},
 	{
 		"release-first", "a hold that arrives after its release is rejected",
 		"先到解冻、后到冻结：冻结被拒绝", "If the release arrives first, the hold that arrives later is rejected",
@@ -119,13 +119,13 @@ var promises = []struct {
 	},
 	{
 		"void-first", "a refund that arrives after its void is rejected",
-		"作废之后到达的退款被拒绝", "A refund that arrives after it was voided is rejected",
+		"作废之后到达的退费被拒绝", "A refund that arrives after it was voided is rejected",
 	},
 	{
 		"void-done", "a void of a completed refund is rejected with the refunded amount",
-		"已办理的退款不能作废，并告知金额", "A completed refund cannot be voided, and the response gives its amount",
+		"已办理的退费不能作废，并告知金额", "A completed refund cannot be voided, and the response gives its amount",
 	},
-	{"capture-part", "a partial capture releases the rest in the same operation", "部分扣款同时释放余下的冻结", ""},
+	{"capture-part", "a partial capture releases the rest in the same operation", "部分扣款同时解冻余下的冻结", ""},
 	{"remembered", "references are kept while a call can be delayed, and no hold expires", "在请求可能延迟的时间内，流水号不忘、冻结不失效", ""},
 	{
 		"floor", "a hold keeps the minimum balance and counts the other open holds",
@@ -134,11 +134,11 @@ var promises = []struct {
 	{"capture-above", "a capture that exceeds the hold is rejected", "超过冻结金额的扣款被拒绝", ""},
 	{
 		"refund-above", "refunds that exceed the capture are rejected",
-		"累计超过扣款金额的退款被拒绝", "Refunds that add up to more than the capture are rejected",
+		"累计超过扣款金额的退费被拒绝", "Refunds that add up to more than the capture are rejected",
 	},
 	{
 		"never-held", "a capture or refund of an unknown hold is rejected",
-		"从未冻结的，不能扣款或退款", "A hold that was never placed cannot be captured or refunded",
+		"从未冻结的，不能扣款或退费", "A hold that was never placed cannot be captured or refunded",
 	},
 	{
 		"late", "a call after its deadline is rejected and has no effect",

@@ -52,7 +52,8 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 	n.await("olga", 3, "与对方的该月清算未按时完成", "payment", "stuck", "--overdue")
 	n.await("olga", 3, `gateway alarms resolve a_later_kind 'x'\''; y' --reason TEXT --admin `+n.url, "alarms", "list")
 	out := n.await("olga", 0, "Open money alarms: 2", "watch", "--once")
-	if !strings.Contains(out, "clearing_late "+month+" 600.00") || !strings.Contains(out, "not cleared with the other region on time") {
+	if !strings.Contains(out, "clearing_late "+month+" 600.00") || !strings.Contains(out,
+		"not cleared with the other region on time") {
 		t.Errorf("watch lacks the alarm or its cause:\n%s", out)
 	}
 

@@ -21,10 +21,11 @@ func cleanTree() map[string]string {
 		"go.mod":                        module,
 		"CHANGELOG.md":                  "# Changelog\n\n## Unreleased\n\n- something\n\n## 0.1.0\n",
 		"docs/adr/0006-dependencies.md": "example.org/a: because.\n",
-		"README.md":                     "[a](docs/adr/0006-dependencies.md), [b](docs/requirements.md), [c](docs/threat-model.md)\n",
-		"docs/requirements.md":          "| id | test |\n",
-		"docs/threat-model.md":          "shown by `TestPlain`, see [d](compliance.md)\n",
-		"docs/compliance.md":            "shown by `TestPlain`\n",
+		"README.md": "[a](docs/adr/0006-dependencies.md), [b](docs/requirements.md), " +
+			"[c](docs/threat-model.md)\n",
+		"docs/requirements.md": "| id | test |\n",
+		"docs/threat-model.md": "shown by `TestPlain`, see [d](compliance.md)\n",
+		"docs/compliance.md":   "shown by `TestPlain`\n",
 		"gateway/main.go": "// Command gateway serves.\npackage main\n\nimport _ " +
 			"\"gongji/gateway/node\"\n",
 		"gateway/node/node.go":               fileWithImport("node", "gongji/consensus/raftlog"),

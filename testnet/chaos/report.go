@@ -21,7 +21,7 @@ import (
 // Promises that a drill can find broken.
 var (
 	// ErrMoney: a payment is lost or taken wrongly, or an invariant does not hold.
-	ErrMoney = errors.New("chaos: 账目不符 / the books do not agree")
+	ErrMoney = errors.New("chaos: 账目不符 / the check found inconsistent records")
 	// ErrDeclined: at a change of leader a payment was declined as region_unreachable though that region was well.
 	ErrDeclined = errors.New("chaos: 统筹区正常却被拒付 / declined as region_unreachable though the region was well")
 )

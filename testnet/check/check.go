@@ -67,7 +67,7 @@ var meanings = [last + 1]string{
 	Balances:     "every balance matches its movements 余额与流水相符",
 	OpenHolds:    "holds stay within the available balance 冻结不超过可用余额",
 	LegsAndHolds: "both regions agree on each hold 两地的冻结记录一致",
-	Bounds:       "captures never exceed the bill, and refunds never exceed captures 扣款不超账单，退款不超扣款",
+	Bounds:       "captures never exceed the bill, and refunds never exceed captures 扣款不超账单，退费不超扣款",
 	Ends:         "every payment reaches a final state 每笔支付都有结果",
 	Replicas:     "a region's nodes have the same data 各节点数据一致",
 	Limits:       "no limit was ever exceeded 从未超出限额",

@@ -201,9 +201,14 @@ func TestResponsesStayTrue(t *testing.T) {
 		{"payment is gone", "no longer exists", func(c *cleared) { c.tell("p3", "third", "declined", "1.00", "0.00") }},
 		{"other capture", "p1 was reported", func(c *cleared) { c.tell("p1", "first", "captured", "200.00", "100.01") }},
 		{"core took less", "p1 was reported", func(c *cleared) { c.movements[1].Amount-- }},
-		{"capture is held again", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "captured", "50.00", "0.00") }},
+		{
+			"capture is held again", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "captured", "50.00", "0.00") },
+		},
 		{"decision is undone", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "capturing", "50.00", "0.00") }},
-		{"cancellation is undone", "p2 was reported", func(c *cleared) { c.tell("p2", "second", "releasing", "50.00", "0.00") }},
+		{
+			"cancellation is undone", "p2 was reported",
+			func(c *cleared) { c.tell("p2", "second", "releasing", "50.00", "0.00") },
+		},
 		{"cancelled and taken", "p2 was reported", func(c *cleared) {
 			c.waiting.State = "released"
 			c.tell("p2", "second", "released", "50.00", "0.00")

@@ -162,7 +162,7 @@ func (f *federation) sessionFile(who string, n node) string {
 // logIn opens sessions in a region.
 func (f *federation) logIn(r *region, staff ...string) {
 	f.t.Helper()
-	login := readSection(f.t, "operations/operators.md", "A session").command("gateway login")
+	login := readSection(f.t, "operations/operators.md", "Log in").command("gateway login")
 	for _, who := range staff {
 		f.retry(filepath.Join("staff", who), f.as(who, r.nodes[0], fill(f.t, login, "chen.jing", who)))
 	}
@@ -186,7 +186,8 @@ const operator, secondOperator, auditor = "gao", "he", "shen"
 // enrollStaff gives each person a folder with the files that docs/operations/operators.md names.
 func (f *federation) enrollStaff() {
 	f.t.Helper()
-	enroll := readSection(f.t, "operations/operators.md", "The first two").command("gateway operators enroll")
+	enroll := readSection(f.t, "operations/operators.md", "Enroll the first two security officers").
+		command("gateway operators enroll")
 	for _, who := range []string{operator, secondOperator, auditor} {
 		f.write(filepath.Join("staff", who, "wrap.txt"), "the key's passphrase of "+who)
 		f.write(filepath.Join("staff", who, "word.txt"), "the login passphrase of "+who)
@@ -201,7 +202,8 @@ func (f *federation) enrollStaff() {
 func (f *federation) addStaff(r *region) {
 	f.t.Helper()
 	f.logIn(r, "chen", "lin")
-	add := readSection(f.t, "operations/operators.md", "Take in, lock, remove").command("gateway operators add")
+	add := readSection(f.t, "operations/operators.md", "Add, lock and remove operators").
+		command("gateway operators add")
 	for who, role := range map[string]string{operator: "operator", secondOperator: "operator", auditor: "auditor"} {
 		f.withApproval(r, "chen", "lin",
 			fill(f.t, add, "card.json", filepath.Join("staff", who, "card.json"), "--role operator", "--role "+role),

@@ -71,9 +71,9 @@ func TestTrialOnOneMachine(t *testing.T) {
 func (f *federation) setUp(configure func()) {
 	f.t.Helper()
 	block := func(heading string) string { return readSection(f.t, bringUp, heading).blocks(1)[0] }
-	f.run("", block("The office")+block("The regions ask")+block("The office answers"),
+	f.run("", block("Create the federation authority")+block("Request membership")+block("Admit the regions"),
 		"2 of 2 signatures", "version 1 is published")
-	join, start, _ := strings.Cut(block("The regions start"), "# 11.")
+	join, start, _ := strings.Cut(block("Start the regions"), "# 11.")
 	f.run("", join)
 	configure()
 	f.run("", "#"+start, `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
@@ -116,7 +116,7 @@ func (f *federation) addFamily(r *region) {
 func (f *federation) importPeople(r *region, rows string) {
 	f.t.Helper()
 	f.write("people.csv", "name,id_number,scheme,status,balance\n"+rows)
-	page := readSection(f.t, "people.md", "People: bringing an office's list into a region")
+	page := readSection(f.t, "people.md", "Import people")
 	f.run("", f.as(operator, r.nodes[0], page.blocks(2)[0]))
 }
 

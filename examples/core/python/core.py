@@ -510,7 +510,7 @@ def main():
     for option in ("--cert", "--key", "--client-ca"):
         run.add_argument(option, help="PEM file for mutual TLS (all three options are needed)")
     run.set_defaults(do=serve)
-    book = commands.add_parser("book", help="print balances and movements as JSON / 输出账簿")
+    book = commands.add_parser("book", help="print balances and movements as JSON / 输出账本")
     book.add_argument("--data", type=Path, required=True)
     book.set_defaults(do=lambda o: Book(o.data).print())
     o = parser.parse_args()

@@ -73,8 +73,8 @@ func requestLine(region string, r *Request, pinned, shown bool) Line {
 	for suffix, s := range map[string]bilingual.Text{
 		"/v1/payments": {ZH: "发起支付", EN: "to start this payment"}, "/confirm": {ZH: "确认扣款", EN: "to confirm it"},
 		"/cancel": {ZH: "取消支付", EN: "to cancel it"}, "/complete": {ZH: "补办支付", EN: "to complete it"},
-		"/refunds": {ZH: "退款", EN: "to refund"}, "/v1/grants": {ZH: "建立共济关系", EN: "to create this grant"},
-		"/accept": {ZH: "同意共济关系", EN: "to accept it"}, "/mandates": {ZH: "变更代缴授权", EN: "about a premium mandate"},
+		"/refunds": {ZH: "退费", EN: "to refund"}, "/v1/grants": {ZH: "建立共济关系", EN: "to create this grant"},
+		"/accept": {ZH: "同意共济关系", EN: "to accept it"}, "/mandates": {ZH: "变更代缴委托", EN: "about a premium mandate"},
 	} {
 		if strings.HasSuffix(path, suffix) {
 			act = bilingual.Text{ZH: s.ZH + "（" + act.ZH + "）", EN: s.EN + " (" + act.EN + ")"}
@@ -196,7 +196,7 @@ func describeOther(body *wirepb.Body) bilingual.Text {
 	case *wirepb.Body_Refund:
 		m := k.Refund
 		return bilingual.Text{
-			ZH: fmt.Sprintf("请求将冻结 %s 已扣款中的 %s 元退回（退款 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetRefundId()),
+			ZH: fmt.Sprintf("请求将冻结 %s 已扣款中的 %s 元退回（退费 %s）", m.GetHoldId(), yuan(m.GetAmount()), m.GetRefundId()),
 			EN: fmt.Sprintf("requests a refund of %s from the amount captured for hold %s (refund %s)",
 				yuan(m.GetAmount()), m.GetHoldId(),
 				m.GetRefundId()),
@@ -204,7 +204,7 @@ func describeOther(body *wirepb.Body) bilingual.Text {
 	case *wirepb.Body_RefundAnswer:
 		m := k.RefundAnswer
 		s := bilingual.Text{
-			ZH: fmt.Sprintf("退款 %s（冻结 %s）的状态为 %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
+			ZH: fmt.Sprintf("退费 %s（冻结 %s）的状态为 %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
 			EN: fmt.Sprintf("refund %s of hold %s is %s", m.GetRefundId(), m.GetHoldId(), m.GetState()),
 		}
 		if m.GetCode() != "" {
@@ -222,7 +222,7 @@ func describeOther(body *wirepb.Body) bilingual.Text {
 	case *wirepb.Body_MandateResult:
 		m := k.MandateResult
 		return bilingual.Text{
-			ZH: fmt.Sprintf("代缴授权 %s 的 %d 年度结果为 %s，%s 元", m.GetMandateId(), m.GetYear(), m.GetStatus(), yuan(m.GetAmount())),
+			ZH: fmt.Sprintf("代缴委托 %s 的 %d 年度结果为 %s，%s 元", m.GetMandateId(), m.GetYear(), m.GetStatus(), yuan(m.GetAmount())),
 			EN: fmt.Sprintf("the premium for %d under mandate %s is %s, %s", m.GetYear(), m.GetMandateId(), m.GetStatus(),
 				yuan(m.GetAmount())),
 		}

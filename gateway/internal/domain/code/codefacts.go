@@ -51,7 +51,7 @@ var codeFacts = []codeFact{
 	{
 		Forbidden, 403, false,
 		"The caller is not permitted to perform this operation. Ask the region's security officers for access.",
-		"调用方无此权限，请向统筹区安全员申请。",
+		"调用方无此权限，请向统筹区安全管理员申请。",
 	},
 	{
 		RegionMismatch, 403, false,
@@ -192,7 +192,7 @@ var codeFacts = []codeFact{
 	{
 		PossibleDuplicate, 422, false,
 		"This request may have been carried out before the region was restored. Ask the region's operators to check it.",
-		"该请求可能在统筹区恢复之前已经办理，请联系统筹区运维人员核实。",
+		"该请求可能在统筹区恢复之前已经办理，请联系统筹区操作员核实。",
 	},
 	{
 		RateLimited, 429, true,

@@ -52,7 +52,7 @@ func (j *judge) addEnds() {
 	}
 	if d := j.InForce.Directory; d != nil {
 		j.out.Ends = append(j.out.Ends, admin.End{
-			Kind: say("联盟目录", "Directory"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
+			Kind: say("成员目录", "Directory"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
 			Level: j.rateEnd(d.Expires(), min(warnFrom, d.Expires().Sub(d.Issued())/2)),
 			Do:    say("请联盟办公室签发下一版", "Request the next version from the federation authority."),
 		})

@@ -133,7 +133,7 @@ func (j *judge) judgeCore() admin.Judgement {
 	case c.State == admin.CoreAway:
 		return j.report("core", "", c.Cause, j.best.Since[sinceCore])
 	}
-	return rate(admin.LevelGood, "应答正常", "Answers")
+	return rate(admin.LevelGood, "响应正常", "Answers")
 }
 
 func (j *judge) judgeRegion() admin.Judgement {
@@ -199,7 +199,7 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 	case !l.Reachable:
 		return j.judgeSilence(n)
 	case l.Heard.IsZero(): // a new leader first takes everybody for reachable
-		return rate(admin.LevelUnknown, "等待对方首次应答", "Waiting for its first response"), ""
+		return rate(admin.LevelUnknown, "等待对方首次响应", "Waiting for its first response"), ""
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
 		return here, faultUs

@@ -76,7 +76,7 @@ var troubles = []admin.Trouble{
 	},
 	{
 		Code: "directory_expired", Level: admin.LevelDown, Who: owners["office"], Page: "ends", Manual: "directory.md",
-		Title: say("联盟目录已过期", "The directory has expired"),
+		Title: say("成员目录已过期", "The directory has expired"),
 		Means: say("不再办理新支付；已开始的照常完成。", "New payments are rejected. Payments in progress are completed."),
 		Do:    say("请联盟办公室签发下一版目录。", "Request the next version of the directory from the federation authority."),
 	},
@@ -98,7 +98,7 @@ var troubles = []admin.Trouble{
 		Code: "core", Level: admin.LevelDown, Who: owners["core"], Page: "work",
 		Manual: "alerts/core-away.md",
 		Title:  say("核心系统无法扣款", "The core system cannot debit accounts"),
-		Means:  say("本区参保人的账户无法使用；扣款和退款等待中。", "This region's accounts cannot be used. Captures and refunds are delayed."),
+		Means:  say("本区参保人的账户无法使用；扣款和退费等待中。", "This region's accounts cannot be used. Captures and refunds are delayed."),
 		Do: say("恢复核心系统或其网络，等待中的业务会自动继续。",
 			"Restore the core system or the network connection to it. Delayed work then continues automatically."),
 		Command: "gateway check --config FILE",
@@ -106,7 +106,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "console.md",
 		Title: say("本统筹区已暂停", "The region is paused"),
-		Means: say("不再办理新支付；已开始的和退款照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
+		Means: say("不再办理新支付；已开始的和退费照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
 		Do:    say("原因消除后恢复。", "Reopen it when the reason for the pause no longer applies."),
 	},
 	{
@@ -160,7 +160,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "all_away", Level: admin.LevelDown, Who: owners["us"], Page: "neighbours",
 		Manual: "alerts/peer-unreachable.md",
-		Title:  say("所有互通地区均无应答", "No peer region is responding"),
+		Title:  say("所有对端统筹区均无响应", "No peer region is responding"),
 		Means: say("跨区支付被拒绝。Kafka 可连通，尚不能判断是哪一方的问题。",
 			"Payments with other regions are rejected. Kafka is reachable, so the fault may be in this region or in the "+
 				"peers."),
@@ -171,7 +171,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "peer_away", Level: admin.LevelDown, Who: owners["them"], Page: "neighbours",
 		Manual: "alerts/peer-unreachable.md",
-		Title:  say("{}无应答", "{} is not responding"),
+		Title:  say("{}无响应", "{} is not responding"),
 		Means: say("涉及该地区的新支付被拒绝，进行中的等待。Kafka 和其他地区正常。",
 			"New payments that involve this region are rejected, and payments in progress are delayed. Kafka and the other "+
 				"peers are working."),
@@ -181,7 +181,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "node_away", Level: admin.LevelDown, Who: owners["us"], Page: "cluster",
 		Manual: "alerts/node-down.md",
-		Title:  say("节点 {} 无应答", "Node {} is not responding"),
+		Title:  say("节点 {} 无响应", "Node {} is not responding"),
 		Means:  say("只要过半数节点运行，支付照常。", "Payments continue as long as a majority of the nodes is running."),
 		Do: say("检查其进程、日志和网络。此时不要重启其他节点。",
 			"Check its process, its log and the network. Do not restart any other node in the meantime."),
@@ -190,7 +190,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "pair_paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "console.md",
 		Title: say("与{}的互通已暂停", "Payments with {} are paused"),
-		Means: say("不再办理新支付；已开始的和退款照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
+		Means: say("不再办理新支付；已开始的和退费照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
 		Do:    say("原因消除后恢复。", "Reopen it when the reason for the pause no longer applies."),
 	},
 	{
@@ -281,7 +281,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "peer_slow", Level: admin.LevelWarn, Who: owners["us"], Page: "neighbours",
 		Manual: "alerts/payments-slow.md",
-		Title:  say("{}应答缓慢", "{} is responding slowly"),
+		Title:  say("{}响应缓慢", "{} is responding slowly"),
 		Means:  say("参保人在窗口等待更久。", "Citizens wait longer at the counter."),
 		Do: say("如仅此一地缓慢，致电对方；否则检查 Kafka 和本区磁盘。",
 			"If only this peer is slow, contact its operators. Otherwise, check Kafka and this region's disks."),

@@ -140,7 +140,7 @@ func (c *checker) explainAnswer(ctx context.Context, a answer) Finding {
 	var rules client.Rules
 	switch turnedAway := a.status == http.StatusNotFound || a.status == http.StatusForbidden; {
 	case a.problem.Code != "" && !turnedAway, json.Unmarshal(a.body, &rules) == nil && rules.AnnualShare != "":
-		return finding.Pass("网关已应答", "the gateway responds").Show(c.base)
+		return finding.Pass("网关已响应", "the gateway responds").Show(c.base)
 	case a.status == http.StatusBadRequest && strings.Contains(string(a.body), "HTTPS"):
 		return finding.Fail("该端口使用 HTTPS", "the port uses HTTPS").Cure("请改用 https://。", "Use https:// instead.")
 	case turnedAway && c.readiness(ctx).Reasons != nil:
@@ -149,7 +149,7 @@ func (c *checker) explainAnswer(ctx context.Context, a answer) Finding {
 		return finding.Fail("被重定向，而网关从不重定向", "the request was redirected, but a gateway never redirects").
 			Show(a.header.Get("Location")).Cure(askZH, ask)
 	}
-	return finding.Fail("应答的不是网关", "the server is not a gateway").Show(a.describe()).Cure(askZH, ask)
+	return finding.Fail("响应的不是网关", "the server is not a gateway").Show(a.describe()).Cure(askZH, ask)
 }
 
 func isA[E error](err error) bool { return errors.As(err, new(E)) }
@@ -164,7 +164,7 @@ func (c *checker) explainFailure(err error) Finding {
 			Cure("请检查拼写，以及是否使用医保专网的 DNS。",
 				"Check the spelling, and check that you use the DNS server of the region's network.")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return finding.Fail("未及时应答", "the request timed out").
+		return finding.Fail("未及时响应", "the request timed out").
 			Cure("请检查防火墙、专线和对方的 IP 白名单。", "Check firewalls and routes, and check that the region allows your IP address.")
 	case op != nil && op.Op == "dial":
 		return finding.Fail("连接被拒绝或不可达", "the connection was refused, or the host is unreachable").

@@ -60,7 +60,7 @@ func (c *checker) ask(ctx context.Context, path, body string) answer {
 }
 
 func refuseAnswer(a answer) Finding {
-	return finding.Fail("未得到预期的应答", "the response was not the expected one").Show(a.describe()).
+	return finding.Fail("未得到预期的响应", "the response was not the expected one").Show(a.describe()).
 		Cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later. If the problem persists, send this line to the regional agency.")
 }
 
@@ -84,7 +84,7 @@ func (c *checker) checkReady(ctx context.Context) Finding {
 		"The problem is on the region's side. Try another node, or notify the regional agency."
 	switch r := c.readiness(ctx); {
 	case r.Reasons == nil:
-		return finding.Warn("/readyz 无应答，可能被代理屏蔽",
+		return finding.Warn("/readyz 无响应，可能被代理屏蔽",
 			"/readyz does not respond, possibly because a proxy blocks it").Cure(zh, en)
 	case !r.Ready:
 		return finding.Fail("节点未就绪", "the node is not ready").Show(strings.Join(r.Reasons, "; ")).Cure(zh, en)
@@ -102,7 +102,7 @@ func (c *checker) checkClock(a answer) Finding {
 		"Check the time zone, and use NTP. Requests are rejected if the clocks differ by more than 300 seconds."
 	theirs, err := http.ParseTime(a.header.Get("Date"))
 	if err != nil {
-		return finding.Warn("应答缺少 Date，无法比对",
+		return finding.Warn("响应缺少 Date，无法比对",
 			"the clocks cannot be compared because the response has no Date header").Cure(zh, en)
 	}
 	c.skew = max(0, theirs.Sub(a.came)) + min(0, theirs.Add(time.Second).Sub(a.sent))
@@ -197,7 +197,7 @@ func (c *checker) checkNotices(ctx context.Context) []Finding {
 		case a.Failure != "":
 			all[i] = finding.Fail("推送失败",
 				"notice delivery is failing").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Cure(
-				"接收方须在 10 秒内应答 2xx；修复后会自动重发。",
+				"接收方须在 10 秒内响应 2xx；修复后会自动重发。",
 				"The receiver must respond with a 2xx status within 10 seconds. The region retries automatically.")
 		case a.Missed > 0:
 			all[i] = finding.Warn("有通知未送达即被删除", "some notices were deleted before they were delivered").Show(state).

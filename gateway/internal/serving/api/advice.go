@@ -112,7 +112,7 @@ var recoveryAdvice = map[code.Code]bilingual.Text{ //nolint:exhaustive // other 
 	code.PossibleDuplicate: {
 		EN: "A similar payment or refund was made before the region was restored. Do not settle this one in another way " +
 			"until the region's operators have checked it.",
-		ZH: "统筹区恢复之前已办理过相似的支付或退费。请联系统筹区运维人员核实，核实之前请勿以其他方式结算。",
+		ZH: "统筹区恢复之前已办理过相似的支付或退费。请联系统筹区操作员核实，核实之前请勿以其他方式结算。",
 	},
 }
 

@@ -144,7 +144,7 @@ func adviseClaim(reason string, op Operation) bilingual.Text {
 	case "role":
 		roles := slices.DeleteFunc(Roles(), func(r Role) bool { return !r.May(op) })
 		return advisef("This call requires a key with one of these roles: %s. Ask the region's security officers.",
-			"此接口要求密钥具有以下角色之一：%s。请联系统筹区安全员。", strings.Join(wordsOf(roles), ", "))
+			"此接口要求密钥具有以下角色之一：%s。请联系统筹区安全管理员。", strings.Join(wordsOf(roles), ", "))
 	case "region", "rate", "nonces":
 		return bilingual.Text{} // the code says it
 	}

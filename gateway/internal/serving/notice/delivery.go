@@ -107,7 +107,7 @@ func (d *delivery) postList(ctx context.Context, list client.NoticeList) callFai
 	body, err := json.Marshal(list)
 	signature, failed := Sign(d.Sealer, d.Now(), body)
 	if err != nil || failed != nil {
-		return unrelated("The region cannot sign notices. Its operators must check /readyz. 统筹区暂时无法签名，请运维人员查看 /readyz。")
+		return unrelated("The region cannot sign notices. Its operators must check /readyz. 统筹区暂时无法签名，请操作员查看 /readyz。")
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -38,7 +38,7 @@ var alarmTexts = map[string]alarmText{
 		showPayment,
 	},
 	ledger.AlarmClaim: {
-		"因短款或强制释放，一方统筹区对另一方有应收款。",
+		"因短款或强制解冻，一方统筹区对另一方有应收款。",
 		"One region has a claim against another after a shortfall or a forced release.",
 		"与对方商定支付或放弃该款项，再用 gateway clearing settle 登记。",
 		"Agree with the other region whether the claim is paid or waived, then record that with gateway clearing settle.",

@@ -38,10 +38,10 @@ var causes = map[string]cause{
 	"under_way": {admin.OwnerGateway, "正在处理。", "This is in progress.", "无需操作。", "No action is needed."},
 	"undecided": {
 		admin.OwnerPlatform, "资金已冻结，等待医院的决定。", "The money is held until the hospital confirms or cancels the payment.",
-		"确认或撤销；逾期由就医地释放。", "Confirm or cancel the payment. After the deadline, the visit region releases the hold.",
+		"确认或取消；逾期由就医地解冻。", "Confirm or cancel the payment. After the deadline, the visit region releases the hold.",
 	},
 	"core_silent": {
-		admin.OwnerCore, "核心系统尚未应答。", "The core system has not responded.",
+		admin.OwnerCore, "核心系统尚未响应。", "The core system has not responded.",
 		"检查核心系统；网关会自动重试。", "Check the core system. The gateway retries automatically.",
 	},
 	"home_silent": {
@@ -50,14 +50,14 @@ var causes = map[string]cause{
 		"Check that region's gateway, its core system and Kafka. The work completes automatically when they recover.",
 	},
 	"origin_silent": {
-		admin.OwnerOperators, "就医地未应答。", "The visit region is not responding.",
+		admin.OwnerOperators, "就医地未响应。", "The visit region is not responding.",
 		"检查该地网关及 Kafka；恢复后自动继续。",
 		"Check that region's gateway and Kafka. The work continues automatically when they recover.",
 	},
 	"in_doubt": {
 		admin.OwnerOperators, "冻结存疑：未收到就医地的决定。",
 		"The hold is in doubt because the visit region's decision has not arrived.",
-		"恢复该地网关或链路；仅凭其书面确认方可强制释放。",
+		"恢复该地网关或链路；仅凭其书面确认方可强制解冻。",
 		"Restore that region's gateway or the link to it. Force a release only with that region's written confirmation.",
 	},
 	"shortfall": {
@@ -75,7 +75,7 @@ var causes = map[string]cause{
 	},
 	"premium_waits": {
 		admin.OwnerGateway, "保费尚未代缴成功。", "The premium has not been paid yet.",
-		"征缴期内每日自动重试。", "The gateway retries on each day of the premium season.",
+		"缴费期内每日自动重试。", "The gateway retries on each day of the premium season.",
 	},
 	admin.KindAlarm: {
 		admin.OwnerOperators, "", "",
@@ -89,7 +89,7 @@ var ownerWords = map[string][2]string{
 	admin.OwnerPlatform:  {"%s 的医院平台", "the hospital's platform in %s"},
 	admin.OwnerGateway:   {"%s 的网关", "the gateway of %s"},
 	admin.OwnerCore:      {"%s 的核心系统", "the core system of %s"},
-	admin.OwnerOperators: {"%s 的运维人员", "the operators of %s"},
+	admin.OwnerOperators: {"%s 的操作员", "the operators of %s"},
 	admin.OwnerSecond:    {"%s 的另一名操作员", "a second operator of %s"},
 }
 
@@ -153,7 +153,7 @@ func (j Judge) judgeHold(h *wirepb.HoldFacts) *admin.Step {
 		if h.GetRegion() == j.Self {
 			s.Offers = []admin.Offer{
 				newOffer("ask_again", "holds", h.GetId(), "ask-again", say("再次询问就医地", "Query the visit region again")),
-				newOffer("force_release", "holds", h.GetId(), "force-release", say("强制释放", "Force a release")),
+				newOffer("force_release", "holds", h.GetId(), "force-release", say("强制解冻", "Force a release")),
 			}
 			s.Offers[1].Two = true
 		}

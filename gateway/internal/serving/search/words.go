@@ -37,7 +37,7 @@ const (
 )
 
 var gapWords = map[string][2]string{
-	GapNoAnswer: {"统筹区 %s 未应答，缺少该地的记录。", "Region %s did not respond, so its records are missing."},
+	GapNoAnswer: {"统筹区 %s 未响应，缺少该地的记录。", "Region %s did not respond, so its records are missing."},
 	GapOlder: {
 		"统筹区 %s 的网关版本较旧，不支持查询，请联系对方。",
 		"Region %s runs an older version that does not support searches. Contact its operators.",
@@ -52,7 +52,7 @@ var gapWords = map[string][2]string{
 		"Region %s searched only its most recent records. Specify a date or a bill.",
 	},
 	GapNotRelayed: {
-		"统筹区 %s 未应答就医地的询问，或版本较旧。", "Region %s did not respond to the visit region, or runs an older version.",
+		"统筹区 %s 未响应就医地的询问，或版本较旧。", "Region %s did not respond to the visit region, or runs an older version.",
 	},
 	GapTimeline: {"时间线缺少统筹区 %s 的部分记录。", "The timeline is missing events from region %s."},
 	GapMaskOnly: {
@@ -83,9 +83,9 @@ func describePayer(p *admin.Payer, where string) admin.Words {
 }
 
 var statusesZH = map[string]string{
-	client.PaymentRequested: "已受理", client.PaymentHeld: "已冻结", client.PaymentDeclined: "已拒绝",
-	client.PaymentCapturing: "扣款中", client.PaymentCaptured: "已扣款", client.PaymentReleasing: "释放中",
-	client.PaymentReleased: "已释放", client.PaymentExpired: "已过期",
+	client.PaymentRequested: "已受理", client.PaymentHeld: "已冻结", client.PaymentDeclined: "未受理",
+	client.PaymentCapturing: "扣款中", client.PaymentCaptured: "已扣款", client.PaymentReleasing: "解冻中",
+	client.PaymentReleased: "已解冻", client.PaymentExpired: "已过期",
 }
 
 var noticeWords = map[string]admin.Words{
@@ -94,7 +94,7 @@ var noticeWords = map[string]admin.Words{
 	noticeFailing: {ZH: "通知未送达：医院的通知地址调用失败。", EN: "The notice was not delivered because the hospital's webhook address " +
 		"is failing."},
 	noticeNoAddress: {
-		ZH: "医院当时未登记通知地址；如未收到应答，须自行查询。",
+		ZH: "医院当时未登记通知地址；如未收到响应，须自行查询。",
 		EN: "The hospital had no webhook address. If it missed the response, it must query the payment.",
 	},
 	unknown: {ZH: "通知记录已不在保存期内。", EN: "The record of the notice is no longer retained."},

@@ -76,7 +76,7 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 	if in.DirectoryExpired(now) {
 		e := s.newRefusal(code.RegionUnreachable)
 		e.Detail = "The federation's directory has expired. New holds are blocked until a new directory takes effect."
-		e.DetailZH = "联盟目录已过期，新目录生效前不办理新的资金冻结。"
+		e.DetailZH = "成员目录已过期，新目录生效前不办理新的资金冻结。"
 		return e
 	}
 	if in.IsPaused(with) {

@@ -38,7 +38,7 @@ export function drawOffers(step, subject) {
     [
       "force_release",
       t(
-        "就医地可能已完成结算。须先取得对方书面确认；释放后不可撤销。",
+        "就医地可能已完成结算。须先取得对方书面确认；解冻后不可撤销。",
         "The visit region may have settled the bill. Get its written confirmation first, because a release cannot be undone.",
       ),
     ],

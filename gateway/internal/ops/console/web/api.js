@@ -79,7 +79,7 @@ export async function callNode(method, path, reason, body) {
   const response = await fetch(path, request).catch(() => {
     throw new Error(
       t(
-        "节点无应答，结果未知。请先核实，或改用其他节点。",
+        "节点无响应，结果未知。请先核实，或改用其他节点。",
         "The node did not respond, so the outcome is unknown. Check the result before you retry, or use another node.",
       ),
     );

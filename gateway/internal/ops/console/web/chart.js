@@ -63,7 +63,7 @@ customElements.define("answer-chart", AnswerChart);
 
 /** @param {api.Point[]} points */
 export function drawChart(points) {
-  const label = t("近三小时应答时间（毫秒）", "Response times in the last three hours (ms)");
+  const label = t("近三小时响应时间（毫秒）", "Response times in the last three hours (ms)");
   const theme = document.documentElement.dataset.theme;
   return h(
     "div",

@@ -190,7 +190,7 @@ function drawAlert(o) {
     return drawNote(
       "down",
       t(
-        `节点 ${o.node} 无应答，以下是 ${time} 的旧数据。正在重连，也可改用：`,
+        `节点 ${o.node} 无响应，以下是 ${time} 的旧数据。正在重连，也可改用：`,
         `Node ${o.node} is not responding. The data shown is from ${time}. Retrying. You can also use:`,
       ),
       o.nodes.filter((n) => n.id !== o.node).map((n) => [" ", linkNode(n, n.id) || n.id]),

@@ -118,7 +118,7 @@ export function drawAsOf(answer) {
     ? drawNote(
         "warn",
         t(
-          `主节点未应答：这是本节点截至 ${time} 的数据。`,
+          `主节点未响应：这是本节点截至 ${time} 的数据。`,
           `The leader did not respond. This is the node's own data as of ${time}.`,
         ),
       )

@@ -209,7 +209,7 @@ function drawCase(c, alone) {
       ]),
     ),
     drawFacts([
-      [t("就医人", "Patient"), formatPerson(c.patient)],
+      [t("使用人", "Patient"), formatPerson(c.patient)],
       [t("就医地与机构", "Region and institution"), `${nameRegion(c.origin)} ${c.institution}`],
       [t("账单 / 就诊", "Bill / visit"), `${c.bill_id || "—"} / ${c.visit_id || "—"}`],
       [t("申请金额", "Requested amount"), formatMoney(c.amount)],
@@ -261,7 +261,7 @@ export const find = {
       t("地区", "Region"),
       t("情况", "Event"),
       t("账单", "Bill"),
-      t("就医人", "Patient"),
+      t("使用人", "Patient"),
       t("已扣", "Captured"),
       t("医院得到的答复", "Response to the hospital"),
       t("责任方", "Owner"),

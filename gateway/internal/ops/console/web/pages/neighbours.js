@@ -28,7 +28,7 @@ function listFacts(n) {
     [t("问题在哪一方", "Source of the fault"), words[n.fault ?? ""] ?? "—"],
     [t("最近联络", "Last contact"), formatAgo(n.heard)],
     [t("待确认消息", "Unacknowledged messages"), String(n.waiting)],
-    [t("近一小时应答", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
+    [t("近一小时响应", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
     [t("上周同时段", "A week ago"), formatAnswer(n.traffic.last_week_ms)],
     [t("互通", "Payments with this peer"), words[n.pair] ?? n.pair],
   ];
@@ -54,7 +54,7 @@ function drawPause(r, paused, label) {
     });
   }
   const effect = t(
-    "立即拒绝新支付；已开始的和退款照常完成。恢复须两名操作员。",
+    "立即拒绝新支付；已开始的和退费照常完成。恢复须两名操作员。",
     "New payments are rejected immediately. Refunds and payments in progress are completed. Reopening requires two operators.",
   );
   return drawAct({ name: "pause", label, subject, path, effect });
@@ -88,7 +88,7 @@ function listShown(o) {
 /** @type {import("../state.js").Page} */
 export const neighbours = {
   id: "neighbours",
-  title: () => t("互通地区", "Peers"),
+  title: () => t("对端统筹区", "Peers"),
   draw: (o) => [
     h("div.cards.wide", {}, listShown(o).map(drawNeighbour)),
     h(
@@ -111,7 +111,7 @@ export const neighbours = {
       "small",
       {},
       t(
-        "应答时间和拒绝原因，统计的是本区向对方申请的冻结。",
+        "响应时间和拒绝原因，统计的是本区向对方申请的冻结。",
         "Response times and declines refer to the holds that this region requested from each peer. ",
       ),
       o.sampled &&

@@ -16,7 +16,7 @@ function sumUp(o) {
   const open = listOpen(o);
   const down = open.filter((n) => n.pay.level === "down");
   const good = open.filter((n) => n.pay.level === "good").length;
-  const count = t(`${open.length} 个互通地区中 ${good} 个正常`, `Healthy peers: ${good} of ${open.length}`);
+  const count = t(`${open.length} 个对端统筹区中 ${good} 个正常`, `Healthy peers: ${good} of ${open.length}`);
   if (o.alarms > 0 && down.length === 0) {
     const headline = t(
       `可以支付，但有 ${o.alarms} 项资金告警未处理`,
