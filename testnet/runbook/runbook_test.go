@@ -125,7 +125,7 @@ func (f *federation) importPeople(r *region, rows string) {
 func (f *federation) replaceKeys() {
 	f.t.Helper()
 	blocks := readSection(f.t, "operations/keys.md", "Replace signing and encryption keys").blocks(3)
-	f.run("", blocks[0]+blocks[1], "version 2 is on the topic")
+	f.run("", blocks[0]+blocks[1], "version 2 is published")
 	f.awaitDirectory()
 	f.run("", blocks[2], `ok +directory .*version 2`)
 }
@@ -148,7 +148,7 @@ func (f *federation) awaitDirectory() {
 func (f *federation) addRegion() {
 	f.t.Helper()
 	f.run("", readSection(f.t, bringUp, "Add a region").blocks(1)[0],
-		`User:gongji-110000: 5 topics`, `(?s)(Kafka is well: 4 lanes.*){3}`)
+		`User:gongji-110000: 5 topics`, `(?s)(Kafka is healthy: 4 lanes.*){3}`)
 	f.addStaff(f.fuzhou)
 	f.awaitDirectory()
 	f.addFamily(f.fuzhou)
