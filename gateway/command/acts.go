@@ -154,8 +154,12 @@ func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context
 
 func (p *Program) printDecision(a *admin.Act) error {
 	if a.Status >= http.StatusBadRequest {
-		if err := p.print("%s: approved, but the operation failed (HTTP %d %s) / 已批准，但操作失败\n", a.ID, a.Status,
-			http.StatusText(a.Status)); err != nil {
+		head := fmt.Sprintf("%s: approved, but the operation failed (HTTP %d %s) / 已批准，但操作失败\n", a.ID, a.Status,
+			http.StatusText(a.Status))
+		if !isScreen(p.Stdout) { // scripts read the status of the operation from the first line
+			head = fmt.Sprintf("%s: %s, status %d\n", a.ID, a.State, a.Status) + head
+		}
+		if err := p.print("%s", head); err != nil {
 			return err
 		}
 		if p.printProblem([]byte(a.Result)) {

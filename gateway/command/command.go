@@ -41,8 +41,8 @@ type Program struct {
 	Secret func(question string) ([]byte, error)
 	// Now is the clock; nil: the system's.
 	Now func() time.Time
-	// Getenv reads an environment variable. If it is nil, the program uses neither the environment nor a profile.
-	Getenv func(name string) string
+	// LookupEnv reads an environment variable. If it is nil, the program uses neither the environment nor a profile.
+	LookupEnv func(name string) (string, bool)
 }
 
 const description = "Gongji Gateway lets a medical-insurance account pay relatives' bills across regions."

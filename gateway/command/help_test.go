@@ -103,7 +103,8 @@ func TestFailedApprovalSaysWhatHappened(t *testing.T) {
 	out, errs, err := run(t, "acts", "approve", "a-1", "--digest", "d", "--admin", node,
 		"--session", writeFile(t, "session", ""))
 	if !errors.Is(err, command.ErrRefused) || !strings.Contains(err.Error(), "submit the operation again") ||
-		!strings.HasPrefix(out, "a-1: approved, but the operation failed") || !strings.Contains(errs, "not_found") {
+		!strings.HasPrefix(out, "a-1: done, status 404\na-1: approved, but the operation failed") || !strings.Contains(errs,
+		"not_found") {
 		t.Errorf("%q, %q, %v", out, errs, err)
 	}
 }

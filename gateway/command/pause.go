@@ -53,7 +53,7 @@ type pauseBegin struct{ pauseTarget }
 // Run begins the pause.
 func (b *pauseBegin) Run(ctx context.Context, p *Program) error {
 	return b.postAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
-		"已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen "+b.Region)
+		"已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen "+b.Region+" "+b.nodeFlag())
 }
 
 type pauseReopen struct{ pauseTarget }

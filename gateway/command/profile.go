@@ -62,10 +62,15 @@ func (r *remote) connectionFlags() *remote { return r }
 func (*remote) isOffline() bool { return false }
 
 func (p *Program) getenv(name string) string {
-	if p.Getenv == nil {
-		return ""
+	value, _ := p.lookupEnv(name)
+	return value
+}
+
+func (p *Program) lookupEnv(name string) (string, bool) {
+	if p.LookupEnv == nil {
+		return "", false
 	}
-	return p.Getenv(name)
+	return p.LookupEnv(name)
 }
 
 func isSameNode(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }
@@ -96,8 +101,8 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 				"未指定节点：请使用 --admin URL、%[1]s 或连接配置", envAdmin)
 		}
 	}
-	if env.Admin != "" && !isSameNode(env.Admin, r.Admin) {
-		env = connection{} // these variables describe another node
+	if (env.Admin != "" || given["profile"]) && !isSameNode(env.Admin, r.Admin) {
+		env = connection{} // these variables may describe another node
 	}
 	r.fillPaths(given, env, profile)
 	if r.Profile != "" {
@@ -149,6 +154,12 @@ func (p *Program) chooseProfile(r *remote, given map[string]bool) (connection, e
 		return p.loadProfileFor(r, r.Admin, "--admin")
 	case given["admin"]:
 		return connection{}, nil
+	}
+	for _, name := range []string{envAdmin, envProfile} { // a script's unset variable must not select the default region
+		if value, set := p.lookupEnv(name); set && value == "" {
+			return connection{}, usageErrorf("%s is set but empty: give it a value, or unset it / "+
+				"%[1]s 已设置但为空：请赋值或取消该变量", name)
+		}
 	}
 	if r.Profile = p.getenv(envProfile); r.Profile == "" && fromEnv != "" {
 		return connection{}, nil

@@ -69,7 +69,10 @@ func (h profileHome) run(line string) string {
 		}
 	}
 	var out strings.Builder
-	p := command.Program{Stdout: &out, Stderr: &out, Getenv: func(name string) string { return env[name] }}
+	p := command.Program{Stdout: &out, Stderr: &out, LookupEnv: func(name string) (string, bool) {
+		value, set := env[name]
+		return value, set
+	}}
 	err := p.Run(h.t.Context(), args)
 	return fmt.Sprintf("%d %s%v", command.Status(err), out.String(), err)
 }
@@ -107,6 +110,10 @@ func TestConnectionComesFromFlagThenEnvironmentThenProfile(t *testing.T) {
 		"--profile a --admin $B":                `2 profile "a" is for $A, but --admin is $B`,
 		"GONGJI_PROFILE=a GONGJI_ADMIN=$B":      `2 profile "a" is for $A, but GONGJI_ADMIN is $B`,
 		"--admin $EMPTY":                        `1 cannot reach the node`,
+		"GONGJI_ADMIN=":                         `2 GONGJI_ADMIN is set but empty`,
+		"GONGJI_PROFILE=":                       `2 GONGJI_PROFILE is set but empty`,
+		"GONGJI_ADMIN= --admin $B":              `0 "b:"`,
+		session + "--profile b":                 `0 profile.*"b:b"`,
 		"--profile $EMPTY":                      `2 --profile is empty`,
 
 		"--profile c":                            `2 .*has no profile "c": choose one of \[a, b, open\].*没有`,
@@ -161,5 +168,16 @@ func TestSuggestedCommandsUseTheSameProfile(t *testing.T) {
 	node := serveJSON(t, `{"items":[{"next":{"command":"gateway links list"}}]}`)
 	h.write("profiles.yaml", "default: a\nprofiles: {a: {admin: '"+node+"'}}", 0o600)
 	h.expect("payment stuck", `0 .*gateway links list --profile a\n`)
+	h.expect("pause begin 350100 --reason x", `0 .*gateway pause reopen 350100 --profile a`)
 	h.expect("payment stuck --admin "+node, `0 .*gateway links list --admin `+node)
+}
+
+func TestHelpNeverRunsTheCommand(t *testing.T) {
+	h := newProfileHome(t)
+	for _, line := range []string{
+		"help reconcile accept --peer 310000 --admin $B -- h-1", "reconcile help accept --peer 310000 --admin $B h-1",
+		"help reconcile --peer 310000 accept --admin $B -- h-1",
+	} {
+		h.expect(line, `(0 Usage: gateway reconcile|2 )`)
+	}
 }

@@ -71,7 +71,21 @@ func rewriteHelp(root *kong.Node, args []string) []string {
 	if n, rest := findCommand(root, args[:at]); n.Leaf() || len(rest) > 0 {
 		return args // the word is an argument
 	}
-	return slices.Concat(args[:at], args[at+1:], []string{"--help"})
+	words := slices.Concat(args[:at], args[at+1:])
+	n, rest := findCommand(root, words)
+	if !n.Leaf() {
+		return slices.Insert(words, firstDash(words), "--help")
+	}
+	// The flag comes directly after the command. Later, it could be read as an argument, and the command would run.
+	return slices.Insert(words, len(words)-len(rest), "--help")
+}
+
+// firstDash returns the position of the first word that begins with a dash, or the number of words.
+func firstDash(words []string) int {
+	if at := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "-") }); at >= 0 {
+		return at
+	}
+	return len(words)
 }
 
 // findCommand follows the leading words that name commands. It returns the last command and the remaining words.

@@ -65,8 +65,8 @@ var codeFacts = []codeFact{
 	},
 	{
 		Conflict, 409, false,
-		"The ID was already used with different content. Use a new ID for a new request.",
-		"该编号已用于其他内容，新的请求请使用新编号。",
+		"The ID was already used with different content, and that request may have taken effect. Look it up first.",
+		"该编号已用于其他内容，先前的请求可能已生效，请先查询。",
 	},
 	{
 		WrongState, 409, false,

@@ -6,6 +6,9 @@ import (
 )
 
 // Outcome is what Propose returns for a command: a refusal with its code, or the id of what was made or found.
+//
+// An approval request stores the Outcome of its command in the replicated state. The texts of a command under dual
+// control may therefore change only with the effects version, or nodes of different releases would diverge.
 type Outcome struct {
 	Code     code.Code // empty: done
 	Replay   bool      // the request had been done before; ID names what it made

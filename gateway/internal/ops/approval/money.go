@@ -109,7 +109,7 @@ func describeResults(c *ledger.PostEntries, parts []state.Part) []admin.Words {
 }
 
 func (r Reader) summarizeRelease(c *ledger.ForceRelease) (*admin.ActSummary, error) {
-	s := newSummary(say("强制解冻冻结 %s", "force the release of hold %s", c.HoldID), say(
+	s := newSummary(say("强制解冻 %s", "force the release of hold %s", c.HoldID), say(
 		"解冻后无法撤销。如就医地已结算，本统筹区将欠其该款项。请先取得对方的书面确认。",
 		"A release cannot be undone. If the visit region has settled the bill, this region owes it the money. "+
 			"Get its written confirmation first."))
