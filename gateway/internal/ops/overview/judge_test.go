@@ -114,7 +114,7 @@ func TestCauseOfStart(t *testing.T) {
 		"no earlier run": {},
 		"a crash":        {Started: now, Version: "2"},
 		"error: disk":    {Started: now, Version: "2", Ended: true, Error: "disk"},
-		"version 1":      {Started: now, Version: "1", Ended: true},
+		"version change from 1":      {Started: now, Version: "1", Ended: true},
 		"planned":        {Started: now, Version: "2", Ended: true},
 	} {
 		if d.BeginRun(now, "2"); !strings.Contains(d.Cause.EN, want) || d.Ended {

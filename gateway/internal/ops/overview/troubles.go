@@ -173,7 +173,7 @@ var troubles = []admin.Trouble{
 		Manual: "alerts/peer-unreachable.md",
 		Title:  say("{}无响应", "{} is not responding"),
 		Means: say("涉及该地区的新支付被拒绝，进行中的等待。Kafka 和其他地区正常。",
-			"New payments that involve this region are rejected, and payments in progress are delayed. Kafka and the other "+
+			"New payments that involve that region are rejected, and payments in progress are delayed. Kafka and the other "+
 				"peers are working."),
 		Do: say("致电对方值班人员。对方恢复后自动继续。",
 			"Contact that region's operators. Payments continue automatically when the region recovers."),
