@@ -85,7 +85,7 @@ export function drawField(label, name, more) {
 
 /** @type {(value: string, required?: boolean) => HTMLElement} */
 export function drawReason(value, required = true) {
-  const placeholder = t("如工单号；勿填个人信息", "For example, a ticket number. Do not enter personal data.");
+  const placeholder = t("如工单号；勿填个人信息", "Ticket no., no personal data");
   return drawField(t("理由（记入审计日志）", "Reason (recorded in the audit log)"), "reason", {
     value,
     required,
