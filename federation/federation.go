@@ -93,7 +93,7 @@ type Record struct {
 var (
 	// ErrBus means that the bus was unreachable or did not acknowledge. A published record may or may not have been
 	// stored. Publish it again, because links drop duplicates.
-	ErrBus = errors.New("federation: bus unavailable")
+	ErrBus = errors.New("federation: the message bus (Kafka) is unavailable")
 	// ErrRewound means that the lane now ends before the requested offset, because the bus has lost data. Read again from
 	// offset 0. The links drop old messages and request the missing ones.
 	ErrRewound = errors.New("federation: the lane ends before the offset")

@@ -142,7 +142,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	n.leads, n.leadTerm = true, term
 	n.metrics.leader.Set(1)
 	n.publishLeadershipLocked()
-	n.cfg.Logger.Info("leading", slog.Uint64("term", n.leadership.Term))
+	n.cfg.Logger.Info("this node is now the leader", slog.Uint64("term", n.leadership.Term))
 }
 
 // stopServingLocked stops serving. Commands that are in no entry yet are refused; the others

@@ -162,7 +162,7 @@ func (p *Program) printDecision(a *admin.Act) error {
 		if err := p.print("%s", head); err != nil {
 			return err
 		}
-		if p.printProblem([]byte(a.Result)) {
+		if p.printProblem([]byte(a.Result)) != "" {
 			return refuseWith("approval request %s is closed: fix the cause above, and submit the operation again",
 				"复核申请 %s 已结束：请排除上述原因后重新发起", a.ID)
 		}

@@ -59,7 +59,12 @@ func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 	case (r.KEK == "") == (r.Passphrase == ""):
 		return nil, usageErrorf("specify exactly one of --kek-file and --passphrase-file to unlock the key folder")
 	case r.KEK != "":
-		return keyfile.ReadKEK(r.KEK)
+		kek, err := keyfile.ReadKEK(r.KEK)
+		if errors.Is(err, os.ErrNotExist) {
+			err = fmt.Errorf("%w\nAn existing key folder needs its own --kek-file. For a new folder, create the file first / "+
+				"已有的密钥目录须使用原 --kek-file，新目录请先创建该文件: (umask 077; openssl rand -hex 32 > %s)", err, r.KEK)
+		}
+		return kek, err
 	}
 	raw, err := textfile.Read(r.Passphrase, 1<<10)
 	if err != nil {

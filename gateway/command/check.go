@@ -89,7 +89,8 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	conf, err := config.Load(k.Config)
 	c := nodeChecker{findingPrinter: findingPrinter{p: p}, conf: conf}
 	if err != nil {
-		f := finding.Fail("配置不可用", "the configuration is invalid").Show(err).
+		f := finding.Fail("配置不可用", "the configuration is invalid").
+			Show(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")).
 			Cure("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config, and see docs/gateway.example.yaml.")
 		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
 			f = f.Cure("联盟办公室答复后，请执行 gateway region join。",

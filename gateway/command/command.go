@@ -6,7 +6,9 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -43,6 +45,8 @@ type Program struct {
 	Now func() time.Time
 	// LookupEnv reads an environment variable. If it is nil, the program uses neither the environment nor a profile.
 	LookupEnv func(name string) (string, bool)
+
+	command string // the running command, such as "acts show"
 }
 
 const description = "Gongji Gateway lets a medical-insurance account pay relatives' bills across regions."
@@ -117,7 +121,7 @@ type commandLine struct {
 	// Old forms, which scripts may still use.
 	Platform platformCommands `cmd:"" hidden:"" replacedby:"platforms" help:"Test calls to the platform API."`
 	Keyring  keyring          `cmd:"" hidden:"" replacedby:"keys cluster" help:"Manage the keys on a running region."`
-	Rotation rotation         `cmd:"" hidden:"" replacedby:"keys rotation" help:"Rotate a key at rest."`
+	Rotation rotation         `cmd:"" hidden:"" replacedby:"keys rotation" help:"Rotate a key that encrypts stored data."`
 }
 
 type serve struct {
@@ -125,7 +129,14 @@ type serve struct {
 }
 
 // Run runs the node.
-func (s *serve) Run(ctx context.Context, p *Program) error { return p.Serve(ctx, s.Config) }
+func (s *serve) Run(ctx context.Context, p *Program) error {
+	err := p.Serve(ctx, s.Config)
+	if errors.Is(err, fs.ErrNotExist) && isMissing(s.Config) {
+		return fmt.Errorf("%w\nTo run a node, specify its configuration with --config FILE. For the other commands, run "+
+			"gateway help. / 运行节点请用 --config 指定配置文件，其他命令见 gateway help。", err)
+	}
+	return err
+}
 
 func (p *Program) describe(ctx context.Context) usage.Program {
 	return usage.Program{
@@ -139,14 +150,16 @@ func (p *Program) describe(ctx context.Context) usage.Program {
 
 // Run carries out the command in args. Errors: ErrUsage, ErrRefused, those of Serve and of files.
 func (p *Program) Run(ctx context.Context, args []string) error {
-	parsed, run, err := p.describe(ctx).Parse(&commandLine{}, args)
+	own := *p // the caller may run several commands with p at once
+	parsed, run, err := own.describe(ctx).Parse(&commandLine{}, args)
 	if err != nil {
 		return usageErrorf("%w", err)
 	}
 	if !run {
 		return nil
 	}
-	if err = p.fillConnection(parsed); err != nil {
+	own.command = parsed.Selected().Path()
+	if err = own.fillConnection(parsed); err != nil {
 		return err
 	}
 	return parsed.Run()

@@ -63,7 +63,8 @@ func (c *dirOffer) Run(p *Program) error {
 	}
 	if len(m.Keys) > 2 { // more than one of each use: keys are being replaced
 		_, _ = fmt.Fprintln(p.Stderr, "warning: this command does not check that every node has the keys. For a running "+
-			"region, use gateway keyring offer / 提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keyring offer")
+			"region, use gateway keys cluster offer / "+
+			"提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keys cluster offer")
 	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {

@@ -24,6 +24,15 @@ type keyring struct {
 	Destroyed keyringDestructions `cmd:"" help:"List ordered destructions, and the nodes that carried them out."`
 }
 
+// neededNotes explain the values of admin.Key.NeededFor.
+var neededNotes = map[string]string{
+	"current":  " (the newest key for its purpose on this node / 本节点该用途最新的密钥)",
+	"in_force": " (the region is using the key / 本统筹区正在使用)",
+	"rotation": " (the key is being rotated / 正在轮换)",
+	"persons":  " (personal data may still be encrypted with it / 可能仍有人员信息由其加密)",
+	"listed":   " (the directory lists the key as valid / 目录中该密钥仍有效)",
+}
+
 type keyringList struct{ remoteList }
 
 // Run prints a line for each key.
@@ -38,7 +47,7 @@ func (l *keyringList) Run(ctx context.Context, p *Program) error {
 	for _, k := range all.Keys {
 		needed := "may be destroyed"
 		if k.NeededFor != "" {
-			needed = "needed: " + k.NeededFor
+			needed = "needed: " + k.NeededFor + neededNotes[k.NeededFor]
 		}
 		err = errors.Join(err, p.print("%q %s %s\n", k.ID, k.Use, needed))
 	}

@@ -1,6 +1,6 @@
 package command
 
-// This file has the command gateway keyring offer, by which a running region offers new keys to the directory.
+// This file has gateway keys cluster offer, by which a running region offers new keys to the directory.
 
 import (
 	"context"

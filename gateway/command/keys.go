@@ -33,7 +33,7 @@ type keys struct {
 	Serve    keysServe    `cmd:"" help:"Run the key module, which lets nodes use keys over a Unix socket."`
 
 	Cluster  keyring  `cmd:"" help:"Manage the keys on all nodes of a running region."`
-	Rotation rotation `cmd:"" help:"Rotate a key at rest while the region is running."`
+	Rotation rotation `cmd:"" help:"Rotate a key that encrypts stored data, while the region is running."`
 }
 
 // Help is shown below the summary of the command.

@@ -87,9 +87,15 @@ func (p *Program) printRefusals(refusals *spreadsheet.Refusals, result, resultZH
 	for _, r := range refusals.Kept {
 		_, _ = fmt.Fprintln(p.Stderr, r)
 	}
-	return errors.Join(errInvalidRows, p.print(
-		"%d rows are invalid (%d reasons not shown): %s / %d行有误（另有%d条未列出），%s\n",
-		refusals.Rows, refusals.Rest(), result, refusals.Rows, refusals.Rest(), resultZH))
+	en, zh := fmt.Sprintf("%d rows are invalid", refusals.Rows), fmt.Sprintf("%d行有误", refusals.Rows)
+	if refusals.Rows == 1 {
+		en = "1 row is invalid"
+	}
+	if rest := refusals.Rest(); rest > 0 {
+		en += fmt.Sprintf(" (errors not shown: %d)", rest)
+		zh += fmt.Sprintf("（另有%d条未列出）", rest)
+	}
+	return errors.Join(errInvalidRows, p.print("%s: %s / %s，%s\n", en, result, zh, resultZH))
 }
 
 // What is said of a list with wrong rows.

@@ -1,6 +1,6 @@
 package command
 
-// This file has the command gateway platform check, with which integrators try their key and their way to a region.
+// This file has gateway platforms check, with which integrators try their key and their way to a region.
 
 import (
 	"cmp"

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -215,6 +216,9 @@ func (p *Program) profilePath() string {
 	return filepath.Join(dir, "gongji", "profiles.yaml")
 }
 
+// unknownProfileKey matches the YAML decoder's message, which names a Go type.
+var unknownProfileKey = regexp.MustCompile(`field (.*) not found in type \S+`)
+
 func readProfiles(path string) (profileFile, error) {
 	var file profileFile
 	text, err := readProfileText(path)
@@ -227,8 +231,10 @@ func readProfiles(path string) (profileFile, error) {
 		err = errors.New("the file has more than one YAML document")
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return file, usageErrorf("invalid profile file / 连接配置文件有误: %s: %w\nThe allowed keys are / 可用的键: "+
-			"default, profiles (admin, ca, tls_cert, tls_key, session)", path, err)
+		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
+		problem = unknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1")
+		return file, usageErrorf("invalid profile file / 连接配置文件有误: %s: %s\nThe allowed keys are / 可用的键: "+
+			"default, profiles (admin, ca, tls_cert, tls_key, session)", path, problem)
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Profiles)) {
 		u, failed := url.Parse(file.Profiles[name].Admin)

@@ -133,7 +133,7 @@ func TestConnectionComesFromFlagThenEnvironmentThenProfile(t *testing.T) {
 func TestInvalidProfileFileStopsOnlyCommandsThatNeedIt(t *testing.T) {
 	h := newProfileHome(t)
 	for text, want := range map[string]string{
-		"profiles: {a: {admin: '$B', sesion: x}}": `2 invalid profile file / 连接配置文件有误.*sesion`,
+		"profiles: {a: {admin: '$B', sesion: x}}": `2 invalid profile file / 连接配置文件有误.*unknown key.*: sesion\n`,
 		"default: a\n---\ndefault: b":             `2 invalid profile file`,
 		"profiles: {a: {ca: ca.crt}}":             `2 .*needs a name.*admin URL`,
 		"profiles: {'a b': {admin: '$B'}}":        `2 .*needs a name`,

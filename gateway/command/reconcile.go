@@ -173,6 +173,9 @@ func (c *reconcileExplain) Run(ctx context.Context, p *Program) error {
 	if c.wantsJSON() {
 		return json.NewEncoder(p.Stdout).Encode(e)
 	}
+	if e.Kind+e.Here.State+e.Here.Day+e.There.State+e.There.Day == "" {
+		return p.print("%q: Neither region knows this ID. Check the ID and --peer. / 双方均无此记录，请核对编号和 --peer。\n", e.ID)
+	}
 	err = p.print("%s\npayment %s\n%s\n%s\n", formatDayDifference(&e.DayDifference), e.PaymentID, e.Advice, e.AdviceZH)
 	for _, x := range e.Trace.Events {
 		if x.Verified != nil && err == nil {

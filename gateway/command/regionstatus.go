@@ -306,7 +306,7 @@ func (s *statusPrinter) reportEnds() {
 			f.Verdict = finding.Warning
 		}
 		if i == 0 || f.Verdict != finding.Good {
-			s.report("ends", f)
+			s.report("expiry", f)
 		}
 	}
 }

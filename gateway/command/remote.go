@@ -130,7 +130,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, c.method, strings.TrimSuffix(r.Admin, "/")+c.path, bytes.NewReader(c.body))
 	if err != nil {
-		return nil, usageErrorf("%w", err)
+		return nil, usageErrorf("%w%s", err, r.adviseScheme())
 	}
 	if c.body != nil {
 		q.Header.Set("Content-Type", c.kind)
@@ -148,7 +148,7 @@ func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	response, err := listener.Do(q)
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach the node: %w\nCheck that the node is running, and check --admin and --ca. "+
-			"/ 请确认节点正在运行，并核对 --admin 和 --ca。", err)
+			"/ 请确认节点正在运行，并核对 --admin 和 --ca。%s", err, r.adviseScheme())
 	}
 	return response, nil
 }
@@ -158,7 +158,10 @@ var errRejected = refuseWith("the node did not accept the request: see the reaso
 
 // printRefusal prints why the node refused, and returns ErrRefused.
 func (p *Program) printRefusal(status string, data []byte) error {
-	if p.printProblem(data) {
+	if c := p.printProblem(data); c != "" {
+		if hint := chooseHint(p.command, c); hint != "" {
+			_, _ = fmt.Fprintln(p.Stderr, hint)
+		}
 		return errRejected
 	}
 	if bytes.HasPrefix(data, []byte("404 page not found")) {

@@ -22,6 +22,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -79,18 +80,15 @@ func (r remote) httpClient() (*http.Client, error) {
 	}}, nil
 }
 
-// printProblem prints a problem document in both languages; false if the answer is none.
-func (p *Program) printProblem(data []byte) bool {
+// printProblem prints a problem document in both languages, and returns its code. The code is empty if data is not a
+// problem document.
+func (p *Program) printProblem(data []byte) code.Code {
 	var x client.Problem
 	if json.Unmarshal(data, &x) != nil || x.Code == "" {
-		return false
+		return ""
 	}
 	_, _ = fmt.Fprintf(p.Stderr, "%s: %s / %s\n", x.Code, x.Detail, x.DetailZH)
-	if x.Code == "unauthenticated" {
-		_, _ = fmt.Fprintln(p.Stderr,
-			"You are not logged in, or your session has expired. Run gateway login. / 会话不存在或已失效,请先 gateway login。")
-	}
-	return true
+	return code.Code(x.Code)
 }
 
 // printPendingAct prints that an act waits for a second person, and how to approve it.
@@ -145,6 +143,10 @@ func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
 		return nil, nil, usageErrorf("%s: %w", f.KeyPassphraseFile, err)
 	}
 	ring, err := keyfile.Open(f.Key, kek, emm.New())
+	if errors.Is(err, keyfile.ErrKEK) {
+		err = fmt.Errorf("failed to decrypt the key in %s: check --key-passphrase-file / "+
+			"无法解密密钥，请核对 --key-passphrase-file (%w)", f.Key, err)
+	}
 	return ring, word, err
 }
 
@@ -229,6 +231,10 @@ func (w *sessionShow) Run(ctx context.Context, p *Program) error {
 	who, err := fetchAnswer[admin.Caller](ctx, p, w.remote, http.MethodGet, "/admin/v1/whoami", nil)
 	if err != nil {
 		return err
+	}
+	if who.Operator == "" {
+		return p.print("no login is needed: this node runs without operators (region %s, node %s) / "+
+			"本节点未启用操作员，无需登录\n", who.Region, who.Node)
 	}
 	return p.print("%s, %s of region %s, at %s\n", who.Operator, who.Role, who.Region, who.Node)
 }

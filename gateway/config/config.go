@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -363,11 +364,33 @@ func Read(path string) (Config, error) {
 		},
 	})
 	if err != nil {
-		const hint = "(put codes in quotes, and give durations a unit)"
-		problems := strings.Join(strings.Fields(err.Error()), " ") // the decoder's list, on one line
-		return Config{}, fmt.Errorf("%w: %s: %s %s", ErrInvalid, path, problems, hint)
+		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, explainDecoding(err))
 	}
 	return c, nil
+}
+
+// unknownKeys matches the decoder's message. It names the section, or the Go type at the top level.
+var unknownKeys = regexp.MustCompile(`^'(?:config\.Config|(.*))' has invalid keys: (.*)`)
+
+// explainDecoding puts the decoder's list of errors on one line, with the unknown keys first.
+func explainDecoding(err error) string {
+	var keys, problems []string
+	for line := range strings.Lines(strings.TrimPrefix(err.Error(), "decoding failed due to the following error(s):")) {
+		if m := unknownKeys.FindStringSubmatch(line); m != nil {
+			for key := range strings.SplitSeq(m[2], ", ") {
+				keys = append(keys, strings.TrimPrefix(m[1]+"."+key, "."))
+			}
+		} else if line = strings.TrimSpace(line); line != "" {
+			problems = append(problems, line)
+		}
+	}
+	if len(problems) > 0 {
+		problems[len(problems)-1] += " (put codes in quotes, and give durations a unit)"
+	}
+	if len(keys) > 0 {
+		problems = append([]string{"unknown key / 未知配置项: " + strings.Join(keys, ", ")}, problems...)
+	}
+	return strings.Join(problems, "; ")
 }
 
 // Encode writes the configuration as a file that Load reads back to the same value.

@@ -3,6 +3,7 @@ package usage
 // This file explains errors in a command line, and suggests corrections.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -22,13 +23,24 @@ func explainError(root *kong.Node, args []string, err error) error {
 	switch {
 	case !n.Leaf() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-"):
 		err = fmt.Errorf("unknown command %q / 未知命令%s", strings.TrimSpace(n.Path()+" "+rest[0]),
-			formatSuggestions(suggestCommands(n, rest[0])))
+			formatSuggestions(suggestCommands(findDocumented(n), rest[0])))
 	case !n.Leaf() && n.DefaultCmd == nil:
 		err = fmt.Errorf("%q needs a subcommand before any flag / 请先指定子命令: %s", n.Path(), joinNames(listChildren(n)))
 	case flag != nil:
-		err = fmt.Errorf("unknown flag %s / 未知选项%s", flag[1], formatSuggestions(suggestFlags(n, flag[1], rest)))
+		word := findTypedFlag(flag[1], rest)
+		err = fmt.Errorf("unknown flag %s / 未知选项%s", word, formatSuggestions(suggestFlags(n, word, rest)))
 	}
 	return fmt.Errorf("%w\nFor usage and examples / 用法和示例: %s", err, helpLine(findDocumented(n)))
+}
+
+// findTypedFlag returns the whole word for a long flag with only one dash. The parser reports "-admin" as "-a".
+func findTypedFlag(flag string, args []string) string {
+	at := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, flag) })
+	if at < 0 || strings.HasPrefix(flag, "--") {
+		return flag
+	}
+	word, _, _ := strings.Cut(args[at], "=")
+	return word
 }
 
 func joinNames(commands []*kong.Node) string {
@@ -47,6 +59,9 @@ func formatSuggestions(list []string) string {
 	return "\nDid you mean / 是否要输入: " + strings.Join(list[:min(len(list), suggestionsMax)], ", ")
 }
 
+// synonyms map the words that other programs use to the names of our commands.
+var synonyms = map[string]string{"start": "serve", "run": "serve", "status": "show"}
+
 // suggestCommands returns the commands below n that resemble word. A command with exactly that name anywhere in the
 // program, such as "acts approve" for "approve", is offered too.
 func suggestCommands(n *kong.Node, word string) []string {
@@ -55,6 +70,9 @@ func suggestCommands(n *kong.Node, word string) []string {
 		if documented := findDocumented(child); !documented.Hidden {
 			forms[child.Name] = joinPath(documented, " ")
 		}
+	}
+	if form := cmp.Or(forms[word], forms[synonyms[word]]); form != "" {
+		return []string{form}
 	}
 	found := findClosest(word, forms)
 	for _, other := range listCommands(findRoot(n))[1:] {

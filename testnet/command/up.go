@@ -119,7 +119,7 @@ func (u *upCommand) playAndReport(ctx context.Context, s outputStreams, dir stri
 	if err != nil || u.Once || u.Quiet || u.Sandbox {
 		return err
 	}
-	return printNextSteps(s.out, session)
+	return printNextSteps(s.out, session, u.Data)
 }
 
 // playAndCheck plays the story, shows its evidence, and checks the books. A sandbox prints its bills instead.

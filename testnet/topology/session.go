@@ -77,7 +77,8 @@ func (s Session) Region(code string) (SessionRegion, bool) {
 func readJSON(path string, v any) error {
 	raw, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {
-		return fmt.Errorf("no testnet is running in this directory: %w", err)
+		return fmt.Errorf("no testnet is running in this directory (start one, or specify its folder with --data): %w",
+			err)
 	}
 	if err := json.Unmarshal(raw, v); err != nil {
 		return fmt.Errorf("topology: %s: %w", path, err)

@@ -156,7 +156,7 @@ func TestRefusals(t *testing.T) {
 		strings.Repeat("A", 85) + "=}]}\n"
 	p.write("taken/region-"+xiamen, "")
 	cases := [][3]string{
-		{"node_id:", "node:", "invalid keys: node"},
+		{"node_id:", "node:", "unknown key / 未知配置项: node"},
 		{`region: "` + fuzhou, `region: "` + xiamen, "must have that name"},
 		{`admin: ":`, `admin: "127.0.0.1:`, "listen.admin: the port is shared"},
 		{"api_tls:", "listen_anywhere: true #", "listen.api: the port is shared"},

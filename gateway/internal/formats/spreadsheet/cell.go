@@ -132,6 +132,10 @@ func endsInRoundedZeros(s string) bool {
 // valueKind says what kind of value the cell has, without quoting more than its length.
 func (c Cell) valueKind() bilingual.Text {
 	count := strconv.Itoa(utf8.RuneCountInString(c.Text))
+	plural := "s"
+	if count == "1" {
+		plural = ""
+	}
 	switch {
 	case c.raw.is(flagNoResult):
 		return bilingual.Text{EN: "a formula", ZH: "公式"}
@@ -144,9 +148,9 @@ func (c Cell) valueKind() bilingual.Text {
 	case c.isNumber():
 		return bilingual.Text{EN: "a number like 1.10101E+17", ZH: "形如1.10101E+17的数字"}
 	case isDigits(c.Text):
-		return bilingual.Text{EN: count + " digits", ZH: count + "位数字"}
+		return bilingual.Text{EN: count + " digit" + plural, ZH: count + "位数字"}
 	}
-	return bilingual.Text{EN: count + " characters", ZH: count + "个字符"}
+	return bilingual.Text{EN: count + " character" + plural, ZH: count + "个字符"}
 }
 
 // checkReadable rejects a cell whose value is lost or too long, whatever is expected there.

@@ -146,7 +146,7 @@ func (s *Server) streamOverview(w http.ResponseWriter, q *http.Request) (any, er
 	ctx := q.Context()
 	who, errCode := s.checkViewer(ctx, q.Header)
 	if errCode != "" {
-		s.refuseOperator(w, q, who, errCode)
+		s.refuseOperator(w, q, who, errCode, dutyObserve)
 		return ownAnswer{}, nil
 	}
 	select {

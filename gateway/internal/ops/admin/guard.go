@@ -66,7 +66,7 @@ func (s *Server) guardRoute(r *route) http.HandlerFunc {
 		var noReason error
 		who.reason, noReason = readReason(q, r.reason)
 		if code != "" {
-			s.refuseOperator(w, q, who, code)
+			s.refuseOperator(w, q, who, code, r.needs)
 			return
 		}
 		q = q.WithContext(context.WithValue(q.Context(), callerKey{}, who))
@@ -253,7 +253,9 @@ func (s *Server) writeLine(ctx context.Context, l auditlog.Line) error {
 }
 
 // refuseOperator refuses a call that has no valid session, or whose operator lacks the duty, and audits it.
-func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who caller, errCode code.Code) {
+func (s *Server) refuseOperator(
+	w http.ResponseWriter, q *http.Request, who caller, errCode code.Code, needs operator.Duty,
+) {
 	l := auditlog.Line{
 		Event: "operator_refused", Operator: who.name, Object: nameCall(q), Result: auditlog.ResultRefused,
 		Attrs: []auditlog.Attr{access.Attr(attrReason, string(errCode))},
@@ -267,11 +269,26 @@ func (s *Server) refuseOperator(w http.ResponseWriter, q *http.Request, who call
 	}
 	detail, zh := "", ""
 	if errCode == code.Forbidden {
-		detail = fmt.Sprintf("Your role (%s) is not allowed to do this. Ask someone who has the required role, "+
-			"which docs/operations/operators.md lists.", who.role)
-		zh = fmt.Sprintf("您的角色（%s）无权执行此操作。请交由具有相应角色的人员办理，各角色的权限见 docs/operations/operators.md。", who.role)
+		roles := listRoles(needs)
+		detail = fmt.Sprintf("Your role (%s) is not allowed to do this. Ask someone who has the role %s. "+
+			"See docs/operations/operators.md.", who.role, strings.Join(roles, " or "))
+		zh = fmt.Sprintf("您的角色（%s）无权执行此操作。请交由角色为 %s 的人员办理，各角色的权限见 docs/operations/operators.md。",
+			who.role, strings.Join(roles, " 或 "))
 	}
 	s.sendAnswer(w, q, problemOf(errCode, detail, zh))
+}
+
+// listRoles returns the roles that have a duty.
+func listRoles(d operator.Duty) []string {
+	var roles []string
+	for _, r := range []operator.Role{
+		operator.RoleObserver, operator.RoleOperator, operator.RoleSecurity, operator.RoleAuditor,
+	} {
+		if r.Has(d) {
+			roles = append(roles, string(r))
+		}
+	}
+	return roles
 }
 
 // applyChange makes a change at once, and answers with what became of its command.

@@ -89,10 +89,10 @@ func (s *Server) MissingImports(ctx context.Context) []string {
 	var missing []string
 	known := s.Ledger.InForce().Platforms
 	if slices.ContainsFunc(s.Config.Platforms, func(p config.Platform) bool { return known[p.KeyID] == nil }) {
-		missing = append(missing, "the platform keys have not been imported yet")
+		missing = append(missing, "cannot confirm that the platform keys have been imported")
 	}
 	if s.checkImported(ctx) != nil {
-		missing = append(missing, "the accounts have not been imported yet")
+		missing = append(missing, "cannot confirm that the accounts have been imported")
 	}
 	return missing
 }

@@ -273,6 +273,9 @@ func (s *Server) explainMovement(_ http.ResponseWriter, q *http.Request) (any, e
 	}
 	out := admin.DayExplanation{DayDifference: describeDayDifference(&named[0]), Proof: proof}
 	out.Advice, out.AdviceZH = reconcile.Advise(out.Kind)
+	if out.Kind+out.Here.State+out.Here.Day+out.There.State+out.There.Day == "" {
+		out.Advice, out.AdviceZH = "Neither region knows this ID. Check the ID and the peer.", "双方均无此记录，请核对编号和对方统筹区。"
+	}
 	if out.Here.State != "" {
 		if out.Trace, err = s.Service.TraceAnywhere(q.Context(), out.PaymentID); err != nil {
 			return nil, s.refuseEvidence(q.Context(), err)

@@ -133,7 +133,7 @@ func (j *judge) judgeCore() admin.Judgement {
 	case c.State == admin.CoreAway:
 		return j.report("core", "", c.Cause, j.best.Since[sinceCore])
 	}
-	return rate(admin.LevelGood, "响应正常", "Answers")
+	return rate(admin.LevelGood, "响应正常", "Responding")
 }
 
 func (j *judge) judgeRegion() admin.Judgement {

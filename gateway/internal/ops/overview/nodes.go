@@ -76,9 +76,9 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 	case !m.Voter || j.findLag(m) > lagMax:
 		return j.report("node_behind", m.ID, "", time.Time{})
 	case r.Leads:
-		return rate(admin.LevelGood, "主节点", "Leads")
+		return rate(admin.LevelGood, "主节点", "Leader")
 	}
-	return rate(admin.LevelGood, "从节点", "Follows")
+	return rate(admin.LevelGood, "从节点", "Follower")
 }
 
 // isFit says whether a node can be counted on. A drained one is about to be stopped.

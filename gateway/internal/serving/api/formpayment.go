@@ -126,6 +126,10 @@ func (o *object) bill() payment.Bill {
 func (o *object) paymentSearch() client.PaymentSearch {
 	s := client.PaymentSearch{VisitID: o.label("visit_id", optional), BillID: o.label("bill_id", optional)}
 	if !o.has("visit_id") && !o.has("bill_id") {
+		if !o.has("request_id") {
+			o.form.setFormError("/request_id", "Specify one of request_id, visit_id and bill_id.",
+				"请提供 request_id、visit_id 或 bill_id 之一。")
+		}
 		s.RequestID = o.requestID()
 	}
 	s.Limit, s.Cursor = o.pageOptions()
