@@ -48,7 +48,7 @@ func (f *form) setFormError(field, detail, detailZH string) {
 func (f *form) refuseType(field string, want kind) {
 	name := [...]bilingual.Text{
 		kindBool: {EN: "true or false", ZH: "true 或 false"}, kindNumber: {EN: "a number without quotes", ZH: "不带引号的数字"},
-		kindString: {EN: "a string", ZH: "一个字符串"}, kindArray: {EN: "an array", ZH: "数组"},
+		kindString: {EN: "a single string", ZH: "一个字符串"}, kindArray: {EN: "an array", ZH: "数组"},
 		kindObject: {EN: "an object", ZH: "对象"},
 	}[want]
 	f.setFormError(field, "The field has the wrong type. It must be "+name.EN+".", "字段类型不正确，应为"+name.ZH+"。")

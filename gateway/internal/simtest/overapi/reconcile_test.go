@@ -137,9 +137,9 @@ func TestWrongQueries(t *testing.T) {
 	withFederation(t, onlyBeijing(), func(w *world) {
 		const day = "/v1/payments?day=2000-01-01"
 		for target, want := range map[string]string{
-			"/v1/payments": "/day missing", "/v1/refunds?day=20000101": "/day YYYY-MM-DD", day + "&day=2000-01-02": "/day one",
+			"/v1/payments": "/day missing", "/v1/refunds?day=20000101": "/day YYYY-MM-DD", day + "&day=2000-01-02": "/day single",
 			day + "&state=held": "/state status", day + "&status=done": "/status captured", day + "&limit=0": "/limit 1000",
-			day + "&limit=e1": "/limit whole", day + "&cursor=1.p": "/cursor next_cursor", day + "&%zz": "/ percent",
+			day + "&limit=e1": "/limit whole", day + "&cursor=1.p": "/cursor next_cursor", day + "&%zz": "/ Percent",
 			"/v1/daily-bills/today": "/day YYYY-MM-DD", "/v1/daily-bills/2000-01-01?headings=cn": "/headings zh",
 			"/v1/notices?after=-1": "/after from 0", "/v1/notices?after=9": "/after newest",
 		} {
