@@ -182,9 +182,11 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 		left, err = t.takeAbove(ctx, m, least)
 	}
 	if errors.Is(err, errNone) { // usually another program of the region was quicker
-		return 0, fmt.Errorf("%w: %w", errRetry, &statementError{fieldTake,
+		return 0, fmt.Errorf("%w: %w", errRetry, &statementError{
+			fieldTake,
 			"changed no row although the balance is sufficient: check its WHERE and the table's triggers " +
-				"/ 余额充足却未扣款：请检查 WHERE 条件和触发器"})
+				"/ 余额充足却未扣款：请检查 WHERE 条件和触发器",
+		})
 	}
 	if err == nil {
 		_, err = t.Exec(ctx, "set constraints all immediate") // deferred triggers run now

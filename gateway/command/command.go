@@ -142,7 +142,8 @@ func (p *Program) describe(ctx context.Context) usage.Program {
 	return usage.Program{
 		Name: "gateway", Description: description, Examples: examples, Stdout: p.Stdout, Stderr: p.Stderr,
 		Options: []kong.Option{
-			kong.ExplicitGroups(groups), kong.Vars{"reasons": reasonNames()},
+			kong.ExplicitGroups(groups),
+			kong.Vars{"reasons": reasonNames()},
 			kong.BindTo(ctx, (*context.Context)(nil)), kong.Bind(p),
 		},
 	}

@@ -25,24 +25,34 @@ const (
 	hintPlatformKey = "Run gateway platforms list to see the key IDs. / 请用 gateway platforms list 查看密钥编号。"
 )
 
+type hintKey struct {
+	command string
+	code    code.Code
+}
+
+var hints = map[hintKey]string{
+	{"login", code.Unauthenticated}:       hintLogin,
+	{"login", code.NotFound}:              hintListener,
+	{"status", code.NotFound}:             hintListener,
+	{"watch", code.NotFound}:              hintListener,
+	{"whoami", code.NotFound}:             hintListener,
+	{"acts show", code.NotFound}:          hintActID,
+	{"acts approve", code.NotFound}:       hintActID,
+	{"acts approve", code.InvalidRequest}: hintDigest,
+	{"acts approve", code.Conflict}:       hintDigest,
+	{"acts approve", code.WrongState}:     hintActState,
+	{"acts reject", code.NotFound}:        hintActID,
+	{"acts reject", code.InvalidRequest}:  hintDigest,
+	{"acts reject", code.Conflict}:        hintDigest,
+	{"acts reject", code.WrongState}:      hintActState,
+	{"links resume", code.WrongState}:     hintLinkState,
+	{"links accept", code.WrongState}:     hintLinkState,
+	{"platforms revoke", code.NotFound}:   hintPlatformKey,
+}
+
 // chooseHint returns the advice for an error code in a command such as "acts show". It is empty if there is none.
 func chooseHint(command string, c code.Code) string {
-	decision := map[code.Code]string{
-		code.NotFound: hintActID, code.InvalidRequest: hintDigest, code.Conflict: hintDigest, code.WrongState: hintActState,
-	}
-	hints := map[string]map[code.Code]string{
-		"login":            {code.Unauthenticated: hintLogin, code.NotFound: hintListener},
-		"status":           {code.NotFound: hintListener},
-		"watch":            {code.NotFound: hintListener},
-		"whoami":           {code.NotFound: hintListener},
-		"acts show":        {code.NotFound: hintActID},
-		"acts approve":     decision,
-		"acts reject":      decision,
-		"links resume":     {code.WrongState: hintLinkState},
-		"links accept":     {code.WrongState: hintLinkState},
-		"platforms revoke": {code.NotFound: hintPlatformKey},
-	}
-	hint := hints[command][c]
+	hint := hints[hintKey{command, c}]
 	if hint == "" && c == code.Unauthenticated {
 		return hintSession
 	}

@@ -78,7 +78,8 @@ func isSameNode(a, b string) bool { return strings.TrimSuffix(a, "/") == strings
 
 // fillConnection completes the connection flags of the selected command, if it has any.
 func (p *Program) fillConnection(parsed *kong.Context) error {
-	command, ok := parsed.Selected().Target.Addr().Interface().(remoteCommand)
+	selected := parsed.Selected().Target.Addr().Interface()
+	command, ok := selected.(remoteCommand)
 	if !ok || command.isOffline() {
 		return nil
 	}

@@ -40,8 +40,10 @@ var reportRules = []struct {
 	{
 		"5",
 		Text{"冻结不会自行失效", "A hold never expires automatically"},
-		Text{"医院已按冻结放行病人，钱必须还在。",
-			"The hospital relies on the hold when it lets the patient leave, so the money must still be there."},
+		Text{
+			"医院已按冻结放行病人，钱必须还在。",
+			"The hospital relies on the hold when it lets the patient leave, so the money must still be there.",
+		},
 	},
 	{
 		"money",
@@ -58,10 +60,14 @@ var reportRules = []struct {
 		Text{"只动本人的账户", "Only the right person's account is used"},
 		Text{"姓名与证件号码须一致，参保状态须正常。", "The name must match the identity number, and the insurance must be active."},
 	},
-	{"input", Text{"无效请求一律拒绝",
-		"Invalid input is rejected"}, Text{"拒绝时不得改动任何账户。", "A rejection must not change any account."}},
-	{"entries", Text{"明细完整", "The day's entries are complete"}, Text{"对账以明细为准。",
-		"Reconciliation is based on these entries."}},
+	{"input", Text{
+		"无效请求一律拒绝",
+		"Invalid input is rejected",
+	}, Text{"拒绝时不得改动任何账户。", "A rejection must not change any account."}},
+	{"entries", Text{"明细完整", "The day's entries are complete"}, Text{
+		"对账以明细为准。",
+		"Reconciliation is based on these entries.",
+	}},
 	{"premium", Text{"代缴保费", "Premiums"}, Text{"同一人同一年度只缴一次。", "A person's premium is paid only once for each year."}},
 	{"recover", Text{"灾难恢复（可选）", "Recovery (optional)"}, Text{
 		"从备份恢复后，网关据此找回遗留的冻结，并停止旧节点。",
@@ -144,8 +150,10 @@ var promises = []struct {
 		"late", "a call after its deadline is rejected and has no effect",
 		"过期的请求被拒绝，不产生影响", "A call after its deadline is rejected and changes nothing",
 	},
-	{"late-remembered", "a call that was rejected as late stays rejected", "因过期被拒绝的请求，重发仍被拒绝",
-		"A call that was rejected as late stays rejected"},
+	{
+		"late-remembered", "a call that was rejected as late stays rejected", "因过期被拒绝的请求，重发仍被拒绝",
+		"A call that was rejected as late stays rejected",
+	},
 	{
 		"late-repeat", "a call completed in time gets the same response after its deadline",
 		"按时办理的请求，过期后重发仍得到原答复", "A call that was completed in time gets the same response after its deadline",
@@ -177,8 +185,10 @@ var promises = []struct {
 	},
 	{"open-holds", "the list of open holds has all open holds and no others", "未了结冻结的列表完整，且不含已了结的冻结", ""},
 	{"generation", "a recorded generation is never lowered or replaced", "已登记的代次不会降低，也不会被替换", ""},
-	{"balanced", "the account's balance is unchanged at the end",
-		"测试账户结束时与开始时一致", "The test account's balance is unchanged at the end"},
+	{
+		"balanced", "the account's balance is unchanged at the end",
+		"测试账户结束时与开始时一致", "The test account's balance is unchanged at the end",
+	},
 }
 
 // promiseOf returns the id and the words for a check. If there are none yet, its name is used.

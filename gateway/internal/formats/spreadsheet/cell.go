@@ -299,8 +299,10 @@ func (c Cell) signedAmount() (money.Amount, error) {
 		},
 			bilingual.Text{EN: "check the amount and the unit", ZH: "请核对金额和单位"})
 	case err != nil:
-		return 0, c.Refuse(bilingual.Text{EN: "this is not an amount in yuan with at most two decimal places",
-			ZH: "不是最多两位小数的金额（元）"},
+		return 0, c.Refuse(bilingual.Text{
+			EN: "this is not an amount in yuan with at most two decimal places",
+			ZH: "不是最多两位小数的金额（元）",
+		},
 			bilingual.Text{
 				EN: "write it as 4084.00, and use ROUND(…, 2) if a formula returns more decimal places",
 				ZH: "请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)",

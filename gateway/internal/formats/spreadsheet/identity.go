@@ -41,8 +41,10 @@ func (c Cell) IDNumber(idType string) (person.Number, error) {
 			bilingual.Text{EN: "use the 18-character number on the person's current card", ZH: "请改用现行身份证上的18位号码"})
 	}
 	if idType != person.IDTypeResident {
-		return n, c.Refuse(bilingual.Text{EN: "the number does not have the format of this document type",
-			ZH: "号码与该证件类型的格式不符"},
+		return n, c.Refuse(bilingual.Text{
+			EN: "the number does not have the format of this document type",
+			ZH: "号码与该证件类型的格式不符",
+		},
 			bilingual.Text{EN: "check the number and the document type", ZH: "请核对证件号码和证件类型"})
 	}
 	return n, c.Refuse(bilingual.Text{
@@ -133,8 +135,10 @@ func (c Cell) PersonName() (person.Name, error) {
 		return n, err
 	case strings.ContainsAny(name, openBrackets+closeBrackets+"（）［］｛｝"), containsAny(name, voidWords):
 		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name contains brackets or a note", ZH: "姓名中带有括号或附注"},
-			bilingual.Text{EN: "write only the name, or delete the row if it should not be processed",
-				ZH: "请只填写姓名；如本行不应处理，请删除"})
+			bilingual.Text{
+				EN: "write only the name, or delete the row if it should not be processed",
+				ZH: "请只填写姓名；如本行不应处理，请删除",
+			})
 	case strings.ContainsFunc(name, unicode.IsDigit), maskedName.MatchString(fold(name)):
 		return person.Name{}, c.Refuse(bilingual.Text{
 			EN: "the name has a digit, or a mask such as X or 某", ZH: "姓名中含有数字，或X、某等遮盖字符",

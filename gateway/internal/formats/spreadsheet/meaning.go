@@ -234,11 +234,15 @@ func (r Row) judgeText(role columnRole, text string) bilingual.Text {
 	case role != roleVoidFlag && isVoidMark(text, reverses):
 		return voidReason()
 	case voids(role, word, reverses):
-		return bilingual.Text{EN: "this value does not confirm the row, which may be void or outdated",
-			ZH: "该值未确认本行有效，本行可能已作废或已过时"}
+		return bilingual.Text{
+			EN: "this value does not confirm the row, which may be void or outdated",
+			ZH: "该值未确认本行有效，本行可能已作废或已过时",
+		}
 	case !reverses && outflow.MatchString(text) && r.sign() >= 0:
-		return bilingual.Text{EN: "this indicates that money was withdrawn from the account or reversed",
-			ZH: "此处表示资金已转出或被扣回"}
+		return bilingual.Text{
+			EN: "this indicates that money was withdrawn from the account or reversed",
+			ZH: "此处表示资金已转出或被扣回",
+		}
 	case role == roleState && !saysCount.MatchString(word),
 		role == roleResult && !saysCount.MatchString(strings.TrimLeft(word, "0")):
 		return bilingual.Text{EN: "this status is not known to mean that the row is valid", ZH: "无法确定该状态是否表示本行有效"}

@@ -126,8 +126,10 @@ func keyNeededProblem(why string) *client.Problem {
 
 // neededTexts say what a key is needed for, and what has to be done first.
 var neededTexts = map[string]bilingual.Text{
-	neededCurrent: {EN: "this is the newest key for its purpose on this node. Generate a new key first.",
-		ZH: "它是本节点该用途最新的密钥，请先生成新密钥。"},
+	neededCurrent: {
+		EN: "this is the newest key for its purpose on this node. Generate a new key first.",
+		ZH: "它是本节点该用途最新的密钥，请先生成新密钥。",
+	},
 	ledger.NeededInForce:  {EN: "the key is active. Rotate it first.", ZH: "该密钥正在生效，请先完成轮换。"},
 	ledger.NeededRotation: {EN: "the key is being rotated. Wait until the rotation finishes.", ZH: "该密钥正在轮换，请等待轮换结束。"},
 	ledger.NeededPersons: {

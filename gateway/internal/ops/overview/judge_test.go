@@ -111,11 +111,11 @@ func TestCauseOfStart(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for want, d := range map[string]overview.Diary{
-		"no earlier run": {},
-		"a crash":        {Started: now, Version: "2"},
-		"error: disk":    {Started: now, Version: "2", Ended: true, Error: "disk"},
-		"version change from 1":      {Started: now, Version: "1", Ended: true},
-		"planned":        {Started: now, Version: "2", Ended: true},
+		"no earlier run":        {},
+		"a crash":               {Started: now, Version: "2"},
+		"error: disk":           {Started: now, Version: "2", Ended: true, Error: "disk"},
+		"version change from 1": {Started: now, Version: "1", Ended: true},
+		"planned":               {Started: now, Version: "2", Ended: true},
 	} {
 		if d.BeginRun(now, "2"); !strings.Contains(d.Cause.EN, want) || d.Ended {
 			t.Errorf("%+v, want %q", d, want)

@@ -59,12 +59,18 @@ type rule = [2]string
 
 var (
 	ruleLines  = [2]string{`五行各以一个 \n 结尾，最后一行也是。`, "End each of the five lines with one \\n, including the last line."}
-	ruleTarget = [2]string{"方法、路径和查询串须与请求行完全一致。",
-		"Sign the method, path and query exactly as they appear in the request line."}
-	ruleDigest = [2]string{"第五行是请求体（空的也算）SM3 的小写十六进制。",
-		"The fifth line is the SM3 digest of the body in lower-case hex, even if the body is empty."}
-	ruleBody = [2]string{"只序列化一次（UTF-8），对同一份字节求摘要并发送。",
-		"Serialize the body once, in UTF-8. Hash and send the same bytes."}
+	ruleTarget = [2]string{
+		"方法、路径和查询串须与请求行完全一致。",
+		"Sign the method, path and query exactly as they appear in the request line.",
+	}
+	ruleDigest = [2]string{
+		"第五行是请求体（空的也算）SM3 的小写十六进制。",
+		"The fifth line is the SM3 digest of the body in lower-case hex, even if the body is empty.",
+	}
+	ruleBody = [2]string{
+		"只序列化一次（UTF-8），对同一份字节求摘要并发送。",
+		"Serialize the body once, in UTF-8. Hash and send the same bytes.",
+	}
 	ruleSM2 = [2]string{
 		"请用 SM3withSM2 对原文签名，用户标识为 " + crypto.UserID + "（OpenSSL：-sigopt distid:…）。",
 		"Sign the text itself with SM3withSM2 and the user ID " + crypto.UserID + " (OpenSSL: -sigopt distid:…).",
@@ -86,8 +92,10 @@ var mistakes = []mistake{
 	{"换行写成了反斜杠和 n", "lines end with a backslash and an n", ruleLines, func(s *signing) { s.lineEnd = `\n` }},
 	{"各行之间没有换行", "there are no line feeds", ruleLines, func(s *signing) { s.lineEnd = "" }},
 	{"方法为小写", "the method is in lower case", ruleTarget, func(s *signing) { s.method = strings.ToLower(s.method) }},
-	{"遗漏了查询串", "the query string is missing",
-		ruleTarget, func(s *signing) { s.target, _, _ = strings.Cut(s.target, "?") }},
+	{
+		"遗漏了查询串", "the query string is missing",
+		ruleTarget, func(s *signing) { s.target, _, _ = strings.Cut(s.target, "?") },
+	},
 	{"签的是编码前的查询串", "the query string was signed before URL encoding", ruleTarget, func(s *signing) {
 		if plain, err := url.QueryUnescape(s.target); err == nil {
 			s.target = plain

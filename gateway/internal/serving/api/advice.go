@@ -69,8 +69,10 @@ func explainField(p *client.Problem) {
 var fieldAdvice = map[string]bilingual.Text{
 	"addresses": {EN: "List at most 4 addresses, without duplicates.", ZH: "最多 4 个地址，且不得重复。"},
 	"channel":   adviseWords("national_app", "portal", "wechat", "alipay", "counter"),
-	"clerk_id": {EN: "clerk_id is required if the channel is counter, and is not allowed otherwise.",
-		ZH: "仅窗口渠道（counter）须填写经办人编号。"},
+	"clerk_id": {
+		EN: "clerk_id is required if the channel is counter, and is not allowed otherwise.",
+		ZH: "仅窗口渠道（counter）须填写经办人编号。",
+	},
 	"cursor": {
 		EN: "Send the next_cursor value from the previous page, with the same search criteria.",
 		ZH: "请原样传入上一页的 next_cursor，查询条件不变。",
@@ -93,8 +95,10 @@ var fieldAdvice = map[string]bilingual.Text{
 	},
 	"signature": {EN: "The payer's signature must be Base64-encoded.", ZH: "共济人的签名须为 Base64。"},
 	"status":    adviseWords(client.GrantActive, client.GrantSuspended),
-	"valid_from": {EN: "Use a date in the format YYYY-MM-DD that is not after valid_until.",
-		ZH: "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。"},
+	"valid_from": {
+		EN: "Use a date in the format YYYY-MM-DD that is not after valid_until.",
+		ZH: "日期格式为 YYYY-MM-DD，且不得晚于 valid_until。",
+	},
 	"valid_until": {
 		EN: "Use a date in the format YYYY-MM-DD that is not before valid_from or today.",
 		ZH: "日期格式为 YYYY-MM-DD，不得早于 valid_from 和今日。",

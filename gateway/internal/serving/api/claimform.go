@@ -133,8 +133,10 @@ func splitSignature(der cryptobyte.String) ([]byte, []byte) {
 func adviseClaim(reason string, op Operation) bilingual.Text {
 	switch reason {
 	case "replay":
-		return bilingual.Text{EN: "The nonce was already used. Sign every attempt with a new nonce.",
-			ZH: "该随机数已用过，每次发送都须换用新的并重新签名。"}
+		return bilingual.Text{
+			EN: "The nonce was already used. Sign every attempt with a new nonce.",
+			ZH: "该随机数已用过，每次发送都须换用新的并重新签名。",
+		}
 	case "before_term":
 		return bilingual.Text{
 			EN: "The request's time is before the election of the region's leader. Sign the request again. If the error " +

@@ -25,10 +25,14 @@ const (
 
 var errorWords = map[Error][2]string{
 	ErrVersion: {"The region's version does not support clearing. Upgrade all its nodes.", "该统筹区版本尚不支持清算，请升级其全部节点。"},
-	ErrSilent: {"The region does not respond. Check the link with gateway links list.",
-		"该统筹区未应答，请用 gateway links list 检查链路。"},
-	ErrForm: {"A clearing message between the regions is invalid. Compare their versions and clocks.",
-		"清算报文无效，请核对双方版本和时钟。"},
+	ErrSilent: {
+		"The region does not respond. Check the link with gateway links list.",
+		"该统筹区未应答，请用 gateway links list 检查链路。",
+	},
+	ErrForm: {
+		"A clearing message between the regions is invalid. Compare their versions and clocks.",
+		"清算报文无效，请核对双方版本和时钟。",
+	},
 	ErrBusy: {
 		"Another round is being signed, or more days have been closed in the meantime. See gateway clearing show, and " +
 			"try again.",
@@ -45,8 +49,10 @@ var errorWords = map[Error][2]string{
 		"本统筹区没有这笔划款，请按 gateway clearing show 所列填写批次、对方和金额。",
 	},
 	ErrReference: {"Give a reference of 1 to 64 printable bytes.", "请填写流水号或文号：1 至 64 字节的可见字符。"},
-	ErrMarked: {"This region has already confirmed the transfer. See gateway clearing show.",
-		"本统筹区已确认过，请查看 gateway clearing show。"},
+	ErrMarked: {
+		"This region has already confirmed the transfer. See gateway clearing show.",
+		"本统筹区已确认过，请查看 gateway clearing show。",
+	},
 	ErrRemoved: {
 		"The directory no longer lists this pair of regions. Run the clearing in a region that is a peer of both, or use " +
 			"gateway clearing close-out.",

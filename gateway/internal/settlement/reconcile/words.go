@@ -27,10 +27,14 @@ var errorWords = map[Error][2]string{
 		"The peer's version does not support reconciliation. The day stays open until the peer has upgraded.",
 		"对方版本尚不支持对账，待其完成升级后方可关账。",
 	},
-	ErrSilent: {"The peer does not respond. Check the link with gateway links list.",
-		"对方未应答，请用 gateway links list 检查链路。"},
-	ErrForm: {"A reconciliation message between the regions is invalid. Compare their versions.",
-		"对账报文无法识别，请核对双方版本。"},
+	ErrSilent: {
+		"The peer does not respond. Check the link with gateway links list.",
+		"对方未应答，请用 gateway links list 检查链路。",
+	},
+	ErrForm: {
+		"A reconciliation message between the regions is invalid. Compare their versions.",
+		"对账报文无法识别，请核对双方版本。",
+	},
 	ErrNotOver:   {"The business day has not yet ended in both regions. Close it after midnight.", "该业务日尚未结束，请于次日关账。"},
 	ErrChanged:   {"The business day has changed in the meantime. Try again.", "该业务日刚有变动，请重试。"},
 	ErrSignature: {"A signature does not verify. Compare both regions' directories.", "签名验证失败，请核对双方的目录。"},
