@@ -48,22 +48,22 @@ type People struct {
 	PremiumYear int     `yaml:"premium_year"` // the first of twelve years whose premiums of Resident mean nothing
 }
 
-// PeopleExample is a file of test persons to begin from.
+// PeopleExample is a template for the file of test persons. Its value is part of the released Go API.
 const PeopleExample = `# Test persons of the core system, for: gateway core check
-# 核心系统的测试人员。All of them are fictitious. Nobody else may use the account during the run.
-account:                    # 职工医保，状态正常，可用余额至少 20.00 元 / employee scheme, active, 20.00 yuan available
+# 核心系统的测试人员。All of them are made up; nobody else uses the account during the run.
+account:                    # 职工医保，状态正常，可用余额至少 20.00 元 / employee scheme, in force, 20.00 yuan free
   id_number: "110101199003070017"
   name: 测试甲
-unknown:                    # 核心系统查无此人 / unknown to the core system
+unknown:                    # 核心系统查无此人 / not known to the core
   id_number: "110101197001010041"
   name: 无名
-suspended:                  # 职工医保，已暂停参保；可省略 / employee scheme, suspended (optional)
+suspended:                  # 职工医保，已暂停参保；可省略 / employee scheme, suspended; may be left out
   id_number: "110101198507150025"
   name: 测试乙
-resident:                   # 居民医保；可省略 / resident scheme (optional)
+resident:                   # 居民医保；可省略 / resident scheme; may be left out
   id_number: "110101201012120033"
   name: 测试丙
-# premium_year: 2100        # 仅当核心系统代缴保费 / only for a core system that registers premiums
+# premium_year: 2100        # 仅当核心系统代缴保费 / only for a core that registers premiums
 `
 
 // peopleFileMax bounds the file: five persons and comments.
