@@ -178,5 +178,5 @@ func judgeContinuousBackup(c *admin.ContinuousBackup) finding.Finding {
 	}
 	return finding.Warn("持续备份滞后或失败", "continuous backup is behind or failing").
 		Show(strings.TrimSuffix(seen+": "+c.Problem, ": ")).
-		Cure("请参阅 docs/operations/alerts/backup-lags.md。", "See docs/operations/alerts/backup-lags.md.")
+		Fix("请参阅 docs/operations/alerts/backup-lags.md。", "See docs/operations/alerts/backup-lags.md.")
 }

@@ -59,9 +59,9 @@ func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) fin
 	seen := end.UTC().Format(time.DateOnly) + ", " + what
 	switch left := end.Sub(r.p.now()); {
 	case left <= 0:
-		return finding.Fail("已到期", "expired").Show(seen).Cure(zh, en)
+		return finding.Fail("已到期", "expired").Show(seen).Fix(zh, en)
 	case left < endsSoon:
-		return finding.Warn("即将到期", "expires soon").Show(seen).Cure(zh, en)
+		return finding.Warn("即将到期", "expires soon").Show(seen).Fix(zh, en)
 	}
 	return finding.Pass("有效期至", "valid until").Show(seen)
 }
@@ -91,9 +91,9 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		f := finding.Fail("配置不可用", "the configuration is invalid").
 			Show(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")).
-			Cure("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config, and see docs/gateway.example.yaml.")
+			Fix("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config, and see docs/gateway.example.yaml.")
 		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
-			f = f.Cure("联盟办公室答复后，请执行 gateway region join。",
+			f = f.Fix("联盟办公室答复后，请执行 gateway region join。",
 				"Run gateway region join after the federation authority has replied.")
 		}
 		c.report("config", f)
@@ -127,14 +127,14 @@ func (c *nodeChecker) checkSettings() finding.Finding {
 	switch slow := emm.CheckPlatform(); {
 	case slow != nil && !c.conf.Crypto.VariableTime:
 		return finding.Fail("此处理器的运算时间可能泄露密钥", "timing on this processor may leak keys").Show(slow).
-			Cure("请换用有 AES 指令的机器，或设置 crypto.variable_time。",
+			Fix("请换用有 AES 指令的机器，或设置 crypto.variable_time。",
 				"Use a processor with AES instructions, or set crypto.variable_time.")
 	case c.conf.Unsigned:
 		return finding.Warn("接受未签名的请求", "unsigned requests are accepted").
-			Cure("生产环境请删除 unsigned。", "Remove the setting unsigned in production.")
+			Fix("生产环境请删除 unsigned。", "Remove the setting unsigned in production.")
 	case len(c.conf.Peers) < nodesLeast:
 		return finding.Warn("任一节点故障即停止服务", "losing one node would stop the region").
-			Cure("请部署三个节点。", "Run three nodes.")
+			Fix("请部署三个节点。", "Run three nodes.")
 	}
 	return finding.Pass("配置有效", "valid").Show(c.conf.Region + " " + c.conf.NodeID)
 }
@@ -144,7 +144,7 @@ func judgeThreshold(nodeID string, threshold, roots int) finding.Finding {
 	seen := fmt.Sprintf("%s, %d of %d", nodeID, threshold, roots)
 	if threshold < twoPersons {
 		return finding.Warn("单个根密钥即可签发本节点接受的目录", "a single root key can sign a directory that this node accepts").
-			Show(seen).Cure("请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。",
+			Show(seen).Fix("请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。",
 			"Copy directory.threshold (at least 2) and directory.roots from the federation authority's roots.yaml, and "+
 				"restart the node.")
 	}
@@ -160,12 +160,12 @@ func (c *nodeChecker) checkDirectory(ctx context.Context) {
 		en = "Get the newest directory.json from the federation authority, and compare directory.roots with its roots.yaml."
 	)
 	if c.directory == nil {
-		c.report("directory", finding.Fail("成员目录不可用", "the directory is rejected").Show(found.rejected).Cure(zh, en))
+		c.report("directory", finding.Fail("成员目录不可用", "the directory is rejected").Show(found.rejected).Fix(zh, en))
 		return
 	}
 	if found.rejected != nil {
 		c.report("directory", finding.Warn("节点不会接受另一份目录", "the node rejects another directory").
-			Show(found.rejected).Cure(zh, en))
+			Show(found.rejected).Fix(zh, en))
 	}
 	c.reportDirectoryEnd(c.directory.Version(), c.directory.Expires())
 	self, open := federation.Region(c.conf.Region), false
@@ -174,10 +174,10 @@ func (c *nodeChecker) checkDirectory(ctx context.Context) {
 	}
 	if m, member := c.directory.Member(self); !member {
 		c.report("directory", finding.Fail("本统筹区不是成员", "this region is not a member").Show(self).
-			Cure("请联盟办公室执行 gateway office admit。", "Ask the federation authority to run gateway office admit."))
+			Fix("请联盟办公室执行 gateway office admit。", "Ask the federation authority to run gateway office admit."))
 	} else if !open || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
 		c.report("directory", finding.Warn("今日未与任何统筹区互通", "no pair with a peer region is open today").
-			Cure("请联盟办公室执行 gateway directory open-pair 或 resume。",
+			Fix("请联盟办公室执行 gateway directory open-pair 或 resume。",
 				"Ask the federation authority to run gateway directory open-pair or resume."))
 	}
 }
@@ -214,7 +214,7 @@ func (c *nodeChecker) checkKeys() finding.Finding {
 		return nil
 	})
 	if err != nil {
-		return finding.Fail("密钥不可用", "the keys cannot be used").Show(err).Cure(
+		return finding.Fail("密钥不可用", "the keys cannot be used").Show(err).Fix(
 			"请从本区其他节点复制 keys 和 kek（cp -a），或启动密钥模块；切勿重新生成。",
 			"Copy keys and kek from another node of the region (cp -a), or start the key module. Do not generate new keys.")
 	}
@@ -227,7 +227,7 @@ func (c *nodeChecker) compareKeys(ring crypto.KeyKeeper) finding.Finding {
 	first := sign
 	for _, k := range []federation.Key{sign, seal} {
 		if public, err := ring.Public(k.ID); err != nil || !bytes.Equal(public, k.Public) {
-			return finding.Fail("密钥与目录中的有效密钥不符", "the keys do not match the valid keys in the directory").Show(k.ID).Cure(
+			return finding.Fail("密钥与目录中的有效密钥不符", "the keys do not match the valid keys in the directory").Show(k.ID).Fix(
 				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。",
 				"Copy the keys from another node, or ask the federation authority to list these keys.")
 		}
@@ -247,14 +247,14 @@ const (
 func (c *nodeChecker) checkOfficers() finding.Finding {
 	if c.conf.Operators.None {
 		return finding.Warn("运维接口无需登录", "the admin API requires no login").
-			Cure("生产环境请改用 operators.file。", "In production, set operators.file instead.")
+			Fix("生产环境请改用 operators.file。", "In production, set operators.file instead.")
 	}
 	officers, err := admin.ReadOfficers(c.conf, emm.New())
 	if err == nil {
 		err = requireTwoOfficers(officers)
 	}
 	if err != nil {
-		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Cure(
+		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Fix(
 			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
 			"Two people must run gateway operators enroll. Then run gateway region join --officers.")
 	}
@@ -278,13 +278,13 @@ func (c *nodeChecker) checkKafka(ctx context.Context) {
 	}
 	if err != nil {
 		c.report("kafka", finding.Fail("无法访问 Kafka", "cannot connect to Kafka").Show(err).
-			Cure("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the kafka section and its files. See docs/kafka.md."))
+			Fix("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the kafka section and its files. See docs/kafka.md."))
 	} else if len(troubles) == 0 {
 		c.report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs work, number of topics").Show(len(lanes)))
 	}
 	for _, t := range troubles {
 		en, zh, _ := strings.Cut((&kafkabus.Trouble{Kind: t.Kind, Names: t.Names}).Error(), " / ")
-		f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(t.Kind).Cure(zh, en)
+		f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(t.Kind).Fix(zh, en)
 		if t.Cause != nil {
 			f.Seen += ": " + t.Cause.Error()
 		}
@@ -306,16 +306,16 @@ func (c *nodeChecker) checkRules() finding.Finding {
 	}
 	switch r, err := read(from); {
 	case err != nil:
-		return finding.Fail("没有可用的规则", "there are no initial rules").Show(err).Cure(zh, en)
+		return finding.Fail("没有可用的规则", "there are no initial rules").Show(err).Fix(zh, en)
 	case r.Region != c.conf.Region:
-		return finding.Fail("规则属于其他统筹区", "the rules belong to another region").Show(r.Region).Cure(zh, en)
+		return finding.Fail("规则属于其他统筹区", "the rules belong to another region").Show(r.Region).Fix(zh, en)
 	case r.EffectiveFrom.String() > c.p.chinaDay(0):
-		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Cure(zh, en)
+		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Fix(zh, en)
 	case rulebook.IsSample(r):
 		return finding.Warn("初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策",
 			"the initial rules are a sample: the shares, limits and institutions are invented test data, not the region's "+
 				"policy").
-			Show(cmp.Or(c.conf.RulesFile, "built-in")).Cure(zh+"已运行的统筹区还须执行 gateway rules apply。",
+			Show(cmp.Or(c.conf.RulesFile, "built-in")).Fix(zh+"已运行的统筹区还须执行 gateway rules apply。",
 			en+" If the region has already run, also run gateway rules apply.")
 	}
 	return finding.Pass("规则有效", "valid").Show(from)
@@ -342,7 +342,7 @@ func checkPeopleFile(file string) finding.Finding {
 	list, err := config.LoadPeople(file)
 	if err != nil {
 		return finding.Fail("人员文件不可用", "the people file cannot be used").Show(err).
-			Cure("请清空 adapter.people_file，改用 gateway people import。",
+			Fix("请清空 adapter.people_file，改用 gateway people import。",
 				"Clear adapter.people_file, and use gateway people import.")
 	}
 	return finding.Pass("内置账本，初始人数", "embedded account store, initial number of persons").Show(len(list.People))

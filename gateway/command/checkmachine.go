@@ -42,13 +42,13 @@ func (c *nodeChecker) checkFiles(configFile string) {
 		switch mode, err := readMode(path); {
 		case err != nil:
 			c.report("files", finding.Fail("无法读取", "cannot be read").Show(err).
-				Cure("请放入该文件，并使其属于节点的用户（chown）。", "Create the file, and make the node's user its owner (chown)."))
+				Fix("请放入该文件，并使其属于节点的用户（chown）。", "Create the file, and make the node's user its owner (chown)."))
 		case mode&0o077 != 0 && slices.Contains(secrets, path):
 			c.report("files", finding.Fail("他人可访问机密文件", "other users can access a secret file").Show(path).
-				Cure("请执行 chmod go= "+path, "Run chmod go= "+path))
+				Fix("请执行 chmod go= "+path, "Run chmod go= "+path))
 		case mode&0o002 != 0:
 			c.report("files", finding.Fail("任何人均可修改", "any user can modify the file").Show(path).
-				Cure("请执行 chmod go-w "+path, "Run chmod go-w "+path))
+				Fix("请执行 chmod go-w "+path, "Run chmod go-w "+path))
 		}
 	}
 	if c.failed == before {
@@ -75,7 +75,7 @@ func (c *nodeChecker) checkTLS() {
 	issue := fmt.Sprintf("gateway region cert FOLDER %s --host %s --out DIR", self.ID, host)
 	zh, en := "请核对 tls.ca_file，或重新签发："+issue, "Check tls.ca_file, or issue a new certificate: "+issue
 	if end, err := c.verifyNodeCertificate(host); err != nil {
-		c.report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would reject the certificate").Show(err).Cure(zh, en))
+		c.report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would reject the certificate").Show(err).Fix(zh, en))
 	} else {
 		c.report("tls", c.judgeEnd(host, end, zh, en))
 	}
@@ -128,13 +128,13 @@ func (c *nodeChecker) checkListenerTLS(section string, t config.APITLS, host str
 	}
 	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Set a valid certificate for this host, and its key, in "+section+"."
 	if err != nil {
-		c.report(section, finding.Fail("证书不可用", "the certificate cannot be used").Show(err).Cure(zh, en))
+		c.report(section, finding.Fail("证书不可用", "the certificate cannot be used").Show(err).Fix(zh, en))
 		return
 	}
 	c.report(section, c.judgeEnd(t.CertFile, pair.Leaf.NotAfter, zh, en))
 	if nodes, failed := textfile.ReadCertPool(c.conf.TLS.CAFile); failed == nil && nodes.Equal(clients) {
 		c.report(section, finding.Fail("客户端可冒充节点", "clients could impersonate nodes").Show(t.ClientCAFile).
-			Cure("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Use different CAs for client_ca_file and tls.ca_file."))
+			Fix("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Use different CAs for client_ca_file and tls.ca_file."))
 	}
 }
 
@@ -150,7 +150,7 @@ func (c *nodeChecker) checkAddresses(ctx context.Context) {
 		host, _, _ := net.SplitHostPort(peer.Addr) // the configuration is valid
 		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
 			c.report("peers", finding.Fail("无法解析节点的主机名", "a node's host name cannot be resolved").Show(err).
-				Cure("请将其加入 DNS 或 hosts 文件，或更正 peers。", "Add the name to DNS or the hosts file, or correct peers."))
+				Fix("请将其加入 DNS 或 hosts 文件，或更正 peers。", "Add the name to DNS or the hosts file, or correct peers."))
 		}
 	}
 }
@@ -169,12 +169,12 @@ func checkListeners(ctx context.Context, at config.Listen) finding.Finding {
 			taken = append(taken, addr)
 		} else if err != nil {
 			return finding.Fail("无法监听", "cannot listen").Show(err).
-				Cure("请在节点所在机器上检查，或更正 listen。", "Run this check on the node's own machine, or correct listen.")
+				Fix("请在节点所在机器上检查，或更正 listen。", "Run this check on the node's own machine, or correct listen.")
 		}
 	}
 	if len(taken) > 0 {
 		return finding.Warn("端口已被占用", "ports are in use").Show(taken).
-			Cure("如非本节点正在运行，请用 ss -ltnp 查找占用者。", "If this node is not running, find the process with ss -ltnp.")
+			Fix("如非本节点正在运行，请用 ss -ltnp 查找占用者。", "If this node is not running, find the process with ss -ltnp.")
 	}
 	return finding.Pass("端口空闲", "the ports are free")
 }
@@ -183,10 +183,10 @@ func (c *nodeChecker) checkClock() finding.Finding {
 	const zh, en = "请启用时间同步服务（如 chrony）。", "Run a time service such as chrony."
 	now := c.p.now().UTC().Format(time.RFC3339)
 	if c.newest != nil && c.newest.Issued().Sub(c.p.now()) > federation.ClockSkewMax {
-		return finding.Fail("时钟早于目录的签发时间", "the clock is earlier than the directory's issue time").Show(now).Cure(zh, en)
+		return finding.Fail("时钟早于目录的签发时间", "the clock is earlier than the directory's issue time").Show(now).Fix(zh, en)
 	}
 	if !isClockSynchronized() {
-		return finding.Warn("未发现时间同步", "no time synchronization was detected").Show(now).Cure(zh, en)
+		return finding.Warn("未发现时间同步", "no time synchronization was detected").Show(now).Fix(zh, en)
 	}
 	return finding.Pass("时钟已同步", "synchronized").Show(now)
 }
@@ -201,22 +201,22 @@ func (c *nodeChecker) checkDisk(dir string) finding.Finding {
 	took, err := timeSync(dir)
 	if err != nil {
 		return finding.Fail("无法写入", "cannot be written").Show(err).
-			Cure("请创建该目录，并使其属于节点的用户（chown）。", "Create the folder, and make the node's user its owner (chown).")
+			Fix("请创建该目录，并使其属于节点的用户（chown）。", "Create the folder, and make the node's user its owner (chown).")
 	}
 	room, err := raftlog.MeasureRoom(dir, uint64(c.conf.Tuning.DiskReserveMiB)<<20)
 	if err != nil {
-		return finding.Warn("剩余空间未知", "the free space is unknown").Show(err).Cure("请用 df 查看。", "Check it with df.")
+		return finding.Warn("剩余空间未知", "the free space is unknown").Show(err).Fix("请用 df 查看。", "Check it with df.")
 	}
 	seen := fmt.Sprintf("%s, %.0f %% used, %d MiB free, fsync %s", dir, 100*room.Used, room.Free>>20,
 		took.Round(time.Microsecond))
 	const zh, en = "请清理或扩容磁盘。", "Free some disk space, or use a larger disk."
 	switch {
 	case room.Full:
-		return finding.Fail("磁盘已满", "the disk is full").Show(seen).Cure(zh, en)
+		return finding.Fail("磁盘已满", "the disk is full").Show(seen).Fix(zh, en)
 	case room.Low:
-		return finding.Warn("磁盘将满", "the disk is almost full").Show(seen).Cure(zh, en)
+		return finding.Warn("磁盘将满", "the disk is almost full").Show(seen).Fix(zh, en)
 	case took > syncSlow:
-		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Cure("请为节点配备独占的 SSD。", "Use a dedicated SSD.")
+		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Fix("请为节点配备独占的 SSD。", "Use a dedicated SSD.")
 	}
 	return finding.Pass("可以写入", "writable").Show(seen)
 }

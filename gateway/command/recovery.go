@@ -271,9 +271,9 @@ func (s *statusPrinter) reportRecovery() {
 		s.report("recovery", finding.Warn("这是恢复演练", "this is a practice restore").Show(beijingTime(r.LostFrom)))
 	case r.Stage != admin.RecoveryFinished:
 		s.report("recovery", finding.Fail("正在进行灾后恢复，不受理支付", "the region is in recovery and accepts no payments").
-			Show(r.Stage+", may be lost: "+describeLostInterval(r)).Cure(zh, en))
+			Show(r.Stage+", may be lost: "+describeLostInterval(r)).Fix(zh, en))
 	case r.Uncompared > 0:
 		s.report("recovery", finding.Warn("尚有统筹区未完成比对",
-			"some peers have not been compared yet").Show(r.Uncompared).Cure(zh, en))
+			"some peers have not been compared yet").Show(r.Uncompared).Fix(zh, en))
 	}
 }

@@ -79,7 +79,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	s.reportRecovery()
 	s.reportReadiness(ctx, c.remote)
 	if s.best.Paused {
-		s.report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Cure(seePausesZH, seePauses))
+		s.report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Fix(seePausesZH, seePauses))
 	}
 	s.report("leader", s.judgeLeader())
 	s.reportNodes()
@@ -147,10 +147,10 @@ func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
 	if state.Ready {
 		s.report("ready", finding.Pass("已就绪", "ready").Show(r.Admin))
 	} else {
-		s.report("ready", finding.Fail("未就绪", "not ready").Show(strings.Join(state.Reasons, "; ")).Cure(zh, en))
+		s.report("ready", finding.Fail("未就绪", "not ready").Show(strings.Join(state.Reasons, "; ")).Fix(zh, en))
 	}
 	for _, w := range state.Warnings {
-		s.report("ready", finding.Warn("节点提示", "node warning").Show(w).Cure(zh, en))
+		s.report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))
 	}
 }
 
@@ -160,10 +160,10 @@ func (s *statusPrinter) judgeLeader() finding.Finding {
 		return finding.Pass("主节点", "leader").Show(fmt.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
 	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
 		return finding.Warn("未能询问主节点", "the leader could not be queried").Show(b.Leader).
-			Cure("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only the leader knows lag and reachability. Set --admin to its address.")
+			Fix("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only the leader knows lag and reachability. Set --admin to its address.")
 	}
 	return finding.Fail("没有主节点", "there is no leader").
-		Cure("请启动过半数节点，并检查节点间网络。", "Start a majority of the nodes, and check the network between them.")
+		Fix("请启动过半数节点，并检查节点间网络。", "Start a majority of the nodes, and check the network between them.")
 }
 
 func (s *statusPrinter) reportNodes() {
@@ -185,10 +185,10 @@ func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 	const zh, en = "请用 gateway keys backup 和 restore 复制密钥，见 docs/operations/keys.md。",
 		"Copy the keys with gateway keys backup and restore. See docs/operations/keys.md."
 	if ids := strings.Join(n.MissingKeys.Current, " "); ids != "" {
-		s.report("keys", finding.Fail("缺少现行密钥", "current keys are missing").Show(n.Log.ID+": "+ids).Cure(zh, en))
+		s.report("keys", finding.Fail("缺少现行密钥", "current keys are missing").Show(n.Log.ID+": "+ids).Fix(zh, en))
 	}
 	if ids := strings.Join(n.MissingKeys.Upcoming, " "); ids != "" {
-		s.report("keys", finding.Warn("缺少即将生效的密钥", "upcoming keys are missing").Show(n.Log.ID+": "+ids).Cure(zh, en))
+		s.report("keys", finding.Warn("缺少即将生效的密钥", "upcoming keys are missing").Show(n.Log.ID+": "+ids).Fix(zh, en))
 	}
 }
 
@@ -216,13 +216,13 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	const zh, en = "请查看其进程、日志和网络。", "Check its process, its log and the network."
 	switch {
 	case refused != "":
-		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Cure(zh, en)
+		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Fix(zh, en)
 	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
-		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Cure(zh, en)
+		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
 	case lag > lagMuch:
-		return finding.Warn("严重滞后", "is far behind").Show(seen).Cure(zh, en)
+		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
 	case !m.Voter:
-		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Cure(zh, en)
+		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
 	case at < 0 && !heard:
 		return finding.Warn("状态未知", "status unknown").Show(seen)
 	}
@@ -234,15 +234,15 @@ func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	switch {
 	case l.Stopped != "":
 		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
-			Cure("请执行 gateway links list，并查阅 docs/operations/recovery.md。",
+			Fix("请执行 gateway links list，并查阅 docs/operations/recovery.md。",
 				"See gateway links list and docs/operations/recovery.md.")
 	case l.Paused:
-		return finding.Warn("已暂停", "paused").Show(seen).Cure(seePausesZH, seePauses)
+		return finding.Warn("已暂停", "paused").Show(seen).Fix(seePausesZH, seePauses)
 	case !s.best.isLeader():
 		return finding.Warn("是否连通未知", "reachability is unknown on this node").Show(seen)
 	case !l.Reachable:
 		return finding.Warn("无法连通", "unreachable").Show(seen).
-			Cure("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check. If it passes, contact that region.")
+			Fix("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check. If it passes, contact that region.")
 	}
 	return finding.Pass("连通", "reachable").Show(seen)
 }
@@ -255,7 +255,7 @@ func judgeCore(c admin.Core) finding.Finding {
 }
 
 func failCore(cause any) finding.Finding {
-	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(cause).Cure(
+	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(cause).Fix(
 		"请核对 adapter 配置及该系统是否运行；新数据库须先执行 gateway core migrate。",
 		"Check the adapter section and that the system is running. For a new database, run gateway core migrate.")
 }
@@ -276,12 +276,12 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 		}
 	}
 	if last == nil {
-		return finding.Warn("没有已知的备份", "no backup is known").Cure(zh, en)
+		return finding.Warn("没有已知的备份", "no backup is known").Fix(zh, en)
 	}
 	seen := fmt.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
 		s.p.now().Sub(last.StateAt).Round(time.Second), last.Target)
 	if s.p.now().Sub(last.At) > backupOld {
-		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Cure(zh, en)
+		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Fix(zh, en)
 	}
 	return finding.Pass("最近的备份", "last backup").Show(seen)
 }

@@ -74,7 +74,7 @@ func ResultOf(number string, r state.Part) Result {
 	return out
 }
 
-// whyRefused names cause and cure.
+// whyRefused returns the cause of a rejection and a suggested fix.
 func whyRefused(r adapters.Reason) bilingual.Text {
 	words := map[string]bilingual.Text{ // by reason
 		string(adapters.ReasonConflict): {

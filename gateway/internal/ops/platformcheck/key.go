@@ -54,10 +54,10 @@ func (c *checker) checkKey() Finding {
 			err = failed.Err // the path may be the key itself, pasted by mistake
 		}
 		return finding.Fail("无法读取密钥文件", "the key file cannot be read").Show(err).
-			Cure("--key 后应为文件名，请核对路径和权限。", "--key takes a file name. Check the file's path and permissions.")
+			Fix("--key 后应为文件名，请核对路径和权限。", "--key takes a file name. Check the file's path and permissions.")
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return finding.Fail("密钥文件为空", "the key file is empty").Cure("请生成："+makeKey, "Generate a key: "+makeKey)
+		return finding.Fail("密钥文件为空", "the key file is empty").Fix("请生成："+makeKey, "Generate a key: "+makeKey)
 	}
 	if decoded, failed := textfile.DecodeText(data); failed == nil {
 		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
@@ -94,7 +94,7 @@ func (c *checker) readPEM(blocks [][]string) Finding {
 	switch label, body := blocks[0][1], blocks[0][2]; {
 	case len(private) > 1:
 		return finding.Fail("文件中有多个私钥", "the file contains more than one private key").
-			Cure("请只保留签名私钥。", "Keep only the signing key.")
+			Fix("请只保留签名私钥。", "Keep only the signing key.")
 	case strings.Contains(body, "4,ENCRYPTED"):
 		return refuseEncrypted()
 	case strings.Contains(label, "CERTIFICATE"):
@@ -197,7 +197,7 @@ func (c *checker) readDER(der []byte) Finding {
 	case isDER(der, &pkcs12):
 		const command = "openssl pkcs12 -in FILE -nocerts -noenc -out plain.pem"
 		return finding.Fail("这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
-			Cure("请导出私钥，用后删除："+command, "Export the key, and delete the copy after use: "+command)
+			Fix("请导出私钥，用后删除："+command, "Export the key, and delete the copy after use: "+command)
 	}
 	return c.readSEC1(der)
 }
@@ -227,7 +227,7 @@ func (c *checker) takePrivate(d, point []byte) Finding {
 	}
 	if len(point) == crypto.PublicSize && !bytes.Equal(point[1:], key.Public()[1:]) {
 		return finding.Fail("文件中的公钥与私钥不匹配", "the public key in the file does not match the private key").
-			Cure("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is corrupted or is not an SM2 key. Export the key again.")
+			Fix("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is corrupted or is not an SM2 key. Export the key again.")
 	}
 	c.private, c.public = key, key.Public()
 	return finding.Pass("SM2 私钥，应登记的公钥",
@@ -246,24 +246,24 @@ func (c *checker) takePublic(point []byte) Finding {
 }
 
 func noKey() Finding {
-	return finding.Fail("文件中没有完整的 SM2 密钥", "the file does not contain a complete SM2 key").Cure(
+	return finding.Fail("文件中没有完整的 SM2 密钥", "the file does not contain a complete SM2 key").Fix(
 		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。",
 		"Provide PKCS#8 or SEC1 (PEM, DER or Base64), or 64 hex digits including leading zeros. Check that the key was "+
 			"not truncated when it was copied.")
 }
 
 func notSM2(name string) Finding {
-	return finding.Fail("不是 SM2 密钥", "the key is not an SM2 key").Show(name).Cure("请生成："+makeKey,
+	return finding.Fail("不是 SM2 密钥", "the key is not an SM2 key").Show(name).Fix("请生成："+makeKey,
 		"Generate an SM2 key: "+makeKey)
 }
 
 func notPrivate(zh, en string) Finding {
-	return finding.Fail(zh, en).Cure("请用 --key 指定签名私钥的文件。",
+	return finding.Fail(zh, en).Fix("请用 --key 指定签名私钥的文件。",
 		"Use --key to specify the file that contains the private signing key.")
 }
 
 func refuseEncrypted() Finding {
 	const command = "openssl pkey -in FILE -out plain.pem"
 	return finding.Fail("私钥已用口令加密", "the key is encrypted").
-		Cure("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it after use: "+command)
+		Fix("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it after use: "+command)
 }

@@ -61,7 +61,7 @@ func expect(t *testing.T, o platformcheck.Options, failures int, want ...string)
 	out := ""
 	o.Suite, o.Clock, o.Report = emm.New(), time.Now, func(f platformcheck.Finding) {
 		out += f.String() + "\n"
-		if f.Verdict != finding.Good && (f.CureZH == "" || f.CureEN == "") {
+		if f.Verdict != finding.Good && (f.FixZH == "" || f.FixEN == "") {
 			t.Errorf("no cure: %s", f)
 		}
 	}

@@ -61,7 +61,7 @@ func (c *checker) ask(ctx context.Context, path, body string) answer {
 
 func refuseAnswer(a answer) Finding {
 	return finding.Fail("未得到预期的响应", "the response was not the expected one").Show(a.describe()).
-		Cure("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later. If the problem persists, send this line to the regional agency.")
+		Fix("请稍后重试；如仍如此，请将此行发给统筹区。", "Try again later. If the problem persists, send this line to the regional agency.")
 }
 
 // readiness is the answer of /readyz. Reasons is nil if no gateway has answered.
@@ -85,12 +85,12 @@ func (c *checker) checkReady(ctx context.Context) Finding {
 	switch r := c.readiness(ctx); {
 	case r.Reasons == nil:
 		return finding.Warn("/readyz 无响应，可能被代理屏蔽",
-			"/readyz does not respond, possibly because a proxy blocks it").Cure(zh, en)
+			"/readyz does not respond, possibly because a proxy blocks it").Fix(zh, en)
 	case !r.Ready:
-		return finding.Fail("节点未就绪", "the node is not ready").Show(strings.Join(r.Reasons, "; ")).Cure(zh, en)
+		return finding.Fail("节点未就绪", "the node is not ready").Show(strings.Join(r.Reasons, "; ")).Fix(zh, en)
 	case len(r.Warnings) > 0:
 		return finding.Warn("已就绪，但有告警",
-			"the node is ready, but has warnings").Show(strings.Join(r.Warnings, "; ")).Cure(zh, en)
+			"the node is ready, but has warnings").Show(strings.Join(r.Warnings, "; ")).Fix(zh, en)
 	}
 	return finding.Pass("节点已就绪", "the node is ready")
 }
@@ -103,7 +103,7 @@ func (c *checker) checkClock(a answer) Finding {
 	theirs, err := http.ParseTime(a.header.Get("Date"))
 	if err != nil {
 		return finding.Warn("响应缺少 Date，无法比对",
-			"the clocks cannot be compared because the response has no Date header").Cure(zh, en)
+			"the clocks cannot be compared because the response has no Date header").Fix(zh, en)
 	}
 	c.skew = max(0, theirs.Sub(a.came)) + min(0, theirs.Add(time.Second).Sub(a.sent))
 	if c.skew.Abs() < skewNamed {
@@ -116,7 +116,7 @@ func (c *checker) checkClock(a answer) Finding {
 	if c.skew.Abs() >= skewMax {
 		f.Verdict = finding.Failed
 	}
-	return f.Show(c.skew.Abs().Round(time.Second)).Cure(zh, en)
+	return f.Show(c.skew.Abs().Round(time.Second)).Fix(zh, en)
 }
 
 func (c *checker) checkSignature(read answer) Finding {
@@ -125,9 +125,9 @@ func (c *checker) checkSignature(read answer) Finding {
 		return finding.Pass("签名通过，密钥编号", "a signed request was accepted with the key ID").Show(c.KeyID)
 	case read.is(code.Unauthenticated) && strings.Contains(read.problem.Detail, "Gongji-"):
 		return finding.Fail("签名头未能完整到达", "the signature headers did not arrive intact").Show(read.describe()).
-			Cure("请让代理原样转发所有 Gongji- 请求头。", "Configure your proxy to forward all Gongji- headers unchanged.")
+			Fix("请让代理原样转发所有 Gongji- 请求头。", "Configure your proxy to forward all Gongji- headers unchanged.")
 	case read.is(code.Unauthenticated):
-		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key with the key ID").Show(c.KeyID).Cure(
+		return finding.Fail("统筹区不接受此密钥，所用编号", "the region does not accept this key with the key ID").Show(c.KeyID).Fix(
 			"请用 --key-id 指定登记的编号，并请统筹区核对：已在本区登记上述公钥、在有效期内、未吊销、未绑定其他客户端证书。",
 			"Specify the registered ID with --key-id. Ask the regional agency to check that the key is registered in this "+
 				"region with the public key above, is currently valid, is not revoked, and is not bound to another client "+
@@ -140,7 +140,7 @@ func (c *checker) checkHome(ctx context.Context, read answer) Finding {
 	if read.is(code.RegionMismatch) {
 		return finding.Fail("密钥属于其他统筹区，此处为",
 			"the key belongs to another region, but this node is in region").Show(read.problem.Origin).
-			Cure("请连接本统筹区的节点，或请其更正登记。", "Connect to a node of your own region, or have the registration corrected.")
+			Fix("请连接本统筹区的节点，或请其更正登记。", "Connect to a node of your own region, or have the registration corrected.")
 	}
 	// Every problem names its region, that of an unknown path too.
 	return finding.Pass("密钥属于本统筹区", "the key belongs to this region").Show(c.send(ctx, "/v1/-", "", false).problem.Origin)
@@ -185,7 +185,7 @@ func (c *checker) checkNotices(ctx context.Context) []Finding {
 		return []Finding{refuseAnswer(a)}
 	case len(list.Addresses) == 0:
 		return []Finding{finding.Warn("未登记通知地址，已获准的地址", "no notice address is registered, and the allowed addresses are").
-			Show(cmp.Or(strings.Join(list.Allowed, " "), "无 / none")).Cure(
+			Show(cmp.Or(strings.Join(list.Allowed, " "), "无 / none")).Fix(
 			"可轮询 GET /v1/notices；或经统筹区允许后，用 PUT /v1/notices/addresses 登记地址。",
 			"Poll GET /v1/notices, or use PUT /v1/notices/addresses to register an address that the regional agency has "+
 				"allowed.")}
@@ -196,12 +196,12 @@ func (c *checker) checkNotices(ctx context.Context) []Finding {
 		switch {
 		case a.Failure != "":
 			all[i] = finding.Fail("推送失败",
-				"notice delivery is failing").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Cure(
+				"notice delivery is failing").Show(state+" fails_since="+a.FailsSince+" "+a.Failure).Fix(
 				"接收方须在 10 秒内响应 2xx；修复后会自动重发。",
 				"The receiver must respond with a 2xx status within 10 seconds. The region retries automatically.")
 		case a.Missed > 0:
 			all[i] = finding.Warn("有通知未送达即被删除", "some notices were deleted before they were delivered").Show(state).
-				Cure("请用日对账单核对相应日期。", "Reconcile those days with the daily bills.")
+				Fix("请用日对账单核对相应日期。", "Reconcile those days with the daily bills.")
 		default:
 			all[i] = finding.Pass("无推送失败", "no deliveries are failing").Show(state)
 		}

@@ -63,13 +63,13 @@ func (c *checker) checkRequest() []Finding {
 	r, bodies, err := readRequest(c.RequestFile)
 	if err != nil {
 		return []Finding{finding.Fail("无法读取请求", "the request cannot be parsed").Show(err).
-			Cure("请按发送时的原样保存：请求行、请求头、空行、请求体。",
+			Fix("请按发送时的原样保存：请求行、请求头、空行、请求体。",
 				"Save the request exactly as it is sent: the request line, the headers, an empty line and the body.")}
 	}
 	var all []Finding
 	header := func(name string, good bool, zh, en string) {
 		if !good {
-			all = append(all, finding.Fail("请求头缺失或格式有误", "a header is missing or malformed").Show(name).Cure(zh, en))
+			all = append(all, finding.Fail("请求头缺失或格式有误", "a header is missing or malformed").Show(name).Fix(zh, en))
 		}
 	}
 	const example = "2026-11-20T10:00:00.000+08:00"
@@ -83,7 +83,7 @@ func (c *checker) checkRequest() []Finding {
 
 func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	refuse := func(zh, en string) []Finding {
-		return []Finding{finding.Fail("Gongji-Signature "+zh, "Gongji-Signature "+en).Cure(
+		return []Finding{finding.Fail("Gongji-Signature "+zh, "Gongji-Signature "+en).Fix(
 			"请发送 DER 的标准 Base64；R、S 当且仅当首字节为 80 至 FF 时在前面补 00。",
 			"Send the DER signature in standard Base64. Prefix R or S with 00 if, and only if, its first byte is 80 to FF.")}
 	}
@@ -115,7 +115,7 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	}
 	return []Finding{finding.Fail("签名所用密钥或原文不符，原文应为",
 		"the request was signed with a different key, or the signed text differs from").
-		Show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).Cure(
+		Show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).Fix(
 		"请与程序的待签原文逐字节比对，并确认密钥相同。",
 		"Compare this text byte by byte with the text that your program signs, and check that the key is the same.")}
 }

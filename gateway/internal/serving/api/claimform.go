@@ -78,12 +78,12 @@ const rawSignatureSize = 64
 
 // readSignature returns the DER of a signature, or nil and what the text is instead.
 func readSignature(text string) ([]byte, bilingual.Text) {
-	const cure, cureZH = " Send the DER encoding of the signature in Base64.", "请发送 DER 编码的 Base64。"
+	const fix, fixZH = " Send the DER encoding of the signature in Base64.", "请发送 DER 编码的 Base64。"
 	der, err := base64.StdEncoding.Strict().DecodeString(text)
 	r, s := splitSignature(der)
 	switch {
 	case isHexSignature(text), isHexSignature(string(der)):
-		return nil, bilingual.Text{EN: "Gongji-Signature is encoded in hex." + cure, ZH: "Gongji-Signature 为十六进制，" + cureZH}
+		return nil, bilingual.Text{EN: "Gongji-Signature is encoded in hex." + fix, ZH: "Gongji-Signature 为十六进制，" + fixZH}
 	case err != nil:
 		return nil, bilingual.Text{
 			EN: "Gongji-Signature is not standard Base64. Use + and /, pad with =, and do not insert line breaks.",
@@ -91,11 +91,11 @@ func readSignature(text string) ([]byte, bilingual.Text) {
 		}
 	case r == nil && len(der) == rawSignatureSize:
 		return nil, bilingual.Text{
-			EN: "Gongji-Signature is raw R‖S of 64 bytes." + cure, ZH: "Gongji-Signature 为 64 字节的裸 R‖S，" + cureZH,
+			EN: "Gongji-Signature is raw R‖S of 64 bytes." + fix, ZH: "Gongji-Signature 为 64 字节的裸 R‖S，" + fixZH,
 		}
 	case r == nil:
 		return nil, bilingual.Text{
-			EN: "Gongji-Signature is not an SM2 signature." + cure, ZH: "Gongji-Signature 不是 SM2 签名，" + cureZH,
+			EN: "Gongji-Signature is not an SM2 signature." + fix, ZH: "Gongji-Signature 不是 SM2 签名，" + fixZH,
 		}
 	case r[0] >= 0x80 || s[0] >= 0x80:
 		return nil, bilingual.Text{

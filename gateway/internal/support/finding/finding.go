@@ -20,11 +20,11 @@ const (
 
 // Finding is what a step has found.
 type Finding struct {
-	Step           string
-	Verdict        Verdict
-	ZH, EN         string
-	Seen           string // the same in both languages; may come from the server
-	CureZH, CureEN string
+	Step         string
+	Verdict      Verdict
+	ZH, EN       string
+	Seen         string // the same in both languages; may come from the server
+	FixZH, FixEN string
 }
 
 // Pass says that something is well.
@@ -42,20 +42,20 @@ func (f Finding) Show(what any) Finding {
 	return f
 }
 
-// Cure adds what to do.
-func (f Finding) Cure(zh, en string) Finding {
-	f.CureZH, f.CureEN = zh, en
+// Fix adds what to do.
+func (f Finding) Fix(zh, en string) Finding {
+	f.FixZH, f.FixEN = zh, en
 	return f
 }
 
-// String is one line, and two more for a cure. It has nothing that could steer a terminal.
+// String is one line, and two more for a fix. It has nothing that could steer a terminal.
 func (f Finding) String() string {
 	line := fmt.Sprintf("%-4s  %-9s  %s / %s", f.Verdict, f.Step, f.ZH, f.EN)
 	if f.Seen != "" {
 		line += ": " + strings.Join(strings.FieldsFunc(f.Seen, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 	}
-	if f.CureEN != "" {
-		line += "\n      → " + f.CureZH + "\n      → " + f.CureEN
+	if f.FixEN != "" {
+		line += "\n      → " + f.FixZH + "\n      → " + f.FixEN
 	}
 	return line
 }
