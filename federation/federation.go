@@ -48,6 +48,10 @@ const ProtocolLaneSecrets = 2
 // premiums, and understands the messages about it.
 const ProtocolPremiums = 3
 
+// ProtocolWallet is the first protocol version in which a region also understands the messages about wallet top-ups,
+// a beneficiary's summary and life events.
+const ProtocolWallet = 4
+
 // Suite identifies the algorithms of a parcel, and is part of the signed data. They are SM2 with SM3 for signatures,
 // SM2 for key wrapping, SM4-GCM for the content, and SM3 for trees and chains. There is no other suite and no
 // negotiation. A header that names a different suite is rejected.

@@ -65,6 +65,7 @@ func EncodeRules(r Rules) ([]byte, error) {
 		}
 		w.close('}')
 	}
+	r.writeWallet(w)
 	r.writeScopes(w)
 	w.close('}')
 	if len(w.b) > RulesBytesMax {
@@ -152,7 +153,7 @@ func DecodeRules(data []byte) (Rules, error) {
 	}
 	var r Rules
 	s := &reader{b: data}
-	s.object([]field{
+	s.object(append([]field{
 		{"region", true, func() { r.Region = s.text(len("110000")) }},
 		{"effective_from", true, func() { parseText(s, &r.EffectiveFrom, date.Parse) }},
 		{"annual_share", true, func() { parseText(s, &r.AnnualShare, money.ParseShare) }},
@@ -181,7 +182,7 @@ func DecodeRules(data []byte) (Rules, error) {
 				r.Sources = append(r.Sources, Source{key, s.text(sourceTextMax * 4)})
 			})
 		}},
-	})
+	}, s.walletFields(&r.WalletRules)...))
 	s.expectEnd()
 	if s.err != nil {
 		return Rules{}, s.err

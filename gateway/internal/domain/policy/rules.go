@@ -134,6 +134,8 @@ type Rules struct {
 	// Premiums are collected for the persons insured in this region, in canonical order.
 	Premiums []Premium
 
+	WalletRules
+
 	// Sources say where the figures come from, by figure.
 	Sources []Source
 }
@@ -218,6 +220,7 @@ func (r *Rules) Normalize() Rules {
 	slices.SortStableFunc(out.Pairs, func(a, b Pair) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.From, b.From))
 	})
+	out.WalletRules = r.normalize()
 	out.OwnAccount = cmp.Or(r.OwnAccount, OwnExhaust)
 	return out
 }
@@ -267,6 +270,11 @@ func (r *Rules) Validate() error {
 		{"purposes_by_scope", r.validScopePurposes()},
 		{"own_account", r.OwnAccount.Valid()},
 		{"pairs", r.validPairs()},
+		{"funding_by_scope", r.validScopeFundings()},
+		{"top_ups", r.TopUps.isValid()},
+		{"year_starts", r.YearStarts == 0 || ValidYearStart(r.YearStarts)},
+		{"binding_checks", r.BindingChecks.isValid()},
+		{"birth_certificate_id_type", r.BirthCertificateType == "" || ValidBirthCertificateType(r.BirthCertificateType)},
 		{"sources", r.validSources()},
 	}
 	for _, c := range checks {

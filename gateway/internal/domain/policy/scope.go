@@ -126,7 +126,7 @@ func wordsOf[T ~string](table []T) []string {
 func ValidFigure(figure string) bool {
 	name, word, hasWord := strings.Cut(figure, ".")
 	words, known := figures[name]
-	return known && (!hasWord || slices.Contains(words, word))
+	return known && (!hasWord || slices.Contains(words, word)) || slices.Contains(walletKeys, figure)
 }
 
 // OpensPurpose tells whether this region's money may serve the purpose within a scope; a scope without a list of

@@ -88,6 +88,13 @@ func (d *document) fields() []field {
 			x.EmergencyDays = d.integer(at, n, 0, policy.EmergencyDaysMax)
 		}),
 		of("premiums", false, d.readPremiums),
+		of("kin_account_code", false, d.readKinCode),
+		of("funding_by_scope", false, d.readFundings),
+		of("wallet_first", false, func(at string, n *yaml.Node) { x.WalletFirst = d.boolean(at, n) }),
+		of("top_ups", false, d.readTopUps),
+		of("year_starts", false, d.readYearStart),
+		of("binding_checks", false, d.readBindingChecks),
+		of("birth_certificate_id_type", false, d.readBirthCertificateType),
 		of("institutions", true, d.readInstitutions),
 		of("sources", true, d.readSources),
 	}
@@ -305,7 +312,7 @@ func (d *document) checkSources(root *yaml.Node) {
 	named := func(figure string) bool {
 		return slices.ContainsFunc(d.rules.Sources, func(s policy.Source) bool { return s.Figure == figure })
 	}
-	for _, figure := range needSource {
+	for _, figure := range slices.Concat(needSource, policy.WalletKeys()) {
 		n, stands := d.lines[figure]
 		if !stands || named(figure) || n.Kind == yaml.MappingNode && len(n.Content) == 0 { // {} counts as absent
 			continue

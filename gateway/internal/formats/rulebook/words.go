@@ -29,6 +29,13 @@ var labels = map[string]string{
 	"pairs":                     "开放的外省统筹区",
 	"emergency_days":            "急诊补办期限（天）",
 	"premiums":                  "代缴保费",
+	"kin_account_code":          "亲情账户展码",
+	"funding_by_scope":          "按范围允许的共济方式",
+	"wallet_first":              "医保钱包优先",
+	"top_ups":                   "共济申请限制",
+	"year_starts":               "医保年度起始日",
+	"binding_checks":            "绑定校验",
+	"birth_certificate_id_type": "出生医学证明的证件类型",
 	"institutions":              "定点机构",
 	"sources":                   "依据",
 }

@@ -6,44 +6,57 @@ package wire
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"gongji/gateway/internal/formats/wire/wirepb"
 )
 
-// fieldSet names fields by number. An entry with a set of its own names fields inside that message.
-type fieldSet map[protowire.Number]fieldSet
+// firstNewNumber is the lowest number for a kind or a field that is added to an existing message from now on.
+const firstNewNumber = 60
 
-// newFields were added after release 0.2.0: the two premium kinds, and the premium fields of LookUp and Ticket.
-var newFields = fieldSet{28: nil, 29: nil, 40: {10: nil}, 41: {8: nil, 9: nil}} //nolint:exhaustive,gochecknoglobals // a table of field numbers
+// isNew reports whether a field of a message was added after release 0.2.0.
+func isNew(message protoreflect.MessageDescriptor, number protowire.Number) bool {
+	switch name := message.Name(); {
+	case name == "Body" && (number == 28 || number == 29), name == "LookUp" && number == 10,
+		name == "Ticket" && (number == 8 || number == 9):
+		return true // the kinds and fields for premiums
+	default:
+		return number >= firstNewNumber
+	}
+}
 
 // unmarshalBody ignores the new fields if they would replace the body's kind or make it invalid.
 func unmarshalBody(data []byte) (*wirepb.Body, error) {
-	old, known := new(wirepb.Body), newFields.removeFrom(data)
+	old := new(wirepb.Body)
+	body := old.ProtoReflect().Descriptor()
+	known := removeNew(body, data, true)
 	if err := proto.Unmarshal(known, old); err != nil || len(known) == len(data) {
 		return old, err
 	}
-	b := new(wirepb.Body)
-	if proto.Unmarshal(data, b) == nil && (old.GetKind() == nil ||
-		old.GetLookUp() != nil && b.GetLookUp() != nil || old.GetTicket() != nil && b.GetTicket() != nil) {
+	if old.GetKind() != nil {
+		data = removeNew(body, data, false)
+	}
+	if b := new(wirepb.Body); proto.Unmarshal(data, b) == nil {
 		return b, nil
 	}
 	return old, nil
 }
 
-// removeFrom returns an encoded message without the set's fields. Malformed bytes are kept for the decoder to reject.
-func (s fieldSet) removeFrom(data []byte) []byte {
+// removeNew returns an encoded message without its new fields. If deep is set, it also removes them from the nested
+// messages. Malformed bytes are kept for the decoder to reject.
+func removeNew(message protoreflect.MessageDescriptor, data []byte, deep bool) []byte {
 	out := make([]byte, 0, len(data))
 	for len(data) > 0 {
 		number, form, n := protowire.ConsumeField(data)
 		if n < 0 {
 			break
 		}
-		switch inner, listed := s[number]; {
-		case listed && inner == nil:
-		case listed && form == protowire.BytesType:
+		switch field := message.Fields().ByNumber(number); {
+		case isNew(message, number):
+		case deep && form == protowire.BytesType && field != nil && field.Message() != nil:
 			_, _, tag := protowire.ConsumeTag(data)
-			message, _ := protowire.ConsumeBytes(data[tag:])
-			out = protowire.AppendBytes(append(out, data[:tag]...), inner.removeFrom(message))
+			nested, _ := protowire.ConsumeBytes(data[tag:])
+			out = protowire.AppendBytes(append(out, data[:tag]...), removeNew(field.Message(), nested, true))
 		default:
 			out = append(out, data[:n]...)
 		}

@@ -51,6 +51,9 @@ func (x *tx) setRules(now time.Time, c *SetRules) state.Outcome {
 	if err != nil {
 		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
+	if x.Format < FormatWallet && rules.UsesWalletKeys() { // an older node cannot decode them
+		return state.Refuse(code.InvalidRequest)
+	}
 	if rules.Region != string(x.Self) {
 		return state.Refuse(code.InvalidRegion)
 	}

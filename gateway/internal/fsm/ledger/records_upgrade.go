@@ -16,8 +16,11 @@ const (
 	FormatAlarms = 5
 	// FormatRecovery adds the region's history, and the recovery after a restore. No older record changes.
 	FormatRecovery = 6
+	// FormatWallet adds top-ups, life events, suspense items, the table of institutions, the supervision feed, and the
+	// rules that they need. No older record changes.
+	FormatWallet = 7
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatRecovery
+	FormatNewest = FormatWallet
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -77,6 +77,9 @@ func (s *Server) importRules(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("admin: rules: %w", err)
 	}
+	if err = s.checkRulesFormat(&rules); err != nil {
+		return fmt.Errorf("admin: rules: %w", err)
+	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
 		return fmt.Errorf("admin: rules: %w", err)

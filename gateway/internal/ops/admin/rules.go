@@ -99,12 +99,26 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 		}
 		return nil, refuseFields(fields...)
 	}
+	if err = s.checkRulesFormat(&rules); err != nil {
+		return nil, err
+	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return ownAnswer{}, nil
 	}
 	return s.proposeRules(r.Context(), "rules_set", rules.EffectiveFrom, &ledger.SetRules{Rules: data})
+}
+
+// checkRulesFormat rejects rules that a node of an older release could not read.
+func (s *Server) checkRulesFormat(rules *policy.Rules) error {
+	if s.Ledger.InForce().Format >= ledger.FormatWallet || !rules.UsesWalletKeys() {
+		return nil
+	}
+	keys := strings.Join(policy.WalletKeys(), ", ")
+	return refuseWith(code.WrongState, "Rules with a premium season across New Year or with one of the keys "+keys+
+		" need effects version 7. Start every node of the region with this release, or remove those settings.",
+		"规则含跨年缴费期或以下任一项时需要效果版本 7："+keys+"。请以本版本启动本统筹区所有节点，或删除这些设置。")
 }
 
 // withdrawRules withdraws a version that is not yet in force.

@@ -12,6 +12,8 @@ import (
 // leader, that is the first.
 func (s *Exchange) announceProtocol() uint16 {
 	switch format := s.Ledger.InForce().Format; {
+	case format >= ledger.FormatWallet:
+		return federation.ProtocolWallet
 	case format >= ledger.FormatAlarms:
 		return federation.ProtocolPremiums
 	case format >= ledger.FormatNotices && s.NewLaneSealer != nil:

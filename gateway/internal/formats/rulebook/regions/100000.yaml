@@ -12,7 +12,15 @@ purposes: [outpatient, inpatient, emergency, chronic, drug, device, consumable, 
 relations: [spouse, parent, child, sibling, paternal_grandparent, maternal_grandparent, paternal_grandchild, maternal_grandchild]
 hotline: "010-12393"
 own_account: exhaust       # or zero_only: only where the beneficiary's own account is empty
-consent: both              # or payer: the payer's alone
+consent: payer             # or both: the beneficiary accepts too
+kin_account_code: accept   # or refuse: a code that a kin account shows does not count as the patient's e-credential
+wallet_first: true         # a wallet may pay before the patient's own account
+binding_checks: {one_spouse: true, ages: true, beneficiaries_max: 30}
+# These keys are optional:
+# funding_by_scope: {cross_province: [virtual_limit]}
+# top_ups: {amount_max: "5000.00", per_day_max: 3}
+# year_starts: "07-01"
+# birth_certificate_id_type: "14"
 purposes_by_scope:         # in place of purposes, for payments in another province
   cross_province: [outpatient, inpatient, emergency, chronic, drug, device, consumable, resident_premium, ltc_premium]
 emergency_days: 0          # an emergency cannot be completed afterwards until the region says how long
@@ -41,6 +49,9 @@ sources:                   # the source of each value
   relations: "国办发〔2024〕38号 and R-02: near relatives"
   hotline: "R-09: 12393 with the region's area code"
   own_account: "R-12"
-  consent: "2026 procedures for sharing between provinces (R-30): voluntary on both sides"
+  consent: "R-30: nationally, a binding takes effect on the payer's signature alone"
+  kin_account_code: "R-10: the national way for old people and children who have no phone"
+  wallet_first: "R-12: nationally, wallet money may be used before the own account"
+  binding_checks: "invented: generous limits that stop only obvious mistakes"
   emergency_days: "R-17: a region's own decision; none"
   premiums: "R-20: between September and December, for example 400.00"

@@ -12,6 +12,7 @@ relations: [spouse, parent, child, sibling, paternal_grandparent, maternal_grand
 hotline: "0591-12393"
 own_account: exhaust       # or zero_only: only where the beneficiary's own account is empty
 consent: payer             # or both: the beneficiary accepts too
+kin_account_code: accept   # or refuse: a code that a kin account shows does not count as the patient's e-credential
 emergency_days: 14         # days after the visit in which a declined emergency payment can be completed
 premiums:
   resident_premium: {amount: "400.00", season_from: "09-01", season_to: "12-31"}
@@ -36,6 +37,7 @@ sources:                   # the source of each value
   decide_within_seconds_max: "invented for the testnet: a quarter of an hour between hold and confirm"
   relations: "R-02: near relatives, by the national practice; checked with no local document"
   hotline: "R-09: 12393 with the region's area code"
+  kin_account_code: "R-10: the national way for old people and children who have no phone"
   own_account: "R-12: the own account is used up first"
   consent: "R-30 asks for both only across provinces; the testnet asks for the payer's alone"
   emergency_days: "R-17 leaves the window to the region; the figure is invented for the testnet"
