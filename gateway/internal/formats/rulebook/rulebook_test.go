@@ -50,7 +50,7 @@ func TestBuiltIn(t *testing.T) {
 		"110000":          {"0.60", "0.00", "", 12, policy.ConsentPayer},
 		"310000":          {"0.70", "0.00", "500.00", 12, policy.ConsentPayer},
 		"350100":          {"0.70", "2000.00", "", 10, policy.ConsentPayer},
-		rulebook.National: {"0.50", "0.00", "", 9, policy.ConsentBoth},
+		rulebook.National: {"0.50", "0.00", "", 9, policy.ConsentPayer},
 	} {
 		r := loadRules(t, region)
 		visit := ""
