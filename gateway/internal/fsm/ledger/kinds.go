@@ -39,6 +39,7 @@ var commands = state.Registry[*tx]{
 
 	state.On(12, (*tx).setRules),
 	state.On(40, (*tx).withdrawRules),
+	state.On(250, (*tx).setInstitutions).Since(FormatWallet),
 	state.On(13, (*tx).setDirectory),
 	state.On(14, (*tx).openAccounts),
 	state.On(23, (*tx).setStanding),

@@ -360,6 +360,27 @@ func (r *SweepRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *SetInstitutions) Walk(c *record.Coder) {
+	record.Strs(c, &r.Remove)
+	record.List(c, &r.Put)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *InstitutionRecord) Walk(c *record.Coder) {
+	record.Str(c, &r.Code)
+	record.Str(c, &r.Name)
+	record.Str(c, &r.Kind)
+	record.Strs(c, &r.Purposes)
+	record.Int(c, &r.From)
+	record.Int(c, &r.Until)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *institutionCount) Walk(c *record.Coder) {
+	record.Int(c, &r.Entries)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *NameKeys) Walk(c *record.Coder) {
 	record.Str(c, &r.Token)
 	record.Str(c, &r.Data)

@@ -71,6 +71,8 @@ const (
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription
+	// KeyInstitution: the table of designated institutions; see ledger/apply_institution.go.
+	KeyInstitution = '@'
 	// KeyBook is the prefix of the region's Book.
 	KeyBook = 'B'
 )
