@@ -97,8 +97,20 @@ type AuditHold struct {
 type AuditReturn struct {
 	RefundID string    `json:"refund_id"`
 	Amount   int64     `json:"amount"`
-	State    string    `json:"state"`             // requested, voiding, done, failed
-	EndedAt  time.Time `json:"ended_at,omitzero"` // what is done counts no more from here on
+	State    string    `json:"state"`              // requested, voiding, done, failed
+	EndedAt  time.Time `json:"ended_at,omitzero"`  // what is done counts no more from here on
+	Suspense bool      `json:"suspense,omitempty"` // it is done, and its money went to a suspense item
+}
+
+// Suspense returns the part of Refunded that went to suspense items, and not to the account.
+func (h *AuditHold) Suspense() int64 {
+	var sum int64
+	for _, r := range h.Returns {
+		if r.Suspense {
+			sum += r.Amount
+		}
+	}
+	return sum
 }
 
 // AuditPayment is the origin's record.

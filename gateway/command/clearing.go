@@ -29,7 +29,7 @@ type clearingCommands struct {
 	Accept   clearingAccept   `cmd:"" help:"Make a round that is marked do not pay payable (dual control)."`
 	Reject   clearingReject   `cmd:"" help:"Discard a do-not-pay round. Its days become due again (dual control)."`
 	CloseOut clearingCloseOut `cmd:"" help:"Clear alone with a peer whose pair has left the directory (dual control)."`
-	Settle   clearingSettle   `cmd:"" help:"Settle a shortfall, claim or capture of a canceled payment (dual control)."`
+	Settle   clearingSettle   `cmd:"" help:"Settle an irregular item, such as a shortfall or a suspense item (dual control)."`
 }
 
 const clearingPath = "/admin/v1/clearing"
@@ -183,9 +183,9 @@ type clearingSettle struct {
 	remoteList
 	reasonFlag
 
-	Hold      string `arg:"" help:"Hold that gateway clearing show lists under irregular."`
+	Hold      string `arg:"" help:"ID that gateway clearing show lists under irregular."`
 	As        string `required:"" enum:"paid,written_off" placeholder:"END" help:"How the item was settled: ${enum}."`
-	Reference string `required:"" placeholder:"TEXT" help:"The reference of the bank transfer or the written decision."`
+	Reference string `required:"" placeholder:"TEXT" help:"The reference of the transfer, payout or written decision."`
 }
 
 // Run ends an irregular item in this region.

@@ -114,6 +114,7 @@ func (b *regionBooks) checkPayer(g *client.AuditGrant, holds []*client.AuditHold
 }
 
 // checkCoreTables checks that the movements and the balance of an account are those that the gateway has recorded.
+// Refunds that went to suspense items must not be on the account.
 func (b *regionBooks) checkCoreTables(id string, a *account) {
 	moved := map[string]holdSums{}
 	for _, m := range a.movements {
@@ -139,7 +140,7 @@ func (b *regionBooks) checkCoreTables(id string, a *account) {
 		if h.State == placed || h.State == inDoubt {
 			open = h.Amount
 		}
-		compare(h.ID, open, h.Captured, h.Refunded)
+		compare(h.ID, open, h.Captured, h.Refunded-h.Suspense())
 	}
 	for unknown := range moved {
 		compare(unknown, 0, 0, 0)

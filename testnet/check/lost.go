@@ -45,7 +45,7 @@ func (b *regionBooks) addUnattributedHold(h *client.AuditHold) error {
 		b.checkHold(h)
 		err = b.accounts.addItem(h.Account, accountItem{Hold: h})
 	} else {
-		h.CoreCaptured, h.CoreRefunded = h.Captured, h.Refunded
+		h.CoreCaptured, h.CoreRefunded = h.Captured, h.Refunded-h.Suspense()
 	}
 	return errors.Join(err, b.legs.addItem(h.ID, legItem{Region: b.region, Hold: h}), b.addTaken(h), b.addDebts(h))
 }

@@ -66,7 +66,8 @@ func (b *regionBooks) checkReturns(h *client.AuditHold) {
 			open += r.Amount
 		}
 	}
-	if done != h.Refunded || open != h.Refunding || h.CoreRefunded < done || h.CoreRefunded > done+open {
+	credited := done - h.Suspense()
+	if done != h.Refunded || open != h.Refunding || h.CoreRefunded < credited || h.CoreRefunded > credited+open {
 		b.report.addFailure(Balances,
 			"hold %s has %d fen refunded and %d pending, but its refunds add up to %d and %d, and its core system reports %d",
 			h.ID, h.Refunded, h.Refunding, done, open, h.CoreRefunded)

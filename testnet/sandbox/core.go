@@ -103,7 +103,7 @@ func (s *Sandbox) Capture(ctx context.Context, c adapters.Call, hold string, amo
 // Refund is refused for the payer with that fault.
 func (s *Sandbox) Refund(ctx context.Context, c adapters.Call, hold string, amount int64) error {
 	if s.faultOf(hold) == refusedRefund {
-		return &adapters.RefusedError{Reason: adapters.ReasonClosed}
+		return &adapters.RefusedError{Reason: adapters.ReasonStatus}
 	}
 	return s.SimCore.Refund(ctx, c, hold, amount)
 }

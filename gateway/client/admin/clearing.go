@@ -125,11 +125,12 @@ type ClearingChoice struct {
 	Peer  string `json:"peer,omitempty"`
 }
 
-// Irregular is a leg whose money moved differently from what the platform decided.
+// Irregular is a leg whose money moved differently from what the platform decided, or a suspense item: a refund
+// that the closed account of one of this region's payers did not take.
 type Irregular struct {
-	ID        string    `json:"id"` // of the hold
+	ID        string    `json:"id"` // of the hold; a suspense item adds a slash and the number of the refund
 	PaymentID string    `json:"payment_id"`
-	Kind      string    `json:"kind"` // shortfall, claim or cancelled_capture
+	Kind      string    `json:"kind"` // shortfall, claim, cancelled_capture or suspense
 	Peer      string    `json:"peer"`
 	Origin    string    `json:"origin"` // the region of the visit
 	Day       string    `json:"day"`

@@ -61,7 +61,7 @@ func (b *bookChecker) checkBalances(p *regionAudit) {
 	captured, refunded := map[string]int64{}, map[string]int64{}
 	for _, h := range p.holds {
 		captured[h.Account] += h.Captured
-		refunded[h.Account] += h.Refunded
+		refunded[h.Account] += h.Refunded - h.Suspense()
 	}
 	for name, a := range p.accounts {
 		if refunded[name] != a.Refunded {
@@ -89,7 +89,7 @@ func (b *bookChecker) checkOpenHolds(p *regionAudit) {
 		case "placed", "in_doubt":
 			ok = isOpen && h.CoreHeld == h.Amount
 		case "captured":
-			ok = h.CoreState == "captured" && h.CoreCaptured == h.Captured && h.CoreRefunded == h.Refunded
+			ok = h.CoreState == "captured" && h.CoreCaptured == h.Captured && h.CoreRefunded == h.Refunded-h.Suspense()
 		case "declined", "released", "capture_failed":
 			ok = !isOpen && h.CoreCaptured == 0 && h.Captured == 0
 		case "not in the log":

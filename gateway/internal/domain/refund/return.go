@@ -17,7 +17,7 @@ type ReturnState uint8
 // The states of a return.
 const (
 	ReturnRequested ReturnState = 1 // the core has not answered
-	ReturnDone      ReturnState = 2 // the money is on the account
+	ReturnDone      ReturnState = 2 // the money is on the account, or in suspense
 	ReturnFailed    ReturnState = 3 // nothing was refunded, and nothing will be
 	ReturnVoiding   ReturnState = 4 // refused by a core that does not remember refusals: the reference is voided first
 )
@@ -54,7 +54,7 @@ type Return struct {
 	Origin   string // the visit region
 	Amount   money.Amount
 	State    ReturnState
-	Code     code.Code // why it failed, or why it waits
+	Code     code.Code // why it failed, why it waits, or why it is in suspense
 	Refusal  code.Code // why the core refused, while the reference is being voided
 	Asked    time.Time
 	Ended    time.Time
@@ -123,6 +123,17 @@ func (r *Return) OnCoreVoided(now time.Time) []Action {
 	}
 	return r.end(now, ReturnFailed, r.Refusal)
 }
+
+// Suspend completes a return that has just failed because the account is closed. The region keeps the money and pays it
+// out in another way. Any other return is left unchanged.
+func (r *Return) Suspend() {
+	if r.State == ReturnFailed && r.Code == code.AccountClosed {
+		r.State = ReturnDone
+	}
+}
+
+// InSuspense reports whether the return is done although the account did not take the money.
+func (r *Return) InSuspense() bool { return r.State == ReturnDone && r.Code == code.AccountClosed }
 
 // Expire repeats the call that the core has not answered, under the same reference. The first time, the origin is told
 // that the core system does not answer.

@@ -4,6 +4,8 @@ package ledger
 //
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -106,11 +108,16 @@ func (x *tx) settleIrregular(now time.Time, c *SettleIrregular) state.Outcome {
 			DetailZH: "该异常项已了结或已有变动，请查看 gateway clearing show。",
 		}
 	}
+	if i.Kind == IrregularSuspense {
+		return x.settleSuspense(now, i, c)
+	}
 	i.End, i.Ended, i.Reference = c.End, now, c.Reference
 	x.storeIrregular(i)
 	ids := []string{i.ID}
 	legs := state.Key(state.KeyClearing, partUnsettled+i.ID[:strings.LastIndexByte(i.ID, '-')+1])
-	if id, ok := payment.OfHold(i.ID); ok && len(state.Keys(x.Txn, legs, "", 1)) == 0 {
+	open := state.Keys(x.Txn, legs, "", math.MaxInt) // at most one for each leg and for each of its refunds
+	isLeg := func(key string) bool { return !(&PairMovement{ID: key}).IsRefund() }
+	if id, ok := payment.OfHold(i.ID); ok && !slices.ContainsFunc(open, isLeg) {
 		ids = append(ids, id)
 	}
 	for _, id := range ids {

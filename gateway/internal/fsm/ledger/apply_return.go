@@ -67,6 +67,9 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 			x.raiseMoneyAlarm(AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
 		}
 	}
+	if r.InSuspense() && r.BackInHold == 0 {
+		x.openSuspense(h, r)
+	}
 	if !h.InCore && x.cfg.Book != nil && h.Account != "" {
 		x.refillReserve(now, h, r.ReturnedAmount()-r.BackInHold)
 	}
@@ -97,7 +100,7 @@ func (x *tx) refundInBook(now time.Time, h *HoldRecord, r *ReturnRecord) []refun
 	}
 	err := x.cfg.Book.Refund(x, now, r.Ref(), r.HoldID, r.Amount.Fen())
 	if reason := x.bookRefusal(err); reason != "" {
-		return r.OnCoreRefused(now, refundRefusalCode(reason), true)
+		return x.suspendRefusedReturn(r, r.OnCoreRefused(now, refundRefusalCode(reason), true))
 	}
 	return r.OnCoreRefunded(now)
 }
@@ -120,6 +123,7 @@ func refundRefusalCode(r adapters.Reason) code.Code {
 	return code.CoreUnavailable
 }
 
+// sendRefundAnswer includes the code of a return in suspense. The origin ignores it, and a recovery reads it.
 func (x *tx) sendRefundAnswer(r *refund.Return) {
 	x.sendTo(federation.Region(r.Origin), &wirepb.Body{Kind: &wirepb.Body_RefundAnswer{RefundAnswer: &wirepb.RefundAnswer{
 		RefundId: r.RefundID, HoldId: r.HoldID, State: r.State.ReportedState().String(), Code: string(r.Code),
@@ -159,6 +163,6 @@ func (x *tx) applyReturnResult(now time.Time, c *ReturnResult) state.Outcome {
 	default:
 		return state.Outcome{} // not confirmed: the call is repeated when the return wakes
 	}
-	x.runReturnActions(now, h, r, next)
+	x.runReturnActions(now, h, r, x.suspendRefusedReturn(r, next))
 	return state.Outcome{}
 }

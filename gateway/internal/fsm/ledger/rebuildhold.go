@@ -210,7 +210,7 @@ func (x *tx) placeInBook(h *HoldRecord) money.Amount {
 
 // bookReturn credits the Book with a recovered refund. The Book ignores one that it already has.
 func (x *tx) bookReturn(h *HoldRecord, r *ReturnRecord) {
-	if h.InCore || x.cfg.Book == nil || h.Account == "" || r.State != refund.ReturnDone {
+	if h.InCore || x.cfg.Book == nil || h.Account == "" || r.State != refund.ReturnDone || r.InSuspense() {
 		return
 	}
 	if x.bookRefusal(x.cfg.Book.Refund(x, x.Now, r.Ref(), h.ID, r.Amount.Fen())) != "" {
@@ -236,11 +236,16 @@ func (x *tx) rebuildReturn(source federation.Region, f *RefundFacts) bool {
 			RefundID: f.RefundID, HoldID: h.ID, Origin: h.Origin, Amount: f.Amount, Asked: at,
 		}}
 	}
-	if h.InCore && source != x.Self && said == refund.Done { // the core system has not shown it
+	switch {
+	case x.Format >= FormatWallet && said == refund.Done && code.Code(f.Code) == code.AccountClosed:
+		r.RecoverEnd(at, refund.Failed, code.AccountClosed)
+		r.Suspend()
+	case h.InCore && source != x.Self && said == refund.Done: // the core system has not shown it
 		x.runReturnActions(x.Now, h, r, r.Request(x.Now, r.Amount))
 		return true
+	default:
+		r.RecoverEnd(at, said, code.Code(f.Code))
 	}
-	r.RecoverEnd(at, said, code.Code(f.Code))
 	x.bookReturn(h, r)
 	x.runReturnActions(x.Now, h, r, nil)
 	return true

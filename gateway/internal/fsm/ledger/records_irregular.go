@@ -11,8 +11,9 @@ import (
 )
 
 // Irregular is a leg for which the payer's account gave less than was confirmed, or gave money that was not confirmed.
+// It can also be a refund that a closed account did not take.
 type Irregular struct {
-	ID        string // of the hold
+	ID        string // of the hold, or the reference of the refund
 	Kind      string
 	Peer      federation.Region // the other region; this one for a payment within the region
 	Day       date.Date

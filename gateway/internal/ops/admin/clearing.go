@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/settlement/clearing"
 )
 
@@ -158,6 +159,10 @@ func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*chang
 	var in admin.Settlement
 	if err := readJSON(w, q, &in); err != nil {
 		return nil, err
+	}
+	if bookentry.HoldsIdentity(in.Reference) {
+		return nil, refuseWith(code.InvalidRequest, "The reference contains an identity number. Remove it.",
+			"凭证号中含有身份证号，请删去。")
 	}
 	c, err := s.Exchange.Clearer().PlanSettlement(q.Context(), in.ID, in.As, in.Reference)
 	if err != nil {

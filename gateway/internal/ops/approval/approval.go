@@ -71,6 +71,9 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 	case *ledger.JudgeRound:
 		return r.summarizeVerdict(c)
 	case *ledger.SettleIrregular:
+		if c.Item.Kind == ledger.IrregularSuspense {
+			return r.summarizePayout(c)
+		}
 		return summarizeSettlement(c), nil
 	case *ledger.AcceptDifferences:
 		return r.summarizeDifferences(c)

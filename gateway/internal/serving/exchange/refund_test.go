@@ -201,7 +201,7 @@ func TestRefundCameThroughAfterAll(t *testing.T) {
 	})
 }
 
-// TestClosedAccountAtACore fails with the reason, in every profile.
+// TestClosedAccountAtACore is done without a credit, in every profile.
 func TestClosedAccountAtACore(t *testing.T) {
 	t.Parallel()
 	for name, claims := range profiles() {
@@ -212,10 +212,10 @@ func TestClosedAccountAtACore(t *testing.T) {
 				payer := regiontest.NewEmployee(string(fuzhou), "陈国强", 1, 500_000)
 				c.sim.AddPerson(adapters.Person{IDType: payer.IDType, Number: payer.IDNumber, Name: payer.Name},
 					adapters.Account{Scheme: adapters.SchemeEmployee, Status: adapters.StatusTerminated})
-				if r := c.requestRefund(t, p, "60.00"); r.Status != client.RefundFailed || r.Code != "account_closed" {
+				if r := c.requestRefund(t, p, "60.00"); r.Status != client.RefundDone || r.Code != "" {
 					t.Errorf("%+v", r)
 				}
-				if p = c.readPayment(t, p); p.Refunded != "0.00" || c.refundedByCore(t, id) != 0 {
+				if p = c.readPayment(t, p); p.Refunded != "60.00" || c.refundedByCore(t, id) != 0 {
 					t.Errorf("%+v", p)
 				}
 			})

@@ -16,7 +16,9 @@ const settleWithinDays = 10
 // claimAlarms are the kinds of alarms about money that one region owes another.
 var claimAlarms = []string{ledger.AlarmShortfall, ledger.AlarmCaptureFailed, ledger.AlarmClaim}
 
-func isClaim(i *ledger.Irregular) bool { return i.Kind != ledger.IrregularCancelled }
+func isClaim(i *ledger.Irregular) bool {
+	return i.Kind == ledger.IrregularShortfall || i.Kind == ledger.IrregularClaim
+}
 
 func formatSettle(i *ledger.Irregular) string {
 	return "gateway clearing settle " + quoteWord(i.ID) + " --as paid --reference TEXT"
@@ -48,6 +50,9 @@ func (j Judge) judgeIrregular(i *ledger.Irregular) *admin.Step {
 
 // hasOpenAlarm reports whether an open alarm about the item's hold or payment represents it in the list.
 func hasOpenAlarm(v ledger.View, i *ledger.Irregular) (bool, error) {
+	if i.Kind == ledger.IrregularSuspense {
+		return false, nil
+	}
 	kinds := claimAlarms
 	if !isClaim(i) {
 		kinds = []string{ledger.AlarmCoreWon}
@@ -70,13 +75,18 @@ func (w *workList) addIrregulars() error {
 			return failed == nil
 		}
 		item := admin.WorkItem{
-			Kind: admin.KindIrregular, ID: i.ID, PaymentID: PaymentOf(i.ID), State: i.Kind,
+			Kind: admin.KindIrregular, ID: i.ID, PaymentID: PaymentOf(i.HoldID()), State: i.Kind,
 			Amount: (i.Amount - i.Refunded).String(), Since: i.Day.Start(),
 		}
 		if string(i.Peer) != w.Self {
 			item.Peer = string(i.Peer)
 		}
-		return w.addItem(item, w.judgeIrregular(i))
+		if i.Kind != ledger.IrregularSuspense {
+			return w.addItem(item, w.judgeIrregular(i))
+		}
+		var next *admin.Step
+		next, failed = w.judgeSuspense(w.view, i)
+		return w.addItem(item, next) && failed == nil
 	})
 	return cmp.Or(failed, err)
 }

@@ -77,6 +77,18 @@ var causes = map[string]cause{
 		admin.OwnerGateway, "保费尚未代缴成功。", "The premium has not been paid yet.",
 		"缴费期内每日自动重试。", "The gateway retries on each day of the premium season.",
 	},
+	causeSuspense: {
+		admin.OwnerOperators, "共济人账户已注销，退费款项已挂账。", "The payer's account is closed, so a refund is kept as a suspense item.",
+		"向共济人或其继承人清退该款项，再登记付款凭证号。",
+		"Pay the money to the payer or the heirs, then record the payout reference.",
+	},
+	causeSuspenseRestored: {
+		admin.OwnerOperators, "该挂账款项可能已清退，清退记录可能在恢复时丢失。",
+		"This suspense item may already be paid out, because a restore can lose the record of a payout.",
+		"付款前请先在付款记录中查找该冻结号。如已清退，只需登记原付款凭证号。",
+		"Before you pay, search the payout records for the hold. If the refund was paid out, only record the reference " +
+			"of that payout.",
+	},
 	admin.KindAlarm: {
 		admin.OwnerOperators, "", "",
 		"如之后告警仍未关闭，请填写理由将其关闭。", "If the alarm is still open afterwards, resolve it with a reason.",

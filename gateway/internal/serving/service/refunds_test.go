@@ -102,8 +102,8 @@ func TestRefunds(t *testing.T) {
 	})
 }
 
-// TestRefundAfterTheEnd: also when the grant was revoked and the payer is suspended; a closed account fails with
-// its reason, and what failed can be asked for again.
+// TestRefundAfterTheEnd: also when the grant was revoked and the payer is suspended. The refund to a closed
+// account is done too, because a suspense item takes it.
 func TestRefundAfterTheEnd(t *testing.T) {
 	t.Parallel()
 	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
@@ -118,15 +118,15 @@ func TestRefundAfterTheEnd(t *testing.T) {
 		}
 		w.setStanding(payers[0], policy.StatusTerminated)
 		r, err := w.giveBack(p, "50.00")
-		if err != nil || refundLine(r) != "failed 50.00 account_closed; 110000 failed 50.00" {
+		if err != nil || refundLine(r) != "done 50.00; 110000 done 50.00" {
 			t.Errorf("%s, %v", refundLine(r), err)
 		}
 		p, err = w.sh.Service.Payment(t.Context(), p.PaymentID)
-		if err != nil || p.Refunded != "100.00" {
+		if err != nil || p.Refunded != "150.00" {
 			t.Errorf("%+v, %v", p, err)
 		}
 		w.setStanding(payers[0], policy.StatusNormal)
-		if r, err = w.giveBack(p, "100.00"); err != nil || r.Status != "done" {
+		if r, err = w.giveBack(p, "50.00"); err != nil || r.Status != "done" {
 			t.Errorf("%s, %v", refundLine(r), err)
 		}
 	})

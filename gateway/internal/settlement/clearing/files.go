@@ -93,7 +93,8 @@ var tableWords = map[string]string{
 	ledger.RoundDropped: "已放弃", ledger.RoundOverlaps: "与已清算日重叠", ledger.RoundUnverified: "签名无法验证",
 	ledger.RoundDisputed: "有争议", ledger.RoundRejected: "已作废",
 	ledger.IrregularShortfall: "短款", ledger.IrregularClaim: "追索", ledger.IrregularCancelled: "已取消支付的扣款",
-	"open": "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
+	ledger.IrregularSuspense: "退费挂账",
+	"open":                   "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
 }
 
 func sayBoth(word string) string { return tableWords[word] + " " + word }

@@ -62,7 +62,7 @@ func (c *Clearer) listIrregular(ctx context.Context, matches func(*ledger.Irregu
 }
 
 // PlanSettlement returns the command that ends a shortfall, a claim or the capture of a cancelled payment, or that
-// corrects how operators have ended it.
+// corrects how operators have ended it. For a suspense item, the command records the payout.
 func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference string) (*ledger.SettleIrregular, error) {
 	items, err := c.listIrregular(ctx, func(i *ledger.Irregular) bool {
 		return i.ID == holdID && i.End != ledger.EndRefunded && i.End != end
@@ -72,7 +72,8 @@ func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference str
 		return nil, err
 	case len(items) == 0:
 		return nil, ErrItem
-	case end != ledger.EndWrittenOff && (end != ledger.EndPaid || items[0].Kind == ledger.IrregularCancelled):
+	case items[0].Kind == ledger.IrregularSuspense && end != ledger.EndPaid,
+		end != ledger.EndWrittenOff && (end != ledger.EndPaid || items[0].Kind == ledger.IrregularCancelled):
 		return nil, ErrEnd
 	case !isReference(reference):
 		return nil, ErrReference
@@ -80,10 +81,10 @@ func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference str
 	return &ledger.SettleIrregular{Item: items[0], End: end, Reference: reference}, nil
 }
 
-// listSettled lists by peer the items that operators have ended recently.
+// listSettled lists by peer the items that operators have ended recently. Suspense items concern no peer.
 func (c *Clearer) listSettled(ctx context.Context) (map[federation.Region][]ledger.Irregular, error) {
 	items, err := c.listIrregular(ctx, func(i *ledger.Irregular) bool {
-		return i.End != ledger.EndRefunded && c.Now().Sub(i.Ended) < settledFor
+		return i.Kind != ledger.IrregularSuspense && i.End != ledger.EndRefunded && c.Now().Sub(i.Ended) < settledFor
 	})
 	slices.SortFunc(items, func(a, b ledger.Irregular) int { return b.Ended.Compare(a.Ended) })
 	byPeer := map[federation.Region][]ledger.Irregular{}

@@ -73,13 +73,13 @@ var errorWords = map[Error][2]string{
 	},
 	ErrItem: {
 		"Specify the hold (h-…) of an open item that gateway clearing show lists under \"irregular\", or of a settled " +
-			"item whose resolution you want to change.",
-		"请指定 gateway clearing show 中“异常项”所列、尚未了结或需更正了结方式的冻结号（h-…）。",
+			"item whose resolution you want to change. A suspense item is settled only once.",
+		"请指定 gateway clearing show 中“异常项”所列、尚未了结或需更正了结方式的冻结号（h-…）。挂账款项只能了结一次。",
 	},
 	ErrEnd: {
 		"Resolve a shortfall or claim as paid or written_off. For the capture of a cancelled payment, have the platform " +
-			"refund it, or resolve it as written_off.",
-		"短款和追索以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结。",
+			"refund it, or resolve it as written_off. Resolve a suspense item as paid.",
+		"短款和追索以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结；挂账款项以 paid 了结。",
 	},
 }
 

@@ -125,9 +125,10 @@ func (c *coreComparison) checkEntries(v ledger.View, page []adapters.Movement) e
 	return nil
 }
 
-// checkLog finds what the core has not at all, or several times.
+// checkLog finds what the core has not at all, or several times. A refund in suspense must not be there.
 func (c *coreComparison) checkLog(v ledger.View, origin federation.Region, within string) error {
-	return v.PairMovements(origin, c.day, within, func(m ledger.PairMovement) bool {
+	var failed error
+	err := v.PairMovements(origin, c.day, within, func(m ledger.PairMovement) bool {
 		if m.Origin() != origin {
 			return true // paid from an account of the peer's
 		}
@@ -135,9 +136,14 @@ func (c *coreComparison) checkLog(v ledger.View, origin federation.Region, withi
 		for i, _ := slices.BinarySearch(c.seen, key); i < len(c.seen) && c.seen[i] == key; i++ {
 			there.Day, there.Of, there.Amount = c.day, c.day, there.Amount+m.Amount
 		}
+		var inSuspense bool
+		if inSuspense, failed = v.IsInSuspense(m); inSuspense {
+			m = ledger.PairMovement{ID: m.ID}
+		}
 		c.addDifference(ledger.MovementSide{Movement: m}, there)
-		return true
+		return failed == nil
 	})
+	return errors.Join(err, failed)
 }
 
 // excuseCut drops the differences of movements that the core has made once, but on the other side of a midnight.

@@ -13,12 +13,12 @@ func (h *Hold) amountInUse() int {
 	}
 }
 
-// Balance is what was paid in, less what was captured, plus what was refunded.
+// Balance is what was paid in, less what was captured, plus what was refunded to the account.
 func (w *World) Balance(person string) int {
 	sum := w.Persons[person].Paid
 	for _, h := range w.Holds {
 		if h.Payer == person && h.State == "captured" {
-			sum = sum - h.Captured + h.Refunded
+			sum = sum - h.Captured + h.Refunded - h.Suspense
 		}
 	}
 	return sum

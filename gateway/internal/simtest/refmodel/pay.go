@@ -109,8 +109,7 @@ func (w *World) CaptureTotals(p *Payment) (int, int) {
 }
 
 // Refund returns money to the payers' accounts, the last one first, and returns the code of a refusal or "". The
-// account of a person whose insurance is terminated is closed: its part does not come back, and can be asked for
-// again.
+// account of a person whose insurance is terminated is closed: its part is refunded into a suspense item.
 func (w *World) Refund(p *Payment, amount int) string {
 	captured, refunded := w.CaptureTotals(p)
 	switch {
@@ -124,7 +123,9 @@ func (w *World) Refund(p *Payment, amount int) string {
 	for _, h := range slices.Backward(w.HoldsOf(p.ID)) {
 		back := min(amount, h.Captured-h.Refunded)
 		amount -= back
-		if back > 0 && w.Persons[h.Payer].Status != 4 {
+		if w.Persons[h.Payer].Status == 4 {
+			h.Refunded, h.Suspense = h.Refunded+back, h.Suspense+back
+		} else if back > 0 {
 			w.openYear(h.Payer)
 			h.Refunded += back
 			w.refillVirtualLimit(h, back)

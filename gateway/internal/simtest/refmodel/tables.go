@@ -67,6 +67,7 @@ type Hold struct {
 	State       string // placed, captured, released
 	Captured    int
 	Refunded    int
+	Suspense    int // the part of Refunded that a closed account did not take
 	LimitedBy   string
 }
 

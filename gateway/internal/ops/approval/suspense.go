@@ -1,0 +1,29 @@
+package approval
+
+// This file summarizes the act that records the payout of a suspense item.
+
+import (
+	"errors"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, error) {
+	s := newSummary(say("登记挂账款项 %s 的清退", "record the payout of suspense item %s", c.Item.ID), say(
+		"清退只能登记一次，且无法更正。网关不会划转资金，请先与付款凭证核对。",
+		"A payout is recorded only once and cannot be corrected. The gateway moves no money, so compare it with the "+
+			"record of the payout first."))
+	h, err := r.View.Hold(c.Item.HoldID())
+	if h != nil && r.WithPersons {
+		s.Facts = append(s.Facts, say("共济人：%s %s", "Payer: %s %s", h.PayerName, h.Payer))
+	}
+	doubtful, unread := r.View.MayBePaidOut(&c.Item)
+	if doubtful {
+		s.Facts = append(s.Facts, say("注意：本统筹区曾从备份恢复，该款项可能已清退过。请确认没有重复付款。",
+			"WARNING: this region was restored from a backup, and the item may have been paid out before. Check that "+
+				"it is not paid twice."))
+	}
+	return addItems(s, []item{{c.Item.Amount, say("¥%s，日期 %s，付款凭证号 %q", "¥%s of %s, payout reference %q",
+		c.Item.Amount, c.Item.Day, c.Reference)}}), errors.Join(err, unread)
+}
