@@ -226,14 +226,3 @@ type Commitment struct {
 	Text    string `json:"text"`
 	TextZH  string `json:"text_zh"`
 }
-
-// Rules are the public part of a region's rules in force.
-type Rules struct {
-	AnnualShare            string            `json:"annual_share"` // "0.60"
-	RetainedFloor          string            `json:"retained_floor"`
-	VisitLimits            map[string]string `json:"visit_limits"` // by purpose
-	DecideWithinSecondsMax int               `json:"decide_within_seconds_max"`
-	Purposes               []string          `json:"purposes"`
-	Relations              []string          `json:"relations"`
-	Hotline                string            `json:"hotline"`
-}

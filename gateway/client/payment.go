@@ -26,7 +26,7 @@ const (
 	CredentialECredential = "e_credential"
 	CredentialSocialCard  = "social_card"
 	CredentialIDCard      = "id_card"
-	CredentialKinAccount  = "kin_account" // always refused (R-10)
+	CredentialKinAccount  = "kin_account" // if the visit region accepts it: see Rules.KinAccountCode (R-10)
 )
 
 // Words of confirm.
@@ -119,6 +119,8 @@ type Payment struct {
 	DecideBy  string    `json:"decide_by,omitempty"` // FormatTime
 	Legs      []Leg     `json:"legs"`
 	Declines  []Decline `json:"declines"`
+	// DeclineReason is set if the status is declined, unless the gateway is older.
+	DeclineReason *DeclineReason `json:"decline_reason,omitempty"`
 	// CompletableUntil is there on a declined emergency that can be completed before then (R-17); FormatTime.
 	CompletableUntil string `json:"completable_until,omitempty"`
 

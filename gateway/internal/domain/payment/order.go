@@ -15,7 +15,7 @@ import (
 // Credentials that have a rule of their own.
 const (
 	ECredential = "e_credential" // valid in every region
-	KinAccount  = "kin_account"  // always refused
+	KinAccount  = "kin_account"  // the patient's code on a relative's phone; the visit region's rules decide
 )
 
 // Order is what a payment is asked with. It is read once, where the request comes in.
@@ -23,6 +23,7 @@ type Order struct {
 	Beneficiary     person.Person
 	Credential      string        // what the beneficiary has shown
 	Holder          person.Number // whose credential it is
+	KinCodeAccepted bool          // the visit region counts a code from a kin account as the e-credential
 	RemoteUse       bool          // it was activated for other regions
 	Institution     string
 	InstitutionKind policy.InstitutionKind
@@ -41,7 +42,7 @@ type Order struct {
 // payments hold or have captured of the bill.
 func (o *Order) Check(used money.Amount) error {
 	switch {
-	case o.Credential == KinAccount:
+	case o.Credential == KinAccount && !o.KinCodeAccepted:
 		return code.Refuse(code.KinAccount, "/credential/type")
 	case o.Purpose.Forbidden():
 		return code.Refuse(code.PurposeForbidden, "/purpose")
@@ -49,6 +50,15 @@ func (o *Order) Check(used money.Amount) error {
 		return code.Refuse(code.AmountExceedsSelfBorne, "/amount")
 	}
 	return nil
+}
+
+// EffectiveCredential returns what the credential counts as once Check has passed. A code from a kin account is then
+// the patient's own e-credential, which is also the only form that an older beneficiary's home accepts.
+func (o *Order) EffectiveCredential() string {
+	if o.Credential == KinAccount {
+		return ECredential
+	}
+	return o.Credential
 }
 
 // OrderChange is what the completion of a payment changes of its order. What is missing stays as it was.

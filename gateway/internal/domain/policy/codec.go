@@ -74,16 +74,6 @@ func EncodeRules(r Rules) ([]byte, error) {
 	return w.b, nil
 }
 
-// PublicJSON writes the public part of the rules, as GET /v1/rules and the testnet's session.json show it, from rules
-// that are valid.
-func (r *Rules) PublicJSON() []byte {
-	w := &writer{}
-	w.open('{')
-	r.writePublic(w)
-	w.close('}')
-	return w.b
-}
-
 // writePublic writes the keys that programs outside read: none is renamed.
 func (r *Rules) writePublic(w *writer) {
 	w.key("annual_share").text(r.AnnualShare.String())

@@ -64,6 +64,6 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 	}
 	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
 	x.actOnPayment(p, effects)
-	p.keepGrantOrder(c.Offers)
+	p.keepGrantOrder(c.Offers, c.Wallets)
 	return state.Outcome{ID: p.ID}
 }

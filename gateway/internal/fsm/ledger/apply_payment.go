@@ -98,7 +98,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	x.Set(state.Key(state.KeyByBill, state.JoinKey(c.Bill.ID, idWithTime(now, c.PaymentID))), nil)
 	x.payments.Put(c.PaymentID, p)
 	x.actOnPayment(p, x.askPremiumHome(c, p, p.Start(now)))
-	p.keepGrantOrder(c.Offers)
+	p.keepGrantOrder(c.Offers, c.Wallets)
 	return state.Outcome{ID: c.PaymentID}
 }
 

@@ -85,6 +85,8 @@ type CreatePayment struct {
 	Premium      string // the PremiumRecord that it pays; empty for all but the region's own collection (R-20)
 	// AsksHome is set for a premium if the beneficiary's home is another region and keeps a register of premiums.
 	AsksHome bool `record:"rare"`
+	// Wallets names the offers that are wallets, from FormatWallet on.
+	Wallets []string `record:"rare"`
 }
 
 // Complete asks again for the holds of an emergency payment that was declined, with the offers and the ticket of a new
@@ -98,6 +100,8 @@ type Complete struct {
 	Ticket       []byte
 	Beneficiary  *Person       // as this region may know them by now
 	Persons      *PersonBundle // for the new hold requests; commits to the person as the new ticket does
+	// Wallets names the offers that are wallets, from FormatWallet on.
+	Wallets []string `record:"rare"`
 }
 
 // Confirm is the platform's decision to take Amount, or all that is held.

@@ -72,12 +72,14 @@ func (x *tx) listRefund(p *PaymentRecord, r *RefundRecord) {
 	}
 }
 
-// keepGrantOrder remembers the order of a payment's grants, in which its declines are shown.
-func (p *PaymentRecord) keepGrantOrder(offers []Offer) {
+// keepGrantOrder remembers the order of a payment's grants, in which its declines are shown, and which of
+// them are wallets.
+func (p *PaymentRecord) keepGrantOrder(offers []Offer, wallets []string) {
 	if p.Listing == nil {
 		return
 	}
 	p.Listing.Grants = nil
+	p.Listing.Wallets = slices.DeleteFunc(slices.Clone(wallets), func(id string) bool { return len(id) > idMax })
 	for _, o := range offers {
 		if len(offers) > 1 && len(o.GrantID) <= idMax {
 			p.Listing.Grants = append(p.Listing.Grants, o.GrantID)

@@ -35,4 +35,6 @@ type DayEntry struct {
 type Listing struct {
 	Billed money.Amount // what stands in bills for it
 	Grants []string     // in the order of use, where there were several
+	// Wallets names the offered grants that are wallets, because their declines have other messages.
+	Wallets []string `record:"rare"`
 }

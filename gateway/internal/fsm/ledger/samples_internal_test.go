@@ -125,7 +125,7 @@ func sampleCommands() []state.Command {
 			sampleRequest(), "p-1", samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient", "visit",
 			20_001, sampleBill(), 150, true, true, 15 * time.Minute,
 			[]Offer{{"g-1", "110000", "not_found"}, {"g-2", "310000", ""}},
-			[]byte("ticket"), "premium", true,
+			[]byte("ticket"), "premium", true, nil,
 		},
 		&Confirm{sampleRequest(), "p-1", true, 90},
 		&Cancel{sampleRequest(), "p-1"},
@@ -259,7 +259,7 @@ func sampleRecords() []sample {
 			"visit", 20_001, sampleBill(), []byte("ticket"), 150, sampleTime(9), "premium", 3,
 			time.Minute,
 			[]StateChange{{sampleTime(1), 2}},
-			&Listing{140, []string{"g-1", "g-2"}},
+			&Listing{140, []string{"g-1", "g-2"}, nil},
 			&PaymentRecovery{true, true, true, sampleTime(2), true},
 		}),
 		of("hold", HoldRecord{

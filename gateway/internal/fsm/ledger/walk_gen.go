@@ -76,8 +76,11 @@ func (r *CreatePayment) Walk(c *record.Coder) {
 	record.List(c, &r.Offers)
 	c.Bytes(&r.Ticket)
 	record.Str(c, &r.Premium)
-	if r.AsksHome || c.IsReading() {
+	if r.AsksHome || len(r.Wallets) > 0 || c.IsReading() {
 		c.Bool(&r.AsksHome)
+	}
+	if len(r.Wallets) > 0 || c.IsReading() {
+		record.Strs(c, &r.Wallets)
 	}
 }
 
@@ -92,6 +95,9 @@ func (r *Complete) Walk(c *record.Coder) {
 	c.Bytes(&r.Ticket)
 	record.Opt(c, &r.Beneficiary)
 	record.Opt(c, &r.Persons)
+	if len(r.Wallets) > 0 || c.IsReading() {
+		record.Strs(c, &r.Wallets)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -897,6 +903,9 @@ func (r *DayEntry) Walk(c *record.Coder) {
 func (r *Listing) Walk(c *record.Coder) {
 	record.Int(c, &r.Billed)
 	record.Strs(c, &r.Grants)
+	if len(r.Wallets) > 0 || c.IsReading() {
+		record.Strs(c, &r.Wallets)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

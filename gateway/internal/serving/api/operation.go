@@ -78,6 +78,7 @@ func operations() []operation {
 	return []operation{
 		read("getCommitment", get, "/v1/commitment", getCommitment),
 		read("getRules", get, "/v1/rules", getRules),
+		read("listRegions", get, "/v1/regions", listRegions),
 		read("getInfo", get, "/v1/info", getInfo),
 		createGrant,
 		read("getGrant", get, grant, getGrant),
@@ -89,6 +90,7 @@ func operations() []operation {
 		write("acceptGrant", post, grant+"/accept", acceptGrant),
 		write("renounceGrant", post, grant+"/renounce", renounceGrant),
 		write("setOrder", http.MethodPut, "/v1/beneficiaries/order", setOrder),
+		read("summarizeGrants", post, "/v1/beneficiaries/summary", summarizeGrants),
 		write("createMandate", post, grant+"/mandates", createMandate),
 		read("listMandates", get, grant+"/mandates", listMandates),
 		write("deleteMandates", http.MethodDelete, grant+"/mandates", deleteMandates),

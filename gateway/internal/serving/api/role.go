@@ -28,7 +28,7 @@ func ValidRoles(roles []Role) bool {
 
 // roleOperations lists the operations of a role that is a list; every list has the public ones.
 func roleOperations(r Role) []string {
-	public := []string{"getCommitment", "getRules", "getInfo"}
+	public := []string{"getCommitment", "getRules", "getInfo", "listRegions"}
 	notices := []string{"listNotices", "getNoticeKeys", "getNoticeAddresses"}
 	refunds := []string{
 		"getPayment", "searchPayments", "createRefund", "listRefunds", "getRefund", "getTrace", "getEvidence", "listPayments",
@@ -41,7 +41,7 @@ func roleOperations(r Role) []string {
 	case RoleGrants:
 		return append(slices.Concat(public, notices), "createGrant", "getGrant", "searchGrants", "patchGrant", "revokeGrant",
 			"suspendGrant", "resumeGrant", "acceptGrant", "renounceGrant", "setOrder", "createMandate", "listMandates",
-			"deleteMandates", "quotas", "statements", "setNoticeAddresses")
+			"deleteMandates", "summarizeGrants", "quotas", "statements", "setNoticeAddresses")
 	case RoleRefunds:
 		return slices.Concat(public, notices, refunds)
 	case RoleStatements:

@@ -20,6 +20,7 @@ func TestRoles(t *testing.T) {
 		"createPayment":  "ap", "quote": "arp", "getPayment": "arpb", "searchPayments": "arpb", "confirmPayment": "ap",
 		"cancelPayment": "ap", "completePayment": "ap", "getTrace": "arpb", "getEvidence": "arpb",
 		"createRefund": "apb", "listRefunds": "arpb", "getRefund": "arpb",
+		"listRegions": "arpgbs", "summarizeGrants": "arg",
 		"quotas": "args", "statements": "args",
 		"listPayments": "arpb", "listRefundsOfDay": "arpb", "getDailyBill": "arpb",
 		"listNotices": "arpgb", "getNoticeKeys": "arpgb", "getNoticeAddresses": "arpgb", "setNoticeAddresses": "apg",

@@ -183,6 +183,8 @@ type Statements interface {
 	Statement(
 		ctx context.Context, who person.Person, role string, q ledger.StatementQuery, allowMissing bool,
 	) (client.Statement, error)
+	// Summary lists the grants that a beneficiary can use, without any payer's balance or quota.
+	Summary(ctx context.Context, who person.Person) (client.Summary, error)
 	// Quota tells what an account can still give, with one page of its grants.
 	Quota(ctx context.Context, who person.Person, limit int, cursor string) (client.Quota, error)
 }
@@ -200,6 +202,8 @@ type Info interface {
 	Commitment(ctx context.Context) (client.Commitment, error)
 	// Rules are those in force. The API asks for them where a form depends on one.
 	Rules(ctx context.Context) (client.Rules, error)
+	// Regions lists the members of the federation.
+	Regions(ctx context.Context) (client.RegionList, error)
 	// Info says whether the region is recovering after a restore, and what it may have lost.
 	Info(ctx context.Context) (client.Info, error)
 	// Member tells whether the directory knows the region; it is cheap.

@@ -183,7 +183,7 @@ func (t *term) vetQuery(p *peer, o *federation.Opened, m *federation.Message, ag
 func isQuery(b *wirepb.Body) bool {
 	switch b.GetKind().(type) {
 	case *wirepb.Body_LookUp, *wirepb.Body_Quote, *wirepb.Body_CheckPerson, *wirepb.Body_StatementAsk,
-		*wirepb.Body_LinkAsk, *wirepb.Body_TraceAsk:
+		*wirepb.Body_LinkAsk, *wirepb.Body_TraceAsk, *wirepb.Body_SummaryAsk:
 		return true
 	}
 	return false
@@ -196,7 +196,7 @@ func (t *term) mayAsk(now time.Time, peer federation.Region, b *wirepb.Body) boo
 	switch b.GetKind().(type) {
 	case *wirepb.Body_LinkAsk, *wirepb.Body_TraceAsk:
 		return true
-	case *wirepb.Body_CheckPerson, *wirepb.Body_StatementAsk:
+	case *wirepb.Body_CheckPerson, *wirepb.Body_StatementAsk, *wirepb.Body_SummaryAsk:
 		return t.s.Ledger.InForce().PairListed(now, peer)
 	}
 	in := t.s.Ledger.InForce()

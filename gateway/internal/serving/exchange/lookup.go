@@ -138,22 +138,34 @@ func (t *term) lookUp(
 	if err = t.checkPremium(ctx, policy.Purpose(q.GetPremium()), i, ticket); err != nil || ticket.GetCode() != "" {
 		return ticket, err
 	}
+	return ticket, t.offerGrants(ctx, i, q, ticket)
+}
+
+// offerGrants applies the own-account rule and adds the grants to the ticket. While the rule is not met, only
+// wallets are offered, and only if this region's rules let them pay first.
+func (t *term) offerGrants(ctx context.Context, i InsuredPerson, q *wirepb.LookUp, ticket *wirepb.Ticket) error {
 	rules, err := t.s.Ledger.InForce().Rules.At(date.Of(t.s.Now()))
 	if err != nil {
 		rules = nil // a region without rules: the own account has to be used up first
 	}
-	err = rules.CheckOwnAccount(
-		f.Balance.Less(f.Held), money.Amount(q.GetSelfBorne()), money.Amount(q.GetOwnAccountPaid()))
-	if err != nil {
-		ticket.Code = string(code.Of(err))
-		return ticket, nil
+	walletsOnly := rules.CheckOwnAccount(
+		i.Facts.Balance.Less(i.Facts.Held), money.Amount(q.GetSelfBorne()), money.Amount(q.GetOwnAccountPaid())) != nil
+	if !walletsOnly || rules != nil && rules.WalletFirst {
+		if err = t.addOffers(ctx, i.No, q, ticket, walletsOnly); err != nil {
+			return err
+		}
 	}
-	return ticket, t.addOffers(ctx, no, q, ticket)
+	if walletsOnly && len(ticket.GetOffers()) == 0 {
+		ticket.Code, ticket.Declines = string(code.OwnAccountFirst), nil
+	}
+	return nil
 }
 
 // addOffers writes the grants that may be used into the ticket, in the order of use, and declines the others with the
 // reason.
-func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticket *wirepb.Ticket) error {
+func (t *term) addOffers(
+	ctx context.Context, no string, q *wirepb.LookUp, ticket *wirepb.Ticket, walletsOnly bool,
+) error {
 	day := date.Of(t.s.Now())
 	ordered, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) ([]ledger.IndexRecord, error) {
 		switch {
@@ -167,24 +179,36 @@ func (t *term) addOffers(ctx context.Context, no string, q *wirepb.LookUp, ticke
 	if err != nil {
 		return err
 	}
+	visit := federation.Region(ticket.GetVisitRegion())
+	// An older region would show own_account_first as grant_not_active, so it is not told about such grants.
+	explains := visit == t.s.Self || t.s.PeerProtocol(visit) >= federation.ProtocolWallet
 	for i := range ordered {
-		e, home := ordered[i].Entry, ordered[i].PayerRegion
-		if e.Disposition(day) == grant.Ask {
-			if len(ticket.Offers) < offersMax {
-				ticket.Offers = append(ticket.Offers, &wirepb.Offer{GrantId: e.ID, Region: home})
-			}
-			continue
+		x := &ordered[i]
+		wallet := x.Funding == string(grant.FundingVirtualLimit)
+		switch errCode := offerRefusal(x, day, walletsOnly && !wallet); {
+		case errCode == "" && len(ticket.Offers) < offersMax:
+			ticket.Offers = append(ticket.Offers, &wirepb.Offer{GrantId: x.Entry.ID, Region: x.PayerRegion, Wallet: wallet})
+		case errCode != "" && (explains || errCode != code.OwnAccountFirst):
+			ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
+				GrantId: x.Entry.ID, Region: x.PayerRegion, Code: string(errCode),
+				OffersBefore: int32(len(ticket.Offers)), //nolint:gosec // at most offersMax
+			})
 		}
-		errCode := code.GrantNotActive // grants that are passed over are in the list only if the payment names them
-		if home == "" {
-			errCode = code.NotFound
-		}
-		ticket.Declines = append(ticket.Declines, &wirepb.GrantDecline{
-			GrantId: e.ID, Region: home, Code: string(errCode),
-			OffersBefore: int32(len(ticket.Offers)), //nolint:gosec // at most offersMax
-		})
 	}
 	return nil
+}
+
+// offerRefusal returns why a grant is not offered, or an empty code if it is.
+func offerRefusal(x *ledger.IndexRecord, day date.Date, ownAccountFirst bool) code.Code {
+	switch {
+	case x.PayerRegion == "":
+		return code.NotFound
+	case x.Entry.Disposition(day) != grant.Ask: // grants that are passed over are here only if the payment names them
+		return code.GrantNotActive
+	case ownAccountFirst:
+		return code.OwnAccountFirst
+	}
+	return ""
 }
 
 // namedGrants returns the grants that a payment names, in that order. One that is not this person's has only its id.

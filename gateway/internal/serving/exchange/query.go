@@ -149,7 +149,7 @@ func (t *term) receiveAnswer(ctx context.Context, p *peer, m *federation.Message
 func isAnswer(b *wirepb.Body) bool {
 	switch b.GetKind().(type) {
 	case *wirepb.Body_Ticket, *wirepb.Body_QuoteAnswer, *wirepb.Body_CheckPersonAnswer, *wirepb.Body_StatementAnswer,
-		*wirepb.Body_LinkTell, *wirepb.Body_TraceAnswer:
+		*wirepb.Body_LinkTell, *wirepb.Body_TraceAnswer, *wirepb.Body_SummaryAnswer:
 		return true
 	}
 	return false
@@ -176,7 +176,7 @@ func (t *term) auditReason(from federation.Region, ask, answer *wirepb.Body, m *
 		if answer.GetQuoteAnswer().GetCode() == string(code.NotFound) {
 			return ledger.ViolationGrant, k.Quote.GetGrantId()
 		}
-	case *wirepb.Body_StatementAsk:
+	case *wirepb.Body_StatementAsk, *wirepb.Body_SummaryAsk:
 		if who, err := vault.DecodeClear(m.Persons); err == nil && who.Region != string(from) {
 			return refusedStatement, ""
 		}
@@ -224,6 +224,9 @@ func (t *term) answerQuery(
 	case *wirepb.Body_StatementAsk:
 		a, err := t.answerStatement(ctx, from, k.StatementAsk, who)
 		return &wirepb.Body{Kind: &wirepb.Body_StatementAnswer{StatementAnswer: a}}, nil, err
+	case *wirepb.Body_SummaryAsk:
+		a, err := t.answerSummary(ctx, from, k.SummaryAsk, who)
+		return &wirepb.Body{Kind: &wirepb.Body_SummaryAnswer{SummaryAnswer: a}}, nil, err
 	case *wirepb.Body_TraceAsk:
 		a, err := t.peerTrace(ctx, from, k.TraceAsk)
 		return &wirepb.Body{Kind: &wirepb.Body_TraceAnswer{TraceAnswer: a}}, nil, err

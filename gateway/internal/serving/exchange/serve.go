@@ -23,7 +23,7 @@ func newAnswerSlots(most int) answerSlots {
 // asksCore reports whether the answer to a query needs the core outside, where the region has one.
 func (t *term) asksCore(ask *wirepb.Body) bool {
 	switch ask.GetKind().(type) {
-	case *wirepb.Body_LookUp, *wirepb.Body_Quote, *wirepb.Body_CheckPerson:
+	case *wirepb.Body_LookUp, *wirepb.Body_Quote, *wirepb.Body_CheckPerson, *wirepb.Body_SummaryAsk:
 		return t.s.Core != nil
 	}
 	return false

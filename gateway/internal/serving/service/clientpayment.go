@@ -4,7 +4,6 @@ package service
 
 import (
 	"cmp"
-	"slices"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/payment"
@@ -12,21 +11,23 @@ import (
 )
 
 // clientPayment is a payment as the API shows it.
-func clientPayment(p *ledger.PaymentRecord) client.Payment {
-	var order []string
+func (s *Service) clientPayment(p *ledger.PaymentRecord) client.Payment {
+	var order, wallets []string
 	if p.Listing != nil {
-		order = p.Listing.Grants
+		order, wallets = p.Listing.Grants, p.Listing.Wallets
 	}
 	out := client.Payment{
 		PaymentID: p.ID, Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: p.CapturedSum().String(), Refunded: p.RefundedSum().String(), CashDue: p.CashDue().String(),
-		DecideBy: client.FormatTime(p.DecideBy), Legs: clientLegs(&p.Payment), Declines: clientDeclines(&p.Payment, order),
+		DecideBy: client.FormatTime(p.DecideBy), Legs: clientLegs(&p.Payment),
+		Declines:         clientDeclines(&p.Payment, order, wallets),
 		CompletableUntil: client.FormatTime(p.CompletableUntil()), RequestID: p.Request.ID, VisitID: p.VisitID,
 		BillID: p.Bill.ID, Institution: client.Institution{Code: p.Institution, Kind: p.InstKind},
 		Purpose: string(p.Purpose), Created: client.FormatTime(p.Created), Decided: client.FormatTime(p.Decided()),
 	}
-	if s := p.Shortfall(); s > 0 {
-		out.Shortfall = s.String()
+	out.DeclineReason = s.declineReason(&p.Payment, out.Declines)
+	if short := p.Shortfall(); short > 0 {
+		out.Shortfall = short.String()
 	}
 	if p.Recovery != nil {
 		markRecovered(&out)
@@ -72,20 +73,5 @@ func clientLegs(p *payment.Payment) []client.Leg {
 		}
 		out = append(out, leg)
 	}
-	return out
-}
-
-// clientDeclines shows the grants that gave nothing, in the order of use.
-func clientDeclines(p *payment.Payment, order []string) []client.Decline {
-	out := []client.Decline{}
-	for _, x := range p.Declines {
-		out = append(out, client.Decline{
-			GrantID: x.GrantID, Region: cmp.Or(x.Region, homeOf(x.GrantID)), Code: string(x.Code),
-			Message: x.Code.Message(), MessageZH: x.Code.MessageZH(),
-		})
-	}
-	slices.SortStableFunc(out, func(a, b client.Decline) int {
-		return slices.Index(order, a.GrantID) - slices.Index(order, b.GrantID)
-	})
 	return out
 }

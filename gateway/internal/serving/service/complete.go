@@ -63,7 +63,7 @@ func (s *Service) completeCommand(
 	}
 	c := &ledger.Complete{
 		Request: key, PaymentID: p.ID, AutoConfirm: p.AutoConfirm, DecideWithin: o.DecideWithin,
-		Offers: s.ledgerOffers(ticket),
+		Offers: s.ledgerOffers(ticket), Wallets: s.walletsForLog(ticket),
 	}
 	if change.AutoConfirm != nil {
 		c.AutoConfirm = *change.AutoConfirm

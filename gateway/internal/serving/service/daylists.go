@@ -23,7 +23,7 @@ func (s *Service) PaymentsOfDay(
 		if err != nil {
 			return client.Payment{}, err
 		}
-		return clientPayment(p), nil
+		return s.clientPayment(p), nil
 	})
 }
 

@@ -1,11 +1,10 @@
 package service
 
-// This file reads the commitment text, the rules in force, and the state of a recovery.
+// This file reads the commitment text and the state of a recovery.
 
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
@@ -22,16 +21,6 @@ func (s *Service) Commitment(_ context.Context) (client.Commitment, error) {
 		Version: r.Commitment.Version, Digest: hex.EncodeToString(digest[:]),
 		Text: r.Commitment.Text, TextZH: r.Commitment.TextZH,
 	}, nil
-}
-
-// Rules is the public part of the rules in force.
-func (s *Service) Rules(_ context.Context) (client.Rules, error) {
-	r, err := s.currentRules()
-	if err != nil {
-		return client.Rules{}, err
-	}
-	var out client.Rules
-	return out, json.Unmarshal(r.PublicJSON(), &out)
 }
 
 // Info says whether the region is recovering after a restore, and what it may have lost.

@@ -61,7 +61,7 @@ func (s *Service) checkOrder(o *payment.Order) error {
 			slog.String("home", o.Beneficiary.Region), slog.String("credential", o.Credential),
 			slog.String("institution", o.Institution), slog.String("visit", o.VisitID))
 		return s.newRefusal(code.CredentialMismatch)
-	case o.Beneficiary.Region != string(s.Self) && o.Credential != payment.ECredential && !o.RemoteUse:
+	case o.Beneficiary.Region != string(s.Self) && o.EffectiveCredential() != payment.ECredential && !o.RemoteUse:
 		return s.newRefusal(code.RemoteUseRequired)
 	case !rules.IsDesignated(o.Institution, o.InstitutionKind, o.Purpose):
 		return s.newRefusal(code.InstitutionNotDesignated)
@@ -96,7 +96,7 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 	home := federation.Region(o.Beneficiary.Region)
 	q := &wirepb.LookUp{
 		PaymentId: paymentID, Amount: o.Amount.Fen(), SelfBorne: o.Bill.SelfBorne.Fen(),
-		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.Credential, RemoteUse: o.RemoteUse,
+		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.EffectiveCredential(), RemoteUse: o.RemoteUse,
 		Grants: o.Grants, Named: len(o.Grants) > 0, Expires: s.Now().Add(o.DecideWithin).UnixMicro(),
 	}
 	if o.Purpose.Premium() { // the home learns no other purpose
@@ -197,6 +197,7 @@ func (s *Service) paymentCommand(
 	case lost:
 		return s.retryCommand(key, id, o)
 	}
+	o.KinCodeAccepted = s.acceptsKinCode()
 	if err := s.checkBillBeforeLog(ctx, o); err != nil {
 		return nil, err
 	}
@@ -211,7 +212,7 @@ func (s *Service) paymentCommand(
 	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); err != nil {
 		return nil, err
 	}
-	c.Offers = s.ledgerOffers(ticket)
+	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
 	return c, err
@@ -255,7 +256,7 @@ func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
 	}
 	for i, x := range ticket.GetDeclines() {
 		errCode := code.Code(x.GetCode())
-		if !errCode.MayDecline() {
+		if !errCode.MayDecline() && errCode != code.OwnAccountFirst {
 			errCode = code.GrantNotActive
 		}
 		at := min(i+max(int(x.GetOffersBefore()), 0), len(offers))
@@ -282,7 +283,7 @@ func (s *Service) awaitPayment(
 	if err != nil {
 		return client.Payment{}, err
 	}
-	return clientPayment(last), nil
+	return s.clientPayment(last), nil
 }
 
 // findPayment reads a payment, or returns not_found.
@@ -303,7 +304,7 @@ func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error
 	if err != nil {
 		return client.Payment{}, err
 	}
-	return clientPayment(p), nil
+	return s.clientPayment(p), nil
 }
 
 // Confirm captures what is held, or a part of it.

@@ -15,6 +15,7 @@ import (
 
 // Quote says what a payment would hold now, without any effect.
 func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, error) {
+	o.KinCodeAccepted = s.acceptsKinCode()
 	if err := s.checkBill(ctx, &o); err != nil {
 		return client.Payment{}, err
 	}
@@ -44,9 +45,11 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 	out := client.Payment{
 		Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: money.Amount(0).String(), Refunded: money.Amount(0).String(), CashDue: p.CashDue().String(),
-		Legs: clientLegs(&p), Declines: clientDeclines(&p, order), VisitID: o.VisitID, BillID: o.Bill.ID,
+		Legs: clientLegs(&p), Declines: clientDeclines(&p, order, offeredWallets(ticket)),
+		VisitID: o.VisitID, BillID: o.Bill.ID,
 		Institution: client.Institution{Code: o.Institution, Kind: string(o.InstitutionKind)}, Purpose: string(o.Purpose),
 	}
+	out.DeclineReason = s.declineReason(&p, out.Declines)
 	for i := range out.Legs {
 		out.Legs[i].HoldID = ""
 	}

@@ -32,7 +32,7 @@ func (s *Service) SearchPayments(
 			found, next, err = searchPage(v, who, f, defaultSearchLimits())
 		}
 		for _, p := range found {
-			out = append(out, clientPayment(p))
+			out = append(out, s.clientPayment(p))
 		}
 		return err
 	})

@@ -62,6 +62,8 @@ type Body struct {
 	//	*Body_TraceAnswer
 	//	*Body_LinkAsk
 	//	*Body_LinkTell
+	//	*Body_SummaryAsk
+	//	*Body_SummaryAnswer
 	Kind          isBody_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -399,6 +401,24 @@ func (x *Body) GetLinkTell() *LinkTell {
 	return nil
 }
 
+func (x *Body) GetSummaryAsk() *SummaryAsk {
+	if x != nil {
+		if x, ok := x.Kind.(*Body_SummaryAsk); ok {
+			return x.SummaryAsk
+		}
+	}
+	return nil
+}
+
+func (x *Body) GetSummaryAnswer() *SummaryAnswer {
+	if x != nil {
+		if x, ok := x.Kind.(*Body_SummaryAnswer); ok {
+			return x.SummaryAnswer
+		}
+	}
+	return nil
+}
+
 type isBody_Kind interface {
 	isBody_Kind()
 }
@@ -533,6 +553,14 @@ type Body_LinkTell struct {
 	LinkTell *LinkTell `protobuf:"bytes,51,opt,name=link_tell,json=linkTell,proto3,oneof"`
 }
 
+type Body_SummaryAsk struct {
+	SummaryAsk *SummaryAsk `protobuf:"bytes,70,opt,name=summary_ask,json=summaryAsk,proto3,oneof"`
+}
+
+type Body_SummaryAnswer struct {
+	SummaryAnswer *SummaryAnswer `protobuf:"bytes,71,opt,name=summary_answer,json=summaryAnswer,proto3,oneof"`
+}
+
 func (*Body_HoldRequest) isBody_Kind() {}
 
 func (*Body_HoldAnswer) isBody_Kind() {}
@@ -596,6 +624,10 @@ func (*Body_TraceAnswer) isBody_Kind() {}
 func (*Body_LinkAsk) isBody_Kind() {}
 
 func (*Body_LinkTell) isBody_Kind() {}
+
+func (*Body_SummaryAsk) isBody_Kind() {}
+
+func (*Body_SummaryAnswer) isBody_Kind() {}
 
 // HoldRequest asks a payer's home to hold. Persons: the beneficiary.
 type HoldRequest struct {
@@ -1622,6 +1654,7 @@ type Offer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	GrantId       string                 `protobuf:"bytes,1,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
 	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	Wallet        bool                   `protobuf:"varint,70,opt,name=wallet,proto3" json:"wallet,omitempty"` // the grant's funding is a virtual limit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1668,6 +1701,13 @@ func (x *Offer) GetRegion() string {
 		return x.Region
 	}
 	return ""
+}
+
+func (x *Offer) GetWallet() bool {
+	if x != nil {
+		return x.Wallet
+	}
+	return false
 }
 
 type GrantDecline struct {
@@ -2876,6 +2916,182 @@ func (x *StatementEntry) GetKey() string {
 	return ""
 }
 
+// SummaryAsk asks a payer's home whether grants to one beneficiary can pay (R-31). Persons: the beneficiary.
+type SummaryAsk struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Grants        []string               `protobuf:"bytes,1,rep,name=grants,proto3" json:"grants,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SummaryAsk) Reset() {
+	*x = SummaryAsk{}
+	mi := &file_wire_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SummaryAsk) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SummaryAsk) ProtoMessage() {}
+
+func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SummaryAsk.ProtoReflect.Descriptor instead.
+func (*SummaryAsk) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SummaryAsk) GetGrants() []string {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+// SummaryAnswer has one state for each grant, in the order of the query. It is empty if the sender is not the
+// beneficiary's home, and during a recovery.
+type SummaryAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Grants        []*GrantState          `protobuf:"bytes,1,rep,name=grants,proto3" json:"grants,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SummaryAnswer) Reset() {
+	*x = SummaryAnswer{}
+	mi := &file_wire_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SummaryAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SummaryAnswer) ProtoMessage() {}
+
+func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SummaryAnswer.ProtoReflect.Descriptor instead.
+func (*SummaryAnswer) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *SummaryAnswer) GetGrants() []*GrantState {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+// GrantState never depends on the payer's balance or quota.
+type GrantState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	GrantId       string                 `protobuf:"bytes,1,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
+	Status        string                 `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"` // empty if the grant is not found
+	Usable        bool                   `protobuf:"varint,3,opt,name=usable,proto3" json:"usable,omitempty"`
+	Left          int64                  `protobuf:"varint,4,opt,name=left,proto3" json:"left,omitempty"`                           // fen, in a wallet
+	Available     int64                  `protobuf:"varint,5,opt,name=available,proto3" json:"available,omitempty"`                 // fen, for one payment from a wallet
+	LimitedBy     string                 `protobuf:"bytes,6,opt,name=limited_by,json=limitedBy,proto3" json:"limited_by,omitempty"` // why the grant is not usable, or why a wallet cannot give more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GrantState) Reset() {
+	*x = GrantState{}
+	mi := &file_wire_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GrantState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GrantState) ProtoMessage() {}
+
+func (x *GrantState) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GrantState.ProtoReflect.Descriptor instead.
+func (*GrantState) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *GrantState) GetGrantId() string {
+	if x != nil {
+		return x.GrantId
+	}
+	return ""
+}
+
+func (x *GrantState) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *GrantState) GetUsable() bool {
+	if x != nil {
+		return x.Usable
+	}
+	return false
+}
+
+func (x *GrantState) GetLeft() int64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *GrantState) GetAvailable() int64 {
+	if x != nil {
+		return x.Available
+	}
+	return 0
+}
+
+func (x *GrantState) GetLimitedBy() string {
+	if x != nil {
+		return x.LimitedBy
+	}
+	return ""
+}
+
 // TraceAsk asks a region that takes part in a payment what it has recorded of it (R-27). A region that the payment does
 // not concern is answered as if there were nothing.
 type TraceAsk struct {
@@ -2888,7 +3104,7 @@ type TraceAsk struct {
 
 func (x *TraceAsk) Reset() {
 	*x = TraceAsk{}
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2900,7 +3116,7 @@ func (x *TraceAsk) String() string {
 func (*TraceAsk) ProtoMessage() {}
 
 func (x *TraceAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2913,7 +3129,7 @@ func (x *TraceAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAsk.ProtoReflect.Descriptor instead.
 func (*TraceAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{32}
+	return file_wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TraceAsk) GetPaymentId() string {
@@ -2942,7 +3158,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2954,7 +3170,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2967,7 +3183,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{33}
+	return file_wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *TraceAnswer) GetEvents() []*TraceEvent {
@@ -3007,7 +3223,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3019,7 +3235,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3032,7 +3248,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{34}
+	return file_wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *TraceEvent) GetTime() int64 {
@@ -3109,7 +3325,7 @@ type LinkNumbers struct {
 
 func (x *LinkNumbers) Reset() {
 	*x = LinkNumbers{}
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3121,7 +3337,7 @@ func (x *LinkNumbers) String() string {
 func (*LinkNumbers) ProtoMessage() {}
 
 func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3134,7 +3350,7 @@ func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkNumbers.ProtoReflect.Descriptor instead.
 func (*LinkNumbers) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{35}
+	return file_wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LinkNumbers) GetOutEpoch() uint64 {
@@ -3215,7 +3431,7 @@ type LinkAsk struct {
 
 func (x *LinkAsk) Reset() {
 	*x = LinkAsk{}
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3227,7 +3443,7 @@ func (x *LinkAsk) String() string {
 func (*LinkAsk) ProtoMessage() {}
 
 func (x *LinkAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3240,7 +3456,7 @@ func (x *LinkAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkAsk.ProtoReflect.Descriptor instead.
 func (*LinkAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{36}
+	return file_wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LinkAsk) GetNumbers() *LinkNumbers {
@@ -3291,7 +3507,7 @@ type LinkTell struct {
 
 func (x *LinkTell) Reset() {
 	*x = LinkTell{}
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3303,7 +3519,7 @@ func (x *LinkTell) String() string {
 func (*LinkTell) ProtoMessage() {}
 
 func (x *LinkTell) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3316,7 +3532,7 @@ func (x *LinkTell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkTell.ProtoReflect.Descriptor instead.
 func (*LinkTell) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{37}
+	return file_wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LinkTell) GetNumbers() *LinkNumbers {
@@ -3360,7 +3576,7 @@ type LinkThing struct {
 
 func (x *LinkThing) Reset() {
 	*x = LinkThing{}
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3372,7 +3588,7 @@ func (x *LinkThing) String() string {
 func (*LinkThing) ProtoMessage() {}
 
 func (x *LinkThing) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3385,7 +3601,7 @@ func (x *LinkThing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkThing.ProtoReflect.Descriptor instead.
 func (*LinkThing) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{38}
+	return file_wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LinkThing) GetKind() string {
@@ -3431,7 +3647,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3443,7 +3659,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3456,7 +3672,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{39}
+	return file_wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Search) GetWord() string {
@@ -3515,7 +3731,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3527,7 +3743,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3540,7 +3756,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{40}
+	return file_wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Found) GetPayments() []*PaymentFacts {
@@ -3589,7 +3805,7 @@ type MaskedPerson struct {
 
 func (x *MaskedPerson) Reset() {
 	*x = MaskedPerson{}
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3601,7 +3817,7 @@ func (x *MaskedPerson) String() string {
 func (*MaskedPerson) ProtoMessage() {}
 
 func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3614,7 +3830,7 @@ func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaskedPerson.ProtoReflect.Descriptor instead.
 func (*MaskedPerson) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{41}
+	return file_wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MaskedPerson) GetNumber() string {
@@ -3664,7 +3880,7 @@ type PaymentFacts struct {
 
 func (x *PaymentFacts) Reset() {
 	*x = PaymentFacts{}
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3676,7 +3892,7 @@ func (x *PaymentFacts) String() string {
 func (*PaymentFacts) ProtoMessage() {}
 
 func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3689,7 +3905,7 @@ func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PaymentFacts.ProtoReflect.Descriptor instead.
 func (*PaymentFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{42}
+	return file_wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PaymentFacts) GetId() string {
@@ -3839,7 +4055,7 @@ type HoldFacts struct {
 
 func (x *HoldFacts) Reset() {
 	*x = HoldFacts{}
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +4067,7 @@ func (x *HoldFacts) String() string {
 func (*HoldFacts) ProtoMessage() {}
 
 func (x *HoldFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +4080,7 @@ func (x *HoldFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldFacts.ProtoReflect.Descriptor instead.
 func (*HoldFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{43}
+	return file_wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HoldFacts) GetId() string {
@@ -4013,7 +4229,7 @@ type RefundFacts struct {
 
 func (x *RefundFacts) Reset() {
 	*x = RefundFacts{}
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4025,7 +4241,7 @@ func (x *RefundFacts) String() string {
 func (*RefundFacts) ProtoMessage() {}
 
 func (x *RefundFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4038,7 +4254,7 @@ func (x *RefundFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFacts.ProtoReflect.Descriptor instead.
 func (*RefundFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{44}
+	return file_wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RefundFacts) GetId() string {
@@ -4081,7 +4297,7 @@ var File_wire_proto protoreflect.FileDescriptor
 const file_wire_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"wire.proto\x12\x0egongji.wire.v1\"\x90\x10\n" +
+	"wire.proto\x12\x0egongji.wire.v1\"\x97\x11\n" +
 	"\x04Body\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12@\n" +
 	"\fhold_request\x18\n" +
@@ -4119,7 +4335,10 @@ const file_wire_proto_rawDesc = "" +
 	"\ttrace_ask\x180 \x01(\v2\x18.gongji.wire.v1.TraceAskH\x00R\btraceAsk\x12@\n" +
 	"\ftrace_answer\x181 \x01(\v2\x1b.gongji.wire.v1.TraceAnswerH\x00R\vtraceAnswer\x124\n" +
 	"\blink_ask\x182 \x01(\v2\x17.gongji.wire.v1.LinkAskH\x00R\alinkAsk\x127\n" +
-	"\tlink_tell\x183 \x01(\v2\x18.gongji.wire.v1.LinkTellH\x00R\blinkTellB\x06\n" +
+	"\tlink_tell\x183 \x01(\v2\x18.gongji.wire.v1.LinkTellH\x00R\blinkTell\x12=\n" +
+	"\vsummary_ask\x18F \x01(\v2\x1a.gongji.wire.v1.SummaryAskH\x00R\n" +
+	"summaryAsk\x12F\n" +
+	"\x0esummary_answer\x18G \x01(\v2\x1d.gongji.wire.v1.SummaryAnswerH\x00R\rsummaryAnswerB\x06\n" +
 	"\x04kind\"\x84\x02\n" +
 	"\vHoldRequest\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1d\n" +
@@ -4222,10 +4441,11 @@ const file_wire_proto_rawDesc = "" +
 	"\x04code\x18\x06 \x01(\tR\x04code\x128\n" +
 	"\bdeclines\x18\a \x03(\v2\x1c.gongji.wire.v1.GrantDeclineR\bdeclines\x12%\n" +
 	"\x0ekeeps_premiums\x18\b \x01(\bR\rkeepsPremiums\x12'\n" +
-	"\x0fpremium_payment\x18\t \x01(\tR\x0epremiumPayment\":\n" +
+	"\x0fpremium_payment\x18\t \x01(\tR\x0epremiumPayment\"R\n" +
 	"\x05Offer\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
-	"\x06region\x18\x02 \x01(\tR\x06region\"z\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +
+	"\x06wallet\x18F \x01(\bR\x06wallet\"z\n" +
 	"\fGrantDecline\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
@@ -4322,7 +4542,21 @@ const file_wire_proto_rawDesc = "" +
 	"\x06amount\x18\n" +
 	" \x01(\x03R\x06amount\x12\x16\n" +
 	"\x06status\x18\v \x01(\tR\x06status\x12\x10\n" +
-	"\x03key\x18\f \x01(\tR\x03key\"Y\n" +
+	"\x03key\x18\f \x01(\tR\x03key\"$\n" +
+	"\n" +
+	"SummaryAsk\x12\x16\n" +
+	"\x06grants\x18\x01 \x03(\tR\x06grants\"C\n" +
+	"\rSummaryAnswer\x122\n" +
+	"\x06grants\x18\x01 \x03(\v2\x1a.gongji.wire.v1.GrantStateR\x06grants\"\xa8\x01\n" +
+	"\n" +
+	"GrantState\x12\x19\n" +
+	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
+	"\x06status\x18\x02 \x01(\tR\x06status\x12\x16\n" +
+	"\x06usable\x18\x03 \x01(\bR\x06usable\x12\x12\n" +
+	"\x04left\x18\x04 \x01(\x03R\x04left\x12\x1c\n" +
+	"\tavailable\x18\x05 \x01(\x03R\tavailable\x12\x1d\n" +
+	"\n" +
+	"limited_by\x18\x06 \x01(\tR\tlimitedBy\"Y\n" +
 	"\bTraceAsk\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12.\n" +
@@ -4450,7 +4684,7 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_wire_proto_goTypes = []any{
 	(*Body)(nil),              // 0: gongji.wire.v1.Body
 	(*HoldRequest)(nil),       // 1: gongji.wire.v1.HoldRequest
@@ -4484,19 +4718,22 @@ var file_wire_proto_goTypes = []any{
 	(*StatementAsk)(nil),      // 29: gongji.wire.v1.StatementAsk
 	(*StatementAnswer)(nil),   // 30: gongji.wire.v1.StatementAnswer
 	(*StatementEntry)(nil),    // 31: gongji.wire.v1.StatementEntry
-	(*TraceAsk)(nil),          // 32: gongji.wire.v1.TraceAsk
-	(*TraceAnswer)(nil),       // 33: gongji.wire.v1.TraceAnswer
-	(*TraceEvent)(nil),        // 34: gongji.wire.v1.TraceEvent
-	(*LinkNumbers)(nil),       // 35: gongji.wire.v1.LinkNumbers
-	(*LinkAsk)(nil),           // 36: gongji.wire.v1.LinkAsk
-	(*LinkTell)(nil),          // 37: gongji.wire.v1.LinkTell
-	(*LinkThing)(nil),         // 38: gongji.wire.v1.LinkThing
-	(*Search)(nil),            // 39: gongji.wire.v1.Search
-	(*Found)(nil),             // 40: gongji.wire.v1.Found
-	(*MaskedPerson)(nil),      // 41: gongji.wire.v1.MaskedPerson
-	(*PaymentFacts)(nil),      // 42: gongji.wire.v1.PaymentFacts
-	(*HoldFacts)(nil),         // 43: gongji.wire.v1.HoldFacts
-	(*RefundFacts)(nil),       // 44: gongji.wire.v1.RefundFacts
+	(*SummaryAsk)(nil),        // 32: gongji.wire.v1.SummaryAsk
+	(*SummaryAnswer)(nil),     // 33: gongji.wire.v1.SummaryAnswer
+	(*GrantState)(nil),        // 34: gongji.wire.v1.GrantState
+	(*TraceAsk)(nil),          // 35: gongji.wire.v1.TraceAsk
+	(*TraceAnswer)(nil),       // 36: gongji.wire.v1.TraceAnswer
+	(*TraceEvent)(nil),        // 37: gongji.wire.v1.TraceEvent
+	(*LinkNumbers)(nil),       // 38: gongji.wire.v1.LinkNumbers
+	(*LinkAsk)(nil),           // 39: gongji.wire.v1.LinkAsk
+	(*LinkTell)(nil),          // 40: gongji.wire.v1.LinkTell
+	(*LinkThing)(nil),         // 41: gongji.wire.v1.LinkThing
+	(*Search)(nil),            // 42: gongji.wire.v1.Search
+	(*Found)(nil),             // 43: gongji.wire.v1.Found
+	(*MaskedPerson)(nil),      // 44: gongji.wire.v1.MaskedPerson
+	(*PaymentFacts)(nil),      // 45: gongji.wire.v1.PaymentFacts
+	(*HoldFacts)(nil),         // 46: gongji.wire.v1.HoldFacts
+	(*RefundFacts)(nil),       // 47: gongji.wire.v1.RefundFacts
 }
 var file_wire_proto_depIdxs = []int32{
 	1,  // 0: gongji.wire.v1.Body.hold_request:type_name -> gongji.wire.v1.HoldRequest
@@ -4527,36 +4764,39 @@ var file_wire_proto_depIdxs = []int32{
 	18, // 25: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
 	29, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
 	30, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
-	32, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
-	33, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
-	36, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
-	37, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
-	13, // 32: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
-	14, // 33: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
-	31, // 34: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
-	39, // 35: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
-	34, // 36: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
-	40, // 37: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
-	35, // 38: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	38, // 39: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
-	35, // 40: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	38, // 41: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	41, // 42: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
-	42, // 43: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
-	43, // 44: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
-	41, // 45: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	43, // 46: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
-	44, // 47: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	34, // 48: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	41, // 49: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
-	41, // 50: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	44, // 51: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	34, // 52: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	53, // [53:53] is the sub-list for method output_type
-	53, // [53:53] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	35, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
+	36, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
+	39, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
+	40, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
+	32, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
+	33, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
+	13, // 34: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
+	14, // 35: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
+	31, // 36: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
+	34, // 37: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
+	42, // 38: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
+	37, // 39: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
+	43, // 40: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
+	38, // 41: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	41, // 42: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
+	38, // 43: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	41, // 44: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
+	44, // 45: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
+	45, // 46: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	46, // 47: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	44, // 48: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	46, // 49: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	47, // 50: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	37, // 51: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	44, // 52: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	44, // 53: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	47, // 54: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	37, // 55: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	56, // [56:56] is the sub-list for method output_type
+	56, // [56:56] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -4597,6 +4837,8 @@ func file_wire_proto_init() {
 		(*Body_TraceAnswer)(nil),
 		(*Body_LinkAsk)(nil),
 		(*Body_LinkTell)(nil),
+		(*Body_SummaryAsk)(nil),
+		(*Body_SummaryAnswer)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -4604,7 +4846,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   45,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,111 @@
+package ledger
+
+// This file reads what a beneficiary may know about grants. No result depends on a payer's balance or quota.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+)
+
+// CurrentGrants lists the first grantsMax grants of a beneficiary that have not ended, in the order of use.
+func (v View) CurrentGrants(no string, day date.Date) ([]IndexRecord, error) {
+	listed, err := v.Order(no)
+	if err != nil {
+		return nil, err
+	}
+	index, err := v.Index(no)
+	index = slices.DeleteFunc(index, func(x IndexRecord) bool { return x.Entry.EffectiveStatus(day).Final() })
+	return arrangeGrants(listed, index), err
+}
+
+// GrantState says whether a grant can pay now.
+type GrantState struct {
+	ID        string
+	Status    grant.Status // empty if the grant is not found
+	Usable    bool
+	Left      money.Amount // in a wallet, or 0 for direct debit
+	Available money.Amount // for one payment from a wallet, or 0 for direct debit
+	LimitedBy code.Code    // why the grant is not usable, or why a wallet cannot give more
+}
+
+// Refuse marks the grant as unusable.
+func (s *GrantState) Refuse(why code.Code) { s.Usable, s.Available, s.LimitedBy = false, 0, why }
+
+// CheckPayer marks the grant as unusable if its payer may not pay. It reads no amount of the facts.
+func (s *GrantState) CheckPayer(f *Facts) {
+	if !f.Known {
+		s.Refuse(code.NotFound)
+	} else if err := policy.CheckPayer(policy.Scheme(f.Scheme), policy.InsuredStatus(f.Status)); err != nil {
+		s.Refuse(code.Of(err))
+	}
+}
+
+// GrantStates returns one state for each ID. A grant of another beneficiary or another home looks like one that does
+// not exist. With an external core system, the caller has to check the payers.
+func (v View) GrantStates(now time.Time, who Tokens, home string, ids []string, in InForce) ([]GrantState, error) {
+	f, err := v.FindPerson(who)
+	if err != nil {
+		return nil, err
+	}
+	rules, err := in.Rules.At(date.Of(now))
+	if err != nil {
+		return nil, err
+	}
+	out := make([]GrantState, len(ids))
+	for i, id := range ids {
+		g, err := v.Grant(id)
+		if err != nil {
+			return nil, err
+		}
+		if g == nil || f.No == "" || string(g.Beneficiary) != f.No || g.BeneficiaryRegion != home {
+			out[i] = GrantState{ID: id, LimitedBy: code.NotFound}
+		} else if out[i], err = v.grantState(now, g, rules); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules) (GrantState, error) {
+	d, err := v.decideByGrant(now, g, rules)
+	day := date.Of(now)
+	s := GrantState{ID: g.ID, Status: g.EffectiveStatus(day), Usable: d.Given > 0}
+	switch {
+	case err != nil:
+		return s, err
+	case g.hasReserve():
+		s.Left, s.Available, s.LimitedBy = g.Reserve.Left, d.Given, d.LimitedBy
+	case !s.Usable:
+		s.LimitedBy = d.LimitedBy
+	}
+	switch {
+	case !g.Usable(day):
+		s.Refuse(code.GrantNotActive)
+	case !rules.AllowsRelation(g.Terms.Relation):
+		s.Refuse(code.RelationNotAllowed)
+	case v.book != nil:
+		var payer Facts
+		payer, _, err = v.Account(string(g.Payer))
+		s.CheckPayer(&payer)
+	}
+	return s, err
+}
+
+// decideByGrant applies only the limits that the payer has set, and the amount left in a wallet. A payment from a
+// wallet of an earlier year is also limited by the payer's quota, but a summary must not reveal that quota.
+func (v View) decideByGrant(now time.Time, g *GrantRecord, rules *policy.Rules) (policy.Decision, error) {
+	var failed error
+	h := &HoldRecord{
+		Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: string(g.Payer), Year: date.YearOf(now), CheckedAt: now,
+	}
+	in := gatherLimitFacts(h, g, &Facts{Balance: money.Max}, rules, v.readUses(&failed))
+	in.Terms, in.Reserved, in.QuotaCounted = policy.Terms{}, true, true
+	return policy.Decide(in), failed
+}

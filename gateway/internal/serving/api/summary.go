@@ -1,0 +1,21 @@
+package api
+
+// This file answers the calls that tell a beneficiary which grants can pay, and in which regions.
+
+import (
+	"context"
+
+	"gongji/gateway/internal/domain/person"
+)
+
+func summarizeGrants(ctx context.Context, s *Server, c *call) (answer, error) {
+	var who person.Person
+	if err := s.readQuestion(c, func(o *object) { who = o.person("beneficiary", required) }); err != nil {
+		return answer{}, err
+	}
+	return answerWith(s.service.Summary(ctx, who))
+}
+
+func listRegions(ctx context.Context, s *Server, c *call) (answer, error) {
+	return answerInfo(ctx, c, s.service.Regions)
+}

@@ -1,0 +1,114 @@
+package service
+
+// This file explains to the patient why a payment was declined. The reason is derived from the stored declines,
+// so payments of every data format have one.
+
+import (
+	"cmp"
+	"slices"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// explanation is a message in English and in Chinese.
+type explanation struct{ text, textZH string }
+
+// These messages take the place of a code's own message.
+var (
+	noActiveGrant = explanation{
+		"The patient has no grant that can be used now. Ask a relative to create or resume one.",
+		"使用人当前没有可用的共济授权，请近亲属办理或恢复授权。",
+	}
+	walletEmpty = explanation{
+		"The shared amount is used up. Ask the payer to top up the wallet.",
+		"共济额度已用完，请共济人为钱包追加额度。",
+	}
+	walletTooLow = explanation{
+		"The shared amount that is left does not cover the payment. Ask the payer to top up the wallet.",
+		"剩余共济额度不足以支付本笔费用，请共济人为钱包追加额度。",
+	}
+	summaryNotSupported = explanation{
+		"The payer's region runs an older version that cannot report what is left. Ask the payer, or call the hotline.",
+		"共济人参保地的系统版本较旧，暂不能查询剩余额度，请询问共济人或拨打服务热线。",
+	}
+)
+
+func explainCode(c code.Code) explanation { return explanation{c.Message(), c.MessageZH()} }
+
+func (e explanation) reason(c code.Code, hotline string) *client.DeclineReason {
+	return &client.DeclineReason{Code: string(c), Message: e.text, MessageZH: e.textZH, Hotline: hotline}
+}
+
+// offeredWallets returns the IDs of the wallets that a ticket offers. An older beneficiary's home marks none.
+func offeredWallets(ticket *wirepb.Ticket) []string {
+	var ids []string
+	for _, o := range ticket.GetOffers() {
+		if o.GetWallet() && len(ids) < payment.CandidateMax {
+			ids = append(ids, o.GetGrantId())
+		}
+	}
+	return ids
+}
+
+// walletsForLog is offeredWallets for a command. It is empty until all nodes can read the field.
+func (s *Service) walletsForLog(ticket *wirepb.Ticket) []string {
+	if s.Ledger.InForce().Format < ledger.FormatWallet {
+		return nil
+	}
+	return offeredWallets(ticket)
+}
+
+// explainDecline returns the message of a decline. For a wallet, balance_insufficient says nothing about the payer's
+// account.
+func explainDecline(p *payment.Payment, d payment.Decline, wallets []string) explanation {
+	if d.Code != code.BalanceInsufficient || !slices.Contains(wallets, d.GrantID) {
+		return explainCode(d.Code)
+	}
+	gavePart := func(l payment.Leg) bool { return l.GrantID == d.GrantID && !l.Earlier && l.Amount > 0 }
+	if slices.ContainsFunc(p.Legs, gavePart) {
+		return walletTooLow
+	}
+	return walletEmpty
+}
+
+// declineReason returns the main reason why a payment was declined, or nil if it was not. This is the first decline
+// of a grant that was usable. Its hotline is that of this region, where the patient is.
+func (s *Service) declineReason(p *payment.Payment, declines []client.Decline) *client.DeclineReason {
+	if p.Status() != payment.Declined {
+		return nil
+	}
+	usable := slices.DeleteFunc(slices.Clone(declines), func(d client.Decline) bool {
+		return d.Code == string(code.GrantNotActive) || d.Code == string(code.NotFound)
+	})
+	switch {
+	case len(usable) > 0:
+		// With wallet_first, the reason is why the wallets did not pay.
+		first := slices.IndexFunc(usable, func(d client.Decline) bool { return d.Code != string(code.OwnAccountFirst) })
+		d := usable[max(first, 0)]
+		return explanation{d.Message, d.MessageZH}.reason(code.Code(d.Code), s.hotline())
+	case len(declines) == 0 && slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return !l.Earlier }):
+		// A payer was asked, and the response was lost in a restore.
+		return explainCode(code.RegionUnreachable).reason(code.RegionUnreachable, s.hotline())
+	}
+	return noActiveGrant.reason(client.ReasonNoActiveGrant, s.hotline())
+}
+
+// clientDeclines shows the grants that gave nothing, in the order of use.
+func clientDeclines(p *payment.Payment, order, wallets []string) []client.Decline {
+	out := []client.Decline{}
+	for _, x := range p.Declines {
+		e := explainDecline(p, x, wallets)
+		out = append(out, client.Decline{
+			GrantID: x.GrantID, Region: cmp.Or(x.Region, homeOf(x.GrantID)), Code: string(x.Code),
+			Message: e.text, MessageZH: e.textZH,
+		})
+	}
+	slices.SortStableFunc(out, func(a, b client.Decline) int {
+		return slices.Index(order, a.GrantID) - slices.Index(order, b.GrantID)
+	})
+	return out
+}

@@ -1,0 +1,99 @@
+package service
+
+// This file returns the public rules and the members of the federation.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// Rules returns the public part of the rules in force.
+func (s *Service) Rules(_ context.Context) (client.Rules, error) {
+	r, err := s.currentRules()
+	if err != nil {
+		return client.Rules{}, err
+	}
+	out := client.Rules{
+		AnnualShare: r.AnnualShare.String(), RetainedFloor: r.RetainedFloor.String(), VisitLimits: map[string]string{},
+		DecideWithinSecondsMax: r.DecideWithinSecondsMax, Purposes: toStrings(r.Purposes),
+		Relations: toStrings(r.Relations), Hotline: r.Hotline, Premiums: map[string]client.PremiumRule{},
+		EmergencyDays: r.EmergencyDays, Consent: string(r.Consent), OwnAccount: string(r.OwnAccount),
+		PurposesByScope: map[string][]string{},
+	}
+	for _, l := range r.VisitLimits {
+		out.VisitLimits[string(l.Purpose)] = l.Limit.String()
+	}
+	for _, x := range r.ScopePurposes {
+		out.PurposesByScope[string(x.Scope)] = toStrings(x.Purposes)
+	}
+	for _, p := range r.Premiums {
+		out.Premiums[string(p.Purpose)] = client.PremiumRule{
+			Amount: p.Amount.String(), SeasonFrom: formatMonthDay(p.SeasonFrom), SeasonTo: formatMonthDay(p.SeasonTo),
+			InsuredYear: ledger.InsuredYear(s.Ledger.InForce().Rules, p.Purpose, s.Now()),
+		}
+	}
+	addWalletRules(&out, &r.WalletRules)
+	return out, nil
+}
+
+func addWalletRules(out *client.Rules, w *policy.WalletRules) {
+	out.WalletFirst, out.BirthCertificateIDType = w.WalletFirst, w.BirthCertificateType
+	out.TopUps = client.TopUpRules{AmountMax: limitText(w.TopUps.AmountMax), PerDayMax: w.TopUps.PerDayMax}
+	out.BindingChecks = client.BindingRules(w.BindingChecks)
+	out.KinAccountCode, out.YearStarts = policy.KinRefuse, "01-01"
+	if w.AcceptsKinCode {
+		out.KinAccountCode = policy.KinAccept
+	}
+	if w.YearStarts != 0 {
+		out.YearStarts = formatMonthDay(w.YearStarts)
+	}
+	out.FundingByScope = map[string][]string{}
+	for _, x := range w.ScopeFundings {
+		out.FundingByScope[string(x.Scope)] = slices.Clone(x.Fundings)
+	}
+}
+
+// acceptsKinCode reports whether this region counts a code from a kin account as the patient's e-credential.
+func (s *Service) acceptsKinCode() bool {
+	r, err := s.currentRules()
+	return err == nil && r.AcceptsKinCode
+}
+
+// formatMonthDay formats month*100 + day as in a rules document.
+func formatMonthDay(day int) string { return fmt.Sprintf("%02d-%02d", day/100, day%100) }
+
+// toStrings never returns nil, so that an empty list is [] in JSON.
+func toStrings[T ~string](words []T) []string {
+	out := make([]string, len(words))
+	for i, w := range words {
+		out[i] = string(w)
+	}
+	return out
+}
+
+// Regions lists the members of the directory. A region is open if this region would begin a payment with it now. Open
+// does not say whether the region is reachable, or what its own rules allow.
+func (s *Service) Regions(_ context.Context) (client.RegionList, error) {
+	in, now := s.Ledger.InForce(), s.Now()
+	members := []federation.Member{{Code: s.Self}}
+	if in.Directory != nil {
+		members = in.Directory.Members()
+	}
+	out := client.RegionList{Regions: make([]client.MemberRegion, len(members))}
+	for i := range members {
+		m := &members[i]
+		out.Regions[i] = client.MemberRegion{
+			Code: string(m.Code), Name: cmp.Or(m.Name, string(m.Code)), Open: in.PairOpen(now, m.Code),
+			Aliases: slices.Clone(m.Aliases),
+		}
+	}
+	slices.SortFunc(out.Regions, func(a, b client.MemberRegion) int { return cmp.Compare(a.Code, b.Code) })
+	return out, nil
+}
