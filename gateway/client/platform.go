@@ -24,6 +24,9 @@ type PlatformKey struct {
 	Registered  string           `json:"registered,omitempty"` // in answers
 	Revoked     string           `json:"revoked,omitempty"`    // in answers
 	Reason      string           `json:"reason,omitempty"`     // in answers
+	// NationalSwitches adapt the national convention to a vendor's code, and require National. They are local_times,
+	// numeric_code, empty_lists, empty_objects, optional_operation and string_scalars. A registration may also say all.
+	NationalSwitches []string `json:"national_switches,omitempty"`
 }
 
 // Words of PlatformKey.For.
@@ -35,7 +38,7 @@ const (
 // PlatformDialect is how an app writes the national mobile-payment convention.
 type PlatformDialect struct {
 	Scalars   string `json:"scalars"`   // keep, strings, first_level
-	Timestamp string `json:"timestamp"` // yyyyMMddHHmmss, unix, unix_ms
+	Timestamp string `json:"timestamp"` // yyyyMMddHHmmss, yyyy-MM-dd HH:mm:ss, unix, unix_ms
 }
 
 // PlatformList is the answer of GET /admin/v1/platforms.

@@ -74,7 +74,10 @@ type platformRegister struct {
 	CertDigest  string `help:"Require a client certificate with this SubjectPublicKeyInfo SHA-256 (hex)."`
 	CertSubject string `help:"Require a client certificate with this subject (RFC 2253)."`
 	Scalars     string `enum:",keep,strings,first_level" default:"" help:"National convention: how numbers are signed."`
-	Timestamp   string `enum:",yyyyMMddHHmmss,unix,unix_ms" default:"" help:"National convention: how times are written."`
+
+	Timestamp string `enum:",yyyyMMddHHmmss,yyyy-MM-dd HH:mm:ss,unix,unix_ms" default:"" help:"Timestamp of an envelope."`
+
+	Switch []string `help:"National convention: switches for a vendor's code, or all. See docs/national.md."`
 }
 
 // Run registers the key.
@@ -86,7 +89,11 @@ func (r *platformRegister) Run(ctx context.Context, p *Program) error {
 	if (r.Scalars == "") != (r.Timestamp == "") {
 		return usageErrorf("--scalars and --timestamp must be used together")
 	}
+	if len(r.Switch) > 0 && r.Scalars == "" {
+		return usageErrorf("--switch requires --scalars and --timestamp")
+	}
 	if r.Scalars != "" {
+		k.NationalSwitches = r.Switch
 		k.National = &client.PlatformDialect{Scalars: r.Scalars, Timestamp: r.Timestamp}
 	}
 	return r.postChange(ctx, p, "/admin/v1/platforms", k, "registered")

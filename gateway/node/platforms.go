@@ -72,9 +72,14 @@ func (p *platforms) newPlatform(k *access.PlatformKey) (*api.Platform, error) {
 	}
 	if k.National != nil && p.secrets != nil {
 		id := k.ID
+		switches, unknown := national.ParseSwitches(k.National.Switches)
+		if unknown != nil {
+			return nil, fmt.Errorf("node: platform key %s: %w", k.ID, unknown)
+		}
 		out.National = &api.National{
 			Dialect: national.Dialect{
 				Scalars: national.Scalars(k.National.Scalars), Timestamp: national.Timestamp(k.National.Timestamp),
+				Switches: switches,
 			},
 			Secret: func() (string, bool) {
 				secret, ok := p.secrets.get()[id]

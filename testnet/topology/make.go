@@ -310,7 +310,7 @@ func (m *folderMaker) nodeConfig(n Node) config.Config {
 	c.Crypto.VariableTime = emm.CheckPlatform() != nil // without constant-time SM4 the testnet runs too, with a warning
 	c.Keys.Dir, c.Keys.KEKFile = filepath.Join(region, keysName), filepath.Join(region, kekName)
 	c.Adapter = m.adapterConfig(n, region)
-	c.RulesFile = filepath.Join(region, rulesName)
+	c.RulesFile, c.National.SecretsFile = filepath.Join(region, rulesName), filepath.Join(region, appSecretsName)
 	c.TLS = config.TLS{CertFile: certName, KeyFile: keyName, CAFile: filepath.Join(region, caName)}
 	if slices.Contains(strings.Split(m.plan.Backups, ","), n.Region) {
 		c.Backup.Target = filepath.Join(region, "backups")

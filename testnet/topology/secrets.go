@@ -43,6 +43,8 @@ const (
 	caName     = "ca.crt"
 	certName   = "node.crt"
 	keyName    = "node.key"
+
+	appSecretsName = "app-secrets" //nolint:gosec // The name of a file, which has no secret at first.
 )
 
 // makeRegionKeys makes a region's key ring with a key for every use, encrypted under a key in a file beside it. It
@@ -50,6 +52,9 @@ const (
 func (a *certifier) makeRegionKeys(dir, code string, now time.Time) ([]federation.Key, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("topology: %w", err)
+	}
+	if err := WriteFile(filepath.Join(dir, appSecretsName), []byte("# appId secret\n")); err != nil {
+		return nil, err
 	}
 	kek, err := keyfile.CreateKEK(filepath.Join(dir, kekName))
 	if err != nil {

@@ -30,7 +30,7 @@ const (
 type Envelope struct {
 	AppID     string
 	Version   string
-	Operation string // what is asked for: signed, unlike the address of the request
+	Operation string // signed, unlike the path of the request; empty if the envelope names none
 	timestamp string
 	encData   string
 	signData  string
@@ -52,13 +52,15 @@ func ReadEnvelope(data []byte) (Envelope, error) {
 		{memberVersion, &e.Version},
 		{memberEncData, &e.encData},
 		{memberSignData, &e.signData},
-		{memberOperation, &e.Operation},
 	} {
 		s, ok := o[f.name].(string)
 		if !ok || s == "" {
 			return Envelope{}, fmt.Errorf("%w: %s", ErrEnvelope, f.name)
 		}
 		*f.to = s
+	}
+	if e.Operation, _ = o[memberOperation].(string); e.Operation == "" && canHideOperation(o) {
+		return Envelope{}, fmt.Errorf("%w: %s", ErrEnvelope, memberOperation)
 	}
 	switch t := o[memberTimestamp].(type) {
 	case string:
@@ -72,6 +74,24 @@ func ReadEnvelope(data []byte) (Envelope, error) {
 			ErrEnvelope)
 	}
 	return e, nil
+}
+
+// canHideOperation reports whether the sign string could name an operation although the envelope names none. The string
+// does not escape & and =, so a signed operation could be moved into the name or the value of another member.
+func canHideOperation(members Object) bool {
+	for name, v := range members {
+		if _, signed := dropEmpty(v, EmptyObjects); !signed || !isSigned(name) {
+			continue
+		}
+		if name == memberOperation || strings.ContainsAny(name, "&=") || strings.Contains(scalarText(v), "&") {
+			return true
+		}
+	}
+	return false
+}
+
+func isSigned(name string) bool {
+	return name != memberSignData && name != memberEncData && name != memberExtra
 }
 
 // DecryptedEnvelope is an envelope whose data was decrypted. Until Signature over Message is verified, anybody may have
@@ -109,7 +129,7 @@ func (e Envelope) Open(sm4 Block, secret string, d Dialect) (DecryptedEnvelope, 
 	whole := Object{}
 	maps.Copy(whole, e.members)
 	whole[memberData] = data
-	signed, _ := dropEmpty(data)
+	signed, _ := dropEmpty(data, d.Switches)
 	data, _ = signed.(Object)
 	return DecryptedEnvelope{At: at, Message: SignString(whole, secret, d), Raw: raw, Signature: der, Data: data}, nil
 }
@@ -125,11 +145,8 @@ func SignString(members Object, secret string, d Dialect) []byte {
 	}
 	var out []string
 	for _, k := range slices.SortedFunc(maps.Keys(members), by) {
-		if k == memberSignData || k == memberEncData || k == memberExtra {
-			continue
-		}
-		v, ok := dropEmpty(members[k])
-		if !ok {
+		v, ok := dropEmpty(members[k], d.Switches)
+		if !ok || !isSigned(k) {
 			continue
 		}
 		if k == memberData && d.Scalars == ScalarsStrings {

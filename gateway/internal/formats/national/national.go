@@ -65,21 +65,34 @@ const (
 	TimestampLocal   Timestamp = "yyyyMMddHHmmss" // Beijing time
 	TimestampSeconds Timestamp = "unix"
 	TimestampMillis  Timestamp = "unix_ms"
+	// TimestampDateTime is in Beijing time. It is also the form of times in data under the switch LocalTimes.
+	TimestampDateTime Timestamp = "yyyy-MM-dd HH:mm:ss"
 )
 
 // Dialect is how one peer writes the convention. Only the agreed one is tried, never another.
 type Dialect struct {
 	Scalars   Scalars
 	Timestamp Timestamp
+	Switches  Switches
 }
 
-// Valid reports whether both are known.
+// Valid reports whether Scalars and Timestamp are known.
 func (d Dialect) Valid() bool {
 	s := d.Scalars == ScalarsKept || d.Scalars == ScalarsStrings || d.Scalars == ScalarsFirstLevel
-	return s && (d.Timestamp == TimestampLocal || d.Timestamp == TimestampSeconds || d.Timestamp == TimestampMillis)
+	return s && (d.Timestamp.layout() != "" || d.Timestamp == TimestampSeconds || d.Timestamp == TimestampMillis)
 }
 
-const localForm = "20060102150405"
+// layout returns the layout for package time, or "" if the time is written as a number.
+func (t Timestamp) layout() string {
+	switch t {
+	case TimestampLocal:
+		return "20060102150405"
+	case TimestampDateTime:
+		return time.DateTime
+	case TimestampSeconds, TimestampMillis:
+	}
+	return ""
+}
 
 func beijingZone() *time.Location { return time.FixedZone("", 8*60*60) }
 
@@ -90,16 +103,16 @@ func (t Timestamp) Format(at time.Time) string {
 		return strconv.FormatInt(at.Unix(), 10)
 	case TimestampMillis:
 		return strconv.FormatInt(at.UnixMilli(), 10)
-	case TimestampLocal:
+	case TimestampLocal, TimestampDateTime:
 	}
-	return at.In(beijingZone()).Format(localForm)
+	return at.In(beijingZone()).Format(t.layout())
 }
 
 // Parse reads a time, or returns ErrEnvelope.
 func (t Timestamp) Parse(s string) (time.Time, error) {
-	if t == TimestampLocal {
-		at, err := time.ParseInLocation(localForm, s, beijingZone())
-		if err != nil || len(s) != len(localForm) {
+	if layout := t.layout(); layout != "" {
+		at, err := time.ParseInLocation(layout, s, beijingZone())
+		if err != nil || len(s) != len(layout) {
 			return time.Time{}, fmt.Errorf("%w: invalid timestamp", ErrEnvelope)
 		}
 		return at, nil

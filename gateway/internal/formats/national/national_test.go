@@ -304,7 +304,9 @@ func TestRefusedEnvelopes(t *testing.T) {
 	for name, change := range map[string]func(m map[string]any){
 		"no appId":      func(m map[string]any) { delete(m, "appId") },
 		"short appId":   func(m map[string]any) { m["appId"] = "short" },
-		"no operation":  func(m map[string]any) { m["operation"] = "" },
+		"odd operation": func(m map[string]any) { m["operation"] = 7 },
+		"hidden value":  func(m map[string]any) { m["operation"], m["nonce"] = "", "1&operation=quote" },
+		"hidden name":   func(m map[string]any) { m["operation"], m["nonce=1&operation"] = "", "quote" },
 		"plain":         func(m map[string]any) { m["encType"] = "plain" },
 		"another sign":  func(m map[string]any) { m["signType"] = "SHA256" },
 		"clear data":    func(m map[string]any) { m["data"] = map[string]any{} },

@@ -86,8 +86,9 @@ func parseMembers(d *json.Decoder, depth int) (any, error) {
 	return o, nil
 }
 
-// dropEmpty drops null, "", {} and [] recursively, elements of arrays too. Zero and false stay.
-func dropEmpty(v any) (any, bool) {
+// dropEmpty drops null, "", {} and [] recursively, elements of arrays too. Zero and false stay. With the switch
+// EmptyObjects, every object stays, and so does a list that had elements before they were dropped.
+func dropEmpty(v any, on Switches) (any, bool) {
 	switch x := v.(type) {
 	case nil:
 		return nil, false
@@ -96,19 +97,19 @@ func dropEmpty(v any) (any, bool) {
 	case []any:
 		out := make([]any, 0, len(x))
 		for _, e := range x {
-			if kept, ok := dropEmpty(e); ok {
+			if kept, ok := dropEmpty(e, on); ok {
 				out = append(out, kept)
 			}
 		}
-		return out, len(out) > 0
+		return out, len(out) > 0 || len(x) > 0 && on.Has(EmptyObjects)
 	case Object:
 		out := Object{}
 		for k, e := range x {
-			if kept, ok := dropEmpty(e); ok {
+			if kept, ok := dropEmpty(e, on); ok {
 				out[k] = kept
 			}
 		}
-		return out, len(out) > 0
+		return out, len(out) > 0 || on.Has(EmptyObjects)
 	}
 	return v, true
 }

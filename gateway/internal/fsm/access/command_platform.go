@@ -101,6 +101,7 @@ func (k *PlatformKey) IsUsable(now time.Time) bool {
 type Dialect struct {
 	Scalars   string
 	Timestamp string
+	Switches  []string `record:"rare"` // since data format 7
 }
 
 // NonceRecord is what the state keeps of a nonce.

@@ -224,6 +224,9 @@ func (r *PlatformKey) Walk(c *record.Coder) {
 func (r *Dialect) Walk(c *record.Coder) {
 	record.Str(c, &r.Scalars)
 	record.Str(c, &r.Timestamp)
+	if len(r.Switches) > 0 || c.IsReading() {
+		record.Strs(c, &r.Switches)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

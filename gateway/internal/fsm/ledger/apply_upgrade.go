@@ -50,6 +50,9 @@ func (x *tx) maskNewFlag(set bool) bool { return set && x.Format >= FormatNotice
 
 func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.Outcome {
 	c.KeepsFor = x.maskNewFlag(c.KeepsFor)
+	if d := c.Platform.National; d != nil && x.Format < FormatWallet {
+		d.Switches = nil // An older node does not see them.
+	}
 	return x.RegisterPlatform(now, c)
 }
 

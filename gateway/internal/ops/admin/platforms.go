@@ -6,6 +6,7 @@ package admin
 import (
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"mime"
 	"net/http"
@@ -45,6 +46,7 @@ func (s *Server) listPlatforms(_ http.ResponseWriter, r *http.Request) (any, err
 		}
 		if k.National != nil {
 			shown.National = &client.PlatformDialect{Scalars: k.National.Scalars, Timestamp: k.National.Timestamp}
+			shown.NationalSwitches = k.National.Switches
 		}
 		shown.For, shown.ForByRoles = s.worksFor(k)
 		out.Platforms = append(out.Platforms, shown)
@@ -89,6 +91,9 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 	if err != nil {
 		return nil, refuseInput(http.StatusUnprocessableEntity, err.Error(), "平台密钥登记内容不正确："+err.Error())
 	}
+	if err = s.checkDialectFormat(k.National); err != nil {
+		return nil, err
+	}
 	return &change{"platform_registered", truncateID(k.ID), &access.RegisterPlatform{
 		Platform: k, Operator: callerOf(r.Context()).name, KeepsFor: len(p.For) == 0,
 	}, p}, nil
@@ -110,17 +115,43 @@ func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, err
 	if k.Until, err = parseOptionalTime(p.NotAfter); err != nil {
 		return k, fmt.Errorf("not_after: %w", err)
 	}
-	if p.National != nil {
-		d := national.Dialect{
-			Scalars: national.Scalars(p.National.Scalars), Timestamp: national.Timestamp(p.National.Timestamp),
-		}
-		if !d.Valid() || len(p.KeyID) < national.AppIDMin {
-			return k, fmt.Errorf("national: scalars must be keep, strings or first_level, timestamp must be "+
-				"yyyyMMddHHmmss, unix or unix_ms, and key_id (the appId) must have at least %d characters", national.AppIDMin)
-		}
-		k.National = &access.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp}
+	if k.National, err = parseDialect(p); err != nil {
+		return k, err
 	}
 	return k, s.setRights(&k, p.Roles, p.For)
+}
+
+// parseDialect checks how a key uses the national convention. It returns nil if the key does not use it.
+func parseDialect(p client.PlatformKey) (*access.Dialect, error) {
+	switches, err := national.ParseSwitches(p.NationalSwitches)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("national_switches: %w", err)
+	case p.National == nil && switches != 0:
+		return nil, errors.New("national_switches: the switches require national, with scalars and timestamp")
+	case p.National == nil:
+		return nil, nil //nolint:nilnil // The convention is optional.
+	}
+	d := national.Dialect{
+		Scalars: national.Scalars(p.National.Scalars), Timestamp: national.Timestamp(p.National.Timestamp),
+	}
+	if !d.Valid() || len(p.KeyID) < national.AppIDMin {
+		return nil, fmt.Errorf("national: scalars must be keep, strings or first_level, timestamp must be "+
+			"yyyyMMddHHmmss, yyyy-MM-dd HH:mm:ss, unix or unix_ms, and key_id (the appId) must have at least %d characters",
+			national.AppIDMin)
+	}
+	return &access.Dialect{Scalars: p.National.Scalars, Timestamp: p.National.Timestamp, Switches: switches.Names()}, nil
+}
+
+// checkDialectFormat rejects a dialect that a node of an older release could not serve.
+func (s *Server) checkDialectFormat(d *access.Dialect) error {
+	if d == nil || s.Ledger.InForce().Format >= ledger.FormatWallet ||
+		len(d.Switches) == 0 && d.Timestamp != string(national.TimestampDateTime) {
+		return nil
+	}
+	return refuseWith(code.NotSupported, "The switches of the national convention and the timestamp format "+
+		"yyyy-MM-dd HH:mm:ss need effects version 7. Start every node of the region with this release.",
+		"国家规范的兼容开关和时间戳格式 yyyy-MM-dd HH:mm:ss 需要效果版本 7。请以本版本启动本统筹区所有节点。")
 }
 
 // revokePlatform revokes a key.

@@ -100,6 +100,9 @@ func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary 
 	}
 	if k.National != nil {
 		s.Facts = append(s.Facts, say("使用国家移动支付接口规范。", "It uses the national mobile-payment convention."))
+		if on := strings.Join(k.National.Switches, ", "); on != "" {
+			s.Facts = append(s.Facts, say("兼容开关：%s", "Compatibility switches: %s", on))
+		}
 	}
 	return s
 }

@@ -2,12 +2,12 @@ package api
 
 // This file answers the national mobile-payment convention, another form of the same calls: POST
 // /national/v1/{operation} with an envelope whose data is the ordinary body. What the ordinary call has in its path or
-// query (grant_id, payment_id, refund_id, mandate_id, wait, a DELETE's request_id) stands in the data, where it is
-// signed; the operation stands in the envelope too, since the address is not signed. The answer comes in an envelope
-// signed by the region.
+// query is part of the data, where it is signed. The path is not signed: see nationalbinding.go. The response is an
+// envelope that the region has signed.
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/cipher"
 	"encoding/hex"
@@ -16,6 +16,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gongji/consensus"
@@ -67,89 +68,91 @@ func (s *Server) findOperation(r *http.Request, pattern string) (*operation, boo
 
 // nationalCall opens an envelope, identifies the caller and answers the call.
 func (s *Server) nationalCall(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
-	wrong := func(reason, key string) answer {
-		refused := &claimRefusal{code.Unauthenticated, reason, key, adviseClaim(reason, op.Operation)}
-		s.auditClaim(op, refused)
-		return s.refusalAnswerFor(ctx, op, refused.apiError())
-	}
-	envelope, err := national.ReadEnvelope(body)
+	shapes, err := s.shapes()
 	if err != nil {
+		return s.refusalAnswerFor(ctx, op, apiError(err, false))
+	}
+	w := envelopeContext{shape: shapes[op.ID]}
+	if w.envelope, err = national.ReadEnvelope(body); err == nil {
+		w.key = s.auth.keys(w.envelope.AppID)
+	}
+	if err != nil || w.envelope.Operation == "" && !w.switches().Has(national.OptionalOperation) {
 		return s.refusalAnswerFor(ctx, op, invalidRequest("",
 			"The body is not a valid envelope of the national convention.", "报文不符合规范。"))
 	}
-	key := s.auth.keys(envelope.AppID)
-	if key == nil || key.National == nil {
-		return wrong("unknown_key", "")
-	}
-	secret, deposited := key.National.Secret()
-	if !deposited {
-		return wrong("no_secret", key.KeyID)
-	}
-	if envelope.Operation != op.ID {
-		return wrong("operation", key.KeyID)
-	}
-	opened, err := envelope.Open(s.nationalKeys.Block, secret, key.National.Dialect)
-	if err != nil {
-		return wrong("form", key.KeyID) // one answer for wrong padding and wrong signature
-	}
-	nonce := append([]byte(nonceNational), opened.Raw...)
-	caller, refused := s.auth.checkClaim(claim{
-		key: key, at: opened.At, nonce: nonce, message: opened.Message, sig: opened.Signature,
-	}, peerOf(r), op.Operation)
+	caller, refused := s.openEnvelope(op, r, &w)
 	if refused != nil {
 		s.auditClaim(op, refused)
 		return s.refusalAnswerFor(ctx, op, refused.apiError())
 	}
-	var a answer
-	if c, e := ordinaryCall(ctx, op, opened.Data); e != nil {
-		a = s.refusalAnswerFor(ctx, op, e)
-	} else {
-		c.caller = caller
-		a = s.answerCall(ctx, op, c)
+	c, e := ordinaryCall(ctx, op, &w)
+	if e != nil {
+		return s.sealAnswer(ctx, op, s.refusalAnswerFor(ctx, op, e), &w)
 	}
-	return s.sealAnswer(ctx, op, a, envelopeContext{envelope, key, secret, opened.Raw})
+	c.caller = caller
+	return s.sealAnswer(ctx, op, s.answerCall(ctx, op, c), &w)
 }
 
-// pathMembers are the members of data that an ordinary call has in its path or query.
-func pathMembers() []string { return []string{"grant_id", "payment_id", "refund_id"} }
+// openEnvelope decrypts and verifies an envelope, completes w and returns the caller.
+func (s *Server) openEnvelope(op *operation, r *http.Request, w *envelopeContext) (Caller, *claimRefusal) {
+	wrong := func(reason, key string) (Caller, *claimRefusal) {
+		return Caller{}, &claimRefusal{code.Unauthenticated, reason, key, adviseClaim(reason, op.Operation)}
+	}
+	key := w.key
+	if key == nil || key.National == nil {
+		return wrong("unknown_key", "")
+	}
+	var ok bool
+	if w.secret, ok = key.National.Secret(); !ok {
+		return wrong("no_secret", key.KeyID)
+	}
+	opened, err := w.envelope.Open(s.nationalKeys.Block, w.secret, key.National.Dialect)
+	if err != nil {
+		return wrong("form", key.KeyID) // one answer for wrong padding and wrong signature
+	}
+	if w.operation, ok = takeOperation(op, w.envelope, opened.Data, w.switches()); !ok {
+		return wrong("operation", key.KeyID)
+	}
+	w.data, w.requestSignature = opened.Data, opened.Raw
+	nonce := append([]byte(nonceNational), opened.Raw...)
+	return s.auth.checkClaim(claim{
+		key: key, at: opened.At, nonce: nonce, message: opened.Message, sig: opened.Signature,
+	}, peerOf(r), op.Operation)
+}
 
 // isInQuery reports whether an ordinary call has a member of data in its query.
-func isInQuery(op *operation, name string) bool {
-	if slices.Contains([]string{"listPayments", "listRefundsOfDay", "listNotices"}, op.ID) {
+func isInQuery(op *operation, s shape, name string) bool {
+	if s.query[name] != nil || op.Method == http.MethodGet && len(s.query) > 0 {
 		return true
 	}
-	return name == "wait" || op.Method == http.MethodDelete && (name == "mandate_id" || name == "request_id")
+	return name == "wait" || op.Method == http.MethodDelete && name == "mandate_id"
+}
+
+// queryText returns a value as it is written in a query. It reports false for a list or an object.
+func queryText(v any) (string, bool) {
+	switch x := v.(type) {
+	case json.Number:
+		return x.String(), true
+	case bool:
+		return strconv.FormatBool(x), true
+	}
+	text, ok := v.(string)
+	return text, ok
 }
 
 // ordinaryCall turns the data of an envelope into the ordinary call.
-func ordinaryCall(ctx context.Context, op *operation, data national.Object) (*call, *Error) {
-	path, query := op.Path, url.Values{}
-	left := national.Object{}
-	for k, v := range data {
-		text, ok := v.(string)
-		switch {
-		case slices.Contains(pathMembers(), k) && strings.Contains(op.Path, "{"+k+"}"):
-			if !ok || !validID(text) {
-				return nil, &Error{Code: code.NotFound}
-			}
-			path = strings.Replace(path, "{"+k+"}", text, 1)
-		case isInQuery(op, k):
-			if n, number := v.(json.Number); number {
-				text, ok = n.String(), true
-			}
-			if !ok {
-				return nil, invalidRequest("/"+k, "The value has the wrong type.", "字段类型错误。")
-			}
-			query.Set(k, text)
-		default:
-			left[k] = v
+func ordinaryCall(ctx context.Context, op *operation, w *envelopeContext) (*call, *Error) {
+	if w.operation == "" {
+		if e := checkUnnamedOperation(op, w.key, w.data); e != nil {
+			return nil, e
 		}
 	}
-	if strings.Contains(path, "{") {
-		return nil, invalidRequest("", "The ID of the requested resource is missing.", "缺少业务编号。")
+	if on := w.switches(); on != 0 {
+		w.shape.convertRequest(w.data, on)
 	}
-	if len(query) > 0 {
-		path += "?" + query.Encode()
+	path, left, e := splitData(op, w.shape, w.data)
+	if e != nil {
+		return nil, e
 	}
 	var body []byte
 	if len(left) > 0 || op.Method != http.MethodGet && op.Method != http.MethodDelete {
@@ -162,37 +165,102 @@ func ordinaryCall(ctx context.Context, op *operation, data national.Object) (*ca
 	return &call{r: r, body: body}, nil
 }
 
-// envelopeContext has what the envelope of an answer is made with.
+// splitData returns the path and query of the ordinary call, and the members that are left for its body.
+func splitData(op *operation, s shape, data national.Object) (string, national.Object, *Error) {
+	path, query := op.Path, url.Values{}
+	left := national.Object{}
+	for k, v := range data {
+		switch {
+		case slices.Contains(strings.Split(op.Path, "/"), "{"+k+"}"):
+			id, _ := v.(string)
+			if !validID(id) {
+				return "", nil, &Error{Code: code.NotFound}
+			}
+			path = strings.Replace(path, "{"+k+"}", id, 1)
+		case isInQuery(op, s, k):
+			text, ok := queryText(v)
+			if !ok {
+				return "", nil, invalidRequest("/"+k, "The value has the wrong type.", "字段类型错误。")
+			}
+			query.Set(k, text)
+		default:
+			left[k] = v
+		}
+	}
+	if strings.Contains(path, "{") {
+		return "", nil, invalidRequest("", "The ID of the requested resource is missing.", "缺少业务编号。")
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
+	}
+	return path, left, nil
+}
+
+// envelopeContext describes a request in an envelope, and has what the envelope of its response is made with.
 type envelopeContext struct {
 	envelope         national.Envelope
 	key              *Platform
 	secret           string
+	shape            shape
+	operation        string // as it was signed; empty if the request names none
+	data             national.Object
 	requestSignature []byte // the request's R ‖ S: the answer carries its digest, so that it fits no other request
 }
 
-// sealAnswer puts an answer into an envelope. The HTTP status stays the ordinary one.
-func (s *Server) sealAnswer(ctx context.Context, op *operation, a answer, w envelopeContext) answer {
+// switches returns the switches of the key. An unknown key has none.
+func (w *envelopeContext) switches() national.Switches {
+	if w.key == nil || w.key.National == nil {
+		return 0
+	}
+	return w.key.National.Dialect.Switches
+}
+
+// isBusinessResult reports whether a status is a decision. The other statuses ask for a retry, and they are never
+// hidden behind 200: vendors' code treats 200 with an error code as final, and would collect cash for a paid bill.
+func isBusinessResult(status int) bool {
+	return status < http.StatusInternalServerError && status != http.StatusTooManyRequests ||
+		status == http.StatusNotImplemented
+}
+
+// resultCode returns the member code of a response.
+func resultCode(a answer, on national.Switches) any {
+	switch numeric := on.Has(national.NumericCode); {
+	case numeric && a.code == "":
+		return json.Number("0")
+	case numeric:
+		return json.Number(strconv.Itoa(a.status))
+	default:
+		return cmp.Or(string(a.code), "0")
+	}
+}
+
+// sealAnswer puts an answer into an envelope.
+func (s *Server) sealAnswer(ctx context.Context, op *operation, a answer, w *envelopeContext) answer {
 	data, err := national.ParseObject(a.body)
 	if err != nil {
 		return s.refusalAnswerFor(ctx, op, apiError(err, op.Write))
 	}
-	code, message, success := "0", "成功", "true"
+	message, on := "成功", w.switches()
 	if a.code != "" {
-		code, success = string(a.code), "false"
 		message, _ = data["title_zh"].(string)
+	} else if on.Has(national.LocalTimes) {
+		w.shape.localizeTimes(data)
 	}
 	sum := s.hash.Sum(w.requestSignature)
 	dialect := w.key.National.Dialect
 	body, err := national.SealEnvelope(national.Object{
 		"appId": w.envelope.AppID, "version": w.envelope.Version, "timestamp": dialect.Timestamp.Format(s.clock()),
-		"code":    code,
-		"message": message, "success": success, "operation": op.ID, "requestDigest": hex.EncodeToString(sum[:]),
+		"code": resultCode(a, on), "message": message, "success": strconv.FormatBool(a.code == ""),
+		"operation": op.ID, "requestDigest": hex.EncodeToString(sum[:]),
 	}, data, w.secret, dialect, s.nationalKeys.Block, s.nationalKeys.Sign)
 	if err == nil && len(body) > consensus.AskMax-1<<10 {
 		err = errors.Join(errEnvelopeSize, consensus.ErrTooLarge)
 	}
 	if err != nil {
 		return s.refusalAnswerFor(ctx, op, apiError(err, op.Write))
+	}
+	if on.Has(national.NumericCode) && isBusinessResult(a.status) {
+		a.status = http.StatusOK
 	}
 	a.signature = notice.Signature{} // the envelope has its own
 	a.body, a.contentType = append(bytes.TrimSpace(body), '\n'), documentType

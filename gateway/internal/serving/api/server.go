@@ -12,6 +12,7 @@ import (
 	"path"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -83,6 +84,7 @@ type Server struct {
 	byID       map[string]*operation
 
 	nationalKeys *NationalKeys
+	shapes       func() (map[string]shape, error) // read when the first envelope arrives
 
 	gate      gate
 	patience  time.Duration // Deps.HoldBack
@@ -119,6 +121,7 @@ func New(d Deps) (*Server, error) {
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
 		objection: d.Objection,
 	}
+	f.shapes = sync.OnceValues(func() (map[string]shape, error) { return readShapes(openAPI, Operations()) })
 	f.addRoutes(d.Gatherer)
 	l, _ := d.Log.Leadership()
 	f.auth.term.updateLeadership(l, d.Clock())
