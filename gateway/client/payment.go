@@ -78,6 +78,8 @@ type PaymentRequest struct {
 	Confirm             string      `json:"confirm,omitempty"`
 	DecideWithinSeconds *int        `json:"decide_within_seconds,omitempty"` // the region's most by default
 	Grants              []string    `json:"grants,omitempty"`                // none: the order in force
+	// InsuredYear is the year that a premium is for. The default is the year that the season collects for.
+	InsuredYear int `json:"insured_year,omitempty"`
 }
 
 // Leg is what one payer gives.
@@ -134,6 +136,8 @@ type Payment struct {
 
 	// Recovered marks a payment that was rebuilt or changed after a restore. Fields of its request may be empty.
 	Recovered bool `json:"recovered,omitempty"`
+	// InsuredYear is the year that a premium is for. It is 0 for other purposes, and with regions of older releases.
+	InsuredYear int `json:"insured_year,omitempty"`
 }
 
 // PaymentSearch is the body of POST /v1/payments/search. Exactly one of VisitID and BillID, or RequestID alone.

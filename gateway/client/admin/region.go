@@ -189,6 +189,7 @@ type Standing struct {
 	Scheme   string `json:"scheme"` // 310 employee, 390 resident
 	Status   string `json:"status"` // 1 normal, 2 suspended, 4 terminated
 	Operator string `json:"operator"`
+	IDType   string `json:"id_type,omitempty"` // the default is 01, the resident identity card
 }
 
 // Archives are the archives of evidence, and for each node the newest that it has confirmed to be on its disk.

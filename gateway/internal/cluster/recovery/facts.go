@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gongji/federation"
+	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -36,6 +37,7 @@ type facts struct {
 	holds   ordered[ledger.HoldFacts]
 	legs    ordered[ledger.LegFacts]
 	refunds ordered[ledger.RefundFacts]
+	years   ordered[ledger.PremiumYearFacts]
 	grants  ordered[string] // the last notice of each grant and mandate
 
 	ambiguous map[string]bool // ids that the peer has used for different requests
@@ -47,6 +49,12 @@ func (f *facts) leg(id string) *ledger.LegFacts { return f.legs.find(id, ledger.
 
 func (f *facts) refund(refundID, holdID string) *ledger.RefundFacts {
 	return f.refunds.find(refundID+"/"+holdID, ledger.RefundFacts{RefundID: refundID, HoldID: holdID})
+}
+
+func (f *facts) addInsuredYear(m *wirepb.HoldRequest) {
+	if id, year := m.GetPaymentId(), int(m.GetInsuredYear()); year != 0 {
+		f.years.find(id, ledger.PremiumYearFacts{PaymentID: id, InsuredYear: year})
+	}
 }
 
 // makePages orders the facts as they depend on each other. Money that came back to an account is booked before later
@@ -76,6 +84,7 @@ func (f *facts) makePages() []*ledger.Rebuild {
 		cutPages(&earlier, refunds),
 		holds,
 		cutPages(&f.legs, func(c *ledger.Rebuild) *[]ledger.LegFacts { return &c.Legs }),
+		cutPages(&f.years, func(c *ledger.Rebuild) *[]ledger.PremiumYearFacts { return &c.Years }),
 		cutPages(&f.refunds, refunds),
 		cutPages(&f.grants, func(c *ledger.Rebuild) *[]string { return &c.Grants }),
 	)

@@ -27,6 +27,7 @@ func (f *facts) addOwnMessage(body *wirepb.Body, at time.Time) {
 	case *wirepb.Body_HoldRequest:
 		l := f.leg(k.HoldRequest.GetHoldId())
 		l.Visit, l.At = visitOf(k.HoldRequest), at
+		f.addInsuredYear(k.HoldRequest)
 	case *wirepb.Body_Capture:
 		l := f.leg(k.Capture.GetHoldId())
 		l.Share, l.At = money.Amount(k.Capture.GetAmount()), at

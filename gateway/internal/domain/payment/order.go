@@ -36,6 +36,7 @@ type Order struct {
 	AutoConfirm     bool
 	DecideWithin    time.Duration // 0: as long as the region allows
 	Grants          []string      // the only ones that may be used; none: the order in force
+	InsuredYear     int           // of a premium; 0: the year that the season collects for
 }
 
 // Check refuses what needs no look at persons and institutions, in the order of docs/api.md. used is what other

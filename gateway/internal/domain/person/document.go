@@ -23,7 +23,7 @@ const (
 	passportMax = 15
 )
 
-// IDTypes are all that are served.
+// IDTypes are the types that every region accepts.
 func IDTypes() []string {
 	return []string{
 		IDTypeResident, IDTypeHongKong, IDTypeMacao, IDTypeTaiwan, IDTypeForeigner, IDTypePassport,
@@ -31,8 +31,15 @@ func IDTypes() []string {
 }
 
 // ParseDocument reads the number of a document by the form that its kind has; small letters count as capitals. Errors:
-// ErrIDType for a kind that is not served, ErrNumber.
+// ErrIDType for a kind that is not served, ErrNumber. A birth certificate is accepted with any code that a region can
+// have for it. ParseAt checks the code.
 func ParseDocument(idType, s string) (Number, error) {
+	if isBirthType(idType) && hasBirthForm(s) {
+		return Number{text: newSecret(strings.ToUpper(s))}, nil
+	}
+	if idType == IDTypeBirth {
+		return Number{}, ErrNumber
+	}
 	if !slices.Contains(IDTypes(), idType) {
 		return Number{}, ErrIDType
 	}

@@ -22,7 +22,9 @@ func RefusePerson(err error, field string) error {
 	case errors.Is(err, person.ErrIDType):
 		served := strings.Join(person.IDTypes(), ", ")
 		return code.RefuseWith(code.NotSupported, field,
-			"This document type is not supported. The supported types are "+served+".", "暂不支持该证件类型，可用："+served+"。")
+			"This document type is not supported. The supported types are "+served+". A birth certificate requires "+
+				"the code that this region's rules name for it.",
+			"暂不支持该证件类型，可用："+served+"。出生医学证明须使用本统筹区规则指定的代码。")
 	case errors.Is(err, person.ErrNumber):
 		return code.Refuse(code.InvalidIDNumber, field)
 	case errors.Is(err, person.ErrRegion):

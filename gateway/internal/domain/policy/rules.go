@@ -66,20 +66,36 @@ type Premium struct {
 	Purpose    Purpose      // PurposeResidentPremium or PurposeLTCPremium
 	Amount     money.Amount // above 0, for one person and year
 	SeasonFrom int          // the first day of the season
-	SeasonTo   int          // the last day, not before the first
+	SeasonTo   int          // the last day, which is in the next year if it is before the first
 }
 
 // InSeason tells whether the premium is collected on a Beijing day.
 func (p Premium) InSeason(day date.Date) bool {
 	d := day.MonthDay()
+	if p.SeasonTo < p.SeasonFrom {
+		return d >= p.SeasonFrom || d <= p.SeasonTo
+	}
 	return d >= p.SeasonFrom && d <= p.SeasonTo
+}
+
+// CollectsFor returns the insured year that the season collects for on one of its days. It is the year after the one
+// in which the season began.
+func (p Premium) CollectsFor(day date.Date) int {
+	if p.SeasonTo < p.SeasonFrom && day.MonthDay() <= p.SeasonTo {
+		return day.Year()
+	}
+	return day.Year() + 1
 }
 
 // DaysLeft is how many days of the season are left on a day of it, that day included.
 func (p Premium) DaysLeft(day date.Date) int {
-	last, err := date.New(day.Year(), time.Month(p.SeasonTo/100), p.SeasonTo%100)
-	if err != nil { // 29 February of another year
-		last = day
+	year := day.Year()
+	if day.MonthDay() > p.SeasonTo {
+		year++
+	}
+	last, err := date.New(year, time.Month(p.SeasonTo/100), p.SeasonTo%100)
+	if err != nil { // the year has no 29 February
+		last, _ = date.New(year, time.February, p.SeasonTo%100-1)
 	}
 	return int(last-day) + 1
 }
@@ -326,7 +342,7 @@ func (r *Rules) validPremiums() bool {
 	words := make([]Purpose, 0, len(r.Premiums))
 	for _, p := range r.Premiums {
 		if !p.Purpose.Premium() || p.Amount <= 0 || p.Amount > money.Max ||
-			!date.ValidMonthDay(p.SeasonFrom) || !date.ValidMonthDay(p.SeasonTo) || p.SeasonTo < p.SeasonFrom {
+			!date.ValidMonthDay(p.SeasonFrom) || !date.ValidMonthDay(p.SeasonTo) {
 			return false
 		}
 		words = append(words, p.Purpose)

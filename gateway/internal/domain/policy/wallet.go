@@ -8,6 +8,7 @@ import (
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
 )
 
 // Limits of the rules in this file.
@@ -102,10 +103,8 @@ func WalletKeys() []string { return slices.Clone(walletKeys) }
 // ValidYearStart reports whether a benefit year can start on a day of the year. Every year must have that day.
 func ValidYearStart(day int) bool { return date.ValidMonthDay(day) && day != leapDay }
 
-// ValidBirthCertificateType reports whether a code has two to four digits and is not 01, the resident identity card.
-func ValidBirthCertificateType(s string) bool {
-	return len(s) >= 2 && len(s) <= 4 && consistsOf(s, "0123456789") && s != "01"
-}
+// ValidBirthCertificateType reports whether a code has two to four digits and belongs to no other document.
+func ValidBirthCertificateType(s string) bool { return person.IsBirthCode(s) }
 
 // normalize returns a copy in canonical form that shares no slice with w.
 func (w *WalletRules) normalize() WalletRules {

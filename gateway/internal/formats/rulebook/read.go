@@ -242,11 +242,6 @@ func (d *document) readPremiums(at string, n *yaml.Node) {
 			{"season_from", true, day(&p.SeasonFrom)},
 			{"season_to", true, day(&p.SeasonTo)},
 		})
-		if p.SeasonFrom > 0 && p.SeasonTo > 0 && p.SeasonTo < p.SeasonFrom {
-			d.addProblem(v, joinPath(at, string(purpose)),
-				"the season must not end before it begins, and must be within one calendar year",
-				"缴费期结束早于开始；缴费期应在同一年内")
-		}
 		d.rules.Premiums = append(d.rules.Premiums, p)
 	})
 }

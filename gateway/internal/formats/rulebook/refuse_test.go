@@ -72,7 +72,6 @@ var spoils = []spoil{
 	{"premium for a drug", "resident_premium: {", "drug: {", "premiums.drug", true},
 	{"season that does not exist", `"09-01"`, `"02-30"`, "premiums.resident_premium.season_from", false},
 	{"season over the year", `"09-01"`, `"12-32"`, "premiums.resident_premium.season_from", true},
-	{"season backwards", `season_to: "12-31"`, `season_to: "08-31"`, "premiums.resident_premium", false},
 	{"institution code", "H31000000001", "H-31", "institutions[0].code", true},
 	{"institution twice", "I31000000001", "H31000000001", "institutions[1].code", false},
 	{"institution kind", "kind: hospital", "kind: clinic", "institutions[0].kind", true},
@@ -147,6 +146,7 @@ func TestReadTakes(t *testing.T) {
 		"scope closed":   {new: "purposes_by_scope: {cross_province: []}\n"},
 		"pairs after": {new: "pairs:\n- {region: \"110000\", from: 2026-01-02, until: 2026-01-02}\n" +
 			"- {region: \"110000\", from: 2026-01-03}\n"},
+		"over New Year":   {old: `season_to: "12-31"`, new: `season_to: "01-31"`},
 		"leap day season": {old: `"09-01"`, new: `"02-29"`},
 	} {
 		doc := c.makeDocument(t, good)

@@ -93,6 +93,7 @@ func IDTypeColumn() Column {
 				"外国人永久居留身份证", "外国人永久居留证", "永久居留身份证", "永久居留证", "permanent residence",
 			}},
 			{Value: person.IDTypePassport, Words: []string{"外国人护照", "外国护照", "护照", "passport"}},
+			{Value: person.IDTypeBirth, Words: []string{"出生医学证明", "出生证明", "出生证", "birth certificate"}},
 		},
 	}
 }
@@ -101,6 +102,11 @@ func IDTypeColumn() Column {
 func (r Row) Document() (string, person.Number, error) {
 	kind, number, idType := r.Cell("id_type"), r.Cell("id_number"), person.IDTypeResident
 	var err error
+	if written := strings.TrimSpace(kind.Text); person.IsBirthCode(written) { // the region checks that it is its own
+		if n, wrong := number.IDNumber(written); wrong == nil {
+			return written, n, nil
+		}
+	}
 	if !kind.Empty() {
 		if idType, err = r.Code("id_type"); err != nil {
 			return "", person.Number{}, err

@@ -59,7 +59,8 @@ func (x *tx) handleMandateNotice(now time.Time, peer federation.Region, m *wirep
 func (x *tx) beginPremiumAtOnce(now time.Time, p policy.Purpose, no string, d *MandateNoticeRecord) {
 	s := x.seasons.Get(seasonKey(p))
 	premium, step := NextSeasonStep(x.Rules, p, s, now)
-	if s == nil || s.Year != premiumYear(now) || step == SeasonClose || (step == SeasonIdle && s.Day != date.Of(now)) {
+	day := date.Of(now)
+	if s == nil || s.Year != premium.CollectsFor(day) || step == SeasonClose || (step == SeasonIdle && s.Day != day) {
 		return
 	}
 	rec := x.premiums.Get(premiumKey(p, s.Year, no))

@@ -79,7 +79,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 		Institution: c.Institution, InstKind: c.InstKind, Purpose: c.Purpose,
 		VisitID: c.VisitID, VisitDate: c.VisitDate, Bill: c.Bill, Ticket: c.Ticket, Premium: c.Premium,
 	}
-	p.DecideWithin = c.DecideWithin
+	p.DecideWithin, p.InsuredYear = c.DecideWithin, x.acceptYear(c.InsuredYear)
 	p.Candidates, p.Declines = x.sortOffers(now, c.Offers)
 	if c.Purpose == policy.PurposeEmergency {
 		p.CompleteBy = x.completeBy(c.VisitDate, day)
@@ -218,7 +218,7 @@ func (x *tx) sendLegMessage(p *PaymentRecord, e payment.Effect) {
 		x.sendTo(to, &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
 			HoldId: l.HoldID, PaymentId: p.ID, GrantId: l.GrantID, Amount: l.Asked.Fen(),
 			DecideBy: p.DecideBy.UnixMicro(), Purpose: string(p.Purpose), Institution: p.Institution,
-			VisitId: p.VisitID, Ticket: p.Ticket,
+			VisitId: p.VisitID, Ticket: p.Ticket, InsuredYear: WireYear(p.InsuredYear),
 		}}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
 		if l.State == payment.LegCaptured && x.Format >= FormatAlarms {

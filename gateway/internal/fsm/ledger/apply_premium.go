@@ -70,7 +70,7 @@ func (x *tx) collectPremiums(now time.Time, c *CollectPremiums) state.Outcome {
 	if step == SeasonClose {
 		s.beginClosing()
 	} else {
-		s.beginPass(now)
+		s.beginPass(premium, date.Of(now))
 		most = min(most, PremiumsOpenMax-s.Open)
 	}
 	if most <= 0 {

@@ -87,6 +87,8 @@ type CreatePayment struct {
 	AsksHome bool `record:"rare"`
 	// Wallets names the offers that are wallets, from FormatWallet on.
 	Wallets []string `record:"rare"`
+	// InsuredYear is the year that a premium is for. It is 0 if either region has an older data format.
+	InsuredYear int `record:"rare"`
 }
 
 // Complete asks again for the holds of an emergency payment that was declined, with the offers and the ticket of a new

@@ -5,6 +5,7 @@ package ledger
 // while that list is empty. premiumuse.go is the side of the payment's origin.
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -92,14 +93,14 @@ func findPremiumPayment(r consensus.Reader, premium string) string {
 
 func (x *tx) isPremiumTaken(premium string) bool { return findPremiumPayment(x.Txn, premium) != "" }
 
-// premiumOfGrant names the premium that a payment made at a time pays for the beneficiary of a grant. It is empty if
-// the grant is unknown.
-func (x *tx) premiumOfGrant(p policy.Purpose, grantID string, at time.Time) string {
-	no, ok := x.Get(state.Key(state.KeyIndexID, grantID))
+// premiumOfUse names the premium that a peer's payment, made at a time, pays. It is empty if the grant is unknown.
+func (x *tx) premiumOfUse(m *wirepb.PremiumUse, at time.Time) string {
+	no, ok := x.Get(state.Key(state.KeyIndexID, m.GetGrantId()))
 	if !ok {
 		return ""
 	}
-	return premiumKey(p, InsuredYear(x.Rules, p, at), string(no))
+	p := policy.Purpose(m.GetPurpose())
+	return premiumKey(p, cmp.Or(x.acceptYear(int(m.GetInsuredYear())), InsuredYear(x.Rules, p, at)), string(no))
 }
 
 // premiumRefusal returns why no new payment may take a premium.
@@ -176,13 +177,13 @@ func (x *tx) handlePremiumUse(now time.Time, peer federation.Region, m *wirepb.P
 	}
 	switch m.GetState() {
 	case useWanted:
-		code := x.admitPeerPremium(now, peer, x.premiumOfGrant(purpose, m.GetGrantId(), now), id)
+		code := x.admitPeerPremium(now, peer, x.premiumOfUse(m, now), id)
 		x.sendTo(peer, &wirepb.Body{Kind: &wirepb.Body_PremiumAnswer{
 			PremiumAnswer: &wirepb.PremiumAnswer{PaymentId: id, Code: string(code)},
 		}}, nil, nil)
 	case useTaken:
 		created := time.UnixMicro(min(max(m.GetCreated(), 0), now.UnixMicro()))
-		premium := x.premiumOfGrant(purpose, m.GetGrantId(), created)
+		premium := x.premiumOfUse(m, created)
 		if premium == "" {
 			x.reportViolation(peer, ViolationGrant, m.GetGrantId())
 			return

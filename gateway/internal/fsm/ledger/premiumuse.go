@@ -5,6 +5,7 @@ package ledger
 // the home sees them once and in order, and no clock decides whether a premium is free.
 
 import (
+	"cmp"
 	"time"
 
 	"gongji/federation"
@@ -47,7 +48,7 @@ func (x *tx) localPremium(p *PaymentRecord, created time.Time) string {
 	if p.Premium != "" {
 		return p.Premium
 	}
-	return premiumKey(p.Purpose, InsuredYear(x.Rules, p.Purpose, created), p.Beneficiary.Number)
+	return premiumKey(p.Purpose, cmp.Or(p.InsuredYear, InsuredYear(x.Rules, p.Purpose, created)), p.Beneficiary.Number)
 }
 
 // admitPremium refuses a new payment for a premium of this region that is already taken, and binds the payment of a
@@ -153,7 +154,7 @@ func (x *tx) reportPremiumUse(p *PaymentRecord, use string) {
 	case home != x.Self:
 		x.sendTo(home, &wirepb.Body{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{
 			PaymentId: p.ID, GrantId: p.Legs[0].GrantID, Purpose: string(p.Purpose), State: use,
-			Created: p.Created.UnixMicro(),
+			Created: p.Created.UnixMicro(), InsuredYear: WireYear(p.InsuredYear),
 		}}}, nil, nil)
 	case use == useTaken:
 		x.addPremiumUse(x.localPremium(p, p.Created), p.ID)

@@ -43,6 +43,7 @@ func (x *tx) rebuild(_ time.Time, c *Rebuild) state.Outcome {
 	for i := range c.Legs {
 		count(&s.Counts.Legs, x.rebuildLeg(c.Source, &c.Legs[i]))
 	}
+	x.rebuildInsuredYears(c.Years)
 	for i := range c.Refunds {
 		returned, asked := x.rebuildReturn(c.Source, &c.Refunds[i]), x.rebuildRefund(c.Source, &c.Refunds[i])
 		count(&s.Counts.Refunds, returned || asked)

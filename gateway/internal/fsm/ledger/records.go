@@ -38,6 +38,7 @@ type PaymentRecord struct {
 	StateChanges []StateChange
 	Listing      *Listing         `record:"rare"` // nil until the payment stands in its platform's lists
 	Recovery     *PaymentRecovery `record:"rare"`
+	InsuredYear  int              `record:"rare"` // of a premium; 0 if the home derives it from Created
 }
 
 // HoldRecord is a hold as the payer's home keeps it.

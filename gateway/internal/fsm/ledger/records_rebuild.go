@@ -65,6 +65,7 @@ type Rebuild struct {
 	Refunds    []RefundFacts
 	Grants     []string // grant and mandate notices that this region signed, as encoded bodies
 	Covers     []CoverFacts
+	Years      []PremiumYearFacts `record:"rare"`
 }
 
 // ReportSource records how far a source has been read.
@@ -194,4 +195,10 @@ type PaymentRecovery struct {
 	Untagged  bool      // its id may be older than tags, so that a retry cannot be recognized
 	At        time.Time // of the last fact
 	Claimed   bool      // a peer's claim has changed a leg, so the legs prove nothing about each other
+}
+
+// PremiumYearFacts is the insured year that this region had named in a hold request.
+type PremiumYearFacts struct {
+	PaymentID   string
+	InsuredYear int
 }

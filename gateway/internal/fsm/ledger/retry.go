@@ -178,6 +178,9 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	p.Request, p.Beneficiary, p.Credential = c.Request.withoutAuth(), x.storedBeneficiary(&c.Beneficiary), c.Credential
 	p.Institution, p.InstKind, p.Purpose = c.Institution, c.InstKind, c.Purpose
 	p.VisitID, p.VisitDate, p.Bill = c.VisitID, c.VisitDate, c.Bill
+	if p.InsuredYear == 0 {
+		p.InsuredYear = x.acceptYear(c.InsuredYear)
+	}
 	p.Amount, p.AllowPartial, p.AutoConfirm, p.Recovery.Lost = c.Amount, c.AllowPartial, c.AutoConfirm, false
 	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
 	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, idWithTime(p.Created, p.ID))), nil)

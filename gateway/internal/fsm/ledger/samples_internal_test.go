@@ -125,7 +125,7 @@ func sampleCommands() []state.Command {
 			sampleRequest(), "p-1", samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient", "visit",
 			20_001, sampleBill(), 150, true, true, 15 * time.Minute,
 			[]Offer{{"g-1", "110000", "not_found"}, {"g-2", "310000", ""}},
-			[]byte("ticket"), "premium", true, nil,
+			[]byte("ticket"), "premium", true, nil, 0,
 		},
 		&Confirm{sampleRequest(), "p-1", true, 90},
 		&Cancel{sampleRequest(), "p-1"},
@@ -261,6 +261,7 @@ func sampleRecords() []sample {
 			[]StateChange{{sampleTime(1), 2}},
 			&Listing{140, []string{"g-1", "g-2"}, nil},
 			&PaymentRecovery{true, true, true, sampleTime(2), true},
+			0,
 		}),
 		of("hold", HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,

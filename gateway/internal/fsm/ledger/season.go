@@ -34,47 +34,44 @@ func NextSeasonStep(rules policy.RuleBook, p policy.Purpose, s *SeasonRecord, no
 	inSeason := ok && premium.InSeason(day)
 	begun := s != nil && s.Year != 0
 	switch {
-	case begun && !s.Closed && (!inSeason || s.Year != premiumYear(now)):
+	case begun && !s.Closed && (!inSeason || s.Year != premium.CollectsFor(day)):
 		return premium, SeasonClose
 	case !inSeason:
 		return premium, SeasonIdle
-	case !begun || s.Year != premiumYear(now) || s.Closed || s.Day != day || !s.Done:
+	case !begun || s.Year != premium.CollectsFor(day) || s.Closed || s.Day != day || !s.Done:
 		return premium, SeasonCollect
 	}
 	return premium, SeasonIdle
 }
 
-// premiumYear is the year that a premium collected now is for: the next one.
-func premiumYear(now time.Time) int { return date.YearOf(now) + 1 }
-
 // defaultSeasonFrom is 1 September, on which the insured year changes if the rules have no season.
 const defaultSeasonFrom = 901
 
-// InsuredYear returns the year that a premium paid at a time is for, by the rules of the person's home. It is the year
-// of the latest season that has begun, so a late payment in spring does not use up the coming season's premium. A
-// purpose without a season follows the resident premium's season, or else defaultSeasonFrom.
+// InsuredYear returns the year that a premium paid at a time is for if its payment names none, by the rules of the
+// person's home. It is the year of the latest season that has begun, so a late payment in spring does not use up the
+// coming season's premium. A purpose without a season follows the resident premium's season, or else
+// defaultSeasonFrom.
 func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 	day := date.Of(at)
 	inForce, err := rules.At(day)
 	if err != nil {
-		return premiumYear(at)
+		return day.Year() + 1
 	}
 	premium, ok := inForce.Premium(p)
 	if !ok {
 		premium, _ = inForce.Premium(policy.PurposeResidentPremium)
 	}
 	if day.MonthDay() < cmp.Or(premium.SeasonFrom, defaultSeasonFrom) {
-		return date.YearOf(at)
+		return day.Year()
 	}
-	return premiumYear(at)
+	return day.Year() + 1
 }
 
 // beginPass prepares the season for going through the persons on a day.
-func (s *SeasonRecord) beginPass(now time.Time) {
-	if year := premiumYear(now); s.Year != year {
+func (s *SeasonRecord) beginPass(premium policy.Premium, day date.Date) {
+	if year := premium.CollectsFor(day); s.Year != year {
 		*s = SeasonRecord{Year: year}
 	}
-	day := date.Of(now)
 	if s.Day != day || s.Closing || s.Closed { // the rules may have reopened a season
 		s.Day, s.After, s.Done = day, "", false
 		s.Closing, s.Closed = false, false

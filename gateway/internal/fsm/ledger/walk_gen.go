@@ -76,11 +76,14 @@ func (r *CreatePayment) Walk(c *record.Coder) {
 	record.List(c, &r.Offers)
 	c.Bytes(&r.Ticket)
 	record.Str(c, &r.Premium)
-	if r.AsksHome || len(r.Wallets) > 0 || c.IsReading() {
+	if r.AsksHome || len(r.Wallets) > 0 || r.InsuredYear != 0 || c.IsReading() {
 		c.Bool(&r.AsksHome)
 	}
-	if len(r.Wallets) > 0 || c.IsReading() {
+	if len(r.Wallets) > 0 || r.InsuredYear != 0 || c.IsReading() {
 		record.Strs(c, &r.Wallets)
+	}
+	if r.InsuredYear != 0 || c.IsReading() {
+		record.Int(c, &r.InsuredYear)
 	}
 }
 
@@ -637,11 +640,14 @@ func (r *PaymentRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunds)
 	record.Int(c, &r.DecideWithin)
 	record.List(c, &r.StateChanges)
-	if r.Listing != nil || r.Recovery != nil || c.IsReading() {
+	if r.Listing != nil || r.Recovery != nil || r.InsuredYear != 0 || c.IsReading() {
 		record.Opt(c, &r.Listing)
 	}
-	if r.Recovery != nil || c.IsReading() {
+	if r.Recovery != nil || r.InsuredYear != 0 || c.IsReading() {
 		record.Opt(c, &r.Recovery)
+	}
+	if r.InsuredYear != 0 || c.IsReading() {
+		record.Int(c, &r.InsuredYear)
 	}
 }
 
@@ -1385,6 +1391,9 @@ func (r *Rebuild) Walk(c *record.Coder) {
 	record.List(c, &r.Refunds)
 	record.Strs(c, &r.Grants)
 	record.List(c, &r.Covers)
+	if len(r.Years) > 0 || c.IsReading() {
+		record.List(c, &r.Years)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1511,6 +1520,12 @@ func (r *PaymentRecovery) Walk(c *record.Coder) {
 	c.Bool(&r.Untagged)
 	c.Time(&r.At)
 	c.Bool(&r.Claimed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PremiumYearFacts) Walk(c *record.Coder) {
+	record.Str(c, &r.PaymentID)
+	record.Int(c, &r.InsuredYear)
 }
 
 // Walk encodes and decodes the fields in their order.

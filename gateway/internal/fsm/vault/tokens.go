@@ -57,6 +57,9 @@ func (v *Vault) TokensUnder(id string, i person.Person) (ledger.PersonToken, err
 	if len(number) == residentLen {
 		kind = person.IDTypeResident // a residence permit is the same person whatever kind was chosen for it
 	}
+	if i.HasBirthCertificate() {
+		kind = person.IDTypeBirth // the regions have different codes for it
+	}
 	var err error
 	if t.Token, err = v.ring.MAC(id, []byte("id\x00"), []byte(kind), []byte{0}, number); err == nil {
 		t.Name, err = v.ring.MAC(id, []byte("nm\x00"), number, []byte{0}, name)

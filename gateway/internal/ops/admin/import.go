@@ -194,6 +194,9 @@ func (s *Server) importPeople(
 func (s *Server) parseInsured(p config.Person, year int) (person.Person, ledger.Facts, error) {
 	f := ledger.Facts{Known: true, Year: year}
 	who, err := person.Parse(cmp.Or(p.IDType, person.IDTypeResident), p.IDNumber, p.Name, s.Config.Region)
+	if err == nil {
+		who, err = s.Ledger.InForce().Rules.AdmitDocument(who, date.Of(s.Now()))
+	}
 	if err != nil {
 		return who, f, fmt.Errorf("admin: invalid person in the people file: %w", err)
 	}

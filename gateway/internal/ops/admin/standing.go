@@ -3,6 +3,7 @@ package admin
 // This file sets scheme and insured status of one person by hand.
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -36,7 +37,7 @@ func (s *Server) setStanding(w http.ResponseWriter, r *http.Request) (any, error
 }
 
 func (s *Server) newSetStanding(ctx context.Context, change admin.Standing) (*ledger.SetStanding, error) {
-	who, err := person.Parse(person.IDTypeResident, change.IDNumber, change.Name, s.Config.Region)
+	who, err := person.Parse(cmp.Or(change.IDType, person.IDTypeResident), change.IDNumber, change.Name, s.Config.Region)
 	if err != nil || change.Operator == "" {
 		return nil, refuse(code.InvalidRequest)
 	}

@@ -126,11 +126,8 @@ func (j *judge) addRuleEnds() {
 		}
 	}
 	for _, p := range rules.Premiums {
-		end := today
-		for p.InSeason(end) && end.Year() == today.Year() {
-			end = end.AddDays(1)
-		}
-		if end != today {
+		if p.InSeason(today) {
+			end := today.AddDays(p.DaysLeft(today))
 			j.out.Ends = append(j.out.Ends, admin.End{
 				Kind: say("集中缴费期", "Premium season"), Name: string(p.Purpose), At: end.Start(), Level: admin.LevelGood,
 				Do: say("此前处理完未结事项中的代缴", "Resolve the premiums on the Open work page before this date."),

@@ -32,6 +32,8 @@ const (
 type form struct {
 	members func(region string) bool
 	today   date.Date
+	// birthType is the region's id_type code of birth certificates, or empty.
+	birthType string
 
 	formError  error
 	valueError error
@@ -307,7 +309,7 @@ func (o *object) person(key string, m presence) person.Person {
 	if o.form.formError != nil || !o.has(key) {
 		return person.Person{}
 	}
-	p, err := person.Parse(idType, number, name, region)
+	p, err := person.ParseAt(o.form.birthType, idType, number, name, region)
 	if err != nil {
 		o.form.refuseValue(policy.RefusePerson(err, c.at))
 	} else if !o.form.members(region) {

@@ -37,7 +37,24 @@ func (o *object) paymentOrder() payment.Order {
 	p.AutoConfirm = o.confirmMode() == client.ConfirmAuto
 	p.DecideWithin = o.decideWithin()
 	p.Grants = o.grantIDs()
+	p.InsuredYear = o.insuredYear(p.Purpose)
 	return p
+}
+
+// insuredYear reads the year that a premium is for, or returns 0 if the request names none.
+func (o *object) insuredYear(purpose policy.Purpose) int {
+	const fourDigits = 9999
+	year, now := o.integerOr("insured_year", 0, 1, fourDigits), o.form.today.Year()
+	switch {
+	case year == 0:
+	case !purpose.Premium():
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("insured_year"),
+			"Only a premium has an insured year. Remove insured_year.", "只有缴纳保费才有参保年度，请删去 insured_year。"))
+	case year < now-1 || year > now+1:
+		o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("insured_year"),
+			"insured_year must be the previous, the current or the next calendar year.", "参保年度须为上一年、当年或下一年。"))
+	}
+	return year
 }
 
 func (o *object) confirmMode() string {

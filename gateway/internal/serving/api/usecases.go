@@ -208,6 +208,8 @@ type Info interface {
 	Info(ctx context.Context) (client.Info, error)
 	// Member tells whether the directory knows the region; it is cheap.
 	Member(region string) bool
+	// BirthCertificateType is the id_type code that the rules in force name for birth certificates, or empty.
+	BirthCertificateType() string
 	// Ready returns the reasons why this node is not ready, none if it is, and warnings that take nothing away from it.
 	// It is asked on every node.
 	Ready() (reasons, warnings []string)

@@ -15,7 +15,7 @@ import (
 
 // newForm makes a form for a request of today.
 func (s *Server) newForm() *form {
-	return &form{members: s.service.Member, today: date.Of(s.clock())}
+	return &form{members: s.service.Member, today: date.Of(s.clock()), birthType: s.service.BirthCertificateType()}
 }
 
 // pathID is the id in the path, the third segment of all of them; not_found if no id can look like it.

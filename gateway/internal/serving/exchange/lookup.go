@@ -69,6 +69,10 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 
 // coreFacts asks a core outside about a person. A refusal is no error: it gives empty facts, and its reason.
 func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Facts, adapters.Reason, error) {
+	who, err := s.Ledger.InForce().Rules.NameDocument(who, date.Of(s.Now()))
+	if err != nil { // the region's rules have no code with which its core system could be asked
+		return ledger.Facts{}, adapters.ReasonIdentity, nil //nolint:nilerr // like a refusal of the core system
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()
 	a, err := s.Core.Person(ctx, ledger.CorePerson(who))
@@ -135,7 +139,7 @@ func (t *term) lookUp(
 		ticket.Code = string(code.Of(err))
 		return ticket, nil
 	}
-	if err = t.checkPremium(ctx, policy.Purpose(q.GetPremium()), i, ticket); err != nil || ticket.GetCode() != "" {
+	if err = t.checkPremium(ctx, q, i, ticket); err != nil || ticket.GetCode() != "" {
 		return ticket, err
 	}
 	return ticket, t.offerGrants(ctx, i, q, ticket)

@@ -4,19 +4,23 @@ package exchange
 // compete; these checks refuse all others before a payment exists.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// checkPremium writes a refusal into the ticket if the person is in the wrong scheme or the premium is already paid.
-func (t *term) checkPremium(ctx context.Context, purpose policy.Purpose, i InsuredPerson, ticket *wirepb.Ticket) error {
+// checkPremium writes a refusal into the ticket if the person is in the wrong scheme, the amount is too high or the
+// premium is already paid.
+func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPerson, ticket *wirepb.Ticket) error {
+	purpose := policy.Purpose(q.GetPremium())
 	if purpose == policy.PurposeResidentPremium && policy.Scheme(i.Facts.Scheme) != policy.SchemeResident {
 		ticket.Code = string(code.BeneficiaryNotInsured)
 		return nil
@@ -26,6 +30,12 @@ func (t *term) checkPremium(ctx context.Context, purpose policy.Purpose, i Insur
 		return nil
 	}
 	year := ledger.InsuredYear(in.Rules, purpose, t.s.Now())
+	if in.Format >= ledger.FormatWallet {
+		year = cmp.Or(int(q.GetInsuredYear()), year)
+		if t.checkPremiumTerms(q, year, ticket); ticket.GetCode() != "" {
+			return nil
+		}
+	}
 	status, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (ledger.PremiumStatus, error) {
 		return v.PremiumStatus(purpose, year, i.No)
 	})
@@ -46,6 +56,24 @@ func (t *term) checkPremium(ctx context.Context, purpose policy.Purpose, i Insur
 	return nil
 }
 
+// checkPremiumTerms writes the insured year into the ticket, and refuses more than the premium of the rules. A lower
+// amount is a reduced premium.
+func (t *term) checkPremiumTerms(q *wirepb.LookUp, year int, ticket *wirepb.Ticket) {
+	day := date.Of(t.s.Now())
+	if !ledger.IsInsuredYear(year, day) {
+		ticket.Code = string(code.InvalidRequest)
+		return
+	}
+	ticket.InsuredYear = ledger.WireYear(year)
+	rules, err := t.s.Ledger.InForce().Rules.At(day)
+	if err != nil {
+		return
+	}
+	if full, ok := rules.Premium(policy.Purpose(q.GetPremium())); ok && q.GetAmount() > full.Amount.Fen() {
+		ticket.Code, ticket.PremiumAmount = string(code.InvalidAmount), full.Amount.Fen()
+	}
+}
+
 // checkPremiumAtCore refuses a premium that the core system has as paid, for example in cash.
 func (t *term) checkPremiumAtCore(
 	ctx context.Context, purpose policy.Purpose, year int, i InsuredPerson, ticket *wirepb.Ticket,
@@ -54,9 +82,13 @@ func (t *term) checkPremiumAtCore(
 	if !ok || !t.s.Core.Capabilities().Premiums {
 		return nil
 	}
+	who, err := t.s.Ledger.InForce().Rules.NameDocument(i.Who, date.Of(t.s.Now()))
+	if err != nil {
+		return fmt.Errorf("exchange: check a premium in the core system: %w", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.CoreCall)
 	defer cancel()
-	paid, err := register.PremiumPaid(ctx, ledger.CorePerson(i.Who), string(purpose), year)
+	paid, err := register.PremiumPaid(ctx, ledger.CorePerson(who), string(purpose), year)
 	t.s.Metrics.countCoreCall(ctx, err)
 	if err != nil {
 		return fmt.Errorf("exchange: check a premium in the core system: %w", err)

@@ -56,6 +56,9 @@ func (s *Exchange) Ask(
 	if p == nil || !s.IsReachable(to) {
 		return Answer{}, ErrUnreachable
 	}
+	if err := s.checkPeerDocument(to, who); err != nil {
+		return Answer{}, err
+	}
 	m := federation.Message{Class: federation.Query, Body: wire.Encode(body)}
 	s.Random(m.ID[:])
 	s.Random(m.Salt[:])

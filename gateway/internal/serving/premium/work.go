@@ -10,6 +10,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/service"
 )
@@ -75,7 +76,7 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 		t.c.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of an insured person")
 		o = nil
 	} else {
-		o.Who = who
+		o.Who, _ = t.c.Ledger.InForce().Rules.NameDocument(who, date.Of(t.c.Now())) // without a code, the core refuses
 	}
 	return o, nil
 }

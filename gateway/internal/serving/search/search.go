@@ -76,7 +76,7 @@ type Subject struct {
 // FindSubject reads a word as the number of each kind of document.
 func FindSubject(v ledger.View, keys *vault.Vault, word string) (Subject, error) {
 	var s Subject
-	for _, kind := range person.IDTypes() {
+	for _, kind := range append(person.IDTypes(), person.IDTypeBirth) {
 		number, wrong := person.ParseDocument(kind, word)
 		if wrong != nil {
 			continue

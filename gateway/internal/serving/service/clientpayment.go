@@ -26,6 +26,7 @@ func (s *Service) clientPayment(p *ledger.PaymentRecord) client.Payment {
 		Purpose: string(p.Purpose), Created: client.FormatTime(p.Created), Decided: client.FormatTime(p.Decided()),
 	}
 	out.DeclineReason = s.declineReason(&p.Payment, out.Declines)
+	out.InsuredYear = p.InsuredYear
 	if short := p.Shortfall(); short > 0 {
 		out.Shortfall = short.String()
 	}

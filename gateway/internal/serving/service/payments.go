@@ -100,7 +100,7 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 		Grants: o.Grants, Named: len(o.Grants) > 0, Expires: s.Now().Add(o.DecideWithin).UnixMicro(),
 	}
 	if o.Purpose.Premium() { // the home learns no other purpose
-		q.Premium = string(o.Purpose)
+		q.Premium, q.InsuredYear = string(o.Purpose), ledger.WireYear(o.InsuredYear)
 	}
 	began := s.Now()
 	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
@@ -111,6 +111,9 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 	ticket := got.Body.GetTicket()
 	if ticket == nil || ticket.GetPaymentId() != paymentID || ticket.GetVisitRegion() != string(s.Self) {
 		return nil, nil, s.queryError(errAnswer, home)
+	}
+	if err = s.checkPremiumTicket(o, ticket); err != nil {
+		return nil, nil, err
 	}
 	if errCode := code.Code(ticket.GetCode()); errCode != "" {
 		e := s.newRefusal(errCode)
@@ -213,6 +216,7 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
+	c.InsuredYear = o.InsuredYear
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
 	return c, err

@@ -50,6 +50,7 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 		Institution: client.Institution{Code: o.Institution, Kind: string(o.InstitutionKind)}, Purpose: string(o.Purpose),
 	}
 	out.DeclineReason = s.declineReason(&p, out.Declines)
+	out.InsuredYear = o.InsuredYear
 	for i := range out.Legs {
 		out.Legs[i].HoldID = ""
 	}

@@ -75,6 +75,7 @@ func readOrder(f client.PaymentRequest) (payment.Order, error) {
 		},
 		Amount: r.amount(f.Amount, "/amount"), AllowPartial: f.AllowPartial == nil || *f.AllowPartial,
 		AutoConfirm: f.Confirm == client.ConfirmAuto, DecideWithin: seconds(f.DecideWithinSeconds), Grants: f.Grants,
+		InsuredYear: f.InsuredYear,
 	}
 	var err error
 	o.Holder, err = person.ParseDocument(f.Beneficiary.IDType, f.Credential.HolderIDNumber)

@@ -640,7 +640,8 @@ type HoldRequest struct {
 	Purpose       string                 `protobuf:"bytes,6,opt,name=purpose,proto3" json:"purpose,omitempty"`
 	Institution   string                 `protobuf:"bytes,7,opt,name=institution,proto3" json:"institution,omitempty"`
 	VisitId       string                 `protobuf:"bytes,8,opt,name=visit_id,json=visitId,proto3" json:"visit_id,omitempty"`
-	Ticket        []byte                 `protobuf:"bytes,9,opt,name=ticket,proto3" json:"ticket,omitempty"` // a federation.Proof of a Ticket, signed by the beneficiary's home
+	Ticket        []byte                 `protobuf:"bytes,9,opt,name=ticket,proto3" json:"ticket,omitempty"`                                 // a federation.Proof of a Ticket, signed by the beneficiary's home
+	InsuredYear   int32                  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"` // of a premium; the origin reads it again after a restore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -736,6 +737,13 @@ func (x *HoldRequest) GetTicket() []byte {
 		return x.Ticket
 	}
 	return nil
+}
+
+func (x *HoldRequest) GetInsuredYear() int32 {
+	if x != nil {
+		return x.InsuredYear
+	}
+	return 0
 }
 
 // HoldAnswer says what is held; nothing with a code.
@@ -1434,7 +1442,8 @@ type LookUp struct {
 	Grants         []string               `protobuf:"bytes,7,rep,name=grants,proto3" json:"grants,omitempty"` // named ones, in order
 	Named          bool                   `protobuf:"varint,8,opt,name=named,proto3" json:"named,omitempty"`
 	Expires        int64                  `protobuf:"varint,9,opt,name=expires,proto3" json:"expires,omitempty"`
-	Premium        string                 `protobuf:"bytes,10,opt,name=premium,proto3" json:"premium,omitempty"` // the purpose, if it is a premium
+	Premium        string                 `protobuf:"bytes,10,opt,name=premium,proto3" json:"premium,omitempty"`                              // the purpose, if it is a premium
+	InsuredYear    int32                  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"` // of a premium; 0: the year that the home's season collects for
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1539,6 +1548,13 @@ func (x *LookUp) GetPremium() string {
 	return ""
 }
 
+func (x *LookUp) GetInsuredYear() int32 {
+	if x != nil {
+		return x.InsuredYear
+	}
+	return 0
+}
+
 // Ticket answers a LookUp. As a proof it shows a payer's home that the beneficiary's home saw the credential
 // and offered the grants. Persons: the beneficiary.
 type Ticket struct {
@@ -1553,6 +1569,8 @@ type Ticket struct {
 	KeepsPremiums bool                   `protobuf:"varint,8,opt,name=keeps_premiums,json=keepsPremiums,proto3" json:"keeps_premiums,omitempty"` // the home answers a PremiumUse for this payment
 	// The visit region's own payment that still counts as this premium. The report of its end may be on its way.
 	PremiumPayment string `protobuf:"bytes,9,opt,name=premium_payment,json=premiumPayment,proto3" json:"premium_payment,omitempty"`
+	InsuredYear    int32  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"`       // of a premium, from a home that lets payments choose it
+	PremiumAmount  int64  `protobuf:"varint,101,opt,name=premium_amount,json=premiumAmount,proto3" json:"premium_amount,omitempty"` // fen; the full premium, if the requested amount is refused as too high
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1648,6 +1666,20 @@ func (x *Ticket) GetPremiumPayment() string {
 		return x.PremiumPayment
 	}
 	return ""
+}
+
+func (x *Ticket) GetInsuredYear() int32 {
+	if x != nil {
+		return x.InsuredYear
+	}
+	return 0
+}
+
+func (x *Ticket) GetPremiumAmount() int64 {
+	if x != nil {
+		return x.PremiumAmount
+	}
+	return 0
 }
 
 type Offer struct {
@@ -2437,8 +2469,9 @@ type PremiumUse struct {
 	PaymentId     string                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
 	GrantId       string                 `protobuf:"bytes,2,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"` // any grant of the beneficiary, which identifies the person
 	Purpose       string                 `protobuf:"bytes,3,opt,name=purpose,proto3" json:"purpose,omitempty"`
-	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`      // wanted, taken, partial, released, refunded or unknown
-	Created       int64                  `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // when the payment was made
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`                                   // wanted, taken, partial, released, refunded or unknown
+	Created       int64                  `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"`                              // when the payment was made
+	InsuredYear   int32                  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"` // 0: the year that the home's season collected for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2504,6 +2537,13 @@ func (x *PremiumUse) GetState() string {
 func (x *PremiumUse) GetCreated() int64 {
 	if x != nil {
 		return x.Created
+	}
+	return 0
+}
+
+func (x *PremiumUse) GetInsuredYear() int32 {
+	if x != nil {
+		return x.InsuredYear
 	}
 	return 0
 }
@@ -4339,7 +4379,7 @@ const file_wire_proto_rawDesc = "" +
 	"\vsummary_ask\x18F \x01(\v2\x1a.gongji.wire.v1.SummaryAskH\x00R\n" +
 	"summaryAsk\x12F\n" +
 	"\x0esummary_answer\x18G \x01(\v2\x1d.gongji.wire.v1.SummaryAnswerH\x00R\rsummaryAnswerB\x06\n" +
-	"\x04kind\"\x84\x02\n" +
+	"\x04kind\"\xa7\x02\n" +
 	"\vHoldRequest\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1d\n" +
 	"\n" +
@@ -4350,7 +4390,8 @@ const file_wire_proto_rawDesc = "" +
 	"\apurpose\x18\x06 \x01(\tR\apurpose\x12 \n" +
 	"\vinstitution\x18\a \x01(\tR\vinstitution\x12\x19\n" +
 	"\bvisit_id\x18\b \x01(\tR\avisitId\x12\x16\n" +
-	"\x06ticket\x18\t \x01(\fR\x06ticket\"\xc3\x01\n" +
+	"\x06ticket\x18\t \x01(\fR\x06ticket\x12!\n" +
+	"\finsured_year\x18d \x01(\x05R\vinsuredYear\"\xc3\x01\n" +
 	"\n" +
 	"HoldAnswer\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x16\n" +
@@ -4413,7 +4454,7 @@ const file_wire_proto_rawDesc = "" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\":\n" +
 	"\bRejected\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa9\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xcc\x02\n" +
 	"\x06LookUp\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12\x16\n" +
@@ -4430,7 +4471,8 @@ const file_wire_proto_rawDesc = "" +
 	"\x05named\x18\b \x01(\bR\x05named\x12\x18\n" +
 	"\aexpires\x18\t \x01(\x03R\aexpires\x12\x18\n" +
 	"\apremium\x18\n" +
-	" \x01(\tR\apremium\"\xc9\x02\n" +
+	" \x01(\tR\apremium\x12!\n" +
+	"\finsured_year\x18d \x01(\x05R\vinsuredYear\"\x93\x03\n" +
 	"\x06Ticket\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12!\n" +
@@ -4441,7 +4483,9 @@ const file_wire_proto_rawDesc = "" +
 	"\x04code\x18\x06 \x01(\tR\x04code\x128\n" +
 	"\bdeclines\x18\a \x03(\v2\x1c.gongji.wire.v1.GrantDeclineR\bdeclines\x12%\n" +
 	"\x0ekeeps_premiums\x18\b \x01(\bR\rkeepsPremiums\x12'\n" +
-	"\x0fpremium_payment\x18\t \x01(\tR\x0epremiumPayment\"R\n" +
+	"\x0fpremium_payment\x18\t \x01(\tR\x0epremiumPayment\x12!\n" +
+	"\finsured_year\x18d \x01(\x05R\vinsuredYear\x12%\n" +
+	"\x0epremium_amount\x18e \x01(\x03R\rpremiumAmount\"R\n" +
 	"\x05Offer\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +
@@ -4496,7 +4540,7 @@ const file_wire_proto_rawDesc = "" +
 	"\bgrant_id\x18\x02 \x01(\tR\agrantId\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x16\n" +
-	"\x06status\x18\x05 \x01(\tR\x06status\"\x90\x01\n" +
+	"\x06status\x18\x05 \x01(\tR\x06status\"\xb3\x01\n" +
 	"\n" +
 	"PremiumUse\x12\x1d\n" +
 	"\n" +
@@ -4504,7 +4548,8 @@ const file_wire_proto_rawDesc = "" +
 	"\bgrant_id\x18\x02 \x01(\tR\agrantId\x12\x18\n" +
 	"\apurpose\x18\x03 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05state\x18\x04 \x01(\tR\x05state\x12\x18\n" +
-	"\acreated\x18\x05 \x01(\x03R\acreated\"B\n" +
+	"\acreated\x18\x05 \x01(\x03R\acreated\x12!\n" +
+	"\finsured_year\x18d \x01(\x05R\vinsuredYear\"B\n" +
 	"\rPremiumAnswer\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12\x12\n" +

@@ -232,12 +232,16 @@ func hasValue(field *types.Var) (string, error) {
 		if t.Kind() == types.Bool {
 			return "r." + field.Name(), nil
 		}
+		if t.Info()&types.IsInteger != 0 {
+			return "r." + field.Name() + " != 0", nil
+		}
 	case *types.Slice:
 		return "len(r." + field.Name() + ") > 0", nil
 	case *types.Pointer:
 		return "r." + field.Name() + " != nil", nil
 	}
-	return "", fmt.Errorf("field %s: a rare field must be a boolean, a list or an optional record", field.Name())
+	return "", fmt.Errorf("field %s: a rare field must be a boolean, an integer, a list or an optional record",
+		field.Name())
 }
 
 // codeField is the call that encodes and decodes one field.

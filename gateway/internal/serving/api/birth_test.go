@@ -1,0 +1,3 @@
+package api_test
+
+func (*fakeService) BirthCertificateType() string { return "14" }
