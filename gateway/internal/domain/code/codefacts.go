@@ -130,8 +130,8 @@ var codeFacts = []codeFact{
 	},
 	{
 		KinAccount, 422, false,
-		"A kin account only displays a relative's insurance code. It cannot use a payer's funds.",
-		"亲情账户不是家庭共济，不能使用共济人资金。",
+		"This region does not accept a code that a kin account displays. Use the patient's own credential.",
+		"本统筹区不受理亲情账户展示的医保码，请出示使用人本人的就医凭证。",
 	},
 	{
 		AmountExceedsSelfBorne, 422, false,

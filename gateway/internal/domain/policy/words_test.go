@@ -71,7 +71,7 @@ func TestDeclineCodes(t *testing.T) {
 		"region_pair_closed", "purpose_not_open", "balance_insufficient", "annual_quota", "retained_floor",
 		"visit_limit", "payment_limit", "grant_annual_limit", "core_unavailable", "region_unreachable",
 	}
-	if got := code.Declines(); !slices.Equal(got, append(slices.Clone(want), "premium_paid")) {
+	if got := code.Declines(); !slices.Equal(got, append(slices.Clone(want), "own_account_first", "premium_paid")) {
 		t.Errorf("DeclineCodes() = %v", got)
 	}
 	for _, c := range code.All() {
