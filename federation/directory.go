@@ -12,7 +12,6 @@ import (
 
 // Limits of a directory, in addition to DirectoryMax and MembersMax.
 const (
-	aliasesMax   = 64    // aliases of one member
 	keysMax      = 16    // keys of one member, old and new together
 	nameMax      = 128   // bytes of a name or alias
 	publicMax    = 256   // bytes of a public key
@@ -146,15 +145,6 @@ func (d *Directory) Members() []Member { return d.data.Members }
 func (d *Directory) Member(r Region) (*Member, bool) {
 	m, ok := d.members[r]
 	return m.member, ok
-}
-
-// Resolve returns the region that a code or an alias refers to.
-func (d *Directory) Resolve(codeOrAlias string) (Region, bool) {
-	if _, ok := d.members[Region(codeOrAlias)]; ok {
-		return Region(codeOrAlias), true
-	}
-	r, ok := d.aliases[codeOrAlias]
-	return r, ok
 }
 
 // Key returns a member's key by its ID, even if the key is revoked or expired.
@@ -310,7 +300,7 @@ func (d *Directory) addMember(m *Member, publics map[string]bool) error {
 		return refuse(RefusedMalformed, "state of "+code)
 	}
 	if !m.Code.Valid() || m.Name == "" || len(m.Name) > nameMax ||
-		m.Keys == nil || len(m.Keys) > keysMax || m.Aliases == nil || len(m.Aliases) > aliasesMax {
+		m.Keys == nil || len(m.Keys) > keysMax || m.Aliases == nil || len(m.Aliases) > AliasesMax {
 		return refuse(RefusedMalformed, "member "+code)
 	}
 	keys := make(map[string]Key, len(m.Keys))

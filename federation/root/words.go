@@ -73,7 +73,7 @@ func Changes(before, after federation.DirectoryData) []Line {
 		old, err := findMember(&before, m.Code)
 		if err != nil {
 			out = append(out, line("new member %s %s, %s", "新增成员 %s %s，状态 %s", m.Code, m.Name, m.State))
-			old = &federation.Member{State: m.State, Name: m.Name, Protocol: m.Protocol, Aliases: m.Aliases}
+			old = &federation.Member{State: m.State, Name: m.Name, Protocol: m.Protocol}
 		}
 		out = append(out, memberChanges(*old, m)...)
 	}
@@ -91,9 +91,10 @@ func memberChanges(before, after federation.Member) []Line {
 	if before.State != after.State {
 		out = append(out, line("%s: state changes from %s to %s", "%s：状态由 %s 改为 %s", after.Code, before.State, after.State))
 	}
-	if before.Name != after.Name || before.Protocol != after.Protocol || !slices.Equal(before.Aliases, after.Aliases) {
-		out = append(out, line("%s: the name, aliases or protocol version change", "%s：名称、别名或协议版本有改动", after.Code))
+	if before.Name != after.Name || before.Protocol != after.Protocol {
+		out = append(out, line("%s: the name or protocol version changes", "%s：名称或协议版本有改动", after.Code))
 	}
+	out = append(out, aliasChanges(after.Code, before.Aliases, after.Aliases)...)
 	for _, k := range after.Keys {
 		i := slices.IndexFunc(before.Keys, func(o federation.Key) bool { return o.ID == k.ID })
 		if i < 0 {

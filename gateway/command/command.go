@@ -92,6 +92,8 @@ type commandLine struct {
 	Platforms platforms      `cmd:"" group:"setup" help:"Register platform keys, and test calls to the platform API."`
 	Notices   notices        `cmd:"" group:"setup" help:"Manage the notices (webhooks) that platforms receive."`
 
+	Institutions institutions `cmd:"" group:"setup" help:"Import and list the designated hospitals and pharmacies."`
+
 	Login     login       `cmd:"" group:"access" help:"Log in to the admin API."`
 	Logout    logout      `cmd:"" group:"access" help:"End your session."`
 	Whoami    sessionShow `cmd:"" group:"access" help:"Show who is logged in."`

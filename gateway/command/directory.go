@@ -34,6 +34,7 @@ type directory struct {
 	Pause       dirPause    `cmd:"" help:"Pause a region. New holds are blocked, and other work continues."`
 	Resume      dirResume   `cmd:"" help:"Open a pilot region, or reopen a paused one."`
 	CloseRegion dirClose    `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
+	Alias       dirAlias    `cmd:"" help:"Add or remove the district codes that stand for a region."`
 	OpenPair    dirOpenPair `cmd:"" help:"Allow payments between two regions."`
 	ClosePair   dirEndPair  `cmd:"" help:"Set the last day of payments between two regions."`
 	Revoke      dirRevoke   `cmd:"" help:"Revoke one key or all keys of a region."`

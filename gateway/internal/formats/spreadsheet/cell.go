@@ -33,6 +33,7 @@ const (
 	flagRed
 	flagRepeated // the value of a merged range that begins in a row above
 	flagCovered  // hidden by a merged range that begins in a column to the left
+	flag1904     // the workbook counts days from 1904
 )
 
 func (f *cellFlags) set(flag cellFlags, on bool) {

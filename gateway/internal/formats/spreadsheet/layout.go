@@ -281,6 +281,26 @@ func (l *layout) check(row int, ignore []string) error {
 				"--ignore-column "+quoteName(name)+" 不是表头中的列名或列号")
 		}
 	}
+	return l.checkHints(row)
+}
+
+// checkHints rejects an unused column that seems to be one of the optional columns under an unknown heading.
+func (l *layout) checkHints(row int) error {
+	for _, u := range l.used {
+		at := slices.IndexFunc(l.columns, func(c column) bool {
+			return u.at < 0 && c.use == nil && !c.ignored && containsAny(normalize(c.heading), u.Hints)
+		})
+		if at < 0 {
+			continue
+		}
+		c := &l.columns[at]
+		return c.headingError(row, bilingual.Text{
+			EN: "the column may be " + u.Name + ", but its heading is not known", ZH: "该列可能是“" + u.Headings[0] + "”，但表头无法识别",
+		}, bilingual.Text{
+			EN: "change the heading to " + u.Name + ", or add --ignore-column " + c.letters,
+			ZH: "请把表头改为“" + u.Headings[0] + "”，或加 --ignore-column " + c.letters,
+		})
+	}
 	return nil
 }
 

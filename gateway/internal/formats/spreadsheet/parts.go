@@ -27,6 +27,7 @@ type workbook struct {
 	styles      []cellStyle
 	strikeRules map[string]bool // by the index of a conditional format
 	recalculate bool            // the program that wrote the file did not calculate its formulas
+	from1904    bool            // it counts days from 1904
 
 	text   strings.Builder // all shared strings
 	ends   []uint32        // of each string in text
@@ -74,12 +75,16 @@ func readWorkbook(files []*zip.File) (*workbook, error) {
 		Calc   struct {
 			OnLoad string `xml:"fullCalcOnLoad,attr"`
 		} `xml:"calcPr"`
+		Options struct {
+			From1904 string `xml:"date1904,attr"`
+		} `xml:"workbookPr"`
 	}
 	relations, err := b.readRelations(main)
 	if err == nil {
 		err = b.decodePart(main, &index)
 	}
 	b.sheets, b.recalculate = index.Sheets, isTrue(index.Calc.OnLoad)
+	b.from1904 = isTrue(index.Options.From1904)
 	targets := map[string]string{} // by id and by type
 	for _, r := range relations {
 		targets[r.ID], targets[r.Type] = r.Target, r.Target

@@ -236,7 +236,7 @@ func (c Cell) readAs(kind ColumnKind) (string, error) {
 		},
 			bilingual.Text{EN: "unmerge the cells and fill in each one", ZH: "请取消合并，并逐格填写"})
 	}
-	if err := c.checkReadable(); err != nil || kind == Amounts {
+	if err := c.checkReadable(); err != nil || kind == Amounts || kind == Dates {
 		return c.Text, err
 	}
 	var err error

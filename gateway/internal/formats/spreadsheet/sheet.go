@@ -280,6 +280,7 @@ func (b *workbook) makeCell(content *content, kind string, style int) (rawCell, 
 		c.flags |= flagDate
 	case kind == "" || kind == "n":
 		c.flags |= flagNumber
+		c.flags.set(flag1904, b.from1904)
 	default:
 		c.flags |= flagText
 	}

@@ -43,6 +43,7 @@ const (
 	Amounts               // money: the heading may have a unit, and totals are checked
 	Identifier            // a number of which every digit counts
 	Remarks               // free text, which is searched for marks that void the row
+	Dates                 // days, which Cell.Date reads
 )
 
 // Column is a column that the caller needs.
@@ -51,6 +52,7 @@ type Column struct {
 	Headings []string // how people write it above the column; case, blanks and punctuation do not count
 	Also     []string // headings that count only if the file has none of Headings
 	Rivals   []string // of an amount: a column with one of these words in its heading must repeat the amount
+	Hints    []string // if the file lacks this column, an unused column with one of these words in its heading is an error
 	Kind     ColumnKind
 	Optional bool   // a file without it is good
 	Codes    []Code // the values that Row.Code accepts

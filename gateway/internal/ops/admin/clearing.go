@@ -88,7 +88,7 @@ func (s *Server) runClearing(_ http.ResponseWriter, q *http.Request) (any, error
 
 func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, error) {
 	statement, err := s.readClearing(q, true)
-	peer, begun := q.URL.Query().Get("peer"), false
+	peer, begun := s.resolveRegion(q.URL.Query().Get("peer")), false
 	if err == nil && peer != "" {
 		_, err = s.findDayPeer(peer, false)
 	}
@@ -122,6 +122,7 @@ func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*chang
 	if err != nil {
 		return nil, refuseClearing(clearing.ErrTransfer)
 	}
+	in.Peer = s.resolveRegion(in.Peer)
 	peer := federation.Region(in.Peer)
 	c, err := s.Exchange.Clearer().PlanConfirmation(q.Context(), in.Round, peer, amount, in.Reference)
 	if err != nil {
@@ -143,7 +144,7 @@ func (s *Server) judgeRound(why string) func(http.ResponseWriter, *http.Request)
 		switch {
 		case err != nil:
 		case why == ledger.RoundAlone:
-			c, err = s.Exchange.Clearer().PlanCloseOut(q.Context(), federation.Region(in.Peer))
+			c, err = s.Exchange.Clearer().PlanCloseOut(q.Context(), federation.Region(s.resolveRegion(in.Peer)))
 		default:
 			c, err = s.Exchange.Clearer().PlanVerdict(q.Context(), in.Round, why)
 		}

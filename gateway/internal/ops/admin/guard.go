@@ -70,6 +70,7 @@ func (s *Server) guardRoute(r *route) http.HandlerFunc {
 			return
 		}
 		q = q.WithContext(context.WithValue(q.Context(), callerKey{}, who))
+		s.resolvePath(q)
 		if noReason != nil {
 			s.auditCall(q, "operator_refused", auditlog.ResultRefused, http.StatusBadRequest)
 			s.sendAnswer(w, q, documentOf(noReason))

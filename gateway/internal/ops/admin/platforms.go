@@ -106,7 +106,7 @@ func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, err
 		return access.PlatformKey{}, fmt.Errorf("public: %w", err)
 	}
 	k := access.PlatformKey{
-		ID: p.KeyID, Platform: p.Platform, Region: cmp.Or(p.Region, s.Config.Region), Public: public,
+		ID: p.KeyID, Platform: p.Platform, Region: s.resolveRegion(cmp.Or(p.Region, s.Config.Region)), Public: public,
 		Rate: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,
 	}
 	if k.From, err = parseOptionalTime(p.NotBefore); err != nil {

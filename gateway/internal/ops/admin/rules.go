@@ -102,6 +102,9 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err = s.checkRulesFormat(&rules); err != nil {
 		return nil, err
 	}
+	if rules, err = s.resolveRules(&rules); err != nil {
+		return nil, err
+	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

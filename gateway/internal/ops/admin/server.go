@@ -260,7 +260,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
 	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes(), s.listConsoleRoutes(), s.listDayRoutes(),
-		s.listClearingRoutes(), s.listRecoveryRoutes())
+		s.listInstitutionRoutes(), s.listClearingRoutes(), s.listRecoveryRoutes())
 }
 
 // plainHandler is the handler for one of package http.

@@ -1,0 +1,81 @@
+package institutionfile
+
+// This file lists the headings and the words that offices use in their lists of institutions.
+
+import (
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/spreadsheet"
+)
+
+// The actions of a row.
+const (
+	ActionPut    = "put"
+	ActionRemove = "remove"
+)
+
+func (f File) columns() []spreadsheet.Column {
+	removes := f.Action == ActionRemove
+	return []spreadsheet.Column{
+		{Name: "code", Kind: spreadsheet.Identifier, Headings: []string{
+			"机构代码", "机构编码", "机构编号", "定点医药机构代码", "定点医药机构编码", "定点医药机构编号", "定点机构代码", "定点机构编码",
+			"医药机构代码", "医药机构编码", "医疗机构代码", "医疗机构编码", "药店代码", "药店编码", "国家编码", "国家医保编码", "医保编码",
+			"fixmedins_code", "institution code",
+		}, Also: []string{"代码", "编码"}},
+		{Name: "name", Optional: removes, Headings: []string{
+			"机构名称", "定点医药机构名称", "定点机构名称", "医药机构名称", "医疗机构名称", "医院名称", "药店名称", "fixmedins_name",
+			"institution name",
+		}, Also: []string{"名称", "单位名称"}},
+		{Name: "kind", Codes: kinds(), Default: f.Kind, Optional: removes, Headings: []string{
+			"机构类型", "机构类别", "定点医药机构类型", "定点机构类型", "医药机构类型", "定点医疗服务机构类型", "fixmedins_type",
+			"institution kind", "institution type",
+		}, Also: []string{"类型", "类别", "type"}},
+		{Name: "purposes", Optional: removes || len(f.Purposes) > 0, Headings: []string{
+			"用途", "共济用途", "支付用途", "开通用途", "服务范围", "purpose",
+		}, Hints: []string{"用途", "范围", "purpose"}},
+		{Name: "valid_from", Kind: spreadsheet.Dates, Optional: true, Headings: []string{
+			"生效日期", "开始日期", "起始日期", "开始时间", "有效期起", "有效期自", "协议开始日期", "协议生效日期", "begndate", "begntime",
+			"start date",
+		}, Hints: []string{"生效", "开始", "起始", "有效期起", "from", "start", "begin", "effective"}},
+		{Name: "valid_until", Kind: spreadsheet.Dates, Optional: true, Headings: []string{
+			"截止日期", "结束日期", "终止日期", "到期日期", "结束时间", "有效期止", "有效期至", "协议结束日期", "协议截止日期", "协议到期日期",
+			"enddate", "endtime", "valid to",
+		}, Hints: []string{"截止", "结束", "到期", "失效", "有效期", "期限", "until", "expir", "validity"}},
+		{Name: "action", Codes: actions(), Default: f.Action, Headings: []string{
+			"操作", "操作类型", "变更类型", "变动类型", "operation",
+		}},
+	}
+}
+
+// kinds has the national codes 1 and 2 (fixmedins_type) among its words.
+func kinds() []spreadsheet.Code {
+	return []spreadsheet.Code{
+		{Value: string(policy.KindHospital), Words: []string{"医疗机构", "定点医疗机构", "医院", "定点医院", "1"}},
+		{Value: string(policy.KindPharmacy), Words: []string{"零售药店", "定点零售药店", "药店", "定点药店", "2"}},
+		{Value: string(policy.KindTax), Words: []string{"税务机关", "税务局", "税务", "tax office"}},
+		{Value: string(policy.KindInsurer), Words: []string{"保险公司", "商业保险机构", "保险机构"}},
+	}
+}
+
+func actions() []spreadsheet.Code {
+	return []spreadsheet.Code{
+		{Value: ActionPut, Words: []string{"新增", "变更", "修改", "更新", "续签", "add", "change", "update"}},
+		{Value: ActionRemove, Reverses: true, Words: []string{"删除", "解除", "终止", "注销", "退出", "取消", "delete"}},
+	}
+}
+
+// purposeWords has the Chinese names of the purposes. The API's own names are accepted too.
+func purposeWords() map[string]policy.Purpose {
+	return map[string]policy.Purpose{
+		"门诊": policy.PurposeOutpatient, "普通门诊": policy.PurposeOutpatient,
+		"住院": policy.PurposeInpatient, "急诊": policy.PurposeEmergency,
+		"门诊慢特病": policy.PurposeChronic, "慢特病": policy.PurposeChronic, "门慢特": policy.PurposeChronic,
+		"药品": policy.PurposeDrug, "购药": policy.PurposeDrug,
+		"医疗器械": policy.PurposeDevice, "器械": policy.PurposeDevice,
+		"医用耗材": policy.PurposeConsumable, "耗材": policy.PurposeConsumable,
+		"居民医保缴费": policy.PurposeResidentPremium, "居民医保保费": policy.PurposeResidentPremium,
+		"长护险缴费": policy.PurposeLTCPremium, "长期护理保险缴费": policy.PurposeLTCPremium,
+		"体检": policy.PurposeCheckup, "健康体检": policy.PurposeCheckup,
+		"疫苗": policy.PurposeVaccine, "自费疫苗": policy.PurposeVaccine,
+		"补充医疗保险": policy.PurposeSupplementaryInsurance, "惠民保": policy.PurposeSupplementaryInsurance,
+	}
+}

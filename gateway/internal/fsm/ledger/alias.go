@@ -1,0 +1,15 @@
+package ledger
+
+// This file handles the aliases that the directory lists for regions. They are resolved before a command is proposed,
+// so the state and the messages to peers contain only the members' own codes.
+
+import "cmp"
+
+// ResolveRegion returns the code of the member that an alias refers to. It returns any other text unchanged.
+func (f InForce) ResolveRegion(codeOrAlias string) string {
+	if f.Directory == nil || codeOrAlias == string(f.Self) {
+		return codeOrAlias
+	}
+	member, _ := f.Directory.Resolve(codeOrAlias)
+	return cmp.Or(string(member), codeOrAlias)
+}
