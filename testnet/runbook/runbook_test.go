@@ -51,6 +51,9 @@ func TestRunbooks(t *testing.T) {
 	f.judgeRecovery(lost)
 	f.verify("recovering a region")
 
+	f.paySuspenseItem()
+	f.verify("paying out a suspense item")
+
 	f.closeDays(firstDay)
 	f.verify("closing the day")
 }

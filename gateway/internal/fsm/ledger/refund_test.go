@@ -214,19 +214,24 @@ func TestRefundAfterTheGrant(t *testing.T) {
 	f.wantAccount(f.son, "200.00", "0.00")
 }
 
-// TestClosedAccount: the leg of a closed account is done, and its money cannot be refunded again when the
-// account is reopened.
+// TestClosedAccount: the leg of a closed account fails with that reason, what came back stays, and what failed
+// can be asked for again.
 func TestClosedAccount(t *testing.T) {
 	t.Parallel()
 	f := family(t)
 	p := f.captures()
 	f.setStanding(f.son, policy.SchemeEmployee, policy.StatusTerminated)
 	id := f.refunds(p, "200.00")
-	f.wantRefund(id, "done 200.00; 310000 done 80.00; 110000 done 120.00")
-	f.wantBack(p, "200.00", "0.00")
+	f.wantRefund(id, "failed 200.00; 310000 done 80.00; 110000 failed 120.00 account_closed")
+	if r := f.refund(id); r.Code() != code.AccountClosed || r.ReturnedAmount() != 8000 {
+		t.Errorf("%s, %s back", r.Code(), r.ReturnedAmount())
+	}
+	f.wantBack(p, "80.00", "120.00")
+	f.refuses(shanghai, f.refundCommand(p, "120.01"), code.RefundExceedsCaptured)
 	f.setStanding(f.son, policy.SchemeEmployee, policy.StatusNormal)
-	f.refuses(shanghai, f.refundCommand(p, "0.01"), code.RefundExceedsCaptured)
-	f.wantAccount(f.son, "80.00", "0.00")
+	id = f.refunds(p, "120.00")
+	f.wantRefund(id, "done 120.00; 110000 done 120.00")
+	f.wantAccount(f.son, "200.00", "0.00")
 }
 
 // TestRefundGivesLimitsBack: to the year of the hold, its visit and its grant, also in the year after.

@@ -112,7 +112,7 @@ func TestReturnIsRefused(t *testing.T) {
 	for reason, want := range map[adapters.Reason]string{
 		adapters.ReasonUnknownPerson: "identity_mismatch", adapters.ReasonIdentity: "identity_mismatch",
 		adapters.ReasonStatus: "payer_not_insured", adapters.ReasonScheme: "payer_not_insured",
-		adapters.ReasonAbove:   "refund_exceeds_captured",
+		adapters.ReasonClosed: "account_closed", adapters.ReasonAbove: "refund_exceeds_captured",
 		adapters.ReasonNotHeld: "refund_exceeds_captured", adapters.ReasonReleased: "core_unavailable",
 		adapters.ReasonLate: "core_unavailable", adapters.ReasonConflict: "core_unavailable",
 		adapters.ReasonInvalid: "core_unavailable", adapters.ReasonCaptured: "core_unavailable",
