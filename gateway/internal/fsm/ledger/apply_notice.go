@@ -49,13 +49,11 @@ func (f *NoticeFeed) Count(after, last uint64) uint64 {
 }
 
 func (x *tx) notifyPlatform(platform string, n PlatformNotice) {
-	if platform == "" || platform == PremiumPlatform {
+	if platform == "" || platform == PremiumPlatform || !x.wantsNotice(platform, n.Kind) {
 		return
 	}
 	f := x.feedOf(platform)
-	if began := x.History.Began; !began.IsZero() {
-		f.SkipTo(uint64(max(began.UnixMilli(), 0)) * noticesPerMilli)
-	}
+	f.skipLost(x.History.Began)
 	f.Last++
 	n.Number, n.At = f.Last, x.Now
 	x.Store(state.KeyNotice, noticeKey(platform, n.Number), &n)

@@ -104,6 +104,9 @@ func (x *tx) storeRefundAnswer(p *PaymentRecord, r *RefundRecord, ended *refund.
 		}
 		p.OnRefundEnd(ended.HoldID, ended.Amount, back)
 		x.countRefundLeg(r, ended, x.Now)
+		if ended.Region != string(x.Self) {
+			x.appendToFeed(FeedEntry{At: x.Now, Kind: MovedRefund, ID: ended.HoldID, Part: r.ID, Amount: back, Visit: true})
+		}
 		x.noteRefunded(ended.HoldID, p.Leg(ended.HoldID).Refunded)
 		x.actOnPayment(p, nil)
 	}

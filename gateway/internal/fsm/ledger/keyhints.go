@@ -40,7 +40,7 @@ const seriesLanesMax = 16
 func (l *Ledger) SeriesEnd(key []byte) []byte {
 	kind, length := 1, 0
 	switch key[0] {
-	case state.KeyDayList, state.KeyNotice, state.KeyPairDay:
+	case state.KeyDayList, state.KeyNotice, state.KeyPairDay, state.KeyFeed:
 		kind = min(2, len(key))
 	case state.KeyBook:
 		if kind = min(2, len(key)); string(key[1:kind]) == bookHold {

@@ -86,6 +86,7 @@ var commands = state.Registry[*tx]{
 	state.On(102, (*tx).setAddresses).Since(FormatNotices),
 	state.On(103, (*tx).recordDelivery).Since(FormatNotices),
 	state.On(104, (*tx).retryNotices).Since(FormatNotices),
+	state.On(230, (*tx).setNoticeKinds).Since(FormatWallet),
 
 	state.On(150, (*tx).reportDay).Since(FormatNotices),
 	state.On(151, (*tx).closeDay).Since(FormatNotices),
@@ -142,5 +143,6 @@ var deadlines = state.Deadlines[*tx]{
 	state.DueDoubt:        unlessFrozen((*tx).expireDoubt),
 	state.DueUnattributed: unlessFrozen((*tx).raiseUnattributed),
 	state.DueNotices:      (*tx).forgetNotices,
+	state.DueFeed:         (*tx).forgetFeed,
 	state.DueOperator:     (*tx).ExpireSessionOrAct,
 }

@@ -64,6 +64,10 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 		p = x.newLostPayment(id)
 	}
 	wasOpen, legs := p.Leg(f.ID) == nil || !p.Leg(f.ID).State.Final() || p.Leg(f.ID).Asked == 0, len(p.Legs)
+	var before payment.Leg
+	if l := p.Leg(f.ID); l != nil {
+		before = *l
+	}
 	if !p.MergeLeg(f.lostLeg(home), string(x.Self)) {
 		return false
 	}
@@ -78,6 +82,7 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 	} else if len(p.Legs) > legs && f.Visit.DecideBy.After(p.DecideBy) {
 		p.DecideBy = f.Visit.DecideBy // of a completion
 	}
+	x.feedLeg(&before, l, at)
 	if wasOpen && l.State.Final() {
 		x.countLeg(l, at)
 		x.atTime(at, func() { x.noteLegEnd(p, l) })

@@ -59,6 +59,7 @@ type SkippedNumbers struct{ After, Last uint64 }
 type Subscription struct {
 	Allowed   []string // by the region's officers: each address, and those below it
 	Receivers []Receiver
+	Kinds     []string `record:"rare"` // the optional kinds that the platform has enabled
 }
 
 // Receiver is one address of a platform, and how far it has come.
@@ -85,6 +86,12 @@ type AllowAddress struct {
 type SetAddresses struct {
 	Request Request
 	URLs    []string
+}
+
+// SetNoticeKinds replaces the optional kinds of notice that are written for the request's platform.
+type SetNoticeKinds struct {
+	Request Request
+	Kinds   []string
 }
 
 // Delivery says that a receiver has taken the notices from First to Last, or why it has not.

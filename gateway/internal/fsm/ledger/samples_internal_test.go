@@ -184,6 +184,7 @@ func sampleCommands() []state.Command {
 		&AllowAddress{"hospital", "https://a.example", true},
 		&SetAddresses{sampleRequest(), []string{"https://a.example/n"}},
 		&Delivery{"hospital", "https://a.example/n", sampleTime(1), 2, 3, "status 500"},
+		&SetNoticeKinds{sampleRequest(), []string{NoticeCapture}},
 		&RetryNotices{"hospital", "https://a.example/n", 2},
 		&access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
 		&access.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
@@ -381,6 +382,9 @@ func sampleNotices() []sample {
 		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
 		of("feed", NoticeFeed{1, 2, sampleTime(1), []SkippedNumbers{{3, 4}}}),
-		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}}),
+		of("subscription with kinds", Subscription{Kinds: []string{NoticeCapture}}),
+		of("feed entry", FeedEntry{7, time.UnixMicro(1).UTC(), MovedRefund, "h-1", 100, true, "r-1"}),
+		of("feed head", FeedHead{time.UnixMicro(1).UTC(), NoticeFeed{Forgotten: 1, Last: 7}}),
+		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}, nil}),
 	}
 }

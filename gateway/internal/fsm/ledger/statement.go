@@ -110,6 +110,7 @@ type StatementQuery struct {
 	From, To date.Date       // Beijing days, both inclusive
 	After    string          // behind this key; empty: from the beginning
 	Limit    int
+	Rows     bool // one row for each payment, newest first; After is then the key of a row
 }
 
 // StatementLine is one movement.
@@ -198,23 +199,9 @@ func movementError(err error, what string) error {
 func (v View) StatementForBeneficiary(who Tokens, home string, grants []string, q StatementQuery) (
 	[]StatementLine, string, error,
 ) {
-	f, err := v.FindPerson(who)
-	if err != nil || f.No == "" {
+	accounts, err := v.AccountsForBeneficiary(who, home, grants)
+	if err != nil {
 		return nil, "", err
-	}
-	accounts := map[string]map[string]bool{}
-	for _, id := range grants {
-		g, err := v.Grant(id)
-		if err != nil {
-			return nil, "", err
-		}
-		if g == nil || string(g.Beneficiary) != f.No || g.BeneficiaryRegion != home {
-			continue
-		}
-		if accounts[string(g.Payer)] == nil {
-			accounts[string(g.Payer)] = map[string]bool{}
-		}
-		accounts[string(g.Payer)][id] = true
 	}
 	var all []StatementLine
 	next := ""
@@ -233,6 +220,29 @@ func (v View) StatementForBeneficiary(who Tokens, home string, grants []string, 
 	slices.SortFunc(all, func(a, b StatementLine) int { return strings.Compare(a.Key, b.Key) })
 	all, next = cutPage(all, next, q.Limit)
 	return all, next, nil
+}
+
+// AccountsForBeneficiary groups the grants to one beneficiary by the payer's account, and leaves all others out.
+func (v View) AccountsForBeneficiary(who Tokens, home string, grants []string) (map[string]map[string]bool, error) {
+	accounts := map[string]map[string]bool{}
+	f, err := v.FindPerson(who)
+	if err != nil || f.No == "" {
+		return accounts, err
+	}
+	for _, id := range grants {
+		g, err := v.Grant(id)
+		if err != nil {
+			return nil, err
+		}
+		if g == nil || string(g.Beneficiary) != f.No || g.BeneficiaryRegion != home {
+			continue
+		}
+		if accounts[string(g.Payer)] == nil {
+			accounts[string(g.Payer)] = map[string]bool{}
+		}
+		accounts[string(g.Payer)][id] = true
+	}
+	return accounts, nil
 }
 
 // cutPage keeps the part of the page that is certain to be complete: nothing behind next, where one of the accounts

@@ -49,6 +49,7 @@ type tx struct {
 	premiums       *state.Table[PremiumRecord]
 	seasons        *state.Table[SeasonRecord]
 	feeds          *state.Table[NoticeFeed]
+	feedHeads      *state.Table[FeedHead]
 
 	InForce
 	inForceChanged bool // since it was published
@@ -85,6 +86,7 @@ func newTx(cfg Config) *tx {
 		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, otherInMemory),
 		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium, 2*len(policy.PremiumPurposes())),
 		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, otherInMemory),
+		feedHeads:      state.NewTable[FeedHead](x, state.KeyFeed, otherInMemory),
 	}
 	t.payments.KeepUntil(func(p *PaymentRecord) bool { return p.State.Final() })
 	t.holds.KeepUntil(func(h *HoldRecord) bool { return h.State.Final() })

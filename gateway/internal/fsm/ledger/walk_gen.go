@@ -933,6 +933,23 @@ func (r *KeyDestruction) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *FeedEntry) Walk(c *record.Coder) {
+	c.U64(&r.Number)
+	c.Time(&r.At)
+	record.Str(c, &r.Kind)
+	record.Str(c, &r.ID)
+	record.Int(c, &r.Amount)
+	c.Bool(&r.Visit)
+	record.Str(c, &r.Part)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *FeedHead) Walk(c *record.Coder) {
+	c.Time(&r.Since)
+	c.Sub(&r.Numbers)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *RebuildIndex) Walk(c *record.Coder) {
 	record.Str(c, &r.Peer)
 	record.Str(c, &r.After)
@@ -1050,6 +1067,9 @@ func (r *SkippedNumbers) Walk(c *record.Coder) {
 func (r *Subscription) Walk(c *record.Coder) {
 	record.Strs(c, &r.Allowed)
 	record.List(c, &r.Receivers)
+	if len(r.Kinds) > 0 || c.IsReading() {
+		record.Strs(c, &r.Kinds)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1074,6 +1094,12 @@ func (r *AllowAddress) Walk(c *record.Coder) {
 func (r *SetAddresses) Walk(c *record.Coder) {
 	c.Sub(&r.Request)
 	record.Strs(c, &r.URLs)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SetNoticeKinds) Walk(c *record.Coder) {
+	c.Sub(&r.Request)
+	record.Strs(c, &r.Kinds)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -73,6 +73,7 @@ const (
 	KeySubscription = 'Z' // platform → Subscription
 	// KeyInstitution: the table of designated institutions; see ledger/apply_institution.go.
 	KeyInstitution = '@'
+	KeyFeed        = '*' // the supervision feed, and the statement rows of wallets; see ledger/apply_feed.go
 	// KeyBook is the prefix of the region's Book.
 	KeyBook = 'B'
 )
@@ -89,6 +90,7 @@ const (
 	DueDoubt        byte = 'L'
 	DueUnattributed byte = '&' // a recovered hold without an account
 	DueNotices      byte = 'X' // the oldest notices of a platform
+	DueFeed         byte = '*' // the oldest movements of the supervision feed
 	DueOperator     byte = 'O' // a session, or an act of two persons
 )
 
