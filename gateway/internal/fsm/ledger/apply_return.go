@@ -73,6 +73,9 @@ func (x *tx) runReturnActions(now time.Time, h *HoldRecord, r *ReturnRecord, act
 	if !h.InCore && x.cfg.Book != nil && h.Account != "" {
 		x.refillReserve(now, h, r.ReturnedAmount()-r.BackInHold)
 	}
+	if r.ReturnedAmount() > r.BackInHold {
+		x.publishReturn(h, r)
+	}
 	h.Refunding += r.OpenAmount() - r.OpenInHold
 	h.Refunded += r.ReturnedAmount() - r.BackInHold
 	r.OpenInHold, r.BackInHold = r.OpenAmount(), r.ReturnedAmount()

@@ -83,6 +83,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 	}
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.inForceChanged = f.Format, true
+	x.beginFeed()
 	if !f.Done {
 		keys := state.Keys(x.Txn, []byte{state.KeyRequest}, f.After, PageMax)
 		for _, key := range keys {
