@@ -13,3 +13,16 @@ func (f InForce) ResolveRegion(codeOrAlias string) string {
 	member, _ := f.Directory.Resolve(codeOrAlias)
 	return cmp.Or(string(member), codeOrAlias)
 }
+
+// Matches reports whether a request has the content that was recorded. It does if the two are identical, or if they
+// differ only in the aliases that they use for the same regions.
+func (rec *RequestRecord) Matches(r *Request) bool {
+	return rec.Digest == r.Digest || rec.Resolved.digestOr(rec.Digest) == r.Resolved.digestOr(r.Digest)
+}
+
+func (r *ResolvedDigest) digestOr(sent [32]byte) [32]byte {
+	if r == nil {
+		return sent
+	}
+	return r.Digest
+}

@@ -27,7 +27,7 @@ func (x *tx) checkRequest(r Request) (state.Outcome, bool) {
 	switch {
 	case rec == nil:
 		return state.Outcome{}, false
-	case rec.Digest != r.Digest:
+	case !rec.Matches(&r):
 		return state.Refuse(code.Conflict), true
 	}
 	return state.Outcome{Replay: true, ID: rec.ID}, true
@@ -36,7 +36,9 @@ func (x *tx) checkRequest(r Request) (state.Outcome, bool) {
 // rememberRequest stores what a request made, under the request's id. Refused requests are not stored, so their ids can
 // be used again.
 func (x *tx) rememberRequest(now time.Time, r Request, result, id string) {
-	x.requests.Put(state.JoinKey(r.Platform, r.ID), &RequestRecord{Digest: r.Digest, Result: result, ID: id, At: now})
+	x.requests.Put(state.JoinKey(r.Platform, r.ID), &RequestRecord{
+		Digest: r.Digest, Result: result, ID: id, At: now, Resolved: r.Resolved,
+	})
 	x.keepSignedRequest(now, &r, result, id)
 }
 

@@ -139,6 +139,8 @@ type RequestRecord struct {
 	Result string // what it made or changed
 	ID     string
 	At     time.Time
+	// Resolved is Request.Resolved.
+	Resolved *ResolvedDigest `record:"rare"`
 }
 
 // PersonRecord is a person that the region knows by number.

@@ -20,7 +20,13 @@ type Request struct {
 	ID       string
 	Digest   [32]byte
 	Auth     *access.RequestAuth // nil for an unsigned request, and for the region's own
+	// Resolved is the digest of the content with every alias of a region replaced by the member's code. It is nil if
+	// the request has no alias, and always before FormatWallet.
+	Resolved *ResolvedDigest `record:"rare"`
 }
+
+// ResolvedDigest is the value of Request.Resolved.
+type ResolvedDigest struct{ Digest [32]byte }
 
 // withoutAuth is the request as the state keeps it, without what was signed: that is checked once, when the command is
 // applied.

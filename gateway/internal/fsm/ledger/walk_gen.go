@@ -667,6 +667,9 @@ func (r *RequestRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Result)
 	record.Str(c, &r.ID)
 	c.Time(&r.At)
+	if r.Resolved != nil || c.IsReading() {
+		record.Opt(c, &r.Resolved)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1612,6 +1615,14 @@ func (r *Request) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	c.Array(r.Digest[:])
 	record.Opt(c, &r.Auth)
+	if r.Resolved != nil || c.IsReading() {
+		record.Opt(c, &r.Resolved)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ResolvedDigest) Walk(c *record.Coder) {
+	c.Array(r.Digest[:])
 }
 
 // Walk encodes and decodes the fields in their order.

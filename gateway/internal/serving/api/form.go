@@ -30,7 +30,7 @@ const (
 // second: broken is the first field with a wrong form (wrong type, missing, unknown), wrong the first with a wrong
 // value.
 type form struct {
-	members func(region string) bool
+	resolve func(region, field string) (string, error)
 	today   date.Date
 	// birthType is the region's id_type code of birth certificates, or empty.
 	birthType string
@@ -312,9 +312,10 @@ func (o *object) person(key string, m presence) person.Person {
 	p, err := person.ParseAt(o.form.birthType, idType, number, name, region)
 	if err != nil {
 		o.form.refuseValue(policy.RefusePerson(err, c.at))
-	} else if !o.form.members(region) {
-		o.form.refuseValue(code.Refuse(code.InvalidRegion, c.pointer("region")))
+		return p
 	}
+	p.Region, err = o.form.resolve(region, c.pointer("region"))
+	o.form.refuseValue(err)
 	return p
 }
 

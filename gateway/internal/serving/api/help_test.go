@@ -474,7 +474,12 @@ func (d *fakeService) Info(context.Context) (client.Info, error) {
 	return client.Info{Region: region, Recovering: d.recovering, Incomplete: d.recovering}, nil
 }
 
-func (*fakeService) Member(r string) bool { return r == "110000" || r == "310000" || r == "350100" }
+func (*fakeService) ResolveRegion(r, field string) (string, error) {
+	if r != "110000" && r != "310000" && r != "350100" {
+		return "", code.Refuse(code.InvalidRegion, field)
+	}
+	return r, nil
+}
 
 func (d *fakeService) Ready() ([]string, []string) { return d.ready, d.warned }
 

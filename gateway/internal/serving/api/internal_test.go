@@ -287,7 +287,7 @@ func FuzzForms(f *testing.F) {
 				func(o *object) { o.completion() },
 				func(o *object) { o.paymentSearch() },
 			} {
-				form := &form{members: func(string) bool { return true }, today: 739_000}
+				form := &form{resolve: func(r, _ string) (string, error) { return r, nil }, today: 739_000}
 				o := form.rootObject(&n)
 				id := o.requestID()
 				read(o)
@@ -459,7 +459,7 @@ func BenchmarkPaymentForm(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		f := &form{members: func(string) bool { return true }, today: 739_575}
+		f := &form{resolve: func(r, _ string) (string, error) { return r, nil }, today: 739_575}
 		f.rootObject(&n).paymentOrder()
 		requestDigest(suite, "POST", "/v1/payments", &n)
 	}

@@ -206,8 +206,9 @@ type Info interface {
 	Regions(ctx context.Context) (client.RegionList, error)
 	// Info says whether the region is recovering after a restore, and what it may have lost.
 	Info(ctx context.Context) (client.Info, error)
-	// Member tells whether the directory knows the region; it is cheap.
-	Member(region string) bool
+	// ResolveRegion returns the code of the member that a code or an alias refers to, without reading the state. An
+	// error names field.
+	ResolveRegion(region, field string) (string, error)
 	// BirthCertificateType is the id_type code that the rules in force name for birth certificates, or empty.
 	BirthCertificateType() string
 	// Ready returns the reasons why this node is not ready, none if it is, and warnings that take nothing away from it.

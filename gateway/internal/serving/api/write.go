@@ -15,7 +15,7 @@ import (
 
 // newForm makes a form for a request of today.
 func (s *Server) newForm() *form {
-	return &form{members: s.service.Member, today: date.Of(s.clock()), birthType: s.service.BirthCertificateType()}
+	return &form{resolve: s.service.ResolveRegion, today: date.Of(s.clock()), birthType: s.service.BirthCertificateType()}
 }
 
 // pathID is the id in the path, the third segment of all of them; not_found if no id can look like it.
@@ -98,6 +98,7 @@ func (s *Server) answerWrite(ctx context.Context, c *call, w writeSteps) (answer
 		Platform: c.caller.Platform, ID: o.requestID(), Digest: requestDigest(s.hash, c.r.Method, c.r.URL.Path, &body),
 		Auth: c.caller.Signed,
 	}
+	key.Resolved = s.resolvedDigest(c, &body)
 	if validID(key.ID) {
 		c.subject.request = key.ID
 	}

@@ -47,7 +47,7 @@ func (s *Service) checkBillBeforeLog(ctx context.Context, o *payment.Order) erro
 
 // checkOrder checks a payment against what this region knows by itself, in the order that package api promises. The
 // bill is checked before.
-func (s *Service) checkOrder(o *payment.Order) error {
+func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 	rules, err := s.currentRules()
 	if err != nil {
 		return err
@@ -63,8 +63,9 @@ func (s *Service) checkOrder(o *payment.Order) error {
 		return s.newRefusal(code.CredentialMismatch)
 	case o.Beneficiary.Region != string(s.Self) && o.EffectiveCredential() != payment.ECredential && !o.RemoteUse:
 		return s.newRefusal(code.RemoteUseRequired)
-	case !rules.IsDesignated(o.Institution, o.InstitutionKind, o.Purpose):
-		return s.newRefusal(code.InstitutionNotDesignated)
+	}
+	if err = s.checkInstitution(ctx, rules, o); err != nil {
+		return err
 	}
 	return s.checkMayBegin(federation.Region(o.Beneficiary.Region))
 }
@@ -204,7 +205,7 @@ func (s *Service) paymentCommand(
 	if err := s.checkBillBeforeLog(ctx, o); err != nil {
 		return nil, err
 	}
-	if err := s.checkOrder(o); err != nil {
+	if err := s.checkOrder(ctx, o); err != nil {
 		return nil, err
 	}
 	c := newPaymentCommand(key, id, o)

@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"gongji/consensus"
@@ -49,7 +48,7 @@ func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (code.Code, 
 	if !insured || (resident && policy.Scheme(f.Scheme) != policy.SchemeResident) {
 		return code.BeneficiaryNotInsured, nil
 	}
-	order, err := s.premiumOrder(o)
+	order, err := s.premiumOrder(ctx, o)
 	if err != nil {
 		return premiumRefusal(err)
 	}
@@ -101,23 +100,21 @@ func premiumRefusal(err error) (code.Code, error) {
 
 // premiumOrder is the payment as a platform would ask for it: at the region's tax office, for a bill of its own. The
 // bill's name is made from person and year, and shows neither the person nor their number.
-func (s *Service) premiumOrder(o PremiumOrder) (payment.Order, error) {
+func (s *Service) premiumOrder(ctx context.Context, o PremiumOrder) (payment.Order, error) {
 	rules, err := s.currentRules()
 	if err != nil {
 		return payment.Order{}, consensus.ErrNoLeader
 	}
 	p := o.Premium
-	at := slices.IndexFunc(rules.Institutions, func(i policy.Institution) bool {
-		return rules.IsDesignated(i.Code, policy.KindTax, p.Purpose)
-	})
-	if at < 0 {
-		return payment.Order{}, code.Refuse(code.InstitutionNotDesignated, "")
+	office, err := s.findTaxOffice(ctx, rules, p.Purpose)
+	if err != nil {
+		return payment.Order{}, err
 	}
 	digest := s.Vault.Hash([]byte("premium"), []byte(p.Key()))
 	bill := fmt.Sprintf("%s-%d-%s", p.Purpose, p.Year, hex.EncodeToString(digest[:10]))
 	return payment.Order{
 		Beneficiary: o.Who, Credential: payment.ECredential, Holder: o.Who.Number,
-		Institution: rules.Institutions[at].Code, InstitutionKind: policy.KindTax, Purpose: p.Purpose,
+		Institution: office, InstitutionKind: policy.KindTax, Purpose: p.Purpose,
 		VisitID: bill, VisitDate: date.Of(s.Now()), Bill: payment.Bill{ID: bill, Total: p.Amount, SelfBorne: p.Amount},
 		Amount: p.Amount, DecideWithin: premiumTimeLimit, Grants: o.Grants,
 	}, nil

@@ -19,7 +19,7 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 	if err := s.checkBill(ctx, &o); err != nil {
 		return client.Payment{}, err
 	}
-	if err := s.checkOrder(&o); err != nil {
+	if err := s.checkOrder(ctx, &o); err != nil {
 		return client.Payment{}, err
 	}
 	ticket, _, err := s.lookUp(ctx, &o, "")

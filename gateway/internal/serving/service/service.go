@@ -130,7 +130,7 @@ func orNotFound[T any](found *T, err error) (*T, error) {
 // FindRequest finds what a request id was used for. Where it was used for other content, the error is a conflict.
 func (s *Service) FindRequest(ctx context.Context, key ledger.Request) (*ledger.RequestRecord, error) {
 	rec, err := read(ctx, s, func(v ledger.View) (*ledger.RequestRecord, error) { return v.Request(key.Platform, key.ID) })
-	if err == nil && rec != nil && rec.Digest != key.Digest {
+	if err == nil && rec != nil && !rec.Matches(&key) {
 		err = s.newRefusal(code.Conflict)
 	}
 	return rec, err
