@@ -2702,6 +2702,8 @@ type StatementAsk struct {
 	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"` // cursor: entries behind this one
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	Rows          bool                   `protobuf:"varint,80,opt,name=rows,proto3" json:"rows,omitempty"`    // asks for rows, newest first, instead of entries
+	Before        string                 `protobuf:"bytes,81,opt,name=before,proto3" json:"before,omitempty"` // cursor: rows older than this one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2771,11 +2773,26 @@ func (x *StatementAsk) GetLimit() uint32 {
 	return 0
 }
 
+func (x *StatementAsk) GetRows() bool {
+	if x != nil {
+		return x.Rows
+	}
+	return false
+}
+
+func (x *StatementAsk) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
 // StatementAnswer is one page; next is empty at the end.
 type StatementAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entries       []*StatementEntry      `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	Rows          *StatementRows         `protobuf:"bytes,80,opt,name=rows,proto3" json:"rows,omitempty"` // absent if the region does not support rows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2824,6 +2841,336 @@ func (x *StatementAnswer) GetNext() string {
 	return ""
 }
 
+func (x *StatementAnswer) GetRows() *StatementRows {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+// StatementRows is one page of rows, newest first.
+type StatementRows struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rows          []*StatementRow        `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	TooMany       bool                   `protobuf:"varint,3,opt,name=too_many,json=tooMany,proto3" json:"too_many,omitempty"` // the days have too many movements, and nothing is listed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StatementRows) Reset() {
+	*x = StatementRows{}
+	mi := &file_wire_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatementRows) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatementRows) ProtoMessage() {}
+
+func (x *StatementRows) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatementRows.ProtoReflect.Descriptor instead.
+func (*StatementRows) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *StatementRows) GetRows() []*StatementRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *StatementRows) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *StatementRows) GetTooMany() bool {
+	if x != nil {
+		return x.TooMany
+	}
+	return false
+}
+
+// StatementRow is a payment, a top-up or a wallet's return, as far as it concerns the payers of one region.
+type StatementRow struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Key             string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`   // time and ID; it is the same in all regions for one payment
+	Kind            string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // payment, top_up, wallet_return
+	Id              string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`     // of the payment or top-up
+	Institution     string                 `protobuf:"bytes,4,opt,name=institution,proto3" json:"institution,omitempty"`
+	InstitutionName string                 `protobuf:"bytes,5,opt,name=institution_name,json=institutionName,proto3" json:"institution_name,omitempty"`
+	Purpose         string                 `protobuf:"bytes,6,opt,name=purpose,proto3" json:"purpose,omitempty"`
+	VisitRegion     string                 `protobuf:"bytes,7,opt,name=visit_region,json=visitRegion,proto3" json:"visit_region,omitempty"`
+	Shares          []*StatementShare      `protobuf:"bytes,8,rep,name=shares,proto3" json:"shares,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *StatementRow) Reset() {
+	*x = StatementRow{}
+	mi := &file_wire_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatementRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatementRow) ProtoMessage() {}
+
+func (x *StatementRow) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatementRow.ProtoReflect.Descriptor instead.
+func (*StatementRow) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *StatementRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *StatementRow) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *StatementRow) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *StatementRow) GetInstitution() string {
+	if x != nil {
+		return x.Institution
+	}
+	return ""
+}
+
+func (x *StatementRow) GetInstitutionName() string {
+	if x != nil {
+		return x.InstitutionName
+	}
+	return ""
+}
+
+func (x *StatementRow) GetPurpose() string {
+	if x != nil {
+		return x.Purpose
+	}
+	return ""
+}
+
+func (x *StatementRow) GetVisitRegion() string {
+	if x != nil {
+		return x.VisitRegion
+	}
+	return ""
+}
+
+func (x *StatementRow) GetShares() []*StatementShare {
+	if x != nil {
+		return x.Shares
+	}
+	return nil
+}
+
+// StatementShare is the part of a row under one grant.
+type StatementShare struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	GrantId            string                 `protobuf:"bytes,1,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
+	Counterparty       string                 `protobuf:"bytes,2,opt,name=counterparty,proto3" json:"counterparty,omitempty"`                                 // masked number
+	CounterpartyName   string                 `protobuf:"bytes,3,opt,name=counterparty_name,json=counterpartyName,proto3" json:"counterparty_name,omitempty"` // masked name
+	CounterpartyRegion string                 `protobuf:"bytes,4,opt,name=counterparty_region,json=counterpartyRegion,proto3" json:"counterparty_region,omitempty"`
+	Status             string                 `protobuf:"bytes,5,opt,name=status,proto3" json:"status,omitempty"`  // held, captured, released; done for a wallet
+	Amount             int64                  `protobuf:"varint,6,opt,name=amount,proto3" json:"amount,omitempty"` // fen
+	Refunds            []*StatementRefund     `protobuf:"bytes,7,rep,name=refunds,proto3" json:"refunds,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *StatementShare) Reset() {
+	*x = StatementShare{}
+	mi := &file_wire_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatementShare) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatementShare) ProtoMessage() {}
+
+func (x *StatementShare) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatementShare.ProtoReflect.Descriptor instead.
+func (*StatementShare) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *StatementShare) GetGrantId() string {
+	if x != nil {
+		return x.GrantId
+	}
+	return ""
+}
+
+func (x *StatementShare) GetCounterparty() string {
+	if x != nil {
+		return x.Counterparty
+	}
+	return ""
+}
+
+func (x *StatementShare) GetCounterpartyName() string {
+	if x != nil {
+		return x.CounterpartyName
+	}
+	return ""
+}
+
+func (x *StatementShare) GetCounterpartyRegion() string {
+	if x != nil {
+		return x.CounterpartyRegion
+	}
+	return ""
+}
+
+func (x *StatementShare) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *StatementShare) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+func (x *StatementShare) GetRefunds() []*StatementRefund {
+	if x != nil {
+		return x.Refunds
+	}
+	return nil
+}
+
+type StatementRefund struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RefundId      string                 `protobuf:"bytes,1,opt,name=refund_id,json=refundId,proto3" json:"refund_id,omitempty"`
+	Time          int64                  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`     // microseconds since 1970
+	Amount        int64                  `protobuf:"varint,3,opt,name=amount,proto3" json:"amount,omitempty"` // fen
+	Status        string                 `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`  // requested, done, failed, suspense
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StatementRefund) Reset() {
+	*x = StatementRefund{}
+	mi := &file_wire_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StatementRefund) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StatementRefund) ProtoMessage() {}
+
+func (x *StatementRefund) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StatementRefund.ProtoReflect.Descriptor instead.
+func (*StatementRefund) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *StatementRefund) GetRefundId() string {
+	if x != nil {
+		return x.RefundId
+	}
+	return ""
+}
+
+func (x *StatementRefund) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *StatementRefund) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
+func (x *StatementRefund) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
 type StatementEntry struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Time               int64                  `protobuf:"varint,1,opt,name=time,proto3" json:"time,omitempty"` // microseconds since 1970
@@ -2844,7 +3191,7 @@ type StatementEntry struct {
 
 func (x *StatementEntry) Reset() {
 	*x = StatementEntry{}
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2856,7 +3203,7 @@ func (x *StatementEntry) String() string {
 func (*StatementEntry) ProtoMessage() {}
 
 func (x *StatementEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2869,7 +3216,7 @@ func (x *StatementEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementEntry.ProtoReflect.Descriptor instead.
 func (*StatementEntry) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{31}
+	return file_wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StatementEntry) GetTime() int64 {
@@ -2966,7 +3313,7 @@ type SummaryAsk struct {
 
 func (x *SummaryAsk) Reset() {
 	*x = SummaryAsk{}
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2978,7 +3325,7 @@ func (x *SummaryAsk) String() string {
 func (*SummaryAsk) ProtoMessage() {}
 
 func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3338,7 @@ func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryAsk.ProtoReflect.Descriptor instead.
 func (*SummaryAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{32}
+	return file_wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SummaryAsk) GetGrants() []string {
@@ -3012,7 +3359,7 @@ type SummaryAnswer struct {
 
 func (x *SummaryAnswer) Reset() {
 	*x = SummaryAnswer{}
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +3371,7 @@ func (x *SummaryAnswer) String() string {
 func (*SummaryAnswer) ProtoMessage() {}
 
 func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +3384,7 @@ func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryAnswer.ProtoReflect.Descriptor instead.
 func (*SummaryAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{33}
+	return file_wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SummaryAnswer) GetGrants() []*GrantState {
@@ -3062,7 +3409,7 @@ type GrantState struct {
 
 func (x *GrantState) Reset() {
 	*x = GrantState{}
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3421,7 @@ func (x *GrantState) String() string {
 func (*GrantState) ProtoMessage() {}
 
 func (x *GrantState) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3434,7 @@ func (x *GrantState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantState.ProtoReflect.Descriptor instead.
 func (*GrantState) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{34}
+	return file_wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GrantState) GetGrantId() string {
@@ -3144,7 +3491,7 @@ type TraceAsk struct {
 
 func (x *TraceAsk) Reset() {
 	*x = TraceAsk{}
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3156,7 +3503,7 @@ func (x *TraceAsk) String() string {
 func (*TraceAsk) ProtoMessage() {}
 
 func (x *TraceAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3169,7 +3516,7 @@ func (x *TraceAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAsk.ProtoReflect.Descriptor instead.
 func (*TraceAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{35}
+	return file_wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TraceAsk) GetPaymentId() string {
@@ -3198,7 +3545,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3557,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3570,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{36}
+	return file_wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TraceAnswer) GetEvents() []*TraceEvent {
@@ -3263,7 +3610,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3275,7 +3622,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3288,7 +3635,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{37}
+	return file_wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TraceEvent) GetTime() int64 {
@@ -3365,7 +3712,7 @@ type LinkNumbers struct {
 
 func (x *LinkNumbers) Reset() {
 	*x = LinkNumbers{}
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3377,7 +3724,7 @@ func (x *LinkNumbers) String() string {
 func (*LinkNumbers) ProtoMessage() {}
 
 func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3390,7 +3737,7 @@ func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkNumbers.ProtoReflect.Descriptor instead.
 func (*LinkNumbers) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{38}
+	return file_wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LinkNumbers) GetOutEpoch() uint64 {
@@ -3471,7 +3818,7 @@ type LinkAsk struct {
 
 func (x *LinkAsk) Reset() {
 	*x = LinkAsk{}
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3483,7 +3830,7 @@ func (x *LinkAsk) String() string {
 func (*LinkAsk) ProtoMessage() {}
 
 func (x *LinkAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3496,7 +3843,7 @@ func (x *LinkAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkAsk.ProtoReflect.Descriptor instead.
 func (*LinkAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{39}
+	return file_wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LinkAsk) GetNumbers() *LinkNumbers {
@@ -3547,7 +3894,7 @@ type LinkTell struct {
 
 func (x *LinkTell) Reset() {
 	*x = LinkTell{}
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3906,7 @@ func (x *LinkTell) String() string {
 func (*LinkTell) ProtoMessage() {}
 
 func (x *LinkTell) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3919,7 @@ func (x *LinkTell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkTell.ProtoReflect.Descriptor instead.
 func (*LinkTell) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{40}
+	return file_wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *LinkTell) GetNumbers() *LinkNumbers {
@@ -3616,7 +3963,7 @@ type LinkThing struct {
 
 func (x *LinkThing) Reset() {
 	*x = LinkThing{}
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3628,7 +3975,7 @@ func (x *LinkThing) String() string {
 func (*LinkThing) ProtoMessage() {}
 
 func (x *LinkThing) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3641,7 +3988,7 @@ func (x *LinkThing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkThing.ProtoReflect.Descriptor instead.
 func (*LinkThing) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{41}
+	return file_wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LinkThing) GetKind() string {
@@ -3687,7 +4034,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3699,7 +4046,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3712,7 +4059,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{42}
+	return file_wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Search) GetWord() string {
@@ -3771,7 +4118,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3783,7 +4130,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3796,7 +4143,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{43}
+	return file_wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Found) GetPayments() []*PaymentFacts {
@@ -3845,7 +4192,7 @@ type MaskedPerson struct {
 
 func (x *MaskedPerson) Reset() {
 	*x = MaskedPerson{}
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3857,7 +4204,7 @@ func (x *MaskedPerson) String() string {
 func (*MaskedPerson) ProtoMessage() {}
 
 func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3870,7 +4217,7 @@ func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaskedPerson.ProtoReflect.Descriptor instead.
 func (*MaskedPerson) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{44}
+	return file_wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *MaskedPerson) GetNumber() string {
@@ -3920,7 +4267,7 @@ type PaymentFacts struct {
 
 func (x *PaymentFacts) Reset() {
 	*x = PaymentFacts{}
-	mi := &file_wire_proto_msgTypes[45]
+	mi := &file_wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3932,7 +4279,7 @@ func (x *PaymentFacts) String() string {
 func (*PaymentFacts) ProtoMessage() {}
 
 func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[45]
+	mi := &file_wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +4292,7 @@ func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PaymentFacts.ProtoReflect.Descriptor instead.
 func (*PaymentFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{45}
+	return file_wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PaymentFacts) GetId() string {
@@ -4095,7 +4442,7 @@ type HoldFacts struct {
 
 func (x *HoldFacts) Reset() {
 	*x = HoldFacts{}
-	mi := &file_wire_proto_msgTypes[46]
+	mi := &file_wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4107,7 +4454,7 @@ func (x *HoldFacts) String() string {
 func (*HoldFacts) ProtoMessage() {}
 
 func (x *HoldFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[46]
+	mi := &file_wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4120,7 +4467,7 @@ func (x *HoldFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldFacts.ProtoReflect.Descriptor instead.
 func (*HoldFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{46}
+	return file_wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *HoldFacts) GetId() string {
@@ -4269,7 +4616,7 @@ type RefundFacts struct {
 
 func (x *RefundFacts) Reset() {
 	*x = RefundFacts{}
-	mi := &file_wire_proto_msgTypes[47]
+	mi := &file_wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4281,7 +4628,7 @@ func (x *RefundFacts) String() string {
 func (*RefundFacts) ProtoMessage() {}
 
 func (x *RefundFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[47]
+	mi := &file_wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4294,7 +4641,7 @@ func (x *RefundFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFacts.ProtoReflect.Descriptor instead.
 func (*RefundFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{47}
+	return file_wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RefundFacts) GetId() string {
@@ -4563,16 +4910,45 @@ const file_wire_proto_rawDesc = "" +
 	"\x04code\x18\x05 \x01(\tR\x04code\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x06 \x01(\tR\tpaymentId\x12\x12\n" +
-	"\x04time\x18\a \x01(\x03R\x04time\"v\n" +
+	"\x04time\x18\a \x01(\x03R\x04time\"\xa2\x01\n" +
 	"\fStatementAsk\x12\x16\n" +
 	"\x06grants\x18\x01 \x03(\tR\x06grants\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\tR\x02to\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x05 \x01(\rR\x05limit\"_\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x12\n" +
+	"\x04rows\x18P \x01(\bR\x04rows\x12\x16\n" +
+	"\x06before\x18Q \x01(\tR\x06before\"\x92\x01\n" +
 	"\x0fStatementAnswer\x128\n" +
 	"\aentries\x18\x01 \x03(\v2\x1e.gongji.wire.v1.StatementEntryR\aentries\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xf0\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\x121\n" +
+	"\x04rows\x18P \x01(\v2\x1d.gongji.wire.v1.StatementRowsR\x04rows\"p\n" +
+	"\rStatementRows\x120\n" +
+	"\x04rows\x18\x01 \x03(\v2\x1c.gongji.wire.v1.StatementRowR\x04rows\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x19\n" +
+	"\btoo_many\x18\x03 \x01(\bR\atooMany\"\x86\x02\n" +
+	"\fStatementRow\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12 \n" +
+	"\vinstitution\x18\x04 \x01(\tR\vinstitution\x12)\n" +
+	"\x10institution_name\x18\x05 \x01(\tR\x0finstitutionName\x12\x18\n" +
+	"\apurpose\x18\x06 \x01(\tR\apurpose\x12!\n" +
+	"\fvisit_region\x18\a \x01(\tR\vvisitRegion\x126\n" +
+	"\x06shares\x18\b \x03(\v2\x1e.gongji.wire.v1.StatementShareR\x06shares\"\x98\x02\n" +
+	"\x0eStatementShare\x12\x19\n" +
+	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\"\n" +
+	"\fcounterparty\x18\x02 \x01(\tR\fcounterparty\x12+\n" +
+	"\x11counterparty_name\x18\x03 \x01(\tR\x10counterpartyName\x12/\n" +
+	"\x13counterparty_region\x18\x04 \x01(\tR\x12counterpartyRegion\x12\x16\n" +
+	"\x06status\x18\x05 \x01(\tR\x06status\x12\x16\n" +
+	"\x06amount\x18\x06 \x01(\x03R\x06amount\x129\n" +
+	"\arefunds\x18\a \x03(\v2\x1f.gongji.wire.v1.StatementRefundR\arefunds\"r\n" +
+	"\x0fStatementRefund\x12\x1b\n" +
+	"\trefund_id\x18\x01 \x01(\tR\brefundId\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x16\n" +
+	"\x06amount\x18\x03 \x01(\x03R\x06amount\x12\x16\n" +
+	"\x06status\x18\x04 \x01(\tR\x06status\"\xf0\x02\n" +
 	"\x0eStatementEntry\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1d\n" +
 	"\n" +
@@ -4729,7 +5105,7 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_wire_proto_goTypes = []any{
 	(*Body)(nil),              // 0: gongji.wire.v1.Body
 	(*HoldRequest)(nil),       // 1: gongji.wire.v1.HoldRequest
@@ -4762,23 +5138,27 @@ var file_wire_proto_goTypes = []any{
 	(*MandateResult)(nil),     // 28: gongji.wire.v1.MandateResult
 	(*StatementAsk)(nil),      // 29: gongji.wire.v1.StatementAsk
 	(*StatementAnswer)(nil),   // 30: gongji.wire.v1.StatementAnswer
-	(*StatementEntry)(nil),    // 31: gongji.wire.v1.StatementEntry
-	(*SummaryAsk)(nil),        // 32: gongji.wire.v1.SummaryAsk
-	(*SummaryAnswer)(nil),     // 33: gongji.wire.v1.SummaryAnswer
-	(*GrantState)(nil),        // 34: gongji.wire.v1.GrantState
-	(*TraceAsk)(nil),          // 35: gongji.wire.v1.TraceAsk
-	(*TraceAnswer)(nil),       // 36: gongji.wire.v1.TraceAnswer
-	(*TraceEvent)(nil),        // 37: gongji.wire.v1.TraceEvent
-	(*LinkNumbers)(nil),       // 38: gongji.wire.v1.LinkNumbers
-	(*LinkAsk)(nil),           // 39: gongji.wire.v1.LinkAsk
-	(*LinkTell)(nil),          // 40: gongji.wire.v1.LinkTell
-	(*LinkThing)(nil),         // 41: gongji.wire.v1.LinkThing
-	(*Search)(nil),            // 42: gongji.wire.v1.Search
-	(*Found)(nil),             // 43: gongji.wire.v1.Found
-	(*MaskedPerson)(nil),      // 44: gongji.wire.v1.MaskedPerson
-	(*PaymentFacts)(nil),      // 45: gongji.wire.v1.PaymentFacts
-	(*HoldFacts)(nil),         // 46: gongji.wire.v1.HoldFacts
-	(*RefundFacts)(nil),       // 47: gongji.wire.v1.RefundFacts
+	(*StatementRows)(nil),     // 31: gongji.wire.v1.StatementRows
+	(*StatementRow)(nil),      // 32: gongji.wire.v1.StatementRow
+	(*StatementShare)(nil),    // 33: gongji.wire.v1.StatementShare
+	(*StatementRefund)(nil),   // 34: gongji.wire.v1.StatementRefund
+	(*StatementEntry)(nil),    // 35: gongji.wire.v1.StatementEntry
+	(*SummaryAsk)(nil),        // 36: gongji.wire.v1.SummaryAsk
+	(*SummaryAnswer)(nil),     // 37: gongji.wire.v1.SummaryAnswer
+	(*GrantState)(nil),        // 38: gongji.wire.v1.GrantState
+	(*TraceAsk)(nil),          // 39: gongji.wire.v1.TraceAsk
+	(*TraceAnswer)(nil),       // 40: gongji.wire.v1.TraceAnswer
+	(*TraceEvent)(nil),        // 41: gongji.wire.v1.TraceEvent
+	(*LinkNumbers)(nil),       // 42: gongji.wire.v1.LinkNumbers
+	(*LinkAsk)(nil),           // 43: gongji.wire.v1.LinkAsk
+	(*LinkTell)(nil),          // 44: gongji.wire.v1.LinkTell
+	(*LinkThing)(nil),         // 45: gongji.wire.v1.LinkThing
+	(*Search)(nil),            // 46: gongji.wire.v1.Search
+	(*Found)(nil),             // 47: gongji.wire.v1.Found
+	(*MaskedPerson)(nil),      // 48: gongji.wire.v1.MaskedPerson
+	(*PaymentFacts)(nil),      // 49: gongji.wire.v1.PaymentFacts
+	(*HoldFacts)(nil),         // 50: gongji.wire.v1.HoldFacts
+	(*RefundFacts)(nil),       // 51: gongji.wire.v1.RefundFacts
 }
 var file_wire_proto_depIdxs = []int32{
 	1,  // 0: gongji.wire.v1.Body.hold_request:type_name -> gongji.wire.v1.HoldRequest
@@ -4809,39 +5189,43 @@ var file_wire_proto_depIdxs = []int32{
 	18, // 25: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
 	29, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
 	30, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
-	35, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
-	36, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
-	39, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
-	40, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
-	32, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
-	33, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
+	39, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
+	40, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
+	43, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
+	44, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
+	36, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
+	37, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
 	13, // 34: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
 	14, // 35: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
-	31, // 36: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
-	34, // 37: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
-	42, // 38: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
-	37, // 39: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
-	43, // 40: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
-	38, // 41: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	41, // 42: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
-	38, // 43: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	41, // 44: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	44, // 45: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
-	45, // 46: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
-	46, // 47: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
-	44, // 48: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	46, // 49: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
-	47, // 50: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	37, // 51: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	44, // 52: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
-	44, // 53: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	47, // 54: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	37, // 55: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	56, // [56:56] is the sub-list for method output_type
-	56, // [56:56] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	35, // 36: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
+	31, // 37: gongji.wire.v1.StatementAnswer.rows:type_name -> gongji.wire.v1.StatementRows
+	32, // 38: gongji.wire.v1.StatementRows.rows:type_name -> gongji.wire.v1.StatementRow
+	33, // 39: gongji.wire.v1.StatementRow.shares:type_name -> gongji.wire.v1.StatementShare
+	34, // 40: gongji.wire.v1.StatementShare.refunds:type_name -> gongji.wire.v1.StatementRefund
+	38, // 41: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
+	46, // 42: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
+	41, // 43: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
+	47, // 44: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
+	42, // 45: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	45, // 46: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
+	42, // 47: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	45, // 48: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
+	48, // 49: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
+	49, // 50: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	50, // 51: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	48, // 52: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	50, // 53: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	51, // 54: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	41, // 55: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	48, // 56: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	48, // 57: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	51, // 58: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	41, // 59: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	60, // [60:60] is the sub-list for method output_type
+	60, // [60:60] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -4891,7 +5275,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   48,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
