@@ -150,6 +150,11 @@ func TestPlatformsByOperators(t *testing.T) {
 			"--timestamp", "unix",
 		},
 		{"register", "k-3", "--platform", "p", "--public", second.public(), "--role", "read", "--from", "tomorrow"},
+		{"register", "k-3", "--platform", "p", "--public", second.public(), "--role", "read", "--switch", "all"},
+		{
+			"register", "app-0123456789abcdef", "--platform", "p", "--public", second.public(), "--role", "all",
+			"--scalars", "keep", "--timestamp", "unix", "--switch", "unknown",
+		},
 	} {
 		if out, err := run(wrong...); err == nil {
 			t.Errorf("%q is taken: %s", wrong, out)

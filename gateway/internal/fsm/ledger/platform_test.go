@@ -249,3 +249,18 @@ func TestPlatformKeys(t *testing.T) {
 		f.refuses(shanghai, &access.RegisterPlatform{Platform: wrong}, code.InvalidRequest)
 	}
 }
+
+// TestPlatformSwitchesWaitForFormat checks that the switches of a key are not stored while an older node may be running.
+func TestPlatformSwitchesWaitForFormat(t *testing.T) {
+	t.Parallel()
+	f := federationOf(t, shanghai)
+	for want, format := range []int{ledger.FormatWallet - 1, ledger.FormatWallet} {
+		f.must(shanghai, &ledger.Upgrade{Format: format})
+		k := platformKey("k-1")
+		k.National = &access.Dialect{Scalars: "strings", Timestamp: "unix", Switches: []string{"local_times"}}
+		f.registers(k)
+		if got := f.regions[shanghai].nodes[0].l.InForce().Platforms["k-1"].National.Switches; len(got) != want {
+			t.Errorf("format %d: %q", format, got)
+		}
+	}
+}

@@ -27,6 +27,8 @@ type app struct {
 	region crypto.Private
 	secret string // deposited
 	next   int
+
+	platform *api.Platform // the app's key as the region knows it
 }
 
 func newApp(t *testing.T, roles ...api.Role) *app {
@@ -36,15 +38,17 @@ func newApp(t *testing.T, roles ...api.Role) *app {
 	if !ok {
 		t.Fatal("no SM4")
 	}
+	p := a.key.platform(t, "app", roles...)
+	p.National = &api.National{
+		Dialect: national.Dialect{Scalars: national.ScalarsKept, Timestamp: national.TimestampLocal},
+		Secret:  func() (string, bool) { return a.secret, a.secret != "" },
+	}
+	plain := newKey(t, "k-plain").platform(t, "plain", api.RoleAll)
+	plain.KeyID = strings.Repeat("P", 32)
+	keys := keysOf(p, plain)
+	a.platform = keys(appID)
 	a.env = newEnv(t, func(d *api.Deps) {
-		p := a.key.platform(t, "app", roles...)
-		p.National = &api.National{
-			Dialect: national.Dialect{Scalars: national.ScalarsKept, Timestamp: national.TimestampLocal},
-			Secret:  func() (string, bool) { return a.secret, a.secret != "" },
-		}
-		plain := newKey(t, "k-plain").platform(t, "plain", api.RoleAll)
-		plain.KeyID = strings.Repeat("P", 32)
-		d.Keys = keysOf(p, plain)
+		d.Keys = keys
 		d.National = &api.NationalKeys{Block: blocks.Block, Sign: a.region.Sign}
 	})
 	return a
@@ -70,9 +74,7 @@ func (a *app) sealRequest(operation string, data map[string]any, change func(mem
 		change(members)
 	}
 	blocks, _ := emm.New().(crypto.Blocks)
-	out, err := national.SealEnvelope(members, inner, appSecret, national.Dialect{
-		Scalars: national.ScalarsKept, Timestamp: national.TimestampLocal,
-	}, blocks.Block, a.key.private.Sign)
+	out, err := national.SealEnvelope(members, inner, appSecret, a.platform.National.Dialect, blocks.Block, a.key.private.Sign)
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -80,16 +82,14 @@ func (a *app) sealRequest(operation string, data map[string]any, change func(mem
 }
 
 // openAnswer verifies an answer, which must be the region's, and returns its code and data.
-func (a *app) openAnswer(r reply, request string) (string, national.Object) {
+func (a *app) openAnswer(r reply, request string) (any, national.Object) {
 	a.t.Helper()
 	envelope, err := national.ReadEnvelope(r.body)
 	if err != nil {
 		a.t.Fatalf("%d %s: %v", r.status, r.body, err)
 	}
 	blocks, _ := emm.New().(crypto.Blocks)
-	o, err := envelope.Open(blocks.Block, appSecret, national.Dialect{
-		Scalars: national.ScalarsKept, Timestamp: national.TimestampLocal,
-	})
+	o, err := envelope.Open(blocks.Block, appSecret, a.platform.National.Dialect)
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -100,7 +100,10 @@ func (a *app) openAnswer(r reply, request string) (string, national.Object) {
 	if err = verifier.Verify(o.Message, o.Signature); err != nil {
 		a.t.Fatalf("%s: %v", r.body, err)
 	}
-	var fields struct{ Code, RequestDigest, SignData string }
+	var fields struct {
+		Code          any
+		RequestDigest string
+	}
 	var asked struct{ SignData string }
 	if json.Unmarshal(r.body, &fields) != nil || json.Unmarshal([]byte(request), &asked) != nil {
 		a.t.Fatal("no JSON")
