@@ -599,7 +599,8 @@ components:
           type: string
           description: >-
             As in the national code table psn_cert_type: 01 is a resident identity card, 04 to 08 are permits and
-            passports. / 同国家字典 psn_cert_type：01 居民身份证，04 至 08 为通行证、居留证与护照。
+            passports. A birth certificate has the code that the region's rules name. /
+            同国家字典 psn_cert_type：01 居民身份证，04 至 08 为通行证、居留证与护照；出生医学证明使用本统筹区规则指定的代码。
         id_number: {type: string, description: "Letters are upper case. / 字母大写。"}
         name:
           type: string

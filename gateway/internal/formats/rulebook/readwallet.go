@@ -62,8 +62,8 @@ func (d *document) readBindingChecks(at string, n *yaml.Node) {
 func (d *document) readBirthCertificateType(at string, n *yaml.Node) {
 	s, ok := d.readScalar(at, n, `an id_type code, like "14"`, "证件类型代码，如\"14\"", tagText)
 	if ok && !policy.ValidBirthCertificateType(s) {
-		d.addProblem(n, at, "must have two to four digits, and cannot be 01, which is the resident identity card",
-			"应为2至4位数字，且不得为居民身份证的代码01")
+		d.addProblem(n, at, "must have two to four digits, and cannot be 01 or 04 to 08, which are other documents",
+			"应为2至4位数字，且不得为其他证件的代码01、04至08")
 	}
 	d.rules.BirthCertificateType = s
 }

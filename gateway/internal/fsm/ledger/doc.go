@@ -29,7 +29,8 @@
 //   - Grants: apply_grant.go, apply_grantend.go, apply_index.go, apply_sweep.go, command_grant.go,
 //     command_grantend.go, records_index.go, view_index.go.
 //   - Mandates and premiums: apply_mandate.go, apply_mandatenotice.go, apply_premium.go, season.go, premiumdoubt.go,
-//     premiumregister.go, premiumuse.go, command_premium.go, records_premium.go, view_premium.go.
+//     premiumregister.go, premiumuse.go, premiumyear.go, command_premium.go, records_premium.go, view_premium.go.
+//   - Suspense items: apply_suspense.go.
 //   - People and embedded accounts: apply_admin.go, apply_entry.go, command_entry.go, view_accounts.go.
 //   - Rules: apply_rules.go, command_rules.go.
 //   - Links and the directory: apply_link.go, violation.go, apply_directory.go, apply_revoked.go, keyhistory.go,

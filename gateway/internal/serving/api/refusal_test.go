@@ -84,6 +84,7 @@ func personCases(body func() document, at string) []refusalCase {
 		badCase(body, at, "x", code.InvalidRequest, at),
 		badCase(body, at+"/id_type", remove{}, code.InvalidRequest, at+"/id_type"),
 		badCase(body, at+"/id_type", "02", code.NotSupported, at+"/id_type"),
+		badCase(body, at+"/id_type", "14", code.InvalidIDNumber, at+"/id_number"), // the code of birth certificates
 		badCase(body, at+"/id_type", 1, code.InvalidRequest, at+"/id_type"),
 		badCase(body, at+"/id_number", remove{}, code.InvalidRequest, at+"/id_number"),
 		badCase(body, at+"/id_number", 110101199003070011, code.InvalidRequest, at+"/id_number"),
@@ -208,6 +209,8 @@ func valueCases() []refusalCase {
 	}
 	const invalid = code.InvalidRequest
 	cases = append(cases,
+		badCase(paymentBody, "/insured_year", 2027, invalid, "/insured_year"), // not a premium
+		badCase(paymentBody, "/insured_year", "2027", invalid, "/insured_year"),
 		badCase(paymentBody, "/credential/type", "passport", invalid, "/credential/type"),
 		badCase(paymentBody, "/credential/remote_use", "true", invalid, "/credential/remote_use"),
 		badCase(paymentBody, "/credential/holder_id_number", "1", code.InvalidIDNumber, "/credential/holder_id_number"),

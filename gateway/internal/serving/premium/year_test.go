@@ -107,7 +107,7 @@ func TestNewbornOnBirthCertificate(t *testing.T) {
 		w.wantResults(grant, "2001 paid 400.00 ;")
 		for at, idType := range codes {
 			baby.IDType = idType
-			p, err := w.Regions[at].MakePayment(t.Context(), baby, "visit-"+idType, "50.00", nil)
+			p, err := w.Regions[at].MakePayment(t.Context(), baby, "visit-"+idType, "50.00", func(*client.PaymentRequest) {})
 			if err != nil || p.Held != "50.00" {
 				t.Errorf("a payment at %s: %+v, %v", at, p, err)
 			}
