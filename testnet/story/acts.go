@@ -231,7 +231,7 @@ func (t *player) awaitEnd(ctx context.Context, p client.Payment, status string) 
 	return p, err
 }
 
-// playRefusals plays two requests that every region must refuse.
+// playRefusals plays two requests that Shanghai rejects.
 func (t *player) playRefusals(ctx context.Context) error {
 	t.out.printTitle("9. Two rejected requests 拒付")
 	hospital := client.Institution{Code: "H" + visit + "00001", Kind: "hospital"}
@@ -239,7 +239,7 @@ func (t *player) playRefusals(ctx context.Context) error {
 
 	kin := t.paymentRequest("kin", hospital, "outpatient", bill)
 	kin.Credential.Type = client.CredentialKinAccount
-	t.out.printLine("Someone presents a linked family account (亲情账户) instead of %s's own credential.",
+	t.out.printLine("A relative shows %s's code in a kin account (亲情账户), which Shanghai does not accept.",
 		t.family.mother.Name)
 	if err := t.expectRefusal(ctx, kin, "kin_account"); err != nil {
 		return err

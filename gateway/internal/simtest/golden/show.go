@@ -100,6 +100,7 @@ var (
 	paymentFields = []string{
 		"payment_id", "status", "amount", "held", "captured", "refunded", "cash_due", "decide_by", "legs", "declines",
 		"request_id", "visit_id", "bill_id", "institution", "purpose", "created", "decided", // the script shows them
+		"decline_reason",
 	}
 	legFields = []string{
 		"hold_id", "grant_id", "payer", "region", "status", "amount", "captured", "refunded", "limited_by",
@@ -137,7 +138,7 @@ func (w *world) describePayment(m map[string]any) []string {
 	if v := fieldText(m, "decide_by"); v != "" && fieldText(m, "status") == client.PaymentHeld {
 		s += ", decide by " + w.describeTime(v)
 	}
-	lines := []string{s + w.describeOtherFields(m, paymentFields)}
+	lines := []string{s + describeReason(m) + w.describeOtherFields(m, paymentFields)}
 	for _, l := range fieldList(m, "legs") {
 		w.names.nameOf(kindHold, fieldText(l, "hold_id"))
 		lines = append(lines, w.describeLeg(l))
@@ -147,6 +148,19 @@ func (w *world) describePayment(m map[string]any) []string {
 			fieldText(d, "region"), fieldText(d, "code"), w.describeOtherFields(d, declineFields)))
 	}
 	return lines
+}
+
+// describeReason describes why a payment was declined, unless the first of its declines says the same.
+func describeReason(m map[string]any) string {
+	reason, ok := m["decline_reason"].(map[string]any)
+	declines := fieldList(m, "declines")
+	switch {
+	case !ok && fieldText(m, "status") == client.PaymentDeclined:
+		return ", without a reason"
+	case !ok || len(declines) > 0 && declines[0]["code"] == reason["code"]:
+		return ""
+	}
+	return ", because of " + fieldText(reason, "code")
 }
 
 func (w *world) describeLeg(l map[string]any) string {

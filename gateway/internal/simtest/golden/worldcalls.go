@@ -303,6 +303,8 @@ func (w *world) applyFigures(r *policy.Rules, given [][2]string) error {
 			})
 		case "own_account":
 			r.OwnAccount = policy.OwnAccount(value)
+		case "wallet_first":
+			r.WalletFirst = value == "true"
 		case "carried_over":
 			r.CarriedOver = value == "true"
 		case "within": // within.same_province=outpatient,inpatient

@@ -49,7 +49,7 @@ func TestRequests(t *testing.T) {
 		},
 		"350100": {
 			Share: 10_000, Floor: 2_000_00, Purposes: []string{"outpatient", "inpatient", "checkup"},
-			Relations: []string{"parent", "spouse"},
+			Relations: []string{"parent", "spouse"}, KinCode: true,
 		},
 	}
 	config := regiontest.Config{Rules: func(code federation.Region, r *policy.Rules) { fillRules(rules[string(code)], r) }}
@@ -82,6 +82,7 @@ func TestRequests(t *testing.T) {
 func fillRules(f *refmodel.Region, r *policy.Rules) {
 	r.AnnualShare, r.RetainedFloor = money.Share(f.Share), money.Amount(f.Floor) //nolint:gosec // ≤ 10000
 	r.CarriedOver, r.VisitLimits, r.PurposeShares = f.CarriedOver, nil, nil
+	r.AcceptsKinCode = f.KinCode
 	if f.ZeroOnly {
 		r.OwnAccount = policy.OwnZeroOnly
 	}

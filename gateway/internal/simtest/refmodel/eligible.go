@@ -158,7 +158,7 @@ func (w *World) FindRefusal(r Request) string {
 	switch {
 	case r.Amount == 0 || r.FundPaid+r.SelfBorne != r.Total || r.OwnPaid > r.SelfBorne:
 		return "invalid_amount"
-	case r.Credential == "kin_account":
+	case r.Credential == "kin_account" && !w.Regions[r.VisitRegion].KinCode:
 		return "kin_account"
 	case isOneOf(r.Purpose, []string{"public_health", "fitness", "wellness"}):
 		return "purpose_forbidden"
@@ -166,7 +166,7 @@ func (w *World) FindRefusal(r Request) string {
 		return "amount_exceeds_self_borne"
 	case r.HolderIsOther:
 		return "credential_mismatch"
-	case b.Region != r.VisitRegion && r.Credential != "e_credential" && !r.RemoteUse:
+	case b.Region != r.VisitRegion && !isOneOf(r.Credential, []string{"e_credential", "kin_account"}) && !r.RemoteUse:
 		return "remote_use_required"
 	case r.Undesignated:
 		return "institution_not_designated"

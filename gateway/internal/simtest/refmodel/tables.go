@@ -18,6 +18,7 @@ type Region struct {
 	ScopePurposes map[string][]string
 	CarriedOver   bool         // only what was there at the year's opening can be shared, not what came in since
 	ZeroOnly      bool         // a beneficiary insured here must have an empty account of their own
+	KinCode       bool         // institutions here count a code from a kin account as the e-credential
 	Pairs         []OpenRegion // regions of other provinces that are open, with dates; none: all that the federation opens
 	Relations     []string     // allowed here
 }
