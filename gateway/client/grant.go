@@ -60,7 +60,8 @@ type GrantRequest struct {
 	PerPaymentLimit string  `json:"per_payment_limit,omitempty"`
 	AnnualLimit     string  `json:"annual_limit,omitempty"`
 	Funding         string  `json:"funding,omitempty"`
-	Limit           string  `json:"limit,omitempty"` // of a virtual limit
+	Limit           string  `json:"limit,omitempty"` // the first amount of a wallet; empty for an empty wallet
+	MonthlyLimit    string  `json:"monthly_limit,omitempty"`
 }
 
 // Grant is a grant as answers show one.
@@ -83,8 +84,9 @@ type Grant struct {
 	PerPaymentLimit string       `json:"per_payment_limit,omitempty"`
 	AnnualLimit     string       `json:"annual_limit,omitempty"`
 	Funding         string       `json:"funding"`
-	Limit           string       `json:"limit,omitempty"`      // of a virtual limit, at the payer's home
+	Limit           string       `json:"limit,omitempty"`      // of a wallet: the sum of its top-ups
 	LimitLeft       string       `json:"limit_left,omitempty"` // of it, and not drawn by payments
+	MonthlyLimit    string       `json:"monthly_limit,omitempty"`
 }
 
 // GrantSearch is the body of POST /v1/grants/search: exactly one of the two persons.
@@ -149,13 +151,14 @@ type GrantPatch struct {
 	PerPaymentLimit Change `json:"per_payment_limit,omitzero"`
 	AnnualLimit     Change `json:"annual_limit,omitzero"`
 	Status          string `json:"status,omitempty"` // suspended or active
+	MonthlyLimit    Change `json:"monthly_limit,omitzero"`
 }
 
 // patchDocument is a GrantPatch as it is written.
 type patchDocument struct {
 	grantPatch
 
-	Remove []string `json:"remove,omitempty"` // valid_until, per_payment_limit, annual_limit
+	Remove []string `json:"remove,omitempty"` // valid_until, per_payment_limit, monthly_limit, annual_limit
 }
 
 type grantPatch GrantPatch // without its methods
@@ -168,7 +171,12 @@ func (p *grantPatch) removableFields() []struct {
 	return []struct {
 		name  string
 		field *Change
-	}{{"valid_until", &p.ValidUntil}, {"per_payment_limit", &p.PerPaymentLimit}, {"annual_limit", &p.AnnualLimit}}
+	}{
+		{"valid_until", &p.ValidUntil},
+		{"per_payment_limit", &p.PerPaymentLimit},
+		{"annual_limit", &p.AnnualLimit},
+		{"monthly_limit", &p.MonthlyLimit},
+	}
 }
 
 // MarshalJSON writes removals as null, or under "remove" beside another change.

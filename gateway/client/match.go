@@ -49,7 +49,7 @@ func subjectOf(method string, target *url.URL, body []byte) subject {
 	}
 	segments := append(strings.Split(strings.TrimPrefix(target.Path, "/v1/"), "/"), "", "", "")
 	kind, id, part := segments[0], segments[1], segments[2]
-	if method == http.MethodPost && (id == "" || part == "refunds") {
+	if method == http.MethodPost && (id == "" || part == "refunds" || part == "top-ups") {
 		want.RequestID, want.Amount = sent.RequestID, sent.Amount
 	}
 	if id == "search" {
@@ -96,6 +96,7 @@ func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
 		Payments []subject       `json:"payments"`
 		Refunds  []subject       `json:"refunds"`
 		Mandates []subject       `json:"mandates"`
+		TopUps   []subject       `json:"top_ups"`
 		Grants   json.RawMessage `json:"grants"` // an order has only their ids
 	}
 	if json.Unmarshal(response, &got) != nil && !json.Valid(response) {
@@ -105,7 +106,7 @@ func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
 	var grants []subject
 	_ = json.Unmarshal(got.Grants, &grants)
 	want := subjectOf(r.Method, r.URL, body)
-	for _, item := range slices.Concat([]subject{got.subject}, got.Payments, got.Refunds, got.Mandates, grants) {
+	for _, item := range slices.Concat([]subject{got.subject}, got.Payments, got.Refunds, got.Mandates, got.TopUps, grants) {
 		if want.contradicts(&item, echoed) {
 			return errForeign
 		}
@@ -122,6 +123,8 @@ func lacksList(document any) bool {
 		return d.Refunds == nil
 	case GrantList:
 		return d.Grants == nil
+	case TopUpList:
+		return d.TopUps == nil
 	case MandateList:
 		return d.Mandates == nil
 	case Statement:

@@ -87,6 +87,7 @@ type GrantQuota struct {
 	Left            string       `json:"left,omitempty"` // of the annual limit
 	Available       string       `json:"available"`      // in one payment, now
 	LimitedBy       string       `json:"limited_by"`     // why not more
+	MonthlyLimit    string       `json:"monthly_limit,omitempty"`
 }
 
 // Quota is what is left of an account this year, and why (R-16).

@@ -58,6 +58,8 @@ const (
 	VisitLimit               Code = "visit_limit"
 	PaymentLimit             Code = "payment_limit"
 	GrantAnnualLimit         Code = "grant_annual_limit"
+	GrantMonthlyLimit        Code = "grant_monthly_limit"
+	TopUpLimit               Code = "top_up_limit"
 	RefundExceedsCaptured    Code = "refund_exceeds_captured"
 	AccountClosed            Code = "account_closed"
 	PremiumPaid              Code = "premium_paid"
@@ -79,7 +81,7 @@ const (
 var declineCodes = []Code{
 	NotFound, GrantNotActive, PayerScheme, PayerNotInsured, RelationNotAllowed,
 	RegionPairClosed, PurposeNotOpen, BalanceInsufficient, AnnualQuota, RetainedFloor,
-	VisitLimit, PaymentLimit, GrantAnnualLimit, CoreUnavailable, RegionUnreachable,
+	VisitLimit, PaymentLimit, GrantAnnualLimit, GrantMonthlyLimit, CoreUnavailable, RegionUnreachable,
 }
 
 // MayDecline tells whether a grant may be declined with the code.

@@ -179,6 +179,16 @@ var codeFacts = []codeFact{
 		"已达共济人设定的年度限额。",
 	},
 	{
+		GrantMonthlyLimit, 422, false,
+		"The monthly limit set by the payer has been reached.",
+		"已达共济人设定的月度限额。",
+	},
+	{
+		TopUpLimit, 422, false,
+		"The top-up exceeds the region's limit on the amount or number of top-ups.",
+		"超过本统筹区规定的追加金额或次数上限。",
+	},
+	{
 		RefundExceedsCaptured, 422, false,
 		"The refunds would exceed the captured amount. Reduce the refund amount.",
 		"退费金额合计超过已扣金额，请调低退费金额。",

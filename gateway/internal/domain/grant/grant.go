@@ -72,7 +72,7 @@ type PersonRef string
 // Funding is where the money of a grant comes from.
 type Funding string
 
-// The fundings. Of a virtual limit the whole limit is held from the payer when the grant is made.
+// The fundings. A virtual limit is a wallet: its money is held from the payer when it is added.
 const (
 	FundingBalance      Funding = "balance"
 	FundingVirtualLimit Funding = "virtual_limit"
@@ -107,7 +107,8 @@ type Terms struct {
 	PerPaymentLimit money.Amount // of one leg; 0 for none
 	AnnualLimit     money.Amount // of a Beijing calendar year; 0 for none
 	Funding         Funding
-	Limit           money.Amount // of a virtual limit: what is held from the payer at once; else 0
+	Limit           money.Amount // of a virtual limit: the sum of its top-ups; else 0
+	MonthlyLimit    money.Amount // of a Beijing calendar month; 0 for none
 }
 
 // Grant is one grant at the payer's home region.
@@ -220,9 +221,11 @@ func (t Terms) Check(today date.Date) error {
 		return code.Refuse(code.InvalidAmount, "/per_payment_limit")
 	case !isValidLimit(t.AnnualLimit):
 		return code.Refuse(code.InvalidAmount, "/annual_limit")
+	case !isValidLimit(t.MonthlyLimit):
+		return code.Refuse(code.InvalidAmount, "/monthly_limit")
 	case t.Funding != FundingBalance && t.Funding != FundingVirtualLimit:
 		return code.Refuse(code.InvalidRequest, "/funding")
-	case (t.Funding == FundingVirtualLimit) != (t.Limit != 0):
+	case t.Funding != FundingVirtualLimit && t.Limit != 0:
 		return code.Refuse(code.InvalidRequest, "/limit")
 	case !isValidLimit(t.Limit):
 		return code.Refuse(code.InvalidAmount, "/limit")

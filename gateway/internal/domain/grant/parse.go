@@ -38,6 +38,7 @@ type Input struct {
 	ValidUntil      *string
 	PerPaymentLimit *string
 	AnnualLimit     *string
+	MonthlyLimit    *string
 	Funding         *string
 	Limit           *string // of a virtual limit
 }
@@ -90,6 +91,9 @@ func parseTerms(in Input) (Terms, error) {
 	if t.AnnualLimit, err = optionalLimit(in.AnnualLimit, "/annual_limit"); err != nil {
 		return Terms{}, err
 	}
+	if t.MonthlyLimit, err = optionalLimit(in.MonthlyLimit, "/monthly_limit"); err != nil {
+		return Terms{}, err
+	}
 	return t, takeFunding(&t, in)
 }
 
@@ -138,7 +142,7 @@ func takeFunding(t *Terms, in Input) error {
 	switch {
 	case t.Funding != FundingBalance && t.Funding != FundingVirtualLimit:
 		return code.Refuse(code.InvalidRequest, "/funding")
-	case (t.Funding == FundingVirtualLimit) != (in.Limit != nil):
+	case t.Funding != FundingVirtualLimit && in.Limit != nil:
 		return code.Refuse(code.InvalidRequest, "/limit")
 	case in.Limit != nil:
 		var err error
@@ -166,7 +170,7 @@ type Change struct {
 
 // PatchInput is a PATCH as it came in, with the shape checked and nothing else.
 type PatchInput struct {
-	ValidFrom, ValidUntil, PerPaymentLimit, AnnualLimit, Status Change
+	ValidFrom, ValidUntil, PerPaymentLimit, AnnualLimit, MonthlyLimit, Status Change
 }
 
 // ParsePatch checks a PATCH as far as no grant is needed. Null removes valid_until and the
@@ -188,6 +192,9 @@ func ParsePatch(in PatchInput, today date.Date) (Patch, error) {
 		return Patch{}, err
 	}
 	if p.AnnualLimit, err = parseChange(in.AnnualLimit, "/annual_limit", policy.ParsePositive); err != nil {
+		return Patch{}, err
+	}
+	if p.MonthlyLimit, err = parseChange(in.MonthlyLimit, "/monthly_limit", policy.ParsePositive); err != nil {
 		return Patch{}, err
 	}
 	if in.Status.Set && !in.Status.Null {

@@ -88,6 +88,7 @@ type Patch struct {
 	PerPaymentLimit *money.Amount
 	AnnualLimit     *money.Amount
 	Status          *Status // StatusActive or StatusSuspended
+	MonthlyLimit    *money.Amount
 }
 
 // Empty tells whether there is nothing to change.
@@ -106,6 +107,8 @@ func (p Patch) Check(today date.Date) error {
 		return code.Refuse(code.InvalidAmount, "/per_payment_limit")
 	case p.AnnualLimit != nil && !isValidLimit(*p.AnnualLimit):
 		return code.Refuse(code.InvalidAmount, "/annual_limit")
+	case p.MonthlyLimit != nil && !isValidLimit(*p.MonthlyLimit):
+		return code.Refuse(code.InvalidAmount, "/monthly_limit")
 	case p.Status != nil && *p.Status != StatusActive && *p.Status != StatusSuspended:
 		return code.Refuse(code.InvalidRequest, "/status")
 	}
@@ -136,6 +139,7 @@ func (g Grant) Change(p Patch, at time.Time) (Grant, error) {
 	setIfGiven(&next.Terms.ValidUntil, p.ValidUntil)
 	setIfGiven(&next.Terms.PerPaymentLimit, p.PerPaymentLimit)
 	setIfGiven(&next.Terms.AnnualLimit, p.AnnualLimit)
+	setIfGiven(&next.Terms.MonthlyLimit, p.MonthlyLimit)
 	setIfGiven(&next.Status, p.Status)
 	if err := checkValidity(next.Terms.ValidFrom, next.Terms.ValidUntil, today); err != nil {
 		if p.ValidUntil == nil { // then valid_from is what has moved
@@ -159,7 +163,7 @@ func setIfGiven[T any](field, value *T) {
 func isUnchanged(a, b Grant) bool {
 	return a.Status == b.Status && a.Terms.ValidFrom == b.Terms.ValidFrom &&
 		a.Terms.ValidUntil == b.Terms.ValidUntil && a.Terms.PerPaymentLimit == b.Terms.PerPaymentLimit &&
-		a.Terms.AnnualLimit == b.Terms.AnnualLimit
+		a.Terms.AnnualLimit == b.Terms.AnnualLimit && a.Terms.MonthlyLimit == b.Terms.MonthlyLimit
 }
 
 // nextVersion marks a new version.

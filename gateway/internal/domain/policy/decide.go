@@ -33,17 +33,22 @@ type LimitFacts struct {
 	GrantAnnualLimit money.Amount // set by the payer for the calendar year, 0 for none
 	UsedGrant        money.Amount // held or captured of this grant in the year, less releases and refunds
 
+	GrantMonthlyLimit money.Amount // set by the payer for the calendar month, 0 for none
+	UsedMonth         money.Amount // like UsedGrant, for the month; 0 if there is no such limit
+
 	// Reserved: the money comes from a virtual limit, which was held from the account under all of the account's limits
 	// . Balance is what is left of it, and the retained floor is not asked twice.
 	Reserved bool
 	// QuotaCounted: the reserve counts in the quota of this business year already, so that is not asked twice either.
 	QuotaCounted bool
+	// CountedPart is the part of the reserve that counts in this year's quota, if the rest was added in earlier years.
+	CountedPart money.Amount
 
 	Terms Terms
 }
 
 // LimitCount is how many limits there are.
-const LimitCount = 6
+const LimitCount = 7
 
 // Limit is one limit with what it allows at the moment.
 type Limit struct {
@@ -58,7 +63,7 @@ type Decision struct {
 	Given money.Amount
 	// LimitedBy names the limit that decided, "" if all that was asked is given.
 	LimitedBy code.Code
-	// Limits are all six in the order in which they are named among equals.
+	// Limits are all limits in the order in which they are named among equals.
 	Limits [LimitCount]Limit
 }
 
@@ -66,14 +71,14 @@ type Decision struct {
 func LimitCodes() [LimitCount]code.Code {
 	return [LimitCount]code.Code{
 		code.BalanceInsufficient, code.AnnualQuota, code.RetainedFloor, code.VisitLimit, code.PaymentLimit,
-		code.GrantAnnualLimit,
+		code.GrantAnnualLimit, code.GrantMonthlyLimit,
 	}
 }
 
 // Decide says what one account gives. All limits are in effect at once and the
 // lowest decides; of several that allow the same least amount the first is named, in the
 // order balance_insufficient, annual_quota, retained_floor, visit_limit, payment_limit,
-// grant_annual_limit. Nothing below 0 is ever given or allowed, whatever the state.
+// grant_annual_limit, grant_monthly_limit. Nothing below 0 is ever given or allowed, whatever the state.
 //
 // Where only the carried-over balance can be shared, the year's quota is the lesser of two: the share of the opening,
 // less what is held or captured of it; and what is left of the opening itself, which is the opening less all that has
@@ -88,11 +93,12 @@ func Decide(in LimitFacts) Decision {
 	}
 	d := Decision{Limits: [LimitCount]Limit{
 		{code.BalanceInsufficient, true, free},
-		{code.AnnualQuota, !in.QuotaCounted, quota},
+		{code.AnnualQuota, !in.QuotaCounted, quota + in.CountedPart},
 		{code.RetainedFloor, !in.Reserved, free.Less(in.Terms.Floor)},
 		{code.VisitLimit, in.Terms.VisitLimit > 0, in.Terms.VisitLimit.Less(in.UsedVisit)},
 		{code.PaymentLimit, in.PaymentLimit > 0, in.PaymentLimit},
 		{code.GrantAnnualLimit, in.GrantAnnualLimit > 0, in.GrantAnnualLimit.Less(in.UsedGrant)},
+		{code.GrantMonthlyLimit, in.GrantMonthlyLimit > 0, in.GrantMonthlyLimit.Less(in.UsedMonth)},
 	}}
 	d.Given = max(in.Amount, 0)
 	for _, l := range d.Limits {

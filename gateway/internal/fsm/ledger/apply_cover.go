@@ -67,12 +67,19 @@ func (v View) Cover(grantID string) (*Cover, error) {
 func (h *HoldRecord) IsDrawn() bool { return h.Verdict != nil && h.Verdict.LimitFacts.Reserved }
 
 // drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back.
-func (x *tx) drawFromCover(grantID string, amount money.Amount) {
-	g := x.grants.Get(grantID)
+func (x *tx) drawFromCover(h *HoldRecord, amount money.Amount) {
+	g := x.grants.Get(h.GrantID)
 	if g == nil || g.EffectiveStatus(date.Of(x.Now)).Final() {
 		return
 	}
-	x.resizeCover(g, max(0, g.Reserve.Left-amount))
+	if amount < 0 {
+		x.returnToReserve(g, h, -amount)
+	} else {
+		if x.Format >= FormatWallet {
+			g.Reserve.Overdrawn += amount.Less(g.Reserve.Left)
+		}
+		x.drawReserve(g, h, min(amount, g.Reserve.Left))
+	}
 	x.grants.Put(g.ID, g)
 }
 
@@ -85,7 +92,7 @@ func (x *tx) resizeCover(g *GrantRecord, left money.Amount) {
 	}
 	g.Reserve.Left = left
 	c.Drawn += max(0, -by)
-	x.addUse(yearUseKey(string(g.Payer), g.Reserve.Year), by)
+	x.countReserve(g, by)
 	x.addUse(openUseKey(string(g.Payer)), by)
 	if c.Call == 0 {
 		x.planCoverCall(c, left)
@@ -99,6 +106,9 @@ func (x *tx) planCoverCall(c *Cover, left money.Amount) {
 	switch c.Drawn = min(c.Drawn, held); {
 	case c.Drawn > 0 || held < left && len(c.Holds) == CoverHoldsMax:
 		x.keepCover(c, hold.CallRelease, hold.CallWait)
+	case held >= left && len(c.TopUps) > 0:
+		c.Short = false
+		x.askForTopUp(c)
 	case held >= left:
 		c.Short = false
 		x.keepCover(c, 0, 0)
@@ -139,6 +149,8 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 		c.Holds = append(c.Holds, CoverHold{asked.Number, min(r.Held, asked.Amount)})
 	}
 	switch {
+	case c.ForTopUp:
+		x.applyTopUpResult(c, g, asked.Amount, r)
 	case r.Call == hold.CallRelease || r.Held >= asked.Amount || c.Drawn > 0:
 		x.planCoverCall(c, g.Reserve.Left)
 	case r.Stale:
@@ -148,6 +160,7 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 			x.raiseAlarm(AlarmLimitUncovered, g.ID)
 		}
 		c.Short = true
+		x.failTopUps(c, g, len(c.TopUps), topUpRefusalCode(r))
 		x.keepCover(c, 0, coverRetry)
 	}
 	return state.Outcome{}

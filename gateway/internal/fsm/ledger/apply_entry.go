@@ -168,7 +168,7 @@ func (p *entryPoster) makeEntry(e *Entry, no string, rec *PersonRecord, found *P
 		made.Moved = money.Amount(moved)
 	}
 	if e.Kind == EntrySpend {
-		p.addUse(spendUseKey(no, date.YearOf(p.now)), made.Moved)
+		p.addUse(spendUseKey(no, p.BenefitYear(p.now)), made.Moved)
 	}
 	p.Store(state.KeyEntry, e.Number, made)
 	if trimmed := p.trimZeros(e.Number); trimmed != "" && trimmed != e.Number {
@@ -188,9 +188,9 @@ func (p *entryPoster) yearAmount(kind EntryKind, no string) money.Amount {
 	switch kind {
 	case EntryCredit:
 		a, _ := p.bookAccount(no)
-		return money.Amount(a.InYear(adapters.BusinessYear(p.now)).Credited)
+		return money.Amount(a.InYear(p.BenefitYear(p.now)).Credited)
 	case EntrySpend:
-		return p.amountUsed(spendUseKey(no, date.YearOf(p.now)))
+		return p.amountUsed(spendUseKey(no, p.BenefitYear(p.now)))
 	case EntryCorrectUp, EntryCorrectDown, EntryClose, EntryRename:
 	}
 	return 0

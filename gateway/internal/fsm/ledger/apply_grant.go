@@ -52,10 +52,8 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	if err != nil {
 		return refusalOf(err)
 	}
-	if c.Terms.Limit > 0 {
-		if err = x.checkReserve(now, payerNo, c.PayerFacts, c.Terms.Limit, rules); err != nil {
-			return refusalOf(err)
-		}
+	if err = x.checkFirstAmount(payerNo, c, rules); err != nil {
+		return refusalOf(err)
 	}
 	x.findOrAddPerson(&c.Payer) // only now: a refused grant registers nobody
 	x.findOrAddPerson(&c.Beneficiary)
@@ -118,6 +116,9 @@ func (x *tx) sendGrantNotice(g *GrantRecord, who *Person) {
 	}
 	if g.Terms.AnnualLimit > 0 {
 		n.AnnualLimit = g.Terms.AnnualLimit.String()
+	}
+	if g.Terms.MonthlyLimit > 0 {
+		n.MonthlyLimit = g.Terms.MonthlyLimit.String()
 	}
 	if g.Terms.Limit > 0 {
 		n.Limit = g.Terms.Limit.String()
@@ -249,6 +250,9 @@ func (x *tx) updateIndexRecord(rec *IndexRecord, m *wirepb.GrantNotice, from, un
 	rec.Relation, rec.Channel, rec.Funding = m.GetRelation(), m.GetChannel(), m.GetFunding()
 	rec.Hotline = m.GetHotline()
 	rec.PerPayment, rec.Annual = parseLimit(m.GetPerPaymentLimit()), parseLimit(m.GetAnnualLimit())
+	if x.Format >= FormatWallet {
+		rec.Monthly = parseLimit(m.GetMonthlyLimit())
+	}
 	rec.Limit, rec.Cause = parseLimit(m.GetLimit()), ""
 	if cause := grant.Cause(m.GetEndCause()); cause.Valid() {
 		rec.Cause = cause

@@ -239,7 +239,8 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 	if h.State != hold.Requested || h.Checked {
 		return nil
 	}
-	h.Year, h.CheckedAt = date.YearOf(now), now
+	h.CheckedAt = now
+	x.setPeriod(h, now)
 	g := x.grants.Get(h.GrantID)
 	if g == nil || !f.Known {
 		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
@@ -298,14 +299,21 @@ func gatherLimitFacts(
 		Credited:         money.Amount(account.Credited),
 		UsedYear:         used(yearUseKey(h.Account, h.Year)),
 		UsedVisit:        used(visitUseKey(h.Account, h.Origin, h.VisitID)),
-		UsedGrant:        used(grantUseKey(h.GrantID, h.Year)),
+		UsedGrant:        used(grantUseKey(h.GrantID, h.CalendarYear())),
 		PaymentLimit:     g.Terms.PerPaymentLimit,
 		GrantAnnualLimit: g.Terms.AnnualLimit,
 		Terms:            rules.Terms(h.Purpose),
 	}
+	if g.Terms.MonthlyLimit > 0 {
+		in.GrantMonthlyLimit, in.UsedMonth = g.Terms.MonthlyLimit, used(monthUseKey(h.GrantID, h.Month))
+	}
 	if g.hasReserve() { // the account was checked when the limit was set; its quota is checked again in another year
 		in.Balance, in.OpenHolds = g.Reserve.Left, 0
-		in.Reserved, in.QuotaCounted = true, g.Reserve.Year == h.Year
+		counted := g.Reserve.CountedIn(h.Year)
+		in.Reserved, in.QuotaCounted = true, counted == g.Reserve.Left && (counted > 0 || g.Reserve.Year == h.Year)
+		if !in.QuotaCounted {
+			in.CountedPart = counted
+		}
 	}
 	return in
 }
@@ -323,7 +331,8 @@ func (x *tx) sendHoldAnswer(h *HoldRecord) {
 	if h.State == hold.Declined && errCode == "" {
 		errCode = code.CoreUnavailable
 	}
-	x.sendTo(federation.Region(h.Origin), newHoldAnswer(h.ID, h.Amount, h.LimitedBy, errCode, h), nil, nil)
+	origin := federation.Region(h.Origin)
+	x.sendTo(origin, newHoldAnswer(h.ID, h.Amount, x.codeForPeer(origin, h.LimitedBy), x.codeForPeer(origin, errCode), h), nil, nil)
 }
 
 func (x *tx) sendOutcome(h *HoldRecord, forced bool) {

@@ -345,7 +345,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 	}
 	if m.GetCode() != "" {
 		errCode := code.Code(m.GetCode())
-		if !errCode.MayDecline() {
+		if !x.mayDecline(errCode) {
 			errCode = code.CoreUnavailable
 		}
 		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), errCode))
@@ -358,7 +358,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 	l := p.Leg(m.GetHoldId())
 	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), x.maskNewFlag(m.GetUnsecured())
 	limitedBy := code.Code(m.GetLimitedBy())
-	if !limitedBy.MayDecline() {
+	if !x.mayDecline(limitedBy) {
 		limitedBy = ""
 	}
 	x.actOnPayment(p, p.OnLegPlaced(now, m.GetHoldId(), money.Amount(m.GetAmount()), limitedBy))

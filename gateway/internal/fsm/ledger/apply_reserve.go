@@ -23,7 +23,7 @@ func (g *GrantRecord) hasReserve() bool { return g.Terms.Funding == grant.Fundin
 
 // checkReserve checks whether a virtual limit can be held from a payer in full. What the account may still give in this
 // year is checked as for a payment without a purpose. The refusal names the limit that stands against it.
-func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.Amount, rules *policy.Rules) error {
+func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *policy.Rules, field string) error {
 	var account adapters.Account
 	var known bool
 	switch {
@@ -38,7 +38,7 @@ func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.
 	if !known {
 		return code.Refuse(code.IdentityMismatch, "/payer")
 	}
-	year := date.YearOf(now)
+	year := x.BenefitYear(x.Now)
 	d := policy.Decide(policy.LimitFacts{
 		Amount: limit, Balance: money.Amount(account.Balance), OpenHolds: money.Amount(account.Held),
 		Opening:  money.Amount(account.InYear(year).Opening),
@@ -46,9 +46,23 @@ func (x *tx) checkReserve(now time.Time, payer string, told *Facts, limit money.
 		UsedYear: x.amountUsed(yearUseKey(payer, year)), Terms: rules.Terms(""),
 	})
 	if d.Given < limit {
-		return code.Refuse(d.LimitedBy, "/limit")
+		return code.Refuse(d.LimitedBy, field)
 	}
 	return nil
+}
+
+// checkFirstAmount checks the limit of a new grant like a top-up. A wallet may also start empty.
+func (x *tx) checkFirstAmount(payer string, c *MakeGrant, rules *policy.Rules) error {
+	switch {
+	case x.Format < FormatWallet && (c.Terms.IsEmptyWallet() || c.Terms.MonthlyLimit != 0):
+		return code.Refuse(code.InvalidRequest, "/limit")
+	case c.Terms.Limit == 0:
+		return nil
+	}
+	if err := x.checkTopUpRules(payer, c.Terms.Limit, rules.TopUps, "/limit"); err != nil {
+		return err
+	}
+	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit, rules, "/limit")
 }
 
 // createReserve holds a new grant's virtual limit from the payer.
@@ -56,11 +70,15 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord) {
 	if !g.hasReserve() {
 		return
 	}
-	g.Reserve.Year = date.YearOf(now)
+	g.Reserve.Year = x.BenefitYear(now)
 	if x.cfg.Book == nil {
 		x.covers.Put(g.ID, &Cover{GrantID: g.ID})
 	}
 	x.resizeReserve(now, g, g.Terms.Limit)
+	if x.Format >= FormatWallet && g.Terms.Limit > 0 {
+		x.countTopUp(g, date.Of(now), 1)
+		x.announceTopUp(g, g.firstTopUp(g.Terms.Limit))
+	}
 }
 
 // reserveWait is how long the reserve of a grant that is over waits until it is released again, if the region has no
@@ -87,7 +105,7 @@ func (x *tx) resizeReserve(now time.Time, g *GrantRecord, left money.Amount) {
 			r.Left = money.Amount(held)
 		}
 	}
-	x.addUse(yearUseKey(account, r.Year), r.Left-before)
+	x.countReserve(g, r.Left-before)
 }
 
 // holdInBook places a leg's hold in the Book: from the account, or from the reserve of its grant. What the leg takes
@@ -98,13 +116,13 @@ func (x *tx) holdInBook(now time.Time, h *HoldRecord) []hold.Action {
 	drawn := g != nil && g.hasReserve()
 	if drawn {
 		amount, floor = min(amount, g.Reserve.Left), 0
-		x.resizeReserve(now, g, g.Reserve.Left-amount)
+		x.drawReserve(g, h, amount)
 	}
 	held, err := x.cfg.Book.Hold(x, now, h.ID, h.Account, amount.Fen(), floor.Fen())
 	reason := x.bookRefusal(err)
 	if drawn {
 		if lost := amount - money.Amount(held); lost > 0 || reason != "" {
-			x.resizeReserve(now, g, g.Reserve.Left+lost)
+			x.returnToReserve(g, h, lost)
 		}
 		x.grants.Put(g.ID, g)
 	}
@@ -125,7 +143,7 @@ func (x *tx) refillReserve(now time.Time, h *HoldRecord, amount money.Amount) {
 	if !ok || account.Scheme != adapters.SchemeEmployee || account.Status != adapters.StatusNormal {
 		return
 	}
-	x.resizeReserve(now, g, g.Reserve.Left+amount)
+	x.returnToReserve(g, h, amount)
 	x.grants.Put(g.ID, g)
 }
 
@@ -135,6 +153,9 @@ func (x *tx) keepGrant(now time.Time, g *GrantRecord) {
 	if g.hasReserve() {
 		due := time.Time{}
 		if g.Status.Final() {
+			if c := x.covers.Get(g.ID); c != nil {
+				x.failTopUps(c, g, len(c.TopUps), code.GrantNotActive)
+			}
 			x.resizeReserve(now, g, 0)
 			if g.Reserve.Left > 0 {
 				due = now.Add(reserveWait)

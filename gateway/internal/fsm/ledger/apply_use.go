@@ -11,7 +11,7 @@ import (
 )
 
 // The kinds of useRecords.
-const useOpen, useYear, useSpend, useVisit, useGrant = "o", "y", "s", "v", "g"
+const useOpen, useYear, useSpend, useVisit, useGrant, useMonth = "o", "y", "s", "v", "g", "m"
 
 // Keys of useRecords, one for each limit: what is held or captured under it, or what the owner has spent alone.
 func openUseKey(account string) string { return state.JoinKey(useOpen, account) }
@@ -30,6 +30,10 @@ func visitUseKey(account, origin, visit string) string {
 
 func grantUseKey(grantID string, year int) string {
 	return state.JoinKey(useGrant, grantID, strconv.Itoa(year))
+}
+
+func monthUseKey(grantID string, month int) string {
+	return state.JoinKey(useMonth, grantID, strconv.Itoa(month))
 }
 
 func (x *tx) amountUsed(key string) money.Amount {
@@ -60,10 +64,13 @@ func (x *tx) updateHoldUse(h *HoldRecord) {
 	if by := h.UsedAmount() - h.Counted; by != 0 {
 		x.addUse(yearUseKey(h.Account, h.Year), by)
 		x.addUse(visitUseKey(h.Account, h.Origin, h.VisitID), by)
-		x.addUse(grantUseKey(h.GrantID, h.Year), by)
+		x.addUse(grantUseKey(h.GrantID, h.CalendarYear()), by)
+		if h.Month != 0 {
+			x.addUse(monthUseKey(h.GrantID, h.Month), by)
+		}
 		h.Counted = h.UsedAmount()
 		if h.InCore && h.IsDrawn() {
-			x.drawFromCover(h.GrantID, by)
+			x.drawFromCover(h, by)
 		}
 	}
 	if !h.InCore {

@@ -26,6 +26,44 @@ type MakeGrant struct {
 	Terms       grant.Terms
 }
 
+// Walk implements record.Record.
+func (m *MakeGrant) Walk(c *record.Coder) {
+	c.Sub(&m.Request)
+	record.Str(c, &m.GrantID)
+	c.Sub(&m.Payer)
+	record.Opt(c, &m.PayerFacts)
+	c.Sub(&m.Beneficiary)
+	c.Bool(&m.Standing.Known)
+	record.Int(c, &m.Standing.Scheme)
+	record.Int(c, &m.Standing.Status)
+	c.Sub(&m.Persons)
+	walkGrantTerms(c, &m.Terms)
+	if m.Terms.MonthlyLimit != 0 || c.IsReading() {
+		record.Int(c, &m.Terms.MonthlyLimit)
+	}
+}
+
+// walkGrantTerms encodes the terms of the first data format. The records that have terms end with the later ones.
+func walkGrantTerms(c *record.Coder, t *grant.Terms) {
+	record.Str(c, &t.Relation)
+	record.Str(c, &t.Channel)
+	record.Str(c, &t.ClerkID)
+	record.Str(c, &t.ScanDigest)
+	record.Str(c, &t.Consent.Version)
+	record.Str(c, &t.Consent.Digest)
+	record.Str(c, &t.Consent.Signature)
+	record.ListOf(c, &t.Proofs, func(c *record.Coder, p *grant.Proof) {
+		record.Str(c, &p.Kind)
+		record.Str(c, &p.Digest)
+	})
+	record.Int(c, &t.ValidFrom)
+	record.Int(c, &t.ValidUntil)
+	record.Int(c, &t.PerPaymentLimit)
+	record.Int(c, &t.AnnualLimit)
+	record.Str(c, &t.Funding)
+	record.Int(c, &t.Limit)
+}
+
 // ChangeGrant changes a grant (PATCH).
 type ChangeGrant struct {
 	Request Request
@@ -47,6 +85,9 @@ func (m *ChangeGrant) Walk(c *record.Coder) {
 	walkPresent(c, &m.Patch.PerPaymentLimit, record.Int[money.Amount])
 	walkPresent(c, &m.Patch.AnnualLimit, record.Int[money.Amount])
 	walkPresent(c, &m.Patch.Status, record.Str[grant.Status])
+	if m.Patch.MonthlyLimit != nil || c.IsReading() {
+		walkPresent(c, &m.Patch.MonthlyLimit, record.Int[money.Amount])
+	}
 }
 
 // walkPresent writes whether a field is present, and then its value in any case.
@@ -107,8 +148,12 @@ func (g *GrantRecord) Walk(c *record.Coder) {
 	record.Str(c, &g.Request)
 	record.Str(c, &g.Cause)
 	c.Sub(&g.Reserve)
-	if g.Platform != "" || c.IsReading() {
+	hasMonthly := g.Terms.MonthlyLimit != 0 || c.IsReading()
+	if g.Platform != "" || hasMonthly {
 		record.Str(c, &g.Platform)
+	}
+	if hasMonthly {
+		record.Int(c, &g.Terms.MonthlyLimit)
 	}
 }
 
@@ -131,7 +176,8 @@ type IndexRecord struct {
 	Over        bool      // its validity is over, as the sweep has found
 	Hotline     string    // of the payer's home
 	Limit       money.Amount
-	Cause       grant.Cause // of a final status
+	Cause       grant.Cause  // of a final status
+	Monthly     money.Amount `record:"rare"`
 }
 
 // orderRecord is the order of use that a beneficiary has set.
@@ -144,6 +190,13 @@ type orderRecord struct{ Grants []string }
 type Reserve struct {
 	Left   money.Amount // held; 0: nothing is
 	Number int          // of the newest reference
-	Year   int          // the business year whose quota Left counts in: that in which the grant was made
+	Year   int          // the benefit year of the first amount; Left counts in its quota, except for Later
 	Due    time.Time    // the deadline that stands in the state: the day after the last one
+	// TopUps is how many top-ups are stored, whatever their status.
+	TopUps int `record:"rare"`
+	// Later has the parts of Left that count in the quotas of other years than Year, oldest first.
+	Later []YearAmount `record:"rare"`
+	// Overdrawn is what recovered payments have spent beyond Left, because a restore has lost the top-ups that paid for
+	// them. The next money that enters the wallet settles it, so a top-up that is retried cannot be spent twice.
+	Overdrawn money.Amount `record:"rare"`
 }

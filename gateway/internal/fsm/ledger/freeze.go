@@ -33,6 +33,9 @@ func (x *tx) isHeldBack(c state.Command) bool {
 		return h.InRecovery() || x.isGrantPending(c.GrantID)
 	case *MakeMandate:
 		return h.InRecovery() || x.isGrantPending(c.GrantID)
+	case *MakeTopUp:
+		g := x.grants.Get(c.GrantID)
+		return h.InRecovery() || x.isGrantPending(c.GrantID) || g != nil && x.mayHaveSpent(string(g.Payer))
 	case *EndMandates:
 		return h.InRecovery()
 	case *ReportDay:

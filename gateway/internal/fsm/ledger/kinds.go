@@ -23,6 +23,7 @@ var commands = state.Registry[*tx]{
 	state.On(15, (*tx).forceRelease),
 
 	state.On(7, (*tx).makeGrant),
+	state.On(220, (*tx).makeTopUp).Since(FormatWallet),
 	state.On(8, (*tx).changeGrant),
 	state.On(9, (*tx).revokeGrant),
 	state.On(10, (*tx).acceptGrant),

@@ -98,7 +98,7 @@ func (x *tx) handlePremiumAnswer(now time.Time, peer federation.Region, m *wirep
 		x.setPremiumStage(p.ID, stageCounted)
 		p.Resume(now) // the payers' homes get their full time
 		x.actOnPayment(p, []payment.Effect{{Do: payment.AskHold, Leg: 0}})
-	case errCode == code.PremiumPaid || errCode.MayDecline():
+	case errCode == code.PremiumPaid || x.mayDecline(errCode):
 		x.declinePremium(now, p, errCode)
 	default:
 		x.declinePremium(now, p, code.RegionUnreachable)

@@ -79,6 +79,9 @@ func (x *tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		}
 		g.Status, g.Cause, g.ChangedAt = status, grant.Cause(n.GetEndCause()), x.Now
 		g.Terms.PerPaymentLimit, g.Terms.AnnualLimit = parseLimit(n.GetPerPaymentLimit()), parseLimit(n.GetAnnualLimit())
+		if x.Format >= FormatWallet {
+			g.Terms.MonthlyLimit = parseLimit(n.GetMonthlyLimit())
+		}
 		g.Terms.ValidUntil, _ = date.Parse(n.GetValidUntil()) // an empty date means that the grant has no end
 		var err error
 		g.Terms.ValidFrom, err = date.Parse(n.GetValidFrom())
@@ -120,6 +123,7 @@ func (x *tx) rebuildCover(f *CoverFacts) {
 		return
 	}
 	c.Holds, c.Number = f.Open, max(c.Number, f.Number)+coverNumberSkip
+	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
 	c.Drawn = max(c.Drawn, c.sumHolds().Less(g.Reserve.Left))
 	x.planCoverCall(c, g.Reserve.Left)
 }

@@ -5,7 +5,6 @@ package ledger
 
 import (
 	"gongji/federation"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/refund"
@@ -88,7 +87,8 @@ func (x *tx) adoptClaimedHold(id string) *HoldRecord {
 	if h != nil {
 		h.RecoverPlaced(at, a.Amount)
 		h.RecoverEnd(at, hold.Captured, a.Amount, a.Amount)
-		h.CheckedAt, h.Year = at, date.YearOf(at)
+		h.CheckedAt = at
+		x.setPeriod(h, at)
 	}
 	return h
 }

@@ -50,7 +50,7 @@ func (x *tx) rebuildHold(source federation.Region, f *HoldFacts) bool {
 	h.StateChanges = addStateChange(h.StateChanges, cmp.Or(h.Placed, x.Now), uint8(h.State))
 	actions := x.endRecoveredHold(source, h, f, end)
 	if h.Year == 0 {
-		h.Year = date.YearOf(cmp.Or(h.Placed, x.Now))
+		x.setPeriod(h, cmp.Or(h.Placed, x.Now))
 	}
 	if h.Checked && h.CheckedAt.IsZero() {
 		h.CheckedAt = h.Placed
@@ -189,7 +189,11 @@ func (x *tx) bookHold(h *HoldRecord) bool {
 func (x *tx) placeInBook(h *HoldRecord) money.Amount {
 	account, known := x.bookAccount(h.Account)
 	free := money.Amount(account.Balance - account.Held)
-	if g := x.grants.Get(h.GrantID); g != nil && g.hasReserve() {
+	g := x.grants.Get(h.GrantID)
+	drawn := g != nil && g.hasReserve()
+	if drawn && x.Format >= FormatWallet { // the money of a lost top-up is in the account again
+		free += g.Reserve.Left
+	} else if drawn {
 		free = g.Reserve.Left
 	}
 	amount := h.Amount
@@ -200,11 +204,16 @@ func (x *tx) placeInBook(h *HoldRecord) money.Amount {
 		account.Status != adapters.StatusNormal {
 		return 0
 	}
+	if drawn && amount > g.Reserve.Left {
+		g.Reserve.Overdrawn += amount - g.Reserve.Left
+		x.resizeReserve(x.Now, g, amount)
+	}
 	fresh := &HoldRecord{
 		Hold:    hold.Hold{ID: h.ID, GrantID: h.GrantID, State: hold.Requested, Checked: true, Amount: amount},
 		Account: h.Account, Verdict: new(Verdict),
 	}
 	x.holdInBook(x.Now, fresh)
+	h.DrawnYears = fresh.DrawnYears
 	return fresh.Amount
 }
 

@@ -49,7 +49,7 @@ type HoldRecord struct {
 	Purpose      policy.Purpose
 	Institution  string
 	VisitID      string
-	Year         int // the business year that it counts in: of the stamp that checked it
+	Year         int // the benefit year that it counts in: of the stamp that checked it
 	Payer        string
 	PayerName    string
 	CheckedAt    time.Time
@@ -62,6 +62,11 @@ type HoldRecord struct {
 	Posted       uint64       // the kinds of movement that stand in the payer's statement, a bit each
 	StateChanges []StateChange
 	Unsecured    bool // the core outside knows no holds: the payer can spend what is held
+	// Month is the calendar month that it counts in, as year*100 + month. It is 0 for a hold from before FormatWallet.
+	Month int
+	// DrawnYears has the benefit years of the wallet money that it still uses, newest first. It is empty if all of that
+	// money is from the wallet's first year.
+	DrawnYears []YearAmount
 }
 
 // Walk implements record.Record.
@@ -86,8 +91,13 @@ func (h *HoldRecord) Walk(c *record.Coder) {
 	c.Bool(&h.Void)
 	c.U64(&h.Posted)
 	record.List(c, &h.StateChanges)
-	if h.Unsecured || c.IsReading() {
+	hasWalletFields := h.Month != 0 || len(h.DrawnYears) > 0 || c.IsReading()
+	if h.Unsecured || hasWalletFields {
 		c.Bool(&h.Unsecured)
+	}
+	if hasWalletFields {
+		record.Int(c, &h.Month)
+		record.List(c, &h.DrawnYears)
 	}
 }
 

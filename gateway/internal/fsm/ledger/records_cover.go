@@ -19,6 +19,11 @@ type Cover struct {
 	Short   bool          // the core has held less than it was asked for the last time
 	Wait    time.Duration // until the call is repeated, or the core is asked for what is missing
 	Due     time.Time     // the deadline that stands in the state
+	// TopUps are the requested top-ups, oldest first. Their amounts are not part of what is left of the limit.
+	TopUps []TopUp `record:"rare"`
+	// ForTopUp is set while the call under way holds the oldest top-up. Floor is the minimum balance of that call.
+	ForTopUp bool         `record:"rare"`
+	Floor    money.Amount `record:"rare"`
 }
 
 // CoverHold is one hold of a Cover.
@@ -34,4 +39,6 @@ type CoverResult struct {
 	Call    hold.Action
 	Held    money.Amount // of CallHold; 0: refused, and the reference is dead
 	Stale   bool         // refused since the reference had been used, in a history that a restore has lost
+	// Uninsured is set if the core has refused because of the payer's insurance. It only names why a top-up has failed.
+	Uninsured bool `record:"rare"`
 }

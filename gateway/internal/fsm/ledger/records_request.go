@@ -78,6 +78,9 @@ func (x *tx) keepSignedRequest(now time.Time, r *Request, result, id string) {
 		return
 	}
 	subject, key := requestSubject(result, id), x.Office.Platforms[s.Key]
+	if t := x.findTopUp(result, id); t != nil {
+		subject = t.GrantID
+	}
 	if subject == "" || len(subject) > idMax || key == nil {
 		return
 	}

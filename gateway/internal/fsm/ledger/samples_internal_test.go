@@ -27,7 +27,7 @@ func sampleHash(b byte) [32]byte { return [32]byte(bytesOf(b, 32)) }
 
 func sampleRequest() Request {
 	signed := sampleSigned()
-	return Request{"platform", "request", sampleHash(1), &signed}
+	return Request{"platform", "request", sampleHash(1), &signed, nil}
 }
 
 func sampleSigned() access.RequestAuth {
@@ -83,7 +83,7 @@ func sampleVerdict() *Verdict {
 		},
 		Given: 12, LimitedBy: code.VisitLimit,
 	}
-	for i := range v.Limits {
+	for i := range monthlyLimit {
 		v.Limits[i] = LimitAllowance{true, money.Amount(20 + i)}
 	}
 	return v
@@ -189,7 +189,7 @@ func sampleCommands() []state.Command {
 		&access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
 		&access.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
 		&Pause{"310000", "li", "why", sampleTime(1)},
-		&CoverResult{"g-1", 2, hold.CallHold, 3, true},
+		&CoverResult{"g-1", 2, hold.CallHold, 3, true, false},
 		&Reopen{"310000", sampleTime(1)},
 		&AskAgain{"h-1"},
 		&RetryRefund{"r-1"},
@@ -269,7 +269,7 @@ func sampleRecords() []sample {
 			sampleTime(6), sampleVerdict(),
 			true, 6,
 			[]StateChange{{sampleTime(2), 3}, {sampleTime(3), 4}},
-			true,
+			true, 0, nil,
 		}),
 		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay())}),
 		of("day ask", DayAsk{
@@ -284,7 +284,7 @@ func sampleRecords() []sample {
 		of("clearing tell", sampleClearingTell()),
 		of("use", useRecord{money.Amount(5)}),
 		of("bill", billRecord{money.Amount(6)}),
-		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1)}),
+		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), nil}),
 		of("person", PersonRecord{sampleHash(1), []byte("sealed"), "masked", "called", "110000", true}),
 		of("token", tokenRecord{"n-1"}),
 		of("pair", pairRecord{"g-1"}),
@@ -308,13 +308,13 @@ func sampleRecords() []sample {
 				CreatedAt: sampleTime(1), ChangedAt: sampleTime(2),
 			},
 			sampleBundle(), "request",
-			Reserve{70, 3, 2026, sampleTime(3)},
+			Reserve{70, 3, 2026, sampleTime(3), 0, nil, 0},
 			"app",
 		}),
 		of("index", IndexRecord{
 			grant.Entry{ID: "g-1", Status: "active", ValidFrom: 20_000, ValidUntil: 20_365, CreatedAt: sampleTime(1)},
 			3, "110000", "masked", "name", "n-2", "parent", "counter", 300, 1000, "balance", "request",
-			"renounced", sampleTime(2), true, "010-12393", 200, "payer_revoked",
+			"renounced", sampleTime(2), true, "010-12393", 200, "payer_revoked", 0,
 		}),
 		of("refund", RefundRecord{sampleRefund(), sampleRequest(), sampleTime(3), []StateChange{{sampleTime(4), 1}}}),
 		of("return", ReturnRecord{
@@ -378,7 +378,7 @@ func sampleNotices() []sample {
 			1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027,
 			&LostInterval{sampleTime(1), sampleTime(2)},
 		}),
-		of("cover", Cover{"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1)}),
+		of("cover", Cover{"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1), nil, false, 0}),
 		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
 		of("feed", NoticeFeed{1, 2, sampleTime(1), []SkippedNumbers{{3, 4}}}),

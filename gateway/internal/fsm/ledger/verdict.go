@@ -33,6 +33,9 @@ type LimitAllowance struct {
 	Amount  money.Amount // 0 where the limit was not in force
 }
 
+// monthlyLimit is the index of the grant's monthly limit. It came with FormatWallet and is encoded last.
+const monthlyLimit = 6
+
 // Walk implements record.Record.
 func (v *Verdict) Walk(c *record.Coder) {
 	var bits uint64 // of all truth values
@@ -59,18 +62,25 @@ func (v *Verdict) Walk(c *record.Coder) {
 		record.Int(c, amount)
 	}
 	record.Str(c, &v.LimitedBy)
-	for i := range v.Limits {
+	for i := range monthlyLimit {
 		record.Int(c, &v.Limits[i].Amount)
+	}
+	if a.GrantMonthlyLimit != 0 || a.CountedPart != 0 || c.IsReading() {
+		for _, amount := range []*money.Amount{
+			&a.GrantMonthlyLimit, &a.UsedMonth, &v.Limits[monthlyLimit].Amount, &a.CountedPart,
+		} {
+			record.Int(c, amount)
+		}
 	}
 }
 
 // truths are the truth values of a Verdict, in the order of their bits.
 func (v *Verdict) truths() []*bool {
 	all := []*bool{&v.GrantUsable, &v.PairOpen, &v.Provisional, &v.LimitFacts.Terms.CarriedOver}
-	for i := range v.Limits {
+	for i := range monthlyLimit {
 		all = append(all, &v.Limits[i].InForce)
 	}
-	return append(all, &v.LimitFacts.Reserved, &v.LimitFacts.QuotaCounted)
+	return append(all, &v.LimitFacts.Reserved, &v.LimitFacts.QuotaCounted, &v.Limits[monthlyLimit].InForce)
 }
 
 // setDecision stores the decision of the limits.

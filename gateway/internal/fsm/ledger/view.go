@@ -12,7 +12,6 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -269,8 +268,9 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 	h := &HoldRecord{
 		Hold:    hold.Hold{Origin: string(w.Origin), GrantID: w.GrantID, Asked: w.Amount, State: hold.Requested},
 		Account: string(g.Payer), Purpose: w.Purpose, Institution: w.Institution, VisitID: w.VisitID,
-		Year: date.YearOf(now), InCore: v.book == nil,
+		InCore: v.book == nil,
 	}
+	in.setPeriod(h, now)
 	if facts == nil {
 		f, _, err := v.Account(h.Account)
 		if err != nil {

@@ -48,7 +48,7 @@ const quotaPurpose = policy.PurposeOutpatient
 func (v View) Quota(
 	now time.Time, account string, facts Facts, in InForce, grants []*GrantRecord,
 ) (AccountQuota, error) {
-	out := AccountQuota{Year: date.YearOf(now), Facts: facts}
+	out := AccountQuota{Year: in.BenefitYear(now), Facts: facts}
 	out.Facts.Provisional = facts.account().InYear(out.Year).Provisional // a core may still speak of last year
 	var err error
 	if out.Rules, err = in.Rules.At(date.Of(now)); err != nil {
@@ -61,9 +61,9 @@ func (v View) Quota(
 	used := v.readUses(&failed)
 	asks := func(p policy.Purpose, g *GrantRecord) policy.LimitFacts {
 		h := &HoldRecord{
-			Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: account, Purpose: p, Year: out.Year,
-			InCore: v.book == nil,
+			Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: account, Purpose: p, InCore: v.book == nil,
 		}
+		in.setPeriod(h, now)
 		return gatherLimitFacts(h, g, &facts, out.Rules, used)
 	}
 	out.LimitFacts = asks(quotaPurpose, &GrantRecord{})

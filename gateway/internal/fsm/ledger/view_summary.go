@@ -66,15 +66,15 @@ func (v View) GrantStates(now time.Time, who Tokens, home string, ids []string, 
 		}
 		if g == nil || f.No == "" || string(g.Beneficiary) != f.No || g.BeneficiaryRegion != home {
 			out[i] = GrantState{ID: id, LimitedBy: code.NotFound}
-		} else if out[i], err = v.grantState(now, g, rules); err != nil {
+		} else if out[i], err = v.grantState(now, g, rules, in); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules) (GrantState, error) {
-	d, err := v.decideByGrant(now, g, rules)
+func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules, in InForce) (GrantState, error) {
+	d, err := v.decideByGrant(now, g, rules, in)
 	day := date.Of(now)
 	s := GrantState{ID: g.ID, Status: g.EffectiveStatus(day), Usable: d.Given > 0}
 	switch {
@@ -100,11 +100,12 @@ func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules) (Gr
 
 // decideByGrant applies only the limits that the payer has set, and the amount left in a wallet. A payment from a
 // wallet of an earlier year is also limited by the payer's quota, but a summary must not reveal that quota.
-func (v View) decideByGrant(now time.Time, g *GrantRecord, rules *policy.Rules) (policy.Decision, error) {
+func (v View) decideByGrant(now time.Time, g *GrantRecord, rules *policy.Rules, f InForce) (policy.Decision, error) {
 	var failed error
 	h := &HoldRecord{
-		Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: string(g.Payer), Year: date.YearOf(now), CheckedAt: now,
+		Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: string(g.Payer), CheckedAt: now,
 	}
+	f.setPeriod(h, now)
 	in := gatherLimitFacts(h, g, &Facts{Balance: money.Max}, rules, v.readUses(&failed))
 	in.Terms, in.Reserved, in.QuotaCounted = policy.Terms{}, true, true
 	return policy.Decide(in), failed

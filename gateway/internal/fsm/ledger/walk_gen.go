@@ -6,7 +6,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/payment"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/support/record"
 )
@@ -261,18 +260,6 @@ func (r *EntryRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *MakeGrant) Walk(c *record.Coder) {
-	c.Sub(&r.Request)
-	record.Str(c, &r.GrantID)
-	c.Sub(&r.Payer)
-	record.Opt(c, &r.PayerFacts)
-	c.Sub(&r.Beneficiary)
-	walkPolicyStanding(c, &r.Standing)
-	c.Sub(&r.Persons)
-	walkGrantTerms(c, &r.Terms)
-}
-
-// Walk encodes and decodes the fields in their order.
 func (r *RevokeGrant) Walk(c *record.Coder) {
 	c.Sub(&r.Request)
 	record.Str(c, &r.GrantID)
@@ -312,6 +299,9 @@ func (r *IndexRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Hotline)
 	record.Int(c, &r.Limit)
 	record.Str(c, &r.Cause)
+	if r.Monthly != 0 || c.IsReading() {
+		record.Int(c, &r.Monthly)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -325,6 +315,15 @@ func (r *Reserve) Walk(c *record.Coder) {
 	record.Int(c, &r.Number)
 	record.Int(c, &r.Year)
 	c.Time(&r.Due)
+	if r.TopUps != 0 || len(r.Later) > 0 || r.Overdrawn != 0 || c.IsReading() {
+		record.Int(c, &r.TopUps)
+	}
+	if len(r.Later) > 0 || r.Overdrawn != 0 || c.IsReading() {
+		record.List(c, &r.Later)
+	}
+	if r.Overdrawn != 0 || c.IsReading() {
+		record.Int(c, &r.Overdrawn)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -880,6 +879,15 @@ func (r *Cover) Walk(c *record.Coder) {
 	c.Bool(&r.Short)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
+	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || c.IsReading() {
+		record.List(c, &r.TopUps)
+	}
+	if r.ForTopUp || r.Floor != 0 || c.IsReading() {
+		c.Bool(&r.ForTopUp)
+	}
+	if r.Floor != 0 || c.IsReading() {
+		record.Int(c, &r.Floor)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -895,6 +903,9 @@ func (r *CoverResult) Walk(c *record.Coder) {
 	record.Int(c, &r.Call)
 	record.Int(c, &r.Held)
 	c.Bool(&r.Stale)
+	if r.Uninsured || c.IsReading() {
+		c.Bool(&r.Uninsured)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1653,6 +1664,42 @@ func (r *LeaderNote) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *MakeTopUp) Walk(c *record.Coder) {
+	c.Sub(&r.Request)
+	record.Str(c, &r.TopUpID)
+	record.Str(c, &r.GrantID)
+	record.Int(c, &r.Amount)
+	record.Opt(c, &r.PayerFacts)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *TopUp) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.GrantID)
+	record.Str(c, &r.Request)
+	record.Int(c, &r.Amount)
+	record.Str(c, &r.Status)
+	record.Str(c, &r.Code)
+	record.Int(c, &r.Year)
+	c.Time(&r.Created)
+	c.Time(&r.Ended)
+	record.Int(c, &r.Settled)
+	record.Int(c, &r.Floor)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *YearAmount) Walk(c *record.Coder) {
+	record.Int(c, &r.Year)
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *topUpDay) Walk(c *record.Coder) {
+	record.Int(c, &r.Day)
+	record.Int(c, &r.Count)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *Upgrade) Walk(c *record.Coder) {
 	record.Int(c, &r.Format)
 }
@@ -1662,27 +1709,6 @@ func (r *FormatRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Format)
 	record.Str(c, &r.After)
 	c.Bool(&r.Done)
-}
-
-func walkPolicyStanding(c *record.Coder, r *policy.Standing) {
-	c.Bool(&r.Known)
-	record.Int(c, &r.Scheme)
-	record.Int(c, &r.Status)
-}
-
-func walkGrantTerms(c *record.Coder, r *grant.Terms) {
-	record.Str(c, &r.Relation)
-	record.Str(c, &r.Channel)
-	record.Str(c, &r.ClerkID)
-	record.Str(c, &r.ScanDigest)
-	walkGrantConsent(c, &r.Consent)
-	record.ListOf(c, &r.Proofs, walkGrantProof)
-	record.Int(c, &r.ValidFrom)
-	record.Int(c, &r.ValidUntil)
-	record.Int(c, &r.PerPaymentLimit)
-	record.Int(c, &r.AnnualLimit)
-	record.Str(c, &r.Funding)
-	record.Int(c, &r.Limit)
 }
 
 func walkGrantEntry(c *record.Coder, r *grant.Entry) {
@@ -1749,17 +1775,6 @@ func walkRefundReturn(c *record.Coder, r *refund.Return) {
 	c.Bool(&r.Alarmed)
 	record.Int(c, &r.Wait)
 	c.Time(&r.WakeAt)
-}
-
-func walkGrantConsent(c *record.Coder, r *grant.Consent) {
-	record.Str(c, &r.Version)
-	record.Str(c, &r.Digest)
-	record.Str(c, &r.Signature)
-}
-
-func walkGrantProof(c *record.Coder, r *grant.Proof) {
-	record.Str(c, &r.Kind)
-	record.Str(c, &r.Digest)
 }
 
 func walkPaymentCandidate(c *record.Coder, r *payment.Candidate) {

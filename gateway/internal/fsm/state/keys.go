@@ -28,6 +28,7 @@ const (
 	KeyToken         = 't' // token of a person → person number, before the first rotation (KeyTokens)
 	KeyPerson        = 'n' // person number → PersonRecord
 	KeyGrant         = 'g' // grant id → GrantRecord (at the payer's home)
+	KeyTopUp         = '^' // t, id → TopUp; g, grant id, number → id; d, payer → topUpDay
 	KeyCover         = '#' // grant id → Cover
 	KeyByPayer       = 'y' // payer, grant id → nothing
 	KeyByBeneficiary = 'w' // beneficiary, grant id → nothing (at the payer's home)

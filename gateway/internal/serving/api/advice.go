@@ -83,8 +83,8 @@ var fieldAdvice = map[string]bilingual.Text{
 	"id_type": adviseWords(person.IDTypes()...),
 	"kind":    {EN: "Describe the kind of document in a few words.", ZH: "请简要填写证明材料的种类。"},
 	"limit": {
-		EN: "limit is required if funding is virtual_limit, and is not allowed otherwise.",
-		ZH: "仅 funding 为 virtual_limit 时须填写 limit。",
+		EN: "limit is allowed only if funding is virtual_limit. Omit it to create an empty wallet.",
+		ZH: "仅 funding 为 virtual_limit 时可填写 limit；不填则建立空钱包。",
 	},
 	"name":   {EN: "Give the name as it appears on the document, with at most 50 characters.", ZH: "请按证件填写姓名，最多 50 个字符。"},
 	"proofs": {EN: "List at most 16 proofs.", ZH: "证明材料最多 16 份。"},

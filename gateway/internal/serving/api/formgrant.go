@@ -16,7 +16,7 @@ func (o *object) grantRequest() grant.Request {
 		ClerkID: o.optionalText("clerk_id"), ScanDigest: o.optionalText("scan_digest"),
 		ValidUntil: o.optionalText("valid_until"), Funding: o.optionalText("funding"),
 		PerPaymentLimit: o.optionalLimit("per_payment_limit"), AnnualLimit: o.optionalLimit("annual_limit"),
-		Limit: o.optionalLimit("limit"),
+		Limit: o.optionalLimit("limit"), MonthlyLimit: o.optionalLimit("monthly_limit"),
 	}
 	if o.form.formError != nil || o.form.valueError != nil {
 		return grant.Request{}

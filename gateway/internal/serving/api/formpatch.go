@@ -16,6 +16,7 @@ func (o *object) grantPatch() grant.Patch {
 		ValidUntil:      o.patchChange("valid_until", o.optionalText),
 		PerPaymentLimit: o.patchChange("per_payment_limit", o.optionalLimit),
 		AnnualLimit:     o.patchChange("annual_limit", o.optionalLimit),
+		MonthlyLimit:    o.patchChange("monthly_limit", o.optionalLimit),
 		Status:          o.patchChange("status", o.optionalText),
 	}
 	o.readRemovals(&in)
@@ -35,7 +36,7 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 	if named != nil && named.kind == kindNull {
 		named = nil
 	}
-	all := []*grant.Change{&in.ValidFrom, &in.Status, &in.ValidUntil, &in.PerPaymentLimit, &in.AnnualLimit}
+	all := []*grant.Change{&in.ValidFrom, &in.Status, &in.ValidUntil, &in.PerPaymentLimit, &in.AnnualLimit, &in.MonthlyLimit}
 	nothing := named != nil || in.ValidFrom.Null || in.Status.Null
 	for _, c := range all {
 		nothing = nothing || c.Set && !c.Null
@@ -54,14 +55,15 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 	}
 	can := map[string]*grant.Change{
 		"valid_until": &in.ValidUntil, "per_payment_limit": &in.PerPaymentLimit, "annual_limit": &in.AnnualLimit,
+		"monthly_limit": &in.MonthlyLimit,
 	}
 	for i := range named.items {
 		c := can[named.items[i].text]
 		if named.items[i].kind != kindString || c == nil || c.Set {
 			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, o.pointer("remove")+"/"+strconv.Itoa(i),
-				"Only valid_until, per_payment_limit and annual_limit can be removed. List each field once, and do not also "+
-					"give it a new value.",
-				"可取消的字段为 valid_until、per_payment_limit、annual_limit，每个只能列一次，且不得同时赋值。"))
+				"Only valid_until, per_payment_limit, monthly_limit and annual_limit can be removed. List each field once, "+
+					"and do not also give it a new value.",
+				"可取消的字段为 valid_until、per_payment_limit、monthly_limit、annual_limit，每个只能列一次，且不得同时赋值。"))
 			return
 		}
 		*c = grant.Change{Set: true, Null: true}

@@ -91,6 +91,8 @@ func operations() []operation {
 		write("renounceGrant", post, grant+"/renounce", renounceGrant),
 		write("setOrder", http.MethodPut, "/v1/beneficiaries/order", setOrder),
 		read("summarizeGrants", post, "/v1/beneficiaries/summary", summarizeGrants),
+		write("createTopUp", post, grant+"/top-ups", createTopUp),
+		read("listTopUps", get, grant+"/top-ups", listTopUps),
 		write("createMandate", post, grant+"/mandates", createMandate),
 		read("listMandates", get, grant+"/mandates", listMandates),
 		write("deleteMandates", http.MethodDelete, grant+"/mandates", deleteMandates),

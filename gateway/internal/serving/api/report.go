@@ -29,6 +29,8 @@ func (s *subject) noteResult(result any) {
 		s.payment, s.status = r.PaymentID, r.Status
 	case client.Refund:
 		s.payment, s.refund, s.status = r.PaymentID, r.RefundID, r.Status
+	case client.TopUp:
+		s.grant, s.status = r.GrantID, r.Status
 	case client.Grant:
 		s.grant, s.status = r.GrantID, r.Status
 	}

@@ -41,7 +41,7 @@ func roleOperations(r Role) []string {
 	case RoleGrants:
 		return append(slices.Concat(public, notices), "createGrant", "getGrant", "searchGrants", "patchGrant", "revokeGrant",
 			"suspendGrant", "resumeGrant", "acceptGrant", "renounceGrant", "setOrder", "createMandate", "listMandates",
-			"deleteMandates", "summarizeGrants", "quotas", "statements", "setNoticeAddresses")
+			"createTopUp", "listTopUps", "deleteMandates", "summarizeGrants", "quotas", "statements", "setNoticeAddresses")
 	case RoleRefunds:
 		return slices.Concat(public, notices, refunds)
 	case RoleStatements:

@@ -44,10 +44,16 @@ type Service interface {
 	Payments
 	Refunds
 	Grants
-	Mandates
+	GrantParts
 	Reports
 	Notices
 	Info
+}
+
+// GrantParts has the calls about what belongs to a grant.
+type GrantParts interface {
+	Mandates
+	TopUps
 }
 
 // Reports are the calls that tell what has happened.

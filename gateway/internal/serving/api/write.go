@@ -163,6 +163,8 @@ func (s *Server) answerReplay(ctx context.Context, c *call, earlier *ledger.Requ
 		result, err = s.service.Grant(ctx, earlier.ID)
 	case ledger.RequestResultRefund:
 		result, err = s.readRefund(ctx, c, earlier.ID)
+	case ledger.RequestResultTopUp:
+		result, err = s.service.TopUp(ctx, earlier.ID)
 	case ledger.RequestResultMandate:
 		result, err = s.service.Mandate(ctx, earlier.ID)
 	case ledger.RequestResultMandates:

@@ -91,10 +91,15 @@ func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who perso
 	return h.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
 }
 
+// withYear tells the core system's adapter which benefit year the region is in.
+func (s *Exchange) withYear(ctx context.Context) context.Context {
+	return adapters.WithYear(ctx, s.Ledger.InForce().BenefitYear(s.Now()))
+}
+
 // callAndPropose makes a call to the core and writes the answer into the log. It reports whether there was none: the
 // outcome is then unknown, and the ledger has the call repeated.
 func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context) (state.Command, error)) bool {
-	within, cancel := context.WithTimeout(ctx, t.s.Timing.CoreCall)
+	within, cancel := context.WithTimeout(t.s.withYear(ctx), t.s.Timing.CoreCall)
 	defer cancel()
 	done := t.s.Metrics.timeStage("core")
 	result, err := call(within)

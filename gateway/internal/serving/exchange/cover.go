@@ -46,12 +46,14 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 	return t.callAndPropose(ctx, func(ctx context.Context) (state.Command, error) {
 		result := &ledger.CoverResult{GrantID: c.GrantID, Number: h.Number, Call: c.Call}
 		if c.Call == hold.CallHold {
-			held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: ref}, ledger.CorePerson(who), h.Amount.Fen(), 0)
+			held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: ref}, ledger.CorePerson(who), h.Amount.Fen(), c.Floor.Fen())
 			reason := adapters.ReasonOf(err)
 			if reason == "" {
 				result.Held = money.Amount(held)
 				return result, err
 			}
+			result.Uninsured = len(c.TopUps) > 0 && (reason == adapters.ReasonStatus || reason == adapters.ReasonScheme ||
+				reason == adapters.ReasonUnknownPerson)
 			result.Stale = reason == adapters.ReasonConflict || reason == adapters.ReasonReleased
 		}
 		return result, t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)

@@ -75,7 +75,7 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()
-	a, err := s.Core.Person(ctx, ledger.CorePerson(who))
+	a, err := s.Core.Person(s.withYear(ctx), ledger.CorePerson(who))
 	s.Metrics.countCoreCall(ctx, err)
 	if isRefusal(err) {
 		return ledger.Facts{}, adapters.ReasonOf(err), nil
@@ -234,7 +234,7 @@ func namedGrants(v ledger.View, no string, ids []string) ([]ledger.IndexRecord, 
 func (t *term) quoteHold(
 	ctx context.Context, from federation.Region, q *wirepb.Quote, who person.Person,
 ) (*wirepb.QuoteAnswer, error) {
-	facts, err := t.payerFacts(ctx, q.GetGrantId())
+	facts, err := t.s.PayerFacts(ctx, q.GetGrantId())
 	if err != nil {
 		return nil, err
 	}
@@ -250,19 +250,22 @@ func (t *term) quoteHold(
 		})
 		return failed
 	})
+	if from != t.s.Self && t.s.PeerProtocol(from) < federation.ProtocolWallet {
+		out.Code, out.LimitedBy = out.Code.ForOlderPeer(), out.LimitedBy.ForOlderPeer()
+	}
 	return &wirepb.QuoteAnswer{
 		Amount: out.Amount.Fen(), LimitedBy: string(out.LimitedBy), Code: string(out.Code),
 		Payer: out.Payer, PayerName: out.PayerName,
 	}, err
 }
 
-// payerFacts asks a core outside about the payer of a grant; nil with a Book.
-func (t *term) payerFacts(ctx context.Context, grantID string) (*ledger.Facts, error) {
-	if t.s.Core == nil {
+// PayerFacts asks a core outside about the payer of a grant; nil with a Book.
+func (s *Exchange) PayerFacts(ctx context.Context, grantID string) (*ledger.Facts, error) {
+	if s.Core == nil {
 		return nil, nil //nolint:nilnil // the Book is in the state
 	}
 	var sealed []byte
-	err := t.s.readState(ctx, func(v ledger.View) error {
+	err := s.readState(ctx, func(v ledger.View) error {
 		g, err := v.Grant(grantID)
 		if err != nil || g == nil {
 			return err
@@ -276,11 +279,11 @@ func (t *term) payerFacts(ctx context.Context, grantID string) (*ledger.Facts, e
 	if err != nil || sealed == nil {
 		return &ledger.Facts{}, err
 	}
-	who, err := t.s.Vault.Open(sealed)
+	who, err := s.Vault.Open(sealed)
 	if err != nil {
 		return nil, err
 	}
-	f, _, err := t.s.coreFacts(ctx, who)
+	f, _, err := s.coreFacts(ctx, who)
 	return &f, err
 }
 

@@ -139,7 +139,7 @@ func (t *term) checkPayersAtCore(ctx context.Context, states []ledger.GrantState
 	for i := range states {
 		if state := &states[i]; state.Usable {
 			g.Go(func() error {
-				if facts, err := t.payerFacts(ctx, state.ID); err != nil {
+				if facts, err := t.s.PayerFacts(ctx, state.ID); err != nil {
 					state.Refuse(code.CoreUnavailable)
 				} else {
 					state.CheckPayer(facts)

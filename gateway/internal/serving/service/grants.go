@@ -55,6 +55,9 @@ func (s *Service) CreateGrant(ctx context.Context, key ledger.Request, r grant.R
 	if err := s.checkHome(r.Payer.Region, "/payer/region"); err != nil {
 		return client.Grant{}, false, err
 	}
+	if err := s.checkTermsFormat(r.Terms); err != nil {
+		return client.Grant{}, false, err
+	}
 	c, err := s.grantCommand(ctx, key, r)
 	if err != nil {
 		return client.Grant{}, false, err
@@ -100,7 +103,7 @@ func (s *Service) awaitCover(ctx context.Context, id string) {
 // grantCommand makes the command of a new grant with the answers of both homes. The payer is looked at first, so that
 // the first failing check answers; the log checks everything again.
 func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.Request) (*ledger.MakeGrant, error) {
-	if err := s.checkRoom(); err != nil && r.Terms.Funding == grant.FundingVirtualLimit { // its limit is a hold
+	if err := s.checkRoom(); err != nil && r.Terms.Limit > 0 { // its limit is a hold
 		return nil, err
 	}
 	beneficiary := r.Beneficiary
@@ -235,10 +238,10 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 		ClerkID: t.ClerkID, ScanDigest: t.ScanDigest, Consent: client.Consent(t.Consent), Proofs: []client.Proof{},
 		ValidFrom: t.ValidFrom.String(), ValidUntil: t.ValidUntil.String(),
 		PerPaymentLimit: limitText(t.PerPaymentLimit), AnnualLimit: limitText(t.AnnualLimit), Funding: string(t.Funding),
-		Limit: limitText(t.Limit),
+		MonthlyLimit: limitText(t.MonthlyLimit),
 	}
-	if t.Limit > 0 {
-		out.LimitLeft = g.Reserve.Left.String()
+	if t.Funding == grant.FundingVirtualLimit {
+		out.Limit, out.LimitLeft = t.Limit.String(), g.Reserve.Left.String()
 	}
 	for _, p := range t.Proofs {
 		out.Proofs = append(out.Proofs, client.Proof(p))

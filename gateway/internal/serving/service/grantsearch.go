@@ -121,6 +121,6 @@ func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (clie
 		Beneficiary: beneficiary, Relation: x.Relation, Channel: x.Channel, Proofs: []client.Proof{},
 		ValidFrom: x.Entry.ValidFrom.String(), ValidUntil: x.Entry.ValidUntil.String(),
 		PerPaymentLimit: limitText(x.PerPayment), AnnualLimit: limitText(x.Annual), Funding: x.Funding,
-		Limit: limitText(x.Limit),
+		Limit: walletText(x.Funding, x.Limit), MonthlyLimit: limitText(x.Monthly),
 	}, nil
 }

@@ -100,7 +100,8 @@ func (s *Service) clientGrantQuotas(v ledger.View, q *ledger.AccountQuota) ([]cl
 			Status:          string(x.Grant.EffectiveStatus(day)),
 			PerPaymentLimit: limitText(x.Grant.Terms.PerPaymentLimit),
 			AnnualLimit:     limitText(x.Grant.Terms.AnnualLimit), Used: x.Used.String(),
-			Available: x.Available.String(), LimitedBy: string(x.LimitedBy),
+			MonthlyLimit: limitText(x.Grant.Terms.MonthlyLimit),
+			Available:    x.Available.String(), LimitedBy: string(x.LimitedBy),
 		}
 		if x.Grant.Terms.AnnualLimit > 0 {
 			g.Left = x.Grant.Terms.AnnualLimit.Less(x.Used).String()

@@ -139,6 +139,7 @@ func (s Service) CreateGrant(
 		Channel: f.Channel, ClerkID: given(f.ClerkID), ScanDigest: given(f.ScanDigest), Consent: grant.Consent(f.Consent),
 		ValidFrom: f.ValidFrom, ValidUntil: given(f.ValidUntil), PerPaymentLimit: given(f.PerPaymentLimit),
 		AnnualLimit: given(f.AnnualLimit), Funding: given(f.Funding), Limit: given(f.Limit),
+		MonthlyLimit: given(f.MonthlyLimit),
 	}
 	for _, p := range f.Proofs {
 		in.Proofs = append(in.Proofs, grant.Proof(p))
@@ -160,7 +161,8 @@ func (s Service) PatchGrant(
 	p, err := grant.ParsePatch(grant.PatchInput{
 		ValidFrom: grant.Change{Set: f.ValidFrom != "", Text: f.ValidFrom}, ValidUntil: change(f.ValidUntil),
 		PerPaymentLimit: change(f.PerPaymentLimit), AnnualLimit: change(f.AnnualLimit),
-		Status: grant.Change{Set: f.Status != "", Text: f.Status},
+		MonthlyLimit: change(f.MonthlyLimit),
+		Status:       grant.Change{Set: f.Status != "", Text: f.Status},
 	}, date.Of(s.Now()))
 	if err != nil {
 		return client.Grant{}, false, err

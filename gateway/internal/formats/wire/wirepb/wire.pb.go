@@ -1186,6 +1186,7 @@ type GrantNotice struct {
 	Hotline         string                 `protobuf:"bytes,14,opt,name=hotline,proto3" json:"hotline,omitempty"`                   // of the payer's home (R-09)
 	Limit           string                 `protobuf:"bytes,15,opt,name=limit,proto3" json:"limit,omitempty"`                       // of a virtual limit (R-29)
 	EndCause        string                 `protobuf:"bytes,16,opt,name=end_cause,json=endCause,proto3" json:"end_cause,omitempty"` // of a grant that is over
+	MonthlyLimit    string                 `protobuf:"bytes,60,opt,name=monthly_limit,json=monthlyLimit,proto3" json:"monthly_limit,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1328,6 +1329,13 @@ func (x *GrantNotice) GetLimit() string {
 func (x *GrantNotice) GetEndCause() string {
 	if x != nil {
 		return x.EndCause
+	}
+	return ""
+}
+
+func (x *GrantNotice) GetMonthlyLimit() string {
+	if x != nil {
+		return x.MonthlyLimit
 	}
 	return ""
 }
@@ -4775,7 +4783,7 @@ const file_wire_proto_rawDesc = "" +
 	"\rEnquiryAnswer\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1c\n" +
 	"\tundecided\x18\x02 \x01(\bR\tundecided\x12\x18\n" +
-	"\aunknown\x18\x03 \x01(\bR\aunknown\"\xd7\x03\n" +
+	"\aunknown\x18\x03 \x01(\bR\aunknown\"\xfc\x03\n" +
 	"\vGrantNotice\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
@@ -4796,7 +4804,8 @@ const file_wire_proto_rawDesc = "" +
 	"\afunding\x18\r \x01(\tR\afunding\x12\x18\n" +
 	"\ahotline\x18\x0e \x01(\tR\ahotline\x12\x14\n" +
 	"\x05limit\x18\x0f \x01(\tR\x05limit\x12\x1b\n" +
-	"\tend_cause\x18\x10 \x01(\tR\bendCause\")\n" +
+	"\tend_cause\x18\x10 \x01(\tR\bendCause\x12#\n" +
+	"\rmonthly_limit\x18< \x01(\tR\fmonthlyLimit\")\n" +
 	"\fGrantConsent\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\":\n" +
 	"\bRejected\x12\x16\n" +

@@ -1,0 +1,58 @@
+package ledger
+
+// This file reads the top-ups of wallets.
+
+import (
+	"slices"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Keys under state.KeyTopUp.
+func topUpKey(id string) string { return "t" + id }
+
+func topUpListKey(grantID string) string { return "g" + state.JoinKey(grantID) }
+
+func topUpDayKey(payer string) string { return "d" + payer }
+
+// firstTopUp presents the limit with which a grant was made as a top-up. It has no record, so grants of every data
+// format have it.
+func (g *GrantRecord) firstTopUp(amount money.Amount) *TopUp {
+	return &TopUp{
+		ID: "t" + g.ID[1:], GrantID: g.ID, Request: g.Request, Amount: amount, Status: TopUpDone, Year: g.Reserve.Year,
+		Created: g.CreatedAt, Ended: g.CreatedAt,
+	}
+}
+
+// TopUp reads a top-up that MakeTopUp has made. It returns nil if there is none.
+func (v View) TopUp(id string) (*TopUp, error) {
+	return state.Read[TopUp](v.State, state.KeyTopUp, topUpKey(id))
+}
+
+// TopUps reads the top-ups of a grant, oldest first. Those that are done add up to the grant's limit.
+func (v View) TopUps(g *GrantRecord) ([]*TopUp, error) {
+	var ids []string
+	lo := state.Key(state.KeyTopUp, topUpListKey(g.ID))
+	v.State.Scan(lo, state.PrefixEnd(lo), func(_, id []byte) bool {
+		ids = append(ids, string(id))
+		return true
+	})
+	list, first := make([]*TopUp, 0, len(ids)+1), g.Terms.Limit
+	for _, id := range ids {
+		t, err := v.TopUp(id)
+		if err != nil {
+			return nil, err
+		}
+		if t == nil {
+			continue
+		}
+		if list = append(list, t); t.Status == TopUpDone {
+			first -= t.Amount
+		}
+	}
+	if first > 0 {
+		list = slices.Insert(list, 0, g.firstTopUp(first))
+	}
+	return list, nil
+}
