@@ -72,7 +72,7 @@ func (x *tx) appendToFeed(e FeedEntry) {
 	e.Number = f.Last
 	x.Store(state.KeyFeed, feedEntryKey(e.Number), &e)
 	if f.Due.IsZero() {
-		x.SetDeadline(state.DueFeed, "", &f.Due, e.expiry().Add(forgetNoticesLate))
+		x.SetDeadline(state.DueFeed, feedDeadline, &f.Due, e.expiry().Add(forgetNoticesLate))
 	}
 	x.feedHeads.Put(partFeedHead, head)
 }
@@ -125,7 +125,7 @@ func (x *tx) forgetFeed(now time.Time, item state.Deadline) bool {
 		x.Delete(state.Key(state.KeyFeed, feedEntryKey(e.Number)))
 		f.Forgotten = e.Number
 	}
-	x.SetDeadline(state.DueFeed, "", &f.Due, due)
+	x.SetDeadline(state.DueFeed, feedDeadline, &f.Due, due)
 	x.feedHeads.Put(partFeedHead, head)
 	return true
 }
@@ -156,3 +156,6 @@ func (v View) FeedHead() (FeedHead, error) {
 func (v View) Feed(after uint64, limit int) ([]*FeedEntry, error) {
 	return readFeed(v.State, after, limit)
 }
+
+// feedDeadline is the id of the feed's only deadline. The state cannot read a deadline with an empty id.
+const feedDeadline = "feed"

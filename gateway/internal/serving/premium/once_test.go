@@ -202,13 +202,12 @@ func TestOnlyFullRefundReopensPremium(t *testing.T) {
 func TestEndedAttemptDoesNotBlockPremium(t *testing.T) {
 	t.Parallel()
 	everywhere(t, func(t *testing.T, o *taxOffices) {
-		p, err := o.Regions[o.at].MakePayment(t.Context(), o.mother, "large", "9000.00", func(f *client.PaymentRequest) {
-			f.Institution = client.Institution{Code: "T" + string(o.at) + "00001", Kind: "tax"}
-			f.Purpose, f.AllowPartial = "resident_premium", new(false)
-		})
-		if err != nil || p.Status != client.PaymentDeclined {
+		p, err := o.Regions[o.at].MakePayment(t.Context(), o.mother, "large", "9000.00", func(*client.PaymentRequest) {})
+		if err != nil || p.Status != client.PaymentHeld {
 			t.Fatalf("%+v, %v", p, err)
 		}
+		o.want(client.ConfirmManual, "declined") // the large bill holds the whole quota
+		o.cancel(p.PaymentID)
 		id := o.want(client.ConfirmManual, "held")
 		o.want(client.ConfirmManual, "premium_paid")
 		o.cancel(id)

@@ -1,16 +1,20 @@
 package premium_test
 
 import (
+	"bytes"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"gongji/adapters"
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -112,5 +116,36 @@ func TestNewbornOnBirthCertificate(t *testing.T) {
 				t.Errorf("a payment at %s: %+v, %v", at, p, err)
 			}
 		}
+	})
+}
+
+// TestInsuredYearWaitsForBothUpgrades: a year can be named only when both regions have data format 7, and a
+// premium from before then counts for the year that its season collected for.
+func TestInsuredYearWaitsForBothUpgrades(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var upgraded atomic.Bool
+		upgrade := &ledger.Upgrade{Format: ledger.FormatNewest}
+		o := newTaxOffices(t, payers, false, regiontest.Config{
+			Log: func(_ federation.Region, log consensus.Log) consensus.Log {
+				return filteredLog{log, func(command []byte) []byte {
+					if !upgraded.Load() && bytes.Equal(command, ledger.EncodeCommand(upgrade)) {
+						return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatRecovery})
+					}
+					return command
+				}}
+			},
+		})
+		o.wantYear(payers, 0, "400.00", "captured")
+		upgraded.Store(true)
+		for _, region := range []federation.Region{payers, home} {
+			o.wantYear(payers, 2000, "400.00", "not_supported")
+			if _, err := o.Regions[region].Put(t.Context(), upgrade); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		o.wantYear(payers, 2001, "400.00", "premium_paid")
+		o.wantYear(payers, 2000, "400.00", "captured")
 	})
 }
