@@ -19,13 +19,14 @@ import (
 type Notice struct {
 	Number    uint64 `json:"number"`         // rises for one platform at one region, and jumps after a restore
 	Time      string `json:"time"`           // FormatTime
-	Kind      string `json:"kind"`           // payment, refund, grant, mandate, premium, recovery; skip other kinds
+	Kind      string `json:"kind"`           // such as payment, refund or grant; skip unknown kinds
 	Status    string `json:"status"`         // from then on
 	Code      string `json:"code,omitempty"` // why a refund or premium has failed or waits, or a grant has ended
 	PaymentID string `json:"payment_id,omitempty"`
 	RefundID  string `json:"refund_id,omitempty"`
 	GrantID   string `json:"grant_id,omitempty"`
 	MandateID string `json:"mandate_id,omitempty"`
+	TopUpID   string `json:"top_up_id,omitempty"`
 	RequestID string `json:"request_id,omitempty"` // that made the payment, refund or grant
 	BillID    string `json:"bill_id,omitempty"`
 	Amount    string `json:"amount,omitempty"` // held while a payment is held; else captured, refunded or paid so far
@@ -67,6 +68,7 @@ type AddressList struct {
 	Platform  string          `json:"platform"`
 	Allowed   []string        `json:"allowed"` // by the region's officers: each of these, and those below it
 	Addresses []NoticeAddress `json:"addresses"`
+	Kinds     []string        `json:"kinds,omitempty"` // the optional kinds of notice that are enabled
 }
 
 // RegionKey is a key with which a region signs notices.

@@ -23,7 +23,8 @@ type StatementRequest struct {
 	Cursor string `json:"cursor,omitempty"`
 	// AllowMissing takes a beneficiary's statement without the regions that do not answer, which Missing then names.
 	// Without it such a statement is refused as region_unreachable: nobody takes a part for the whole.
-	AllowMissing bool `json:"allow_missing,omitempty"`
+	AllowMissing bool   `json:"allow_missing,omitempty"`
+	View         string `json:"view,omitempty"` // ViewMovements, which is the default, or ViewRows
 }
 
 // StatementEntry is one movement of one leg.
@@ -39,9 +40,10 @@ type StatementEntry struct {
 	Status       string       `json:"status"` // the leg's present one
 }
 
-// Statement is one page, oldest first.
+// Statement is one page. It has Entries, oldest first, or with ViewRows it has Rows, newest first.
 type Statement struct {
 	Entries    []StatementEntry `json:"entries"`
+	Rows       []StatementRow   `json:"rows,omitzero"`
 	NextCursor string           `json:"next_cursor,omitempty"`
 	Missing    []string         `json:"missing,omitempty"` // regions that did not answer
 }

@@ -64,7 +64,7 @@ type platformRegister struct {
 	Key      string   `arg:"" help:"Key ID, which the platform sends as Gongji-Key or as appId."`
 	Platform string   `required:"" help:"Platform that owns the key. Request IDs are scoped to the platform."`
 	Public   string   `required:"" help:"Public key: base64 of 04, x and y (65 bytes)."`
-	Role     []string `required:"" help:"Roles: all, read, payments, grants, refunds, statements."`
+	Role     []string `required:"" help:"Roles: all, read, payments, grants, refunds, statements, supervision."`
 	For      []string `help:"Other platforms whose payments and grants it can access, or all, or own."`
 	Region   string   `help:"Region that the platform acts for. Default: the region that it calls."`
 	Rate     int      `help:"Limit in requests per second. 0: no limit for this key."`

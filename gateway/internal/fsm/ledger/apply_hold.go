@@ -44,7 +44,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 			Asked: money.Amount(m.GetAmount()), DecideBy: time.UnixMicro(m.GetDecideBy()).UTC(),
 		},
 		Purpose: policy.Purpose(m.GetPurpose()), Institution: m.GetInstitution(), VisitID: m.GetVisitId(),
-		InCore: x.cfg.Book == nil,
+		InCore: x.cfg.Book == nil, InstitutionName: x.acceptName(m.GetInstitutionName()),
 	}
 	if !now.Before(h.DecideBy) {
 		x.countPeerCost(peer)
@@ -128,6 +128,7 @@ func (x *tx) runHoldActions(now time.Time, h *HoldRecord, actions []hold.Action)
 	h.StateChanges = addStateChange(h.StateChanges, now, uint8(h.State))
 	x.updateHoldUse(h)
 	x.postMovements(h)
+	x.publishHold(h)
 	x.countHold(h)
 	if wasOpen && h.State.Final() {
 		x.noteHoldEnd(h)
@@ -332,7 +333,8 @@ func (x *tx) sendHoldAnswer(h *HoldRecord) {
 		errCode = code.CoreUnavailable
 	}
 	origin := federation.Region(h.Origin)
-	x.sendTo(origin, newHoldAnswer(h.ID, h.Amount, x.codeForPeer(origin, h.LimitedBy), x.codeForPeer(origin, errCode), h), nil, nil)
+	x.sendTo(origin, newHoldAnswer(h.ID, h.Amount, x.codeForPeer(origin, h.LimitedBy), x.codeForPeer(origin, errCode), h),
+		nil, nil)
 }
 
 func (x *tx) sendOutcome(h *HoldRecord, forced bool) {

@@ -361,7 +361,10 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 	if !x.mayDecline(limitedBy) {
 		limitedBy = ""
 	}
-	x.actOnPayment(p, p.OnLegPlaced(now, m.GetHoldId(), money.Amount(m.GetAmount()), limitedBy))
+	before := *l
+	effects := p.OnLegPlaced(now, m.GetHoldId(), money.Amount(m.GetAmount()), limitedBy)
+	x.feedLeg(&before, p.Leg(m.GetHoldId()), now)
+	x.actOnPayment(p, effects)
 }
 
 func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outcome) {
@@ -373,7 +376,7 @@ func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 		x.rebuildLeg(peer, new(LegFacts{ID: m.GetHoldId()}).AddOutcome(m, now))
 		return
 	}
-	before, wasOpen := p.State, !p.Leg(m.GetHoldId()).State.Final()
+	before, leg := p.State, *p.Leg(m.GetHoldId())
 	var effects []payment.Effect
 	switch m.GetState() {
 	case hold.Captured.String():
@@ -387,9 +390,10 @@ func (x *tx) handleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 		x.reportViolation(peer, ViolationImpossible, m.GetHoldId())
 		return
 	}
+	x.feedLeg(&leg, p.Leg(m.GetHoldId()), now)
 	x.actOnPayment(p, effects)
 	x.raiseShortfall(before, p)
-	if l := p.Leg(m.GetHoldId()); wasOpen && l.State.Final() {
+	if l := p.Leg(m.GetHoldId()); !leg.State.Final() && l.State.Final() {
 		x.noteLegEnd(p, l)
 	}
 }

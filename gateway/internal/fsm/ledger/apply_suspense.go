@@ -45,6 +45,9 @@ func (x *tx) settleSuspense(now time.Time, i *Irregular, c *SettleIrregular) sta
 			"挂账款项只能以 paid 了结一次，请查看 gateway clearing show。")
 	}
 	i.End, i.Ended, i.Reference = EndPaid, now, c.Reference
+	x.appendToFeed(FeedEntry{
+		At: now, Kind: MovedSuspensePaid, ID: i.HoldID(), Part: (&PairMovement{ID: i.ID}).refundID(), Amount: i.Amount,
+	})
 	x.storeIrregular(i)
 	return state.Outcome{ID: i.ID}
 }

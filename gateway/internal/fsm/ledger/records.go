@@ -59,7 +59,7 @@ type HoldRecord struct {
 	Due          time.Time    // the deadline that stands in the state
 	Verdict      *Verdict     // the decision of the rules; nil before it, or where there was nothing to decide
 	Void         bool         // nothing came of its payment: it stands in no statement
-	Posted       uint64       // the kinds of movement that stand in the payer's statement, a bit each
+	Posted       uint64       // a bit for each kind of movement in the statement, and one for each in the feed
 	StateChanges []StateChange
 	Unsecured    bool // the core outside knows no holds: the payer can spend what is held
 	// Month is the calendar month that it counts in, as year*100 + month. It is 0 for a hold from before FormatWallet.
@@ -67,6 +67,8 @@ type HoldRecord struct {
 	// DrawnYears has the benefit years of the wallet money that it still uses, newest first. It is empty if all of that
 	// money is from the wallet's first year.
 	DrawnYears []YearAmount
+	// InstitutionName is the name that the visit region has sent. It is empty if that region sent none.
+	InstitutionName string
 }
 
 // Walk implements record.Record.
@@ -91,13 +93,16 @@ func (h *HoldRecord) Walk(c *record.Coder) {
 	c.Bool(&h.Void)
 	c.U64(&h.Posted)
 	record.List(c, &h.StateChanges)
-	hasWalletFields := h.Month != 0 || len(h.DrawnYears) > 0 || c.IsReading()
+	hasWalletFields := h.Month != 0 || len(h.DrawnYears) > 0 || h.InstitutionName != "" || c.IsReading()
 	if h.Unsecured || hasWalletFields {
 		c.Bool(&h.Unsecured)
 	}
 	if hasWalletFields {
 		record.Int(c, &h.Month)
 		record.List(c, &h.DrawnYears)
+	}
+	if h.InstitutionName != "" || c.IsReading() {
+		record.Str(c, &h.InstitutionName)
 	}
 }
 

@@ -12,10 +12,8 @@ import (
 	"strconv"
 	"time"
 
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -55,7 +53,7 @@ type StatementRow struct {
 
 // Progress is the status of a refund as the payer sees it.
 func (r *ReturnRecord) Progress() string {
-	if r.State == refund.ReturnDone && r.Code == code.AccountClosed {
+	if r.InSuspense() {
 		return StatusSuspense
 	}
 	return r.State.ReportedState().String()

@@ -110,6 +110,7 @@ func keysOf(platforms ...api.Platform) func(id string) *api.Platform {
 type platformReports interface {
 	api.DayLists
 	api.Notices
+	api.Supervision
 }
 
 type usedRequest struct {

@@ -17,15 +17,22 @@ const noticeNumberMax = 999_999_999_999_999
 
 func listNotices(ctx context.Context, s *Server, c *call) (answer, error) {
 	after, limit := 0, 0
+	var included []string
 	err := s.readQuery(c, func(o *object) {
 		after, limit = o.integerOr("after", 0, 0, noticeNumberMax), o.integerOr("limit", limitStandard, 1, limitMax)
+		included = o.includedKinds()
 	})
+	if err == nil {
+		err = s.checkEnabled(ctx, c.caller.Platform, included)
+	}
 	if err != nil {
 		return answer{}, err
 	}
 	a, err := answerPage(limit, func(limit int) (any, error) {
 		list, failed := s.service.Notices(ctx, c.caller.Platform, uint64(after), limit)
-		list.Notices = slices.DeleteFunc(list.Notices, func(n client.Notice) bool { return !c.caller.mayRead(n) })
+		list.Notices = slices.DeleteFunc(list.Notices, func(n client.Notice) bool {
+			return !c.caller.mayRead(n) || ledger.IsOptionalNotice(n.Kind) && !slices.Contains(included, n.Kind)
+		})
 		return list, failed
 	})
 	if err == nil {

@@ -117,5 +117,7 @@ func operations() []operation {
 		read("getNoticeKeys", get, "/v1/notices/keys", getNoticeKeys),
 		read("getNoticeAddresses", get, "/v1/notices/addresses", getNoticeAddresses),
 		write("setNoticeAddresses", http.MethodPut, "/v1/notices/addresses", setNoticeAddresses),
+		write("setNoticeKinds", http.MethodPut, "/v1/notices/kinds", setNoticeKinds),
+		read(supervisionID, get, "/v1/supervision/movements", listMovements),
 	}
 }

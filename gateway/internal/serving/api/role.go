@@ -7,17 +7,19 @@ type Role string
 
 // The roles. What each may do stands in permitted.
 const (
-	RoleAll        Role = "all"        // everything
+	RoleAll        Role = "all"        // everything except the supervision feed
 	RoleRead       Role = "read"       // everything that changes nothing, quotes and searches included
 	RolePayments   Role = "payments"   // of a hospital, pharmacy or tax office: payments, their refunds, quotes
 	RoleGrants     Role = "grants"     // of a citizens' app or a counter: grants, their order and mandates, statements
 	RoleRefunds    Role = "refunds"    // of a back office: refunds, and the payments that they belong to
 	RoleStatements Role = "statements" // of an enquiry counter: statements and quotas only
+	// RoleSupervision reads all movements of the region. No other role includes it.
+	RoleSupervision Role = "supervision"
 )
 
 // Roles are all of them.
 func Roles() []Role {
-	return []Role{RoleAll, RoleRead, RolePayments, RoleGrants, RoleRefunds, RoleStatements}
+	return []Role{RoleAll, RoleRead, RolePayments, RoleGrants, RoleRefunds, RoleStatements, RoleSupervision}
 }
 
 // ValidRoles reports whether there is a role, and all are known.
@@ -41,11 +43,14 @@ func roleOperations(r Role) []string {
 	case RoleGrants:
 		return append(slices.Concat(public, notices), "createGrant", "getGrant", "searchGrants", "patchGrant", "revokeGrant",
 			"suspendGrant", "resumeGrant", "acceptGrant", "renounceGrant", "setOrder", "createMandate", "listMandates",
-			"createTopUp", "listTopUps", "deleteMandates", "summarizeGrants", "quotas", "statements", "setNoticeAddresses")
+			"createTopUp", "listTopUps", "deleteMandates", "summarizeGrants", "quotas", "statements", "setNoticeAddresses",
+			"setNoticeKinds")
 	case RoleRefunds:
 		return slices.Concat(public, notices, refunds)
 	case RoleStatements:
 		return append(public, "quotas", "statements")
+	case RoleSupervision:
+		return append(public, supervisionID)
 	case RoleAll, RoleRead:
 	}
 	return nil
@@ -55,10 +60,10 @@ func roleOperations(r Role) []string {
 func (r Role) May(op Operation) bool {
 	switch r {
 	case RoleAll:
-		return true
+		return op.ID != supervisionID
 	case RoleRead:
-		return !op.Write
-	case RolePayments, RoleGrants, RoleRefunds, RoleStatements:
+		return !op.Write && op.ID != supervisionID
+	case RolePayments, RoleGrants, RoleRefunds, RoleStatements, RoleSupervision:
 	}
 	return slices.Contains(roleOperations(r), op.ID)
 }

@@ -8,11 +8,11 @@ import (
 )
 
 // TestRoles is the whole table: every operation, and which roles may ask for it. a: all, r: read, p: payments,
-// g: grants, b: refunds (back office), s: statements.
+// g: grants, b: refunds (back office), s: statements, v: supervision.
 func TestRoles(t *testing.T) {
 	t.Parallel()
 	table := map[string]string{
-		"getCommitment": "arpgbs", "getRules": "arpgbs", "getInfo": "arpgbs",
+		"getCommitment": "arpgbsv", "getRules": "arpgbsv", "getInfo": "arpgbsv",
 		"createGrant": "ag", "getGrant": "arg", "searchGrants": "arg", "patchGrant": "ag", "revokeGrant": "ag",
 		"suspendGrant": "ag", "resumeGrant": "ag",
 		"acceptGrant": "ag", "renounceGrant": "ag", "setOrder": "ag", "createMandate": "ag", "listMandates": "arg",
@@ -20,14 +20,15 @@ func TestRoles(t *testing.T) {
 		"createPayment":  "ap", "quote": "arp", "getPayment": "arpb", "searchPayments": "arpb", "confirmPayment": "ap",
 		"cancelPayment": "ap", "completePayment": "ap", "getTrace": "arpb", "getEvidence": "arpb",
 		"createRefund": "apb", "listRefunds": "arpb", "getRefund": "arpb",
-		"listRegions": "arpgbs", "summarizeGrants": "arg",
+		"listRegions": "arpgbsv", "summarizeGrants": "arg",
 		"quotas": "args", "statements": "args",
 		"listPayments": "arpb", "listRefundsOfDay": "arpb", "getDailyBill": "arpb",
 		"listNotices": "arpgb", "getNoticeKeys": "arpgb", "getNoticeAddresses": "arpgb", "setNoticeAddresses": "apg",
+		"setNoticeKinds": "ag", "listMovements": "v",
 	}
 	letters := map[string]api.Role{
 		"a": api.RoleAll, "r": api.RoleRead, "p": api.RolePayments, "g": api.RoleGrants, "b": api.RoleRefunds,
-		"s": api.RoleStatements,
+		"s": api.RoleStatements, "v": api.RoleSupervision,
 	}
 	if len(letters) != len(api.Roles()) {
 		t.Errorf("%d roles are in the table, there are %q", len(letters), api.Roles())

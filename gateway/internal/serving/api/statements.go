@@ -23,6 +23,7 @@ func answerStatement(ctx context.Context, s *Server, c *call) (answer, error) {
 		role = o.word("role", required, client.RolePayer, client.RoleBeneficiary)
 		q.From, q.To = o.date("from"), o.date("to")
 		q.Limit, q.After = o.pageOptions()
+		q.Rows = o.word("view", optional, client.ViewMovements, client.ViewRows) == client.ViewRows
 		allowMissing = o.flagOr("allow_missing", false)
 		if q.From.Valid() && q.To.Valid() && (q.To < q.From || q.To-q.From >= statementDaysMax) {
 			o.form.refuseValue(code.RefuseWith(code.InvalidRequest, "/to",

@@ -61,6 +61,7 @@ type Reports interface {
 	Statements
 	Traces
 	DayLists
+	Supervision
 }
 
 // DayLists have what a platform has made on one business day, oldest first.
@@ -97,6 +98,8 @@ type Notices interface {
 	Addresses(ctx context.Context, platform string) (client.AddressList, error)
 	// SetAddresses answers a repeat too.
 	SetAddresses(ctx context.Context, key ledger.Request, to []string) (client.AddressList, bool, error)
+	// SetNoticeKinds answers a repeat too.
+	SetNoticeKinds(ctx context.Context, key ledger.Request, kinds []string) (client.AddressList, bool, error)
 }
 
 // Requests remembers request ids, and who made what with them.

@@ -39,6 +39,10 @@ func (t *term) answerStatement(
 	if n := ask.GetLimit(); n > 0 && n < statementPage {
 		limit = int(n)
 	}
+	if ask.GetRows() && t.s.Ledger.InForce().Format >= ledger.FormatWallet {
+		q := ledger.StatementQuery{From: first, To: last, After: ask.GetBefore(), Limit: limit, Rows: true}
+		return t.answerRows(ctx, from, who, ask.GetGrants(), q)
+	}
 	var lines []ledger.StatementLine
 	var next string
 	err = t.s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {

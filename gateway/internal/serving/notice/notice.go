@@ -61,7 +61,9 @@ func clientNotice(n *ledger.PlatformNotice) client.Notice {
 	switch n.Kind {
 	case ledger.NoticePayment:
 		out.PaymentID = n.ID
-	case ledger.NoticeRefund:
+	case ledger.NoticeTopUp:
+		out.TopUpID = n.ID
+	case ledger.NoticeRefund, ledger.NoticeCaptureRefund:
 		out.RefundID = n.ID
 	case ledger.NoticePremium:
 		out.MandateID = n.ID
@@ -101,6 +103,7 @@ func ReadAddresses(v ledger.View, platform string) (client.AddressList, error) {
 	feed, failed := v.NoticeFeed(platform)
 	out := client.AddressList{
 		Platform: platform, Allowed: append([]string{}, s.Allowed...), Addresses: []client.NoticeAddress{},
+		Kinds: s.Kinds,
 	}
 	for _, r := range s.Receivers {
 		after := max(r.Taken, feed.Forgotten)

@@ -50,6 +50,21 @@ func (s *Service) Addresses(ctx context.Context, platform string) (client.Addres
 	return read(ctx, s, func(v ledger.View) (client.AddressList, error) { return notice.ReadAddresses(v, platform) })
 }
 
+// SetNoticeKinds replaces the optional kinds of notice that the request's platform receives.
+func (s *Service) SetNoticeKinds(
+	ctx context.Context, key ledger.Request, kinds []string,
+) (client.AddressList, bool, error) {
+	if err := s.checkFeedFormat("/kinds"); err != nil {
+		return client.AddressList{}, false, err
+	}
+	o, err := s.propose(ctx, &ledger.SetNoticeKinds{Request: key, Kinds: kinds})
+	if err != nil {
+		return client.AddressList{}, false, err
+	}
+	list, err := s.Addresses(ctx, key.Platform)
+	return list, o.Replay, err
+}
+
 // SetAddresses replaces the addresses of the request's platform.
 func (s *Service) SetAddresses(ctx context.Context, key ledger.Request, to []string) (client.AddressList, bool, error) {
 	o, err := s.propose(ctx, &ledger.SetAddresses{Request: key, URLs: to})

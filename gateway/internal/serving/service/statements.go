@@ -36,15 +36,18 @@ func (s *Service) Statement(
 	if err := s.checkHome(who.Region, "/person/region"); err != nil {
 		return client.Statement{}, err
 	}
-	if q.After != "" && !ledger.ValidMovementKey(q.After) {
-		return client.Statement{}, code.Refuse(code.InvalidRequest, "/cursor")
+	err := s.checkStatementQuery(q)
+	if err != nil {
+		return client.Statement{}, err
 	}
-	var err error
 	if q.Account, err = s.findPerson(ctx, who); err != nil {
 		return client.Statement{}, err
 	}
 	if role == client.RoleBeneficiary {
 		return s.beneficiaryStatement(ctx, who, q, allowMissing)
+	}
+	if q.Rows {
+		return s.payerRows(ctx, q)
 	}
 	return s.payerStatement(ctx, q)
 }
@@ -124,6 +127,7 @@ type statementSource struct {
 	region federation.Region
 	grants []string
 	got    []*wirepb.StatementEntry
+	rows   []*wirepb.StatementRow
 	err    error
 }
 
@@ -136,11 +140,15 @@ func (s *Service) beneficiaryStatement(
 	if err != nil {
 		return out, err
 	}
+	gather := s.gatherEntries
+	if q.Rows {
+		gather = s.gatherRows
+	}
 	var g errgroup.Group
 	g.SetLimit(statementAsks)
 	for _, source := range sources {
 		g.Go(func() error {
-			source.err = s.gatherEntries(ctx, source, who, q)
+			source.err = gather(ctx, source, who, q)
 			return nil
 		})
 	}
@@ -148,15 +156,21 @@ func (s *Service) beneficiaryStatement(
 		return out, err
 	}
 	var all []*wirepb.StatementEntry
+	var rows []*wirepb.StatementRow
 	for _, source := range sources {
 		switch {
 		case source.err == nil:
-			all = append(all, source.got...)
+			all, rows = append(all, source.got...), append(rows, source.rows...)
 		case !allowMissing:
 			return out, s.queryError(source.err, source.region)
 		case !slices.Contains(out.Missing, string(source.region)):
 			out.Missing = append(out.Missing, string(source.region))
 		}
+	}
+	if q.Rows {
+		merged := s.mergeRows(rows, q.Limit)
+		merged.Missing = out.Missing
+		return merged, nil
 	}
 	slices.SortFunc(all, func(a, b *wirepb.StatementEntry) int { return cmp.Compare(a.GetKey(), b.GetKey()) })
 	if len(all) > q.Limit {

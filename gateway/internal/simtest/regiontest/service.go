@@ -211,6 +211,7 @@ func (s Service) Statement(ctx context.Context, f client.StatementRequest) (clie
 	var r reader
 	who := r.person(f.Person, "/person")
 	q := ledger.StatementQuery{From: r.day(f.From, "/from"), To: r.day(f.To, "/to"), After: f.Cursor, Limit: f.Limit}
+	q.Rows = f.View == client.ViewRows
 	if r.err != nil {
 		return client.Statement{}, r.err
 	}

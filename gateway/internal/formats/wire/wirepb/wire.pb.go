@@ -631,19 +631,20 @@ func (*Body_SummaryAnswer) isBody_Kind() {}
 
 // HoldRequest asks a payer's home to hold. Persons: the beneficiary.
 type HoldRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	HoldId        string                 `protobuf:"bytes,1,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
-	PaymentId     string                 `protobuf:"bytes,2,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
-	GrantId       string                 `protobuf:"bytes,3,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
-	Amount        int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`                     // fen
-	DecideBy      int64                  `protobuf:"varint,5,opt,name=decide_by,json=decideBy,proto3" json:"decide_by,omitempty"` // microseconds since 1970
-	Purpose       string                 `protobuf:"bytes,6,opt,name=purpose,proto3" json:"purpose,omitempty"`
-	Institution   string                 `protobuf:"bytes,7,opt,name=institution,proto3" json:"institution,omitempty"`
-	VisitId       string                 `protobuf:"bytes,8,opt,name=visit_id,json=visitId,proto3" json:"visit_id,omitempty"`
-	Ticket        []byte                 `protobuf:"bytes,9,opt,name=ticket,proto3" json:"ticket,omitempty"`                                 // a federation.Proof of a Ticket, signed by the beneficiary's home
-	InsuredYear   int32                  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"` // of a premium; the origin reads it again after a restore
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	HoldId          string                 `protobuf:"bytes,1,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
+	PaymentId       string                 `protobuf:"bytes,2,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	GrantId         string                 `protobuf:"bytes,3,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
+	Amount          int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`                     // fen
+	DecideBy        int64                  `protobuf:"varint,5,opt,name=decide_by,json=decideBy,proto3" json:"decide_by,omitempty"` // microseconds since 1970
+	Purpose         string                 `protobuf:"bytes,6,opt,name=purpose,proto3" json:"purpose,omitempty"`
+	Institution     string                 `protobuf:"bytes,7,opt,name=institution,proto3" json:"institution,omitempty"`
+	VisitId         string                 `protobuf:"bytes,8,opt,name=visit_id,json=visitId,proto3" json:"visit_id,omitempty"`
+	Ticket          []byte                 `protobuf:"bytes,9,opt,name=ticket,proto3" json:"ticket,omitempty"`                                           // a federation.Proof of a Ticket, signed by the beneficiary's home
+	InstitutionName string                 `protobuf:"bytes,80,opt,name=institution_name,json=institutionName,proto3" json:"institution_name,omitempty"` // for statements; empty if the visit region does not know it
+	InsuredYear     int32                  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"`           // of a premium; the origin reads it again after a restore
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *HoldRequest) Reset() {
@@ -737,6 +738,13 @@ func (x *HoldRequest) GetTicket() []byte {
 		return x.Ticket
 	}
 	return nil
+}
+
+func (x *HoldRequest) GetInstitutionName() string {
+	if x != nil {
+		return x.InstitutionName
+	}
+	return ""
 }
 
 func (x *HoldRequest) GetInsuredYear() int32 {
@@ -4734,7 +4742,7 @@ const file_wire_proto_rawDesc = "" +
 	"\vsummary_ask\x18F \x01(\v2\x1a.gongji.wire.v1.SummaryAskH\x00R\n" +
 	"summaryAsk\x12F\n" +
 	"\x0esummary_answer\x18G \x01(\v2\x1d.gongji.wire.v1.SummaryAnswerH\x00R\rsummaryAnswerB\x06\n" +
-	"\x04kind\"\xa7\x02\n" +
+	"\x04kind\"\xd2\x02\n" +
 	"\vHoldRequest\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1d\n" +
 	"\n" +
@@ -4745,7 +4753,8 @@ const file_wire_proto_rawDesc = "" +
 	"\apurpose\x18\x06 \x01(\tR\apurpose\x12 \n" +
 	"\vinstitution\x18\a \x01(\tR\vinstitution\x12\x19\n" +
 	"\bvisit_id\x18\b \x01(\tR\avisitId\x12\x16\n" +
-	"\x06ticket\x18\t \x01(\fR\x06ticket\x12!\n" +
+	"\x06ticket\x18\t \x01(\fR\x06ticket\x12)\n" +
+	"\x10institution_name\x18P \x01(\tR\x0finstitutionName\x12!\n" +
 	"\finsured_year\x18d \x01(\x05R\vinsuredYear\"\xc3\x01\n" +
 	"\n" +
 	"HoldAnswer\x12\x17\n" +
