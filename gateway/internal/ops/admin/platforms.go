@@ -110,6 +110,10 @@ func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, err
 		ID: p.KeyID, Platform: p.Platform, Region: s.resolveRegion(cmp.Or(p.Region, s.Config.Region)), Public: public,
 		Rate: p.RatePerSecond, CertDigest: p.CertDigest, CertSubject: p.CertSubject,
 	}
+	if slices.Contains(p.Roles, string(api.RoleSupervision)) && s.Ledger.InForce().Format < ledger.FormatWallet {
+		return k, fmt.Errorf("roles: supervision needs data format %d; register the key after the upgrade has finished",
+			ledger.FormatWallet)
+	}
 	if k.From, err = parseOptionalTime(p.NotBefore); err != nil {
 		return k, fmt.Errorf("not_before: %w", err)
 	}
