@@ -33,6 +33,7 @@ type GrantSummary struct {
 	ValidFrom       string       `json:"valid_from"`
 	ValidUntil      string       `json:"valid_until,omitempty"`
 	PerPaymentLimit string       `json:"per_payment_limit,omitempty"`
+	MonthlyLimit    string       `json:"monthly_limit,omitempty"`
 	AnnualLimit     string       `json:"annual_limit,omitempty"`
 	Hotline         string       `json:"hotline"` // of the payer's home region
 

@@ -57,6 +57,10 @@ func sampleBodies() []*wirepb.Body {
 		}}},
 		{Kind: &wirepb.Body_PremiumAnswer{PremiumAnswer: &wirepb.PremiumAnswer{PaymentId: "p-1", Code: "premium_paid"}}},
 		{Kind: &wirepb.Body_GrantRenounced{GrantRenounced: &wirepb.GrantRenounced{GrantId: "g-1"}}},
+		{Kind: &wirepb.Body_SummaryAsk{SummaryAsk: &wirepb.SummaryAsk{Grants: []string{"g-1"}}}},
+		{Kind: &wirepb.Body_SummaryAnswer{SummaryAnswer: &wirepb.SummaryAnswer{Grants: []*wirepb.GrantState{
+			{GrantId: "g-1", Status: "active", Usable: true, Left: 200, Available: 100, LimitedBy: "payment_limit"},
+		}}}},
 		{Kind: &wirepb.Body_StatementAsk{StatementAsk: &wirepb.StatementAsk{
 			Grants: []string{"g-1"}, From: "2026-01-01", To: "2026-12-31", After: "k", Limit: 100,
 		}}},

@@ -92,7 +92,7 @@ func (s *Service) knownGrants(ctx context.Context, who person.Person) ([]client.
 			out[i] = client.GrantSummary{
 				GrantID: g.GrantID, Status: g.Status, Payer: g.Payer, Relation: g.Relation, Funding: g.Funding,
 				ValidFrom: g.ValidFrom, ValidUntil: g.ValidUntil, PerPaymentLimit: g.PerPaymentLimit,
-				AnnualLimit: g.AnnualLimit, Limit: g.Limit,
+				MonthlyLimit: g.MonthlyLimit, AnnualLimit: g.AnnualLimit, Limit: g.Limit,
 				Hotline: cmp.Or(g.Hotline, s.hotline()), Usable: index[i].Entry.Usable(day),
 			}
 			out[i].Payer.Region = index[i].PayerRegion

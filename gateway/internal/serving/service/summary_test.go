@@ -93,6 +93,27 @@ func TestSummary(t *testing.T) {
 	})
 }
 
+// TestSummaryOfWallets: a wallet that was bound first is empty, and a monthly limit lowers what is
+// available.
+func TestSummaryOfWallets(t *testing.T) {
+	t.Parallel()
+	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
+		mother := regiontest.NewResident("350100", "林秀兰", 1)
+		son, daughter := regiontest.NewEmployee("110000", "王建国", 2, 1000_00), regiontest.NewEmployee("310000", "林丽", 3,
+			1000_00)
+		w.openAccounts(mother, son, daughter)
+		w.makeGrant(son, mother, asWalletOf(""))
+		letPass(time.Second)
+		w.makeGrant(daughter, mother, asWalletOf("500.00"), func(f *client.GrantRequest) { f.MonthlyLimit = "100.00" })
+		w.makePayment(w.sh, mother, "30.00")
+		s := w.wantSummary(mother, "110000 active usable=false 0.00 0.00 balance_insufficient reason=balance_insufficient",
+			"310000 active usable=true 470.00 70.00 grant_monthly_limit")
+		if s.Grants[0].Limit != "0.00" || s.Grants[1].MonthlyLimit != "100.00" {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
 // TestSummaryHidesTheQuota: in a later year the payer's quota limits a wallet's payments, but not its summary.
 func TestSummaryHidesTheQuota(t *testing.T) {
 	t.Parallel()
