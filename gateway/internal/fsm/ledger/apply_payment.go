@@ -221,6 +221,7 @@ func (x *tx) sendLegMessage(p *PaymentRecord, e payment.Effect) {
 			HoldId: l.HoldID, PaymentId: p.ID, GrantId: l.GrantID, Amount: l.Asked.Fen(),
 			DecideBy: p.DecideBy.UnixMicro(), Purpose: string(p.Purpose), Institution: p.Institution,
 			VisitId: p.VisitID, Ticket: p.Ticket, InsuredYear: WireYear(p.InsuredYear),
+			InstitutionName: x.institutionName(p.Institution),
 		}}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
 		if l.State == payment.LegCaptured && x.Format >= FormatAlarms {

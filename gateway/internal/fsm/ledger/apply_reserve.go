@@ -156,7 +156,9 @@ func (x *tx) keepGrant(now time.Time, g *GrantRecord) {
 			if c := x.covers.Get(g.ID); c != nil {
 				x.failTopUps(c, g, len(c.TopUps), code.GrantNotActive)
 			}
+			left := g.Reserve.Left
 			x.resizeReserve(now, g, 0)
+			x.publishWalletReturn(g, g.ID, left-g.Reserve.Left)
 			if g.Reserve.Left > 0 {
 				due = now.Add(reserveWait)
 			}
