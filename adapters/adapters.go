@@ -139,7 +139,8 @@ func (a Account) InYear(year int) Account {
 // Beijing returns the time zone of business days and years, which is UTC+8 all year.
 func Beijing() *time.Location { return time.FixedZone("", 8*60*60) }
 
-// BusinessYear returns the year of at in Beijing time. Quotas are counted by this year.
+// BusinessYear returns the year of at in Beijing time. Quotas are counted by this year, unless the region's benefit
+// year starts on another day than 1 January. See YearIn and YearOf.
 func BusinessYear(at time.Time) int { return at.In(Beijing()).Year() }
 
 // HoldState is the state of a hold in a core system. The numbers are stored, so never renumber them.

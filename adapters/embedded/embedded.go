@@ -97,11 +97,13 @@ func (b *Book) addMovement(s *scratch, t adapters.Txn, a *account, m adapters.Mo
 }
 
 // enterYear sets the opening of a new business year before the first act of that year.
-func (a *account) enterYear(at time.Time) { a.Account = a.InYear(adapters.BusinessYear(at)) }
+func (a *account) enterYear(t adapters.Txn, at time.Time) {
+	a.Account = a.InYear(adapters.YearIn(t, at))
+}
 
 // Open makes an account or sets its person data; see adapters.Book.
 func (b *Book) Open(t adapters.Txn, at time.Time, name string, a adapters.Account) error {
-	year := adapters.BusinessYear(at)
+	year := adapters.YearIn(t, at)
 	if !adapters.ValidRef(name) || !isPersonData(a) || a.Year < 0 || a.Year > year || !isMoney(a.Opening) ||
 		!isMoney(a.Balance) {
 		return refuse(adapters.ReasonInvalid)
@@ -117,7 +119,7 @@ func (b *Book) Open(t adapters.Txn, at time.Time, name string, a adapters.Accoun
 		return b.openAccount(s, t, at, name, a)
 	}
 	before := now
-	now.enterYear(at)
+	now.enterYear(t, at)
 	now.Scheme, now.Status = a.Scheme, a.Status
 	if now.Provisional && !a.Provisional && a.Year == now.Year {
 		now.Account = now.Publish(a.Opening)
@@ -141,7 +143,7 @@ func (b *Book) openAccount(s *scratch, t adapters.Txn, at time.Time, name string
 		return err
 	}
 	fresh := account{Account: a}
-	year := adapters.BusinessYear(at)
+	year := adapters.YearIn(t, at)
 	fresh.Held, fresh.Credited = 0, 0
 	fresh.Year, fresh.Opening, fresh.Provisional = year, a.Balance, true
 	if a.Year == year && !a.Provisional {
@@ -200,7 +202,7 @@ func (b *Book) Hold(
 		b.putHold(s, t, ref, &h)
 		return 0, refuse(h.Reason)
 	}
-	a.enterYear(at)
+	a.enterYear(t, at)
 	h.State, h.Held = adapters.HoldOpen, min(amount, a.Balance-a.Held-floor)
 	a.Held += h.Held
 	b.addMovement(s, t, &a, adapters.Movement{At: at, Kind: adapters.KindHold, Amount: h.Held, Ref: ref})
@@ -270,7 +272,7 @@ func (b *Book) Capture(t adapters.Txn, at time.Time, ref string, amount int64) e
 	if err != nil {
 		return err
 	}
-	a.enterYear(at)
+	a.enterYear(t, at)
 	a.Balance -= amount
 	a.Held -= amount
 	b.addMovement(s, t, &a, adapters.Movement{At: at, Kind: adapters.KindCapture, Amount: amount, Ref: ref})
@@ -322,7 +324,7 @@ func (b *Book) Release(t adapters.Txn, at time.Time, ref string) error {
 	if err != nil {
 		return err
 	}
-	a.enterYear(at)
+	a.enterYear(t, at)
 	a.Held -= h.Held
 	b.addMovement(s, t, &a, adapters.Movement{At: at, Kind: adapters.KindRelease, Amount: h.Held, Ref: ref})
 	b.putAccount(s, t, &a)

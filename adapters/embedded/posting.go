@@ -50,7 +50,7 @@ func (b *Book) Post(t adapters.Txn, at time.Time, ref, name string, p adapters.P
 	if reason := refusePosting(&a, exists, p, &wrong); reason != "" {
 		return 0, refuse(reason)
 	}
-	a.enterYear(at)
+	a.enterYear(t, at)
 	made := posting{Posted: adapters.Posted{Posting: p, Account: name, Moved: a.applyPosting(p, &wrong)}, year: a.Year}
 	if made.Moved > 0 {
 		b.addMovement(s, t, &a, adapters.Movement{At: at, Kind: p.Kind, Amount: made.Moved, Ref: ref})

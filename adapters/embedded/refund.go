@@ -30,7 +30,7 @@ func (b *Book) Refund(t adapters.Txn, at time.Time, ref, holdRef string, amount 
 		if !exists {
 			return corruptError("hold", "its account does not exist")
 		}
-		a.enterYear(at)
+		a.enterYear(t, at)
 		reason = creditRefusal(&a, amount)
 	}
 	f := refund{reason: reason, amount: amount}

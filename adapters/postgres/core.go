@@ -56,7 +56,7 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	if err = cmp.Or(err, refused); err != nil {
 		return adapters.Account{}, err
 	}
-	if f.Year == 0 && s.year == adapters.BusinessYear(time.Now()) {
+	if f.Year == 0 && s.year == adapters.YearOf(ctx, time.Now()) {
 		f.Year, f.Opening, f.Provisional = s.year, s.opening, true
 	}
 	f.Balance = max(f.Balance, 0) + s.taken // an overdrawn account has nothing to share
@@ -152,7 +152,7 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, notAfter time.Time, p ad
 		return refuse(adapters.ReasonBalance)
 	}
 	h.State, h.Held = adapters.HoldOpen, min(h.asked, f.Balance-least)
-	if year := adapters.BusinessYear(time.Now()); s.year != year {
+	if year := adapters.YearOf(ctx, time.Now()); s.year != year {
 		s.year, s.opening = year, f.Balance+s.taken
 	}
 	s.balance = f.Balance + s.taken

@@ -175,6 +175,12 @@ type AuditGrant struct {
 	Account  string `json:"account,omitempty"`
 	Reserve  int64  `json:"reserve,omitempty"`
 	Reserved int64  `json:"reserved,omitempty"` // what the core system holds of it
+
+	Monthly  int64 `json:"monthly,omitempty"`
+	Wallet   bool  `json:"wallet,omitempty"`    // the grant has a virtual limit, which may be empty
+	ToppedUp int64 `json:"topped_up,omitempty"` // the sum of the top-ups that are done
+	// Overdrawn is what recovered payments have spent from top-ups that a restore has lost.
+	Overdrawn int64 `json:"overdrawn,omitempty"`
 }
 
 // AuditBill is what the payments of one bill hold or took together.

@@ -250,7 +250,7 @@ func quotaOf(share string, opening int64) (int64, bool) {
 	return q.Int64(), q.IsInt64()
 }
 
-// checkGrant checks I-7 for the limits of a grant: for one payment, and for a year.
+// checkGrant checks I-7 for the limits of a grant: for one payment, a month and a year, and its wallet.
 func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 	var grant client.AuditGrant
 	var holds []*client.AuditHold
@@ -263,10 +263,13 @@ func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 		}
 	}
 	b.checkPayer(&grant, holds)
-	years := map[int]int64{}
+	b.checkWallet(&grant, holds)
+	years, months := map[int]int64{}, map[int]int64{}
 	for _, e := range limitEvents(holds) {
-		h := e.hold
-		years[h.Year] += e.gain
+		h, month := e.hold, calendarMonth(e.hold.CheckedAt)
+		year := month / 100
+		years[year] += e.gain
+		months[month] += e.gain
 		if !e.begin || h.CheckedAt.Before(grant.Since) || b.isCheckLost(h) {
 			continue
 		}
@@ -276,9 +279,12 @@ func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 		case grant.PerPayment > 0 && h.Amount > grant.PerPayment:
 			b.report.addFailure(Limits, "hold %s has %d fen, but its grant %s allows %d",
 				h.ID, h.Amount, id, grant.PerPayment)
-		case grant.Annual > 0 && years[h.Year] > grant.Annual:
-			b.report.addFailure(Limits, "hold %s: grant %s paid %d fen in year %d, but allows %d", h.ID, id, years[h.Year],
-				h.Year, grant.Annual)
+		case grant.Monthly > 0 && months[month] > grant.Monthly:
+			b.report.addFailure(Limits, "hold %s: grant %s paid %d fen in month %d, but allows %d", h.ID, id, months[month],
+				month, grant.Monthly)
+		case grant.Annual > 0 && years[year] > grant.Annual:
+			b.report.addFailure(Limits, "hold %s: grant %s paid %d fen in year %d, but allows %d", h.ID, id, years[year],
+				year, grant.Annual)
 		}
 	}
 	return nil

@@ -248,6 +248,8 @@ func TestPlantedViolations(t *testing.T) {
 		{"visit limit", check.Limits, func(p parts) { p.rules.VisitLimits["outpatient"] = 14999 }},
 		{"limit of one payment", check.Limits, func(p parts) { p.grant.PerPayment = 11999 }},
 		{"limit of the grant's year", check.Limits, func(p parts) { p.grant.Annual = 14999 }},
+		{"limit of the grant's month", check.Limits, func(p parts) { p.grant.Monthly = 14999 }},
+		{"more than the top-ups", check.Limits, func(p parts) { p.grant.Wallet, p.grant.ToppedUp = true, 1 }},
 		{"no such grant", check.Limits, func(p parts) { p.grant.ID = "g2" }},
 		{"below the floor for a moment", check.Limits, func(p parts) { p.rules.Floor = 88001 }},
 		{"placed unchecked", check.Limits, func(p parts) { p.open.Checked = false }},

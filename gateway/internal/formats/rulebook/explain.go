@@ -72,6 +72,12 @@ type Facts struct {
 	Given              string  `json:"given"`
 	LimitedBy          string  `json:"limited_by,omitempty"`
 	Limits             []Limit `json:"limits"` // in the order in which they are named among equals
+
+	// The next two are set only if the grant has a monthly limit.
+	GrantMonthlyLimit string `json:"grant_monthly_limit,omitempty"`
+	UsedMonth         string `json:"used_month,omitempty"`
+	// CountedInYear is the part of a wallet that was added in this benefit year, if the wallet also has older money.
+	CountedInYear string `json:"counted_in_year,omitempty"`
 }
 
 // Limit is what one limit allowed.

@@ -3,6 +3,7 @@ package rulebook
 // This file explains the limits of a decision, each with its numbers.
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 type numbers struct {
 	balance, holds, opening, credited, usedYear, usedVisit, usedGrant money.Amount
 	paymentLimit, grantLimit, floor, visitLimit, given                money.Amount
+	monthlyLimit, usedMonth                                           money.Amount
 	share                                                             money.Share
 	allows                                                            map[string]money.Amount // of those in force
 }
@@ -37,6 +39,8 @@ func (f *Facts) parseNumbers() (numbers, error) {
 		{f.RetainedFloor, &n.floor},
 		{f.VisitLimit, &n.visitLimit},
 		{f.Given, &n.given},
+		{cmp.Or(f.GrantMonthlyLimit, "0.00"), &n.monthlyLimit},
+		{cmp.Or(f.UsedMonth, "0.00"), &n.usedMonth},
 	} {
 		v, err := money.Parse(a.text)
 		if err != nil {
@@ -94,6 +98,10 @@ func (d Decision) explainLimits(e *Explanation, n numbers) {
 			code.GrantAnnualLimit, fmt.Sprintf("payer's annual limit %s, used %s", n.grantLimit, n.usedGrant),
 			fmt.Sprintf("共济人设定的年度限额%s，已用%s", n.grantLimit, n.usedGrant),
 		},
+		{
+			code.GrantMonthlyLimit, fmt.Sprintf("payer's monthly limit %s, used %s", n.monthlyLimit, n.usedMonth),
+			fmt.Sprintf("共济人设定的月度限额%s，本月已用%s", n.monthlyLimit, n.usedMonth),
+		},
 	}
 	for _, l := range lines {
 		allows, inForce := n.allows[string(l.code)]
@@ -116,6 +124,10 @@ func (d Decision) explainNotes(e *Explanation, n numbers) {
 	if d.Facts.OpeningProvisional {
 		e.addSentence("The year's opening balance was not published yet, so the balance at the first use was used instead.",
 			"年初余额当时尚未公布，以首次使用时的余额代替。")
+	}
+	if part := d.Facts.CountedInYear; part != "" {
+		e.addSentence(fmt.Sprintf("The remaining quota includes %s that was added to the wallet in this year.", part),
+			fmt.Sprintf("剩余年度额度包含本年度追加到钱包的%s元。", part))
 	}
 	if d.Facts.CarriedOverOnly {
 		e.addSentence(fmt.Sprintf("Only the carried-over balance is shared. The %s credited this year is excluded.",

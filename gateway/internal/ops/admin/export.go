@@ -138,10 +138,29 @@ func (a *StateExport) writeGrants(v ledger.View) error {
 			ID: g.ID, PerPayment: g.Terms.PerPaymentLimit.Fen(), Annual: g.Terms.AnnualLimit.Fen(),
 			Status: string(g.EffectiveStatus(date.Of(a.c.Now()))), Since: g.ChangedAt, Payer: string(g.Payer),
 		}
-		failed = a.describeReserve(v, g, &line)
+		line.Monthly = g.Terms.MonthlyLimit.Fen()
+		failed = errors.Join(a.describeReserve(v, g, &line), describeTopUps(v, g, &line))
 		return failed == nil && a.writeLine(client.AuditLine{Grant: &line})
 	})
 	return errors.Join(failed, err)
+}
+
+// describeTopUps adds what has entered a grant's wallet.
+func describeTopUps(v ledger.View, g *ledger.GrantRecord, line *client.AuditGrant) error {
+	if string(g.Terms.Funding) != client.FundingVirtualLimit {
+		return nil
+	}
+	list, err := v.TopUps(g)
+	line.Wallet, line.Overdrawn = true, g.Reserve.Overdrawn.Fen()
+	for _, t := range list {
+		switch t.Status {
+		case ledger.TopUpDone:
+			line.ToppedUp += t.Amount.Fen()
+		case ledger.TopUpRequested:
+			line.Overdrawn += t.Settled.Fen()
+		}
+	}
+	return err
 }
 
 // describeReserve adds a grant's virtual limit. What an outside core system holds of it must be read from that system.

@@ -166,7 +166,7 @@ func (s *Server) importPeopleFile(ctx context.Context) error {
 func (s *Server) importPeople(
 	ctx context.Context, people config.People, name string, put func(context.Context, *ledger.OpenAccounts) error,
 ) error {
-	year := date.YearOf(s.Now())
+	year := s.Ledger.InForce().BenefitYear(s.Now())
 	for i := 0; ; i += importBatch {
 		end := min(i+importBatch, len(people.People))
 		c := &ledger.OpenAccounts{}

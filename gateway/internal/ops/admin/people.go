@@ -10,7 +10,6 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -44,7 +43,7 @@ type listedPerson struct {
 // readPeople reads and checks all persons before the first is imported: if one is wrong, nobody is.
 func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.People, []listedPerson, error) {
 	people, err := config.ReadPeople(http.MaxBytesReader(w, r.Body, peopleMax))
-	year := date.YearOf(s.Now())
+	year := s.Ledger.InForce().BenefitYear(s.Now())
 	checked := make([]listedPerson, len(people.People))
 	for i := 0; i < len(checked) && err == nil; i++ {
 		checked[i].who, checked[i].facts, err = s.parseInsured(people.People[i], year)

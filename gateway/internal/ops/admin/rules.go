@@ -208,7 +208,17 @@ func factsOf(v *ledger.Verdict) *rulebook.Facts {
 	if a == (policy.LimitFacts{}) {
 		return f // refused before any limit was looked at
 	}
-	for i, code := range policy.LimitCodes() {
+	if a.GrantMonthlyLimit > 0 {
+		f.GrantMonthlyLimit, f.UsedMonth = a.GrantMonthlyLimit.String(), a.UsedMonth.String()
+	}
+	if a.CountedPart > 0 {
+		f.CountedInYear = a.CountedPart.String()
+	}
+	codes := policy.LimitCodes()
+	for i, code := range codes {
+		if i == len(codes)-1 && !v.Limits[i].InForce {
+			break // earlier releases of the command do not know the monthly limit
+		}
 		f.Limits = append(f.Limits, rulebook.Limit{
 			Code: string(code), InForce: v.Limits[i].InForce, Allows: v.Limits[i].Amount.String(),
 		})
