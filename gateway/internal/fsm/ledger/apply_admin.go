@@ -31,6 +31,9 @@ func (x *tx) openAccounts(now time.Time, c *OpenAccounts) state.Outcome {
 	if x.cfg.Book == nil {
 		return state.Refuse(code.NotSupported)
 	}
+	if err := x.checkReplacedNumbers(c); err != nil {
+		return refusalOf(err)
+	}
 	for i := range c.Accounts {
 		a := &c.Accounts[i]
 		no := x.findOrAddPerson(&a.Person)
@@ -38,7 +41,8 @@ func (x *tx) openAccounts(now time.Time, c *OpenAccounts) state.Outcome {
 		if p == nil {
 			continue
 		}
-		if err := x.cfg.Book.Open(x, now, no, a.Facts.account()); x.bookRefusal(err) != "" {
+		facts := x.departure(no).Correct(a.Facts) // an outdated list does not reopen the account
+		if err := x.cfg.Book.Open(x, now, no, facts.account()); x.bookRefusal(err) != "" {
 			return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 		}
 		if !p.InBook {

@@ -35,6 +35,9 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 		beneficiary = x.personStanding(&c.Beneficiary, nil)
 	}
 	payerNo, beneficiaryNo := x.personNumber(&c.Payer), x.personNumber(&c.Beneficiary)
+	if payer = x.standingAfterEvents(payerNo, payer); home == x.Self {
+		beneficiary = x.standingAfterEvents(beneficiaryNo, beneficiary)
+	}
 	if c.Payer.Token == c.Beneficiary.Token {
 		beneficiaryNo = payerNo
 	}
@@ -103,7 +106,7 @@ func (x *tx) sendGrantNotice(g *GrantRecord, who *Person) {
 		GrantId: g.ID, Revision: g.Version, Relation: string(g.Terms.Relation), Status: string(g.Status),
 		ValidFrom: g.Terms.ValidFrom.String(), Created: g.CreatedAt.UnixMicro(),
 		Payer: p.MaskedNumber, PayerName: p.MaskedName, Channel: string(g.Terms.Channel), Funding: string(g.Terms.Funding),
-		EndCause: string(g.Cause),
+		EndCause: string(g.Cause.General()), EndEvent: string(g.Cause.Event()),
 	}
 	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
 		n.Hotline = rules.Hotline
@@ -228,11 +231,12 @@ func (x *tx) handleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in
 	if rec == nil {
 		no := in.Person.Number
 		if in.Person.Tokens() != nil { // a message of this region to itself names the person by number
-			no = x.findOrAddPerson(in.Person)
+			no = x.currentPerson(x.findOrAddPerson(in.Person))
 		}
 		rec = &IndexRecord{Beneficiary: no, PayerRegion: string(peer)}
 		x.Set(state.Key(state.KeyIndexID, m.GetGrantId()), []byte(no))
 	}
+	defer x.followLifeEvents(rec, in.Person) // also after a revision that is already known
 	if m.GetRevision() <= rec.Revision ||
 		x.Format >= FormatRecovery && rec.Entry.Status.Final() && !grant.Status(m.GetStatus()).Final() {
 		return
@@ -255,7 +259,7 @@ func (x *tx) updateIndexRecord(rec *IndexRecord, m *wirepb.GrantNotice, from, un
 	}
 	rec.Limit, rec.Cause = parseLimit(m.GetLimit()), ""
 	if cause := grant.Cause(m.GetEndCause()); cause.Valid() {
-		rec.Cause = cause
+		rec.Cause = x.causeWithEvent(cause, m.GetEndEvent())
 	}
 	x.keepIndexRecord(rec)
 	if !x.History.Began.IsZero() {

@@ -44,6 +44,13 @@ func (x *tx) setStanding(now time.Time, c *SetStanding) state.Outcome {
 	if !named || !rec.InBook {
 		return state.Refuse(code.IdentityMismatch)
 	}
+	if x.departure(no) != nil {
+		return state.Outcome{
+			Code:     code.WrongState,
+			Detail:   "A move or a death is on record for this person. Enter moved_back or death_withdrawn first.",
+			DetailZH: "该人员已登记转出或死亡，请先办理转回或撤销死亡登记。",
+		}
+	}
 	account := adapters.Account{Scheme: int(c.Scheme), Status: int(c.Status), Provisional: true}
 	if x.bookRefusal(book.Open(x, now, no, account)) != "" {
 		return state.Refuse(code.InvalidRequest)
@@ -86,7 +93,7 @@ func (x *tx) decideForBeneficiary(
 
 // endInsurance sends the payers' homes that a beneficiary's insurance here has ended.
 func (x *tx) endInsurance(now time.Time, c *EndInsurance) state.Outcome {
-	if x.isDeniedByBook(c.Person, policy.Standing.BeneficiaryInsuranceEnded) {
+	if x.isStillInsured(c.Person, policy.Standing.BeneficiaryInsuranceEnded) {
 		return state.Refuse(code.WrongState)
 	}
 	var list []string
@@ -121,7 +128,7 @@ func (x *tx) sendInsuranceEnd(now time.Time, grantID string) {
 	rec.EndSent = now
 	x.keepIndexRecord(rec)
 	x.sendTo(federation.Region(rec.PayerRegion), &wirepb.Body{Kind: &wirepb.Body_InsuranceEnded{
-		InsuranceEnded: &wirepb.InsuranceEnded{GrantId: grantID},
+		InsuranceEnded: &wirepb.InsuranceEnded{GrantId: grantID, Event: string(x.departureEvent(rec.Beneficiary))},
 	}}, nil, nil)
 }
 
@@ -139,10 +146,13 @@ func (x *tx) bookStanding(person string) policy.Standing {
 	return f.Standing()
 }
 
-// isDeniedByBook reports whether the Book says no to a question about a person's standing. Where a core outside keeps
-// the accounts, what the leader was told counts.
-func (x *tx) isDeniedByBook(person string, question func(policy.Standing) bool) bool {
-	return x.cfg.Book != nil && !question(x.bookStanding(person))
+// isStillInsured reports whether the state contradicts the leader's finding that a person's insurance has ended. With
+// an external core the finding counts, unless it may be about a number that has just been replaced.
+func (x *tx) isStillInsured(person string, hasEnded func(policy.Standing) bool) bool {
+	if x.cfg.Book == nil {
+		return x.departure(person) == nil && x.wasRenumberedSince(person, x.Now.Add(-renumberGrace))
+	}
+	return !hasEnded(x.bookStanding(person))
 }
 
 // Standing is the person's insurance standing, which decides whether they may pay and be paid for.
@@ -162,7 +172,7 @@ func (x *tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Sta
 
 func (x *tx) endForPayer(now time.Time, grantID string) {
 	x.transitionGrant(now, Request{}, grantID, func(g grant.Grant) (grant.Grant, error) {
-		return g.End(now, grant.CausePayerInsurance)
+		return g.End(now, grant.CausePayerInsurance.WithEvent(x.departureEvent(string(g.Payer))))
 	})
 }
 

@@ -247,7 +247,7 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
 		return h.Check(now, 0, "", code.NotFound)
 	}
-	g = x.limitByMandate(g, h.Purpose)
+	g, f = x.limitByMandate(g, h.Purpose), new(x.departure(h.Account).Correct(*f))
 	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.amountUsed)
 	h.Verdict = verdict
 	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
@@ -400,7 +400,7 @@ func (x *tx) expireHold(now time.Time, item state.Deadline) bool {
 // applyCoreResult applies the answer of a core outside, if the hold still waits for that call.
 func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 	h := x.holds.Get(c.HoldID)
-	if h == nil || !h.InCore || h.PendingCall() != c.Call {
+	if h == nil || !h.InCore || h.PendingCall() != c.Call || x.mayConcernOldNumber(h, c) {
 		return state.Outcome{}
 	}
 	var next []hold.Action

@@ -240,7 +240,12 @@ type sealedRecord interface {
 	envelopes() []*[]byte
 }
 
-func (p *PersonRecord) envelopes() []*[]byte { return []*[]byte{&p.Sealed} }
+func (p *PersonRecord) envelopes() []*[]byte {
+	if p.Renumbered != nil {
+		return []*[]byte{&p.Sealed, &p.Renumbered.Persons.Sealed}
+	}
+	return []*[]byte{&p.Sealed}
+}
 
 func (p *PaymentRecord) envelopes() []*[]byte {
 	return []*[]byte{&p.Beneficiary.Sealed, &p.Persons.Sealed}

@@ -148,7 +148,7 @@ func (m *InMessage) forEvidence() InMessage {
 // and does not hold up the messages behind it.
 func (x *tx) receiveMessage(now time.Time, peer federation.Region, m *InMessage, first uint64) {
 	body, err := wire.Decode(m.Body)
-	if err != nil || !IsWellFormed(body) && !x.isPremiumMessage(body) {
+	if err != nil || !IsWellFormed(body) && !x.isPremiumMessage(body) && !x.isLifeMessage(body) {
 		x.reportViolation(peer, ViolationNotUnderstood, strconv.FormatUint(m.Number, 10))
 		x.Set(state.Key(state.KeyRejected, peerKey(peer, x.peerLink(peer).In.Epoch, m.Number)), m.Body)
 		x.sendTo(peer, &wirepb.Body{Kind: &wirepb.Body_Rejected{Rejected: &wirepb.Rejected{
@@ -266,8 +266,10 @@ func (x *tx) handleMessage(now time.Time, peer federation.Region, body *wirepb.B
 		x.endForBeneficiary(now, peer, k.GrantRenounced.GetGrantId(), grant.Grant.Renounce)
 	case *wirepb.Body_InsuranceEnded:
 		x.endForBeneficiary(now, peer, k.InsuranceEnded.GetGrantId(), func(g grant.Grant, at time.Time) (grant.Grant, error) {
-			return g.End(at, grant.CauseBeneficiaryInsurance)
+			return g.End(at, x.causeWithEvent(grant.CauseBeneficiaryInsurance, k.InsuranceEnded.GetEvent()))
 		})
+	case *wirepb.Body_NewNumber:
+		x.handleNewNumber(now, peer, k.NewNumber, m)
 	case *wirepb.Body_EnquiryAnswer, *wirepb.Body_Rejected:
 		// An answer that decides nothing. The hold stays in doubt and asks again; a decision that the peer could not
 		// understand is sent again when the payment wakes. Both are in the evidence and in the counters.

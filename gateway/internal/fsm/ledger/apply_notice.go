@@ -109,7 +109,7 @@ func (x *tx) publishRefund(r *RefundRecord, before refund.State) {
 
 func (x *tx) publishGrant(g *GrantRecord) {
 	x.notifyPlatform(g.Platform, PlatformNotice{
-		Kind: NoticeGrant, ID: g.ID, Status: string(g.Status), Code: string(g.Cause), RequestID: g.Request,
+		Kind: NoticeGrant, ID: g.ID, Status: string(g.Status), Code: string(g.Cause.General()), RequestID: g.Request,
 	})
 }
 

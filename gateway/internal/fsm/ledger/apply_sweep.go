@@ -91,14 +91,14 @@ func (x *tx) endGrantOfSweep(now time.Time, side SweepSide, id string) bool {
 	if side == SweepPayers {
 		g := x.grants.Get(id)
 		if g == nil || g.EffectiveStatus(day).Final() ||
-			x.isDeniedByBook(string(g.Payer), policy.Standing.PayerInsuranceEnded) {
+			x.isStillInsured(string(g.Payer), policy.Standing.PayerInsuranceEnded) {
 			return false
 		}
 		x.endForPayer(now, id)
 		return true
 	}
 	rec := x.indexRecord(id)
-	if rec == nil || !rec.NeedsEndNotice(now, day) || x.isDeniedByBook(rec.Beneficiary,
+	if rec == nil || !rec.NeedsEndNotice(now, day) || x.isStillInsured(rec.Beneficiary,
 		policy.Standing.BeneficiaryInsuranceEnded) {
 		return false
 	}

@@ -36,6 +36,8 @@ func (x *tx) isHeldBack(c state.Command) bool {
 	case *MakeTopUp:
 		g := x.grants.Get(c.GrantID)
 		return h.InRecovery() || x.isGrantPending(c.GrantID) || g != nil && x.mayHaveSpent(string(g.Payer))
+	case *EnterLifeEvents: // operators enter lost events again before the recovery ends and the sweep resumes
+		return h.Stage == StageRestored || h.InRecovery() && len(h.Pending) > 0
 	case *EndMandates:
 		return h.InRecovery()
 	case *ReportDay:

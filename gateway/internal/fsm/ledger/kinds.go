@@ -122,6 +122,7 @@ var commands = state.Registry[*tx]{
 	state.On(214, (*tx).followRecovery).Since(FormatRecovery),
 	state.On(215, (*tx).attributeHold).Since(FormatRecovery),
 	state.On(216, (*tx).ignorePeer).Since(FormatRecovery),
+	state.On(234, (*tx).enterLifeEvents).Since(FormatWallet),
 }
 
 // EncodeCommand writes a command as it stands in the log.

@@ -77,7 +77,7 @@ func (x *tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		if g.Version = n.GetRevision() + 1; g.Status.Final() {
 			return g, nil
 		}
-		g.Status, g.Cause, g.ChangedAt = status, grant.Cause(n.GetEndCause()), x.Now
+		g.Status, g.Cause, g.ChangedAt = status, x.causeWithEvent(grant.Cause(n.GetEndCause()), n.GetEndEvent()), x.Now
 		g.Terms.PerPaymentLimit, g.Terms.AnnualLimit = parseLimit(n.GetPerPaymentLimit()), parseLimit(n.GetAnnualLimit())
 		if x.Format >= FormatWallet {
 			g.Terms.MonthlyLimit = parseLimit(n.GetMonthlyLimit())
@@ -87,6 +87,7 @@ func (x *tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		g.Terms.ValidFrom, err = date.Parse(n.GetValidFrom())
 		return g, err
 	})
+	x.rebuildDeparture(x.grants.Get(g.ID))
 	return true
 }
 

@@ -165,7 +165,8 @@ type PersonRecord struct {
 	MaskedNumber string
 	MaskedName   string
 	Region       string
-	InBook       bool // has an account in the region's Book
+	InBook       bool         // has an account in the region's Book
+	Renumbered   *Renumbering `record:"rare"`
 }
 
 // tokenRecord names the person of a token.

@@ -170,6 +170,7 @@ func sampleCommands() []state.Command {
 		&access.RevokePlatform{KeyID: "k-1", Reason: "lost"},
 		&access.SpendNonce{Auth: sampleSigned()},
 		sampleEntries(),
+		sampleLifeEvents(),
 		&ReportDay{"310000", 2, 3, []DayDifference{{"amount", sampleSide(4), sampleSide(5)}}},
 		&CloseDay{sampleClosedDay(), &DayRevision{2}},
 		&AmendDays{"310000", []Amendment{{sampleSide(4).Movement, sampleSide(5).Movement}}},
@@ -269,7 +270,7 @@ func sampleRecords() []sample {
 			sampleTime(6), sampleVerdict(),
 			true, 6,
 			[]StateChange{{sampleTime(2), 3}, {sampleTime(3), 4}},
-			true, 0, nil,
+			true, 0, nil, "",
 		}),
 		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay())}),
 		of("day ask", DayAsk{
@@ -285,7 +286,9 @@ func sampleRecords() []sample {
 		of("use", useRecord{money.Amount(5)}),
 		of("bill", billRecord{money.Amount(6)}),
 		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), nil}),
-		of("person", PersonRecord{sampleHash(1), []byte("sealed"), "masked", "called", "110000", true}),
+		of("person", PersonRecord{
+			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), bundle},
+		}),
 		of("token", tokenRecord{"n-1"}),
 		of("pair", pairRecord{"g-1"}),
 		of("link", LinkRecord{
@@ -338,7 +341,7 @@ func sampleRecords() []sample {
 	}
 	out = append(append(out, samplePremiums()...), sampleKeys(), sampleDestroyed())
 	out = append(out, operatorRecords()...)
-	out = append(out, sampleArchives()...)
+	out = append(append(out, sampleArchives()...), sampleLifeRecords()...)
 	out = append(append(out, sampleEntry()), sampleNotices()...)
 	out = append(out, sampleRecoveryRecords()...)
 	for _, c := range sampleCommands() {

@@ -87,6 +87,8 @@ func grantSubject(body *wirepb.Body) string {
 		return k.GrantConsent.GetGrantId()
 	case *wirepb.Body_GrantRenounced:
 		return k.GrantRenounced.GetGrantId()
+	case *wirepb.Body_NewNumber:
+		return k.NewNumber.GetGrantId()
 	case *wirepb.Body_InsuranceEnded:
 		return k.InsuranceEnded.GetGrantId()
 	case *wirepb.Body_MandateNotice:

@@ -92,6 +92,8 @@ func PersonsOf(cmd state.Command) ([]*Person, []*PersonBundle) {
 		return []*Person{&c.Beneficiary}, []*PersonBundle{&c.Persons}
 	case *Complete:
 		return c.persons()
+	case *EnterLifeEvents:
+		return c.persons()
 	case *MakeGrant:
 		return []*Person{&c.Payer, &c.Beneficiary}, []*PersonBundle{&c.Persons}
 	case *SetOrder:

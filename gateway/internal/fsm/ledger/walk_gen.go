@@ -457,6 +457,44 @@ func (r *Envelope) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *LifeEvent) Walk(c *record.Coder) {
+	record.Str(c, &r.Number)
+	record.Str(c, &r.Kind)
+	c.Sub(&r.Person)
+	c.Bool(&r.InCore)
+	record.Opt(c, &r.New)
+	c.Sub(&r.Persons)
+	c.Bool(&r.Confirmed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *EnterLifeEvents) Walk(c *record.Coder) {
+	record.List(c, &r.Events)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Second)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *LifeEventRecord) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	record.Str(c, &r.Person)
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Departure) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	record.Str(c, &r.Successor)
+	record.Int(c, &r.Status)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Renumbering) Walk(c *record.Coder) {
+	c.Time(&r.At)
+	c.Sub(&r.Persons)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *InMessage) Walk(c *record.Coder) {
 	c.U64(&r.Number)
 	c.Array(r.Chain[:])
@@ -679,6 +717,9 @@ func (r *PersonRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.MaskedName)
 	record.Str(c, &r.Region)
 	c.Bool(&r.InBook)
+	if r.Renumbered != nil || c.IsReading() {
+		record.Opt(c, &r.Renumbered)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

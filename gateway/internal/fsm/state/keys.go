@@ -75,6 +75,7 @@ const (
 	// KeyInstitution: the table of designated institutions; see ledger/apply_institution.go.
 	KeyInstitution = '@'
 	KeyFeed        = '*' // the supervision feed, and the statement rows of wallets; see ledger/apply_feed.go
+	KeyLife        = '~' // departures and life events; see ledger/view_life.go
 	// KeyBook is the prefix of the region's Book.
 	KeyBook = 'B'
 )

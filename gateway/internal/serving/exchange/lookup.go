@@ -40,9 +40,10 @@ func (s *Exchange) PersonFacts(ctx context.Context, who person.Person) (string, 
 }
 
 // FindInsured finds a person in the state and asks the region's Book or core about them. The result has the name that
-// a command about the person has to carry.
+// a command about the person has to carry. Life events override what an external core reports.
 func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredPerson, error) {
 	i := InsuredPerson{Who: who}
+	var left *ledger.Departure
 	err := s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
 		return s.readState(ctx, func(v ledger.View) error {
 			found, failed := v.FindPerson(tokens)
@@ -50,6 +51,9 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 				return failed
 			}
 			i.No = found.No
+			if left, failed = v.Departure(i.No); failed != nil {
+				return failed
+			}
 			named, stored, failed := s.Vault.IsStored(found, who)
 			i.Who = stored
 			if failed != nil || s.Core != nil || !named {
@@ -63,7 +67,7 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 		return i, err
 	}
 	f, reason, err := s.coreFacts(ctx, who)
-	i.Facts, i.unknown = f, reason == adapters.ReasonUnknownPerson
+	i.Facts, i.unknown = left.Correct(f), reason == adapters.ReasonUnknownPerson
 	return i, err
 }
 

@@ -117,6 +117,10 @@ func (t *term) findEnded(
 	}
 	sealed := map[string][]byte{}
 	err := t.eachPerson(items, func(v ledger.View, no string) error {
+		left, err := v.Departure(no)
+		if gone[no] = left != nil; gone[no] || err != nil {
+			return err
+		}
 		p, err := v.Person(no)
 		if p != nil {
 			sealed[no] = p.Sealed

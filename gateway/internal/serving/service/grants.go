@@ -232,7 +232,7 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	}
 	t := g.Terms
 	out := client.Grant{
-		GrantID: g.ID, Status: string(g.EffectiveStatus(date.Of(s.Now()))), EndCause: string(g.Cause),
+		GrantID: g.ID, Status: string(g.EffectiveStatus(date.Of(s.Now()))), EndCause: string(g.Cause.General()),
 		Hotline: s.hotline(), RequestID: g.Request,
 		Payer: payer, Beneficiary: beneficiary, Relation: string(t.Relation), Channel: string(t.Channel),
 		ClerkID: t.ClerkID, ScanDigest: t.ScanDigest, Consent: client.Consent(t.Consent), Proofs: []client.Proof{},

@@ -115,7 +115,7 @@ func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (clie
 		return client.Grant{}, err
 	}
 	return client.Grant{
-		GrantID: x.Entry.ID, Status: string(x.Entry.EffectiveStatus(date.Of(s.Now()))), EndCause: string(x.Cause),
+		GrantID: x.Entry.ID, Status: string(x.Entry.EffectiveStatus(date.Of(s.Now()))), EndCause: string(x.Cause.General()),
 		Hotline:     x.Hotline,
 		Payer:       client.MaskedPerson{IDNumber: x.Payer, Name: x.PayerName, Region: x.PayerRegion},
 		Beneficiary: beneficiary, Relation: x.Relation, Channel: x.Channel, Proofs: []client.Proof{},

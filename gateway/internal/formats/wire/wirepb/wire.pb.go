@@ -64,6 +64,7 @@ type Body struct {
 	//	*Body_LinkTell
 	//	*Body_SummaryAsk
 	//	*Body_SummaryAnswer
+	//	*Body_NewNumber
 	Kind          isBody_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -419,6 +420,15 @@ func (x *Body) GetSummaryAnswer() *SummaryAnswer {
 	return nil
 }
 
+func (x *Body) GetNewNumber() *NewNumber {
+	if x != nil {
+		if x, ok := x.Kind.(*Body_NewNumber); ok {
+			return x.NewNumber
+		}
+	}
+	return nil
+}
+
 type isBody_Kind interface {
 	isBody_Kind()
 }
@@ -561,6 +571,10 @@ type Body_SummaryAnswer struct {
 	SummaryAnswer *SummaryAnswer `protobuf:"bytes,71,opt,name=summary_answer,json=summaryAnswer,proto3,oneof"`
 }
 
+type Body_NewNumber struct {
+	NewNumber *NewNumber `protobuf:"bytes,90,opt,name=new_number,json=newNumber,proto3,oneof"` // numbered
+}
+
 func (*Body_HoldRequest) isBody_Kind() {}
 
 func (*Body_HoldAnswer) isBody_Kind() {}
@@ -628,6 +642,8 @@ func (*Body_LinkTell) isBody_Kind() {}
 func (*Body_SummaryAsk) isBody_Kind() {}
 
 func (*Body_SummaryAnswer) isBody_Kind() {}
+
+func (*Body_NewNumber) isBody_Kind() {}
 
 // HoldRequest asks a payer's home to hold. Persons: the beneficiary.
 type HoldRequest struct {
@@ -1195,6 +1211,7 @@ type GrantNotice struct {
 	Limit           string                 `protobuf:"bytes,15,opt,name=limit,proto3" json:"limit,omitempty"`                       // of a virtual limit (R-29)
 	EndCause        string                 `protobuf:"bytes,16,opt,name=end_cause,json=endCause,proto3" json:"end_cause,omitempty"` // of a grant that is over
 	MonthlyLimit    string                 `protobuf:"bytes,60,opt,name=monthly_limit,json=monthlyLimit,proto3" json:"monthly_limit,omitempty"`
+	EndEvent        string                 `protobuf:"bytes,90,opt,name=end_event,json=endEvent,proto3" json:"end_event,omitempty"` // the life event behind end_cause: moved_out or died
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1344,6 +1361,13 @@ func (x *GrantNotice) GetEndCause() string {
 func (x *GrantNotice) GetMonthlyLimit() string {
 	if x != nil {
 		return x.MonthlyLimit
+	}
+	return ""
+}
+
+func (x *GrantNotice) GetEndEvent() string {
+	if x != nil {
+		return x.EndEvent
 	}
 	return ""
 }
@@ -2218,6 +2242,7 @@ func (x *RefundAnswer) GetCode() string {
 type InsuranceEnded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	GrantId       string                 `protobuf:"bytes,1,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
+	Event         string                 `protobuf:"bytes,90,opt,name=event,proto3" json:"event,omitempty"` // moved_out or died, if the agency has entered it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2259,6 +2284,58 @@ func (x *InsuranceEnded) GetGrantId() string {
 	return ""
 }
 
+func (x *InsuranceEnded) GetEvent() string {
+	if x != nil {
+		return x.Event
+	}
+	return ""
+}
+
+// NewNumber tells a payer's home the new identity of a grant's beneficiary (R-32). Persons: the beneficiary.
+type NewNumber struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	GrantId       string                 `protobuf:"bytes,1,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NewNumber) Reset() {
+	*x = NewNumber{}
+	mi := &file_wire_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NewNumber) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NewNumber) ProtoMessage() {}
+
+func (x *NewNumber) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NewNumber.ProtoReflect.Descriptor instead.
+func (*NewNumber) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *NewNumber) GetGrantId() string {
+	if x != nil {
+		return x.GrantId
+	}
+	return ""
+}
+
 // GrantRenounced tells a payer's home that the beneficiary wants the grant no longer (R-30).
 type GrantRenounced struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2269,7 +2346,7 @@ type GrantRenounced struct {
 
 func (x *GrantRenounced) Reset() {
 	*x = GrantRenounced{}
-	mi := &file_wire_proto_msgTypes[22]
+	mi := &file_wire_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2358,7 @@ func (x *GrantRenounced) String() string {
 func (*GrantRenounced) ProtoMessage() {}
 
 func (x *GrantRenounced) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[22]
+	mi := &file_wire_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2371,7 @@ func (x *GrantRenounced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantRenounced.ProtoReflect.Descriptor instead.
 func (*GrantRenounced) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{22}
+	return file_wire_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GrantRenounced) GetGrantId() string {
@@ -2314,7 +2391,7 @@ type IndexWanted struct {
 
 func (x *IndexWanted) Reset() {
 	*x = IndexWanted{}
-	mi := &file_wire_proto_msgTypes[23]
+	mi := &file_wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2326,7 +2403,7 @@ func (x *IndexWanted) String() string {
 func (*IndexWanted) ProtoMessage() {}
 
 func (x *IndexWanted) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[23]
+	mi := &file_wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2339,7 +2416,7 @@ func (x *IndexWanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexWanted.ProtoReflect.Descriptor instead.
 func (*IndexWanted) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{23}
+	return file_wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *IndexWanted) GetAfter() string {
@@ -2360,7 +2437,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_wire_proto_msgTypes[24]
+	mi := &file_wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2372,7 +2449,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[24]
+	mi := &file_wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2385,7 +2462,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{24}
+	return file_wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *IndexPage) GetNext() string {
@@ -2416,7 +2493,7 @@ type MandateNotice struct {
 
 func (x *MandateNotice) Reset() {
 	*x = MandateNotice{}
-	mi := &file_wire_proto_msgTypes[25]
+	mi := &file_wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2428,7 +2505,7 @@ func (x *MandateNotice) String() string {
 func (*MandateNotice) ProtoMessage() {}
 
 func (x *MandateNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[25]
+	mi := &file_wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2441,7 +2518,7 @@ func (x *MandateNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MandateNotice.ProtoReflect.Descriptor instead.
 func (*MandateNotice) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{25}
+	return file_wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MandateNotice) GetMandateId() string {
@@ -2494,7 +2571,7 @@ type PremiumUse struct {
 
 func (x *PremiumUse) Reset() {
 	*x = PremiumUse{}
-	mi := &file_wire_proto_msgTypes[26]
+	mi := &file_wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2506,7 +2583,7 @@ func (x *PremiumUse) String() string {
 func (*PremiumUse) ProtoMessage() {}
 
 func (x *PremiumUse) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[26]
+	mi := &file_wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2596,7 @@ func (x *PremiumUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PremiumUse.ProtoReflect.Descriptor instead.
 func (*PremiumUse) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{26}
+	return file_wire_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PremiumUse) GetPaymentId() string {
@@ -2575,7 +2652,7 @@ type PremiumAnswer struct {
 
 func (x *PremiumAnswer) Reset() {
 	*x = PremiumAnswer{}
-	mi := &file_wire_proto_msgTypes[27]
+	mi := &file_wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2587,7 +2664,7 @@ func (x *PremiumAnswer) String() string {
 func (*PremiumAnswer) ProtoMessage() {}
 
 func (x *PremiumAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[27]
+	mi := &file_wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2600,7 +2677,7 @@ func (x *PremiumAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PremiumAnswer.ProtoReflect.Descriptor instead.
 func (*PremiumAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{27}
+	return file_wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PremiumAnswer) GetPaymentId() string {
@@ -2633,7 +2710,7 @@ type MandateResult struct {
 
 func (x *MandateResult) Reset() {
 	*x = MandateResult{}
-	mi := &file_wire_proto_msgTypes[28]
+	mi := &file_wire_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2645,7 +2722,7 @@ func (x *MandateResult) String() string {
 func (*MandateResult) ProtoMessage() {}
 
 func (x *MandateResult) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[28]
+	mi := &file_wire_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2658,7 +2735,7 @@ func (x *MandateResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MandateResult.ProtoReflect.Descriptor instead.
 func (*MandateResult) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{28}
+	return file_wire_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *MandateResult) GetMandateId() string {
@@ -2726,7 +2803,7 @@ type StatementAsk struct {
 
 func (x *StatementAsk) Reset() {
 	*x = StatementAsk{}
-	mi := &file_wire_proto_msgTypes[29]
+	mi := &file_wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2738,7 +2815,7 @@ func (x *StatementAsk) String() string {
 func (*StatementAsk) ProtoMessage() {}
 
 func (x *StatementAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[29]
+	mi := &file_wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2751,7 +2828,7 @@ func (x *StatementAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementAsk.ProtoReflect.Descriptor instead.
 func (*StatementAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{29}
+	return file_wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StatementAsk) GetGrants() []string {
@@ -2815,7 +2892,7 @@ type StatementAnswer struct {
 
 func (x *StatementAnswer) Reset() {
 	*x = StatementAnswer{}
-	mi := &file_wire_proto_msgTypes[30]
+	mi := &file_wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2827,7 +2904,7 @@ func (x *StatementAnswer) String() string {
 func (*StatementAnswer) ProtoMessage() {}
 
 func (x *StatementAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[30]
+	mi := &file_wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2840,7 +2917,7 @@ func (x *StatementAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementAnswer.ProtoReflect.Descriptor instead.
 func (*StatementAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{30}
+	return file_wire_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StatementAnswer) GetEntries() []*StatementEntry {
@@ -2876,7 +2953,7 @@ type StatementRows struct {
 
 func (x *StatementRows) Reset() {
 	*x = StatementRows{}
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2965,7 @@ func (x *StatementRows) String() string {
 func (*StatementRows) ProtoMessage() {}
 
 func (x *StatementRows) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2978,7 @@ func (x *StatementRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementRows.ProtoReflect.Descriptor instead.
 func (*StatementRows) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{31}
+	return file_wire_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StatementRows) GetRows() []*StatementRow {
@@ -2942,7 +3019,7 @@ type StatementRow struct {
 
 func (x *StatementRow) Reset() {
 	*x = StatementRow{}
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2954,7 +3031,7 @@ func (x *StatementRow) String() string {
 func (*StatementRow) ProtoMessage() {}
 
 func (x *StatementRow) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2967,7 +3044,7 @@ func (x *StatementRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementRow.ProtoReflect.Descriptor instead.
 func (*StatementRow) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{32}
+	return file_wire_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StatementRow) GetKey() string {
@@ -3042,7 +3119,7 @@ type StatementShare struct {
 
 func (x *StatementShare) Reset() {
 	*x = StatementShare{}
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3054,7 +3131,7 @@ func (x *StatementShare) String() string {
 func (*StatementShare) ProtoMessage() {}
 
 func (x *StatementShare) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3067,7 +3144,7 @@ func (x *StatementShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementShare.ProtoReflect.Descriptor instead.
 func (*StatementShare) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{33}
+	return file_wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StatementShare) GetGrantId() string {
@@ -3131,7 +3208,7 @@ type StatementRefund struct {
 
 func (x *StatementRefund) Reset() {
 	*x = StatementRefund{}
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3220,7 @@ func (x *StatementRefund) String() string {
 func (*StatementRefund) ProtoMessage() {}
 
 func (x *StatementRefund) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3233,7 @@ func (x *StatementRefund) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementRefund.ProtoReflect.Descriptor instead.
 func (*StatementRefund) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{34}
+	return file_wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StatementRefund) GetRefundId() string {
@@ -3207,7 +3284,7 @@ type StatementEntry struct {
 
 func (x *StatementEntry) Reset() {
 	*x = StatementEntry{}
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3219,7 +3296,7 @@ func (x *StatementEntry) String() string {
 func (*StatementEntry) ProtoMessage() {}
 
 func (x *StatementEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3232,7 +3309,7 @@ func (x *StatementEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementEntry.ProtoReflect.Descriptor instead.
 func (*StatementEntry) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{35}
+	return file_wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StatementEntry) GetTime() int64 {
@@ -3329,7 +3406,7 @@ type SummaryAsk struct {
 
 func (x *SummaryAsk) Reset() {
 	*x = SummaryAsk{}
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3341,7 +3418,7 @@ func (x *SummaryAsk) String() string {
 func (*SummaryAsk) ProtoMessage() {}
 
 func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3354,7 +3431,7 @@ func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryAsk.ProtoReflect.Descriptor instead.
 func (*SummaryAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{36}
+	return file_wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SummaryAsk) GetGrants() []string {
@@ -3375,7 +3452,7 @@ type SummaryAnswer struct {
 
 func (x *SummaryAnswer) Reset() {
 	*x = SummaryAnswer{}
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3387,7 +3464,7 @@ func (x *SummaryAnswer) String() string {
 func (*SummaryAnswer) ProtoMessage() {}
 
 func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3400,7 +3477,7 @@ func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryAnswer.ProtoReflect.Descriptor instead.
 func (*SummaryAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{37}
+	return file_wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SummaryAnswer) GetGrants() []*GrantState {
@@ -3425,7 +3502,7 @@ type GrantState struct {
 
 func (x *GrantState) Reset() {
 	*x = GrantState{}
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3514,7 @@ func (x *GrantState) String() string {
 func (*GrantState) ProtoMessage() {}
 
 func (x *GrantState) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3527,7 @@ func (x *GrantState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantState.ProtoReflect.Descriptor instead.
 func (*GrantState) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{38}
+	return file_wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GrantState) GetGrantId() string {
@@ -3507,7 +3584,7 @@ type TraceAsk struct {
 
 func (x *TraceAsk) Reset() {
 	*x = TraceAsk{}
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3596,7 @@ func (x *TraceAsk) String() string {
 func (*TraceAsk) ProtoMessage() {}
 
 func (x *TraceAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3609,7 @@ func (x *TraceAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAsk.ProtoReflect.Descriptor instead.
 func (*TraceAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{39}
+	return file_wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TraceAsk) GetPaymentId() string {
@@ -3561,7 +3638,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3573,7 +3650,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3586,7 +3663,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{40}
+	return file_wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TraceAnswer) GetEvents() []*TraceEvent {
@@ -3626,7 +3703,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3638,7 +3715,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3651,7 +3728,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{41}
+	return file_wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TraceEvent) GetTime() int64 {
@@ -3728,7 +3805,7 @@ type LinkNumbers struct {
 
 func (x *LinkNumbers) Reset() {
 	*x = LinkNumbers{}
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +3817,7 @@ func (x *LinkNumbers) String() string {
 func (*LinkNumbers) ProtoMessage() {}
 
 func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +3830,7 @@ func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkNumbers.ProtoReflect.Descriptor instead.
 func (*LinkNumbers) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{42}
+	return file_wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LinkNumbers) GetOutEpoch() uint64 {
@@ -3834,7 +3911,7 @@ type LinkAsk struct {
 
 func (x *LinkAsk) Reset() {
 	*x = LinkAsk{}
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3846,7 +3923,7 @@ func (x *LinkAsk) String() string {
 func (*LinkAsk) ProtoMessage() {}
 
 func (x *LinkAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3859,7 +3936,7 @@ func (x *LinkAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkAsk.ProtoReflect.Descriptor instead.
 func (*LinkAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{43}
+	return file_wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *LinkAsk) GetNumbers() *LinkNumbers {
@@ -3910,7 +3987,7 @@ type LinkTell struct {
 
 func (x *LinkTell) Reset() {
 	*x = LinkTell{}
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3922,7 +3999,7 @@ func (x *LinkTell) String() string {
 func (*LinkTell) ProtoMessage() {}
 
 func (x *LinkTell) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3935,7 +4012,7 @@ func (x *LinkTell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkTell.ProtoReflect.Descriptor instead.
 func (*LinkTell) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{44}
+	return file_wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LinkTell) GetNumbers() *LinkNumbers {
@@ -3979,7 +4056,7 @@ type LinkThing struct {
 
 func (x *LinkThing) Reset() {
 	*x = LinkThing{}
-	mi := &file_wire_proto_msgTypes[45]
+	mi := &file_wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4068,7 @@ func (x *LinkThing) String() string {
 func (*LinkThing) ProtoMessage() {}
 
 func (x *LinkThing) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[45]
+	mi := &file_wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4081,7 @@ func (x *LinkThing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkThing.ProtoReflect.Descriptor instead.
 func (*LinkThing) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{45}
+	return file_wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *LinkThing) GetKind() string {
@@ -4050,7 +4127,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_wire_proto_msgTypes[46]
+	mi := &file_wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4139,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[46]
+	mi := &file_wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4152,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{46}
+	return file_wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Search) GetWord() string {
@@ -4134,7 +4211,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_wire_proto_msgTypes[47]
+	mi := &file_wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4146,7 +4223,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[47]
+	mi := &file_wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4159,7 +4236,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{47}
+	return file_wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Found) GetPayments() []*PaymentFacts {
@@ -4208,7 +4285,7 @@ type MaskedPerson struct {
 
 func (x *MaskedPerson) Reset() {
 	*x = MaskedPerson{}
-	mi := &file_wire_proto_msgTypes[48]
+	mi := &file_wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4297,7 @@ func (x *MaskedPerson) String() string {
 func (*MaskedPerson) ProtoMessage() {}
 
 func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[48]
+	mi := &file_wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4310,7 @@ func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaskedPerson.ProtoReflect.Descriptor instead.
 func (*MaskedPerson) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{48}
+	return file_wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *MaskedPerson) GetNumber() string {
@@ -4283,7 +4360,7 @@ type PaymentFacts struct {
 
 func (x *PaymentFacts) Reset() {
 	*x = PaymentFacts{}
-	mi := &file_wire_proto_msgTypes[49]
+	mi := &file_wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4295,7 +4372,7 @@ func (x *PaymentFacts) String() string {
 func (*PaymentFacts) ProtoMessage() {}
 
 func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[49]
+	mi := &file_wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4308,7 +4385,7 @@ func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PaymentFacts.ProtoReflect.Descriptor instead.
 func (*PaymentFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{49}
+	return file_wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PaymentFacts) GetId() string {
@@ -4458,7 +4535,7 @@ type HoldFacts struct {
 
 func (x *HoldFacts) Reset() {
 	*x = HoldFacts{}
-	mi := &file_wire_proto_msgTypes[50]
+	mi := &file_wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4470,7 +4547,7 @@ func (x *HoldFacts) String() string {
 func (*HoldFacts) ProtoMessage() {}
 
 func (x *HoldFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[50]
+	mi := &file_wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4483,7 +4560,7 @@ func (x *HoldFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldFacts.ProtoReflect.Descriptor instead.
 func (*HoldFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{50}
+	return file_wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *HoldFacts) GetId() string {
@@ -4632,7 +4709,7 @@ type RefundFacts struct {
 
 func (x *RefundFacts) Reset() {
 	*x = RefundFacts{}
-	mi := &file_wire_proto_msgTypes[51]
+	mi := &file_wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +4721,7 @@ func (x *RefundFacts) String() string {
 func (*RefundFacts) ProtoMessage() {}
 
 func (x *RefundFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[51]
+	mi := &file_wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +4734,7 @@ func (x *RefundFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFacts.ProtoReflect.Descriptor instead.
 func (*RefundFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{51}
+	return file_wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RefundFacts) GetId() string {
@@ -4700,7 +4777,7 @@ var File_wire_proto protoreflect.FileDescriptor
 const file_wire_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"wire.proto\x12\x0egongji.wire.v1\"\x97\x11\n" +
+	"wire.proto\x12\x0egongji.wire.v1\"\xd3\x11\n" +
 	"\x04Body\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12@\n" +
 	"\fhold_request\x18\n" +
@@ -4741,7 +4818,9 @@ const file_wire_proto_rawDesc = "" +
 	"\tlink_tell\x183 \x01(\v2\x18.gongji.wire.v1.LinkTellH\x00R\blinkTell\x12=\n" +
 	"\vsummary_ask\x18F \x01(\v2\x1a.gongji.wire.v1.SummaryAskH\x00R\n" +
 	"summaryAsk\x12F\n" +
-	"\x0esummary_answer\x18G \x01(\v2\x1d.gongji.wire.v1.SummaryAnswerH\x00R\rsummaryAnswerB\x06\n" +
+	"\x0esummary_answer\x18G \x01(\v2\x1d.gongji.wire.v1.SummaryAnswerH\x00R\rsummaryAnswer\x12:\n" +
+	"\n" +
+	"new_number\x18Z \x01(\v2\x19.gongji.wire.v1.NewNumberH\x00R\tnewNumberB\x06\n" +
 	"\x04kind\"\xd2\x02\n" +
 	"\vHoldRequest\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1d\n" +
@@ -4792,7 +4871,7 @@ const file_wire_proto_rawDesc = "" +
 	"\rEnquiryAnswer\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1c\n" +
 	"\tundecided\x18\x02 \x01(\bR\tundecided\x12\x18\n" +
-	"\aunknown\x18\x03 \x01(\bR\aunknown\"\xfc\x03\n" +
+	"\aunknown\x18\x03 \x01(\bR\aunknown\"\x99\x04\n" +
 	"\vGrantNotice\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
@@ -4814,7 +4893,8 @@ const file_wire_proto_rawDesc = "" +
 	"\ahotline\x18\x0e \x01(\tR\ahotline\x12\x14\n" +
 	"\x05limit\x18\x0f \x01(\tR\x05limit\x12\x1b\n" +
 	"\tend_cause\x18\x10 \x01(\tR\bendCause\x12#\n" +
-	"\rmonthly_limit\x18< \x01(\tR\fmonthlyLimit\")\n" +
+	"\rmonthly_limit\x18< \x01(\tR\fmonthlyLimit\x12\x1b\n" +
+	"\tend_event\x18Z \x01(\tR\bendEvent\")\n" +
 	"\fGrantConsent\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\":\n" +
 	"\bRejected\x12\x16\n" +
@@ -4889,8 +4969,11 @@ const file_wire_proto_rawDesc = "" +
 	"\trefund_id\x18\x01 \x01(\tR\brefundId\x12\x17\n" +
 	"\ahold_id\x18\x02 \x01(\tR\x06holdId\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x12\n" +
-	"\x04code\x18\x04 \x01(\tR\x04code\"+\n" +
+	"\x04code\x18\x04 \x01(\tR\x04code\"A\n" +
 	"\x0eInsuranceEnded\x12\x19\n" +
+	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x14\n" +
+	"\x05event\x18Z \x01(\tR\x05event\"&\n" +
+	"\tNewNumber\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\"+\n" +
 	"\x0eGrantRenounced\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\"#\n" +
@@ -5123,7 +5206,7 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_wire_proto_goTypes = []any{
 	(*Body)(nil),              // 0: gongji.wire.v1.Body
 	(*HoldRequest)(nil),       // 1: gongji.wire.v1.HoldRequest
@@ -5147,36 +5230,37 @@ var file_wire_proto_goTypes = []any{
 	(*Refund)(nil),            // 19: gongji.wire.v1.Refund
 	(*RefundAnswer)(nil),      // 20: gongji.wire.v1.RefundAnswer
 	(*InsuranceEnded)(nil),    // 21: gongji.wire.v1.InsuranceEnded
-	(*GrantRenounced)(nil),    // 22: gongji.wire.v1.GrantRenounced
-	(*IndexWanted)(nil),       // 23: gongji.wire.v1.IndexWanted
-	(*IndexPage)(nil),         // 24: gongji.wire.v1.IndexPage
-	(*MandateNotice)(nil),     // 25: gongji.wire.v1.MandateNotice
-	(*PremiumUse)(nil),        // 26: gongji.wire.v1.PremiumUse
-	(*PremiumAnswer)(nil),     // 27: gongji.wire.v1.PremiumAnswer
-	(*MandateResult)(nil),     // 28: gongji.wire.v1.MandateResult
-	(*StatementAsk)(nil),      // 29: gongji.wire.v1.StatementAsk
-	(*StatementAnswer)(nil),   // 30: gongji.wire.v1.StatementAnswer
-	(*StatementRows)(nil),     // 31: gongji.wire.v1.StatementRows
-	(*StatementRow)(nil),      // 32: gongji.wire.v1.StatementRow
-	(*StatementShare)(nil),    // 33: gongji.wire.v1.StatementShare
-	(*StatementRefund)(nil),   // 34: gongji.wire.v1.StatementRefund
-	(*StatementEntry)(nil),    // 35: gongji.wire.v1.StatementEntry
-	(*SummaryAsk)(nil),        // 36: gongji.wire.v1.SummaryAsk
-	(*SummaryAnswer)(nil),     // 37: gongji.wire.v1.SummaryAnswer
-	(*GrantState)(nil),        // 38: gongji.wire.v1.GrantState
-	(*TraceAsk)(nil),          // 39: gongji.wire.v1.TraceAsk
-	(*TraceAnswer)(nil),       // 40: gongji.wire.v1.TraceAnswer
-	(*TraceEvent)(nil),        // 41: gongji.wire.v1.TraceEvent
-	(*LinkNumbers)(nil),       // 42: gongji.wire.v1.LinkNumbers
-	(*LinkAsk)(nil),           // 43: gongji.wire.v1.LinkAsk
-	(*LinkTell)(nil),          // 44: gongji.wire.v1.LinkTell
-	(*LinkThing)(nil),         // 45: gongji.wire.v1.LinkThing
-	(*Search)(nil),            // 46: gongji.wire.v1.Search
-	(*Found)(nil),             // 47: gongji.wire.v1.Found
-	(*MaskedPerson)(nil),      // 48: gongji.wire.v1.MaskedPerson
-	(*PaymentFacts)(nil),      // 49: gongji.wire.v1.PaymentFacts
-	(*HoldFacts)(nil),         // 50: gongji.wire.v1.HoldFacts
-	(*RefundFacts)(nil),       // 51: gongji.wire.v1.RefundFacts
+	(*NewNumber)(nil),         // 22: gongji.wire.v1.NewNumber
+	(*GrantRenounced)(nil),    // 23: gongji.wire.v1.GrantRenounced
+	(*IndexWanted)(nil),       // 24: gongji.wire.v1.IndexWanted
+	(*IndexPage)(nil),         // 25: gongji.wire.v1.IndexPage
+	(*MandateNotice)(nil),     // 26: gongji.wire.v1.MandateNotice
+	(*PremiumUse)(nil),        // 27: gongji.wire.v1.PremiumUse
+	(*PremiumAnswer)(nil),     // 28: gongji.wire.v1.PremiumAnswer
+	(*MandateResult)(nil),     // 29: gongji.wire.v1.MandateResult
+	(*StatementAsk)(nil),      // 30: gongji.wire.v1.StatementAsk
+	(*StatementAnswer)(nil),   // 31: gongji.wire.v1.StatementAnswer
+	(*StatementRows)(nil),     // 32: gongji.wire.v1.StatementRows
+	(*StatementRow)(nil),      // 33: gongji.wire.v1.StatementRow
+	(*StatementShare)(nil),    // 34: gongji.wire.v1.StatementShare
+	(*StatementRefund)(nil),   // 35: gongji.wire.v1.StatementRefund
+	(*StatementEntry)(nil),    // 36: gongji.wire.v1.StatementEntry
+	(*SummaryAsk)(nil),        // 37: gongji.wire.v1.SummaryAsk
+	(*SummaryAnswer)(nil),     // 38: gongji.wire.v1.SummaryAnswer
+	(*GrantState)(nil),        // 39: gongji.wire.v1.GrantState
+	(*TraceAsk)(nil),          // 40: gongji.wire.v1.TraceAsk
+	(*TraceAnswer)(nil),       // 41: gongji.wire.v1.TraceAnswer
+	(*TraceEvent)(nil),        // 42: gongji.wire.v1.TraceEvent
+	(*LinkNumbers)(nil),       // 43: gongji.wire.v1.LinkNumbers
+	(*LinkAsk)(nil),           // 44: gongji.wire.v1.LinkAsk
+	(*LinkTell)(nil),          // 45: gongji.wire.v1.LinkTell
+	(*LinkThing)(nil),         // 46: gongji.wire.v1.LinkThing
+	(*Search)(nil),            // 47: gongji.wire.v1.Search
+	(*Found)(nil),             // 48: gongji.wire.v1.Found
+	(*MaskedPerson)(nil),      // 49: gongji.wire.v1.MaskedPerson
+	(*PaymentFacts)(nil),      // 50: gongji.wire.v1.PaymentFacts
+	(*HoldFacts)(nil),         // 51: gongji.wire.v1.HoldFacts
+	(*RefundFacts)(nil),       // 52: gongji.wire.v1.RefundFacts
 }
 var file_wire_proto_depIdxs = []int32{
 	1,  // 0: gongji.wire.v1.Body.hold_request:type_name -> gongji.wire.v1.HoldRequest
@@ -5192,58 +5276,59 @@ var file_wire_proto_depIdxs = []int32{
 	19, // 10: gongji.wire.v1.Body.refund:type_name -> gongji.wire.v1.Refund
 	20, // 11: gongji.wire.v1.Body.refund_answer:type_name -> gongji.wire.v1.RefundAnswer
 	21, // 12: gongji.wire.v1.Body.insurance_ended:type_name -> gongji.wire.v1.InsuranceEnded
-	23, // 13: gongji.wire.v1.Body.index_wanted:type_name -> gongji.wire.v1.IndexWanted
-	24, // 14: gongji.wire.v1.Body.index_page:type_name -> gongji.wire.v1.IndexPage
-	25, // 15: gongji.wire.v1.Body.mandate_notice:type_name -> gongji.wire.v1.MandateNotice
-	28, // 16: gongji.wire.v1.Body.mandate_result:type_name -> gongji.wire.v1.MandateResult
-	22, // 17: gongji.wire.v1.Body.grant_renounced:type_name -> gongji.wire.v1.GrantRenounced
-	26, // 18: gongji.wire.v1.Body.premium_use:type_name -> gongji.wire.v1.PremiumUse
-	27, // 19: gongji.wire.v1.Body.premium_answer:type_name -> gongji.wire.v1.PremiumAnswer
+	24, // 13: gongji.wire.v1.Body.index_wanted:type_name -> gongji.wire.v1.IndexWanted
+	25, // 14: gongji.wire.v1.Body.index_page:type_name -> gongji.wire.v1.IndexPage
+	26, // 15: gongji.wire.v1.Body.mandate_notice:type_name -> gongji.wire.v1.MandateNotice
+	29, // 16: gongji.wire.v1.Body.mandate_result:type_name -> gongji.wire.v1.MandateResult
+	23, // 17: gongji.wire.v1.Body.grant_renounced:type_name -> gongji.wire.v1.GrantRenounced
+	27, // 18: gongji.wire.v1.Body.premium_use:type_name -> gongji.wire.v1.PremiumUse
+	28, // 19: gongji.wire.v1.Body.premium_answer:type_name -> gongji.wire.v1.PremiumAnswer
 	11, // 20: gongji.wire.v1.Body.look_up:type_name -> gongji.wire.v1.LookUp
 	12, // 21: gongji.wire.v1.Body.ticket:type_name -> gongji.wire.v1.Ticket
 	15, // 22: gongji.wire.v1.Body.quote:type_name -> gongji.wire.v1.Quote
 	16, // 23: gongji.wire.v1.Body.quote_answer:type_name -> gongji.wire.v1.QuoteAnswer
 	17, // 24: gongji.wire.v1.Body.check_person:type_name -> gongji.wire.v1.CheckPerson
 	18, // 25: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
-	29, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
-	30, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
-	39, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
-	40, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
-	43, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
-	44, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
-	36, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
-	37, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
-	13, // 34: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
-	14, // 35: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
-	35, // 36: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
-	31, // 37: gongji.wire.v1.StatementAnswer.rows:type_name -> gongji.wire.v1.StatementRows
-	32, // 38: gongji.wire.v1.StatementRows.rows:type_name -> gongji.wire.v1.StatementRow
-	33, // 39: gongji.wire.v1.StatementRow.shares:type_name -> gongji.wire.v1.StatementShare
-	34, // 40: gongji.wire.v1.StatementShare.refunds:type_name -> gongji.wire.v1.StatementRefund
-	38, // 41: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
-	46, // 42: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
-	41, // 43: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
-	47, // 44: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
-	42, // 45: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	45, // 46: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
-	42, // 47: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	45, // 48: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	48, // 49: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
-	49, // 50: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
-	50, // 51: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
-	48, // 52: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	50, // 53: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
-	51, // 54: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	41, // 55: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	48, // 56: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
-	48, // 57: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	51, // 58: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	41, // 59: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	30, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
+	31, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
+	40, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
+	41, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
+	44, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
+	45, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
+	37, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
+	38, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
+	22, // 34: gongji.wire.v1.Body.new_number:type_name -> gongji.wire.v1.NewNumber
+	13, // 35: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
+	14, // 36: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
+	36, // 37: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
+	32, // 38: gongji.wire.v1.StatementAnswer.rows:type_name -> gongji.wire.v1.StatementRows
+	33, // 39: gongji.wire.v1.StatementRows.rows:type_name -> gongji.wire.v1.StatementRow
+	34, // 40: gongji.wire.v1.StatementRow.shares:type_name -> gongji.wire.v1.StatementShare
+	35, // 41: gongji.wire.v1.StatementShare.refunds:type_name -> gongji.wire.v1.StatementRefund
+	39, // 42: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
+	47, // 43: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
+	42, // 44: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
+	48, // 45: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
+	43, // 46: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	46, // 47: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
+	43, // 48: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	46, // 49: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
+	49, // 50: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
+	50, // 51: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	51, // 52: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	49, // 53: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	51, // 54: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	52, // 55: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	42, // 56: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	49, // 57: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	49, // 58: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	52, // 59: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	42, // 60: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	61, // [61:61] is the sub-list for method output_type
+	61, // [61:61] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -5286,6 +5371,7 @@ func file_wire_proto_init() {
 		(*Body_LinkTell)(nil),
 		(*Body_SummaryAsk)(nil),
 		(*Body_SummaryAnswer)(nil),
+		(*Body_NewNumber)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5293,7 +5379,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   52,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,166 @@
+package ledger
+
+// This file decides whether a life event can be entered, and reads what earlier events have changed.
+
+import (
+	"slices"
+
+	"gongji/adapters"
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Kinds of keys under state.KeyLife.
+const (
+	keyDeparture = "d" // person number → Departure
+	keyLifeEvent = "e" // the agency's number → LifeEventRecord
+)
+
+// Departure returns the mark of a person who has moved away or died, or of a replaced identity number.
+func (v View) Departure(no string) (*Departure, error) {
+	return state.Read[Departure](v.State, state.KeyLife, keyDeparture+no)
+}
+
+// IsReplaced reports whether the mark is that of an old identity number. The receiver may be nil.
+func (d *Departure) IsReplaced() bool { return d != nil && d.Kind == LifeNewNumber }
+
+// Correct returns the facts that count for the marked person, whatever the core system reports. The receiver may be
+// nil.
+func (d *Departure) Correct(f Facts) Facts {
+	switch {
+	case d.IsReplaced():
+		return Facts{}
+	case d != nil && f.Known:
+		f.Status = adapters.StatusTerminated
+	}
+	return f
+}
+
+// lifeJudge checks events in the same way before the approval and in the log.
+type lifeJudge struct {
+	state   consensus.Reader
+	self    federation.Region
+	hasBook bool
+	find    func(*Person) (PersonMatch, error)
+}
+
+// lifeSubject is a person whom an event names.
+type lifeSubject struct {
+	PersonMatch
+	mark *Departure
+}
+
+// owner is the person who has or had the identity.
+func (s lifeSubject) owner() string {
+	if s.mark.IsReplaced() {
+		return s.mark.Successor
+	}
+	return s.No
+}
+
+func (j lifeJudge) findSubject(p *Person) (lifeSubject, error) {
+	if p == nil {
+		return lifeSubject{}, nil
+	}
+	found, err := j.find(p)
+	if err != nil || found.No == "" {
+		return lifeSubject{}, err
+	}
+	mark, err := state.Read[Departure](j.state, state.KeyLife, keyDeparture+found.No)
+	return lifeSubject{found, mark}, err
+}
+
+// judge returns an empty Part for an event that can be applied.
+func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
+	if e.Number == "" || len(e.Number) > adapters.RefMax || (e.Kind == LifeNewNumber) != (e.New != nil) ||
+		e.New != nil && e.New.Token == e.Person.Token {
+		return state.Part{Refused: LifeInvalid}, nil
+	}
+	who, err := j.findSubject(&e.Person)
+	if err != nil {
+		return state.Part{}, err
+	}
+	next, err := j.findSubject(e.New)
+	if err != nil {
+		return state.Part{}, err
+	}
+	done, err := state.Read[LifeEventRecord](j.state, state.KeyLife, keyLifeEvent+e.Number)
+	switch {
+	case err != nil:
+		return state.Part{}, err
+	case done != nil && done.Kind == e.Kind && done.Person == who.owner() && (e.New == nil || next.owner() == done.Person):
+		return state.Part{Replay: true}, nil
+	case done != nil:
+		return state.Part{Refused: LifeConflict}, nil
+	}
+	if reason := j.checkResident(e, who); reason != "" {
+		return state.Part{Refused: reason}, nil
+	}
+	return state.Part{Refused: j.checkKind(e, who, next)}, nil
+}
+
+// checkResident accepts a person whom an external core has already removed or renumbered, if the state knows them.
+func (j lifeJudge) checkResident(e *LifeEvent, who lifeSubject) string {
+	switch {
+	case who.mark.IsReplaced():
+		return LifeReplaced
+	case !j.hasBook && e.InCore:
+		return ""
+	case who.Person == nil, j.hasBook && !who.Person.InBook, !j.hasBook && !j.isKnownResident(who):
+		return LifeUnknown
+	case !who.NameMatches:
+		return LifeOtherName
+	}
+	return ""
+}
+
+// isKnownResident also looks at grants, because the record of a person who moved here names their earlier region.
+func (j lifeJudge) isKnownResident(who lifeSubject) bool {
+	return who.Person.Region == string(j.self) ||
+		slices.ContainsFunc([]byte{state.KeyByPayer, state.KeyIndex, state.KeyEndedIndex}, func(letter byte) bool {
+			return len(state.Keys(j.state, state.Key(letter, state.JoinKey(who.No)), "", 1)) > 0
+		})
+}
+
+func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
+	var marked LifeKind
+	if who.mark != nil {
+		marked = who.mark.Kind
+	}
+	switch e.Kind {
+	case LifeMovedBack, LifeDeathWithdrawn:
+		if marked == "" || (marked == LifeDied) != (e.Kind == LifeDeathWithdrawn) {
+			return LifeNotDeparted
+		}
+	case LifeMovedOut, LifeDied, LifeNewNumber:
+		switch {
+		case marked != "" && marked != e.Kind:
+			return LifeDeparted
+		case next.No != "" && next.owner() != who.No:
+			return LifeNumberTaken
+		case e.New != nil && !j.hasBook && !e.Confirmed:
+			return LifeNotConfirmed
+		}
+	default:
+		return LifeInvalid
+	}
+	return ""
+}
+
+// JudgeLifeEvent returns what would become of an event now. An empty Part means that it would be applied.
+func (v View) JudgeLifeEvent(self federation.Region, e *LifeEvent) (state.Part, error) {
+	find := func(p *Person) (PersonMatch, error) { return v.FindPerson(p.Tokens()) }
+	return lifeJudge{v.State, self, v.book != nil, find}.judge(e)
+}
+
+// PayerRegions lists the regions that keep grants to a beneficiary, including grants that are over.
+func (v View) PayerRegions(no string) ([]federation.Region, error) {
+	index, err := v.Index(no)
+	regions := make([]federation.Region, 0, len(index))
+	for i := range index {
+		regions = append(regions, federation.Region(index[i].PayerRegion))
+	}
+	slices.Sort(regions)
+	return slices.Compact(regions), err
+}

@@ -1,0 +1,43 @@
+package exchange
+
+// This file prepares life events for the log, with what an external core system says about their persons.
+
+import (
+	"context"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// PrepareLifeEvent seals the persons of an event. next is the new identity for ledger.LifeNewNumber, and otherwise nil.
+// It returns adapters.ErrUnavailable or adapters.ErrUnknown if the core system does not respond.
+func (s *Exchange) PrepareLifeEvent(
+	ctx context.Context, number string, kind ledger.LifeKind, who person.Person, next *person.Person,
+) (ledger.LifeEvent, error) {
+	e := ledger.LifeEvent{Number: number, Kind: kind}
+	known, err := s.FindInsured(ctx, who)
+	if err != nil {
+		return e, err
+	}
+	e.InCore = s.Core != nil && known.Facts.Known
+	if e.Person, err = s.Vault.Person(known.Who, s.Vault.NewPersonNumber()); err != nil || next == nil {
+		return e, err
+	}
+	if s.Core != nil {
+		f, _, failed := s.coreFacts(ctx, *next)
+		if failed != nil {
+			return e, failed
+		}
+		// Two insured people with different numbers and different names are not the same person.
+		other := e.InCore && known.Facts.Status != adapters.StatusTerminated && !next.Name.Equal(who.Name)
+		e.Confirmed = f.Known && !other
+	}
+	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
+	if err != nil {
+		return e, err
+	}
+	e.New = &renumbered
+	e.Persons, err = s.Vault.SealBundle(*next)
+	return e, err
+}
