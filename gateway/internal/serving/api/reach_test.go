@@ -159,6 +159,7 @@ func TestGrantsOfOthers(t *testing.T) {
 		"resumeGrant":    {"POST /v1/grants/THING/resume", `{"request_id":"ID"}`},
 		"revokeGrant":    {"DELETE /v1/grants/THING?request_id=%s", ""},
 		"createMandate":  {"POST /v1/grants/THING/mandates", `{"request_id":"ID"}`},
+		"createTopUp":    {"POST /v1/grants/THING/top-ups", `{"request_id":"ID","amount":"1.00"}`},
 		"deleteMandates": {"DELETE /v1/grants/THING/mandates?request_id=%s", ""},
 		"acceptGrant":    {"POST /v1/grants/THING/accept", `{"request_id":"ID"}`},
 		"renounceGrant":  {"POST /v1/grants/THING/renounce", `{"request_id":"ID"}`},

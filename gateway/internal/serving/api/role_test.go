@@ -21,6 +21,7 @@ func TestRoles(t *testing.T) {
 		"cancelPayment": "ap", "completePayment": "ap", "getTrace": "arpb", "getEvidence": "arpb",
 		"createRefund": "apb", "listRefunds": "arpb", "getRefund": "arpb",
 		"listRegions": "arpgbsv", "summarizeGrants": "arg",
+		"createTopUp": "ag", "listTopUps": "arg",
 		"quotas": "args", "statements": "args",
 		"listPayments": "arpb", "listRefundsOfDay": "arpb", "getDailyBill": "arpb",
 		"listNotices": "arpgb", "getNoticeKeys": "arpgb", "getNoticeAddresses": "arpgb", "setNoticeAddresses": "apg",
