@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -131,6 +132,12 @@ func (f *fed) add(code federation.Region, outside bool) {
 // rules puts rules into force in their region.
 func (f *fed) rules(rules policy.Rules) {
 	f.t.Helper()
+	if f.regions[federation.Region(rules.Region)].l.InForce().Format < ledger.FormatWallet {
+		rules.WalletRules = policy.WalletRules{} // the older data formats reject these keys
+		rules.Sources = slices.DeleteFunc(slices.Clone(rules.Sources), func(s policy.Source) bool {
+			return slices.Contains(policy.WalletKeys(), s.Figure)
+		})
+	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
 		f.t.Fatal(err)

@@ -16,10 +16,13 @@ func TestInsuredYearSurvivesRestore(t *testing.T) {
 		grant, failed := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.son)
 		w.must(failed)
 		pay := func(id, amount string, year int) error {
-			_, err := w.Regions[beijing].MakePayment(w.t.Context(), w.son, id, amount, func(f *client.PaymentRequest) {
+			p, err := w.Regions[beijing].MakePayment(w.t.Context(), w.son, id, amount, func(f *client.PaymentRequest) {
 				f.Institution = client.Institution{Code: "T" + string(beijing) + "00001", Kind: "tax"}
 				f.Purpose, f.Confirm, f.Grants, f.InsuredYear = "resident_premium", client.ConfirmAuto, []string{grant}, year
 			})
+			if err == nil && p.Status != client.PaymentCaptured {
+				t.Errorf("%s: %+v", id, p)
+			}
 			return err
 		}
 		next := time.Now().Year() + 1

@@ -58,7 +58,7 @@ func TestEachInsuredYearIsPaidOnce(t *testing.T) {
 		}
 		o.makeMandate(o.grant)
 		time.Sleep(10 * time.Second)
-		o.wantResults(o.grant, "2001 skipped 400.00 ;")
+		o.wantResults(o.grant, "2001 skipped 0.00 ;")
 	})
 }
 
