@@ -4,6 +4,7 @@ package wire
 // would cost each node. Anything unusual is left to the general code, so results never depend on which one has run.
 
 import (
+	"bytes"
 	"encoding/binary"
 	"unicode/utf8"
 
@@ -30,24 +31,28 @@ type frequent struct {
 	number  uint64 // 0: the body has another kind
 	message proto.Message
 	fields  [9]any
+	name    *string // the institution's name in a hold request, which has a higher number
 }
 
+// nameTag is the encoded tag of HoldRequest.institution_name.
+const nameTag = "\x82\x05"
+
 func findFrequent(b *wirepb.Body) frequent {
-	if m := b.GetHoldRequest(); m != nil {
+	if m := b.GetHoldRequest(); m != nil && m.GetInsuredYear() == 0 { // premiums are left to the general code
 		return frequent{numberHoldRequest, m, [9]any{
 			&m.HoldId, &m.PaymentId, &m.GrantId, &m.Amount, &m.DecideBy, &m.Purpose, &m.Institution, &m.VisitId, &m.Ticket,
-		}}
+		}, &m.InstitutionName}
 	}
 	if m := b.GetHoldAnswer(); m != nil {
 		return frequent{numberHoldAnswer, m, [9]any{
 			&m.HoldId, &m.Amount, &m.LimitedBy, &m.Code, &m.Payer, &m.PayerName, &m.Unsecured,
-		}}
+		}, nil}
 	}
 	if m := b.GetCapture(); m != nil {
-		return frequent{numberCapture, m, [9]any{&m.HoldId, &m.PaymentId, &m.ActId, &m.Amount}}
+		return frequent{numberCapture, m, [9]any{&m.HoldId, &m.PaymentId, &m.ActId, &m.Amount}, nil}
 	}
 	if m := b.GetOutcome(); m != nil {
-		return frequent{numberOutcome, m, [9]any{&m.HoldId, &m.ActId, &m.State, &m.Captured, &m.Forced}}
+		return frequent{numberOutcome, m, [9]any{&m.HoldId, &m.ActId, &m.State, &m.Captured, &m.Forced}, nil}
 	}
 	return frequent{}
 }
@@ -77,6 +82,9 @@ func (f *frequent) appendBody(out []byte) []byte {
 			}
 		}
 	}
+	if f.name != nil && *f.name != "" {
+		out = protowire.AppendString(append(out, nameTag...), *f.name)
+	}
 	return insertLength(append(out, f.message.ProtoReflect().GetUnknown()...), at)
 }
 
@@ -94,14 +102,18 @@ func decodeFrequent(data []byte) *wirepb.Body {
 	}
 	f := findFrequent(b)
 	for len(fields) > 0 {
-		number := int(fields[0] >> tagBits)
-		if number < 1 || number > len(f.fields) {
+		var field any
+		tagSize := 1
+		switch number := int(fields[0] >> tagBits); {
+		case number >= 1 && number <= len(f.fields):
+			field = f.fields[number-1]
+		case f.name != nil && bytes.HasPrefix(fields, []byte(nameTag)):
+			field, tagSize = f.name, len(nameTag)
+		}
+		if n = readField(field, fields[0]&(1<<tagBits-1), fields[tagSize:]); n < 0 {
 			return nil
 		}
-		if n = readField(f.fields[number-1], fields[0]&(1<<tagBits-1), fields[1:]); n < 0 {
-			return nil
-		}
-		fields = fields[1+n:]
+		fields = fields[tagSize+n:]
 	}
 	return b
 }

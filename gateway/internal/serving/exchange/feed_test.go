@@ -23,7 +23,6 @@ func TestFeedAfterRecovery(t *testing.T) {
 			}
 			return slices.Sorted(slices.Values(lines))
 		}
-		w.createGrant(shanghai, w.aunt, w.niece)
 		w.pay(fuzhou, w.child, "kept", "1.00")
 		w.takeBackup()
 		kept, err := read("")
