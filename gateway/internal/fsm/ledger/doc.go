@@ -35,10 +35,11 @@
 //   - Rules: apply_rules.go, command_rules.go.
 //   - Links and the directory: apply_link.go, violation.go, apply_directory.go, apply_revoked.go, keyhistory.go,
 //     command_link.go, records_keyhistory.go.
-//   - Notices (webhooks): apply_notice.go, apply_subscription.go, records_notice.go.
+//   - Notices (webhooks): apply_notice.go, apply_optionalnotice.go, apply_subscription.go, records_notice.go.
+//   - The supervision feed: apply_feed.go, records_feed.go.
 //   - Business days: apply_pairday.go, pairday.go, daydigest.go, daylist.go, records_pairday.go, records_daylist.go.
 //   - Clearing: clearing.go, apply_verdict.go, apply_irregular.go, records_clearing.go, records_irregular.go.
-//   - Statements and searches: statement.go, view_find.go, view_search.go.
+//   - Statements and searches: statement.go, statementrows.go, view_find.go, view_search.go.
 //   - Evidence and archives: apply_evidence.go, apply_archive.go, subject.go, command_archive.go, records_request.go.
 //   - Alarm events and pauses: alarm.go, apply_alarm.go, apply_pause.go, records_alarm.go, records_pause.go.
 //   - Keys: apply_keys.go, apply_destroy.go, tokens.go, command_keys.go, command_destroy.go, records_keys.go,
