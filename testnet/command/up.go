@@ -34,11 +34,12 @@ type upCommand struct {
 
 // upReport is the report for --report.
 type upReport struct {
-	OK           bool              `json:"ok"`
-	ReadySeconds float64           `json:"ready_seconds"`
-	Story        *story.Outcome    `json:"story,omitempty"`
-	Invariants   map[string]string `json:"invariants"`
-	Error        string            `json:"error,omitempty"`
+	OK           bool                 `json:"ok"`
+	ReadySeconds float64              `json:"ready_seconds"`
+	Story        *story.Outcome       `json:"story,omitempty"`
+	Wallet       *story.WalletOutcome `json:"wallet,omitempty"`
+	Invariants   map[string]string    `json:"invariants"`
+	Error        string               `json:"error,omitempty"`
 }
 
 // Run starts the federation, plays the story, checks the books, and keeps the federation until ctx ends.
@@ -157,9 +158,13 @@ func playStory(ctx context.Context, s outputStreams, session topology.Session, d
 		return err
 	}
 	defer journal.Close()
-	regions := story.Regions{}
+	regions, apps := story.Regions{}, map[string]story.WalletAPI{}
 	for code, c := range regionClients(session) {
-		regions[code] = journal.Record(code, c)
+		apps[code] = journal.Record(code, c)
+		regions[code] = apps[code]
+	}
+	if report.Wallet, err = story.PlayWallet(ctx, apps, s.out, time.Now()); err != nil {
+		return err
 	}
 	told, err := story.Play(ctx, regions, s.out, time.Now())
 	report.Story = &told

@@ -1,7 +1,8 @@
-// Package story runs the testnet's demo scenario and prints it. A family that lives in three provinces pays a hospital
-// bill from two accounts, gets a partial refund, has next year's premium collected, settles an emergency afterwards,
-// reaches a limit, and revokes a grant. The scenario uses only the API. It prints who pays for whom, how each region
-// responded, and which amounts are held, captured and due in cash.
+// Package story runs the testnet's demo scenario and prints it. In the first part, a son funds his mother's wallet as
+// in the national app. In the second part, a family that lives in three provinces pays a hospital bill from two
+// accounts, gets a partial refund, has next year's premium collected, settles an emergency afterwards, reaches a
+// limit, and revokes a grant. The scenario uses only the API. It prints who pays for whom, how each region responded,
+// and which amounts are held, captured and due in cash.
 package story
 
 import (
@@ -108,7 +109,7 @@ func Play(ctx context.Context, regions Regions, w io.Writer, now time.Time) (Out
 	}
 	t := &player{
 		out: &printer{w: w}, regions: regions, family: family, run: randomToken(),
-		now: now, today: now.In(topology.Beijing()).Format(time.DateOnly),
+		now: now, today: beijingDay(now),
 	}
 	t.outcome.Beneficiary = family.mother
 	t.introduceFamily()
@@ -122,6 +123,8 @@ func Play(ctx context.Context, regions Regions, w io.Writer, now time.Time) (Out
 	}
 	return t.outcome, t.out.err
 }
+
+func beijingDay(t time.Time) string { return t.In(topology.Beijing()).Format(time.DateOnly) }
 
 // findFamily finds the persons of family 1 by region and scheme.
 func findFamily(people []topology.Person) (storyFamily, error) {

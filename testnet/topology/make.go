@@ -202,7 +202,8 @@ func (m *folderMaker) writePeople() error {
 			Balance: p.Balance, YearOpening: p.YearOpening, Family: p.Family,
 		})
 	}
-	for _, p := range append(People(), m.more...) {
+	son, mother := WalletPeople()
+	for _, p := range slices.Concat(People(), []Person{son, mother}, m.more) {
 		add(p)
 	}
 	pairs := LoadPairs(m.plan.LoadAccounts)
@@ -229,6 +230,8 @@ type regionRules struct {
 	EmergencyDays int                `json:"emergency_days"`
 	Premiums      map[string]premium `json:"premiums"`
 	Sources       map[string]string  `json:"sources"`
+
+	KinAccountCode string `json:"kin_account_code,omitempty"`
 }
 
 // premium is a premium that is collected once a year, in a season (R-20).
@@ -251,6 +254,9 @@ type institution struct {
 	Purposes []string `json:"purposes"`
 }
 
+// kinRegion is the only region that accepts a code from a kin account.
+const kinRegion = "350100"
+
 func (m *folderMaker) writeRules() error {
 	for _, r := range Regions() {
 		file := regionRules{
@@ -265,6 +271,9 @@ func (m *folderMaker) writeRules() error {
 			"consent", "emergency_days", "premiums",
 		} {
 			file.Sources[figure] = "the testnet's own figures, after R-02, R-09, R-14, R-16, R-17, R-20"
+		}
+		if r.Code == kinRegion {
+			file.KinAccountCode, file.Sources["kin_account_code"] = "accept", "R-10"
 		}
 		for _, i := range r.Institutions() {
 			file.Institutions = append(file.Institutions, institution{i.Code, i.Name, i.Kind, i.Purposes})

@@ -112,6 +112,19 @@ func (m *peopleMaker) storyPeople() []Person {
 	}
 }
 
+// WalletPeople returns the son and the mother of the demo scenario's wallet. They are not in session.json, and nobody
+// else comes from their districts.
+func WalletPeople() (Person, Person) {
+	r := Regions()
+	return Person{
+			IDNumber: IdentityNumber("110109", "19850214", 1), Name: "陈立新", Region: r[0].Code, Scheme: Employee,
+			Status: StatusNormal, Balance: "18600.00", YearOpening: "18600.00",
+		}, Person{
+			IDNumber: IdentityNumber("310110", "19570903", 2), Name: "周玉兰", Region: r[1].Code, Scheme: Resident,
+			Status: StatusNormal, Balance: "0.00", YearOpening: "0.00",
+		}
+}
+
 // newEmployee makes an insured employee. k selects the few who are suspended, terminated or have an empty account.
 func (m *peopleMaker) newEmployee(r Region, surname string, family, k int) Person {
 	p := Person{
