@@ -60,6 +60,8 @@ const (
 	GrantAnnualLimit         Code = "grant_annual_limit"
 	GrantMonthlyLimit        Code = "grant_monthly_limit"
 	TopUpLimit               Code = "top_up_limit"
+	BindingNotAllowed        Code = "binding_not_allowed"
+	FundingNotAllowed        Code = "funding_not_allowed"
 	RefundExceedsCaptured    Code = "refund_exceeds_captured"
 	AccountClosed            Code = "account_closed"
 	PremiumPaid              Code = "premium_paid"
@@ -82,6 +84,7 @@ var declineCodes = []Code{
 	NotFound, GrantNotActive, PayerScheme, PayerNotInsured, RelationNotAllowed,
 	RegionPairClosed, PurposeNotOpen, BalanceInsufficient, AnnualQuota, RetainedFloor,
 	VisitLimit, PaymentLimit, GrantAnnualLimit, GrantMonthlyLimit, CoreUnavailable, RegionUnreachable,
+	FundingNotAllowed,
 }
 
 // MayDecline tells whether a grant may be declined with the code.

@@ -189,6 +189,17 @@ var codeFacts = []codeFact{
 		"超过本统筹区规定的追加金额或次数上限。",
 	},
 	{
+		BindingNotAllowed, 422, false,
+		"The grant fails one of the region's binding checks.",
+		"该授权未通过统筹区的绑定校验。",
+	},
+	{
+		FundingNotAllowed, 422, false,
+		"The payer's region does not allow this grant's funding here (funding_by_scope). Ask the payer to replace the " +
+			"grant with one that has the other funding.",
+		"共济人参保地不允许在此地使用该授权的资金方式（funding_by_scope），请共济人改用另一种资金方式重新授权。",
+	},
+	{
 		RefundExceedsCaptured, 422, false,
 		"The refunds would exceed the captured amount. Reduce the refund amount.",
 		"退费金额合计超过已扣金额，请调低退费金额。",

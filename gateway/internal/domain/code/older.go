@@ -4,6 +4,9 @@ package code
 
 // ForOlderPeer returns the nearest decline code that a region without the wallet protocol knows.
 func (c Code) ForOlderPeer() Code {
+	if c == FundingNotAllowed {
+		return PurposeNotOpen
+	}
 	if c == GrantMonthlyLimit {
 		return GrantAnnualLimit
 	}

@@ -156,11 +156,12 @@ type Use struct {
 	PairOpen    bool  // payer's home – visit region, by the directory and the rules
 	Scope       Scope // of the visit region, seen from the payer's home; "" goes by the general list
 	Purpose     Purpose
+	Funding     string // of the grant
 	Rules       *Rules // of the payer's home, in force today; nil allows nothing
 }
 
 // CheckEligible checks a use by; the first that fails answers: grant_not_active,
-// payer_scheme, payer_not_insured, relation_not_allowed, region_pair_closed, purpose_not_open.
+// payer_scheme, payer_not_insured, relation_not_allowed, region_pair_closed, purpose_not_open, funding_not_allowed.
 func CheckEligible(u Use) error {
 	if !u.GrantUsable {
 		return code.Refuse(code.GrantNotActive, "")
@@ -175,6 +176,8 @@ func CheckEligible(u Use) error {
 		return code.Refuse(code.RegionPairClosed, "")
 	case !u.Rules.OpensPurpose(u.Scope, u.Purpose):
 		return code.Refuse(code.PurposeNotOpen, "")
+	case !u.Rules.AllowsFunding(u.Scope, u.Funding):
+		return code.Refuse(code.FundingNotAllowed, "")
 	default:
 		return nil
 	}

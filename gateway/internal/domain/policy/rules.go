@@ -193,13 +193,6 @@ func (r *Rules) Terms(p Purpose) Terms {
 	return t
 }
 
-// IsDesignated tells whether the region lists the institution with that kind and purpose
-// false for nil.
-func (r *Rules) IsDesignated(code string, kind InstitutionKind, p Purpose) bool {
-	i, ok := r.Institution(code)
-	return ok && i.Kind == kind && slices.Contains(i.Purposes, p)
-}
-
 // Institution finds one by its code; what it shares with the rules must not be changed.
 func (r *Rules) Institution(code string) (Institution, bool) {
 	if r == nil {

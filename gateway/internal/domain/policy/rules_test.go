@@ -81,11 +81,11 @@ func checkPilotInstitutions(t *testing.T, r policy.Rules) {
 		"resident_premium": "tax", "ltc_premium": "tax", "supplementary_insurance": "insurer",
 	} {
 		for _, k := range []policy.InstitutionKind{"hospital", "pharmacy", "tax", "insurer"} {
-			if got := r.IsDesignated(of[k], k, p); got != (k == kind) {
+			if got := isDesignated(&r, of[k], k, p); got != (k == kind) {
 				t.Errorf("%s: %s for %s: %v", r.Region, k, p, got)
 			}
 		}
-		if r.IsDesignated(of[kind], "other", p) || r.IsDesignated("H999", kind, p) || r.IsDesignated("", kind, p) {
+		if isDesignated(&r, of[kind], "other", p) || isDesignated(&r, "H999", kind, p) || isDesignated(&r, "", kind, p) {
 			t.Errorf("%s: an unlisted institution or kind passes", r.Region)
 		}
 	}
@@ -98,7 +98,7 @@ func TestNilRulesAllowNothing(t *testing.T) {
 	t.Parallel()
 	var none *policy.Rules
 	if none.OpensPurpose("", "outpatient") || none.PairOpen("310000", 1) ||
-		none.AllowsRelation("parent") || none.IsDesignated("H1", "hospital", "outpatient") {
+		none.AllowsRelation("parent") || isDesignated(none, "H1", "hospital", "outpatient") {
 		t.Error("no rules allow something")
 	}
 	in := unlimitedAsk()
@@ -402,7 +402,7 @@ func TestEncodeLargest(t *testing.T) {
 		t.Fatal(err)
 	}
 	back, err := policy.DecodeRules(b)
-	if err != nil || !back.IsDesignated("H11001004999", "hospital", "vaccine") || back.IsDesignated("H11001005000",
+	if err != nil || !isDesignated(&back, "H11001004999", "hospital", "vaccine") || isDesignated(&back, "H11001005000",
 		"hospital", "vaccine") {
 		t.Errorf("%d bytes: %v", len(b), err)
 	}
@@ -451,4 +451,9 @@ func FuzzDecodeRules(f *testing.F) {
 			t.Fatalf("%s\nbecame\n%s: %v", b, again, err)
 		}
 	})
+}
+
+func isDesignated(r *policy.Rules, code string, kind policy.InstitutionKind, p policy.Purpose) bool {
+	i, _ := r.Institution(code)
+	return (&policy.Designation{Institution: i}).Covers(kind, p, 1)
 }

@@ -24,7 +24,8 @@ var codeTable = map[int][]code.Code{
 		"consent_outdated", "grant_not_active", "identity_mismatch", "kin_account", "amount_exceeds_self_borne",
 		"own_account_first", "credential_mismatch", "remote_use_required", "purpose_forbidden", "purpose_not_open",
 		"institution_not_designated", "balance_insufficient", "annual_quota", "retained_floor", "visit_limit",
-		"payment_limit", "grant_annual_limit", "refund_exceeds_captured", "account_closed", "premium_paid",
+		"payment_limit", "grant_annual_limit",
+		"binding_not_allowed", "funding_not_allowed", "refund_exceeds_captured", "account_closed", "premium_paid",
 		"possible_duplicate",
 	},
 	429: {"rate_limited"},
@@ -70,6 +71,7 @@ func TestDeclineCodes(t *testing.T) {
 		"not_found", "grant_not_active", "payer_scheme", "payer_not_insured", "relation_not_allowed",
 		"region_pair_closed", "purpose_not_open", "balance_insufficient", "annual_quota", "retained_floor",
 		"visit_limit", "payment_limit", "grant_annual_limit", "core_unavailable", "region_unreachable",
+		"funding_not_allowed",
 	}
 	if got := code.Declines(); !slices.Equal(got, append(slices.Clone(want), "own_account_first", "premium_paid")) {
 		t.Errorf("DeclineCodes() = %v", got)

@@ -52,6 +52,9 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 		Duplicate: x.hasBlockingGrant(pair, day), At: now,
 		BothConsents: rules.Consent.Both(policy.ScopeOf(string(x.Self), c.Beneficiary.Region)),
 	})
+	if err == nil {
+		err = x.checkBinding(&g, c.ImplausibleAges, rules)
+	}
 	if err != nil {
 		return refusalOf(err)
 	}

@@ -273,7 +273,7 @@ func judgeHold(
 	err = policy.CheckEligible(policy.Use{
 		GrantUsable: v.GrantUsable, Scheme: policy.Scheme(f.Scheme), Status: policy.InsuredStatus(f.Status),
 		Relation: g.Terms.Relation, PairOpen: v.PairOpen, Scope: policy.ScopeOf(string(in.Self), h.Origin),
-		Purpose: h.Purpose, Rules: rules,
+		Purpose: h.Purpose, Funding: string(g.Terms.Funding), Rules: rules,
 	})
 	if err != nil {
 		return v, code.Of(err)

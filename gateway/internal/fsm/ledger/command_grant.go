@@ -24,6 +24,8 @@ type MakeGrant struct {
 	Standing    policy.Standing // of the beneficiary, where another region is their home
 	Persons     PersonBundle    // the beneficiary, for the beneficiary's home
 	Terms       grant.Terms
+	// ImplausibleAges is the leader's comparison of the two birth dates, which must not enter the log.
+	ImplausibleAges bool
 }
 
 // Walk implements record.Record.
@@ -38,8 +40,12 @@ func (m *MakeGrant) Walk(c *record.Coder) {
 	record.Int(c, &m.Standing.Status)
 	c.Sub(&m.Persons)
 	walkGrantTerms(c, &m.Terms)
-	if m.Terms.MonthlyLimit != 0 || c.IsReading() {
+	hasAges := m.ImplausibleAges || c.IsReading()
+	if m.Terms.MonthlyLimit != 0 || hasAges {
 		record.Int(c, &m.Terms.MonthlyLimit)
+	}
+	if hasAges {
+		c.Bool(&m.ImplausibleAges)
 	}
 }
 

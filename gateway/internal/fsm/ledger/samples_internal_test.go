@@ -136,7 +136,7 @@ func sampleCommands() []state.Command {
 		&MakeGrant{
 			sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),
 			policy.Standing{Known: true, Scheme: 390, Status: 2},
-			sampleBundle(), sampleTerms(),
+			sampleBundle(), sampleTerms(), false,
 		},
 		NewChangeGrant(sampleRequest(), "g-1", grant.Patch{
 			ValidFrom: new(date.Date(20_002)), ValidUntil: new(date.Date(20_003)), PerPaymentLimit: new(money.Amount(400)),
@@ -147,6 +147,7 @@ func sampleCommands() []state.Command {
 		&SetOrder{sampleRequest(), samplePerson(), &facts, []string{"g-1", "g-2"}},
 		&SetRules{[]byte("rules")},
 		&WithdrawRules{740_001},
+		&SetInstitutions{[]string{"H1"}, []InstitutionRecord{sampleInstitution()}},
 		&SetDirectory{[]byte("directory")},
 		&OpenAccounts{[]NewAccount{{samplePerson(), facts}}, "import"},
 		&ForceRelease{"h-1", "li", "reason", "wang"},
@@ -285,6 +286,9 @@ func sampleRecords() []sample {
 		of("clearing tell", sampleClearingTell()),
 		of("use", useRecord{money.Amount(5)}),
 		of("bill", billRecord{money.Amount(6)}),
+		of("institution", sampleInstitution()),
+		of("institution count", institutionCount{7}),
+		of("request with an alias", RequestRecord{Digest: sampleHash(1), Resolved: &ResolvedDigest{sampleHash(2)}}),
 		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), nil}),
 		of("person", PersonRecord{
 			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), bundle},
@@ -390,4 +394,8 @@ func sampleNotices() []sample {
 		of("feed head", FeedHead{time.UnixMicro(1).UTC(), NoticeFeed{Forgotten: 1, Last: 7}}),
 		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}, nil}),
 	}
+}
+
+func sampleInstitution() InstitutionRecord {
+	return InstitutionRecord{"H2", "name", policy.KindHospital, []policy.Purpose{policy.PurposeDrug}, 740_001, 740_002}
 }

@@ -120,6 +120,8 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		return nil, err
 	}
 	c.PayerFacts = &known.Facts
+	c.ImplausibleAges = s.Ledger.InForce().Format >= ledger.FormatWallet &&
+		!policy.PlausibleAges(r.Terms.Relation, r.Payer.Number, beneficiary.Number, date.Of(s.Now()))
 	home := federation.Region(beneficiary.Region)
 	if !s.Ledger.InForce().PairForGrant(s.Now(), home, r.Terms) {
 		return nil, s.refuseClosedPair(r.Terms, home)
