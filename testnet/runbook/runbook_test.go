@@ -43,7 +43,9 @@ func TestRunbooks(t *testing.T) {
 	f.verify("replacing keys, with the third node as the leader")
 
 	f.addRegion()
-	f.verify("adding a region")
+	f.publishAliases()
+	f.importInstitutions()
+	f.verify("adding a region, aliases and institutions")
 
 	lost := f.loseBeijing()
 	f.restoreBeijing()

@@ -33,6 +33,8 @@
 //   - Suspense items: apply_suspense.go.
 //   - People and embedded accounts: apply_admin.go, apply_entry.go, command_entry.go, view_accounts.go.
 //   - Rules: apply_rules.go, command_rules.go.
+//   - Institutions: apply_institution.go, command_institution.go, view_institution.go.
+//   - Checks of new grants, and aliases of regions: binding.go, alias.go.
 //   - Links and the directory: apply_link.go, violation.go, apply_directory.go, apply_revoked.go, keyhistory.go,
 //     command_link.go, records_keyhistory.go.
 //   - Notices (webhooks): apply_notice.go, apply_optionalnotice.go, apply_subscription.go, records_notice.go.
