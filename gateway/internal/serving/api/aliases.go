@@ -5,6 +5,7 @@ package api
 import (
 	"strings"
 
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -30,7 +31,7 @@ func (s *Server) replaceAliases(n *node) bool {
 			continue
 		}
 		sent := strings.TrimSpace(item.text)
-		if member, err := s.service.ResolveRegion(sent, ""); err == nil && member != sent {
+		if member, err := s.service.ResolveRegion(sent, ""); err == nil && member != sent && person.ValidRegion(sent) {
 			item.text, replaced = member, true
 		}
 	}
