@@ -132,7 +132,7 @@ func (f *fed) add(code federation.Region, outside bool) {
 // rules puts rules into force in their region.
 func (f *fed) rules(rules policy.Rules) {
 	f.t.Helper()
-	if f.regions[federation.Region(rules.Region)].l.InForce().Format < ledger.FormatWallet {
+	if f.regions[federation.Region(rules.Region)].nodes[0].l.InForce().Format < ledger.FormatWallet {
 		rules.WalletRules = policy.WalletRules{} // the older data formats reject these keys
 		rules.Sources = slices.DeleteFunc(slices.Clone(rules.Sources), func(s policy.Source) bool {
 			return slices.Contains(policy.WalletKeys(), s.Figure)
