@@ -68,7 +68,10 @@ type GrantRequest struct {
 type Grant struct {
 	GrantID         string       `json:"grant_id"`
 	Status          string       `json:"status"`
-	EndCause        string       `json:"end_cause,omitempty"` // of revoked and ended, see the words above
+	EndCause        string       `json:"end_cause,omitempty"`   // of revoked and ended, see the words above
+	EndEvent        string       `json:"end_event,omitempty"`   // the life event behind EndCause: moved_out or died
+	EndMessage      string       `json:"end_message,omitempty"` // why the grant is over, for citizens
+	EndMessageZH    string       `json:"end_message_zh,omitempty"`
 	Hotline         string       `json:"hotline"`
 	RequestID       string       `json:"request_id,omitempty"`
 	Payer           MaskedPerson `json:"payer"`

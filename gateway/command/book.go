@@ -101,8 +101,19 @@ func (s *entrySender) sendBatch(ctx context.Context) error {
 	if len(s.entries) == 0 {
 		return nil
 	}
-	// The call may be repeated: the region recognises entries that it has made already.
-	answer, err := s.to.retryPost(ctx, s.p, "/admin/v1/book/entries", bookentry.Calls{Entries: s.entries})
+	rows := make(map[string]int, len(s.rows))
+	for i := range s.entries {
+		rows[s.entries[i].Number] = s.rows[i]
+	}
+	err := s.sendCall(ctx, "/admin/v1/book/entries", bookentry.Calls{Entries: s.entries}, rows)
+	s.rows, s.entries = s.rows[:0], s.entries[:0]
+	return err
+}
+
+// sendCall sends numbered entries or events, and counts their results. rows has the row of each number, or 0 without a
+// file. The call may be repeated, because the region recognizes the numbers.
+func (s *entrySender) sendCall(ctx context.Context, path string, call any, rows map[string]int) error {
+	answer, err := s.to.retryPost(ctx, s.p, path, call)
 	if err != nil {
 		return err
 	}
@@ -110,14 +121,13 @@ func (s *entrySender) sendBatch(ctx context.Context) error {
 	if err = json.Unmarshal(answer, &out); err != nil {
 		return err
 	}
-	rows := make(map[string]int, len(s.rows))
-	for i := range s.entries {
-		rows[s.entries[i].Number] = s.rows[i]
-	}
 	for _, r := range out.Results {
 		if r.State == bookentry.Refused && len(s.refused) < spreadsheet.RefusalsMax {
-			row := rows[r.Number]
-			s.refused = append(s.refused, fmt.Sprintf("row %d, %s: %s / 第%d行：%s", row, r.Number, r.Reason.EN, row, r.Reason.ZH))
+			line := fmt.Sprintf("%s: %s / %s", r.Number, r.Reason.EN, r.Reason.ZH)
+			if row := rows[r.Number]; row > 0 {
+				line = fmt.Sprintf("row %d, %s: %s / 第%d行：%s", row, r.Number, r.Reason.EN, row, r.Reason.ZH)
+			}
+			s.refused = append(s.refused, line)
 		}
 	}
 	if out.Act != nil {
@@ -126,8 +136,7 @@ func (s *entrySender) sendBatch(ctx context.Context) error {
 	}
 	s.sum.Done, s.sum.Repeated = s.sum.Done+out.Done, s.sum.Repeated+out.Repeated
 	s.sum.Refused, s.sum.Waiting = s.sum.Refused+out.Refused, s.sum.Waiting+out.Waiting
-	s.bar.advance(len(s.entries))
-	s.rows, s.entries = s.rows[:0], s.entries[:0]
+	s.bar.advance(len(rows))
 	return nil
 }
 

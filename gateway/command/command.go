@@ -110,7 +110,7 @@ type commandLine struct {
 	Pause   pauseCommands   `cmd:"" group:"operate" help:"Pause and reopen new payments."`
 	Links   links           `cmd:"" group:"operate" help:"Show and repair the links to peer regions."`
 
-	People    people            `cmd:"" group:"accounts" help:"Import insured persons into the embedded account store."`
+	People    people            `cmd:"" group:"accounts" help:"Import insured persons, and enter their life events."`
 	Book      book              `cmd:"" group:"accounts" help:"Post to and export from the embedded account store."`
 	Reconcile reconcileCommands `cmd:"" group:"accounts" help:"Compare and close business days."`
 	Clearing  clearingCommands  `cmd:"" group:"accounts" help:"Show, export and confirm the monthly clearing."`

@@ -16,9 +16,11 @@ import (
 	"gongji/gateway/internal/support/bilingual"
 )
 
-// people are the commands about the insured persons of a region with the embedded book.
+// people are the commands about the insured persons of a region.
 type people struct {
 	Import peopleImport `cmd:"" help:"Check a list of insured persons, and import it into a running region."`
+	Event  peopleEvent  `cmd:"" help:"Enter one life event: a move, a death or a new identity number."`
+	Events peopleEvents `cmd:"" help:"Enter a daily file of life events."`
 }
 
 // peoplePerCall is how many persons one call has.
@@ -148,7 +150,8 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 	}
 	each(out.Renamed, func(row int) {
 		c.refusals.Add(&spreadsheet.RowError{Row: row, Reason: bilingual.Text{
-			EN: "the region has this identity number under a different name", ZH: "本地区已有该证件号码，但姓名不同",
+			EN: "the region has this identity number under a different name, or has replaced it with a new number",
+			ZH: "本地区已有该证件号码，但姓名不同，或该号码已变更",
 		}, Fix: bilingual.Text{
 			EN: "correct the list, or enter the new name with gateway book post", ZH: "请更正名单，或用gateway book post办理更名",
 		}})

@@ -99,8 +99,11 @@ func IDTypeColumn() Column {
 }
 
 // Document reads the columns id_type and id_number. An empty kind is a resident identity card. Errors: a *RowError.
-func (r Row) Document() (string, person.Number, error) {
-	kind, number, idType := r.Cell("id_type"), r.Cell("id_number"), person.IDTypeResident
+func (r Row) Document() (string, person.Number, error) { return r.DocumentIn("id_type", "id_number") }
+
+// DocumentIn is Document for two columns with other names.
+func (r Row) DocumentIn(typeColumn, numberColumn string) (string, person.Number, error) {
+	kind, number, idType := r.Cell(typeColumn), r.Cell(numberColumn), person.IDTypeResident
 	var err error
 	if written := strings.TrimSpace(kind.Text); person.IsBirthCode(written) { // the region checks that it is its own
 		if n, wrong := number.IDNumber(written); wrong == nil {
@@ -108,7 +111,7 @@ func (r Row) Document() (string, person.Number, error) {
 		}
 	}
 	if !kind.Empty() {
-		if idType, err = r.Code("id_type"); err != nil {
+		if idType, err = r.Code(typeColumn); err != nil {
 			return "", person.Number{}, err
 		}
 	}

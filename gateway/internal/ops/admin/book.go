@@ -257,6 +257,13 @@ func (s *Server) newReviewEntry(
 // proposeReview proposes the act, or returns the same one if it waits already: a file that is sent twice needs one
 // approval.
 func (s *Server) proposeReview(ctx context.Context, in reviewEntries) (*bookentry.Act, error) {
+	return s.proposeOnce(ctx, reviewPath, in, func() (*change, error) { return s.reviewChange(ctx, in) })
+}
+
+// proposeOnce stores an approval request with the body in, unless the same request is already pending.
+func (s *Server) proposeOnce(
+	ctx context.Context, path string, in any, makeChange func() (*change, error),
+) (*bookentry.Act, error) {
 	body, err := encodeRequest(in)
 	if err != nil {
 		return nil, err
@@ -264,7 +271,7 @@ func (s *Server) proposeReview(ctx context.Context, in reviewEntries) (*bookentr
 	if len(body) > entriesMax {
 		return nil, refuse(code.InvalidRequest)
 	}
-	a := operator.Act{Method: http.MethodPost, Target: reviewPath, ContentType: "application/json", Body: body}
+	a := operator.Act{Method: http.MethodPost, Target: path, ContentType: "application/json", Body: body}
 	digest := a.Digest(s.Suite)
 	act := &bookentry.Act{Digest: hex.EncodeToString(digest[:])}
 	err = s.readState(ctx, func(v ledger.View) error {
@@ -278,7 +285,7 @@ func (s *Server) proposeReview(ctx context.Context, in reviewEntries) (*bookentr
 	if err != nil || act.ID != "" {
 		return act, err
 	}
-	c, err := s.reviewChange(ctx, in)
+	c, err := makeChange()
 	if err != nil {
 		return nil, err
 	}
@@ -362,5 +369,6 @@ func entriesAnswer(c *ledger.PostEntries, parts []state.Part) bookentry.Answer {
 // hidesPersons reports whether an act's body must be hidden from the caller. It names persons, though masked, and only
 // operators who may decide on the act may see them.
 func hidesPersons(who caller, a *access.ActRecord) bool {
-	return strings.HasPrefix(a.Act.Target, bookPath) && !who.anonymous && !who.role.Has(a.Needs)
+	names := strings.HasPrefix(a.Act.Target, bookPath) || a.Act.Target == admin.LifeEventsPath
+	return names && !who.anonymous && !who.role.Has(a.Needs)
 }

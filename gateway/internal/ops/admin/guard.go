@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/ops/lifeevent"
 )
 
 const (
@@ -316,6 +317,9 @@ func (s *Server) answerTo(v ledger.View, c state.Command, out state.Outcome) (an
 	case *access.RegisterPlatform, *access.RevokePlatform:
 		explainPlatformRefusal(&out)
 		done = client.PlatformChange{KeyID: out.ID, Unchanged: out.Replay}
+	case *ledger.EnterLifeEvents:
+		explainStaleKeys(&out)
+		done = lifeevent.AnswerOf(c, out.Parts)
 	case *ledger.PostEntries:
 		done = entriesAnswer(c, out.Parts)
 	case *ledger.DestroyKey:

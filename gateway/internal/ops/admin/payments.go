@@ -83,7 +83,7 @@ func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findi
 }
 
 func (s *Server) findAnywhere(ctx context.Context, in admin.Search) (admin.Findings, error) {
-	if found, ok := askLeader[admin.Findings](ctx, s, relayCall{&in}); ok {
+	if found, ok := askLeader[admin.Findings](ctx, s, relayCall{Search: &in}); ok {
 		return found, nil
 	}
 	return s.findPayments(ctx, in)

@@ -79,8 +79,15 @@ func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *a
 		return err
 	}
 	found, err := v.FindPerson(tokens)
-	if err != nil || found.Person == nil || !found.Person.InBook {
+	if err != nil || found.Person == nil {
 		return err
+	}
+	if !found.Person.InBook {
+		left, failed := v.Departure(found.No)
+		if left.IsReplaced() {
+			out.Renamed = append(out.Renamed, place)
+		}
+		return failed
 	}
 	named, _, err := s.Vault.IsStored(found, p.who)
 	if err != nil || !named {

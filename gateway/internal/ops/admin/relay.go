@@ -14,9 +14,10 @@ import (
 
 const relayTimeout = 20 * time.Second // four rounds of queries, and the search itself
 
-// relayCall asks for payments, or without a search for the links.
+// relayCall asks for payments, for the peers' protocol versions, or else for the links.
 type relayCall struct {
-	Search *admin.Search `json:"search"`
+	Search    *admin.Search `json:"search"`
+	Protocols bool          `json:"protocols,omitempty"`
 }
 
 // askLeader returns the leader's answer, and whether there is one. On the leader itself there is none.
@@ -42,6 +43,8 @@ func (s *Server) AnswerRelay(ctx context.Context, request []byte) []byte {
 	case err != nil:
 	case call.Search != nil:
 		answer, err = s.findPayments(ctx, *call.Search)
+	case call.Protocols:
+		answer = s.listProtocols()
 	default:
 		answer, err = s.describeLinks()
 	}

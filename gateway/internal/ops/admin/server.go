@@ -204,6 +204,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST /admin/v1/index/rebuild", needs: dutyOperate, handler: s.rebuildIndex},
 		{pattern: "POST /admin/v1/standing", needs: dutyOperate, handler: s.setStanding},
 		{pattern: "POST /admin/v1/people", needs: dutyOperate, handler: s.receivePeople},
+		{pattern: "POST " + admin.LifeEventsPath, needs: dutyOperate, handler: s.enterLifeEvents},
 		{pattern: "POST /admin/v1/people/check", needs: dutyOperate, handler: s.checkPeople},
 		{pattern: "POST /admin/v1/clock/acknowledge", needs: dutyOperate, leaderless: true, handler: s.acknowledgeClock},
 		{pattern: "/debug/pprof/", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Index)},

@@ -54,6 +54,9 @@ func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
 	if entries, ok := c.(*ledger.PostEntries); ok && len(a.Change.Outcome.Parts) > 0 {
 		summary.Result = describeResults(entries, a.Change.Outcome.Parts)
 	}
+	if events, ok := c.(*ledger.EnterLifeEvents); ok && len(a.Change.Outcome.Parts) > 0 {
+		summary.Result = describeLifeResults(events, a.Change.Outcome.Parts)
+	}
 	return summary
 }
 
@@ -62,6 +65,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 	switch c := command.(type) {
 	case *ledger.PostEntries:
 		return r.summarizeEntries(c)
+	case *ledger.EnterLifeEvents:
+		return r.summarizeLifeEvents(c), nil
 	case *ledger.ForceRelease:
 		return r.summarizeRelease(c)
 	case *ledger.AmendDays:

@@ -232,9 +232,10 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	if err != nil {
 		return client.Grant{}, err
 	}
+	payer.Region, beneficiary.Region = g.PayerRegion, g.BeneficiaryRegion // either may have moved
 	t := g.Terms
 	out := client.Grant{
-		GrantID: g.ID, Status: string(g.EffectiveStatus(date.Of(s.Now()))), EndCause: string(g.Cause.General()),
+		GrantID: g.ID, Status: string(g.EffectiveStatus(date.Of(s.Now()))),
 		Hotline: s.hotline(), RequestID: g.Request,
 		Payer: payer, Beneficiary: beneficiary, Relation: string(t.Relation), Channel: string(t.Channel),
 		ClerkID: t.ClerkID, ScanDigest: t.ScanDigest, Consent: client.Consent(t.Consent), Proofs: []client.Proof{},
@@ -248,5 +249,15 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	for _, p := range t.Proofs {
 		out.Proofs = append(out.Proofs, client.Proof(p))
 	}
-	return out, nil
+	return withEndCause(out, g.Cause), nil
+}
+
+// withEndCause adds why a grant is over. A grant that ends by its date has no stored cause, but gets the message.
+func withEndCause(g client.Grant, cause grant.Cause) client.Grant {
+	g.EndCause, g.EndEvent = string(cause.General()), string(cause.Event())
+	if cause == "" && g.Status == string(grant.StatusEnded) && g.ValidUntil != "" {
+		cause = grant.CauseValidity
+	}
+	g.EndMessage, g.EndMessageZH = cause.Explain()
+	return g
 }

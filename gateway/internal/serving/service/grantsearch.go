@@ -114,13 +114,14 @@ func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (clie
 	if err != nil {
 		return client.Grant{}, err
 	}
-	return client.Grant{
-		GrantID: x.Entry.ID, Status: string(x.Entry.EffectiveStatus(date.Of(s.Now()))), EndCause: string(x.Cause.General()),
+	beneficiary.Region = string(s.Self) // the record of a person who moved here names their earlier region
+	return withEndCause(client.Grant{
+		GrantID: x.Entry.ID, Status: string(x.Entry.EffectiveStatus(date.Of(s.Now()))),
 		Hotline:     x.Hotline,
 		Payer:       client.MaskedPerson{IDNumber: x.Payer, Name: x.PayerName, Region: x.PayerRegion},
 		Beneficiary: beneficiary, Relation: x.Relation, Channel: x.Channel, Proofs: []client.Proof{},
 		ValidFrom: x.Entry.ValidFrom.String(), ValidUntil: x.Entry.ValidUntil.String(),
 		PerPaymentLimit: limitText(x.PerPayment), AnnualLimit: limitText(x.Annual), Funding: x.Funding,
 		Limit: walletText(x.Funding, x.Limit), MonthlyLimit: limitText(x.Monthly),
-	}, nil
+	}, x.Cause), nil
 }

@@ -39,6 +39,7 @@ func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (code.Code, 
 	if len(o.Grants) == 0 {
 		return code.GrantNotActive, nil
 	}
+	o.Who.Region = string(s.Self) // the record of a person who moved here names their earlier region
 	_, f, err := s.Exchange.PersonFacts(ctx, o.Who)
 	if err != nil {
 		return "", err

@@ -1,0 +1,59 @@
+package approval
+
+// This file summarizes approval requests for life events.
+
+import (
+	"slices"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/ops/lifeevent"
+)
+
+var lifeKinds = map[ledger.LifeKind]admin.Words{
+	ledger.LifeMovedOut:       {ZH: "医保关系转出", EN: "insurance moved out"},
+	ledger.LifeDied:           {ZH: "死亡", EN: "death"},
+	ledger.LifeNewNumber:      {ZH: "证件号码变更", EN: "new identity number"},
+	ledger.LifeMovedBack:      {ZH: "医保关系转回", EN: "insurance moved back"},
+	ledger.LifeDeathWithdrawn: {ZH: "撤销死亡登记", EN: "death entry withdrawn"},
+}
+
+func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary {
+	s := newSummary(say("登记参保人员变动（%d 笔）", "enter life events (count %d)", len(c.Events)), say(
+		"转出或死亡将终止该人员的全部共济关系和代缴委托，且无法恢复。证件号码变更后，原号码立即失效。请先核对证明材料。",
+		"A move or a death ends all the person's grants and mandates, and they cannot be restored. "+
+			"After a change of number, the old number stops working immediately. Check the documents first."))
+	s.Count = len(c.Events)
+	counts := map[ledger.LifeKind]int{}
+	for i := range c.Events {
+		e := &c.Events[i]
+		counts[e.Kind]++
+		words := say("%s，流水号 %s", "%s, event %s", lifeKinds[e.Kind], e.Number)
+		if r.WithPersons {
+			words = say("%s，%s %s", "%s, %s %s", words, e.Person.MaskedName, e.Person.MaskedNumber)
+		}
+		if r.WithPersons && e.New != nil {
+			words = say("%s → %s %s", "%s → %s %s", words, e.New.MaskedName, e.New.MaskedNumber)
+		}
+		s.Items = append(s.Items, words)
+	}
+	for _, k := range lifeevent.Kinds() {
+		if kind := ledger.LifeKind(k.Value); counts[kind] > 0 {
+			s.Facts = append(s.Facts, say("%s：%d 笔", "Total for %s: %d", lifeKinds[kind], counts[kind]))
+		}
+	}
+	return s
+}
+
+// describeLifeResults counts the entered events, and names each rejected one.
+func describeLifeResults(c *ledger.EnterLifeEvents, parts []state.Part) []admin.Words {
+	answer := lifeevent.AnswerOf(c, parts)
+	var rejected []admin.Words
+	for _, result := range answer.Results[:answer.Refused] {
+		rejected = append(rejected, say("流水号 %s 未登记：%s", "Event %s was not entered: %s", result.Number,
+			admin.Words{ZH: result.Reason.ZH, EN: result.Reason.EN}))
+	}
+	return slices.Insert(rejected, 0, say("已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔",
+		"Entered: %d, already entered: %d, rejected: %d", answer.Done, answer.Repeated, answer.Refused))
+}
