@@ -38,8 +38,9 @@ func TestRunbooks(t *testing.T) {
 	f.addFamily(f.shanghai)
 	f.verify("set-up")
 
+	f.enterLifeEvents()
 	f.replaceKeys()
-	f.verify("replacing keys")
+	f.verify("life events and replacing keys")
 	f.verify("replacing keys, with the third node as the leader")
 
 	f.addRegion()

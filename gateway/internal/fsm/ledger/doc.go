@@ -32,6 +32,7 @@
 //     premiumregister.go, premiumuse.go, premiumyear.go, command_premium.go, records_premium.go, view_premium.go.
 //   - Suspense items: apply_suspense.go.
 //   - People and embedded accounts: apply_admin.go, apply_entry.go, command_entry.go, view_accounts.go.
+//   - Life events: apply_life.go, apply_renumber.go, command_life.go, view_life.go.
 //   - Rules: apply_rules.go, command_rules.go.
 //   - Institutions: apply_institution.go, command_institution.go, view_institution.go.
 //   - Checks of new grants, and aliases of regions: binding.go, alias.go.
