@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -62,6 +63,7 @@ func blanks(path string, v any) []string {
 func TestEverythingIsWritten(t *testing.T) {
 	t.Parallel()
 	for _, s := range sampleRecords() {
+		fillBlanks(reflect.ValueOf(s.full))
 		var doc any
 		if err := json.Unmarshal([]byte(text(t, s.full)), &doc); err != nil {
 			t.Fatal(err)

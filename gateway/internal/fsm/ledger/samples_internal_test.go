@@ -172,6 +172,7 @@ func sampleCommands() []state.Command {
 		&access.SpendNonce{Auth: sampleSigned()},
 		sampleEntries(),
 		sampleLifeEvents(),
+		&MakeTopUp{sampleRequest(), "t-1", "g-1", 9, &facts},
 		&ReportDay{"310000", 2, 3, []DayDifference{{"amount", sampleSide(4), sampleSide(5)}}},
 		&CloseDay{sampleClosedDay(), &DayRevision{2}},
 		&AmendDays{"310000", []Amendment{{sampleSide(4).Movement, sampleSide(5).Movement}}},
@@ -348,6 +349,7 @@ func sampleRecords() []sample {
 	out = append(append(out, sampleArchives()...), sampleLifeRecords()...)
 	out = append(append(out, sampleEntry()), sampleNotices()...)
 	out = append(out, sampleRecoveryRecords()...)
+	out = append(out, sampleWalletRecords()...)
 	for _, c := range sampleCommands() {
 		k := commands.Find(c)
 		out = append(out, sample{fmt.Sprintf("command %02d", k.Number), c, k.Empty})

@@ -3,6 +3,7 @@ package service
 // This file adds money to wallets and reads their history.
 
 import (
+	"cmp"
 	"context"
 
 	"gongji/federation"
@@ -46,7 +47,7 @@ func (s *Service) CreateTopUp(
 	c := &ledger.MakeTopUp{Request: key, TopUpID: s.Vault.ID("t-" + string(s.Self)), GrantID: grantID, Amount: amount}
 	home, err := s.prepareTopUp(ctx, c)
 	if err != nil {
-		return client.TopUp{}, false, err
+		return s.replayTopUp(ctx, key, err)
 	}
 	o, err := s.propose(ctx, c)
 	if err != nil {
@@ -57,6 +58,17 @@ func (s *Service) CreateTopUp(
 	}
 	t, err := s.TopUp(ctx, o.ID)
 	return t, o.Replay, err
+}
+
+// replayTopUp returns the top-up that an earlier attempt of a request has made, whatever has happened since. If there
+// is none, it returns the refusal.
+func (s *Service) replayTopUp(ctx context.Context, key ledger.Request, refusal error) (client.TopUp, bool, error) {
+	earlier, err := s.FindRequest(ctx, key)
+	if err != nil || earlier == nil {
+		return client.TopUp{}, false, cmp.Or(err, refusal)
+	}
+	t, err := s.TopUp(ctx, earlier.ID)
+	return t, true, err
 }
 
 // prepareTopUp makes the checks that need no log entry, and adds what an external core system says about the payer.
