@@ -681,7 +681,7 @@ components:
         status: {type: string, description: "1 normal, 2 suspended, 4 terminated. / 1 正常，2 暂停，4 终止。", pattern: '^[0-9]{1,3}$'}
         balance: {$ref: '#/components/schemas/Amount', description: Holds do not reduce it. / 未扣减冻结。}
         held: {$ref: '#/components/schemas/Amount', description: The sum of the open holds. / 未了结的冻结总额。}
-        year: {type: integer, description: The business year that opening belongs to. / 业务年度。}
+        year: {type: integer, description: "The benefit year that opening belongs to. If the region's rule year_starts is not 01-01, give the calendar year in which the benefit year starts. / 医保年度。规则 year_starts 不是 01-01 时，填该年度起始日所在的年份。"}
         opening: {$ref: '#/components/schemas/Amount', description: The balance at the start of that year. / 年初余额。}
         provisional: {type: boolean, default: false, description: The opening balance is not published yet. / 年初余额尚未公布。}
         credited: {$ref: '#/components/schemas/Amount', description: "The amount credited since the opening balance, excluding refunds. / 年内划入，不含退费。"}
