@@ -304,7 +304,7 @@ func TestNewOrderOfChecks(t *testing.T) {
 		{"identity_mismatch", "/payer", func() { f.PayerStanding = policy.Standing{} }},
 		{"invalid_relation", "/beneficiary", func() { f.Beneficiary = f.Payer }},
 		{"invalid_request", "/valid_until", func() { in.ValidUntil = day(t, "2026-11-19") }},
-		{"invalid_request", "/limit", func() { in.Funding = grant.FundingVirtualLimit }},
+		{"invalid_request", "/limit", func() { in.Limit = 1 }},
 		{"invalid_relation", "/relation", func() { in.Relation = "friend" }},
 	} {
 		c.spoil()
