@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -271,5 +272,79 @@ func TestLifeEventsWithACore(t *testing.T) {
 		if a, _ := core.Person(t.Context(), ledger.CorePerson(next.Identity())); a.Balance != 880_00 || a.Held != 0 {
 			t.Errorf("the account: %+v", a)
 		}
+	})
+}
+
+// TestNewNumberFromAnotherRegion: a region that claims another region's person changes only its own grants.
+func TestNewNumberFromAnotherRegion(t *testing.T) {
+	t.Parallel()
+	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
+		victim, payers := w.newFamily()
+		claimed, other := victim, regiontest.NewEmployee(string(fuzhou), "吴建国", 45, 100_00)
+		claimed.Region = string(shanghai)
+		w.openAccounts(claimed, other)
+		own := w.makeGrant(payers[2], victim)
+		w.makeGrant(other, claimed)
+		next := withNumber(claimed, 140)
+		w.enterEvent("", ledger.LifeNewNumber, claimed, &next)
+		if p := w.makePayment(w.bj, victim, "1.00"); p.Status != "held" || p.Legs[0].GrantID != own {
+			t.Errorf("the person lost their grant: %s", declineCodes(p))
+		}
+		next.Region = victim.Region
+		_, err := w.bj.MakePayment(t.Context(), next, "claimed", "1.00")
+		wantRefusal(t, err, code.IdentityMismatch)
+	})
+}
+
+// TestGrantThatCrossesALifeEvent: a grant that was checked before an event and arrives after it follows the
+// event. A region that was restored without the event repeats its notice in the same way.
+func TestGrantThatCrossesALifeEvent(t *testing.T) {
+	t.Parallel()
+	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
+		old, payers := w.newFamily()
+		model := w.makeGrant(payers[2], old)
+		grantLate := func(at *regiontest.Region, payer, to regiontest.Person) string {
+			c := &ledger.MakeGrant{
+				Request: w.nextKey(), GrantID: at.Vault.ID("g-" + payer.Region), Standing: to.Facts.Standing(),
+			}
+			err := w.fz.ReadState(func(v ledger.View) error {
+				g, failed := v.Grant(model)
+				c.Terms = g.Terms
+				return failed
+			})
+			text, _ := at.Service.Commitment(t.Context())
+			c.Terms.Consent.Version, c.Terms.Consent.Digest = text.Version, text.Digest
+			c.Payer, _ = at.Vault.Person(payer.Identity(), "")
+			c.Beneficiary, _ = at.Vault.Person(to.Identity(), at.Vault.NewPersonNumber())
+			c.Persons, _ = at.Vault.SealBundle(to.Identity())
+			if _, failed := at.Put(t.Context(), c); err != nil || failed != nil {
+				t.Fatal(err, failed)
+			}
+			letPass(2 * time.Second)
+			return c.GrantID
+		}
+		next := withNumber(old, 140)
+		w.enterEvent("", ledger.LifeNewNumber, old, &next)
+		id := grantLate(w.bj, payers[0], old)
+		w.captureAll(w.sh, w.makePayment(w.sh, next, "1.00", func(r *client.PaymentRequest) { r.Grants = []string{id} }))
+		w.enterEvent("", ledger.LifeDied, next, nil)
+		w.wantEndEvent(w.sh, grantLate(w.sh, payers[1], next), "died", next)
+	})
+}
+
+// TestBirthCertificateBecomesAnIdentityNumber: a newborn keeps their grant under a new document and name.
+func TestBirthCertificateBecomesAnIdentityNumber(t *testing.T) {
+	t.Parallel()
+	c := regiontest.Config{Rules: func(_ federation.Region, r *policy.Rules) { r.BirthCertificateType = "99" }}
+	runFederation(t, c, func(t *testing.T, w *testFederation) {
+		_, payers := w.newFamily()
+		baby := regiontest.NewResident(string(fuzhou), "周之子", 46)
+		baby.IDType, baby.IDNumber = "99", "Z350123456"
+		w.openAccounts(baby)
+		w.makeGrant(payers[0], baby)
+		named := withNumber(baby, 146)
+		named.Name = "周小安"
+		w.enterEvent("", ledger.LifeNewNumber, baby, &named)
+		w.captureAll(w.sh, w.makePayment(w.sh, named, "1.00"))
 	})
 }
