@@ -291,9 +291,7 @@ func sampleRecords() []sample {
 		of("institution count", institutionCount{7}),
 		of("request with an alias", RequestRecord{Digest: sampleHash(1), Resolved: &ResolvedDigest{sampleHash(2)}}),
 		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), nil}),
-		of("person", PersonRecord{
-			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), bundle},
-		}),
+		of("person", PersonRecord{sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, nil}),
 		of("token", tokenRecord{"n-1"}),
 		of("pair", pairRecord{"g-1"}),
 		of("link", LinkRecord{
