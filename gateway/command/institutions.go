@@ -60,6 +60,9 @@ func (i *institutionsImport) Run(ctx context.Context, p *Program) error {
 		path, result = path+"/check", "nothing was changed (--compare) / 仅比对，未做更改"
 	}
 	answer, err := i.retryPost(ctx, p, path, request)
+	if errors.Is(err, errRejected) {
+		return err
+	}
 	if err != nil {
 		return fmt.Errorf("the import did not finish, and it is safe to repeat it / 导入未完成，可以重新提交: %w", err)
 	}
