@@ -6,11 +6,12 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from example import PATIENT, PAYER, TODAY, grant
 from gongji_client import Client, Key, RefusedError
 from gongji_client import new_request_id as new
-from gongji_client.model import Bill, Credential, Institution, PaymentRequest
+from gongji_client.model import Bill, Consent, Credential, GrantRequest, Institution, PaymentRequest
 
 
 def emergency() -> PaymentRequest:
@@ -26,8 +27,12 @@ def emergency() -> PaymentRequest:
     )
 
 
+def connect(key_id: str) -> Client:
+    return Client(os.environ["GONGJI_NODES"].split(","), Key(key_id, Path(os.environ["GONGJI_KEY"]).read_bytes()))
+
+
 def test_every_call() -> None:
-    c = Client(os.environ["GONGJI_NODES"].split(","), Key("example-1", Path(os.environ["GONGJI_KEY"]).read_bytes()))
+    c = connect("example-1")
     assert c.rules().annual_share == Decimal("0.7")
     assert not c.info().recovering
     g = grant(c)
@@ -72,3 +77,50 @@ def test_every_call() -> None:
     assert c.renounce_grant(g, request_id=new()).status == "revoked"
     with pytest.raises(RefusedError, match="wrong_state"):
         c.accept_grant(g, request_id=new())
+
+
+def test_wallet() -> None:
+    c = connect("example-1")
+    assert c.rules().premiums
+    assert "310000" in [region.code for region in c.regions().regions if region.open]
+    reason = c.quote(emergency()).decline_reason
+    assert reason
+    assert reason.code == "no_active_grant"
+    with pytest.raises(RefusedError) as refusal:
+        c.quote(replace(emergency(), insured_year=TODAY.year))  # Only a premium has an insured year.
+    assert refusal.value.problem.field == "/insured_year"
+    assert c.set_notice_kinds(["top_up"], request_id=new()).kinds == ["top_up"]
+
+    text = c.commitment()
+    request = GrantRequest(
+        payer=PAYER,
+        beneficiary=PATIENT,
+        relation="parent",
+        channel="portal",
+        consent=Consent(version=text.version, digest=text.digest, signature="c2lnbmVk"),
+        valid_from=TODAY,
+        funding="virtual_limit",
+        monthly_limit=Decimal(6),
+    )
+    wallet = c.create_grant(request, request_id=new())
+    g = wallet.grant_id
+    assert wallet.limit == 0
+    assert wallet.monthly_limit == 6
+    request_id = new()
+    top_up = c.create_top_up(g, Decimal(9), request_id=request_id)
+    assert top_up.status == "done"
+    assert c.top_ups(g).top_ups == [c.create_top_up(g, Decimal(9), request_id=request_id)] == [top_up]
+    assert c.patch_grant(g, request_id=new(), monthly_limit=Decimal(7)).monthly_limit == 7
+    assert c.summary(PATIENT).grants[0].available == 7
+    p = c.create_payment(emergency(), request_id=new()).payment_id
+    assert c.confirm(p, request_id=new(), wait=30).captured == 5
+
+    rows = c.statement(PAYER, "payer", TODAY, TODAY + timedelta(1), view="rows", limit=2).rows
+    assert rows
+    assert (rows[0].payment_id, rows[1].top_up_id) == (p, top_up.top_up_id)
+    assert top_up.top_up_id in [notice.top_up_id for notice in c.notices(limit=1000, include=["top_up"]).notices]
+    supervisor = connect("supervisor-1")
+    later = supervisor.movements(limit=1000, cursor=supervisor.movements(limit=1).next_cursor)
+    assert top_up.top_up_id in [movement.top_up_id for movement in later.movements]
+    assert not c.set_notice_kinds([], request_id=new()).kinds
+    assert c.revoke_grant(g, request_id=new()).end_message_zh

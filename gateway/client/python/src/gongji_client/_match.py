@@ -8,6 +8,7 @@ from urllib.parse import parse_qs, urlsplit
 import msgspec
 
 _NO_ID = "/"  # stands for an id that the response must not have
+_LISTS = ("payments", "refunds", "mandates", "grants", "top_ups")
 
 
 class ForeignResponseError(ValueError):
@@ -28,7 +29,7 @@ def check_response(method: str, path: str, body: bytes, response: bytes, echoed:
         return _check_bill(named, response)
     sent, got = msgspec.json.decode(body or b"{}"), msgspec.json.decode(response, type=dict[str, Any])
     want = {name: sent.get(name) for name in ("visit_id", "bill_id")}
-    creates = method == "POST" and (not named or part == "refunds")
+    creates = method == "POST" and (not named or part in ("refunds", "top-ups"))
     if creates:
         want["request_id"] = sent.get("request_id")
     named = "" if named == "search" else named
@@ -39,9 +40,7 @@ def check_response(method: str, path: str, body: bytes, response: bytes, echoed:
     elif kind == "quotes":
         want["payment_id"] = _NO_ID
     day = parse_qs(url.query).get("day", [""])[0]
-    lists = [
-        items for name in ("payments", "refunds", "mandates", "grants") if isinstance(items := got.get(name), list)
-    ]
+    lists = [items for name in _LISTS if isinstance(items := got.get(name), list)]
     for item in [got, *(item for items in lists for item in items if isinstance(item, dict))]:
         if any(value and item.get(name) and item[name] != value for name, value in want.items()):
             raise ForeignResponseError

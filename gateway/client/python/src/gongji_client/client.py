@@ -67,6 +67,10 @@ class Client:
         """Read whether the region is recovering after a restore, and what it may have lost."""
         return self._ask(m.Info, "GET", "/v1/info")
 
+    def regions(self) -> m.RegionList:
+        """List the regions of the federation, and whether payments with each are possible."""
+        return self._ask(m.RegionList, "GET", "/v1/regions")
+
     def create_grant(self, request: m.GrantRequest, *, request_id: str) -> m.Grant:
         """Make a grant, at the payer's home."""
         return self._ask(m.Grant, "POST", "/v1/grants", request_id=request_id, **asdict(request))
@@ -96,8 +100,9 @@ class Client:
         valid_from: date | None = None,
         valid_until: date | None = None,
         per_payment_limit: Decimal | None = None,
+        monthly_limit: Decimal | None = None,
         annual_limit: Decimal | None = None,
-        remove: list[Literal["valid_until", "per_payment_limit", "annual_limit"]] | None = None,
+        remove: list[Literal["valid_until", "per_payment_limit", "monthly_limit", "annual_limit"]] | None = None,
     ) -> m.Grant:
         """Change a grant. What is neither given nor removed stays."""
         return self._ask(
@@ -108,6 +113,7 @@ class Client:
             valid_from=valid_from,
             valid_until=valid_until,
             per_payment_limit=per_payment_limit,
+            monthly_limit=monthly_limit,
             annual_limit=annual_limit,
             remove=remove,
         )
@@ -131,6 +137,18 @@ class Client:
     def renounce_grant(self, grant_id: str, *, request_id: str) -> m.Grant:
         """End a grant by the beneficiary's will, at the beneficiary's home."""
         return self._ask(m.Grant, "POST", f"/v1/grants/{_id(grant_id)}/renounce", request_id=request_id)
+
+    def create_top_up(self, grant_id: str, amount: Decimal, *, request_id: str) -> m.TopUp:
+        """Add money to a grant's wallet. The money can be spent only when the top-up's status is "done"."""
+        return self._ask(m.TopUp, "POST", f"/v1/grants/{_id(grant_id)}/top-ups", amount=amount, request_id=request_id)
+
+    def top_ups(self, grant_id: str) -> m.TopUpList:
+        """List the top-ups of a grant, oldest first."""
+        return self._ask(m.TopUpList, "GET", f"/v1/grants/{_id(grant_id)}/top-ups")
+
+    def summary(self, beneficiary: m.Person) -> m.Summary:
+        """List the grants that a beneficiary can use, and what is left in each wallet. Call the beneficiary's home."""
+        return self._ask(m.Summary, "POST", "/v1/beneficiaries/summary", beneficiary=beneficiary)
 
     def set_order(self, beneficiary: m.Person, grants: list[str], *, request_id: str) -> m.Order:
         """Set the order in which grants are used. An empty list restores the default."""
@@ -305,9 +323,18 @@ class Client:
             cursor=cursor,
         )
 
-    def notices(self, after: int = 0, *, limit: int | None = None) -> m.NoticeList:
-        """Fetch the notices behind a number."""
-        return self._ask(m.NoticeList, "GET", "/v1/notices", after=after, limit=limit)
+    def notices(self, after: int = 0, *, limit: int | None = None, include: list[str] | None = None) -> m.NoticeList:
+        """Fetch the notices after a number. `include` adds optional kinds that set_notice_kinds has enabled."""
+        kinds = ",".join(include) if include else None
+        return self._ask(m.NoticeList, "GET", "/v1/notices", after=after, limit=limit, include=kinds)
+
+    def set_notice_kinds(self, kinds: list[str], *, request_id: str) -> m.AddressList:
+        """Replace the optional kinds of notice that the platform receives. An empty list disables all of them."""
+        return self._ask(m.AddressList, "PUT", "/v1/notices/kinds", kinds=kinds, request_id=request_id)
+
+    def movements(self, *, limit: int | None = None, cursor: str | None = None) -> m.MovementList:
+        """Read one page of all movements of the region. The key needs the role "supervision"."""
+        return self._ask(m.MovementList, "GET", "/v1/supervision/movements", limit=limit, cursor=cursor)
 
     def notice_keys(self) -> m.RegionKeys:
         """Fetch the keys with which the region signs notices."""
@@ -328,12 +355,16 @@ class Client:
         first: date,
         last: date,
         *,
+        view: Literal["movements", "rows"] | None = None,
         allow_missing: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
     ) -> m.Statement:
-        """List the movements of a person's money, at the person's home. Both days are included."""
-        fields: dict[str, Any] = {"role": role, "from": first, "to": last, "allow_missing": allow_missing}
+        """List the movements of a person's money, at the person's home. Both days are included.
+
+        The view "rows" returns `rows` instead of `entries`: one for each payment and top-up, newest first.
+        """
+        fields: dict[str, Any] = {"role": role, "from": first, "to": last, "view": view, "allow_missing": allow_missing}
         return self._ask(m.Statement, "POST", "/v1/statements", person=person, limit=limit, cursor=cursor, **fields)
 
     def evidence(self, payment_id: str) -> bytes:

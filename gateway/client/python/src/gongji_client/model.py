@@ -88,6 +88,7 @@ class GrantRequest(Struct, frozen=True, kw_only=True):
     annual_limit: Decimal | None = None
     funding: str | None = None
     limit: Decimal | None = None
+    monthly_limit: Decimal | None = None
 
 
 class PaymentRequest(Struct, frozen=True, kw_only=True):
@@ -105,6 +106,185 @@ class PaymentRequest(Struct, frozen=True, kw_only=True):
     confirm: str | None = None
     decide_within_seconds: int | None = None
     grants: list[str] | None = None
+    insured_year: int | None = None
+
+
+class TopUp(Struct, frozen=True, kw_only=True):
+    """One amount that the payer has added to a wallet."""
+
+    top_up_id: str
+    grant_id: str
+    request_id: str
+    status: str
+    code: str | None = None
+    amount: Decimal
+    created: datetime
+
+
+class TopUpList(Struct, frozen=True, kw_only=True):
+    """The top-ups of a grant."""
+
+    top_ups: list[TopUp]
+
+
+class DeclineReason(Struct, frozen=True, kw_only=True):
+    """A reason that can be shown to a citizen."""
+
+    code: str
+    message: str
+    message_zh: str
+    hotline: str
+
+
+class GrantSummary(Struct, frozen=True, kw_only=True):
+    """A grant as its beneficiary may see it."""
+
+    grant_id: str
+    status: str
+    payer: MaskedPerson
+    relation: str
+    funding: str
+    valid_from: date
+    valid_until: date | None = None
+    per_payment_limit: Decimal | None = None
+    monthly_limit: Decimal | None = None
+    annual_limit: Decimal | None = None
+    hotline: str
+    usable: bool
+    confirmed: bool
+    reason: DeclineReason | None = None
+    limit: Decimal | None = None
+    limit_left: Decimal | None = None
+    available: Decimal | None = None
+    limited_by: str | None = None
+
+
+class Summary(Struct, frozen=True, kw_only=True):
+    """The grants of a beneficiary that have not ended."""
+
+    grants: list[GrantSummary]
+    missing: list[str] | None = None
+    more: bool | None = None
+
+
+class MemberRegion(Struct, frozen=True, kw_only=True):
+    """A member of the federation."""
+
+    code: str
+    name: str
+    open: bool
+    aliases: list[str] | None = None
+
+
+class RegionList(Struct, frozen=True, kw_only=True):
+    """The members of the federation."""
+
+    regions: list[MemberRegion]
+
+
+class PremiumRule(Struct, frozen=True, kw_only=True):
+    """A yearly premium and its collection season."""
+
+    amount: Decimal
+    season_from: str
+    season_to: str
+    insured_year: int
+
+
+class TopUpRules(Struct, frozen=True, kw_only=True):
+    """The limits on a wallet's top-ups."""
+
+    amount_max: Decimal | None = None
+    per_day_max: int | None = None
+
+
+class BindingRules(Struct, frozen=True, kw_only=True):
+    """The checks that a new grant must pass."""
+
+    one_spouse: bool
+    ages: bool
+    beneficiaries_max: int | None = None
+
+
+class RowInstitution(Struct, frozen=True, kw_only=True):
+    """The institution at which a payment was made."""
+
+    code: str
+    name: str | None = None
+    region: str
+    place: str | None = None
+
+
+class StatementShare(Struct, frozen=True, kw_only=True):
+    """The part of a row under one grant."""
+
+    grant_id: str
+    counterparty: MaskedPerson
+    amount: Decimal
+
+
+class RowRefund(Struct, frozen=True, kw_only=True):
+    """The progress of one refund."""
+
+    refund_id: str
+    time: datetime
+    amount: Decimal
+    status: str
+
+
+class StatementRow(Struct, frozen=True, kw_only=True):
+    """A payment, a top-up, or the unused money of a wallet that returned to the account."""
+
+    kind: str
+    time: datetime
+    payment_id: str | None = None
+    top_up_id: str | None = None
+    status: str
+    amount: Decimal
+    refunded: Decimal | None = None
+    institution: RowInstitution | None = None
+    purpose: str | None = None
+    shares: list[StatementShare]
+    refunds: list[RowRefund] | None = None
+
+
+class Movement(Struct, frozen=True, kw_only=True):
+    """One movement of money."""
+
+    number: int
+    time: datetime
+    kind: str
+    side: str
+    amount: Decimal
+    grant_id: str | None = None
+    payment_id: str | None = None
+    hold_id: str | None = None
+    refund_id: str | None = None
+    top_up_id: str | None = None
+    payer_region: str
+    payer: MaskedPerson | None = None
+    beneficiary: MaskedPerson | None = None
+    visit_region: str | None = None
+    institution: str | None = None
+    purpose: str | None = None
+
+
+class FeedRestore(Struct, frozen=True, kw_only=True):
+    """A place at which a restore has cut the feed."""
+
+    last_number: int
+    cursor: str
+
+
+class MovementList(Struct, frozen=True, kw_only=True):
+    """One page of the supervision feed, in the order of the numbers."""
+
+    region: str
+    since: datetime
+    movements: list[Movement]
+    next_cursor: str
+    more: bool
+    restores: list[FeedRestore] | None = None
 
 
 class Commitment(Struct, frozen=True, kw_only=True):
@@ -126,6 +306,18 @@ class Rules(Struct, frozen=True, kw_only=True):
     purposes: list[str]
     relations: list[str]
     hotline: str
+    premiums: dict[str, PremiumRule] | None = None
+    emergency_days: int | None = None
+    consent: str | None = None
+    own_account: str | None = None
+    wallet_first: bool | None = None
+    kin_account_code: str | None = None
+    purposes_by_scope: dict[str, list[str]] | None = None
+    funding_by_scope: dict[str, list[str]] | None = None
+    top_ups: TopUpRules | None = None
+    binding_checks: BindingRules | None = None
+    year_starts: str | None = None
+    birth_certificate_id_type: str | None = None
 
 
 class Info(Struct, frozen=True, kw_only=True):
@@ -161,6 +353,10 @@ class Grant(Struct, frozen=True, kw_only=True):
     funding: str
     limit: Decimal | None = None
     limit_left: Decimal | None = None
+    end_event: str | None = None
+    end_message: str | None = None
+    end_message_zh: str | None = None
+    monthly_limit: Decimal | None = None
 
 
 class GrantList(Struct, frozen=True, kw_only=True):
@@ -254,6 +450,8 @@ class Payment(Struct, frozen=True, kw_only=True):
     created: datetime | None = None
     decided: datetime | None = None
     recovered: bool = False
+    decline_reason: DeclineReason | None = None
+    insured_year: int | None = None
 
 
 class Quote(Struct, frozen=True, kw_only=True):
@@ -265,6 +463,7 @@ class Quote(Struct, frozen=True, kw_only=True):
     cash_due: Decimal
     legs: list[Leg]
     declines: list[Decline]
+    decline_reason: DeclineReason | None = None
 
 
 class Totals(Struct, frozen=True, kw_only=True):
@@ -367,6 +566,7 @@ class Statement(Struct, frozen=True, kw_only=True):
     entries: list[StatementEntry]
     next_cursor: str | None = None
     missing: list[str] = []
+    rows: list[StatementRow] | None = None
 
 
 class QuotaLimit(Struct, frozen=True, kw_only=True):
@@ -401,6 +601,7 @@ class GrantQuota(Struct, frozen=True, kw_only=True):
     left: Decimal | None = None
     available: Decimal
     limited_by: str
+    monthly_limit: Decimal | None = None
 
 
 class Quota(Struct, frozen=True, kw_only=True):
@@ -443,6 +644,7 @@ class Notice(Struct, frozen=True, kw_only=True):
     year: int | None = None
     lost_from: datetime | None = None
     lost_until: datetime | None = None
+    top_up_id: str | None = None
 
 
 class NoticeList(Struct, frozen=True, kw_only=True):
@@ -473,6 +675,7 @@ class AddressList(Struct, frozen=True, kw_only=True):
     platform: str
     allowed: list[str]
     addresses: list[NoticeAddress]
+    kinds: list[str] | None = None
 
 
 class RegionKey(Struct, frozen=True, kw_only=True):

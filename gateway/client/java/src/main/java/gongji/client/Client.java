@@ -67,6 +67,11 @@ public final class Client {
     return ask(Rules.class, new Call("GET", "/v1/rules"));
   }
 
+  /** Lists the regions of the federation, and whether payments with each are possible. */
+  public RegionList regions() {
+    return ask(RegionList.class, new Call("GET", "/v1/regions"));
+  }
+
   /** Makes a grant, at the payer's home. */
   public Grant createGrant(String requestId, GrantRequest request) {
     return ask(Grant.class, new Call("POST", "/v1/grants").under(requestId).withAll(request));
@@ -115,6 +120,22 @@ public final class Client {
   /** Ends a grant by the beneficiary's will, at the beneficiary's home. */
   public Grant renounceGrant(String grantId, String requestId) {
     return ask(Grant.class, new Call("POST", "/v1/grants/" + id(grantId) + "/renounce").under(requestId));
+  }
+
+  /** Adds money to a grant's wallet. The money can be spent only when the top-up's status is "done". */
+  public TopUp createTopUp(String grantId, String requestId, BigDecimal amount) {
+    return ask(TopUp.class, new Call("POST", "/v1/grants/" + id(grantId) + "/top-ups")
+        .under(requestId).with("amount", amount));
+  }
+
+  /** Lists the top-ups of a grant, oldest first. */
+  public TopUpList topUps(String grantId) {
+    return ask(TopUpList.class, new Call("GET", "/v1/grants/" + id(grantId) + "/top-ups"));
+  }
+
+  /** Lists the grants that a beneficiary can use, and what is left in each wallet. Call the beneficiary's home. */
+  public Summary summary(Person beneficiary) {
+    return ask(Summary.class, new Call("POST", "/v1/beneficiaries/summary").with("beneficiary", beneficiary));
   }
 
   /** Sets the order in which grants are used. An empty list restores the default. */
@@ -230,7 +251,23 @@ public final class Client {
 
   /** Fetches the notices behind a number. */
   public NoticeList notices(long after, int limit) {
-    return ask(NoticeList.class, new Call("GET", "/v1/notices").with("after", after).with("limit", limit));
+    return notices(after, limit, List.of());
+  }
+
+  /** Fetches the notices after a number, including optional kinds that {@link #setNoticeKinds} has enabled. */
+  public NoticeList notices(long after, int limit, List<String> include) {
+    return ask(NoticeList.class, new Call("GET", "/v1/notices").with("after", after).with("limit", limit)
+        .with("include", include.isEmpty() ? null : String.join(",", include)));
+  }
+
+  /** Replaces the optional kinds of notice that the platform receives. An empty list disables all of them. */
+  public AddressList setNoticeKinds(String requestId, List<String> kinds) {
+    return ask(AddressList.class, new Call("PUT", "/v1/notices/kinds").under(requestId).with("kinds", kinds));
+  }
+
+  /** Reads one page of all movements of the region. The key needs the role "supervision". */
+  public MovementList movements(Page page) {
+    return ask(MovementList.class, new Call("GET", "/v1/supervision/movements").withAll(page));
   }
 
   /** Fetches the keys with which the region signs notices. */

@@ -34,14 +34,16 @@ final class Match {
       return;
     }
     JsonNode sent = call.fields;
-    boolean creates = call.method.equals("POST") && (path[3].isEmpty() || path[4].equals("refunds"));
+    boolean creates = call.method.equals("POST")
+        && (path[3].isEmpty() || path[4].equals("refunds") || path[4].equals("top-ups"));
     Map<String, String> want = idsOf(path);
     want.put("request_id", creates ? text(sent, "request_id") : "");
     want.put("visit_id", text(sent, "visit_id"));
     want.put("bill_id", text(sent, "bill_id"));
     JsonNode got = Json.read(response, JsonNode.class);
     var items = new ArrayList<>(List.of(got));
-    List.of("payments", "refunds", "mandates", "grants").forEach(name -> got.path(name).forEach(items::add));
+    List.of("payments", "refunds", "mandates", "grants", "top_ups")
+        .forEach(name -> got.path(name).forEach(items::add));
     for (JsonNode item : items) {
       boolean other = want.entrySet().stream().anyMatch(id -> differ(id.getValue(), text(item, id.getKey())))
           || item.hasNonNull("created") && !text(item, "created").startsWith(text(sent, "day"));

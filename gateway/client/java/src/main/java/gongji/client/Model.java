@@ -58,7 +58,20 @@ public final class Model {
   /** What the region allows. */
   public record Rules(
       BigDecimal annualShare, BigDecimal retainedFloor, Map<String, BigDecimal> visitLimits, int decideWithinSecondsMax,
-      List<String> purposes, List<String> relations, String hotline) {}
+      List<String> purposes, List<String> relations, String hotline, @Nullable Map<String, PremiumRule> premiums,
+      @Nullable Integer emergencyDays, @Nullable String consent, @Nullable String ownAccount,
+      @Nullable Boolean walletFirst, @Nullable String kinAccountCode,
+      @Nullable Map<String, List<String>> purposesByScope, @Nullable Map<String, List<String>> fundingByScope,
+      @Nullable TopUpRules topUps, @Nullable BindingRules bindingChecks, @Nullable String yearStarts,
+      @Nullable String birthCertificateIdType) {
+    /** Sets the fields that were added later to null. */
+    public Rules(
+        BigDecimal annualShare, BigDecimal retainedFloor, Map<String, BigDecimal> visitLimits,
+        int decideWithinSecondsMax, List<String> purposes, List<String> relations, String hotline) {
+      this(annualShare, retainedFloor, visitLimits, decideWithinSecondsMax, purposes, relations, hotline, null, null,
+          null, null, null, null, null, null, null, null, null, null);
+    }
+  }
 
   /** A payer lets a relative use the account. */
   public record Grant(
@@ -66,7 +79,19 @@ public final class Model {
       MaskedPerson payer, MaskedPerson beneficiary, String relation, String channel, @Nullable String clerkId,
       @Nullable String scanDigest, Consent consent, List<Proof> proofs, LocalDate validFrom,
       @Nullable LocalDate validUntil, @Nullable BigDecimal perPaymentLimit, @Nullable BigDecimal annualLimit,
-      String funding, @Nullable BigDecimal limit, @Nullable BigDecimal limitLeft) {}
+      String funding, @Nullable BigDecimal limit, @Nullable BigDecimal limitLeft, @Nullable String endEvent,
+      @Nullable String endMessage, @Nullable String endMessageZh, @Nullable BigDecimal monthlyLimit) {
+    /** Sets the fields that were added later to null. */
+    public Grant(
+        String grantId, String status, String endCause, String hotline, String requestId, MaskedPerson payer,
+        MaskedPerson beneficiary, String relation, String channel, String clerkId, String scanDigest, Consent consent,
+        List<Proof> proofs, LocalDate validFrom, LocalDate validUntil, BigDecimal perPaymentLimit,
+        BigDecimal annualLimit, String funding, BigDecimal limit, BigDecimal limitLeft) {
+      this(grantId, status, endCause, hotline, requestId, payer, beneficiary, relation, channel, clerkId, scanDigest,
+          consent, proofs, validFrom, validUntil, perPaymentLimit, annualLimit, funding, limit, limitLeft, null, null,
+          null, null);
+    }
+  }
 
   /** One page of grants. */
   public record GrantList(List<Grant> grants, @Nullable String nextCursor) {}
@@ -102,7 +127,18 @@ public final class Model {
       BigDecimal cashDue, @Nullable BigDecimal shortfall, @Nullable OffsetDateTime decideBy, List<Leg> legs,
       List<Decline> declines, @Nullable OffsetDateTime completableUntil, @Nullable String requestId,
       @Nullable String visitId, @Nullable String billId, @Nullable Institution institution, @Nullable String purpose,
-      @Nullable OffsetDateTime created, @Nullable OffsetDateTime decided, @Nullable boolean recovered) {
+      @Nullable OffsetDateTime created, @Nullable OffsetDateTime decided, @Nullable boolean recovered,
+      @Nullable DeclineReason declineReason, @Nullable Integer insuredYear) {
+    /** Sets the fields that were added later to null. */
+    public Payment(
+        String paymentId, String status, BigDecimal amount, BigDecimal held, BigDecimal captured, BigDecimal refunded,
+        BigDecimal cashDue, BigDecimal shortfall, OffsetDateTime decideBy, List<Leg> legs, List<Decline> declines,
+        OffsetDateTime completableUntil, String requestId, String visitId, String billId, Institution institution,
+        String purpose, OffsetDateTime created, OffsetDateTime decided, boolean recovered) {
+      this(paymentId, status, amount, held, captured, refunded, cashDue, shortfall, decideBy, legs, declines,
+          completableUntil, requestId, visitId, billId, institution, purpose, created, decided, recovered, null, null);
+    }
+
     /** A payment that was not recovered after a restore. */
     public Payment(
         String paymentId, String status, BigDecimal amount, BigDecimal held, BigDecimal captured, BigDecimal refunded,
@@ -116,7 +152,14 @@ public final class Model {
 
   /** What a payment would be answered. */
   public record Quote(
-      String status, BigDecimal amount, BigDecimal held, BigDecimal cashDue, List<Leg> legs, List<Decline> declines) {}
+      String status, BigDecimal amount, BigDecimal held, BigDecimal cashDue, List<Leg> legs, List<Decline> declines,
+      @Nullable DeclineReason declineReason) {
+    /** Sets the fields that were added later to null. */
+    public Quote(
+        String status, BigDecimal amount, BigDecimal held, BigDecimal cashDue, List<Leg> legs, List<Decline> declines) {
+      this(status, amount, held, cashDue, legs, declines, null);
+    }
+  }
 
   /** The sums of all pages. */
   public record Totals(int count, BigDecimal amount, @Nullable BigDecimal captured, BigDecimal refunded) {}
@@ -165,7 +208,14 @@ public final class Model {
       String purpose, String kind, BigDecimal amount, String status) {}
 
   /** One page of movements, oldest first. */
-  public record Statement(List<StatementEntry> entries, @Nullable String nextCursor, @Nullable List<String> missing) {}
+  public record Statement(
+      List<StatementEntry> entries, @Nullable String nextCursor, @Nullable List<String> missing,
+      @Nullable List<StatementRow> rows) {
+    /** Sets the fields that were added later to null. */
+    public Statement(List<StatementEntry> entries, String nextCursor, List<String> missing) {
+      this(entries, nextCursor, missing, null);
+    }
+  }
 
   /** What one limit allows now. */
   public record QuotaLimit(String code, BigDecimal allows) {}
@@ -179,7 +229,15 @@ public final class Model {
   public record GrantQuota(
       String grantId, MaskedPerson beneficiary, String relation, String status, @Nullable BigDecimal perPaymentLimit,
       @Nullable BigDecimal annualLimit, BigDecimal used, @Nullable BigDecimal left, BigDecimal available,
-      String limitedBy) {}
+      String limitedBy, @Nullable BigDecimal monthlyLimit) {
+    /** Sets the fields that were added later to null. */
+    public GrantQuota(
+        String grantId, MaskedPerson beneficiary, String relation, String status, BigDecimal perPaymentLimit,
+        BigDecimal annualLimit, BigDecimal used, BigDecimal left, BigDecimal available, String limitedBy) {
+      this(grantId, beneficiary, relation, status, perPaymentLimit, annualLimit, used, left, available, limitedBy,
+          null);
+    }
+  }
 
   /** What is left of an account this year, and why. */
   public record Quota(
@@ -193,7 +251,16 @@ public final class Model {
       long number, OffsetDateTime time, String kind, String status, @Nullable String code, @Nullable String paymentId,
       @Nullable String refundId, @Nullable String grantId, @Nullable String mandateId, @Nullable String requestId,
       @Nullable String billId, @Nullable BigDecimal amount, @Nullable int year, @Nullable OffsetDateTime lostFrom,
-      @Nullable OffsetDateTime lostUntil) {
+      @Nullable OffsetDateTime lostUntil, @Nullable String topUpId) {
+    /** Sets the fields that were added later to null. */
+    public Notice(
+        long number, OffsetDateTime time, String kind, String status, String code, String paymentId, String refundId,
+        String grantId, String mandateId, String requestId, String billId, BigDecimal amount, int year,
+        OffsetDateTime lostFrom, OffsetDateTime lostUntil) {
+      this(number, time, kind, status, code, paymentId, refundId, grantId, mandateId, requestId, billId, amount, year,
+          lostFrom, lostUntil, null);
+    }
+
     /** A notice without a lost interval. */
     public Notice(
         long number, OffsetDateTime time, String kind, String status, String code, String paymentId, String refundId,
@@ -218,7 +285,13 @@ public final class Model {
       @Nullable OffsetDateTime failsSince) {}
 
   /** The addresses of a platform. */
-  public record AddressList(String platform, List<String> allowed, List<NoticeAddress> addresses) {}
+  public record AddressList(
+      String platform, List<String> allowed, List<NoticeAddress> addresses, @Nullable List<String> kinds) {
+    /** Sets the fields that were added later to null. */
+    public AddressList(String platform, List<String> allowed, List<NoticeAddress> addresses) {
+      this(platform, allowed, addresses, null);
+    }
+  }
 
   /** A key with which the region signs notices. */
   public record RegionKey(
@@ -226,6 +299,73 @@ public final class Model {
 
   /** The keys that are neither revoked nor over. */
   public record RegionKeys(List<RegionKey> keys) {}
+
+  /** One amount that the payer has added to a wallet. */
+  public record TopUp(
+      String topUpId, String grantId, String requestId, String status, @Nullable String code, BigDecimal amount,
+      OffsetDateTime created) {}
+
+  /** The top-ups of a grant. */
+  public record TopUpList(List<TopUp> topUps) {}
+
+  /** A reason that can be shown to a citizen. */
+  public record DeclineReason(String code, String message, String messageZh, String hotline) {}
+
+  /** A grant as its beneficiary may see it. */
+  public record GrantSummary(
+      String grantId, String status, MaskedPerson payer, String relation, String funding, LocalDate validFrom,
+      @Nullable LocalDate validUntil, @Nullable BigDecimal perPaymentLimit, @Nullable BigDecimal monthlyLimit,
+      @Nullable BigDecimal annualLimit, String hotline, boolean usable, boolean confirmed,
+      @Nullable DeclineReason reason, @Nullable BigDecimal limit, @Nullable BigDecimal limitLeft,
+      @Nullable BigDecimal available, @Nullable String limitedBy) {}
+
+  /** The grants of a beneficiary that have not ended. */
+  public record Summary(List<GrantSummary> grants, @Nullable List<String> missing, @Nullable Boolean more) {}
+
+  /** A member of the federation. */
+  public record MemberRegion(String code, String name, boolean open, @Nullable List<String> aliases) {}
+
+  /** The members of the federation. */
+  public record RegionList(List<MemberRegion> regions) {}
+
+  /** A yearly premium and its collection season. */
+  public record PremiumRule(BigDecimal amount, String seasonFrom, String seasonTo, int insuredYear) {}
+
+  /** The limits on a wallet's top-ups. */
+  public record TopUpRules(@Nullable BigDecimal amountMax, @Nullable Integer perDayMax) {}
+
+  /** The checks that a new grant must pass. */
+  public record BindingRules(boolean oneSpouse, boolean ages, @Nullable Integer beneficiariesMax) {}
+
+  /** The institution at which a payment was made. */
+  public record RowInstitution(String code, @Nullable String name, String region, @Nullable String place) {}
+
+  /** The part of a row under one grant. */
+  public record StatementShare(String grantId, MaskedPerson counterparty, BigDecimal amount) {}
+
+  /** The progress of one refund. */
+  public record RowRefund(String refundId, OffsetDateTime time, BigDecimal amount, String status) {}
+
+  /** A payment, a top-up, or the unused money of a wallet that returned to the account. */
+  public record StatementRow(
+      String kind, OffsetDateTime time, @Nullable String paymentId, @Nullable String topUpId, String status,
+      BigDecimal amount, @Nullable BigDecimal refunded, @Nullable RowInstitution institution, @Nullable String purpose,
+      List<StatementShare> shares, @Nullable List<RowRefund> refunds) {}
+
+  /** One movement of money. */
+  public record Movement(
+      long number, OffsetDateTime time, String kind, String side, BigDecimal amount, @Nullable String grantId,
+      @Nullable String paymentId, @Nullable String holdId, @Nullable String refundId, @Nullable String topUpId,
+      String payerRegion, @Nullable MaskedPerson payer, @Nullable MaskedPerson beneficiary,
+      @Nullable String visitRegion, @Nullable String institution, @Nullable String purpose) {}
+
+  /** A place at which a restore has cut the feed. */
+  public record FeedRestore(long lastNumber, String cursor) {}
+
+  /** One page of the supervision feed, in the order of the numbers. */
+  public record MovementList(
+      String region, OffsetDateTime since, List<Movement> movements, String nextCursor, boolean more,
+      @Nullable List<FeedRestore> restores) {}
 
   /** An error answer, in both languages. Programs go by the code. */
   public record Problem(

@@ -32,6 +32,7 @@ public final class Requests {
     private List<Proof> proofs = List.of();
     private LocalDate validUntil;
     private BigDecimal perPaymentLimit;
+    private BigDecimal monthlyLimit;
     private BigDecimal annualLimit;
     private String funding;
     private BigDecimal limit;
@@ -51,6 +52,7 @@ public final class Requests {
     public GrantRequest proofs(List<Proof> value) { proofs = value; return this; }
     public GrantRequest validUntil(LocalDate value) { validUntil = value; return this; }
     public GrantRequest perPaymentLimit(BigDecimal value) { perPaymentLimit = value; return this; }
+    public GrantRequest monthlyLimit(BigDecimal value) { monthlyLimit = value; return this; }
     public GrantRequest annualLimit(BigDecimal value) { annualLimit = value; return this; }
     public GrantRequest funding(String value) { funding = value; return this; }
     public GrantRequest limit(BigDecimal value) { limit = value; return this; }
@@ -66,6 +68,7 @@ public final class Requests {
     private final LocalDate visitDate;
     private final Bill bill;
     private final BigDecimal amount;
+    private Integer insuredYear;
     private Boolean allowPartial;
     private String confirm;
     private Integer decideWithinSeconds;
@@ -84,23 +87,26 @@ public final class Requests {
       this.amount = amount;
     }
 
+    public PaymentRequest insuredYear(int value) { insuredYear = value; return this; }
     public PaymentRequest allowPartial(boolean value) { allowPartial = value; return this; }
     public PaymentRequest confirm(String value) { confirm = value; return this; }
     public PaymentRequest decideWithinSeconds(int value) { decideWithinSeconds = value; return this; }
     public PaymentRequest grants(List<String> value) { grants = value; return this; }
   }
 
-  /** Changes of a grant. What can be removed: "valid_until", "per_payment_limit", "annual_limit". */
+  /** Changes of a grant. What can be removed: "valid_until", "per_payment_limit", "monthly_limit", "annual_limit". */
   public static final class GrantPatch {
     private LocalDate validFrom;
     private LocalDate validUntil;
     private BigDecimal perPaymentLimit;
+    private BigDecimal monthlyLimit;
     private BigDecimal annualLimit;
     private List<String> remove;
 
     public GrantPatch validFrom(LocalDate value) { validFrom = value; return this; }
     public GrantPatch validUntil(LocalDate value) { validUntil = value; return this; }
     public GrantPatch perPaymentLimit(BigDecimal value) { perPaymentLimit = value; return this; }
+    public GrantPatch monthlyLimit(BigDecimal value) { monthlyLimit = value; return this; }
     public GrantPatch annualLimit(BigDecimal value) { annualLimit = value; return this; }
     public GrantPatch remove(List<String> value) { remove = value; return this; }
   }
@@ -123,6 +129,7 @@ public final class Requests {
     private final LocalDate from;
     private final LocalDate to;
     private Boolean allowMissing;
+    private String view;
 
     public StatementRequest(Person person, String role, LocalDate from, LocalDate to) {
       this.person = person;
@@ -132,6 +139,8 @@ public final class Requests {
     }
 
     public StatementRequest allowMissing(boolean value) { allowMissing = value; return this; }
+    /** Selects "movements" (the default), or "rows" for one row for each payment and top-up, newest first. */
+    public StatementRequest view(String value) { view = value; return this; }
   }
 
   /** What was made on one business day. */

@@ -17,9 +17,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDate;
 import java.util.List;
+import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 
 /** The calls that the example leaves out, against the testnet of .ci/clients. */
+@TestMethodOrder(MethodOrderer.MethodName.class) // everyCall expects that the first notices have no optional kind.
 class EveryCallIT {
   static final Person PAYER = new Person("01", "310105196710056218", "张梓萱", "310000");
   static final Person PATIENT = new Person("01", "310105195112103577", "张海燕", "310000");
@@ -39,10 +42,48 @@ class EveryCallIT {
         new Bill(id(), TEN, BigDecimal.ZERO, TEN, null), TEN).allowPartial(false).decideWithinSeconds(600);
   }
 
+  static Client connect(String keyId) throws IOException {
+    var key = new Key(keyId, Files.readString(Path.of(System.getenv("GONGJI_KEY"))));
+    return new Client(List.of(System.getenv("GONGJI_NODES").split(",")), key);
+  }
+
+  @Test
+  void wallet() throws IOException {
+    c = connect("example-1");
+    assertNotNull(c.rules().premiums().get("resident_premium").seasonFrom());
+    assertTrue(c.regions().regions().stream().anyMatch(region -> region.code().equals("310000") && region.open()));
+    assertEquals("no_active_grant", c.quote(emergency()).declineReason().code());
+    var refusal = assertThrows(GatewayException.Refused.class, () -> c.quote(emergency().insuredYear(TODAY.getYear())));
+    assertEquals("/insured_year", refusal.problem().field()); // Only a premium has an insured year.
+    assertEquals(List.of("top_up"), c.setNoticeKinds(id(), List.of("top_up")).kinds());
+
+    var consent = new Consent(c.commitment().version(), c.commitment().digest(), "c2lnbmVk");
+    Grant wallet = c.createGrant(id(),
+        new GrantRequest(PAYER, PATIENT, "parent", "portal", consent, TODAY).funding("virtual_limit").monthlyLimit(ONE));
+    String g = wallet.grantId();
+    assertEquals(ONE, wallet.monthlyLimit());
+    TopUp topUp = c.createTopUp(g, id(), TEN);
+    assertEquals("done", topUp.status());
+    assertEquals(topUp, c.createTopUp(g, topUp.requestId(), TEN));
+    assertEquals(List.of(topUp), c.topUps(g).topUps());
+    assertEquals(ONE, c.summary(PATIENT).grants().get(0).available());
+    c.patchGrant(g, id(), new GrantPatch().monthlyLimit(TEN));
+    String p = c.createPayment(id(), emergency()).paymentId();
+    assertEquals("captured", c.confirm(p, id(), null, 30).status());
+
+    var days = new StatementRequest(PAYER, "payer", TODAY, TODAY.plusDays(1)).view("rows");
+    assertEquals(p, c.statement(days, Page.FIRST).rows().get(0).paymentId());
+    String t = topUp.topUpId();
+    assertTrue(c.notices(0, 1000, List.of("top_up")).notices().stream().anyMatch(n -> t.equals(n.topUpId())));
+    MovementList feed = connect("supervisor-1").movements(new Page(1000, null));
+    assertTrue(feed.movements().stream().anyMatch(movement -> t.equals(movement.topUpId())));
+    c.setNoticeKinds(id(), List.of());
+    assertNotNull(c.revokeGrant(g, id()).endMessageZh());
+  }
+
   @Test
   void everyCall() throws IOException {
-    var key = new Key("example-1", Files.readString(Path.of(System.getenv("GONGJI_KEY"))));
-    c = new Client(List.of(System.getenv("GONGJI_NODES").split(",")), key);
+    c = connect("example-1");
     assertEquals(new BigDecimal("0.70"), c.rules().annualShare());
     assertEquals(false, c.info().recovering());
     var consent = new Consent(c.commitment().version(), c.commitment().digest(), "c2lnbmVk");
