@@ -198,8 +198,8 @@ var badInputs = []struct {
 	{"funding", func(in *grant.Input) { in.Funding = new("credit") }, "invalid_request", "/funding"},
 	{"limit of a balance", func(in *grant.Input) { in.Limit = new("1.00") }, "invalid_request", "/limit"},
 	{
-		"virtual limit without limit", func(in *grant.Input) { in.Funding = new("virtual_limit") }, "invalid_request",
-		"/limit",
+		"monthly limit of zero", func(in *grant.Input) { in.MonthlyLimit = new("0.00") }, "invalid_amount",
+		"/monthly_limit",
 	},
 	{
 		"virtual limit 0", func(in *grant.Input) { in.Funding, in.Limit = new("virtual_limit"), new("0.00") },

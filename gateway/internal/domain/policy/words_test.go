@@ -24,7 +24,7 @@ var codeTable = map[int][]code.Code{
 		"consent_outdated", "grant_not_active", "identity_mismatch", "kin_account", "amount_exceeds_self_borne",
 		"own_account_first", "credential_mismatch", "remote_use_required", "purpose_forbidden", "purpose_not_open",
 		"institution_not_designated", "balance_insufficient", "annual_quota", "retained_floor", "visit_limit",
-		"payment_limit", "grant_annual_limit",
+		"payment_limit", "grant_annual_limit", "grant_monthly_limit", "top_up_limit",
 		"binding_not_allowed", "funding_not_allowed", "refund_exceeds_captured", "account_closed", "premium_paid",
 		"possible_duplicate",
 	},
@@ -70,7 +70,7 @@ func TestDeclineCodes(t *testing.T) {
 	want := []code.Code{
 		"not_found", "grant_not_active", "payer_scheme", "payer_not_insured", "relation_not_allowed",
 		"region_pair_closed", "purpose_not_open", "balance_insufficient", "annual_quota", "retained_floor",
-		"visit_limit", "payment_limit", "grant_annual_limit", "core_unavailable", "region_unreachable",
+		"visit_limit", "payment_limit", "grant_annual_limit", "grant_monthly_limit", "core_unavailable", "region_unreachable",
 		"funding_not_allowed",
 	}
 	if got := code.Declines(); !slices.Equal(got, append(slices.Clone(want), "own_account_first", "premium_paid")) {
