@@ -188,7 +188,9 @@ func TestPaymentReadsOneInstitution(t *testing.T) {
 	})
 }
 
-func BenchmarkPaymentByInstitutions(b *testing.B) {
+// BenchmarkQuoteByInstitutions uses quotes, which run all checks of a payment and write nothing. Writes would measure
+// the test log, whose state is a sorted slice.
+func BenchmarkQuoteByInstitutions(b *testing.B) {
 	for _, size := range []int{10, policy.DesignationsMax} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			f, err := regiontest.New(regiontest.Config{Codes: []federation.Region{regiontest.Beijing}})
@@ -206,10 +208,9 @@ func BenchmarkPaymentByInstitutions(b *testing.B) {
 				b.Fatal(err)
 			}
 			for n := 0; b.Loop(); n++ {
-				p, err := r.MakePayment(b.Context(), patient, fmt.Sprint("visit-", n), "0.01", func(q *client.PaymentRequest) {
-					q.Institution.Code, q.Confirm = fmt.Sprint("T", n%size), client.ConfirmAuto
-				})
-				if err != nil || p.Status != "captured" {
+				q := r.PaymentRequest(patient, "visit", "0.01")
+				q.Institution.Code = fmt.Sprint("T", n%size)
+				if p, err := r.Service.Quote(b.Context(), q); err != nil || p.Status != "held" {
 					b.Fatalf("%+v, %v", p, err)
 				}
 			}
