@@ -136,13 +136,36 @@ func TestSandbox(t *testing.T) {
 		}
 		return nil
 	})
+	start("the wallet calls", 1, func() error { return playWalletCalls(ctx, page, node) })
 	all.Wait()
 	t.Run("platform check", func(t *testing.T) { checkPlatforms(t, node) })
 }
 
+// playWalletCalls (R-10, R-20, R-29, R-31) runs the page's second block, and compares what it prints with the page.
+func playWalletCalls(ctx context.Context, page string, shanghai topology.Node) error {
+	blocks := regexp.MustCompile("(?s)```(?:bash|text)\n(.*?)```").FindAllStringSubmatch(page, -1)
+	host, port, _ := strings.Cut(shanghai.API, ":")
+	middle, err := strconv.Atoi(port)
+	if err != nil {
+		return err
+	}
+	typed := blocks[1][1]
+	for i, address := range []string{"127.0.0.1:18110;", "127.0.0.1:18210;", "127.0.0.1:18310\n"} {
+		typed = strings.Replace(typed, address, fmt.Sprintf("%s:%d\n", host, middle+100*(i-1)), 1)
+	}
+	out, err := exec.CommandContext(ctx, "bash", "-euc", typed).CombinedOutput()
+	for i, want := range strings.Split(blocks[2][1], "\n") {
+		if got := append(strings.Split(string(out), "\n"), make([]string, i)...)[i]; got != want || err != nil {
+			return errors.Join(fmt.Errorf("want %s, got %s, in:\n%s", want, got, out), err)
+		}
+	}
+	return nil
+}
+
 // overtaken matches the answers that the gateway's own deadlines cause when the test stands still for seconds.
 var overtaken = regexp.MustCompile(
-	`got .*(region_unreachable|no_leader|timeout|requested|capturing|releasing|expired)|want capturing, got captured`)
+	`got .*(region_unreachable|no_leader|timeout|requested|capturing|releasing|expired)|want capturing, got captured|` +
+		`want slow core system: requested, got slow core system: done`)
 
 // visit is one bill on its way. It uses plain HTTP, since the client would repeat a 502.
 type visit struct {
@@ -219,6 +242,9 @@ func (v *visit) outcome(ctx context.Context, path, body string) string {
 	}
 	for _, d := range a.Declines {
 		words = append(words, d.Code)
+	}
+	if a.DeclineReason != nil && len(a.Declines) == 0 {
+		words = append(words, a.DeclineReason.Code)
 	}
 	if a.Shortfall != "" {
 		words = append(words, "shortfall", a.Shortfall)

@@ -15,7 +15,7 @@ func (f *Federation) morePeople() []topology.Person {
 	if !f.plan.Sandbox {
 		return nil
 	}
-	return sandbox.People()
+	return append(sandbox.People(), sandbox.WalletPeople()...)
 }
 
 func (f *Federation) openSandbox() error {

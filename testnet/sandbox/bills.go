@@ -26,6 +26,9 @@ const CoreRegion = fuzhou
 // plenty is a balance whose quota lasts for a hundred million bills.
 const plenty = "100000000000.00"
 
+// fullWallet lasts for more than a million bills.
+const fullWallet = "1000000000.00"
+
 const allOrNothing = `"allow_partial":false`
 
 // bill is one outcome, and what leads to it.
@@ -37,6 +40,12 @@ type bill struct {
 	payerHome          string // Beijing if empty; CoreRegion with a fault
 	balance, opening   string // of the payer; plenty if empty
 	perPayment, annual string // limits of the grant
+	monthly            string
+	wallet             bool   // the grant is a wallet
+	topUp              string // the wallet's first amount, if it has one
+	ownAccount         bool   // the patient has money in an account of their own
+	unbound            bool   // there is no grant
+	payerDied          bool
 	suspended          bool
 	fault              fault
 
@@ -61,18 +70,26 @@ var outcomes = []bill{
 	{id: "expiry", patientName: "沙过期", outcome: "不确认则过期 expires undecided", adds: `"decide_within_seconds":5`},
 	{id: "failed_refund", patientName: "沙退款", outcome: "退费失败 paid, and refunds fail", fault: refusedRefund},
 	{id: "shortfall", patientName: "沙短款", outcome: "扣款失败 held, and nothing is taken", fault: refusedCapture},
+	{id: "no_active_grant", patientName: "沙无权", outcome: "拒付 declined", unbound: true},
+	{id: "payer_died", patientName: "沙终止", outcome: "拒付 declined, no_active_grant", payerDied: true},
+	{id: "grant_monthly_limit", patientName: "沙月限", outcome: "拒付 declined", adds: allOrNothing, monthly: "100.00"},
+	{id: "wallet_empty", patientName: "沙用完", outcome: "拒付 declined, balance_insufficient", wallet: true},
+	{id: "wallet_first", patientName: "沙优先", outcome: "钱包支付 paid", wallet: true, topUp: fullWallet, ownAccount: true},
+	{id: "own_account_first", patientName: "沙本人", outcome: "报错 422", ownAccount: true},
+	{id: "suspense_refund", patientName: "沙挂账", outcome: "退费挂账 paid, and refunds go to suspense", fault: closedAccount},
+}
+
+// newPerson returns a resident without an account. Nobody else in the testnet comes from these districts.
+func newPerson(name, home, birth string, place int) topology.Person {
+	district := map[string]string{beijing: "110107", shanghai: "310109", fuzhou: "350121"}[home]
+	return topology.Person{
+		IDNumber: topology.IdentityNumber(district, birth, place+1), Name: name, Region: home,
+		Scheme: topology.Resident, Status: topology.StatusNormal, Balance: "0.00", YearOpening: "0.00",
+	}
 }
 
 // bills are the outcomes with their people.
 func bills() []bill {
-	// Nobody else in the testnet comes from these districts.
-	districts := map[string]string{beijing: "110107", shanghai: "310109", fuzhou: "350121"}
-	person := func(name, home, birth string, place int) topology.Person {
-		return topology.Person{
-			IDNumber: topology.IdentityNumber(districts[home], birth, place+1), Name: name, Region: home,
-			Scheme: topology.Resident, Status: topology.StatusNormal, Balance: "0.00", YearOpening: "0.00",
-		}
-	}
 	all := make([]bill, len(outcomes))
 	for i, b := range outcomes {
 		home := shanghai
@@ -82,10 +99,13 @@ func bills() []bill {
 		if b.fault != noFault {
 			b.payerHome = CoreRegion
 		}
-		b.patient = person(b.patientName, home, "19500101", i)
-		b.payer = person("沙共济", cmp.Or(b.payerHome, beijing), "19800101", i)
+		b.patient = newPerson(b.patientName, home, "19500101", i)
+		b.payer = newPerson("沙共济", cmp.Or(b.payerHome, beijing), "19800101", i)
 		b.payer.Scheme = topology.Employee
 		b.payer.Balance, b.payer.YearOpening = cmp.Or(b.balance, plenty), cmp.Or(b.opening, plenty)
+		if b.ownAccount {
+			b.patient.Scheme, b.patient.Balance, b.patient.YearOpening = topology.Employee, "1000.00", "1000.00"
+		}
 		all[i] = b
 	}
 	return all

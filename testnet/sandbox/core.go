@@ -28,6 +28,9 @@ const (
 	lateCapture
 	refusedCapture
 	refusedRefund
+	closedAccount
+	lateHold
+	shortHold
 )
 
 // lateBy is as long as a confirm waits by default. A gateway repeats a capture after 2 s, 6 s and 14 s.
@@ -41,16 +44,16 @@ type Sandbox struct {
 	faults   map[string]fault // by identity number; never changed
 	prepared atomic.Bool      // nobody is away before, since a grant needs both persons
 
-	mu       sync.Mutex
-	holds    map[string]fault     // by reference
-	captures map[string]time.Time // when a late capture was first asked for, by its hold
+	mu        sync.Mutex
+	holds     map[string]fault     // by reference
+	lateCalls map[string]time.Time // when a late hold or capture was first asked for, by the hold's reference
 }
 
 // New opens the accounts of CoreRegion's people.
 func New(people []config.Person) (*Sandbox, error) {
 	s := &Sandbox{
 		SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{}),
-		faults:  map[string]fault{}, holds: map[string]fault{}, captures: map[string]time.Time{},
+		faults:  map[string]fault{}, holds: map[string]fault{}, lateCalls: map[string]time.Time{},
 	}
 	var failed error
 	whole := func(text string) int64 { // of a code, or the fen of yuan with two places
@@ -70,6 +73,9 @@ func New(people []config.Person) (*Sandbox, error) {
 	for _, b := range bills() {
 		s.faults[b.payer.IDNumber], s.faults[b.patient.IDNumber] = b.fault, b.fault
 	}
+	for i, w := range walletPayers {
+		s.faults[w.person(i).IDNumber] = w.fault
+	}
 	return s, nil
 }
 
@@ -81,11 +87,18 @@ func (s *Sandbox) Person(ctx context.Context, p adapters.Person) (adapters.Accou
 	return s.SimCore.Person(ctx, p)
 }
 
-// Hold notes the payer's fault, since later calls name the hold only.
+// Hold is late or holds only half for the payers with such a fault. It notes the fault, because later calls name only
+// the hold.
 func (s *Sandbox) Hold(ctx context.Context, c adapters.Call, p adapters.Person, amount, floor int64) (int64, error) {
 	s.mu.Lock()
 	s.holds[c.Ref] = s.faults[p.Number]
 	s.mu.Unlock()
+	switch f := s.faults[p.Number]; {
+	case f == lateHold && time.Since(s.firstAttempt(c.Ref)) < lateBy:
+		return 0, adapters.ErrUnavailable
+	case f == shortHold:
+		amount = max(amount/2, 1)
+	}
 	return s.SimCore.Hold(ctx, c, p, amount, floor)
 }
 
@@ -94,16 +107,17 @@ func (s *Sandbox) Capture(ctx context.Context, c adapters.Call, hold string, amo
 	switch f := s.faultOf(hold); {
 	case f == refusedCapture:
 		return &adapters.RefusedError{Reason: adapters.ReasonBalance}
-	case f == lateCapture && time.Since(s.firstCapture(hold)) < lateBy:
+	case f == lateCapture && time.Since(s.firstAttempt(hold)) < lateBy:
 		return adapters.ErrUnavailable
 	}
 	return s.SimCore.Capture(ctx, c, hold, amount)
 }
 
-// Refund is refused for the payer with that fault.
+// Refund is refused for the payers with such a fault.
 func (s *Sandbox) Refund(ctx context.Context, c adapters.Call, hold string, amount int64) error {
-	if s.faultOf(hold) == refusedRefund {
-		return &adapters.RefusedError{Reason: adapters.ReasonStatus}
+	refusals := map[fault]adapters.Reason{refusedRefund: adapters.ReasonStatus, closedAccount: adapters.ReasonClosed}
+	if reason, refused := refusals[s.faultOf(hold)]; refused {
+		return &adapters.RefusedError{Reason: reason}
 	}
 	return s.SimCore.Refund(ctx, c, hold, amount)
 }
@@ -114,11 +128,11 @@ func (s *Sandbox) faultOf(hold string) fault {
 	return s.holds[hold]
 }
 
-func (s *Sandbox) firstCapture(hold string) time.Time {
+func (s *Sandbox) firstAttempt(hold string) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.captures[hold].IsZero() {
-		s.captures[hold] = time.Now()
+	if s.lateCalls[hold].IsZero() {
+		s.lateCalls[hold] = time.Now()
 	}
-	return s.captures[hold]
+	return s.lateCalls[hold]
 }

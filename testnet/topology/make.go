@@ -160,7 +160,7 @@ func (m *folderMaker) makeSecrets() error {
 	if err = m.makeFourth(certifier); err != nil {
 		return err
 	}
-	root, err := makeDirectory(m.layout, keys, certifier, m.now)
+	root, err := makeDirectory(m.layout, m.plan, keys, certifier, m.now)
 	m.root = root
 	return err
 }
@@ -199,7 +199,7 @@ func (m *folderMaker) writePeople() error {
 		file := files[p.Region]
 		file.People = append(file.People, config.Person{
 			IDNumber: p.IDNumber, Name: p.Name, Scheme: p.Scheme, Status: p.Status,
-			Balance: p.Balance, YearOpening: p.YearOpening, Family: p.Family,
+			Balance: p.Balance, YearOpening: p.YearOpening, Family: p.Family, IDType: p.IDType,
 		})
 	}
 	son, mother := WalletPeople()
@@ -230,8 +230,6 @@ type regionRules struct {
 	EmergencyDays int                `json:"emergency_days"`
 	Premiums      map[string]premium `json:"premiums"`
 	Sources       map[string]string  `json:"sources"`
-
-	KinAccountCode string `json:"kin_account_code,omitempty"`
 }
 
 // premium is a premium that is collected once a year, in a season (R-20).
@@ -254,9 +252,6 @@ type institution struct {
 	Purposes []string `json:"purposes"`
 }
 
-// kinRegion is the only region that accepts a code from a kin account.
-const kinRegion = "350100"
-
 func (m *folderMaker) writeRules() error {
 	for _, r := range Regions() {
 		file := regionRules{
@@ -272,13 +267,18 @@ func (m *folderMaker) writeRules() error {
 		} {
 			file.Sources[figure] = "the testnet's own figures, after R-02, R-09, R-14, R-16, R-17, R-20"
 		}
-		if r.Code == kinRegion {
-			file.KinAccountCode, file.Sources["kin_account_code"] = "accept", "R-10"
+		keys := m.plan.walletRules(r.Code)
+		for key := range keys {
+			file.Sources[key] = "the testnet's own choice, after R-10, R-12 and R-29"
 		}
 		for _, i := range r.Institutions() {
 			file.Institutions = append(file.Institutions, institution{i.Code, i.Name, i.Kind, i.Purposes})
 		}
-		if err := writeJSON(filepath.Join(m.layout.Region(r.Code), rulesName), file); err != nil {
+		fixed, err := json.Marshal(file)
+		if err = errors.Join(err, json.Unmarshal(fixed, &keys)); err != nil { // adds them to the optional keys
+			return fmt.Errorf("topology: %w", err)
+		}
+		if err = writeJSON(filepath.Join(m.layout.Region(r.Code), rulesName), keys); err != nil {
 			return err
 		}
 	}

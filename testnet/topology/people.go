@@ -3,6 +3,7 @@ package topology
 // This file makes synthetic people from fixed seeds: the same ones at every start.
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -43,11 +44,14 @@ type Person struct {
 	Balance     string `json:"balance"`
 	YearOpening string `json:"year_opening"`
 	Family      int    `json:"family"`
+	IDType      string `json:"id_type,omitempty"` // empty for a resident identity card
 }
 
 // ForAPI is the person as requests to a gateway carry one.
 func (p Person) ForAPI() client.Person {
-	return client.Person{IDType: client.IDTypeResident, IDNumber: p.IDNumber, Name: p.Name, Region: p.Region}
+	return client.Person{
+		IDType: cmp.Or(p.IDType, client.IDTypeResident), IDNumber: p.IDNumber, Name: p.Name, Region: p.Region,
+	}
 }
 
 // Pair is a payer and a beneficiary of the load, and the visit region. All three regions differ.

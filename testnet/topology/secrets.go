@@ -116,7 +116,9 @@ func makeRoot(l Layout) error {
 
 // makeDirectory makes and signs the first directory with the code of `gateway directory`. It returns the root's public
 // key for the nodes' configuration.
-func makeDirectory(l Layout, keys map[string][]federation.Key, a *certifier, now time.Time) (config.Root, error) {
+func makeDirectory(
+	l Layout, plan Plan, keys map[string][]federation.Key, a *certifier, now time.Time,
+) (config.Root, error) {
 	if err := makeRoot(l); err != nil {
 		return config.Root{}, err
 	}
@@ -124,7 +126,7 @@ func makeDirectory(l Layout, keys map[string][]federation.Key, a *certifier, now
 	root.Trust(&data, [][]byte{a.root, a.issuer.Certificate().Raw}, [][]byte{a.list})
 	for i, r := range Regions() {
 		err := root.AddRegion(&data, federation.Member{
-			Code: federation.Region(r.Code), Name: r.NameZH, Aliases: []string{r.Name}, State: federation.MemberOpen,
+			Code: federation.Region(r.Code), Name: r.NameZH, Aliases: plan.aliases(r), State: federation.MemberOpen,
 			Protocol: protocol, Keys: keys[r.Code],
 		})
 		if err != nil {
