@@ -56,6 +56,7 @@ func sampleBodies() []*wirepb.Body {
 			PaymentId: "p-1", GrantId: "g-1", Purpose: "resident_premium", State: "wanted", Created: 5,
 		}}},
 		{Kind: &wirepb.Body_PremiumAnswer{PremiumAnswer: &wirepb.PremiumAnswer{PaymentId: "p-1", Code: "premium_paid"}}},
+		{Kind: &wirepb.Body_NewNumber{NewNumber: &wirepb.NewNumber{GrantId: "g"}}},
 		{Kind: &wirepb.Body_GrantRenounced{GrantRenounced: &wirepb.GrantRenounced{GrantId: "g-1"}}},
 		{Kind: &wirepb.Body_SummaryAsk{SummaryAsk: &wirepb.SummaryAsk{Grants: []string{"g-1"}}}},
 		{Kind: &wirepb.Body_SummaryAnswer{SummaryAnswer: &wirepb.SummaryAnswer{Grants: []*wirepb.GrantState{
