@@ -250,7 +250,7 @@ func TestPlatformKeys(t *testing.T) {
 	}
 }
 
-// TestPlatformSwitchesWaitForFormat checks that the switches of a key are not stored while an older node may be running.
+// TestPlatformSwitchesWaitForFormat checks that a key's switches are not stored while an older node may be running.
 func TestPlatformSwitchesWaitForFormat(t *testing.T) {
 	t.Parallel()
 	f := federationOf(t, shanghai)

@@ -74,7 +74,8 @@ func (a *app) sealRequest(operation string, data map[string]any, change func(mem
 		change(members)
 	}
 	blocks, _ := emm.New().(crypto.Blocks)
-	out, err := national.SealEnvelope(members, inner, appSecret, a.platform.National.Dialect, blocks.Block, a.key.private.Sign)
+	dialect := a.platform.National.Dialect
+	out, err := national.SealEnvelope(members, inner, appSecret, dialect, blocks.Block, a.key.private.Sign)
 	if err != nil {
 		a.t.Fatal(err)
 	}
