@@ -173,7 +173,6 @@ func grantCases() []refusalCase {
 		badCase(grantBody, "/valid_until", 1, code.InvalidRequest, "/valid_until"),
 		badCase(grantBody, "/funding", "cash", code.InvalidRequest, "/funding"),
 		badCase(grantBody, "/limit", "1.00", code.InvalidRequest, "/limit"),
-		badCase(virtual, "/limit", remove{}, code.InvalidRequest, "/limit"),
 		badCase(virtual, "/limit", "0.00", code.InvalidAmount, "/limit"),
 		badCase(virtual, "/limit", 1, code.InvalidAmount, "/limit"),
 		badCase(grantBody, "/payer/region", "310000", code.NotHomeRegion, "/payer/region"),

@@ -20,7 +20,7 @@ func (f *fakeService) CreateTopUp(
 func (f *fakeService) TopUp(_ context.Context, id string) (client.TopUp, error) {
 	return client.TopUp{
 		TopUpID: id, GrantID: "g-110000-1", RequestID: "top-up-1", Status: client.TopUpDone, Amount: "200.00",
-		Created: "2026-11-05T10:00:00+08:00",
+		Created: "2026-11-05T10:00:00.000+08:00",
 	}, nil
 }
 
