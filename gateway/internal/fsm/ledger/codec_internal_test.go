@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -63,7 +62,6 @@ func blanks(path string, v any) []string {
 func TestEverythingIsWritten(t *testing.T) {
 	t.Parallel()
 	for _, s := range sampleRecords() {
-		fillBlanks(reflect.ValueOf(s.full))
 		var doc any
 		if err := json.Unmarshal([]byte(text(t, s.full)), &doc); err != nil {
 			t.Fatal(err)
@@ -107,6 +105,28 @@ func TestEncodings(t *testing.T) {
 	for i := range max(len(got), len(old)) {
 		if i >= len(got) || i >= len(old) || got[i] != old[i] {
 			t.Fatalf("%s:%d is another encoding; a new field goes to the end, and -update writes the file", path, i+1)
+		}
+	}
+}
+
+// TestOlderEncodings reads the samples as data format 6 wrote them. They must be written again with the same bytes,
+// because a node writes them beside older nodes until the format is raised.
+func TestOlderEncodings(t *testing.T) {
+	t.Parallel()
+	older, err := os.ReadFile("testdata/encodings-format6.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	samples := map[string]sample{}
+	for _, s := range sampleRecords() {
+		samples[s.name] = s
+	}
+	for line := range strings.Lines(string(older)) {
+		end := strings.LastIndexByte(line, ' ')
+		data, err := hex.DecodeString(strings.TrimSpace(line[end:]))
+		read := samples[line[:end]].empty()
+		if err = errors.Join(err, record.Decode(data, read)); err != nil || !bytes.Equal(record.Encode(read), data) {
+			t.Errorf("%s is written as %x: %v", line[:end], record.Encode(read), err)
 		}
 	}
 }

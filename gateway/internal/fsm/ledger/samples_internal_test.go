@@ -27,7 +27,7 @@ func sampleHash(b byte) [32]byte { return [32]byte(bytesOf(b, 32)) }
 
 func sampleRequest() Request {
 	signed := sampleSigned()
-	return Request{"platform", "request", sampleHash(1), &signed, nil}
+	return Request{"platform", "request", sampleHash(1), &signed, &ResolvedDigest{sampleHash(2)}}
 }
 
 func sampleSigned() access.RequestAuth {
@@ -42,8 +42,9 @@ func samplePlatform() access.PlatformKey {
 	return access.PlatformKey{
 		ID: "k-1", Platform: "hospital", Region: "110000", Public: []byte("public"),
 		Roles: []string{"read", "payments"}, Rate: 50, From: sampleTime(51), Until: sampleTime(52), CertDigest: "digest",
-		CertSubject: "CN=hospital", National: &access.Dialect{Scalars: "strings", Timestamp: "unix"},
-		Registered: sampleTime(53), Revoked: sampleTime(54), Reason: "lost",
+		CertSubject: "CN=hospital",
+		National:    &access.Dialect{Scalars: "strings", Timestamp: "unix", Switches: []string{"all"}},
+		Registered:  sampleTime(53), Revoked: sampleTime(54), Reason: "lost",
 	}
 }
 
@@ -83,7 +84,8 @@ func sampleVerdict() *Verdict {
 		},
 		Given: 12, LimitedBy: code.VisitLimit,
 	}
-	for i := range monthlyLimit {
+	v.LimitFacts.GrantMonthlyLimit, v.LimitFacts.UsedMonth, v.LimitFacts.CountedPart = 30, 31, 32
+	for i := range v.Limits {
 		v.Limits[i] = LimitAllowance{true, money.Amount(20 + i)}
 	}
 	return v
@@ -95,7 +97,7 @@ func sampleTerms() grant.Terms {
 		Consent:   grant.Consent{Version: "2026-01", Digest: "digest", Signature: "signature"},
 		Proofs:    []grant.Proof{{Kind: "household_register", Digest: "d1"}, {Kind: "birth", Digest: "d2"}},
 		ValidFrom: 20_000, ValidUntil: 20_365, PerPaymentLimit: 300, AnnualLimit: 1000, Funding: "virtual_limit",
-		Limit: 500,
+		Limit: 500, MonthlyLimit: 400,
 	}
 }
 
@@ -125,7 +127,7 @@ func sampleCommands() []state.Command {
 			sampleRequest(), "p-1", samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient", "visit",
 			20_001, sampleBill(), 150, true, true, 15 * time.Minute,
 			[]Offer{{"g-1", "110000", "not_found"}, {"g-2", "310000", ""}},
-			[]byte("ticket"), "premium", true, nil, 0,
+			[]byte("ticket"), "premium", true, []string{"g-2"}, 2027,
 		},
 		&Confirm{sampleRequest(), "p-1", true, 90},
 		&Cancel{sampleRequest(), "p-1"},
@@ -136,11 +138,12 @@ func sampleCommands() []state.Command {
 		&MakeGrant{
 			sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),
 			policy.Standing{Known: true, Scheme: 390, Status: 2},
-			sampleBundle(), sampleTerms(), false,
+			sampleBundle(), sampleTerms(), true,
 		},
 		NewChangeGrant(sampleRequest(), "g-1", grant.Patch{
 			ValidFrom: new(date.Date(20_002)), ValidUntil: new(date.Date(20_003)), PerPaymentLimit: new(money.Amount(400)),
-			AnnualLimit: new(money.Amount(500)), Status: new(grant.StatusSuspended),
+			MonthlyLimit: new(money.Amount(500)),
+			AnnualLimit:  new(money.Amount(500)), Status: new(grant.StatusSuspended),
 		}),
 		&RevokeGrant{sampleRequest(), "g-1"},
 		&AcceptGrant{sampleRequest(), "g-1"},
@@ -192,7 +195,7 @@ func sampleCommands() []state.Command {
 		&access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
 		&access.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
 		&Pause{"310000", "li", "why", sampleTime(1)},
-		&CoverResult{"g-1", 2, hold.CallHold, 3, true, false},
+		&CoverResult{"g-1", 2, hold.CallHold, 3, true, true},
 		&Reopen{"310000", sampleTime(1)},
 		&AskAgain{"h-1"},
 		&RetryRefund{"r-1"},
@@ -263,16 +266,16 @@ func sampleRecords() []sample {
 			"visit", 20_001, sampleBill(), []byte("ticket"), 150, sampleTime(9), "premium", 3,
 			time.Minute,
 			[]StateChange{{sampleTime(1), 2}},
-			&Listing{140, []string{"g-1", "g-2"}, nil},
+			&Listing{140, []string{"g-1", "g-2"}, []string{"g-2"}},
 			&PaymentRecovery{true, true, true, sampleTime(2), true},
-			0,
+			2027,
 		}),
 		of("hold", HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,
 			sampleTime(6), sampleVerdict(),
 			true, 6,
 			[]StateChange{{sampleTime(2), 3}, {sampleTime(3), 4}},
-			true, 0, nil, "",
+			true, 202701, []YearAmount{{2027, 5}}, "name",
 		}),
 		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay())}),
 		of("day ask", DayAsk{
@@ -289,9 +292,10 @@ func sampleRecords() []sample {
 		of("bill", billRecord{money.Amount(6)}),
 		of("institution", sampleInstitution()),
 		of("institution count", institutionCount{7}),
-		of("request with an alias", RequestRecord{Digest: sampleHash(1), Resolved: &ResolvedDigest{sampleHash(2)}}),
-		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), nil}),
-		of("person", PersonRecord{sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, nil}),
+		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), &ResolvedDigest{sampleHash(2)}}),
+		of("person", PersonRecord{
+			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), sampleBundle()},
+		}),
 		of("token", tokenRecord{"n-1"}),
 		of("pair", pairRecord{"g-1"}),
 		of("link", LinkRecord{
@@ -314,13 +318,13 @@ func sampleRecords() []sample {
 				CreatedAt: sampleTime(1), ChangedAt: sampleTime(2),
 			},
 			sampleBundle(), "request",
-			Reserve{70, 3, 2026, sampleTime(3), 0, nil, 0},
+			Reserve{70, 3, 2026, sampleTime(3), 2, []YearAmount{{2027, 5}}, 6},
 			"app",
 		}),
 		of("index", IndexRecord{
 			grant.Entry{ID: "g-1", Status: "active", ValidFrom: 20_000, ValidUntil: 20_365, CreatedAt: sampleTime(1)},
 			3, "110000", "masked", "name", "n-2", "parent", "counter", 300, 1000, "balance", "request",
-			"renounced", sampleTime(2), true, "010-12393", 200, "payer_revoked", 0,
+			"renounced", sampleTime(2), true, "010-12393", 200, "payer_revoked", 400,
 		}),
 		of("refund", RefundRecord{sampleRefund(), sampleRequest(), sampleTime(3), []StateChange{{sampleTime(4), 1}}}),
 		of("return", ReturnRecord{
@@ -385,14 +389,15 @@ func sampleNotices() []sample {
 			1, sampleTime(1), "refund", "r-1", "failed", "code", "p-1", "g-1", "r", "b", 5, 2027,
 			&LostInterval{sampleTime(1), sampleTime(2)},
 		}),
-		of("cover", Cover{"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1), nil, false, 0}),
+		of("cover", Cover{
+			"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1), []TopUp{sampleTopUp()}, true, 4,
+		}),
 		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
 		of("feed", NoticeFeed{1, 2, sampleTime(1), []SkippedNumbers{{3, 4}}}),
-		of("subscription with kinds", Subscription{Kinds: []string{NoticeCapture}}),
 		of("feed entry", FeedEntry{7, time.UnixMicro(1).UTC(), MovedRefund, "h-1", 100, true, "r-1"}),
-		of("feed head", FeedHead{time.UnixMicro(1).UTC(), NoticeFeed{Forgotten: 1, Last: 7}}),
-		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}, nil}),
+		of("feed head", FeedHead{time.UnixMicro(1).UTC(), NoticeFeed{1, 7, sampleTime(1), []SkippedNumbers{{3, 4}}}}),
+		of("subscription", Subscription{[]string{"https://a.example"}, []Receiver{receiver}, []string{NoticeCapture}}),
 	}
 }
 

@@ -10,9 +10,6 @@ func sampleLifeEvents() *EnterLifeEvents {
 func sampleLifeRecords() []sample {
 	return []sample{
 		of("life event", LifeEventRecord{LifeDied, "n-1", sampleTime(1)}),
-		of("renumbered person", PersonRecord{
-			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), sampleBundle()},
-		}),
 		of("departure", Departure{LifeNewNumber, "n-2", 1}),
 	}
 }

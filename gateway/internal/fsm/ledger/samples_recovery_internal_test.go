@@ -19,7 +19,7 @@ func sampleRecoveryCommands() []state.Command {
 			[]RefundFacts{{"r-1", "h-1", 5, "failed", "code", sampleTime(4)}},
 			[]string{"notice"},
 			[]CoverFacts{{"g-1", []CoverHold{{2, 3}}, 4}},
-			nil,
+			[]PremiumYearFacts{{"p-1", 2027}},
 		},
 	}
 }
