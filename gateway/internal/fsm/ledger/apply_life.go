@@ -105,6 +105,17 @@ func (x *tx) setBookStatus(now time.Time, no string, status int) int {
 	return a.Status
 }
 
+// reopenDeparted gives an account the status that it had before a move or a death, until the returned function is
+// called. A recovery can then book what happened before the event.
+func (x *tx) reopenDeparted(no string) func() {
+	d := x.departure(no)
+	if d == nil {
+		return func() {}
+	}
+	status := x.setBookStatus(x.Now, no, d.Status)
+	return func() { x.setBookStatus(x.Now, no, status) }
+}
+
 // grantIDsOf lists the first grants under a person in one of the tables whose keys are a person and a grant.
 func (x *tx) grantIDsOf(letter byte, no string, limit int) []string {
 	ids := state.Keys(x.Txn, state.Key(letter, state.JoinKey(no)), "", limit)

@@ -175,7 +175,11 @@ func (x *tx) actOnPayment(p *PaymentRecord, effects []payment.Effect) {
 			p.Ticket = nil // the hold requests sent have it as evidence, or this region signed it itself
 		}
 		if p.CompletableUntil().IsZero() {
-			p.Persons, p.Beneficiary.Sealed = PersonBundle{}, nil
+			p.Persons = PersonBundle{}
+			// A core system must get the same identity with every attempt to register a premium.
+			if x.Format < FormatWallet || p.Premium == "" || x.cfg.Book != nil {
+				p.Beneficiary.Sealed = nil
+			}
 		}
 	}
 	wake := p.NextDeadline()

@@ -187,6 +187,7 @@ func (x *tx) bookHold(h *HoldRecord) bool {
 
 // placeInBook places the whole hold, or at least what was captured of it. It returns what it has placed.
 func (x *tx) placeInBook(h *HoldRecord) money.Amount {
+	defer x.reopenDeparted(h.Account)()
 	account, known := x.bookAccount(h.Account)
 	free := money.Amount(account.Balance - account.Held)
 	g := x.grants.Get(h.GrantID)
@@ -222,6 +223,7 @@ func (x *tx) bookReturn(h *HoldRecord, r *ReturnRecord) {
 	if h.InCore || x.cfg.Book == nil || h.Account == "" || r.State != refund.ReturnDone || r.InSuspense() {
 		return
 	}
+	defer x.reopenDeparted(h.Account)()
 	if x.bookRefusal(x.cfg.Book.Refund(x, x.Now, r.Ref(), h.ID, r.Amount.Fen())) != "" {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), r.Amount)
 	}

@@ -135,7 +135,8 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 		}
 	case LifeMovedOut, LifeDied, LifeNewNumber:
 		switch {
-		case marked != "" && marked != e.Kind:
+		// A recovery can rebuild a move or a death before an earlier change of number is entered again.
+		case marked != "" && marked != e.Kind && e.Kind != LifeNewNumber:
 			return LifeDeparted
 		case next.No != "" && next.owner() != who.No:
 			return LifeNumberTaken

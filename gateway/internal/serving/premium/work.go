@@ -60,11 +60,10 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 		if err != nil || rec == nil || (rec.State != ledger.StateAsking && rec.State != ledger.StatePaying) {
 			return err
 		}
-		p, err := v.Person(rec.Person)
-		if err != nil || p == nil {
+		if sealed, err = readIdentity(v, rec); err != nil || sealed == nil {
 			return err
 		}
-		sealed, o = p.Sealed, &service.PremiumOrder{Premium: *rec}
+		o = &service.PremiumOrder{Premium: *rec}
 		o.Grants, err = v.PremiumGrants(rec.Purpose, rec.Person, t.c.Now())
 		return err
 	})
@@ -79,6 +78,25 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 		o.Who, _ = t.c.Ledger.InForce().Rules.NameDocument(who, date.Of(t.c.Now())) // without a code, the core refuses
 	}
 	return o, nil
+}
+
+// readIdentity returns the sealed person of a premium. A registration keeps the identity of its payment after a change
+// of number, because a core system rejects a repeated reference with other content even if it has registered it.
+func readIdentity(v ledger.View, rec *ledger.PremiumRecord) ([]byte, error) {
+	if rec.State == ledger.StatePaying {
+		paid, err := v.Payment(rec.PaymentID)
+		if err != nil {
+			return nil, err
+		}
+		if paid != nil && len(paid.Beneficiary.Sealed) > 0 {
+			return paid.Beneficiary.Sealed, nil
+		}
+	}
+	p, err := v.Person(rec.Person)
+	if p == nil {
+		return nil, err
+	}
+	return p.Sealed, err
 }
 
 // resolvePremium takes the next step of a premium: begin its payment or register it. A nil report without an error
