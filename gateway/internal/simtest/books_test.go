@@ -130,21 +130,7 @@ func (b *bookChecker) readRegion(r *region) *regionAudit {
 // addCore adds the accounts and holds of the region's core system to what the region's log says. An account gets the
 // region's own person number where a hold of that person gives it.
 func (p *regionAudit) addCore(r *region) {
-	names := map[string]string{} // identity number → person number
-	for _, h := range r.core.Holds() {
-		rec := p.holds[h.Ref]
-		if rec == nil {
-			if h.Hold.State != adapters.HoldNone {
-				p.holds[h.Ref] = &client.AuditHold{ID: h.Ref, State: "not in the log", CoreState: h.Hold.State.String()}
-			}
-			continue
-		}
-		rec.CoreState, rec.CoreHeld, rec.CoreCaptured = h.Hold.State.String(), h.Hold.Held, h.Hold.Captured
-		rec.CoreRefunded = h.Hold.Refunded
-		if h.Number != "" {
-			names[h.Number] = rec.Account
-		}
-	}
+	names := p.addCoreHolds(r)
 	for _, a := range r.core.Accounts() {
 		name := names[a.Person.Number]
 		if name == "" {
@@ -172,6 +158,34 @@ func (p *regionAudit) addCore(r *region) {
 		}
 		p.accounts[name] = line
 	}
+}
+
+// addCoreHolds adds the core system's holds to the holds and wallets. It returns person numbers by identity number.
+func (p *regionAudit) addCoreHolds(r *region) map[string]string {
+	names := map[string]string{}
+	for _, h := range r.core.Holds() {
+		if id, _, _ := strings.Cut(h.Ref, "/"); p.grants[id].ID != "" { // a part of a wallet
+			g := p.grants[id]
+			if h.Hold.State == adapters.HoldOpen {
+				g.Reserved += h.Hold.Held
+			}
+			p.grants[id], names[h.Number] = g, g.Payer
+			continue
+		}
+		rec := p.holds[h.Ref]
+		if rec == nil {
+			if h.Hold.State != adapters.HoldNone {
+				p.holds[h.Ref] = &client.AuditHold{ID: h.Ref, State: "not in the log", CoreState: h.Hold.State.String()}
+			}
+			continue
+		}
+		rec.CoreState, rec.CoreHeld, rec.CoreCaptured = h.Hold.State.String(), h.Hold.Held, h.Hold.Captured
+		rec.CoreRefunded = h.Hold.Refunded
+		if h.Number != "" {
+			names[h.Number] = rec.Account
+		}
+	}
+	return names
 }
 
 // readAll reads the audits of all regions; a region that does not answer is left out.
@@ -205,6 +219,7 @@ func (b *bookChecker) checkRunning() {
 	}
 	for _, p := range homes {
 		b.checkLimits(p)
+		b.checkQuotaWithWallets(p)
 		b.checkBounds(p)
 	}
 	for _, o := range origins {
@@ -278,8 +293,8 @@ func (b *bookChecker) checkLegAtHome(pay *client.AuditPayment, l *client.AuditLe
 	}
 }
 
-// holdStatesAfter are the states that a hold may have when its leg has ended. capture_failed is none of them: in
-// this simulation no account is closed and nobody forces a release.
+// holdStatesAfter are the states that a hold may have when its leg has ended. capture_failed is none of them, because
+// payments finish after a move or a death, and nobody forces a release.
 func holdStatesAfter(leg string) []string {
 	switch leg {
 	case "captured":

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,6 +31,9 @@ func (d *drill) playRestore() error {
 	}
 	order := d.shuffleMachines()
 	backUpUnderLoad := func() error {
+		var families sync.WaitGroup
+		defer families.Wait()
+		families.Go(func() { d.playFamilies(roundFamily, roundLength) })
 		time.Sleep(roundLength / 2)
 		return d.takeBackup(target, order[0])
 	}
@@ -40,12 +44,13 @@ func (d *drill) playRestore() error {
 		func() error { return d.takeBackup(target, order[1]) }, // it builds on the archives of the first
 		func() error { return d.loseAndRestore(target) },
 		func() error { return d.playRound(d.watchBooks, kindCrash, kindLeader) },
-		d.checkRest,
+		func() error { d.finishFamilies(); return d.checkRest() },
 	} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
+	d.checkFamilies()
 	return nil
 }
 

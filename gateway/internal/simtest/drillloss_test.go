@@ -90,6 +90,9 @@ func (d *drill) planLoss() error {
 			r.machines = append(r.machines, d.newMachine(r, n))
 		}
 	}
+	if d.loss.lie != lieNone { // the checks of a lie count the payments that it is about
+		d.families = nil
+	}
 	d.events.addEvent("FAULT", "", "the plan is %+v", d.loss)
 	if sleepUntil(time.January, 31, 10*time.Hour); d.loss.midnight && !d.loss.cleared {
 		sleepUntil(time.February, 1, -time.Duration(25+d.rng.IntN(25))*time.Second)
@@ -190,6 +193,7 @@ func (d *drill) startVisits(load *sync.WaitGroup, count int, during time.Duratio
 
 func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) error {
 	d.startVisits(load, lossPayments, lossLoad, true)
+	load.Go(func() { d.playFamilies(roundFamily, lossLoad, d.loss.regions...) })
 	kinds := []faultKind{kindCore}
 	if d.loss.lie == lieNone { // the checks of a lie need it to arrive
 		kinds = append(kinds, kindLane)
@@ -318,6 +322,7 @@ func (d *drill) restoreRegion(c *lostCluster) error {
 			return fmt.Errorf("restore of %s: %w", m.id, err)
 		}
 	}
+	r.backupEnd, r.restoredAt = c.backupEnd, time.Now()
 	d.events.addEvent("FAULT", "", "%s is restored", r.code)
 	time.Sleep(time.Duration(3+d.rng.IntN(10)) * time.Second) // the old records in the broker reach the new nodes
 	if c.truth == nil {

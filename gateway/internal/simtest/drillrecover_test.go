@@ -3,7 +3,6 @@ package simtest_test
 // This file plays the operators of a restored region, and checks from outside what must be true after any restore.
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -130,6 +129,7 @@ func (d *drill) noteTruth(c *lostCluster) error {
 
 // checkGuarantees lets the platforms retry, and then checks the books, grants, notices, new payments and clearing.
 func (d *drill) checkGuarantees(lost []*lostCluster, changes *grantChanges) error {
+	d.forFamilies((*family).repeatRequests)
 	d.retryRequests()
 	if err := d.checkRecoveredRest(); err != nil {
 		return err
@@ -149,10 +149,12 @@ func (d *drill) checkGuarantees(lost []*lostCluster, changes *grantChanges) erro
 	var load sync.WaitGroup
 	d.visits = nil
 	d.startVisits(&load, roundPayments, roundLength/4, false)
+	d.forFamilies((*family).finish)
 	load.Wait()
 	if err = d.checkRecoveredRest(); err != nil {
 		return err
 	}
+	d.checkFamilies()
 	for _, v := range d.visits {
 		v.verifyAnswers()
 	}
@@ -166,7 +168,11 @@ func (d *drill) checkGuarantees(lost []*lostCluster, changes *grantChanges) erro
 func (d *drill) retryRequests() {
 	var retries sync.WaitGroup
 	defer retries.Wait()
-	for _, v := range d.visits {
+	visits := slices.Clone(d.visits)
+	for _, f := range d.families {
+		visits = append(visits, f.visits...)
+	}
+	for _, v := range visits {
 		if v.atRisk {
 			retries.Go(v.retryVisit)
 		}
@@ -216,11 +222,7 @@ func (d *drill) checkRecoveredRest() error {
 
 // askPlatform sends a platform's request and decodes the response, which has to be a success.
 func (d *drill) askPlatform(r *region, method, path string, body, out any) error {
-	got, err := d.requestUntilAnswered(d.newRandom(), r, "", method, path, body)
-	if err != nil || got.problem.Code != "" {
-		return errors.Join(err, fmt.Errorf("%s %s at %s: %s", method, path, r.code, got.body))
-	}
-	return json.Unmarshal([]byte(got.body), out)
+	return d.askPlatformAPI(d.newRandom(), r, method, path, body, out)
 }
 
 // checkQuotas checks that each payer's quota counts exactly what the holds on the account have taken.

@@ -25,6 +25,7 @@ const (
 	roundLength   = 20 * time.Second // in which the payments and faults of a round begin
 	roundPayments = 16
 	roundFaults   = 2
+	roundFamily   = 6               // payments and top-ups of each family
 	drillPatience = 12              // seconds: an idle node costs computing time too
 	stepWaitMax   = 2 * time.Minute // for one step of an operator: dozens of elections
 )
@@ -46,7 +47,7 @@ type drill struct {
 }
 
 // TestDrills upgrades a region, replaces a member, restores a backup, hands leadership over, and recovers
-// lost regions.
+// lost regions.
 func TestDrills(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
@@ -72,7 +73,9 @@ func TestDrills(t *testing.T) {
 func runDrill(t *testing.T, name string, seed uint64, prepare, play func(*drill) error) {
 	t.Helper()
 	dir := t.TempDir()
-	w, err := newWorld(seed, worldOptions{dir: dir, nodes: nodesEach, allPresent: name == "recovery"})
+	w, err := newWorld(seed, worldOptions{
+		dir: dir, nodes: nodesEach, allPresent: name == "recovery", families: name == "recovery" || name == "backup",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

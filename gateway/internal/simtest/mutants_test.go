@@ -33,6 +33,7 @@ type mutant struct {
 	test        string // the package and tests that must fail; empty: the simulation must
 	drill       string // the drill that must fail; empty: TestSim must
 	invariant   string // that TestMonths must report; empty: the patch is for another test
+	requirement string // that the families must report; empty: the run has no families
 	path        string
 	seeds       []string // known to find the bug, and so tried first
 	flags       []string // of the simulation, for a bug that the usual mix of faults meets too seldom
@@ -42,7 +43,8 @@ type mutant struct {
 var errMutant = errors.New("not a mutant")
 
 // readMutant reads a patch: a sentence about it, the lines "test PACKAGE TESTS", "drill NAME", "months INVARIANT",
-// "seeds N…" and "flags …" if it has them, then "file PATH" and changes between <<<<<<<, ======= and >>>>>>>.
+// "families REQUIREMENT", "seeds N…" and "flags …" if it has them, then "file PATH" and changes between <<<<<<<,
+// ======= and >>>>>>>.
 func readMutant(path string) (mutant, error) {
 	raw, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {
@@ -69,6 +71,8 @@ func readMutant(path string) (mutant, error) {
 			m.drill = strings.TrimPrefix(word, "drill ")
 		case strings.HasPrefix(word, "months "):
 			m.invariant = strings.TrimPrefix(word, "months ")
+		case strings.HasPrefix(word, "families "):
+			m.requirement = strings.TrimPrefix(word, "families ")
 		case strings.HasPrefix(word, "seeds "):
 			m.seeds = strings.Fields(word)[1:]
 		case strings.HasPrefix(word, "flags "):
@@ -129,12 +133,16 @@ func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
 	if m.invariant != "" {
 		run, marks = "^TestMonths$", []string{"wrong: " + m.invariant + " "}
 	}
+	if m.requirement != "" {
+		marks = []string{": " + m.requirement + " "}
+	}
+	families := "-families=" + strconv.FormatBool(m.requirement != "")
 	if m.drill != "" {
 		run = "^TestDrills$/^" + m.drill + "$"
 	}
 	for i, seed := range seeds {
 		// One simulation runs for each processor. With more threads each would spend a fifth of its time waking them.
-		args := append([]string{"-test.run=" + run, "-test.cpu=1", "-seed", seed}, m.flags...)
+		args := append([]string{"-test.run=" + run, "-test.cpu=1", "-seed", seed, families}, m.flags...)
 		if wrong := tests.findFailure(t, marks, args...); wrong != "" {
 			return fmt.Sprintf("run %d, seed %s: %s", i+1, seed, wrong)
 		}

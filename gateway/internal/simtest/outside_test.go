@@ -47,7 +47,8 @@ func readCoreBook(core *adaptertest.SimCore) (*check.CoreBook, error) {
 	book := check.NewCoreBook()
 	var err error
 	for _, a := range core.Accounts() {
-		name, movements, opening := a.Person.Name, core.Movements(a.Person.Number), int64(0)
+		name := a.Person.Name + a.Person.Number[14:] // a new identity number keeps the name
+		movements, opening := core.Movements(a.Person.Number), int64(0)
 		if len(movements) > 0 && movements[0].Ref == adapters.RefOpening {
 			opening, movements = movements[0].Amount, movements[1:]
 		}

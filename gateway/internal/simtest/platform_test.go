@@ -112,45 +112,52 @@ func (w *world) makeGrants() error {
 	if err := w.makeGrant("g-lost", w.lostRegionPeople[0], w.lostRegionPeople[1]); err != nil {
 		return err
 	}
-	time.Sleep(10 * time.Second) // until the beneficiaries' homes have the grants
+	ready := time.Now().Add(10 * time.Second) // until the beneficiaries' homes have the grants
+	if w.forFamilies((*family).bind); len(w.events.listFailures()) > 0 {
+		return errReported
+	}
+	time.Sleep(time.Until(ready))
 	return nil
 }
 
 func (w *world) makeGrant(id string, payer, beneficiary *syntheticPerson) error {
-	home := w.findRegion(payer.Region)
-	c, err := w.requestUntilAnswered(w.rng, home, id, http.MethodGet, "/v1/commitment", nil)
-	if err != nil {
-		return err
+	g := grantFacts{payer: payer, beneficiary: beneficiary}
+	var err error
+	g.id, err = w.requestGrant(w.rng, id, g, func(form *client.GrantRequest) {
+		if id != "g-lost" && w.rng.IntN(2) == 0 {
+			form.AnnualLimit = formatYuan(int64(40_000 + w.rng.IntN(120_000)))
+		}
+		if id != "g-lost" && w.rng.IntN(3) == 0 {
+			form.PerPaymentLimit = formatYuan(int64(8_000 + w.rng.IntN(20_000)))
+		}
+	})
+	if err == nil {
+		w.grants = append(w.grants, g)
 	}
+	return err
+}
+
+// requestGrant makes a grant with the terms that setTerms adds, and returns its ID.
+func (w *world) requestGrant(
+	rng *rand.Rand, requestID string, g grantFacts, setTerms func(*client.GrantRequest),
+) (string, error) {
+	home := w.findRegion(g.payer.Region)
 	var text client.Commitment
-	if err := json.Unmarshal([]byte(c.body), &text); err != nil {
-		return err
+	if err := w.askPlatformAPI(rng, home, http.MethodGet, "/v1/commitment", nil, &text); err != nil {
+		return "", err
 	}
 	form := client.GrantRequest{
-		RequestID: id, Payer: payer.Person, Beneficiary: beneficiary.Person, Relation: "parent", Channel: "national_app",
+		RequestID: requestID, Payer: g.payer.Person, Beneficiary: g.beneficiary.Person, Relation: "parent",
+		Channel: "national_app", Proofs: []client.Proof{},
 		Consent:   client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2ltdWxhdGVk"},
-		Proofs:    []client.Proof{},
 		ValidFrom: time.Now().Add(8 * time.Hour).Format(time.DateOnly),
 	}
-	if id != "g-lost" && w.rng.IntN(2) == 0 {
-		form.AnnualLimit = formatYuan(int64(40_000 + w.rng.IntN(120_000)))
-	}
-	if id != "g-lost" && w.rng.IntN(3) == 0 {
-		form.PerPaymentLimit = formatYuan(int64(8_000 + w.rng.IntN(20_000)))
-	}
-	got, err := w.requestUntilAnswered(w.rng, home, id, http.MethodPost, "/v1/grants", form)
-	if err != nil {
-		return err
-	}
-	if got.status != http.StatusCreated && got.status != http.StatusOK {
-		return fmt.Errorf("answered %d: %s", got.status, got.body)
-	}
+	setTerms(&form)
 	var made client.Grant
-	if err := json.Unmarshal([]byte(got.body), &made); err != nil {
-		return err
+	if err := w.askPlatformAPI(rng, home, http.MethodPost, "/v1/grants", form, &made); err != nil {
+		return "", err
 	}
-	w.grants = append(w.grants, grantFacts{made.GrantID, payer, beneficiary})
-	return w.outside.journal.AddGrant(home.code, made.GrantID, payer.Person)
+	return made.GrantID, w.outside.journal.AddGrant(home.code, made.GrantID, g.payer.Person)
 }
 
 // decisionPlan is what a platform plans to do with a payment once it is held.
@@ -197,18 +204,22 @@ func (w *world) planVisits(count int, during time.Duration) []*visit {
 			sick = append(sick, p)
 		}
 	}
+	w.visitCount += count
+	return w.drawVisits(w.rng, sick, w.visitCount-count, count, during)
+}
+
+// drawVisits draws payments of some patients, and numbers them from first.
+func (w *world) drawVisits(rng *rand.Rand, sick []*syntheticPerson, first, count int, during time.Duration) []*visit {
 	day := time.Now().Add(8 * time.Hour).Format(time.DateOnly)
 	visits := make([]*visit, 0, count)
-	for range count {
-		n := w.visitCount
-		w.visitCount++
-		r := w.regions[w.rng.IntN(len(w.regions))]
-		who := sick[w.rng.IntN(len(sick))]
-		amount := int64(1_000 + w.rng.IntN(30_000))
-		within := 10 + w.rng.IntN(w.patience-10)
-		remote, partial := true, w.rng.IntN(5) > 0
+	for n := first; n < first+count; n++ {
+		r := w.regions[rng.IntN(len(w.regions))]
+		who := sick[rng.IntN(len(sick))]
+		amount := int64(1_000 + rng.IntN(30_000))
+		within := 10 + rng.IntN(w.patience-10)
+		remote, partial := true, rng.IntN(5) > 0
 		v := &visit{
-			w: w, n: n, region: r, at: time.Duration(w.rng.Int64N(int64(during))),
+			w: w, n: n, region: r, at: time.Duration(rng.Int64N(int64(during))),
 			rng: rand.New(rand.NewPCG(w.seed, uint64(n))),
 			form: client.PaymentRequest{
 				RequestID: fmt.Sprintf("v-%d", n), Beneficiary: who.Person,
@@ -225,16 +236,15 @@ func (w *world) planVisits(count int, during time.Duration) []*visit {
 				Amount: formatYuan(amount), AllowPartial: &partial, DecideWithinSeconds: &within,
 			},
 		}
-		v.planDecision(within)
+		v.planDecision(rng, within)
 		visits = append(visits, v)
 	}
-	w.planBursts(visits)
+	planBursts(rng, visits)
 	return visits
 }
 
 // planDecision draws what the platform decides, and when.
-func (v *visit) planDecision(within int) {
-	rng := v.w.rng
+func (v *visit) planDecision(rng *rand.Rand, within int) {
 	switch roll := rng.IntN(100); {
 	case roll < 45:
 		v.decision = confirmAll
@@ -259,10 +269,10 @@ func (v *visit) planDecision(within int) {
 
 // planBursts moves some payments of the same person to the same moment, so that their holds compete for the same
 // accounts.
-func (w *world) planBursts(visits []*visit) {
+func planBursts(rng *rand.Rand, visits []*visit) {
 	for i := 0; i+3 < len(visits); i += 8 {
 		for _, v := range visits[i+1 : i+3] {
-			v.at = visits[i].at + time.Duration(w.rng.IntN(400))*time.Millisecond
+			v.at = visits[i].at + time.Duration(rng.IntN(400))*time.Millisecond
 			v.form.Beneficiary = visits[i].form.Beneficiary
 			v.form.Credential.HolderIDNumber = visits[i].form.Credential.HolderIDNumber
 		}

@@ -3,6 +3,7 @@ package simtest_test
 // This file tells when the federation has come to rest after the faults, and then checks every invariant.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -39,7 +40,19 @@ func (b *bookChecker) openWork() string {
 			}
 		}
 	}
-	return b.openLink()
+	return cmp.Or(openWallet(pages), b.openLink())
+}
+
+// openWallet names a wallet whose core system has not caught up with it, or returns "".
+func openWallet(pages map[string]*regionAudit) string {
+	for _, p := range pages {
+		for id, g := range p.grants {
+			if g.Reserve != g.Reserved {
+				return fmt.Sprintf("wallet %s has %d fen left, but the account holds %d", id, g.Reserve, g.Reserved)
+			}
+		}
+	}
+	return ""
 }
 
 // peerState is what GET /admin/v1/status says of a link.
@@ -115,6 +128,7 @@ func (b *bookChecker) checkInvariants() {
 		b.checkOpenHolds(p)
 		b.checkBounds(p)
 		b.checkLimits(p)
+		b.checkQuotaWithWallets(p)
 	}
 	b.checkLegsAndHolds(pages)
 	if b.expectsLostHold {

@@ -31,7 +31,10 @@ var (
 // runLength is the virtual time in which payments begin and faults are injected.
 const runLength = 10 * time.Minute
 
-// TestSim runs the simulation for some seeds.
+// familyPayments is how many payments and top-ups each family makes in that time.
+const familyPayments = 12
+
+// TestSim runs the simulation for some seeds.
 func TestSim(t *testing.T) {
 	t.Parallel()
 	first, last := uint64(1), uint64(*seedsFlag)
@@ -59,7 +62,7 @@ func TestSim(t *testing.T) {
 
 // runSeed runs one seed. It ends early when something is wrong, or when enough reports that another seed has failed.
 func runSeed(t *testing.T, seed uint64, dir string, enough func() bool) {
-	w, err := newWorld(seed, worldOptions{dir: dir, nodes: *nodesFlag})
+	w, err := newWorld(seed, worldOptions{dir: dir, nodes: *nodesFlag, families: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,6 +107,7 @@ func (w *world) runSimulation() {
 	for _, v := range visits {
 		living.Go(v.playVisit)
 	}
+	living.Go(func() { w.playFamilies(familyPayments, runLength) })
 	for _, f := range w.planFaults(*faultsFlag, runLength, only) {
 		breaking.Go(func() { w.injectFault(f) })
 	}
@@ -118,9 +122,10 @@ func (w *world) runSimulation() {
 	w.books.expectsLostHold = true
 	living.Go(w.playLostRegion)
 	living.Wait()
-	if w.shouldStop() || !w.awaitRest() {
+	if w.finishFamilies(); w.shouldStop() || !w.awaitRest() {
 		return
 	}
+	w.checkFamilies()
 	for _, v := range visits {
 		v.verifyAnswers()
 	}

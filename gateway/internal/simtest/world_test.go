@@ -52,6 +52,7 @@ type world struct {
 	patience         int          // seconds within which a platform decides, and asks for a refund
 	visitCount       int          // payments that have been planned
 	grants           []grantFacts // that makeGrant has made
+	families         []*family
 }
 
 // region is one region: its machines, keys, people, and its core system if it has one.
@@ -65,6 +66,8 @@ type region struct {
 	core       *adaptertest.SimCore // nil where the region has a Book
 	plainCore  bool                 // its core system has neither a list of open holds nor a fence
 	liar       atomic.Pointer[liar] // changes the parcels that it publishes
+	// backupEnd and restoredAt enclose the interval that a restore has lost. They are zero if there is none.
+	backupEnd, restoredAt time.Time
 
 	mu sync.Mutex // held to replace machines while platforms use them
 }
@@ -92,7 +95,10 @@ type syntheticPerson struct {
 // regionCodes are the three regions; the last one keeps its accounts in a core system.
 func regionCodes() []string { return []string{"110000", "310000", "350100"} }
 
-const coreRegion = "350100"
+const (
+	coreRegion      = "350100"
+	coreRegionFloor = 200_000 // its minimum balance, in fen
+)
 
 // How many persons each region has.
 const (
@@ -107,6 +113,7 @@ type worldOptions struct {
 	nodes int
 	// allPresent leaves out the pair with the fourth member, which never responds to a region in recovery.
 	allPresent bool
+	families   bool // adds the families that use wallets
 }
 
 func newWorld(seed uint64, s worldOptions) (*world, error) {
@@ -123,7 +130,11 @@ func newWorld(seed uint64, s worldOptions) (*world, error) {
 		}
 		w.regions = append(w.regions, r)
 	}
-	if err := w.makePeople(); err != nil {
+	var relatives []*syntheticPerson
+	if s.families && *familiesFlag {
+		relatives = w.planFamilies()
+	}
+	if err := w.makePeople(relatives); err != nil {
 		return nil, err
 	}
 	if err := w.prepareOutsideCheck(s.dir); err != nil {
@@ -143,7 +154,7 @@ func (w *world) newMachine(r *region, n int) *machine {
 }
 
 // makePeople draws the persons of each region and their balances, writes the people files, and fills the core system.
-func (w *world) makePeople() error {
+func (w *world) makePeople(relatives []*syntheticPerson) error {
 	for i, r := range w.regions {
 		var file config.People
 		if r.code == coreRegion {
@@ -163,7 +174,7 @@ func (w *world) makePeople() error {
 			if k < payersEach || k == payersEach+beneficiariesEach {
 				p.balance = int64(150_000 + w.rng.IntN(350_000))
 				if r.code == coreRegion {
-					p.balance += 200_000 // the floor of that region
+					p.balance += coreRegionFloor
 				}
 			}
 			if k < payersEach+beneficiariesEach {
@@ -171,15 +182,11 @@ func (w *world) makePeople() error {
 			} else {
 				w.lostRegionPeople = append(w.lostRegionPeople, p)
 			}
-			file.People = append(file.People, config.Person{
-				IDNumber: p.IDNumber, Name: p.Name, Scheme: p.scheme, Status: "1", Balance: formatYuan(p.balance),
-				YearOpening: formatYuan(p.balance), Family: k,
-			})
-			if r.core != nil {
-				r.core.AddPerson(adapters.Person{IDType: p.IDType, Number: p.IDNumber, Name: p.Name}, adapters.Account{
-					Scheme: adapters.SchemeEmployee, Status: adapters.StatusNormal, Balance: p.balance,
-					Year: adapters.BusinessYear(time.Now()), Opening: p.balance,
-				})
+			r.openAccount(&file, p, k)
+		}
+		for k, p := range relatives {
+			if p.Region == r.code {
+				r.openAccount(&file, p, familyFirst+k)
 			}
 		}
 		if r.core != nil {
@@ -194,6 +201,20 @@ func (w *world) makePeople() error {
 		}
 	}
 	return nil
+}
+
+// openAccount adds a person to the region's people file, and to its core system if it has one.
+func (r *region) openAccount(file *config.People, p *syntheticPerson, family int) {
+	file.People = append(file.People, config.Person{
+		IDNumber: p.IDNumber, Name: p.Name, Scheme: p.scheme, Status: "1", Balance: formatYuan(p.balance),
+		YearOpening: formatYuan(p.balance), Family: family,
+	})
+	if r.core != nil {
+		r.core.AddPerson(adapters.Person{IDType: p.IDType, Number: p.IDNumber, Name: p.Name}, adapters.Account{
+			Scheme: adapters.SchemeEmployee, Status: adapters.StatusNormal, Balance: p.balance,
+			Year: adapters.BusinessYear(time.Now()), Opening: p.balance,
+		})
+	}
 }
 
 // identityNumber makes a synthetic identity number with its check digit (ISO 7064 MOD 11-2).
