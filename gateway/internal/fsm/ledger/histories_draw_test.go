@@ -18,12 +18,13 @@ type event struct {
 	Wait             time.Duration
 	Status           int
 	PerPayment, Year int
+	Month            int
 }
 
 // eventKinds begins with "nothing", so that a list of events that rapid cannot shorten further gets emptier.
 var eventKinds = []string{
 	"nothing", "pay", "pay", "pay", "pay", "confirm", "confirm", "cancel", "repeat", "pass", "limits", "grant",
-	"insurance", "insurance", "order", "refund", "refund", "refund", "make",
+	"insurance", "insurance", "order", "refund", "refund", "refund", "make", "top up", "top up", "top up",
 }
 
 func events() *rapid.Generator[event] {
@@ -42,9 +43,13 @@ func events() *rapid.Generator[event] {
 				time.Second, time.Minute, 16 * time.Minute, 30 * time.Hour, 8 * 24 * time.Hour,
 			}).Draw(t, "wait"),
 			Status: n(3, "status"), PerPayment: amount("at once"), Year: amount("a year"),
+			Month: n(1, "monthly limit") * amount("a month"),
 		}
 	})
 }
+
+// noWallet stands for direct debit where the first amount of a wallet is expected.
+const noWallet = -1
 
 // background is what a history begins with.
 type background struct {
@@ -53,7 +58,7 @@ type background struct {
 	balances [4]int
 	openings [4]int
 	limits   [6][2]int
-	virtual  [6]int
+	virtual  [6]int // the first amount of a wallet, or noWallet
 }
 
 func backgrounds() *rapid.Generator[background] {
@@ -61,13 +66,17 @@ func backgrounds() *rapid.Generator[background] {
 		n := func(most int, what string) int { return rapid.IntRange(0, most).Draw(t, what) }
 		var b background
 		b.start = begins
-		if n(2, "when") == 2 { // so that the waits lead over the turn of the year
+		switch n(3, "when") { // so that the waits lead over the turn of a year
+		case 2:
 			b.start = time.Date(2026, 12, 31, 15, 50, 0, 0, time.UTC)
+		case 3:
+			b.start = time.Date(2027, 6, 30, 15, 50, 0, 0, time.UTC)
 		}
 		for i := range b.rules {
 			r := &b.rules[i]
 			r.Share = []int{10_000, 6_000, 7_000, 3_333}[n(3, "share")]
 			r.Floor = []int{0, 0, 200_00, 2_000_01}[n(3, "floor")]
+			drawWalletRules(r, n)
 			if n(1, "visit limit") == 1 {
 				r.VisitLimit = map[string]int{"outpatient": []int{500_00, 150_01}[n(1, "which")]}
 			}
@@ -77,7 +86,7 @@ func backgrounds() *rapid.Generator[background] {
 			b.openings[i] = []int{5_000_00, 20_000_00, 1_000_00, 333_33}[n(3, "opening")]
 		}
 		for i := range b.virtual {
-			b.virtual[i] = []int{0, 0, 200_00, 500_00}[n(3, "virtual")]
+			b.virtual[i] = []int{noWallet, noWallet, 0, 200_00, 500_00}[n(4, "virtual")]
 		}
 		for i := range b.limits {
 			for j := range b.limits[i] {
@@ -86,4 +95,12 @@ func backgrounds() *rapid.Generator[background] {
 		}
 		return b
 	})
+}
+
+func drawWalletRules(r *refmodel.Region, n func(most int, what string) int) {
+	r.YearStarts = []string{"", "07-01"}[n(1, "year starts")]
+	r.TopUpMax, r.TopUpsPerDay = []int{0, 0, 500_00}[n(2, "top-up")], []int{0, 0, 3}[n(2, "top-ups a day")]
+	r.ScopeFundings = []map[string][]string{
+		nil, nil, nil, {"same_region": {"balance"}}, {"cross_province": {"virtual_limit"}},
+	}[n(4, "fundings")]
 }

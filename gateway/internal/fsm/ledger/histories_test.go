@@ -83,6 +83,7 @@ func TestHistories(t *testing.T) {
 
 func newHistory(t testing.TB, b background) *history {
 	h := &history{fed: federationOf(t, beijing, shanghai, fuzhou), bys: map[string]time.Time{}}
+	h.upgrade()
 	h.now = b.start
 	h.second = refmodel.NewWorld("")
 	h.tell()
@@ -91,13 +92,13 @@ func newHistory(t testing.TB, b background) *history {
 	}
 	for i, home := range []federation.Region{beijing, shanghai, fuzhou, beijing} {
 		facts := employee(money.Amount(b.balances[i]), money.Amount(b.openings[i]))
-		facts.Year = date.YearOf(h.now)
+		facts.Year = h.regions[home].nodes[0].l.InForce().BenefitYear(h.now)
 		s := h.live(fmt.Sprintf("Payer %d", i+1), home, facts)
 		h.payers = append(h.payers, s)
 		h.second.Persons[s.name] = &refmodel.Person{
 			Region: string(home), Scheme: 310, Status: 1, Paid: b.balances[i],
-			Opening: map[string]int{h.second.Now[:4]: b.openings[i]},
 		}
+		h.second.Persons[s.name].Opening = map[string]int{h.second.BenefitYear(s.name): b.openings[i]}
 	}
 	for i := range 2 {
 		s := h.live(fmt.Sprintf("Beneficiary %d", i+1), fuzhou, resident())
@@ -108,8 +109,10 @@ func newHistory(t testing.TB, b background) *history {
 	}
 	for i, limits := range b.limits { // three payers each; the first one gives to both
 		payer, who := h.payers[(i+i/3)%len(h.payers)], h.people[i/3]
-		if h.makes(payer, who, limits, b.virtual[i]) != "" {
-			h.makes(payer, who, limits, 0) // the account has too little for a virtual limit
+		for _, first := range []int{b.virtual[i], 0, noWallet} { // the account or the rules may not allow the first choice
+			if h.makes(payer, who, limits, first) == "" {
+				break
+			}
 		}
 		h.flow()
 	}
@@ -119,32 +122,34 @@ func newHistory(t testing.TB, b background) *history {
 // makes has a grant made on both sides, or refused on both, and returns the code.
 func (h *history) makes(payer, who someone, limits [2]int, virtual int) string {
 	h.t.Helper()
-	want := h.second.MayGrant(payer.name, who.name, "parent")
-	if want == "" && virtual > 0 {
-		want = h.second.MayReserve(payer.name, virtual)
-	}
 	h.note("%s grants %s, virtual limit %s", payer.name, who.name, refmodel.FormatYuan(virtual))
 	terms := h.terms(payer.home)
 	terms.PerPaymentLimit, terms.AnnualLimit = money.Amount(max(limits[0], 0)), money.Amount(max(limits[1], 0))
-	if virtual > 0 {
+	if virtual != noWallet {
 		terms.Funding, terms.Limit = grant.FundingVirtualLimit, money.Amount(virtual)
 	}
 	out := h.apply(payer.home, h.grantCommand(payer, who, terms))
+	want := h.second.MakeGrant(&refmodel.Grant{
+		ID: out.ID, Payer: payer.name, Beneficiary: who.name, Relation: "parent", Status: "active",
+		From: h.second.Now[:10], PerPayment: limits[0], Annual: limits[1], Wallet: virtual != noWallet,
+	}, virtual)
 	if string(out.Code) != want {
 		h.wrong("the ledger answers %q, the second opinion %q", out.Code, want)
 	}
-	if want == "" {
-		g := &refmodel.Grant{
-			ID: out.ID, Payer: payer.name, Beneficiary: who.name, Relation: "parent", Status: "active",
-			From: h.second.Now[:10], PerPayment: limits[0], Annual: limits[1], Virtual: virtual, Left: virtual,
-		}
-		if virtual > 0 {
-			g.LeftYear = h.second.Now[:4]
-			h.second.OpenYear(payer.name)
-		}
-		h.second.Grants = append(h.second.Grants, g)
-	}
 	return want
+}
+
+// topsUp adds an amount to any grant, which need not have a wallet.
+func (h *history) topsUp(e event) {
+	g := h.second.Grants[e.Who%len(h.second.Grants)]
+	home := federation.Region(h.second.Persons[g.Payer].Region)
+	h.note("%s is topped up with %s", g.ID, refmodel.FormatYuan(e.Amount))
+	out := h.apply(home, &ledger.MakeTopUp{
+		Request: h.request(), TopUpID: h.id("t", home), GrantID: g.ID, Amount: money.Amount(e.Amount),
+	})
+	if want := h.second.TopUp(g, e.Amount); string(out.Code) != want {
+		h.wrong("the ledger answers %q, the second opinion %q", out.Code, want)
+	}
 }
 
 // tell sets the second opinion's clock to the history's.
@@ -168,6 +173,13 @@ func (h *history) regulate(code federation.Region, r refmodel.Region) {
 	}
 	r.Purposes, r.Relations = []string{"outpatient", "inpatient"}, []string{"parent"}
 	rules.Purposes = []policy.Purpose{policy.PurposeOutpatient, policy.PurposeInpatient}
+	if r.YearStarts != "" {
+		rules.YearStarts = 701
+	}
+	rules.TopUps = policy.TopUpLimits{AmountMax: money.Amount(r.TopUpMax), PerDayMax: r.TopUpsPerDay}
+	for scope, list := range r.ScopeFundings {
+		rules.ScopeFundings = append(rules.ScopeFundings, policy.ScopeFundings{Scope: policy.Scope(scope), Fundings: list})
+	}
 	h.rules(rules)
 	h.second.Regions[string(code)] = &r
 }
@@ -212,9 +224,12 @@ func (h *history) step(e event) {
 		h.reorder(e)
 	case "make":
 		h.make(e)
+	case "top up":
+		h.topsUp(e)
 	}
 	h.flow()
 	h.compare()
+	h.compareWallets()
 }
 
 // expire has everything end whose time has come.
@@ -299,16 +314,16 @@ func (h *history) change(e event) {
 	g := h.second.Grants[e.Who%len(h.second.Grants)]
 	home := federation.Region(h.second.Persons[g.Payer].Region)
 	if e.Kind == "limits" {
-		h.note("%s gives at most %s at once, %s a year", g.ID, refmodel.FormatYuan(e.PerPayment),
-			refmodel.FormatYuan(e.Year))
+		h.note("%s gives at most %s at once, %s a year, %s a month", g.ID, refmodel.FormatYuan(e.PerPayment),
+			refmodel.FormatYuan(e.Year), refmodel.FormatYuan(e.Month))
 		once, year := money.Amount(e.PerPayment), money.Amount(e.Year)
-		patch := grant.Patch{PerPaymentLimit: &once, AnnualLimit: &year}
+		patch := grant.Patch{PerPaymentLimit: &once, AnnualLimit: &year, MonthlyLimit: new(money.Amount(e.Month))}
 		out := h.apply(home, ledger.NewChangeGrant(h.request(), g.ID, patch))
 		if (out.Code != "") != h.second.IsOver(g) {
 			h.wrong("the change is answered %+v", out)
 		}
 		if out.Code == "" {
-			g.PerPayment, g.Annual = e.PerPayment, e.Year
+			g.PerPayment, g.Annual, g.Monthly = e.PerPayment, e.Year, e.Month
 		}
 		return
 	}
@@ -346,10 +361,7 @@ func (h *history) insure(e event) {
 
 // make asks for a grant: a new one, or a second one between the same persons, which is refused.
 func (h *history) make(e event) {
-	virtual := 0
-	if e.Bill%2 == 1 {
-		virtual = e.Amount
-	}
+	virtual := []int{noWallet, e.Amount, 0}[e.Bill%3]
 	none := [2]int{refmodel.None, refmodel.None}
 	h.makes(h.payers[e.Who%len(h.payers)], h.people[e.Who/4%2], none, virtual)
 }
@@ -393,6 +405,22 @@ func (h *history) compare() {
 		}
 		if want := h.second.AmountOnHold(s.name); int(held) != want {
 			h.wrong("%s: %s are held, the second opinion says %s", s.name, held, refmodel.FormatYuan(want))
+		}
+	}
+}
+
+// compareWallets compares the sum of each wallet's top-ups, and what is left of each year's money.
+func (h *history) compareWallets() {
+	for _, want := range h.second.Grants {
+		g, err := h.view(federation.Region(h.second.Persons[want.Payer].Region)).Grant(want.ID)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		for year := 2025; year <= 2027; year++ {
+			if int(g.Terms.Limit) != h.second.WalletLimit(want) ||
+				int(g.Reserve.CountedIn(year)) != want.LeftByYear[fmt.Sprint(year)] {
+				h.wrong("%s has the limit %s and the wallet %+v", g.ID, g.Terms.Limit, g.Reserve)
+			}
 		}
 	}
 }

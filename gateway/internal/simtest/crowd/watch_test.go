@@ -81,7 +81,8 @@ func (w *watcher) buildTables(code string, v ledger.View) (*refmodel.World, erro
 		}
 		t.Holds = append(t.Holds, &refmodel.Hold{
 			Payment: h.PaymentID, Grant: h.GrantID, Payer: h.Account, VisitRegion: h.Origin, Visit: h.VisitID,
-			Year: strconv.Itoa(h.Year), Amount: int(h.Amount), State: stateOf(h.State), Captured: int(h.Captured),
+			Year: strconv.Itoa(h.Year), Month: fmt.Sprintf("%d-%02d", h.Month/100, h.Month%100),
+			Amount: int(h.Amount), State: stateOf(h.State), Captured: int(h.Captured),
 			Refunded: int(h.Refunded), LimitedBy: string(h.LimitedBy),
 		})
 		if failed = w.addPerson(t, code, h.Account, v); failed != nil {
@@ -153,7 +154,7 @@ func addGrant(t *refmodel.World, id string, v ledger.View) error {
 	t.Grants = append(t.Grants, &refmodel.Grant{
 		ID: id, Payer: string(g.Payer), Beneficiary: string(g.Beneficiary), Relation: string(g.Terms.Relation),
 		Status: string(g.Status), PerPayment: limitOf(g.Terms.PerPaymentLimit), Annual: limitOf(g.Terms.AnnualLimit),
-		Virtual: int(g.Terms.Limit), Left: int(g.Reserve.Left), LeftYear: strconv.Itoa(g.Reserve.Year),
+		Wallet: g.Terms.Limit > 0, LeftByYear: map[string]int{strconv.Itoa(g.Reserve.Year): int(g.Reserve.Left)},
 	})
 	return nil
 }

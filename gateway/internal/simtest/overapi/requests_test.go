@@ -30,26 +30,30 @@ type worldPair struct {
 	codeCounts map[string]int
 }
 
-// TestRequests: random requests
-// over the API, often wrong in several ways at once. Where checks fail, the code of the first one is answered; else
-// the payment is as the second opinion says and as its quote said, and stays so through confirm, cancel and refund.
+// TestRequests sends
+// random payments, bindings and top-ups to the API. Many are wrong in several ways at once, and the response has the
+// code of the first check that fails. Each payment agrees with the reference model and with its quote, also after a
+// confirmation, a cancellation or a refund.
 func TestRequests(t *testing.T) {
 	t.Parallel()
 	rules := map[string]*refmodel.Region{
 		"110000": {
 			Share: 6_000, PurposeShare: map[string]int{"chronic": 9_000}, Relations: []string{"parent", "child"},
-			Purposes: []string{"outpatient", "inpatient", "chronic"}, ZeroOnly: true,
+			Purposes: []string{"outpatient", "inpatient", "chronic", "resident_premium"}, ZeroOnly: true,
+			ScopeFundings: map[string][]string{"same_region": {"balance"}}, TopUpsPerDay: 40,
 			ScopePurposes: map[string][]string{"cross_province": {"outpatient", "chronic"}},
 		},
 		"310000": {
 			Share: 7_000, VisitLimit: map[string]int{"outpatient": 500_00, "inpatient": 900_00},
-			Purposes:    []string{"outpatient", "inpatient", "chronic", "checkup"},
+			Purposes:    []string{"outpatient", "inpatient", "chronic", "checkup", "resident_premium"},
 			Relations:   []string{"parent", "child", "spouse"},
 			CarriedOver: true,
 		},
 		"350100": {
 			Share: 10_000, Floor: 2_000_00, Purposes: []string{"outpatient", "inpatient", "checkup"},
-			Relations: []string{"parent", "spouse"}, KinCode: true,
+			Relations: []string{"parent", "spouse", "child", "sibling", "paternal_grandparent"}, KinCode: true,
+			WalletFirst: true, TopUpMax: 400_00, OneSpouse: true, CheckAges: true, BeneficiariesMax: 6,
+			Premium: 400_00, SeasonFrom: "10-10",
 		},
 	}
 	config := regiontest.Config{Rules: func(code federation.Region, r *policy.Rules) { fillRules(rules[string(code)], r) }}
@@ -60,15 +64,19 @@ func TestRequests(t *testing.T) {
 		}
 		b.second.Regions = rules
 		b.addPeople()
+		b.addRelatives()
 		for range *requestsFlag {
 			b.compareRequest()
 			b.compareDecision()
+			b.compareWalletStep()
 		}
 		for _, code := range []string{
 			"kin_account", "purpose_forbidden", "amount_exceeds_self_borne", "credential_mismatch", "remote_use_required",
 			"institution_not_designated", "beneficiary_not_insured", "own_account_first", "invalid_amount", "not_found",
 			"grant_not_active", "payer_not_insured", "purpose_not_open", "balance_insufficient", "annual_quota",
 			"retained_floor", "visit_limit", "payment_limit", "grant_annual_limit", "refund_exceeds_captured",
+			"grant_monthly_limit", "top_up_limit", "funding_not_allowed", "binding_not_allowed", "premium_paid",
+			"kin code accepted", "wallet paid first", "reduced premium",
 		} {
 			if b.codeCounts[code] == 0 {
 				t.Errorf("%s was never answered: this test says nothing of it", code)
@@ -82,7 +90,7 @@ func TestRequests(t *testing.T) {
 func fillRules(f *refmodel.Region, r *policy.Rules) {
 	r.AnnualShare, r.RetainedFloor = money.Share(f.Share), money.Amount(f.Floor) //nolint:gosec // ≤ 10000
 	r.CarriedOver, r.VisitLimits, r.PurposeShares = f.CarriedOver, nil, nil
-	r.AcceptsKinCode = f.KinCode
+	fillWalletRules(f, r)
 	if f.ZeroOnly {
 		r.OwnAccount = policy.OwnZeroOnly
 	}
@@ -117,9 +125,10 @@ func (b *worldPair) addPerson(name, home string, balance int, change func(p *ref
 	b.t.Helper()
 	f := regiontest.NewEmployee(home, name, 100+len(b.people), money.Amount(balance))
 	p := &refmodel.Person{
-		Region: home, Scheme: 310, Status: 1, Paid: balance, Opening: map[string]int{"2000": balance},
+		Region: home, Born: "1970-01-01", Scheme: 310, Status: 1, Paid: balance, Opening: map[string]int{"2000": balance},
 	}
 	change(p)
+	f.IDNumber = numberBornOn(home, p.Born, 100+len(b.people))
 	f.Facts.Scheme, f.Facts.Status, f.Facts.Opening = p.Scheme, p.Status, money.Amount(p.Opening["2000"])
 	b.people[name], b.second.Persons[name] = f, p
 	b.openAccounts(f)
@@ -129,10 +138,11 @@ func (b *worldPair) addPerson(name, home string, balance int, change func(p *ref
 func (b *worldPair) addPeople() {
 	b.t.Helper()
 	asIs := func(*refmodel.Person) {}
-	resident := func(p *refmodel.Person) { p.Scheme = 390 }
+	old := func(p *refmodel.Person) { p.Born = "1940-01-01" }
+	resident := func(p *refmodel.Person) { p.Scheme, p.Born = 390, "1940-01-01" }
 	b.addPerson("poor", "350100", 0, resident)
-	b.addPerson("saver", "350100", 300_00, asIs) // has to pay a part from the own account
-	b.addPerson("strict", "110000", 1, asIs)     // has to empty the own account first
+	b.addPerson("saver", "350100", 300_00, old) // has to pay a part from the own account
+	b.addPerson("strict", "110000", 1, old)     // has to empty the own account first
 	b.addPerson("lapsed", "310000", 0, resident)
 	payers := []string{"small", "floored", "visited", "wide", "once", "gone"}
 	b.addPerson("small", "110000", 250_00, func(p *refmodel.Person) {
@@ -229,7 +239,9 @@ func (b *worldPair) drawRequest() refmodel.Request {
 	}
 	r.FundPaid = b.rng.IntN(1_000_00)
 	r.Total = r.FundPaid + r.SelfBorne
-	if b.rng.IntN(3) == 0 {
+	if b.rng.IntN(12) == 0 {
+		b.askForPremium(&r)
+	} else if b.rng.IntN(3) == 0 {
 		b.spoilRequest(&r)
 	}
 	return r
@@ -286,6 +298,12 @@ func (b *worldPair) requestBody(r refmodel.Request) object {
 		},
 		"amount": refmodel.FormatYuan(r.Amount), "allow_partial": r.AllowPartial,
 	}
+	if r.Purpose == "resident_premium" {
+		body["institution"] = object{"code": r.Institution, "kind": "tax"}
+	}
+	if r.InsuredYear != 0 {
+		body["insured_year"] = r.InsuredYear
+	}
 	if r.Auto {
 		body["confirm"] = "auto"
 	}
@@ -317,6 +335,9 @@ func (b *worldPair) compareRequest() {
 		p = b.readPayment(at, p.PaymentID)
 	}
 	b.comparePayment(before+r.String(), summaryOf(p), want)
+	if b.countWalletRules(r, p); p.InsuredYear != want.InsuredYear {
+		b.t.Fatalf("%s: the insured year is %d instead of %d", r, p.InsuredYear, want.InsuredYear)
+	}
 	status := quote.Status
 	if status == "held" && r.Auto { // a quote is never confirmed
 		if got := summaryOf(quote).Held; got != want.Held {

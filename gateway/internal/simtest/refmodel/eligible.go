@@ -82,6 +82,8 @@ func (w *World) MayUse(g *Grant, visitRegion, purpose string) string {
 		return "region_pair_closed"
 	case !w.allowsPurpose(payer.Region, visitRegion, purpose):
 		return "purpose_not_open"
+	case !w.allowsFunding(g, visitRegion):
+		return "funding_not_allowed"
 	}
 	return ""
 }
@@ -89,30 +91,6 @@ func (w *World) MayUse(g *Grant, visitRegion, purpose string) string {
 // hasLostInsurance reports whether a person's insurance has ended, and is not only suspended: then the person's grants
 // end too.
 func (p *Person) hasLostInsurance() bool { return p.Scheme != 310 && p.Scheme != 390 || p.Status == 4 }
-
-// MayGrant is the code with which a grant is refused, "" if it is made: the first that fails, in the order of the
-// API's page.
-func (w *World) MayGrant(payer, beneficiary, relation string) string {
-	p, b := w.Persons[payer], w.Persons[beneficiary]
-	switch {
-	case p.Scheme != 310:
-		return "payer_scheme"
-	case p.Status != 1:
-		return "payer_not_insured"
-	case b.Status != 1 || b.Scheme != 310 && b.Scheme != 390:
-		return "beneficiary_not_insured"
-	case !isOneOf(relation, w.Regions[p.Region].Relations):
-		return "relation_not_allowed"
-	case !w.PairOpen(p.Region, b.Region):
-		return "region_pair_closed"
-	}
-	for _, g := range w.Grants {
-		if g.Payer == payer && g.Beneficiary == beneficiary && !w.IsOver(g) {
-			return "duplicate_grant"
-		}
-	}
-	return ""
-}
 
 // selectGrants sorts the grants for a payment: those that are asked, in order, and those that are declined without a
 // question.
@@ -137,9 +115,11 @@ func (w *World) selectGrants(r Request) ([]*Grant, []Decline) {
 			if r.Named != nil {
 				declines = append(declines, Decline{id, "not_found"})
 			}
-		case w.IsOver(g) || g.Status == "pending_beneficiary": // left out, without a decline
-		case g.Status == "suspended" || w.day() < g.From:
+		case r.Named == nil && (w.IsOver(g) || g.Status == "pending_beneficiary"): // left out, without a decline
+		case !w.IsUsable(g):
 			declines = append(declines, Decline{id, "grant_not_active"})
+		case !g.Wallet && w.needsOwnAccount(r):
+			declines = append(declines, Decline{id, "own_account_first"})
 		default:
 			asked = append(asked, g)
 		}
@@ -151,11 +131,9 @@ func (w *World) selectGrants(r Request) ([]*Grant, []Decline) {
 // the order of the API's page.
 func (w *World) FindRefusal(r Request) string {
 	b := w.Persons[r.Beneficiary]
-	own := 0
-	if b.Scheme == 310 {
-		own = notBelowZero(w.Balance(r.Beneficiary) - w.AmountOnHold(r.Beneficiary))
-	}
 	switch {
+	case !w.hasValidYear(r):
+		return "invalid_request"
 	case r.Amount == 0 || r.FundPaid+r.SelfBorne != r.Total || r.OwnPaid > r.SelfBorne:
 		return "invalid_amount"
 	case r.Credential == "kin_account" && !w.Regions[r.VisitRegion].KinCode:
@@ -172,10 +150,24 @@ func (w *World) FindRefusal(r Request) string {
 		return "institution_not_designated"
 	case b.Status != 1 || b.Scheme != 310 && b.Scheme != 390:
 		return "beneficiary_not_insured"
-	case w.Regions[b.Region].ZeroOnly && own > 0: // the own account must be empty
-		return "own_account_first"
-	case !w.Regions[b.Region].ZeroOnly && r.OwnPaid < min(own, r.SelfBorne):
+	}
+	if code := w.findPremiumRefusal(r); code != "" {
+		return code
+	}
+	if wallets, _ := w.selectGrants(r); w.needsOwnAccount(r) && (!w.Regions[b.Region].WalletFirst || len(wallets) == 0) {
 		return "own_account_first"
 	}
 	return ""
+}
+
+// needsOwnAccount reports whether a request takes less from the beneficiary's own account than the home requires.
+func (w *World) needsOwnAccount(r Request) bool {
+	b, own := w.Persons[r.Beneficiary], 0
+	if b.Scheme == 310 {
+		own = notBelowZero(w.Balance(r.Beneficiary) - w.AmountOnHold(r.Beneficiary))
+	}
+	if w.Regions[b.Region].ZeroOnly {
+		return own > 0
+	}
+	return r.OwnPaid < min(own, r.SelfBorne)
 }

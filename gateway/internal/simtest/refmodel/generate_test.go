@@ -167,6 +167,7 @@ func (d *situationDrawer) addPeople(w *refmodel.World) {
 			Relation: drawFrom(d, relations, "relation"), Status: "active", From: "2020-01-01",
 			PerPayment: d.drawOptional("at once"), Annual: d.drawOptional("a year"),
 		}
+		g.Monthly = max(d.drawOptional("a month"), 0)
 		if d.drawRare("status") {
 			g.Status = drawFrom(d, []string{"suspended", "revoked", "ended", "pending_beneficiary"}, "which status")
 		}
@@ -196,6 +197,7 @@ func (d *situationDrawer) addPastHolds(w *refmodel.World) {
 			Amount: max(d.drawAmount("past amount"), 1),
 			State:  drawFrom(d, []string{"placed", "captured", "released"}, "past state"),
 		}
+		h.Month = h.Year + drawFrom(d, []string{w.Now[4:7], "-06"}, "past month")
 		if h.State == "captured" {
 			h.Captured = max(1, h.Amount-drawFrom(d, []int{0, 1, h.Amount / 2}, "not taken"))
 			w.Persons[g.Payer].Paid += h.Captured // keeps the balance that was drawn

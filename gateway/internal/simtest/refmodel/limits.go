@@ -1,5 +1,7 @@
 package refmodel
 
+import "strings"
+
 // amountInUse is how much a hold counts towards every limit: the held amount while it is open, afterwards what was
 // captured and not refunded, nothing once it was released.
 func (h *Hold) amountInUse() int {
@@ -34,26 +36,23 @@ func (w *World) AmountOnHold(person string) int {
 	}
 	for _, g := range w.Grants { // the unused part of virtual limits is held too
 		if g.Payer == person {
-			sum += g.Left
+			sum += g.Left()
 		}
 	}
 	return sum
 }
 
-// OpenYear is open for other packages.
-func (w *World) OpenYear(person string) { w.openYear(person) }
-
 // openYear stores the balance with which a year of an account begins, unless the year has been opened.
 func (w *World) openYear(person string) {
 	p := w.Persons[person]
-	if _, ok := p.Opening[w.year()]; !ok {
-		p.Opening[w.year()] = w.Balance(person)
+	if _, ok := p.Opening[w.BenefitYear(person)]; !ok {
+		p.Opening[w.BenefitYear(person)] = w.Balance(person)
 	}
 }
 
 // yearOpening is the balance with which the present year began, or would begin.
 func (w *World) yearOpening(person string) int {
-	if sum, ok := w.Persons[person].Opening[w.year()]; ok {
+	if sum, ok := w.Persons[person].Opening[w.BenefitYear(person)]; ok {
 		return sum
 	}
 	return w.Balance(person)
@@ -68,8 +67,8 @@ func (w *World) UsedYear(person, year string) int {
 		}
 	}
 	for _, g := range w.Grants {
-		if g.Payer == person && g.LeftYear == year {
-			sum += g.Left
+		if g.Payer == person {
+			sum += g.LeftByYear[year]
 		}
 	}
 	return sum
@@ -86,11 +85,11 @@ func (w *World) UsedVisit(person, visitRegion, visit string) int {
 	return sum
 }
 
-// UsedGrant is how much was used under one grant in a calendar year.
-func (w *World) UsedGrant(grant, year string) int {
+// UsedGrant is how much was used under one grant in a calendar year (2026) or month (2026-11).
+func (w *World) UsedGrant(grant, period string) int {
 	sum := 0
 	for _, h := range w.Holds {
-		if h.Grant == grant && h.Year == year {
+		if h.Grant == grant && strings.HasPrefix(h.Month, period) {
 			sum += h.amountInUse()
 		}
 	}
@@ -130,20 +129,18 @@ type Limit struct {
 func (w *World) Limits(g *Grant, visitRegion, visit, purpose string) []Limit {
 	rules := w.Regions[w.Persons[g.Payer].Region]
 	free := notBelowZero(w.Balance(g.Payer) - w.AmountOnHold(g.Payer))
-	quota := notBelowZero(w.Quota(g.Payer, purpose) - w.UsedYear(g.Payer, w.year()))
-	if rules.CarriedOver { // money that came in this year may not be shared
-		quota = min(quota, notBelowZero(free-w.Persons[g.Payer].Credited[w.year()]))
+	year := w.BenefitYear(g.Payer)
+	quota := notBelowZero(w.Quota(g.Payer, purpose) - w.UsedYear(g.Payer, year))
+	if rules.CarriedOver && !g.Wallet { // money that came in this year may not be shared
+		quota = min(quota, notBelowZero(free-w.Persons[g.Payer].Credited[year]))
 	}
 	limits := []Limit{
 		{"balance_insufficient", free},
 		{"annual_quota", quota},
 		{"retained_floor", notBelowZero(free - rules.Floor)},
 	}
-	if g.Virtual > 0 { // its money is held already, and was checked against the limits when the grant was made
-		limits = []Limit{{"balance_insufficient", g.Left}}
-		if g.LeftYear != w.year() { // but not against the quota of a new year
-			limits = append(limits, Limit{"annual_quota", quota})
-		}
+	if g.Wallet { // its money is held already, and only that of earlier years still needs this year's quota
+		limits = []Limit{{"balance_insufficient", g.Left()}, {"annual_quota", quota + g.LeftByYear[year]}}
 	}
 	if most, ok := rules.VisitLimit[purpose]; ok {
 		limits = append(limits, Limit{"visit_limit", notBelowZero(most - w.UsedVisit(g.Payer, visitRegion, visit))})
@@ -153,6 +150,9 @@ func (w *World) Limits(g *Grant, visitRegion, visit, purpose string) []Limit {
 	}
 	if g.Annual != None {
 		limits = append(limits, Limit{"grant_annual_limit", notBelowZero(g.Annual - w.UsedGrant(g.ID, w.year()))})
+	}
+	if g.Monthly > 0 {
+		limits = append(limits, Limit{"grant_monthly_limit", notBelowZero(g.Monthly - w.UsedGrant(g.ID, w.month()))})
 	}
 	return limits
 }
@@ -166,14 +166,4 @@ func (w *World) LimitAmount(g *Grant, visitRegion, visit, purpose string, asked 
 		}
 	}
 	return gives, by
-}
-
-// MayReserve is the code of the limit that prevents a virtual limit from being held in full, "" if none does. Only
-// balance, quota and floor of the account count, since it is for no purpose yet.
-func (w *World) MayReserve(payer string, limit int) string {
-	anyone := &Grant{Payer: payer, PerPayment: None, Annual: None}
-	if _, by := w.LimitAmount(anyone, "", "", "", limit); by != "" {
-		return by
-	}
-	return ""
 }

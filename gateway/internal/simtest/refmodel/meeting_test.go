@@ -72,8 +72,8 @@ func asTables(in policy.LimitFacts) (*refmodel.World, *refmodel.Grant) {
 	if in.UsedVisit > 0 {
 		w.Persons["payer"].Paid += int(in.UsedVisit)
 		w.Holds = append(w.Holds, &refmodel.Hold{
-			Grant: "grant", Payer: "other", VisitRegion: "310000", Visit: "other", Year: "2026", State: "captured",
-			Amount: int(in.UsedGrant), Captured: int(in.UsedGrant),
+			Grant: "grant", Payer: "other", VisitRegion: "310000", Visit: "other", Year: "2026", Month: "2026-11",
+			State: "captured", Amount: int(in.UsedGrant), Captured: int(in.UsedGrant),
 		}, &refmodel.Hold{
 			Grant: "other", Payer: "payer", VisitRegion: "310000", Visit: "visit", Year: "2025", State: "captured",
 			Amount: int(in.UsedVisit), Captured: int(in.UsedVisit),

@@ -7,6 +7,7 @@ func (w *World) Pay(r Request) (*Payment, string) {
 	if code := w.FindRefusal(r); code != "" {
 		return nil, code
 	}
+	r.InsuredYear = w.insuredYear(r)
 	asked, declines := w.selectGrants(r)
 	p := &Payment{Request: r, Status: "held", Declines: declines}
 	w.Payments = append(w.Payments, p)
@@ -31,13 +32,14 @@ func (w *World) Pay(r Request) (*Payment, string) {
 			continue
 		}
 		w.openYear(g.Payer)
-		w.Holds = append(w.Holds, &Hold{
+		h := &Hold{
 			Payment: r.ID, Grant: g.ID, Payer: g.Payer, VisitRegion: r.VisitRegion, Visit: r.Visit,
-			Year: w.year(), Amount: gives, State: "placed", LimitedBy: by,
-		})
+			Year: w.BenefitYear(g.Payer), Month: w.month(), Amount: gives, State: "placed", LimitedBy: by,
+		}
+		w.Holds = append(w.Holds, h)
 		p.Held += gives
-		if g.Virtual > 0 {
-			g.Left -= gives
+		if g.Wallet {
+			drawFromWallet(g, h)
 		}
 	}
 	if p.Held == 0 || p.Held < r.Amount && !r.AllowPartial {
@@ -56,7 +58,7 @@ func (w *World) declinePayment(p *Payment) {
 	p.Status, p.Held = "declined", 0
 	for _, h := range w.HoldsOf(p.ID) {
 		h.State = "released"
-		w.refillVirtualLimit(h, h.Amount)
+		w.refillWallet(h, h.Amount)
 		p.Declines = append(p.Declines, Decline{h.Grant, h.LimitedBy})
 	}
 }
@@ -74,7 +76,7 @@ func (w *World) Confirm(p *Payment, amount int) string {
 		take := min(amount, h.Amount)
 		amount -= take
 		w.openYear(h.Payer)
-		w.refillVirtualLimit(h, h.Amount-take)
+		w.refillWallet(h, h.Amount-take)
 		if take == 0 {
 			h.State = "released"
 			continue
@@ -93,7 +95,7 @@ func (w *World) EndHeld(p *Payment, end string) string {
 	for _, h := range w.HoldsOf(p.ID) {
 		w.openYear(h.Payer)
 		h.State = "released"
-		w.refillVirtualLimit(h, h.Amount)
+		w.refillWallet(h, h.Amount)
 	}
 	return ""
 }
@@ -128,7 +130,7 @@ func (w *World) Refund(p *Payment, amount int) string {
 		} else if back > 0 {
 			w.openYear(h.Payer)
 			h.Refunded += back
-			w.refillVirtualLimit(h, back)
+			w.refillWallet(h, back)
 		}
 	}
 	return ""

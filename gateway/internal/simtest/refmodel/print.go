@@ -85,6 +85,18 @@ func formatModes(r *Region) []string {
 	if r.ZeroOnly {
 		out = append(out, "zero_only")
 	}
+	if r.WalletFirst {
+		out = append(out, "wallet_first")
+	}
+	if r.YearStarts != "" {
+		out = append(out, "year_starts "+r.YearStarts)
+	}
+	if r.TopUpMax+r.TopUpsPerDay > 0 {
+		out = append(out, fmt.Sprintf("top_ups %s, %d a day", FormatYuan(r.TopUpMax), r.TopUpsPerDay))
+	}
+	for _, s := range keysInOrder(r.ScopeFundings) {
+		out = append(out, s+": "+joinOrDash(r.ScopeFundings[s]...))
+	}
 	return out
 }
 
@@ -111,20 +123,20 @@ func (w *World) String() string {
 			amounts(p.Credited, FormatYuan)))
 	}
 	b.WriteString(formatTable(rows) + "grants, as they were made\n")
-	rows = []string{"id\tpayer\tbeneficiary\trelation\tstatus\tfrom\tuntil\tat once\ta year\tvirtual\tleft"}
+	rows = []string{"id\tpayer\tbeneficiary\trelation\tstatus\tfrom\tuntil\tat once\ta year\ta month\tfunding\tleft"}
 	for _, g := range w.Grants {
 		rows = append(rows, strings.Join([]string{
 			g.ID, g.Payer, g.Beneficiary, g.Relation, g.Status, g.From, joinOrDash(g.Until), FormatYuan(g.PerPayment),
 			FormatYuan(g.Annual),
-			FormatYuan(g.Virtual), strings.TrimSpace(FormatYuan(g.Left) + " " + g.LeftYear),
+			FormatYuan(g.Monthly), g.funding(), amounts(g.LeftByYear, FormatYuan),
 		}, "\t"))
 	}
 	b.WriteString(formatTable(rows) + "holds\n")
-	rows = []string{"payment\tgrant\tpayer\tvisit\tyear\tstate\tamount\tcaptured\trefunded\tlimited by"}
+	rows = []string{"payment\tgrant\tpayer\tvisit\tyear\tmonth\tstate\tamount\tcaptured\trefunded\tlimited by"}
 	for _, h := range w.Holds {
 		rows = append(rows, strings.Join([]string{
-			h.Payment, h.Grant, h.Payer, h.VisitRegion + "/" + h.Visit, h.Year, h.State, FormatYuan(h.Amount),
-			FormatYuan(h.Captured),
+			h.Payment, h.Grant, h.Payer, h.VisitRegion + "/" + h.Visit, h.Year, h.Month, h.State,
+			FormatYuan(h.Amount), FormatYuan(h.Captured),
 			FormatYuan(h.Refunded), joinOrDash(h.LimitedBy),
 		}, "\t"))
 	}
@@ -156,6 +168,9 @@ func (r Request) String() string {
 	}
 	if r.Credential != "e_credential" || r.HolderIsOther {
 		line += fmt.Sprintf(", %s (another's %v, remote %v)", r.Credential, r.HolderIsOther, r.RemoteUse)
+	}
+	if r.InsuredYear != 0 {
+		line += fmt.Sprint(", for ", r.InsuredYear)
 	}
 	if r.Undesignated {
 		line += ", not designated"

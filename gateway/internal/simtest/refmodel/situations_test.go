@@ -88,8 +88,8 @@ type domainModel struct {
 type holdInUse struct {
 	hold.Hold
 
-	year                int
-	payer, grant, visit string
+	year                       int
+	month, payer, grant, visit string
 }
 
 func parseDate(day string) date.Date {
@@ -150,7 +150,7 @@ func newDomainModel(w *refmodel.World) *domainModel {
 		}
 		p := &holdInUse{
 			Hold: hold.Hold{State: hold.Placed, Checked: true, Amount: money.Amount(h.Amount)},
-			year: year, payer: h.Payer, grant: h.Grant, visit: h.VisitRegion + "/" + h.Visit,
+			year: year, month: h.Month, payer: h.Payer, grant: h.Grant, visit: h.VisitRegion + "/" + h.Visit,
 		}
 		switch h.State {
 		case "captured":
@@ -214,6 +214,9 @@ func (a *domainModel) sortCandidates(p *payment.Payment, r refmodel.Request) {
 		case grant.Decline:
 			p.Declines = append(p.Declines, payment.Decline{GrantID: e.ID, Code: code.GrantNotActive})
 		case grant.PassOver:
+			if r.Named != nil {
+				p.Declines = append(p.Declines, payment.Decline{GrantID: e.ID, Code: code.GrantNotActive})
+			}
 		}
 	}
 }
@@ -294,8 +297,9 @@ func (a *domainModel) decideHold(l *payment.Leg, r refmodel.Request) (money.Amou
 		UsedYear:  a.sumCounted(func(h *holdInUse) bool { return h.payer == g.Payer && h.year == year }),
 		UsedVisit: a.sumCounted(func(h *holdInUse) bool { return h.payer == g.Payer && h.visit == visit }),
 		UsedGrant: a.sumCounted(func(h *holdInUse) bool { return h.grant == g.ID && h.year == year }),
+		UsedMonth: a.sumCounted(func(h *holdInUse) bool { return h.grant == g.ID && h.month == a.world.Now[:7] }),
 
-		PaymentLimit: limitOf(g.PerPayment), GrantAnnualLimit: limitOf(g.Annual),
+		PaymentLimit: limitOf(g.PerPayment), GrantAnnualLimit: limitOf(g.Annual), GrantMonthlyLimit: limitOf(g.Monthly),
 		Terms: rules.Terms(policy.Purpose(r.Purpose)),
 	})
 	if d.Given <= 0 {
@@ -303,7 +307,7 @@ func (a *domainModel) decideHold(l *payment.Leg, r refmodel.Request) (money.Amou
 	}
 	a.holds = append(a.holds, &holdInUse{
 		Hold: hold.Hold{State: hold.Placed, Checked: true, Amount: d.Given},
-		year: year, payer: g.Payer, grant: g.ID, visit: visit,
+		year: year, month: a.world.Now[:7], payer: g.Payer, grant: g.ID, visit: visit,
 	})
 	return d.Given, d.LimitedBy, ""
 }

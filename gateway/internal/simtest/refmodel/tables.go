@@ -2,7 +2,10 @@ package refmodel
 
 // This file has the tables: regions, persons, grants, holds and payments.
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+)
 
 // None is an optional limit that is not set. Money is whole fen everywhere.
 const None = -1
@@ -21,6 +24,18 @@ type Region struct {
 	KinCode       bool         // institutions here count a code from a kin account as the e-credential
 	Pairs         []OpenRegion // regions of other provinces that are open, with dates; none: all that the federation opens
 	Relations     []string     // allowed here
+
+	WalletFirst   bool                // a wallet may pay before the own account of a beneficiary who is insured here
+	ScopeFundings map[string][]string // the fundings that a scope allows; without an entry, both
+	TopUpMax      int                 // for one top-up; 0: no limit
+	TopUpsPerDay  int                 // of one payer; 0: no limit
+	YearStarts    string              // the first day of the benefit year, as 07-01; "": 1 January
+
+	OneSpouse, CheckAges bool
+	BeneficiariesMax     int // of one payer; 0: no limit
+
+	Premium    int    // of the resident scheme
+	SeasonFrom string // the first day on which it is collected for the next year, as 09-01
 }
 
 // OpenRegion is a region that another one has opened, from one day to another ("": no end).
@@ -29,9 +44,10 @@ type OpenRegion struct{ Region, From, Until string }
 // Person is one insured person with their personal account.
 type Person struct {
 	Region string
-	Scheme int // 310 employee, 390 resident
-	Status int // 1 normal, 2 suspended, 4 terminated
-	Paid   int // all that was ever paid into the account; nothing is ever subtracted here
+	Born   string // as 1970-01-01
+	Scheme int    // 310 employee, 390 resident
+	Status int    // 1 normal, 2 suspended, 4 terminated
+	Paid   int    // all that was ever paid into the account; nothing is ever subtracted here
 	// Opening is the balance at the beginning of each year. A year without an entry is opened by its first hold, capture
 	// or refund, with the balance of that moment.
 	Opening map[string]int
@@ -50,10 +66,10 @@ type Grant struct {
 	Until       string // the last day, "" for none
 	PerPayment  int    // of one leg, or None
 	Annual      int    // of a calendar year, or None
-	// Virtual is the amount that was held when the grant was made, 0 for none. Left is the part of it that is
-	// still held and can be used; it counts in LeftYear, the year in which the grant was made.
-	Virtual, Left int
-	LeftYear      string
+	Monthly     int    // of a calendar month; 0: no limit
+	Wallet      bool   // its funding is virtual_limit
+	// LeftByYear is what is left in the wallet, by the benefit year of the top-up. It counts in that year's quota.
+	LeftByYear map[string]int
 }
 
 // Hold is money of one payer for one payment, with everything that a limit counts by.
@@ -63,13 +79,16 @@ type Hold struct {
 	Payer       string
 	VisitRegion string
 	Visit       string
-	Year        string // in which it was checked
+	Year        string // the benefit year in which it was checked
+	Month       string // the calendar month of that, as 2026-11
 	Amount      int    // placed
 	State       string // placed, captured, released
 	Captured    int
 	Refunded    int
 	Suspense    int // the part of Refunded that a closed account did not take
 	LimitedBy   string
+	// DrawnByYear is what it has taken from a wallet and not given back, by the year of the top-up.
+	DrawnByYear map[string]int
 }
 
 // Request asks for a payment.
@@ -91,6 +110,7 @@ type Request struct {
 	FundPaid    int
 	SelfBorne   int
 	OwnPaid     int
+	InsuredYear int // of a premium; 0: the default
 
 	Amount       int
 	AllowPartial bool
@@ -119,6 +139,7 @@ type World struct {
 	Persons  map[string]*Person
 	Grants   []*Grant
 	Order    map[string][]string // by beneficiary: the grants to be used first
+	TopUps   []TopUp
 	Holds    []*Hold
 	Payments []*Payment
 }
@@ -131,8 +152,16 @@ func NewWorld(now string) *World {
 	}
 }
 
-func (w *World) day() string  { return w.Now[:len("2026-11-20")] }
-func (w *World) year() string { return w.Now[:len("2026")] }
+func (w *World) day() string         { return w.Now[:len("2026-11-20")] }
+func (w *World) month() string       { return w.Now[:len("2026-11")] }
+func (w *World) year() string        { return w.Now[:len("2026")] }
+func (w *World) monthAndDay() string { return w.day()[len("2026-"):] }
+func (w *World) calendarYear() int   { return yearOf(w.Now) }
+
+func yearOf(day string) int {
+	year, _ := strconv.Atoi(day[:len("2026")]) // tests write every day with its year
+	return year
+}
 
 func (w *World) findGrant(id string) *Grant {
 	for _, g := range w.Grants {
@@ -143,17 +172,8 @@ func (w *World) findGrant(id string) *Grant {
 	return nil
 }
 
-// EndGrant sets a grant to revoked or ended. What its virtual limit still held is free for the payer again.
-func (w *World) EndGrant(g *Grant, status string) { g.Status, g.Left = status, 0 }
-
-// refillVirtualLimit returns what a hold has freed to the grant's virtual limit. It becomes free on the account
-// instead if the grant is over, or if the payer may not give money now.
-func (w *World) refillVirtualLimit(h *Hold, freed int) {
-	g, payer := w.findGrant(h.Grant), w.Persons[h.Payer]
-	if g.Virtual > 0 && !w.IsOver(g) && payer.Scheme == 310 && payer.Status == 1 {
-		g.Left += freed
-	}
-}
+// EndGrant sets a grant to revoked or ended. What was left in its wallet is free for the payer again.
+func (w *World) EndGrant(g *Grant, status string) { g.Status, g.LeftByYear = status, nil }
 
 // FindPayment finds one; nil if there is none.
 func (w *World) FindPayment(id string) *Payment {
