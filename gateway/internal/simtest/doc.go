@@ -42,6 +42,22 @@
 // are then computed across all regions from the nodes' audits, without using the testnet's checker. Each response that
 // a platform received is compared with the account balances. Package testnet/check checks I-8 to I-10.
 //
+// # Families
+//
+// In TestSim and in the backup and recovery drills, each region also has a family of two payers and two patients. The
+// payers bind empty wallets, and some grants have a monthly limit. Top-ups compete with payments, refunds and each
+// other, and some are sent twice at once. Meanwhile one payer and one patient move or die, and the other patient gets a
+// new identity number. With the embedded account store, the other payer gets one too. A supervisor follows each
+// region's feed by cursor. After the faults, all events and top-ups are repeated, and a refund goes to a closed account.
+// These conditions must then hold:
+//
+//   - Each top-up is listed once, as its platform was told. Only a restore may have replaced one.
+//   - No wallet has ever given more than its top-ups, and no grant more than its monthly limit.
+//   - The account holds exactly what is left of a wallet, and nothing for a grant that is over.
+//   - Both homes have ended the grants of those who left. The other grant pays under the new number only.
+//   - The supervisor has every movement exactly once.
+//   - Each family had a repeated top-up, a rejected top-up, a payment at the monthly limit and a suspense item.
+//
 // # Months
 //
 // TestMonths runs four regions from October to March. Two have external core systems, and each has one node with an
@@ -94,6 +110,7 @@
 //   - "seeds" lists the seeds to try first. The test prints the seed that found the bug.
 //   - "flags" selects a different mix of faults.
 //   - "drill" names a drill that runs instead of TestSim.
+//   - "families" names the requirement that a family must report. Other planted bugs run without the families.
 //   - "months" runs TestMonths, and names the invariant that must report the bug.
 //
 // The protocol later repairs the effects of some bugs, because decisions are resent until they get a response. Only the
@@ -106,13 +123,15 @@
 // testnet's multi-process tests cover those cases. The simulation has no TLS, and the nodes of a region share one key
 // ring. Archives and backups exist only in drills, in a real folder that loses nothing in a crash. The recovery drill
 // copies snapshots and log entries itself, whereas the testnet's lose_region fault uses the real continuous backup.
-// That drill has no premiums and no virtual limits.
+// That drill has no premiums, and its runs with a dishonest peer have no families. Only the reference model tests
+// top-ups across the turn of a year.
 //
 // # Test flags
 //
 //   - -seeds N runs seeds 1 to N.
 //   - -seed S runs only seed S.
 //   - -story prints all events, even if the run passes.
+//   - -families=false leaves out the families.
 //   - -mutants runs the planted bugs.
 //   - -first starts no further seeds after a failure.
 //   - -drillseeds N runs each drill with seeds 1 to N.

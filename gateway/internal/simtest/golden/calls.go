@@ -58,6 +58,10 @@ func (w *world) apiCommands() map[string]func([]string) (answer, error) {
 		},
 		"order": w.setOrder,
 
+		"top-up":  func(words []string) (answer, error) { return w.callGrant(words, http.MethodPost, "/top-ups", body{}) },
+		"top-ups": func(words []string) (answer, error) { return w.callGrant(words, http.MethodGet, "/top-ups", nil) },
+		"summary": w.readSummary,
+
 		"mandate": func(words []string) (answer, error) {
 			return w.callGrant(words, http.MethodPost, "/mandates",
 				body{})
@@ -330,6 +334,15 @@ func (w *world) readQuotas(words []string) (answer, error) {
 	}
 	region, _ := splitRegion(words, p.Region)
 	return w.post(region, "/v1/quotas", body{"person": personBody(p)})
+}
+
+// readSummary plays BENEFICIARY, at the beneficiary's home.
+func (w *world) readSummary(words []string) (answer, error) {
+	p, err := w.findPerson(firstWord(words))
+	if err != nil {
+		return answer{}, err
+	}
+	return w.post(p.Region, "/v1/beneficiaries/summary", body{"beneficiary": personBody(p)})
 }
 
 // readStatement plays PERSON payer|beneficiary [from=…] [to=…].

@@ -31,9 +31,9 @@
 // status PERSON 1|2|4, account PERSON (shows the account in the embedded account store or core system) and audits
 // REGION.
 //
-// These commands call the API: grant, accept, change, suspend, resume, revoke, renounce, order, grants, pay, quote,
-// confirm, cancel, complete, refund, refunds, show, find, quotas, statement, mandate, mandates, end-mandates,
-// commitment and call (for any other path). KEY=VALUE sets a field of the body, with dots for nested fields. An empty
-// value omits the field. A command that specifies no payment or grant refers to the most recent one. "again" resends
-// the last write request, byte for byte.
+// These commands call the API: grant, accept, change, suspend, resume, revoke, renounce, order, grants, top-up,
+// top-ups, summary, pay, quote, confirm, cancel, complete, refund, refunds, show, find, quotas, statement, mandate,
+// mandates, end-mandates, commitment and call (for any other path). KEY=VALUE sets a field of the body, with dots for
+// nested fields. An empty value omits the field. A command that specifies no payment or grant refers to the most recent
+// one. "again" resends the last write request, byte for byte.
 package golden

@@ -27,6 +27,7 @@ const (
 	kindHold    = "hold"
 	kindRefund  = "refund"
 	kindMandate = "mandate"
+	kindTopUp   = "topup"
 )
 
 // nameOf is the name of an id, a new one if the id appears for the first time.

@@ -279,6 +279,7 @@ func (w *world) describeTime(v string) string {
 var idKinds = map[string]string{
 	"grant_id": kindGrant, "payment_id": kindPayment, "hold_id": kindHold, "refund_id": kindRefund,
 	"mandate_id": kindMandate,
+	"top_up_id":  kindTopUp,
 	"grants":     kindGrant,
 }
 
@@ -304,7 +305,7 @@ func (w *world) describeObject(m map[string]any) []string {
 				lines = append(lines, w.describeRefund(one)...)
 			case key == "entries":
 				lines = append(lines, w.describeEntry(one))
-			case key == "grants" && one["payer"] != nil:
+			case key == "grants" && one["beneficiary"] != nil:
 				lines = append(lines, w.describeGrant(one))
 			default:
 				inner := w.describeObject(one)
