@@ -69,7 +69,13 @@ func (h *HoldRecord) IsDrawn() bool { return h.Verdict != nil && h.Verdict.Limit
 // drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back.
 func (x *tx) drawFromCover(h *HoldRecord, amount money.Amount) {
 	g := x.grants.Get(h.GrantID)
-	if g == nil || g.EffectiveStatus(date.Of(x.Now)).Final() {
+	if g == nil {
+		return
+	}
+	if g.EffectiveStatus(date.Of(x.Now)).Final() {
+		if h.Placed.IsZero() { // it will have no release, with which publishHoldEnd would report the money
+			x.publishWalletReturn(g, h.ID, -amount)
+		}
 		return
 	}
 	if amount < 0 {

@@ -28,6 +28,7 @@ func (x *tx) suspendRefusedReturn(r *ReturnRecord, actions []refund.Action) []re
 // used. The money is not on the account, so no wallet gets it back.
 func (x *tx) openSuspense(h *HoldRecord, r *ReturnRecord) {
 	x.openIrregular(r.Ref(), IrregularSuspense, r.Origin, r.Amount)
+	x.publishReturn(h, r)
 	h.Refunded, r.BackInHold = h.Refunded+r.Amount, r.Amount
 	verdict := h.Verdict
 	h.Verdict = nil // the verdict says that the hold was drawn from a wallet
