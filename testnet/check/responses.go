@@ -85,7 +85,8 @@ func (b *regionBooks) addTaken(h *client.AuditHold) error {
 	if h.CoreCaptured == 0 {
 		return nil
 	}
-	return b.payments.addItem(h.Origin+" "+h.PaymentID, paymentItem{Taken: &taken{h.ID, h.CoreCaptured, h.CoreRefunded}})
+	refunded := h.CoreRefunded + h.Suspense() // a refund to a closed account is done, although the account gets nothing
+	return b.payments.addItem(h.Origin+" "+h.PaymentID, paymentItem{Taken: &taken{h.ID, h.CoreCaptured, refunded}})
 }
 
 // checkRequest checks that a request has one result: one payment or refund, or else no effect if it was only refused.
