@@ -305,9 +305,7 @@ func (f *family) playVisit(v *visit) {
 // enterEvent plays the agency. Its core system learns of a new number before the gateway does, and closes an account
 // afterward.
 func (f *family) enterEvent(e *lifeEvent, rng *rand.Rand) error {
-	f.mu.Lock()
 	r := f.w.findRegion(e.who.Region)
-	f.mu.Unlock()
 	tellCore := func(number string, status int) {
 		if r.core != nil {
 			r.core.AddPerson(adapters.Person{IDType: client.IDTypeResident, Number: number, Name: e.Name},

@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/client"
 )
 
-const feedPath = "/v1/supervision/movements?limit=64&cursor="
+const feedPath = "/v1/supervision/movements?limit=64"
 
 // supervisor has what one reader of a feed has read so far.
 type supervisor struct {
@@ -28,7 +28,7 @@ type supervisor struct {
 func (f *family) readFeed(rng *rand.Rand) error {
 	s := &f.supervisor
 	for {
-		got, err := f.w.requestUntilAnswered(rng, f.home, "", http.MethodGet, feedPath+s.cursor, nil)
+		got, err := f.w.requestUntilAnswered(rng, f.home, "", http.MethodGet, s.nextPath(), nil)
 		var page client.MovementList
 		switch {
 		case err != nil:
@@ -46,6 +46,13 @@ func (f *family) readFeed(rng *rand.Rand) error {
 			return nil
 		}
 	}
+}
+
+func (s *supervisor) nextPath() string {
+	if s.cursor == "" {
+		return feedPath
+	}
+	return feedPath + "&cursor=" + s.cursor
 }
 
 func (s *supervisor) rewind(to client.FeedRestore) {
