@@ -233,7 +233,7 @@ func (b *worldPair) drawRequest() refmodel.Request {
 	}
 	r.Institution = "H" + r.VisitRegion + "00001"
 	r.SelfBorne = r.Amount + b.rng.IntN(500_00)
-	if r.Beneficiary == "saver" || b.drawRare() {
+	if r.Beneficiary == "saver" && b.rng.IntN(3) > 0 || b.drawRare() {
 		r.OwnPaid = min(300_00+b.rng.IntN(2)*1_00, r.SelfBorne)
 		r.Amount = max(1, min(r.Amount, r.SelfBorne-r.OwnPaid))
 	}
@@ -320,13 +320,12 @@ func (b *worldPair) compareRequest() {
 	at := federation.Region(r.VisitRegion)
 	_, quote, quoted := postJSON[client.Payment](b.world, at, "/v1/quotes", b.requestBody(r))
 	_, p, code := postJSON[client.Payment](b.world, at, "/v1/payments", b.requestBody(r))
-	before := b.second.String()
 	asked := r
 	asked.ID = p.PaymentID
 	want, problem := b.second.Pay(asked)
 	b.codeCounts[code]++
 	if code != problem || quoted != problem {
-		b.t.Fatalf("\n%s%s\nanswered %q, quoted %q, the second opinion is %q", before, r, code, quoted, problem)
+		b.t.Fatalf("\n%s%s\nanswered %q, quoted %q, the second opinion is %q", b.second, r, code, quoted, problem)
 	}
 	if problem != "" {
 		return
@@ -334,17 +333,17 @@ func (b *worldPair) compareRequest() {
 	if p.Status == "capturing" { // with automatic confirmation the answer may come before the money is captured
 		p = b.readPayment(at, p.PaymentID)
 	}
-	b.comparePayment(before+r.String(), summaryOf(p), want)
+	b.comparePayment(r.String(), summaryOf(p), want)
 	if b.countWalletRules(r, p); p.InsuredYear != want.InsuredYear {
 		b.t.Fatalf("%s: the insured year is %d instead of %d", r, p.InsuredYear, want.InsuredYear)
 	}
 	status := quote.Status
 	if status == "held" && r.Auto { // a quote is never confirmed
 		if got := summaryOf(quote).Held; got != want.Held {
-			b.t.Fatalf("\n%s%s\nquoted %s", before, r, refmodel.FormatYuan(got))
+			b.t.Fatalf("\n%s%s\nquoted %s", b.second, r, refmodel.FormatYuan(got))
 		}
 	} else {
-		b.comparePayment(before+r.String()+"\nas a quote", summaryOf(quote), want)
+		b.comparePayment(r.String()+"\nas a quote", summaryOf(quote), want)
 	}
 	for _, l := range p.Legs {
 		b.codeCounts[l.LimitedBy]++
@@ -368,7 +367,7 @@ func (b *worldPair) readPayment(at federation.Region, id string) client.Payment 
 func (b *worldPair) comparePayment(what string, got refmodel.PaymentSummary, want *refmodel.Payment) {
 	b.t.Helper()
 	if got, want := got.String(), b.second.Summarize(want).String(); got != want {
-		b.t.Fatalf("\n%s\nanswered:           %s\nthe second opinion: %s", what, got, want)
+		b.t.Fatalf("\n%s%s\nanswered:           %s\nthe second opinion: %s", b.second, what, got, want)
 	}
 }
 
@@ -435,5 +434,5 @@ func (b *worldPair) compareDecision() {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	b.comparePayment(b.second.String()+want.ID, summaryOf(p), want)
+	b.comparePayment(want.ID, summaryOf(p), want)
 }
