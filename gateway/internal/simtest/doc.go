@@ -48,8 +48,8 @@
 // payers bind empty wallets, and some grants have a monthly limit. Top-ups compete with payments, refunds and each
 // other, and some are sent twice at once. Meanwhile one payer and one patient move or die, and the other patient gets a
 // new identity number. With the embedded account store, the other payer gets one too. A supervisor follows each
-// region's feed by cursor. After the faults, all events and top-ups are repeated, and a refund goes to a closed account.
-// These conditions must then hold:
+// region's feed by cursor. After the faults, all events and top-ups are repeated, and a refund goes to a closed
+// account. These conditions must then hold:
 //
 //   - Each top-up is listed once, as its platform was told. Only a restore may have replaced one.
 //   - No wallet has ever given more than its top-ups, and no grant more than its monthly limit.

@@ -126,11 +126,13 @@ func (b *worldPair) compareTopUp(g *refmodel.Grant) {
 	_, made, code := postJSON[client.TopUp](b.world, home, "/v1/grants/"+g.ID+"/top-ups",
 		client.TopUpRequest{RequestID: b.nextID("t"), Amount: refmodel.FormatYuan(amount)})
 	if want := b.second.TopUp(g, amount); code != want || code == "" && made.Status != client.TopUpDone {
-		b.t.Fatalf("\n%sa top-up of %d fen for %s: answered %q %+v, the model says %q", b.second, amount, g.ID, code, made, want)
+		b.t.Fatalf("\n%sa top-up of %d fen for %s: answered %q %+v, the model says %q", b.second, amount, g.ID, code, made,
+			want)
 	}
 	b.codeCounts[code]++
 	shown, err := b.Regions[home].Service.Grant(b.t.Context(), g.ID)
-	if err != nil || g.Wallet && (parseFen(shown.Limit) != b.second.WalletLimit(g) || parseFen(shown.LimitLeft) != g.Left()) {
+	agrees := parseFen(shown.Limit) == b.second.WalletLimit(g) && parseFen(shown.LimitLeft) == g.Left()
+	if err != nil || g.Wallet && !agrees {
 		b.t.Fatalf("\n%s%s has %s of %s left: %v", b.second, g.ID, shown.LimitLeft, shown.Limit, err)
 	}
 }

@@ -37,7 +37,8 @@ func (w *World) findPremiumRefusal(r Request) string {
 	}
 	for _, p := range w.Payments {
 		captured, refunded := w.CaptureTotals(p)
-		if p.Beneficiary == r.Beneficiary && p.InsuredYear == w.insuredYear(r) && (p.Status == "held" || captured > refunded) {
+		counts := p.Status == "held" || captured > refunded
+		if counts && p.Beneficiary == r.Beneficiary && p.InsuredYear == w.insuredYear(r) {
 			return "premium_paid"
 		}
 	}
