@@ -68,6 +68,8 @@ type region struct {
 
 // fed is a federation in memory. Nothing happens in it but what the test does.
 type fed struct {
+	protocol uint16 // that the parcels announce; 0 stands for 1
+
 	t       testing.TB
 	now     time.Time
 	regions map[federation.Region]*region
@@ -325,7 +327,7 @@ func (f *fed) parcel(from, to federation.Region) ledger.Parcel {
 		f.t.Fatal(err)
 	}
 	p := ledger.Parcel{
-		Epoch: link.Out.Epoch, AckEpoch: link.In.Epoch, AckNumber: link.In.Applied, Protocol: 1,
+		Epoch: link.Out.Epoch, AckEpoch: link.In.Epoch, AckNumber: link.In.Applied, Protocol: max(f.protocol, 1),
 		Header: []byte("header"), Signature: []byte("signature"), AckChain: link.In.Chain[:],
 	}
 	err = v.Outbox(to, link.Out.Acked+1, func(number uint64, m ledger.OutMessage) bool {

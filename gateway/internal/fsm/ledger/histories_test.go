@@ -83,6 +83,7 @@ func TestHistories(t *testing.T) {
 
 func newHistory(t testing.TB, b background) *history {
 	h := &history{fed: federationOf(t, beijing, shanghai, fuzhou), bys: map[string]time.Time{}}
+	h.protocol = federation.ProtocolWallet
 	h.upgrade()
 	h.now = b.start
 	h.second = refmodel.NewWorld("")
