@@ -118,6 +118,7 @@ var (
 	grantFields     = []string{
 		"grant_id", "status", "hotline", "payer", "beneficiary", "relation", "channel", "consent", "proofs", "valid_from",
 		"valid_until", "per_payment_limit", "annual_limit", "funding", "limit", "request_id", "end_cause",
+		"end_message", "end_message_zh",
 	}
 )
 
@@ -305,7 +306,7 @@ func (w *world) describeObject(m map[string]any) []string {
 				lines = append(lines, w.describeRefund(one)...)
 			case key == "entries":
 				lines = append(lines, w.describeEntry(one))
-			case key == "grants" && one["beneficiary"] != nil:
+			case key == "grants" && one["payer"] != nil && one["channel"] != nil:
 				lines = append(lines, w.describeGrant(one))
 			default:
 				inner := w.describeObject(one)
