@@ -220,7 +220,8 @@ func holdStatesAfter(leg string) []string {
 	case placed:
 		return []string{placed, inDoubt}
 	case declined:
-		return []string{declined}
+		// released: the home gave up at the deadline before its core system responded, and told the visit region first.
+		return []string{declined, released}
 	case captured:
 		return []string{captured}
 	case released:

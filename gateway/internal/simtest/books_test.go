@@ -299,9 +299,7 @@ func holdStatesAfter(leg string) []string {
 	switch leg {
 	case "captured":
 		return []string{"captured"}
-	case "declined":
-		return []string{"declined"}
-	case "released":
+	case "declined", "released": // a home that gives up at the deadline releases a hold whose leg is then declined
 		return []string{"released", "declined"}
 	}
 	return nil
