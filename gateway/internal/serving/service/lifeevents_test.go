@@ -79,6 +79,7 @@ func TestDeathOfAPayer(t *testing.T) {
 			t.Error("an event number was used twice")
 		}
 		w.captureAll(w.sh, open)
+		letPass(2 * time.Second) // the beneficiary's home learns of the end
 		w.wantGrant(w.bj, id, "ended", "payer_insurance_ended", grandson)
 		w.wantEndEvent(w.bj, id, "died", grandson)
 		w.openAccounts(payer)
