@@ -80,6 +80,7 @@ func (x *tx) publishHold(h *HoldRecord) {
 	if x.Format < FormatWallet {
 		return
 	}
+	x.notifyOfAttributedHold(h)
 	for _, m := range h.Movements() {
 		bit := uint64(1) << (publishedShift + m.Kind)
 		if h.Posted&bit != 0 || m.At.Before(x.feedHead().Since) {
@@ -96,8 +97,29 @@ func (x *tx) publishHold(h *HoldRecord) {
 // publishedShift is where the bits of the published movements begin in HoldRecord.Posted.
 const publishedShift = 4
 
+// noticesOwed is set in HoldRecord.Posted while a recovered capture has no grant whose platform could be notified.
+const noticesOwed uint64 = 1 << 16
+
+// notifyOfAttributedHold writes the notices of a recovered capture and its refunds, once its grant is known.
+func (x *tx) notifyOfAttributedHold(h *HoldRecord) {
+	if h.Posted&noticesOwed == 0 || x.grants.Get(h.GrantID) == nil {
+		return
+	}
+	h.Posted &^= noticesOwed
+	x.publishHoldEnd(h, hold.Movement{Kind: hold.MoveCapture, Amount: h.Captured})
+	returns, err := x.view().ReturnsOf(h.ID)
+	x.Fail(err)
+	for _, r := range returns {
+		if r.BackInHold > 0 {
+			x.notifyOfReturn(h, r)
+		}
+	}
+}
+
 func (x *tx) publishHoldEnd(h *HoldRecord, m hold.Movement) {
 	switch g := x.grants.Get(h.GrantID); {
+	case g == nil && m.Kind == hold.MoveCapture:
+		h.Posted |= noticesOwed
 	case g == nil:
 	case m.Kind == hold.MoveCapture:
 		x.notifyPlatform(g.Platform, PlatformNotice{
@@ -118,6 +140,10 @@ func (x *tx) publishReturn(h *HoldRecord, r *ReturnRecord) {
 		kind = MovedSuspense
 	}
 	x.appendToFeed(FeedEntry{At: r.Ended, Kind: kind, ID: h.ID, Part: r.RefundID, Amount: r.Amount})
+	x.notifyOfReturn(h, r)
+}
+
+func (x *tx) notifyOfReturn(h *HoldRecord, r *ReturnRecord) {
 	if g := x.grants.Get(h.GrantID); g != nil {
 		x.notifyPlatform(g.Platform, PlatformNotice{
 			Kind: NoticeCaptureRefund, ID: r.RefundID, Status: r.Progress(), PaymentID: h.PaymentID, GrantID: g.ID,

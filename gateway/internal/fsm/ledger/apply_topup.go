@@ -228,6 +228,7 @@ func (x *tx) failTopUps(c *Cover, g *GrantRecord, n int, why code.Code) {
 		x.keepTopUp(g, &t)
 	}
 	c.TopUps = slices.Delete(c.TopUps, 0, n)
+	x.settleOverdraft(g) // money may have returned to the wallet while these top-ups stood for the overdraft
 	x.covers.Put(g.ID, c)
 	x.grants.Put(g.ID, g)
 }

@@ -11,6 +11,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
@@ -82,7 +83,8 @@ func (r RowReader) addHold(row *wirepb.StatementRow, id string) error {
 	if h == nil {
 		return errors.Join(errRowRecord, err)
 	}
-	row.Id, row.VisitRegion, row.Purpose = h.PaymentID, h.Origin, string(h.Purpose)
+	row.Id, _ = payment.OfHold(h.ID) // as in the row's key; a dishonest visit region can send another PaymentID
+	row.VisitRegion, row.Purpose = h.Origin, string(h.Purpose)
 	row.Institution, row.InstitutionName = h.Institution, h.InstitutionName
 	share := &wirepb.StatementShare{GrantId: h.GrantID, Status: RowHeld, Amount: h.Amount.Fen()}
 	switch {

@@ -1,0 +1,93 @@
+package exchange_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// makeWallet gives the niece a wallet that pays first, and enables the notices for the payer's platform.
+func (w *lostRegion) makeWallet(limit string) string {
+	ctx := w.t.Context()
+	_, _, enabled := w.Regions[beijing].Service.SetNoticeKinds(ctx, regiontest.RequestKey("kinds"),
+		ledger.OptionalNotices())
+	id, err := w.Regions[beijing].MakeGrant(ctx, w.father, w.niece, withLimit(limit))
+	_, _, ordered := w.Regions[fuzhou].Service.SetOrder(ctx, regiontest.RequestKey("order"),
+		client.OrderRequest{Beneficiary: w.niece.Person, Grants: []string{id}})
+	w.must(errors.Join(enabled, err, ordered))
+	return id
+}
+
+func (w *lostRegion) wantLeft(id, left string) {
+	w.t.Helper()
+	passTime(5 * time.Second)
+	if g, err := w.Regions[beijing].Service.Grant(w.t.Context(), id); err != nil || g.LimitLeft != left {
+		w.t.Fatalf("%s left, %v; want %s", g.LimitLeft, err, left)
+	}
+}
+
+// sumNotices adds up the amounts in the platform's notices of one kind.
+func (w *lostRegion) sumNotices(kind string) money.Amount {
+	var sum money.Amount
+	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+		notices, err := v.Notices("test", 0, 100)
+		for _, n := range notices {
+			if n.Kind == kind {
+				sum += n.Amount
+			}
+		}
+		return err
+	}))
+	return sum
+}
+
+// TestPayerNoticesAfterRecovery: the payer's platform hears once of each rebuilt capture and refund. A
+// core system shows them before their grant is known.
+func TestPayerNoticesAfterRecovery(t *testing.T) {
+	withBothLostRegions(t, func(w *lostRegion) {
+		w.makeWallet("1000.00")
+		w.takeBackup()
+		w.wantRefunded(shanghai, w.pay(shanghai, w.niece, "lost", "150.00"), "back", 20_00)
+		w.recoverFully()
+		captured, refunded := w.sumNotices(ledger.NoticeCapture), w.sumNotices(ledger.NoticeCaptureRefund)
+		if captured != 150_00 || refunded != 20_00 {
+			w.t.Errorf("the platform has heard of %s captured and %s refunded", captured, refunded)
+		}
+	})
+}
+
+// TestFailedTopUpSettlesOverdraft: a refund arrives while the top-up that was to settle an overdraft waits
+// for the core system. When that top-up fails, the refund settles the overdraft and cannot be spent again.
+func TestFailedTopUpSettlesOverdraft(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, true, true, func(w *lostRegion) {
+		id := w.makeWallet("100.00")
+		w.takeBackup()
+		_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), regiontest.RequestKey("lost"), id, 200_00)
+		w.must(err)
+		paid := w.pay(shanghai, w.niece, "spent", "150.00")
+		w.recoverFully()
+		w.wantLeft(id, "0.00")
+		facts := ledger.FactsOf(w.sim.Accounts()[0].Account, true)
+		w.sim.SetFaults(adaptertest.Faults{Down: true})
+		w.put(beijing, &ledger.MakeTopUp{
+			Request: regiontest.RequestKey("lost"), TopUpID: "t-110000-again", GrantID: id, Amount: 200_00, PayerFacts: &facts,
+		})
+		passTime(30 * time.Second)
+		w.sim.SetFaults(adaptertest.Faults{})
+		ctx, call := w.t.Context(), adapters.Call{Ref: "own"}
+		held, err := w.sim.Hold(ctx, call, corePersonOf(w.father), adapters.AmountMax, 0)
+		w.must(errors.Join(err, w.sim.Capture(ctx, call, call.Ref, held)))
+		w.wantRefunded(shanghai, paid, "back", 70_00)
+		passTime(time.Minute)
+		w.wantLeft(id, "20.00")
+		w.wantSpent(beijing, openingBalance-70_00, 20_00)
+	})
+}
