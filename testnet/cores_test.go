@@ -57,6 +57,7 @@ func TestCores(t *testing.T) {
 	for _, p := range pairs {
 		makeGrant(t, s, p)
 	}
+	useWallets(t, s, pairs)
 	captured := bad.payDuringFaults(s, pairs)
 	until := time.Now().Add(2 * time.Minute) // the nodes repeat failed calls after pauses that have grown
 	for out, err = runTestnet(t, "check", "--data", dir); err != nil && time.Now().Before(until); {

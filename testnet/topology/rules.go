@@ -2,6 +2,8 @@ package topology
 
 // This file adds the rules for wallets and documents to the regions' rules files.
 
+import "slices"
+
 // walletRules has the optional keys of a rules file, by region. Only Fuzhou accepts a code from a kin account. A
 // sandbox has one example of each other rule. docs/sandbox.md lists them.
 func (p Plan) walletRules(region string) map[string]any {
@@ -25,10 +27,11 @@ func (p Plan) walletRules(region string) map[string]any {
 // BirthCertificateType is the id_type of a birth certificate in the sandbox's Shanghai.
 const BirthCertificateType = "14"
 
-// aliases returns the aliases of a region. In a sandbox, they include the codes of its districts.
+// aliases returns the aliases of a region. They are its name and its people's districts. In a sandbox, they cover
+// the whole province.
 func (p Plan) aliases(r Region) []string {
 	if p.Sandbox {
 		return []string{r.Code[:2] + "****", r.Name}
 	}
-	return []string{r.Name}
+	return append(slices.Clone(r.prefixes), r.Name)
 }

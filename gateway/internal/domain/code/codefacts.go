@@ -195,9 +195,9 @@ var codeFacts = []codeFact{
 	},
 	{
 		FundingNotAllowed, 422, false,
-		"The payer's region does not allow this grant's funding here (funding_by_scope). Ask the payer to replace the " +
+		"The payer's region does not allow this grant's funding here. Ask the payer to replace the " +
 			"grant with one that has the other funding.",
-		"共济人参保地不允许在此地使用该授权的资金方式（funding_by_scope），请共济人改用另一种资金方式重新授权。",
+		"共济人参保地不允许在此地使用该授权的资金方式，请共济人改用另一种资金方式重新授权。",
 	},
 	{
 		RefundExceedsCaptured, 422, false,

@@ -20,7 +20,9 @@ func (g Grant) CheckTopUp(amount money.Amount, at time.Time) error {
 				"be topped up.",
 			"该共济关系直接从个人账户扣款，没有钱包。只有 funding 为 virtual_limit 的共济关系可以追加额度。")
 	case status.Final():
-		return wrongState(status)
+		return code.RefuseWith(code.WrongState, "",
+			"The grant is "+string(status)+", so its wallet is closed. Create a new grant, and top that one up.",
+			"共济关系已撤销或已终止，钱包已关闭。请重新绑定后再追加额度。")
 	case amount <= 0 || amount > money.Max-g.Terms.Limit:
 		return code.Refuse(code.InvalidAmount, "/amount")
 	}

@@ -45,10 +45,15 @@ func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *
 		Credited: money.Amount(account.InYear(year).Credited),
 		UsedYear: x.amountUsed(yearUseKey(payer, year)), Terms: rules.Terms(""),
 	})
-	if d.Given < limit {
-		return code.Refuse(d.LimitedBy, field)
+	switch {
+	case d.Given >= limit:
+		return nil
+	case field == topUpField:
+		return code.RefuseWith(d.LimitedBy, field,
+			"The account can add at most "+d.Given.String()+" now. Reduce the amount.",
+			"个人账户目前最多可追加 "+d.Given.String()+" 元，请调低金额。")
 	}
-	return nil
+	return code.Refuse(d.LimitedBy, field)
 }
 
 // checkFirstAmount checks the limit of a new grant like a top-up. A wallet may also start empty.

@@ -23,6 +23,8 @@ const (
 	TopUpsMax = 2500
 	// topUpsRequestedMax is how many top-ups of one wallet can wait for the core system. They are stored in its Cover.
 	topUpsRequestedMax = 64
+	// topUpField is where a top-up's request has the amount.
+	topUpField = "/amount"
 )
 
 func (x *tx) makeTopUp(now time.Time, c *MakeTopUp) state.Outcome {
@@ -94,10 +96,10 @@ func (x *tx) checkTopUp(g *GrantRecord, t *TopUp, told *Facts, rules *policy.Rul
 		return code.RefuseWith(code.RateLimited, "",
 			"Too many top-ups of this wallet are waiting for the core system.", "该钱包等待核心业务系统处理的追加申请过多。")
 	}
-	if err := x.checkTopUpRules(payer, t.Amount, rules.TopUps, "/amount"); err != nil {
+	if err := x.checkTopUpRules(payer, t.Amount, rules.TopUps, topUpField); err != nil {
 		return err
 	}
-	return x.checkReserve(payer, told, t.amountToHold(), rules, "/amount")
+	return x.checkReserve(payer, told, t.amountToHold(), rules, topUpField)
 }
 
 // checkTopUpRules applies the rule top_ups. field is where the request has the amount.

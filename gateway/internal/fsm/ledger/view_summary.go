@@ -90,6 +90,8 @@ func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules, in 
 		s.Refuse(code.GrantNotActive)
 	case !rules.AllowsRelation(g.Terms.Relation):
 		s.Refuse(code.RelationNotAllowed)
+	case !rules.AllowsFunding(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), string(g.Terms.Funding)):
+		s.Refuse(code.FundingNotAllowed)
 	case v.book != nil:
 		var payer Facts
 		payer, _, err = v.Account(string(g.Payer))

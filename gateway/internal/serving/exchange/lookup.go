@@ -150,7 +150,7 @@ func (t *term) lookUp(
 }
 
 // offerGrants applies the own-account rule and adds the grants to the ticket. While the rule is not met, only
-// wallets are offered, and only if this region's rules let them pay first.
+// wallets that have been topped up are offered, and only if this region's rules let them pay first.
 func (t *term) offerGrants(ctx context.Context, i InsuredPerson, q *wirepb.LookUp, ticket *wirepb.Ticket) error {
 	rules, err := t.s.Ledger.InForce().Rules.At(date.Of(t.s.Now()))
 	if err != nil {
@@ -193,7 +193,7 @@ func (t *term) addOffers(
 	for i := range ordered {
 		x := &ordered[i]
 		wallet := x.Funding == string(grant.FundingVirtualLimit)
-		switch errCode := offerRefusal(x, day, walletsOnly && !wallet); {
+		switch errCode := offerRefusal(x, day, walletsOnly && (!wallet || x.Limit == 0)); {
 		case errCode == "" && len(ticket.Offers) < offersMax:
 			ticket.Offers = append(ticket.Offers, &wirepb.Offer{GrantId: x.Entry.ID, Region: x.PayerRegion, Wallet: wallet})
 		case errCode != "" && (explains || errCode != code.OwnAccountFirst):

@@ -191,8 +191,9 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销，以及对操作员的锁定和移除。网关无法重建或核实这些操作。",
 		"Security officers must repeat every revocation of a platform key or an operator from the lost interval. The "+
 			"gateway cannot rebuild or check these revocations."), "gateway platforms list", "gateway operators list")
-	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停和账务登记。",
-		"Operators must enter the rule changes, pauses and account entries of the lost interval again."),
+	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停、账务登记、参保人员变动和定点机构。",
+		"Operators must enter the rule changes, pauses, account entries, life events and institutions of the lost "+
+			"interval again."),
 		"gateway rules list", "gateway pause list")
 	if r.State.MayFinish {
 		add("finish", say("由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。",

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
@@ -30,6 +31,9 @@ func (s *Service) SearchGrants(
 	err := s.readStateOf(ctx, who, func(v ledger.View, no string) error {
 		if no == "" {
 			return nil
+		}
+		if left, err := v.Departure(no); err != nil || left.IsReplaced() && who.Region == string(s.Self) {
+			return cmp.Or(err, code.Refuse(code.IdentityMismatch, "/"+role))
 		}
 		if role == client.RoleBeneficiary && who.Region == string(s.Self) {
 			index, err := v.Index(no)

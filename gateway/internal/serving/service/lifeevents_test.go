@@ -184,6 +184,10 @@ func TestNewNumber(t *testing.T) {
 
 		_, err = w.sh.MakePayment(t.Context(), old, "old", "1.00")
 		wantRefusal(t, err, code.IdentityMismatch)
+		_, err = w.fz.Service.Summary(t.Context(), old.Identity())
+		wantRefusal(t, err, code.IdentityMismatch)
+		_, _, err = w.fz.Service.Service.SearchGrants(t.Context(), old.Identity(), client.RoleBeneficiary, 10, "")
+		wantRefusal(t, err, code.IdentityMismatch)
 		if err = w.bj.OpenAccounts(t.Context(), payers[0]); err == nil {
 			t.Error("the old number got a second account")
 		}

@@ -5,11 +5,12 @@ package service
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
+	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -35,7 +36,7 @@ func (s *Service) Rules(_ context.Context) (client.Rules, error) {
 	}
 	for _, p := range r.Premiums {
 		out.Premiums[string(p.Purpose)] = client.PremiumRule{
-			Amount: p.Amount.String(), SeasonFrom: formatMonthDay(p.SeasonFrom), SeasonTo: formatMonthDay(p.SeasonTo),
+			Amount: p.Amount.String(), SeasonFrom: date.FormatMonthDay(p.SeasonFrom), SeasonTo: date.FormatMonthDay(p.SeasonTo),
 			InsuredYear: ledger.InsuredYear(s.Ledger.InForce().Rules, p.Purpose, s.Now()),
 		}
 	}
@@ -52,7 +53,7 @@ func addWalletRules(out *client.Rules, w *policy.WalletRules) {
 		out.KinAccountCode = policy.KinAccept
 	}
 	if w.YearStarts != 0 {
-		out.YearStarts = formatMonthDay(w.YearStarts)
+		out.YearStarts = date.FormatMonthDay(w.YearStarts)
 	}
 	out.FundingByScope = map[string][]string{}
 	for _, x := range w.ScopeFundings {
@@ -66,8 +67,8 @@ func (s *Service) acceptsKinCode() bool {
 	return err == nil && r.AcceptsKinCode
 }
 
-// formatMonthDay formats month*100 + day as in a rules document.
-func formatMonthDay(day int) string { return fmt.Sprintf("%02d-%02d", day/100, day%100) }
+// isName reports whether an alias is a name. Requests accept only codes, which may contain the wildcard *.
+func isName(alias string) bool { return strings.Trim(alias, "0123456789*") != "" }
 
 // toStrings never returns nil, so that an empty list is [] in JSON.
 func toStrings[T ~string](words []T) []string {
@@ -91,7 +92,7 @@ func (s *Service) Regions(_ context.Context) (client.RegionList, error) {
 		m := &members[i]
 		out.Regions[i] = client.MemberRegion{
 			Code: string(m.Code), Name: cmp.Or(m.Name, string(m.Code)), Open: in.PairOpen(now, m.Code),
-			Aliases: slices.Clone(m.Aliases),
+			Aliases: slices.DeleteFunc(slices.Clone(m.Aliases), isName),
 		}
 	}
 	slices.SortFunc(out.Regions, func(a, b client.MemberRegion) int { return cmp.Compare(a.Code, b.Code) })

@@ -56,7 +56,7 @@ func (s *Service) Statement(
 // about persons whom the state does not know under this name, so statements work while it is away.
 func (s *Service) findPerson(ctx context.Context, who person.Person) (string, error) {
 	f, err := s.findStored(ctx, who)
-	if err != nil || f.nameMatches {
+	if err != nil || f.nameMatches && !f.replaced {
 		return f.no, err
 	}
 	no, facts, err := s.Exchange.PersonFacts(ctx, who)
@@ -76,6 +76,7 @@ type storedPerson struct {
 	no          string        // empty: the state does not know the person
 	nameMatches bool          // the name is that of the person
 	stored      person.Person // with the name as the state has it
+	replaced    bool          // the person has a new identity number
 }
 
 func (s *Service) findStored(ctx context.Context, who person.Person) (storedPerson, error) {
@@ -83,8 +84,11 @@ func (s *Service) findStored(ctx context.Context, who person.Person) (storedPers
 	err := s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
 		return s.readState(ctx, func(v ledger.View) error {
 			f, failed := v.FindPerson(tokens)
-			if failed == nil {
-				out.no = f.No
+			if failed != nil {
+				return failed
+			}
+			left, failed := v.Departure(f.No)
+			if out.no, out.replaced = f.No, left.IsReplaced(); failed == nil {
 				out.nameMatches, out.stored, failed = s.Vault.IsStored(f, who)
 			}
 			return failed

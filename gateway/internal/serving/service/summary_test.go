@@ -13,6 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -110,6 +111,29 @@ func TestSummaryOfWallets(t *testing.T) {
 			"310000 active usable=true 470.00 70.00 grant_monthly_limit")
 		if s.Grants[0].Limit != "0.00" || s.Grants[1].MonthlyLimit != "100.00" {
 			t.Errorf("%+v", s)
+		}
+	})
+}
+
+// TestSummaryAfterFundingRule: a grant that the rules no longer allow at the beneficiary's home is not
+// shown as usable.
+func TestSummaryAfterFundingRule(t *testing.T) {
+	t.Parallel()
+	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
+		mother, son := regiontest.NewResident("350100", "林秀兰", 1), regiontest.NewEmployee("110000", "王建国", 2, 1000_00)
+		w.openAccounts(mother, son)
+		w.makeGrant(son, mother)
+		rules := w.bj.Ledger.InForce().Rules.Versions()[0]
+		rules.EffectiveFrom, rules.ScopeFundings = date.Of(time.Now()), []policy.ScopeFundings{
+			{Scope: policy.ScopeCrossProvince, Fundings: []string{policy.FundingVirtualLimit}},
+		}
+		data, err := policy.EncodeRules(rules)
+		if err == nil {
+			_, err = w.bj.Put(t.Context(), &ledger.SetRules{Rules: data})
+		}
+		s, failed := w.fz.Service.Summary(t.Context(), mother.Identity())
+		if err != nil || failed != nil || s.Grants[0].Usable || s.Grants[0].Reason.Code != "funding_not_allowed" {
+			t.Errorf("%+v, %v, %v", s, err, failed)
 		}
 	})
 }

@@ -118,7 +118,7 @@ func (w *World) selectGrants(r Request) ([]*Grant, []Decline) {
 		case r.Named == nil && (w.IsOver(g) || g.Status == "pending_beneficiary"): // left out, without a decline
 		case !w.IsUsable(g):
 			declines = append(declines, Decline{id, "grant_not_active"})
-		case !g.Wallet && w.needsOwnAccount(r):
+		case w.WalletLimit(g) == 0 && w.needsOwnAccount(r): // direct debit, or a wallet that was never topped up
 			declines = append(declines, Decline{id, "own_account_first"})
 		default:
 			asked = append(asked, g)
