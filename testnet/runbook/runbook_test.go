@@ -175,7 +175,7 @@ func (f *federation) closeDays(first string) {
 			peers++ // its core system
 		}
 		f.run("", f.as(operator, r.nodes[0], page.command("reconcile show --day yesterday")),
-			fmt.Sprintf(`(  closed  .*0 differences\n.*){%d}`, peers))
+			fmt.Sprintf(`(  closed  .*0 differences\n(  suspense .*\n)?.*){%d}`, peers))
 	}
 }
 
