@@ -163,8 +163,9 @@ func (x *tx) keepGrant(now time.Time, g *GrantRecord) {
 			}
 			left := g.Reserve.Left
 			x.resizeReserve(now, g, 0)
-			x.publishWalletReturn(g, g.ID, left-g.Reserve.Left)
-			if g.Reserve.Left > 0 {
+			if !x.reportWalletEnd(g, left-g.Reserve.Left) {
+				due = now.Add(returnWait)
+			} else if g.Reserve.Left > 0 {
 				due = now.Add(reserveWait)
 			}
 		} else if g.Terms.ValidUntil != 0 {
@@ -176,7 +177,8 @@ func (x *tx) keepGrant(now time.Time, g *GrantRecord) {
 }
 
 // expireGrant ends a grant with a virtual limit on the day after its last one, and reports whether the deadline was
-// still the grant's own. A grant that is over has one only while its reserve waits for the Book.
+// still the grant's own. A grant that is over has one only while its reserve waits for the Book, or its report waits
+// for a recovery.
 func (x *tx) expireGrant(now time.Time, item state.Deadline) bool {
 	g := x.grants.Get(item.ID)
 	if g == nil || !g.Reserve.Due.Equal(item.At) {

@@ -34,6 +34,7 @@ func (x *tx) openSuspense(h *HoldRecord, r *ReturnRecord) {
 	h.Verdict = nil // the verdict says that the hold was drawn from a wallet
 	x.updateHoldUse(h)
 	h.Verdict = verdict
+	x.correctWalletReturn(h, r.Amount) // reverses the correction that updateHoldUse has made
 }
 
 // settleSuspense records the payout of a suspense item. Unlike other ends, a payout cannot be corrected.

@@ -69,6 +69,7 @@ func (x *tx) updateHoldUse(h *HoldRecord) {
 			x.addUse(monthUseKey(h.GrantID, h.Month), by)
 		}
 		h.Counted = h.UsedAmount()
+		x.correctWalletReturn(h, by)
 		if h.InCore && h.IsDrawn() {
 			x.drawFromCover(h, by)
 		}

@@ -205,4 +205,7 @@ type Reserve struct {
 	// Overdrawn is what recovered payments have spent beyond Left, because a restore has lost the top-ups that paid for
 	// them. The next money that enters the wallet settles it, so a top-up that is retried cannot be spent twice.
 	Overdrawn money.Amount `record:"rare"`
+	// ReportWaits is set if the wallet has ended during a recovery. Unreported is then what it has returned so far.
+	ReportWaits bool         `record:"rare"`
+	Unreported  money.Amount `record:"rare"`
 }

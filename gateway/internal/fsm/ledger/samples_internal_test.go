@@ -318,7 +318,7 @@ func sampleRecords() []sample {
 				CreatedAt: sampleTime(1), ChangedAt: sampleTime(2),
 			},
 			sampleBundle(), "request",
-			Reserve{70, 3, 2026, sampleTime(3), 2, []YearAmount{{2027, 5}}, 6},
+			Reserve{70, 3, 2026, sampleTime(3), 2, []YearAmount{{2027, 5}}, 6, true, 7},
 			"app",
 		}),
 		of("index", IndexRecord{

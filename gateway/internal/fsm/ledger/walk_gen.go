@@ -315,14 +315,20 @@ func (r *Reserve) Walk(c *record.Coder) {
 	record.Int(c, &r.Number)
 	record.Int(c, &r.Year)
 	c.Time(&r.Due)
-	if r.TopUps != 0 || len(r.Later) > 0 || r.Overdrawn != 0 || c.IsReading() {
+	if r.TopUps != 0 || len(r.Later) > 0 || r.Overdrawn != 0 || r.ReportWaits || r.Unreported != 0 || c.IsReading() {
 		record.Int(c, &r.TopUps)
 	}
-	if len(r.Later) > 0 || r.Overdrawn != 0 || c.IsReading() {
+	if len(r.Later) > 0 || r.Overdrawn != 0 || r.ReportWaits || r.Unreported != 0 || c.IsReading() {
 		record.List(c, &r.Later)
 	}
-	if r.Overdrawn != 0 || c.IsReading() {
+	if r.Overdrawn != 0 || r.ReportWaits || r.Unreported != 0 || c.IsReading() {
 		record.Int(c, &r.Overdrawn)
+	}
+	if r.ReportWaits || r.Unreported != 0 || c.IsReading() {
+		c.Bool(&r.ReportWaits)
+	}
+	if r.Unreported != 0 || c.IsReading() {
+		record.Int(c, &r.Unreported)
 	}
 }
 

@@ -91,3 +91,25 @@ func TestFailedTopUpSettlesOverdraft(t *testing.T) {
 		w.wantSpent(beijing, openingBalance-70_00, 20_00)
 	})
 }
+
+// TestWalletEndIsRebuiltBeforeItsPayment: the reported return leaves out what a lost payment has spent.
+func TestWalletEndIsRebuiltBeforeItsPayment(t *testing.T) {
+	withBothLostRegions(t, func(w *lostRegion) {
+		id := w.makeWallet("1000.00")
+		w.takeBackup()
+		w.pay(shanghai, w.niece, "spent", "150.00")
+		_, _, err := w.Regions[beijing].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("revoke"), id)
+		w.must(err)
+		w.changeLanes(shanghai, w.Bus.Cut)
+		w.restore()
+		w.begin()
+		w.changeLanes(shanghai, w.Bus.Mend)
+		passTime(time.Minute)
+		w.finish()
+		passTime(time.Minute)
+		w.wantSpent(beijing, 150_00, 0)
+		if got := w.sumNotices(ledger.NoticeWalletReturn); got != 850_00 {
+			w.t.Errorf("the wallet has returned %s", got)
+		}
+	})
+}

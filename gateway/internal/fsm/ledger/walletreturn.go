@@ -1,0 +1,36 @@
+package ledger
+
+// This file reports the money that returns to the account when a wallet ends. A recovery can rebuild the
+// end of a wallet before its payments, so the report waits until every source has been read.
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/money"
+)
+
+// returnWait is how often a report that waits for a recovery is tried again.
+const returnWait = 10 * time.Second
+
+// reportWalletEnd reports what a wallet has returned at its end. It returns false if the report has to wait.
+func (x *tx) reportWalletEnd(g *GrantRecord, amount money.Amount) bool {
+	r := &g.Reserve
+	if x.Format >= FormatWallet && (x.History.InRecovery() || len(x.History.Pending) > 0) {
+		r.ReportWaits, r.Unreported = true, r.Unreported+amount
+		return false
+	}
+	amount, r.ReportWaits, r.Unreported = amount+r.Unreported, false, 0
+	x.publishWalletReturn(g, g.ID, amount)
+	return true
+}
+
+// correctWalletReturn lowers a waiting report by what a hold has used of the wallet. A negative amount raises it.
+func (x *tx) correctWalletReturn(h *HoldRecord, used money.Amount) {
+	if x.History.Began.IsZero() {
+		return
+	}
+	if g := x.grants.Get(h.GrantID); g != nil && g.Reserve.ReportWaits {
+		g.Reserve.Unreported -= used
+		x.grants.Put(g.ID, g)
+	}
+}
