@@ -106,7 +106,8 @@ func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
 	var grants []subject
 	_ = json.Unmarshal(got.Grants, &grants)
 	want := subjectOf(r.Method, r.URL, body)
-	for _, item := range slices.Concat([]subject{got.subject}, got.Payments, got.Refunds, got.Mandates, got.TopUps, grants) {
+	items := slices.Concat([]subject{got.subject}, got.Payments, got.Refunds, got.Mandates, got.TopUps, grants)
+	for _, item := range items {
 		if want.contradicts(&item, echoed) {
 			return errForeign
 		}

@@ -29,7 +29,7 @@ type clearingCommands struct {
 	Accept   clearingAccept   `cmd:"" help:"Make a round that is marked do not pay payable (dual control)."`
 	Reject   clearingReject   `cmd:"" help:"Discard a do-not-pay round. Its days become due again (dual control)."`
 	CloseOut clearingCloseOut `cmd:"" help:"Clear alone with a peer whose pair has left the directory (dual control)."`
-	Settle   clearingSettle   `cmd:"" help:"Settle an irregular item, such as a shortfall or a suspense item (dual control)."`
+	Settle   clearingSettle   `cmd:"" help:"Settle a shortfall, a suspense item or another irregular item (dual control)."`
 }
 
 const clearingPath = "/admin/v1/clearing"

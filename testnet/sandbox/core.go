@@ -115,9 +115,11 @@ func (s *Sandbox) Capture(ctx context.Context, c adapters.Call, hold string, amo
 
 // Refund is refused for the payers with such a fault.
 func (s *Sandbox) Refund(ctx context.Context, c adapters.Call, hold string, amount int64) error {
-	refusals := map[fault]adapters.Reason{refusedRefund: adapters.ReasonStatus, closedAccount: adapters.ReasonClosed}
-	if reason, refused := refusals[s.faultOf(hold)]; refused {
-		return &adapters.RefusedError{Reason: reason}
+	if s.faultOf(hold) == refusedRefund {
+		return &adapters.RefusedError{Reason: adapters.ReasonStatus}
+	}
+	if s.faultOf(hold) == closedAccount {
+		return &adapters.RefusedError{Reason: adapters.ReasonClosed}
 	}
 	return s.SimCore.Refund(ctx, c, hold, amount)
 }

@@ -120,13 +120,14 @@ func (m *peopleMaker) storyPeople() []Person {
 // else comes from their districts.
 func WalletPeople() (Person, Person) {
 	r := Regions()
-	return Person{
-			IDNumber: IdentityNumber("110109", "19850214", 1), Name: "陈立新", Region: r[0].Code, Scheme: Employee,
-			Status: StatusNormal, Balance: "18600.00", YearOpening: "18600.00",
-		}, Person{
-			IDNumber: IdentityNumber("310110", "19570903", 2), Name: "周玉兰", Region: r[1].Code, Scheme: Resident,
-			Status: StatusNormal, Balance: "0.00", YearOpening: "0.00",
-		}
+	son := Person{
+		IDNumber: IdentityNumber("110109", "19850214", 1), Name: "陈立新", Region: r[0].Code, Scheme: Employee,
+		Status: StatusNormal, Balance: "18600.00", YearOpening: "18600.00",
+	}
+	return son, Person{
+		IDNumber: IdentityNumber("310110", "19570903", 2), Name: "周玉兰", Region: r[1].Code, Scheme: Resident,
+		Status: StatusNormal, Balance: "0.00", YearOpening: "0.00",
+	}
 }
 
 // newEmployee makes an insured employee. k selects the few who are suspended, terminated or have an empty account.

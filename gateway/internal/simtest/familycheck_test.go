@@ -112,7 +112,8 @@ func sumTopUps(list []client.TopUp) int64 {
 }
 
 // sumSpent returns what the account has paid under a grant, and what has been refunded of that.
-func sumSpent(grant string, books *regionAudit) (captured, refunded int64) {
+func sumSpent(grant string, books *regionAudit) (int64, int64) {
+	var captured, refunded int64
 	for _, h := range books.holds {
 		if h.GrantID == grant {
 			captured, refunded = captured+h.CoreCaptured, refunded+h.CoreRefunded+h.Suspense()

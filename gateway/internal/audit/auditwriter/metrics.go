@@ -16,6 +16,6 @@ var knownEvents = []string{
 	"rotation_stalled", "rotation_started", "rules_set", "rules_withdrawn", "session_expired", "standing_set",
 	"sweep_late", "ticket_refused", "day_closed", "round_cleared", "payments_read", "payments_told", "persons_opened",
 	"paused", "reopened", "hold_asked_again", "refund_retried", "console_opened",
-	"institutions_imported", "institutions_removed",
+	"institutions_imported", "institutions_removed", "life_event", "beneficiary_renumbered", "supervision_read",
 	"recovery_begun", "recovery_finished", "hold_attributed", "peer_ignored", "link_followed",
 }

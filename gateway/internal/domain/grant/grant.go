@@ -11,6 +11,7 @@
 package grant
 
 import (
+	"slices"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -43,14 +44,10 @@ const (
 	CauseValidity             Cause = "validity_over"
 )
 
-// Valid tells whether the word is one of the causes; none, of a grant that is not over, is not.
+// Valid reports whether the word is a cause that regions exchange. The empty cause and those of life events are not.
 func (c Cause) Valid() bool {
-	switch c {
-	case CausePayer, CauseBeneficiary, CausePayerInsurance, CauseBeneficiaryInsurance, CauseValidity:
-		return true
-	default:
-		return false
-	}
+	return slices.Contains(
+		[]Cause{CausePayer, CauseBeneficiary, CausePayerInsurance, CauseBeneficiaryInsurance, CauseValidity}, c)
 }
 
 // Valid tells whether the word is one of the statuses.

@@ -20,7 +20,7 @@ const (
 	CauseBeneficiaryDied  Cause = "beneficiary_died"
 )
 
-var lifeCauses = map[Cause]struct {
+var lifeCauses = map[Cause]struct { //nolint:exhaustive // only these causes name an event
 	general Cause
 	event   Event
 }{

@@ -43,6 +43,7 @@ func (r Relation) generations() int {
 	return map[Relation]int{
 		RelationParent: 1, RelationPaternalGrandparent: 2, RelationMaternalGrandparent: 2,
 		RelationChild: -1, RelationPaternalGrandchild: -2, RelationMaternalGrandchild: -2,
+		RelationSpouse: 0, RelationSibling: 0,
 	}[r]
 }
 

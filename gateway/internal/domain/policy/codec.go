@@ -92,7 +92,7 @@ func (r *Rules) writePublic(w *writer) {
 // writeScopes writes the parts of scope.go, without those that have their default.
 func (r *Rules) writeScopes(w *writer) {
 	if r.CarriedOver {
-		w.key("carried_over_only").boolean(true)
+		w.key("carried_over_only").setTrue()
 	}
 	if len(r.ScopePurposes) > 0 {
 		w.key("purposes_by_scope").open('{')
@@ -316,7 +316,8 @@ func (w *writer) integer(n int) {
 	w.comma = true
 }
 
-func (w *writer) boolean(v bool) {
-	w.b = strconv.AppendBool(w.b, v)
+// setTrue writes true. The canonical form omits a key whose value is false.
+func (w *writer) setTrue() {
+	w.b = append(w.b, "true"...)
 	w.comma = true
 }

@@ -20,7 +20,7 @@ func (r *Rules) writeWallet(w *writer) {
 		w.close('}')
 	}
 	if r.WalletFirst {
-		w.key("wallet_first").boolean(true)
+		w.key("wallet_first").setTrue()
 	}
 	if r.TopUps != (TopUpLimits{}) {
 		r.TopUps.write(w.key("top_ups"))
@@ -50,10 +50,10 @@ func (t TopUpLimits) write(w *writer) {
 func (b BindingChecks) write(w *writer) {
 	w.open('{')
 	if b.OneSpouse {
-		w.key("one_spouse").boolean(true)
+		w.key("one_spouse").setTrue()
 	}
 	if b.Ages {
-		w.key("ages").boolean(true)
+		w.key("ages").setTrue()
 	}
 	if b.BeneficiariesMax > 0 {
 		w.key("beneficiaries_max").integer(b.BeneficiariesMax)

@@ -68,7 +68,7 @@ func (x *tx) applyLifeEvent(now time.Time, c *EnterLifeEvents, e *LifeEvent) {
 	case LifeNewNumber:
 		x.renumberPerson(now, no, e)
 	}
-	x.Store(state.KeyLife, keyLifeEvent+e.Number, &LifeEventRecord{Kind: e.Kind, Person: no, At: now})
+	x.Store(state.KeyLife, partLifeNumber+e.Number, &LifeEventRecord{Kind: e.Kind, Person: no, At: now})
 	x.WriteAudit(now, access.AuditLine(eventLife, c.By, e.Number, auditlog.ResultDone,
 		access.Attr("second", c.Second), access.Attr("kind", string(e.Kind)), access.Attr("person", no)))
 }
@@ -78,18 +78,18 @@ func (x *tx) departure(no string) *Departure {
 	if x.Format < FormatWallet {
 		return nil
 	}
-	return state.Load[Departure](x.Tx, state.KeyLife, keyDeparture+no)
+	return state.Load[Departure](x.Tx, state.KeyLife, partDeparture+no)
 }
 
 // markDeparture also terminates an account in the Book, which then accepts no credits or refunds and can be paid out.
 func (x *tx) markDeparture(now time.Time, no string, kind LifeKind) {
 	if before := x.setBookStatus(now, no, adapters.StatusTerminated); x.departure(no) == nil {
-		x.Store(state.KeyLife, keyDeparture+no, &Departure{Kind: kind, Status: before})
+		x.Store(state.KeyLife, partDeparture+no, &Departure{Kind: kind, Status: before})
 	}
 }
 
 func (x *tx) liftDeparture(now time.Time, no string, status int) {
-	x.Delete(state.Key(state.KeyLife, keyDeparture+no))
+	x.Delete(state.Key(state.KeyLife, partDeparture+no))
 	x.setBookStatus(now, no, status)
 }
 
@@ -189,7 +189,7 @@ func (x *tx) followLifeEvents(rec *IndexRecord, named *Person) {
 func (x *tx) rebuildDeparture(g *GrantRecord) {
 	if e := g.Cause.Event(); e != "" && g.Cause.General() == grant.CausePayerInsurance &&
 		!g.ChangedAt.Before(x.History.Began) && x.departure(string(g.Payer)) == nil {
-		x.Store(state.KeyLife, keyDeparture+string(g.Payer), &Departure{Kind: LifeKind(e), Status: adapters.StatusNormal})
+		x.Store(state.KeyLife, partDeparture+string(g.Payer), &Departure{Kind: LifeKind(e), Status: adapters.StatusNormal})
 	}
 }
 

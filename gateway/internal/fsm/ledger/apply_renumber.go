@@ -35,7 +35,7 @@ func (x *tx) renumberPerson(now time.Time, no string, e *LifeEvent) {
 		Name: old.Tokens().forKey(x.Keys.Token).Name, Sealed: old.Sealed, MaskedNumber: old.MaskedNumber,
 		MaskedName: old.MaskedName, Region: old.Region,
 	})
-	x.Store(state.KeyLife, keyDeparture+former, &Departure{Kind: LifeNewNumber, Successor: no})
+	x.Store(state.KeyLife, partDeparture+former, &Departure{Kind: LifeNewNumber, Successor: no})
 
 	for _, id := range x.openGrantsOfPayer(no) {
 		x.announceGrant(now, id)

@@ -158,22 +158,30 @@ func (x *tx) keepGrant(now time.Time, g *GrantRecord) {
 	if g.hasReserve() {
 		due := time.Time{}
 		if g.Status.Final() {
-			if c := x.covers.Get(g.ID); c != nil {
-				x.failTopUps(c, g, len(c.TopUps), code.GrantNotActive)
-			}
-			left := g.Reserve.Left
-			x.resizeReserve(now, g, 0)
-			if !x.reportWalletEnd(g, left-g.Reserve.Left) {
-				due = now.Add(returnWait)
-			} else if g.Reserve.Left > 0 {
-				due = now.Add(reserveWait)
-			}
+			due = x.closeWallet(now, g)
 		} else if g.Terms.ValidUntil != 0 {
 			due = g.Terms.ValidUntil.AddDays(1).Start()
 		}
 		x.SetDeadline(state.DueGrant, g.ID, &g.Reserve.Due, due)
 	}
 	x.grants.Put(g.ID, g)
+}
+
+// closeWallet fails the requested top-ups of a grant that is over, and returns what is left to the account. The result
+// is when it has to be called again, or the zero time.
+func (x *tx) closeWallet(now time.Time, g *GrantRecord) time.Time {
+	if c := x.covers.Get(g.ID); c != nil {
+		x.failTopUps(c, g, len(c.TopUps), code.GrantNotActive)
+	}
+	left := g.Reserve.Left
+	x.resizeReserve(now, g, 0)
+	switch {
+	case !x.reportWalletEnd(g, left-g.Reserve.Left):
+		return now.Add(returnWait)
+	case g.Reserve.Left > 0:
+		return now.Add(reserveWait)
+	}
+	return time.Time{}
 }
 
 // expireGrant ends a grant with a virtual limit on the day after its last one, and reports whether the deadline was

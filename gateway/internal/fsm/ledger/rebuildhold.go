@@ -187,7 +187,8 @@ func (x *tx) bookHold(h *HoldRecord) bool {
 
 // placeInBook places the whole hold, or at least what was captured of it. It returns what it has placed.
 func (x *tx) placeInBook(h *HoldRecord) money.Amount {
-	defer x.reopenDeparted(h.Account)()
+	closeAgain := x.reopenDeparted(h.Account)
+	defer closeAgain()
 	account, known := x.bookAccount(h.Account)
 	free := money.Amount(account.Balance - account.Held)
 	g := x.grants.Get(h.GrantID)
@@ -223,7 +224,8 @@ func (x *tx) bookReturn(h *HoldRecord, r *ReturnRecord) {
 	if h.InCore || x.cfg.Book == nil || h.Account == "" || r.State != refund.ReturnDone || r.InSuspense() {
 		return
 	}
-	defer x.reopenDeparted(h.Account)()
+	closeAgain := x.reopenDeparted(h.Account)
+	defer closeAgain()
 	if x.bookRefusal(x.cfg.Book.Refund(x, x.Now, r.Ref(), h.ID, r.Amount.Fen())) != "" {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), r.Amount)
 	}

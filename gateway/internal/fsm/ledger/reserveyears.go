@@ -56,7 +56,8 @@ func (x *tx) takeLaterYears(g *GrantRecord, amount money.Amount) []YearAmount {
 }
 
 // cutYears removes up to amount from the end of a list. It returns the rest, and the removed parts in reverse order.
-func cutYears(parts []YearAmount, amount money.Amount) (rest, cut []YearAmount) {
+func cutYears(parts []YearAmount, amount money.Amount) ([]YearAmount, []YearAmount) {
+	var cut []YearAmount
 	for amount > 0 && len(parts) > 0 {
 		last := &parts[len(parts)-1]
 		part := min(amount, last.Amount)

@@ -13,7 +13,8 @@ func keysCommands() []state.Command {
 		&Complete{
 			sampleRequest(), "p-1", true, time.Minute,
 			[]Offer{{"g-1", "110000", "not_found"}},
-			[]byte("ticket"), &person, &persons, []string{"g-1"},
+			[]byte("ticket"), &person, &persons,
+			[]string{"g-1"},
 		},
 		&NameKeys{"token-1", "data-1", "evidence-1"},
 		&StartRotation{KeyToken, "token-2", []byte("probe"), "li"},

@@ -202,7 +202,8 @@ func TestBenefitYear(t *testing.T) {
 	f.moveTo(newYear.AddDate(0, 0, 181)) // 1 July; the quota is 60% of 400.00
 	takes("200.00", "grant_annual_limit")
 	f.wantQuotaUsed(600_00, 200_00)
-	if a, _, err := f.view(beijing).Account(f.number(beijing, f.son)); err != nil || a.Year != 2027 || a.Opening != 400_00 {
+	a, _, err := f.view(beijing).Account(f.number(beijing, f.son))
+	if err != nil || a.Year != 2027 || a.Opening != 400_00 {
 		t.Fatalf("%+v, %v", a, err)
 	}
 }

@@ -13,13 +13,13 @@ import (
 
 // Kinds of keys under state.KeyLife.
 const (
-	keyDeparture = "d" // person number → Departure
-	keyLifeEvent = "e" // the agency's number → LifeEventRecord
+	partDeparture  = "d" // person number → Departure
+	partLifeNumber = "e" // the agency's number → LifeEventRecord
 )
 
 // Departure returns the mark of a person who has moved away or died, or of a replaced identity number.
 func (v View) Departure(no string) (*Departure, error) {
-	return state.Read[Departure](v.State, state.KeyLife, keyDeparture+no)
+	return state.Read[Departure](v.State, state.KeyLife, partDeparture+no)
 }
 
 // IsReplaced reports whether the mark is that of an old identity number. The receiver may be nil.
@@ -67,7 +67,7 @@ func (j lifeJudge) findSubject(p *Person) (lifeSubject, error) {
 	if err != nil || found.No == "" {
 		return lifeSubject{}, err
 	}
-	mark, err := state.Read[Departure](j.state, state.KeyLife, keyDeparture+found.No)
+	mark, err := state.Read[Departure](j.state, state.KeyLife, partDeparture+found.No)
 	return lifeSubject{found, mark}, err
 }
 
@@ -85,7 +85,7 @@ func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
 	if err != nil {
 		return state.Part{}, err
 	}
-	done, err := state.Read[LifeEventRecord](j.state, state.KeyLife, keyLifeEvent+e.Number)
+	done, err := state.Read[LifeEventRecord](j.state, state.KeyLife, partLifeNumber+e.Number)
 	switch {
 	case err != nil:
 		return state.Part{}, err

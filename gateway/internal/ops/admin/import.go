@@ -43,7 +43,11 @@ func (s *Server) RunImport(ctx context.Context) error {
 			wait := importEvery
 			err := errors.Join(s.importPlatforms(ctx), s.importRules(ctx), s.importPeopleFile(ctx), s.importOfficers(ctx))
 			if err != nil && ctx.Err() == nil {
-				s.Logger.LogAttrs(ctx, leader.JudgeError(err),
+				level := leader.JudgeError(err)
+				if errors.Is(err, errRulesWait) { // as in every new region, until all its nodes have started
+					level = slog.LevelInfo
+				}
+				s.Logger.LogAttrs(ctx, level,
 					"failed to import the initial data that the configuration specifies; retrying",
 					slog.String("error", err.Error()))
 				wait = importRetry
@@ -65,6 +69,9 @@ func refusalOf(o state.Outcome, err error) error {
 	return err
 }
 
+var errRulesWait = errors.New("admin: the rules need effects version 7: start every node of the region with this " +
+	"release / 规则需要效果版本 7：请以本版本启动本统筹区所有节点")
+
 func (s *Server) importRules(ctx context.Context) error {
 	if len(s.Ledger.InForce().Rules.Versions()) > 0 {
 		return nil
@@ -77,8 +84,8 @@ func (s *Server) importRules(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("admin: rules: %w", err)
 	}
-	if err = s.checkRulesFormat(&rules); err != nil {
-		return fmt.Errorf("admin: rules: %w", err)
+	if s.checkRulesFormat(&rules) != nil {
+		return errRulesWait
 	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {

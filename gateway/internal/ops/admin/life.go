@@ -63,9 +63,9 @@ func (s *Server) enterLifeEvents(w http.ResponseWriter, q *http.Request) (any, e
 		return answer, err
 	}
 	if callerOf(ctx).anonymous {
-		ctx, cancel := context.WithTimeout(ctx, operatorTimeout)
+		within, cancel := context.WithTimeout(ctx, operatorTimeout)
 		defer cancel()
-		out, failed := s.Vault.Propose(ctx, s.Log, c)
+		out, failed := s.Vault.Propose(within, s.Log, c)
 		for i, part := range out.Parts {
 			answer.Add(lifeevent.ResultOf(c.Events[i].Number, part))
 		}

@@ -25,7 +25,7 @@ func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary
 		"A move or a death ends all the person's grants and mandates, and they cannot be restored. "+
 			"After a change of number, the old number stops working immediately. Check the documents first."))
 	s.Count = len(c.Events)
-	counts := map[ledger.LifeKind]int{}
+	counts := make(map[ledger.LifeKind]int)
 	for i := range c.Events {
 		e := &c.Events[i]
 		counts[e.Kind]++

@@ -36,7 +36,9 @@ func (o *object) readRemovals(in *grant.PatchInput) {
 	if named != nil && named.kind == kindNull {
 		named = nil
 	}
-	all := []*grant.Change{&in.ValidFrom, &in.Status, &in.ValidUntil, &in.PerPaymentLimit, &in.AnnualLimit, &in.MonthlyLimit}
+	all := []*grant.Change{
+		&in.ValidFrom, &in.Status, &in.ValidUntil, &in.PerPaymentLimit, &in.AnnualLimit, &in.MonthlyLimit,
+	}
 	nothing := named != nil || in.ValidFrom.Null || in.Status.Null
 	for _, c := range all {
 		nothing = nothing || c.Set && !c.Null

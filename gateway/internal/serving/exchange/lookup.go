@@ -75,7 +75,7 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Facts, adapters.Reason, error) {
 	who, err := s.Ledger.InForce().Rules.NameDocument(who, date.Of(s.Now()))
 	if err != nil { // the region's rules have no code with which its core system could be asked
-		return ledger.Facts{}, adapters.ReasonIdentity, nil //nolint:nilerr // like a refusal of the core system
+		return ledger.Facts{}, adapters.ReasonIdentity, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()

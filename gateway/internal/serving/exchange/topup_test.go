@@ -59,8 +59,8 @@ func (w *limitRegion) silenceHolds() {
 	})
 }
 
-// TestTopUpsInCore: concurrent top-ups fill the wallet up to the account's limits and no further. The core system
-// holds their sum, and agrees with the log.
+// TestTopUpsInCore: concurrent top-ups fill the wallet up to the account's limits and no further. The core
+// system holds their sum, and agrees with the log.
 func TestTopUpsInCore(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
 		w.sim.SetFaults(adaptertest.Faults{SlowAfter: 1000, SlowMax: 20 * time.Millisecond})

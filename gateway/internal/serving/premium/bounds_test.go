@@ -43,13 +43,13 @@ func TestManyPersons(t *testing.T) {
 		}
 		core.SetPremiumsDown(true)
 		w.passUntil("2000-09-01", "00:00:00", time.Minute)
-		if s := w.readSeason(home); s.Open != ledger.PremiumsOpenMax || s.Done {
+		if s := w.readSeason(); s.Open != ledger.PremiumsOpenMax || s.Done {
 			t.Errorf("with the tax office away the season is %+v", s)
 		}
 		w.leader = 1
 		core.SetPremiumsDown(false)
 		w.passUntil("2000-09-01", "06:00:00", 6*time.Minute)
-		if s := w.readSeason(home); s.Open != 0 || s.Paid != crowd || !s.Done {
+		if s := w.readSeason(); s.Open != 0 || s.Paid != crowd || !s.Done {
 			t.Errorf("the season is %+v", s)
 		}
 		for i := range grants {

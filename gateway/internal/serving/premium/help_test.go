@@ -149,10 +149,10 @@ func (w *testFederation) wantResults(grantID, wantResults string) {
 }
 
 // readSeason is how far the collection of the resident premium has come.
-func (w *testFederation) readSeason(region federation.Region) ledger.SeasonRecord {
+func (w *testFederation) readSeason() ledger.SeasonRecord {
 	w.t.Helper()
 	var s *ledger.SeasonRecord
-	err := w.Regions[region].ReadState(func(v ledger.View) error {
+	err := w.Regions[home].ReadState(func(v ledger.View) error {
 		var err error
 		s, err = v.Season(policy.PurposeResidentPremium)
 		return err

@@ -77,7 +77,7 @@ func TestSeason(t *testing.T) {
 		w.wantResults(failed, "2001 waiting 400.00 payer_not_insured;")
 		time.Sleep(20 * time.Second)
 		w.wantResults(failed, "2001 failed 400.00 payer_not_insured;")
-		if s := w.readSeason(home); !s.Closed || s.Open != 0 || s.Paid != 3 || s.Skipped != 1 || s.Failed != 1 ||
+		if s := w.readSeason(); !s.Closed || s.Open != 0 || s.Paid != 3 || s.Skipped != 1 || s.Failed != 1 ||
 			s.Waiting != 0 {
 			t.Errorf("the season ends as %+v", s)
 		}

@@ -82,7 +82,7 @@ func TestSeasonAcrossNewYear(t *testing.T) {
 		for _, grant := range []string{o.grant, late} {
 			o.wantResults(grant, "2001 paid 400.00 ;")
 		}
-		if s := o.readSeason(home); s.Year != 2001 || s.Paid != 2 || !s.Closed {
+		if s := o.readSeason(); s.Year != 2001 || s.Paid != 2 || !s.Closed {
 			t.Errorf("the season: %+v", s)
 		}
 	})

@@ -18,6 +18,8 @@ import (
 type explanation struct{ text, textZH string }
 
 // These messages take the place of a code's own message.
+//
+//nolint:gochecknoglobals // texts that nothing changes
 var (
 	noActiveGrant = explanation{
 		"The patient has no grant that can be used now. Ask a relative to create or resume one.",

@@ -341,7 +341,7 @@ func TestGrantThatCrossesALifeEvent(t *testing.T) {
 func TestBirthCertificateBecomesAnIdentityNumber(t *testing.T) {
 	t.Parallel()
 	c := regiontest.Config{Rules: func(_ federation.Region, r *policy.Rules) { r.BirthCertificateType = "99" }}
-	runFederation(t, c, func(t *testing.T, w *testFederation) {
+	runFederation(t, c, func(_ *testing.T, w *testFederation) {
 		_, payers := w.newFamily()
 		baby := regiontest.NewResident(string(fuzhou), "周之子", 46)
 		baby.IDType, baby.IDNumber = "99", "Z350123456"
