@@ -35,6 +35,10 @@ func TestEffectsVersion(t *testing.T) {
 		if w.Code != http.StatusConflict || !strings.Contains(w.Body.String(), "after all nodes of the region are upgraded") {
 			t.Fatalf("a new command: %d %s", w.Code, w.Body)
 		}
+		if status, body := nodes[0].askAdmin(http.MethodPost, "/admin/v1/life-events"); status == http.StatusOK ||
+			!strings.Contains(string(body), "data format 7") {
+			t.Fatalf("a life event: %d %s", status, body)
+		}
 	}
 	restartOthers := func(without ...string) {
 		for _, p := range nodes[:2] {
