@@ -96,7 +96,7 @@ public final class Life {
         && p.getCaptured().equals("100.00") && p.getRefunded().equals("30.00")) : page;
     RefundList refunds = lists.listRefundsOfDay(refund.getCreated().toLocalDate(), null, null, null, null, null);
     assert refunds.getRefunds().contains(refund) : refunds;
-    Notice last = new NoticesApi(visit).listNotices(0L, null).getNotices().stream()
+    Notice last = new NoticesApi(visit).listNotices(0L, null, null).getNotices().stream()
         .filter(n -> payment.getPaymentId().equals(n.getPaymentId())).reduce((a, b) -> b).orElseThrow();
     assert last.getKind() == NoticeKind.REFUND && last.getStatus().equals("done") : last;
     String bill = Files.readString(lists.getDailyBill(last.getTime().toLocalDate(), Language.ZH, null, null).toPath());

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// IDTypeBirth is the type of a birth certificate where no region's code applies: in lookup tokens, and in a file that
-// names the document in words.
+// IDTypeBirth is the type of a birth certificate where no region's code applies: in lookup tokens, and in a file or
+// request that names the document in words.
 const IDTypeBirth = "birth_certificate"
 
 // birthDigits is the number of digits that follow the letter of a birth certificate's number.
@@ -32,9 +32,12 @@ func (p Person) HasBirthCertificate() bool {
 	return isBirthType(p.IDType) && hasBirthForm(p.Number.Clear())
 }
 
-// ParseAt is Parse at a region whose code for birth certificates is birthCode, or empty if it accepts none. A birth
-// certificate with another code is rejected with ErrIDType.
+// ParseAt is Parse at a region whose code for birth certificates is birthCode, or empty if it accepts none.
+// IDTypeBirth stands for that code. A birth certificate with another code is rejected with ErrIDType.
 func ParseAt(birthCode, idType, idNumber, name, region string) (Person, error) {
+	if idType == IDTypeBirth && birthCode != "" {
+		idType = birthCode
+	}
 	switch {
 	case !isBirthType(idType):
 	case idType != birthCode:

@@ -18,11 +18,13 @@ func TestBirthCertificate(t *testing.T) {
 		{"14", "14", "T00000001", person.ErrNumber},
 		{"14", "14", "0000000017", person.ErrNumber},
 		{"14", "99", "T000000017", person.ErrIDType},
-		{"14", person.IDTypeBirth, "T000000017", person.ErrIDType},
+		{"14", person.IDTypeBirth, "T000000017", nil},
+		{"", person.IDTypeBirth, "T000000017", person.ErrIDType},
 		{"", "14", "T000000017", person.ErrIDType},
 	} {
 		who, err := person.ParseAt(c.own, c.idType, c.number, "张小宝", "110000")
-		if !errors.Is(err, c.want) || err == nil && (!who.HasBirthCertificate() || who.Number.Mask() != "T*******17") {
+		if !errors.Is(err, c.want) || err == nil &&
+			(who.IDType != c.own || !who.HasBirthCertificate() || who.Number.Mask() != "T*******17") {
 			t.Errorf("%+v: %v, %v", c, who, err)
 		}
 	}

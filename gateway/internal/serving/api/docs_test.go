@@ -151,7 +151,8 @@ func TestDocumentWords(t *testing.T) {
 		}
 	})
 	for name, words := range map[string]any{
-		"IDType": person.IDTypes(), "InstitutionKind": policy.InstitutionKinds(), "OpenPurpose": policy.Purposes(),
+		"IDType":          append(person.IDTypes(), person.IDTypeBirth),
+		"InstitutionKind": policy.InstitutionKinds(), "OpenPurpose": policy.Purposes(),
 		"Purpose": append(policy.Purposes(), policy.ForbiddenPurposes()...), "PremiumPurpose": policy.PremiumPurposes(),
 		"PaymentStatus": payment.States(), "RefundStatus": refund.States(),
 	} {
