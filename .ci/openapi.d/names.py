@@ -10,7 +10,15 @@ NUMBERED = re.compile(r"^ +((?:VALUE|NUMBER|ENUM)?_\d+|NULL)\b", re.MULTILINE)
 # In Java a field that has one constant value becomes an enum inside its class.
 CONSTANTS = {"Health.StatusEnum", "NationalEnvelope.EncTypeEnum", "NationalEnvelope.SignTypeEnum"}
 # openapi-python-client makes a class of each map, and names it after its field.
-MAPS = {"EvidenceBundleOwnWordItem", "EvidenceBundleReceiptsItem", "OpenAPIDocumentPaths", "RulesVisitLimits"}
+MAPS = {
+    "EvidenceBundleOwnWordItem",
+    "EvidenceBundleReceiptsItem",
+    "OpenAPIDocumentPaths",
+    "RulesFundingByScope",
+    "RulesPremiums",
+    "RulesPurposesByScope",
+    "RulesVisitLimits",
+}
 
 
 def main() -> None:
