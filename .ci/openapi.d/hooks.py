@@ -11,6 +11,7 @@ BEYOND_SCHEMA = re.compile(
     r"""
       .*/(id_number|holder_id_number|region)            # check digits; members of the federation
     | /(valid_from|valid_until|visit_date|to|day)       # depend on today, and on each other
+    | /insured_year                                     # depends on today and on the purpose
     | /bill/(total|own_account_paid) | /amount          # sums; what is held
     | /(clerk_id|scan_digest|limit|payer|remove/\d+)?   # depend on other fields; "/" is a PATCH without a change
     | /(cursor|decide_within_seconds)                   # the server's own; the region's rules
@@ -44,3 +45,12 @@ def schema_is_as_strict(_: CheckContext, response: Response, case: Case[Any]) ->
     if (case.path, field) == ("/v1/payments/search", "/request_id"):
         return  # checked only where nothing else is searched by
     assert BEYOND_SCHEMA.fullmatch(field), f"the schema of {field} takes what the server refuses"
+
+
+@schemathesis.check
+def schema_is_supported(_: CheckContext, response: Response, case: Case[Any]) -> None:
+    """A request that fits the document gets a 501 only for a birth certificate."""
+    if response.status_code != 501 or case.meta is None or not case.meta.generation.mode.is_positive:
+        return
+    assert response.json()["field"].endswith("/id_type"), "the document describes a feature that is not supported"
+    assert "birth_certificate" in str(case.body), "the document lists an id_type that is not supported"
