@@ -290,7 +290,7 @@ func (f *family) play(count int, during time.Duration, atRisk []string) {
 	}
 }
 
-// playVisit plays a payment at once, with the number that its patient has now.
+// playVisit plays a payment immediately, with the number that its patient has now.
 func (f *family) playVisit(v *visit) {
 	f.mu.Lock()
 	if v.form.Beneficiary.Name == f.mother.Name {

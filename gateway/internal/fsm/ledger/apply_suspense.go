@@ -15,8 +15,8 @@ import (
 // has it.
 const IrregularSuspense = "suspense"
 
-// suspendRefusedReturn keeps the money of a return that a closed account has just refused for good. The actions are
-// those of that refusal, and they are returned unchanged.
+// suspendRefusedReturn keeps the money of a return that a closed account has just permanently rejected. The actions
+// are those of that rejection, and they are returned unchanged.
 func (x *tx) suspendRefusedReturn(r *ReturnRecord, actions []refund.Action) []refund.Action {
 	if x.Format >= FormatWallet && len(actions) > 0 {
 		r.Suspend()

@@ -1,7 +1,7 @@
 package ledger
 
 // This file adds money to wallets. With the Book, a top-up is done in its own log entry. With an external core
-// system it counts against all limits at once, but it joins the wallet only when the core system holds all of it.
+// system it counts against all limits immediately, but it joins the wallet only when the core system holds all of it.
 
 import (
 	"fmt"

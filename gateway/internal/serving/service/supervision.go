@@ -79,7 +79,7 @@ func findFeedPlace(head *ledger.FeedHead, cursor string) (uint64, error) {
 	}
 	if cursor != feedCursor(head, after) || after > f.Last {
 		return 0, code.RefuseWith(code.WrongState, "/cursor",
-			"The cursor belongs to another region, or the region's feed has begun anew. Check the region, and read "+
+			"The cursor belongs to another region, or the region's feed has restarted. Check the region, and read "+
 				"again without a cursor.", "游标属于其他统筹区，或本统筹区的监管数据已重新开始。请核对统筹区，并不带游标重新读取。")
 	}
 	for _, lost := range f.Skipped {
