@@ -26,6 +26,7 @@ kafka:
   # defaults
   create_topics: false      # If true, creates the missing topics of this region's lanes (one-way topics).
   replicas: 1               # Replication factor of the topics that this node creates.
+  pair_topics: []           # Peers with which this region keeps pair topics instead of inboxes. They must list it too.
   tls:                      # TLS to the brokers (docs/kafka.md). Off if all fields are empty.
                             # The files are reloaded when they change.
     ca_file: ""             # CA certificates of the brokers. If empty, the system's CAs are used.

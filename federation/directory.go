@@ -161,23 +161,15 @@ func (d *Directory) SealKey(r Region, at time.Time) (Key, bool) { return d.newes
 func (d *Directory) SignKey(r Region, at time.Time) (Key, bool) { return d.newestKey(r, UseSign, at) }
 
 // SignKeys returns the keys that r may sign with at the given time, in order of preference. Keys that have been valid
-// for at least settled (ClockSkewMax, except in tests) come first, newest first. The other keys follow, newest last.
-// The order matters during a key rotation, when there are two keys. A peer whose clock is behind would reject a key
-// that has only just become valid.
+// for at least settled (ClockSkewMax, except in tests) and stay valid for as long come first, newest first. The other
+// keys follow, ordered by their distance from the start or end of their validity. The order matters during a key
+// rotation. A peer would reject a key that has only just become valid if its clock is behind, and a key that expires
+// while the parcel is in transit.
 func (d *Directory) SignKeys(r Region, at time.Time, settled time.Duration) []Key {
-	since := at.Add(-settled)
+	margin := func(k Key) time.Duration { return min(at.Sub(k.NotBefore), k.NotAfter.Sub(at), settled) }
 	keys := d.validKeys(r, UseSign, at)
 	slices.SortStableFunc(keys, func(a, b Key) int {
-		freshA, freshB := a.NotBefore.After(since), b.NotBefore.After(since)
-		switch {
-		case freshA != freshB && freshA:
-			return 1
-		case freshA != freshB:
-			return -1
-		case freshA:
-			return a.NotBefore.Compare(b.NotBefore)
-		}
-		return b.NotBefore.Compare(a.NotBefore)
+		return cmp.Or(cmp.Compare(margin(b), margin(a)), b.NotBefore.Compare(a.NotBefore))
 	})
 	return keys
 }
@@ -204,21 +196,24 @@ func (d *Directory) newestKey(r Region, use KeyUse, at time.Time) (Key, bool) {
 }
 
 // PairOpen reports whether new payments between a and b may start at the time day, by the date in China Standard Time
-// (UTC+8). A member is always open to itself. A code that is not a member is open to no region. PairOpen does not check
-// the states of the members.
+// (UTC+8). A member is always open to itself. A code that is not a member is open to no region. If the pair has an
+// entry, its dates decide and the states of the members are not checked. Otherwise the pair is open if both members
+// read an inbox and are in the state open.
 func (d *Directory) PairOpen(a, b Region, day time.Time) bool {
 	if a == b {
 		_, ok := d.members[a]
 		return ok
 	}
 	w, ok := d.pairs[Lane{From: min(a, b), To: max(a, b)}]
+	if !ok {
+		return d.isOpenWithoutEntry(a, b)
+	}
 	n := dayNumber(day.Add(chinaOffset))
-	return ok && n >= w.from && n <= w.until
+	return n >= w.from && n <= w.until
 }
 
-// Lanes returns the lanes between self and every region that it has a pair with. It ignores the pair's dates, because
-// payments in progress must be able to finish. Peers are sorted by code. For each peer, the outgoing lane comes before
-// the incoming lane.
+// Lanes returns the lanes between self and every region that it has a pair entry with, regardless of its dates.
+// Peers are sorted by code. For each peer, the outgoing lane comes before the incoming lane. See also Peers and Routes.
 func (d *Directory) Lanes(self Region) []Lane { return slices.Clone(d.members[self].lanes) }
 
 // dayNumber returns the UTC day of t, counted from 1970-01-01. t must not be before that date.

@@ -408,8 +408,8 @@ func TestNewestKey(t *testing.T) {
 	}
 }
 
-// TestSignKeys: a key that has only just become valid is taken after one that is known to be valid everywhere; a
-// revoked one and one that is over never.
+// TestSignKeys: a key that has only just become valid or is about to expire is used after one that is valid
+// everywhere. A revoked or expired key is never used.
 func TestSignKeys(t *testing.T) {
 	t.Parallel()
 	f, err := federationtest.NewFederation()
@@ -428,6 +428,7 @@ func TestSignKeys(t *testing.T) {
 		k("a", -9*hour, hour, false), k("b", -hour, hour, false), k("c", -minute, hour, false),
 		k("d", -2*minute, hour, false),
 		k("e", -hour, hour, true), k("f", minute, hour, false), k("g", -hour, 0, false),
+		k("h", -hour, time.Second, false),
 	}
 	signed, err := federation.SignDirectory(f.Data, f.Root.Sign)
 	if err != nil {
@@ -441,7 +442,7 @@ func TestSignKeys(t *testing.T) {
 	for _, k := range d.SignKeys(f.Data.Members[0].Code, at, federation.ClockSkewMax) {
 		got += k.ID
 	}
-	if got != "badc" {
+	if got != "badch" {
 		t.Errorf("in the order %s", got)
 	}
 	if len(d.SignKeys("999999", at, 0)) != 0 {

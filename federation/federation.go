@@ -52,6 +52,10 @@ const ProtocolPremiums = 3
 // a beneficiary's summary and life events.
 const ProtocolWallet = 4
 
+// ProtocolInbox is the first protocol version in which a region can read an inbox, closes only days with movements, and
+// clears by net positions. A member with this protocol in the directory does read its inbox.
+const ProtocolInbox = 5
+
 // Suite identifies the algorithms of a parcel, and is part of the signed data. They are SM2 with SM3 for signatures,
 // SM2 for key wrapping, SM4-GCM for the content, and SM3 for trees and chains. There is no other suite and no
 // negotiation. A header that names a different suite is rejected.
@@ -72,17 +76,21 @@ type Region string
 // Valid reports whether the code has six digits.
 func (r Region) Valid() bool { return len(r) == 6 && strings.Trim(string(r), "0123456789") == "" }
 
-// Lane is one direction between two regions. Each lane has its own topic.
+// Lane is one direction between two regions. Each lane has its own topic. A lane without a sender is an Inbox.
 type Lane struct{ From, To Region }
 
 // DirectoryTopic is the compacted topic to which the federation authority publishes directories. All members read it,
 // and only the authority writes to it.
 const DirectoryTopic = "gongji.directory"
 
-// Topic returns the lane's topic, gongji.<from>.<to>. For the zero Lane it returns DirectoryTopic.
+// Topic returns the lane's topic, gongji.<from>.<to>. For an inbox it returns gongji.in.<to>, and for the
+// zero Lane it returns DirectoryTopic.
 func (l Lane) Topic() string {
 	if l == (Lane{}) {
 		return DirectoryTopic
+	}
+	if l.IsInbox() {
+		return InboxPrefix + string(l.To)
 	}
 	return "gongji." + string(l.From) + "." + string(l.To)
 }

@@ -56,7 +56,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 	}
 	f.replaceAll(newer, "")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 7\n")
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 8\n")
 	}
 	stop()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
@@ -112,7 +112,7 @@ func (f *mixedFederation) must(err error) {
 
 // closeDaysAcrossVersions has an upgraded region and one of the release each close a day and run the clearing.
 func (f *mixedFederation) closeDaysAcrossVersions(newer, older topology.SessionRegion) {
-	f.awaitPage(newer.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 7\n")
+	f.awaitPage(newer.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 8\n")
 	post := func(at topology.SessionRegion, path string) string {
 		response, err := http.Post(at.Nodes[0].Admin+"/admin/v1/"+path, "", http.NoBody)
 		f.must(err)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gongji/federation"
 )
 
 // Mechanisms of a login at Kafka.
@@ -23,6 +25,8 @@ type Kafka struct {
 	Replicas     int       `yaml:"replicas"`      // of topics that are made here
 	TLS          KafkaTLS  `yaml:"tls"`           // all empty: no TLS
 	SASL         KafkaSASL `yaml:"sasl"`          // all empty: no login
+	// PairTopics lists the peers with which this region keeps pair topics although both read an inbox.
+	PairTopics []string `yaml:"pair_topics"`
 }
 
 // KafkaTLS is TLS with the brokers. The files are read again when they have changed.
@@ -47,6 +51,9 @@ func (k *Kafka) validate(p *problems) {
 	for i, b := range k.Brokers {
 		p.check(isHostPort(b), "kafka.brokers["+strconv.Itoa(i)+"]", "must be host:port")
 		local = local && isLoopback(b)
+	}
+	for i, peer := range k.PairTopics {
+		p.check(federation.Region(peer).Valid(), "kafka.pair_topics["+strconv.Itoa(i)+"]", "must be a six-digit region code")
 	}
 	checkRange(p, "kafka.replicas", k.Replicas, 1, 9)
 	p.check((k.TLS.CertFile == "") == (k.TLS.KeyFile == ""), "kafka.tls",

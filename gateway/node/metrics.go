@@ -18,11 +18,9 @@ func (n *Node) declarePeers(dir *federation.Directory) {
 	}
 	n.busWatch.declared = dir
 	n.api.DeclareHome(n.cfg.Region)
-	for _, lane := range dir.Lanes(n.self) {
-		if lane.From == n.self {
-			n.exchange.Metrics.DeclarePeer(lane.To)
-			n.api.DeclareHome(string(lane.To))
-		}
+	for _, peer := range dir.Peers(n.self) {
+		n.exchange.Metrics.DeclarePeer(peer)
+		n.api.DeclareHome(string(peer))
 	}
 }
 

@@ -36,7 +36,7 @@ func TestEffectsVersion(t *testing.T) {
 			t.Fatalf("a new command: %d %s", w.Code, w.Body)
 		}
 		if status, body := nodes[0].askAdmin(http.MethodPost, "/admin/v1/life-events"); status == http.StatusOK ||
-			!strings.Contains(string(body), "data format 7") {
+			!strings.Contains(string(body), "data format 8") {
 			t.Fatalf("a life event: %d %s", status, body)
 		}
 	}
@@ -52,7 +52,7 @@ func TestEffectsVersion(t *testing.T) {
 	restartOthers() // one that is away may have any program
 	checkHeld()
 	restartOthers(last.cfg.NodeID)
-	until(t, "the version rises", func() bool { return nodes[0].saysOnPage("/metrics", "\ngongji_effects_version 7\n") })
+	until(t, "the version rises", func() bool { return nodes[0].saysOnPage("/metrics", "\ngongji_effects_version 8\n") })
 }
 
 const allowBody = `{"platform":"hospital","url":"https://his.example/"}`

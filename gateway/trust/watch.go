@@ -135,8 +135,8 @@ func (w *Watch) listDirectoryExpiries() []Expiry {
 // relevantExpiries returns the expiries that concern a region, the nearest first.
 func relevantExpiries(d *federation.Directory, self federation.Region) []Expiry {
 	near := map[federation.Region]bool{self: true, "": true}
-	for _, l := range d.Lanes(self) {
-		near[l.From], near[l.To] = true, true
+	for _, peer := range d.Peers(self) {
+		near[peer] = true
 	}
 	all := slices.DeleteFunc(Expiries(d.Data()), func(e Expiry) bool { return !near[e.Region] })
 	slices.SortStableFunc(all, func(a, b Expiry) int { return a.At.Compare(b.At) })

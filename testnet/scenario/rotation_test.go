@@ -21,7 +21,7 @@ import (
 const (
 	rotationRate = 20 // payments a second: so few that a slow machine refuses none
 	rotationSoon = 3 * time.Second
-	rotationBoth = 2 * time.Second // how long old and new keys are valid together
+	rotationBoth = 8 * time.Second // how long old and new keys are valid together; nodes switch halfway
 )
 
 // TestRotationOfProcesses: nine gateway processes get new signing and encryption keys while families pay.

@@ -82,7 +82,15 @@ type Link struct {
 	Recovery *LinkRecovery `json:"reunion,omitempty"`
 	Closed   bool          `json:"closed,omitempty"` // for new payments: by directory, rules or a pause
 	Paused   bool          `json:"paused,omitempty"` // by this region's operators
+	// Route is how this region sends to the peer: RouteInbox or RoutePairTopics. It is empty in older releases.
+	Route string `json:"route,omitempty"`
 }
+
+// The routes of a Link.
+const (
+	RouteInbox      = "inbox"
+	RoutePairTopics = "pair_topics"
+)
 
 // LinkRecovery is how far a link is that has begun anew after a restore.
 type LinkRecovery struct {

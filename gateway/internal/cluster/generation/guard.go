@@ -51,16 +51,13 @@ func (k *Keeper) readFacts(v ledger.View) (facts, error) {
 	if err = errors.Join(err, failed); err != nil || !s.blank || s.Generation > 0 || in.Directory == nil {
 		return s, err
 	}
-	for _, lane := range in.Directory.Lanes(in.Self) {
-		if lane.From != in.Self {
-			continue
-		}
-		link, unread := v.Link(lane.To)
+	for _, peer := range in.Peers() {
+		link, unread := v.Link(peer)
 		if unread != nil {
 			return s, unread
 		}
 		if link.Differs() {
-			s.knownBy = string(lane.To)
+			s.knownBy = string(peer)
 			break
 		}
 	}
@@ -191,7 +188,7 @@ func (k *Keeper) isListening() bool {
 		return false
 	case in.Directory == nil:
 		return true
-	case len(in.Directory.Lanes(in.Self)) == 0:
+	case len(in.Directory.Peers(in.Self)) == 0:
 		return false
 	case k.guard.listens.IsZero():
 		k.guard.listens = time.Now().Add(k.PeerWait)

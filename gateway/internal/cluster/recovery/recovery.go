@@ -116,7 +116,7 @@ func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, re
 }
 
 func (r *Rebuilder) isListed(peer federation.Region) bool {
-	return slices.Contains(r.Ledger.InForce().Directory.Lanes(r.Self), federation.Lane{From: r.Self, To: peer})
+	return r.Ledger.InForce().IsPeer(peer)
 }
 
 // reportResult writes the result of an attempt to the log, unless the log already has it.

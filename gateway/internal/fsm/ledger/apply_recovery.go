@@ -95,7 +95,7 @@ func (x *tx) beginRecovery(now time.Time, c *BeginRecovery) state.Outcome {
 		return refuseState("The region is not waiting for a recovery. See gateway recovery show.",
 			"本统筹区当前无需开始恢复，请查看 gateway recovery show。")
 	}
-	peers, epoch := x.listPeers(), c.Epoch
+	peers, epoch := x.InForce.Peers(), c.Epoch
 	for _, peer := range peers {
 		epoch = max(epoch, x.peerLink(peer).Out.Epoch+1)
 	}
@@ -114,18 +114,6 @@ func (x *tx) beginRecovery(now time.Time, c *BeginRecovery) state.Outcome {
 		})
 	}
 	return state.Outcome{}
-}
-
-func (x *tx) listPeers() []federation.Region {
-	var peers []federation.Region
-	if x.Directory != nil {
-		for _, lane := range x.Directory.Lanes(x.Self) {
-			if lane.From == x.Self {
-				peers = append(peers, lane.To)
-			}
-		}
-	}
-	return peers
 }
 
 // listPlatforms lists the platforms that have a key or have had a notice.

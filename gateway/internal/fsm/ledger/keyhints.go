@@ -2,7 +2,10 @@ package ledger
 
 // This file tells the store how the state's keys are used. It changes what the store costs, never what it answers.
 
-import "gongji/gateway/internal/fsm/state"
+import (
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/state"
+)
 
 // The Book's letters for its holds and accounts.
 const bookHold, bookAccounts = "h", "a"
@@ -31,9 +34,9 @@ func ResidentKeys() []string {
 	}
 }
 
-// seriesLanesMax is up to how many lanes, two for each peer, the records of each peer are series of their own. With
-// more the files would be too many and too small.
-const seriesLanesMax = 16
+// seriesPeersMax is the number of peers up to which each peer's records form a series of their own. With more peers,
+// the files would be too many and too small.
+const seriesPeersMax = 8
 
 // SeriesEnd returns the first key behind the records of one kind, or of one kind and region where those grow by number
 // or time. Safe for concurrent use.
@@ -58,12 +61,11 @@ func (l *Ledger) SeriesEnd(key []byte) []byte {
 		return state.PrefixEnd(key[:kind])
 	}
 	// Peers choose ids, so only the codes of those that there are begin a series.
-	if lanes := in.Directory.Lanes(in.Self); len(lanes) <= seriesLanesMax {
-		for _, lane := range lanes {
-			if string(key[length-len(lane.From):length]) == string(lane.From) {
-				return state.PrefixEnd(key[:length])
-			}
-		}
+	region := federation.Region(key[length-len(in.Self) : length])
+	few := len(in.Directory.Members()) <= seriesPeersMax+1 ||
+		!in.Directory.HasInbox(in.Self) && len(in.Directory.Lanes(in.Self)) <= 2*seriesPeersMax
+	if few && (region == in.Self || in.IsPeer(region)) {
+		return state.PrefixEnd(key[:length])
 	}
 	return state.PrefixEnd(key[:kind])
 }

@@ -4,6 +4,7 @@ package ledger
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -111,10 +112,31 @@ func (f InForce) PairListed(now time.Time, peer federation.Region) bool {
 	if rules, err := f.Rules.At(day); err == nil && !rules.PairOpen(string(peer), day) {
 		return false
 	}
-	if f.Directory == nil || !f.Directory.PairOpen(f.Self, peer, now) {
+	if !f.IsPeer(peer) || !f.Directory.PairOpen(f.Self, peer, now) {
 		return false
 	}
 	return acceptsHolds(f.Directory, f.Self) && acceptsHolds(f.Directory, peer)
+}
+
+// ByInbox reports whether this region and a peer write to each other's inboxes.
+func (f InForce) ByInbox(peer federation.Region) bool {
+	return f.Directory != nil && f.Format >= FormatInbox && f.Directory.ByInbox(f.Self, peer)
+}
+
+// IsPeer reports whether this region exchanges messages with another. Before FormatInbox that requires a pair entry,
+// because older nodes know no other pairs.
+func (f InForce) IsPeer(peer federation.Region) bool {
+	return f.ByInbox(peer) || f.Directory != nil && f.Directory.HasPair(f.Self, peer)
+}
+
+// Peers lists the regions for which IsPeer is true, sorted by code.
+func (f InForce) Peers() []federation.Region {
+	if f.Directory == nil {
+		return nil
+	}
+	return slices.DeleteFunc(f.Directory.Peers(f.Self), func(r federation.Region) bool {
+		return f.Format < FormatInbox && !f.IsPeer(r)
+	})
 }
 
 // PairForGrant reports whether a grant may be made for a person of a peer. One that holds a limit at once is a new

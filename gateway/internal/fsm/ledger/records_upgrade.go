@@ -19,8 +19,11 @@ const (
 	// FormatWallet adds top-ups, life events, suspense items, the table of institutions, the supervision feed, and the
 	// rules that they need. No older record changes.
 	FormatWallet = 7
+	// FormatInbox adds the inbox's offset, the peers' secrets, pairs without an entry in the directory, and rounds of net
+	// positions. It no longer closes empty days. No older record changes.
+	FormatInbox = 8
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatWallet
+	FormatNewest = FormatInbox
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -12,6 +12,8 @@ import (
 // leader, that is the first.
 func (s *Exchange) announceProtocol() uint16 {
 	switch format := s.Ledger.InForce().Format; {
+	case format >= ledger.FormatInbox:
+		return federation.ProtocolInbox
 	case format >= ledger.FormatWallet:
 		return federation.ProtocolWallet
 	case format >= ledger.FormatAlarms:

@@ -80,12 +80,8 @@ func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search) (admin.F
 
 func (s *Service) listPeers() []string {
 	var peers []string
-	if dir := s.Ledger.InForce().Directory; dir != nil {
-		for _, lane := range dir.Lanes(s.Self) {
-			if lane.From == s.Self {
-				peers = append(peers, string(lane.To))
-			}
-		}
+	for _, peer := range s.Ledger.InForce().Peers() {
+		peers = append(peers, string(peer))
 	}
 	return peers
 }

@@ -26,18 +26,11 @@ func (s *Service) RebuildIndex(ctx context.Context) error {
 			break
 		}
 	}
-	dir := s.Ledger.InForce().Directory
-	if dir == nil {
-		return nil
-	}
 	var failed error
-	for _, lane := range dir.Lanes(s.Self) {
-		if lane.From != s.Self {
-			continue
-		}
-		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: lane.To})
+	for _, peer := range s.Ledger.InForce().Peers() {
+		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: peer})
 		if err != nil && o.Code != code.WrongState {
-			failed = errors.Join(failed, fmt.Errorf("service: rebuild the index of the grants from %s: %w", lane.To, err))
+			failed = errors.Join(failed, fmt.Errorf("service: rebuild the index of the grants from %s: %w", peer, err))
 		}
 	}
 	return failed

@@ -53,17 +53,7 @@ func (c *Clearer) FindLastMonth() date.Date {
 	return ledger.FindMonth(ledger.FindMonth(date.Of(c.Now())) - 1)
 }
 
-func (c *Clearer) listPeers() []federation.Region {
-	var peers []federation.Region
-	if dir := c.Ledger.InForce().Directory; dir != nil {
-		for _, lane := range dir.Lanes(c.Self) {
-			if lane.From == c.Self {
-				peers = append(peers, lane.To)
-			}
-		}
-	}
-	return peers
-}
+func (c *Clearer) listPeers() []federation.Region { return c.Ledger.InForce().Peers() }
 
 func readState[T any](ctx context.Context, c *Clearer, read func(ledger.View) (T, error)) (T, error) {
 	return leader.ReadState(ctx, c.Log, c.Ledger, func(v ledger.View) (T, error) {

@@ -87,7 +87,7 @@ func (c *Clearer) Run(ctx context.Context) error {
 func (c *Clearer) findRank() int {
 	peers, dir := c.listPeers(), c.Ledger.InForce().Directory
 	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
-		return cmp.Or(len(dir.Lanes(c.Self))-len(dir.Lanes(p)), cmp.Compare(p, c.Self)) > 0
+		return cmp.Or(len(dir.Peers(c.Self))-len(dir.Peers(p)), cmp.Compare(p, c.Self)) > 0
 	}))
 }
 

@@ -30,14 +30,7 @@ const (
 
 // ListPeers lists those whose days are compared: the region itself stands for its core system.
 func (r *Reconciler) ListPeers() []federation.Region {
-	var peers []federation.Region
-	if dir := r.Ledger.InForce().Directory; dir != nil {
-		for _, lane := range dir.Lanes(r.Self) {
-			if lane.From == r.Self {
-				peers = append(peers, lane.To)
-			}
-		}
-	}
+	peers := r.Ledger.InForce().Peers()
 	if r.Core != nil {
 		peers = append(peers, r.Self)
 	}
