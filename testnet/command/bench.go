@@ -1,17 +1,19 @@
 package command
 
-// This file has the command that measures the gateway against its skeleton.
+// This file has the command that measures the gateway against its skeleton, or with many peers.
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
 	"gongji/testnet/bench"
 	"gongji/testnet/load"
+	"gongji/testnet/scale"
 	"gongji/testnet/topology"
 )
 
@@ -25,6 +27,11 @@ type benchCommand struct {
 	BasePort     int           `help:"First port." default:"19000"`
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
+
+	Peers      int           `help:"Measure one region with this many light peers, instead of the skeleton." placeholder:"N"`
+	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
+	Phase      time.Duration `help:"With --peers: duration of each load." default:"20s"`
+	Profiles   string        `help:"With --peers: save profiles of the idle leader here." type:"path" placeholder:"DIR"`
 }
 
 // Run prints the table and its JSON, also what there is of them after a failure.
@@ -40,6 +47,9 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if err != nil {
 		return err
 	}
+	if b.Peers != 0 || b.PairTopics || b.Profiles != "" {
+		return b.runWithPeers(ctx, s, self)
+	}
 	report, err := bench.Run(ctx, bench.Options{
 		Self: self, Skeleton: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
 		Long: b.Long, Progress: s.err,
@@ -48,8 +58,31 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if len(report.Rows) == 0 {
 		return err
 	}
-	if err = errors.Join(err, report.Print(s.out)); b.Report != "" {
-		return errors.Join(err, writeReport(b.Report, report))
+	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
+}
+
+func (b *benchCommand) runWithPeers(ctx context.Context, s outputStreams, self string) error {
+	if b.Peers < 1 || b.Peers > topology.WidePeersMax || b.Phase < time.Second || b.Phase > 5*time.Minute {
+		return fmt.Errorf("%w: out of range (超出范围): --peers 1 to %d, --phase 1s to 5m", ErrUsage, topology.WidePeersMax)
 	}
-	return errors.Join(err, json.NewEncoder(s.out).Encode(report))
+	if b.Profiles != "" {
+		if err := os.MkdirAll(b.Profiles, 0o700); err != nil {
+			return err
+		}
+	}
+	report, err := scale.Run(ctx, scale.Options{
+		Self: self, BasePort: b.BasePort, Peers: b.Peers, PairTopics: b.PairTopics, Phase: b.Phase, Profiles: b.Profiles,
+		Progress: s.err,
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(report.Print(s.out), b.writeJSON(s.out, report))
+}
+
+func (b *benchCommand) writeJSON(w io.Writer, report any) error {
+	if b.Report != "" {
+		return writeReport(b.Report, report)
+	}
+	return json.NewEncoder(w).Encode(report)
 }

@@ -53,6 +53,9 @@ func TestUsage(t *testing.T) {
 		{"chaos", "--hostile", "--flood", "0"},
 		{"chaos", "--hostile", "--clients", "0"},
 		{"chaos", "--hostile", "--kinds", "rain"},
+		{"bench", "--peers", "512"},
+		{"bench", "--pair-topics"},
+		{"bench", "--peers", "8", "--phase", "0s"},
 	} {
 		if _, err := runCommand(t, args...); !errors.Is(err, command.ErrUsage) {
 			t.Errorf("%v: %v", args, err)

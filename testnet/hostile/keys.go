@@ -34,12 +34,17 @@ var _ federation.Sealer = (*Member)(nil)
 
 // Open opens a region's keys and the directory of a data folder. Errors: those of the file system, keys and directory.
 func Open(data, code string) (*Member, error) {
-	layout := topology.Layout{Dir: data}
-	m := &Member{Self: federation.Region(code), suite: emm.New()}
-	var err error
-	if m.Directory, err = topology.ReadDirectory(layout, m.Hash); err != nil {
+	d, err := topology.ReadDirectory(topology.Layout{Dir: data}, hashSM3)
+	if err != nil {
 		return nil, err
 	}
+	return OpenWith(data, code, d)
+}
+
+// OpenWith is like Open, for a caller that has already read the directory.
+func OpenWith(data, code string, d *federation.Directory) (*Member, error) {
+	layout := topology.Layout{Dir: data}
+	m := &Member{Self: federation.Region(code), Directory: d, suite: emm.New()}
 	kek, err := keyfile.ReadKEK(filepath.Join(layout.Region(code), "kek"))
 	if err != nil {
 		return nil, err

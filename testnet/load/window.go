@@ -1,0 +1,26 @@
+package load
+
+// This file measures one load for a caller that has made the grants and checks the results itself.
+
+import "context"
+
+// Measure drives one load through the visit regions of o.Pairs, and takes no profile. A failed payment is not an error.
+// Errors and CountedByClients in the report include the warm-up.
+func Measure(ctx context.Context, o Options, l Load) (Report, error) {
+	s := stepPlan{name: l.Name, rate: l.Rate, clients: l.Clients, warmUp: l.WarmUp, window: l.Window, pairs: o.Pairs}
+	o.Pairs = nil // the other regions of a pair need no client
+	d, err := newDriver(o)
+	if err != nil {
+		return Report{}, err
+	}
+	d.undisturbed = true
+	r, err := d.measureStep(ctx, s)
+	if err != nil {
+		return Report{}, err
+	}
+	var report Report
+	report.setMain(r)
+	report.Errors, report.ErrorSamples = int(d.failures.Load()), d.copyErrorTexts()
+	report.CountedByClients = d.captured.Load()
+	return report, nil
+}

@@ -1,0 +1,88 @@
+package scale
+
+// This file has the result of a run, and prints it next to the targets.
+
+import (
+	"fmt"
+	"io"
+	"strings"
+)
+
+// Report is the result of a run. CPU time and memory are those of the leader's process.
+type Report struct {
+	Peers         int       `json:"peers"`
+	PairTopics    bool      `json:"pair_topics"`
+	IdleCPU       float64   `json:"idle_cpu_percent"`        // of one core
+	IdleRecords   float64   `json:"idle_records_per_second"` // in and out
+	Idle          Footprint `json:"idle"`
+	Loaded        Footprint `json:"after_load"`
+	PaymentCPU    float64   `json:"cpu_ms_per_payment"`
+	PaymentCPUFew float64   `json:"cpu_ms_per_payment_with_8_peers"`
+	Restart       Outcome   `json:"restart"`
+	Forgery       Outcome   `json:"forgery"`                   // zero with pair topics
+	ForgedRecords float64   `json:"forged_records_per_second"` // that the leader counted and did not accept
+	Topics        int       `json:"topics"`                    // if all pairs are open
+	Captured      int       `json:"captured"`                  // in all phases
+	Failed        int       `json:"failed"`
+}
+
+// Footprint is what the leader keeps in memory.
+type Footprint struct {
+	HeapMiB    float64 `json:"live_heap_mib"`
+	Series     int     `json:"metric_series"`
+	Goroutines int     `json:"goroutines"`
+}
+
+// Outcome counts the payments of a phase. A payment has failed if it was declined or got no response.
+type Outcome struct {
+	Captured int `json:"captured"`
+	Failed   int `json:"failed"`
+}
+
+// The targets for 399 peers.
+const (
+	targetIdleCPU     = 3
+	targetIdleRecords = 2
+	targetHeap        = 150
+	targetSeries      = 8000
+	targetCostRatio   = 1.3
+)
+
+// Print writes the table in Markdown.
+func (r *Report) Print(w io.Writer) error {
+	route := "inboxes"
+	if r.PairTopics {
+		route = "pair topics"
+	}
+	lines := []string{fmt.Sprintf("| At %d peers, with %s | Result | Target |", r.Peers, route), "| --- | ---: | --- |"}
+	row := func(name string, decimals int, value, target float64) {
+		verdict := "missed"
+		if value <= target {
+			verdict = "reached"
+		}
+		lines = append(lines, fmt.Sprintf("| %s | %.*f | %g, %s |", name, decimals, value, target, verdict))
+	}
+	row("Idle CPU of the leader, % of a core", 1, r.IdleCPU, targetIdleCPU)
+	row("Idle Kafka records a second, in and out", 1, r.IdleRecords, targetIdleRecords)
+	row("Live heap when idle, MiB", 0, r.Idle.HeapMiB, targetHeap)
+	row("Live heap after load, MiB", 0, r.Loaded.HeapMiB, targetHeap)
+	row("Metric series when idle", 0, float64(r.Idle.Series), targetSeries)
+	row("Metric series after load", 0, float64(r.Loaded.Series), targetSeries)
+	row(fmt.Sprintf("CPU for a payment at %d a second, against %d peers", steadyRate, fewPeers), 2,
+		r.PaymentCPU/r.PaymentCPUFew, targetCostRatio)
+	row(fmt.Sprintf("Payments declined after a leader restart, at %d a second", restartRate), 0,
+		float64(r.Restart.Failed), 0)
+	if name := fmt.Sprintf("Payments lost to %d forged records a second", forgedRate); r.PairTopics {
+		lines = append(lines, "| "+name+" | not measured | 0 |")
+	} else {
+		row(name, 0, float64(r.Forgery.Failed), 0)
+	}
+	row(fmt.Sprintf("Topics for %d regions", r.Peers+1), 0, float64(r.Topics), float64(r.Peers+2))
+	lines = append(lines, "",
+		fmt.Sprintf("A payment took %.2f ms of the leader's CPU time, and %.2f ms with %d peers.",
+			r.PaymentCPU, r.PaymentCPUFew, fewPeers),
+		fmt.Sprintf("The leader had %d goroutines when idle, and %d after load.", r.Idle.Goroutines, r.Loaded.Goroutines),
+		fmt.Sprintf("%d payments were captured, and %d were declined or got no response.", r.Captured, r.Failed))
+	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
+	return err
+}
