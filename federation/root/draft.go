@@ -22,6 +22,11 @@ import (
 // ErrDraft: a change that the draft cannot take. The text says why, and what to do.
 var ErrDraft = errors.New("directory")
 
+// refuse returns ErrDraft with a text in both languages, which take the same arguments.
+func refuse(en, zh string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrDraft, line(en, zh, args...))
+}
+
 // Begin is the first version, without members, valid from now until expires.
 func Begin(now, expires time.Time) federation.DirectoryData {
 	return federation.DirectoryData{
@@ -104,10 +109,13 @@ func findMember(d *federation.DirectoryData, code federation.Region) (*federatio
 	return nil, fmt.Errorf("%w: %s is not a member; add it with add-region", ErrDraft, code)
 }
 
-// AddRegion takes a new member in.
+// AddRegion adds a member. If it is open and reads an inbox, it is open to all other such members: see KeepClosed.
 func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 	if _, err := findMember(d, m.Code); err == nil {
 		return fmt.Errorf("%w: %s is already a member; use rotate to add new keys", ErrDraft, m.Code)
+	}
+	if len(d.Members) >= federation.MembersMax {
+		return refuse("a directory has at most %d members", "目录最多容纳 %d 个成员", federation.MembersMax)
 	}
 	m.State = cmp.Or(m.State, federation.MemberPilot)
 	d.Members = append(d.Members, m)
@@ -125,12 +133,15 @@ func Rotate(d *federation.DirectoryData, code federation.Region, keys []federati
 	}
 	var fresh []federation.Key
 	for _, k := range keys {
-		if !slices.ContainsFunc(m.Keys, func(o federation.Key) bool { return o.ID == k.ID }) {
+		if !hasKey(m.Keys, k.ID) {
 			fresh = append(fresh, k)
 		}
 	}
 	if len(fresh) == 0 {
 		return fmt.Errorf("%w: the offer contains no new key for %s", ErrDraft, code)
+	}
+	if err = makeRoom(m, len(fresh)); err != nil {
+		return err
 	}
 	for i := range m.Keys {
 		old := &m.Keys[i]
@@ -143,8 +154,12 @@ func Rotate(d *federation.DirectoryData, code federation.Region, keys []federati
 		}
 	}
 	m.Keys = append(m.Keys, fresh...)
-	slices.SortFunc(m.Keys, func(a, b federation.Key) int { return cmp.Compare(a.ID, b.ID) })
+	sortKeys(m)
 	return nil
+}
+
+func sortKeys(m *federation.Member) {
+	slices.SortFunc(m.Keys, func(a, b federation.Key) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // SetState pauses, resumes or closes a member: one that is paused or closed takes no new hold and ends what has begun.
@@ -160,53 +175,8 @@ func SetState(d *federation.DirectoryData, code federation.Region, state federat
 	return nil
 }
 
-// OpenPair opens business between two members, on the Chinese days from the first to the last, both included; no last
-// day is no end. A pair that stands there already gets the new days.
-func OpenPair(d *federation.DirectoryData, p federation.Pair) error {
-	p.A, p.B = min(p.A, p.B), max(p.A, p.B)
-	for _, code := range []federation.Region{p.A, p.B} {
-		if _, err := findMember(d, code); err != nil {
-			return err
-		}
-	}
-	i := findPair(d, p)
-	if i < 0 {
-		d.Pairs = append(d.Pairs, p)
-		slices.SortFunc(d.Pairs, func(x, y federation.Pair) int {
-			return cmp.Or(cmp.Compare(x.A, y.A), cmp.Compare(x.B, y.B))
-		})
-		return nil
-	}
-	if d.Pairs[i] == p {
-		return fmt.Errorf("%w: the pair %s and %s is already open on these days", ErrDraft, p.A, p.B)
-	}
-	d.Pairs[i] = p
-	return nil
-}
-
-func findPair(d *federation.DirectoryData, p federation.Pair) int {
-	return slices.IndexFunc(d.Pairs, func(o federation.Pair) bool {
-		return o.A == p.A && o.B == p.B || o.A == p.B && o.B == p.A
-	})
-}
-
-// ClosePair sets the last day of a pair. It stays listed, so that what has begun can end.
-func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string) error {
-	i := findPair(d, federation.Pair{A: a, B: b})
-	if i < 0 {
-		return fmt.Errorf("%w: %s and %s are not a pair", ErrDraft, a, b)
-	}
-	p := &d.Pairs[i]
-	if p.Until == last {
-		return fmt.Errorf("%w: %s is already the last day of the pair %s and %s", ErrDraft, last, p.A, p.B)
-	}
-	p.Until = last
-	p.From = min(p.From, last) // a pair that was to open later has had no day
-	return nil
-}
-
 // Revoke marks one key of a member, or all of them if id is empty: from the moment at which a region applies this
-// version, nothing signed with it counts there.
+// version, nothing signed with it counts there. The key loses its certificate, so the directory becomes smaller.
 func Revoke(d *federation.DirectoryData, code federation.Region, id string) error {
 	m, err := findMember(d, code)
 	if err != nil {
@@ -215,7 +185,7 @@ func Revoke(d *federation.DirectoryData, code federation.Region, id string) erro
 	found := false
 	for i := range m.Keys {
 		if k := &m.Keys[i]; (id == "" || k.ID == id) && !k.Revoked {
-			k.Revoked, found = true, true
+			k.Revoked, k.Certificate, found = true, []byte{}, true
 		}
 	}
 	if !found {

@@ -3,9 +3,9 @@ package root
 // This file says in sentences what a directory changes, for the people who sign it.
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/federation"
@@ -29,12 +29,11 @@ func Head(d federation.DirectoryData, now time.Time) []Line {
 	out := []Line{
 		line("version %d, issued %s", "第 %d 版，签发于 %s", d.Version, stamp(d.Issued)),
 		line("expires %s, in %d days", "有效期至 %s，还有 %d 天", stamp(d.Expires), days),
-		line("%d members, %d pairs", "成员 %d 个，开通对 %d 个", len(d.Members), len(d.Pairs)),
 	}
 	if !now.Before(d.Expires) {
 		out[1] = line("EXPIRED %s: no new holds between regions", "已于 %s 过期：不再接受新的跨区冻结", stamp(d.Expires))
 	}
-	return out
+	return append(out, describePairs(&d)...)
 }
 
 // warnBefore is how long before its end a key or a pair is listed by Ends.
@@ -54,12 +53,14 @@ func Ends(d federation.DirectoryData, now time.Time) []Line {
 			}
 		}
 	}
-	for _, p := range d.Pairs {
-		if p.Until != "" && p.Until < now.Add(warnBefore).UTC().Format(time.DateOnly) {
-			out = append(out, line("pair %s-%s: last day %s", "地区对 %s-%s：最后一日 %s", p.A, p.B, p.Until))
-		}
-	}
-	return out
+	soon := now.Add(warnBefore).UTC().Format(time.DateOnly)
+	ending := slices.DeleteFunc(slices.Clone(d.Pairs), func(p federation.Pair) bool {
+		return p.Until == "" || p.Until >= soon || p.IsNeverOpen()
+	})
+	slices.SortStableFunc(ending, func(a, b federation.Pair) int { return strings.Compare(b.Until, a.Until) })
+	return append(out, listPairs(ending, func(p federation.Pair) Line {
+		return line("pair %s-%s: last day %s", "地区对 %s-%s：最后一日 %s", p.A, p.B, p.Until)
+	})...)
 }
 
 // Changes say what after changes in before; before may be empty.
@@ -73,6 +74,9 @@ func Changes(before, after federation.DirectoryData) []Line {
 		old, err := findMember(&before, m.Code)
 		if err != nil {
 			out = append(out, line("new member %s %s, %s", "新增成员 %s %s，状态 %s", m.Code, m.Name, m.State))
+			if m.HasInbox() {
+				out = append(out, line("%s: reads an inbox (protocol %d)", "%s：使用收件箱（协议版本 %d）", m.Code, m.Protocol))
+			}
 			old = &federation.Member{State: m.State, Name: m.Name, Protocol: m.Protocol}
 		}
 		out = append(out, memberChanges(*old, m)...)
@@ -91,9 +95,10 @@ func memberChanges(before, after federation.Member) []Line {
 	if before.State != after.State {
 		out = append(out, line("%s: state changes from %s to %s", "%s：状态由 %s 改为 %s", after.Code, before.State, after.State))
 	}
-	if before.Name != after.Name || before.Protocol != after.Protocol {
-		out = append(out, line("%s: the name or protocol version changes", "%s：名称或协议版本有改动", after.Code))
+	if before.Name != after.Name {
+		out = append(out, line("%s: the name changes to %q", "%s：名称改为 %q", after.Code, after.Name))
 	}
+	out = append(out, protocolChanges(before, after)...)
 	out = append(out, aliasChanges(after.Code, before.Aliases, after.Aliases)...)
 	for _, k := range after.Keys {
 		i := slices.IndexFunc(before.Keys, func(o federation.Key) bool { return o.ID == k.ID })
@@ -108,8 +113,9 @@ func memberChanges(before, after federation.Member) []Line {
 		out = append(out, keyChanges(after.Code, before.Keys[i], k)...)
 	}
 	for _, k := range before.Keys {
-		if !slices.ContainsFunc(after.Keys, func(o federation.Key) bool { return o.ID == k.ID }) {
-			out = append(out, line("%s: key %s is removed", "%s：密钥 %s 被移除", after.Code, k.ID))
+		if !hasKey(after.Keys, k.ID) {
+			out = append(out, line("%s: key %s is removed; its validity ends %s", "%s：密钥 %s 被移除，其有效期至 %s",
+				after.Code, k.ID, stamp(k.NotAfter)))
 		}
 	}
 	return out
@@ -131,34 +137,8 @@ func keyChanges(code federation.Region, before, after federation.Key) []Line {
 	if string(before.Public) != string(after.Public) || before.Use != after.Use {
 		out = append(out, line("%s: key %s IS A DIFFERENT KEY with the same ID", "%s：密钥 %s 编号相同而密钥不同", code, after.ID))
 	}
-	if string(before.Certificate) != string(after.Certificate) {
+	if string(before.Certificate) != string(after.Certificate) && !after.Revoked {
 		out = append(out, line("%s: key %s has a different certificate", "%s：密钥 %s 更换证书", code, after.ID))
-	}
-	return out
-}
-
-func pairChanges(before, after federation.DirectoryData) []Line {
-	var out []Line
-	old := make(map[[2]federation.Region]federation.Pair, len(before.Pairs))
-	for _, p := range before.Pairs {
-		old[[2]federation.Region{p.A, p.B}] = p
-	}
-	for _, p := range after.Pairs {
-		was, there := old[[2]federation.Region{p.A, p.B}]
-		delete(old, [2]federation.Region{p.A, p.B})
-		until := cmp.Or(p.Until, "…")
-		switch {
-		case !there:
-			out = append(out, line("pair %s-%s opens, %s to %s", "地区对 %s-%s 开通，%s 至 %s", p.A, p.B, p.From, until))
-		case was != p:
-			out = append(out, line("pair %s-%s is open from %s to %s", "地区对 %s-%s 开通期改为 %s 至 %s", p.A, p.B, p.From, until))
-		}
-	}
-	for _, p := range before.Pairs {
-		if _, gone := old[[2]federation.Region{p.A, p.B}]; gone {
-			out = append(out, line("pair %s-%s is removed: payments in progress cannot be completed",
-				"地区对 %s-%s 被移除：未了业务无法结束", p.A, p.B))
-		}
 	}
 	return out
 }

@@ -27,6 +27,14 @@ const (
 type admissionRequest struct {
 	Offer federation.Member `json:"offer"`
 	CSR   []byte            `json:"csr"` // DER
+	// Protocol is the highest protocol of the release that wrote the request. It is not part of the offer, because an
+	// office of an earlier release would copy it into the directory, and so open pairs without showing them.
+	Protocol uint16 `json:"protocol,omitempty"`
+}
+
+// identity returns the part of the request that its fingerprint covers in all releases.
+func (r admissionRequest) identity() admissionRequest {
+	return admissionRequest{Offer: r.Offer, CSR: r.CSR}
 }
 
 func parseJSON[T any](text []byte) (T, error) {

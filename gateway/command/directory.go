@@ -14,10 +14,12 @@ import (
 	"slices"
 	"time"
 
+	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/federation/root"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/support/textfile"
+	trusted "gongji/gateway/trust"
 )
 
 // draftMax bounds a draft, in bytes: the longest text of a directory, with indentation.
@@ -25,25 +27,28 @@ const draftMax = 2 * federation.DirectoryTextMax
 
 // directory are the commands of the federation's office, and of the regions that send it their public keys.
 type directory struct {
-	RootKey     dirRootKey  `cmd:"" help:"Create a root key, and print its public key for the roots file."`
-	Offer       dirOffer    `cmd:"" help:"Print a region's offer: its code, name and public keys."`
-	Init        dirInit     `cmd:"" help:"Create the draft of the first version."`
-	Renew       dirRenew    `cmd:"" help:"Set a new expiry date in a draft, or start the next version."`
-	AddRegion   dirAdd      `cmd:"" help:"Add a region from its offer."`
-	Rotate      dirRotate   `cmd:"" help:"Add a region's new keys next to its old ones."`
-	Pause       dirPause    `cmd:"" help:"Pause a region. New holds are blocked, and other work continues."`
-	Resume      dirResume   `cmd:"" help:"Open a pilot region, or reopen a paused one."`
-	CloseRegion dirClose    `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
-	Alias       dirAlias    `cmd:"" help:"Add or remove the district codes that stand for a region."`
-	OpenPair    dirOpenPair `cmd:"" help:"Allow payments between two regions."`
-	ClosePair   dirEndPair  `cmd:"" help:"Set the last day of payments between two regions."`
-	Revoke      dirRevoke   `cmd:"" help:"Revoke one key or all keys of a region."`
-	Certify     dirCertify  `cmd:"" help:"Add the certificate of a region's key."`
-	Trust       dirTrust    `cmd:"" help:"Add CA certificates and revocation lists."`
-	Sign        dirSign     `cmd:"" help:"Sign a draft or a partly signed directory with one root key."`
-	Publish     dirPublish  `cmd:"" help:"Publish a signed directory to Kafka or to a file."`
-	Show        dirShow     `cmd:"" help:"Print a draft or a directory, and what expires soon."`
-	Verify      dirVerify   `cmd:"" help:"Verify signatures, expiry and version order, and print the changes."`
+	RootKey     dirRootKey     `cmd:"" help:"Create a root key, and print its public key for the roots file."`
+	Offer       dirOffer       `cmd:"" help:"Print a region's offer: its code, name and public keys."`
+	Init        dirInit        `cmd:"" help:"Create the draft of the first version."`
+	Renew       dirRenew       `cmd:"" help:"Set a new expiry date in a draft, or start the next version."`
+	AddRegion   dirAdd         `cmd:"" help:"Add a region from its offer."`
+	Rotate      dirRotate      `cmd:"" help:"Add a region's new keys next to its old ones."`
+	Pause       dirPause       `cmd:"" help:"Pause a region. New holds are blocked, and other work continues."`
+	Resume      dirResume      `cmd:"" help:"Open a pilot region, or reopen a paused one."`
+	CloseRegion dirClose       `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
+	SetProtocol dirSetProtocol `cmd:"" help:"Change regions to inboxes, or back to pair topics."`
+	Alias       dirAlias       `cmd:"" help:"Add or remove the district codes that stand for a region."`
+	OpenPair    dirOpenPair    `cmd:"" help:"Allow payments between two regions."`
+	ClosePair   dirEndPair     `cmd:"" help:"Set the last day of payments between two regions."`
+	PrunePairs  dirPrunePairs  `cmd:"" help:"Remove the pair entries that regions with inboxes do not need."`
+	PruneKeys   dirPruneKeys   `cmd:"" help:"Remove expired keys and CA certificates."`
+	Revoke      dirRevoke      `cmd:"" help:"Revoke one key or all keys of a region."`
+	Certify     dirCertify     `cmd:"" help:"Add the certificate of a region's key."`
+	Trust       dirTrust       `cmd:"" help:"Add CA certificates and revocation lists."`
+	Sign        dirSign        `cmd:"" help:"Sign a draft or a partly signed directory with one root key."`
+	Publish     dirPublish     `cmd:"" help:"Publish a signed directory to Kafka or to a file."`
+	Show        dirShow        `cmd:"" help:"Print a draft or a directory, and what expires soon."`
+	Verify      dirVerify      `cmd:"" help:"Verify signatures, expiry and version order, and print the changes."`
 }
 
 // draftFile is the draft that a command changes. If the file does not exist, the draft begins as the version after
@@ -53,7 +58,8 @@ type draftFile struct {
 	Previous string `placeholder:"FILE" help:"Current signed directory, on which the draft is based."`
 }
 
-// changeDraft reads the draft, changes it, writes it back, and prints a line for each change.
+// changeDraft reads the draft, changes it, writes it back, and prints a line for each change. If all
+// members have inboxes, it also drops expired keys. It refuses a change that leaves too little room in the directory.
 func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryData) error) error {
 	d, err := f.readDraft(p)
 	if err != nil {
@@ -70,8 +76,11 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 	if err != nil {
 		return err
 	}
+	if allHaveInboxes(&d) {
+		dropExpired(&d)
+	}
 	text, err := root.Encode(d)
-	if err != nil {
+	if err = cmp.Or(err, root.CheckRoom(old, d)); err != nil {
 		return err
 	}
 	if err = replaceFile(f.Draft, text, publicMode); err != nil {
@@ -241,6 +250,7 @@ func (c *dirRotate) Run(p *Program) error {
 		end = start.AddDate(0, 0, c.Overlap)
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		m.Keys = withoutRetiredKeys(d, m)
 		if c.NotBefore != "" {
 			if failed := requireKeysUntil(d, m, p.now(), start); failed != nil {
 				return failed
@@ -321,10 +331,13 @@ type dirOpenPair struct {
 	draftFile
 
 	A     string `arg:"" help:"Region code."`
-	B     string `arg:"" help:"Region code."`
+	B     string `arg:"" help:"Region code. all: every member with which the first region was never open."`
 	From  string `placeholder:"DAY" help:"First day in Beijing time, such as 2026-12-01. Default: today."`
 	Until string `placeholder:"DAY" help:"Last day. Default: no limit."`
 }
+
+// allMembers stands for the other members in open-pair and in --with.
+const allMembers = "all"
 
 // chinaDay returns the Chinese calendar day some days from today.
 func (p *Program) chinaDay(days int) string { return date.Of(p.now()).AddDays(days).String() }
@@ -338,6 +351,9 @@ func checkDay(name, day string) error {
 
 // Run opens a pair.
 func (c *dirOpenPair) Run(p *Program) error {
+	if c.B == allMembers && c.From+c.Until != "" {
+		return usageErrorf("all cannot be combined with --from or --until / all 不能与 --from 或 --until 同用")
+	}
 	c.From = cmp.Or(c.From, p.chinaDay(0))
 	if err := checkDay("from", c.From); err != nil {
 		return err
@@ -348,6 +364,9 @@ func (c *dirOpenPair) Run(p *Program) error {
 		}
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		if c.B == allMembers {
+			return root.OpenAll(d, federation.Region(c.A), c.From)
+		}
 		return root.OpenPair(d, federation.Pair{
 			A: federation.Region(c.A), B: federation.Region(c.B), From: c.From, Until: c.Until,
 		})
@@ -379,6 +398,7 @@ type dirRevoke struct {
 	Region string `arg:"" help:"Region code."`
 	Key    string `placeholder:"ID" xor:"which" help:"The key to revoke."`
 	All    bool   `xor:"which" help:"Revoke all keys, so that the region can neither send nor receive."`
+	From   string `placeholder:"FILE" help:"Older directory that lists signing keys which have been dropped since."`
 }
 
 // Run revokes.
@@ -387,7 +407,14 @@ func (c *dirRevoke) Run(p *Program) error {
 		return usageErrorf("specify the key with --key, or use --all")
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
-		return root.Revoke(d, federation.Region(c.Region), c.Key)
+		if c.From == "" {
+			return root.Revoke(d, federation.Region(c.Region), c.Key)
+		}
+		older, err := readDirectory(c.From)
+		if err != nil {
+			return err
+		}
+		return root.RevokeDropped(d, older, federation.Region(c.Region), c.Key)
 	})
 }
 
@@ -425,7 +452,7 @@ type dirTrust struct {
 	CRL       []string `placeholder:"FILE" help:"Revocation list of a CA, PEM or DER."`
 }
 
-// Run lists authorities and revocation lists.
+// Run lists authorities and revocation lists. A list replaces the older list of the same authority.
 func (c *dirTrust) Run(p *Program) error {
 	var found [2][][]byte
 	for i, paths := range [][]string{c.Authority, c.CRL} {
@@ -439,7 +466,8 @@ func (c *dirTrust) Run(p *Program) error {
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
 		root.Trust(d, found[0], found[1])
-		return nil
+		trusted.DropOldLists(emm.New(), d)
+		return root.CheckTrust(d)
 	})
 }
 

@@ -39,7 +39,7 @@ type dirOffer struct {
 	Name     string   `required:"" help:"Region name."`
 	Alias    []string `help:"Other codes or names of the pooling region."`
 	Days     int      `default:"730" help:"Validity of the keys in days."`
-	Protocol uint16   `default:"1" help:"Highest parcel format version that the region supports."`
+	Protocol uint16   `default:"1" help:"5: the region reads an inbox. 1: it uses pair topics."`
 }
 
 // skew is how long before now the validity of a key begins, for clocks that are a little behind.

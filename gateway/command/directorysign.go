@@ -4,6 +4,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,10 +129,14 @@ func (c *dirSign) readEnvelope() ([]byte, error) {
 		return nil, fmt.Errorf("%s is neither a signed directory nor a draft: %w", c.File, err)
 	}
 	envelope, err := federation.SignDirectory(d)
-	if err != nil {
-		return nil, fmt.Errorf("%s: the draft is inconsistent: %w", c.File, err)
+	if err == nil {
+		return envelope, nil
 	}
-	return envelope, nil
+	if size, _ := root.Size(d); size > federation.DirectoryMax {
+		return nil, refuseWith("%s is larger than %d KiB when signed: run gateway directory prune-keys and prune-pairs",
+			"%s 签名后超过 %d KiB：请执行 gateway directory prune-keys 和 prune-pairs", c.File, federation.DirectoryMax>>10)
+	}
+	return nil, fmt.Errorf("%s: the draft is inconsistent: %w", c.File, err)
 }
 
 // checkPrevious checks that the directory can be published once it is signed, and returns the previous version.
@@ -152,7 +157,7 @@ func (c *dirSign) checkPrevious(
 	if err != nil {
 		return federation.DirectoryData{}, err
 	}
-	return previous.Data(), checkNextVersion(d, previous)
+	return previous.Data(), cmp.Or(checkNextVersion(d, previous), root.CheckRevocations(previous.Data(), d.Data()))
 }
 
 // checkNextVersion checks that no version is left out, which Follows allows.

@@ -32,6 +32,7 @@ const (
 	authorityName = "authority.pem"
 	draftName     = "draft.json"
 	signedName    = "signed.json"
+	versionsName  = "versions"
 )
 
 // Validities in days, as gateway cert and gateway directory have them by default.
@@ -230,10 +231,29 @@ func (c *officePublish) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	publish.File = c.path(signedName)
-	if err := publish.Run(ctx, p); err != nil {
+	if err := c.keepVersion(); err != nil { // an earlier release may have published it
+		return err
+	}
+	if err := errors.Join(publish.Run(ctx, p), c.keepVersion()); err != nil {
 		return err
 	}
 	return errors.Join(os.Remove(c.path(draftName)), os.Remove(c.path(signedName)))
+}
+
+// keepVersion copies the current directory, if there is one, to the folder of all versions. Evidence is verified with
+// the version of its time, which lists keys that later versions have dropped.
+func (c *officePublish) keepVersion() error {
+	if c.previousFile() == "" {
+		return nil
+	}
+	d, err := readDirectory(c.previousFile())
+	if err == nil {
+		err = os.MkdirAll(c.path(versionsName), 0o750)
+	}
+	if err != nil {
+		return err
+	}
+	return replaceFile(filepath.Join(c.path(versionsName), fmt.Sprintf("%d.json", d.Version())), d.Signed(), publicMode)
 }
 
 func (c *officePublish) requireSignatures() error {

@@ -4,6 +4,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -24,12 +25,16 @@ type officeAdmit struct {
 	Region   []string `required:"" placeholder:"CODE" help:"Regions whose identity you have verified, in the same order."`
 	With     []string `placeholder:"CODE" help:"Open pairs with these members from today. all: every open member."`
 	Pilot    bool     `help:"Add the regions as pilots, not as open."`
+	Protocol uint16   `help:"5: inbox. 1: pair topics, for older releases. Default: 5 if region and federation support it."`
 }
 
 // Run admits all regions or none.
 func (c *officeAdmit) Run(p *Program) error {
 	if len(c.Region) != len(c.Requests) {
 		return usageErrorf("--region must list one code for each request / 每份申请须在 --region 中对应一个代码")
+	}
+	if c.Protocol > federation.ProtocolInbox {
+		return usageErrorf("--protocol must be between 1 and %d / --protocol 应在 1 至 %[1]d 之间", federation.ProtocolInbox)
 	}
 	if err := c.requireOffice(); err != nil {
 		return err
@@ -67,6 +72,7 @@ func (c *officeAdmit) Run(p *Program) error {
 func (p *Program) certifyRequest(issuer *cert.Issuer, file, code string) (federation.Member, error) {
 	request, err := parseFile(file, draftMax, parseJSON[admissionRequest])
 	m := request.Offer
+	m.Protocol = max(m.Protocol, request.Protocol)
 	if err != nil {
 		return m, err
 	}
@@ -80,7 +86,7 @@ func (p *Program) certifyRequest(issuer *cert.Issuer, file, code string) (federa
 			file, csr.Region, code)
 	}
 	terms, err := p.validityOf(certificateDays)
-	if err = errors.Join(err, p.printFingerprint(file, request)); err != nil {
+	if err = errors.Join(err, p.printFingerprint(file, request.identity())); err != nil {
 		return m, err
 	}
 	if m.Keys[0].Certificate, err = issuer.Sign(csr, terms); err != nil {
@@ -103,6 +109,7 @@ func (c *officeAdmit) addMembers(d *federation.DirectoryData, members []federati
 		if m.State = federation.MemberOpen; c.Pilot {
 			m.State = federation.MemberPilot
 		}
+		m.Protocol = c.chooseProtocol(d, m.Protocol)
 		err := root.AddRegion(d, m)
 		for i := 0; i < len(m.Keys) && err == nil; i++ {
 			err = limitKeyValidity(d, m.Code, m.Keys[i].ID, m.Keys[i].Certificate)
@@ -111,30 +118,46 @@ func (c *officeAdmit) addMembers(d *federation.DirectoryData, members []federati
 			return err
 		}
 	}
-	for pair := range c.listPairs(d, today) {
-		if err := root.OpenPair(d, pair); err != nil {
-			return err
-		}
+	if err := c.openPairs(d, today); err != nil {
+		return err
 	}
 	_, err := federation.SignDirectory(*d) // a draft that nobody could sign is not written
 	return err
 }
 
-// listPairs returns the pairs that --with asks for, each once.
-func (c *officeAdmit) listPairs(d *federation.DirectoryData, from string) map[federation.Pair]bool {
-	partners := slices.Clone(c.With)
-	for _, m := range d.Members {
-		if m.State == federation.MemberOpen && slices.Contains(c.With, "all") {
-			partners = append(partners, string(m.Code))
-		}
+// chooseProtocol returns the protocol of a new member. offered is the highest one that its release supports.
+func (c *officeAdmit) chooseProtocol(d *federation.DirectoryData, offered uint16) uint16 {
+	switch {
+	case c.Protocol != 0:
+		return c.Protocol
+	case offered < federation.ProtocolInbox:
+		return offered
+	case d.Version == 1 || slices.ContainsFunc(d.Members, federation.Member.HasInbox):
+		return federation.ProtocolInbox
 	}
+	return 1
+}
+
+// openPairs opens the pairs that --with asks for, and no others.
+func (c *officeAdmit) openPairs(d *federation.DirectoryData, today string) error {
 	pairs := map[federation.Pair]bool{}
 	for _, a := range c.Region {
-		for _, b := range partners {
-			if b != a && b != "all" {
-				pairs[federation.Pair{A: federation.Region(min(a, b)), B: federation.Region(max(a, b)), From: from}] = true
+		for _, b := range c.With {
+			if b != a && b != allMembers {
+				pairs[federation.Pair{A: federation.Region(min(a, b)), B: federation.Region(max(a, b)), From: today}] = true
 			}
 		}
 	}
-	return pairs
+	var err error
+	for pair := range pairs {
+		err = cmp.Or(err, root.OpenPair(d, pair))
+	}
+	for _, code := range c.Region {
+		if slices.Contains(c.With, allMembers) {
+			err = cmp.Or(err, root.OpenAll(d, federation.Region(code), today))
+		} else {
+			err = cmp.Or(err, root.KeepClosed(d, federation.Region(code)))
+		}
+	}
+	return err
 }

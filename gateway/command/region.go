@@ -158,7 +158,7 @@ func (c *regionInit) Run(p *Program) error {
 	return errors.Join(err,
 		p.print("%s: this folder is secret, so do not copy it to the nodes / 机密，请勿放在节点上\n",
 			filepath.Join(c.Out, authorityFolder)),
-		p.printFingerprint(filepath.Join(c.Out, requestName), request),
+		p.printFingerprint(filepath.Join(c.Out, requestName), request.identity()),
 		p.print("Send this request to the federation authority. After it replies, run "+
 			"/ 请将此申请交给联盟办公室，之后: gateway region join %s\n", c.Out))
 }
@@ -208,7 +208,7 @@ func (c *regionInit) convertPeople(p *Program) ([]byte, error) {
 
 // makeKeys adds a new key ring to the files that all nodes get, and returns the request for its certificates.
 func (c *regionInit) makeKeys(p *Program, shared folderContent) (admissionRequest, error) {
-	r := admissionRequest{Offer: federation.Member{
+	r := admissionRequest{Protocol: federation.ProtocolInbox, Offer: federation.Member{
 		Code: federation.Region(c.Code), Name: c.Name, Aliases: []string{}, State: federation.MemberPilot, Protocol: 1,
 	}}
 	flags := ringFlags{Keys: filepath.Join(c.Out, "keys"), KEK: filepath.Join(c.Out, "kek")}

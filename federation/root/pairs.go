@@ -1,0 +1,190 @@
+package root
+
+// This file opens and closes pairs, and changes the protocol of members. Two open members with inboxes are open to each
+// other without an entry, so these functions add and remove entries to keep each pair as it was asked for.
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gongji/federation"
+)
+
+// pairTable has the pair entries of a draft while they are being changed.
+type pairTable map[[2]federation.Region]federation.Pair
+
+func pairKey(a, b federation.Region) [2]federation.Region {
+	return [2]federation.Region{min(a, b), max(a, b)}
+}
+
+func (t pairTable) set(a, b federation.Region, from, until string) {
+	t[pairKey(a, b)] = federation.Pair{A: min(a, b), B: max(a, b), From: from, Until: until}
+}
+
+// editPairs calls edit for a member and each other member, and then stores the table in the draft.
+func editPairs(
+	d *federation.DirectoryData, code federation.Region, edit func(t pairTable, m, other federation.Member),
+) error {
+	m, err := findMember(d, code)
+	if err != nil {
+		return err
+	}
+	t := make(pairTable, len(d.Pairs))
+	for _, p := range d.Pairs {
+		t.set(p.A, p.B, p.From, p.Until)
+	}
+	for _, other := range d.Members {
+		if other.Code != code {
+			edit(t, *m, other)
+		}
+	}
+	d.Pairs = slices.AppendSeq(make([]federation.Pair, 0, len(t)), maps.Values(t))
+	sortPairs(d)
+	return nil
+}
+
+func sortPairs(d *federation.DirectoryData) {
+	slices.SortFunc(d.Pairs, func(x, y federation.Pair) int {
+		return cmp.Or(cmp.Compare(x.A, y.A), cmp.Compare(x.B, y.B))
+	})
+}
+
+func findPair(d *federation.DirectoryData, a, b federation.Region) int {
+	return slices.IndexFunc(d.Pairs, func(p federation.Pair) bool { return pairKey(p.A, p.B) == pairKey(a, b) })
+}
+
+// OpenPair allows payments between two members from the first to the last day in China, both included. An empty last
+// day means no end. The dates replace those of an existing entry. They also apply to members with inboxes.
+func OpenPair(d *federation.DirectoryData, p federation.Pair) error {
+	p.A, p.B = min(p.A, p.B), max(p.A, p.B)
+	for _, code := range []federation.Region{p.A, p.B} {
+		if _, err := findMember(d, code); err != nil {
+			return err
+		}
+	}
+	if p.A == p.B || p.From <= federation.NeverOpen && p.Until != "" || p.Until != "" && p.Until < p.From {
+		return refuse("a pair needs two different members, and a first day that is after 1970-01-01 and not after its "+
+			"last day", "地区对须为两个不同的成员，首日须晚于 1970-01-01 且不晚于最后一日")
+	}
+	switch i := findPair(d, p.A, p.B); {
+	case i < 0:
+		d.Pairs = append(d.Pairs, p)
+		sortPairs(d)
+	case d.Pairs[i] == p:
+		return fmt.Errorf("%w: the pair %s and %s is already open on these days", ErrDraft, p.A, p.B)
+	default:
+		d.Pairs[i] = p
+	}
+	return nil
+}
+
+// OpenAll opens the pairs of a member that were never open. Between members with inboxes this needs no entry. A pilot,
+// and a member without an inbox, get an entry with each open member that begins on the given day. Existing dates stay.
+func OpenAll(d *federation.DirectoryData, code federation.Region, from string) error {
+	return editPairs(d, code, func(t pairTable, m, other federation.Member) {
+		p, listed := t[pairKey(code, other.Code)]
+		switch {
+		case listed && !p.IsNeverOpen():
+		case m.HasInbox() && other.HasInbox() && m.State != federation.MemberPilot:
+			delete(t, pairKey(code, other.Code))
+		case other.State == federation.MemberOpen:
+			t.set(code, other.Code, from, "")
+		}
+	})
+}
+
+// KeepClosed is for a member that has just received its inbox. It adds a closed entry for each pair that would
+// otherwise be open without one, now or when both members are open.
+func KeepClosed(d *federation.DirectoryData, code federation.Region) error {
+	return editPairs(d, code, func(t pairTable, m, other federation.Member) {
+		if _, listed := t[pairKey(code, other.Code)]; !listed && m.HasInbox() && other.HasInbox() {
+			t.set(code, other.Code, federation.NeverOpen, federation.NeverOpen)
+		}
+	})
+}
+
+// firstDay is the first day of an entry for a pair that was open without one.
+const firstDay = "1970-01-02"
+
+// ClosePair sets the last day of a pair. The pair keeps or gets an entry, so that payments in progress can finish.
+func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string) error {
+	if last < firstDay {
+		return refuse("the last day must not be before %s", "最后一日不得早于 %s", firstDay)
+	}
+	i := findPair(d, a, b)
+	if i < 0 {
+		x, _ := findMember(d, a)
+		y, _ := findMember(d, b)
+		if a == b || x == nil || y == nil || !x.HasInbox() || !y.HasInbox() {
+			return fmt.Errorf("%w: %s and %s are not a pair", ErrDraft, a, b)
+		}
+		if x.State == federation.MemberPilot || y.State == federation.MemberPilot {
+			// The pair is not open, and its entry must not open it until the last day.
+			d.Pairs = append(d.Pairs, federation.Pair{
+				A: min(a, b), B: max(a, b), From: federation.NeverOpen, Until: federation.NeverOpen,
+			})
+			sortPairs(d)
+			return nil
+		}
+		return OpenPair(d, federation.Pair{A: a, B: b, From: firstDay, Until: last})
+	}
+	p := &d.Pairs[i]
+	if p.IsNeverOpen() {
+		return refuse("the pair %s and %s was never open; use open-pair to open it for some days",
+			"地区对 %s 与 %s 从未开通；如需开通一段时间，请使用 open-pair", p.A, p.B)
+	}
+	if p.Until == last {
+		return fmt.Errorf("%w: %s is already the last day of the pair %s and %s", ErrDraft, last, p.A, p.B)
+	}
+	p.Until = last
+	p.From = min(p.From, last) // a pair that was to open later has had no day
+	return nil
+}
+
+// SetProtocol changes a member's protocol, and opens or closes no pair. A member that receives an inbox keeps its
+// entries, and its other pairs stay closed. A member that loses its inbox gets an entry for each pair that needed none,
+// so that payments in progress can finish on pair topics.
+func SetProtocol(d *federation.DirectoryData, code federation.Region, protocol uint16) error {
+	m, err := findMember(d, code)
+	switch {
+	case err != nil:
+		return err
+	case protocol < 1 || protocol > federation.ProtocolInbox:
+		return refuse("the protocol must be between 1 and %d", "协议版本应在 1 至 %d 之间", federation.ProtocolInbox)
+	case m.Protocol == protocol:
+		return refuse("%s already has protocol %d", "%s 的协议版本已是 %d", code, protocol)
+	}
+	had := m.HasInbox()
+	if m.Protocol = protocol; had == m.HasInbox() {
+		return nil
+	}
+	if !had {
+		return KeepClosed(d, code)
+	}
+	return editPairs(d, code, func(t pairTable, self, other federation.Member) {
+		switch p, listed := t[pairKey(code, other.Code)]; {
+		case listed && p.IsNeverOpen(): // the entry would now require pair topics
+			delete(t, pairKey(code, other.Code))
+		case !listed && other.HasInbox() && self.State != federation.MemberPilot && other.State != federation.MemberPilot:
+			t.set(code, other.Code, firstDay, "")
+		}
+	})
+}
+
+// PrunePairs removes the entries whose removal changes nothing, and returns their number. Such an entry has begun and
+// has no last day, and both members are open and read an inbox. They must also do so in previous, the published
+// version, because regions need their entries while they change over. previous is empty before the first version.
+func PrunePairs(d *federation.DirectoryData, previous federation.DirectoryData) int {
+	ready := map[federation.Region]bool{}
+	for _, m := range d.Members {
+		old, err := findMember(&previous, m.Code)
+		ready[m.Code] = m.IsOpenToAll() && (err != nil || old.HasInbox())
+	}
+	count := len(d.Pairs)
+	d.Pairs = slices.DeleteFunc(d.Pairs, func(p federation.Pair) bool {
+		return ready[p.A] && ready[p.B] && p.IsUnlimited(d.Issued)
+	})
+	return count - len(d.Pairs)
+}

@@ -1,0 +1,101 @@
+package command
+
+// This file has the commands that change members to inboxes, and that remove what a directory no longer needs.
+
+import (
+	"slices"
+
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/federation/root"
+	trusted "gongji/gateway/trust"
+)
+
+type dirSetProtocol struct {
+	draftFile
+
+	Regions  []string `arg:"" name:"region" help:"Region codes."`
+	Protocol uint16   `required:"" help:"5: the region reads an inbox. 1: it uses pair topics."`
+}
+
+// Run changes the protocol of all regions or of none.
+func (c *dirSetProtocol) Run(p *Program) error {
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		for _, code := range c.Regions {
+			if err := root.SetProtocol(d, federation.Region(code), c.Protocol); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+type dirPrunePairs struct{ draftFile }
+
+// Run removes the pair entries that members with inboxes do not need.
+func (c *dirPrunePairs) Run(p *Program) error {
+	var previous federation.DirectoryData
+	if c.Previous != "" {
+		d, err := readDirectory(c.Previous)
+		if err != nil {
+			return err
+		}
+		previous = d.Data()
+	}
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		if previous.Version+1 != d.Version {
+			return refuseWith("specify version %d with --previous", "请用 --previous 指定第 %d 版", d.Version-1)
+		}
+		if root.PrunePairs(d, previous) > 0 {
+			return nil
+		}
+		return p.print("no entry can be removed: it must have begun and have no last day, and both members must be open " +
+			"and have an inbox in the published version / 没有可移除的条目：条目须已生效且无最后一日，" +
+			"双方须为开通状态，并在已发布的版本中使用收件箱\n")
+	})
+}
+
+type dirPruneKeys struct{ draftFile }
+
+// Run removes expired keys and authorities.
+func (c *dirPruneKeys) Run(p *Program) error {
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		if dropExpired(d) == 0 || allHaveInboxes(d) {
+			return nil
+		}
+		return p.print("warning: regions of release 0.2.0 or earlier can no longer verify what the removed keys have " +
+			"signed / 提示：0.2.0 及更早版本的统筹区将无法再验证被移除密钥的签名\n")
+	})
+}
+
+// dropExpired removes expired keys and authorities, and returns the number of keys.
+func dropExpired(d *federation.DirectoryData) int {
+	count := root.DropExpiredKeys(d)
+	trusted.DropExpiredAuthorities(emm.New(), d)
+	return count
+}
+
+// allHaveInboxes reports whether all members that are not closed read an inbox. Such members keep a history of keys.
+func allHaveInboxes(d *federation.DirectoryData) bool {
+	return !slices.ContainsFunc(d.Members, func(m federation.Member) bool {
+		return !m.HasInbox() && m.State != federation.MemberClosed
+	})
+}
+
+// withoutRetiredKeys returns the offered keys except those that are older than a listed key of the same use. An offer
+// has all keys of a key ring, the newest first, and must not bring back a key that the directory has dropped.
+func withoutRetiredKeys(d *federation.DirectoryData, offer federation.Member) []federation.Key {
+	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == offer.Code })
+	if at < 0 {
+		return offer.Keys
+	}
+	var keys []federation.Key
+	reached := map[federation.KeyUse]bool{}
+	for _, k := range offer.Keys {
+		if !reached[k.Use] {
+			keys = append(keys, k)
+			reached[k.Use] = slices.ContainsFunc(d.Members[at].Keys, func(o federation.Key) bool { return o.ID == k.ID })
+		}
+	}
+	return keys
+}
