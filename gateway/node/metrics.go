@@ -17,11 +17,9 @@ func (n *Node) declarePeers(dir *federation.Directory) {
 		return
 	}
 	n.busWatch.declared = dir
-	n.api.DeclareHome(n.cfg.Region)
-	for _, peer := range dir.Peers(n.self) {
-		n.exchange.Metrics.DeclarePeer(peer)
-		n.api.DeclareHome(string(peer))
-	}
+	peers := dir.Peers(n.self)
+	n.exchange.Metrics.DeclarePeers(peers)
+	n.api.DeclareHomes(n.self, peers)
 }
 
 func (w *busWatch) registerReachable(registry prometheus.Registerer) error {

@@ -10,9 +10,9 @@ import (
 
 func (n *Node) registerDays() error {
 	set := telemetry.NewMetricSet(n.registry)
-	n.overdueDays = set.GaugeVec("gongji_reconcile_overdue",
+	n.overdueDays = set.PeerGaugeVec(n.exchange.Metrics.Peers, "gongji_reconcile_overdue",
 		"Business days with movements or differences that were not closed by noon of the next day.", "peer")
-	n.overdueMonths = set.GaugeVec("gongji_clearing_overdue",
+	n.overdueMonths = set.PeerGaugeVec(n.exchange.Metrics.Peers, "gongji_clearing_overdue",
 		"Months that were not cleared within ten days after they ended.", "peer")
 	return set.Err()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/federation"
+	"gongji/gateway/internal/support/telemetry"
 )
 
 // lookInterval is how often a Watch looks at the clock.
@@ -143,6 +144,23 @@ func relevantExpiries(d *federation.Directory, self federation.Region) []Expiry 
 	return all[:min(len(all), seriesMax)]
 }
 
+// listExported returns the expiries that have series. A region with many peers exports the keys of its peers only when
+// a warning is due, and only those that expire first.
+func (w *Watch) listExported(now time.Time) []Expiry {
+	all, d := w.Expiries(), w.config.Directory()
+	if d == nil || len(d.Peers(w.config.Self)) <= telemetry.FewPeersMax {
+		return all
+	}
+	due := 0
+	return slices.DeleteFunc(all, func(e Expiry) bool {
+		if e.Region == "" || e.Region == w.config.Self {
+			return false
+		}
+		due++
+		return due > 2*telemetry.FewPeersMax || e.DaysLeft(now) > float64(warningDays(e.Kind)[0])
+	})
+}
+
 // Describe announces the metric.
 func (w *Watch) Describe(out chan<- *prometheus.Desc) {
 	out <- w.days
@@ -153,7 +171,7 @@ func (w *Watch) Describe(out chan<- *prometheus.Desc) {
 func (w *Watch) Collect(out chan<- prometheus.Metric) {
 	now := w.config.Now()
 	seen := map[[4]string]bool{} // two authorities may have one name: the nearest end counts
-	for _, e := range w.Expiries() {
+	for _, e := range w.listExported(now) {
 		labels := [4]string{string(e.Kind), string(e.Region), e.Name, string(e.Use)}
 		if seen[labels] {
 			continue

@@ -78,6 +78,8 @@ type Neighbour struct {
 	HeldHere string    `json:"held_here"` // of this region's payers, for bills there
 	HeldAway string    `json:"held_away"` // of its payers, for bills here
 	Traffic  Traffic   `json:"traffic"`
+	Route    string    `json:"route,omitempty"` // as in Link
+	Province Words     `json:"province,omitzero"`
 }
 
 // Traffic is what became of this region's requests for holds at a neighbour in the last hour.
@@ -85,7 +87,7 @@ type Traffic struct {
 	AnswerMS   int64     `json:"answer_ms"`    // the mean; 0 without an answer
 	LastWeekMS int64     `json:"last_week_ms"` // in the same hour a week ago
 	Declines   []Decline `json:"declines,omitempty"`
-	Points     []Point   `json:"points,omitempty"` // of the last three hours
+	Points     []Point   `json:"points,omitempty"` // of the last three hours, for at most FewPeersMax neighbours
 }
 
 // Point has the mean times of five minutes; 0 without an answer.

@@ -63,6 +63,10 @@ type Links struct {
 	FromLeader bool `json:"from_leader"`
 }
 
+// FewPeersMax is the number of peers up to which commands and the console show every peer, and a search queries every
+// peer. With more peers, they summarize, and a search may need Search.Region.
+const FewPeersMax = 32
+
 // Link is what this region knows of its link with one other.
 type Link struct {
 	Region    string    `json:"region"`
@@ -84,6 +88,7 @@ type Link struct {
 	Paused   bool          `json:"paused,omitempty"` // by this region's operators
 	// Route is how this region sends to the peer: RouteInbox or RoutePairTopics. It is empty in older releases.
 	Route string `json:"route,omitempty"`
+	Name  string `json:"name,omitempty"` // from the directory; only in Links
 }
 
 // The routes of a Link.

@@ -34,6 +34,9 @@ type Search struct {
 	Institution string `json:"institution,omitempty"`
 	Day         string `json:"day,omitempty"`    // on which the payment was made, in Beijing
 	Amount      string `json:"amount,omitempty"` // asked for, held or taken
+	// Region is the code of the visit region, or the two digits of its province. The search queries it instead of all
+	// peers. It is not a filter: payments that are known without querying it are returned too.
+	Region string `json:"region,omitempty"`
 }
 
 // Findings are the payments that were found, newest first.
@@ -48,8 +51,10 @@ type Findings struct {
 // Gap is a region whose part is missing.
 type Gap struct {
 	Region string `json:"region"`
-	Code   string `json:"code"` // no_answer, older_version, not_asked, not_relayed, incomplete, timeline, mask_only
-	Why    Words  `json:"why"`
+	// Code is no_answer, older_version, not_asked, not_relayed, incomplete, timeline, mask_only or region_needed. The
+	// last has no Region: there are too many peers to query them all, so the caller should set Search.Region.
+	Code string `json:"code"`
+	Why  Words  `json:"why"`
 }
 
 // Whether money was taken.

@@ -253,6 +253,8 @@ declare namespace api {
     held_here: string;
     held_away: string;
     traffic: Traffic;
+    route?: string;
+    province?: Words;
   }
   interface NodeFacts {
     version: string;

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/telemetry"
@@ -67,30 +68,42 @@ func labelAnswer(a answer) string {
 	return labelOK
 }
 
+// declineSeriesMax limits the series of declines in a region with many peers.
+const declineSeriesMax = 256
+
 // paymentMetrics count on the node that leads.
 type paymentMetrics struct {
 	outcomes *prometheus.CounterVec
-	declines *prometheus.CounterVec
+	declines *telemetry.PeerCounter
+	peers    *telemetry.Peers
 	homes    sync.Map // the regions that may stand in a label: a peer's answer must not make series
 }
 
 func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
+	peers := &telemetry.Peers{}
 	m := &paymentMetrics{
+		peers: peers,
 		outcomes: set.CounterVec("gongji_payments_total",
 			"Payments by the outcome of their first response: ok, declined by the rules, or failed because a region or "+
 				"core system was unavailable.", "outcome"),
-		declines: set.CounterVec("gongji_declines_total",
+		declines: set.PeerEvents(peers, declineSeriesMax, "gongji_declines_total",
 			"Declines in the first responses to payments, by the payer's region and reason.", "home", "reason"),
 	}
 	telemetry.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
-	telemetry.Declare(m.declines, code.Declines(), labelOther)
+	telemetry.DeclarePeer(m.declines, labelOther, code.Declines())
 	return m
 }
 
-// DeclareHome gives a region of the directory its own series of declines.
-func (s *Server) DeclareHome(region string) {
-	telemetry.Declare(s.metrics.payments.declines, code.Declines(), region)
-	s.metrics.payments.homes.Store(region, true)
+// DeclareHomes allows this region and its peers in the labels of declines. If the peers are few, it also creates their
+// series before the first event.
+func (s *Server) DeclareHomes(self federation.Region, peers []federation.Region) {
+	m := s.metrics.payments
+	few := m.peers.SetCount(len(peers))
+	for _, region := range append(slices.Clip(peers), self) {
+		if m.homes.Store(string(region), true); few {
+			telemetry.DeclarePeer(m.declines, string(region), code.Declines())
+		}
+	}
 }
 
 // observePayment marks the answer to a call that asks for money, and counts its payment unless it is a repeat.

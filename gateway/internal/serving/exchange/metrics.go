@@ -18,20 +18,23 @@ import (
 
 // Metrics counts the leader's work. It is registered on what is handed in.
 type Metrics struct {
-	parcels         *prometheus.CounterVec
-	messages        *prometheus.CounterVec
-	refusals        *prometheus.CounterVec
-	messageRefusals *prometheus.CounterVec
-	delays          *prometheus.CounterVec
-	delaySeconds    *prometheus.CounterVec
-	resends         *prometheus.CounterVec
-	rewinds         *prometheus.CounterVec
-	repeats         *prometheus.CounterVec
-	tickets         *prometheus.CounterVec
-	queries         *prometheus.CounterVec
+	// Peers decides which peers have their own series.
+	Peers *telemetry.Peers
+
+	parcels         *telemetry.PeerCounter
+	messages        *telemetry.PeerCounter
+	refusals        *telemetry.PeerCounter
+	messageRefusals *telemetry.PeerCounter
+	delays          *telemetry.PeerCounter
+	delaySeconds    *telemetry.PeerCounter
+	resends         *telemetry.PeerCounter
+	rewinds         *telemetry.PeerCounter
+	repeats         *telemetry.PeerCounter
+	tickets         *telemetry.PeerCounter
+	queries         *telemetry.PeerCounter
 	stages          *prometheus.CounterVec
 	stageSeconds    *prometheus.HistogramVec
-	peerSeconds     *prometheus.HistogramVec
+	peerSeconds     *telemetry.PeerVec[prometheus.Observer]
 	coreCalls       *prometheus.CounterVec
 	stops           *prometheus.GaugeVec
 	alarms          *prometheus.CounterVec
@@ -47,66 +50,85 @@ type Metrics struct {
 	sweepDue        prometheus.Gauge
 }
 
+// eventSeriesMax limits the series of one counter of rare events in a region with many peers. Resends have a higher
+// limit, because an alert matches them with the peer's outbox.
+const eventSeriesMax = 64
+
+// newPeerMetrics makes the metrics that have the label peer.
+func newPeerMetrics(set *telemetry.MetricSet) *Metrics {
+	peers := &telemetry.Peers{}
+	events := func(name, help string, labels ...string) *telemetry.PeerCounter {
+		return set.PeerEvents(peers, eventSeriesMax, name, help, labels...)
+	}
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return set.PeerGaugeVec(peers, name, "On the leader: "+help, labels...)
+	}
+	return &Metrics{
+		Peers: peers,
+		parcels: set.PeerTraffic(peers, "gongji_parcels_total",
+			"Parcels by peer and direction.", "peer", "direction"),
+		messages: set.PeerTraffic(peers, "gongji_messages_total",
+			"Messages in parcels by peer and direction.", "peer", "direction"),
+		refusals: events("gongji_parcels_refused_total", "Rejected parcels, by peer and reason.", "peer", "reason"),
+		messageRefusals: events("gongji_messages_refused_total",
+			"Rejected messages from authentic parcels, by peer and reason.", "peer", "reason"),
+		delays: events("gongji_lane_delays_total",
+			"Times that reading from a lane was paused because the peer had used up its budget for invalid or useless "+
+				"traffic.", "peer"),
+		delaySeconds: events("gongji_lane_delayed_seconds_total",
+			"Total duration of the pauses that gongji_lane_delays_total counts, in seconds.", "peer"),
+		resends: set.PeerEvents(peers, federation.MembersMax, "gongji_messages_resent_total",
+			"Messages that were resent because they were not acknowledged.", "peer"),
+		rewinds: events("gongji_lanes_rewound_total", "Times that Kafka lost the data of a lane.", "peer"),
+		repeats: events("gongji_messages_repeated_total",
+			"Duplicate messages that were acknowledged but not applied again.", "peer"),
+		tickets: events("gongji_tickets_refused_total", "Hold requests without a valid ticket.", "peer"),
+		queries: events("gongji_queries_dropped_total",
+			"Queries and responses that were dropped because a queue was full.", "peer"),
+		stops: gauge("gongji_link_stopped",
+			"1 while messages from a peer are not applied until operators intervene, by reason.", "peer", "reason"),
+		outbox: gauge("gongji_outbox_messages",
+			"messages that the peer has not yet acknowledged as committed to its log.", "peer"),
+		unreachable: gauge("gongji_peer_unreachable", "1 while a peer does not respond.", "peer"),
+		peerSeconds: set.PeerHistogram(peers, "gongji_peer_duration_seconds",
+			"Seconds until a peer responds to a query (query), a peer acknowledges a message (ack), Kafka accepts a parcel "+
+				"for the peer (publish), or this region's log commits the peer's parcels (deliver).",
+			"peer", "stage"),
+	}
+}
+
 // NewMetrics makes the counters and registers them.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	set := telemetry.NewMetricSet(reg)
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		return set.GaugeVec(name, "On the leader: "+help, labels...)
 	}
-	m := &Metrics{
-		parcels:  set.CounterVec("gongji_parcels_total", "Parcels by peer and direction.", "peer", "direction"),
-		messages: set.CounterVec("gongji_messages_total", "Messages in parcels by peer and direction.", "peer", "direction"),
-		refusals: set.CounterVec("gongji_parcels_refused_total", "Rejected parcels, by peer and reason.", "peer", "reason"),
-		messageRefusals: set.CounterVec("gongji_messages_refused_total",
-			"Rejected messages from authentic parcels, by peer and reason.", "peer", "reason"),
-		delays: set.CounterVec("gongji_lane_delays_total",
-			"Times that reading from a lane was paused because the peer had used up its budget for invalid or useless "+
-				"traffic.", "peer"),
-		delaySeconds: set.CounterVec("gongji_lane_delayed_seconds_total",
-			"Total duration of the pauses that gongji_lane_delays_total counts, in seconds.", "peer"),
-		resends: set.CounterVec("gongji_messages_resent_total",
-			"Messages that were resent because they were not acknowledged.", "peer"),
-		rewinds: set.CounterVec("gongji_lanes_rewound_total", "Times that Kafka lost the data of a lane.", "peer"),
-		repeats: set.CounterVec("gongji_messages_repeated_total",
-			"Duplicate messages that were acknowledged but not applied again.", "peer"),
-		tickets: set.CounterVec("gongji_tickets_refused_total", "Hold requests without a valid ticket.", "peer"),
-		queries: set.CounterVec("gongji_queries_dropped_total",
-			"Queries and responses that were dropped because a queue was full.", "peer"),
-		stages: set.CounterVec("gongji_stage_seconds_total", "Seconds spent in each processing stage.", "stage"),
-		alarms: set.CounterVec("gongji_alarms_total",
-			"Alarm events, by kind. An example is funds whose final state differs from the recorded decision.", "what"),
-		stops: gauge("gongji_link_stopped",
-			"1 while messages from a peer are not applied until operators intervene, by reason.", "peer", "reason"),
-		openAlarms: gauge("gongji_alarms_open",
-			"alarm events about money that no operator has resolved yet, by kind.", "what"),
-		opens: gauge("gongji_open", "payments, holds, refunds and returns that are not final, by state.", "thing", "state"),
-		overdue: gauge("gongji_open_overdue_seconds",
-			"seconds by which the oldest item of gongji_open is past its decide_by, or for which it has waited if it is a "+
-				"refund or return. 0 if there is none.",
-			"thing", "state"),
-		outbox: gauge("gongji_outbox_messages",
-			"messages that the peer has not yet acknowledged as committed to its log.", "peer"),
-		unreachable: gauge("gongji_peer_unreachable", "1 while no message has recently been received from a peer.", "peer"),
-		expires: set.Gauge("gongji_directory_expires_timestamp_seconds",
-			"Unix time at which the current directory expires. 0 on a node that is not the leader."),
-		sweeps: set.CounterVec("gongji_sweep_grants_total",
-			"Grants in the daily insurance status check: seen (on the payer's or the beneficiary's side) and ended.", "what"),
-		sweepEnd: set.Gauge("gongji_sweep_finished_timestamp_seconds",
-			"On the leader: Unix time at which the last complete daily insurance status check finished. 0 before the first."),
-		sweepDue: set.Gauge("gongji_sweep_late",
-			"On the leader: 1 while the insurance status check of a past day is unfinished."),
-		undecidedCalls: set.Counter("gongji_core_undecided_total",
-			"Calls to the core system that ended without a known outcome."),
-		coreCalls: set.CounterVec("gongji_core_calls_total",
-			"Calls about persons, holds and refunds to a core system of any kind. A rejection counts as a response.",
-			"outcome"),
-		stageSeconds: set.HistogramVec("gongji_stage_duration_seconds",
-			"Duration of one processing step in seconds, by stage.", "stage"),
-		peerSeconds: set.HistogramVec("gongji_peer_duration_seconds",
-			"Seconds until a peer responds to a query (query), a peer acknowledges a message (ack), Kafka accepts a parcel "+
-				"for the peer (publish), or this region's log commits the peer's parcels (deliver).",
-			"peer", "stage"),
-	}
+	m := newPeerMetrics(set)
+	m.stages = set.CounterVec("gongji_stage_seconds_total", "Seconds spent in each processing stage.", "stage")
+	m.alarms = set.CounterVec("gongji_alarms_total",
+		"Alarm events, by kind. An example is funds whose final state differs from the recorded decision.", "what")
+	m.openAlarms = gauge("gongji_alarms_open",
+		"alarm events about money that no operator has resolved yet, by kind.", "what")
+	m.opens = gauge("gongji_open", "payments, holds, refunds and returns that are not final, by state.", "thing", "state")
+	m.overdue = gauge("gongji_open_overdue_seconds",
+		"seconds by which the oldest item of gongji_open is past its decide_by, or for which it has waited if it is a "+
+			"refund or return. 0 if there is none.",
+		"thing", "state")
+	m.expires = set.Gauge("gongji_directory_expires_timestamp_seconds",
+		"Unix time at which the current directory expires. 0 on a node that is not the leader.")
+	m.sweeps = set.CounterVec("gongji_sweep_grants_total",
+		"Grants in the daily insurance status check: seen (on the payer's or the beneficiary's side) and ended.", "what")
+	m.sweepEnd = set.Gauge("gongji_sweep_finished_timestamp_seconds",
+		"On the leader: Unix time at which the last complete daily insurance status check finished. 0 before the first.")
+	m.sweepDue = set.Gauge("gongji_sweep_late",
+		"On the leader: 1 while the insurance status check of a past day is unfinished.")
+	m.undecidedCalls = set.Counter("gongji_core_undecided_total",
+		"Calls to the core system that ended without a known outcome.")
+	m.coreCalls = set.CounterVec("gongji_core_calls_total",
+		"Calls about persons, holds and refunds to a core system of any kind. A rejection counts as a response.",
+		"outcome")
+	m.stageSeconds = set.HistogramVec("gongji_stage_duration_seconds",
+		"Duration of one processing step in seconds, by stage.", "stage")
 	stages := []string{"bus", "core", "crypto", "log"}
 	telemetry.Declare(m.stages, stages)
 	telemetry.Declare(m.stageSeconds, stages)
@@ -147,24 +169,32 @@ var (
 	}
 )
 
-// DeclarePeer makes the series of a peer before their first event.
-func (m *Metrics) DeclarePeer(region federation.Region) {
-	p := string(region)
-	for _, c := range []*prometheus.CounterVec{
-		m.delays, m.delaySeconds, m.resends, m.rewinds, m.repeats, m.tickets, m.queries,
-	} {
-		c.WithLabelValues(p)
+// DeclarePeers takes the region's peers. If they are few, it creates their series before the first event.
+func (m *Metrics) DeclarePeers(peers []federation.Region) {
+	if !m.Peers.SetCount(len(peers)) {
+		return
 	}
-	telemetry.Declare(m.parcels, []string{"in", "out"}, p)
-	telemetry.Declare(m.messages, []string{"in", "out"}, p)
-	telemetry.Declare(m.refusals, parcelRefusals, p)
-	telemetry.Declare(m.messageRefusals, messageRefusals, p)
-	telemetry.Declare(m.stops, []string{stopForked, stopNewEpoch, stopReceipt, stopRecovery}, p)
-	telemetry.Declare(m.peerSeconds, []string{"query", "ack", "publish", "deliver"}, p)
+	for _, region := range peers {
+		p := string(region)
+		for _, c := range []*telemetry.PeerCounter{
+			m.delays, m.delaySeconds, m.resends, m.rewinds, m.repeats, m.tickets, m.queries,
+		} {
+			telemetry.DeclarePeer(c, p, []string{})
+		}
+		telemetry.DeclarePeer(m.parcels, p, []string{"in", "out"})
+		telemetry.DeclarePeer(m.messages, p, []string{"in", "out"})
+		telemetry.DeclarePeer(m.refusals, p, parcelRefusals)
+		telemetry.DeclarePeer(m.messageRefusals, p, messageRefusals)
+		telemetry.DeclarePeer(m.peerSeconds, p, []string{"query", "ack", "publish", "deliver"})
+		telemetry.Declare(m.stops, []string{stopForked, stopNewEpoch, stopReceipt, stopRecovery}, p)
+	}
 }
 
 // timePeer starts the clock of a stage of the work with a peer and returns what stops it.
 func (m *Metrics) timePeer(p federation.Region, stage string) func() {
+	if stage == "query" || stage == "ack" { // the other stages also occur when an idle peer is probed
+		m.Peers.NoteActivity(string(p))
+	}
 	began := time.Now()
 	return func() { m.peerSeconds.WithLabelValues(string(p), stage).Observe(time.Since(began).Seconds()) }
 }

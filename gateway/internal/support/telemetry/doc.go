@@ -1,6 +1,6 @@
 // Package telemetry provides a node's metrics, logs and traces.
 //
-// A MetricSet creates Prometheus metrics and registers them.
+// A MetricSet creates Prometheus metrics and registers them. Peers limits their series in a region with many peers.
 //
 // A LogHandler applies the same rules to every log line: no key appears twice, a duration is written in seconds and its
 // key says so, and a warning or error that recurs is counted instead of written again. See docs/operations/logs.md.

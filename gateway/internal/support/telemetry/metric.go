@@ -51,9 +51,13 @@ func (s *MetricSet) GaugeFunc(name, help string, value func() float64) {
 
 // HistogramVec counts durations by labels, in few buckets from 5 ms to 10 s: each is a series for each peer.
 func (s *MetricSet) HistogramVec(name, help string, labels ...string) *prometheus.HistogramVec {
-	return register(s, prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	return register(s, newHistogramVec(name, help, labels))
+}
+
+func newHistogramVec(name, help string, labels []string) *prometheus.HistogramVec {
+	return prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: name, Help: help, Buckets: []float64{.005, .025, .1, .25, .5, 1, 2.5, 10},
-	}, labels))
+	}, labels)
 }
 
 // Vec is a metric with labels, whose series are of type M.
