@@ -178,11 +178,24 @@ func (v View) Obligations(peer federation.Region, after string, now time.Time) (
 		return nil, "", err
 	}
 	s := &obligationScan{v: v, peer: string(peer), since: link.Recovery.comparedSince(now)}
+	format, err := v.Format()
+	if err != nil {
+		return nil, "", err
+	}
+	if format >= FormatInbox && link.Recovery != nil && link.Recovery.Auto != nil && isCursorByPeer(after) {
+		after, err = s.listByPeer(after)
+		return s.out, after, err
+	}
+	return s.listAll(after)
+}
+
+// listAll reads the payments and refunds of all peers, and so also finds those that ended without moving money.
+func (s *obligationScan) listAll(after string) ([]Obligation, string, error) {
 	prefixes := []struct {
 		lo   []byte
 		take func(value []byte) error
 	}{
-		{state.Key(state.KeyHold, "h-"+string(peer)+"-"), decodeThen(s.addHold)},
+		{state.Key(state.KeyHold, "h-"+s.peer+"-"), decodeThen(s.addHold)},
 		{[]byte{state.KeyPayment}, decodeThen(s.addPayment)},
 		{[]byte{state.KeyReturn}, decodeThen(s.addReturn)},
 		{[]byte{state.KeyRefund}, decodeThen(s.addRefund)},
@@ -196,7 +209,7 @@ func (v View) Obligations(peer federation.Region, after string, now time.Time) (
 			lo = append([]byte(after), 0)
 		}
 		after = ""
-		if err = s.scanRange(lo, state.PrefixEnd(p.lo), p.take); err != nil {
+		if err := s.scanRange(lo, state.PrefixEnd(p.lo), p.take); err != nil {
 			return nil, "", err
 		}
 		if s.isFull() {

@@ -3,6 +3,7 @@ package ledger
 // This file writes captures and refunds into the days of their pair of regions, and closes those days.
 
 import (
+	"math"
 	"strings"
 	"time"
 
@@ -107,7 +108,42 @@ func (x *tx) findPairDay(peer federation.Region, day date.Date) *PairDay {
 	return &PairDay{Peer: peer, Day: day}
 }
 
-func (x *tx) keepPairDay(d *PairDay) { x.pairDays.Put(pairDayKey(partDay, d.Peer, d.Day), d) }
+func (x *tx) keepPairDay(d *PairDay) {
+	x.pairDays.Put(pairDayKey(partDay, d.Peer, d.Day), d)
+	switch key := pairDayKey(partOpen, d.Peer, d.Day); {
+	case x.Format < FormatInbox:
+	case d.isOpen(x.Self):
+		x.Store(state.KeyPairDay, key, d)
+	default:
+		x.Delete(state.Key(state.KeyPairDay, key))
+	}
+}
+
+// indexOpenDays runs once, before the format rises to FormatInbox. It reads one small record for each peer and day.
+func (x *tx) indexOpenDays() {
+	days, err := x.view().ListOpenDays(x.Self, math.MaxInt32)
+	if err != nil {
+		x.Fail(err)
+	}
+	for i := range days {
+		x.Store(state.KeyPairDay, pairDayKey(partOpen, days[i].Peer, days[i].Day), &days[i])
+	}
+}
+
+// openReportedDays opens the days that a peer has reported, so that this region closes them or raises an alarm even if
+// it knows none of their movements.
+func (x *tx) openReportedDays(c *AmendDays) {
+	for _, r := range c.Reported {
+		if d := x.findPairDay(c.Peer, r.Day); d.Closed == nil && !d.Moved {
+			d.Moved = true
+			x.keepPairDay(d)
+		}
+	}
+	if link := x.peerLink(c.Peer); link.Recovery != nil && link.Out.Epoch == c.Epoch {
+		link.Recovery.DaysListed = true
+		x.links.Put(string(c.Peer), link)
+	}
+}
 
 func refuseChangedDay() state.Outcome {
 	return state.Outcome{
@@ -179,6 +215,9 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 		if a.Old.Amount > 0 && x.Format >= FormatAlarms {
 			x.recordMove(now, c.Peer, a)
 		}
+	}
+	if x.Format >= FormatInbox {
+		x.openReportedDays(c)
 	}
 	return state.Outcome{ID: string(c.Peer)}
 }

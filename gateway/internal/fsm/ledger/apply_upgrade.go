@@ -81,6 +81,9 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 	if f.Done && f.Format >= c.Format {
 		return state.Outcome{Replay: x.registerOldPremiums()}
 	}
+	if f.Format < FormatInbox && c.Format >= FormatInbox {
+		x.indexOpenDays()
+	}
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.inForceChanged = f.Format, true
 	x.beginFeed()

@@ -30,6 +30,7 @@ type LinkRecovery struct {
 	Accepted        bool
 	Ended           time.Time     // from then on new holds are allowed again
 	Auto            *AutoRecovery `record:"rare"` // nil if only operators have restarted the link
+	DaysListed      bool          `record:"rare"` // the peer has reported its business days since the restart
 }
 
 // IsRecovering reports whether the link is recovering: no new hold may be asked of the peer, or taken from it.

@@ -34,6 +34,7 @@ const (
 // The parts of state.KeyPairDay. Each is followed by the peer and the day.
 const (
 	partDay      = "d" // → PairDay
+	partOpen     = "o" // → a copy of the PairDay while it is open, from FormatInbox on
 	partSum      = "s" // range → DaySum
 	partMovement = "m" // place, id → PairMovement without its id
 	partReport   = "r" // → ReportDay

@@ -56,7 +56,7 @@ type DayRevision struct{ Removals int }
 type PairDay struct {
 	Peer        federation.Region
 	Day         date.Date
-	Moved       bool      // it has had a movement here
+	Moved       bool      // it has had a movement here, or a peer or a round says so
 	Compared    time.Time // when the present result was found; zero: never
 	Differences int
 	Closed      *ClosedDay
@@ -92,10 +92,17 @@ type CloseDay struct {
 // Amendment replaces a movement, if that is still as it was seen.
 type Amendment struct{ Old, New PairMovement }
 
+// ReportedDay is a day in which a peer says that it has movements.
+type ReportedDay struct{ Day date.Date }
+
 // AmendDays changes what counts in open days, all or nothing. It changes no account.
 type AmendDays struct {
 	Peer       federation.Region
 	Amendments []Amendment
+	// Reported lists days in which the peer has movements. They stay open until both regions have signed them.
+	Reported []ReportedDay `record:"rare"`
+	// Epoch is set if Reported lists all of the peer's days. It is the link's outgoing epoch when the peer was asked.
+	Epoch uint64 `record:"rare"`
 }
 
 // RepeatMovements sends a peer the ordinary messages about movements again.
@@ -119,6 +126,9 @@ type DayAsk struct {
 	Heal  bool           // the peer does its part to heal Sides
 	Close *ClosedDay     // signed by the asker, for the peer's signature
 	Chain bool           `record:"rare"` // asks for the hash chain of the day
+	// Differs says that the asker has found differences in the day. The peer then compares the day too.
+	Differs bool `record:"rare"`
+	Days    bool `record:"rare"` // asks for the days that have movements or are closed
 }
 
 // DayTell answers a DayAsk.
@@ -128,5 +138,6 @@ type DayTell struct {
 	Movements []PairMovement
 	Sides     []MovementSide
 	Signature DaySignature
-	Chain     []byte `record:"rare"` // empty from a region that signs days without one
+	Chain     []byte        `record:"rare"` // empty from a region that signs days without one
+	Days      []ReportedDay `record:"rare"`
 }

@@ -180,7 +180,7 @@ func sampleCommands() []state.Command {
 		&MakeTopUp{sampleRequest(), "t-1", "g-1", 9, &facts},
 		&ReportDay{"310000", 2, 3, []DayDifference{{"amount", sampleSide(4), sampleSide(5)}}},
 		&CloseDay{sampleClosedDay(), &DayRevision{2}},
-		&AmendDays{"310000", []Amendment{{sampleSide(4).Movement, sampleSide(5).Movement}}},
+		&AmendDays{"310000", []Amendment{{sampleSide(4).Movement, sampleSide(5).Movement}}, sampleDayTell().Days, 6},
 		&RepeatMovements{"310000", []string{"h-1"}},
 		&PledgeRound{*sampleRound()},
 		&DropRound{"r", "110000"},
@@ -283,7 +283,7 @@ func sampleRecords() []sample {
 		}),
 		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay())}),
 		of("day ask", DayAsk{
-			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true,
+			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true, true, true,
 		}),
 		of("wait", waitRecord{2, time.Minute, sampleTime(1)}),
 		of("key history", keyHistory{2, sampleTime(1)}),
@@ -307,7 +307,7 @@ func sampleRecords() []sample {
 			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
 			77, 3, 4, 1, &LinkRecovery{
 				sampleTime(1), true, 3, 4, 5, true, "k", true, true, 6, true, sampleTime(2),
-				&AutoRecovery{sampleTime(3), 4, sampleTime(4)},
+				&AutoRecovery{sampleTime(3), 4, sampleTime(4)}, true,
 			},
 		}),
 		of("doubt", DoubtRecord{"h-1", 2, sampleTime(1)}),

@@ -24,5 +24,6 @@ func sampleDayTell() DayTell {
 		[]MovementSide{sampleSide(5)},
 		sampleClosedDay().ByA,
 		[]byte("chain"),
+		[]ReportedDay{{3}},
 	}
 }

@@ -555,8 +555,11 @@ func (r *LinkRecovery) Walk(c *record.Coder) {
 	record.Int(c, &r.DifferenceCount)
 	c.Bool(&r.Accepted)
 	c.Time(&r.Ended)
-	if r.Auto != nil || c.IsReading() {
+	if r.Auto != nil || r.DaysListed || c.IsReading() {
 		record.Opt(c, &r.Auto)
+	}
+	if r.DaysListed || c.IsReading() {
+		c.Bool(&r.DaysListed)
 	}
 }
 
@@ -1281,9 +1284,20 @@ func (r *Amendment) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ReportedDay) Walk(c *record.Coder) {
+	record.Int(c, &r.Day)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *AmendDays) Walk(c *record.Coder) {
 	record.Str(c, &r.Peer)
 	record.List(c, &r.Amendments)
+	if len(r.Reported) > 0 || r.Epoch != 0 || c.IsReading() {
+		record.List(c, &r.Reported)
+	}
+	if r.Epoch != 0 || c.IsReading() {
+		c.U64(&r.Epoch)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1306,8 +1320,14 @@ func (r *DayAsk) Walk(c *record.Coder) {
 	record.List(c, &r.Sides)
 	c.Bool(&r.Heal)
 	record.Opt(c, &r.Close)
-	if r.Chain || c.IsReading() {
+	if r.Chain || r.Differs || r.Days || c.IsReading() {
 		c.Bool(&r.Chain)
+	}
+	if r.Differs || r.Days || c.IsReading() {
+		c.Bool(&r.Differs)
+	}
+	if r.Days || c.IsReading() {
+		c.Bool(&r.Days)
 	}
 }
 
@@ -1318,8 +1338,11 @@ func (r *DayTell) Walk(c *record.Coder) {
 	record.List(c, &r.Movements)
 	record.List(c, &r.Sides)
 	c.Sub(&r.Signature)
-	if len(r.Chain) > 0 || c.IsReading() {
+	if len(r.Chain) > 0 || len(r.Days) > 0 || c.IsReading() {
 		c.Bytes(&r.Chain)
+	}
+	if len(r.Days) > 0 || c.IsReading() {
+		record.List(c, &r.Days)
 	}
 }
 
