@@ -22,11 +22,14 @@ import (
 
 const (
 	benchPayers = 128 // at the same time, over all regions
-	idleTime    = 3 * time.Second
 	loadTime    = 10 * time.Second
 )
 
-var openPairs = flag.Bool("pairs", false, "BenchmarkRegions opens every pair of regions, and pays between them")
+var (
+	openPairs = flag.Bool("pairs", false, "BenchmarkRegions opens every pair of regions, and pays between them")
+	busyLoop  = flag.Bool("busy", false, "BenchmarkRegions runs beside a process that keeps one core busy")
+	idleTime  = flag.Duration("idle", 30*time.Second, "BenchmarkRegions measures the idle regions for this long")
+)
 
 // serveAsChild is gateway host with the names of dialNameServer. It ends with its input, and so with its parent.
 func serveAsChild() int {
@@ -46,26 +49,14 @@ func serveAsChild() int {
 	return 0
 }
 
-func (p *province) startChild(m int) *exec.Cmd {
-	child := exec.CommandContext(p.t.Context(), os.Args[0], p.splitLine(p.hostLine(m))...)
+func (p *province) startChild(line string) *exec.Cmd {
+	child := exec.CommandContext(p.t.Context(), os.Args[0], p.splitLine(line)...)
 	child.Stdout, child.Stderr = p.log, p.log
 	_, err := child.StdinPipe()
 	p.check(err)
 	p.check(child.Start())
 	p.t.Cleanup(func() { _ = child.Wait() }) // it was killed
 	return child
-}
-
-// prepareLinks makes a region's topics, and its heartbeats rarer: 16 regions have 240 lanes, all on this machine.
-func prepareLinks(p *province, code string) {
-	if !*openPairs {
-		return
-	}
-	p.must("kafka needs --config @%s/m0/gateway.yaml --make --replicas 1", code)
-	for m := range machines {
-		file := fmt.Sprintf("%s/m%d/gateway.yaml", code, m)
-		p.write(file, p.read(file)+"timing: {heartbeat: 5s, unreachable_after: 25s}\n")
-	}
 }
 
 // readUsage returns seconds of CPU and resident MiB, as the mean of the hosts.
@@ -87,9 +78,9 @@ func (p *province) readUsage() (float64, float64) {
 // BenchmarkRegions has the figures of docs/performance.md: three processes with a node of every region each, under
 // the same number of payers however many regions there are. Run it with -benchtime 1x.
 func BenchmarkRegions(b *testing.B) {
-	admit, sizes := "", []int{1, 4, 32}
+	admit, sizes := "--protocol 1", []int{1, 4, 32} // without inboxes, the regions have no peers
 	if *openPairs {
-		admit, sizes = "--with all", []int{2, 4, 8, 16}
+		admit, sizes = "--with all", []int{2, 4, 8, 16, 32}
 	}
 	for _, regions := range sizes {
 		b.Run(fmt.Sprint(regions), func(b *testing.B) {
@@ -99,23 +90,31 @@ func BenchmarkRegions(b *testing.B) {
 			}
 			p := newProvince(b, codes, benchPayers/regions, admit)
 			for _, code := range codes {
-				prepareLinks(p, code)
+				if *openPairs {
+					p.must("kafka needs --config @%s/m0/gateway.yaml --make --replicas 1", code)
+				}
 				p.moveIn(code)
 			}
-			p.startChild(0)
-			p.startChild(1)
-			last := p.startChild(2)
+			if *busyLoop {
+				p.startChild("spin")
+			}
+			began := time.Now()
+			p.startChild(p.hostLine(0))
+			p.startChild(p.hostLine(1))
+			last := p.startChild(p.hostLine(2))
+			p.awaitReady(codes)
+			b.ReportMetric(time.Since(began).Seconds(), "s-until-ready")
 			p.awaitSpread(regions, machines)
 			measurePayments(b, p, codes)
 
-			began := time.Now()
+			began = time.Now()
 			p.check(last.Process.Kill())
 			_, err := last.Process.Wait()
 			p.check(err)
 			p.awaitSpread(regions, machines-1)
 			b.ReportMetric(time.Since(began).Seconds(), "s-even-after-kill")
 			began = time.Now()
-			p.startChild(2)
+			p.startChild(p.hostLine(2))
 			p.awaitSpread(regions, machines)
 			b.ReportMetric(time.Since(began).Seconds(), "s-even-after-return")
 			b.ReportMetric(0, "ns/op")
@@ -145,19 +144,14 @@ func createFamilies(p *province, codes []string) map[client.Person]*client.Clien
 func measurePayments(b *testing.B, p *province, codes []string) {
 	b.Helper()
 	children := createFamilies(p, codes)
-	first, _ := p.readUsage()
-	began := time.Now()
-	<-time.After(idleTime)
-	second, memory := p.readUsage()
-	b.ReportMetric(100*(second-first)/time.Since(began).Seconds(), "idle-%core/host")
-	b.ReportMetric(memory, "idle-MiB/host")
-
+	measureIdle(b, p)
+	before, _ := p.readUsage()
 	var (
 		mu     sync.Mutex
 		payers sync.WaitGroup
 		times  []time.Duration
 	)
-	began = time.Now()
+	began := time.Now()
 	for child, c := range children {
 		payers.Go(func() {
 			for at := time.Now(); at.Sub(began) < loadTime; at = time.Now() {
@@ -175,9 +169,9 @@ func measurePayments(b *testing.B, p *province, codes []string) {
 		b.FailNow()
 	}
 	b.ReportMetric(float64(len(times))/time.Since(began).Seconds(), "payments/s")
-	third, memory := p.readUsage()
+	after, memory := p.readUsage()
 	slices.Sort(times)
 	b.ReportMetric(float64(times[len(times)*99/100].Milliseconds()), "p99-ms")
-	b.ReportMetric(1000*machines*(third-second)/float64(len(times)), "cpu-ms/payment")
+	b.ReportMetric(1000*machines*(after-before)/float64(len(times)), "cpu-ms/payment")
 	b.ReportMetric(memory, "loaded-MiB/host")
 }

@@ -43,6 +43,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "host" {
 		os.Exit(serveAsChild())
 	}
+	if len(os.Args) > 1 && os.Args[1] == "spin" {
+		os.Exit(spin())
+	}
 	goleak.VerifyTestMain(m)
 }
 
@@ -84,6 +87,8 @@ type province struct {
 	base int
 	keys map[string]crypto.Private // of each region's platform
 	log  *os.File
+
+	broker brokerCounts
 }
 
 func newFolder(t testing.TB) *province {
@@ -106,9 +111,10 @@ func newFolder(t testing.TB) *province {
 // newProvince makes regions that are members of a federation, and hosts none yet. admit are flags of office admit.
 func newProvince(t testing.TB, codes []string, families int, admit string) *province {
 	p := newFolder(t)
-	broker, err := kfake.NewCluster(kfake.Ports(p.base + 92))
+	broker, err := kfake.NewCluster(kfake.Ports(p.base+92), kfake.ListenFn(p.broker.listen))
 	p.check(err)
 	t.Cleanup(broker.Close)
+	broker.Control(p.broker.countRequest)
 	const authority = " --office @office --keys @authority --kek-file @authority.kek"
 	for _, who := range []string{"chen", "lin"} {
 		p.must("office key --keys @%[1]s.ring --kek-file @%[1]s.kek --out @%[1]s.root", who)
