@@ -151,8 +151,7 @@ func DirectorySigners(s Sealer, roots Roots, signed []byte) ([]string, error) {
 	return findSigners(s, roots, e), nil
 }
 
-// compressText compresses the text of a directory. A national directory, with certificates and every pair open, has 6
-// MB before compression and 0.6 MB after it.
+// compressText compresses the text of a directory. Keys and certificates take most of the result.
 func compressText(text []byte) ([]byte, error) {
 	if len(text) > DirectoryTextMax {
 		return nil, refuse(RefusedMalformed, "too large")

@@ -3,9 +3,11 @@ package root
 // This file publishes directories on the board, and finds the newest one there.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"gongji/federation"
 )
@@ -34,6 +36,7 @@ func Newest(
 	ctx context.Context, b federation.Board, s federation.Sealer, roots federation.Roots,
 ) (*federation.Directory, error) {
 	var newest *federation.Directory
+	var pending [][]byte
 	for offset, empty := int64(0), 0; empty < emptyReadsMax; {
 		records, next, err := b.Posted(ctx, offset)
 		switch {
@@ -48,11 +51,32 @@ func Newest(
 			empty = 0
 		}
 		for _, r := range records {
-			d, err := federation.ReadDirectory(s, roots, r.Value, nil)
-			if err == nil && (newest == nil || d.Version() > newest.Version()) {
-				newest = d
+			if pending = append(pending, r.Value); len(pending) == pendingMax {
+				newest, pending = pickNewest(s, roots, newest, pending), nil
 			}
 		}
 	}
-	return newest, nil
+	return pickNewest(s, roots, newest, pending), nil
+}
+
+// pendingMax limits the records that Newest holds in memory.
+const pendingMax = 16
+
+// pickNewest returns the newest genuine directory among known, which may be nil, and the records. It tries the highest
+// version first, because a large directory is slow to decode.
+func pickNewest(
+	s federation.Sealer, roots federation.Roots, known *federation.Directory, records [][]byte,
+) *federation.Directory {
+	slices.SortStableFunc(records, func(a, b []byte) int {
+		return cmp.Compare(federation.PeekVersion(b), federation.PeekVersion(a))
+	})
+	for _, signed := range records {
+		if known != nil && federation.PeekVersion(signed) <= known.Version() {
+			break
+		}
+		if d, err := federation.ReadDirectory(s, roots, signed, nil); err == nil {
+			return d
+		}
+	}
+	return known
 }

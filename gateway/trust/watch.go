@@ -19,8 +19,13 @@ import (
 // lookInterval is how often a Watch looks at the clock.
 const lookInterval = time.Minute
 
-// seriesMax bounds the metric's series: more than the keys of a federation's members and its authorities.
-const seriesMax = 4 * federation.MembersMax
+// Above fewPeers, a peer's keys are listed only within peerHorizon of their expiry, and only the nearest peerKeysMax of
+// them. The metrics and the status therefore do not grow with the federation.
+const (
+	fewPeers    = telemetry.FewPeersMax
+	peerKeysMax = 2 * fewPeers
+	peerHorizon = 30 * 24 * time.Hour // when the first warning is due
+)
 
 // warningDays are the days before the end at which operators are warned, the earliest first. A revocation list is valid
 // for some days only, so the warning comes on the last one.
@@ -53,6 +58,7 @@ type Watch struct {
 	mu            sync.Mutex
 	directory     *federation.Directory // of which directory the expiries are
 	expiries      []Expiry
+	manyPeers     bool
 	warningCounts map[Expiry]int // how many thresholds were audited
 }
 
@@ -109,7 +115,7 @@ func (w *Watch) Look() {
 	w.warningCounts = told
 }
 
-// Expiries are those of this region, of the peers that it has pairs with, of the authorities and of their lists, and
+// Expiries are those of this region, of its peers (see fewPeers), of the authorities and of their lists, and
 // the node's own; the nearest first.
 func (w *Watch) Expiries() []Expiry {
 	all := w.listDirectoryExpiries()
@@ -128,37 +134,33 @@ func (w *Watch) listDirectoryExpiries() []Expiry {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.directory != d {
-		w.directory, w.expiries = d, relevantExpiries(d, w.config.Self)
+		peers := d.Peers(w.config.Self)
+		w.directory, w.expiries, w.manyPeers = d, relevantExpiries(d, w.config.Self, peers), len(peers) > fewPeers
 	}
-	return slices.Clone(w.expiries)
-}
-
-// relevantExpiries returns the expiries that concern a region, the nearest first.
-func relevantExpiries(d *federation.Directory, self federation.Region) []Expiry {
-	near := map[federation.Region]bool{self: true, "": true}
-	for _, peer := range d.Peers(self) {
-		near[peer] = true
-	}
-	all := slices.DeleteFunc(Expiries(d.Data()), func(e Expiry) bool { return !near[e.Region] })
-	slices.SortStableFunc(all, func(a, b Expiry) int { return a.At.Compare(b.At) })
-	return all[:min(len(all), seriesMax)]
-}
-
-// listExported returns the expiries that have series. A region with many peers exports the keys of its peers only when
-// a warning is due, and only those that expire first.
-func (w *Watch) listExported(now time.Time) []Expiry {
-	all, d := w.Expiries(), w.config.Directory()
-	if d == nil || len(d.Peers(w.config.Self)) <= telemetry.FewPeersMax {
-		return all
-	}
-	due := 0
-	return slices.DeleteFunc(all, func(e Expiry) bool {
-		if e.Region == "" || e.Region == w.config.Self {
-			return false
+	horizon, peerKeys := w.config.Now().Add(peerHorizon), 0
+	var listed []Expiry
+	for _, e := range w.expiries {
+		if w.manyPeers && e.Kind == KindKey && e.Region != w.config.Self {
+			if peerKeys++; peerKeys > peerKeysMax || e.At.After(horizon) {
+				continue
+			}
 		}
-		due++
-		return due > 2*telemetry.FewPeersMax || e.DaysLeft(now) > float64(warningDays(e.Kind)[0])
+		listed = append(listed, e)
+	}
+	return listed
+}
+
+// relevantExpiries returns the expiries that concern a region, the nearest first. It leaves out closed peers that have
+// no pair entry with the region, because every former member with an inbox remains a peer.
+func relevantExpiries(d *federation.Directory, self federation.Region, peers []federation.Region) []Expiry {
+	data := d.Data()
+	data.Members = slices.DeleteFunc(slices.Clone(data.Members), func(m federation.Member) bool {
+		_, isPeer := slices.BinarySearch(peers, m.Code)
+		return m.Code != self && (!isPeer || m.State == federation.MemberClosed && !d.HasPair(self, m.Code))
 	})
+	all := Expiries(data)
+	slices.SortStableFunc(all, func(a, b Expiry) int { return a.At.Compare(b.At) })
+	return all
 }
 
 // Describe announces the metric.
@@ -171,7 +173,7 @@ func (w *Watch) Describe(out chan<- *prometheus.Desc) {
 func (w *Watch) Collect(out chan<- prometheus.Metric) {
 	now := w.config.Now()
 	seen := map[[4]string]bool{} // two authorities may have one name: the nearest end counts
-	for _, e := range w.listExported(now) {
+	for _, e := range w.Expiries() {
 		labels := [4]string{string(e.Kind), string(e.Region), e.Name, string(e.Use)}
 		if seen[labels] {
 			continue

@@ -12,6 +12,7 @@
 package directorywatch
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -134,6 +135,11 @@ func (w *Watch) judgeRecord(ctx context.Context, value []byte, newest uint64) ui
 	if len(value) == 0 || ctx.Err() != nil {
 		return 0 // the record deletes its key
 	}
+	// Old versions are skipped without verification. Decoding 64 national directories would take a new leader seconds.
+	present := w.Ledger.InForce().Directory
+	if v := federation.PeekVersion(value); present != nil && v >= max(newest, 1) && v < present.Version() {
+		return v
+	}
 	began := time.Now() // a measurement, no decision
 	version, why := w.offerDirectory(ctx, value, sourceBoard)
 	if why == federation.RefusedDirOlder && version >= newest {
@@ -146,28 +152,32 @@ func (w *Watch) judgeRecord(ctx context.Context, value []byte, newest uint64) ui
 	return version
 }
 
-// watchFile reads the whole file every second: it is small, and its time of change cannot be relied on.
+// fileStep is the size of a file, in bytes, for which the watch waits one more fileEvery between two reads.
+const fileStep = 128 << 10
+
+// watchFile reads the whole file every second, or every few seconds if it is large. Its modification time is not
+// reliable. Content that was refused is checked again after fileRetry, unless it is an older version, which is normal
+// and cannot become acceptable.
 func (w *Watch) watchFile(ctx context.Context) {
-	failing := false
-	var bad [federation.HashSize]byte // digest of the content refused last, which is not judged again before later
+	failing, older := false, false
+	var refused []byte
 	var later time.Time
 	for ctx.Err() == nil {
 		signed, err := w.File()
-		sum := w.Sealer.Hash(signed)
 		switch {
-		case err == nil && sum == bad && time.Now().Before(later):
+		case err == nil && bytes.Equal(signed, refused) && (older || time.Now().Before(later)):
 		case err == nil:
 			failing = false
 			if version, why := w.offerDirectory(ctx, signed, sourceFile); why != "" {
 				w.reportRefusal(signed, sourceFile, why, version)
-				bad, later = sum, time.Now().Add(fileRetry)
+				refused, later, older = signed, time.Now().Add(fileRetry), why == federation.RefusedDirOlder
 			}
 		case !failing:
 			failing = true
 			w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the directory file; retrying",
 				slog.String("error", err.Error()))
 		}
-		leader.Pause(ctx, fileEvery)
+		leader.Pause(ctx, fileEvery*time.Duration(1+len(signed)/fileStep))
 	}
 }
 
@@ -183,7 +193,7 @@ func (w *Watch) offerDirectory(ctx context.Context, signed []byte, source string
 	}
 	d, err := federation.ReadDirectory(w.Sealer, w.Roots, signed, present)
 	if err != nil {
-		return w.versionOf(signed, err), refusalOf(err)
+		return versionOf(signed, err), refusalOf(err)
 	}
 	if present != nil && d.Digest() == present.Digest() {
 		return d.Version(), "" // the same under other signatures
@@ -223,15 +233,11 @@ func (w *Watch) judgeContent(ctx context.Context, next, present *federation.Dire
 }
 
 // versionOf is the version of a genuine directory that was refused as older than the one in force; 0 for any other.
-func (w *Watch) versionOf(signed []byte, err error) uint64 {
+func versionOf(signed []byte, err error) uint64 {
 	if refusalOf(err) != federation.RefusedDirOlder {
 		return 0
 	}
-	d, err := federation.LoadDirectory(w.Sealer.Hash, signed)
-	if err != nil {
-		return 0
-	}
-	return d.Version()
+	return federation.PeekVersion(signed)
 }
 
 // reportTaken counts and audits a directory that has come into force.

@@ -52,6 +52,9 @@ func (x *tx) noteKey(old, next *federation.Directory, region federation.Region, 
 	if was && (!before.Revoked || h.Version == 0) {
 		h.Version = old.Version()
 	}
+	if was && !before.Revoked && x.Format >= FormatInbox {
+		h.Public, h.NotBefore, h.NotAfter = before.Public, before.NotBefore.Unix(), before.NotAfter.Unix()
+	}
 	switch {
 	case !h.Revoked.IsZero():
 	case before.Revoked: // before any version was kept
@@ -77,7 +80,7 @@ func (l *Ledger) Directory(v View, version uint64) (*federation.Directory, error
 // KnownKey is a signing key of the present or the past.
 type KnownKey struct {
 	Key       federation.Key
-	Directory *federation.Directory // the newest version that trusted the key; nil if the key is unknown
+	Directory *federation.Directory // the newest version that trusted the key, or its excerpt; nil if it is unknown
 	Revoked   time.Time             // zero if the key is valid or only retired
 }
 
@@ -95,6 +98,13 @@ func (l *Ledger) FindKey(v View, region federation.Region, id string) (KnownKey,
 	h, err := state.Read[keyHistory](v.State, state.KeyDirectory, historyKey(region, id))
 	if h == nil {
 		return found, err
+	}
+	if len(h.Public) > 0 {
+		k := federation.Key{
+			ID: id, Use: federation.UseSign, Public: h.Public,
+			NotBefore: time.Unix(h.NotBefore, 0).UTC(), NotAfter: time.Unix(h.NotAfter, 0).UTC(),
+		}
+		return KnownKey{Key: k, Directory: federation.DirectoryOfKey(h.Version, region, k), Revoked: h.Revoked}, nil
 	}
 	d, err := l.Directory(v, h.Version)
 	if found.Revoked = h.Revoked; d != nil {

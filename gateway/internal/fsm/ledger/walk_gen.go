@@ -1053,6 +1053,15 @@ func (r *SettleIrregular) Walk(c *record.Coder) {
 func (r *keyHistory) Walk(c *record.Coder) {
 	c.U64(&r.Version)
 	c.Time(&r.Revoked)
+	if len(r.Public) > 0 || r.NotBefore != 0 || r.NotAfter != 0 || c.IsReading() {
+		c.Bytes(&r.Public)
+	}
+	if r.NotBefore != 0 || r.NotAfter != 0 || c.IsReading() {
+		record.Int(c, &r.NotBefore)
+	}
+	if r.NotAfter != 0 || c.IsReading() {
+		record.Int(c, &r.NotAfter)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -170,12 +170,13 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 	if r.InForce.Directory != nil {
 		old = r.InForce.Directory.Data()
 	}
+	listed, unlisted := next.CountPairs()
 	s := newSummary(say("手工导入第 %d 版成员目录", "manually import version %d of the directory", next.Version), say(
 		"目录无法回退到旧版本，只能由联盟管理机构签发新版本。",
 		"An older directory cannot be restored. Only the federation authority can issue a newer one."),
 		say("当前生效的是第 %d 版。", "The current version is %d.", old.Version),
 		say("成员 %d 个，互通关系 %d 对，有效期至 %s", "Members: %d, pairs: %d, valid until %s", len(next.Members),
-			len(next.Pairs), formatTime(next.Expires)))
+			listed+unlisted, formatTime(next.Expires)))
 	if !slices.EqualFunc(old.Authorities, next.Authorities, bytes.Equal) {
 		s.Facts = append(s.Facts, say("证书颁发机构有变更。", "The certificate authorities change."))
 	}
@@ -184,15 +185,35 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 	}
 	before, after := listDirectory(&old), listDirectory(&next)
 	s.Facts = slices.Concat(s.Facts, listMissing(say("删除", "Removed"), before, after),
-		listMissing(say("新增", "Added"), after, before))
+		listMissing(say("新增", "Added"), after, before), describePairChanges(&old, &next))
 	return s, nil
 }
 
-// listDirectory has one line for each member, key and pair.
+// describePairChanges counts the pairs that change although they have no entry in the new version.
+func describePairChanges(before, after *federation.DirectoryData) []admin.Words {
+	c := federation.ComparePairs(before, after)
+	var facts []admin.Words
+	add := func(pairs []federation.Pair, zh, en string) {
+		if len(pairs) > 0 {
+			facts = append(facts, say(zh+"：%d 对，如 %s–%s", en+": %d, such as %s–%s", len(pairs), pairs[0].A, pairs[0].B))
+		}
+	}
+	add(c.Opened, "因双方均为开通状态且使用收件箱而开通的互通关系", "Pairs that open because both members are open and read an inbox")
+	add(c.Reopened, "因条目被删除而无限期开通的互通关系", "Pairs that open without a time limit because their entry is removed")
+	add(c.Unlisted, "删除条目后仍保持开通的互通关系", "Pairs that stay open without their entry")
+	add(c.Suspended, "须双方均为开通状态才开通的互通关系", "Pairs that are closed until both members are open")
+	add(c.Cut, "被切断且未了业务无法结束的互通关系", "Pairs that are cut off, so payments in progress cannot be completed")
+	return facts
+}
+
+// listDirectory has one line for each member, inbox, key and pair entry.
 func listDirectory(d *federation.DirectoryData) []admin.Words {
 	var lines []admin.Words
 	for _, m := range d.Members {
 		lines = append(lines, say("成员 %s %s（%s）", "member %s %s (%s)", m.Code, m.Name, m.State))
+		if m.HasInbox() {
+			lines = append(lines, say("%s 的收件箱", "inbox of %s", m.Code))
+		}
 		for _, k := range m.Keys {
 			until := say("有效期至 %s", "valid until %s", formatTime(k.NotAfter))
 			if k.Revoked {
@@ -202,8 +223,12 @@ func listDirectory(d *federation.DirectoryData) []admin.Words {
 		}
 	}
 	for _, p := range d.Pairs {
-		lines = append(lines, say("互通关系 %s–%s（%s 至 %s）", "pair %s–%s (from %s until %s)", p.A, p.B, cmp.Or(p.From, "-"),
-			cmp.Or(p.Until, "-")))
+		if p.IsNeverOpen() {
+			lines = append(lines, say("使 %s–%s 保持关闭的条目", "entry that keeps %s–%s closed", p.A, p.B))
+			continue
+		}
+		lines = append(lines, say("互通关系条目 %s–%s（%s 至 %s）", "pair entry %s–%s (from %s until %s)", p.A, p.B,
+			cmp.Or(p.From, "-"), cmp.Or(p.Until, "-")))
 	}
 	return lines
 }

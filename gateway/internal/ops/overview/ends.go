@@ -57,7 +57,10 @@ func (j *judge) addEnds() {
 			Do:    say("请联盟办公室签发下一版", "Request the next version from the federation authority."),
 		})
 		for _, p := range d.Data().Pairs {
-			if last, err := date.Parse(p.Until); err == nil && (p.A == j.InForce.Self || p.B == j.InForce.Self) {
+			if p.A != j.InForce.Self && p.B != j.InForce.Self {
+				continue
+			}
+			if last, err := date.Parse(p.Until); err == nil {
 				j.addPairEnd(string(p.A+" – "+p.B), last, say("请联盟办公室延期",
 					"Request an extension from the federation authority."))
 			}
