@@ -1,11 +1,10 @@
 // Package kafkabus implements federation.Bus on Apache Kafka, using segmentio/kafka-go.
 //
-// It sends Produce (acks=all) and Fetch requests through kafka.Client, and handles backoff, reconnection and offsets
-// itself. It does not use kafka.Reader, which delivers nothing for 15 seconds after a broker restart and continues in
-// the middle of a log that was lost and recreated (docs/adr/0005-kafka-fetch-loop.md).
+// It sends Produce (acks=all) and Fetch requests with kafka-go's protocol package, and handles connections, metadata,
+// backoff and offsets itself (docs/adr/0005-kafka-fetch-loop.md).
 //
-// A lane is a topic with one partition. Topics must have compression.type=uncompressed, because a compressed batch is
-// decompressed before its size can be checked.
+// A lane or an inbox is a topic with one partition. Compressed batches in an inbox are skipped, because any member can
+// write to it and no gateway compresses.
 package kafkabus
 
 import (
@@ -16,12 +15,12 @@ import (
 	"hash/maphash"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 	"github.com/segmentio/kafka-go"
-	"github.com/segmentio/kafka-go/protocol"
 
 	"gongji/federation"
 )
@@ -39,14 +38,16 @@ type Bus struct {
 	o     Options
 	log   *slog.Logger
 	seed  maphash.Seed
-	life  context.Context //nolint:containedctx // ends with Close; kafka-go's own goroutines hang on it
+	life  context.Context //nolint:containedctx // ends with Close; background connects and lookups use it
 	end   context.CancelFunc
 	conns connSet
 	quota quota
 	tls   *reloader[*tls.Config] // nil: none
 
+	transport *transport
+	layout    *layout
+
 	mu    sync.Mutex
-	gen   *generation
 	lanes map[federation.Lane]*lane
 }
 
@@ -76,14 +77,13 @@ func New(o Options) (*Bus, error) {
 	if o.Login != (Login{}) {
 		b.o.SASL = newFileLogin(o.Login, o.Logger)
 	}
-	b.gen = b.newGeneration()
+	b.transport, b.layout = newTransport(b), newLayout(b)
 	return b, nil
 }
 
 // Close ends every call under way with ErrClosed, and every connection.
 func (b *Bus) Close() error {
 	b.end()
-	b.currentGeneration().transport.CloseIdleConnections()
 	b.conns.closeAll()
 	return nil
 }
@@ -113,80 +113,73 @@ func (b *Bus) callError(ctx context.Context, err error) error {
 	}
 }
 
-// handleFault prepares the next attempt after err: it makes a missing topic, or replaces the transport. It returns err
-// as a Trouble, marked permanent if no further attempt can succeed.
-func (b *Bus) handleFault(ctx context.Context, g *generation, topic string, err error) error {
-	if isMissingTopic(err) {
-		return b.handleMissingTopic(ctx, g, topic, err)
-	}
-	switch code, ok := errors.AsType[kafka.Error](err); { // an error without a Kafka code comes from the connection
-	case !ok, errors.Is(err, protocol.ErrNoLeader), slices.Contains(staleCodes, code):
-		b.replaceGeneration(g)
+// handleFault prepares the next attempt after err: it creates a missing topic, or has the topic's leader looked up
+// again. It returns err as a Trouble, marked permanent if no further attempt can succeed.
+func (b *Bus) handleFault(ctx context.Context, topic string, err error) error {
+	switch code, ok := errors.AsType[kafka.Error](err); {
+	case errors.Is(err, context.Canceled):
+	case !ok: // an error without a Kafka code comes from the connection
+		b.layout.doubt(topic)
+	case isMissingTopic(err):
+		b.layout.forget(topic)
+		if !b.o.CreateTopics {
+			break
+		}
+		if failed := b.createTopics(ctx, []string{topic}, b.o.Replication); failed != nil {
+			return b.troubleOf(topic, errors.Join(err, failed))
+		}
+		return errCreated
+	case slices.Contains(staleCodes, code):
+		b.layout.forget(topic)
 	case slices.Contains(refusalCodes, code):
 		return backoff.Permanent(b.troubleOf(topic, err))
 	}
 	return b.troubleOf(topic, err)
 }
 
-// handleMissingTopic handles a topic that is not in the layout that kafka-go has cached. The layout may be old, or was
-// never loaded; the topic may not exist, or this user may not see it. Only a broker can tell.
-func (b *Bus) handleMissingTopic(ctx context.Context, g *generation, topic string, err error) error {
-	layout, failed := g.fetchMetadata(ctx, topic)
-	switch {
-	case failed != nil:
-		b.replaceGeneration(g)
-		return b.troubleOf(topic, failed)
-	case len(layout.Topics) != 1:
-		return err
-	}
-	code := kafka.Error(layout.Topics[0].ErrorCode)
-	switch {
-	case code == kafka.UnknownTopicOrPartition && b.o.CreateTopics:
-		if failed = b.createTopics(ctx, g, []string{topic}, b.o.Replication); failed != nil {
-			return b.troubleOf(topic, errors.Join(err, failed))
-		}
-	case code != 0:
-		return b.troubleOf(topic, code)
-	}
-	b.awaitTopics(ctx, []string{topic})
-	return errLearnt
-}
+// errCreated means that the topic was missing and exists now. The next attempt will find it.
+var errCreated = errors.New("kafkabus: the topic has just been created")
 
-// errLearnt: the topic was not known, and is now. The next attempt will find it.
-var errLearnt = errors.New("kafkabus: the topic was only just discovered")
-
-// createTopics makes topics; those that exist are left as they are.
-func (b *Bus) createTopics(ctx context.Context, g *generation, names []string, replication int) error {
+// createTopics creates topics. It does not change those that exist.
+func (b *Bus) createTopics(ctx context.Context, names []string, replication int) error {
 	var topics []kafka.TopicConfig
 	for _, name := range names {
 		topics = append(topics, topicConfig(name, replication))
 	}
-	res, err := g.client.CreateTopics(ctx, &kafka.CreateTopicsRequest{Topics: topics})
+	res, err := b.transport.admin().CreateTopics(ctx, &kafka.CreateTopicsRequest{Topics: topics})
 	if err != nil {
-		b.replaceGeneration(g)
 		return fmt.Errorf("create topics: %w", err)
 	}
-	var all error
-	for _, t := range topics {
-		switch e := res.Errors[t.Topic]; {
-		case e == nil:
-		case errors.Is(e, kafka.TopicAlreadyExists):
-			b.replaceGeneration(g) // the layout that did not know it is old
-		default:
-			all = errors.Join(all, fmt.Errorf("create topic %s: %w", t.Topic, e))
+	var failed []error
+	for _, name := range names {
+		if e := res.Errors[name]; e == nil {
+			b.layout.noteCreated(name)
+		} else if !errors.Is(e, kafka.TopicAlreadyExists) && len(failed) < namesShown {
+			failed = append(failed, fmt.Errorf("create topic %s: %w", name, e))
 		}
 	}
-	return all
+	return errors.Join(failed...)
 }
 
 // topicConfig is how a topic is to be made, here and by operators: one partition, larger than the largest record; a
-// lane's keeps a day's records, that of the directories the newest of each key for ever.
+// lane or an inbox keeps a day's records, and the directory topic keeps the newest record of each key.
 func topicConfig(topic string, replication int) kafka.TopicConfig {
 	keep := []kafka.ConfigEntry{
 		{ConfigName: "cleanup.policy", ConfigValue: "delete"}, {ConfigName: "retention.ms", ConfigValue: "86400000"},
 	}
-	if topic == federation.DirectoryTopic {
+	compression := "uncompressed"
+	switch {
+	case topic == federation.DirectoryTopic:
 		keep = []kafka.ConfigEntry{{ConfigName: "cleanup.policy", ConfigValue: "compact"}}
+	case strings.HasPrefix(topic, federation.InboxPrefix):
+		// A quota counts compressed bytes. A broker that stored them uncompressed would multiply a flood.
+		compression = "producer"
+		keep = append(keep, []kafka.ConfigEntry{
+			{ConfigName: "message.timestamp.type", ConfigValue: "LogAppendTime"}, // a writer cannot affect retention
+			{ConfigName: "retention.bytes", ConfigValue: "268435456"},
+			{ConfigName: "segment.bytes", ConfigValue: "67108864"}, // only closed segments are deleted
+			{ConfigName: "segment.ms", ConfigValue: "21600000"},
+		}...)
 	}
 	if replication > 2 { // one may be away, and a record still stands twice
 		keep = append(keep, kafka.ConfigEntry{ConfigName: "min.insync.replicas", ConfigValue: "2"})
@@ -194,7 +187,7 @@ func topicConfig(topic string, replication int) kafka.TopicConfig {
 	return kafka.TopicConfig{
 		Topic: topic, NumPartitions: 1, ReplicationFactor: replication,
 		ConfigEntries: append(keep, []kafka.ConfigEntry{
-			{ConfigName: "compression.type", ConfigValue: "uncompressed"},
+			{ConfigName: "compression.type", ConfigValue: compression},
 			{ConfigName: "max.message.bytes", ConfigValue: "1048576"},
 		}...),
 	}
@@ -206,7 +199,7 @@ var refusalCodes = []kafka.Error{
 	kafka.SASLAuthenticationFailed, kafka.UnsupportedSASLMechanism,
 }
 
-// staleCodes are those that are tried again on a new transport; all others on the same one.
+// staleCodes mean that another broker may lead the topic now.
 var staleCodes = []kafka.Error{
 	kafka.NotLeaderForPartition, kafka.LeaderNotAvailable, kafka.BrokerNotAvailable, kafka.NetworkException,
 	kafka.KafkaStorageError, kafka.ReplicaNotAvailable, kafka.FencedLeaderEpoch, kafka.UnknownLeaderEpoch,

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -15,8 +14,8 @@ import (
 
 	"github.com/cenkalti/backoff/v4"
 	"github.com/segmentio/kafka-go"
-	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/fetch"
+	"github.com/segmentio/kafka-go/protocol/listoffsets"
 
 	"gongji/federation"
 )
@@ -38,6 +37,9 @@ var errStuck = errors.New("kafkabus: the broker returned no readable records")
 type lane struct {
 	publish health
 	fetch   health
+
+	publishing chan struct{} // has one element for each request in progress
+	compressed sync.Once     // logs the first compressed batch that is skipped
 
 	mu      sync.Mutex
 	backoff *backoff.ExponentialBackOff
@@ -61,7 +63,7 @@ func (b *Bus) laneState(l federation.Lane) *lane {
 	if s, ok := b.lanes[l]; ok {
 		return s
 	}
-	s := &lane{backoff: newBackoff()}
+	s := &lane{backoff: newBackoff(backoffMax), publishing: make(chan struct{}, publishingMax)}
 	if len(b.lanes) < lanesMax {
 		b.lanes[l] = s
 	}
@@ -179,33 +181,34 @@ func (b *Bus) fetchOnce(
 	ctx context.Context, l federation.Lane, state *lane, offset int64,
 ) ([]federation.Record, int64, error) {
 	outer := ctx
-	ctx, cancel := context.WithTimeout(ctx, b.o.FetchWait+b.o.RequestTimeout+b.quota.remaining())
+	ctx, cancel := context.WithTimeout(ctx, b.o.FetchWait+b.transport.timeout()+b.quota.remaining())
 	defer cancel()
-	g := b.currentGeneration()
 	from, want := state.fetchStart(offset)
-	res, err := b.fetchRecords(ctx, g, l.Topic(), from)
+	res, err := b.fetchRecords(ctx, l.Topic(), from)
 	if errors.Is(err, errThrottled) {
 		sleepContext(outer, b.quota.remaining())
 		return nil, offset, nil
 	}
 	if errors.Is(err, kafka.OffsetOutOfRange) {
 		state.setLastSeen(lastRecord{}) // the anchor's place is gone, or the log is: nothing is left to compare
-		return b.handleOutOfRange(ctx, g, l.Topic(), from, offset)
+		return b.handleOutOfRange(ctx, l.Topic(), from, offset)
 	}
 	if err != nil {
-		if err = b.handleFault(ctx, g, l.Topic(), err); errors.Is(err, errLearnt) {
+		if err = b.handleFault(ctx, l.Topic(), err); errors.Is(err, errCreated) {
 			return nil, offset, nil
 		}
 		return nil, 0, err
 	}
-	all, err := readAll(res.RecordSet.Records, from)
-	if err != nil {
-		b.replaceGeneration(g)
-		return nil, 0, err
+	all, skipped := readBatches(res.batches, from, !l.IsInbox())
+	if skipped {
+		state.compressed.Do(func() {
+			b.log.WarnContext(ctx, "skipping compressed batches in the inbox; check that the topic has "+
+				"compression.type=producer", slog.String("topic", l.Topic()))
+		})
 	}
-	if state.isStuck(len(all) == 0 && res.HighWatermark > from) {
+	if state.isStuck(len(all) == 0 && res.watermark > from) {
 		if l == (federation.Lane{}) {
-			return nil, max(offset, res.HighWatermark), nil // compaction has taken everything from here to the end away
+			return nil, max(offset, res.watermark), nil // compaction has taken everything from here to the end away
 		}
 		return nil, 0, errStuck
 	}
@@ -218,45 +221,35 @@ var errThrottled = errors.New("kafkabus: throttled by a quota")
 // errNoAnswer: a broker answered, and not about what it was asked.
 var errNoAnswer = errors.New("kafkabus: the response does not contain the requested topic")
 
-// fetchRecords sends one Fetch request. It speaks the protocol itself: a broker that holds a reader back answers
-// without any topic, and says for how long. kafka.Client makes "topic not found" of that, and drops the time.
-func (b *Bus) fetchRecords(ctx context.Context, g *generation, topic string, from int64) (*fetch.ResponsePartition,
-	error,
-) {
-	answer, err := g.transport.RoundTrip(ctx, g.client.Addr, &fetch.Request{
-		ReplicaID: -1, SessionID: -1, SessionEpoch: -1, // a consumer, without a session
+// fetchRecords sends one Fetch request. A broker that throttles a reader responds without any topic.
+func (b *Bus) fetchRecords(ctx context.Context, topic string, from int64) (*fetchCall, error) {
+	leader, err := b.layout.leaderOf(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	call := &fetchCall{clientID: b.o.ClientID, request: fetch.Request{
+		ReplicaID: -1, SessionEpoch: -1, // a consumer without a session, which does not wait for open transactions
 		MaxWaitTime: int32(b.o.FetchWait.Milliseconds()), //nolint:gosec // withDefaults bounds it
 		MinBytes:    1, MaxBytes: int32(b.o.FetchBytes),  //nolint:gosec // withDefaults bounds it
 		Topics: []fetch.RequestTopic{{Topic: topic, Partitions: []fetch.RequestPartition{{
 			CurrentLeaderEpoch: -1, FetchOffset: from, LogStartOffset: -1,
 			PartitionMaxBytes: int32(b.o.FetchBytes), //nolint:gosec // withDefaults bounds it
 		}}}},
-	})
-	if err != nil {
+	}}
+	if _, err = b.transport.poolOf(leader, forFetch).roundTrip(ctx, call); err != nil {
 		return nil, fmt.Errorf("fetch: %w", err)
 	}
-	res, ok := answer.(*fetch.Response)
-	if !ok {
-		return nil, errNoAnswer
-	}
-	b.quota.addThrottle(time.Duration(res.ThrottleTimeMs) * time.Millisecond)
+	b.quota.addThrottle(call.throttle)
 	switch {
-	case res.ErrorCode != 0:
-		return nil, kafka.Error(res.ErrorCode)
-	case len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1:
-		if res.ThrottleTimeMs > 0 {
-			return nil, errThrottled
-		}
+	case call.code != 0:
+		return nil, kafka.Error(call.code)
+	case call.answered:
+		return call, nil
+	case call.throttle > 0:
+		return nil, errThrottled
+	default:
 		return nil, errNoAnswer
 	}
-	p := &res.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 {
-		return nil, kafka.Error(p.ErrorCode)
-	}
-	if p.RecordSet.Records == nil {
-		p.RecordSet.Records = kafka.NewRecordReader()
-	}
-	return p, nil
 }
 
 // checkLastSeen checks that the last record is still there, drops what lies before offset, and remembers the new last
@@ -285,12 +278,12 @@ func (b *Bus) checkLastSeen(
 // handleOutOfRange finds out whether the start of the log has moved on past from, or the log ends before it. If from
 // is now within the log again, it was not a moment ago: the log was lost, and grows.
 func (b *Bus) handleOutOfRange(
-	ctx context.Context, g *generation, topic string, from, offset int64,
+	ctx context.Context, topic string, from, offset int64,
 ) ([]federation.Record, int64, error) {
-	first, err := firstOffset(ctx, g, topic)
+	first, err := b.firstOffset(ctx, topic)
 	switch {
 	case err != nil:
-		return nil, 0, b.handleFault(ctx, g, topic, err)
+		return nil, 0, b.handleFault(ctx, topic, err)
 	case first > from:
 		return nil, max(first, offset), nil
 	default:
@@ -298,63 +291,24 @@ func (b *Bus) handleOutOfRange(
 	}
 }
 
-func firstOffset(ctx context.Context, g *generation, topic string) (int64, error) {
-	res, err := g.client.ListOffsets(ctx, &kafka.ListOffsetsRequest{
-		Topics: map[string][]kafka.OffsetRequest{topic: {kafka.FirstOffsetOf(0)}},
-	})
+func (b *Bus) firstOffset(ctx context.Context, topic string) (int64, error) {
+	leader, err := b.layout.leaderOf(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	res, err := responseAs[*listoffsets.Response](b.transport.ask(ctx, leader, &listoffsets.Request{
+		ReplicaID: -1, Topics: []listoffsets.RequestTopic{{Topic: topic, Partitions: []listoffsets.RequestPartition{{
+			CurrentLeaderEpoch: -1, Timestamp: kafka.FirstOffset,
+		}}}},
+	}))
 	if err != nil {
 		return 0, fmt.Errorf("list offsets: %w", err)
 	}
-	for _, p := range res.Topics[topic] {
-		if p.Partition == 0 {
-			return p.FirstOffset, p.Error
-		}
+	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+		return 0, errNoAnswer
 	}
-	return 0, kafka.UnknownTopicOrPartition
+	p := res.Topics[0].Partitions[0]
+	return p.Offset, codeError(p.ErrorCode, "")
 }
 
-// readAll copies the records from offset on out of a batch. A record larger than RecordMax cannot be a parcel and is
-// returned as an empty one, which is refused as a parcel too; so do a record without a value and a transaction's mark.
-func readAll(r kafka.RecordReader, offset int64) ([]federation.Record, error) {
-	var out []federation.Record
-	for {
-		rec, err := r.ReadRecord()
-		if errors.Is(err, io.EOF) {
-			return out, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("kafkabus: read record: %w", err)
-		}
-		value, err := readValue(rec)
-		if err != nil {
-			return nil, err
-		}
-		if rec.Offset >= offset {
-			out = append(out, federation.Record{Offset: rec.Offset, Value: value})
-		}
-	}
-}
-
-func readValue(rec *kafka.Record) ([]byte, error) {
-	if rec.Key != nil {
-		_ = rec.Key.Close()
-	}
-	if rec.Value == nil {
-		return nil, nil
-	}
-	defer func() { _ = rec.Value.Close() }()
-	if rec.Value.Len() > federation.RecordMax {
-		return nil, nil
-	}
-	value, err := protocol.ReadAll(rec.Value)
-	if err != nil {
-		return nil, fmt.Errorf("kafkabus: read record: %w", err)
-	}
-	return value, nil
-}
-
-// isMissingTopic: kafka-go does not know the topic, or the broker does not.
-func isMissingTopic(err error) bool {
-	return errors.Is(err, kafka.UnknownTopicOrPartition) || errors.Is(err, protocol.ErrNoTopic) ||
-		errors.Is(err, protocol.ErrNoPartition)
-}
+func isMissingTopic(err error) bool { return errors.Is(err, kafka.UnknownTopicOrPartition) }

@@ -62,8 +62,8 @@ func (g *handshakeConn) Read(p []byte) (int, error) {
 
 var errBrokerClosed = errors.New("the broker closed the connection")
 
-// closeCause is the cause that a Trouble gets when the broker closes the connection. It hides io.EOF, since kafka-go
-// replaces an error that wraps it by one of its own.
+// closeCause is the cause that a Trouble gets when the broker closes the connection. It hides io.EOF, which kafka-go's
+// decoder would replace with an error of its own.
 func closeCause(err error) error {
 	if errors.Is(err, io.EOF) {
 		return errBrokerClosed

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -23,24 +22,7 @@ import (
 	"gongji/federation/kafkabus"
 )
 
-// leftMax is how long a goroutine may outlive its bus: kafka-go keeps a connection that was made while its transport
-// was given up until the idle timeout (see newGeneration).
-const leftMax = 35 * time.Second
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	for began := time.Now(); code == 0; { // Find looks for about a second by itself
-		err := goleak.Find()
-		if err == nil {
-			break
-		}
-		if time.Since(began) > leftMax {
-			fmt.Fprintln(os.Stderr, err)
-			code = 1
-		}
-	}
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var (
 	lane = federation.Lane{From: federationtest.Beijing, To: federationtest.Shanghai}
@@ -237,15 +219,17 @@ func TestRefusedIsNotRepeated(t *testing.T) {
 // TestErrorsOfTheBroker: each is passed over within one Publish or a few Fetches.
 func TestErrorsOfTheBroker(t *testing.T) {
 	t.Parallel()
-	b := newBroker(t, "")
-	bus := newBus(t, kafkabus.Options{Brokers: []string{b.addr()}, CreateTopics: true})
+	runVirtual(t, 1, passBrokerErrors)
+}
+
+func passBrokerErrors(t *testing.T, c *kfake.Cluster, bus *kafkabus.Bus) {
 	offset := int64(0)
 	for _, e := range []*kerr.Error{
 		kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.RequestTimedOut, kerr.NotEnoughReplicas,
 		kerr.NotEnoughReplicasAfterAppend, kerr.UnknownServerError, kerr.KafkaStorageError, kerr.UnknownTopicOrPartition,
 	} {
 		for _, key := range []kmsg.Key{kmsg.Produce, kmsg.Fetch} {
-			b.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: e, Count: 2})
+			c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: e, Count: 2})
 		}
 		if err := federationtest.Publish(t.Context(), bus, lane, []byte(e.Message)); err != nil {
 			t.Fatalf("%s: %v", e.Message, err)

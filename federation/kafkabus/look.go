@@ -6,12 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
-	"slices"
 
 	"github.com/segmentio/kafka-go"
-	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"gongji/federation"
@@ -43,22 +40,17 @@ func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane) (Trouble
 		return nil, err
 	}
 	defer cancel()
-	inner, cancelTimeout := context.WithTimeout(inner, b.o.RequestTimeout)
-	defer cancelTimeout()
-	g := b.currentGeneration()
-	topics := make([]string, len(lanes)) // none is no topic, not every topic
+	topics := make([]string, len(lanes))
 	for i, l := range lanes {
 		topics[i] = l.Topic()
 	}
-	layout, err := g.fetchMetadata(inner, topics...)
+	layout, err := b.layout.fetch(inner, &metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true})
 	if err == nil {
-		troubles := b.findTroubles(inner, g, layout, lanes)
-		if len(troubles) == 0 {
-			b.awaitTopics(inner, topics)
-		}
-		return troubles, nil
+		return b.findTroubles(inner, layout, lanes), nil
 	}
-	b.replaceGeneration(g)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
+	}
 	if b.life.Err() != nil {
 		return nil, federation.ErrClosed
 	}
@@ -69,9 +61,7 @@ func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane) (Trouble
 }
 
 // findTroubles finds what is missing in a layout: topics, and rights on them.
-func (b *Bus) findTroubles(
-	ctx context.Context, g *generation, layout *metadata.Response, lanes []federation.Lane,
-) Troubles {
+func (b *Bus) findTroubles(ctx context.Context, layout *metadata.Response, lanes []federation.Lane) Troubles {
 	var missing, forbidden []string
 	byTopic := make(map[string]federation.Lane, len(lanes))
 	for _, l := range lanes {
@@ -97,7 +87,9 @@ func (b *Bus) findTroubles(
 	if !b.o.CreateTopics {
 		return append(out, &Trouble{Kind: TroubleTopic, Names: missing})
 	}
-	if err := b.createTopics(ctx, g, missing, b.o.Replication); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, b.transport.timeout())
+	defer cancel()
+	if err := b.createTopics(ctx, missing, b.o.Replication); err != nil {
 		out = append(out, &Trouble{Kind: TroubleTopic, Names: missing, Cause: err})
 	}
 	return out
@@ -106,87 +98,15 @@ func (b *Bus) findTroubles(
 // operationsUnknown is what a broker says that does not tell which operations are allowed.
 const operationsUnknown = math.MinInt32
 
-// mayUse: this region may write to its own lane, and read from a lane to it. operations is a set of bits, one for each
-// kafka.ACLOperationType.
+// mayUse reports whether this region may write to a topic that another region reads, or read any other topic.
+// operations has one bit for each kafka.ACLOperationType.
 func (b *Bus) mayUse(l federation.Lane, operations int32) bool {
 	if operations == operationsUnknown || b.o.Self == "" {
 		return true
 	}
 	needs := kafka.ACLOperationTypeRead
-	if l.From == b.o.Self {
+	if l.To != "" && l.To != b.o.Self {
 		needs = kafka.ACLOperationTypeWrite
 	}
 	return operations&(1<<needs) != 0
-}
-
-// fetchMetadata asks a broker for topics, and what may be done with them. kafka.Client answers the same question from
-// its memory, where a topic that is missing and one that may not be seen are the same.
-func (g *generation) fetchMetadata(ctx context.Context, topics ...string) (*metadata.Response, error) {
-	answer, err := g.transport.RoundTrip(ctx, g.client.Addr, &freshLayout{
-		clientID: g.transport.ClientID,
-		request:  metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true},
-	})
-	if err != nil {
-		return nil, fmt.Errorf("query a broker: %w", err)
-	}
-	res, ok := answer.(*freshLayout)
-	if !ok {
-		return nil, errNoAnswer
-	}
-	return &res.response, nil
-}
-
-// awaitTopics waits until the cached layout has the topics, so that Publish and Fetch work as soon as Ready has
-// returned.
-func (b *Bus) awaitTopics(ctx context.Context, topics []string) {
-	for ctx.Err() == nil {
-		g := b.currentGeneration()
-		if g.hasTopics(ctx, topics) {
-			return
-		}
-		b.replaceGeneration(g)
-		sleepContext(ctx, backoffMin)
-	}
-}
-
-// hasTopics: the topics are in the layout that kafka-go remembers.
-func (g *generation) hasTopics(ctx context.Context, topics []string) bool {
-	if len(topics) == 0 {
-		return true
-	}
-	layout, err := g.client.Metadata(ctx, &kafka.MetadataRequest{Topics: topics})
-	return err == nil && !slices.ContainsFunc(layout.Topics, func(t kafka.Topic) bool { return t.Error != nil })
-}
-
-// freshLayout is a Metadata request that kafka-go passes on, and its answer.
-type freshLayout struct {
-	clientID string
-	version  int16
-	request  metadata.Request
-	response metadata.Response
-}
-
-var _ protocol.RawExchanger = (*freshLayout)(nil)
-
-// ApiKey is that of Metadata.
-func (f *freshLayout) ApiKey() protocol.ApiKey { return protocol.Metadata } //nolint:revive // as kafka-go has it
-
-// Required takes the version that the connection has agreed on.
-func (f *freshLayout) Required(versions map[protocol.ApiKey]int16) bool {
-	f.version = versions[protocol.Metadata]
-	return true
-}
-
-// RawExchange sends the request and reads its answer.
-func (f *freshLayout) RawExchange(rw io.ReadWriter) (protocol.Message, error) {
-	answer, err := protocol.RoundTrip(rw, f.version, 1, f.clientID, &f.request)
-	if err != nil {
-		return nil, err //nolint:wrapcheck // kafka-go looks at it
-	}
-	res, ok := answer.(*metadata.Response)
-	if !ok {
-		return nil, errNoAnswer
-	}
-	f.response = *res
-	return f, nil
 }

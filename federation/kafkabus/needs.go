@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"gongji/federation"
 )
@@ -84,20 +85,19 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 		return err
 	}
 	defer cancel()
-	g := b.currentGeneration()
-	if _, err = g.fetchMetadata(inner); err != nil { // says at once why nobody can be reached
+	if _, err = b.layout.fetch(inner, &metadata.Request{}); err != nil { // finds the controller
 		return b.callError(ctx, b.troubleOf("", err))
 	}
-	if err = b.createTopics(inner, g, n.Topics, n.Replicas); err != nil {
+	if err = b.createTopics(inner, n.Topics, n.Replicas); err != nil {
 		return b.callError(ctx, err)
 	}
-	if err = g.createACLs(inner, n); err != nil {
+	if err = b.createACLs(inner, n); err != nil {
 		return b.callError(ctx, b.troubleOf("", err))
 	}
 	return nil
 }
 
-func (g *generation) createACLs(ctx context.Context, n Needs) error {
+func (b *Bus) createACLs(ctx context.Context, n Needs) error {
 	req := &kafka.CreateACLsRequest{}
 	for i, t := range slices.Concat(n.Write, n.Read) {
 		operation := kafka.ACLOperationTypeRead
@@ -109,7 +109,7 @@ func (g *generation) createACLs(ctx context.Context, n Needs) error {
 			Principal: n.Principal, Host: "*", Operation: operation, PermissionType: kafka.ACLPermissionTypeAllow,
 		})
 	}
-	res, err := g.client.CreateACLs(ctx, req)
+	res, err := b.transport.admin().CreateACLs(ctx, req)
 	if err != nil {
 		return fmt.Errorf("create ACLs: %w", err)
 	}

@@ -50,9 +50,10 @@ type Options struct {
 	// Replication is the replication factor of topics that are made. Default 1.
 	Replication int
 
-	// DialTimeout bounds a connection's making, without TLS and login, which may take a RequestTimeout. Default 1 s.
+	// DialTimeout limits the time to open a connection, without TLS and the login. Default 1 s.
 	DialTimeout time.Duration
-	// RequestTimeout bounds one attempt of one request; a broker that hangs costs this once. Default 2 s.
+	// RequestTimeout limits one attempt of one request. It is extended by up to 10 s while the brokers respond slowly.
+	// Default 2 s.
 	RequestTimeout time.Duration
 	// AckTimeout is how long the broker is told to wait for the in-sync replicas, and an attempt to publish for the
 	// broker. Default 15 s: longer than Kafka takes to drop a replica that is gone (broker.session.timeout.ms, 9 s), half
@@ -60,7 +61,7 @@ type Options struct {
 	AckTimeout time.Duration
 	// PublishTimeout is how long a Publish begins new attempts. Default 10 s.
 	PublishTimeout time.Duration
-	// FetchWait is how long a Fetch waits at the broker when there is nothing. Default 500 ms, at most 1 s.
+	// FetchWait is how long a Fetch waits at the broker when there is nothing. The default and maximum is 1 s.
 	FetchWait time.Duration
 	// FetchBytes bounds one batch; at least one record comes, whatever its size. Default 2 MiB.
 	FetchBytes int
@@ -99,7 +100,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.RequestTimeout = cmp.Or(o.RequestTimeout, 2*time.Second)
 	o.AckTimeout = cmp.Or(o.AckTimeout, 15*time.Second)
 	o.PublishTimeout = cmp.Or(o.PublishTimeout, 10*time.Second)
-	o.FetchWait = cmp.Or(o.FetchWait, 500*time.Millisecond)
+	o.FetchWait = cmp.Or(o.FetchWait, time.Second)
 	o.FetchBytes = cmp.Or(o.FetchBytes, 2<<20)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o, nil

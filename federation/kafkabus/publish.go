@@ -3,6 +3,7 @@ package kafkabus
 // This file appends a parcel to a lane, and returns when every in-sync replica has it.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,10 @@ import (
 
 // acksAll: the leader answers when every in-sync replica has the record.
 const acksAll = -1
+
+// publishingMax limits the concurrent requests for one topic, so that a topic whose replicas are slow cannot occupy all
+// connections to its broker.
+const publishingMax = 4
 
 // errLeaderChanged: another broker leads the topic than the one that was asked; its answer may never come.
 var errLeaderChanged = errors.New("kafkabus: the topic's leader changed after the record was sent")
@@ -39,11 +44,12 @@ func (b *Bus) publishRecord(ctx context.Context, l federation.Lane, key, value [
 		return err
 	}
 	defer cancel()
-	policy := newBackoff()
+	policy := newBackoff(backoffMax)
 	policy.MaxElapsedTime = b.o.PublishTimeout
 	state := b.laneState(l)
+	value = bytes.Clone(value) // a request can outlive this call
 	err = backoff.Retry(func() error {
-		attempt := b.publishOnce(inner, l.Topic(), key, value)
+		attempt := b.publishOnce(inner, l.Topic(), state, key, value)
 		state.publish.logChange(b.log, l, "publish", attempt)
 		return attempt
 	}, backoff.WithContext(policy, inner))
@@ -53,66 +59,67 @@ func (b *Bus) publishRecord(ctx context.Context, l federation.Lane, key, value [
 	return nil
 }
 
-func newBackoff() *backoff.ExponentialBackOff {
+func newBackoff(longest time.Duration) *backoff.ExponentialBackOff {
 	return backoff.NewExponentialBackOff(
-		backoff.WithInitialInterval(backoffMin), backoff.WithMaxInterval(backoffMax),
+		backoff.WithInitialInterval(backoffMin), backoff.WithMaxInterval(longest),
 		backoff.WithMultiplier(2), backoff.WithRandomizationFactor(0.5), backoff.WithMaxElapsedTime(0),
 	)
 }
 
-func (b *Bus) publishOnce(ctx context.Context, topic string, key, value []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, b.o.AckTimeout+b.o.RequestTimeout+b.quota.remaining())
+func (b *Bus) publishOnce(ctx context.Context, topic string, state *lane, key, value []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, b.o.AckTimeout+b.transport.timeout()+b.quota.remaining())
 	defer cancel()
-	g := b.currentGeneration()
-	ctx, release := b.leaderContext(ctx, g, topic)
+	select {
+	case state.publishing <- struct{}{}:
+		defer func() { <-state.publishing }()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for earlier records of the topic: %w", ctx.Err())
+	}
+	leader, err := b.layout.leaderOf(ctx, topic)
+	if err != nil {
+		return b.handleFault(ctx, topic, err)
+	}
+	ctx, release := b.leaderContext(ctx, topic, leader)
 	defer release()
-	err := b.sendProduce(ctx, g, topic, kafka.Record{Key: kafka.NewBytes(key), Value: kafka.NewBytes(value)})
-	if err == nil {
+	err = b.sendProduce(ctx, leader, topic, kafka.Record{Key: kafka.NewBytes(key), Value: kafka.NewBytes(value)})
+	switch {
+	case err == nil:
 		return nil
+	case errors.Is(context.Cause(ctx), errLeaderChanged):
+		return errLeaderChanged
+	default:
+		return b.handleFault(ctx, topic, err)
 	}
-	if errors.Is(context.Cause(ctx), errLeaderChanged) {
-		err = errLeaderChanged
-	}
-	return b.handleFault(ctx, g, topic, err)
 }
 
 // sendProduce sends one record. It speaks the protocol itself: kafka.Client tells the broker to wait half a second for
 // the replicas, or half of what the request may take. A replica that is slower than that has the record
 // nevertheless, and every repeat puts another copy into the log.
-func (b *Bus) sendProduce(ctx context.Context, g *generation, topic string, record kafka.Record) error {
-	answer, err := g.transport.RoundTrip(ctx, g.client.Addr, &produce.Request{
+func (b *Bus) sendProduce(ctx context.Context, leader, topic string, record kafka.Record) error {
+	res, err := responseAs[*produce.Response](b.transport.poolOf(leader, forPublish).roundTrip(ctx, &produce.Request{
 		Acks: acksAll, Timeout: int32(b.o.AckTimeout.Milliseconds()), //nolint:gosec // withDefaults bounds it
 		Topics: []produce.RequestTopic{{Topic: topic, Partitions: []produce.RequestPartition{{
 			RecordSet: protocol.RecordSet{Records: kafka.NewRecordReader(record)},
 		}}}},
-	})
+	}))
 	if err != nil {
 		return fmt.Errorf("produce: %w", err)
 	}
-	res, ok := answer.(*produce.Response)
-	if !ok || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
 		return errNoAnswer
 	}
 	b.quota.addThrottle(time.Duration(res.ThrottleTimeMs) * time.Millisecond)
 	p := res.Topics[0].Partitions[0]
-	switch {
-	case p.ErrorCode == 0:
-		return nil
-	case p.ErrorMessage != "":
-		return fmt.Errorf("%w: %s", kafka.Error(p.ErrorCode), p.ErrorMessage)
-	default:
-		return kafka.Error(p.ErrorCode)
-	}
+	return codeError(p.ErrorCode, p.ErrorMessage)
 }
 
 // leaderContext ends the context when another broker leads the topic than now: the broker that was asked is gone or
 // hangs, and the full wait for its answer would only delay the repeat.
-func (b *Bus) leaderContext(ctx context.Context, g *generation, topic string) (context.Context, func()) {
-	leader := g.leaderOf(ctx, topic)
+func (b *Bus) leaderContext(ctx context.Context, topic, leader string) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	watch := time.AfterFunc(b.o.RequestTimeout, func() { // nearly all answers come earlier, and cost no goroutine
 		for ; ctx.Err() == nil; sleepContext(ctx, b.o.RequestTimeout) {
-			if now := b.currentGeneration().leaderOf(ctx, topic); now != noLeader && now != leader {
+			if now, err := b.layout.lookUp(ctx, topic); err == nil && now != leader {
 				cancel(errLeaderChanged)
 			}
 		}

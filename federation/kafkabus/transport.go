@@ -1,146 +1,141 @@
 package kafkabus
 
-// This file keeps the connections to the brokers, and replaces those that hang.
+// This file sends requests to the brokers. It replaces kafka.Transport, which cannot refresh one topic's metadata, and
+// closes a connection whenever a response is late (docs/adr/0005-kafka-fetch-loop.md).
 
 import (
 	"context"
-	"maps"
+	"errors"
+	"fmt"
+	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
 )
 
-// metadataTTL bounds how old the known layout of the brokers may be. It is also how long kafka-go waits for one
-// answer about it, so it is not made smaller. After an error the layout is learnt anew at once, see generation.
-const metadataTTL = 2 * time.Second
+// purpose is what a connection is used for. A broker stops reading a connection that has exceeded a quota, so each
+// purpose has its own connections.
+type purpose int
 
-// replaceInterval is the shortest life of a generation, so that many failing lanes make one new transport, not many.
-const replaceInterval = 200 * time.Millisecond
+const (
+	forControl purpose = iota
+	forPublish
+	forFetch
+)
 
-// generation is one kafka.Transport with its client. A transport keeps a layout that may be stale and pooled
-// connections that may be dead, and finds out on its own only slowly; so after an error it is replaced as a whole.
-// Requests of other lanes under way on it end as they would have: each has a connection of its own, since kafka-go
-// gives a connection to one request at a time. So a fetch that waits at the broker delays no other request.
-type generation struct {
-	client    *kafka.Client
-	transport *kafka.Transport
-	born      time.Time
+// connectionsMax limits the connections to one broker. Each lane that is being read occupies one.
+var connectionsMax = [...]int{forControl: 4, forPublish: 32, forFetch: lanesMax}
+
+type poolKey struct {
+	address string
+	purpose purpose
 }
 
-func (b *Bus) newGeneration() *generation {
-	t := &kafka.Transport{
-		Dial:        b.dial,
-		DialTimeout: (b.o.DialTimeout + b.o.RequestTimeout) * time.Duration(len(b.o.Brokers)),
-		IdleTimeout: 30 * time.Second,
-		MetadataTTL: metadataTTL,
-		ClientID:    b.o.ClientID,
-		SASL:        b.o.SASL,
-		Context:     b.life,
+// transport has the connections to all brokers.
+type transport struct {
+	bus  *Bus
+	seed atomic.Uint32 // selects the address in Options.Brokers that is asked first
+
+	mu        sync.Mutex
+	pools     map[poolKey]*pool
+	slack     time.Duration
+	slackEnds time.Time
+}
+
+func newTransport(b *Bus) *transport {
+	t := &transport{bus: b, pools: map[poolKey]*pool{}}
+	t.seed.Store(rand.Uint32() >> 1) //nolint:gosec // only spreads the load over the brokers
+	return t
+}
+
+func (t *transport) poolOf(address string, use purpose) *pool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	key := poolKey{address, use}
+	if t.pools[key] == nil {
+		t.pools[key] = &pool{transport: t, poolKey: key, backoff: newBackoff(reconnectMax)}
 	}
-	return &generation{
-		client:    &kafka.Client{Addr: kafka.TCP(b.o.Brokers...), Transport: t},
-		transport: t,
-		born:      time.Now(),
+	return t.pools[key]
+}
+
+// dropIdle closes the idle connections to one broker.
+func (t *transport) dropIdle(address string) {
+	for use := range purpose(len(connectionsMax)) {
+		t.poolOf(address, use).dropIdle()
 	}
 }
 
-// noLeader: the layout names none, or is not known.
-const noLeader = -1
+// A slow response extends all timeouts by twice its delay, up to slackMax, for the next slackLife. A dead broker sends
+// no response, so it is still detected after RequestTimeout.
+const (
+	slackMax  = 10 * time.Second
+	slackLife = 30 * time.Second
+)
 
-// leaderOf is the id of the broker that leads the topic, as the layout has it that is known.
-func (g *generation) leaderOf(ctx context.Context, topic string) int {
-	layout, err := g.client.Metadata(ctx, &kafka.MetadataRequest{Topics: []string{topic}})
-	if err != nil || len(layout.Topics) != 1 || len(layout.Topics[0].Partitions) != 1 {
-		return noLeader
-	}
-	leads := layout.Topics[0].Partitions[0]
-	if leads.Error != nil || leads.Leader.Host == "" {
-		return noLeader
-	}
-	return leads.Leader.ID
-}
-
-// currentGeneration returns the generation in use.
-func (b *Bus) currentGeneration() *generation {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.gen
-}
-
-// replaceGeneration replaces g by a new generation, unless that was done already, or g is younger than replaceInterval.
-func (b *Bus) replaceGeneration(g *generation) {
-	b.mu.Lock()
-	if b.gen != g || b.life.Err() != nil || time.Since(g.born) < replaceInterval {
-		b.mu.Unlock()
+// noteDelay records how long a broker took to respond.
+func (t *transport) noteDelay(d time.Duration) {
+	if d < t.bus.o.RequestTimeout/2 {
 		return
 	}
-	b.gen = b.newGeneration()
-	b.mu.Unlock()
-	g.transport.CloseIdleConnections()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Now().After(t.slackEnds) {
+		t.slack = 0
+	}
+	t.slack, t.slackEnds = max(t.slack, min(2*d, slackMax)), time.Now().Add(slackLife)
 }
 
-// dial gives each address its own share of time and keeps account of the connection, so that Close can end it.
-func (b *Bus) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	dialing, cancel := context.WithTimeout(ctx, b.o.DialTimeout)
+// timeout is the time for one request, without any wait that the request itself asks for.
+func (t *transport) timeout() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Now().After(t.slackEnds) {
+		return t.bus.o.RequestTimeout
+	}
+	return t.bus.o.RequestTimeout + t.slack
+}
+
+// askAny sends a request that any broker can answer and that is safe to repeat. It tries each configured address, and
+// starts with the one that responded last.
+func (t *transport) askAny(ctx context.Context, request protocol.Message) (protocol.Message, error) {
+	brokers := t.bus.o.Brokers
+	var err error
+	for range brokers {
+		seed := t.seed.Load()
+		var response protocol.Message
+		if response, err = t.ask(ctx, brokers[int(seed)%len(brokers)], request); err == nil || ctx.Err() != nil {
+			return response, err
+		}
+		t.seed.CompareAndSwap(seed, seed+1)
+	}
+	return nil, err
+}
+
+func (t *transport) ask(ctx context.Context, address string, request protocol.Message) (protocol.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout())
 	defer cancel()
-	c, err := b.o.Dial(dialing, network, address)
-	if err != nil {
-		return nil, err //nolint:wrapcheck // kafka-go looks at it
+	p := t.poolOf(address, forControl)
+	response, err := p.roundTrip(ctx, request)
+	if errors.Is(err, errBroken) { // the broker may have restarted while the connection was idle
+		return p.roundTrip(ctx, request)
 	}
-	if c, err = b.conns.addConn(c); err != nil {
-		return nil, err
-	}
-	ctx, cancelTLS := context.WithTimeout(ctx, b.o.RequestTimeout)
-	defer cancelTLS()
-	if c, err = b.startTLS(ctx, c, address); err != nil {
-		return nil, err
-	}
-	return b.watchHandshake(c, address), nil
+	return response, err
 }
 
-// connSet is the open connections.
-type connSet struct {
-	mu     sync.Mutex
-	closed bool
-	open   map[*connEntry]struct{}
+// admin returns a client for the requests that change topics, ACLs and quotas.
+func (t *transport) admin() *kafka.Client {
+	return &kafka.Client{Addr: kafka.TCP(t.bus.o.Brokers...), Transport: t}
 }
 
-// connEntry leaves its set when it is closed.
-type connEntry struct {
-	net.Conn
-	set *connSet
-}
-
-func (s *connSet) addConn(c net.Conn) (net.Conn, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		_ = c.Close()
-		return nil, net.ErrClosed
+// RoundTrip sends a request of admin to the broker that the latest metadata names as the controller.
+func (t *transport) RoundTrip(ctx context.Context, _ net.Addr, request kafka.Request) (kafka.Response, error) {
+	address := t.bus.layout.controllerAddress()
+	if address == "" {
+		return nil, fmt.Errorf("the cluster has no controller: %w", kafka.NotController)
 	}
-	t := &connEntry{Conn: c, set: s}
-	s.open[t] = struct{}{}
-	return t, nil
-}
-
-// Close closes the connection and forgets it.
-func (c *connEntry) Close() error {
-	c.set.mu.Lock()
-	delete(c.set.open, c)
-	c.set.mu.Unlock()
-	return c.Conn.Close()
-}
-
-// closeAll closes every connection and refuses new ones.
-func (s *connSet) closeAll() {
-	s.mu.Lock()
-	s.closed = true
-	all := slices.Collect(maps.Keys(s.open))
-	s.mu.Unlock()
-	for _, c := range all {
-		_ = c.Close()
-	}
+	return t.poolOf(address, forControl).roundTrip(ctx, request)
 }

@@ -24,6 +24,8 @@ type busWatch struct {
 	troubles  *prometheus.GaugeVec
 	reachable prometheus.Gauge
 	declared  *federation.Directory // whose peers have their series
+	watched   *federation.Directory // whose routes topics checks
+	topics    *kafkabus.Watch
 }
 
 func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
@@ -50,22 +52,27 @@ type inspectableBus interface {
 	Look(ctx context.Context, lanes []federation.Lane) (kafkabus.Troubles, error)
 }
 
-// checkBus checks all lanes of the region and reports whether nothing is wrong.
+// lookAtBus checks some of the region's topics. An inspectable bus limits the time itself.
+func (n *Node) lookAtBus(ctx context.Context, lanes []federation.Lane) (kafkabus.Troubles, error) {
+	if bus, ok := n.bus.(inspectableBus); ok {
+		return bus.Look(ctx, lanes)
+	}
+	ctx, cancel := context.WithTimeout(ctx, busEvery)
+	defer cancel()
+	return nil, n.bus.Ready(ctx, lanes)
+}
+
+// checkBus checks the region's topics and reports whether nothing is wrong.
 func (n *Node) checkBus(ctx context.Context) bool {
 	dir := n.ledger.InForce().Directory
 	if dir == nil {
 		return true
 	}
 	n.declarePeers(dir)
-	ctx, cancel := context.WithTimeout(ctx, busEvery)
-	defer cancel()
-	var troubles kafkabus.Troubles
-	var err error
-	if bus, ok := n.bus.(inspectableBus); ok {
-		troubles, err = bus.Look(ctx, dir.Lanes(n.self))
-	} else {
-		err = n.bus.Ready(ctx, dir.Lanes(n.self))
+	if w := n.busWatch; w.watched != dir {
+		w.watched, w.topics = dir, kafkabus.NewWatch(n.lookAtBus, kafkabus.RoutesOf(dir, n.self, n.cfg.Kafka.PairTopics))
 	}
+	troubles, err := n.busWatch.topics.Look(ctx)
 	if errors.Is(err, context.Canceled) { // the node ends
 		return false
 	}

@@ -1,0 +1,94 @@
+package kafkabus
+
+// This file repeats the check of a region's topics, at a cost that does not grow with their number.
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/federation"
+)
+
+// RoutesOf returns the topics that a region uses according to the directory, and the lanes with the peers in
+// pairTopics, with which it keeps pair topics in addition to the inboxes.
+func RoutesOf(d *federation.Directory, self federation.Region, pairTopics []string) []federation.Lane {
+	routes := d.Routes(self)
+	for _, code := range slices.Compact(slices.Sorted(slices.Values(pairTopics))) {
+		if peer := federation.Region(code); d.ByInbox(self, peer) {
+			routes = append(routes, federation.Lane{From: self, To: peer}, federation.Lane{From: peer, To: self})
+		}
+	}
+	return routes
+}
+
+const (
+	// sampleSize is the number of topics that every check of a Watch covers, not counting those with a problem.
+	sampleSize = 6
+	// fullCheckEvery is how often a Watch checks all topics while its sample does not change.
+	fullCheckEvery = time.Minute
+)
+
+// Watch repeats Look for one list of lanes. Each call checks a sample: the first lanes, and some that had a problem.
+// All lanes are checked when the sample's result changes, and once a minute. A Watch is not safe for concurrent use.
+type Watch struct {
+	look  func(context.Context, []federation.Lane) (Troubles, error)
+	lanes []federation.Lane
+
+	checked  time.Time // when all lanes were checked
+	troubles Troubles  // the result of that check
+	sample   []federation.Lane
+}
+
+// NewWatch returns a Watch that calls look, which is usually Bus.Look. The region's own inbox should be the first lane.
+func NewWatch(look func(context.Context, []federation.Lane) (Troubles, error), lanes []federation.Lane) *Watch {
+	return &Watch{look: look, lanes: lanes}
+}
+
+// Look returns the current problems. Its errors are those of Bus.Look.
+func (w *Watch) Look(ctx context.Context) (Troubles, error) {
+	if len(w.lanes) <= sampleSize {
+		return w.look(ctx, w.lanes)
+	}
+	if time.Since(w.checked) < fullCheckEvery {
+		found, err := w.look(ctx, w.sample)
+		if err != nil {
+			return nil, err
+		}
+		if w.summarize(found) == w.summarize(w.troubles) {
+			return w.troubles, nil
+		}
+	}
+	troubles, err := w.look(ctx, w.lanes)
+	if err != nil {
+		return nil, err
+	}
+	w.checked, w.troubles, w.sample = time.Now(), troubles, slices.Clone(w.lanes[:sampleSize])
+	for _, t := range troubles {
+		shown := t.Names[:min(len(t.Names), namesShown)]
+		for _, l := range w.lanes[sampleSize:] {
+			if slices.Contains(shown, l.Topic()) {
+				w.sample = append(w.sample, l)
+			}
+		}
+	}
+	return troubles, nil
+}
+
+// summarize describes the troubles that affect the sample.
+func (w *Watch) summarize(troubles Troubles) string {
+	var parts []string
+	for _, t := range troubles {
+		if t.Kind != TroubleTopic && t.Kind != TroubleRight {
+			parts = append(parts, string(t.Kind))
+			continue
+		}
+		for _, l := range w.sample {
+			if slices.Contains(t.Names, l.Topic()) {
+				parts = append(parts, string(t.Kind), l.Topic())
+			}
+		}
+	}
+	return strings.Join(parts, " ")
+}
