@@ -41,6 +41,9 @@ func (c *dayChoice) callPeers(ctx context.Context, p *Program, method, verb stri
 		path := reconcilePath + "?day=" + url.QueryEscape(all.Days[0].Day)
 		all, err = fetchAnswer[admin.Days](ctx, p, c.remote, http.MethodGet, path, nil)
 	}
+	if err == nil && len(all.Days) == 0 && !c.wantsJSON() {
+		return p.print("No peer region has movements on this day. / 该业务日与各统筹区均无流水。\n")
+	}
 	for _, d := range all.Days {
 		path := reconcilePath + "/" + url.PathEscape(d.Peer) + "/" + url.PathEscape(d.Day) + verb
 		err = cmp.Or(err, c.callPeer(ctx, p, d.Peer, call{method, path, "application/x-ndjson", body}))
@@ -86,6 +89,9 @@ func (c *dayChoice) printDay(p *Program, d *admin.Day) error {
 	}
 	if d.Compared.IsZero() {
 		result = "not compared"
+		if d.Net != "" && d.Payable.Movements+d.Receivable.Movements == 0 && !d.Overdue {
+			result += ", no movements in this region"
+		}
 	}
 	err := p.print("%s  %s\n", line, result)
 	for i := 0; i < len(d.Differences) && err == nil; i++ {
@@ -145,7 +151,8 @@ func (c *reconcileShow) Run(ctx context.Context, p *Program) error {
 	if c.Day != "" {
 		return c.callPeers(ctx, p, http.MethodGet, "", nil)
 	}
-	all, err := fetchAnswer[admin.Days](ctx, p, c.remote, http.MethodGet, reconcilePath, nil)
+	path := reconcilePath + "?peer=" + url.QueryEscape(c.Peer) // a node of an older release ignores the filter
+	all, err := fetchAnswer[admin.Days](ctx, p, c.remote, http.MethodGet, path, nil)
 	days := slices.DeleteFunc(all.Days, func(d admin.Day) bool { return c.Peer != "" && d.Peer != c.Peer })
 	if err == nil && len(days) == 0 {
 		return c.callPeers(ctx, p, http.MethodGet, "", nil) // the node says why there is none

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strconv"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -142,6 +143,9 @@ func (n *Node) runSnapshots(ctx context.Context) error {
 	return n.newSnapshots().Run(ctx)
 }
 
+// stoppedNamedMax keeps the warning readable when a restore has stopped the links to all peers.
+const stoppedNamedMax = 10
+
 // linkWarnings names the links on which no new hold is taken. They stand in the state, so every node tells the same.
 func (n *Node) linkWarnings() []string {
 	links, err := n.exchange.Peers()
@@ -156,6 +160,9 @@ func (n *Node) linkWarnings() []string {
 	}
 	if len(stopped) == 0 {
 		return nil
+	}
+	if more := len(stopped) - stoppedNamedMax; more > 0 {
+		stopped = append(stopped[:stoppedNamedMax], strconv.Itoa(more)+" more")
 	}
 	return []string{"the links to these regions are stopped (for example, after a restore) and accept no new " +
 		"holds: " + strings.Join(stopped, ", ") +

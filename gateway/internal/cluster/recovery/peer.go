@@ -10,6 +10,8 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"gongji/federation"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -43,11 +45,35 @@ type peerReading struct {
 	keys     map[string]*federation.Directory // that trusted each of this region's keys
 	acks     map[federation.Ack]bool          // that this region has signed
 	rejected int
+	slot     *largeSlot
+}
+
+// largeSlot is one attempt's claim on the slots for large readings.
+type largeSlot struct {
+	slots *semaphore.Weighted
+	read  int // bytes
+	held  bool
+}
+
+// add counts the bytes of a page, and waits for a slot when the reading becomes large.
+func (s *largeSlot) add(ctx context.Context, bytes int) error {
+	if s.read += bytes; s.held || s.read <= largeBytes {
+		return nil
+	}
+	err := s.slots.Acquire(ctx, 1)
+	s.held = err == nil
+	return err
+}
+
+func (s *largeSlot) release() {
+	if s.held {
+		s.slots.Release(1)
+	}
 }
 
 // readPeer returns how many messages it has rejected or missed.
 func (r *Rebuilder) readPeer(
-	ctx context.Context, history *ledger.History, source *ledger.Source, found *facts,
+	ctx context.Context, history *ledger.History, source *ledger.Source, found *facts, slot *largeSlot,
 ) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
@@ -56,7 +82,7 @@ func (r *Rebuilder) readPeer(
 		return 0, err
 	}
 	p := &peerReading{
-		Rebuilder: r, source: source, found: found, roots: federation.NewRootCache(r.Sealer, 1),
+		Rebuilder: r, source: source, found: found, slot: slot, roots: federation.NewRootCache(r.Sealer, 1),
 		keys: map[string]*federation.Directory{}, acks: map[federation.Ack]bool{},
 		ask: ledger.RecoveryAsk{
 			Announcement: ledger.Announcement{Epoch: history.Epoch, KeyID: keyID, Signature: signature},
@@ -112,7 +138,7 @@ func (p *peerReading) fetchPage(ctx context.Context) ([]ledger.KeptMessage, erro
 	case tell.Waits != "":
 		return nil, errWaits
 	}
-	return tell.Messages, nil
+	return tell.Messages, p.slot.add(ctx, len(data))
 }
 
 func (p *peerReading) readOwnMessages(ctx context.Context) error {

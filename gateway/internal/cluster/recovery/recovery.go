@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"gongji/adapters"
 	"gongji/consensus"
@@ -31,7 +32,10 @@ const (
 	lastCallsWait = 3 * time.Second
 	// oldNodesWait lets old nodes see the new generation, even if one of their calls for it fails.
 	oldNodesWait = 12 * time.Second
-	peersMax     = 4 // peers that are read at the same time, which bounds the memory
+	// peersMax peers are read at the same time, so that those that do not respond delay the others very little.
+	peersMax = 32
+	// Only largeMax of those readings may exceed largeBytes, which bounds the memory.
+	largeMax, largeBytes = 4, 1 << 20
 )
 
 // Errors of Rebuilder.Ask.
@@ -63,13 +67,14 @@ func (r *Rebuilder) Run(ctx context.Context) error {
 	var work errgroup.Group
 	var busy sync.Map
 	work.SetLimit(peersMax)
+	large := semaphore.NewWeighted(largeMax)
 	for ; ctx.Err() == nil; leader.Pause(ctx, retryEvery) {
 		history := r.Ledger.InForce().History
 		if history.Stage == ledger.StageRestored {
 			continue
 		}
 		if history.IsPending(r.Self) {
-			r.rebuildFrom(ctx, &history, r.Self)
+			r.rebuildFrom(ctx, &history, r.Self, nil)
 			continue
 		}
 		for _, peer := range history.Unsettled {
@@ -79,7 +84,9 @@ func (r *Rebuilder) Run(ctx context.Context) error {
 			if _, running := busy.LoadOrStore(peer, true); !running {
 				work.Go(func() error {
 					defer busy.Delete(peer)
-					r.rebuildFrom(ctx, &history, peer)
+					slot := &largeSlot{slots: large}
+					defer slot.release()
+					r.rebuildFrom(ctx, &history, peer, slot)
 					return nil
 				})
 			}
@@ -89,7 +96,9 @@ func (r *Rebuilder) Run(ctx context.Context) error {
 }
 
 // rebuildFrom makes one attempt to read a source, and records the result.
-func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, region federation.Region) {
+func (r *Rebuilder) rebuildFrom(
+	ctx context.Context, history *ledger.History, region federation.Region, slot *largeSlot,
+) {
 	source, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (ledger.Source, error) {
 		return v.Source(region)
 	})
@@ -104,7 +113,7 @@ func (r *Rebuilder) rebuildFrom(ctx context.Context, history *ledger.History, re
 	case region == r.Self:
 		err = r.readCore(ctx, history, found)
 	default:
-		report.Rejected, err = r.readPeer(ctx, history, &source, found)
+		report.Rejected, err = r.readPeer(ctx, history, &source, found, slot)
 	}
 	if err == nil {
 		err = r.proposeFacts(ctx, report, found)

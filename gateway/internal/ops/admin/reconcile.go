@@ -9,7 +9,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"time"
 
 	"gongji/adapters"
@@ -86,30 +85,35 @@ func (s *Server) parseBusinessDay(text string) (date.Date, error) {
 	return day, nil
 }
 
-// listPairDays lists one day with every peer; without ?day= the last month's, and older ones that are overdue.
+// listPairDays lists one day with every peer. Without ?day= it lists the last month, and older days that are overdue.
+// With many peers and without ?peer=, it leaves out idle inbox peers, and closed days before yesterday.
 func (s *Server) listPairDays(_ http.ResponseWriter, q *http.Request) (any, error) {
-	r, asked, out := s.Exchange.Reconciler(), q.URL.Query().Get("day"), admin.Days{Days: []admin.Day{}}
+	r, in, out := s.Exchange.Reconciler(), s.Ledger.InForce(), admin.Days{Days: []admin.Day{}}
+	asked := q.URL.Query().Get("day")
 	last, err := s.parseBusinessDay(cmp.Or(asked, "today"))
-	peers, unlisted := r.ListAllPeers()
+	peers, unlisted := s.selectDayPeers(q.URL.Query().Get("peer"))
 	if err = cmp.Or(err, unlisted); err != nil {
 		return nil, err
 	}
-	first := last
-	if asked == "" {
-		first = last.AddDays(-reconcile.DaysMax)
+	many := len(peers) > 1 && len(in.Peers()) > admin.FewPeersMax
+	oldest, first := last.AddDays(-reconcile.DaysMax), last.AddDays(-daysListedMax)
+	switch {
+	case asked != "":
+		oldest, first = last, last
+	case many:
+		first = last - 1
 	}
 	err = s.readState(q.Context(), func(v ledger.View) error {
-		var all error
+		older, all := groupOpenDays(v, r.Self, oldest, first-1)
 		for _, peer := range peers {
 			days, failed := v.PairDays(peer, first, last)
-			if all = errors.Join(all, failed); len(days) == 0 && slices.Contains(r.ListPeers(), peer) {
+			days, all = append(older[peer], days...), errors.Join(all, failed)
+			if len(days) == 0 && (peer == r.Self || in.IsPeer(peer)) && (!many || !in.ByInbox(peer)) {
 				days = []ledger.PairDay{{Peer: peer, Day: last}}
 			}
 			for _, d := range days {
-				if last-d.Day <= daysListedMax || r.IsOverdue(&d) {
-					shown, unread := describePairDay(r, v, &d)
-					out.Days, all = append(out.Days, shown), errors.Join(all, unread)
-				}
+				shown, unread := describePairDay(r, v, &d)
+				out.Days, all = append(out.Days, shown), errors.Join(all, unread)
 			}
 		}
 		return all
@@ -117,12 +121,34 @@ func (s *Server) listPairDays(_ http.ResponseWriter, q *http.Request) (any, erro
 	return out, err
 }
 
+func groupOpenDays(
+	v ledger.View, self federation.Region, first, last date.Date,
+) (map[federation.Region][]ledger.PairDay, error) {
+	days, err := v.ListOpenDays(self, last)
+	byPeer := map[federation.Region][]ledger.PairDay{}
+	for _, d := range days {
+		if d.Day >= first {
+			byPeer[d.Peer] = append(byPeer[d.Peer], d)
+		}
+	}
+	return byPeer, err
+}
+
+// selectDayPeers returns the named peer, or all peers if the name is empty.
+func (s *Server) selectDayPeers(name string) ([]federation.Region, error) {
+	if name == "" {
+		return s.Exchange.Reconciler().ListAllPeers()
+	}
+	peer, err := s.findDayPeer(s.resolveRegion(name), true)
+	return []federation.Region{peer}, err
+}
+
 func describePairDay(r *reconcile.Reconciler, v ledger.View, d *ledger.PairDay) (admin.Day, error) {
 	out := admin.Day{
 		Peer: r.NamePeer(d.Peer), Day: d.Day.String(), State: d.State(), Overdue: r.IsOverdue(d), Compared: d.Compared,
 		Found: d.Differences,
 	}
-	if r.IsDone(d) {
+	if d.IsDone(r.Self) {
 		out.State = ledger.DayClosed
 	}
 	unread := v.Irregulars(out.Day, func(i *ledger.Irregular) bool {

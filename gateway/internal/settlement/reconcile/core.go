@@ -64,7 +64,7 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 		return r.readGently(ctx, func(v ledger.View) error { return c.checkEntries(v, page) })
 	})
 	slices.Sort(c.seen)
-	origins, unread := r.ListAllPeers()
+	origins, unread := c.listOrigins(ctx)
 	err = errors.Join(err, unread)
 	for _, origin := range origins {
 		for i := 0; i < parts && err == nil; i++ {
@@ -84,6 +84,24 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 		return strings.Compare(a.Here.Movement.ID, b.Here.Movement.ID)
 	})
 	return found, r.keepReport(ctx, r.Self, day, found)
+}
+
+// listOrigins lists this region and the peers that have movements in the day.
+func (c *coreComparison) listOrigins(ctx context.Context) ([]federation.Region, error) {
+	origins := []federation.Region{c.Self}
+	err := c.readState(ctx, func(v ledger.View) error {
+		for _, peer := range v.ListPastPeers(c.Self) {
+			d, err := v.PairDay(peer, c.day)
+			if err != nil {
+				return err
+			}
+			if d.Moved {
+				origins = append(origins, peer)
+			}
+		}
+		return nil
+	})
+	return origins, err
 }
 
 // readEntry reports false for what moves no money, or is not the gateway's.

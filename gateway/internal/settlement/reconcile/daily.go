@@ -1,8 +1,9 @@
 package reconcile
 
-// This file has the leader close past days by itself.
+// This file has the leader close past days automatically.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -23,7 +25,8 @@ import (
 const (
 	closeEvery = 10 * time.Minute // also how long after midnight late messages and slow clocks are waited for
 	countEvery = time.Minute
-	peersMax   = 4 // at once, so that a slow one does not hold up the others
+	peersMax   = 32 // at the same time, so that peers that do not respond delay the others very little
+	largeMax   = 4  // days of more than chainPage movements at the same time, because each takes a tenth of a core
 	// DaysMax is how far back days are looked after.
 	DaysMax = ledger.RequestDays
 )
@@ -40,11 +43,8 @@ func (r *Reconciler) ListPeers() []federation.Region {
 // ListAllPeers is ListPeers with the regions that have days here although their pair has left the directory.
 func (r *Reconciler) ListAllPeers() ([]federation.Region, error) {
 	return leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]federation.Region, error) {
-		listed := r.ListPeers()
-		removed := slices.DeleteFunc(v.ListPastPeers(r.Self), func(p federation.Region) bool {
-			return slices.Contains(listed, p)
-		})
-		return append(listed, removed...), nil
+		removed := slices.DeleteFunc(v.ListPastPeers(r.Self), r.Ledger.InForce().IsPeer)
+		return append(r.ListPeers(), removed...), nil
 	})
 }
 
@@ -56,14 +56,9 @@ func (r *Reconciler) NamePeer(peer federation.Region) string {
 	return string(peer)
 }
 
-// IsDone reports whether a day is closed. A core system signs nothing: there it is enough that the whole day agreed.
-func (r *Reconciler) IsDone(d *ledger.PairDay) bool {
-	return d.Closed != nil || d.Peer == r.Self && d.Differences == 0 && date.Of(d.Compared) > d.Day
-}
-
 // IsOverdue reports whether a day with movements or differences is not done by noon of the next one.
 func (r *Reconciler) IsOverdue(d *ledger.PairDay) bool {
-	return !r.IsDone(d) && (d.Moved || d.Differences > 0) && d.Day < date.Of(r.Now().Add(-12*time.Hour))
+	return !d.IsDone(r.Self) && (d.Moved || d.Differences > 0) && d.Day < date.Of(r.Now().Add(-12*time.Hour))
 }
 
 // Run closes days and counts the overdue ones by peer whenever this node leads, until ctx ends.
@@ -73,18 +68,19 @@ func (r *Reconciler) Run(ctx context.Context, overdue *prometheus.GaugeVec) erro
 		var work errgroup.Group
 		work.SetLimit(1 + peersMax)
 		work.Go(func() error {
-			for ; ctx.Err() == nil; leader.Pause(ctx, countEvery) {
-				r.countOverdue(ctx, overdue)
+			for counts := map[federation.Region]int{}; ctx.Err() == nil; leader.Pause(ctx, countEvery) {
+				r.countOverdue(ctx, overdue, counts)
 			}
 			return nil
 		})
 		var busy sync.Map
+		large := semaphore.NewWeighted(largeMax)
 		for leader.Pause(ctx, closeEvery); ctx.Err() == nil; leader.Pause(ctx, closeEvery) {
-			for _, peer := range r.ListPeers() {
-				if _, running := busy.LoadOrStore(peer, true); !running {
+			for _, c := range r.planClosings(large) {
+				if _, running := busy.LoadOrStore(c.peer, true); !running {
 					work.Go(func() error {
-						defer busy.Delete(peer)
-						r.closePastDays(ctx, peer)
+						defer busy.Delete(c.peer)
+						c.run(ctx)
 						return nil
 					})
 				}
@@ -94,26 +90,40 @@ func (r *Reconciler) Run(ctx context.Context, overdue *prometheus.GaugeVec) erro
 	})
 }
 
-func (r *Reconciler) listDays(peer federation.Region, last date.Date) ([]ledger.PairDay, error) {
+// listOpenDays reads the open days of all peers, from DaysMax days before last.
+func (r *Reconciler) listOpenDays(last date.Date) ([]ledger.PairDay, error) {
 	return leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) ([]ledger.PairDay, error) {
-		return v.PairDays(peer, last.AddDays(-DaysMax), last)
+		days, err := v.ListOpenDays(r.Self, last)
+		return slices.DeleteFunc(days, func(d ledger.PairDay) bool { return d.Day < last.AddDays(-DaysMax) }), err
 	})
 }
 
-// countOverdue also raises an alarm for each overdue day that has differences.
-func (r *Reconciler) countOverdue(ctx context.Context, gauge *prometheus.GaugeVec) {
-	peers, _ := r.ListAllPeers() // what fails here is tried again in a minute
-	for _, peer := range peers {
-		days, err := r.listDays(peer, date.Of(r.Now()))
-		if err != nil {
-			continue
+// countOverdue also raises an alarm for each overdue day that has differences. counts has the peers with a series.
+// With many peers, a peer gets its series only when it is first late.
+func (r *Reconciler) countOverdue(ctx context.Context, gauge *prometheus.GaugeVec, counts map[federation.Region]int) {
+	days, err := r.listOpenDays(date.Of(r.Now()))
+	if err != nil {
+		return // it is retried in a minute
+	}
+	for peer := range counts {
+		counts[peer] = 0
+	}
+	if len(r.Ledger.InForce().Peers()) <= admin.FewPeersMax {
+		peers, _ := r.ListAllPeers() // the same applies here
+		for _, peer := range peers {
+			counts[peer] = 0
 		}
-		days = slices.DeleteFunc(days, func(d ledger.PairDay) bool { return !r.IsOverdue(&d) })
-		gauge.WithLabelValues(r.NamePeer(peer)).Set(float64(len(days)))
-		for _, d := range days {
-			if d.Differences > 0 && r.Ledger.InForce().Format >= ledger.FormatAlarms {
-				r.raiseDispute(ctx, &d)
-			}
+	}
+	days = slices.DeleteFunc(days, func(d ledger.PairDay) bool { return !r.IsOverdue(&d) })
+	for _, d := range days {
+		counts[d.Peer]++
+	}
+	for peer, n := range counts {
+		gauge.WithLabelValues(r.NamePeer(peer)).Set(float64(n))
+	}
+	for _, d := range days {
+		if d.Differences > 0 && r.Ledger.InForce().Format >= ledger.FormatAlarms {
+			r.raiseDispute(ctx, &d)
 		}
 	}
 }
@@ -128,28 +138,100 @@ func (r *Reconciler) raiseDispute(ctx context.Context, d *ledger.PairDay) {
 	}
 }
 
-// closePastDays goes from the first day that is known to yesterday. Empty days are closed too: only the peer's
-// signature says that it has nothing either.
-func (r *Reconciler) closePastDays(ctx context.Context, peer federation.Region) {
-	last := date.Of(r.Now().Add(-closeEvery)) - 1
-	days, err := r.listDays(peer, last)
-	first, skip := last, map[date.Date]bool{}
-	for _, d := range days {
-		// A core system has to give all its entries for a comparison, so only operators repeat one.
-		first, skip[d.Day] = min(first, d.Day), d.Closed != nil || peer == r.Self && date.Of(d.Compared) > d.Day
+// closing is one attempt to close the past days with a peer.
+type closing struct {
+	pair
+
+	last  date.Date
+	epoch uint64 // of a restarted link whose peer has not reported its days yet, or 0
+	large *semaphore.Weighted
+}
+
+// planClosings leaves out the peers with which there is nothing to do.
+func (r *Reconciler) planClosings(large *semaphore.Weighted) []*closing {
+	last, history := date.Of(r.Now().Add(-closeEvery))-1, r.Ledger.InForce().History
+	days, err := r.listOpenDays(last)
+	links, unread := leader.ReadOwnState(r.Log, r.Ledger, ledger.View.ReadLinks)
+	if err != nil || unread != nil {
+		return nil // it is retried at the next attempt
 	}
-	for day := last; day >= first && (err == nil || errors.Is(err, ErrChanged) || errors.Is(err, ErrDigest)); day-- {
-		switch {
-		case skip[day]:
-		case peer == r.Self:
-			_, err = r.CompareCore(ctx, day, nil)
-		default:
-			_, err = r.CloseDay(ctx, peer, day)
+	open := map[federation.Region]bool{}
+	for _, d := range days {
+		open[d.Peer] = true
+	}
+	var plan []*closing
+	for _, peer := range r.ListPeers() {
+		c := &closing{pair: pair{Reconciler: r, peer: peer}, last: last, large: large}
+		if l := links[string(peer)]; l != nil && l.Recovery != nil && !l.Recovery.DaysListed && r.takesReports(peer) {
+			c.epoch = l.Out.Epoch
+		}
+		if !history.InRecovery() && !history.IsUnsettled(peer) && (open[peer] || c.epoch != 0 || !r.skipsEmptyDays(peer)) {
+			plan = append(plan, c)
 		}
 	}
-	if err != nil && ctx.Err() == nil {
-		r.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
-			slog.String("peer", r.NamePeer(peer)),
-			slog.String("error", err.Error()))
+	return plan
+}
+
+func (c *closing) run(ctx context.Context) {
+	var unlisted error
+	if c.epoch != 0 {
+		unlisted = c.fetchDays(ctx, c.epoch) // if the peer refuses, the days that this region knows are still compared
 	}
+	days, err := c.listDue()
+	for _, day := range days {
+		if err != nil && !errors.Is(err, ErrChanged) && !errors.Is(err, ErrDigest) {
+			break
+		}
+		err = c.closeDue(ctx, day)
+	}
+	if err = cmp.Or(err, unlisted); err != nil && ctx.Err() == nil {
+		c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
+			slog.String("peer", c.NamePeer(c.peer)), slog.String("error", err.Error()))
+	}
+}
+
+// listDue lists the days to close, the newest first. With an older peer or a core system, these are all days from the
+// first known one, because only a comparison shows that the other side has nothing either.
+func (c *closing) listDue() ([]date.Date, error) {
+	days, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) ([]ledger.PairDay, error) {
+		return v.PairDays(c.peer, c.last.AddDays(-DaysMax), c.last)
+	})
+	first, known := c.last, map[date.Date]ledger.PairDay{}
+	for _, d := range days {
+		first, known[d.Day] = min(first, d.Day), d
+	}
+	var due []date.Date
+	for day, skipsEmpty := c.last, c.skipsEmptyDays(c.peer); day >= first; day-- {
+		switch d := known[day]; {
+		case d.Closed != nil, skipsEmpty && !d.Moved && d.Differences == 0:
+		case c.peer == c.Self && date.Of(d.Compared) > day: // it reads all entries, so only operators repeat it
+		default:
+			due = append(due, day)
+		}
+	}
+	return due, err
+}
+
+func (c *closing) closeDue(ctx context.Context, day date.Date) error {
+	if c.peer == c.Self {
+		_, err := c.CompareCore(ctx, day, nil)
+		return err
+	}
+	sum, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (ledger.DaySum, error) {
+		return v.SumDay(c.peer, day, "")
+	})
+	if err != nil {
+		return err
+	}
+	if sum.AToB.Count+sum.BToA.Count > chainPage {
+		if err = c.large.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer c.large.Release(1)
+	}
+	found, err := c.CloseDay(ctx, c.peer, day)
+	if err == nil && len(found) > 0 && c.takesReports(c.peer) {
+		_, err = c.askThere(ctx, &ledger.DayAsk{Day: day, Differs: true})
+	}
+	return err
 }

@@ -31,11 +31,13 @@ type Reconciler struct {
 	Sealer federation.Sealer
 	Core   adapters.Core // nil with a Book
 	// Ask brings a query to the peer's Answer, and returns the answer with its proof.
-	Ask    func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, []byte, error)
-	Now    func() time.Time
-	Audit  func(event string, attrs ...slog.Attr)
-	Logger *slog.Logger
-	Chains *Chains // shared by all Reconcilers of a node
+	Ask func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, []byte, error)
+	// Protocol returns the protocol of a peer, or 0 if it is not known. Only the leader calls it.
+	Protocol func(peer federation.Region) uint16
+	Now      func() time.Time
+	Audit    func(event string, attrs ...slog.Attr)
+	Logger   *slog.Logger
+	Chains   *Chains // shared by all Reconcilers of a node
 }
 
 const (
@@ -99,7 +101,7 @@ func (p *pair) askHere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell
 }
 
 func (p *pair) askThere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
-	if !slices.Contains(p.ListPeers(), p.peer) {
+	if !p.Ledger.InForce().IsPeer(p.peer) {
 		return nil, ErrRemoved
 	}
 	data, proof, err := p.Ask(ctx, p.peer, record.Encode(ask))
@@ -138,11 +140,15 @@ func (p *pair) answerQuery(ctx context.Context, query []byte) (*ledger.DayTell, 
 	if record.Decode(query, ask) != nil || slices.ContainsFunc(ask.Sides, p.isMalformed) {
 		return nil, ErrForm
 	}
-	if ask.Close != nil {
+	switch {
+	case ask.Close != nil:
 		return p.answerClose(ctx, ask.Day, ask.Close)
-	}
-	if ask.Chain {
+	case ask.Chain:
 		return p.answerChain(ctx, ask.Day)
+	case ask.Days:
+		return p.answerDays(ctx)
+	case ask.Differs:
+		return tell, p.answerDiffers(ctx, ask.Day)
 	}
 	err := p.readState(ctx, func(v ledger.View) error {
 		var failed error
