@@ -1,19 +1,16 @@
 package command
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"gongji/gateway/client/admin"
 )
 
 // links are the commands about the links with other regions.
 type links struct {
-	List linkList `cmd:"" help:"Show each link's sequence numbers and epoch, and why new holds are blocked."`
+	List linkList `cmd:"" help:"Show each link's status, route, sequence numbers and epoch."`
 
 	Begin linkBegin `cmd:"" help:"Start a new epoch with a peer, or a recovery after a restore (dual control)."`
 
@@ -61,53 +58,6 @@ type linkAccept struct{ linkPeer }
 // Run accepts the differences.
 func (l *linkAccept) Run(ctx context.Context, p *Program) error {
 	return l.changeLink(ctx, p, "accept", "the differences are accepted")
-}
-
-type linkList struct{ remoteList }
-
-// Run prints a line for each link.
-func (l *linkList) Run(ctx context.Context, p *Program) error {
-	if l.wantsJSON() {
-		return l.copyAnswer(ctx, p, "/admin/v1/links")
-	}
-	all, err := fetchAnswer[admin.Links](ctx, p, l.remote, http.MethodGet, "/admin/v1/links", nil)
-	if err != nil {
-		return err
-	}
-	for _, x := range all.Links {
-		state := describeLink(&x, all.FromLeader)
-		line := fmt.Sprintf("%s  %s  out epoch %d, %d waiting; in epoch %d, %d applied", x.Region, state, x.OutEpoch,
-			x.Waiting, x.InEpoch, x.Applied)
-		if r := x.Recovery; r != nil {
-			line += fmt.Sprintf("; compared here %t, there %t; %d differences", r.Compared, r.PeerCompared, r.Differences)
-		}
-		if err = p.print("%s\n", line); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// describeLink says "goes on" only of a region that was heard just now, and with which payments may begin.
-func describeLink(l *admin.Link, fromLeader bool) string {
-	var troubles []string
-	switch {
-	case l.Stopped != "":
-		troubles = append(troubles, "stopped: "+l.Stopped)
-	case l.Paused:
-		troubles = append(troubles, "已暂停 paused by operators")
-	case l.Closed:
-		troubles = append(troubles, "未开通 closed by directory or rules")
-	}
-	switch {
-	case l.Heard.IsZero() && fromLeader && !l.Reachable:
-		troubles = append(troubles, "无法连通 unreachable")
-	case l.Heard.IsZero():
-		troubles = append(troubles, "是否连通未知 reachability unknown")
-	case !l.Reachable:
-		troubles = append(troubles, "无法连通 unreachable since "+beijingTime(l.Heard))
-	}
-	return cmp.Or(strings.Join(troubles, ", "), "active")
 }
 
 type linkDifferences struct {

@@ -17,7 +17,7 @@ import (
 )
 
 type paymentCommands struct {
-	Find  paymentFind  `cmd:"" help:"Search all regions for payments. Exits with 1 if none is found."`
+	Find  paymentFind  `cmd:"" help:"Search for payments across regions. Exits with 1 if none is found."`
 	Show  paymentShow  `cmd:"" help:"Show one payment with its timeline across all regions."`
 	Stuck paymentStuck `cmd:"" help:"List unfinished work. Exits with 3 for overdue work or a money alarm."`
 }
@@ -37,6 +37,7 @@ type paymentFind struct {
 	Institution string `placeholder:"CODE" help:"Filter by institution. With --day, no search term is needed."`
 	Day         string `placeholder:"YYYY-MM-DD" help:"Filter by the day of creation."`
 	Amount      string `placeholder:"YUAN" help:"Filter by amount."`
+	Region      string `placeholder:"CODE" help:"Visit region to query, or the two digits of its province."`
 }
 
 // Run prints the payments, newest first.
@@ -51,7 +52,7 @@ func (f *paymentFind) Run(ctx context.Context, p *Program) error {
 		return usageErrorf("specify a search term, or both --institution and --day / 请提供查询内容，或 --institution 和 --day")
 	}
 	found, err := fetchAnswer[admin.Findings](ctx, p, f.withReason(f.Reason), http.MethodPost, "/admin/v1/payments/search",
-		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount})
+		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount, Region: f.Region})
 	if err != nil {
 		return err
 	}

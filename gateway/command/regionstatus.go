@@ -85,11 +85,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 	s.reportNodes()
 	s.reportSites(first.Members) // a leader of an older release knows no sites
 	s.reportThresholds()
-	for _, l := range s.best.Peers {
-		if r := s.best.Recovery; r == nil || r.Stage == admin.RecoveryFinished { // a recovery stops all links
-			s.report("link", s.judgeLink(l))
-		}
-	}
+	s.reportLinks()
 	if s.best.Core.State != "" {
 		s.report("core", judgeCore(s.best.Core))
 	}
@@ -300,13 +296,11 @@ func (s *statusPrinter) reportEnds() {
 		}
 	}
 	slices.SortStableFunc(ends, func(a, b admin.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
-	for i, e := range ends {
+	s.reportExpiries(ends, func(e admin.Expiry) finding.Finding {
 		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, renewKeyZH, renewKeyEN)
 		if f.Verdict == finding.Failed && e.Kind == string(trusted.KindList) { // an overdue list stops nothing
 			f.Verdict = finding.Warning
 		}
-		if i == 0 || f.Verdict != finding.Good {
-			s.report("expiry", f)
-		}
-	}
+		return f
+	})
 }

@@ -164,13 +164,15 @@ func formatOverview(o *admin.Overview, screen bool) string {
 		line("%-4s  %-10s  %s / %s%s", levelMarks[j.Level], name, j.Why.ZH, j.Why.EN, more)
 	}
 	row("here", o.Pay, fmt.Sprintf(", %d open, %d overdue", o.Open, o.Overdue))
-	for i, n := range o.Neighbours {
+	peers, summary := choosePeers(o.Neighbours)
+	for i, n := range peers {
 		if screen && i == watchRows {
-			line("      +%d: --once", len(o.Neighbours)-i)
+			line("      +%d: --once", len(peers)-i)
 			break
 		}
 		row(n.Region, n.Pay, fmt.Sprintf(", %d waiting", n.Waiting))
 	}
+	b.WriteString(summary)
 	row("kafka", o.Kafka, "")
 	row("core", o.Core, "")
 	if o.Alarms > 0 {
@@ -193,6 +195,21 @@ func formatOverview(o *admin.Overview, screen bool) string {
 		}
 	}
 	return b.String()
+}
+
+// choosePeers returns the peers that get a line. With many peers, it returns the first with problems and a summary.
+func choosePeers(all []admin.Neighbour) ([]admin.Neighbour, string) {
+	if len(all) <= admin.FewPeersMax {
+		return all, ""
+	}
+	count := map[admin.Level]int{}
+	for i := range all {
+		count[all[i].Pay.Level]++
+	}
+	good, off := count[admin.LevelGood], count[admin.LevelOff]
+	problems := len(all) - good - off
+	return all[:min(problems, peersShown)], fmt.Sprintf("      peers       %d 个正常，%d 个需留意，%d 个未开通 / "+
+		"%[1]d healthy, %[2]d need attention, %[3]d not enabled: gateway links list\n", good, problems, off)
 }
 
 func formatAlarms(o *admin.Overview, screen bool, node string) string {

@@ -33,6 +33,10 @@ func (s *Server) describeLinks() (admin.Links, error) {
 	for i := range peers {
 		peer := federation.Region(peers[i].Region)
 		peers[i].Paused, peers[i].Closed = in.IsPaused(peer), !in.PairOpen(s.Now(), peer)
+		if in.Directory != nil {
+			member, _ := in.Directory.Member(peer)
+			peers[i].Name = member.Name
+		}
 	}
 	lead, _ := s.Log.Leadership()
 	return admin.Links{Links: peers, FromLeader: lead.Leader}, err

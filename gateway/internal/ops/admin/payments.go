@@ -6,14 +6,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -65,9 +68,27 @@ func parseDay(text string) (date.Date, error) {
 	return day, nil
 }
 
+// parseVisitRegion reads the code of a region, of an alias or of a province. It may be left out.
+func (s *Server) parseVisitRegion(text string) (string, error) {
+	in := s.Ledger.InForce()
+	where := in.ResolveRegion(strings.TrimSpace(text))
+	matches := func(r federation.Region) bool { return where == string(r) || where == province.Of(string(r)) }
+	if where != "" && !matches(federation.Region(s.Config.Region)) && !slices.ContainsFunc(in.Peers(), matches) {
+		return "", refuseWith(code.InvalidRequest,
+			"The region must be the code of this region or of a peer, or the first two digits of such a code for a "+
+				"province. See gateway links list.",
+			"就医地须为本统筹区或对端统筹区的代码，或其前两位（省份），请用 gateway links list 核对。")
+	}
+	return where, nil
+}
+
 // findPayments searches on this node.
 func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findings, error) {
 	ask, err := parseSearch(in)
+	if err != nil {
+		return admin.Findings{}, err
+	}
+	where, err := s.parseVisitRegion(in.Region)
 	if err != nil {
 		return admin.Findings{}, err
 	}
@@ -76,7 +97,7 @@ func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findi
 	select {
 	case s.searches <- struct{}{}:
 		defer func() { <-s.searches }()
-		return s.Service.FindPayments(ctx, ask)
+		return s.Service.FindPayments(ctx, ask, where)
 	case <-ctx.Done():
 		return admin.Findings{}, refuse(code.RateLimited)
 	}
@@ -119,7 +140,7 @@ func nameSearch(in admin.Search) string {
 	if search.PaymentOf(word) == "" {
 		word = maskWord(word)
 	}
-	return maskNumbers(strings.Join(strings.Fields(word+" "+in.Institution+" "+in.Day+" "+in.Amount), " "))
+	return maskNumbers(strings.Join(strings.Fields(word+" "+in.Institution+" "+in.Day+" "+in.Amount+" "+in.Region), " "))
 }
 
 func (s *Server) searchPayments(w http.ResponseWriter, q *http.Request) (any, error) {

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	endsMax  = 200
-	warnFrom = 30 * day
+	endsMax     = 200
+	peerEndsMax = 2 * admin.FewPeersMax // the keys of peers must not displace this region's own items
+	warnFrom    = 30 * day
 )
 
 var expiryWords = map[trust.Kind]admin.End{
@@ -90,7 +91,13 @@ func (j *judge) rateEnd(at time.Time, warn time.Duration) admin.Level {
 
 // addExpiries takes from other nodes only their own certificates: the rest is the same everywhere.
 func (j *judge) addExpiries(r *Report) {
+	ofPeers := 0
 	for _, x := range r.Expiries {
+		if x.Kind == trust.KindKey && x.Region != j.InForce.Self {
+			if ofPeers++; ofPeers > peerEndsMax {
+				continue
+			}
+		}
 		e := expiryWords[x.Kind]
 		e.Name, e.At, e.Level = strings.TrimSpace(string(x.Region)+" "+x.Name), x.At, j.rateEnd(x.At, warnFrom)
 		if x.Kind == trust.KindList && e.Level == admin.LevelDown { // an overdue list stops nothing

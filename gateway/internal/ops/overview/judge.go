@@ -12,6 +12,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
@@ -36,11 +37,13 @@ type judge struct {
 	own  *Report
 	best *Report // the leader's, else own
 	out  admin.Overview
+
+	affected map[string][]string // the peers that have a trouble, by its code
 }
 
 // Judge puts facts into words.
 func Judge(f *Facts) admin.Overview {
-	j := &judge{Facts: f, out: admin.Overview{
+	j := &judge{Facts: f, affected: map[string][]string{}, out: admin.Overview{
 		Region: string(f.InForce.Self), Node: f.Node, At: f.Now, Open: f.Counts.Open, Overdue: f.Counts.Overdue,
 		Sampled: f.Counts.Sampled, HeldCut: f.Counts.HeldCut, Alarms: f.Counts.Alarms, OldestAlarms: f.Counts.OldestAlarms,
 		Troubles: []admin.Trouble{}, Neighbours: []admin.Neighbour{}, Ends: []admin.End{},
@@ -54,6 +57,7 @@ func Judge(f *Facts) admin.Overview {
 	for _, l := range j.best.Links {
 		j.addNeighbour(l)
 	}
+	j.groupTroubles()
 	j.addNodes()
 	j.reportSites()
 	j.addEnds()
@@ -65,6 +69,7 @@ func Judge(f *Facts) admin.Overview {
 	slices.SortStableFunc(j.out.Neighbours, func(a, b admin.Neighbour) int {
 		return slices.Index(order, a.Pay.Level) - slices.Index(order, b.Pay.Level)
 	})
+	j.limitCharts()
 	return j.out
 }
 
@@ -171,11 +176,11 @@ func (j *judge) addNeighbour(l admin.Link) {
 	n := admin.Neighbour{
 		Region: l.Region, Name: j.findName(l.Region), Pair: "open", Heard: l.Heard, Waiting: l.Waiting,
 		HeldHere: j.Counts.HeldHere[l.Region].String(), HeldAway: j.Counts.HeldAway[l.Region].String(),
-		Traffic: j.Counts.Traffic[l.Region],
+		Traffic: j.Counts.Traffic[l.Region], Route: l.Route, Province: say(province.Name(l.Region)),
 	}
 	switch p, paused := j.findPause(l.Region); {
 	case paused:
-		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.report("pair_paused", n.Name, p.By+": "+p.Reason, p.Since)
+		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.reportPeer("pair_paused", &n, p.By+": "+p.Reason, p.Since)
 	case !j.InForce.PairListed(j.Now, federation.Region(l.Region)):
 		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "目录或规则未开通", "Not enabled in the directory or the rules")
 	default:
@@ -191,39 +196,43 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 	case l.Stopped != "" && slices.Contains(j.InForce.History.Unsettled, federation.Region(l.Region)):
 		return rate(admin.LevelDown, "恢复后尚未完成比对", "Not compared since the restore"), faultUnclear
 	case l.Stopped != "":
-		return j.report("link_stopped", n.Name, l.Stopped, time.Time{}), faultUnclear
+		return j.reportPeer("link_stopped", n, l.Stopped, time.Time{}), faultUnclear
 	case here.Level == admin.LevelUnknown:
 		return here, ""
 	case here.Level == admin.LevelDown && here != j.out.Core:
 		return here, faultUs
 	case !l.Reachable:
 		return j.judgeSilence(n)
-	case l.Heard.IsZero(): // a new leader first takes everybody for reachable
+	case l.Heard.IsZero() && l.Route != admin.RouteInbox: // a new leader still waits for its first heartbeat
 		return rate(admin.LevelUnknown, "等待对方首次响应", "Waiting for its first response"), ""
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
 		return here, faultUs
 	case j.Counts.CoreAway[n.Region]:
-		return j.report("peer_core", n.Name, string(code.CoreUnavailable), time.Time{}), faultThem
+		return j.reportPeer("peer_core", n, string(code.CoreUnavailable), time.Time{}), faultThem
 	case t.AnswerMS >= max(slowMS, slowFactor*t.LastWeekMS):
-		return j.report("peer_slow", n.Name, strconv.FormatInt(t.AnswerMS, 10)+" ms", time.Time{}), faultUnclear
+		return j.reportPeer("peer_slow", n, strconv.FormatInt(t.AnswerMS, 10)+" ms", time.Time{}), faultUnclear
 	}
 	return j.out.Pay, ""
 }
 
-// judgeSilence says why a neighbour is not heard. It is them only if another one is heard the same way.
+// judgeSilence says why a neighbour is not heard. The fault is theirs only if the peer that was heard last is still
+// reachable. An idle peer proves nothing, because it counts as reachable until it fails to respond.
 func (j *judge) judgeSilence(n *admin.Neighbour) (admin.Judgement, string) {
 	since := n.Heard
 	if since.IsZero() {
 		since = j.best.Since[sinceLeads]
 	}
+	reachable, unreachable, some := findLastHeard(j.best.Links)
 	switch {
 	case slices.ContainsFunc(j.out.Troubles, func(t admin.Trouble) bool { return t.Code == "kafka_at_leader" }):
 		return j.out.Kafka, faultUs
 	case j.out.Kafka.Level != admin.LevelGood:
 		return j.out.Kafka, faultKafka
-	case slices.ContainsFunc(j.best.Links, func(l admin.Link) bool { return l.Reachable && !l.Heard.IsZero() }):
-		return j.report("peer_away", n.Name, "", since), faultThem
+	case some && !reachable.IsZero() && !reachable.Before(unreachable):
+		return j.reportPeer("peer_away", n, "", since), faultThem
+	case some:
+		return j.reportPeer("peer_away", n, "", since), faultUnclear
 	}
 	return j.report("all_away", "", "", since), faultUnclear
 }

@@ -15,12 +15,16 @@ func (j *judge) report(code, subject, seen string, since time.Time) admin.Judgem
 	t := troubles[rankTrouble(code)]
 	t.Seen, t.Since = seen, since
 	for _, w := range []*admin.Words{&t.Title, &t.Means, &t.Who} {
-		*w = say(strings.ReplaceAll(w.ZH, "{}", subject), strings.ReplaceAll(w.EN, "{}", subject))
+		*w = fillIn(*w, subject)
 	}
 	if !slices.ContainsFunc(j.out.Troubles, func(o admin.Trouble) bool { return o.Title == t.Title }) {
 		j.out.Troubles = append(j.out.Troubles, t)
 	}
 	return admin.Judgement{Level: t.Level, Why: t.Title, Since: since}
+}
+
+func fillIn(w admin.Words, subject string) admin.Words {
+	return say(strings.ReplaceAll(w.ZH, "{}", subject), strings.ReplaceAll(w.EN, "{}", subject))
 }
 
 func rankTrouble(code string) int {
@@ -172,9 +176,8 @@ var troubles = []admin.Trouble{
 		Code: "peer_away", Level: admin.LevelDown, Who: owners["them"], Page: "neighbours",
 		Manual: "alerts/peer-unreachable.md",
 		Title:  say("{}无响应", "{} is not responding"),
-		Means: say("涉及该地区的新支付被拒绝，进行中的等待。Kafka 和其他地区正常。",
-			"New payments that involve that region are rejected, and payments in progress are delayed. Kafka and the other "+
-				"peers are working."),
+		Means: say("涉及该地区的新支付被拒绝，进行中的等待。Kafka 正常。",
+			"New payments that involve that region are rejected, and payments in progress are delayed. Kafka is working."),
 		Do: say("致电对方值班人员。对方恢复后自动继续。",
 			"Contact that region's operators. Payments continue automatically when the region recovers."),
 	},

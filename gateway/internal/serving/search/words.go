@@ -27,13 +27,14 @@ func joinWords(a, b admin.Words) admin.Words {
 
 // Why a region's part is missing.
 const (
-	GapNoAnswer   = "no_answer"
-	GapOlder      = "older_version"
-	GapNotAsked   = "not_asked"
-	GapIncomplete = "incomplete"
-	GapNotRelayed = "not_relayed"
-	GapTimeline   = "timeline"
-	GapMaskOnly   = "mask_only"
+	GapNoAnswer     = "no_answer"
+	GapOlder        = "older_version"
+	GapNotAsked     = "not_asked"
+	GapIncomplete   = "incomplete"
+	GapNotRelayed   = "not_relayed"
+	GapTimeline     = "timeline"
+	GapMaskOnly     = "mask_only"
+	GapRegionNeeded = "region_needed"
 )
 
 var gapWords = map[string][2]string{
@@ -65,6 +66,14 @@ var gapWords = map[string][2]string{
 // NewGap says in words why a region's part is missing.
 func NewGap(region, code string) admin.Gap {
 	return admin.Gap{Region: region, Code: code, Why: say(gapWords[code][0], gapWords[code][1], region)}
+}
+
+// NewRegionGap says that not all peers were queried, and how to complete the search.
+func NewRegionGap() admin.Gap {
+	return admin.Gap{Code: GapRegionNeeded, Why: say(
+		"对端统筹区过多，未逐一询问，可能还有其他支付。请指定就医地或其所在省份（--region），或按支付号查询。",
+		"There are too many peers to query them all, so payments may be missing. Specify the visit region or its "+
+			"province (--region), or search by payment ID.")}
 }
 
 func describePayer(p *admin.Payer, where string) admin.Words {

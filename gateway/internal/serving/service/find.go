@@ -47,13 +47,16 @@ type inquiry struct {
 	files search.Files
 	gaps  map[string]string // by region
 	out   admin.Findings
+
+	where       string // the code of the visit region or its province, if the caller has named one
+	needsRegion bool   // there were too many peers to query them all
 }
 
 // FindPayments searches this region and, on the leader, the others. A region that does not answer is named, and takes
-// nothing away from what the rest knows.
-func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search) (admin.Findings, error) {
+// nothing away from what the rest knows. where is empty, or the start of the codes of the visit regions to query.
+func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search, where string) (admin.Findings, error) {
 	q := &inquiry{
-		s: s, self: string(s.Self), ask: ask, files: search.Files{}, gaps: map[string]string{},
+		s: s, self: string(s.Self), ask: ask, files: search.Files{}, gaps: map[string]string{}, where: where,
 		out: admin.Findings{Payments: []admin.Case{}, Missing: []admin.Gap{}},
 	}
 	if err := q.findMatches(ctx); err != nil {
@@ -74,6 +77,9 @@ func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search) (admin.F
 	}
 	for _, region := range slices.Sorted(maps.Keys(q.gaps)) {
 		q.out.Missing = append(q.out.Missing, search.NewGap(region, q.gaps[region]))
+	}
+	if q.needsRegion {
+		q.out.Missing = append(q.out.Missing, search.NewRegionGap())
 	}
 	return q.out, nil
 }
@@ -98,7 +104,7 @@ func (q *inquiry) chooseRegions(v ledger.View) ([]string, error) {
 		regions = append(regions, search.OriginOf(id))
 	}
 	if len(regions) == 0 && !q.who.Certain {
-		return q.s.listPeers(), nil
+		return q.chooseVisitRegions(), nil
 	}
 	for _, no := range q.who.Numbers {
 		index, failed := v.Index(no)
@@ -126,7 +132,7 @@ func (q *inquiry) findMatches(ctx context.Context) error {
 	}
 	q.askRegions(ctx, asks)
 	origins := slices.Sorted(maps.Keys(q.gaps)) // the others have looked for themselves
-	if q.who.Certain {
+	if q.who.Certain || q.needsRegion {         // the holds here show in which regions this region's payers have paid
 		origins = append(q.s.listPeers(), q.self)
 	}
 	if err = q.searchHere(ctx, q.ask, origins); err == nil {
@@ -136,13 +142,13 @@ func (q *inquiry) findMatches(ctx context.Context) error {
 }
 
 // askOriginsByMask is the last resort of a patient's home, which has no record of a payment: the payer's home may be
-// away, or no payer may have been asked. Every region has to look through its payments for it.
+// away, or no payer may have been asked. The visit regions have to look through their payments.
 func (q *inquiry) askOriginsByMask(ctx context.Context) {
-	if q.who.Known.GetRegion() != q.self || len(q.files) > 0 && !q.lacksPeer() {
+	if q.who.Known.GetRegion() != q.self || len(q.files) > 0 && !q.lacksPeer() && q.where == "" {
 		return
 	}
 	asks := map[string]*wirepb.Search{}
-	for _, region := range q.s.listPeers() {
+	for _, region := range q.chooseVisitRegions() {
 		asks[region] = &wirepb.Search{
 			Patient: q.who.Known, Institution: q.ask.GetInstitution(), Day: q.ask.GetDay(), Amount: q.ask.GetAmount(),
 		}

@@ -41,7 +41,7 @@ func formatStep(s *admin.Step) string {
 // wantFound searches, and compares status, money, next step and gaps of each payment.
 func (w *testFederation) wantFound(at *regiontest.Region, ask *wirepb.Search, want ...string) admin.Findings {
 	w.t.Helper()
-	found, err := at.Service.FindPayments(w.t.Context(), ask)
+	found, err := at.Service.FindPayments(w.t.Context(), ask, "")
 	var got []string
 	for _, c := range found.Payments {
 		words := []string{c.Status, c.Money + " " + c.Taken, formatStep(c.Next)}

@@ -1,0 +1,95 @@
+package overview
+
+// This file keeps the overview short when a region has many peers.
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+)
+
+const (
+	samePeerTroublesMax = 3  // more peers with one trouble are reported together
+	peersNamedMax       = 20 // in one trouble
+)
+
+// groupTitles are the titles of the troubles that each peer can have, for a number of peers.
+var groupTitles = map[string]admin.Words{
+	"link_stopped": say("与 {} 个统筹区的链路已停止", "The links with {} peers have stopped"),
+	"peer_away":    say("{} 个统筹区无响应", "{} peers are not responding"),
+	"pair_paused":  say("与 {} 个统筹区的互通已暂停", "Payments with {} peers are paused"),
+	"peer_core":    say("{} 个统筹区的核心系统出现故障", "The core systems of {} peers have failed"),
+	"peer_slow":    say("{} 个统筹区响应缓慢", "{} peers are responding slowly"),
+}
+
+// reportPeer reports a trouble of one peer.
+func (j *judge) reportPeer(code string, n *admin.Neighbour, seen string, since time.Time) admin.Judgement {
+	j.affected[code] = append(j.affected[code], n.Region)
+	return j.report(code, n.Name, seen, since)
+}
+
+// groupTroubles replaces the same trouble of many peers with one. Each neighbour keeps its own judgement.
+func (j *judge) groupTroubles() {
+	if len(j.best.Links) <= admin.FewPeersMax {
+		return
+	}
+	for code, peers := range j.affected {
+		if len(peers) <= samePeerTroublesMax {
+			continue
+		}
+		group := troubles[rankTrouble(code)]
+		group.Title, group.Seen = groupTitles[code], NameSome(peers)
+		group.Title = fillIn(group.Title, strconv.Itoa(len(peers)))
+		if group.Who == owners["them"] {
+			group.Who = say("各对端统筹区的值班人员", "The operators of each affected peer")
+		}
+		j.out.Troubles = slices.DeleteFunc(j.out.Troubles, func(t admin.Trouble) bool {
+			if t.Code == code && !t.Since.IsZero() && (group.Since.IsZero() || t.Since.Before(group.Since)) {
+				group.Since = t.Since
+			}
+			return t.Code == code
+		})
+		j.out.Troubles = append(j.out.Troubles, group)
+	}
+}
+
+// NameSome joins the first names of a list, and gives the total if there are more.
+func NameSome(names []string) string {
+	if len(names) <= peersNamedMax {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s … (%d)", strings.Join(names[:peersNamedMax], ", "), len(names))
+}
+
+// limitCharts keeps the points of the first neighbours that have any, because the overview is sent every second.
+func (j *judge) limitCharts() {
+	charts := 0
+	for i := range j.out.Neighbours {
+		if t := &j.out.Neighbours[i].Traffic; len(t.Points) > 0 {
+			if charts++; charts > admin.FewPeersMax {
+				t.Points = nil
+			}
+		}
+	}
+}
+
+// findLastHeard returns when a reachable and an unreachable peer were last heard. It also reports whether any peer is
+// considered reachable. A peer with pair topics must have been heard for that, but one with an inbox may be idle.
+func findLastHeard(links []admin.Link) (time.Time, time.Time, bool) {
+	var reachable, unreachable time.Time
+	some := false
+	for i := range links {
+		l, last := &links[i], &unreachable
+		if l.Reachable {
+			last, some = &reachable, some || !l.Heard.IsZero() || l.Route == admin.RouteInbox
+		}
+		if l.Heard.After(*last) {
+			*last = l.Heard
+		}
+	}
+	return reachable, unreachable, some
+}
