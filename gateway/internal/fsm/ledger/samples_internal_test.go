@@ -286,7 +286,7 @@ func sampleRecords() []sample {
 			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true, true, true,
 		}),
 		of("wait", waitRecord{2, time.Minute, sampleTime(1)}),
-		of("key history", keyHistory{2, sampleTime(1)}),
+		of("key history", keyHistory{Version: 2, Revoked: sampleTime(1)}),
 		of("day tell", sampleDayTell()),
 		of("clearing ask", ClearingAsk{
 			1, sampleRound(), "d", sampleRound(), "f", sampleMarks(), []Irregular{sampleIrregular()},
