@@ -73,6 +73,24 @@ export function drawTable(header, rows, empty = t("无", "None")) {
   );
 }
 
+const rowsShown = 20;
+
+/** Shows the first rows, and folds the others.
+ * @type {(header: string[], rows: Child[][], empty?: string) => Child} */
+export function drawLongTable(header, rows, empty) {
+  const more = rows.slice(rowsShown);
+  return [
+    drawTable(header, rows.slice(0, rowsShown), empty),
+    more.length > 0 &&
+      h(
+        "details",
+        {},
+        h("summary", {}, t(`另有 ${more.length} 行`, `More rows: ${more.length}`)),
+        drawTable(header, more),
+      ),
+  ];
+}
+
 /** @type {(label: string, name: string, more?: import("./dom.js").Attributes) => HTMLElement} */
 export function drawField(label, name, more) {
   return h(

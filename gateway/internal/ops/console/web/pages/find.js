@@ -36,8 +36,8 @@ function askNode({ reason, ...search }) {
 async function submit(values) {
   if (!(await askNode(values)) || readAddress().page !== "find") return;
   const found = answer.value?.payments ?? [];
-  const { institution, day, amount } = values;
-  writeAddress(found.length === 1 ? { payment: found[0]?.payment_id } : { institution, day, amount });
+  const { institution, day, amount, region } = values;
+  writeAddress(found.length === 1 ? { payment: found[0]?.payment_id } : { institution, day, amount, region });
   last = { values, address: location.hash };
 }
 
@@ -52,6 +52,8 @@ function load() {
   last.address = "";
   formNumber++;
 }
+
+const needsRegion = () => answer.value?.missing.some((gap) => gap.code === "region_needed");
 
 function drawSearch() {
   const { query } = readAddress();
@@ -75,11 +77,16 @@ function drawSearch() {
       ),
       h(
         "details",
-        { open: query.has("day") },
-        h("summary", {}, t("按机构、日期和金额", "Search by institution, date and amount")),
+        { open: query.has("day") || query.has("region") || needsRegion() },
+        h("summary", {}, t("按就医地、机构、日期和金额", "Search by visit region, institution, date and amount")),
         h(
           "div.fields",
           {},
+          drawField(t("就医地代码，或省份的两位代码", "Visit region code, or its first two digits"), "region", {
+            inputmode: "numeric",
+            placeholder: "310000",
+            ...preset("region"),
+          }),
           drawField(t("机构编码", "Institution code"), "institution", preset("institution")),
           drawField(t("日期", "Date"), "day", { type: "date", ...preset("day") }),
           drawField(t("金额（元）", "Amount in yuan"), "amount", {
@@ -94,7 +101,7 @@ function drawSearch() {
 }
 
 /** @param {api.Gap} gap */
-const formatGap = (gap) => `${nameRegion(gap.region)}${t("：", ": ")}${say(gap.why)}`;
+const formatGap = (gap) => (gap.region && nameRegion(gap.region) + t("：", ": ")) + say(gap.why);
 
 /** @param {api.MaskedPerson} p */
 const formatPerson = (p) => `${p.name} ${p.id_number}`.trim() || "—";
@@ -229,8 +236,8 @@ function sumUp({ payments, missing, more }) {
   if (payments.length > 0) return t(`找到 ${payments.length} 笔。`, `Payments found: ${payments.length}.`);
   return missing.length > 0
     ? t(
-        "暂未找到，但有地区未答复，不能断定没有这笔支付。",
-        "No payment was found, but a region did not respond, so the payment may still exist.",
+        "暂未找到，但查询不完整，不能断定没有这笔支付。",
+        "No payment was found, but the search was incomplete, so the payment may still exist.",
       )
     : t("没有符合条件的支付。", "No payment matches.");
 }

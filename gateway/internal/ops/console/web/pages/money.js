@@ -6,12 +6,13 @@ import {
   drawCommand,
   drawField,
   drawForm,
+  drawLongTable,
   drawMark,
   drawNote,
   drawProgress,
   drawSection,
-  drawTable,
 } from "../parts.js";
+import { hasManyPeers } from "../peers.js";
 import { readAddress, state, writeAddress } from "../state.js";
 import { formatMoney, formatTime, nameRegion, readClock, t } from "../words.js";
 
@@ -48,11 +49,13 @@ function judgeDay(d) {
     : { level: "unknown", text: t("未关账", "Not closed yet") };
 }
 
-/** @type {(days: api.Day[]) => Table} */
-function tabulateDays(days) {
+/** @type {(days: api.Day[], o: api.Overview) => Table} */
+function tabulateDays(days, o) {
   const yesterday = formatTime(readClock() - 86400e3).slice(0, 10);
-  // A peer that was never compared has a row too: silence is no agreement.
+  // A peer that was never compared has a row too: silence is no agreement. With an inbox, an empty day has no record.
+  const inboxes = new Set(o.neighbours.filter((n) => n.route === "inbox").map((n) => n.region));
   const unknown = [...new Set(days.map((d) => d.peer))]
+    .filter((peer) => !inboxes.has(peer))
     .filter((peer) => !days.some((d) => d.peer === peer && d.day === yesterday))
     .map((peer) => ({ peer, day: yesterday, state: "open", overdue: false, found: 0 }));
   /** @type {api.Day[]} */
@@ -233,7 +236,9 @@ function listTables(o) {
       t("本区账户，在对方就医", "Our accounts, for bills in that region"),
       t("对方账户，在本区就医", "Their accounts, for bills in this region"),
     ],
-    rows: o.neighbours.map((n) => [n.name, { yuan: n.held_here }, { yuan: n.held_away }]),
+    rows: o.neighbours
+      .filter((n) => !hasManyPeers(o) || n.held_here !== "0.00" || n.held_away !== "0.00")
+      .map((n) => [n.name, { yuan: n.held_here }, { yuan: n.held_away }]),
     below:
       o.held_cut &&
       drawNote(
@@ -245,13 +250,23 @@ function listTables(o) {
   const [{ days }, c] = answer.value;
   return [
     ...tabulateStopped(c),
-    tabulateDays(days),
+    tabulateDays(days, o),
     ...tabulateIrregular(c),
     tabulateUncleared(c),
     tabulateTransfers(c),
     ...(c.rounds ?? []).map(tabulateRound),
     held,
   ];
+}
+
+/** @param {Cell[][]} rows */
+function putProblemsFirst(rows) {
+  /** @param {Cell[]} row */
+  const rank = (row) =>
+    Math.max(
+      ...row.map((cell) => (typeof cell !== "string" && "level" in cell ? ["warn", "down"].indexOf(cell.level) : -1)),
+    );
+  return [...rows].sort((a, b) => rank(b) - rank(a));
 }
 
 /** @param {Cell} cell */
@@ -300,9 +315,9 @@ export const money = {
       listTables(o).map((x) =>
         drawSection(
           x.title,
-          drawTable(
+          drawLongTable(
             x.header,
-            x.rows.map((row) => row.map(drawCell)),
+            (hasManyPeers(o) ? putProblemsFirst(x.rows) : x.rows).map((row) => row.map(drawCell)),
             x.empty,
           ),
           x.below,

@@ -3,14 +3,24 @@
 import { drawAct } from "../acts.js";
 import { drawChart } from "../chart.js";
 import { h } from "../dom.js";
-import { drawFacts, drawJudgement } from "../parts.js";
-import { readAddress } from "../state.js";
+import { drawFacts, drawField, drawJudgement, drawLongTable, drawMark, drawSection, drawTable } from "../parts.js";
+import { findWorstLevel, groupByProvince, hasManyPeers, hasProblem, matchesPeer, summarizePeers } from "../peers.js";
+import { readAddress, redraw } from "../state.js";
 import { formatAgo, say, t } from "../words.js";
 
 const chartsMax = 12; // the others have theirs under their own address
+const openProvincesMax = 3; // a search that finds more provinces leaves them folded
+let search = ""; // It is not in the address, because an operator might type a person's name here by mistake.
 
 /** @param {number} ms */
 const formatAnswer = (ms) => (ms ? `${ms} ms` : t("无数据", "no data"));
+
+/** @param {api.Neighbour} n */
+const nameRoute = (n) =>
+  ({ inbox: t("收件箱", "Inbox"), pair_topics: t("专用主题", "Pair topics") })[n.route ?? ""] ?? "—";
+
+/** A peer with an inbox sends nothing while it is idle. @param {api.Neighbour} n */
+const formatHeard = (n) => (!n.heard && n.pay.level === "good" ? t("空闲", "Idle") : formatAgo(n.heard));
 
 /** @type {(n: api.Neighbour) => [string, string][]} */
 function listFacts(n) {
@@ -26,11 +36,12 @@ function listFacts(n) {
   };
   return [
     [t("问题在哪一方", "Source of the fault"), words[n.fault ?? ""] ?? "—"],
-    [t("最近联络", "Last contact"), formatAgo(n.heard)],
+    [t("最近联络", "Last contact"), formatHeard(n)],
     [t("待确认消息", "Unacknowledged messages"), String(n.waiting)],
     [t("近一小时响应", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
     [t("上周同时段", "A week ago"), formatAnswer(n.traffic.last_week_ms)],
     [t("互通", "Payments with this peer"), words[n.pair] ?? n.pair],
+    [t("传输方式", "Route"), nameRoute(n)],
   ];
 }
 
@@ -80,9 +91,114 @@ function drawNeighbour(n, place) {
 }
 
 /** @param {api.Overview} o */
+const findNamed = (o) => o.neighbours.find((n) => n.region === readAddress().query.get("region"));
+
+/** @param {api.Overview} o */
 function listShown(o) {
-  const named = o.neighbours.filter((n) => n.region === readAddress().query.get("region"));
-  return named.length > 0 ? named : o.neighbours;
+  const named = findNamed(o);
+  return named ? [named] : o.neighbours.filter((n) => matchesPeer(n, search));
+}
+
+const listHeader = () => [
+  t("统筹区", "Peer"),
+  t("状态", "Status"),
+  t("传输方式", "Route"),
+  t("最近联络", "Last contact"),
+  t("待确认消息", "Unacknowledged"),
+  t("近一小时响应", "Response time"),
+];
+
+/** @param {api.Neighbour} n */
+const drawRow = (n) => [
+  [
+    h("a", { href: `#/neighbours?region=${n.region}` }, n.name),
+    h("small", {}, n.region, n.province && ` · ${say(n.province)}`),
+  ],
+  drawJudgement(n.pay),
+  nameRoute(n),
+  formatHeard(n),
+  String(n.waiting),
+  formatAnswer(n.traffic.answer_ms),
+];
+
+/** @param {api.Neighbour[]} peers */
+function drawProvinces(peers) {
+  const groups = groupByProvince(peers);
+  const open = groups.length <= openProvincesMax;
+  return groups.map(([code, members]) =>
+    h(
+      "details.province",
+      { id: `province-${code}${open ? "-found" : ""}`, open },
+      h(
+        "summary",
+        {},
+        drawMark(findWorstLevel(members)),
+        h("b", {}, members[0]?.province ? say(members[0].province) : code),
+        h("small", {}, summarizePeers(members)),
+      ),
+      drawTable(listHeader(), members.map(drawRow)),
+    ),
+  );
+}
+
+/** @type {(o: api.Overview, found: number) => HTMLElement} */
+function drawSearch(o, found) {
+  /** @param {Event} event */
+  const oninput = (event) => {
+    search = /** @type {HTMLInputElement} */ (event.target).value.trim();
+    redraw();
+  };
+  const all = o.neighbours.length;
+  const inboxes = o.neighbours.filter((n) => n.route === "inbox").length;
+  return h(
+    "div.card",
+    { id: "peer-search", role: "search" },
+    h("h2", {}, t(`${all} 个对端统筹区`, `Peers: ${all}`), all > 0 && ` · ${summarizePeers(o.neighbours)}`),
+    h(
+      "small",
+      {},
+      t(
+        `经收件箱 ${inboxes} 个，经专用主题 ${all - inboxes} 个`,
+        `By inbox: ${inboxes}. By pair topics: ${all - inboxes}.`,
+      ),
+    ),
+    drawField(t("按代码、名称或省份查找", "Search by code, name or province"), "peer", {
+      type: "search",
+      value: search,
+      oninput,
+    }),
+    h("div", { role: "status" }, search && t(`找到 ${found} 个。`, `Peers found: ${found}.`)),
+  );
+}
+
+/** @param {api.Overview} o */
+function drawPeers(o) {
+  const shown = listShown(o);
+  const problems = shown.filter(hasProblem);
+  const named = findNamed(o);
+  return [
+    named
+      ? h("div.buttons", {}, h("a.button", { href: "#/neighbours" }, t("← 全部对端统筹区", "← All peers")))
+      : drawSearch(o, shown.length),
+    h(
+      "div.stack",
+      { id: "peer-list" },
+      named || !hasManyPeers(o)
+        ? h("div.cards.wide", {}, shown.map(drawNeighbour))
+        : [
+            h(
+              "div",
+              { id: "peer-problems" },
+              problems.length > 0 &&
+                drawSection(
+                  t("有问题的统筹区", "Peers with problems"),
+                  drawLongTable(listHeader(), problems.map(drawRow)),
+                ),
+            ),
+            shown.length > 0 && drawSection(t("按省份", "By province"), h("div.provinces", {}, drawProvinces(shown))),
+          ],
+    ),
+  ];
 }
 
 /** @type {import("../state.js").Page} */
@@ -90,7 +206,7 @@ export const neighbours = {
   id: "neighbours",
   title: () => t("对端统筹区", "Peers"),
   draw: (o) => [
-    h("div.cards.wide", {}, listShown(o).map(drawNeighbour)),
+    drawPeers(o),
     h(
       "article.card",
       {},
@@ -127,12 +243,16 @@ export const neighbours = {
         .flatMap(listFacts)
         .map(([name]) => name),
       nameDeclines(),
+      t("代码", "Code"),
+      t("省份", "Province"),
     ],
     ...listShown(o).map((n) => [
       n.name,
       say(n.pay.why),
       ...listFacts(n).map(([, value]) => value),
       listDeclines(n).join("\n"),
+      n.region,
+      n.province && say(n.province),
     ]),
   ],
 };

@@ -2,7 +2,10 @@
 
 import { h } from "../dom.js";
 import { drawJudgement, drawMark, drawSection, drawTrouble, nameLevel } from "../parts.js";
+import { findWorstLevel, hasManyPeers, hasProblem, summarizePeers } from "../peers.js";
 import { formatSince, formatTime, say, t } from "../words.js";
+
+const problemTilesMax = 6;
 
 /** @param {api.Overview} o */
 const listOpen = (o) => o.neighbours.filter((n) => n.pay.level !== "off");
@@ -34,6 +37,21 @@ function sumUp(o) {
 /** @type {(name: string, href: string, j: api.Judgement) => HTMLElement} */
 const drawTile = (name, href, j) => h(`a.card.tile.${j.level}`, { href }, h("b", {}, name), drawJudgement(j));
 
+/** Of many peers, only the first with problems have their own tiles. @param {api.Overview} o */
+function drawPeerTiles(o) {
+  const many = hasManyPeers(o);
+  const shown = many ? o.neighbours.filter(hasProblem).slice(0, problemTilesMax) : listOpen(o);
+  const summary = summarizePeers(o.neighbours);
+  return [
+    many &&
+      drawTile(t("全部对端统筹区", "All peers"), "#/neighbours", {
+        level: findWorstLevel(o.neighbours),
+        why: { zh: summary, en: summary },
+      }),
+    shown.map((n) => drawTile(n.name, `#/neighbours?region=${n.region}`, n.pay)),
+  ];
+}
+
 /** @type {import("../state.js").Page} */
 export const now = {
   id: "now",
@@ -50,12 +68,7 @@ export const now = {
       ),
       drawSection(
         t("能否支付", "Where citizens can pay"),
-        h(
-          "div.tiles",
-          {},
-          drawTile(t(`本区 · ${o.name}`, `Here · ${o.name}`), "#/cluster", o.pay),
-          listOpen(o).map((n) => drawTile(n.name, `#/neighbours?region=${n.region}`, n.pay)),
-        ),
+        h("div.tiles", {}, drawTile(t(`本区 · ${o.name}`, `Here · ${o.name}`), "#/cluster", o.pay), drawPeerTiles(o)),
       ),
       drawSection(
         t("本区系统", "This region's systems"),

@@ -8,6 +8,7 @@ import {
   drawCommand,
   drawFacts,
   drawJudgement,
+  drawLongTable,
   drawMark,
   drawProgress,
   drawSection,
@@ -193,7 +194,7 @@ function drawRecovery(r) {
     drawSteps(r),
     drawSection(
       t("待办事项", "Tasks for operators"),
-      drawTable([t("事项", "Task"), t("下一步", "Next step")], tasks.map(drawTask)),
+      drawLongTable([t("事项", "Task"), t("下一步", "Next step")], tasks.map(drawTask)),
     ),
     h(
       "div",
