@@ -90,7 +90,7 @@ func (r *Receiver) checkBeforeSignature(h *Header) error {
 	if h.Time.After(r.Now.Add(ClockSkewMax)) {
 		return refuse(RefusedClockSkew, string(h.From))
 	}
-	if r.Seen.has(h.ParcelID) {
+	if r.Seen.Has(h.ParcelID) {
 		return refuse(RefusedReplayed, string(h.From))
 	}
 	return nil
@@ -184,6 +184,7 @@ const SeenMax = 4096
 // that are dated within LiveWindow therefore count as new once more. Seen is not safe for concurrent use.
 type Seen struct {
 	newest time.Time
+	latest time.Time // of all remembered parcels
 	floor  time.Time // all parcels newer than this are remembered
 	ids    map[[IDSize]byte]struct{}
 	order  []parcelStamp // a ring buffer once it is full
@@ -195,7 +196,8 @@ type parcelStamp struct {
 	at time.Time
 }
 
-func (s *Seen) has(id [IDSize]byte) bool {
+// Has reports whether a parcel is remembered.
+func (s *Seen) Has(id [IDSize]byte) bool {
 	if s == nil {
 		return false
 	}
@@ -206,10 +208,10 @@ func (s *Seen) has(id [IDSize]byte) bool {
 // Note records an accepted parcel, and returns its Age at the time now.
 func (s *Seen) Note(h *Header, now time.Time) Age {
 	if s.ids == nil {
-		s.ids = make(map[[IDSize]byte]struct{}, SeenMax)
+		s.ids = map[[IDSize]byte]struct{}{}
 	}
 	old := !h.Time.After(s.floor)
-	if !s.has(h.ParcelID) {
+	if !s.Has(h.ParcelID) {
 		s.addParcel(parcelStamp{h.ParcelID, h.Time}, now)
 	}
 	off := now.Sub(h.Time)
@@ -223,8 +225,19 @@ func (s *Seen) Note(h *Header, now time.Time) Age {
 	return Newer
 }
 
+// ForgetIdle frees the memory of a sender whose newest parcel is long outside LiveWindow. All its parcels then count as
+// Old.
+func (s *Seen) ForgetIdle(now time.Time) {
+	if len(s.order) > 0 && now.Sub(s.latest) > 2*LiveWindow {
+		*s = Seen{newest: s.newest, latest: s.latest, floor: s.latest}
+	}
+}
+
 func (s *Seen) addParcel(p parcelStamp, now time.Time) {
 	s.ids[p.id] = struct{}{}
+	if p.at.After(s.latest) && !p.at.After(now.Add(ClockSkewMax)) {
+		s.latest = p.at
+	}
 	if len(s.order) < SeenMax {
 		s.order = append(s.order, p)
 		return

@@ -7,6 +7,7 @@
 package membus
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -120,8 +121,19 @@ func (b *Bus) Publish(ctx context.Context, l federation.Lane, value []byte) erro
 		return err
 	}
 	defer b.mu.Unlock()
-	b.applyFaults(s, append([]byte{}, value...))
+	b.applyFaults(s, b.pathOf(l, value), append([]byte{}, value...))
 	return nil
+}
+
+// pathOf returns the lane whose faults apply to a record. For a record in an inbox, that is the lane from its sender,
+// so that a test can disturb one pair in the same way on either route.
+func (b *Bus) pathOf(l federation.Lane, value []byte) *lane {
+	if l.IsInbox() {
+		if r, err := federation.ReadInboxRecord(value); err == nil {
+			l.From = r.Header.From
+		}
+	}
+	return b.laneState(l)
 }
 
 // lockLane returns a lane that can be reached, with the bus locked; value is what the caller puts there, if anything.
@@ -138,7 +150,7 @@ func (b *Bus) lockLane(ctx context.Context, l federation.Lane, value []byte) (*l
 		b.mu.Unlock()
 		return nil, federation.ErrClosed
 	}
-	if s.cut {
+	if s.cut || b.pathOf(l, value).cut {
 		b.mu.Unlock()
 		return nil, b.waitUnreachable(ctx, l)
 	}
@@ -147,12 +159,10 @@ func (b *Bus) lockLane(ctx context.Context, l federation.Lane, value []byte) (*l
 
 // applyFaults applies the faults to a record. It always draws the same number of random values, so that switching one
 // fault on changes no other.
-func (b *Bus) applyFaults(s *lane, value []byte) {
-	f := b.faults
-	if s.faults != nil {
-		f = *s.faults
-	}
-	drop, repeat, reorder, delay := s.chance.Float64(), s.chance.Float64(), s.chance.Float64(), s.chance.Float64()
+func (b *Bus) applyFaults(s, path *lane, value []byte) {
+	f := *cmp.Or(path.faults, s.faults, &b.faults)
+	draw := path.chance.Float64
+	drop, repeat, reorder, delay := draw(), draw(), draw(), draw()
 	if drop < f.Drop {
 		return
 	}

@@ -308,8 +308,8 @@ func (n *Node) openExchange() error {
 	}
 	n.exchange, err = exchange.New(exchange.Deps{
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
-		NewLaneSealer: n.sealer.newLaneSealer,
-		Tickets:       evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
+		NewLaneSealer: n.sealer.newLaneSealer, MAC: n.sealer.suite.MAC, PairTopics: n.cfg.Kafka.PairTopics,
+		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle,
 		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer,
 	})

@@ -13,7 +13,17 @@ import (
 func (n *Node) listWarnings() []string {
 	return slices.Concat(n.listRecoveryWarnings(),
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
-		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings())
+		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
+		n.listInboxWarnings())
+}
+
+// listInboxWarnings reports a directory that is ahead of the region's nodes.
+func (n *Node) listInboxWarnings() []string {
+	if !n.ledger.InForce().AwaitsInbox() {
+		return nil
+	}
+	return []string{"the directory gives this region an inbox, which needs effects version 8: start every node of the " +
+		"region with this release / 目录已为本统筹区启用收件箱，需要生效版本 8：请用本版本启动本统筹区的全部节点"}
 }
 
 // listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.

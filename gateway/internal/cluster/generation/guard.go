@@ -186,7 +186,7 @@ func (k *Keeper) isListening() bool {
 	switch {
 	case k.PeerWait == 0:
 		return false
-	case in.Directory == nil:
+	case in.Directory == nil, in.AwaitsInbox(): // no peer can be heard yet
 		return true
 	case len(in.Directory.Peers(in.Self)) == 0:
 		return false

@@ -139,9 +139,9 @@ func (x *tx) resetSources(peers []federation.Region) {
 	x.storeSource(&Source{Region: x.Self})
 	for _, peer := range peers {
 		link := x.peerLink(peer)
-		s := &Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset}
+		s := &Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset, InboxOffset: x.inboxOffset()}
 		if old := state.Load[Source](x.Tx, state.KeyRecovery, partSource+string(peer)); old != nil {
-			if s.Offset = old.Offset; old.Rebuilt.IsZero() {
+			if s.Offset, s.InboxOffset = old.Offset, old.InboxOffset; old.Rebuilt.IsZero() {
 				s.Out, s.In = old.Out, old.In
 			}
 		}

@@ -21,6 +21,7 @@ var commands = state.Registry[*tx]{
 	state.On(18, (*tx).applyReturnResult),
 	state.On(180, (*tx).applyCoverResult).Since(FormatCovers),
 	state.On(15, (*tx).forceRelease),
+	state.On(240, (*tx).updateInbox).Since(FormatInbox),
 
 	state.On(7, (*tx).makeGrant),
 	state.On(220, (*tx).makeTopUp).Since(FormatWallet),

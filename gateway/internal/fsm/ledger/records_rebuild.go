@@ -45,6 +45,8 @@ type Source struct {
 	Counts   RebuildCounts
 	Scanned  bool  // its lane has been read from Offset to its end
 	Offset   int64 // of the first record in the peer's lane that the backup does not have
+	// InboxOffset is the same for the inbox.
+	InboxOffset int64 `record:"rare"`
 }
 
 // RebuildCounts counts the records that were created or changed.

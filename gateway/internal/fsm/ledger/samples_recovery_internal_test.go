@@ -11,6 +11,7 @@ func sampleRecoveryCommands() []state.Command {
 		&NameHistory{"history", 2}, &Restored{true}, &Supersede{3, "core", 4}, &BeginRecovery{3, 4}, &FinishRecovery{3},
 		&AttributeHold{"h-1", "g-1"}, &FollowRecovery{"310000", 4, sampleTime(1), 5},
 		&IgnorePeer{3, "310000"},
+		&UpdateInbox{77, []PeerSecret{{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}}},
 		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},
 		&Rebuild{
 			3, "310000",
@@ -31,13 +32,16 @@ func sampleRecoveryRecords() []sample {
 			"history", 3, StageComparing, true, sampleTime(1), &Supersede{4, "core", 5}, sampleTime(2), sampleTime(3), 4, true,
 			peers, peers, peers,
 		}),
+		of("inbox", InboxRecord{77}),
+		of("peer secret", PeerSecret{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}),
+		of("source with inbox", Source{Region: "310000", InboxOffset: 77}),
 		of("source", Source{
 			"310000",
 			federation.Out{Epoch: 1, Last: 9, Acked: 8, Chain: sampleHash(1)},
 			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
 			WaitsOperators, sampleTime(1), true, 2,
 			RebuildCounts{1, 2, 3, 4},
-			true, 77,
+			true, 77, 0,
 		}),
 		of("recovery ask", RecoveryAsk{announced, sampleTime(1), true, 1, 2}),
 		of("recovery tell", RecoveryTell{

@@ -1014,6 +1014,24 @@ func (r *FeedHead) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *UpdateInbox) Walk(c *record.Coder) {
+	record.Int(c, &r.NextOffset)
+	record.List(c, &r.Secrets)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *InboxRecord) Walk(c *record.Coder) {
+	record.Int(c, &r.NextOffset)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PeerSecret) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	c.Sub(&r.Secret)
+	c.Time(&r.Since)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *RebuildIndex) Walk(c *record.Coder) {
 	record.Str(c, &r.Peer)
 	record.Str(c, &r.After)
@@ -1491,6 +1509,9 @@ func (r *Source) Walk(c *record.Coder) {
 	c.Sub(&r.Counts)
 	c.Bool(&r.Scanned)
 	record.Int(c, &r.Offset)
+	if r.InboxOffset != 0 || c.IsReading() {
+		record.Int(c, &r.InboxOffset)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -17,7 +17,7 @@ func TestFailureToldOnce(t *testing.T) {
 	var l senderState
 	revoked, away := errors.New("key revoked"), errors.New("module away")
 	for _, err := range []error{nil, revoked, revoked, revoked, away, revoked, nil, nil} {
-		l.logFailure(t.Context(), logger, "310000", err)
+		l.failure.note(t.Context(), logger, "310000", err)
 	}
 	if got := strings.Count(out.String(), "\n"); got != 4 || strings.Count(out.String(), "works again") != 1 {
 		t.Errorf("%d lines: %s", got, out.String())

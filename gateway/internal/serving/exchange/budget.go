@@ -13,9 +13,10 @@ import (
 )
 
 // What a peer may cost this region for nothing: refused parcels and messages, repeats, and messages that the log has
-// written for nothing (ledger.PeerCost). A lane is read by one goroutine, so a flood never takes more than one
-// processor. Once the budget is used up the lane is read more slowly, with all that stands behind the flood; it is the
-// peer's own lane, where nobody else writes. Messages that have an effect are never counted.
+// written for nothing (ledger.PeerCost). One goroutine opens a peer's parcels, so a flood never takes more than one
+// processor. Once the budget is used up, they are opened more slowly. Only that peer can write to its pair topic or
+// tag a record for its queue, so nobody else is delayed.
+// Messages that have an effect are never counted.
 const (
 	budgetBurst   = 500 * time.Millisecond // of one processor, at once: the resends after an outage, see resendWindow
 	budgetDivisor = 50                     // and after that, one part in so many of one processor
@@ -80,17 +81,22 @@ func (b *budget) delay(now time.Time) time.Duration {
 	return min(max(spent-budgetBurst, 0)*time.Duration(b.divisor), delayMax)
 }
 
-// waitForBudget waits before a record is read, if the peer has used up its budget.
-func (t *term) waitForBudget(ctx context.Context, p *peer) {
+// waitForBudget waits before a record is read, if the peer has used up its budget. It reports false if ctx ends, or if
+// the budget is still used up at the deadline. A zero deadline means none.
+func (t *term) waitForBudget(ctx context.Context, p *peer, deadline time.Time) bool {
 	for ctx.Err() == nil {
 		d := p.budget.delay(t.s.Now())
 		if d == 0 {
-			return
+			return true
+		}
+		if !deadline.IsZero() && !t.s.Now().Before(deadline) {
+			return false
 		}
 		t.s.Metrics.delays.WithLabelValues(string(p.region)).Inc()
 		t.s.Metrics.delaySeconds.WithLabelValues(string(p.region)).Add(d.Seconds())
 		leader.Pause(ctx, d)
 	}
+	return false
 }
 
 // Heartbeats pile up in a lane while this region has no leader. Taken for a flood, each hour of them would keep the
@@ -102,6 +108,8 @@ const (
 
 // excuseHeartbeat reports whether an empty parcel is dated at the pace of heartbeats, and so costs nothing.
 func (p *peer) excuseHeartbeat(dated, now time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if dated.Sub(p.lastExcused) < beatsApart || dated.After(now) || now.Sub(dated) > beatAgeMax {
 		return false
 	}

@@ -361,7 +361,7 @@ func TestNewRefuses(t *testing.T) {
 		Self: fuzhou, Log: fz.Log, Ledger: fz.Ledger, Bus: membus.New(1), Sealer: fz.Sealer, Ring: fz.Ring, Vault: fz.Vault,
 		Tickets: evidence.NewTickets(fuzhou, fz.Sealer), Now: time.Now, Random: func([]byte) {},
 		Logger: slog.New(slog.DiscardHandler), Metrics: metrics, Audit: func(string, ...slog.Attr) {},
-		Timing: exchange.DefaultTiming(),
+		Timing: exchange.DefaultTiming(), MAC: fz.Sealer.MAC,
 	}
 	if _, err := exchange.New(good); err != nil {
 		t.Fatalf("complete: %v", err)

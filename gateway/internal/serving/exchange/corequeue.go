@@ -104,7 +104,7 @@ func (t *term) callCore(ctx context.Context) error {
 	for {
 		for l, id := q.nextCall(); l != nil; l, id = q.nextCall() {
 			t.forgetCall(id) // from here on a change of the hold may queue it again
-			t.work.Go(func() error {
+			t.spawn(func(context.Context) error {
 				silent, err := t.makeCall(ctx, l.account, id)
 				ended <- callEnd{l, silent}
 				if err != nil && ctx.Err() == nil {

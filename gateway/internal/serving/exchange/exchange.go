@@ -8,8 +8,10 @@
 //
 // The main files, by feature:
 //
+//   - Peers and their routes: peer.go, worker.go, greeting.go.
 //   - Messages: send.go, receive.go, intake.go, protocol.go, budget.go.
-//   - Recovery after a restore: recovery.go, linkrecovery.go.
+//   - The inbox: inbox.go, inboxstate.go.
+//   - Recovery after a restore: recovery.go, linkrecovery.go, leftovers.go, inboxscan.go.
 //   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.
 //   - Core system calls: core.go, corequeue.go, cover.go, refund.go, sweep.go.
 //   - Deadlines: tick.go.
@@ -20,7 +22,6 @@ package exchange
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -32,7 +33,6 @@ import (
 	"gongji/consensus"
 	"gongji/crypto"
 	"gongji/federation"
-	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/fsm/leader"
@@ -45,10 +45,10 @@ import (
 // Timing has the waits of the leader's work. The deadlines of payments and holds are in packages payment and hold.
 type Timing struct {
 	Resend      time.Duration // after so long without a new ack, unacked messages are sent again
-	Heartbeat   time.Duration // to a peer to which nothing else was sent
-	Unreachable time.Duration // a peer not heard of for so long is unreachable
-	Query       time.Duration // a query without an answer is given up
-	QueryAgain  time.Duration // a query without an answer is asked again
+	Heartbeat   time.Duration // on a pair topic on which nothing else was sent
+	Unreachable time.Duration // a peer without an inbox is unreachable after so long a silence
+	Query       time.Duration // a query is given up, and an inbox peer is unreachable, after so long
+	QueryAgain  time.Duration // a query without an answer is asked again, and a silent inbox peer is probed
 	AckDelay    time.Duration // an ack waits so long for a parcel that carries it
 	AckLinger   time.Duration // a received ack that no message brought is written to the log after so long
 	CoreCall    time.Duration // one call to a core system outside
@@ -73,6 +73,7 @@ type Deps struct {
 	Ledger  *ledger.Ledger
 	Bus     federation.Bus
 	Sealer  federation.Sealer
+	MAC     federation.MAC
 	Ring    crypto.KeyRing
 	Vault   *vault.Vault
 	Tickets *evidence.Tickets
@@ -88,6 +89,8 @@ type Deps struct {
 	Archives archive.Folder
 	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: Sealer is used.
 	NewLaneSealer func() federation.Sealer
+	// PairTopics lists the peers with which this region keeps pair topics although both read an inbox.
+	PairTopics []string
 }
 
 // Exchange does the leader's traffic while this node leads, and answers what other packages ask about peers. Safe for
@@ -105,7 +108,8 @@ type term struct {
 	searching sync.Mutex // held while a day is searched for a peer
 
 	s           *Exchange
-	work        *errgroup.Group // owns every goroutine of the term
+	spawn       func(run func(context.Context) error) bool // starts a goroutine, unless the term has ended
+	inbox       inbox
 	presence    presence
 	ended       <-chan struct{}
 	peers       map[federation.Region]*peer
@@ -117,39 +121,10 @@ type term struct {
 	changes     atomic.Int64 // of payments, since the last tick
 }
 
-// peer is one other region, as this leader knows it.
-type peer struct {
-	region  federation.Region
-	sealer  federation.Sealer       // opens all that the peer may send
-	wake    chan struct{}           // something is to be sent
-	queries chan federation.Message // queries and answers that wait for a parcel
-	inbound chan inboundParcel      // parcels that wait for the log
-	ackDue  chan struct{}           // an ack is to be sent
-	slots   answerSlots             // bounds the answers to this peer
-
-	budget     budget // for what it costs this region for nothing
-	queryLimit budget
-	ackTimer   ackTimer
-	leftovers  leftovers
-	inEpoch    atomic.Uint64 // of the peer's link; parcels of older ones are refused
-
-	lastExcused time.Time // see excuseHeartbeat; only the lane's reader uses it
-
-	mu           sync.Mutex
-	lastHeard    time.Time
-	lastDated    time.Time // of the parcel that was heard last; not after lastHeard
-	protocol     uint16    // that it has announced in that parcel
-	lastAcked    uint64
-	lastSent     uint64
-	lastParcel   time.Time // when the last one was published
-	outEpoch     uint64
-	unwrittenAck ledger.Parcel // the newest whose ack is not yet written to the log; without messages
-}
-
 // Bounds of the leader's queues.
 const (
 	peerQueueMax = 4096 // queries and answers waiting for one peer; more are dropped, and asked again
-	inboundMax   = 64   // parcels waiting for the log; then the lane is not read on
+	inboundMax   = 64   // parcels waiting for the log; then no more of the peer's are opened
 	callsMax     = 4096 // holds waiting for a call to the core; more wait until they wake
 	callersMax   = 16   // calls to the core at the same time
 	// At most callersSilentMax of them are for accounts whose last call the core did not answer, so that the others find a
@@ -169,8 +144,9 @@ var ErrNotLeading = errors.New("exchange: this node is not the leader")
 
 // New checks Deps and makes an Exchange. It starts nothing.
 func New(d Deps) (*Exchange, error) {
-	if d.Log == nil || d.Ledger == nil || d.Bus == nil || d.Sealer == nil || d.Ring == nil || d.Vault == nil ||
-		d.Tickets == nil || d.Now == nil || d.Random == nil || d.Logger == nil || d.Metrics == nil || d.Audit == nil {
+	if d.Log == nil || d.Ledger == nil || d.Bus == nil || d.Sealer == nil || d.MAC == nil || d.Ring == nil ||
+		d.Vault == nil || d.Tickets == nil || d.Now == nil || d.Random == nil || d.Logger == nil || d.Metrics == nil ||
+		d.Audit == nil {
 		return nil, errors.New("exchange: a required field of Deps is missing")
 	}
 	if d.Core != nil {
@@ -190,7 +166,7 @@ func (s *Exchange) Run(ctx context.Context) error { return leader.Run(ctx, s.Log
 func (s *Exchange) runTerm(ctx context.Context) error {
 	g, work := errgroup.WithContext(ctx)
 	t := &term{
-		s: s, work: g, peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
+		s: s, spawn: makeSpawner(work, g), peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
 		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
 		slots: newAnswerSlots(answersMax), ended: work.Done(),
 	}
@@ -204,7 +180,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 		_ = t.propose(work, &ledger.LeaderNote{Node: s.Log.Status().ID})
 		return nil
 	})
-	g.Go(func() error { return t.joinPeers(work) })
+	g.Go(func() error { return t.watchPeers(work) })
 	g.Go(func() error { return t.tickLedger(work) })
 	g.Go(func() error { return t.updateGauges(work) })
 	g.Go(func() error { return t.sweepGrants(work) })
@@ -217,48 +193,25 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	return g.Wait()
 }
 
-// joinEvery is how often the directory is looked at for new peers.
-const joinEvery = time.Second
-
-// joinPeers starts the work for every region that the directory gives this one a lane with.
-func (t *term) joinPeers(ctx context.Context) error {
-	for ; ctx.Err() == nil; leader.Pause(ctx, joinEvery) {
-		t.presence.noteTime(t.s.Now())
-		dir := t.s.Ledger.InForce().Directory
-		if dir == nil || t.s.Ledger.InForce().History.Stage == ledger.StageRestored {
-			continue
+// makeSpawner returns a function that adds goroutines to a group until ctx ends. Any goroutine may call it, also while
+// the group is being waited for.
+func makeSpawner(ctx context.Context, g *errgroup.Group) func(func(context.Context) error) bool {
+	var mu sync.Mutex
+	g.Go(func() error { // keeps the group from ending while a goroutine is being added
+		<-ctx.Done()
+		mu.Lock()
+		defer mu.Unlock()
+		return nil
+	})
+	return func(run func(context.Context) error) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		if ctx.Err() != nil {
+			return false
 		}
-		for _, lane := range dir.Lanes(t.s.Self) {
-			if lane.From == t.s.Self {
-				t.joinPeer(ctx, lane.To)
-			}
-		}
+		g.Go(func() error { return run(ctx) })
+		return true
 	}
-	return nil
-}
-
-func (t *term) joinPeer(ctx context.Context, region federation.Region) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.peers[region] != nil || len(t.peers) >= federation.MembersMax {
-		return
-	}
-	p := &peer{
-		sealer: t.s.makePeerSealer(),
-		region: region, wake: make(chan struct{}, 1), queries: make(chan federation.Message, peerQueueMax),
-		inbound: make(chan inboundParcel, inboundMax), ackDue: make(chan struct{}, 1),
-		slots: newAnswerSlots(answersPeerMax), budget: budget{divisor: budgetDivisor}, queryLimit: budget{divisor: 1},
-	}
-	t.peers[region] = p
-	t.work.Go(func() error { return t.sendParcels(ctx, p) })
-	t.work.Go(func() error { return t.receiveParcels(ctx, p) })
-	t.work.Go(func() error { return t.deliverParcels(ctx, p) })
-}
-
-func (t *term) peer(region federation.Region) *peer {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.peers[region]
 }
 
 // Notify takes what an applied entry asks the leader to do (ledger.Effects). The ledger calls it on every node. It
@@ -280,12 +233,12 @@ func (s *Exchange) Notify(e ledger.Effects) {
 	t.changes.Add(int64(len(e.Payments)))
 	for _, r := range e.Peers {
 		if p := t.peer(r); p != nil {
-			trySend(p.wake, struct{}{})
+			p.sender.wake()
 		}
 	}
 	for _, r := range e.AckDue {
 		if p := t.peer(r); p != nil {
-			p.scheduleAck()
+			t.scheduleAck(p)
 		}
 	}
 	for _, id := range e.Calls {
@@ -316,30 +269,6 @@ func trySend[T any](c chan<- T, value T) bool {
 	}
 }
 
-// scheduleAck has the sender send an ack soon.
-func (p *peer) scheduleAck() { trySend(p.ackDue, struct{}{}) }
-
-// IsReachable reports whether a region has been heard of lately. A new leader has not listened for long enough yet, so
-// at first it counts every region as reachable. So does a node that no longer leads: it does not listen at all.
-func (s *Exchange) IsReachable(region federation.Region) bool {
-	if region == s.Self {
-		return true
-	}
-	t := s.term.Load()
-	if t == nil {
-		return true
-	}
-	now := s.Now()
-	listened := now.Sub(t.presence.noteTime(now))
-	p := t.peer(region)
-	if p == nil {
-		return listened < s.Timing.Unreachable
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return min(now.Sub(p.lastHeard), listened) < s.Timing.Unreachable
-}
-
 // readState reads the region's newest state.
 func (s *Exchange) readState(ctx context.Context, read func(ledger.View) error) error {
 	return leader.Read(ctx, s.Log, func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
@@ -348,40 +277,4 @@ func (s *Exchange) readState(ctx context.Context, read func(ledger.View) error) 
 // readOwnState reads this node's own state, which may be behind.
 func (s *Exchange) readOwnState(read func(ledger.View) error) error {
 	return s.Log.ReadStale(func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
-}
-
-// Peers describes the links, as this node's state has them.
-func (s *Exchange) Peers() ([]admin.Link, error) {
-	dir := s.Ledger.InForce().Directory
-	if dir == nil {
-		return nil, nil
-	}
-	var out []admin.Link
-	err := s.readOwnState(func(v ledger.View) error {
-		for _, lane := range dir.Lanes(s.Self) {
-			if lane.From != s.Self {
-				continue
-			}
-			link, err := v.Link(lane.To)
-			if err != nil {
-				return fmt.Errorf("exchange: link with %s: %w", lane.To, err)
-			}
-			st := admin.Link{
-				Region: string(lane.To), Acked: link.Out.Acked,
-				Waiting: link.Out.Waiting(), Applied: link.In.Applied, Forked: link.In.Forked, NewEpoch: link.NewEpoch,
-				OutEpoch: link.Out.Epoch, InEpoch: link.In.Epoch, Stopped: stopReason(&link), Recovery: recoveryOf(&link),
-			}
-			if t := s.term.Load(); t != nil {
-				st.Reachable = s.IsReachable(lane.To)
-				if p := t.peer(lane.To); p != nil {
-					p.mu.Lock()
-					st.Heard, st.Sent = p.lastHeard, p.lastSent
-					p.mu.Unlock()
-				}
-			}
-			out = append(out, st)
-		}
-		return nil
-	})
-	return out, err
 }

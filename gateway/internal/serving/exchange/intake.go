@@ -1,6 +1,6 @@
 package exchange
 
-// This file checks what arrives in a peer's lane: it drops what is not authentic, passes queries and answers on, and
+// This file checks what arrives from a peer: it drops what is not authentic, passes queries and answers on, and
 // prepares numbered messages for the log.
 
 import (
@@ -50,67 +50,102 @@ func (t *term) refuseMessage(p *peer, reason, id string) {
 	p.budget.spend(t.s.Now(), costMessage)
 }
 
-// openRecord opens one record of the lane. One that is not authentic is dropped, counted and audited; its messages come
-// again, as after a loss.
-func (t *term) openRecord(ctx context.Context, p *peer, seen *federation.Seen, rec federation.Record) {
-	dir := t.s.Ledger.InForce().Directory
-	if dir == nil {
-		return
-	}
-	now := t.s.Now()
+// arrival is a parcel that is known to come from one peer, by its topic, its tag or its signature.
+type arrival struct {
+	federation.Record
+
+	laneSeen *federation.Seen   // of the pair topic; nil for the inbox, whose reader has detected replays
+	opened   *federation.Opened // set if the signature has been verified
+	age      federation.Age     // set by the inbox's reader
+}
+
+func (a *arrival) isOnLane() bool { return a.laneSeen != nil }
+
+// unpackParcel verifies and decrypts a parcel of a peer, or returns why it is rejected.
+func (t *term) unpackParcel(p *peer, seen *federation.Seen, parcel []byte, now time.Time,
+) (*federation.Opened, federation.Refusal) {
+	in := t.s.Ledger.InForce()
 	r := federation.Receiver{
-		Directory: dir, Sealer: p.sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
+		Directory: in.Directory, Sealer: p.sealer, Lane: federation.Lane{From: p.region, To: t.s.Self}, Now: now,
 		Epoch: p.inEpoch.Load(), Seen: seen,
 	}
-	history := t.s.Ledger.InForce().History
-	if history.IsPending(p.region) {
+	if in.History.IsPending(p.region) {
 		r.Epoch = 0 // parcels of old epochs are read as evidence, and never applied
 	}
-	done := t.s.Metrics.timeStage("crypto")
-	opened, err := r.Unpack(rec.Value)
-	done()
-	if err != nil {
-		why := federation.Refusal("fault")
-		if refusal, ok := errors.AsType[*federation.RefusedError](err); ok {
-			why = refusal.Why
-		}
-		p.leftovers.noteRefusal(why)
-		p.budget.spend(now, costOf(why, len(rec.Value)))
-		t.s.Metrics.countRefused(p.region, why)
-		t.s.Audit("parcel_refused", slog.String("peer", string(p.region)), slog.String("reason", string(why)),
-			slog.Int64("offset", rec.Offset))
-		t.queueForLog(ctx, p, ledger.Parcel{}, rec) // so that the next leader does not read it again
-		return
+	defer t.s.Metrics.timeStage("crypto")()
+	if in.Directory == nil {
+		return nil, "fault"
 	}
-	age := seen.Note(&opened.Header, now)
-	p.noteLife(age, &opened.Header, now)
-	if history.IsPending(p.region) {
-		p.leftovers.takeMessages(opened, t.s.Self, history.Began, now)
-	} else if len(opened.Messages) == 0 && !p.excuseHeartbeat(opened.Header.Time, now) {
+	opened, err := r.Unpack(parcel)
+	if refusal, ok := errors.AsType[*federation.RefusedError](err); ok {
+		return nil, refusal.Why
+	}
+	return opened, "fault"
+}
+
+// openRecord opens one parcel. One that is not authentic is dropped, counted and audited; its messages come again, as
+// after a loss.
+func (t *term) openRecord(ctx context.Context, p *peer, a *arrival) {
+	now := t.s.Now()
+	if a.opened == nil {
+		var why federation.Refusal
+		if a.opened, why = t.unpackParcel(p, a.laneSeen, a.Value, now); a.opened == nil {
+			t.refuseParcel(ctx, p, a, why)
+			return
+		}
+	}
+	h := &a.opened.Header
+	if a.isOnLane() {
+		a.age = a.laneSeen.Note(h, now)
+	}
+	if history := t.s.Ledger.InForce().History; history.IsPending(p.region) {
+		p.leftovers.takeMessages(a, t.s.Self, history.Began, now)
+	} else if h.Count == 0 && !p.excuseHeartbeat(h.Time, now) {
 		p.budget.spend(now, costRecord+costSignature)
 	}
-	p.ackTimer.noteAck(opened.Header.Ack.Epoch, opened.Header.Ack.Number)
-	t.s.Metrics.countParcel(p.region, "in", len(opened.Messages))
-	t.dispatch(ctx, p, opened, age, rec)
+	greetings := t.takeGreetings(p, a.opened, a.age, now)
+	if p.noteLife(a.age, h, now) {
+		t.noteResponse(p, a.isOnLane(), now)
+	}
+	p.ackTimer.noteAck(h.Ack.Epoch, h.Ack.Number)
+	t.s.Metrics.countParcel(p.region, "in", len(a.opened.Messages)-greetings)
+	t.dispatch(ctx, p, a)
+}
+
+// refuseParcel counts and audits a parcel that is not accepted. A peer that lacks heartbeats gets an offer, whose ack
+// tells it if it has lost its state.
+func (t *term) refuseParcel(ctx context.Context, p *peer, a *arrival, why federation.Refusal) {
+	p.leftovers.noteRefusal(why)
+	p.budget.spend(t.s.Now(), costOf(why, len(a.Value)))
+	t.s.Metrics.countRefused(p.region, why)
+	t.s.Audit("parcel_refused", slog.String("peer", string(p.region)), slog.String("reason", string(why)),
+		slog.Int64("offset", a.Offset))
+	if why == federation.RefusedEpoch {
+		t.offerSecret(p, t.s.Timing.QueryAgain)
+	}
+	t.queueForLog(ctx, p, ledger.Parcel{}, a) // so that the next leader does not read it again
 }
 
 // noteLife takes a parcel as a sign that the peer is alive, unless it is older than the last: that may be a replay. A
 // date in the future counts as now, or a leader whose clock was ahead would silence its successor until then.
-func (p *peer) noteLife(age federation.Age, h *federation.Header, now time.Time) {
+// It reports whether the parcel counts.
+func (p *peer) noteLife(age federation.Age, h *federation.Header, now time.Time) bool {
 	dated := h.Time
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if age == federation.Old || !dated.After(p.lastDated) || now.Sub(dated).Abs() > federation.LiveWindow {
-		return
+		return false
 	}
 	p.lastHeard, p.lastDated, p.protocol = now, dated, h.Protocol
 	if dated.After(now) {
 		p.lastDated = now
 	}
+	return true
 }
 
 // dispatch hands queries and answers to those who wait, and numbered messages to the log.
-func (t *term) dispatch(ctx context.Context, p *peer, o *federation.Opened, age federation.Age, rec federation.Record) {
+func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
+	o := a.opened
 	parcel := ledger.Parcel{
 		Epoch: o.Header.Epoch, AckEpoch: o.Header.Ack.Epoch, AckNumber: o.Header.Ack.Number,
 		AckChain: o.Header.Ack.Chain[:], Protocol: o.Header.Protocol, Header: o.Raw, Signature: o.Signature,
@@ -121,9 +156,12 @@ func (t *term) dispatch(ctx context.Context, p *peer, o *federation.Opened, age 
 	unsure := false // set by a message that has to come again; the numbered ones behind it come with it
 	for i := range o.Messages {
 		m := &o.Messages[i]
+		if _, greets := federation.ReadGreeting(m.Body); greets && m.Class != federation.Numbered {
+			continue
+		}
 		switch m.Class {
 		case federation.Query:
-			if ask := t.vetQuery(p, o, m, age); ask != nil {
+			if ask := t.vetQuery(p, o, m, a.age); ask != nil {
 				queries = append(queries, peerQuery{m, ask})
 			}
 		case federation.Answer:
@@ -144,14 +182,13 @@ func (t *term) dispatch(ctx context.Context, p *peer, o *federation.Opened, age 
 			parcel.Leaves = append(parcel.Leaves, leaf[:]...)
 		}
 	}
-	t.queueForLog(ctx, p, parcel, rec)
+	t.queueForLog(ctx, p, parcel, a)
 }
 
 // queueForLog queues a parcel for the goroutine that writes it into the log.
-func (t *term) queueForLog(ctx context.Context, p *peer, parcel ledger.Parcel, rec federation.Record) {
-	select {
-	case p.inbound <- inboundParcel{parcel, rec.Offset + 1, len(rec.Value)}:
-	case <-ctx.Done():
+func (t *term) queueForLog(ctx context.Context, p *peer, parcel ledger.Parcel, a *arrival) {
+	if p.inbound.pushWaiting(ctx, inboundParcel{parcel, a.Offset + 1, a.isOnLane()}, len(a.Value)) {
+		p.deliverer.wake()
 	}
 }
 

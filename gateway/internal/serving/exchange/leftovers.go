@@ -1,7 +1,7 @@
 package exchange
 
-// This file reads what a peer's lane has kept from the time that a restore has lost. Those messages are never applied.
-// They only show which requests the peer may have paid, and from which accounts it may have taken money.
+// This file collects what Kafka has kept of a peer's messages from the time that a restore has lost. Those messages are
+// never applied. They only show which requests the peer may have paid, and from which accounts it may have taken money.
 
 import (
 	"maps"
@@ -19,7 +19,7 @@ import (
 type leftovers struct {
 	mu    sync.Mutex
 	ids   map[string]bool // of the holds that the peer has placed, and of the grants that it has asked to use
-	ended bool            // the reader has reached the present
+	ended bool            // the pair topic's reader has reached the present
 	gap   bool            // records were deleted or unreadable, or there are too many ids
 }
 
@@ -63,9 +63,10 @@ func (l *leftovers) noteRefusal(why federation.Refusal) {
 
 // takeMessages notes the holds and grants that a parcel names, and empties the parcel if it is from before the
 // restore.
-func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, began, now time.Time) {
+func (l *leftovers) takeMessages(a *arrival, self federation.Region, began, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	o := a.opened
 	for i := range o.Messages {
 		body, _ := wire.Decode(o.Messages[i].Body) // a nil body has no response
 		id := body.GetHoldRequest().GetGrantId()
@@ -83,7 +84,7 @@ func (l *leftovers) takeMessages(o *federation.Opened, self federation.Region, b
 	if now.Sub(o.Header.Time) >= queryWindow {
 		o.Messages = nil
 	}
-	l.ended = l.ended || o.Header.Time.After(began)
+	l.ended = l.ended || a.isOnLane() && o.Header.Time.After(began)
 }
 
 // listLeftovers implements recovery.Rebuilder.Leftovers.
@@ -92,10 +93,17 @@ func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
 	if t == nil || t.peer(region) == nil {
 		return nil, false
 	}
-	l := &t.peer(region).leftovers
+	p := t.peer(region)
+	p.mu.Lock()
+	readsLane, byInbox := p.readsLane(), p.route.byInbox
+	p.mu.Unlock()
+	if byInbox && !t.hasScannedInbox() {
+		return nil, false
+	}
+	l := &p.leftovers
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.ended || l.gap {
+	if readsLane && !l.ended || l.gap {
 		return nil, false
 	}
 	return slices.Sorted(maps.Keys(l.ids)), true

@@ -8,9 +8,10 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -22,6 +23,9 @@ import (
 
 // compareEvery is how often a leader looks at links that begin anew.
 const compareEvery = time.Second
+
+// comparesMax is how many links are compared at the same time.
+const comparesMax = 16
 
 // obligationsMax is how many things one query names.
 const obligationsMax = 100
@@ -45,27 +49,23 @@ func (s *Exchange) NewEpoch() uint64 { return uint64(max(s.Now().UnixMicro(), 1)
 // compareLinks goes on with the comparison of every link that begins anew.
 func (t *term) compareLinks(ctx context.Context) error {
 	for ticks := time.Tick(compareEvery); awaitTick(ctx, ticks); {
+		var work errgroup.Group
+		work.SetLimit(comparesMax)
 		for _, p := range t.allPeers() {
-			link, err := t.s.readLink(p.region)
-			if err != nil {
-				return err
-			}
-			if !link.IsRecovering() || link.NewEpoch != 0 || t.s.isPending(p.region) {
+			if p.stopReason() == "" || t.s.isPending(p.region) {
 				continue
 			}
-			if err := t.compareLink(ctx, p.region); err != nil && ctx.Err() == nil {
-				t.s.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to compare a restarted link with the peer; retrying",
-					slog.String("peer", string(p.region)), slog.String("error", err.Error()))
-			}
+			work.Go(func() error {
+				if err := t.compareLink(ctx, p.region); err != nil && ctx.Err() == nil {
+					t.s.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to compare a restarted link with the peer; retrying",
+						slog.String("peer", string(p.region)), slog.String("error", err.Error()))
+				}
+				return nil
+			})
 		}
+		_ = work.Wait() // no comparison returns an error
 	}
 	return nil
-}
-
-func (t *term) allPeers() []*peer {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Collect(maps.Values(t.peers)) // their order does not matter: each is alone
 }
 
 // errOldEpoch: the peer's operators have not begun a new epoch with this region yet.
@@ -79,7 +79,7 @@ var errMessagesPending = errors.New("exchange: messages of the new epoch are sti
 func (t *term) compareLink(ctx context.Context, peer federation.Region) error {
 	for ctx.Err() == nil {
 		link, err := t.s.readLink(peer)
-		if err != nil || !link.IsRecovering() {
+		if err != nil || !link.IsRecovering() || link.NewEpoch != 0 {
 			return err
 		}
 		done, err := t.comparePage(ctx, peer, &link)

@@ -18,6 +18,7 @@ import (
 
 // Metrics counts the leader's work. It is registered on what is handed in.
 type Metrics struct {
+	inbox *prometheus.CounterVec
 	// Peers decides which peers have their own series.
 	Peers *telemetry.Peers
 
@@ -64,7 +65,7 @@ func newPeerMetrics(set *telemetry.MetricSet) *Metrics {
 		return set.PeerGaugeVec(peers, name, "On the leader: "+help, labels...)
 	}
 	return &Metrics{
-		Peers: peers,
+		Peers: peers, inbox: newInboxCounter(set),
 		parcels: set.PeerTraffic(peers, "gongji_parcels_total",
 			"Parcels by peer and direction.", "peer", "direction"),
 		messages: set.PeerTraffic(peers, "gongji_messages_total",

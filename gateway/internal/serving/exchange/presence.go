@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// absentAfter is well above joinEvery, at which a leader shows its presence, and below the time of a query.
+// absentAfter is well above watchEvery, at which a leader shows its presence, and below the time of a query.
 const absentAfter = 2500 * time.Millisecond
 
 // presence knows since when a leader has been running without a break. One that was frozen still takes itself for the

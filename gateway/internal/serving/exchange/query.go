@@ -79,7 +79,7 @@ func (s *Exchange) Ask(
 func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, c <-chan Answer) (Answer, error) {
 	since := t.presence.noteTime(t.s.Now())
 	for {
-		trySend(p.queries, *m) // if the queue is full, it is tried again below
+		p.queueMessage(m) // if the queue is full, it is tried again below
 		select {
 		case a := <-c:
 			return a, nil

@@ -1,9 +1,10 @@
 package exchange
 
-// This file brings the parcels of a peer into the log: one goroutine reads the lane and has intake.go check each
-// parcel, another one writes what is new.
+// This file brings the parcels of a peer into the log: one goroutine reads the peer's pair topic or its queue in
+// the inbox, and has intake.go check each parcel. Another one writes what is new.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -21,7 +22,13 @@ import (
 type inboundParcel struct {
 	parcel ledger.Parcel
 	next   int64
-	size   int
+	onLane bool // next is an offset of the pair topic, not of the inbox
+}
+
+// deliveryState is what a deliverer remembers between two batches.
+type deliveryState struct {
+	ack        time.Time // since when an ack waits to be written
+	kept, seen int64     // the pair topic's offset in the state, and the one that has been read
 }
 
 // Bounds of what one Deliver brings together.
@@ -32,28 +39,39 @@ const (
 	busRetry       = 200 * time.Millisecond
 )
 
-// receiveParcels reads a peer's lane from the offset in the state, checks each parcel, and hands on what is authentic.
+// receiveParcels reads a peer's pair topic from the offset in the state, checks each parcel, and hands on what is
+// authentic.
 func (t *term) receiveParcels(ctx context.Context, p *peer) error {
-	lane := federation.Lane{From: p.region, To: t.s.Self}
 	link, err := t.s.readLink(p.region)
 	if err != nil {
 		return err
 	}
-	p.inEpoch.Store(link.In.Epoch)
 	offset, err := t.s.findFirstOffset(p.region, &link)
 	if err != nil {
 		return err
 	}
 	var seen federation.Seen
-	failing := false
+	t.readTopic(ctx, federation.Lane{From: p.region, To: t.s.Self}, offset, &p.leftovers, func(rec federation.Record) {
+		if t.waitForBudget(ctx, p, time.Time{}) {
+			t.openRecord(ctx, p, &arrival{Record: rec, laneSeen: &seen})
+		}
+	})
+	return nil
+}
+
+// readTopic passes the records of a pair topic or of the inbox to take, until ctx ends.
+func (t *term) readTopic(
+	ctx context.Context, lane federation.Lane, offset int64, scan *leftovers, take func(federation.Record),
+) {
+	name, failing := string(cmp.Or(lane.From, lane.To)), false // the inbox is reported under the region's own code
 	for ctx.Err() == nil {
 		records, next, err := t.s.Bus.Fetch(ctx, lane, offset)
 		switch {
 		case errors.Is(err, federation.ErrRewound):
 			t.s.Logger.LogAttrs(ctx, slog.LevelError, "Kafka has lost data; reading the lane again from its start",
-				slog.String("peer", string(p.region)), slog.Int64("offset", offset))
-			t.s.Metrics.rewinds.WithLabelValues(string(p.region)).Inc()
-			p.leftovers.noteGap()
+				slog.String("peer", name), slog.Int64("offset", offset))
+			t.s.Metrics.rewinds.WithLabelValues(name).Inc()
+			scan.noteGap()
 			offset = 0
 			continue
 		case ctx.Err() != nil:
@@ -61,102 +79,80 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 		case err != nil:
 			if !failing {
 				t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read from Kafka; retrying",
-					slog.String("peer", string(p.region)), slog.String("error", err.Error()))
+					slog.String("peer", name), slog.String("error", err.Error()))
 			}
 			failing = true
 			leader.Pause(ctx, busRetry)
 			continue
 		}
 		failing = false
-		p.leftovers.noteFetch(offset, records, next)
+		scan.noteFetch(offset, records, next)
 		for i := range records {
-			t.waitForBudget(ctx, p)
-			t.openRecord(ctx, p, &seen, records[i])
+			take(records[i])
 		}
 		offset = next
 	}
-	return nil
 }
 
 // deliverParcels writes parcels into the log, one Deliver at a time: what arrives meanwhile goes into the next one.
-// Parcels that bring nothing new are acked, and not written.
 func (t *term) deliverParcels(ctx context.Context, p *peer) error {
-	var ack time.Time // since when an ack waits to be written
-	var kept, seen int64
-	stopped := ""
-	defer func() { t.s.Metrics.setStopped(p.region, stopped, 0) }() // the next leader raises it anew
-	for {
-		batch := t.nextBatch(ctx, p, ack)
-		if ctx.Err() != nil {
-			return nil
+	d := &p.delivering
+	for ctx.Err() == nil {
+		batch := p.inbound.take(deliverParcels, deliverBytes)
+		linger := time.Duration(0) // until a waiting ack has to be written
+		if !d.ack.IsZero() {
+			linger = t.s.Timing.AckLinger - t.s.Now().Sub(d.ack).Abs()
 		}
-		link, now, err := t.refreshLink(p, stopped)
-		if err != nil {
-			return err
-		}
-		stopped = now
-		c := t.dropRepeats(p, &link, batch)
-		if n := len(batch); n > 0 {
-			seen = batch[n-1].next
-		}
-		due := !ack.IsZero() && t.s.Now().Sub(ack) >= t.s.Timing.AckLinger
-		if !mustWrite(&link, c) && !due && max(seen-kept, kept-seen) < offsetEvery { // a lane may be rewound
-			if len(c.Parcels) > 0 && ack.IsZero() {
-				ack = t.s.Now()
+		due := !d.ack.IsZero() && linger <= 0
+		if len(batch) == 0 && !due {
+			if !p.deliverer.await(ctx, linger) {
+				break
 			}
-			p.keepAck(c)
 			continue
 		}
-		began := t.s.Now()
-		p.addAck(c)
-		c.NextOffset = seen
-		if t.proposeDeliver(ctx, c) != nil {
-			return nil // leadership is going; the next leader reads the lane again
-		}
-		t.recordReceived(c, link.In.Applied, began)
-		if _, stopped, err = t.refreshLink(p, stopped); err != nil {
+		if leads, err := t.deliverBatch(ctx, p, batch, due); !leads {
 			return err
 		}
-		ack, kept = time.Time{}, seen
-	}
-}
-
-// refreshLink reads a link's record, keeps its epoch for the checks of parcels, and reports to operators when the link
-// stops or goes on. It also returns why the link is stopped now.
-func (t *term) refreshLink(p *peer, stopped string) (ledger.LinkRecord, string, error) {
-	link, err := t.s.readLink(p.region)
-	if err != nil {
-		return link, stopped, err
-	}
-	p.inEpoch.Store(link.In.Epoch)
-	return link, t.reportStop(p, &link, stopped), nil
-}
-
-// nextBatch waits for parcels, at most until the ack that has waited since then has to be written.
-func (t *term) nextBatch(ctx context.Context, p *peer, ack time.Time) []inboundParcel {
-	var linger <-chan time.Time
-	if !ack.IsZero() {
-		linger = time.After(max(t.s.Timing.AckLinger-t.s.Now().Sub(ack), 0))
-	}
-	select {
-	case b := <-p.inbound:
-		return fillBatch(p, b)
-	case <-linger:
-	case <-ctx.Done():
+		for i := range batch {
+			if !batch[i].onLane {
+				t.inbox.position.release(batch[i].next - 1)
+			}
+		}
 	}
 	return nil
 }
 
-// fillBatch adds the parcels that are waiting already, up to the bounds of one Deliver.
-func fillBatch(p *peer, first inboundParcel) []inboundParcel {
-	batch := []inboundParcel{first}
-	size := first.size
-	for len(batch) < deliverParcels && size < deliverBytes && len(p.inbound) > 0 { // nobody else receives from it
-		b := <-p.inbound
-		batch = append(batch, b)
-		size += b.size
+// deliverBatch writes what is new in a batch. Parcels that bring nothing new are acked, and not written. It reports
+// false if leadership is ending. The next leader then reads the parcels again.
+func (t *term) deliverBatch(ctx context.Context, p *peer, batch []inboundParcel, ackDue bool) (bool, error) {
+	d := &p.delivering
+	link, err := t.refreshLink(p)
+	if err != nil {
+		return false, err
 	}
-	return batch
+	c := t.dropRepeats(p, &link, batch)
+	for i := range batch {
+		if batch[i].onLane {
+			d.seen = batch[i].next
+		}
+	}
+	if !mustWrite(&link, c) && !ackDue && max(d.seen-d.kept, d.kept-d.seen) < offsetEvery { // a lane may be rewound
+		if len(c.Parcels) > 0 && d.ack.IsZero() {
+			d.ack = t.s.Now()
+		}
+		p.keepAck(c)
+		return true, nil
+	}
+	began := t.s.Now()
+	p.addAck(c)
+	c.NextOffset = d.seen
+	if t.proposeDeliver(ctx, c) != nil {
+		return false, nil //nolint:nilerr // losing leadership is not a fault
+	}
+	t.recordReceived(c, link.In.Applied, began)
+	d.ack, d.kept = time.Time{}, d.seen
+	_, err = t.refreshLink(p)
+	return err == nil, err
 }
 
 // startsNewEpoch reports whether a parcel shows a new epoch: the peer has begun one, or it acks one of this region that
@@ -199,19 +195,32 @@ func stopReason(link *ledger.LinkRecord) string {
 	return ""
 }
 
-// reportStop reports to operators when a link stops, once in a leadership, and when it goes on. It returns why the link
-// is stopped now.
-func (t *term) reportStop(p *peer, link *ledger.LinkRecord, before string) string {
-	now := stopReason(link)
-	if now == before {
-		return now
+// refreshLink reads a link's record, keeps its epoch for the checks of parcels, and reports to operators when the link
+// stops or resumes.
+func (t *term) refreshLink(p *peer) (ledger.LinkRecord, error) {
+	p.linkMu.Lock()
+	defer p.linkMu.Unlock()
+	link, err := t.s.readLink(p.region)
+	if err != nil {
+		return link, err
 	}
-	t.s.Metrics.setStopped(p.region, before, 0)
+	p.inEpoch.Store(link.In.Epoch)
+	now := stopReason(&link)
+	if now == p.stopped {
+		return link, nil
+	}
+	t.s.Metrics.setStopped(p.region, p.stopped, 0)
 	t.s.Metrics.setStopped(p.region, now, 1)
-	if now != "" {
+	if p.stopped = now; now != "" {
 		t.s.Audit("link_stopped", slog.String("peer", string(p.region)), slog.String("reason", now))
 	}
-	return now
+	return link, nil
+}
+
+func (p *peer) stopReason() string {
+	p.linkMu.Lock()
+	defer p.linkMu.Unlock()
+	return p.stopped
 }
 
 // dropRepeats makes a Deliver of what the log does not have yet. Repeats are acked, and not written: after a lost ack a
@@ -261,7 +270,7 @@ func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, q 
 	case first.Number <= applied+1:
 		return true
 	}
-	p.scheduleAck() // a repeat or a gap: the peer is told how far this region is
+	t.scheduleAck(p) // a repeat or a gap: the peer is told how far this region is
 	return false
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -27,25 +28,10 @@ const (
 // senderState is what a sender remembers between two parcels.
 type senderState struct {
 	progress time.Time // when the acks last moved, or nothing was unacked
-	ackBy    time.Time // an ack has to be sent by then, if need be in a parcel without messages; zero: none is due
 	window   uint64    // after a resend, how many messages may be unacked; 0: any number
-	failure  string    // why the last parcel could not be made
+	failure  failureLog
 
 	traced federation.Ack // the last message that has its span
-}
-
-// logFailure logs why no parcel can be made, once for each reason: a region whose key was revoked fails at every
-// heartbeat.
-func (l *senderState) logFailure(ctx context.Context, logger *slog.Logger, to federation.Region, err error) {
-	switch {
-	case err == nil && l.failure != "":
-		l.failure = ""
-		logger.LogAttrs(ctx, slog.LevelInfo, "creating parcels works again", slog.String("peer", string(to)))
-	case err != nil && l.failure != err.Error():
-		l.failure = err.Error()
-		logger.LogAttrs(ctx, slog.LevelError, "failed to create a parcel; retrying", slog.String("peer", string(to)),
-			slog.String("error", l.failure))
-	}
 }
 
 // resendWindow is how many messages are sent again to a peer whose acks do not move. Once all of them are acked, twice
@@ -58,72 +44,87 @@ const (
 
 // sendParcels publishes what waits for a peer, one parcel at a time: what comes meanwhile goes into the next one.
 func (t *term) sendParcels(ctx context.Context, p *peer) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	var l senderState
 	for {
-		var first *federation.Message
-		select {
-		case <-p.wake:
-		case <-p.ackDue:
-			if l.ackBy.IsZero() {
-				l.ackBy = t.s.Now().Add(t.s.Timing.AckDelay)
-			}
-		case m := <-p.queries:
-			first = &m
-		case <-timer.C:
-		case <-ctx.Done():
+		more, err := t.sendParcel(ctx, p, &p.sending)
+		if ctx.Err() != nil {
 			return nil
 		}
-		for {
-			more, err := t.sendParcel(ctx, p, first, &l)
-			if err != nil && ctx.Err() != nil {
-				return nil
-			}
-			l.logFailure(ctx, t.s.Logger, p.region, err)
-			first = nil
-			if !more || err != nil {
-				break
-			}
+		p.sending.failure.note(ctx, t.s.Logger, p.region, err)
+		if !more && !p.sender.await(ctx, t.sendDelay(p)) {
+			return nil
 		}
-		timer.Reset(t.sendDelay(p, &l))
 	}
 }
 
-// sendDelay is how long the sender waits if nothing wakes it: until a resend, a heartbeat or an ack is due.
-func (t *term) sendDelay(p *peer, l *senderState) time.Duration {
+// queueMessage queues a query or an answer for the next parcel, and reports false if the queue is full.
+func (p *peer) queueMessage(m *federation.Message) bool {
+	defer p.sender.wake()
+	return p.queries.push(*m, 0)
+}
+
+// scheduleAck has the sender send an ack soon.
+func (t *term) scheduleAck(p *peer) {
+	p.mu.Lock()
+	first := p.ackBy.IsZero()
+	if first {
+		p.ackBy = t.s.Now().Add(t.s.Timing.AckDelay)
+	}
+	p.mu.Unlock()
+	if first {
+		p.sender.wake()
+	}
+}
+
+// sendDelay is how long the sender waits if nothing wakes it: until a resend, a heartbeat or an ack is due. It is 0 if
+// none is.
+func (t *term) sendDelay(p *peer) time.Duration {
+	now, wait := t.s.Now(), time.Duration(0)
+	dueIn := func(d time.Duration) {
+		if d = max(d, time.Millisecond); wait == 0 || d < wait {
+			wait = d
+		}
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	wait := t.s.Timing.Heartbeat
-	if p.lastAcked < p.lastSent {
-		wait = min(wait, t.s.Timing.Resend/2)
+	if t.sendsOnLane(p, now) {
+		dueIn(t.s.Timing.Heartbeat)
 	}
-	if !l.ackBy.IsZero() {
-		wait = min(wait, max(l.ackBy.Sub(t.s.Now()), time.Millisecond))
+	if p.lastAcked < p.lastSent {
+		dueIn(t.s.Timing.Resend / 2)
+	}
+	if !p.ackBy.IsZero() {
+		dueIn(min(p.ackBy.Sub(now), t.s.Timing.AckDelay))
 	}
 	return wait
 }
 
 // sendParcel publishes one parcel if there is anything to send, and reports whether more waits.
-func (t *term) sendParcel(ctx context.Context, p *peer, first *federation.Message, l *senderState) (bool, error) {
+func (t *term) sendParcel(ctx context.Context, p *peer, l *senderState) (bool, error) {
 	now := t.s.Now()
+	p.mu.Lock()
+	ackBy := p.ackBy // an ack that is scheduled after the link has been read needs another parcel
+	p.ackBy = time.Time{}
+	beat := t.sendsOnLane(p, now) && now.Sub(p.lastParcel) >= t.s.Timing.Heartbeat
+	p.mu.Unlock()
 	g, err := t.gatherOutbox(p, now, l)
 	if err != nil {
 		return false, err
 	}
-	messages, more := addQueries(p, first, g.messages), g.more
-	p.mu.Lock()
-	silent := now.Sub(p.lastParcel) >= t.s.Timing.Heartbeat
-	p.mu.Unlock()
-	ack := !l.ackBy.IsZero() && !now.Before(l.ackBy)
-	if len(messages) == 0 && !ack && !silent {
+	// Queries and answers go first, since somebody is waiting for them.
+	messages := p.queries.take(federation.ParcelMessagesMax/2, 1)
+	more := g.more || len(messages) == federation.ParcelMessagesMax/2
+	messages = append(messages, g.messages...)
+	if len(messages) == 0 && !beat && (ackBy.IsZero() || now.Before(ackBy)) {
+		p.deferAck(ackBy)
 		return false, nil
 	}
 	if n := federation.Fits(messages); n < len(messages) {
 		// Numbered messages are found again in the outbox; queries that do not fit are asked again.
 		messages, more = messages[:n], true
 	}
-	l.ackBy = time.Time{}
+	if slices.ContainsFunc(messages, func(m federation.Message) bool { return m.Class != federation.Answer }) {
+		t.expectResponse(p, now)
+	}
 	if err := t.publishParcel(ctx, p, g.link, messages, now); err != nil {
 		return false, err
 	}
@@ -140,17 +141,13 @@ func (t *term) sendParcel(ctx context.Context, p *peer, first *federation.Messag
 	return more, nil
 }
 
-// addQueries puts the waiting queries and answers in front of the numbered messages, since somebody is waiting for
-// them.
-func addQueries(p *peer, first *federation.Message, out []federation.Message) []federation.Message {
-	var messages []federation.Message
-	if first != nil {
-		messages = append(messages, *first)
+// deferAck restores the time of an ack that was not due yet.
+func (p *peer) deferAck(by time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !by.IsZero() {
+		p.ackBy = by
 	}
-	for len(messages) < federation.ParcelMessagesMax/2 && len(p.queries) > 0 { // nobody else receives from it
-		messages = append(messages, <-p.queries)
-	}
-	return append(messages, out...)
 }
 
 // outboxBatch is what the outbox has for the next parcel.
@@ -222,7 +219,11 @@ func (t *term) nextNumber(p *peer, out federation.Out, now time.Time, l *senderS
 	if p.lastSent == out.Acked {
 		l.window = widenWindow(l.window)
 	}
-	if p.lastSent > out.Acked && now.Sub(l.progress) >= t.s.Timing.Resend {
+	resend := t.s.Timing.Resend
+	if t.isSilent(p, now) { // the probes will show when it is back
+		resend *= probeBackoff
+	}
+	if p.lastSent > out.Acked && now.Sub(l.progress) >= resend {
 		t.s.Metrics.countResent(p.region, p.lastSent-out.Acked)
 		p.lastSent, l.progress, l.window = out.Acked, now, resendWindow
 	}
@@ -269,18 +270,8 @@ func (t *term) addPersons(link ledger.LinkRecord, to federation.Region, m *feder
 func (t *term) publishParcel(
 	ctx context.Context, p *peer, link ledger.LinkRecord, messages []federation.Message, now time.Time,
 ) error {
-	dir := t.s.Ledger.InForce().Directory
-	if dir == nil {
-		return errors.New("exchange: no federation directory is in effect")
-	}
-	c := federation.Content{
-		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: t.s.announceProtocol(),
-		Ack: link.In.Ack(),
-	}
-	t.s.Random(c.ParcelID[:])
-	done := t.s.Metrics.timeStage("crypto")
-	data, err := federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, c)
-	done()
+	c := t.makeContent(p, &link, messages, now)
+	data, err := t.packParcel(p, &c)
 	if err != nil {
 		return err
 	}
@@ -292,7 +283,10 @@ func (t *term) publishParcel(
 	defer stopTimer()
 	return backoff.Retry(func() error {
 		defer t.s.Metrics.timeStage("bus")()
-		err := t.s.Bus.Publish(ctx, federation.Lane{From: t.s.Self, To: p.region}, data)
+		p.mu.Lock()
+		onLane := t.sendsOnLane(p, t.s.Now())
+		p.mu.Unlock()
+		err := t.publishRecord(ctx, p, data, onLane)
 		if err == nil {
 			return nil
 		}
@@ -305,4 +299,34 @@ func (t *term) publishParcel(
 		}
 		return err
 	}, backoff.WithContext(wait, ctx))
+}
+
+func (t *term) makeContent(p *peer, link *ledger.LinkRecord, messages []federation.Message, now time.Time,
+) federation.Content {
+	c := federation.Content{
+		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: t.s.announceProtocol(),
+		Ack: link.In.Ack(),
+	}
+	t.s.Random(c.ParcelID[:])
+	return c
+}
+
+func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
+	dir := t.s.Ledger.InForce().Directory
+	if dir == nil {
+		return nil, errors.New("exchange: no federation directory is in effect")
+	}
+	defer t.s.Metrics.timeStage("crypto")()
+	return federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, *c)
+}
+
+// publishRecord writes a parcel to the pair topic, or with its tag to the peer's inbox.
+func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte, onLane bool) error {
+	if onLane {
+		return t.s.Bus.Publish(ctx, federation.Lane{From: t.s.Self, To: p.region}, parcel)
+	}
+	p.mu.Lock()
+	secret := p.contact.secret
+	p.mu.Unlock()
+	return t.s.Bus.Publish(ctx, federation.Inbox(p.region), federation.TagRecord(t.s.MAC, secret, parcel))
 }

@@ -64,7 +64,7 @@ func (t *term) startAnswers(ctx context.Context, p *peer, queries ...peerQuery) 
 		}
 		return
 	}
-	t.work.Go(func() error {
+	t.spawn(func(context.Context) error {
 		defer func() { <-all; <-of }()
 		within, cancel := context.WithTimeout(leader.ShareReads(ctx), t.s.Timing.Query)
 		defer cancel()
@@ -111,7 +111,7 @@ func (t *term) sendAnswer(ctx context.Context, p *peer, m *federation.Message, a
 	if who != nil {
 		t.s.addPerson(&a, *who)
 	}
-	if !trySend(p.queries, a) {
+	if !p.queueMessage(&a) {
 		t.s.Metrics.countDroppedQuery(p.region)
 	}
 }

@@ -65,6 +65,10 @@ type Config struct {
 	Like map[federation.Region]federation.Region
 	// Directory changes the first directory; nil: all pairs of regions are open.
 	Directory func(*federation.DirectoryData)
+	// Inboxes gives every member an inbox, and lists no pairs in the first directory.
+	Inboxes bool
+	// PairTopics lists, for a region, the peers with which it keeps pair topics.
+	PairTopics map[federation.Region][]string
 	// Clock is every node's wall clock; nil: time.Now. It may run ahead of the bubble's time and jump.
 	Clock func() time.Time
 	// Archives is a folder in which every node keeps archives of evidence. Each look for evidence makes an archive if
@@ -245,9 +249,12 @@ func (f *Federation) makeDirectory() error {
 			}
 			m.Keys = append(m.Keys, k)
 		}
+		if f.config.Inboxes {
+			m.Protocol = federation.ProtocolInbox
+		}
 		f.Data.Members = append(f.Data.Members, m)
 		for other := range f.Regions {
-			if code < other {
+			if code < other && !f.config.Inboxes {
 				f.Data.Pairs = append(f.Data.Pairs, federation.Pair{A: code, B: other, From: "1999-01-01"})
 			}
 		}
@@ -355,7 +362,7 @@ func (f *Federation) makeNode(r *Region, n *Node) error {
 		Self: r.Code, Log: n.Log, Ledger: n.Ledger, Bus: f.bus, Sealer: r.Sealer, Ring: n.Ring, Vault: n.Vault,
 		Tickets: evidence.NewTickets(r.Code, r.Sealer), Core: f.config.Cores[r.Code], Now: r.clock, Random: fillRandom,
 		Logger: n.Logger(), Metrics: metrics, Audit: n.Audits.addEvent, Timing: f.config.Timing,
-		Archives: f.archiveFolder(r, n),
+		Archives: f.archiveFolder(r, n), MAC: r.Sealer.MAC, PairTopics: f.config.PairTopics[r.Code],
 	})
 	if err != nil {
 		return err
@@ -442,6 +449,9 @@ func (f *Federation) PackParcel(from federation.Region, c federation.Content) ([
 	}
 	if c.Protocol == 0 {
 		c.Protocol = federation.Version
+		if f.Directory.HasInbox(from) {
+			c.Protocol = federation.ProtocolInbox
+		}
 	}
 	return federation.Pack(f.Directory, f.Regions[from].Sealer, from, c)
 }

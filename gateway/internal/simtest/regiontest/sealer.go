@@ -75,3 +75,8 @@ func (s *Sealer) Open(keyID string, wrapped, sealed, additional []byte) ([]byte,
 	}
 	return aead.Open(nil, make([]byte, crypto.NonceSize), sealed, additional)
 }
+
+// MAC is HMAC-SM3, for the tags of inbox records.
+func (s *Sealer) MAC(key []byte, parts ...[]byte) [federation.HashSize]byte {
+	return s.suite.MAC(key, parts...)
+}
