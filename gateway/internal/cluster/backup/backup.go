@@ -74,7 +74,7 @@ const (
 	logFolder         = "log"
 	generationsFolder = "generations"
 	directoriesFolder = "directories"
-	directoriesKept   = 4 // the newest lists all keys; the others are spares
+	directoriesKept   = 4 // the newest lists all revoked signing keys; the others are spares
 	warningsMax       = 16
 )
 

@@ -16,7 +16,7 @@ import (
 
 // Bounds of the parts of rules in this file.
 const (
-	// PairsMax bounds the pairs that a region lists: three for each pooling region of the country.
+	// PairsMax bounds the pairs that a region lists: at least one for each member of a full directory.
 	PairsMax = 1000
 	// SourcesMax bounds the notes on where figures come from.
 	SourcesMax = 200
