@@ -40,10 +40,12 @@ function load() {
   );
 }
 
-/** @param {api.Day} d */
-function judgeDay(d) {
+/** @type {(d: api.Day, byInbox: boolean) => Cell} */
+function judgeDay(d, byInbox) {
   if (d.found > 0) return { level: "down", text: t(`${d.found} 笔差异`, `Differences: ${d.found}`) };
   if (d.state === "closed") return { level: "good", text: t("已关账", "Closed") };
+  if (byInbox && !d.overdue && !d.compared && !d.payable?.movements && !d.receivable?.movements)
+    return { level: "good", text: t("无流水", "No movements") };
   return d.overdue
     ? { level: "warn", text: t("逾期未关账", "Not closed by noon") }
     : { level: "unknown", text: t("未关账", "Not closed yet") };
@@ -55,7 +57,6 @@ function tabulateDays(days, o) {
   // A peer that was never compared has a row too: silence is no agreement. With an inbox, an empty day has no record.
   const inboxes = new Set(o.neighbours.filter((n) => n.route === "inbox").map((n) => n.region));
   const unknown = [...new Set(days.map((d) => d.peer))]
-    .filter((peer) => !inboxes.has(peer))
     .filter((peer) => !days.some((d) => d.peer === peer && d.day === yesterday))
     .map((peer) => ({ peer, day: yesterday, state: "open", overdue: false, found: 0 }));
   /** @type {api.Day[]} */
@@ -67,7 +68,7 @@ function tabulateDays(days, o) {
     rows: shown.map((d) => [
       d.peer === "core" ? t("核心系统", "Core system") : nameRegion(d.peer),
       d.day,
-      judgeDay(d),
+      judgeDay(d, inboxes.has(d.peer)),
       ...[d.payable?.owed, d.receivable?.owed, d.net].map((yuan) => ({ yuan })),
     ]),
     below: open && drawCommand(`gateway reconcile close --day ${open.day} --peer ${open.peer} --admin URL`),
