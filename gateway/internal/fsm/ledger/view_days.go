@@ -4,7 +4,6 @@ package ledger
 
 import (
 	"errors"
-	"slices"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
@@ -37,39 +36,6 @@ func (v View) ListOpenDays(self federation.Region, last date.Date) ([]PairDay, e
 		return true
 	})
 	return days, errors.Join(err, unread)
-}
-
-// PairMonth is the status of a month with one peer.
-type PairMonth struct {
-	Peer federation.Region
-	Open []date.Date // the days that have movements or differences and are not signed
-}
-
-// IsComplete reports whether every day with movements is signed.
-func (m *PairMonth) IsComplete() bool { return len(m.Open) == 0 }
-
-// ListMonthPeers lists the peers that have movements or differences in a month, ordered by code. That includes
-// movements that only the peer has reported.
-func (v View) ListMonthPeers(self federation.Region, month date.Date) ([]PairMonth, error) {
-	var months []PairMonth
-	for _, peer := range v.ListPastPeers(self) {
-		days, err := v.PairDays(peer, month, FindMonthEnd(month))
-		if err != nil {
-			return nil, err
-		}
-		m := PairMonth{Peer: peer}
-		for _, d := range days {
-			if d.isOpen(self) {
-				m.Open = append(m.Open, d.Day)
-			}
-		}
-		if !m.IsComplete() || slices.ContainsFunc(days, func(d PairDay) bool {
-			return d.Closed != nil && d.Closed.Sum.AToB.Count+d.Closed.Sum.BToA.Count > 0
-		}) {
-			months = append(months, m)
-		}
-	}
-	return months, nil
 }
 
 // ReadLinks reads the links that have a record, by the code of the peer. A peer without any messages has no record.
