@@ -189,7 +189,8 @@ func Revoke(d *federation.DirectoryData, code federation.Region, id string) erro
 		}
 	}
 	if !found {
-		return fmt.Errorf("%w: %s has no key %s, or the key is already revoked", ErrDraft, code, id)
+		return fmt.Errorf("%w: %s has no key %s, or the key is already revoked; for a key that has been removed, pass an "+
+			"older version with --from", ErrDraft, code, id)
 	}
 	return nil
 }

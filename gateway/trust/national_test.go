@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"gongji/crypto"
 	"gongji/crypto/cert"
 	"gongji/crypto/keyfile"
@@ -159,7 +161,23 @@ func TestNationalDirectoryLastsTenYears(t *testing.T) {
 		!strings.Contains(fmt.Sprint(lines), "read an inbox (130816)") {
 		t.Errorf("the description has %d lines", len(lines))
 	}
+	checkNationalWatch(t, d)
 	n.fillAndRevoke()
+}
+
+// checkNationalWatch checks that a region lists its peers' keys only when they expire soon, and not all of them.
+func checkNationalWatch(t *testing.T, d *federation.Directory) {
+	t.Helper()
+	clock := d.Issued()
+	w := must[*trust.Watch](t)(trust.NewWatch(trust.WatchConfig{
+		Self: "110000", Directory: func() *federation.Directory { return d }, Now: func() time.Time { return clock },
+	}, prometheus.NewRegistry()))
+	for _, want := range []int{4, 4 + 64} { // two own keys, the CA and its list
+		if got := len(w.Expiries()); got != want {
+			t.Errorf("%d expiries in %d, want %d", got, clock.Year(), want)
+		}
+		clock = clock.AddDate(2, 0, 0)
+	}
 }
 
 func (n *nation) fillAndRevoke() {
