@@ -95,12 +95,12 @@ func kindOfTrouble(err error) kafkabus.TroubleKind {
 	return ""
 }
 
-// TestGuardedKafka (R-28): Apache Kafka with TLS, SCRAM and an authorizer, its topics and ACLs made as `gateway kafka
+// TestGuardedKafka (R-28, R-35): Apache Kafka with TLS, SCRAM and an authorizer, its topics and ACLs made as `gateway kafka
 // needs` has them. Parcels go both ways; a region that writes into another's lane, or reads it, is refused by the
-// broker; and each trouble is told apart.
+// broker; and each trouble is told apart. The regions then change to inboxes.
 func TestGuardedKafka(t *testing.T) {
 	s := startACLBroker(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	lanes := []federation.Lane{lane, back}
 	admin := newBus(t, s.clientOptions(realkafka.Admin))
@@ -141,6 +141,7 @@ func TestGuardedKafka(t *testing.T) {
 	}
 	s.checkTroubles(ctx, t)
 	s.checkReadQuota(ctx, t, one, two)
+	s.checkInboxes(ctx, t, admin, one, two)
 }
 
 // checkTroubles spoils one thing after the other.
@@ -184,15 +185,14 @@ func (s *aclBroker) checkTroubles(ctx context.Context, t *testing.T) {
 	}
 }
 
-// checkReadQuota has the broker hold a reader back. Everything comes all the same, without an error, and Look says why
-// it is slow.
-func (s *aclBroker) checkReadQuota(ctx context.Context, t *testing.T, from, to *kafkabus.Bus) {
+// newClient returns a plain Kafka client with a user's login.
+func (s *aclBroker) newClient(t *testing.T, user string) *kafka.Client {
 	t.Helper()
-	password, err := os.ReadFile(filepath.Join(s.dir, realkafka.Admin))
+	password, err := os.ReadFile(filepath.Join(s.dir, user))
 	if err != nil {
 		t.Fatal(err)
 	}
-	login, err := scram.Mechanism(scram.SHA512, realkafka.Admin, string(password))
+	login, err := scram.Mechanism(scram.SHA512, user, string(password))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,8 +201,14 @@ func (s *aclBroker) checkReadQuota(ctx context.Context, t *testing.T, from, to *
 		t.Fatal(err)
 	}
 	transport := &kafka.Transport{TLS: config, SASL: login}
-	defer transport.CloseIdleConnections()
-	client := &kafka.Client{Addr: kafka.TCP(s.Addr()), Transport: transport}
+	t.Cleanup(transport.CloseIdleConnections)
+	return &kafka.Client{Addr: kafka.TCP(s.Addr()), Transport: transport}
+}
+
+// checkReadQuota has the broker throttle a reader. All records arrive without an error, and Look reports the quota.
+func (s *aclBroker) checkReadQuota(ctx context.Context, t *testing.T, from, to *kafkabus.Bus) {
+	t.Helper()
+	client := s.newClient(t, realkafka.Admin)
 	res, err := client.AlterClientQuotas(ctx, &kafka.AlterClientQuotasRequest{Entries: []kafka.AlterClientQuotaEntry{{
 		Entities: []kafka.AlterClientQuotaEntity{{EntityType: "user", EntityName: string(lane.To)}},
 		Ops:      []kafka.AlterClientQuotaOps{{Key: "consumer_byte_rate", Value: 300_000}},
@@ -229,5 +235,12 @@ func (s *aclBroker) checkReadQuota(ctx context.Context, t *testing.T, from, to *
 	}
 	if !seen {
 		t.Error("nobody was told of the quota")
+	}
+	res, err = client.AlterClientQuotas(ctx, &kafka.AlterClientQuotasRequest{Entries: []kafka.AlterClientQuotaEntry{{
+		Entities: []kafka.AlterClientQuotaEntity{{EntityType: "user", EntityName: string(lane.To)}},
+		Ops:      []kafka.AlterClientQuotaOps{{Key: "consumer_byte_rate", Remove: true}},
+	}}})
+	if err != nil || res.Entries[0].Error != nil {
+		t.Fatalf("%+v %v", res, err)
 	}
 }

@@ -99,14 +99,19 @@ func (b *Bus) findTroubles(ctx context.Context, layout *metadata.Response, lanes
 const operationsUnknown = math.MinInt32
 
 // mayUse reports whether this region may write to a topic that another region reads, or read any other topic.
-// operations has one bit for each kafka.ACLOperationType.
+// Write access to its own inbox shows that it has the ACL for all inboxes. operations has one bit for each
+// kafka.ACLOperationType.
 func (b *Bus) mayUse(l federation.Lane, operations int32) bool {
 	if operations == operationsUnknown || b.o.Self == "" {
 		return true
 	}
-	needs := kafka.ACLOperationTypeRead
-	if l.To != "" && l.To != b.o.Self {
-		needs = kafka.ACLOperationTypeWrite
+	const read, write = 1 << kafka.ACLOperationTypeRead, 1 << kafka.ACLOperationTypeWrite
+	var needs int32 = read
+	switch {
+	case l == federation.Inbox(b.o.Self):
+		needs = read | write
+	case l.To != "" && l.To != b.o.Self:
+		needs = write
 	}
-	return operations&(1<<needs) != 0
+	return operations&needs == needs
 }

@@ -23,20 +23,39 @@ type Needs struct {
 	Write     []string // of these, where the region writes
 	Read      []string // of these, where it reads
 	Replicas  int
+	// WritePrefix, if not empty, lets the principal write to every topic whose name starts with it.
+	WritePrefix string
+	// Quota limits the bytes a second that the principal writes to one broker. 0 sets no quota.
+	Quota int
 }
 
-// NeedsOf are the needs of the region that has these lanes, and reads the directories.
+// DefaultQuota is the produce quota of a member that may write to all inboxes, in bytes a second.
+const DefaultQuota = 1 << 20
+
+const (
+	quotaKey  = "producer_byte_rate"
+	anonymous = "User:ANONYMOUS" // all clients without a login share this principal, and would share its quota
+)
+
+// NeedsOf returns the needs of the region that has these lanes, and reads the directories. The inboxes of other regions
+// are part of those regions' needs.
 func NeedsOf(self federation.Region, lanes []federation.Lane, principal string, replicas int) Needs {
 	n := Needs{
 		Principal: principal, Replicas: replicas,
 		Topics: []string{federation.DirectoryTopic}, Read: []string{federation.DirectoryTopic},
 	}
 	for _, l := range lanes {
-		n.Topics = append(n.Topics, l.Topic())
-		if l.From == self {
-			n.Write = append(n.Write, l.Topic())
-		} else {
-			n.Read = append(n.Read, l.Topic())
+		switch {
+		case l.From == self:
+			n.Topics, n.Write = append(n.Topics, l.Topic()), append(n.Write, l.Topic())
+		case !l.IsInbox() || l.To == self:
+			n.Topics, n.Read = append(n.Topics, l.Topic()), append(n.Read, l.Topic())
+		}
+	}
+	if slices.Contains(lanes, federation.Inbox(self)) {
+		n.WritePrefix = federation.InboxPrefix
+		if principal != anonymous {
+			n.Quota = DefaultQuota
 		}
 	}
 	return n
@@ -52,10 +71,18 @@ func NeedsOfOffice(principal string, replicas int) Needs {
 // shellQuote is a word for a shell.
 func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// Script is the needs as calls of Kafka's own tools, to be run once more whenever the directory has new pairs.
+// serverFlags are the flags with which Kafka's own tools connect.
+func serverFlags(brokers []string) string {
+	return "--bootstrap-server " + shellQuote(strings.Join(brokers, ",")) + ` --command-config "$ADMIN"`
+}
+
+// userName is the principal without its type, as quotas name it.
+func (n Needs) userName() string { return strings.TrimPrefix(n.Principal, "User:") }
+
+// Script returns the needs as calls of Kafka's own tools. It can be run again, and then resets the quota.
 func (n Needs) Script(brokers []string) string {
 	var out strings.Builder
-	server := "--bootstrap-server " + shellQuote(strings.Join(brokers, ",")) + ` --command-config "$ADMIN"`
+	server := serverFlags(brokers)
 	for _, t := range n.Topics {
 		c := topicConfig(t, n.Replicas)
 		fmt.Fprintf(&out, "kafka-topics.sh %s --create --if-not-exists --topic %s --partitions %d --replication-factor %d",
@@ -74,11 +101,19 @@ func (n Needs) Script(brokers []string) string {
 				server, shellQuote(n.Principal), right.operation, strings.Join(right.topics, " --topic "))
 		}
 	}
+	if n.Quota > 0 {
+		fmt.Fprintf(&out, "kafka-configs.sh %s --alter --entity-type users --entity-name %s --add-config %s=%d\n",
+			server, shellQuote(n.userName()), quotaKey, n.Quota)
+	}
+	if n.WritePrefix != "" {
+		fmt.Fprintf(&out, "kafka-acls.sh %s --add --allow-principal %s --operation Write --topic %s "+
+			"--resource-pattern-type prefixed\n", server, shellQuote(n.Principal), n.WritePrefix)
+	}
 	return out.String()
 }
 
-// Make makes the topics and rights that are missing; the bus's user must be allowed to. What is there stays as it is.
-// Errors: ErrBus with what was refused, ErrClosed, the context's.
+// Make creates the topics, ACLs and quota that are missing, and changes none that exist. The bus's user must be allowed
+// to do so. Errors: ErrBus with what was refused, ErrClosed, the context's.
 func (b *Bus) Make(ctx context.Context, n Needs) error {
 	inner, cancel, err := b.callContext(ctx)
 	if err != nil {
@@ -91,7 +126,10 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 	if err = b.createTopics(inner, n.Topics, n.Replicas); err != nil {
 		return b.callError(ctx, err)
 	}
-	if err = b.createACLs(inner, n); err != nil {
+	if err = b.createQuota(inner, n); err == nil { // first, so that the principal never writes without a limit
+		err = b.createACLs(inner, n)
+	}
+	if err != nil {
 		return b.callError(ctx, b.troubleOf("", err))
 	}
 	return nil
@@ -109,12 +147,49 @@ func (b *Bus) createACLs(ctx context.Context, n Needs) error {
 			Principal: n.Principal, Host: "*", Operation: operation, PermissionType: kafka.ACLPermissionTypeAllow,
 		})
 	}
+	if n.WritePrefix != "" {
+		req.ACLs = append(req.ACLs, kafka.ACLEntry{
+			ResourceType: kafka.ResourceTypeTopic, ResourceName: n.WritePrefix, ResourcePatternType: kafka.PatternTypePrefixed,
+			Principal: n.Principal, Host: "*", Operation: kafka.ACLOperationTypeWrite,
+			PermissionType: kafka.ACLPermissionTypeAllow,
+		})
+	}
 	res, err := b.transport.admin().CreateACLs(ctx, req)
 	if err != nil {
 		return fmt.Errorf("create ACLs: %w", err)
 	}
 	if err = errors.Join(res.Errors...); err != nil {
 		return fmt.Errorf("create ACLs: %w", err)
+	}
+	return nil
+}
+
+// createQuota sets the principal's produce quota, unless an administrator has already set one.
+func (b *Bus) createQuota(ctx context.Context, n Needs) error {
+	if n.Quota == 0 {
+		return nil
+	}
+	admin := b.transport.admin()
+	found, err := admin.DescribeClientQuotas(ctx, &kafka.DescribeClientQuotasRequest{
+		Components: []kafka.DescribeClientQuotasRequestComponent{{EntityType: "user", Match: n.userName()}}, Strict: true,
+	})
+	if err != nil {
+		return fmt.Errorf("read the quota: %w", err)
+	}
+	for _, entry := range found.Entries {
+		if slices.ContainsFunc(entry.Values, func(v kafka.DescribeClientQuotasValue) bool { return v.Key == quotaKey }) {
+			return nil
+		}
+	}
+	res, err := admin.AlterClientQuotas(ctx, &kafka.AlterClientQuotasRequest{Entries: []kafka.AlterClientQuotaEntry{{
+		Entities: []kafka.AlterClientQuotaEntity{{EntityType: "user", EntityName: n.userName()}},
+		Ops:      []kafka.AlterClientQuotaOps{{Key: quotaKey, Value: float64(n.Quota)}},
+	}}})
+	if err == nil && len(res.Entries) > 0 {
+		err = res.Entries[0].Error
+	}
+	if err != nil {
+		return fmt.Errorf("set the quota: %w", err)
 	}
 	return nil
 }

@@ -9,9 +9,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/segmentio/kafka-go"
+
+	"gongji/federation"
 )
 
 // TroubleKind is what an operator has to look after.
@@ -91,11 +94,25 @@ func (t *Trouble) Error() string {
 		english, chinese = fmt.Sprintf("%s and %d more", names, more), fmt.Sprintf("%s 等 %d 个", names, len(t.Names))
 	}
 	text := cmp.Or(troubleTexts[t.Kind], troubleTexts[TroubleBroker])
+	if t.Kind == TroubleTopic && slices.ContainsFunc(t.Names, isInboxTopic) {
+		text.english += ". For an inbox, the region that reads it runs this command"
+		text.chinese += "；收件箱由读取它的统筹区执行该命令创建"
+	}
 	out := fmt.Sprintf(text.english, english) + " / " + fmt.Sprintf(text.chinese, chinese)
 	if t.Cause != nil {
 		out += " (" + t.Cause.Error() + ")"
 	}
 	return out
+}
+
+func isInboxTopic(name string) bool { return strings.HasPrefix(name, federation.InboxPrefix) }
+
+// IsAboutPeers reports whether the only problem is that other regions have not created their inboxes. The region self
+// cannot fix this, and its payments with all remaining regions work.
+func (t *Trouble) IsAboutPeers(self federation.Region) bool {
+	return t.Kind == TroubleTopic && !slices.ContainsFunc(t.Names, func(name string) bool {
+		return !isInboxTopic(name) || name == federation.Inbox(self).Topic()
+	})
 }
 
 // Unwrap is the cause.

@@ -231,7 +231,8 @@ func TestNodeCheck(t *testing.T) {
 	r.must("kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good)
 	// Not must: the disk of this machine may be full.
 	_, _ = r.want("check"+good, "ok +files", "ok +tls", "ok +directory", "ok +keys", "ok +officers",
-		"ok +kafka", "ok +core", "ok +roots .*n1, 2 of 2", "warn +rules .*invented test data.*built-in")
+		`warn +kafka.*topic\n.*gongji.in.310000`, "ok +core", "ok +roots .*n1, 2 of 2",
+		"warn +rules .*invented test data.*built-in")
 	r.write("copied.yaml", builtInRules(t, "110000", `"0.60"`, `"0.55"`))
 	r.write("own.yaml", strings.ReplaceAll(builtInRules(t, "110000", "", ""), "北京示例", "第一"))
 	for _, c := range [][3]string{
@@ -286,12 +287,12 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r.joinRegion()
 	const good = " --config @110000/n1/gateway.yaml"
 	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one" + good
-	r.must("kafka needs"+good, "gongji.directory cannot be read", "gongji.110000.310000")
-	r.must(create, "3 topics")
+	r.must("kafka needs"+good, "gongji.directory cannot be read", "gongji.in.110000")
+	r.must(create, "2 topics")
 
 	r.ahead = 100 * 24 * time.Hour
 	r.initRegion("350100")
-	r.must("office admit @350100/request.json --region 350100 --with all" + asAuthority)
+	r.must("office admit @350100/request.json --region 350100 --with all --protocol 1" + asAuthority)
 	r.must("directory renew --draft @office/draft.json --previous @office/directory.json")
 	r.must(signAs("a"))
 	r.must(signAs("b"))
@@ -306,11 +307,11 @@ func TestCommandsUseDirectoryInForce(t *testing.T) {
 	r.check(bus.Post(t.Context(), federation.DirectoryKey(2), second))
 
 	r.ahead = 200 * 24 * time.Hour
-	r.must("kafka needs"+good, "Write --topic gongji.110000.310000 --topic gongji.110000.350100")
+	r.must("kafka needs"+good, "Write --topic gongji.110000.350100")
 	r.mustRefuse("kafka check"+good, "right: .*gongji.350100.110000")
 	r.mustRefuse("check"+good, "ok +directory .*version 2", "ok +keys", "FAIL +kafka.*right\n.*gongji.350100.110000")
-	r.must(create, "5 topics")
-	r.must("kafka check"+good, "4 lanes")
+	r.must(create, "4 topics")
+	r.must("kafka check"+good, "no topic gongji.in.310000", "other regions lack their inboxes")
 
 	r.copyChanged("110000/n1/gateway.yaml", "110000/n1/cut.yaml", "kafka-password", "../../one")
 	const cut = " --config @110000/n1/cut.yaml"

@@ -169,8 +169,8 @@ func (c *nodeChecker) checkDirectory(ctx context.Context) {
 	}
 	c.reportDirectoryEnd(c.directory.Version(), c.directory.Expires())
 	self, open := federation.Region(c.conf.Region), false
-	for _, lane := range c.directory.Lanes(self) {
-		open = open || c.directory.PairOpen(lane.From, lane.To, c.p.now())
+	for _, peer := range c.directory.Peers(self) {
+		open = open || c.directory.PairOpen(self, peer, c.p.now())
 	}
 	if m, member := c.directory.Member(self); !member {
 		c.report("directory", finding.Fail("本统筹区不是成员", "this region is not a member").Show(self).
@@ -266,9 +266,10 @@ func (c *nodeChecker) checkOfficers() finding.Finding {
 }
 
 func (c *nodeChecker) checkKafka(ctx context.Context) {
+	self := federation.Region(c.conf.Region)
 	lanes := []federation.Lane{{}} // the topic of directories
 	if c.directory != nil {
-		lanes = append(lanes, c.directory.Lanes(federation.Region(c.conf.Region))...)
+		lanes = append(lanes, kafkabus.RoutesOf(c.directory, self, c.conf.Kafka.PairTopics)...)
 	}
 	var troubles kafkabus.Troubles
 	bus, err := openKafka(c.conf)
@@ -288,7 +289,8 @@ func (c *nodeChecker) checkKafka(ctx context.Context) {
 		if t.Cause != nil {
 			f.Seen += ": " + t.Cause.Error()
 		}
-		if t.Kind == kafkabus.TroubleQuota || t.Kind == kafkabus.TroubleTopic && c.conf.Kafka.CreateTopics {
+		if t.Kind == kafkabus.TroubleQuota || t.IsAboutPeers(self) ||
+			t.Kind == kafkabus.TroubleTopic && c.conf.Kafka.CreateTopics {
 			f.Verdict = finding.Warning
 		}
 		c.report("kafka", f)

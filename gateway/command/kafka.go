@@ -7,7 +7,10 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"gongji/federation"
@@ -18,12 +21,15 @@ import (
 
 // kafkaCommands are the commands about the Kafka that a configuration names.
 type kafkaCommands struct {
-	Needs kafkaNeeds `cmd:"" help:"Print or create the topics and ACLs that the region needs."`
+	Needs kafkaNeeds `cmd:"" help:"Print or create the region's topics, ACLs and quota."`
 	Check kafkaCheck `cmd:"" help:"Log in to Kafka as the region, and report problems."`
 }
 
 // kafkaTimeout bounds the time for making topics and rights.
 const kafkaTimeout = 30 * time.Second
+
+// fetchWait is short, because a command reads the directory topic until a fetch returns nothing.
+const fetchWait = 200 * time.Millisecond
 
 // needsFlags are the flags that gateway kafka needs and gateway office needs share.
 type needsFlags struct {
@@ -45,9 +51,8 @@ func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile strin
 	return err
 }
 
-func (p *Program) printNeeds(needs kafkabus.Needs, brokers []string) error {
-	return p.print("# ADMIN: %s\n%s", "a client settings file for a Kafka administrator / 有权限的管理员用户的客户端配置文件",
-		needs.Script(brokers))
+func (p *Program) printScript(script string) error {
+	return p.print("# ADMIN: %s\n%s", "a client settings file for a Kafka administrator / 有权限的管理员用户的客户端配置文件", script)
 }
 
 // createNeeds creates topics and ACLs, and closes the bus.
@@ -58,13 +63,23 @@ func (p *Program) createNeeds(ctx context.Context, needs kafkabus.Needs, bus *ka
 	if err := bus.Make(ctx, needs); err != nil {
 		return err
 	}
-	return p.print("%s: %d topics, %d to write, %d to read / 已就绪：主题 %[2]d 个，可写 %d 个，可读 %d 个\n", needs.Principal,
-		len(needs.Topics), len(needs.Write), len(needs.Read))
+	if needs.WritePrefix == "" {
+		return p.print("%s: %d topics, %d to write, %d to read / 已就绪：主题 %[2]d 个，可写 %d 个，可读 %d 个\n", needs.Principal,
+			len(needs.Topics), len(needs.Write), len(needs.Read))
+	}
+	inbox := slices.IndexFunc(needs.Read, func(topic string) bool { return strings.HasPrefix(topic, needs.WritePrefix) })
+	return p.print("%s: %d topics, reads the inbox %s, writes to all inboxes and %d pair topics / "+
+		"已就绪：主题 %[2]d 个，可读收件箱 %s，可写所有收件箱及 %d 个点对点主题\n", needs.Principal, len(needs.Topics), needs.Read[inbox],
+		len(needs.Write))
 }
 
 type kafkaNeeds struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 	needsFlags
+
+	Inbox    bool `help:"Include the inbox, although the directory does not list it yet."`
+	Obsolete bool `help:"Print the calls that delete pair topics that inboxes have replaced."`
+	Quota    *int `placeholder:"BYTES" help:"Produce quota with an inbox, in bytes a second. Default: 1 MiB. 0: none."`
 
 	Replicas          int    `default:"3" help:"Number of replicas for each topic."`
 	AdminPasswordFile string `aliases:"password-file" placeholder:"FILE" help:"File with the password of --admin-user."`
@@ -78,6 +93,13 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
+	if c.Obsolete && (c.Make || c.Inbox) || c.Quota != nil && *c.Quota < 0 {
+		return usageErrorf("--obsolete cannot be used with --make or --inbox, and --quota must not be negative " +
+			"/ --obsolete 不能与 --make 或 --inbox 同用；--quota 不能为负数")
+	}
+	if c.Obsolete {
+		return p.printLeftovers(ctx, conf)
+	}
 	if err = c.resolve(conf.Kafka, c.Replicas, c.AdminPasswordFile); err != nil {
 		return err
 	}
@@ -88,7 +110,7 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 		}
 	}
 	found := p.findDirectory(ctx, conf)
-	lanes, err := found.lanesOf(conf)
+	lanes, err := found.lanesOf(conf, c.Inbox)
 	if err != nil {
 		return err
 	}
@@ -98,14 +120,35 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 			federation.DirectoryTopic, found.topicErr)
 	}
 	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
+	if c.Quota != nil && needs.WritePrefix != "" {
+		needs.Quota = *c.Quota
+	}
 	if !c.Make {
-		return p.printNeeds(needs, conf.Kafka.Brokers)
+		return p.printScript(needs.Script(conf.Kafka.Brokers))
 	}
 	bus, err := openKafka(conf)
 	if err != nil {
 		return err
 	}
 	return p.createNeeds(ctx, needs, bus)
+}
+
+// printLeftovers uses only a directory that the node accepts, because it decides which topics are deleted.
+func (p *Program) printLeftovers(ctx context.Context, conf config.Config) error {
+	found := p.findDirectory(ctx, conf)
+	if err := errors.Join(found.topicErr, found.rejected); found.inForce == nil || found.topicErr != nil {
+		return refuseWith("the current directory cannot be read (%v): run gateway check", "无法读取当前目录（%v）：请执行 gateway check", err)
+	}
+	bus, err := openKafka(conf)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = bus.Close() }()
+	leftovers, err := bus.FindLeftovers(ctx, found.inForce, conf.Kafka.PairTopics, p.now())
+	if err != nil {
+		return err
+	}
+	return p.printScript(leftovers.Script(conf.Kafka.Brokers))
 }
 
 // officeNeeds takes the Kafka flags of gateway office publish. It needs no directory, so it can run before the first.
@@ -127,7 +170,7 @@ func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
 	}
 	needs := kafkabus.NeedsOfOffice(c.Principal, c.Replicas)
 	if !c.Make {
-		return p.printNeeds(needs, c.Brokers)
+		return p.printScript(needs.Script(c.Brokers))
 	}
 	if c.AdminUser != "" {
 		c.User, c.PasswordFile = c.AdminUser, c.AdminPasswordFile
@@ -141,6 +184,7 @@ func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
 
 type kafkaCheck struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
+	Inbox  bool   `help:"Include the inbox, although the directory does not list it yet."`
 }
 
 // Run checks Kafka with the login of the region.
@@ -149,7 +193,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	lanes, err := p.findDirectory(ctx, conf).lanesOf(conf)
+	lanes, err := p.findDirectory(ctx, conf).lanesOf(conf, c.Inbox)
 	if err != nil {
 		return err
 	}
@@ -162,19 +206,29 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
+	failed := false
 	for _, t := range troubles {
+		failed = failed || !t.IsAboutPeers(federation.Region(conf.Region))
 		_, _ = fmt.Fprintf(p.Stderr, "%s: %v\n", t.Kind, t)
 	}
-	if len(troubles) > 0 {
+	if failed {
 		return refuseWith("the Kafka check failed: fix the problems above (docs/kafka.md)",
 			"Kafka 检查未通过：请排除上述问题")
 	}
-	return p.print("Kafka is healthy: %d lanes / Kafka 正常：通道 %d 条\n", len(lanes), len(lanes))
+	if len(troubles) > 0 {
+		return p.print("Kafka works for this region, but other regions lack their inboxes / 本区的 Kafka 配置正常，但其他统筹区缺少收件箱\n")
+	}
+	all := len(lanes)
+	pairs := len(slices.DeleteFunc(lanes, federation.Lane.IsInbox))
+	if pairs == all {
+		return p.print("Kafka is healthy: %d lanes / Kafka 正常：通道 %[1]d 条\n", pairs)
+	}
+	return p.print("Kafka is healthy: %d inboxes, %d lanes / Kafka 正常：收件箱 %[1]d 个，通道 %d 条\n", all-pairs, pairs)
 }
 
-// lanesOf returns the region's lanes. Topics do not depend on trust, so a directory that the node would reject is used
-// if there is no other.
-func (s directorySearch) lanesOf(conf config.Config) ([]federation.Lane, error) {
+// lanesOf returns the lanes and inboxes that the region uses. With inbox, they always include its own. Topics do not
+// depend on trust, so a directory that the node would reject is used if there is no other.
+func (s directorySearch) lanesOf(conf config.Config, inbox bool) ([]federation.Lane, error) {
 	d := cmp.Or(s.inForce, s.newest)
 	if d == nil {
 		var err error
@@ -182,7 +236,11 @@ func (s directorySearch) lanesOf(conf config.Config) ([]federation.Lane, error) 
 			return nil, err
 		}
 	}
-	lanes := d.Lanes(federation.Region(conf.Region))
+	self := federation.Region(conf.Region)
+	lanes := kafkabus.RoutesOf(d, self, conf.Kafka.PairTopics)
+	if inbox && !d.HasInbox(self) {
+		lanes = append(lanes, federation.Inbox(self))
+	}
 	if len(lanes) == 0 {
 		return nil, refuseWith("region %s has no pair in version %d of the directory: ask the federation authority to "+
 			"open one",
@@ -193,7 +251,7 @@ func (s directorySearch) lanesOf(conf config.Config) ([]federation.Lane, error) 
 
 func openKafka(c config.Config) (*kafkabus.Bus, error) {
 	return kafkabus.New(kafkabus.Options{
-		Brokers: c.Kafka.Brokers, Self: federation.Region(c.Region), ClientID: c.NodeID,
+		Brokers: c.Kafka.Brokers, Self: federation.Region(c.Region), ClientID: c.NodeID, FetchWait: fetchWait,
 		TLSFiles: kafkabus.TLSFiles(c.Kafka.TLS), Login: kafkabus.Login(c.Kafka.SASL),
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
@@ -115,4 +116,58 @@ func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 	r.mustRefuse("office needs --admin-user admin"+login, "requires --make")
 	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "1 topics")
 	o.must(publish)
+}
+
+// TestKafkaNeedsOfInbox (R-35): a region creates its inbox before the directory lists it. Afterward it needs pair
+// topics only with the peers in kafka.pair_topics, and the other pair topics are listed for deletion.
+func TestKafkaNeedsOfInbox(t *testing.T) {
+	t.Parallel()
+	o, _ := kafkaRegion(t)
+	r := &trial{t: t, dir: o.dir}
+	r.copyChanged("gateway.yaml", "admin.yaml", "user: gongji-110000", "user: admin")
+	const needs, check = "kafka needs --config @gateway.yaml", "kafka check --config @gateway.yaml"
+	const create = needs + " --make --replicas 1 --admin-user admin --admin-password-file @admin"
+	r.must(create)
+	r.mustRefuse(check+" --inbox", "right: .*gongji.in.110000")
+	r.must(needs+" --inbox", "--topic gongji.110000.310000 --partitions 1",
+		"--topic gongji.in.110000 --partitions 1 .*LogAppendTime.*retention.bytes.*compression.type=producer",
+		"Write --topic gongji.in. --resource-pattern-type prefixed", "Read --topic gongji.directory .*gongji.in.110000",
+		"--entity-name 'gongji-110000' --add-config producer_byte_rate=1048576")
+	r.must(needs+" --inbox --quota 5", "producer_byte_rate=5\n")
+	for _, flag := range []string{" --quota 0", " --principal User:ANONYMOUS"} {
+		if out := r.must(needs + " --inbox" + flag); strings.Contains(out, "producer_byte_rate") {
+			t.Errorf("%s sets a quota:\n%s", flag, out)
+		}
+	}
+	r.must(create+" --inbox", "4 topics, reads the inbox gongji.in.110000")
+	r.must(check+" --inbox", "1 inboxes, 2 lanes")
+	r.mustRefuse(needs+" --obsolete --make", "cannot be used with")
+	r.mustRefuse("kafka needs --config @admin.yaml --obsolete", "current directory cannot be read")
+}
+
+// TestKafkaLeftovers (R-35) follows the pair topics of two regions through a changeover.
+func TestKafkaLeftovers(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	r.joinRegion()
+	r.copyChanged("110000/n1/gateway.yaml", "110000/n1/apart.yaml", "\nkafka:\n", "\nkafka:\n  pair_topics: ['310000']\n")
+	const plain, apart = " --config @110000/n1/gateway.yaml", " --config @110000/n1/apart.yaml"
+	const create = "kafka needs --make --replicas 1 --mechanism plain --admin-user admin --password-file @one"
+	r.must(create+plain, "2 topics")
+	r.must("kafka needs --obsolete"+plain, "No pair topics can be deleted")
+	r.mustRefuse("kafka check"+apart, "right: .*gongji.110000.310000")
+	r.must(create+apart, "4 topics")
+	r.must("kafka needs --obsolete"+apart, "No pair topics can be deleted")
+	r.must("kafka needs --obsolete"+plain, `--delete --if-exists --topic 'gongji..110000..310000\|gongji..310000..110000'`,
+		"--remove --force --topic gongji.110000.310000 --topic gongji.310000.110000\n")
+
+	r.must("directory open-pair 110000 310000 --until 2099-01-01 --draft @office/draft.json " +
+		"--previous @office/directory.json")
+	r.must(signAs("a"))
+	r.must(signAs("b"))
+	r.must(publishLine, "version 2")
+	r.copyChanged("office/directory.json", "110000/n1/directory.json", "", "")
+	r.must("kafka needs --obsolete"+plain, "Keep gongji.110000.310000", "No pair topics can be deleted")
+	r.ahead = 25 * time.Hour
+	r.must("kafka needs --obsolete"+plain, "--delete")
 }

@@ -43,6 +43,7 @@ var ErrKafka = errors.New("realkafka: no broker")
 type Broker struct {
 	libs, dir        string
 	port, controller int
+	jmx              int
 	replace          []string // settings instead of the default ones
 	guard            *Guard   // nil: open to all
 	cluster          string
@@ -68,7 +69,7 @@ func newBroker(ctx context.Context, dir string) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{libs: libs, dir: dir}
-	for _, port := range []*int{&b.port, &b.controller} {
+	for _, port := range []*int{&b.port, &b.controller, &b.jmx} {
 		if *port, err = freeport.Port(ctx); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrKafka, err)
 		}
@@ -126,8 +127,12 @@ func (b *Broker) Restart(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrKafka, err)
 	}
 	defer func() { _ = out.Close() }()
+	args := []string{"kafka.Kafka", b.filePath("server.properties")}
+	if b.guard != nil {
+		args = append(b.jmxOptions(), args...)
+	}
 	// The process outlives ctx: Kill ends it.
-	cmd := b.javaCommand(context.WithoutCancel(ctx), "kafka.Kafka", b.filePath("server.properties"))
+	cmd := b.javaCommand(context.WithoutCancel(ctx), args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("%w: start: %w", ErrKafka, err)
@@ -239,13 +244,17 @@ func (b *Broker) logTail() string {
 	return string(out[max(0, len(out)-2000):])
 }
 
-// pom asks Maven for Kafka and all it needs.
+// pom asks Maven for Kafka with its dependencies, and for its command-line tools.
 const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>gongji</groupId><artifactId>kafka-for-tests</artifactId><version>1</version>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>` + Version + `</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>` + Version + `</version>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
   </dependencies>
 </project>
@@ -261,7 +270,7 @@ func Libs(ctx context.Context) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("%w: %w", ErrKafka, err)
 		}
-		dir = filepath.Join(cache, "gongji", "kafka-"+Version)
+		dir = filepath.Join(cache, "gongji", "kafka-with-tools-"+Version)
 	}
 	if hasJars(dir) {
 		return dir, nil
