@@ -122,7 +122,8 @@ func TestChangeoverKeepsPairs(t *testing.T) {
 	o.wantOpen(bj, sh, fz)
 }
 
-// TestEditsByHandAreDescribed: signers are told if a removed entry opens a pair, or a lower protocol cuts one off.
+// TestEditsByHandAreDescribed: signers are told if a removed entry opens a pair, or a lower protocol
+// cuts one off.
 func TestEditsByHandAreDescribed(t *testing.T) {
 	t.Parallel()
 	o := newOffice(t)

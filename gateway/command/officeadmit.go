@@ -25,7 +25,7 @@ type officeAdmit struct {
 	Region   []string `required:"" placeholder:"CODE" help:"Regions whose identity you have verified, in the same order."`
 	With     []string `placeholder:"CODE" help:"Open pairs with these members from today. all: every open member."`
 	Pilot    bool     `help:"Add the regions as pilots, not as open."`
-	Protocol uint16   `help:"5: inbox. 1: pair topics, for older releases. Default: 5 if region and federation support it."`
+	Protocol uint16   `help:"5: inbox. 1: pair topics, for older nodes. Default: 5 if region and federation allow it."`
 }
 
 // Run admits all regions or none.

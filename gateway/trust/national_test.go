@@ -70,7 +70,8 @@ func (n *nation) makeKeys(m federation.Member) []federation.Key {
 	signer := must[cert.Signer](n.t)(cert.RingSigner(ring, must[string](n.t)(ring.Generate(crypto.UseSign))))
 	seal := must[crypto.Public](n.t)(ring.Public(must[string](n.t)(ring.Generate(crypto.UseDecrypt))))
 	name := cert.Name{Country: "CN", Organization: m.Name + "医疗保障局", Common: string(m.Code)}
-	request := must[*cert.Request](n.t)(cert.ParseRequest(emm.New(), must[[]byte](n.t)(cert.NewRequest(signer, name, seal))))
+	der := must[[]byte](n.t)(cert.NewRequest(signer, name, seal))
+	request := must[*cert.Request](n.t)(cert.ParseRequest(emm.New(), der))
 	keys[0].Public, keys[0].Certificate = request.Public, must[[]byte](n.t)(n.issuer.Sign(request, terms))
 	keys[1].Public, keys[1].Certificate = seal, must[[]byte](n.t)(n.issuer.Seal(request, nil, terms))
 	return keys
