@@ -9,6 +9,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -26,6 +27,9 @@ const compareEvery = time.Second
 
 // comparesMax is how many links are compared at the same time.
 const comparesMax = 16
+
+// compareTurn is how long one comparison keeps its slot, so that peers with endless lists cannot block the others.
+const compareTurn = time.Minute
 
 // obligationsMax is how many things one query names.
 const obligationsMax = 100
@@ -46,16 +50,21 @@ func recoveryOf(link *ledger.LinkRecord) *admin.LinkRecovery {
 // restored state no longer knows them.
 func (s *Exchange) NewEpoch() uint64 { return uint64(max(s.Now().UnixMicro(), 1)) } //nolint:gosec // above zero
 
-// compareLinks goes on with the comparison of every link that begins anew.
+// compareLinks continues the comparison of every restarted link. No comparison waits for another to end.
 func (t *term) compareLinks(ctx context.Context) error {
+	var work errgroup.Group
+	var busy sync.Map
+	work.SetLimit(comparesMax)
 	for ticks := time.Tick(compareEvery); awaitTick(ctx, ticks); {
-		var work errgroup.Group
-		work.SetLimit(comparesMax)
 		for _, p := range t.allPeers() {
 			if p.stopReason() == "" || t.s.isPending(p.region) {
 				continue
 			}
+			if _, running := busy.LoadOrStore(p.region, true); running {
+				continue
+			}
 			work.Go(func() error {
+				defer busy.Delete(p.region)
 				if err := t.compareLink(ctx, p.region); err != nil && ctx.Err() == nil {
 					t.s.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to compare a restarted link with the peer; retrying",
 						slog.String("peer", string(p.region)), slog.String("error", err.Error()))
@@ -63,9 +72,8 @@ func (t *term) compareLinks(ctx context.Context) error {
 				return nil
 			})
 		}
-		_ = work.Wait() // no comparison returns an error
 	}
-	return nil
+	return work.Wait()
 }
 
 // errOldEpoch: the peer's operators have not begun a new epoch with this region yet.
@@ -77,7 +85,7 @@ var errMessagesPending = errors.New("exchange: messages of the new epoch are sti
 // compareLink goes through the peer's list of what the two regions share, then through this region's own, and writes
 // down the differences. It stops where an answer is missing, and goes on from there the next time.
 func (t *term) compareLink(ctx context.Context, peer federation.Region) error {
-	for ctx.Err() == nil {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < compareTurn; {
 		link, err := t.s.readLink(peer)
 		if err != nil || !link.IsRecovering() || link.NewEpoch != 0 {
 			return err
