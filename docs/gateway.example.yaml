@@ -24,7 +24,7 @@ peers:                      # All nodes of the region, including this one. Three
 kafka:
   brokers: ["10.0.1.1:9092", "10.0.1.2:9092", "10.0.1.3:9092"]
   # defaults
-  create_topics: false      # If true, creates the missing topics of this region's lanes (one-way topics).
+  create_topics: false      # If true, creates the missing topics that this region uses.
   replicas: 1               # Replication factor of the topics that this node creates.
   pair_topics: []           # Peers with which this region keeps pair topics instead of inboxes. They must list it too.
   tls:                      # TLS to the brokers (docs/kafka.md). Off if all fields are empty.

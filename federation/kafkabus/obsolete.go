@@ -70,7 +70,7 @@ func (l Leftovers) Script(brokers []string) string {
 		fmt.Fprintf(&out, "# Keep %s until the directory is one day old. / 目录发布满一天之前请保留该主题。\n", topic)
 	}
 	if len(l.Obsolete) == 0 {
-		return out.String() + "# No pair topics can be deleted. / 没有可删除的点对点主题。\n"
+		return out.String() + "# No pair topics can be deleted. / 没有可删除的专用主题。\n"
 	}
 	// The tool takes a regular expression.
 	pattern := strings.ReplaceAll(strings.Join(l.Obsolete, "|"), ".", `\.`)

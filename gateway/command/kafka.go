@@ -69,7 +69,7 @@ func (p *Program) createNeeds(ctx context.Context, needs kafkabus.Needs, bus *ka
 	}
 	inbox := slices.IndexFunc(needs.Read, func(topic string) bool { return strings.HasPrefix(topic, needs.WritePrefix) })
 	return p.print("%s: %d topics, reads the inbox %s, writes to all inboxes and %d pair topics / "+
-		"已就绪：主题 %[2]d 个，可读收件箱 %s，可写所有收件箱及 %d 个点对点主题\n", needs.Principal, len(needs.Topics), needs.Read[inbox],
+		"已就绪：主题 %[2]d 个，可读收件箱 %s，可写所有收件箱及 %d 个专用主题\n", needs.Principal, len(needs.Topics), needs.Read[inbox],
 		len(needs.Write))
 }
 

@@ -43,6 +43,7 @@ type federation struct {
 	beijing, shanghai, fuzhou *region
 	regions                   []*region // those that have joined
 	database                  string    // the owner's connection to Beijing's core system
+	kafka                     *realkafka.Broker
 	journal                   *check.Journal
 	requests                  int           // numbers the platforms' requests
 	ahead                     time.Duration // of the nodes' clocks
@@ -128,6 +129,7 @@ func (f *federation) startKafka() {
 	})
 	must(f.t, err)
 	f.t.Cleanup(func() { must(f.t, broker.Kill()) })
+	f.kafka = broker
 	f.definitions = fill(f.t, readSection(f.t, bringUp, "Kafka with ACLs").blocks(1)[0],
 		"kafka-1.example:9093", broker.Addr(), "--replicas 3", "--replicas 1")
 }

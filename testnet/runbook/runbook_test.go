@@ -18,9 +18,9 @@ import (
 	"gongji/testnet/topology"
 )
 
-// TestRunbooks (R-24, R-25, R-33) runs the manual's procedures one after the other on one federation, with Apache Kafka
-// (TLS, SCRAM, ACLs) and with Beijing's accounts in PostgreSQL. After each procedure it changes every leader, pays
-// between all regions, and checks I-1 to I-10.
+// TestRunbooks (R-24, R-25, R-33, R-35) runs the manual's procedures one after the other on one federation, with Apache Kafka
+// (TLS, SCRAM, ACLs, quotas) and with Beijing's accounts in PostgreSQL. After each procedure it changes every leader,
+// pays between all regions, and checks I-1 to I-10.
 func TestRunbooks(t *testing.T) {
 	f := newFederation(t)
 	firstDay := f.today()
@@ -46,7 +46,8 @@ func TestRunbooks(t *testing.T) {
 	f.addRegion()
 	f.publishAliases()
 	f.importInstitutions()
-	f.verify("adding a region, aliases and institutions")
+	f.stopFlood()
+	f.verify("adding a region, aliases, institutions and a flood")
 
 	lost := f.loseBeijing()
 	f.restoreBeijing()
@@ -147,14 +148,14 @@ func (f *federation) awaitDirectory() {
 	}
 	n := f.beijing.nodes[2]
 	f.run(n.folder, "gateway check", fmt.Sprint(`ok +directory .*version `, f.status(n).Directory.Version),
-		`ok +keys`, fmt.Sprint(`ok +kafka .*: `, 2*len(f.regions)-1))
+		`ok +keys`, fmt.Sprint(`ok +kafka .*: `, len(f.regions)+1))
 }
 
 // addRegion adds Fuzhou.
 func (f *federation) addRegion() {
 	f.t.Helper()
 	f.run("", readSection(f.t, bringUp, "Add a region").blocks(1)[0],
-		`User:gongji-110000: 5 topics`, `(?s)(Kafka is healthy: 4 lanes.*){3}`)
+		`User:gongji-350100: 2 topics`, `(?s)(Kafka is healthy: 3 inboxes, 0 lanes.*){3}`)
 	f.addStaff(f.fuzhou)
 	f.awaitDirectory()
 	f.addFamily(f.fuzhou)
