@@ -209,6 +209,19 @@ groups:
         labels: {severity: warning, cause: directory}
         annotations: *input-refused
 
+      # A new leader reads old records in one burst, which is shorter than the wait.
+      - alert: GongjiInboxFlooded
+        expr: sum by (region) (rate(gongji_inbox_records_total{result!="accepted"}[2m])) > 5
+        for: 3m
+        labels: {severity: warning, cause: flood}
+        annotations: &inbox-flooded
+          summary: "{{ $labels.region }} 收件箱收到大量无效记录，或有记录被丢弃 / the inbox is flooded, or records are dropped"
+          runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/inbox-flooded.md
+      - alert: GongjiInboxFlooded
+        expr: sum by (region) (increase(gongji_inbox_records_total{result="dropped"}[10m])) > 0
+        labels: {severity: warning, cause: dropped}
+        annotations: *inbox-flooded
+
       - alert: GongjiEndsSoon
         expr: max by (region) (gongji_directory_used_ratio) > 0.5
         labels: {severity: warning, cause: directory}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -30,6 +31,7 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"
 )
@@ -214,6 +216,74 @@ func TestKafkaFails(t *testing.T) {
 		w.expectAfter(6, "bj KafkaTrouble data_lost", "sh KafkaTrouble data_lost", "bj InputRefused traffic",
 			"bj InputRefused directory", "sh InputRefused directory")
 		w.expectAfter(5)
+	})
+}
+
+// changeDirectory replaces the directory with which the nodes will start.
+func (w *world) changeDirectory(change func(*federation.DirectoryData)) {
+	data := w.fed.Directory.Data()
+	change(&data)
+	signed := must(federation.SignDirectory(data, w.fed.Root.Sign))
+	for _, m := range w.machines {
+		m.deps.Directory = signed
+	}
+}
+
+// TestFirstEventAmongManyPeers (R-35): Beijing has 33 peers, of which only Shanghai runs. Alerts fire although their
+// series did not exist before.
+func TestFirstEventAmongManyPeers(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		var others regiontest.Config
+		for i := range admin.FewPeersMax {
+			others.Absent = append(others.Absent, federation.Region(strconv.Itoa(440100+100*i)))
+		}
+		w.manyPeers = true
+		w.changeDirectory(func(d *federation.DirectoryData) {
+			for _, m := range must(regiontest.New(others)).Data.Members {
+				d.Members = append(d.Members, m)
+				d.Pairs = append(d.Pairs, federation.Pair{A: beijing, B: m.Code, From: "2026-01-01"})
+			}
+		})
+		w.start()
+		w.expectAfter(2, "bj PeerUnreachable silent")
+		w.expectQuery(`gongji_parcels_refused_total{region="110000"}`)
+		w.fed.Bus.Inject(toBeijing, []byte("no parcel"))
+		w.expectAfter(2, "bj PeerUnreachable silent", "bj InputRefused traffic")
+	})
+}
+
+// TestInboxIsFlooded (R-35): an idle pair with inboxes fires nothing. A flood, a dropped record and an idle peer that
+// has stopped each fire an alert.
+func TestInboxIsFlooded(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		w.changeDirectory(func(d *federation.DirectoryData) {
+			d.Pairs = []federation.Pair{}
+			for i := range d.Members {
+				d.Members[i].Protocol = federation.ProtocolInbox
+			}
+		})
+		w.start()
+		w.expectAfter(2)
+		w.sh.stop()
+		for range 5 {
+			for range 600 {
+				w.fed.Bus.Inject(federation.Inbox(beijing), []byte("no parcel"))
+			}
+			w.passMinute()
+		}
+		w.expectQuery(`group by (region, cause) (ALERTS{alertname="GongjiInboxFlooded",alertstate="firing"})`,
+			`{region="110000",cause="flood"}`)
+		down := []string{"sh NodeDown down", "sh NoLeader no_leader", "bj PeerUnreachable silent"}
+		w.expectAfter(8, down...)
+		w.expectAfter(1, append(down, "bj InboxFlooded dropped")...)
+		for series, values := range w.series { // a healthy node drops nothing, so the last sample is constructed
+			if strings.HasPrefix(series, "gongji_inbox_records_total") && strings.Contains(series, `"dropped"`) &&
+				len(values) == w.minutes {
+				values[w.minutes-1] = "1"
+			}
+		}
 	})
 }
 

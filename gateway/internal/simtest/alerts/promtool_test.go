@@ -31,7 +31,7 @@ type recording struct {
 
 func readText(path string) string { return string(must(os.ReadFile(path))) }
 
-// scrape records a node's metrics with the labels of its target. No counter may be born after the first scrape.
+// scrape records a node's metrics with the labels of its target. With few peers, no counter may appear later.
 func (w *world) scrape(m *machine) {
 	text := "up 0\n"
 	if m.node != nil {
@@ -49,7 +49,7 @@ func (w *world) scrape(m *machine) {
 			continue
 		}
 		if counts && !m.counters[series] {
-			if m.counters[series] = true; !first {
+			if m.counters[series] = true; !first && !w.manyPeers {
 				w.t.Errorf("%s is born with its first event", series)
 			}
 		}

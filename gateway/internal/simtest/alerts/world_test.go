@@ -47,6 +47,7 @@ type world struct {
 
 	paying    bool // three bills come each minute
 	noBackups bool
+	manyPeers bool
 }
 
 func must[T any](v T, err error) T {
