@@ -393,7 +393,8 @@ func TestChaos(t *testing.T) {
 }
 
 // TestChaosHostile (R-23, R-28): a fourth member with valid keys, in its own process, attacks a federation of real
-// processes. Every attack is refused, counted and in the audit log; the books do not change, and the invariants hold.
+// processes. Every attack is rejected and counted. It is in the audit log, unless it is an anonymous record in an
+// inbox. The books do not change, and the invariants hold.
 // How many payments the others make during a flood is reported, not asserted.
 func TestChaosHostile(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
@@ -409,6 +410,8 @@ func TestChaosHostile(t *testing.T) {
 		Attacks []struct {
 			Kind    string `json:"kind"`
 			Name    string `json:"name"`
+			Event   string `json:"event"`
+			Blamed  bool   `json:"blamed"`
 			Refused bool   `json:"refused"`
 			Audited bool   `json:"audited"`
 		} `json:"attacks"`
@@ -432,7 +435,7 @@ func TestChaosHostile(t *testing.T) {
 	kinds := map[string]bool{}
 	for _, a := range report.Attacks {
 		kinds[a.Kind] = true
-		if !a.Refused || !a.Audited {
+		if !a.Refused || a.Blamed || !a.Audited && a.Event != "" {
 			t.Errorf("%s: %s: %+v", a.Kind, a.Name, a)
 		}
 	}

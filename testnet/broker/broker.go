@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"gongji/federation"
 )
 
 // How topics are kept. 24 hours are enough: the links send again what was not acknowledged.
@@ -20,6 +23,7 @@ const (
 	retentionBytes = 512 << 20 // of one topic on the testnet's disk
 	replicasMax    = 3
 	createTimeout  = 15 * time.Second
+	inboxTime      = "LogAppendTime" // a writer's timestamps must not decide when an inbox's records expire
 )
 
 // Config says which broker runs.
@@ -58,8 +62,9 @@ func (e *Embedded) Run(ctx context.Context) error {
 			return kafkaListener{l}, failed
 		}),
 		kfake.BrokerConfigs(map[string]string{
-			"log.retention.ms":    strconv.FormatInt(retention.Milliseconds(), 10),
-			"log.retention.bytes": strconv.Itoa(retentionBytes),
+			"log.retention.ms":           strconv.FormatInt(retention.Milliseconds(), 10),
+			"log.retention.bytes":        strconv.Itoa(retentionBytes),
+			"log.message.timestamp.type": inboxTime,
 		}),
 	)
 	if err != nil {
@@ -85,11 +90,15 @@ func CreateTopics(ctx context.Context, addr string, topics []string) error {
 	}
 	request := &kafka.CreateTopicsRequest{}
 	for _, topic := range topics {
+		settings := []kafka.ConfigEntry{
+			{ConfigName: "retention.ms", ConfigValue: strconv.FormatInt(retention.Milliseconds(), 10)},
+		}
+		if strings.HasPrefix(topic, federation.InboxPrefix) {
+			settings = append(settings, kafka.ConfigEntry{ConfigName: "message.timestamp.type", ConfigValue: inboxTime})
+		}
 		request.Topics = append(request.Topics, kafka.TopicConfig{
 			Topic: topic, NumPartitions: 1, ReplicationFactor: max(1, min(len(meta.Brokers), replicasMax)),
-			ConfigEntries: []kafka.ConfigEntry{
-				{ConfigName: "retention.ms", ConfigValue: strconv.FormatInt(retention.Milliseconds(), 10)},
-			},
+			ConfigEntries: settings,
 		})
 	}
 	answer, err := client.CreateTopics(ctx, request)

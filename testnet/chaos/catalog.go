@@ -132,7 +132,7 @@ var methods = []method{
 	},
 	{
 		"kafka_topics",
-		"The six topics between the regions are deleted and immediately recreated while the broker runs.",
+		"The inboxes of the three regions are deleted and immediately recreated while the broker runs.",
 		busMends,
 		needsNothing, (*drill).renewTopics,
 	},

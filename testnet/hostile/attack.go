@@ -27,6 +27,7 @@ const (
 	messagesRefused = "gongji_messages_refused_total"
 	ticketsRefused  = "gongji_tickets_refused_total"
 	linkStopped     = "gongji_link_stopped"
+	inboxRecords    = "gongji_inbox_records_total"
 )
 
 // Events of the audit log for refusals.
@@ -48,7 +49,8 @@ const (
 )
 
 // Attack is one attack, and how its refusal must show: in the audit log of region At, as Event about Peer for Reason,
-// and in that region's Counter.
+// and in that region's Counter. An attack on an inbox has no Event. It is only counted, with Reason as the result, and
+// Peer is the honest region that must not be blamed for it.
 type Attack struct {
 	Kind   Kind              `json:"kind"`
 	Name   string            `json:"name"`
@@ -70,7 +72,7 @@ type Attack struct {
 // isAlike reports whether the audit lines of two attacks would differ only in Value. The audit log keeps one such line
 // a second, so the two are not sent together.
 func (a *Attack) isAlike(b *Attack) bool {
-	return a.At == b.At && a.Event == b.Event && a.Peer == b.Peer && a.Reason == b.Reason
+	return a.Event != "" && a.At == b.At && a.Event == b.Event && a.Peer == b.Peer && a.Reason == b.Reason
 }
 
 // Facts are what the attacker knows about the others' payments, to make its attacks as strong as possible.

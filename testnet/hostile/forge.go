@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -31,16 +32,20 @@ func (x *FourthMember) addParcelAttack(
 // attrOffset is the attribute of an audit line with the record's offset.
 const attrOffset = "offset"
 
-// lastRecord is the last record on a lane. In a running federation every lane has some.
-func (x *FourthMember) lastRecord(ctx context.Context, lane federation.Lane) ([]byte, error) {
-	records, err := x.Bus.ReadAll(ctx, lane)
+// lastRecord returns the last record that one region wrote for another, and the parcel in it. In a running
+// federation, every region has written to each peer.
+func (x *FourthMember) lastRecord(ctx context.Context, from, to federation.Region) ([]byte, []byte, error) {
+	route := x.Route(from, to)
+	records, err := x.Bus.ReadAll(ctx, route)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if len(records) == 0 {
-		return nil, fmt.Errorf("hostile: topic %s has no records", lane.Topic())
+	for _, r := range slices.Backward(records) {
+		if parcel, ok := ParcelFrom(route, from, r.Value); ok {
+			return r.Value, parcel, nil
+		}
 	}
-	return records[len(records)-1].Value, nil
+	return nil, nil, fmt.Errorf("hostile: topic %s has no records of %s", route.Topic(), from)
 }
 
 // addReplays adds attacks that repeat, return and change earlier parcels.
@@ -61,7 +66,7 @@ func (x *FourthMember) addReplays(ctx context.Context) error {
 			return change(record), nil
 		}
 	}
-	back, err := x.lastRecord(ctx, federation.Lane{From: own.To, To: own.From})
+	_, back, err := x.lastRecord(ctx, own.To, own.From)
 	if err != nil {
 		return err
 	}
@@ -91,51 +96,79 @@ func (x *FourthMember) addReplays(ctx context.Context) error {
 	return nil
 }
 
-// addForgeries adds parcels in another's name, and on lanes of others, which a broker with ACLs would refuse.
+// addForgeries adds parcels in another region's name. The member writes them to its own lane, and to the topic that
+// the other region writes to.
 func (x *FourthMember) addForgeries(ctx context.Context) error {
 	f := &x.facts
-	own, others := x.Lane(f.payerHome()), federation.Lane{From: f.visitRegion(), To: f.payerHome()}
-	genuine, err := x.lastRecord(ctx, others)
+	own := x.Lane(f.payerHome())
+	record, genuine, err := x.lastRecord(ctx, f.visitRegion(), f.payerHome())
 	if err != nil {
 		return err
 	}
-	stray, err := x.lastRecord(ctx, federation.Lane{From: f.visitRegion(), To: f.beneficiaryHome()})
+	_, stray, err := x.lastRecord(ctx, f.visitRegion(), f.beneficiaryHome())
 	if err != nil {
 		return err
 	}
-	named := func(from string, change func(r []byte, at int) []byte) func() ([]byte, error) {
-		return func() ([]byte, error) {
-			r, err := x.NewParcel(own.To)
-			if err != nil {
-				return nil, err
-			}
-			at := FindParts(r).Header
-			return change(ReplaceBytes(r, at+HeaderFrom, from), at), nil
-		}
+	named := func(from string) func() ([]byte, error) {
+		return func() ([]byte, error) { return x.NewParcelAs(federation.Region(from), own.To) }
 	}
-	as := func(r []byte, _ int) []byte { return r }
-	x.addParcelAttack(Forge, "its own parcel on another region's lane", others, federation.RefusedLane,
-		func() ([]byte, error) { return x.NewParcel(own.To) })
-	x.addParcelAttack(Forge, "another region's name with its own key", others, federation.RefusedKeyUnknown,
-		named(f.Pair.Visit, as))
-	x.addParcelAttack(Forge, "another region's name and key with its own signature", others, federation.RefusedSignature,
-		named(f.Pair.Visit, func(r []byte, at int) []byte {
-			// key ids of one use have the same length, which is in the byte before
-			theirs := FindParts(genuine).Header + HeaderKey
-			return ReplaceBytes(r, at+HeaderKey, string(genuine[theirs:theirs+int(genuine[theirs-1])]))
-		}))
-	x.addParcelAttack(Forge, "an unknown sender", own, federation.RefusedSenderUnknown, named("999999", as))
-	x.addParcelAttack(Forge, "another region's parcel on its own lane", own, federation.RefusedLane,
-		func() ([]byte, error) { return genuine, nil })
-	x.addParcelAttack(Forge, "a replay of another region's parcel", others, federation.RefusedReplayed,
-		func() ([]byte, error) { return genuine, nil })
-	x.addParcelAttack(Forge, "another region's parcel for a different recipient", others, federation.RefusedRecipient,
-		func() ([]byte, error) { return stray, nil })
+	x.addParcelAttack(Forge, "an unknown sender", own, federation.RefusedSenderUnknown, named("999999"))
+	x.addParcelAttack(Forge, "another region's parcel on its own lane", own, federation.RefusedLane, constant(genuine))
+
 	noise := make([]byte, 700)
 	_, _ = rand.Read(noise)     // never fails
 	noise[4], noise[5] = 0, 1   // else the version would nearly always be unknown
 	noise[0], noise[1] = 255, 0 // an impossible length of the header
-	x.addParcelAttack(Forge, "garbage on another region's lane", others, federation.RefusedMalformed,
-		func() ([]byte, error) { return noise, nil })
+	withTheirKey := func() ([]byte, error) {
+		r, err := x.NewParcelAs(f.visitRegion(), own.To)
+		if err != nil {
+			return nil, err
+		}
+		// key ids of one use have the same length, which is in the byte before
+		theirs := FindParts(genuine).Header + HeaderKey
+		return ReplaceBytes(r, FindParts(r).Header+HeaderKey, string(genuine[theirs:theirs+int(genuine[theirs-1])])), nil
+	}
+	none := make([]byte, federation.TagSize)
+	theirTag := record[:len(record)-len(genuine)]
+	for _, a := range []impersonation{
+		{"another region's name with its own key", federation.RefusedKeyUnknown, Forged, none, named(f.Pair.Visit)},
+		{"another region's name and key with its own signature", federation.RefusedSignature, Forged, none, withTheirKey},
+		{"another region's name, key and tag", federation.RefusedSignature, Forged, theirTag, withTheirKey},
+		{"a replay of another region's parcel", federation.RefusedReplayed, Replayed, theirTag, constant(genuine)},
+		{"another region's parcel for a different recipient", federation.RefusedRecipient, Forged, none, constant(stray)},
+		{"garbage in another region's place", federation.RefusedMalformed, Malformed, none, constant(noise)},
+	} {
+		x.addImpersonation(a)
+	}
 	return nil
+}
+
+func constant(record []byte) func() ([]byte, error) {
+	return func() ([]byte, error) { return record, nil }
+}
+
+// impersonation is a record that pretends to come from the visit region.
+type impersonation struct {
+	name   string
+	why    federation.Refusal // the reason on a pair topic
+	result string             // the result in an inbox
+	tag    []byte             // precedes the parcel in an inbox
+	parcel func() ([]byte, error)
+}
+
+// addImpersonation adds an attack on the inbox of the payer's home region, which every member may write to. Without
+// inboxes, the attack uses the visit region's lane, which a broker with ACLs would not allow.
+func (x *FourthMember) addImpersonation(a impersonation) {
+	route := x.Route(x.facts.visitRegion(), x.facts.payerHome())
+	if !route.IsInbox() {
+		x.addParcelAttack(Forge, a.name, route, a.why, a.parcel)
+		return
+	}
+	x.addAttack(Attack{
+		Kind: Forge, Name: a.name, At: route.To, Peer: x.facts.visitRegion(), Reason: a.result, Counter: inboxRecords,
+		lane: route, records: func() ([][]byte, error) {
+			parcel, err := a.parcel()
+			return [][]byte{slices.Concat(a.tag, parcel)}, err
+		},
+	})
 }

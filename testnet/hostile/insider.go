@@ -31,6 +31,8 @@ type Insider struct {
 	Salt [federation.SaltSize]byte
 	// SentLinks is the state of the links to the others. Who continues another sender's links sets it first.
 	SentLinks map[federation.Region]federation.Out
+	// Secrets has the secrets for the tags, by the region whose inbox is written to. See ReadSecret.
+	Secrets map[federation.Region][]byte
 
 	acks map[federation.Region]federation.Ack
 	next map[federation.Region]int64 // next offset to read, by the sending region
@@ -39,7 +41,7 @@ type Insider struct {
 // NewInsider makes an insider whose links are empty.
 func NewInsider(m *Member, bus *Lanes) *Insider {
 	return &Insider{
-		Member: m, Bus: bus, SentLinks: map[federation.Region]federation.Out{},
+		Member: m, Bus: bus, SentLinks: map[federation.Region]federation.Out{}, Secrets: map[federation.Region][]byte{},
 		acks: map[federation.Region]federation.Ack{}, next: map[federation.Region]int64{},
 	}
 }
@@ -50,48 +52,42 @@ type MessageWithProof struct {
 	Proof   []byte
 }
 
-// Lane is the insider's lane to a region.
-func (x *Insider) Lane(to federation.Region) federation.Lane {
-	return federation.Lane{From: x.Self, To: to}
-}
+// Lane is where the insider writes its records for a region.
+func (x *Insider) Lane(to federation.Region) federation.Lane { return x.Route(x.Self, to) }
 
-// IsOldKey reports whether a parcel was refused because its sender's key has been revoked or replaced since.
-func IsOldKey(err error) bool {
+// isOldKey reports whether a parcel was refused because its sender's key has been revoked or replaced since.
+func isOldKey(err error) bool {
 	r, ok := errors.AsType[*federation.RefusedError](err)
 	return ok && (r.Why == federation.RefusedKeyRevoked || r.Why == federation.RefusedKeyUnknown)
 }
 
 // ReadMessages returns the messages that a region has sent since the last call.
 func (x *Insider) ReadMessages(ctx context.Context, from federation.Region) ([]MessageWithProof, error) {
-	lane := federation.Lane{From: from, To: x.Self}
 	var out []MessageWithProof
 	for {
-		records, next, err := x.Bus.Fetch(ctx, lane, x.next[from])
+		records, next, err := x.Bus.Fetch(ctx, x.Route(from, x.Self), x.next[from])
 		if err != nil {
 			return out, err
 		}
 		x.next[from] = next
-		for _, r := range records {
-			o, err := federation.Unpack(x.Directory, x, lane, time.Now(), r.Value)
-			if IsOldKey(err) {
-				continue
-			}
-			if err != nil {
-				return out, fmt.Errorf("hostile: record %d of %s: %w", r.Offset, lane.Topic(), err)
-			}
+		parcels, err := x.OpenRecords(from, records)
+		for _, o := range parcels {
 			out = append(out, x.recordMessages(from, o)...)
 		}
-		if len(records) == 0 {
-			return out, nil
+		if err != nil || len(records) == 0 {
+			return out, err
 		}
 	}
 }
 
-// recordMessages remembers the last number of the peer's link, to acknowledge it.
+// recordMessages remembers the last number of the peer's link, to acknowledge it, and the secret in a greeting.
 func (x *Insider) recordMessages(from federation.Region, o *federation.Opened) []MessageWithProof {
 	var out []MessageWithProof
 	for i := range o.Messages {
 		m := o.Messages[i]
+		if secret, ok := federation.ReadGreeting(m.Body); ok {
+			x.Secrets[from] = secret
+		}
 		if m.Class == federation.Numbered && m.Number > x.acks[from].Number {
 			x.acks[from] = federation.Ack{Epoch: 1, Number: m.Number, Chain: m.Chain}
 		}
@@ -161,7 +157,8 @@ func (x *Insider) Pack(to federation.Region, c federation.Content) ([]byte, erro
 		c.Time = time.Now()
 	}
 	if c.Protocol == 0 {
-		c.Protocol = federation.Version
+		listed, _ := x.Directory.Member(x.Self)
+		c.Protocol = max(federation.Version, listed.Protocol)
 	}
 	_, _ = rand.Read(c.ParcelID[:]) // never fails
 	return federation.Pack(x.Directory, x, x.Self, c)
@@ -171,7 +168,7 @@ func (x *Insider) Pack(to federation.Region, c federation.Content) ([]byte, erro
 func (x *Insider) Send(ctx context.Context, to federation.Region, messages ...federation.Message) error {
 	record, err := x.NewParcel(to, messages...)
 	if err == nil {
-		_, err = x.Bus.Put(ctx, x.Lane(to), record)
+		_, err = x.Bus.Put(ctx, x.Lane(to), x.Wrap(to, record))
 	}
 	return err
 }

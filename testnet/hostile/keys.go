@@ -59,6 +59,11 @@ func (m *Member) Close() error { return m.ring.Close() }
 // Hash is SM3.
 func (m *Member) Hash(parts ...[]byte) [federation.HashSize]byte { return m.suite.Sum(parts...) }
 
+// MAC is HMAC-SM3, which computes the tags of inbox records.
+func (m *Member) MAC(key []byte, parts ...[]byte) [federation.HashSize]byte {
+	return m.suite.MAC(key, parts...)
+}
+
 // Sign signs with Key, or the region's newest signing key.
 func (m *Member) Sign(message []byte) (string, []byte, error) {
 	id := m.Key

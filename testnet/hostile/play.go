@@ -3,6 +3,7 @@ package hostile
 // This file plays attacks, and looks for each refusal in the region's counters and audit log.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -41,10 +42,12 @@ type Result struct {
 	Refused bool   `json:"refused"` // the region's counter has grown
 	Audited bool   `json:"audited"` // the region's audit log has it, in line Line
 	Line    uint64 `json:"line,omitempty"`
+	Blamed  bool   `json:"blamed,omitempty"` // an attack on an inbox was counted under an honest region's name
 }
 
-// OK reports whether the attack was refused for its reason, and is in the audit log.
-func (r *Result) OK() bool { return r.Sent && r.Refused && r.Audited }
+// OK reports whether the attack was rejected for its reason and is in the audit log. An attack on an inbox needs no
+// audit line, but it must not be attributed to an honest region.
+func (r *Result) OK() bool { return r.Sent && r.Refused && !r.Blamed && (r.Audited || r.Event == "") }
 
 // PlayStage plays the attacks of one stage and waits until their refusals show. The audit log has one line a second for
 // attacks that are alike, so attacks are played in rounds without two alike ones. A missing refusal is in the results,
@@ -160,6 +163,7 @@ func (w *Watch) updateResults(ctx context.Context, list []Result,
 			if r := &list[i]; r.At == at {
 				name := r.counterName()
 				r.updateFrom(lines, counters[name] >= before[at][name]+series[name])
+				r.Blamed = r.Event == "" && CountRejected(counters, r.Peer) > CountRejected(before[at], r.Peer)
 			}
 		}
 	}
@@ -184,12 +188,17 @@ func Print(out io.Writer, list []Result) error {
 	for i := range list {
 		r := &list[i]
 		line := "MISSING"
-		if r.Audited {
+		switch {
+		case r.Blamed:
+			line = "BLAMED ON " + string(r.Peer)
+		case r.Event == "":
+			line = "only counted"
+		case r.Audited:
 			line = formatOffset(int64(r.Line)) //nolint:gosec // lines are counted from 1
 		}
 		if err == nil {
 			_, err = fmt.Fprintf(w, "%s: %s\t%s\t%s\t%s\t%s %s\t%s\n", r.Kind, r.Name, r.At, yesOrNo(r.Sent), yesOrNo(r.Refused),
-				r.Event, r.Reason, line)
+				cmp.Or(r.Event, "inbox"), r.Reason, line)
 		}
 	}
 	if err != nil {

@@ -147,8 +147,11 @@ func parseCounter(line string) (string, float64) {
 
 // counterName is the name, with labels, of the metric that an attack must increase.
 func (a *Attack) counterName() string {
-	if a.Counter == ticketsRefused {
+	switch a.Counter {
+	case ticketsRefused:
 		return fmt.Sprintf(`%s{peer="%s"}`, a.Counter, a.Peer)
+	case inboxRecords:
+		return fmt.Sprintf(`%s{result="%s"}`, a.Counter, a.Reason)
 	}
 	return fmt.Sprintf(`%s{peer="%s",reason="%s"}`, a.Counter, a.Peer, a.Reason)
 }
@@ -156,13 +159,19 @@ func (a *Attack) counterName() string {
 // CountRecordsRead is how many records of a member a region has read.
 func (w *Watch) CountRecordsRead(ctx context.Context, at, from federation.Region) (float64, error) {
 	counters, err := w.ReadCounters(ctx, at)
-	sum := counters[fmt.Sprintf(`gongji_parcels_total{direction="in",peer="%s"}`, from)]
+	return counters[fmt.Sprintf(`gongji_parcels_total{direction="in",peer="%s"}`, from)] + CountRejected(counters, from),
+		err
+}
+
+// CountRejected returns how many parcels a region has rejected under a peer's name, given the region's counters.
+func CountRejected(counters map[string]float64, from federation.Region) float64 {
+	sum := 0.0
 	for name, v := range counters {
 		if strings.HasPrefix(name, fmt.Sprintf(`%s{peer="%s",`, parcelsRefused, from)) {
 			sum += v
 		}
 	}
-	return sum, err
+	return sum
 }
 
 // fetchURL asks a node over plain HTTP.

@@ -295,12 +295,12 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 	return nil
 }
 
-// awaitPeers waits until the region's leader has heard every other region: before that it refuses payments that need
-// them.
+// awaitPeers waits until the region's leader has heard from every other region. Before that, a payment that needs
+// one of them can be declined. This needs no traffic, because a new leader greets its peers.
 func (f *Federation) awaitPeers(ctx context.Context, code string) error {
 	for {
 		for _, n := range f.plan.Nodes() {
-			if n.Region == code && hearsAll(ctx, n) {
+			if n.Region == code && HearsAll(ctx, n) {
 				return nil
 			}
 		}
@@ -310,8 +310,8 @@ func (f *Federation) awaitPeers(ctx context.Context, code string) error {
 	}
 }
 
-// hearsAll reports whether a node has heard all other regions; only leaders hear any.
-func hearsAll(ctx context.Context, n topology.Node) bool {
+// HearsAll reports whether a node has heard all other regions; only leaders hear any.
+func HearsAll(ctx context.Context, n topology.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, readyAsk)
 	defer cancel()
 	body, err := poll.Get(ctx, http.DefaultClient, n.AdminURL()+"/admin/v1/status")

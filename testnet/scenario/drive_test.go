@@ -222,7 +222,7 @@ func (f *testFederation) sumByLane(ctx context.Context, format string) map[feder
 	return out
 }
 
-// lanesTo are the lanes to a region.
+// lanesTo are the directions from each peer to a region. They all share the region's inbox.
 func lanesTo(code string) []federation.Lane {
 	var out []federation.Lane
 	for _, from := range topology.Regions() {
@@ -249,7 +249,7 @@ func (f *testFederation) awaitArrivals(t *testing.T, since time.Time,
 		for lane, n := range f.countArrivals(ctx) {
 			if old, ok := waiting[lane]; ok && n > old {
 				slowest = time.Since(since)
-				t.Logf("parcels on %s again after %s", lane.Topic(), slowest.Round(time.Millisecond))
+				t.Logf("parcels from %s to %s again after %s", lane.From, lane.To, slowest.Round(time.Millisecond))
 				delete(waiting, lane)
 			}
 		}

@@ -14,9 +14,9 @@ import (
 // TestFourthMember (R-23, R-28): a fourth member with valid keys is admitted, plays all attacks of package hostile,
 // and is expelled. Each attack is refused, counted, and in the audit log of the attacked region; no money moves, the
 // others can go on paying, and the ten invariants hold. `testnet chaos --hostile` does the same to a federation of
-// processes.
+// processes. Records that the member forges in an inbox are never attributed to an honest region (R-35).
 func TestFourthMember(t *testing.T) {
-	f := startInProcess(t, 3)
+	f := startInProcess(t, topology.Plan{})
 	if err := hostile.Admit(t.Context(), f.dir, f.session); err != nil {
 		t.Fatal(err)
 	}
@@ -74,8 +74,8 @@ func TestFourthMember(t *testing.T) {
 	for i := range seen {
 		kinds[seen[i].Kind] = true
 		if !seen[i].OK() {
-			t.Errorf("%s: %s: sent %v, refused %v, audited %v", seen[i].Kind, seen[i].Name, seen[i].Sent, seen[i].Refused,
-				seen[i].Audited)
+			t.Errorf("%s: %s: sent %v, refused %v, audited %v, blamed %v", seen[i].Kind, seen[i].Name, seen[i].Sent,
+				seen[i].Refused, seen[i].Audited, seen[i].Blamed)
 		}
 	}
 	if len(kinds) != 7 || len(seen) != len(list) {
@@ -83,6 +83,9 @@ func TestFourthMember(t *testing.T) {
 	}
 	if err = others.ConfirmPayment(t.Context(), facts.Pair, facts.Open.Payment); err != nil {
 		t.Errorf("the others' payment: %v", err)
+	}
+	for _, r := range f.session.Regions {
+		f.checkNotBlamed(t, facts.Pair.Payer.Region, r.Code)
 	}
 	f.checkInvariants(t)
 	if err = hostile.Admit(t.Context(), f.dir, f.session); !errors.Is(err, topology.ErrOther) {

@@ -22,13 +22,11 @@ import (
 )
 
 // startInProcess starts a federation in this process, with the embedded broker.
-func startInProcess(t *testing.T, accounts int) *testFederation {
+func startInProcess(t *testing.T, plan topology.Plan) *testFederation {
 	t.Helper()
+	plan.BasePort, plan.LoadAccounts = freeport.Base(t), 3
 	dir := filepath.Join(t.TempDir(), "net")
-	running := runner.New(runner.Options{
-		Dir: dir, Continue: true, Progress: io.Discard,
-		Plan: topology.Plan{BasePort: freeport.Base(t), LoadAccounts: accounts},
-	})
+	running := runner.New(runner.Options{Dir: dir, Continue: true, Progress: io.Discard, Plan: plan})
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	done := make(chan error, 1)
 	go func() { done <- running.Run(ctx) }()
@@ -128,7 +126,7 @@ func withMessages(t *testing.T, to *hostile.Member, lane federation.Lane, record
 // TestPlainClientOnTheLane: a client that can write on a lane, but has no key, repeats, reorders, changes, reflects
 // and invents parcels. Each is counted and audited, nothing else changes, and the next genuine parcel is accepted.
 func TestPlainClientOnTheLane(t *testing.T) {
-	f := startInProcess(t, 3)
+	f := startInProcess(t, topology.Plan{PairTopics: true})
 	pair := f.pairs[0]
 	f.makeGrant(t, pair)
 	f.mustCapture(t, pair, "80.00")

@@ -18,28 +18,21 @@ import (
 	"gongji/testnet/topology"
 )
 
-// takeOver stops a region's nodes and reads from the lanes how far its links are. From then on the insider sends in
+// takeOver stops a region's nodes and reads from the inboxes how far its links are. From then on the insider sends in
 // the region's name.
-func takeOver(t *testing.T, f *testFederation, code string) *insider {
+func takeOver(t *testing.T, f *testFederation, thief *hostile.Insider) *insider {
 	t.Helper()
+	code := string(thief.Self)
 	f.signalRegion(t, code, syscall.SIGSTOP)
 	bus := f.openLanes(t)
-	x := &insider{hostile.NewInsider(f.openMember(t, code), bus.Lanes)}
+	x := &insider{thief}
 	for _, r := range f.session.Regions {
 		if r.Code == code {
 			continue
 		}
 		peer := f.openMember(t, r.Code)
-		lane := x.Lane(peer.Self)
 		out := federation.Out{Epoch: 1}
-		for _, record := range bus.readRecords(t, lane) {
-			o, err := federation.Unpack(peer.Directory, peer, lane, time.Now(), record.Value)
-			if hostile.IsOldKey(err) {
-				continue
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+		for _, o := range bus.readParcels(t, x.Self, peer) {
 			for i := range o.Messages {
 				if m := &o.Messages[i]; m.Number > out.Last {
 					out.Last, out.Chain = m.Number, m.Chain
@@ -85,13 +78,11 @@ func (x *insider) awaitHoldAnswer(t *testing.T, from federation.Region, id strin
 // on persons are sent with the salt that came with that ticket.
 func (x *insider) genuineTicket(t *testing.T, f *testFederation, to federation.Region) ([]byte, string) {
 	t.Helper()
-	receiver, lane := f.openMember(t, string(to)), x.Lane(to)
-	for _, r := range f.openLanes(t).readRecords(t, lane) {
-		o, err := federation.Unpack(receiver.Directory, receiver, lane, time.Now(), r.Value)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, o := range f.openLanes(t).readParcels(t, x.Self, f.openMember(t, string(to))) {
 		for i := range o.Messages {
+			if o.Messages[i].Class != federation.Numbered {
+				continue
+			}
 			texts, _, err := hostile.DecodeFields(o.Messages[i].Body)
 			if err != nil {
 				t.Fatal(err)
@@ -106,7 +97,7 @@ func (x *insider) genuineTicket(t *testing.T, f *testFederation, to federation.R
 			}
 		}
 	}
-	t.Fatalf("no hold request on %s", lane.Topic())
+	t.Fatalf("no hold request on %s", x.Lane(to).Topic())
 	return nil, ""
 }
 
@@ -119,7 +110,7 @@ func TestMemberWithBadIntentions(t *testing.T) {
 	grant, otherGrant := r.makeGrant(t, pair), r.makeGrant(t, r.pairs[1])
 	r.mustCapture(t, pair, "80.00")
 	awaitCondition(t, "the outboxes are empty", r.allDelivered)
-	x := takeOver(t, r.testFederation, pair.Visit)
+	x := takeOver(t, r.testFederation, r.openInsider(t, pair.Visit))
 	payerHome := federation.Region(pair.Payer.Region)
 	refusedName := fmt.Sprintf(`gongji_tickets_refused_total{peer="%s"}`, x.Self)
 	before := r.readBooks(t.Context(), t, pair.Payer.Region)
@@ -234,7 +225,7 @@ func (x *insider) checkFork(t *testing.T, f *testFederation, to federation.Regio
 		links, err := f.readLinks(ctx, string(to))
 		return err == nil && links[string(x.Self)].Forked && links[string(x.Self)].Applied == last
 	})
-	x.send(t, to) // a heartbeat
+	x.send(t, to) // an empty parcel
 	alarm := fmt.Sprintf(`gongji_link_stopped{peer="%s",reason="forked"}`, x.Self)
 	awaitCondition(t, "the alarm is raised", func(ctx context.Context) bool {
 		return f.sumMetric(ctx, string(to),

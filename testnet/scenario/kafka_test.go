@@ -48,7 +48,7 @@ func startKafka(t *testing.T) *realkafka.Broker {
 	return b
 }
 
-// TestStoryOnRealKafka: the testnet's story with a real broker, which has messages on every lane afterwards.
+// TestStoryOnRealKafka: the testnet's story with a real broker, whose inboxes then have parcels of every peer.
 func TestStoryOnRealKafka(t *testing.T) {
 	broker := startKafka(t)
 	dir := filepath.Join(t.TempDir(), "net")
@@ -58,11 +58,13 @@ func TestStoryOnRealKafka(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	client := newLaneClient(t, broker.Addr())
-	for _, topic := range topology.Topics() {
-		codes := strings.Split(topic, ".")
-		lane := federation.Lane{From: federation.Region(codes[1]), To: federation.Region(codes[2])}
-		if n := len(client.readRecords(t, lane)); n == 0 {
-			t.Errorf("nothing was ever said on %s of the real broker", topic)
+	f := &testFederation{dir: dir}
+	for _, r := range topology.Regions() {
+		to := f.openMember(t, r.Code)
+		for _, lane := range lanesTo(r.Code) {
+			if len(client.readParcels(t, lane.From, to)) == 0 {
+				t.Errorf("the inbox of %s on the real broker has no parcel of %s", r.Code, lane.From)
+			}
 		}
 	}
 }
@@ -85,7 +87,8 @@ func waitWhileDown(t *testing.T) {
 	}
 }
 
-// restartBroker starts the broker again, and waits until messages arrive on every lane and new payments are captured.
+// restartBroker starts the broker again, and waits until every region hears from each peer and new payments are
+// captured.
 func restartBroker(t *testing.T, r *testnetProcess, d *paymentDrive, broker *realkafka.Broker) {
 	t.Helper()
 	before := r.countArrivals(t.Context())
@@ -94,7 +97,7 @@ func restartBroker(t *testing.T, r *testnetProcess, d *paymentDrive, broker *rea
 	}
 	listens := time.Now()
 	if took := r.awaitArrivals(t, listens, before); took > flowLimit {
-		t.Errorf("messages flow on every lane %s after the broker is back, want within %s", took, flowLimit)
+		t.Errorf("messages flow on every link %s after the broker is back, want within %s", took, flowLimit)
 	}
 	d.awaitCaptured(t, 3*outageRate)
 	t.Logf("%d payments captured %s after the broker is back", 3*outageRate, time.Since(listens).Round(time.Millisecond))
@@ -115,21 +118,11 @@ func TestKafkaKilledUnderLoad(t *testing.T) {
 	r.endTestnet(t)
 }
 
-// countUnread is how many parcels with numbered messages are on a lane after the first ones.
-func countUnread(
-	ctx context.Context, t *testing.T, client laneClient, to *hostile.Member, lane federation.Lane, first int,
-) int {
+// countNumbered is how many parcels with numbered messages a region has sent to a member.
+func countNumbered(t *testing.T, client laneClient, from federation.Region, to *hostile.Member) int {
 	t.Helper()
-	records, err := client.ReadAll(ctx, lane)
-	if err != nil {
-		t.Fatal(err)
-	}
 	n := 0
-	for _, r := range records[first:] {
-		o, err := federation.Unpack(to.Directory, to, lane, time.Now(), r.Value)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, o := range client.readParcels(t, from, to) {
 		for i := range o.Messages {
 			if o.Messages[i].Class == federation.Numbered {
 				n++
@@ -159,10 +152,10 @@ func TestKafkaLosesItsDiskUnderLoad(t *testing.T) {
 	client, to := newLaneClient(t, broker.Addr()), r.openMember(t, still)
 	r.signalRegion(t, still, syscall.SIGSTOP)
 	for _, lane := range lanesTo(still) {
-		first := len(client.readRecords(t, lane))
+		first := countNumbered(t, client, lane.From, to)
 		// A stopped node may still read the answer to one fetch; of three parcels at least two are lost.
-		awaitCondition(t, "three parcels that nobody has read on "+lane.Topic(), func(ctx context.Context) bool {
-			return countUnread(ctx, t, client, to, lane, first) >= 3
+		awaitCondition(t, "three unread parcels of "+string(lane.From), func(context.Context) bool {
+			return countNumbered(t, client, lane.From, to) >= first+3
 		})
 	}
 	if err := broker.Kill(); err != nil {
@@ -175,17 +168,16 @@ func TestKafkaLosesItsDiskUnderLoad(t *testing.T) {
 	waitWhileDown(t)
 	restartBroker(t, r, d, broker)
 	stop()
-	rewound := r.sumByLane(t.Context(), `gongji_lanes_rewound_total{peer="%s"}`)
-	for lane, n := range rewound {
-		if n == 0 {
-			t.Errorf("nobody noticed that %s was lost", lane.Topic())
+	for _, region := range r.session.Regions { // an inbox is counted under its own region
+		if r.sumMetric(t.Context(), region.Code, `gongji_lanes_rewound_total{peer="`+region.Code+`"}`) == 0 {
+			t.Errorf("%s did not notice that its inbox was lost", region.Code)
 		}
 	}
 	resent := 0.0
 	for _, n := range r.sumByLane(t.Context(), `gongji_messages_resent_total{peer="%s"}`) {
 		resent += n
 	}
-	t.Logf("%d lanes rewound, %v messages resent", len(rewound), resent)
+	t.Logf("%v messages resent", resent)
 	d.checkNothingLost(t)
 	r.mustCheck(t)
 	r.endTestnet(t)

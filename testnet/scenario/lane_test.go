@@ -40,6 +40,31 @@ func (p laneClient) readRecords(t *testing.T, lane federation.Lane) []federation
 	return records
 }
 
+// readParcels returns all parcels that a region has sent to a member, except those with a key that is no longer valid.
+func (p laneClient) readParcels(t *testing.T, from federation.Region, to *hostile.Member) []*federation.Opened {
+	t.Helper()
+	parcels, err := to.OpenRecords(from, p.readRecords(t, to.Route(from, to.Self)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parcels
+}
+
+// openInsider opens a region's real keys, and reads the secrets for its peers' inboxes.
+func (f *testFederation) openInsider(t *testing.T, code string) *hostile.Insider {
+	t.Helper()
+	x := hostile.NewInsider(f.openMember(t, code), f.openLanes(t).Lanes)
+	for _, r := range f.session.Regions {
+		if r.Code == code {
+			continue
+		}
+		if err := x.ReadSecret(t.Context(), federation.Region(r.Code)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return x
+}
+
 // openMember opens a region's real keys.
 func (f *testFederation) openMember(t *testing.T, code string) *hostile.Member {
 	t.Helper()

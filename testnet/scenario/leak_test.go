@@ -26,6 +26,7 @@ import (
 	"gongji/internal/freeport"
 	"gongji/internal/leaktest"
 	"gongji/testnet/broker"
+	"gongji/testnet/runner"
 	"gongji/testnet/topology"
 )
 
@@ -164,6 +165,7 @@ func (p *gatewayProcesses) playScenario() {
 		apis[r.Code] = c
 	}
 	for _, code := range []string{markedVisit, markedHome} {
+		p.awaitPeers(code)
 		people, err := json.Marshal(config.People{People: cast.AccountsIn(code)})
 		if err != nil {
 			p.t.Fatal(err)
@@ -200,6 +202,14 @@ func (p *gatewayProcesses) awaitReady(n topology.Node) {
 	awaitCondition(p.t, n.ID+" is ready", func(ctx context.Context) bool {
 		status, err := p.askNode(ctx, n.APIURL(), http.MethodGet, "/readyz", nil)
 		return err == nil && status == http.StatusOK
+	})
+}
+
+// awaitPeers waits until a region has heard from both peers. It uses their inboxes only after all nodes have started.
+func (p *gatewayProcesses) awaitPeers(code string) {
+	p.t.Helper()
+	awaitCondition(p.t, code+" has heard from its peers", func(ctx context.Context) bool {
+		return slices.ContainsFunc(p.nodesOf(code), func(n topology.Node) bool { return runner.HearsAll(ctx, n) })
 	})
 }
 
@@ -294,7 +304,7 @@ func (p *gatewayProcesses) listWitnesses() []topology.Node {
 }
 
 // dumpsMax is how often a process is dumped while something clear is found. During a dump the process stands still, so
-// another node becomes leader and reads the lanes again. A text that is found once may have been in use; one that is
+// another node becomes leader and reads the inbox again. A text that is found once may have been in use; one that is
 // found every time is kept.
 const dumpsMax = 3
 

@@ -8,16 +8,19 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/root"
+	"gongji/gateway/client"
+	"gongji/testnet/topology"
 )
 
-// versionsMax is how many directories are published in turn; the last one revokes a region's keys.
-const versionsMax = 10
+// versionsMax is how many directories are published in turn; the last one revokes a region's keys. The number is odd,
+// so that the region is not paused at the end.
+const versionsMax = 11
 
 // TestRevocationReachesEverybody (R-23, R-28): every node of every region uses a new directory, and nobody accepts
 // messages of a revoked region. TestRevocationOfProcesses measures with processes and a real broker how long that
 // takes.
 func TestRevocationReachesEverybody(t *testing.T) {
-	f := startInProcess(t, 3)
+	f := startInProcess(t, topology.Plan{})
 	o := newOffice(t, f.dir, f.session.Kafka...)
 	states := []federation.MemberState{federation.MemberPaused, federation.MemberOpen}
 	var took []time.Duration
@@ -30,8 +33,13 @@ func TestRevocationReachesEverybody(t *testing.T) {
 		})
 		took = append(took, f.awaitVersion(t, version).Sub(began))
 	}
-	// Fuzhou's own nodes know it too and sign nothing any more, so the others stop hearing it.
+	// Fuzhou's own nodes know it too and sign nothing any more, so a request to it gets no response.
+	pair := f.pairs[slices.IndexFunc(f.pairs, func(p topology.Pair) bool { return p.Beneficiary.Region == "350100" })]
+	pair.Visit = "110000"
 	awaitCondition(t, "nobody hears Fuzhou", func(ctx context.Context) bool {
+		if p, err := f.payToEnd(ctx, pair, "1.00"); err == nil && p.Status != client.PaymentDeclined {
+			t.Errorf("a payment for a person of Fuzhou is %s", p.Status)
+		}
 		return f.sumMetric(ctx, "110000", `gongji_peer_unreachable{peer="350100"}`) > 0
 	})
 	printDurations(t, "versions of the directory, one process, embedded broker", took)

@@ -4,7 +4,6 @@ package scenario_test
 
 import (
 	"context"
-	"crypto/rand"
 	"flag"
 	"fmt"
 	"path/filepath"
@@ -48,7 +47,10 @@ func TestRevocationOfProcesses(t *testing.T) {
 		spares[r.Code] = o.makeSpareKeys(t, r.Code, federation.UseSign, spareKeys)
 	}
 	r := startTestnet(t, dir, "--processes")
-	w := &revocationTest{testnetProcess: r, o: o, spares: spares, bus: newLaneClient(t, broker.Addr())}
+	w := &revocationTest{testnetProcess: r, o: o, spares: spares, thieves: map[string]*hostile.Insider{}}
+	for _, region := range r.session.Regions { // while the keys of the first greetings are valid
+		w.thieves[region.Code] = r.openInsider(t, region.Code)
+	}
 	w.revokeKeys(t, *revocationsFlag, "no payments under way")
 	d, stop := startDrive(t, r.testFederation, r.pairs)
 	d.awaitCaptured(t, loadRate)
@@ -63,9 +65,9 @@ func TestRevocationOfProcesses(t *testing.T) {
 type revocationTest struct {
 	*testnetProcess
 
-	o      *office
-	spares map[string][]federation.Key
-	bus    laneClient
+	o       *office
+	spares  map[string][]federation.Key
+	thieves map[string]*hostile.Insider // by region; each has the region's keys and the secrets for its tags
 }
 
 // takeSpareKey returns a region's next spare key.
@@ -98,7 +100,7 @@ func (w *revocationTest) revokeKeys(t *testing.T, n int, while string) {
 // peers have refused a parcel that was signed with the revoked key.
 func (w *revocationTest) revokeKey(t *testing.T, code string) (time.Duration, time.Duration) {
 	t.Helper()
-	thief := w.openMember(t, code) // signs with the old key also after the revocation
+	thief := w.thieves[code] // signs with the old key also after the revocation
 	thief.Directory = w.o.directory
 	before := map[string]float64{}
 	for _, peer := range w.session.Regions {
@@ -135,19 +137,16 @@ func (f *testFederation) countRefusals(ctx context.Context, at, from string) flo
 }
 
 // sendUntilRefused sends a parcel every 20 ms until the region refuses one.
-func (w *revocationTest) sendUntilRefused(t *testing.T, thief *hostile.Member, to federation.Region, before float64) {
+func (w *revocationTest) sendUntilRefused(t *testing.T, thief *hostile.Insider, to federation.Region, before float64) {
 	ctx, cancel := context.WithTimeout(t.Context(), waitMax)
 	defer cancel()
-	lane := federation.Lane{From: thief.Self, To: to}
 	done := pollUntil(ctx, func(ctx context.Context) bool {
-		c := federation.Content{To: to, Epoch: 1, Time: time.Now(), Protocol: federation.Version}
-		_, _ = rand.Read(c.ParcelID[:]) // never fails
-		record, err := federation.Pack(thief.Directory, thief, thief.Self, c)
+		parcel, err := thief.Pack(to, federation.Content{Epoch: 1})
 		if err == nil {
-			_, err = w.bus.Put(ctx, lane, record)
+			_, err = thief.Bus.Put(ctx, thief.Lane(to), thief.Wrap(to, parcel))
 		}
 		if err != nil {
-			t.Errorf("%s: %v", lane.Topic(), err)
+			t.Errorf("%s: %v", thief.Lane(to).Topic(), err)
 			return true
 		}
 		return w.countRefusals(ctx, string(to), string(thief.Self)) > before
@@ -162,11 +161,12 @@ func (w *revocationTest) sendUntilRefused(t *testing.T, thief *hostile.Member, t
 // place their holds.
 func (w *revocationTest) checkRevokedHold(t *testing.T, pair topology.Pair) {
 	t.Helper()
-	w.mustCapture(t, pair, "1.00") // after the last revocation, so that everybody can read the last records on the lanes
+	w.mustCapture(t, pair, "1.00") // after the last revocation, so that everybody can read the last records in the inboxes
 	awaitCondition(t, "the outboxes are empty", w.allDelivered)
 	grant := w.findGrant(t, pair)
 	w.o.writeDirectory(t)
-	x := takeOver(t, w.testFederation, pair.Visit)
+	w.thieves[pair.Visit].Directory = w.o.directory
+	x := takeOver(t, w.testFederation, w.thieves[pair.Visit])
 	x.Key = signKeyID(w.o, pair.Visit)
 	home, payerHome := federation.Region(pair.Beneficiary.Region), federation.Region(pair.Payer.Region)
 	var holds []hostile.Hold

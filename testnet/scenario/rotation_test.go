@@ -15,6 +15,7 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/client"
 	"gongji/internal/freeport"
+	"gongji/testnet/hostile"
 )
 
 // Sizes of the rotation. In production new keys begin a day after they are published.
@@ -105,7 +106,8 @@ func (f *testFederation) checkNoRefusals(t *testing.T, id string) {
 			t.Fatal(err)
 		}
 		for name, v := range m {
-			if strings.HasPrefix(name, "gongji_parcels_refused_total{") && v != 0 {
+			rejected := strings.HasPrefix(name, "gongji_parcels_refused_total{") || name == inboxCounter(hostile.Forged)
+			if rejected && v != 0 {
 				t.Errorf("%s: %s is %v", id, name, v)
 			}
 		}

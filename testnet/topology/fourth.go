@@ -14,7 +14,7 @@ import (
 
 // FourthRegion is the code of a fourth member. Its keys and certificates are made with the folder, since the
 // certificate authority exists only then. It has no nodes and no people, and is not in the first directory. Admit adds
-// it, for `testnet chaos --hostile`.
+// it, for `testnet chaos --hostile`. It has no inbox, so the other regions use pair topics with it.
 const FourthRegion = "440100"
 
 // makeFourth makes the member's keys, and writes its entry for the directory into a file.
@@ -24,8 +24,8 @@ func (m *folderMaker) makeFourth(a *certifier) error {
 		return err
 	}
 	return writeJSON(m.layout.fourthMemberFile(), federation.Member{
-		Code: FourthRegion, Name: "广州", Aliases: []string{"Guangzhou"}, State: federation.MemberOpen, Protocol: protocol,
-		Keys: keys,
+		Code: FourthRegion, Name: "广州", Aliases: []string{"Guangzhou"}, State: federation.MemberOpen,
+		Protocol: pairProtocol, Keys: keys,
 	})
 }
 
@@ -42,16 +42,7 @@ func Admit(l Layout, hash federation.Hash, now time.Time) (*federation.Directory
 				return fmt.Errorf("%w: its fourth member has already been admitted once; start a new testnet", ErrOther)
 			}
 		}
-		if err := root.AddRegion(data, member); err != nil {
-			return err
-		}
-		for _, r := range Regions() {
-			pair := federation.Pair{A: federation.Region(r.Code), B: FourthRegion, From: pairsFrom}
-			if err := root.OpenPair(data, pair); err != nil {
-				return err
-			}
-		}
-		return nil
+		return addMember(data, member, Regions())
 	})
 }
 

@@ -38,6 +38,8 @@ type Plan struct {
 	Sites string `json:"sites,omitempty"`
 	// Backups has the codes of the regions that have continuous backup, separated by commas.
 	Backups string `json:"backups,omitempty"`
+	// PairTopics lists the regions without inboxes, as earlier releases did. The nodes create the topics of each pair.
+	PairTopics bool `json:"pair_topics,omitempty"`
 }
 
 // Brokers are the addresses of the bus.

@@ -31,8 +31,10 @@ const (
 	validBefore = 24 * time.Hour // for clocks that are behind
 	validFor    = 2 * 365 * 24 * time.Hour
 	pairsFrom   = "2020-01-01"
-	protocol    = 1
 )
+
+// pairProtocol is the protocol that the directory lists for a member without an inbox. Every release supports it.
+const pairProtocol = 1
 
 // Files of a region's folder.
 const (
@@ -125,18 +127,16 @@ func makeDirectory(
 	data := root.Begin(now.Add(-validBefore), now.Add(validFor))
 	root.Trust(&data, [][]byte{a.root, a.issuer.Certificate().Raw}, [][]byte{a.list})
 	for i, r := range Regions() {
-		err := root.AddRegion(&data, federation.Member{
+		member := federation.Member{
 			Code: federation.Region(r.Code), Name: r.NameZH, Aliases: plan.aliases(r), State: federation.MemberOpen,
-			Protocol: protocol, Keys: keys[r.Code],
-		})
-		if err != nil {
-			return config.Root{}, err
+			Protocol: federation.ProtocolInbox, Keys: keys[r.Code],
 		}
-		for _, other := range Regions()[:i] {
-			pair := federation.Pair{A: federation.Region(r.Code), B: federation.Region(other.Code), From: pairsFrom}
-			if err = root.OpenPair(&data, pair); err != nil {
-				return config.Root{}, err
-			}
+		var pairedWith []Region // members with inboxes are open to each other without entries
+		if plan.PairTopics {
+			member.Protocol, pairedWith = pairProtocol, Regions()[:i]
+		}
+		if err := addMember(&data, member, pairedWith); err != nil {
+			return config.Root{}, err
 		}
 	}
 	ring, err := RootRing(l)
@@ -145,6 +145,15 @@ func makeDirectory(
 	}
 	listed, err := signDirectory(l, ring, data)
 	return listed, errors.Join(err, ring.Close())
+}
+
+// addMember adds a member to a draft of the directory, with an open pair entry for each of the given regions.
+func addMember(data *federation.DirectoryData, member federation.Member, pairedWith []Region) error {
+	err := root.AddRegion(data, member)
+	for i := 0; err == nil && i < len(pairedWith); i++ {
+		err = root.OpenPair(data, federation.Pair{A: federation.Region(pairedWith[i].Code), B: member.Code, From: pairsFrom})
+	}
+	return err
 }
 
 // signDirectory signs a directory with the root's key, and replaces the file. It returns the public key.

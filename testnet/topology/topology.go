@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gongji/federation"
 )
 
 // Beijing is the time zone of all regions.
@@ -159,15 +161,11 @@ func KafkaAddress(base int) string { return loopbackAddress(base) }
 
 func loopbackAddress(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// Topics returns the topics of all ordered pairs of regions.
+// Topics returns the topics of the regions' inboxes.
 func Topics() []string {
 	var out []string
-	for _, from := range Regions() {
-		for _, to := range Regions() {
-			if from.Code != to.Code {
-				out = append(out, "gongji."+from.Code+"."+to.Code)
-			}
-		}
+	for _, r := range Regions() {
+		out = append(out, federation.Inbox(federation.Region(r.Code)).Topic())
 	}
 	return out
 }

@@ -155,6 +155,7 @@ func TestMake(t *testing.T) {
 }
 
 // checkCertificates checks that every region has double certificates that lead to the directory's authorities.
+// It also checks that the regions have inboxes.
 func checkCertificates(t *testing.T, layout topology.Layout) {
 	t.Helper()
 	raw, err := os.ReadFile(layout.Directory())
@@ -166,6 +167,9 @@ func checkCertificates(t *testing.T, layout topology.Layout) {
 		t.Fatal(err)
 	}
 	data := d.Data()
+	if len(data.Pairs) != 0 || !d.ByInbox("110000", "310000") || !d.ByInbox("110000", "350100") {
+		t.Errorf("the regions do not use inboxes alone: %d pair entries", len(data.Pairs))
+	}
 	if len(data.Authorities) != 2 || len(data.RevocationLists) != 1 {
 		t.Errorf("%d authorities, %d lists", len(data.Authorities), len(data.RevocationLists))
 	}
