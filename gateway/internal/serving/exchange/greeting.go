@@ -66,8 +66,13 @@ func (t *term) randomBelow(n int64) int64 {
 func (t *term) expectResponse(p *peer, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c := &p.contact; c.asked.IsZero() {
-		c.asked, c.probeAt = now, now.Add(t.s.Timing.QueryAgain)
+	c := &p.contact
+	if !c.asked.IsZero() {
+		return
+	}
+	c.asked = now
+	if soon := now.Add(t.s.Timing.QueryAgain); soon.Before(c.probeAt) {
+		c.probeAt = soon
 	}
 }
 

@@ -40,7 +40,7 @@ func withLostRegion(t *testing.T, core, tags bool, act func(w *lostRegion)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &lostRegion{son: regiontest.NewResident(string(beijing), "王小刚", 5)}
-		config := regiontest.Config{}
+		config := regiontest.Config{Inboxes: !core} // so that most stories run on both routes
 		if core {
 			w.sim = adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both})
 			config.Cores = map[federation.Region]adapters.Core{beijing: w.sim}

@@ -279,12 +279,17 @@ func (f *Federation) signDirectory() error {
 	return err
 }
 
-// UpdateDirectory signs Data as the next version of the directory, and puts it into the log of every region.
-func (f *Federation) UpdateDirectory(ctx context.Context) error {
+// SignNextDirectory signs Data as the next version of the directory. No region knows it yet.
+func (f *Federation) SignNextDirectory() error {
 	digest := f.Directory.Digest()
 	f.Data.Version, f.Data.Previous = f.Data.Version+1, hex.EncodeToString(digest[:])
 	f.Data.Issued = f.config.Clock().UTC().Truncate(time.Second)
-	if err := f.signDirectory(); err != nil {
+	return f.signDirectory()
+}
+
+// UpdateDirectory signs the next version of the directory, and puts it into the log of every region.
+func (f *Federation) UpdateDirectory(ctx context.Context) error {
+	if err := f.SignNextDirectory(); err != nil {
 		return err
 	}
 	for _, code := range f.config.Codes {

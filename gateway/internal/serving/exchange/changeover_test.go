@@ -1,0 +1,90 @@
+package exchange_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// wantRoute checks the route of both sides of a pair.
+func (w *threeRegions) wantRoute(a, b federation.Region, route string) {
+	w.t.Helper()
+	for at, peer := range map[federation.Region]federation.Region{a: b, b: a} {
+		links, err := w.Regions[at].Exchange.Peers()
+		w.must(err)
+		for i := range links {
+			if l := &links[i]; l.Region == string(peer) && (l.Route != route || !l.Reachable) {
+				w.t.Fatalf("%s has %+v, want a reachable peer with the route %s", at, l, route)
+			}
+		}
+	}
+}
+
+func (w *threeRegions) keepPaying(seconds int) {
+	w.t.Helper()
+	for range seconds {
+		w.payWithoutDelay()
+		passTime(time.Second)
+	}
+}
+
+// TestChangeoverWaitsForBothSides: a region that learns of the inboxes first keeps using the pair topic until its
+// peer has learned of them too. A member with a lower protocol keeps its pair topics. No payment is delayed.
+func TestChangeoverWaitsForBothSides(t *testing.T) {
+	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
+		w.keepPaying(2)
+		for i := range w.Data.Members {
+			if w.Data.Members[i].Code != shanghai {
+				w.Data.Members[i].Protocol = federation.ProtocolInbox
+			}
+		}
+		w.must(w.SignNextDirectory())
+		for _, at := range []federation.Region{fuzhou, beijing, shanghai} {
+			_, err := w.Regions[at].Put(w.t.Context(), &ledger.SetDirectory{Signed: w.Directory.Signed()})
+			w.must(err)
+			w.keepPaying(8)
+			if at == fuzhou {
+				w.wantRoute(beijing, fuzhou, admin.RoutePairTopics)
+			}
+		}
+		w.wantRoute(beijing, fuzhou, admin.RouteInbox)
+		w.wantRoute(shanghai, fuzhou, admin.RoutePairTopics)
+		lane := federation.Lane{From: fuzhou, To: beijing}
+		before := len(w.Bus.Records(lane))
+		w.keepPaying(3)
+		w.payAndHold(fuzhou, w.niece)
+		if n := len(w.Bus.Records(lane)) - before; n > 0 {
+			t.Errorf("%d more records on the old topic", n)
+		}
+		if l := w.linkRecord(fuzhou, beijing); l.Out.Epoch != 1 {
+			t.Errorf("the link has epoch %d", l.Out.Epoch)
+		}
+
+		for i := range w.Data.Members { // the office goes back
+			w.Data.Members[i].Protocol = federation.ProtocolWallet
+		}
+		w.must(w.UpdateDirectory(w.t.Context()))
+		w.keepPaying(8)
+		w.wantRoute(beijing, fuzhou, admin.RoutePairTopics)
+	})
+}
+
+// TestIsolatedPairKeepsItsTopics: two regions that list each other use their pair topics, even while their
+// inboxes are unavailable. If only one lists the other, they use the inboxes.
+func TestIsolatedPairKeepsItsTopics(t *testing.T) {
+	c := regiontest.Config{Inboxes: true, PairTopics: map[federation.Region][]string{
+		beijing: {string(fuzhou)}, fuzhou: {string(beijing), string(shanghai)},
+	}}
+	withInboxes(t, c, func(w *threeRegions) {
+		w.wantRoute(beijing, fuzhou, admin.RoutePairTopics)
+		w.wantRoute(shanghai, fuzhou, admin.RouteInbox)
+		w.payAndHold(fuzhou, w.niece)
+		w.Bus.Cut(federation.Inbox(beijing))
+		w.Bus.Cut(federation.Inbox(fuzhou))
+		w.keepPaying(10)
+	})
+}
