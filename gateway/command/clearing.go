@@ -71,10 +71,8 @@ func (r *remoteList) printClearing(ctx context.Context, p *Program, method, path
 	if s.WaitsFor != "" {
 		parts = append(parts, "等待发起方决定 / a round is waiting for its organizer: "+s.WaitsFor+"\n")
 	}
-	for _, page := range clearing.MakeTables(&s) {
-		if page.Amounts > 0 { // signatures are for files
-			parts = append(parts, page.Name+"\n"+formatTable(page.Rows))
-		}
+	for _, page := range clearing.MakeScreenTables(&s) {
+		parts = append(parts, page.Name+"\n"+formatTable(page.Rows))
 	}
 	return cmp.Or(p.print("%s", strings.Join(parts, "\n")), err)
 }

@@ -19,7 +19,7 @@ type Clearing struct {
 	MoreIrregular bool        `json:"more_irregular,omitempty"`
 }
 
-// ClearingRound is one netting. All its parties have the same, but for Pairs.
+// ClearingRound is one netting. All its parties have the same, but for Pairs, PeerProvinces and Lines.
 type ClearingRound struct {
 	ID            string             `json:"id"`
 	Organizer     string             `json:"organizer"`
@@ -33,11 +33,26 @@ type ClearingRound struct {
 	PairAmount    string             `json:"pair_amount"`
 	Pairs         []ClearingPair     `json:"pairs,omitempty"`
 	Proof         ClearingProof      `json:"proof,omitzero"`
-	// Why is dropped, overlaps, unverified, disputed or rejected for a round that must not be paid, and accepted or alone
-	// for one that operators have made payable. More values may be added.
+	// Why is dropped, overlaps, unverified, unconfirmed, disputed or rejected for a round that must not be paid, and
+	// accepted or alone for one that operators have made payable. More values may be added.
 	Why     string `json:"why,omitempty"`
 	By      string `json:"by,omitempty"` // the region that handed the round in, or disputes it
 	Cleared bool   `json:"cleared"`      // its days count as cleared
+
+	Provinces     []ClearingProvince `json:"provinces,omitempty"`      // each province with all other provinces
+	PeerProvinces []ClearingProvince `json:"peer_provinces,omitempty"` // this region with the regions of each province
+	Missing       []string           `json:"missing,omitempty"`        // parties whose confirmations this region lacks
+	// Text is the net round whose digest is in Proof. Lines is the text behind the digest in this region's position.
+	Text  string `json:"text,omitempty"`
+	Lines string `json:"lines,omitempty"`
+}
+
+// ClearingProvince has the gross amounts of a province, which is named by the first two digits of its region codes.
+type ClearingProvince struct {
+	Province string       `json:"province"`
+	Sums     ClearingSums `json:"sums"`
+	Within   string       `json:"within,omitempty"` // what its regions owe each other, which is not in Sums
+	Agent    string       `json:"agent,omitempty"`  // the region through which its transfers go
 }
 
 // ClearingSums is what a region owes and is owed.

@@ -3,6 +3,7 @@ package ledger
 // This file keeps each day payable once: it records which clearing rounds must not be paid, and why.
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
 )
 
 // The verdicts on a round. A round without a verdict is payable. The words are part of the operators' API.
@@ -23,6 +25,8 @@ const (
 	RoundRejected   = "rejected"   // by two operators
 	RoundAccepted   = "accepted"   // by two operators
 	RoundAlone      = "alone"      // two operators closed out a removed pair without the peer's signature
+
+	RoundUnconfirmed = "unconfirmed" // this region has confirmed a net round, and lacks other parties' confirmations
 )
 
 // Limits on what one region can cost another in one month.
@@ -39,9 +43,11 @@ func (d *RoundVerdict) IsPayable() bool {
 	return d.Why == "" || d.Why == RoundAccepted || d.Why == RoundAlone
 }
 
-// Clears reports whether the round's days count as cleared. Those of a disputed round do until operators reject it,
-// because one of its transfers may already have been paid.
-func (d *RoundVerdict) Clears() bool { return d.IsPayable() || d.Why == RoundDisputed }
+// Clears reports whether the round's days count as cleared. Those of a disputed or unconfirmed round do until operators
+// reject it, because one of its transfers may already have been paid.
+func (d *RoundVerdict) Clears() bool {
+	return d.IsPayable() || d.Why == RoundDisputed || d.Why == RoundUnconfirmed
+}
 
 // RoundVerdict reads the verdict on a round.
 func (v View) RoundVerdict(id string) (RoundVerdict, error) {
@@ -62,6 +68,26 @@ func (v View) JudgedRounds(prefix string, visit func(*Round, RoundVerdict) error
 		return err
 	}
 	return failed
+}
+
+// VisitVerdict visits the rounds that have a verdict, without reading any other round.
+func (v View) VisitVerdict(verdict RoundVerdict, visit func(*Round)) error {
+	prefix, wanted := state.Key(state.KeyClearing, partVerdict), record.Encode(&verdict)
+	var ids []string
+	v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, value []byte) bool {
+		if bytes.Equal(value, wanted) {
+			ids = append(ids, string(key[len(prefix):]))
+		}
+		return true
+	})
+	for _, id := range ids {
+		r, err := v.Round(id)
+		if r == nil {
+			return err
+		}
+		visit(r)
+	}
+	return nil
 }
 
 // Overlaps reports whether two rounds clear the same day of one of a region's pairs.
@@ -173,7 +199,7 @@ func (x *tx) judgeRound(now time.Time, c *JudgeRound) state.Outcome {
 	r := state.Load[Round](x.Tx, state.KeyClearing, partRound+c.Round.ID)
 	old := state.Load[RoundVerdict](x.Tx, state.KeyClearing, partVerdict+c.Round.ID)
 	switch why := c.Verdict.Why; {
-	case why == RoundUnverified && r == nil:
+	case why == RoundUnverified && (r == nil || x.replacesUnverified(c, old)):
 		return x.stopRound(&c.Round, c.Verdict)
 	case why == RoundDisputed && r != nil && old == nil:
 		return x.stopRound(r, c.Verdict)
@@ -189,6 +215,12 @@ func (x *tx) judgeRound(now time.Time, c *JudgeRound) state.Outcome {
 				"would clear the days twice. Accept it in all its regions: the next round corrects any overlap.",
 			DetailZH: "该批次已有划款被确认，作废会导致重复清算。请各方均接受该批次，重叠部分由下一批次调整。",
 		}
+	case why == RoundAccepted && r != nil && !x.isAcceptable(r):
+		return state.Outcome{
+			Code: code.WrongState, Detail: "The round lacks confirmations, or this region has not found its lines of the " +
+				"round. Run gateway clearing run when the other parties are available.",
+			DetailZH: "该批次尚缺确认，或本统筹区未找回自己的明细。请在其他各方可用时执行 gateway clearing run。",
+		}
 	case old == nil || why != RoundAccepted && why != RoundRejected:
 		return state.Outcome{
 			Code: code.WrongState, Detail: "The round or its days have changed. See gateway clearing show.",
@@ -197,10 +229,18 @@ func (x *tx) judgeRound(now time.Time, c *JudgeRound) state.Outcome {
 	}
 	x.Store(state.KeyClearing, partVerdict+r.ID, &c.Verdict)
 	x.recountCleared(r)
+	if old != nil && old.Why == RoundUnconfirmed {
+		x.endStall(now, r, c.Operator)
+	}
 	for _, why := range []string{RoundDropped, RoundOverlaps, RoundUnverified, RoundDisputed} {
 		x.resolveAlarm(now, &ResolveAlarm{What: roundAlarms[why], ID: r.ID, Reason: c.Verdict.Why, By: c.Operator})
 	}
 	return state.Outcome{ID: r.ID}
+}
+
+// replacesUnverified reports whether a net round with trusted signatures but unknown lines replaces an unverified copy.
+func (x *tx) replacesUnverified(c *JudgeRound, old *RoundVerdict) bool {
+	return c.Round.Net != nil && c.Verdict.By == x.Self && old != nil && old.Why == RoundUnverified && old.By != x.Self
 }
 
 // reopenRejected raises the alarm of a rejected round again when one of its transfers is confirmed after all. If this

@@ -61,6 +61,9 @@ func (r *Round) ListParties() []federation.Region {
 	for _, l := range r.Lines {
 		all = append(all, l.A, l.B)
 	}
+	for i := 0; r.Net != nil && i < len(r.Net.Positions); i++ {
+		all = append(all, r.Net.Positions[i].Region)
+	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -153,7 +156,9 @@ func (x *tx) endPledge(id string, organizer federation.Region) *Round {
 func (x *tx) dropRound(now time.Time, c *DropRound) state.Outcome {
 	old := x.endPledge(c.ID, c.Organizer)
 	if old != nil && x.Format >= FormatAlarms {
-		x.Set(state.Key(state.KeyClearing, partDropped+old.ID), nil)
+		if old.Net == nil { // the signature of a position does not make a net round payable
+			x.Set(state.Key(state.KeyClearing, partDropped+old.ID), nil)
+		}
 		x.chargeWait(now, old.Organizer)
 	}
 	return state.Outcome{Replay: old == nil}

@@ -27,7 +27,7 @@ func (x *tx) isHeldBack(c state.Command) bool {
 	switch c := c.(type) {
 	case *CreatePayment, *Complete, *Confirm, *Cancel, *CreateRefund, *ForceRelease, *AskAgain, *RetryRefund,
 		*MakeGrant, *RevokeGrant, *AcceptGrant, *RenounceGrant, *SetOrder, *EndInsurance, *SweepGrants, *RebuildIndex,
-		*CollectPremiums, *PremiumReport, *ReportPremiums, *PledgeRound, *CutArchive:
+		*CollectPremiums, *PremiumReport, *ReportPremiums, *PledgeRound, *ConfirmRound, *CutArchive:
 		return h.InRecovery()
 	case *ChangeGrant:
 		return h.InRecovery() || x.isGrantPending(c.GrantID)

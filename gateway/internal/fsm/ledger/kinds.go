@@ -101,6 +101,8 @@ var commands = state.Registry[*tx]{
 	state.On(173, (*tx).markTransfers).Since(FormatNotices),
 	state.On(174, (*tx).judgeRound).Since(FormatAlarms),
 	state.On(175, (*tx).settleIrregular).Since(FormatAlarms),
+	state.On(176, (*tx).confirmRound).Since(FormatInbox),
+	state.On(177, (*tx).addConfirmations).Since(FormatInbox),
 
 	state.On(110, (*tx).OrderMembers).Since(FormatNotices),
 	state.On(111, (*tx).EndMembers).Since(FormatNotices),

@@ -34,6 +34,8 @@ type Round struct {
 	Transfers  []Transfer
 	Fewest     bool           // it is proven that fewer transfers would not do
 	Signatures []DaySignature // in the order of ListParties
+	// Net is set in a net round. Lines then has only this region's lines, and does not travel with the round.
+	Net *NetRound `record:"rare"`
 }
 
 // TransferMark is the payer's word that a transfer is paid, or the payee's that it has arrived.
@@ -88,7 +90,10 @@ type MarkTransfers struct {
 // RoundHead says which marks a region has of a round: a bit for each transfer.
 type RoundHead struct {
 	ID             string
-	Paid, Received uint64
+	Paid, Received uint64 // in a net round, a checksum of each set
+	// Pair is set for a net round. It is a digest of the lines between the two regions that compare.
+	Pair    uint64 `record:"rare"`
+	Missing int    `record:"rare"` // how many confirmations the round lacks
 }
 
 // ClearingAsk is a query to a peer. With no field set it asks for Heads and Pledged.
@@ -101,6 +106,14 @@ type ClearingAsk struct {
 	Marks *MarkTransfers // the asker's, for the peer's
 	// Settled comes with the query for heads: the irregular items of the pair that the asker has ended recently.
 	Settled []Irregular `record:"rare"`
+	// The remaining fields are sent only between regions that have an inbox. Page counts from 1. With Offer it asks
+	// for the lines of a net round, and with Fetch for the round's Confirmations.
+	Page          int               `record:"rare"`
+	Confirm       *Round            `record:"rare"` // with the organizer's confirmation as its only signature
+	Confirmations *AddConfirmations `record:"rare"`
+	LinesOf       *RoundHead        `record:"rare"` // a round, for its Lines between the two regions
+	Stop          *RoundHead        `record:"rare"` // a round that the asker will not pay
+	Have          []byte            `record:"rare"` // comes with Marks: two bits for each transfer of a net round
 }
 
 // ClearingTell answers a ClearingAsk.
@@ -114,4 +127,8 @@ type ClearingTell struct {
 	Marks     []TransferMark
 	// Stopped has the rounds of both regions that the responder will not pay. Release 0.2.0 does not see them.
 	Stopped []RoundHead `record:"rare"`
+	// Waiting has the net rounds of both regions that the responder has as unconfirmed or unverified.
+	Waiting       []RoundHead    `record:"rare"`
+	Confirmations []DaySignature `record:"rare"`
+	Have          []byte         `record:"rare"`
 }

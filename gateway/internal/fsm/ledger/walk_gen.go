@@ -832,6 +832,9 @@ func (r *Round) Walk(c *record.Coder) {
 	record.List(c, &r.Transfers)
 	c.Bool(&r.Fewest)
 	record.List(c, &r.Signatures)
+	if r.Net != nil || c.IsReading() {
+		record.Opt(c, &r.Net)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -890,6 +893,12 @@ func (r *RoundHead) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	c.U64(&r.Paid)
 	c.U64(&r.Received)
+	if r.Pair != 0 || r.Missing != 0 || c.IsReading() {
+		c.U64(&r.Pair)
+	}
+	if r.Missing != 0 || c.IsReading() {
+		record.Int(c, &r.Missing)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -900,8 +909,26 @@ func (r *ClearingAsk) Walk(c *record.Coder) {
 	record.Opt(c, &r.Keep)
 	record.Str(c, &r.Fetch)
 	record.Opt(c, &r.Marks)
-	if len(r.Settled) > 0 || c.IsReading() {
+	if len(r.Settled) > 0 || r.Page != 0 || r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
 		record.List(c, &r.Settled)
+	}
+	if r.Page != 0 || r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+		record.Int(c, &r.Page)
+	}
+	if r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+		record.Opt(c, &r.Confirm)
+	}
+	if r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+		record.Opt(c, &r.Confirmations)
+	}
+	if r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+		record.Opt(c, &r.LinesOf)
+	}
+	if r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+		record.Opt(c, &r.Stop)
+	}
+	if len(r.Have) > 0 || c.IsReading() {
+		c.Bytes(&r.Have)
 	}
 }
 
@@ -914,8 +941,17 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 	c.Sub(&r.Signature)
 	record.Opt(c, &r.Round)
 	record.List(c, &r.Marks)
-	if len(r.Stopped) > 0 || c.IsReading() {
+	if len(r.Stopped) > 0 || len(r.Waiting) > 0 || len(r.Confirmations) > 0 || len(r.Have) > 0 || c.IsReading() {
 		record.List(c, &r.Stopped)
+	}
+	if len(r.Waiting) > 0 || len(r.Confirmations) > 0 || len(r.Have) > 0 || c.IsReading() {
+		record.List(c, &r.Waiting)
+	}
+	if len(r.Confirmations) > 0 || len(r.Have) > 0 || c.IsReading() {
+		record.List(c, &r.Confirmations)
+	}
+	if len(r.Have) > 0 || c.IsReading() {
+		c.Bytes(&r.Have)
 	}
 }
 
@@ -1117,6 +1153,37 @@ func (r *DoubtRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.After)
 	record.Int(c, &r.Found)
 	c.Time(&r.Due)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ClearingPosition) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	record.Int(c, &r.Payable)
+	record.Int(c, &r.Receivable)
+	record.Int(c, &r.LocalPayable)
+	record.Int(c, &r.LocalReceivable)
+	c.Array(r.Digest[:])
+	c.Bool(&r.Agent)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *NetRound) Walk(c *record.Coder) {
+	record.List(c, &r.Positions)
+	record.List(c, &r.Apart)
+	record.Int(c, &r.PairTransfers)
+	record.Int(c, &r.PairAmount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ConfirmRound) Walk(c *record.Coder) {
+	c.Sub(&r.Round)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AddConfirmations) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Int(c, &r.First)
+	record.List(c, &r.Signatures)
 }
 
 // Walk encodes and decodes the fields in their order.

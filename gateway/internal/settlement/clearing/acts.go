@@ -49,6 +49,12 @@ func (c *Clearer) PlanVerdict(ctx context.Context, id, why string) (*ledger.Judg
 	if err != nil {
 		return nil, err
 	}
+	if r.verdict.Why == ledger.RoundUnconfirmed && (why != ledger.RoundRejected || c.Now().Sub(r.At) < stallAfter) {
+		return nil, ErrUnconfirmed
+	}
+	if r.Net != nil { // the ledger has them, and they would make the act too large
+		r.Net, r.Signatures = nil, nil
+	}
 	return &ledger.JudgeRound{Round: *r.Round, Verdict: ledger.RoundVerdict{Why: why}}, nil
 }
 

@@ -15,81 +15,147 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// pledgeMax is how long a region waits for the organizer's decision. If the round arrives later, it is not paid.
-const pledgeMax = 24 * time.Hour
+// A region waits this long for the organizer's decision. A line round that arrives later is not paid. A net round can
+// still be confirmed if its lines are still due, so another organizer may take over soon.
+const (
+	pledgeMax    = 24 * time.Hour
+	netPledgeMax = 30 * time.Minute
+)
 
-// CatchUp exchanges rounds and marks with all peers, and ends a pledge to a round that has come to nothing.
+// CatchUp exchanges rounds and marks with all peers, ends a pledge to a round that has come to nothing, and collects
+// the confirmations that rounds lack.
 func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
+	return c.catchUp(ctx, true, func(federation.Region) bool { return true })
+}
+
+// catchUp is CatchUp with the chosen peers, the organizer of the pledge, and the peers of recently settled items.
+// Unless it is eager, it collects confirmations only in this region's turn.
+func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federation.Region) bool) (Absent, error) {
 	pledge, err := readState(ctx, c, ledger.View.Pledge)
 	settled, unread := c.listSettled(ctx)
 	if err = cmp.Or(err, unread); err != nil {
 		return nil, err
 	}
-	absent, over := Absent{}, false
-	absent.visitRegions(ctx, c.listPeers(), func(ctx context.Context, peer federation.Region) error {
+	peers := slices.DeleteFunc(c.listPeers(), func(p federation.Region) bool {
+		return !isChosen(p) && p != pledge.Organizer && settled[p] == nil
+	})
+	absent, tells := Absent{}, make([]*ledger.ClearingTell, len(peers))
+	absent.visitRegions(ctx, peers, func(ctx context.Context, peer federation.Region) error {
 		tell, failed := c.askRegion(ctx, peer, &ledger.ClearingAsk{Settled: settled[peer]})
-		if failed == nil {
-			failed = c.exchangeRounds(ctx, peer, tell)
-		}
-		if failed == nil && peer == pledge.Organizer {
-			over = tell.Pledged != pledge.ID
-		}
+		tells[slices.Index(peers, peer)] = tell
 		return failed
 	})
-	lapsed := c.keepsVerdicts() && c.Now().Sub(pledge.At) > pledgeMax
+	if err = c.exchangeWithEach(ctx, peers, tells, absent); err != nil {
+		return nil, err
+	}
+	at := slices.Index(peers, pledge.Organizer)
+	over := at >= 0 && absent[pledge.Organizer] == nil && tells[at].Pledged != pledge.ID
+	waited := c.Now().Sub(pledge.At)
+	lapsed := c.keepsVerdicts() && waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
 	switch {
 	case pledge.Organizer == c.Self:
 		err = c.dropRound(ctx, &pledge)
-	case over || pledge.ID != "" && (lapsed || !slices.Contains(c.listPeers(), pledge.Organizer)):
+	case over || pledge.ID != "" && (lapsed || at < 0):
 		err = c.propose(ctx, &ledger.DropRound{ID: pledge.ID, Organizer: pledge.Organizer})
 	}
-	return absent, err
+	if err != nil || !c.isNetPeer(c.Self) {
+		return absent, err
+	}
+	return absent, c.finishRounds(ctx, absent, eager)
+}
+
+// exchangeWithEach takes one peer at a time, so that a round that all of them have is fetched only once.
+func (c *Clearer) exchangeWithEach(
+	ctx context.Context, peers []federation.Region, tells []*ledger.ClearingTell, absent Absent,
+) error {
+	rounds, err := readState(ctx, c, c.listRounds)
+	restores := map[string]int{}
+	for i := 0; i < len(peers) && err == nil; i++ {
+		if tells[i] == nil {
+			continue
+		}
+		differing := listDiffering(c.listHeads(rounds, peers[i]), tells[i])
+		if len(differing) == 0 {
+			continue
+		}
+		absent.visitRegions(ctx, peers[i:i+1], func(ctx context.Context, peer federation.Region) error {
+			return c.exchangeRounds(ctx, peer, differing, restores)
+		})
+		rounds, err = readState(ctx, c, c.listRounds)
+	}
+	return err
 }
 
 // listHeads describes the rounds that this region shares with a peer. Only payable rounds are among the heads,
 // because a peer of release 0.2.0 would pay any round that it is given.
-func (c *Clearer) listHeads(ctx context.Context, peer federation.Region) (*ledger.ClearingTell, error) {
-	return readState(ctx, c, func(v ledger.View) (*ledger.ClearingTell, error) {
-		tell := new(ledger.ClearingTell)
-		err := c.visitRounds(v, func(r *storedRound) {
-			if !slices.Contains(r.ListParties(), peer) {
-				return
-			}
-			if r.isStopped() && len(tell.Stopped) < stoppedMax {
-				tell.Stopped = append(tell.Stopped, r.makeHead())
-			} else if r.isShared() && len(tell.Heads) < headsMax {
-				tell.Heads = append(tell.Heads, r.makeHead())
-			}
-		})
-		return tell, err
-	})
+func (c *Clearer) listHeads(rounds []*storedRound, peer federation.Region) *ledger.ClearingTell {
+	tell, most := new(ledger.ClearingTell), headsMax
+	if c.isNetPeer(peer) {
+		most = netHeadsMax
+	}
+	for _, r := range rounds {
+		if !r.hasParty(peer) {
+			continue
+		}
+		head := r.makeHead()
+		if r.Net != nil {
+			head = c.makeNetHead(r, peer)
+		}
+		switch {
+		case r.isStopped():
+			tell.Stopped = append(tell.Stopped, head)
+		case r.isShared():
+			tell.Heads = append(tell.Heads, head)
+		case r.Net != nil:
+			tell.Waiting = append(tell.Waiting, head)
+		}
+	}
+	tell.Heads, tell.Stopped = cutPage(tell.Heads, 1, most), cutPage(tell.Stopped, 1, stoppedMax)
+	tell.Waiting = cutPage(tell.Waiting, 1, waitingMax)
+	return tell
 }
 
 // roundSide is what one region has of a round. The head has no id if it lacks the round.
 type roundSide struct {
-	head    ledger.RoundHead
-	stopped bool
+	head             ledger.RoundHead
+	stopped, waiting bool
 }
 
-// exchangeRounds fails only if the peer is unavailable. A round that one side refuses holds up no other round.
-func (c *Clearer) exchangeRounds(ctx context.Context, peer federation.Region, theirs *ledger.ClearingTell) error {
-	ours, err := c.listHeads(ctx, peer)
-	if err != nil {
-		return err
-	}
+func (s roundSide) isPayable() bool { return s.head.ID != "" && !s.stopped && !s.waiting }
+
+// listDiffering returns, by id, the rounds that two regions do not have alike.
+func listDiffering(ours, theirs *ledger.ClearingTell) map[string][2]roundSide {
 	rounds := map[string][2]roundSide{}
 	for side, tell := range []*ledger.ClearingTell{ours, theirs} {
-		for i, h := range slices.Concat(tell.Heads, tell.Stopped) {
-			both := rounds[h.ID]
-			both[side] = roundSide{h, i >= len(tell.Heads)}
-			rounds[h.ID] = both
+		for list, heads := range [][]ledger.RoundHead{tell.Heads, tell.Stopped, tell.Waiting} {
+			for _, h := range heads {
+				both := rounds[h.ID]
+				both[side] = roundSide{h, list == 1, list == 2}
+				rounds[h.ID] = both
+			}
 		}
 	}
+	maps.DeleteFunc(rounds, func(_ string, both [2]roundSide) bool { return both[0] == both[1] })
+	return rounds
+}
+
+// exchangeRounds fails only if the peer is unavailable or behind. A round that one side refuses holds up no other round.
+func (c *Clearer) exchangeRounds(
+	ctx context.Context, peer federation.Region, rounds map[string][2]roundSide, restores map[string]int,
+) error {
+	var behind error
 	for _, id := range slices.Sorted(maps.Keys(rounds)) {
-		err = c.exchangeRound(ctx, peer, id, rounds[id][0], rounds[id][1])
+		var err error
+		if here, there := rounds[id][0], rounds[id][1]; cmp.Or(here, there).head.Pair != 0 {
+			err = c.exchangeNetRound(ctx, peer, here, there, restores)
+		} else {
+			err = c.exchangeRound(ctx, peer, id, here, there)
+		}
 		refusal, refused := errors.AsType[Error](err)
 		switch {
 		case err == nil || refusal == ErrTransfer: // one side does not have the round, or does not pass it on
+		case refusal == ErrBehind:
+			behind = err
 		case !refused || refusal == ErrSilent || refusal == ErrVersion:
 			return err
 		default:
@@ -97,7 +163,7 @@ func (c *Clearer) exchangeRounds(ctx context.Context, peer federation.Region, th
 				slog.String("round", id))
 		}
 	}
-	return nil
+	return behind
 }
 
 func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id string, here, there roundSide) error {
@@ -109,6 +175,8 @@ func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id 
 		err = c.copyRound(ctx, id, c.Self, peer)
 	case here.head.ID == "" || there.head.ID == "":
 		return nil
+	case here.stopped && !there.stopped && c.isNetPeer(peer): // that peer may not ask for a long time
+		_, err = c.askRegion(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: id}})
 	}
 	if err == nil && there.stopped && !here.stopped {
 		err = c.disputeRound(ctx, peer, id)
@@ -164,21 +232,25 @@ func (c *Clearer) exchangeMarks(ctx context.Context, peer federation.Region, id 
 	return err
 }
 
-// mergeMarks stores the marks that are new and genuine, and returns those that were here before.
+// mergeMarks stores the marks that are new and genuine, and returns the round with all its marks. A round that lacks
+// confirmations takes none, because a false mark would keep operators from rejecting it.
 func (c *Clearer) mergeMarks(
 	ctx context.Context, from federation.Region, theirs *ledger.MarkTransfers,
-) ([]ledger.TransferMark, error) {
+) (*storedRound, error) {
 	r, err := c.readRound(ctx, from, theirs.ID)
-	if err != nil {
-		return nil, err
+	if err != nil || len(r.ListMissing()) > 0 {
+		return nil, cmp.Or(err, error(ErrTransfer))
 	}
 	fresh := slices.DeleteFunc(theirs.Marks[:min(len(theirs.Marks), 2*len(r.Transfers))],
 		func(m ledger.TransferMark) bool { return ledger.FindMark(r.marks, m.Transfer, m.Received) != nil })
 	fresh, err = readState(ctx, c, func(v ledger.View) ([]ledger.TransferMark, error) {
 		return c.listGenuine(v, from, r.Round, fresh)
 	})
-	if len(fresh) > 0 && err == nil {
-		err = c.propose(ctx, &ledger.MarkTransfers{ID: r.ID, Marks: fresh})
+	if len(fresh) == 0 || err != nil {
+		return r, err
 	}
-	return r.marks, err
+	if err = c.propose(ctx, &ledger.MarkTransfers{ID: r.ID, Marks: fresh}); err != nil {
+		return nil, err
+	}
+	return c.readRound(ctx, from, r.ID)
 }

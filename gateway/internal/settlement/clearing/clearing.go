@@ -10,9 +10,14 @@
 // Signatures alone do not make a round payable, because an organizer still has the signatures of a round that it has
 // dropped. Each participant therefore also checks its own history, and warns the others about a round that it will
 // not pay.
+//
+// That describes a line round, in which each party sees all lines. Regions that have an inbox use net rounds with each
+// other, which list only a position for each party. Each party first signs its position, which it can take back,
+// and then confirms the complete round, which it cannot. The files whose names begin with "net" implement them.
 package clearing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -32,6 +37,12 @@ import (
 
 // monthsMax is how far back rounds and their marks are passed on.
 const monthsMax = 24
+
+// The large queries of a net round use at most half of the region's quota at the broker, so that payments keep flowing.
+const (
+	pacedFrom = 8 << 10   // bytes of a query
+	sendRate  = 512 << 10 // bytes a second
+)
 
 // Clearer works for one node. Safe for concurrent use.
 type Clearer struct {
@@ -80,7 +91,11 @@ func (c *Clearer) askRegion(
 	if to == c.Self {
 		return c.answerQuery(ctx, to, ask)
 	}
-	data, err := c.Ask(ctx, to, record.Encode(ask))
+	query := record.Encode(ask)
+	data, err := c.Ask(ctx, to, query)
+	if len(query) > pacedFrom && c.isNetPeer(to) {
+		leader.Pause(ctx, time.Duration(len(query))*askMax*time.Second/sendRate)
+	}
 	tell := new(ledger.ClearingTell)
 	switch {
 	case err != nil:
@@ -123,7 +138,8 @@ func (c *Clearer) answerQuery(
 	case ask.Offer != 0 && pledge.ID != "":
 		err = ErrBusy
 	case ask.Offer != 0:
-		tell.Lines, err = c.listDue(ctx, ask.Offer)
+		tell.Lines, err = c.listOffer(ctx, ask.Offer, ask.Page != 0)
+		tell.Lines = cutPage(tell.Lines, cmp.Or(ask.Page, 1), linesMax)
 	case ask.Sign != nil:
 		tell.Signature, err = c.signRound(ctx, from, ask.Sign)
 	case ask.Drop != "":
@@ -133,11 +149,21 @@ func (c *Clearer) answerQuery(
 	case ask.Keep != nil:
 		tell.Stopped, err = c.keepRound(ctx, from, ask.Keep)
 	case ask.Fetch != "":
-		tell.Round, err = c.shareRound(ctx, from, ask.Fetch)
+		err = c.shareRound(ctx, from, ask, tell)
 	case ask.Marks != nil:
-		tell.Marks, err = c.mergeMarks(ctx, from, ask.Marks)
+		err = c.answerMarks(ctx, from, ask, tell)
+	case ask.Confirm != nil:
+		tell.Signature, err = c.confirmRound(ctx, from, ask.Confirm)
+	case ask.Confirmations != nil:
+		tell.Stopped, err = c.addConfirmations(ctx, from, ask.Confirmations)
+	case ask.LinesOf != nil:
+		tell.Lines, err = c.shareLines(ctx, from, ask.LinesOf.ID)
+	case ask.Stop != nil:
+		err = c.disputeRound(ctx, from, ask.Stop.ID)
 	default:
-		if tell, err = c.listHeads(ctx, from); err == nil {
+		var rounds []*storedRound
+		if rounds, err = readState(ctx, c, c.listRounds); err == nil {
+			tell = c.listHeads(rounds, from)
 			tell.Pledged, err = pledge.ID, c.compareSettled(ctx, from, ask.Settled)
 		}
 	}
@@ -157,8 +183,18 @@ func (c *Clearer) listDue(ctx context.Context, month date.Date) ([]ledger.Cleari
 			}
 			all = append(all, due...)
 		}
-		return all[:min(len(all), linesMax)], nil
+		return all, nil
 	})
+}
+
+// listOffer lists the due lines that this region offers for a net round, or for a line round.
+func (c *Clearer) listOffer(ctx context.Context, month date.Date, net bool) ([]ledger.ClearingLine, error) {
+	due, err := c.listDue(ctx, month)
+	lost, unread := readState(ctx, c, c.listLostMonths)
+	due = slices.DeleteFunc(due, func(l ledger.ClearingLine) bool {
+		return c.isNetPeer(l.FindPeer(c.Self)) != net || l.Month <= lost[l.FindPeer(c.Self)]
+	})
+	return due[:min(len(due), offerPages*linesMax)], cmp.Or(err, unread)
 }
 
 // storedRound is a round with what this region has recorded about it.
@@ -182,10 +218,14 @@ func (r *storedRound) makeHead() ledger.RoundHead {
 	return ledger.RoundHead{ID: r.ID, Paid: seen[false], Received: seen[true]}
 }
 
-// isStopped reports whether the other parties are warned of the round. That this region cannot verify a round says
-// nothing against it.
+// isStopped reports whether the other parties are warned of the round. That this region cannot verify a round, or lacks
+// confirmations, says nothing against it.
 func (r *storedRound) isStopped() bool {
-	return !r.verdict.IsPayable() && r.verdict.Why != ledger.RoundUnverified
+	return !r.verdict.IsPayable() && r.verdict.Why != ledger.RoundUnverified && r.verdict.Why != ledger.RoundUnconfirmed
+}
+
+func (r *storedRound) hasParty(region federation.Region) bool {
+	return r.FindPosition(region) != nil || r.Net == nil && slices.Contains(r.ListParties(), region)
 }
 
 func (c *Clearer) keepsVerdicts() bool { return c.Ledger.InForce().Format >= ledger.FormatAlarms }
@@ -208,6 +248,12 @@ func (c *Clearer) visitRounds(v ledger.View, visit func(*storedRound)) error {
 	return err
 }
 
+func (c *Clearer) listRounds(v ledger.View) ([]*storedRound, error) {
+	var rounds []*storedRound
+	err := c.visitRounds(v, func(r *storedRound) { rounds = append(rounds, r) })
+	return rounds, err
+}
+
 // readRound reads a round for one of its parties. For others there is none.
 func (c *Clearer) readRound(ctx context.Context, party federation.Region, id string) (*storedRound, error) {
 	return readState(ctx, c, func(v ledger.View) (*storedRound, error) {
@@ -224,26 +270,39 @@ func (c *Clearer) readRound(ctx context.Context, party federation.Region, id str
 	})
 }
 
-func (c *Clearer) shareRound(ctx context.Context, party federation.Region, id string) (*ledger.Round, error) {
-	r, err := c.readRound(ctx, party, id)
-	if err != nil {
-		return nil, err
+// shareRound responds with a round, or with one page of a net round's confirmations.
+func (c *Clearer) shareRound(
+	ctx context.Context, party federation.Region, ask *ledger.ClearingAsk, tell *ledger.ClearingTell,
+) error {
+	r, err := c.readRound(ctx, party, ask.Fetch)
+	switch {
+	case err != nil:
+	case !r.verdict.Clears() || r.verdict.Why == ledger.RoundAlone:
+		err = ErrTransfer
+	case r.Net == nil:
+		tell.Round = r.Round
+	case ask.Page == 0:
+		tell.Round = shareNetRound(r.Round)
+	default:
+		tell.Confirmations = cutPage(r.Signatures, ask.Page, signaturePage)
 	}
-	if !r.isShared() && r.verdict.Why != ledger.RoundDisputed {
-		return nil, ErrTransfer
-	}
-	return r.Round, nil
+	return err
 }
 
 func (c *Clearer) signRound(ctx context.Context, from federation.Region, r *ledger.Round) (ledger.DaySignature, error) {
-	if r.Organizer != from || !c.isSound(r) || !c.isFresh(r) {
+	if r.Organizer != from || !c.isSound(r) && !c.isNetSound(from, r) || !c.isFresh(r) {
 		return ledger.DaySignature{}, ErrForm
+	}
+	if r.Net != nil {
+		r = shareNetRound(r) // a copy, because the organizer still uses its own
+		if err := c.addOwnLines(ctx, r); err != nil {
+			return ledger.DaySignature{}, err
+		}
 	}
 	if err := c.propose(ctx, &ledger.PledgeRound{Round: *r}); err != nil {
 		return ledger.DaySignature{}, err
 	}
-	id, value, err := c.Sealer.Sign([]byte(formatRound(r)))
-	return ledger.DaySignature{KeyID: id, At: c.Now(), Value: value}, err
+	return c.signText(formatPledge(r, c.Self))
 }
 
 // keepRound stores a round that a party hands in. It returns the round's head if this region will not pay it.
@@ -287,7 +346,7 @@ func (c *Clearer) storeRound(ctx context.Context, keep *ledger.KeepRound) (bool,
 	case out.Code != "":
 		return false, ErrBusy
 	case out.Detail == "":
-		c.Audit("round_cleared", slog.String("round", r.ID), slog.String("net", sumPositions(r.Lines)[c.Self].String()))
+		c.auditCleared(r)
 	}
 	return out.Detail != "", nil
 }

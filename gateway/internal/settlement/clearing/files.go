@@ -23,9 +23,12 @@ import (
 // The tables of a statement, in their order.
 const (
 	tableStopped = iota
+	tableMissing
 	tablePositions
+	tableProvinces
 	tableTransfers
 	tableNetting
+	tablePeerProvinces
 	tablePairs
 	tableDays
 	tableUncleared
@@ -66,7 +69,15 @@ func (t tables) addTransfers(all []admin.ClearingTransfer) {
 func (t tables) addRound(self string, r *admin.ClearingRound) {
 	const total = "合计 total"
 	t.addProof(r.ID, r.Proof)
+	t.addProof(r.ID+" text", admin.ClearingProof{Text: r.Text})
+	t.addProof(r.ID+" lines", admin.ClearingProof{Text: r.Lines})
 	t.addTransfers(r.Transfers)
+	for _, p := range r.Provinces {
+		t.addRow(tableProvinces, r.ID, p.Province, p.Agent, p.Within, p.Sums.Payable, p.Sums.Receivable, p.Sums.Net)
+	}
+	for _, p := range r.PeerProvinces {
+		t.addSums(tablePeerProvinces, p.Sums, r.ID, self, p.Province)
+	}
 	how := map[bool]string{true: "多边轧差，笔数最少 netted, the fewest", false: "多边轧差 netted"}[r.Fewest]
 	t.addRow(tableNetting, r.ID, "两两结算 pair by pair", strconv.Itoa(r.PairTransfers), r.PairAmount)
 	t.addRow(tableNetting, r.ID, how, strconv.Itoa(len(r.Transfers)), r.Amount)
@@ -91,7 +102,7 @@ func (t tables) addRound(self string, r *admin.ClearingRound) {
 
 var tableWords = map[string]string{
 	ledger.RoundDropped: "已放弃", ledger.RoundOverlaps: "与已清算日重叠", ledger.RoundUnverified: "签名无法验证",
-	ledger.RoundDisputed: "有争议", ledger.RoundRejected: "已作废",
+	ledger.RoundDisputed: "有争议", ledger.RoundRejected: "已作废", ledger.RoundUnconfirmed: "尚待各方确认",
 	ledger.IrregularShortfall: "短款", ledger.IrregularClaim: "追索", ledger.IrregularCancelled: "已取消支付的扣款",
 	ledger.IrregularSuspense: "退费挂账",
 	"open":                   "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
@@ -100,6 +111,9 @@ var tableWords = map[string]string{
 func sayBoth(word string) string { return tableWords[word] + " " + word }
 
 func (t tables) addStopped(r *admin.ClearingRound) {
+	for _, region := range r.Missing {
+		t.addRow(tableMissing, r.ID, region)
+	}
 	for _, x := range r.Transfers {
 		t.addRow(tableStopped, r.ID, sayBoth(r.Why), r.By, x.From, x.To, cmp.Or(x.Paid.Reference, x.Received.Reference),
 			x.Amount)
@@ -137,23 +151,51 @@ func (t tables) addIrregular(s *admin.Clearing) {
 }
 
 // MakeTables returns those tables of a statement that have rows.
-func MakeTables(s *admin.Clearing) []spreadsheet.Page {
+func MakeTables(s *admin.Clearing) []spreadsheet.Page { return fillTables(s).dropEmpty() }
+
+// MakeScreenTables is MakeTables for a terminal. It has no signatures, and long lists of all parties are reduced to the
+// rows of this region.
+func MakeScreenTables(s *admin.Clearing) []spreadsheet.Page {
+	const rowsMax = 64
+	t := fillTables(s)
+	for _, table := range []int{tableStopped, tablePositions, tableTransfers} {
+		if page := &t[table]; len(page.Rows) > rowsMax {
+			page.Name += " (仅列本区，全部见导出文件 / this region only: the export has all regions)"
+			seen := map[string]bool{} // each round that must not be paid keeps a row
+			page.Rows = append(page.Rows[:1], slices.DeleteFunc(page.Rows[1:], func(row []string) bool {
+				first := table == tableStopped && !seen[row[0]]
+				seen[row[0]] = true
+				return !first && !slices.Contains(row, s.Region)
+			})...)
+		}
+	}
+	return t[:tableSignatures].dropEmpty()
+}
+
+func (t tables) dropEmpty() []spreadsheet.Page {
+	return slices.DeleteFunc(t, func(p spreadsheet.Page) bool { return len(p.Rows) == 1 })
+}
+
+func fillTables(s *admin.Clearing) tables {
 	const round, sums = "批次 round|", "|应付 payable|应收 receivable|净额 net"
 	begin := func(name string, amounts int, header string) spreadsheet.Page {
 		return spreadsheet.Page{Name: name, Amounts: amounts, Rows: [][]string{strings.Split(header, "|")}}
 	}
 	t := tables{
-		tableStopped:    begin("不得付款 do not pay", 1, round+"原因 why|相关方 by|付款方 from|收款方 to|付款流水 paid|金额 amount"),
-		tablePositions:  begin("头寸 positions", 3, round+"统筹区 region"+sums),
-		tableTransfers:  begin("划款 transfers", 1, round+"付款方 from|收款方 to|状态 state|付款流水 paid|收款流水 received|金额 amount"),
-		tableNetting:    begin("轧差 netting", 1, round+"方式 way|笔数 transfers|金额 amount"),
-		tablePairs:      begin("往来 pairs", 3, round+"统筹区 region|对方 peer|月份 month"+sums),
-		tableDays:       begin("业务日 days", 3, round+"统筹区 region|对方 peer|日期 day"+sums),
-		tableUncleared:  begin("未清算 uncleared", 3, "对方 peer|有争议 disputed|未关账 open"+sums),
-		tableUnsigned:   begin("未关账 not signed", 3, "对方 peer"+sums),
-		tableLate:       begin("逾期或已移出 late or removed", 1, "对方 peer|说明 note|未清算净额 uncleared net"),
-		tableIrregular:  begin("异常项 irregular", 2, "冻结号 hold|对方 peer|日期 day|类型 kind|状态 state|已退 refunded|金额 amount"),
-		tableSignatures: begin("签名 signatures", 0, "对象 of|统筹区 region|密钥 key|原文或签名 text or signature"),
+		tableStopped:       begin("不得付款 do not pay", 1, round+"原因 why|相关方 by|付款方 from|收款方 to|付款流水 paid|金额 amount"),
+		tableMissing:       begin("未确认方 not confirmed by", 0, round+"统筹区 region"),
+		tableProvinces:     begin("各省 provinces", 4, round+"省 province|省级清算方 agent|省内 within"+sums),
+		tablePeerProvinces: begin("分省往来 by province", 3, round+"统筹区 region|对方省 peer province"+sums),
+		tablePositions:     begin("头寸 positions", 3, round+"统筹区 region"+sums),
+		tableTransfers:     begin("划款 transfers", 1, round+"付款方 from|收款方 to|状态 state|付款流水 paid|收款流水 received|金额 amount"),
+		tableNetting:       begin("轧差 netting", 1, round+"方式 way|笔数 transfers|金额 amount"),
+		tablePairs:         begin("往来 pairs", 3, round+"统筹区 region|对方 peer|月份 month"+sums),
+		tableDays:          begin("业务日 days", 3, round+"统筹区 region|对方 peer|日期 day"+sums),
+		tableUncleared:     begin("未清算 uncleared", 3, "对方 peer|有争议 disputed|未关账 open"+sums),
+		tableUnsigned:      begin("未关账 not signed", 3, "对方 peer"+sums),
+		tableLate:          begin("逾期或已移出 late or removed", 1, "对方 peer|说明 note|未清算净额 uncleared net"),
+		tableIrregular:     begin("异常项 irregular", 2, "冻结号 hold|对方 peer|日期 day|类型 kind|状态 state|已退 refunded|金额 amount"),
+		tableSignatures:    begin("签名 signatures", 0, "对象 of|统筹区 region|密钥 key|原文或签名 text or signature"),
 	}
 	for i := range s.Rounds {
 		t.addRound(s.Region, &s.Rounds[i])
@@ -166,7 +208,7 @@ func MakeTables(s *admin.Clearing) []spreadsheet.Page {
 		t.addUncleared(&s.Uncleared[i])
 	}
 	t.addIrregular(s)
-	return slices.DeleteFunc(t, func(p spreadsheet.Page) bool { return len(p.Rows) == 1 })
+	return t
 }
 
 // WriteCSV writes the tables one below the other. Each row begins with its table's name, and all are equally wide.

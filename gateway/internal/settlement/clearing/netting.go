@@ -37,9 +37,13 @@ func sumPositions(lines []ledger.ClearingLine) map[federation.Region]money.Amoun
 // PlanTransfers returns transfers that settle the lines, whatever their order, and whether they are provably the
 // fewest. No region both pays and receives.
 func PlanTransfers(lines []ledger.ClearingLine) ([]ledger.Transfer, bool) {
+	return planNets(sumPositions(lines))
+}
+
+func planNets(nets map[federation.Region]money.Amount) ([]ledger.Transfer, bool) {
 	var rest []position
 	var groups [][]position
-	nets, fewest := sumPositions(lines), true
+	fewest := true
 	for _, region := range slices.Sorted(maps.Keys(nets)) {
 		p := position{region, nets[region]}
 		// Two opposite positions are a group in some best solution.
@@ -49,6 +53,9 @@ func PlanTransfers(lines []ledger.ClearingLine) ([]ledger.Transfer, bool) {
 		} else if p.net != 0 {
 			rest = append(rest, p)
 		}
+	}
+	if len(rest) > partiesMax { // the search would take seconds to save a few of hundreds of transfers
+		groups, rest, fewest = append(groups, rest), nil, false
 	}
 	for len(rest) > exactMax {
 		// Of a group and the others, which are a group too, one lacks the last position.

@@ -1,12 +1,11 @@
 package clearing
 
-// This file organizes new rounds.
+// This file organizes line rounds, and has the steps that net rounds share with them.
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -21,15 +20,10 @@ import (
 )
 
 const (
-	workEvery   = 10 * time.Minute
-	firstTurn   = 36 * time.Hour // into the month: a day after the last one's last day is overdue
-	lastTurn    = 48 * time.Hour // before the month's deadline
-	startTries  = 30
 	signWithin  = 10 * time.Minute // of a round's date: the skew of clocks, and two steps
-	turnLength  = 2 * workEvery
-	askMax      = 16              // regions at once
-	peerTimeout = 2 * time.Minute // for one step with one region
-	attemptsMax = 3               // each without those who did not sign the one before
+	askMax      = 16               // regions at once
+	peerTimeout = 2 * time.Minute  // for one step with one region
+	attemptsMax = 3                // each without those who did not sign the one before
 )
 
 // Absent has the regions that were left out of a run, and why.
@@ -60,80 +54,20 @@ func (a Absent) visitRegions(
 	}
 }
 
-// Run keeps up with the peers, clears in this region's turn and raises alarms whenever this node leads, until ctx ends.
-func (c *Clearer) Run(ctx context.Context) error {
-	return leader.Run(ctx, c.Log, func(ctx context.Context) error {
-		if c.Overdue != nil {
-			defer c.Overdue.Reset()
-		}
-		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
-			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
-		}
-		var swept date.Date
-		for ctx.Err() == nil {
-			// Regions that got in each other's way do not come again at the same moment.
-			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
-			err := errors.Join(c.takeTurn(ctx, &swept), c.RaiseAlarms(ctx))
-			if err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
-				c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to clear a month; retrying later",
-					slog.String("error", err.Error()))
-			}
-		}
-		return nil
-	})
-}
-
-// findRank counts the peers whose turn comes earlier: those that reach more regions, then those with lower codes.
-func (c *Clearer) findRank() int {
-	peers, dir := c.listPeers(), c.Ledger.InForce().Directory
-	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
-		return cmp.Or(len(dir.Peers(c.Self))-len(dir.Peers(p)), cmp.Compare(p, c.Self)) > 0
-	}))
-}
-
-// takeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
-// the month's deadline, so that they make few rounds. From then on each region also organizes once a day for others,
-// because a pair that has left the directory can only be cleared by a common peer. swept is the day of that sweep.
-func (c *Clearer) takeTurn(ctx context.Context, swept *date.Date) error {
-	absent, err := c.CatchUp(ctx)
-	month, now, wait := c.FindLastMonth(), c.Now(), time.Duration(c.findRank())*turnLength
-	if err != nil || now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn+wait)) {
-		return err
-	}
-	urgent := !now.Before(findDeadline(month).Add(wait - lastTurn))
-	if urgent && *swept != date.Of(now.Add(-wait)) {
-		*swept = date.Of(now.Add(-wait))
-		return c.organizeRound(ctx, month, absent)
-	}
-	due, err := c.listDue(ctx, month)
-	had, unread := readState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
-		peers := map[federation.Region]bool{}
-		return peers, v.JudgedRounds(formatMonth(month), func(r *ledger.Round, verdict ledger.RoundVerdict) error {
-			for _, l := range r.Lines {
-				peers[l.FindPeer(c.Self)] = peers[l.FindPeer(c.Self)] || verdict.Clears()
-			}
-			return nil
-		})
-	})
-	if err = errors.Join(err, unread); err != nil {
-		return err
-	}
-	for _, l := range due {
-		peer := l.FindPeer(c.Self)
-		if (urgent || !had[peer]) && absent[peer] == nil && slices.Contains(c.listPeers(), peer) {
-			return c.organizeRound(ctx, month, absent)
-		}
-	}
-	return nil
-}
-
 // ClearNow clears what is due up to the last month, whoever's turn it is.
 func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 	absent, err := c.CatchUp(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return absent, c.organizeRound(ctx, c.FindLastMonth(), absent)
+	month := c.FindLastMonth()
+	if !c.isNetPeer(c.Self) {
+		return absent, c.organizeLineRound(ctx, month, absent)
+	}
+	others := maps.Clone(absent) // a region that is left out of one round can still take part in the other
+	err = errors.Join(c.organizeNetRound(ctx, month, absent, false), c.organizeLineRound(ctx, month, others))
+	maps.Copy(absent, others)
+	return absent, err
 }
 
 // dropRound gives up a round of this region, unless another of its nodes has decided it meanwhile.
@@ -149,7 +83,13 @@ func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
 	return err
 }
 
-func (c *Clearer) organizeRound(ctx context.Context, month date.Date, absent Absent) error {
+// organizeLineRound clears the lines of regions without an inbox. If this region knows of none, it asks nobody.
+func (c *Clearer) organizeLineRound(ctx context.Context, month date.Date, absent Absent) error {
+	if !slices.ContainsFunc(c.listPeers(), func(p federation.Region) bool { return !c.isNetPeer(p) }) {
+		if due, err := c.listOffer(ctx, month, false); err != nil || len(due) == 0 {
+			return err
+		}
+	}
 	for range attemptsMax {
 		// The time is signed, and records keep only microseconds of it.
 		r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond)}
@@ -234,14 +174,14 @@ func (c *Clearer) limitLines(lines []ledger.ClearingLine) []ledger.ClearingLine 
 // collectSignatures reports whether all have signed. This region pledges first, since the parties take a round that
 // its organizer does not know for dropped.
 func (c *Clearer) collectSignatures(ctx context.Context, r *ledger.Round, absent Absent) bool {
-	parties, text, before := r.ListParties(), formatRound(r), len(absent)
+	parties, before := r.ListParties(), len(absent)
 	signatures := make([]ledger.DaySignature, len(parties))
 	sign := func(ctx context.Context, party federation.Region) error {
 		tell, err := c.askRegion(ctx, party, &ledger.ClearingAsk{Sign: r})
 		if err != nil {
 			return err
 		}
-		if !c.isSignedBy(party, text, tell.Signature) {
+		if !c.isSignedBy(party, formatPledge(r, party), tell.Signature) {
 			return ErrSignature
 		}
 		signatures[slices.Index(parties, party)] = tell.Signature

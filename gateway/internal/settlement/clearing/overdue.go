@@ -27,15 +27,15 @@ type rest struct {
 	due  []ledger.ClearingLine // signed days, by month
 	days []ledger.PairDay      // past days that have movements or differences and are not signed
 	open []ledger.ClearingLine // this region's totals of those days
-	held []ledger.ClearingLine // of disputed rounds, which count as cleared and are not paid
+	held []ledger.ClearingLine // of disputed and unconfirmed rounds, which count as cleared and are not paid
 }
 
-// listHeld lists this region's lines of disputed rounds, by peer.
+// listHeld lists this region's lines of disputed and unconfirmed rounds, by peer.
 func (c *Clearer) listHeld(v ledger.View) (map[federation.Region][]ledger.ClearingLine, error) {
 	held := map[federation.Region][]ledger.ClearingLine{}
 	return held, v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
 		for _, l := range r.Lines {
-			if verdict.Why == ledger.RoundDisputed {
+			if verdict.Clears() && !verdict.IsPayable() {
 				held[l.FindPeer(c.Self)] = append(held[l.FindPeer(c.Self)], l)
 			}
 		}
@@ -132,7 +132,12 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	var rounds []*storedRound
 	err = errors.Join(err, c.visitRounds(v, func(r *storedRound) {
 		alarms = append(alarms, c.findLateTransfers(r)...)
-		if r.verdict.Why == "" || r.verdict.Why == ledger.RoundDisputed {
+		if r.verdict.Why == ledger.RoundUnconfirmed && c.Now().Sub(r.At) >= stallAfter {
+			alarms = append(alarms, ledger.RaiseAlarm{
+				What: ledger.AlarmRoundStalled, ID: r.ID, Peer: r.ListMissing()[0], Amount: r.SumTransfers(c.Self),
+			})
+		}
+		if r.Net == nil && (r.verdict.Why == "" || r.verdict.Why == ledger.RoundDisputed) {
 			rounds = append(rounds, r)
 		}
 	}))
@@ -153,8 +158,8 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	return commands, err
 }
 
-// RaiseAlarms raises an alarm for each month that is not cleared in time and each transfer that is not confirmed in
-// time.
+// RaiseAlarms raises an alarm for each month that is not cleared in time, and for each round and transfer that is not
+// confirmed in time.
 func (c *Clearer) RaiseAlarms(ctx context.Context) error {
 	commands, err := readState(ctx, c, c.findProblems)
 	if err == nil && !c.keepsVerdicts() {

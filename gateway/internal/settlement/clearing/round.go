@@ -22,19 +22,31 @@ const (
 	partiesMax   = 64
 	linesMax     = 1000
 	headsMax     = 800
+	netHeadsMax  = 300 // for a peer with an inbox, whose heads are larger
 	stoppedMax   = 400
+	waitingMax   = 100
 	referenceMax = 64
 )
 
 func formatMonth(month date.Date) string { return strings.TrimSuffix(month.String(), "-01") }
 
-// formatRound is what all parties sign. Amounts are in fen.
-func formatRound(r *ledger.Round) string {
-	text := fmt.Appendf(nil, "gongji clearing 1\nmonth %s organizer %s at %s fewest %t\n", formatMonth(r.Month),
-		r.Organizer, r.At.UTC().Format(time.RFC3339Nano), r.Fewest)
-	for _, l := range r.Lines {
+func appendLines(text []byte, lines []ledger.ClearingLine) []byte {
+	for _, l := range lines {
 		text = fmt.Appendf(text, "%s days %08x: %s owes %d, %s owes %d\n", formatMonth(l.Month), l.Days, l.A, l.AToB.Fen(),
 			l.B, l.BToA.Fen())
+	}
+	return text
+}
+
+// formatRound is the text on which all parties agree. Amounts are in fen.
+func formatRound(r *ledger.Round) string {
+	head := fmt.Sprintf("month %s organizer %s at %s fewest %t\n", formatMonth(r.Month), r.Organizer,
+		r.At.UTC().Format(time.RFC3339Nano), r.Fewest)
+	var text []byte
+	if r.Net == nil {
+		text = appendLines([]byte("gongji clearing 1\n"+head), r.Lines)
+	} else {
+		text = appendNet([]byte("gongji clearing 2\n"+head), r.Net)
 	}
 	for _, t := range r.Transfers {
 		text = fmt.Appendf(text, "%s pays %s %d\n", t.From, t.To, t.Amount.Fen())
@@ -73,22 +85,36 @@ func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
 		min(l.AToB, l.BToA) >= -money.Max && max(l.AToB, l.BToA) <= money.Max
 }
 
-// isSound reports whether a round has each line once, and transfers that settle exactly its lines. How they were found
-// is the organizer's affair, so versions may differ in that.
+// isSound reports whether a line round has each line once, and transfers that settle exactly its lines. How they were
+// found is the organizer's affair, so versions may differ in that.
 func (c *Clearer) isSound(r *ledger.Round) bool {
-	parties, nets := r.ListParties(), sumPositions(r.Lines)
+	if r.Net != nil {
+		return false
+	}
+	parties := r.ListParties()
 	ok := r.Organizer.Valid() && isMonthUpTo(r.Month, c.FindLastMonth()) && len(r.Lines) <= linesMax &&
 		len(parties) <= partiesMax && len(r.Transfers) < len(parties) && slices.Contains(parties, c.Self)
 	for i, l := range r.Lines {
 		ok = ok && isLineUpTo(l, r.Month) && (i == 0 || compareLines(r.Lines[i-1], l) < 0)
 	}
+	return ok && areSettled(sumPositions(r.Lines), r.Transfers) && r.ID == c.nameRound(r)
+}
+
+// areSettled reports whether transfers bring all net positions to zero, and none beyond zero. It changes nets.
+func areSettled(nets map[federation.Region]money.Amount, transfers []ledger.Transfer) bool {
 	seen := map[federation.Region]bool{}
-	for _, t := range r.Transfers {
-		ok = ok && t.Amount > 0 && t.Amount <= min(-nets[t.From], nets[t.To]) && !seen[t.From+t.To]
+	for _, t := range transfers {
+		if t.Amount <= 0 || t.Amount > min(-nets[t.From], nets[t.To]) || seen[t.From+t.To] {
+			return false
+		}
 		nets[t.From], nets[t.To], seen[t.From+t.To] = nets[t.From]+t.Amount, nets[t.To]-t.Amount, true
 	}
-	return ok && !slices.ContainsFunc(parties, func(p federation.Region) bool { return nets[p] != 0 }) &&
-		r.ID == c.nameRound(r)
+	for _, net := range nets {
+		if net != 0 {
+			return false
+		}
+	}
+	return true
 }
 
 func isReference(text string) bool {

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -25,7 +26,7 @@ func (c *Clearer) MakeStatement(ctx context.Context, month date.Date, detail boo
 			if !r.verdict.IsPayable() {
 				return
 			}
-			shown := describeRound(r)
+			shown := c.describeRound(r)
 			if detail {
 				err = errors.Join(err, c.addDetail(v, r.Round, &shown))
 			}
@@ -44,16 +45,8 @@ func describeSums(payable, receivable money.Amount) admin.ClearingSums {
 
 // describeLines sums a region's side of lines.
 func describeLines(region federation.Region, lines ...ledger.ClearingLine) admin.ClearingSums {
-	var payable, receivable money.Amount
-	for _, l := range lines {
-		switch region {
-		case l.A:
-			payable, receivable = payable+l.AToB, receivable+l.BToA
-		case l.B:
-			payable, receivable = payable+l.BToA, receivable+l.AToB
-		}
-	}
-	return describeSums(payable, receivable)
+	p := ledger.SumPosition(region, lines)
+	return describeSums(p.Payable, p.Receivable)
 }
 
 func describeProof(text string, regions []federation.Region, by ...ledger.DaySignature) admin.ClearingProof {
@@ -67,31 +60,70 @@ func describeProof(text string, regions []federation.Region, by ...ledger.DaySig
 	return out
 }
 
-func describeRound(r *storedRound) admin.ClearingRound {
+func (c *Clearer) describeRound(r *storedRound) admin.ClearingRound {
 	out := admin.ClearingRound{
 		ID: r.ID, Organizer: string(r.Organizer), At: r.At, Fewest: r.Fewest, Transfers: describeTransfers(r),
 		Why: r.verdict.Why, By: string(r.verdict.By), Cleared: r.verdict.Clears(),
+		PeerProvinces: c.describePeerProvinces(r.Lines),
 	}
-	for _, party := range r.ListParties() {
-		out.Positions = append(out.Positions,
-			admin.ClearingPosition{Region: string(party), Sums: describeLines(party, r.Lines...)})
-	}
-	var total, before, after money.Amount
-	pairs := map[federation.Region]money.Amount{}
-	for _, l := range r.Lines {
-		total += l.AToB + l.BToA
-		pairs[l.A+l.B] += l.AToB - l.BToA
-	}
-	for _, net := range pairs {
-		if before += max(net, -net); net != 0 {
-			out.PairTransfers++
+	net := r.Net
+	if net == nil {
+		net = new(ledger.NetRound)
+		net.PairTransfers, net.PairAmount = sumPairs(r.Lines)
+		for _, party := range r.ListParties() {
+			net.Positions = append(net.Positions, ledger.SumPosition(party, r.Lines))
 		}
+	}
+	var payable, receivable, after money.Amount
+	for _, p := range net.Positions {
+		payable, receivable = payable+p.Payable, receivable+p.Receivable
+		out.Positions = append(out.Positions,
+			admin.ClearingPosition{Region: string(p.Region), Sums: describeSums(p.Payable, p.Receivable)})
 	}
 	for _, t := range r.Transfers {
 		after += t.Amount
 	}
-	out.Total, out.PairAmount, out.Amount = describeSums(total, total), before.String(), after.String()
+	for _, party := range r.ListMissing() {
+		out.Missing = append(out.Missing, string(party))
+	}
+	out.Total, out.Amount, out.Provinces = describeSums(payable, receivable), after.String(),
+		describeProvinces(net.Positions)
+	out.PairTransfers, out.PairAmount = net.PairTransfers, net.PairAmount.String()
 	return out
+}
+
+// describeProvinces sums positions, which are in the order of their codes, by province.
+func describeProvinces(positions []ledger.ClearingPosition) []admin.ClearingProvince {
+	var all []admin.ClearingProvince
+	for len(positions) > 0 {
+		out := admin.ClearingProvince{Province: province.Of(string(positions[0].Region))}
+		var payable, receivable, within money.Amount
+		for ; len(positions) > 0 && province.Of(string(positions[0].Region)) == out.Province; positions = positions[1:] {
+			p := &positions[0]
+			payable, receivable = payable+p.Payable-p.LocalPayable, receivable+p.Receivable-p.LocalReceivable
+			if within += p.LocalPayable; p.Agent {
+				out.Agent = string(p.Region)
+			}
+		}
+		out.Sums, out.Within = describeSums(payable, receivable), within.String()
+		all = append(all, out)
+	}
+	return all
+}
+
+// describePeerProvinces sums this region's lines by the province of the peer.
+func (c *Clearer) describePeerProvinces(lines []ledger.ClearingLine) []admin.ClearingProvince {
+	byProvince := map[string][]ledger.ClearingLine{}
+	for _, l := range lines {
+		if code := province.Of(string(l.FindPeer(c.Self))); code != "" {
+			byProvince[code] = append(byProvince[code], l)
+		}
+	}
+	var all []admin.ClearingProvince
+	for _, code := range slices.Sorted(maps.Keys(byProvince)) {
+		all = append(all, admin.ClearingProvince{Province: code, Sums: describeLines(c.Self, byProvince[code]...)})
+	}
+	return all
 }
 
 func describeTransfers(r *storedRound) []admin.ClearingTransfer {
@@ -118,7 +150,10 @@ func describeTransfers(r *storedRound) []admin.ClearingTransfer {
 }
 
 func (c *Clearer) addDetail(v ledger.View, r *ledger.Round, out *admin.ClearingRound) error {
-	out.Proof = describeProof(formatRound(r), r.ListParties(), r.Signatures...)
+	out.Proof = describeProof(c.formatConfirmation(r), r.ListParties(), r.Signatures...)
+	if r.Net != nil {
+		out.Text, out.Lines = formatRound(r), string(appendLines(nil, r.Lines))
+	}
 	for _, l := range r.Lines {
 		peer := l.FindPeer(c.Self)
 		if peer == "" {
@@ -148,9 +183,10 @@ func (c *Clearer) addDetail(v ledger.View, r *ledger.Round, out *admin.ClearingR
 }
 
 func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
+	peers := c.listPeers()
 	return c.visitRests(v, func(peer federation.Region, r *rest) {
 		row := admin.ClearingRest{
-			Peer: string(peer), Sums: describeLines(c.Self, r.due...), Removed: !slices.Contains(c.listPeers(), peer),
+			Peer: string(peer), Sums: describeLines(c.Self, r.due...), Removed: !slices.Contains(peers, peer),
 			OpenSums: describeLines(c.Self, r.open...), Late: slices.Sorted(maps.Keys(r.sumLate(c.Now()))),
 		}
 		for _, d := range r.days {
@@ -173,7 +209,7 @@ func (c *Clearer) addUnpaid(v ledger.View, out *admin.Clearing) error {
 		switch sameMonth := formatMonth(r.Month) == out.Month; {
 		case r.verdict.Why == ledger.RoundRejected && !sameMonth:
 		case !r.verdict.IsPayable():
-			out.DoNotPay = append(out.DoNotPay, describeRound(r))
+			out.DoNotPay = append(out.DoNotPay, c.describeRound(r))
 		case !sameMonth:
 			for _, t := range describeTransfers(r) {
 				// The other region of a close-out cannot confirm here.

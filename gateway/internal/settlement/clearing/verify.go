@@ -29,6 +29,12 @@ func (c *Clearer) isFresh(r *ledger.Round) bool {
 	return now.Sub(r.At).Abs() <= signWithin && dir != nil && (!r.At.Before(dir.Issued()) || dir.Issued().After(now))
 }
 
+// isTrusted reports whether a key was valid when it signed, and was neither expired nor revoked at the round's time.
+func isTrusted(k *ledger.KnownKey, r *ledger.Round, by ledger.DaySignature) bool {
+	return k.Key.ValidAt(by.At) && r.At.Before(k.Key.NotAfter.Add(signWithin)) &&
+		(k.Revoked.IsZero() || r.At.Before(k.Revoked))
+}
+
 // verifyRound reports whether all signatures of a round are trusted. It returns ErrSignature if one is forged, and
 // false without an error if a key is unknown or was not trusted at the round's time.
 func (c *Clearer) verifyRound(v ledger.View, r *ledger.Round) (bool, error) {
@@ -36,7 +42,7 @@ func (c *Clearer) verifyRound(v ledger.View, r *ledger.Round) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	text, trusted, revoked := []byte(formatRound(r)), true, false
+	text, trusted, revoked := []byte(c.formatConfirmation(r)), true, false
 	witnessed := pledge.ID == r.ID
 	for i, party := range r.ListParties() {
 		by := r.Signatures[i]
@@ -47,8 +53,7 @@ func (c *Clearer) verifyRound(v ledger.View, r *ledger.Round) (bool, error) {
 		case len(by.Value) == 0 || k.Directory != nil && c.Sealer.Verify(k.Key.Public, text, by.Value) != nil:
 			return false, ErrSignature
 		}
-		trusted = trusted && k.Key.ValidAt(by.At) && r.At.Before(k.Key.NotAfter.Add(signWithin)) &&
-			(k.Revoked.IsZero() || r.At.Before(k.Revoked))
+		trusted = trusted && isTrusted(&k, r, by)
 		revoked = revoked || !k.Revoked.IsZero()
 		// This region signs only rounds that are dated now, so its own signature proves the date.
 		witnessed = witnessed || party == c.Self && k.Revoked.IsZero()

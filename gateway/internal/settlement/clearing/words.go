@@ -21,6 +21,10 @@ const (
 	ErrCloseOut   Error = "close_out"
 	ErrItem       Error = "item"
 	ErrEnd        Error = "end"
+
+	ErrBehind      Error = "behind"
+	ErrStalled     Error = "stalled"
+	ErrUnconfirmed Error = "unconfirmed"
 )
 
 var errorWords = map[Error][2]string{
@@ -52,6 +56,19 @@ var errorWords = map[Error][2]string{
 	ErrMarked: {
 		"This region has already confirmed the transfer. See gateway clearing show.",
 		"本统筹区已确认过，请查看 gateway clearing show。",
+	},
+	ErrBehind: {
+		"The region has lost an earlier round. Run gateway clearing run there, and then try again.",
+		"该统筹区丢失了此前的批次。请先在该统筹区执行 gateway clearing run，然后重试。",
+	},
+	ErrStalled: {
+		"The region did not confirm a recent round, so it is cleared after the others. Run gateway clearing run again.",
+		"该统筹区近期有批次未予确认，因此在其他各方之后清算。请再次执行 gateway clearing run。",
+	},
+	ErrUnconfirmed: {
+		"Not all parties have confirmed this round. It cannot be accepted, and it can be rejected only two hours after it " +
+			"began. Run gateway clearing run when the missing regions are available.",
+		"该批次尚未获得各方确认，不能接受，且发起两小时后才能作废。请在未确认的统筹区恢复后执行 gateway clearing run。",
 	},
 	ErrRemoved: {
 		"The directory no longer lists this pair of regions. Run the clearing in a region that is a peer of both, or use " +

@@ -1,0 +1,336 @@
+package clearing
+
+// This file compares a net round with another party, and takes back a round that this region has lost.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"sync"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	// linesUnknown replaces the digest in the head of a round whose lines this region may have wrong.
+	linesUnknown = 1
+	// restoresMax is how often one run tries to take back the same round, because each try may ask all its parties.
+	restoresMax = 3
+)
+
+// makeNetHead describes a net round to another party. A sum stands for each set of marks, which is too large for bits.
+func (c *Clearer) makeNetHead(r *storedRound, peer federation.Region) ledger.RoundHead {
+	head := ledger.RoundHead{ID: r.ID, Pair: linesUnknown, Missing: len(r.ListMissing())}
+	if r.verdict.Why != ledger.RoundUnverified {
+		digest := c.Sealer.Hash([]byte(r.ID), appendLines(nil, c.listLinesWith(r.Lines, peer)))
+		head.Pair = binary.BigEndian.Uint64(digest[:]) | 2 // neither zero nor linesUnknown
+	}
+	for _, m := range r.marks {
+		n := uint64(m.Transfer+1) * 0x9e3779b97f4a7c15 //nolint:gosec // the mixing step of a hash
+		if n *= n ^ n>>29; m.Received {
+			head.Received += n
+		} else {
+			head.Paid += n
+		}
+	}
+	return head
+}
+
+func (c *Clearer) exchangeNetRound(
+	ctx context.Context, peer federation.Region, here, there roundSide, restores map[string]int,
+) error {
+	id := cmp.Or(here.head.ID, there.head.ID)
+	var err error
+	switch lacks := here.head.ID == "" || here.head.Pair == linesUnknown; {
+	case there.head.ID == "" && here.isPayable():
+		return c.remindParty(ctx, peer, id)
+	case there.head.ID == "" || there.head.Pair == linesUnknown || lacks && restores[id] == restoresMax:
+		return nil
+	case lacks:
+		restores[id]++
+		err = c.restoreRound(ctx, peer, id)
+	case here.head.Missing > 0 && here.head.Missing != there.head.Missing:
+		err = c.fetchConfirmations(ctx, peer, id)
+	}
+	if err != nil && (here.head.ID == "" || !errors.Is(err, ErrTransfer)) {
+		return err
+	}
+	return c.compareNetRound(ctx, peer, there)
+}
+
+// compareNetRound compares a round that both regions have. If their lines with each other differ, the organizer has
+// hidden a disagreement, and one of the two would never get its money.
+func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, there roundSide) error {
+	r, err := c.readRound(ctx, peer, there.head.ID)
+	if err != nil || r.Net == nil || r.verdict.Why == ledger.RoundUnverified {
+		return err
+	}
+	head, stopped := c.makeNetHead(r, peer), r.isStopped()
+	switch {
+	case head.Missing > 0:
+		return nil
+	case head.Pair != there.head.Pair:
+		err, stopped = c.disputeRound(ctx, c.Self, r.ID), stopped || r.verdict.Why == ""
+	case there.stopped:
+		err = c.disputeRound(ctx, peer, r.ID)
+	}
+	if err == nil && there.head.Missing > 0 {
+		err = c.passConfirmations(ctx, peer, r.Round)
+	}
+	if err == nil && stopped && !there.stopped {
+		_, err = c.askRegion(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
+	}
+	if err == nil && (head.Paid != there.head.Paid || head.Received != there.head.Received) {
+		err = c.exchangeMarkPages(ctx, peer, r.ID)
+	}
+	return err
+}
+
+// remindParty gives a payable round to a party that has lost it. If that party cannot take it yet, it must stay out of
+// new rounds, because it would offer the same lines again.
+func (c *Clearer) remindParty(ctx context.Context, peer federation.Region, id string) error {
+	r, err := c.readRound(ctx, peer, id)
+	if err != nil {
+		return err
+	}
+	if _, err = c.askConfirmation(ctx, peer, r.Round); err == nil {
+		return c.passConfirmations(ctx, peer, r.Round)
+	}
+	if errors.Is(err, ErrSilent) {
+		return err
+	}
+	return ErrBehind
+}
+
+// fetchSignatures fetches the pages of a round's confirmations.
+func (c *Clearer) fetchSignatures(
+	ctx context.Context, peer federation.Region, r *ledger.Round,
+) ([]ledger.DaySignature, error) {
+	var all []ledger.DaySignature
+	for page := 1; len(all) < len(r.Net.Positions); page++ {
+		tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Fetch: r.ID, Page: page})
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, tell.Confirmations...); len(all) != min(page*signaturePage, len(r.Net.Positions)) {
+			return nil, ErrForm
+		}
+	}
+	return all, nil
+}
+
+func (c *Clearer) fetchConfirmations(ctx context.Context, peer federation.Region, id string) error {
+	r, err := c.readRound(ctx, peer, id)
+	if err != nil {
+		return err
+	}
+	signatures, err := c.fetchSignatures(ctx, peer, r.Round)
+	if err == nil {
+		_, err = c.addConfirmations(ctx, peer, &ledger.AddConfirmations{ID: id, Signatures: signatures})
+	}
+	return err
+}
+
+// restoreRound fetches a round that this region has missed or lost.
+func (c *Clearer) restoreRound(ctx context.Context, peer federation.Region, id string) error {
+	tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Fetch: id})
+	if err != nil {
+		return err
+	}
+	r := tell.Round
+	if !c.isNetSound(peer, r) || r.ID != id {
+		return ErrForm
+	}
+	if r.Signatures, err = c.fetchSignatures(ctx, peer, r); err != nil {
+		return err
+	}
+	if len(r.ListMissing()) == 0 {
+		return c.admitNetRound(ctx, peer, r)
+	}
+	page := &ledger.AddConfirmations{ID: id, Signatures: r.Signatures}
+	r.Signatures = []ledger.DaySignature{r.Signatures[slices.Index(r.ListParties(), r.Organizer)]}
+	if err = c.bindRound(ctx, peer, r); err == nil {
+		_, err = c.addConfirmations(ctx, peer, page)
+	}
+	return err
+}
+
+// admitNetRound stores a round that all parties seem to have confirmed. It is payable only if its signatures are
+// trusted and this region finds its own lines again.
+func (c *Clearer) admitNetRound(ctx context.Context, from federation.Region, r *ledger.Round) error {
+	signedHere := false
+	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) {
+		own, unread := c.Ledger.FindKey(v, c.Self, r.Signatures[slices.Index(r.ListParties(), c.Self)].KeyID)
+		signedHere = own.Directory != nil
+		verified, failed := c.verifyRound(v, r)
+		return verified, cmp.Or(unread, failed)
+	})
+	if err == nil && signedHere {
+		r.Lines, err = c.recoverLines(ctx, r)
+	}
+	switch {
+	case err != nil:
+		return err
+	case trusted && c.matchesPosition(r, r.Lines):
+		_, err = c.storeRound(ctx, &ledger.KeepRound{Round: *r})
+		return err
+	case trusted:
+		from = c.Self
+	case r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
+		return ErrSignature
+	}
+	return c.propose(ctx, &ledger.JudgeRound{
+		Round: *r, Verdict: ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from},
+	})
+}
+
+// recoverLines looks for the lines behind this region's position, in its own days and at the other parties. The digest
+// that this region has signed decides. If nothing matches it, the result is the most likely set.
+func (c *Clearer) recoverLines(ctx context.Context, r *ledger.Round) ([]ledger.ClearingLine, error) {
+	due, err := c.listDue(ctx, r.Month)
+	if due = c.selectLines(r, due); err != nil || c.matchesPosition(r, due) {
+		return due, err
+	}
+	told := c.collectSharedLines(ctx, r)
+	var theirs, ours []ledger.ClearingLine // each is complemented by the other source
+	for _, party := range r.ListParties() {
+		own := c.listLinesWith(due, party)
+		shared, responded := told[party]
+		if !responded {
+			shared = own
+		} else if len(own) == 0 {
+			own = shared
+		}
+		theirs, ours = append(theirs, shared...), append(ours, own...)
+	}
+	if c.matchesPosition(r, ours) {
+		return ours, nil
+	}
+	c.correctOneLine(r, theirs)
+	return theirs[:min(len(theirs), offerPages*linesMax)], nil
+}
+
+// collectSharedLines asks each other party for its lines with this region.
+func (c *Clearer) collectSharedLines(ctx context.Context, r *ledger.Round) map[federation.Region][]ledger.ClearingLine {
+	var mu sync.Mutex
+	told := map[federation.Region][]ledger.ClearingLine{}
+	Absent{c.Self: ErrBusy}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
+		tell, err := c.askRegion(ctx, party, &ledger.ClearingAsk{LinesOf: &ledger.RoundHead{ID: r.ID}})
+		if err == nil && !slices.ContainsFunc(tell.Lines, func(l ledger.ClearingLine) bool {
+			return !isLineUpTo(l, r.Month) || l.FindPeer(c.Self) != party
+		}) {
+			mu.Lock()
+			defer mu.Unlock()
+			told[party] = tell.Lines
+		}
+		return err
+	})
+	return told
+}
+
+// correctOneLine changes the amounts of one line if that makes the lines match this region's position. This finds a
+// line that both its regions have lost, and whose days they have since closed with other totals.
+func (c *Clearer) correctOneLine(r *ledger.Round, lines []ledger.ClearingLine) {
+	listed, sum := r.FindPosition(c.Self), ledger.SumPosition(c.Self, lines)
+	payable, receivable := listed.Payable-sum.Payable, listed.Receivable-sum.Receivable
+	for i := 0; i < min(len(lines), linesMax) && (payable != 0 || receivable != 0); i++ {
+		old := lines[i]
+		if l := &lines[i]; l.A == c.Self {
+			l.AToB, l.BToA = l.AToB+payable, l.BToA+receivable
+		} else {
+			l.AToB, l.BToA = l.AToB+receivable, l.BToA+payable
+		}
+		if c.matchesPosition(r, lines) {
+			return
+		}
+		lines[i] = old
+	}
+}
+
+func (c *Clearer) shareLines(ctx context.Context, party federation.Region, id string) ([]ledger.ClearingLine, error) {
+	r, err := c.readRound(ctx, party, id)
+	if err != nil || r.verdict.Why == ledger.RoundUnverified {
+		return nil, cmp.Or(err, error(ErrTransfer))
+	}
+	return c.listLinesWith(r.Lines, party), nil
+}
+
+// listLostMonths returns, by party, the last month of a genuine round whose lines this region cannot find. Nothing up
+// to that month is offered, because a peer that has lost the round too would agree to clear it again.
+func (c *Clearer) listLostMonths(v ledger.View) (map[federation.Region]date.Date, error) {
+	lost := map[federation.Region]date.Date{}
+	return lost, v.VisitVerdict(ledger.RoundVerdict{Why: ledger.RoundUnverified, By: c.Self}, func(r *ledger.Round) {
+		for _, party := range r.ListParties() {
+			lost[party] = max(lost[party], r.Month)
+		}
+	})
+}
+
+// findMarkBit returns the byte and the bit of a mark in a set of marks.
+func findMarkBit(m *ledger.TransferMark) (int, byte) {
+	if m.Received {
+		return m.Transfer / 4, 2 << (m.Transfer % 4 * 2)
+	}
+	return m.Transfer / 4, 1 << (m.Transfer % 4 * 2)
+}
+
+func encodeMarks(marks []ledger.TransferMark) []byte {
+	set := make([]byte, netPartiesMax/4)
+	for i := range marks {
+		at, bit := findMarkBit(&marks[i])
+		set[at] |= bit
+	}
+	return set
+}
+
+// listMarksBeyond returns a page of the marks that are not in a set.
+func listMarksBeyond(marks []ledger.TransferMark, set []byte) []ledger.TransferMark {
+	return cutPage(slices.DeleteFunc(slices.Clone(marks), func(m ledger.TransferMark) bool {
+		at, bit := findMarkBit(&m)
+		return at < len(set) && set[at]&bit != 0
+	}), 1, marksPage)
+}
+
+// exchangeMarkPages exchanges the marks that either side lacks, until a step changes nothing.
+func (c *Clearer) exchangeMarkPages(ctx context.Context, peer federation.Region, id string) error {
+	var ourSet, theirSet []byte
+	for range 2 + 2*netPartiesMax/marksPage {
+		r, err := c.readRound(ctx, peer, id)
+		if err != nil {
+			return err
+		}
+		ask := &ledger.ClearingAsk{Marks: &ledger.MarkTransfers{ID: id}, Have: encodeMarks(r.marks)}
+		if theirSet != nil {
+			ask.Marks.Marks = listMarksBeyond(r.marks, theirSet)
+		}
+		tell, err := c.askRegion(ctx, peer, ask)
+		if err == nil && len(tell.Marks) > 0 {
+			_, err = c.mergeMarks(ctx, peer, &ledger.MarkTransfers{ID: id, Marks: tell.Marks})
+		}
+		if err != nil || bytes.Equal(ask.Have, tell.Have) || bytes.Equal(ourSet, ask.Have) && bytes.Equal(theirSet,
+			tell.Have) {
+			return err
+		}
+		ourSet, theirSet = ask.Have, tell.Have
+	}
+	return nil
+}
+
+// answerMarks merges a peer's marks. For a net round it returns only a page of those that the peer lacks.
+func (c *Clearer) answerMarks(
+	ctx context.Context, from federation.Region, ask *ledger.ClearingAsk, tell *ledger.ClearingTell,
+) error {
+	r, err := c.mergeMarks(ctx, from, ask.Marks)
+	if err != nil {
+		return err
+	}
+	if tell.Marks = r.marks; r.Net != nil {
+		tell.Marks, tell.Have = listMarksBeyond(r.marks, ask.Have), encodeMarks(r.marks)
+	}
+	return nil
+}

@@ -1,0 +1,269 @@
+package clearing
+
+// This file organizes net rounds, up to the point at which the organizer confirms one.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/province"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	netAttemptsMax = 6 // each without those who did not sign the one before
+	// stallMemory is how long a party whose missing confirmation led to a rejection is cleared after the others.
+	stallMemory = 100 * 24 * time.Hour
+)
+
+// organizeNetRound clears the lines between the regions that have an inbox. If it is patient, it returns ErrBusy instead
+// of leaving out a region that is pledged to another round.
+func (c *Clearer) organizeNetRound(ctx context.Context, month date.Date, absent Absent, patient bool) error {
+	stallers, err := readState(ctx, c, c.listStallers)
+	if err != nil {
+		return err
+	}
+	for range netAttemptsMax {
+		offers := c.collectOffers(ctx, month, absent)
+		if patient && slices.Contains(slices.Collect(maps.Values(absent)), error(ErrBusy)) {
+			return ErrBusy
+		}
+		lines, apart, unmatched := c.matchOffers(offers, absent)
+		if absent[c.Self] != nil || len(lines) == 0 {
+			maps.Copy(absent, unmatched)
+			return absent[c.Self]
+		}
+		r := c.planNetRound(month, leaveOutStallers(lines, stallers, absent), apart, func(p federation.Region) bool {
+			_, offered := offers[p]
+			return offered && absent[p] == nil && !stallers[p]
+		})
+		if c.collectSignatures(ctx, r, absent) {
+			err = c.decideNetRound(ctx, r, absent)
+			maps.Copy(absent, unmatched)
+			c.auditAbsent(r, absent)
+			return err
+		}
+		if err = cmp.Or(c.dropRound(ctx, r), absent[c.Self]); err != nil {
+			return err
+		}
+	}
+	return ErrBusy
+}
+
+func (c *Clearer) auditAbsent(r *ledger.Round, absent Absent) {
+	for _, region := range slices.Sorted(maps.Keys(absent)) {
+		why, _ := errors.AsType[Error](absent[region])
+		c.Audit("round_left_out", slog.String("peer", string(region)), slog.String("reason", string(cmp.Or(why, ErrSilent))),
+			slog.String("round", r.ID))
+	}
+}
+
+// listStallers lists the peers that have never confirmed a recent round, which operators then had to reject.
+func (c *Clearer) listStallers(v ledger.View) (map[federation.Region]bool, error) {
+	stallers := map[federation.Region]bool{}
+	return stallers, c.visitRounds(v, func(r *storedRound) {
+		if r.verdict.Why == ledger.RoundRejected && c.Now().Sub(r.At) < stallMemory {
+			for _, party := range r.ListMissing() {
+				stallers[party] = party != c.Self
+			}
+		}
+	})
+}
+
+// leaveOutStallers returns the lines without those of stallers, unless no other lines are due.
+func leaveOutStallers(
+	lines []ledger.ClearingLine, stallers map[federation.Region]bool, absent Absent,
+) []ledger.ClearingLine {
+	stalls := func(l ledger.ClearingLine) bool { return stallers[l.A] || stallers[l.B] }
+	if !slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool { return !stalls(l) }) {
+		return lines
+	}
+	for _, l := range lines {
+		for _, region := range []federation.Region{l.A, l.B} {
+			if stallers[region] {
+				absent[region] = ErrStalled
+			}
+		}
+	}
+	return slices.DeleteFunc(lines, stalls)
+}
+
+// fetchOffer returns the valid lines that a region offers for a net round.
+func (c *Clearer) fetchOffer(
+	ctx context.Context, region federation.Region, month date.Date,
+) ([]ledger.ClearingLine, error) {
+	var lines []ledger.ClearingLine
+	for page := 1; page <= offerPages && len(lines) == (page-1)*linesMax; page++ {
+		tell, err := c.askRegion(ctx, region, &ledger.ClearingAsk{Offer: month, Page: page})
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, tell.Lines...)
+	}
+	if slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool {
+		return !isLineUpTo(l, month) || l.FindPeer(region) == ""
+	}) {
+		return nil, ErrForm
+	}
+	return lines, nil
+}
+
+func (c *Clearer) collectOffers(
+	ctx context.Context, month date.Date, absent Absent,
+) map[federation.Region][]ledger.ClearingLine {
+	var mu sync.Mutex
+	offers := map[federation.Region][]ledger.ClearingLine{}
+	regions := slices.DeleteFunc(append(c.listPeers(), c.Self), func(p federation.Region) bool { return !c.isNetPeer(p) })
+	absent.visitRegions(ctx, regions, func(ctx context.Context, region federation.Region) error {
+		lines, err := c.fetchOffer(ctx, region, month)
+		if err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			offers[region] = lines
+		}
+		return err
+	})
+	return offers
+}
+
+// claims has what the two regions of each pair and month offer. The key has no days and amounts.
+type claims map[ledger.ClearingLine][2]ledger.ClearingLine
+
+// matchOffers returns the lines that both their regions offer, the pairs and months in which they disagree, and the
+// regions that are blamed for those. A region is made absent if its disagreements do not fit into the round.
+func (c *Clearer) matchOffers(
+	offers map[federation.Region][]ledger.ClearingLine, absent Absent,
+) ([]ledger.ClearingLine, []ledger.ClearingLine, Absent) {
+	all := claims{}
+	for region, lines := range offers {
+		for _, l := range lines {
+			if _, offered := offers[l.FindPeer(region)]; offered {
+				key := ledger.ClearingLine{A: l.A, B: l.B, Month: l.Month}
+				both := all[key]
+				both[slices.Index([]federation.Region{l.A, l.B}, region)] = l
+				all[key] = both
+			}
+		}
+	}
+	differing := maps.Clone(all)
+	maps.DeleteFunc(differing, func(_ ledger.ClearingLine, both [2]ledger.ClearingLine) bool { return both[0] == both[1] })
+	blamed := c.blameRegions(differing, absent)
+	var agreed, apart []ledger.ClearingLine
+	for key, both := range all {
+		switch {
+		case absent[key.A] != nil || absent[key.B] != nil:
+		case both[0] == both[1]:
+			agreed = append(agreed, both[0])
+		default:
+			apart = append(apart, key)
+		}
+	}
+	slices.SortFunc(agreed, compareLines)
+	slices.SortFunc(apart, compareLines)
+	return agreed, apart, blamed
+}
+
+// blameRegions names few regions that account for all disagreements, and empties differing.
+func (c *Clearer) blameRegions(differing claims, absent Absent) Absent {
+	blamed := Absent{}
+	for len(differing) > 0 {
+		worst := differing.findWorst()
+		if len(differing) > apartMax {
+			absent[worst] = ErrDiffers
+		}
+		for key := range differing {
+			if peer := key.FindPeer(worst); peer != "" {
+				if delete(differing, key); worst != c.Self {
+					peer = worst
+				}
+				blamed[peer] = ErrDiffers
+			}
+		}
+	}
+	return blamed
+}
+
+// findWorst returns the region that disagrees with the most peers, and among those the one that claims the most lines.
+func (all claims) findWorst() federation.Region {
+	peers, lines, seen := map[federation.Region]int{}, map[federation.Region]int{}, map[federation.Region]bool{}
+	for key, both := range all {
+		if !seen[key.A+key.B] {
+			peers[key.A], peers[key.B], seen[key.A+key.B] = peers[key.A]+1, peers[key.B]+1, true
+		}
+		lines[both[0].A]++
+		lines[both[1].B]++
+	}
+	return slices.MaxFunc(slices.Sorted(maps.Keys(peers)), func(a, b federation.Region) int {
+		return cmp.Or(peers[a]-peers[b], lines[a]-lines[b])
+	})
+}
+
+// planNetRound makes the round of sorted lines. The agent of a party's province takes part even without lines, if it
+// is available.
+func (c *Clearer) planNetRound(
+	month date.Date, lines, apart []ledger.ClearingLine, isAvailable func(federation.Region) bool,
+) *ledger.Round {
+	byParty := map[federation.Region][]ledger.ClearingLine{c.Self: nil}
+	for _, l := range lines {
+		byParty[l.A], byParty[l.B] = append(byParty[l.A], l), append(byParty[l.B], l)
+	}
+	for _, party := range slices.Collect(maps.Keys(byParty)) {
+		agent, _ := c.Ledger.InForce().Directory.Resolve(agentAlias + province.Of(string(party)))
+		if isAvailable(agent) && byParty[agent] == nil {
+			byParty[agent] = nil
+		}
+	}
+	r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond), Net: &ledger.NetRound{}}
+	for _, party := range slices.Sorted(maps.Keys(byParty)) {
+		p := c.makePosition(party, byParty[party])
+		p.Agent = c.isAgent(party)
+		r.Net.Positions = append(r.Net.Positions, p)
+	}
+	r.Net.Apart = slices.DeleteFunc(apart, func(l ledger.ClearingLine) bool {
+		return r.FindPosition(l.A) == nil || r.FindPosition(l.B) == nil
+	})
+	r.Net.PairTransfers, r.Net.PairAmount = sumPairs(lines)
+	local, nets := routeByAgents(r.Net.Positions)
+	netted, fewest := planNets(nets)
+	r.Transfers, r.Fewest = append(netted, local...), fewest && len(local) == 0
+	r.ID = c.nameRound(r)
+	return r
+}
+
+// sumPairs returns the number and the total of the transfers if each pair settled its own net.
+func sumPairs(lines []ledger.ClearingLine) (int, money.Amount) {
+	pairs := map[[2]federation.Region]money.Amount{}
+	for _, l := range lines {
+		pairs[[2]federation.Region{l.A, l.B}] += l.AToB - l.BToA
+	}
+	var count int
+	var total money.Amount
+	for _, net := range pairs {
+		if total += max(net, -net); net != 0 {
+			count++
+		}
+	}
+	return count, total
+}
+
+// decideNetRound confirms a round whose positions all parties have signed. It can no longer be dropped after that.
+func (c *Clearer) decideNetRound(ctx context.Context, r *ledger.Round, absent Absent) error {
+	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	if err != nil || pledge.ID != r.ID {
+		return cmp.Or(err, error(ErrBusy))
+	}
+	pledge.Signatures = make([]ledger.DaySignature, len(r.Net.Positions))
+	if err = c.propose(ctx, &ledger.ConfirmRound{Round: pledge}); err != nil {
+		return err
+	}
+	return c.finishRound(ctx, r.ID, absent)
+}

@@ -1,0 +1,239 @@
+package clearing
+
+// This file is the leader's periodic work: it chooses the peers to compare with, and organizes in this region's turn.
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	workEvery  = 10 * time.Minute
+	firstTurn  = 36 * time.Hour // into the month: a day after the last one's last day is overdue
+	lastTurn   = 48 * time.Hour // before the month's deadline
+	startTries = 30
+	turnLength = 2 * workEvery
+	// The turns after the first longTurns are short, so that each of 512 regions has its turn before the deadline.
+	longTurns = 32
+	shortTurn = 3 * time.Minute
+	// sampleSize is how many peers with an inbox are compared in each run without a reason. News reaches hundreds of
+	// regions that way within an hour.
+	sampleSize = 3
+	// retryAfter is the pause before a peer that was left out of a net round is the reason for another one.
+	retryAfter = 3 * time.Hour
+	// postponeMax is how many runs wait for regions that are pledged to another net round. That outlasts netPledgeMax,
+	// so that an organizer that fails does not split the month into several rounds.
+	postponeMax = 4
+)
+
+// turnMemory is what a leader remembers between its runs. A new leader only repeats some queries.
+type turnMemory struct {
+	swept     date.Date                       // the day on which this region last organized for others
+	compared  map[federation.Region]string    // the rounds with lines of a peer when the two last compared
+	leftOut   map[federation.Region]time.Time // when a peer with due lines was last left out
+	postponed int                             // runs in a row that have waited for pledged regions
+}
+
+// Run keeps up with the peers, clears in this region's turn and raises alarms whenever this node leads, until ctx ends.
+func (c *Clearer) Run(ctx context.Context) error {
+	return leader.Run(ctx, c.Log, func(ctx context.Context) error {
+		if c.Overdue != nil {
+			defer c.Overdue.Reset()
+		}
+		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
+			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
+		}
+		memory := &turnMemory{compared: map[federation.Region]string{}, leftOut: map[federation.Region]time.Time{}}
+		for ctx.Err() == nil {
+			// Regions that got in each other's way do not come again at the same moment.
+			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
+			err := errors.Join(c.takeTurn(ctx, memory), c.RaiseAlarms(ctx))
+			if err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
+				c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to clear a month; retrying later",
+					slog.String("error", err.Error()))
+			}
+		}
+		return nil
+	})
+}
+
+// findRank counts the peers whose turn comes earlier: those that reach more regions, then those with lower codes.
+func (c *Clearer) findRank() int {
+	peers, dir := c.listPeers(), c.Ledger.InForce().Directory
+	reach := len(peers)
+	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
+		return cmp.Or(reach-len(dir.Peers(p)), cmp.Compare(p, c.Self)) > 0
+	}))
+}
+
+// findTurn returns how long a region of a rank lets the others go first.
+func findTurn(rank int) time.Duration {
+	return time.Duration(min(rank, longTurns))*turnLength + time.Duration(max(rank-longTurns, 0))*shortTurn
+}
+
+// takeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
+// the month's deadline, so that they make few rounds. From then on each region also organizes once a day for others,
+// because a pair that has left the directory can only be cleared by a common peer.
+func (c *Clearer) takeTurn(ctx context.Context, memory *turnMemory) error {
+	month, now := c.FindLastMonth(), c.Now().Add(-findTurn(c.findRank()))
+	begun := !now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn))
+	urgent := !now.Before(findDeadline(month).Add(-lastTurn))
+	var waiting []ledger.ClearingLine
+	var err error
+	if begun {
+		if waiting, err = c.listWaiting(ctx, month, urgent); err != nil {
+			return err
+		}
+	}
+	absent, err := c.compareActive(ctx, memory, waiting)
+	if err != nil || !begun {
+		return err
+	}
+	if waiting, err = c.listWaiting(ctx, month, urgent); err != nil { // the comparison may have brought rounds
+		return err
+	}
+	waiting = slices.DeleteFunc(waiting, func(l ledger.ClearingLine) bool { return absent[l.FindPeer(c.Self)] != nil })
+	err = c.takeNetTurn(ctx, month, memory, waiting)
+	if urgent && memory.swept != date.Of(now) ||
+		slices.ContainsFunc(waiting, func(l ledger.ClearingLine) bool { return !c.isNetPeer(l.FindPeer(c.Self)) }) {
+		if urgent {
+			memory.swept = date.Of(now)
+		}
+		err = errors.Join(err, c.organizeLineRound(ctx, month, absent))
+	}
+	return err
+}
+
+// listWaiting lists the due lines with present peers for which this region should organize.
+func (c *Clearer) listWaiting(ctx context.Context, month date.Date, urgent bool) ([]ledger.ClearingLine, error) {
+	due, err := c.listDue(ctx, month)
+	had, unread := readState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
+		peers := map[federation.Region]bool{}
+		return peers, v.JudgedRounds(formatMonth(month), func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+			for _, l := range r.Lines {
+				peers[l.FindPeer(c.Self)] = peers[l.FindPeer(c.Self)] || verdict.Clears()
+			}
+			return nil
+		})
+	})
+	peers := c.listPeers()
+	return slices.DeleteFunc(due, func(l ledger.ClearingLine) bool {
+		return had[l.FindPeer(c.Self)] && !urgent || !slices.Contains(peers, l.FindPeer(c.Self))
+	}), errors.Join(err, unread)
+}
+
+// takeNetTurn organizes a net round if a peer agrees on a waiting line. It asks that peer first, so that one region
+// that is silent or disagrees does not make all its peers query the whole federation.
+func (c *Clearer) takeNetTurn(
+	ctx context.Context, month date.Date, memory *turnMemory, waiting []ledger.ClearingLine,
+) error {
+	asked := map[federation.Region]bool{}
+	agreed := slices.ContainsFunc(waiting, func(l ledger.ClearingLine) bool {
+		peer := l.FindPeer(c.Self)
+		if asked[peer] || !c.isNetPeer(peer) || c.Now().Sub(memory.leftOut[peer]) < retryAfter {
+			return false
+		}
+		asked[peer] = true
+		offer, err := c.fetchOffer(ctx, peer, month)
+		return err == nil && slices.ContainsFunc(offer,
+			func(o ledger.ClearingLine) bool { return slices.Contains(waiting, o) })
+	})
+	if !agreed {
+		return nil
+	}
+	absent, err := c.CatchUp(ctx)
+	if err == nil {
+		err = c.organizeNetRound(ctx, month, absent, memory.postponed < postponeMax)
+	}
+	if memory.postponed++; errors.Is(err, ErrBusy) && memory.postponed <= postponeMax {
+		return err
+	}
+	memory.postponed = 0
+	for peer := range asked {
+		if why := absent[peer]; why != nil && !errors.Is(why, ErrStalled) {
+			memory.leftOut[peer] = c.Now()
+		}
+	}
+	return err
+}
+
+// compareActive compares with all peers without an inbox, with a sample of the others, and with those for which there
+// is a reason. Each peer is compared once after a net round with it, to check that both have cleared the same lines.
+func (c *Clearer) compareActive(
+	ctx context.Context, memory *turnMemory, waiting []ledger.ClearingLine,
+) (Absent, error) {
+	active, shared := map[federation.Region]bool{}, map[federation.Region]string{}
+	_, err := readState(ctx, c, func(v ledger.View) (bool, error) {
+		for _, peer := range v.ListPastPeers(c.Self) {
+			shared[peer] = "-"
+		}
+		return true, c.visitRounds(v, func(r *storedRound) {
+			for _, peer := range c.listConcerned(r) {
+				active[peer] = true
+			}
+			for i := 0; r.Net != nil && r.isShared() && i < len(r.Lines); i++ {
+				shared[r.Lines[i].FindPeer(c.Self)] += r.ID
+			}
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range waiting {
+		active[l.FindPeer(c.Self)] = true
+	}
+	for _, peer := range c.drawSample() {
+		active[peer] = true
+	}
+	absent, err := c.catchUp(ctx, false, func(peer federation.Region) bool {
+		return active[peer] || !c.isNetPeer(peer) || shared[peer] != memory.compared[peer]
+	})
+	if err == nil {
+		maps.DeleteFunc(shared, func(peer federation.Region, _ string) bool { return absent[peer] != nil })
+		maps.Copy(memory.compared, shared)
+	}
+	return absent, err
+}
+
+// listConcerned lists the parties with which this region has unfinished business about a round.
+func (c *Clearer) listConcerned(r *storedRound) []federation.Region {
+	switch why := r.verdict.Why; {
+	case why == ledger.RoundUnconfirmed || why == ledger.RoundUnverified:
+		return []federation.Region{r.Organizer}
+	case why == ledger.RoundDropped || why == ledger.RoundOverlaps,
+		why == ledger.RoundDisputed && (r.verdict.By == c.Self || r.Organizer == c.Self):
+		return r.ListParties() // all must be warned
+	case c.Now().Sub(r.At) > 2*payWithin:
+		return nil
+	}
+	var peers []federation.Region
+	for i, t := range r.Transfers {
+		peer := (&ledger.ClearingLine{A: t.From, B: t.To}).FindPeer(c.Self)
+		if peer != "" && (ledger.FindMark(r.marks, i, true) == nil) != (ledger.FindMark(r.marks, i, false) == nil) {
+			peers = append(peers, peer)
+		}
+	}
+	return peers
+}
+
+// drawSample returns some peers with an inbox, which differ between regions and between runs.
+func (c *Clearer) drawSample() []federation.Region {
+	peers := slices.DeleteFunc(c.listPeers(), func(p federation.Region) bool { return !c.isNetPeer(p) })
+	if len(peers) <= sampleSize {
+		return peers
+	}
+	seed := c.Sealer.Hash([]byte(c.Self), []byte(c.Now().String()))
+	first := int(binary.BigEndian.Uint16(seed[:])) % len(peers)
+	return slices.Concat(peers[first:], peers[:first])[:sampleSize]
+}
