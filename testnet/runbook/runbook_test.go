@@ -46,6 +46,8 @@ func TestRunbooks(t *testing.T) {
 	f.addRegion()
 	f.publishAliases()
 	f.importInstitutions()
+	f.closeAndReopenPair()
+	f.leaveAndRejoinInboxes()
 	f.stopFlood()
 	f.verify("adding a region, aliases, institutions and a flood")
 
