@@ -165,8 +165,8 @@ tuning:                     # Sizes and limits. There is no setting that disable
 timing:                     # This node's timeouts. The protocol fixes the timeouts of holds and payments.
   election: 1s              # A follower starts an election after this time without a heartbeat.
   resend_after: 1s          # An unacknowledged message is resent after this time.
-  heartbeat: 1s             # Interval of heartbeats to each peer region when there is no other traffic.
-  unreachable_after: 5s     # A peer region is considered unreachable after this time without a message.
+  heartbeat: 1s             # Interval of heartbeats on a pair topic when there is no other traffic.
+  unreachable_after: 5s     # A peer region without an inbox is unreachable after this time without a message.
   query_timeout: 3s         # Timeout for a lookup in the beneficiary's home region.
   drain: 5s                 # After SIGTERM, the node keeps serving while requests arrive, for at most this time.
   shutdown: 5s              # Time allowed for requests in progress to finish.

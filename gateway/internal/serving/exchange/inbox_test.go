@@ -312,14 +312,14 @@ func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 // TestSecretsFollowKeyRotations: after the evidence key and the data key are rotated, no record lacks a
 // valid tag, and the state has the secrets only under the new data key.
 func TestSecretsFollowKeyRotations(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true, Nodes: 2}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Inboxes: true, Nodes: 2, OwnRings: true}, func(w *threeRegions) {
 		bj, fz := w.Regions[beijing], w.Regions[fuzhou]
 		untagged := func() int { return inboxCount(t, bj, "untagged") + inboxCount(t, fz, "untagged") }
-		passTime(time.Minute) // the leader records the first keys
 		before := untagged()
 		for _, use := range []crypto.Use{crypto.UseEvidence, crypto.UseData} {
 			w.must(bj.Rotator.Start(t.Context(), ledger.KeyUse(use), "li"))
 			id := bj.Ledger.InForce().Keys.Rotation.New
+			w.must(regiontest.CopyKeys(bj.Nodes[1].Ring, bj.Nodes[0].Ring))
 			for range 10 {
 				w.payWithoutDelay()
 				passTime(3 * time.Second)
