@@ -236,6 +236,8 @@ type AuditRound struct {
 	Lines    []AuditRoundLine `json:"lines"`
 	// Transfers sums the bank transfers that the round asks this region to send, and to expect.
 	Transfers AuditTotals `json:"transfers"`
+	// UnconfirmedSince is the time of a round that lacks confirmations. Such a round is also marked as Disputed.
+	UnconfirmedSince time.Time `json:"unconfirmed_since,omitzero"`
 }
 
 // AuditRoundLine is what a round clears with one peer for days of one month.

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/spreadsheet"
@@ -33,6 +34,10 @@ type clearingCommands struct {
 }
 
 const clearingPath = "/admin/v1/clearing"
+
+// clearingTimeout bounds gateway clearing run. A round of 400 regions takes minutes, because its organizer limits the
+// rate at which it sends.
+const clearingTimeout = 15 * time.Minute
 
 type monthFlag struct {
 	Month string `placeholder:"YYYY-MM" help:"Month. Default: the last completed month."`

@@ -113,7 +113,11 @@ type answer struct {
 
 // exchangeCall makes a call and reads the whole answer. After an error it is unknown whether the call had an effect.
 func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	limit := adminTimeout
+	if c.path == clearingPath+"/run" {
+		limit = clearingTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	response, err := r.startCall(ctx, c)
 	if err != nil {

@@ -19,6 +19,9 @@ const (
 	// CatchUpTime is how long the leaders may need after a start to close days, clear them and raise alarms.
 	CatchUpTime = time.Hour
 
+	// stallTime is how long a round may lack confirmations without an alarm. The gateway raises it after two hours.
+	stallTime = 2*time.Hour + CatchUpTime
+
 	beijingOffset = 8 * time.Hour
 )
 
@@ -80,7 +83,8 @@ func (c *regionClearing) addLine(l client.AuditLine) {
 		c.recovered[l.Alarm.ID] = true
 	case l.Alarm != nil:
 		c.alarmed[l.Alarm.ID] = true
-		if l.Alarm.Open && slices.Contains([]string{"clearing_late", "day_disputed", "round_disputed"}, l.Alarm.What) {
+		if l.Alarm.Open &&
+			slices.Contains([]string{"clearing_late", "day_disputed", "round_disputed", "round_stalled"}, l.Alarm.What) {
 			c.warned[l.Alarm.ID] = true
 		}
 	}
@@ -181,6 +185,9 @@ func (p *checkRun) checkDay(c *regionClearing, key pairDay, d *dayBooks) {
 	case d.round != "" && other.round != "" && d.round != other.round:
 		p.report.addFailure(Clearing, "day %s is payable in round %s at %s and in round %s at %s", key.day, d.round, c.Code,
 			other.round, key.peer)
+	case d.round != "" && other.round == "" && other.dispute == "" && slices.ContainsFunc(peer.rounds,
+		func(r *client.AuditRound) bool { return r.ID == d.round && r.Payable }):
+		p.report.addFailure(Clearing, "round %s clears day %s at %s, but not at %s", d.round, key.day, c.Code, key.peer)
 	}
 }
 
@@ -213,7 +220,11 @@ func (p *checkRun) checkRounds(c *regionClearing) {
 }
 
 func (p *checkRun) checkStoppedRound(c *regionClearing, r *client.AuditRound) {
-	if !c.alarmed[r.ID] {
+	confirming := !r.UnconfirmedSince.IsZero() &&
+		(p.now.Sub(r.UnconfirmedSince) < stallTime || p.now.Sub(p.f.Started) < CatchUpTime)
+	if confirming {
+		c.warned[r.ID] = true // its days are being cleared
+	} else if !c.alarmed[r.ID] {
 		p.report.addFailure(Clearing, "%s: round %s must not be paid, but has no alarm event", c.Code, r.ID)
 	}
 	if !r.Disputed {

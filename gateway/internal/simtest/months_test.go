@@ -5,6 +5,7 @@ package simtest_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -28,6 +29,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/serving/exchange"
+	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/testnet/check"
@@ -121,6 +123,13 @@ func newMonths(t *testing.T, seed uint64) *months {
 	config := regiontest.Config{
 		Codes: m.codes, Clock: m.now, Timing: exchange.DefaultTiming(), Cores: map[federation.Region]adapters.Core{},
 		Like: map[federation.Region]federation.Region{guangzhou: regiontest.Beijing},
+	}
+	config.Directory = func(d *federation.DirectoryData) {
+		for i := range d.Members { // odd seeds have only line rounds; in even ones, at most Guangzhou lacks an inbox
+			if member := &d.Members[i]; seed%2 == 0 && (member.Code != guangzhou || seed%4 == 0) {
+				member.Protocol = federation.ProtocolInbox
+			}
+		}
 	}
 	config.Timing.Heartbeat, config.Timing.Unreachable = heartbeat, 3*heartbeat
 	for _, code := range []federation.Region{regiontest.Shanghai, regiontest.Fuzhou} {
@@ -252,6 +261,9 @@ func (m *months) rejectRounds() {
 		m.must(err)
 		for _, r := range statement.DoNotPay {
 			verdict, failed := c.PlanVerdict(m.t.Context(), r.ID, ledger.RoundRejected)
+			if errors.Is(failed, clearing.ErrUnconfirmed) {
+				continue
+			}
 			m.must(failed)
 			verdict.Operator = "operator"
 			_, failed = m.Regions[code].Put(m.t.Context(), verdict)

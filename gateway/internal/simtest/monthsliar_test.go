@@ -113,7 +113,8 @@ func (m *months) askAsLiar(to federation.Region, ask *ledger.ClearingAsk) string
 }
 
 // hoardRounds collects all signatures for the same days up to three times, and tells the parties each time that the
-// round is dropped. The last time, it may tell one party that the round is in force.
+// round is dropped. The last time, it may tell one party that the round is in force. A net round is then confirmed with
+// that party alone, which has to finish it.
 func (m *months) hoardRounds() {
 	for left := m.rng.IntN(3); left >= 0; left-- {
 		c := m.Regions[m.liar].Exchange.Clearer()
@@ -159,6 +160,12 @@ func (h *hoarder) ask(ctx context.Context, peer federation.Region, query []byte)
 	var ask ledger.ClearingAsk
 	if err := record.Decode(query, &ask); err != nil {
 		return nil, err
+	}
+	if ask.Confirmations != nil || ask.Confirm != nil && peer != h.deceived {
+		return nil, errDown
+	}
+	if ask.Sign != nil && ask.Sign.Net != nil && h.deceived != "" {
+		return h.m.Regions[h.m.liar].Exchange.Clearer().Ask(ctx, peer, query)
 	}
 	if r := h.assembleRound(); r != nil && ask.Drop == r.ID && peer == h.deceived {
 		query = record.Encode(&ledger.ClearingAsk{Keep: r})

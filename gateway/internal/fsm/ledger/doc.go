@@ -44,6 +44,7 @@
 //   - The supervision feed: apply_feed.go, records_feed.go.
 //   - Business days: apply_pairday.go, pairday.go, daydigest.go, daylist.go, records_pairday.go, records_daylist.go.
 //   - Clearing: clearing.go, apply_verdict.go, apply_irregular.go, records_clearing.go, records_irregular.go.
+//   - Net rounds: apply_netround.go, records_netround.go.
 //   - Statements and searches: statement.go, statementrows.go, view_find.go, view_search.go.
 //   - Evidence and archives: apply_evidence.go, apply_archive.go, subject.go, command_archive.go, records_request.go.
 //   - Alarm events and pauses: alarm.go, apply_alarm.go, apply_pause.go, records_alarm.go, records_pause.go.

@@ -72,6 +72,9 @@ func (a *StateExport) writeRounds(v ledger.View) error {
 
 func (a *StateExport) writeRound(r *ledger.Round, verdict ledger.RoundVerdict) {
 	line := client.AuditRound{ID: r.ID, Payable: verdict.IsPayable(), Disputed: verdict.Clears() && !verdict.IsPayable()}
+	if verdict.Why == ledger.RoundUnconfirmed {
+		line.UnconfirmedSince = r.At
+	}
 	for _, l := range r.Lines {
 		peer := l.FindPeer(a.c.Self)
 		if peer == "" {

@@ -111,6 +111,12 @@ declare namespace api {
     text: string;
     signatures: DaySignature[];
   }
+  interface ClearingProvince {
+    province: string;
+    sums: ClearingSums;
+    within?: string;
+    agent?: string;
+  }
   interface ClearingRest {
     peer: string;
     sums: ClearingSums;
@@ -136,6 +142,11 @@ declare namespace api {
     why?: string;
     by?: string;
     cleared: boolean;
+    provinces?: ClearingProvince[];
+    peer_provinces?: ClearingProvince[];
+    missing?: string[];
+    text?: string;
+    lines?: string;
   }
   interface ClearingSums {
     payable: string;

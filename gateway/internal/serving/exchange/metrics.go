@@ -150,6 +150,7 @@ var (
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,
 		ledger.AlarmClearingLate, ledger.AlarmDayDisputed, ledger.AlarmClaim, ledger.AlarmRoundDisputed,
+		ledger.AlarmRoundStalled,
 		ledger.AlarmTransferLate, ledger.AlarmSettlementDiffers,
 	}
 	parcelRefusals = []federation.Refusal{

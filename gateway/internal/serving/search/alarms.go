@@ -133,6 +133,13 @@ var alarmTexts = map[string]alarmText{
 		"Do not pay. Agree with the other parties, then run gateway clearing accept or gateway clearing reject.",
 		showClearing,
 	},
+	ledger.AlarmRoundStalled: {
+		"该清算批次两小时后仍未获得全部参与方的确认。", "Not all parties have confirmed this clearing round within two hours.",
+		"请勿付款。联系未确认的统筹区。如其无法恢复，与其他各方商定后执行 gateway clearing reject。",
+		"Do not pay. Contact the regions that have not confirmed it. If they cannot return, agree with the other parties " +
+			"and run gateway clearing reject.",
+		showClearing,
+	},
 	ledger.AlarmTransferLate: {
 		"该清算批次的转账未按时确认。", "A transfer of this clearing round was not confirmed in time.",
 		"向财务部门及对方核实是否已付款，再执行 gateway clearing confirm。",

@@ -139,7 +139,7 @@ func listDiffering(ours, theirs *ledger.ClearingTell) map[string][2]roundSide {
 	return rounds
 }
 
-// exchangeRounds fails only if the peer is unavailable or behind. A round that one side refuses holds up no other round.
+// exchangeRounds fails only if the peer is unavailable or behind. A round that one side refuses holds up no other.
 func (c *Clearer) exchangeRounds(
 	ctx context.Context, peer federation.Region, rounds map[string][2]roundSide, restores map[string]int,
 ) error {

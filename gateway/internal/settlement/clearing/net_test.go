@@ -152,7 +152,7 @@ func TestSettledPeersAreNotPolled(t *testing.T) {
 }
 
 // TestTransfersThroughProvinces: with an agent in the directory, a province's regions pay only that agent, even
-// if it has no lines. The statement has the gross amounts by province.
+// if it has no lines, and wait while it is absent. The statement has the gross amounts by province.
 func TestTransfersThroughProvinces(t *testing.T) {
 	t.Parallel()
 	withCountry(t, five, func(w *country) {
@@ -161,6 +161,18 @@ func TestTransfersThroughProvinces(t *testing.T) {
 		w.owe(w.day, fuzhou, beijing, 10_00)
 		w.owe(w.day, chengdu, xiamen, 3_00)
 		w.owe(w.day, xiamen, fuzhou, 1_00)
+		w.lose(func(d *delivery) bool { return d.to == fujian })
+		if absent := w.clearNow(beijing); !errors.Is(absent[xiamen], clearing.ErrAgent) {
+			w.t.Error(absent)
+		}
+		w.data.Members[1].Aliases = nil
+		w.publishDirectory()
+		direct := w.draftRound()
+		w.data.Members[1].Aliases = []string{"clearing:35"}
+		w.publishDirectory()
+		if direct.At = time.Now(); w.askToConfirm(*direct, beijing, chengdu) != string(clearing.ErrForm) {
+			w.t.Error("a round that bypasses the agent is confirmed")
+		}
 		w.clearNow(beijing)
 		w.wantRounds(1)
 		var got []string
@@ -496,7 +508,7 @@ func (w *country) replaceKey(member int) {
 	w.publishDirectory()
 }
 
-// TestRestoredPartyTakesTheRoundBack: whatever a restore has lost, and whoever notices, nothing is cleared twice.
+// TestRestoredPartyTakesTheRoundBack: whatever a restore has lost, nothing is cleared twice.
 func TestRestoredPartyTakesTheRoundBack(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"round", "days", "round of two", "revoked key", "own revoked key"} {

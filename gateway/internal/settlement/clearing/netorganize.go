@@ -15,7 +15,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -25,8 +24,8 @@ const (
 	stallMemory = 100 * 24 * time.Hour
 )
 
-// organizeNetRound clears the lines between the regions that have an inbox. If it is patient, it returns ErrBusy instead
-// of leaving out a region that is pledged to another round.
+// organizeNetRound clears the lines between the regions that have an inbox. If it is patient, it returns ErrBusy
+// instead of leaving out a region that is pledged to another round.
 func (c *Clearer) organizeNetRound(ctx context.Context, month date.Date, absent Absent, patient bool) error {
 	stallers, err := readState(ctx, c, c.listStallers)
 	if err != nil {
@@ -42,10 +41,7 @@ func (c *Clearer) organizeNetRound(ctx context.Context, month date.Date, absent 
 			maps.Copy(absent, unmatched)
 			return absent[c.Self]
 		}
-		r := c.planNetRound(month, leaveOutStallers(lines, stallers, absent), apart, func(p federation.Region) bool {
-			_, offered := offers[p]
-			return offered && absent[p] == nil && !stallers[p]
-		})
+		r := c.planNetRound(month, c.leaveOutStallers(lines, stallers, absent), apart)
 		if c.collectSignatures(ctx, r, absent) {
 			err = c.decideNetRound(ctx, r, absent)
 			maps.Copy(absent, unmatched)
@@ -79,22 +75,31 @@ func (c *Clearer) listStallers(v ledger.View) (map[federation.Region]bool, error
 	})
 }
 
-// leaveOutStallers returns the lines without those of stallers, unless no other lines are due.
-func leaveOutStallers(
+// leaveOutStallers returns the lines without those that need a staller, unless no other lines are due.
+func (c *Clearer) leaveOutStallers(
 	lines []ledger.ClearingLine, stallers map[federation.Region]bool, absent Absent,
 ) []ledger.ClearingLine {
-	stalls := func(l ledger.ClearingLine) bool { return stallers[l.A] || stallers[l.B] }
-	if !slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool { return !stalls(l) }) {
+	late := Absent{}
+	for _, peer := range c.listPeers() {
+		if agent := c.findAgent(peer); stallers[peer] && peer != c.findAgent(c.Self) ||
+			stallers[agent] && agent != c.findAgent(c.Self) {
+			late[peer] = ErrStalled
+		}
+	}
+	others := slices.DeleteFunc(slices.Clone(lines), func(l ledger.ClearingLine) bool {
+		return late[l.A] != nil || late[l.B] != nil
+	})
+	if len(others) == 0 {
 		return lines
 	}
 	for _, l := range lines {
 		for _, region := range []federation.Region{l.A, l.B} {
-			if stallers[region] {
+			if late[region] != nil {
 				absent[region] = ErrStalled
 			}
 		}
 	}
-	return slices.DeleteFunc(lines, stalls)
+	return others
 }
 
 // fetchOffer returns the valid lines that a region offers for a net round.
@@ -139,7 +144,8 @@ func (c *Clearer) collectOffers(
 type claims map[ledger.ClearingLine][2]ledger.ClearingLine
 
 // matchOffers returns the lines that both their regions offer, the pairs and months in which they disagree, and the
-// regions that are blamed for those. A region is made absent if its disagreements do not fit into the round.
+// regions that are blamed for those. A region is made absent if its disagreements do not fit into the round, or if
+// its province's agent is absent.
 func (c *Clearer) matchOffers(
 	offers map[federation.Region][]ledger.ClearingLine, absent Absent,
 ) ([]ledger.ClearingLine, []ledger.ClearingLine, Absent) {
@@ -157,6 +163,11 @@ func (c *Clearer) matchOffers(
 	differing := maps.Clone(all)
 	maps.DeleteFunc(differing, func(_ ledger.ClearingLine, both [2]ledger.ClearingLine) bool { return both[0] == both[1] })
 	blamed := c.blameRegions(differing, absent)
+	for region := range offers {
+		if absent[region] == nil && absent[c.findAgent(region)] != nil {
+			absent[region] = ErrAgent
+		}
+	}
 	var agreed, apart []ledger.ClearingLine
 	for key, both := range all {
 		switch {
@@ -207,25 +218,21 @@ func (all claims) findWorst() federation.Region {
 	})
 }
 
-// planNetRound makes the round of sorted lines. The agent of a party's province takes part even without lines, if it
-// is available.
-func (c *Clearer) planNetRound(
-	month date.Date, lines, apart []ledger.ClearingLine, isAvailable func(federation.Region) bool,
-) *ledger.Round {
+// planNetRound makes the round of sorted lines. The agent of a line's province takes part even without lines.
+func (c *Clearer) planNetRound(month date.Date, lines, apart []ledger.ClearingLine) *ledger.Round {
 	byParty := map[federation.Region][]ledger.ClearingLine{c.Self: nil}
 	for _, l := range lines {
 		byParty[l.A], byParty[l.B] = append(byParty[l.A], l), append(byParty[l.B], l)
 	}
 	for _, party := range slices.Collect(maps.Keys(byParty)) {
-		agent, _ := c.Ledger.InForce().Directory.Resolve(agentAlias + province.Of(string(party)))
-		if isAvailable(agent) && byParty[agent] == nil {
+		if agent := c.findAgent(party); agent != "" && byParty[party] != nil && byParty[agent] == nil {
 			byParty[agent] = nil
 		}
 	}
 	r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond), Net: &ledger.NetRound{}}
 	for _, party := range slices.Sorted(maps.Keys(byParty)) {
 		p := c.makePosition(party, byParty[party])
-		p.Agent = c.isAgent(party)
+		p.Agent = c.findAgent(party) == party
 		r.Net.Positions = append(r.Net.Positions, p)
 	}
 	r.Net.Apart = slices.DeleteFunc(apart, func(l ledger.ClearingLine) bool {

@@ -33,9 +33,14 @@ func (c *Clearer) isNetPeer(peer federation.Region) bool {
 		f.Directory.HasInbox(peer)
 }
 
-func (c *Clearer) isAgent(region federation.Region) bool {
-	agent, _ := c.Ledger.InForce().Directory.Resolve(agentAlias + province.Of(string(region)))
-	return agent == region
+// findAgent returns the agent of a region's province, or nothing. An agent must be in that province and have an inbox.
+func (c *Clearer) findAgent(region federation.Region) federation.Region {
+	code := province.Of(string(region))
+	agent, _ := c.Ledger.InForce().Directory.Resolve(agentAlias + code)
+	if province.Of(string(agent)) != code || !c.isNetPeer(agent) {
+		return ""
+	}
+	return agent
 }
 
 func appendPosition(text []byte, p *ledger.ClearingPosition) []byte {
@@ -173,9 +178,12 @@ func (c *Clearer) isNetSound(from federation.Region, r *ledger.Round) bool {
 		areSettled(nets, r.Transfers[:netted]) && r.ID == c.nameRound(r)
 }
 
-// followsDirectory reports whether all parties have an inbox, and the agents are those that the federation has chosen.
+// followsDirectory reports whether all parties have an inbox, and all money goes through the agents that the
+// federation has chosen.
 func (c *Clearer) followsDirectory(r *ledger.Round) bool {
 	return !slices.ContainsFunc(r.Net.Positions, func(p ledger.ClearingPosition) bool {
-		return !c.isNetPeer(p.Region) || p.Agent != c.isAgent(p.Region)
+		agent := c.findAgent(p.Region)
+		return !c.isNetPeer(p.Region) || p.Agent != (agent == p.Region) ||
+			agent != "" && p.Payable != p.Receivable && r.FindPosition(agent) == nil
 	})
 }

@@ -161,7 +161,7 @@ func (c *Clearer) takeNetTurn(
 	}
 	memory.postponed = 0
 	for peer := range asked {
-		if why := absent[peer]; why != nil && !errors.Is(why, ErrStalled) {
+		if why := cmp.Or(absent[peer], absent[c.Self]); why != nil && !errors.Is(why, ErrStalled) {
 			memory.leftOut[peer] = c.Now()
 		}
 	}

@@ -22,6 +22,7 @@ const (
 	ErrItem       Error = "item"
 	ErrEnd        Error = "end"
 
+	ErrAgent       Error = "agent"
 	ErrBehind      Error = "behind"
 	ErrStalled     Error = "stalled"
 	ErrUnconfirmed Error = "unconfirmed"
@@ -56,6 +57,11 @@ var errorWords = map[Error][2]string{
 	ErrMarked: {
 		"This region has already confirmed the transfer. See gateway clearing show.",
 		"本统筹区已确认过，请查看 gateway clearing show。",
+	},
+	ErrAgent: {
+		"The transfers of the region's province go through an agent that cannot take part. Try again when that agent is " +
+			"available.",
+		"该统筹区所在省份的省级清算方未能参与清算，请在其恢复后重试。",
 	},
 	ErrBehind: {
 		"The region has lost an earlier round. Run gateway clearing run there, and then try again.",

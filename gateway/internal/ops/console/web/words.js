@@ -146,6 +146,7 @@ const terms = new Map(
     round_dropped: "清算批次已放弃",
     round_overlaps: "清算批次重复",
     round_unverified: "清算签名无法验证",
+    round_stalled: "清算批次确认停滞",
     round_disputed: "清算批次有争议",
     transfer_late: "清算转账逾期",
     premium_twice: "保费重复扣缴",

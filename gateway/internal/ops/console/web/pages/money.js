@@ -105,10 +105,19 @@ function tabulateStopped(c) {
     ["dropped", t("发起方已放弃", "Dropped by its organizer")],
     ["overlaps", t("与已清算日重叠", "Overlaps cleared days")],
     ["unverified", t("签名无法验证", "Signatures cannot be verified")],
+    ["unconfirmed", t("尚待各方确认", "Not confirmed by all regions")],
     ["disputed", t("有争议", "Disputed")],
     ["rejected", t("已作废", "Rejected by operators")],
   ]);
-  const next = c.do_not_pay?.find((r) => r.why !== "rejected");
+  const next = c.do_not_pay?.find((r) => r.why !== "rejected" && r.why !== "unconfirmed");
+  const missing = c.do_not_pay?.find((r) => r.why === "unconfirmed")?.missing ?? [];
+  const waiting =
+    missing.length > 0 &&
+    drawNote(
+      "warn",
+      t(`尚未确认的地区（${missing.length}）：`, `Regions that have not confirmed (${missing.length}): `),
+      missing.slice(0, 10).map(nameRegion).join(", "),
+    );
   const table = {
     title: t("不得付款的批次", "Do not pay these rounds"),
     header: [t("批次", "Round"), t("原因", "Reason"), t("发起方", "Organizer"), t("全部划款", "All transfers")],
@@ -119,6 +128,7 @@ function tabulateStopped(c) {
       { yuan: r.amount },
     ]),
     below: next && [
+      waiting,
       h(
         "p.muted",
         {},
@@ -130,7 +140,7 @@ function tabulateStopped(c) {
       ["reject", "accept"].map((verb) => drawCommand(`gateway clearing ${verb} ${next.id} --admin URL`)),
     ],
   };
-  return c.do_not_pay ? [table] : [];
+  return c.do_not_pay ? [{ ...table, below: table.below ?? waiting }] : [];
 }
 
 /** @type {(c: api.Clearing) => Table[]} */
@@ -228,6 +238,15 @@ function tabulateRound(r) {
   };
 }
 
+/** @type {(r: api.ClearingRound) => Table} */
+function tabulateProvinces(r) {
+  return {
+    title: t("各省跨省往来 · ", "Between provinces · ") + formatTime(r.at),
+    header: [t("省", "Province"), t("省级清算方", "Agent"), ...nameSums()],
+    rows: (r.provinces ?? []).map((p) => [p.province, p.agent ? nameRegion(p.agent) : "—", ...listSums(p.sums)]),
+  };
+}
+
 /** @type {(o: api.Overview) => Table[]} */
 function listTables(o) {
   const held = {
@@ -256,6 +275,7 @@ function listTables(o) {
     tabulateUncleared(c),
     tabulateTransfers(c),
     ...(c.rounds ?? []).map(tabulateRound),
+    ...(c.rounds ?? []).filter((r) => r.provinces && r.provinces.length < r.positions.length).map(tabulateProvinces),
     held,
   ];
 }
