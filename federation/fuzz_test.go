@@ -122,3 +122,30 @@ func FuzzDirectory(f *testing.F) {
 		}
 	})
 }
+
+// FuzzInboxRecord: no record makes the reader panic, and only an unchanged record has its sender's tag.
+func FuzzInboxRecord(f *testing.F) {
+	w := newSetup(f)
+	mac := func(key []byte, parts ...[]byte) [federation.HashSize]byte {
+		return w.Root.Hash(append([][]byte{key}, parts...)...)
+	}
+	secret := bytes.Repeat([]byte{7}, federation.SecretSize)
+	parcel := w.pack(f, w.testContent(shanghai, 1))
+	tagged := federation.TagRecord(mac, secret, parcel)
+	for _, record := range [][]byte{
+		tagged, tagged[:len(tagged)/2], parcel, federation.TagRecord(mac, nil, parcel),
+		federation.TagRecord(mac, []byte("another secret"), parcel),
+		append(bytes.Clone(tagged[:len(tagged)-1]), ^parcel[len(parcel)-1]),
+	} {
+		f.Add(record)
+	}
+	f.Fuzz(func(t *testing.T, record []byte) {
+		r, err := federation.ReadInboxRecord(record)
+		if err != nil && !isRefused(err) {
+			t.Fatal(err)
+		}
+		if has := err == nil && r.HasTag(mac, secret); has != bytes.Equal(record, tagged) || r.HasTag(mac, nil) {
+			t.Fatalf("HasTag is %v", has)
+		}
+	})
+}
