@@ -112,6 +112,9 @@ func (n Needs) Script(brokers []string) string {
 	return out.String()
 }
 
+// findAttempts is how often Make asks for the controller. A first login can take longer than one request may.
+const findAttempts = 5
+
 // Make creates the topics, ACLs and quota that are missing, and changes none that exist. The bus's user must be allowed
 // to do so. Errors: ErrBus with what was refused, ErrClosed, the context's.
 func (b *Bus) Make(ctx context.Context, n Needs) error {
@@ -120,7 +123,12 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 		return err
 	}
 	defer cancel()
-	if _, err = b.layout.fetch(inner, &metadata.Request{}); err != nil { // finds the controller
+	for range findAttempts {
+		if _, err = b.layout.fetch(inner, &metadata.Request{}); !errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+	}
+	if err != nil {
 		return b.callError(ctx, b.troubleOf("", err))
 	}
 	if err = b.createTopics(inner, n.Topics, n.Replicas); err != nil {
