@@ -82,6 +82,8 @@ func TestManyPeersInBrowser(t *testing.T) {
 	b.see("#peer-problems", "示例1市", "专用主题")
 	b.await(`document.querySelectorAll(".province:not([open])").length == 19`)
 	b.takePictures("peers-399")
+	b.click("#province-33 summary")
+	b.see("#province-33 table", "330100")
 	for text, found := range map[string]int{"3502": 1, "示例398": 1, "province 35": 21, "nowhere": 0} {
 		b.await(`!$("[name=peer]").focus() && !$("[name=peer]").select()`)
 		b.await(`document.execCommand("insertText", false, %q)`, text)

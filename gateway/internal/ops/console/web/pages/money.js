@@ -57,6 +57,7 @@ function tabulateDays(days, o) {
   // A peer that was never compared has a row too: silence is no agreement. With an inbox, an empty day has no record.
   const inboxes = new Set(o.neighbours.filter((n) => n.route === "inbox").map((n) => n.region));
   const unknown = [...new Set(days.map((d) => d.peer))]
+    .filter((peer) => !hasManyPeers(o) || !inboxes.has(peer))
     .filter((peer) => !days.some((d) => d.peer === peer && d.day === yesterday))
     .map((peer) => ({ peer, day: yesterday, state: "open", overdue: false, found: 0 }));
   /** @type {api.Day[]} */

@@ -124,11 +124,13 @@ const drawRow = (n) => [
 /** @param {api.Neighbour[]} peers */
 function drawProvinces(peers) {
   const groups = groupByProvince(peers);
-  const open = groups.length <= openProvincesMax;
-  return groups.map(([code, members]) =>
-    h(
+  const few = groups.length <= openProvincesMax;
+  return groups.map(([code, members]) => {
+    const id = `province-${code}${few ? "-found" : ""}`;
+    const open = document.getElementById(id)?.hasAttribute("open") ?? few;
+    return h(
       "details.province",
-      { id: `province-${code}${open ? "-found" : ""}`, open },
+      { id, open, ontoggle: redraw },
       h(
         "summary",
         {},
@@ -136,9 +138,9 @@ function drawProvinces(peers) {
         h("b", {}, members[0]?.province ? say(members[0].province) : code),
         h("small", {}, summarizePeers(members)),
       ),
-      drawTable(listHeader(), members.map(drawRow)),
-    ),
-  );
+      open && drawTable(listHeader(), members.map(drawRow)), // hidden rows would slow down every redraw
+    );
+  });
 }
 
 /** @type {(o: api.Overview, found: number) => HTMLElement} */
