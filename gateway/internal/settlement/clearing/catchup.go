@@ -53,6 +53,7 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 	waited := c.Now().Sub(pledge.At)
 	lapsed := c.keepsVerdicts() && waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
 	switch {
+	case pledge.Organizer == c.Self && pledge.Net != nil && !eager && waited < signWithin: // an operator's run is at work
 	case pledge.Organizer == c.Self:
 		err = c.dropRound(ctx, &pledge)
 	case over || pledge.ID != "" && (lapsed || at < 0):
@@ -159,11 +160,15 @@ func (c *Clearer) exchangeRounds(
 		case !refused || refusal == ErrSilent || refusal == ErrVersion:
 			return err
 		default:
-			c.Audit("round_refused", slog.String("peer", string(peer)), slog.String("reason", string(refusal)),
-				slog.String("round", id))
+			c.auditRefusal(peer, refusal, id)
 		}
 	}
 	return behind
+}
+
+func (c *Clearer) auditRefusal(peer federation.Region, why Error, id string) {
+	c.Audit("round_refused", slog.String("peer", string(peer)), slog.String("reason", string(why)),
+		slog.String("round", id))
 }
 
 func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id string, here, there roundSide) error {

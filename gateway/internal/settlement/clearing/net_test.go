@@ -366,7 +366,7 @@ func TestStalledRound(t *testing.T) {
 	})
 }
 
-// rename gives a changed round its ID, from the text that docs/operations/clearing.md describes, and returns the text.
+// rename gives a changed round its ID, and returns the text behind it.
 func rename(r *ledger.Round) []byte {
 	month := r.Month.String()[:7]
 	text := fmt.Appendf(nil, "gongji clearing 2\nmonth %s organizer %s at %s fewest %t\n", month, r.Organizer,

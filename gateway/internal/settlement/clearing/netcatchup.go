@@ -75,7 +75,10 @@ func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, t
 	case head.Missing > 0:
 		return nil
 	case head.Pair != there.head.Pair:
-		err, stopped = c.disputeRound(ctx, c.Self, r.ID), stopped || r.verdict.Why == ""
+		if r.verdict.Why == "" {
+			c.auditRefusal(peer, ErrDiffers, r.ID)
+			err, stopped = c.disputeRound(ctx, c.Self, r.ID), true
+		}
 	case there.stopped:
 		err = c.disputeRound(ctx, peer, r.ID)
 	}

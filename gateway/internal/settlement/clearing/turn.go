@@ -40,7 +40,7 @@ const (
 // turnMemory is what a leader remembers between its runs. A new leader only repeats some queries.
 type turnMemory struct {
 	swept     date.Date                       // the day on which this region last organized for others
-	compared  map[federation.Region]string    // the rounds with lines of a peer when the two last compared
+	compared  map[federation.Region]string    // the rounds for which a peer was last compared
 	leftOut   map[federation.Region]time.Time // when a peer with due lines was last left out
 	postponed int                             // runs in a row that have waited for pledged regions
 }
@@ -71,10 +71,30 @@ func (c *Clearer) Run(ctx context.Context) error {
 // findRank counts the peers whose turn comes earlier: those that reach more regions, then those with lower codes.
 func (c *Clearer) findRank() int {
 	peers, dir := c.listPeers(), c.Ledger.InForce().Directory
-	reach := len(peers)
-	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
-		return cmp.Or(reach-len(dir.Peers(p)), cmp.Compare(p, c.Self)) > 0
+	if len(peers) == 0 {
+		return 0
+	}
+	inboxes := len(slices.DeleteFunc(slices.Clone(dir.Members()), func(m federation.Member) bool {
+		return !dir.HasInbox(m.Code)
 	}))
+	own := countReach(dir, c.Self, inboxes)
+	return len(slices.DeleteFunc(peers, func(p federation.Region) bool {
+		return cmp.Or(own-countReach(dir, p, inboxes), cmp.Compare(p, c.Self)) > 0
+	}))
+}
+
+// countReach counts a member's peers without listing them, which would take too long for each of hundreds of members.
+func countReach(dir *federation.Directory, member federation.Region, inboxes int) int {
+	reach := 0
+	if dir.HasInbox(member) {
+		reach = inboxes - 1
+	}
+	for _, lane := range dir.Lanes(member) {
+		if lane.From == member && !dir.ByInbox(member, lane.To) {
+			reach++
+		}
+	}
+	return reach
 }
 
 // findTurn returns how long a region of a rank lets the others go first.
@@ -169,7 +189,7 @@ func (c *Clearer) takeNetTurn(
 }
 
 // compareActive compares with all peers without an inbox, with a sample of the others, and with those for which there
-// is a reason. Each peer is compared once after a net round with it, to check that both have cleared the same lines.
+// is a reason. A new leader also compares once with each past peer, in case this region was restored.
 func (c *Clearer) compareActive(
 	ctx context.Context, memory *turnMemory, waiting []ledger.ClearingLine,
 ) (Absent, error) {
@@ -182,8 +202,8 @@ func (c *Clearer) compareActive(
 			for _, peer := range c.listConcerned(r) {
 				active[peer] = true
 			}
-			for i := 0; r.Net != nil && r.isShared() && i < len(r.Lines); i++ {
-				shared[r.Lines[i].FindPeer(c.Self)] += r.ID
+			for _, peer := range c.listWitnesses(r) {
+				shared[peer] += r.ID
 			}
 		})
 	})
@@ -204,6 +224,22 @@ func (c *Clearer) compareActive(
 		maps.Copy(memory.compared, shared)
 	}
 	return absent, err
+}
+
+// listWitnesses lists the parties with which this region compares once after a round has become payable. In a net
+// round, they must have cleared the same lines with this region. In a line round, none of them may have dropped it.
+func (c *Clearer) listWitnesses(r *storedRound) []federation.Region {
+	if !r.isShared() {
+		return nil
+	}
+	if r.Net == nil {
+		return r.ListParties()
+	}
+	peers := make([]federation.Region, len(r.Lines))
+	for i := range r.Lines {
+		peers[i] = r.Lines[i].FindPeer(c.Self)
+	}
+	return peers
 }
 
 // listConcerned lists the parties with which this region has unfinished business about a round.
