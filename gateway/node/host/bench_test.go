@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -59,22 +58,6 @@ func (p *province) startChild(line string) *exec.Cmd {
 	return child
 }
 
-// readUsage returns seconds of CPU and resident MiB, as the mean of the hosts.
-func (p *province) readUsage() (float64, float64) {
-	var sums [2]float64
-	for m := range machines {
-		text := p.askMonitor(m, "/metrics")
-		for i, name := range []string{"process_cpu_seconds_total", "process_resident_memory_bytes"} {
-			var value float64
-			_, rest, _ := strings.Cut(text, "\n"+name)
-			_, err := fmt.Sscan(rest, &value)
-			p.check(err)
-			sums[i] += value / machines
-		}
-	}
-	return sums[0], sums[1] / (1 << 20)
-}
-
 // BenchmarkRegions has the figures of docs/performance.md: three processes with a node of every region each, under
 // the same number of payers however many regions there are. Run it with -benchtime 1x.
 func BenchmarkRegions(b *testing.B) {
@@ -99,13 +82,15 @@ func BenchmarkRegions(b *testing.B) {
 				p.startChild("spin")
 			}
 			began := time.Now()
-			p.startChild(p.hostLine(0))
-			p.startChild(p.hostLine(1))
-			last := p.startChild(p.hostLine(2))
+			var hosts []*exec.Cmd
+			for m := range machines {
+				hosts = append(hosts, p.startChild(p.hostLine(m)))
+			}
+			last := hosts[machines-1]
 			p.awaitReady(codes)
 			b.ReportMetric(time.Since(began).Seconds(), "s-until-ready")
 			p.awaitSpread(regions, machines)
-			measurePayments(b, p, codes)
+			measurePayments(b, p, codes, hosts)
 
 			began = time.Now()
 			p.check(last.Process.Kill())
@@ -141,11 +126,11 @@ func createFamilies(p *province, codes []string) map[client.Person]*client.Clien
 	return children
 }
 
-func measurePayments(b *testing.B, p *province, codes []string) {
+func measurePayments(b *testing.B, p *province, codes []string, hosts []*exec.Cmd) {
 	b.Helper()
 	children := createFamilies(p, codes)
-	measureIdle(b, p)
-	before, _ := p.readUsage()
+	measureIdle(b, p, hosts)
+	before, _ := p.readUsage(hosts)
 	var (
 		mu     sync.Mutex
 		payers sync.WaitGroup
@@ -169,7 +154,7 @@ func measurePayments(b *testing.B, p *province, codes []string) {
 		b.FailNow()
 	}
 	b.ReportMetric(float64(len(times))/time.Since(began).Seconds(), "payments/s")
-	after, memory := p.readUsage()
+	after, memory := p.readUsage(hosts)
 	slices.Sort(times)
 	b.ReportMetric(float64(times[len(times)*99/100].Milliseconds()), "p99-ms")
 	b.ReportMetric(1000*machines*(after-before)/float64(len(times)), "cpu-ms/payment")

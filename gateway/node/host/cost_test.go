@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -56,19 +57,30 @@ func spin() int {
 	return 0
 }
 
-// readOwnCPU returns the CPU seconds of this process, which runs the broker.
-func (p *province) readOwnCPU() float64 {
-	own := prometheus.NewRegistry()
-	own.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	families, err := own.Gather()
+// readProcess returns the CPU seconds and the resident MiB of a process. It asks the operating system, because a scrape
+// of a host with many regions costs more than its idle work.
+func (p *province) readProcess(pid int) (float64, float64) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{
+		PidFn: func() (int, error) { return pid, nil }, ReportErrors: true,
+	}))
+	families, err := registry.Gather()
 	p.check(err)
+	values := map[string]float64{}
 	for _, f := range families {
-		if f.GetName() == "process_cpu_seconds_total" {
-			return f.GetMetric()[0].GetCounter().GetValue()
-		}
+		values[f.GetName()] = f.GetMetric()[0].GetCounter().GetValue() + f.GetMetric()[0].GetGauge().GetValue()
 	}
-	p.t.Fatal("this system does not report the CPU time of a process")
-	return 0
+	return values["process_cpu_seconds_total"], values["process_resident_memory_bytes"] / (1 << 20)
+}
+
+// readUsage is like readProcess, for the mean of the hosts.
+func (p *province) readUsage(hosts []*exec.Cmd) (float64, float64) {
+	var cpu, memory float64
+	for _, h := range hosts {
+		seconds, mib := p.readProcess(h.Process.Pid)
+		cpu, memory = cpu+seconds/machines, memory+mib/machines
+	}
+	return cpu, memory
 }
 
 // awaitReady waits until /readyz of every node succeeds. A node that has been ready once is not asked again.
@@ -91,21 +103,22 @@ func (p *province) awaitReady(codes []string) {
 	}
 }
 
-// measureIdle reports the cost of a period without payments. It includes one scrape of each host's metrics.
-func measureIdle(b *testing.B, p *province) {
+// measureIdle reports the cost of a period without payments. The broker runs in this process.
+func measureIdle(b *testing.B, p *province, hosts []*exec.Cmd) {
 	b.Helper()
 	<-time.After(*idleTime / 2) // for the work that the start and the grants have left
-	hosts, _ := p.readUsage()
-	began, own := time.Now(), p.readOwnCPU()
+	began := time.Now()
+	before, _ := p.readUsage(hosts)
+	brokerBefore, _ := p.readProcess(os.Getpid())
 	connections, metadata := p.broker.connections.Load(), p.broker.metadata.Load()
 	<-time.After(*idleTime)
 	seconds := time.Since(began).Seconds()
-	own = p.readOwnCPU() - own
+	broker, _ := p.readProcess(os.Getpid())
 	b.ReportMetric(float64(p.broker.connections.Load()), "kafka-connections")
 	b.ReportMetric(float64(p.broker.connections.Load()-connections)/seconds, "idle-kafka-connections/s")
 	b.ReportMetric(float64(p.broker.metadata.Load()-metadata)/seconds, "idle-metadata-requests/s")
-	after, memory := p.readUsage()
-	b.ReportMetric(100*(after-hosts)/seconds, "idle-%core/host")
-	b.ReportMetric((machines*(after-hosts)+own)/seconds, "idle-cores-with-broker")
+	after, memory := p.readUsage(hosts)
+	b.ReportMetric(100*(after-before)/seconds, "idle-%core/host")
+	b.ReportMetric((machines*(after-before)+broker-brokerBefore)/seconds, "idle-cores-with-broker")
 	b.ReportMetric(memory, "idle-MiB/host")
 }
