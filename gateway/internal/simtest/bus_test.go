@@ -93,6 +93,7 @@ func (f *busFaults) drawFaults(rng *rand.Rand) (lose, repeat, late, spoil bool, 
 // faultyBus is the Kafka bus of one node, from its start to its crash, with the faults of busFaults.
 type faultyBus struct {
 	w     *world
+	from  federation.Region
 	inner *kafkabus.Bus
 
 	mu  sync.Mutex
@@ -101,7 +102,7 @@ type faultyBus struct {
 
 var _ federation.Bus = (*faultyBus)(nil)
 
-func (w *world) newBus(end *endpoint, logger *slog.Logger, seed uint64) (*faultyBus, error) {
+func (w *world) newBus(end *endpoint, from string, logger *slog.Logger, seed uint64) (*faultyBus, error) {
 	inner, err := kafkabus.New(kafkabus.Options{
 		Brokers: []string{brokerAddr}, CreateTopics: true, ClientID: end.host, Logger: logger, FetchWait: time.Second,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return w.net.dial(ctx, end, address) },
@@ -109,13 +110,15 @@ func (w *world) newBus(end *endpoint, logger *slog.Logger, seed uint64) (*faulty
 	if err != nil {
 		return nil, err
 	}
-	return &faultyBus{w: w, inner: inner, rng: rand.New(rand.NewPCG(seed, 0x627573))}, nil
+	return &faultyBus{w: w, from: federation.Region(from), inner: inner, rng: rand.New(rand.NewPCG(seed, 0x627573))}, nil
 }
 
 // Publish publishes a message, or applies the faults that are drawn for it.
 func (b *faultyBus) Publish(ctx context.Context, l federation.Lane, value []byte) error {
-	if r := b.w.findRegion(string(l.From)); r != nil && r.liar.Load() != nil {
-		value = r.liar.Load().falsifyParcel(l, value)
+	for _, r := range b.w.regions {
+		if lie := r.liar.Load(); lie != nil {
+			value = lie.interceptRecord(b.from, l, value)
+		}
 	}
 	b.mu.Lock()
 	lose, repeat, late, spoil, by := b.w.busFaults.drawFaults(b.rng)
@@ -136,7 +139,11 @@ func (b *faultyBus) Publish(ctx context.Context, l federation.Lane, value []byte
 	case repeat:
 		b.publishLater(l, value, by)
 	}
-	return b.inner.Publish(ctx, l, value)
+	err := b.inner.Publish(ctx, l, value)
+	if err == nil && l.IsInbox() {
+		b.w.tap.keep(l.To, value)
+	}
+	return err
 }
 
 // publishLater publishes a message after a delay; if the bus has been closed by then the message is lost.

@@ -10,6 +10,18 @@
 // between machines have a delay and can be cut. Each node has its own clock. The API is called directly instead of
 // through a socket. Everything runs in one testing/synctest bubble, so ten minutes of virtual time take a few seconds.
 //
+// # Routes
+//
+// The seed selects the topics that the regions use, in TestSim and in the drills:
+//
+//   - inboxes: Every member has an inbox from the start. Most seeds use this plan.
+//   - isolated: Every member has an inbox, and two regions keep their pair topics with kafka.pair_topics.
+//   - changeover: One region starts with pair topics. At a random moment under load, a new directory raises its
+//     protocol, and a later one removes its pair entries. The regions receive each version some seconds apart.
+//   - pairs: No member has an inbox.
+//
+// At the end of a run, every link must use the topics that the newest directory and the configuration specify.
+//
 // # Workload and faults
 //
 // Before a run starts, the seed generates a payment plan and a fault plan. The payment plan specifies who pays, how
@@ -24,6 +36,8 @@
 //   - Clocks jump by seconds or by a year.
 //   - The broker loses, duplicates and delays acknowledged records, becomes unreachable, or loses all topics.
 //   - The core system responds late, twice, or not at all.
+//   - A fourth member floods each inbox with junk, with parcels that it has forged in honest names, and with damaged,
+//     misdirected and replayed records. No region may audit one of them as a rejected parcel of an honest peer.
 //
 // A seed reproduces the plans, but not the order in which goroutines run. So far, that has been enough to reproduce
 // failures.
@@ -78,13 +92,16 @@
 //
 //   - upgrade: The nodes are upgraded one by one. A node with upgrade.hold represents the older program. While any
 //     member has that setting, whether it is running or not, it receives no newer command and the effects version is
-//     unchanged. Afterward, the effects version increases.
+//     unchanged. Afterward, the effects version increases, and in a changeover the region then gets its inbox. The
+//     nodes of a region that has an inbox from the start are only restarted one by one.
 //   - members: A member is replaced while a node is down, is partitioned or crashes. The region never has fewer voters
 //     than before, and the change finishes while the fault lasts. The new member can serve archived evidence.
 //   - backup: The region is backed up after evidence has been removed from its state. It then loses all disks and is
 //     restored. It has the same balances and the same evidence, and payments continue.
 //   - reads (without payments): Leadership is transferred while the leader receives messages from the other nodes late
 //     or not at all. The old leader serves no read that began after the new leader was elected.
+//   - flood (without other faults): One node gets 8,000 records of a flood in five seconds. None of its counters of
+//     rejected, repeated, dropped or delayed traffic may rise for an honest peer.
 //   - recovery: See the next section.
 //
 // # Lost regions
@@ -93,7 +110,8 @@
 // age, with or without the subsequent log. The region uses the embedded account store, or a core system with or without
 // the optional recovery calls. Some runs lose two regions together, lose one around midnight, or restore a backup from
 // before a month was cleared. In some runs, the old nodes stay connected or return later, and must stop. In others, a
-// peer forges, alters, replays and withholds messages.
+// peer forges, alters, replays and withholds messages, or the inboxes are flooded. A peer may also be down until the
+// recovery has finished. Only the records that Kafka has kept then prevent a second payment for a request.
 //
 // Operators use only the three recovery steps, and identify the payers of unattributed holds. Platforms then retry
 // every payment and refund with its request ID. Package testnet/check verifies all invariants. The drill also checks
@@ -120,16 +138,18 @@
 // # Limits
 //
 // A single process cannot show what happens when a process is killed, or when a real disk is full or hangs. The
-// testnet's multi-process tests cover those cases. The simulation has no TLS, and the nodes of a region share one key
-// ring. Archives and backups exist only in drills, in a real folder that loses nothing in a crash. The recovery drill
-// copies snapshots and log entries itself, whereas the testnet's lose_region fault uses the real continuous backup.
-// That drill has no premiums, and its runs with a dishonest peer have no families. Only the reference model tests
-// top-ups across the turn of a year.
+// testnet's multi-process tests cover those cases. The simulation has no TLS and no ACLs. Computing takes no virtual
+// time, so a flood cannot show the effect of a busy processor. "testnet bench" measures that. The nodes of a region
+// share one key ring. Archives and backups exist only in drills, in a real folder that loses nothing in a crash. The
+// recovery drill copies snapshots and log entries itself, whereas the testnet's lose_region fault uses the real
+// continuous backup. That drill has no premiums, and its runs with a dishonest peer have no families. Only the
+// reference model tests top-ups across the turn of a year.
 //
 // # Test flags
 //
 //   - -seeds N runs seeds 1 to N.
 //   - -seed S runs only seed S.
+//   - -routes P uses the plan P for every seed.
 //   - -story prints all events, even if the run passes.
 //   - -families=false leaves out the families.
 //   - -mutants runs the planted bugs.

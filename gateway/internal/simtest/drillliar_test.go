@@ -56,6 +56,7 @@ type liar struct {
 	mu       sync.Mutex
 	rng      *rand.Rand
 	lies     int
+	secret   []byte               // that the victim has given the peer for its inbox
 	lastPage []ledger.KeptMessage // the last true one
 }
 
@@ -67,23 +68,44 @@ func (d *drill) startLying(c *lostCluster) *liar {
 	peer := pickOne(d.rng, slices.DeleteFunc(slices.Clone(d.regions), func(r *region) bool { return r == c.region }))
 	l := &liar{
 		kind: d.loss.lie, peer: peer, victim: c.region, events: d.events, rng: d.newRandom(),
+		dir:    d.firstDirectory,
 		sealer: &regionSealer{emm.New(), peer.ring}, opener: &regionSealer{emm.New(), c.region.ring},
 		grant: d.grants[slices.IndexFunc(d.grants, func(g grantFacts) bool { return g.payer.Region == c.region.code })].id,
 	}
-	var err error
-	l.dir, err = federation.LoadDirectory(l.sealer.Hash, d.directory)
-	d.outside.expectNoError(err)
 	peer.liar.Store(l)
 	return l
 }
 
-// falsifyParcel returns the parcel that is published in place of a true one.
-func (l *liar) falsifyParcel(lane federation.Lane, value []byte) []byte {
-	if string(lane.To) != l.victim.code {
-		return value
-	}
+// interceptRecord returns the record that is published in place of a true one.
+func (l *liar) interceptRecord(from federation.Region, topic federation.Lane, value []byte) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	lane := federation.Lane{From: from, To: topic.To}
+	isLie := string(from) == l.peer.code && string(topic.To) == l.victim.code
+	switch {
+	case isLie && topic.IsInbox():
+		return federation.TagRecord(l.sealer.suite.MAC, l.secret, l.falsifyParcel(lane, value[federation.TagSize:]))
+	case isLie:
+		return l.falsifyParcel(lane, value)
+	case string(from) == l.victim.code && string(topic.To) == l.peer.code && topic.IsInbox() && l.secret == nil:
+		l.readSecret(lane, value[federation.TagSize:])
+	}
+	return value
+}
+
+// readSecret takes the peer's secret from a greeting of the victim, so that the lies have valid tags.
+func (l *liar) readSecret(lane federation.Lane, parcel []byte) {
+	o, err := federation.Unpack(l.dir, l.sealer, lane, time.Now(), parcel)
+	if err != nil || len(o.Messages) == 0 {
+		return
+	}
+	if secret, ok := federation.ReadGreeting(o.Messages[0].Body); ok {
+		l.secret = secret
+	}
+}
+
+// falsifyParcel changes the responses in one of the peer's parcels.
+func (l *liar) falsifyParcel(lane federation.Lane, value []byte) []byte {
 	o, err := federation.Unpack(l.dir, l.opener, lane, time.Now(), value)
 	if err != nil {
 		return value
@@ -232,7 +254,7 @@ func (l *liar) forgeMessage(m ledger.KeptMessage) ledger.KeptMessage {
 	code := federation.Region(l.peer.code)
 	proof, err := federation.SignSingle(l.dir, l.sealer, code, federation.Content{
 		To: federation.Region(l.victim.code), Epoch: m.Epoch, Time: time.Now(), ParcelID: [federation.IDSize]byte{1},
-		Protocol: federation.Version,
+		Protocol: federation.ProtocolInbox,
 		Messages: []federation.Message{{
 			Class: federation.Numbered, Number: m.Number, Chain: [federation.HashSize]byte{1},
 			Body: wire.Encode(l.inventAnswer()),
@@ -272,11 +294,11 @@ func (l *liar) checkLies(d *drill) error {
 	if l.kind == lieInvents { // all invariants are checked afterwards
 		return nil
 	}
-	return errors.Join(l.compareLegs(peer, victim), l.compareLegs(victim, peer), l.checkRetries(d, peer))
+	return errors.Join(l.compareLegs(peer, victim), l.compareLegs(victim, peer), d.checkRetries(l.victim, peer))
 }
 
 // checkRetries checks that no request which the peer has paid gets a second payment while the differences are open.
-func (l *liar) checkRetries(d *drill, peer *regionAudit) error {
+func (d *drill) checkRetries(r *region, peer *regionAudit) error {
 	var err error
 	for _, v := range d.visits {
 		first := d.lostPayments[v.form.RequestID]
@@ -287,7 +309,7 @@ func (l *liar) checkRetries(d *drill, peer *regionAudit) error {
 		}
 		var p client.Payment
 		raw, failed := json.Marshal(v.form)
-		_, text, unanswered := d.requestOnce(l.victim.machines[0], http.MethodPost, "/v1/payments", string(raw))
+		_, text, unanswered := d.requestOnce(r.machines[0], http.MethodPost, "/v1/payments", string(raw))
 		err = errors.Join(err, failed, unanswered)
 		if json.Unmarshal([]byte(text), &p) == nil && p.PaymentID != first.ID && parseFen(p.Held) > 0 {
 			err = errors.Join(err, fmt.Errorf("I-8 %s was paid as %s, and its retry is %s", v.form.RequestID, first.ID, text))

@@ -39,17 +39,20 @@ type lossPlan struct {
 	lie       lieKind
 	midnight  bool // the loss is near the end of a month
 	cleared   bool // the backup is older than the closing of a day and the clearing of its month
+	flood     bool // the inboxes are flooded around the loss
+	silent    bool // a peer is down until the recovery has finished
 }
 
 // lossPlans are the plans of the first seeds, which together have everything once. Later seeds draw their plan.
 var lossPlans = []lossPlan{
-	{regions: []string{"110000"}, nodes: nodesEach, shipsLog: true},
+	{regions: []string{"110000"}, nodes: nodesEach, shipsLog: true, flood: true},
 	{regions: []string{coreRegion}, nodes: 1, old: oldReturning, midnight: true},
 	{regions: []string{"310000"}, nodes: 1, old: oldConnected, cleared: true},
 	{regions: []string{coreRegion}, nodes: 1, plainCore: true, shipsLog: true, old: oldConnected},
 	{regions: []string{"110000", coreRegion}, nodes: 1},
 	{regions: []string{"310000"}, nodes: 1, lie: lieInvents},
 	{regions: []string{coreRegion}, nodes: 1, lie: lieWithholds},
+	{regions: []string{"110000"}, nodes: 1, silent: true},
 }
 
 func drawLossPlan(rng *rand.Rand) lossPlan {
@@ -65,6 +68,10 @@ func drawLossPlan(rng *rand.Rand) lossPlan {
 		p.regions = codes[:2]
 	case 1:
 		p.lie = pickOne(rng, []lieKind{lieInvents, lieWithholds})
+	case 2:
+		p.silent = true
+	case 3:
+		p.flood = true
 	}
 	return p
 }
@@ -194,6 +201,10 @@ func (d *drill) startVisits(load *sync.WaitGroup, count int, during time.Duratio
 func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) error {
 	d.startVisits(load, lossPayments, lossLoad, true)
 	load.Go(func() { d.playFamilies(roundFamily, lossLoad, d.loss.regions...) })
+	load.Go(func() { d.playChangeover(2 * lossLoad) })
+	if d.loss.flood {
+		load.Go(func() { d.playFloods(2 * lossLoad) })
+	}
 	kinds := []faultKind{kindCore}
 	if d.loss.lie == lieNone { // the checks of a lie need it to arrive
 		kinds = append(kinds, kindLane)
@@ -218,7 +229,12 @@ func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) erro
 		return err
 	}
 	lie := d.startLying(lost[0])
-	if err = d.recoverRegions(regions...); err != nil {
+	if d.loss.silent {
+		err = d.recoverWithoutPeer(lost[0].region)
+	} else {
+		err = d.recoverRegions(regions...)
+	}
+	if err != nil {
 		return err
 	}
 	// What a peer withholds is left to the operators, so the books cannot agree.

@@ -41,6 +41,29 @@ func (d *drill) recoverRegions(regions ...*region) error {
 	return nil
 }
 
+// recoverWithoutPeer finishes a recovery while a peer is down. Only what Kafka has kept then shows which requests that
+// peer has paid, and their retries must not be paid again.
+func (d *drill) recoverWithoutPeer(r *region) error {
+	peer := pickOne(d.rng, slices.DeleteFunc(slices.Clone(d.regions), func(other *region) bool { return other == r }))
+	books := d.books.readRegion(peer)
+	if books == nil {
+		return errDown
+	}
+	d.silentPeer = peer
+	d.cutPower(peer.machines[0])
+	err := d.recoverRegions(r)
+	if err == nil {
+		time.Sleep(roundLength / 2) // the scan is reported with the next attempt to read the peer
+		err = d.checkRetries(r, books)
+	}
+	d.silentPeer = nil
+	if d.startMachine(peer.machines[0]); err != nil {
+		return err
+	}
+	return errors.Join(d.repeatStep(r.code+" has compared its last source", func() error { return d.workOnSources(r) }),
+		d.repeatStep("holds are attributed", func() error { return d.attributeHolds(r) }))
+}
+
 // workOnSources returns an error while a source is still open.
 func (d *drill) workOnSources(r *region) error {
 	var report admin.Recovery
@@ -52,6 +75,7 @@ func (d *drill) workOnSources(r *region) error {
 		peer := d.findRegion(s.Region)
 		switch {
 		case peer == nil, s.State == admin.SourceDone: // the fourth member does not run in drills
+		case peer == d.silentPeer:
 		case peer.liar.Load() != nil && d.loss.lie == lieWithholds && s.State == admin.SourceDifferences:
 		case peer.liar.Load() != nil && d.loss.lie == lieInvents, len(d.loss.regions) > 1 && d.isLost(peer.code):
 			if open = fmt.Errorf("%s is %s", s.Region, s.State); s.State != admin.SourceReading {
@@ -62,7 +86,7 @@ func (d *drill) workOnSources(r *region) error {
 				peer.listDifferences(r))
 		}
 	}
-	if open == nil && !report.State.MayFinish {
+	if open == nil && report.State.Stage == admin.RecoveryComparing && !report.State.MayFinish {
 		return fmt.Errorf("the core system is %+v", report.Core)
 	}
 	return open

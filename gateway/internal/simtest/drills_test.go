@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -42,12 +43,13 @@ type drill struct {
 	visits       []*visit
 	evidence     map[string][]string // by payment: what the subject could prove while all was in its state
 	loss         lossPlan
+	silentPeer   *region                         // it is down during the recovery; usually nil
 	lostGrants   map[string]string               // by hold: its grant, as a lost region knew it
 	lostPayments map[string]*client.AuditPayment // the same, by request id
 }
 
-// TestDrills upgrades a region, replaces a member, restores a backup, hands leadership over, and recovers
-// lost regions.
+// TestDrills upgrades a region, replaces a member, restores a backup, hands leadership over, floods an inbox, and
+// recovers lost regions.
 func TestDrills(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
@@ -59,6 +61,7 @@ func TestDrills(t *testing.T) {
 		{"members", memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
 		{"backup", 1, (*drill).makeArchiveFolder, (*drill).playRestore},
 		{"reads", 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
+		{"flood", 1, (*drill).keepOneMachine, (*drill).playFlood},
 		{"recovery", uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
 	} {
 		for seed := cmp.Or(*seedFlag, 1); seed <= cmp.Or(*seedFlag, *drillSeedsFlag, x.seeds); seed++ {
@@ -73,8 +76,13 @@ func TestDrills(t *testing.T) {
 func runDrill(t *testing.T, name string, seed uint64, prepare, play func(*drill) error) {
 	t.Helper()
 	dir := t.TempDir()
+	routes := chooseRoutes(seed)
+	if name == "upgrade" { // its first seed has a changeover, because the older program has no inbox
+		routes = chooseRoutes(seed + 1)
+	}
 	w, err := newWorld(seed, worldOptions{
-		dir: dir, nodes: nodesEach, allPresent: name == "recovery", families: name == "recovery" || name == "backup",
+		dir: dir, nodes: nodesEach, routes: routes, upgrades: name == "upgrade",
+		allPresent: name == "recovery", families: name == "recovery" || name == "backup",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -82,6 +90,9 @@ func runDrill(t *testing.T, name string, seed uint64, prepare, play func(*drill)
 	w.patience = drillPatience
 	w.shouldStop = func() bool { return len(w.events.listFailures()) > 0 }
 	d := &drill{world: w, dir: dir, subject: w.regions[w.rng.IntN(len(w.regions))]}
+	if name == "upgrade" || name == "flood" && routes == routesIsolated {
+		d.subject = w.oddRegion
+	}
 	for _, r := range w.regions {
 		if r != d.subject {
 			r.machines = r.machines[:1]
@@ -108,6 +119,9 @@ func (d *drill) playRound(work func() error, kinds ...faultKind) error {
 	for _, f := range d.planFaults(roundFaults, roundLength, kinds) {
 		f.region, f.node, f.length = d.subject, d.rng.IntN(nodesEach), min(f.length, roundLength/4)
 		round.Go(func() { d.injectFault(f) })
+	}
+	if !slices.ContainsFunc(d.subject.machines, func(m *machine) bool { return m.older.Load() }) {
+		round.Go(func() { d.playChangeover(roundLength) })
 	}
 	if err := work(); err != nil {
 		if !errors.Is(err, errReported) {

@@ -1,7 +1,8 @@
 package simtest_test
 
 // This file upgrades a region node by node. A node with upgrade.hold stands for the older program: it announces what
-// that one does, and the checks fail where that one would stop.
+// that one does, and the checks fail where that one would stop. The older program cannot read an inbox, so the nodes of
+// a region that has one from the start are only restarted.
 
 import (
 	"context"
@@ -11,13 +12,14 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 func (d *drill) installOlderProgram() error {
 	for _, m := range d.subject.machines {
-		m.older.Store(true)
+		m.older.Store(!d.firstDirectory.HasInbox(federation.Region(d.subject.code)))
 	}
 	return nil
 }
@@ -33,6 +35,11 @@ func (d *drill) playUpgrade() error {
 	}
 	if err := d.playRound(func() error { return d.finishUpgrade(order[len(order)-1]) }, kindLane); err != nil {
 		return err
+	}
+	if d.routes == routesChangeover {
+		if err := d.playRound(d.watchBooks, kindLane); err != nil {
+			return err
+		}
 	}
 	return d.checkRest()
 }

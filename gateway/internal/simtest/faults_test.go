@@ -35,6 +35,7 @@ const (
 	kindYear     faultKind = "year"     // a leader's clock jumps by a year
 	kindCore     faultKind = "core"     // the core system answers late, twice, or not at all
 	kindCoreDown faultKind = "coredown" // the core system does not answer at all
+	kindFlood    faultKind = "flood"    // a member floods the inboxes; playFloods has its own plan
 )
 
 // kindWeights says how often each kind is drawn, relative to the others.

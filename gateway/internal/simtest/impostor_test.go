@@ -41,6 +41,7 @@ type lostRegion struct {
 	in        federation.In
 	waiting   []federation.Message // numbered messages that the peer has not acknowledged
 	offset    int64
+	secret    []byte // for the inbox of the payer's home; nil until that has handed it over
 	ticket    []byte // the proof of the look-up's answer; nil before it came
 	grantID   string
 	answer    *wirepb.HoldAnswer
@@ -57,12 +58,9 @@ func (w *world) playLostRegion() {
 // runLostRegion opens the region's keys, directory and bus, and runs it.
 func (w *world) runLostRegion() error {
 	sealer := &regionSealer{suite: emm.New(), ring: w.lostRegionRing}
-	dir, err := federation.LoadDirectory(sealer.Hash, w.directory)
-	if err != nil {
-		return err
-	}
+	dir := w.directory.Load()
 	end := newEndpoint(lostRegionCode)
-	bus, err := w.newBus(end, slog.New(slog.DiscardHandler), w.seed)
+	bus, err := w.newBus(end, lostRegionCode, slog.New(slog.DiscardHandler), w.seed)
 	if err != nil {
 		return err
 	}
@@ -153,25 +151,37 @@ func (g *lostRegion) sendParcel(ctx context.Context, query *federation.Message) 
 	if query != nil {
 		c.Messages = append([]federation.Message{*query}, c.Messages...)
 	}
+	if g.hasInbox() {
+		c.Protocol, c.Messages = federation.ProtocolInbox, append([]federation.Message{makeGreeting()}, c.Messages...)
+	}
 	randomBytes(uint64(time.Now().UnixNano()))(c.ParcelID[:]) //nolint:gosec // only to differ
 	data, err := federation.Pack(g.dir, g.sealer, lostRegionCode, c)
 	if err != nil {
 		return err
 	}
-	return g.bus.Publish(ctx, federation.Lane{From: lostRegionCode, To: lostRegionPayerHome}, data)
+	if g.hasInbox() {
+		return g.bus.Publish(ctx, federation.Inbox(c.To), federation.TagRecord(g.sealer.suite.MAC, g.secret, data))
+	}
+	return g.bus.Publish(ctx, federation.Lane{From: lostRegionCode, To: c.To}, data)
 }
 
-// receiveParcels reads the lane for a second and handles what comes.
+func (g *lostRegion) hasInbox() bool { return g.dir.HasInbox(lostRegionCode) }
+
+// receiveParcels reads the pair topic or the inbox for a second and handles what comes.
 func (g *lostRegion) receiveParcels(ctx context.Context) error {
 	lane := federation.Lane{From: lostRegionPayerHome, To: lostRegionCode}
+	topic, tagSize := lane, 0
+	if g.hasInbox() {
+		topic, tagSize = federation.Inbox(lostRegionCode), federation.TagSize
+	}
 	for end := time.Now().Add(time.Second); time.Now().Before(end); {
-		records, next, err := g.bus.Fetch(ctx, lane, g.offset)
+		records, next, err := g.bus.Fetch(ctx, topic, g.offset)
 		if err != nil {
 			return err
 		}
 		g.offset = next
 		for _, rec := range records {
-			o, err := federation.Unpack(g.dir, g.sealer, lane, time.Now(), rec.Value)
+			o, err := federation.Unpack(g.dir, g.sealer, lane, time.Now(), rec.Value[tagSize:])
 			if err == nil {
 				g.handleParcel(o)
 			}
@@ -188,6 +198,9 @@ func (g *lostRegion) handleParcel(o *federation.Opened) {
 	}
 	for i := range o.Messages {
 		m := &o.Messages[i]
+		if secret, ok := federation.ReadGreeting(m.Body); ok {
+			g.secret = secret
+		}
 		body, err := wire.Decode(m.Body)
 		if err != nil {
 			continue

@@ -91,6 +91,7 @@ func (m *machine) nodeConfig() config.Config {
 		c.Peers = append(c.Peers, config.Peer{ID: p.id, Addr: p.addr, API: "http://" + p.addr})
 	}
 	c.Kafka.Brokers, c.Kafka.CreateTopics = []string{brokerAddr}, true
+	c.Kafka.PairTopics = m.w.listIsolated(m.region.code)
 	c.Directory.Roots, c.Directory.Threshold = []config.Root{m.w.root}, 1
 	c.Directory.RequireCertificates = false
 	c.Adapter.PeopleFile = m.region.peopleFile
@@ -112,8 +113,11 @@ func (m *machine) start() error {
 	}
 	m.starts++
 	l := &nodeRun{m: m, number: m.starts, end: newEndpoint(m.id), done: make(chan struct{})}
-	logger := slog.New(&eventLogHandler{m.w.events, m.id, nil, l.stopExpected.Load})
-	bus, err := m.w.newBus(l.end, logger, m.seedFor(1))
+	logger := slog.New(&eventLogHandler{
+		s: m.w.events, who: m.id, quiet: l.stopExpected.Load,
+		audit: func(attrs map[string]string) { m.w.checkAuditLine(m.region, attrs) },
+	})
+	bus, err := m.w.newBus(l.end, m.region.code, logger, m.seedFor(1))
 	if err != nil {
 		return err
 	}
@@ -124,7 +128,8 @@ func (m *machine) start() error {
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return m.w.net.dial(ctx, l.end, address)
 		},
-		Bus: bus, Ring: m.region.ring, Directory: m.w.directory, Tuning: raftTuning(), Settle: exchangeTiming(), Silent: true,
+		Bus: bus, Ring: m.region.ring, Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
+		Settle: exchangeTiming(), Silent: true,
 	}
 	if m.older.Load() {
 		deps.WatchCommand = m.checkOlderCommand

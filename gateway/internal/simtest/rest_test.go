@@ -40,7 +40,7 @@ func (b *bookChecker) openWork() string {
 			}
 		}
 	}
-	return cmp.Or(openWallet(pages), b.openLink())
+	return cmp.Or(openWallet(pages), b.openLink(), b.w.openRoute())
 }
 
 // openWallet names a wallet whose core system has not caught up with it, or returns "".

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,7 +35,7 @@ const runLength = 10 * time.Minute
 // familyPayments is how many payments and top-ups each family makes in that time.
 const familyPayments = 12
 
-// TestSim runs the simulation for some seeds.
+// TestSim runs the simulation for some seeds.
 func TestSim(t *testing.T) {
 	t.Parallel()
 	first, last := uint64(1), uint64(*seedsFlag)
@@ -62,7 +63,7 @@ func TestSim(t *testing.T) {
 
 // runSeed runs one seed. It ends early when something is wrong, or when enough reports that another seed has failed.
 func runSeed(t *testing.T, seed uint64, dir string, enough func() bool) {
-	w, err := newWorld(seed, worldOptions{dir: dir, nodes: *nodesFlag, families: true})
+	w, err := newWorld(seed, worldOptions{dir: dir, nodes: *nodesFlag, routes: chooseRoutes(seed), families: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,6 +111,10 @@ func (w *world) runSimulation() {
 	living.Go(func() { w.playFamilies(familyPayments, runLength) })
 	for _, f := range w.planFaults(*faultsFlag, runLength, only) {
 		breaking.Go(func() { w.injectFault(f) })
+	}
+	breaking.Go(func() { w.playChangeover(runLength) })
+	if len(only) == 0 || slices.Contains(only, kindFlood) {
+		breaking.Go(func() { w.playFloods(runLength) })
 	}
 	for end := time.Now().Add(runLength); time.Now().Before(end); {
 		time.Sleep(20 * time.Second)

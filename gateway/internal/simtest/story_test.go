@@ -137,6 +137,7 @@ type eventLogHandler struct {
 	who   string
 	attrs []slog.Attr
 	quiet func() bool
+	audit func(attrs map[string]string) // gets the node's audit lines; may be nil
 }
 
 var _ slog.Handler = (*eventLogHandler)(nil)
@@ -152,11 +153,16 @@ func (h *eventLogHandler) Handle(_ context.Context, r slog.Record) error {
 	for _, a := range h.attrs {
 		fmt.Fprintf(&b, " %s=%v", a.Key, a.Value)
 	}
+	attrs := map[string]string{}
 	r.Attrs(func(a slog.Attr) bool {
 		fmt.Fprintf(&b, " %s=%v", a.Key, a.Value)
+		attrs[a.Key] = a.Value.String()
 		return true
 	})
 	h.s.addEvent(h.who, "", "%s", b.String())
+	if r.Message == "audit" && h.audit != nil {
+		h.audit(attrs)
+	}
 	return nil
 }
 
@@ -167,7 +173,7 @@ func (h *eventLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 			kept = append(kept, a)
 		}
 	}
-	return &eventLogHandler{h.s, h.who, kept, h.quiet}
+	return &eventLogHandler{h.s, h.who, kept, h.quiet, h.audit}
 }
 
 func (h *eventLogHandler) WithGroup(string) slog.Handler { return h }

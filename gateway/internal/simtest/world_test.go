@@ -39,7 +39,13 @@ type world struct {
 	busFaults        *busFaults
 	cache            *pebble.Cache
 	root             config.Root
-	directory        []byte
+	signAsRoot       federation.SignFunc
+	routes           routePlan
+	oddRegion        *region // it changes over, or it is not part of the isolated pair
+	changeoverBegan  atomic.Bool
+	firstDirectory   *federation.Directory
+	directory        atomic.Pointer[federation.Directory] // the newest
+	tap              wiretap
 	regions          []*region
 	people           []*syntheticPerson
 	lostRegionPeople []*syntheticPerson // payer and patient of the region that lost its history
@@ -109,17 +115,20 @@ const (
 
 // worldOptions says where a world's files are written, and how many nodes each region has.
 type worldOptions struct {
-	dir   string
-	nodes int
+	dir    string
+	nodes  int
+	routes routePlan
 	// allPresent leaves out the pair with the fourth member, which never responds to a region in recovery.
 	allPresent bool
 	families   bool // adds the families that use wallets
+	// upgrades means that the odd region starts with the older program, which cannot set up a region with a core system.
+	upgrades bool
 }
 
 func newWorld(seed uint64, s worldOptions) (*world, error) {
 	w := &world{
 		seed: seed, rng: rand.New(rand.NewPCG(seed, 0x706c616e)), events: newEventLog(), net: newNetwork(seed),
-		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90,
+		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90, routes: s.routes,
 	}
 	w.broker = &broker{w: w}
 	w.books = newBookChecker(w)
@@ -140,7 +149,7 @@ func newWorld(seed uint64, s worldOptions) (*world, error) {
 	if err := w.prepareOutsideCheck(s.dir); err != nil {
 		return nil, err
 	}
-	return w, w.makeDirectory(s.allPresent)
+	return w, w.makeDirectory(s)
 }
 
 // newMachine makes a region's n-th machine, with an empty disk.
@@ -231,26 +240,20 @@ func identityNumber(code string, region, k int) string {
 func formatYuan(fen int64) string { return fmt.Sprintf("%d.%02d", fen/100, fen%100) }
 
 // makeDirectory makes every region's keys, and the directory that lists them.
-func (w *world) makeDirectory(allPresent bool) error {
+func (w *world) makeDirectory(s worldOptions) error {
 	now := time.Now()
 	root, err := emm.New().Generate()
 	if err != nil {
 		return err
 	}
 	data := federation.DirectoryData{Version: 1, Issued: now.Add(-24 * time.Hour), Expires: now.Add(1000 * 24 * time.Hour)}
-	codes := regionCodes()
-	for i, r := range w.regions {
+	for _, r := range w.regions {
 		r.ring = keyfile.NewMemory(emm.New(), keyfile.WithClock(time.Now))
 		keys, err := fillRing(r.ring, now)
 		if err != nil {
 			return err
 		}
 		data.Members = append(data.Members, directoryMember(r.code, keys))
-		for _, other := range codes[i+1:] {
-			data.Pairs = append(data.Pairs, federation.Pair{
-				A: federation.Region(r.code), B: federation.Region(other), From: "1999-01-01",
-			})
-		}
 	}
 	w.lostRegionRing = keyfile.NewMemory(emm.New(), keyfile.WithClock(time.Now))
 	keys, err := fillRing(w.lostRegionRing, now)
@@ -258,14 +261,16 @@ func (w *world) makeDirectory(allPresent bool) error {
 		return err
 	}
 	data.Members = append(data.Members, directoryMember(lostRegionCode, keys))
-	if !allPresent {
-		data.Pairs = append(data.Pairs, federation.Pair{A: lostRegionPayerHome, B: lostRegionCode, From: "1999-01-01"})
+	if err = w.planRoutes(&data, s); err != nil {
+		return err
 	}
 	w.root = config.Root{ID: "root", Public: base64.StdEncoding.EncodeToString(root.Public())}
-	w.directory, err = federation.SignDirectory(data, func(message []byte) (string, []byte, error) {
-		signature, err := root.Sign(message)
-		return "root", signature, err
-	})
+	w.signAsRoot = func(message []byte) (string, []byte, error) {
+		signature, failed := root.Sign(message)
+		return "root", signature, failed
+	}
+	err = w.signDirectory(data)
+	w.firstDirectory = w.directory.Load()
 	return err
 }
 
