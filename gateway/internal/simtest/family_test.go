@@ -46,6 +46,8 @@ type family struct {
 	visitCount int
 	supervisor supervisor
 
+	isCoreHomeAtRisk bool // its payers' region has a core system, and will be lost
+
 	mu sync.Mutex // for the identities of its people, and the responses to its top-ups
 }
 
@@ -255,6 +257,7 @@ func (f *family) play(count int, during time.Duration, atRisk []string) {
 	nearVisit := func() time.Duration {
 		return pickOne(f.rng, visits).at + time.Duration(f.rng.IntN(400)-100)*time.Millisecond
 	}
+	f.isCoreHomeAtRisk = f.home.core != nil && slices.Contains(atRisk, f.home.code)
 	for _, v := range visits {
 		v.atRisk = slices.Contains(atRisk, v.region.code)
 	}
@@ -297,7 +300,8 @@ func (f *family) playVisit(v *visit) {
 		v.form.Beneficiary, v.form.Credential.HolderIDNumber = f.mother.Person, f.mother.IDNumber
 	}
 	f.mu.Unlock()
-	if v.requestPayment() {
+	// A refund to a closed account is only in the two regions' logs. If both are lost, no surviving system has it.
+	if v.requestPayment() && (!v.atRisk || !f.isCoreHomeAtRisk) {
 		v.requestRefunds()
 	}
 }
