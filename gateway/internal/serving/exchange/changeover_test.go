@@ -6,6 +6,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -86,5 +87,35 @@ func TestIsolatedPairKeepsItsTopics(t *testing.T) {
 		w.Bus.Cut(federation.Inbox(beijing))
 		w.Bus.Cut(federation.Inbox(fuzhou))
 		w.keepPaying(10)
+	})
+}
+
+// TestBackupFromBeforeTheChangeover: Shanghai has paid a lost request through its pair topic, which
+// nobody reads any more, and it does not respond. The inbox alone must not count as a complete record of what it has
+// paid, or the father would pay the retry.
+func TestBackupFromBeforeTheChangeover(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, true, true, func(w *lostRegion) {
+		_, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece)
+		w.must(err)
+		w.takeBackup()
+		w.pay(beijing, w.niece, "lost", "70.00")
+		for i := range w.Data.Members {
+			w.Data.Members[i].Protocol = federation.ProtocolInbox
+		}
+		w.must(w.UpdateDirectory(w.t.Context()))
+		passTime(5 * time.Second)
+		w.Data.Pairs = nil
+		w.must(w.UpdateDirectory(w.t.Context()))
+		w.restore()
+		w.put(beijing, &ledger.SetDirectory{Signed: w.Directory.Signed()})
+		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
+		w.begin()
+		w.finish()
+		passTime(time.Minute)
+		_, err = w.request(beijing, w.niece, "lost", "70.00")
+		w.wantCode(err, code.RegionRecovering)
+		w.wantSpent(shanghai, 70_00, 0)
+		w.wantSpent(beijing, 0, 0)
 	})
 }

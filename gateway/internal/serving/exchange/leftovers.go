@@ -94,10 +94,14 @@ func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
 		return nil, false
 	}
 	p := t.peer(region)
+	lostFrom := s.Ledger.InForce().History.LostFrom
 	p.mu.Lock()
 	readsLane, byInbox := p.readsLane(), p.route.byInbox
+	// If the backup is from before the end of a changeover, the peer may have written to a topic that is no longer read.
+	since := p.contact.since
+	missesLane := !readsLane && p.route.hadLane && (since.IsZero() || lostFrom.Sub(since) < oldLaneLife)
 	p.mu.Unlock()
-	if byInbox && !t.hasScannedInbox() {
+	if missesLane || byInbox && !t.hasScannedInbox() {
 		return nil, false
 	}
 	l := &p.leftovers

@@ -68,6 +68,7 @@ type peer struct {
 type route struct {
 	byInbox   bool      // both regions read an inbox
 	oldLane   bool      // they are changing over, and the pair topics are still read
+	hadLane   bool      // this leader or an earlier one has read from the pair topic
 	laneHeard time.Time // when the peer was last heard on its pair topic
 }
 
@@ -189,10 +190,9 @@ func (t *term) followLink(p *peer, in *ledger.InForce, link *ledger.LinkRecord) 
 	}
 	if p.route.byInbox {
 		p.protocol = max(p.protocol, federation.ProtocolInbox)
-		// The pair topics exist if this leader or an earlier one has read from them.
-		hadLane := link.NextOffset != 0 || !p.route.laneHeard.IsZero()
+		p.route.hadLane = link.NextOffset != 0 || !p.route.laneHeard.IsZero()
 		since := p.contact.since
-		p.route.oldLane = hadLane && in.Directory.HasPair(in.Self, p.region) &&
+		p.route.oldLane = p.route.hadLane && in.Directory.HasPair(in.Self, p.region) &&
 			(since.IsZero() || now.Sub(since) < oldLaneLife)
 	}
 	p.seen.ForgetIdle(now)
