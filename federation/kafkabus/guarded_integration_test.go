@@ -95,9 +95,9 @@ func kindOfTrouble(err error) kafkabus.TroubleKind {
 	return ""
 }
 
-// TestGuardedKafka (R-28, R-35): Apache Kafka with TLS, SCRAM and an authorizer, its topics and ACLs made as `gateway kafka
-// needs` has them. Parcels go both ways; a region that writes into another's lane, or reads it, is refused by the
-// broker; and each trouble is told apart. The regions then change to inboxes.
+// TestGuardedKafka (R-28, R-35) uses Apache Kafka with TLS, SCRAM and an authorizer, and the topics and ACLs of
+// `gateway kafka needs`. Parcels go both ways. The broker rejects a region that writes to or reads another's lane, and
+// each problem is identified. The regions then change to inboxes.
 func TestGuardedKafka(t *testing.T) {
 	s := startACLBroker(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

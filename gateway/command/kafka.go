@@ -137,7 +137,8 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 func (p *Program) printLeftovers(ctx context.Context, conf config.Config) error {
 	found := p.findDirectory(ctx, conf)
 	if err := errors.Join(found.topicErr, found.rejected); found.inForce == nil || found.topicErr != nil {
-		return refuseWith("the current directory cannot be read (%v): run gateway check", "无法读取当前目录（%v）：请执行 gateway check", err)
+		return refuseWith("the current directory cannot be read (%v): run gateway check",
+			"无法读取当前目录（%v）：请执行 gateway check", err)
 	}
 	bus, err := openKafka(conf)
 	if err != nil {
