@@ -109,19 +109,20 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// TestOlderEncodings reads the samples as data format 6 wrote them. They must be written again with the same bytes,
-// because a node writes them beside older nodes until the format is raised.
+// TestOlderEncodings reads the samples as data formats 6 and 7 wrote them. They must be written again with the same
+// bytes, because a node writes them beside older nodes until the format is raised.
 func TestOlderEncodings(t *testing.T) {
 	t.Parallel()
 	older, err := os.ReadFile("testdata/encodings-format6.txt")
-	if err != nil {
+	added, failed := os.ReadFile("testdata/encodings-format7.txt")
+	if err = errors.Join(err, failed); err != nil {
 		t.Fatal(err)
 	}
 	samples := map[string]sample{}
 	for _, s := range sampleRecords() {
 		samples[s.name] = s
 	}
-	for line := range strings.Lines(string(older)) {
+	for line := range strings.Lines(string(older) + string(added)) {
 		end := strings.LastIndexByte(line, ' ')
 		data, err := hex.DecodeString(strings.TrimSpace(line[end:]))
 		read := samples[line[:end]].empty()
