@@ -166,6 +166,11 @@ func (c *cleared) disputeRound(open bool) {
 	c.raise("round_disputed", "r1", open)
 }
 
+func (c *cleared) awaitConfirmations(since time.Duration) {
+	r := c.sides[origin].round
+	r.Payable, r.Disputed, r.UnconfirmedSince = false, true, c.f.Now().Add(-since)
+}
+
 func (c *cleared) repeatRound(payable bool) {
 	again := *c.sides[origin].round
 	again.ID, again.Payable = "r2", payable
@@ -291,6 +296,12 @@ func TestDebtsAreClearedOnce(t *testing.T) {
 		{"do not pay", "", func(c *cleared) { c.repeatRound(false); c.raise("round_overlaps", "r2", true) }},
 		{"disputed round", "", func(c *cleared) { c.disputeRound(true) }},
 		{"dispute is only dismissed", late, func(c *cleared) { c.disputeRound(false) }},
+		{"round is being confirmed", "", func(c *cleared) { c.awaitConfirmations(time.Hour) }},
+		{"round stalls silently", "has no alarm", func(c *cleared) { c.awaitConfirmations(4 * time.Hour) }},
+		{"round stalls", "", func(c *cleared) { c.awaitConfirmations(4 * time.Hour); c.raise("round_stalled", "r1", true) }},
+		{"round has the day at one side", "but not at", func(c *cleared) {
+			c.sides[origin].round.Lines, c.sides[origin].round.Transfers = nil, client.AuditTotals{}
+		}},
 		{"round of an open day", "which is not signed", func(c *cleared) { c.sides[home].day.Signed = false }},
 		{"round asks for more", "differ from their signed days", func(c *cleared) {
 			c.sides[home].round.Lines[0].Totals.Payable++
