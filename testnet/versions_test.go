@@ -29,11 +29,15 @@ import (
 
 // TestTwoVersions: under load, the nodes of each release are upgraded one after the other, taken back, and
 // upgraded for good. One region begins with its followers, one with its leader, and in the third a node also loses its
-// disk and gets the state from the other version. No node stops itself, and the books agree.
+// disk and gets the state from the other version. No node stops itself, and the books agree. Before the last region
+// leaves release 0.2.0, the other two change over to inboxes.
 func TestTwoVersions(t *testing.T) {
 	t.Run("0.1.0", func(t *testing.T) { upgradeRelease(t, "66d7219", 1) })
 	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
 }
+
+// newestEffects is in the metrics of a region whose nodes are all upgraded.
+const newestEffects = "\ngongji_effects_version 8\n"
 
 // upgradeRelease upgrades a release that has an effects version.
 func upgradeRelease(t *testing.T, release string, effects int) {
@@ -53,10 +57,15 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.replaceRegions(f.session.Regions[:1], newer, "")
 		f.closeDaysAcrossVersions(f.session.Regions[0], f.session.Regions[1])
 		f.useWalletsAcrossVersions()
+		f.replaceRegions(f.session.Regions[1:2], newer, "")
+		f.awaitPage(f.session.Regions[1].Nodes[0].Admin+"/metrics", newestEffects)
+		f.changeOver()
+		f.replaceRegions(f.session.Regions[2:], newer, "")
+	} else {
+		f.replaceAll(newer, "")
 	}
-	f.replaceAll(newer, "")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 8\n")
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", newestEffects)
 	}
 	stop()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
@@ -81,6 +90,7 @@ type mixedFederation struct {
 	session        topology.Session // with the process ids that the test expects
 	captured       sync.Map         // payment id → visit region
 	paid, declined atomic.Int64
+	lastDeclined   atomic.Int64 // when the most recently declined payment was requested, in Unix nanoseconds
 }
 
 // startRelease also returns the release's program.
@@ -112,7 +122,7 @@ func (f *mixedFederation) must(err error) {
 
 // closeDaysAcrossVersions has an upgraded region and one of the release each close a day and run the clearing.
 func (f *mixedFederation) closeDaysAcrossVersions(newer, older topology.SessionRegion) {
-	f.awaitPage(newer.Nodes[0].Admin+"/metrics", "\ngongji_effects_version 8\n")
+	f.awaitPage(newer.Nodes[0].Admin+"/metrics", newestEffects)
 	post := func(at topology.SessionRegion, path string) string {
 		response, err := http.Post(at.Nodes[0].Admin+"/admin/v1/"+path, "", http.NoBody)
 		f.must(err)
@@ -140,28 +150,37 @@ func (f *mixedFederation) replaceAll(path, settings string) {
 
 func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path, settings string) {
 	var orders [][]*topology.SessionNode
-	for i, r := range regions {
+	for _, r := range regions {
 		leader := slices.Index(r.Nodes, findLeader(f.t, f.session, r.Code))
 		order := []*topology.SessionNode{&r.Nodes[(leader+1)%3], &r.Nodes[(leader+2)%3], &r.Nodes[leader]}
-		if i == 1 {
+		if r.Code == f.session.Regions[1].Code {
 			slices.Reverse(order)
 		}
 		orders = append(orders, order)
 	}
 	for step := range topology.NodesPerRegion {
 		for i, order := range orders {
-			f.restartNode(order[step], path, settings, i == 2 && step == 0)
+			f.restartNode(order[step], path, settings, regions[i].Code == f.session.Regions[2].Code && step == 0)
 		}
 		for _, order := range orders {
-			n := order[step]
-			f.await(n.ID+" starts", func() bool { return !slices.Contains([]int{0, n.PID}, f.readPID(n.ID)) })
-			n.PID = f.readPID(n.ID)
-			f.awaitPage(n.API+"/readyz", "")
+			f.awaitRestart(order[step])
 		}
-		enough := f.paid.Load() + 60 // more entries than lie between two digests that the nodes compare
-		f.await("payments go on", func() bool { return f.paid.Load() >= enough })
-		f.checkProcesses()
+		f.awaitPayments()
 	}
+}
+
+// awaitRestart waits until a stopped node is ready again, and notes its new process ID.
+func (f *mixedFederation) awaitRestart(n *topology.SessionNode) {
+	f.await(n.ID+" starts", func() bool { return !slices.Contains([]int{0, n.PID}, f.readPID(n.ID)) })
+	n.PID = f.readPID(n.ID)
+	f.awaitPage(n.API+"/readyz", "")
+}
+
+// awaitPayments waits for a series of payments, and checks that no node has stopped.
+func (f *mixedFederation) awaitPayments() {
+	enough := f.paid.Load() + 60 // more entries than lie between two digests that the nodes compare
+	f.await("payments continue", func() bool { return f.paid.Load() >= enough })
+	f.checkProcesses()
 }
 
 func (f *mixedFederation) restartNode(n *topology.SessionNode, path, settings string, wipe bool) {
@@ -254,7 +273,7 @@ func (f *mixedFederation) startPayments() func() {
 }
 
 func (f *mixedFederation) payAndRefund(ctx context.Context, c *client.Client, pair topology.Pair) error {
-	request := paymentRequest(pair)
+	began, request := time.Now(), paymentRequest(pair)
 	request.Amount = "0.10"
 	p, err := c.CreatePayment(ctx, request)
 	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, 50*time.Millisecond) {
@@ -262,6 +281,7 @@ func (f *mixedFederation) payAndRefund(ctx context.Context, c *client.Client, pa
 	}
 	if err != nil || p.Status != client.PaymentHeld {
 		f.declined.Add(1) // the release declines some while a leader changes
+		f.lastDeclined.Store(began.UnixNano())
 		return err
 	}
 	p, err = c.Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 5*time.Second)

@@ -37,7 +37,9 @@ func TestRevocationReachesEverybody(t *testing.T) {
 	pair := f.pairs[slices.IndexFunc(f.pairs, func(p topology.Pair) bool { return p.Beneficiary.Region == "350100" })]
 	pair.Visit = "110000"
 	awaitCondition(t, "nobody hears Fuzhou", func(ctx context.Context) bool {
-		if p, err := f.payToEnd(ctx, pair, "1.00"); err == nil && p.Status != client.PaymentDeclined {
+		asking, cancel := context.WithTimeout(ctx, time.Second) // the client would retry for more than a minute
+		defer cancel()
+		if p, err := f.payToEnd(asking, pair, "1.00"); err == nil && p.Status != client.PaymentDeclined {
 			t.Errorf("a payment for a person of Fuzhou is %s", p.Status)
 		}
 		return f.sumMetric(ctx, "110000", `gongji_peer_unreachable{peer="350100"}`) > 0
