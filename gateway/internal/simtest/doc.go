@@ -111,7 +111,7 @@
 // the optional recovery calls. Some runs lose two regions together, lose one around midnight, or restore a backup from
 // before a month was cleared. In some runs, the old nodes stay connected or return later, and must stop. In others, a
 // peer forges, alters, replays and withholds messages, or the inboxes are flooded. A peer may also be down until the
-// recovery has finished. Only the records that Kafka has kept then prevent a second payment for a request.
+// recovery has finished. The requests that it has paid are then retried, and must not be paid again.
 //
 // Operators use only the three recovery steps, and identify the payers of unattributed holds. Platforms then retry
 // every payment and refund with its request ID. Package testnet/check verifies all invariants. The drill also checks

@@ -41,8 +41,8 @@ func (d *drill) recoverRegions(regions ...*region) error {
 	return nil
 }
 
-// recoverWithoutPeer finishes a recovery while a peer is down. Only what Kafka has kept then shows which requests that
-// peer has paid, and their retries must not be paid again.
+// recoverWithoutPeer finishes a recovery while a peer is down. The retries of the requests that this peer has paid
+// must not be paid again.
 func (d *drill) recoverWithoutPeer(r *region) error {
 	peer := pickOne(d.rng, slices.DeleteFunc(slices.Clone(d.regions), func(other *region) bool { return other == r }))
 	books := d.books.readRegion(peer)
