@@ -6,6 +6,7 @@ package exchange
 import (
 	"bytes"
 	"context"
+	"crypto/hmac"
 	"encoding/binary"
 	"log/slog"
 	"time"
@@ -241,7 +242,7 @@ func (t *term) keepSecret(p *peer, secret []byte, dated, now time.Time) {
 	if dated.Before(c.secretAt) {
 		return
 	}
-	if c.secretAt = dated; bytes.Equal(c.secret, secret) {
+	if c.secretAt = dated; hmac.Equal(c.secret, secret) {
 		return
 	}
 	c.secret, c.storedKey = bytes.Clone(secret), ""

@@ -3,8 +3,8 @@ package exchange
 // This file derives the secrets of the region's inbox, and stores the inbox's offset and the peers' secrets.
 
 import (
-	"bytes"
 	"context"
+	"crypto/hmac"
 	"sync"
 	"time"
 
@@ -138,7 +138,7 @@ func (t *term) sealChangedSecrets() []ledger.PeerSecret {
 		}
 		changed = append(changed, sealed)
 		p.mu.Lock()
-		if bytes.Equal(p.contact.secret, secret) {
+		if hmac.Equal(p.contact.secret, secret) {
 			p.contact.storedKey = sealed.Secret.Key
 		}
 		p.mu.Unlock()
