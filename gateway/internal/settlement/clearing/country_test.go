@@ -118,6 +118,9 @@ func withCountry(t *testing.T, codes []federation.Region, test func(*country)) {
 	})
 }
 
+// passTime advances the virtual clock.
+func passTime(d time.Duration) { time.Sleep(d) }
+
 func (w *country) must(err error) {
 	w.t.Helper()
 	if err != nil {

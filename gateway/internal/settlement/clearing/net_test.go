@@ -290,7 +290,7 @@ func (w *country) stall() string {
 	}
 	w.wantAlarms(fuzhou)
 	w.askAs(beijing, fuzhou, &ledger.ClearingAsk{Drop: r.ID})
-	time.Sleep(25 * time.Hour)
+	passTime(25 * time.Hour)
 	w.runLeaders(tickTime, five[:4]...)
 	w.wantUnpayable(ledger.RoundUnconfirmed, five[:4]...)
 	w.wantAlarms(fuzhou, ledger.AlarmRoundStalled)
