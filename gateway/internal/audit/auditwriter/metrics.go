@@ -4,7 +4,7 @@ package auditwriter
 // that is missing.
 var knownEvents = []string{
 	"act_approved", "act_ended", "act_expired", "act_proposed", "act_rejected", "alarm", "alarm_resolved",
-	"archive_differs", "round_refused", "round_left_out", "movement_moved", "cut_off_corrected",
+	"archive_differs", "round_refused", "round_left_out", "round_abandoned", "movement_moved", "cut_off_corrected",
 	"audit_overflow", "book_entries", "book_entry", "difference", "directory_ages", "directory_certificate",
 	"directory_in_force", "directory_refused", "evidence_incomplete", "evidence_opened", "evidence_read",
 	"front_header_refused", "front_refused", "impersonation", "index_rebuild", "key_came_back", "key_destroy_refused",

@@ -63,8 +63,11 @@ func (x *tx) confirmRound(now time.Time, c *ConfirmRound) state.Outcome {
 	if r.FindPosition(x.Self) == nil || len(r.Signatures) != len(r.Net.Positions) || len(r.ListMissing()) == 0 {
 		return state.Refuse(code.InvalidRequest)
 	}
-	if state.Load[Round](x.Tx, state.KeyClearing, partRound+r.ID) != nil {
-		if old := state.Load[RoundVerdict](x.Tx, state.KeyClearing, partVerdict+r.ID); old != nil && !old.Clears() {
+	// Any party can hand in an unverified copy, so that copy must not keep this region from confirming the round.
+	old := state.Load[RoundVerdict](x.Tx, state.KeyClearing, partVerdict+r.ID)
+	replaces := old != nil && old.Why == RoundUnverified
+	if !replaces && state.Load[Round](x.Tx, state.KeyClearing, partRound+r.ID) != nil {
+		if old != nil && !old.Clears() {
 			return state.Refuse(code.WrongState)
 		}
 		return state.Outcome{Replay: true}
@@ -75,7 +78,12 @@ func (x *tx) confirmRound(now time.Time, c *ConfirmRound) state.Outcome {
 		pledge == nil && (r.Organizer == x.Self || !x.areDue(r.Lines) || !x.beginWait(now, r.Organizer)) {
 		return state.Refuse(code.WrongState)
 	}
+	if replaces {
+		x.Delete(state.Key(state.KeyClearing, partMarks+r.ID)) // an unconfirmed round has none
+		x.resolveAlarm(now, &ResolveAlarm{What: AlarmRoundUnverified, ID: r.ID, Reason: "the genuine round has arrived"})
+	}
 	x.endPledge(r.ID, r.Organizer)
+	x.addWait(now, r.Organizer, waitMax/confirmedMax)
 	for _, l := range r.Lines {
 		x.addCleared(l)
 	}
@@ -113,8 +121,6 @@ func (x *tx) addConfirmations(now time.Time, c *AddConfirmations) state.Outcome 
 
 // endStall follows the rejection of an unconfirmed round. Two of them use up the organizer's time for the month.
 func (x *tx) endStall(now time.Time, r *Round, operator string) {
-	w := x.readWait(now, r.Organizer)
-	w.Waited += waitMax / 2
-	x.Store(state.KeyClearing, partWaited+string(r.Organizer), w)
+	x.addWait(now, r.Organizer, waitMax/2)
 	x.resolveAlarm(now, &ResolveAlarm{What: AlarmRoundStalled, ID: r.ID, Reason: RoundRejected, By: operator})
 }

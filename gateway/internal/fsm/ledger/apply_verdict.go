@@ -36,6 +36,8 @@ const (
 	// waitMin.
 	waitMax = 24 * time.Hour
 	waitMin = 20 * time.Second
+	// confirmedMax is how many net rounds use up that time. A round needs no lines, so nothing else limits their number.
+	confirmedMax = 64
 )
 
 // IsPayable reports whether the round's transfers are to be paid.
@@ -146,10 +148,14 @@ func (x *tx) beginWait(now time.Time, organizer federation.Region) bool {
 	return w.Waited < waitMax || organizer == x.Self
 }
 
-func (x *tx) chargeWait(now time.Time, organizer federation.Region) {
+func (x *tx) addWait(now time.Time, organizer federation.Region, d time.Duration) {
 	w := x.readWait(now, organizer)
-	w.Waited += max(now.Sub(w.Pledged), waitMin)
+	w.Waited += d
 	x.Store(state.KeyClearing, partWaited+string(organizer), w)
+}
+
+func (x *tx) chargeWait(now time.Time, organizer federation.Region) {
+	x.addWait(now, organizer, max(now.Sub(x.readWait(now, organizer).Pledged), waitMin))
 }
 
 // findObjection returns the verdict against a round that all parties have signed, or nothing if it is payable. A round

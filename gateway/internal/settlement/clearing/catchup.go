@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -23,9 +24,45 @@ const (
 )
 
 // CatchUp exchanges rounds and marks with all peers, ends a pledge to a round that has come to nothing, and collects
-// the confirmations that rounds lack.
+// the confirmations that rounds lack. If a net round becomes payable meanwhile, it asks the peers again, because their
+// objections and their lines are considered only for a complete round.
 func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
-	return c.catchUp(ctx, true, func(federation.Region) bool { return true })
+	absent := Absent{}
+	var compared []string
+	for first := true; ; first = false {
+		payable, err := readState(ctx, c, c.listPayableNetRounds)
+		if err != nil || !first && slices.Equal(payable, compared) {
+			return absent, err
+		}
+		failed, err := c.catchUp(ctx, true, func(peer federation.Region) bool { return absent[peer] == nil })
+		if maps.Copy(absent, failed); err != nil {
+			return absent, err
+		}
+		compared = payable
+	}
+}
+
+func (c *Clearer) listPayableNetRounds(v ledger.View) ([]string, error) {
+	var ids []string
+	err := c.visitRounds(v, func(r *storedRound) {
+		if r.Net != nil && r.verdict.IsPayable() {
+			ids = append(ids, r.ID)
+		}
+	})
+	return ids, err
+}
+
+// releasePledge ends the pledge to another region's round. The audit line shows who has kept this region waiting.
+func (c *Clearer) releasePledge(ctx context.Context, id string, organizer federation.Region) error {
+	out, err := leader.Propose(ctx, c.Log, &ledger.DropRound{ID: id, Organizer: organizer})
+	switch {
+	case err != nil || out.Replay:
+	case out.Code != "":
+		err = ErrBusy
+	default:
+		c.Audit("round_abandoned", slog.String("peer", string(organizer)), slog.String("round", id))
+	}
+	return err
 }
 
 // catchUp is CatchUp with the chosen peers, the organizer of the pledge, and the peers of recently settled items.
@@ -57,7 +94,7 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 	case pledge.Organizer == c.Self:
 		err = c.dropRound(ctx, &pledge)
 	case over || pledge.ID != "" && (lapsed || at < 0):
-		err = c.propose(ctx, &ledger.DropRound{ID: pledge.ID, Organizer: pledge.Organizer})
+		err = c.releasePledge(ctx, pledge.ID, pledge.Organizer)
 	}
 	if err != nil || !c.isNetPeer(c.Self) {
 		return absent, err

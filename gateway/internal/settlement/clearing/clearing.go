@@ -144,7 +144,7 @@ func (c *Clearer) answerQuery(
 		tell.Signature, err = c.signRound(ctx, from, ask.Sign)
 	case ask.Drop != "":
 		if ask.Drop == pledge.ID {
-			err = c.propose(ctx, &ledger.DropRound{ID: ask.Drop, Organizer: from})
+			err = c.releasePledge(ctx, ask.Drop, from)
 		}
 	case ask.Keep != nil:
 		tell.Stopped, err = c.keepRound(ctx, from, ask.Keep)

@@ -79,6 +79,7 @@ func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, t
 			c.auditRefusal(peer, ErrDiffers, r.ID)
 			err, stopped = c.disputeRound(ctx, c.Self, r.ID), true
 		}
+		err = cmp.Or(err, c.raiseDisagreement(ctx, peer, r))
 	case there.stopped:
 		err = c.disputeRound(ctx, peer, r.ID)
 	}
@@ -92,6 +93,17 @@ func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, t
 		err = c.exchangeMarkPages(ctx, peer, r.ID)
 	}
 	return err
+}
+
+// raiseDisagreement names the peer whose lines differ. The alarm is separate from that of the round, because the
+// organizer can dispute the round first, and operators would then accept it without knowing of the difference.
+func (c *Clearer) raiseDisagreement(ctx context.Context, peer federation.Region, r *storedRound) error {
+	if !r.verdict.Clears() {
+		return nil
+	}
+	return c.propose(ctx, &ledger.RaiseAlarm{
+		What: ledger.AlarmRoundDisputed, ID: r.ID + "/" + string(peer), Peer: peer, Amount: r.SumTransfers(c.Self),
+	})
 }
 
 // remindParty gives a payable round to a party that has lost it. If that party cannot take it yet, it must stay out of

@@ -49,7 +49,7 @@ func (c *Clearer) confirmRound(
 	ctx context.Context, from federation.Region, r *ledger.Round,
 ) (ledger.DaySignature, error) {
 	stored, err := c.readRound(ctx, from, r.ID)
-	if errors.Is(err, ErrTransfer) {
+	if errors.Is(err, ErrTransfer) || err == nil && stored.verdict.Why == ledger.RoundUnverified {
 		if err = c.bindRound(ctx, from, r); err == nil {
 			stored, err = c.readRound(ctx, from, r.ID)
 		}

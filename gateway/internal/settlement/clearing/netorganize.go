@@ -63,16 +63,25 @@ func (c *Clearer) auditAbsent(r *ledger.Round, absent Absent) {
 	}
 }
 
-// listStallers lists the peers that have never confirmed a recent round, which operators then had to reject.
+// listStallers lists the peers that did not confirm a recent round, which operators then had to reject. If the
+// confirmation has arrived since then, only the round's alarm still names the peer.
 func (c *Clearer) listStallers(v ledger.View) (map[federation.Region]bool, error) {
 	stallers := map[federation.Region]bool{}
-	return stallers, c.visitRounds(v, func(r *storedRound) {
-		if r.verdict.Why == ledger.RoundRejected && c.Now().Sub(r.At) < stallMemory {
-			for _, party := range r.ListMissing() {
-				stallers[party] = party != c.Self
-			}
+	var unread error
+	err := c.visitRounds(v, func(r *storedRound) {
+		if r.verdict.Why != ledger.RoundRejected || c.Now().Sub(r.At) >= stallMemory {
+			return
+		}
+		missing := r.ListMissing()
+		alarm, failed := v.Alarm(ledger.AlarmRoundStalled, r.ID)
+		if unread = cmp.Or(unread, failed); len(missing) == 0 && alarm != nil && alarm.Peer != "" {
+			missing = append(missing, alarm.Peer)
+		}
+		for _, party := range missing {
+			stallers[party] = party != c.Self
 		}
 	})
+	return stallers, cmp.Or(err, unread)
 }
 
 // leaveOutStallers returns the lines without those that need a staller, unless no other lines are due.
@@ -114,8 +123,10 @@ func (c *Clearer) fetchOffer(
 		}
 		lines = append(lines, tell.Lines...)
 	}
+	var gross money.Amount // a position beyond the limit would make all parties refuse the round
 	if slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool {
-		return !isLineUpTo(l, month) || l.FindPeer(region) == ""
+		gross += max(l.AToB, -l.AToB) + max(l.BToA, -l.BToA)
+		return !isLineUpTo(l, month) || l.FindPeer(region) == "" || gross > positionMax
 	}) {
 		return nil, ErrForm
 	}
@@ -268,7 +279,11 @@ func (c *Clearer) decideNetRound(ctx context.Context, r *ledger.Round, absent Ab
 	if err != nil || pledge.ID != r.ID {
 		return cmp.Or(err, error(ErrBusy))
 	}
+	// Parties that ask before they are asked need this confirmation. Without it, they would take the round as dropped.
 	pledge.Signatures = make([]ledger.DaySignature, len(r.Net.Positions))
+	if pledge.Signatures[slices.Index(r.ListParties(), c.Self)], err = c.signText(c.formatConfirmation(r)); err != nil {
+		return err
+	}
 	if err = c.propose(ctx, &ledger.ConfirmRound{Round: pledge}); err != nil {
 		return err
 	}

@@ -1,0 +1,200 @@
+package clearing_test
+
+// This file tests that a few members can neither hold up the net rounds of all others nor hide a disagreement.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"gongji/federation"
+	"gongji/federation/federationtest"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/clearing"
+)
+
+// makeEmptyRound returns a round without lines. The first of its sorted parties organizes it.
+func (w *country) makeEmptyRound(parties ...federation.Region) *ledger.Round {
+	r := &ledger.Round{Month: ledger.FindMonth(w.day), Organizer: parties[0], At: time.Now(), Net: new(ledger.NetRound)}
+	for _, party := range parties {
+		r.Net.Positions = append(r.Net.Positions, ledger.ClearingPosition{Region: party, Digest: federationtest.Hash(nil)})
+	}
+	rename(r)
+	return r
+}
+
+// TestOrganizerCannotFloodRounds: a region stores few rounds of one organizer. Hundreds of them would push a
+// real round out of the list that two regions compare.
+func TestOrganizerCannotFloodRounds(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		stored := 0
+		for range 100 {
+			time.Sleep(time.Millisecond)
+			r := w.makeEmptyRound(beijing, fujian)
+			r.Month = ledger.FindMonth(r.Month - 1)
+			if w.askToConfirm(*r, beijing, fujian) == "" {
+				stored++
+			}
+		}
+		if stored != 64 {
+			t.Errorf("%d rounds are stored", stored)
+		}
+		w.clearNow(fuzhou)
+		w.wantRounds(1)
+	})
+}
+
+// TestForgedCopyDoesNotStallTheRound: a party shows another one the round with signatures of unknown keys,
+// before that one has confirmed it. The genuine round replaces the copy.
+func TestForgedCopyDoesNotStallTheRound(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(_ *testing.T, w *country) {
+		r := w.draftRound()
+		forged := slices.Repeat([]ledger.DaySignature{{KeyID: "unknown", At: time.Now(), Value: []byte{1}}}, len(five))
+		w.setTamper(func(d *delivery) {
+			if d.to == xiamen {
+				d.edit = func(tell *ledger.ClearingTell) {
+					*tell = ledger.ClearingTell{Heads: []ledger.RoundHead{{ID: r.ID, Pair: 2}}, Round: r, Confirmations: forged}
+				}
+			}
+		})
+		_, err := w.regions[chengdu].CatchUp(w.t.Context())
+		w.must(err)
+		w.wantUnpayable(ledger.RoundUnverified, chengdu)
+		w.setTamper(nil)
+		if refusal := w.askToConfirm(*r, beijing, chengdu); refusal != "" {
+			w.t.Fatalf("the genuine round is refused as %q", refusal)
+		}
+		w.clearNow(chengdu)
+		w.clearEverywhere()
+		w.wantRounds(1)
+		w.wantAlarms(chengdu)
+	})
+}
+
+// TestInventedAmountsBlockNobody: two regions agree on amounts that no round can hold. Only they are left out.
+func TestInventedAmountsBlockNobody(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		w.setTamper(func(d *delivery) {
+			d.edit = func(tell *ledger.ClearingTell) {
+				for i, month := 0, d.Offer; i < 9 && d.Page == 1 && d.Offer != 0 && (d.to == fuzhou || d.to == xiamen); i++ {
+					month = ledger.FindMonth(month - 1)
+					tell.Lines = append(tell.Lines, ledger.ClearingLine{A: fuzhou, B: xiamen, Month: month, AToB: money.Max})
+				}
+			}
+		})
+		absent := w.clearNow(beijing)
+		if len(absent) != 2 || !errors.Is(absent[fuzhou], clearing.ErrForm) || len(w.readStatement(chengdu).Rounds) != 1 {
+			t.Errorf("left out: %v", absent)
+		}
+	})
+}
+
+// TestOrganizerFailsAfterItsDecision: the organizer's leader fails before any party has confirmed. The parties
+// must not give up their pledges, because after a change of the directory they could no longer confirm the round.
+func TestOrganizerFailsAfterItsDecision(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		ctx, fail := context.WithCancel(t.Context())
+		defer fail()
+		w.lose(func(d *delivery) bool {
+			if d.Confirm != nil {
+				fail()
+			}
+			return ctx.Err() != nil
+		})
+		_, _ = w.regions[beijing].ClearNow(ctx) // it is interrupted
+		w.setTamper(nil)
+		_, err := w.regions[chengdu].CatchUp(t.Context())
+		w.must(err)
+		w.publishDirectory()
+		w.clearEverywhere()
+		w.wantRounds(1)
+	})
+}
+
+// TestDisputeDoesNotMaskDisagreement: an organizer disputes its own round before the parties have compared their
+// lines, so that operators would accept it unaware. An alarm of its own names the peer whose lines differ.
+func TestDisputeDoesNotMaskDisagreement(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		w.clearNow(beijing)
+		id := w.readStatement(fuzhou).Rounds[0].ID
+		w.askAs(beijing, fuzhou, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: id}})
+		w.must(w.judge(fuzhou, id, ledger.RoundAccepted))
+		w.setTamper(func(d *delivery) {
+			d.edit = func(tell *ledger.ClearingTell) {
+				if d.to == chengdu && len(tell.Heads) > 0 {
+					tell.Heads[0].Pair += 4
+				}
+			}
+		})
+		w.clearNow(fuzhou)
+		r := w.regions[fuzhou]
+		alarm, err := leader.ReadState(t.Context(), r.Log, r.Ledger, func(v ledger.View) (*ledger.AlarmRecord, error) {
+			return v.Alarm(ledger.AlarmRoundDisputed, id+"/"+string(chengdu))
+		})
+		if err != nil || alarm == nil || alarm.Peer != chengdu || !alarm.IsOpen() {
+			t.Errorf("%+v %v", alarm, err)
+		}
+	})
+}
+
+// TestRunComparesTheRoundThatItCompletes: operators pay what a run shows. A round that becomes payable during
+// the run must therefore be compared again with the parties that were asked before.
+func TestRunComparesTheRoundThatItCompletes(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		w.rejectAt(w.stall(), fuzhou)
+		w.lose(func(d *delivery) bool { return d.Confirmations != nil || d.to == fuzhou })
+		_, err := w.regions[chengdu].CatchUp(t.Context())
+		w.must(err)
+		w.setTamper(nil)
+		w.clearNow(xiamen)
+		w.wantUnpayable(ledger.RoundDisputed, xiamen)
+	})
+}
+
+// TestLateConfirmationDoesNotExcuseAStall: a party that confirms only after the rejection is still cleared after
+// the others, so it cannot stall each new round in the same way.
+func TestLateConfirmationDoesNotExcuseAStall(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		id := w.stall()
+		w.rejectAt(id, five[:4]...)
+		late := &ledger.AddConfirmations{ID: id, First: 4, Signatures: []ledger.DaySignature{{Value: []byte{1}}}}
+		for _, party := range five[:4] {
+			w.put(party, late)
+		}
+		w.rejectAt(id, five[:4]...)
+		w.put(chengdu, &ledger.DropRound{ID: id, Organizer: beijing})
+		wantLeftOut(t, w.clearNow(fuzhou), chengdu, clearing.ErrStalled)
+	})
+}
+
+// TestAbandonedRoundNamesItsOrganizer: a region that is pledged to one round cannot sign another, so its audit
+// log must show who has kept it waiting.
+func TestAbandonedRoundNamesItsOrganizer(t *testing.T) {
+	t.Parallel()
+	withCountry(t, five[:2], func(w *country) {
+		var events []string
+		w.regions[fujian].Audit = func(event string, attrs ...slog.Attr) {
+			events = append(events, event+" "+attrs[0].String())
+		}
+		r := w.makeEmptyRound(beijing, fujian)
+		w.askAs(beijing, fujian, &ledger.ClearingAsk{Sign: r})
+		for range 2 {
+			w.askAs(beijing, fujian, &ledger.ClearingAsk{Drop: r.ID})
+		}
+		if !slices.Equal(events, []string{"round_abandoned peer=110000"}) {
+			w.t.Errorf("%q", events)
+		}
+	})
+}
