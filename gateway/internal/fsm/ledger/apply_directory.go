@@ -42,6 +42,7 @@ func (x *tx) setDirectory(now time.Time, c *SetDirectory) state.Outcome {
 	}
 	x.putHoldsInDoubt(now, x.Directory, d)
 	x.keepDirectory(x.Directory, d)
+	x.forgetSecrets(x.Directory, d)
 	x.Directory, x.inForceChanged = d, true
 	x.Set(state.Key(state.KeyMeta, metaDirectory), c.Signed)
 	return state.Outcome{}

@@ -47,6 +47,21 @@ func (x *tx) updateInbox(now time.Time, c *UpdateInbox) state.Outcome {
 	return state.Outcome{}
 }
 
+// forgetSecrets deletes the secrets of the peers with which a changeover begins. A pair that went back has one from its
+// earlier changeover, whose date would make the new one count as finished.
+func (x *tx) forgetSecrets(old, next *federation.Directory) {
+	if old == nil || x.Format < FormatInbox {
+		return
+	}
+	for _, peer := range next.Peers(x.Self) {
+		name := metaSecret + string(peer)
+		if next.ByInbox(x.Self, peer) && !old.ByInbox(x.Self, peer) &&
+			state.Load[PeerSecret](x.Tx, state.KeyMeta, name) != nil {
+			x.Delete(state.Key(state.KeyMeta, name))
+		}
+	}
+}
+
 // inboxOffset is 0 before FormatInbox.
 func (x *tx) inboxOffset() int64 {
 	if r := state.Load[InboxRecord](x.Tx, state.KeyMeta, metaInbox); r != nil {

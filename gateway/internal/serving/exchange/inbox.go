@@ -153,7 +153,8 @@ func (t *term) queueRecord(ctx context.Context, item *inboxItem, h *federation.H
 	if replayed {
 		return recordReplayed
 	}
-	if !scanned && item.read.Sub(h.Time) > federation.LiveWindow {
+	// A parcel of a new epoch is never skipped, because it may announce the cluster that has replaced this one.
+	if !scanned && h.Epoch <= max(p.inEpoch.Load(), 1) && item.read.Sub(h.Time) > federation.LiveWindow {
 		if _, may := p.staleLimit.spendUpTo(item.read, staleApart, staleBurst); !may {
 			return recordStale
 		}

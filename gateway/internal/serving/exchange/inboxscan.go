@@ -4,6 +4,7 @@ package exchange
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -39,9 +40,9 @@ func (s *inboxScan) endAt(offset int64) {
 }
 
 // findInboxOffset returns where a leader starts to read the inbox, and whether it has to scan it. A scan starts where
-// the backup ends.
+// the backup ends, and is needed only while a peer may have paid any request.
 func (s *Exchange) findInboxOffset() (int64, bool, error) {
-	offset, scans := int64(0), false
+	offset, scans, history := int64(0), false, s.Ledger.InForce().History
 	err := s.readOwnState(func(v ledger.View) error {
 		stored, err := v.Inbox()
 		if err != nil {
@@ -50,7 +51,8 @@ func (s *Exchange) findInboxOffset() (int64, bool, error) {
 		offset = stored.NextOffset
 		sources, err := v.Sources()
 		for i := range sources {
-			if source := &sources[i]; source.Region != s.Self && s.isPending(source.Region) && !source.Scanned {
+			source := &sources[i]
+			if slices.Contains(history.Opaque, source.Region) && history.IsPending(source.Region) && !source.Scanned {
 				offset, scans = min(offset, source.InboxOffset), true
 			}
 		}

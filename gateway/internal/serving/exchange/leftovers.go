@@ -55,7 +55,8 @@ func (l *leftovers) noteGap() {
 func (l *leftovers) noteRefusal(why federation.Refusal) {
 	if slices.Contains([]federation.Refusal{
 		federation.RefusedDowngrade, federation.RefusedKeyUnknown, federation.RefusedKeyRevoked,
-		federation.RefusedDisagreement, federation.RefusedSeal, "fault",
+		federation.RefusedKeyExpired, federation.RefusedKeyNotYet, federation.RefusedClockSkew,
+		federation.RefusedRecipient, federation.RefusedDisagreement, federation.RefusedSeal, "fault",
 	}, why) {
 		l.noteGap()
 	}
@@ -94,14 +95,16 @@ func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
 		return nil, false
 	}
 	p := t.peer(region)
-	lostFrom := s.Ledger.InForce().History.LostFrom
+	in := s.Ledger.InForce()
 	p.mu.Lock()
 	readsLane, byInbox := p.readsLane(), p.route.byInbox
 	// If the backup is from before the end of a changeover, the peer may have written to a topic that is no longer read.
 	since := p.contact.since
-	missesLane := !readsLane && p.route.hadLane && (since.IsZero() || lostFrom.Sub(since) < oldLaneLife)
+	missesLane := !readsLane && p.route.hadLane && (since.IsZero() || in.History.LostFrom.Sub(since) < oldLaneLife)
 	p.mu.Unlock()
-	if missesLane || byInbox && !t.hasScannedInbox() {
+	// The peer may also have written to the inbox before the pair went back, or while this region cannot read it.
+	missesInbox := !byInbox && (!since.IsZero() || in.Directory.ByInbox(s.Self, region))
+	if missesLane || missesInbox || byInbox && !t.hasScannedInbox() {
 		return nil, false
 	}
 	l := &p.leftovers

@@ -186,7 +186,11 @@ func (t *term) followLink(p *peer, in *ledger.InForce, link *ledger.LinkRecord) 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if in.IsPeer(p.region) { // a peer that has left the directory keeps its last route
-		p.route.byInbox = in.ByInbox(p.region)
+		byInbox := in.ByInbox(p.region)
+		if c := &p.contact; byInbox && !p.route.byInbox && p.stopLane != nil { // a changeover begins, as in the ledger
+			c.secret, c.since, c.storedKey, c.probeAt = nil, time.Time{}, "", now
+		}
+		p.route.byInbox = byInbox
 	}
 	if p.route.byInbox {
 		p.protocol = max(p.protocol, federation.ProtocolInbox)

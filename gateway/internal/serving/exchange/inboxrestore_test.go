@@ -1,0 +1,148 @@
+package exchange_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// setProtocol gives every member a protocol in the next directory. A pair has an entry only if it needs one.
+func (w *lostRegion) setProtocol(protocol uint16) {
+	w.t.Helper()
+	w.Data.Pairs = nil
+	for i := range w.Data.Members {
+		a := &w.Data.Members[i]
+		a.Protocol = protocol
+		for _, b := range w.Data.Members {
+			if a.Code < b.Code && protocol < federation.ProtocolInbox {
+				w.Data.Pairs = append(w.Data.Pairs, federation.Pair{A: a.Code, B: b.Code, From: "1999-01-01"})
+			}
+		}
+	}
+	w.must(w.UpdateDirectory(w.t.Context()))
+	passTime(10 * time.Second)
+}
+
+// loseShanghaisPayment takes a backup. Shanghai then pays a request, and its payer revokes her grant, so that a retry
+// would be offered only the father's.
+func (w *lostRegion) loseShanghaisPayment() {
+	w.t.Helper()
+	_, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece)
+	w.must(err)
+	w.takeBackup()
+	paid := w.pay(beijing, w.niece, "lost", "70.00")
+	_, _, err = w.Regions[shanghai].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("revoke"),
+		w.readPayment(paid).Legs[0].GrantID)
+	w.must(err)
+	passTime(3 * time.Second)
+}
+
+// wantRetryToWait recovers Beijing with the newest directory while Shanghai does not respond, and retries the request.
+func (w *lostRegion) wantRetryToWait() {
+	w.t.Helper()
+	w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
+	w.restore()
+	w.put(beijing, &ledger.SetDirectory{Signed: w.Directory.Signed()})
+	w.begin()
+	w.finish()
+	_, err := w.request(beijing, w.niece, "lost", "70.00")
+	w.wantSpent(shanghai, 70_00, 0)
+	w.wantSpent(beijing, 0, 0)
+	w.wantCode(err, code.RegionRecovering)
+}
+
+// TestBackupFromBeforeGoingBack: Shanghai has paid through the inbox, and the office has returned the pair
+// to its topics since. Those topics are not a complete record of what Shanghai has paid.
+func TestBackupFromBeforeGoingBack(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		w.loseShanghaisPayment()
+		w.setProtocol(federation.ProtocolWallet)
+		w.wantRetryToWait()
+	})
+}
+
+// TestBackupFromBeforeASecondChangeover: the secret from an earlier changeover does not show that the pair
+// used the inboxes at the time of the backup.
+func TestBackupFromBeforeASecondChangeover(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		for _, r := range w.Regions {
+			r.Group.SetLeader(-1) // an idle day is cheap without leaders
+		}
+		passTime(25 * time.Hour)
+		for _, r := range w.Regions {
+			r.Group.SetLeader(0)
+		}
+		passTime(joining)
+		w.setProtocol(federation.ProtocolWallet)
+		w.wantRefunded(beijing, w.pay(beijing, w.niece, "on the pair topics", "1.00"), "back", 1_00)
+		w.loseShanghaisPayment()
+		w.setProtocol(federation.ProtocolInbox)
+		w.wantRetryToWait()
+	})
+}
+
+// TestScanCountsParcelsOfAnExpiredKey: Shanghai's signing key expires between its payment and the recovery.
+func TestScanCountsParcelsOfAnExpiredKey(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		for _, m := range w.Data.Members {
+			if m.Code == shanghai {
+				m.Keys[0].NotAfter = time.Now().UTC().Add(time.Minute).Truncate(time.Second)
+			}
+		}
+		w.must(w.UpdateDirectory(w.t.Context()))
+		w.loseShanghaisPayment()
+		passTime(time.Minute)
+		w.wantRetryToWait()
+	})
+}
+
+// TestOldClusterFindsItsSuccessorInTheBacklog: the old cluster was cut off during the recovery. When it
+// returns, the responses that announce its successor are old records behind other old records.
+func TestOldClusterFindsItsSuccessorInTheBacklog(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		w.takeBackup()
+		w.Regions[beijing].Group.SetLeader(-1)
+		w.payVisit(shanghai, w.child) // both peers now probe Beijing
+		w.payVisit(fuzhou, w.child)
+		passTime(time.Minute)
+		w.recoverFully()
+		passTime(time.Minute)
+		w.must(w.Restore(w.t.Context(), beijing, w.backup)) // the old cluster's state, not marked as restored
+		passTime(10 * time.Second)
+		if w.Regions[beijing].Ledger.InForce().History.Superseded == nil {
+			w.t.Error("the old cluster keeps running")
+		}
+	})
+}
+
+// TestIgnoredPeerEndsTheScans: once operators have ignored the peer that a scan could not account for, a
+// new leader does not read the inbox from the backup again, which would delay every peer.
+func TestIgnoredPeerEndsTheScans(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		w.loseShanghaisPayment()
+		forged := recordsFrom(w.Federation, shanghai, beijing)[0].Value
+		w.Bus.Inject(federation.Inbox(beijing), append(forged[:len(forged)-1:len(forged)-1], ^forged[len(forged)-1]))
+		for range 40 {
+			w.Bus.Inject(federation.Inbox(beijing), []byte("junk"))
+		}
+		w.wantRetryToWait()
+		w.put(beijing, &ledger.IgnorePeer{Generation: 1, Peer: shanghai})
+		before := inboxCount(w.t, w.Regions[beijing], "malformed")
+		w.Regions[beijing].Group.SetLeader(-1)
+		passTime(time.Second)
+		w.Regions[beijing].Group.SetLeader(0)
+		passTime(5 * time.Second)
+		if n := inboxCount(w.t, w.Regions[beijing], "malformed") - before; n >= 40 {
+			w.t.Errorf("%d old records were read again", n)
+		}
+	})
+}
