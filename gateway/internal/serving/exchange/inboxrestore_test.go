@@ -1,6 +1,7 @@
 package exchange_test
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -143,6 +144,31 @@ func TestIgnoredPeerEndsTheScans(t *testing.T) {
 		passTime(5 * time.Second)
 		if n := inboxCount(w.t, w.Regions[beijing], "malformed") - before; n >= 40 {
 			w.t.Errorf("%d old records were read again", n)
+		}
+	})
+}
+
+// TestFloodInAScanDelaysNobody: a member has flooded the inbox under its own tag since the backup. The
+// reader does not wait for its queue, so the other peers are heard and compared.
+func TestFloodInAScanDelaysNobody(t *testing.T) {
+	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(three *threeRegions) {
+		w := &lostRegion{threeRegions: three}
+		w.takeBackup()
+		secret := secretFor(three.t, w.Federation, tianjin, beijing)
+		parcel, err := w.PackParcel(tianjin, federation.Content{To: beijing, Epoch: 1})
+		w.must(err)
+		r, err := federation.ReadInboxRecord(federation.TagRecord(nil, nil, parcel))
+		w.must(err)
+		id := bytes.Index(parcel, r.Header.ParcelID[:])
+		for i := range 8000 {
+			parcel[id], parcel[id+1] = byte(i), byte(i>>8)
+			w.Bus.Inject(federation.Inbox(beijing), federation.TagRecord(w.Root.MAC, secret, parcel))
+		}
+		w.restore()
+		w.put(beijing, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
+		passTime(15 * time.Second)
+		if w.Regions[beijing].Ledger.InForce().History.IsPending(shanghai) {
+			w.t.Error("Shanghai has not been read")
 		}
 	})
 }

@@ -82,9 +82,13 @@ func (t *term) noteUnread(item *inboxItem) {
 	}
 }
 
-// waitToScan waits for room in a sender's queue. Only a scan does that, because nobody resends what it drops.
+// waitToScan waits for room in a sender's queue. Only a scan does that, because nobody resends what it drops. It does
+// not wait for a sender that has used up its budget, which would delay all others.
 func (t *term) waitToScan(ctx context.Context, item *inboxItem) bool {
 	p, began := item.from, time.Now()
+	if p.budget.delay(t.s.Now()) > 0 {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, scanWaitMax-p.scanWait)
 	defer cancel()
 	defer func() { p.scanWait += time.Since(began) }()
