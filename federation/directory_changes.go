@@ -26,14 +26,14 @@ func (m Member) HasInbox() bool { return m.Protocol >= ProtocolInbox }
 func (m Member) IsOpenToAll() bool { return m.HasInbox() && m.State == MemberOpen }
 
 // CountPairs returns the number of pairs that have an entry with real dates, and of those that are open without one.
-func (d *DirectoryData) CountPairs() (listed, unlisted int) {
+func (d *DirectoryData) CountPairs() (int, int) {
 	open := map[Region]bool{}
 	for _, m := range d.Members {
 		if m.IsOpenToAll() {
 			open[m.Code] = true
 		}
 	}
-	unlisted = len(open) * (len(open) - 1) / 2
+	listed, unlisted := 0, len(open)*(len(open)-1)/2
 	for _, p := range d.Pairs {
 		if !p.IsNeverOpen() {
 			listed++

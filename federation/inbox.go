@@ -1,6 +1,6 @@
 package federation
 
-// This file defines a region's inbox: its topic, the tag of its records, and the greeting that carries the tag's secret.
+// This file defines a region's inbox: its topic, the tag of its records, and the greeting that carries the secret.
 
 import (
 	"bytes"

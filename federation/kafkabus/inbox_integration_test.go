@@ -48,7 +48,7 @@ func (s *aclBroker) checkInboxes(ctx context.Context, t *testing.T, admin, one, 
 		t.Fatal(err)
 	}
 	for bus, theirs := range map[*kafkabus.Bus]federation.Lane{one: second, two: first} {
-		if err := federationtest.Ready(t, bus, inboxes...); err != nil {
+		if err := federationtest.Ready(t, bus, inboxes...); err != nil { //nolint:contextcheck // it uses t.Context
 			t.Fatal(err)
 		}
 		if err := federationtest.Publish(ctx, bus, theirs, []byte("x")); err != nil {

@@ -90,7 +90,7 @@ func withoutRetiredKeys(d *federation.DirectoryData, offer federation.Member) []
 		return offer.Keys
 	}
 	var keys []federation.Key
-	reached := map[federation.KeyUse]bool{}
+	reached := make(map[federation.KeyUse]bool)
 	for _, k := range offer.Keys {
 		if !reached[k.Use] {
 			keys = append(keys, k)

@@ -202,7 +202,7 @@ func choosePeers(all []admin.Neighbour) ([]admin.Neighbour, string) {
 	if len(all) <= admin.FewPeersMax {
 		return all, ""
 	}
-	count := map[admin.Level]int{}
+	count := make(map[admin.Level]int)
 	for i := range all {
 		count[all[i].Pay.Level]++
 	}

@@ -28,7 +28,7 @@ type benchCommand struct {
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
 
-	Peers      int           `help:"Measure one region with this many light peers, instead of the skeleton." placeholder:"N"`
+	Peers      int           `help:"Measure one region with N light peers, instead of the skeleton." placeholder:"N"`
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
 	Phase      time.Duration `help:"With --peers: duration of each load." default:"20s"`
 	Profiles   string        `help:"With --peers: save profiles of the idle leader here." type:"path" placeholder:"DIR"`

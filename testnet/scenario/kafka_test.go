@@ -155,7 +155,7 @@ func TestKafkaLosesItsDiskUnderLoad(t *testing.T) {
 		first := countNumbered(t, client, lane.From, to)
 		// A stopped node may still read the answer to one fetch; of three parcels at least two are lost.
 		awaitCondition(t, "three unread parcels of "+string(lane.From), func(context.Context) bool {
-			return countNumbered(t, client, lane.From, to) >= first+3
+			return countNumbered(t, client, lane.From, to) >= first+3 //nolint:contextcheck // it uses t.Context
 		})
 	}
 	if err := broker.Kill(); err != nil {

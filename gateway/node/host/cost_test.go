@@ -30,7 +30,7 @@ func (c *brokerCounts) countRequest(r kmsg.Request) (kmsg.Response, error, bool)
 	if r.Key() == kmsg.Metadata.Int16() {
 		c.metadata.Add(1)
 	}
-	return nil, nil, false
+	return nil, nil, false //nolint:nilnil // This tells kfake to handle the request itself.
 }
 
 type countingListener struct {
@@ -52,7 +52,7 @@ func spin() int {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		ended.Store(true)
 	}()
-	for !ended.Load() { //nolint:revive // The empty loop is the load.
+	for !ended.Load() { // The empty loop is the load.
 	}
 	return 0
 }

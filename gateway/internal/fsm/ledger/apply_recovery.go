@@ -95,7 +95,7 @@ func (x *tx) beginRecovery(now time.Time, c *BeginRecovery) state.Outcome {
 		return refuseState("The region is not waiting for a recovery. See gateway recovery show.",
 			"本统筹区当前无需开始恢复，请查看 gateway recovery show。")
 	}
-	peers, epoch := x.InForce.Peers(), c.Epoch
+	peers, epoch := x.Peers(), c.Epoch
 	for _, peer := range peers {
 		epoch = max(epoch, x.peerLink(peer).Out.Epoch+1)
 	}

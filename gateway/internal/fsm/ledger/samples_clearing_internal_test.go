@@ -41,8 +41,11 @@ func sampleMarks() *MarkTransfers {
 func sampleClearingTell() ClearingTell {
 	r := sampleRound()
 	return ClearingTell{
-		"form", []RoundHead{{"r", 1, 2, 0, 0}}, "p", r.Lines, r.Signatures[0], r, sampleMarks().Marks,
-		[]RoundHead{{"s", 1, 2, 0, 0}}, nil, nil, nil,
+		"form",
+		[]RoundHead{{"r", 1, 2, 0, 0}},
+		"p", r.Lines, r.Signatures[0], r, sampleMarks().Marks,
+		[]RoundHead{{"s", 1, 2, 0, 0}},
+		nil, nil, nil,
 	}
 }
 

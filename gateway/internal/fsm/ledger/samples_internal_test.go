@@ -291,7 +291,8 @@ func sampleRecords() []sample {
 		of("key history", keyHistory{Version: 2, Revoked: sampleTime(1)}),
 		of("day tell", sampleDayTell()),
 		of("clearing ask", ClearingAsk{
-			1, sampleRound(), "d", sampleRound(), "f", sampleMarks(), []Irregular{sampleIrregular()},
+			1, sampleRound(), "d", sampleRound(), "f", sampleMarks(),
+			[]Irregular{sampleIrregular()},
 			0, nil, nil, nil, nil, nil,
 		}),
 		of("clearing tell", sampleClearingTell()),

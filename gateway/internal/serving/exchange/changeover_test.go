@@ -11,10 +11,10 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// wantRoute checks the route of both sides of a pair.
-func (w *threeRegions) wantRoute(a, b federation.Region, route string) {
+// wantRoute checks the route of both sides of a pair with Fuzhou.
+func (w *threeRegions) wantRoute(a federation.Region, route string) {
 	w.t.Helper()
-	for at, peer := range map[federation.Region]federation.Region{a: b, b: a} {
+	for at, peer := range map[federation.Region]federation.Region{a: fuzhou, fuzhou: a} {
 		links, err := w.Regions[at].Exchange.Peers()
 		w.must(err)
 		for i := range links {
@@ -33,8 +33,8 @@ func (w *threeRegions) keepPaying(seconds int) {
 	}
 }
 
-// TestChangeoverWaitsForBothSides: a region that learns of the inboxes first keeps using the pair topic until its
-// peer has learned of them too. A member with a lower protocol keeps its pair topics. No payment is delayed.
+// TestChangeoverWaitsForBothSides: a region that learns of the inboxes first keeps using the pair topic until
+// its peer has learned of them too. A member with a lower protocol keeps its pair topics. No payment is delayed.
 func TestChangeoverWaitsForBothSides(t *testing.T) {
 	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
 		w.keepPaying(2)
@@ -49,11 +49,11 @@ func TestChangeoverWaitsForBothSides(t *testing.T) {
 			w.must(err)
 			w.keepPaying(8)
 			if at == fuzhou {
-				w.wantRoute(beijing, fuzhou, admin.RoutePairTopics)
+				w.wantRoute(beijing, admin.RoutePairTopics)
 			}
 		}
-		w.wantRoute(beijing, fuzhou, admin.RouteInbox)
-		w.wantRoute(shanghai, fuzhou, admin.RoutePairTopics)
+		w.wantRoute(beijing, admin.RouteInbox)
+		w.wantRoute(shanghai, admin.RoutePairTopics)
 		lane := federation.Lane{From: fuzhou, To: beijing}
 		before := len(w.Bus.Records(lane))
 		w.keepPaying(3)
@@ -70,7 +70,7 @@ func TestChangeoverWaitsForBothSides(t *testing.T) {
 		}
 		w.must(w.UpdateDirectory(w.t.Context()))
 		w.keepPaying(8)
-		w.wantRoute(beijing, fuzhou, admin.RoutePairTopics)
+		w.wantRoute(beijing, admin.RoutePairTopics)
 	})
 }
 
@@ -81,8 +81,8 @@ func TestIsolatedPairKeepsItsTopics(t *testing.T) {
 		beijing: {string(fuzhou)}, fuzhou: {string(beijing), string(shanghai)},
 	}}
 	withInboxes(t, c, func(w *threeRegions) {
-		w.wantRoute(beijing, fuzhou, admin.RoutePairTopics)
-		w.wantRoute(shanghai, fuzhou, admin.RouteInbox)
+		w.wantRoute(beijing, admin.RoutePairTopics)
+		w.wantRoute(shanghai, admin.RouteInbox)
 		w.payAndHold(fuzhou, w.niece)
 		w.Bus.Cut(federation.Inbox(beijing))
 		w.Bus.Cut(federation.Inbox(fuzhou))

@@ -63,9 +63,10 @@ func recordsFrom(f *regiontest.Federation, from, to federation.Region) []federat
 	})
 }
 
-// secretFor reads the secret that a region has offered to a member without nodes.
-func secretFor(t *testing.T, f *regiontest.Federation, member, from federation.Region) []byte {
+// secretFor reads the secret that Beijing has offered to a member without nodes.
+func secretFor(t *testing.T, f *regiontest.Federation, member federation.Region) []byte {
 	t.Helper()
+	const from = beijing
 	records := recordsFrom(f, from, member)
 	if len(records) == 0 {
 		t.Fatalf("%s has not greeted %s", from, member)
@@ -207,11 +208,11 @@ func TestForgedRecordsDelayNobody(t *testing.T) {
 	})
 }
 
-// TestTaggedFloodCostsOnlyItsSender: a member's own flood is charged to it and dropped. It does not hold back the
-// stored offset, so a new leader does not read it again.
+// TestTaggedFloodCostsOnlyItsSender: a member's own flood is charged to it and dropped. It does not hold back
+// the stored offset, so a new leader does not read it again.
 func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
 	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
-		secret := secretFor(t, w.Federation, tianjin, beijing)
+		secret := secretFor(t, w.Federation, tianjin)
 		parcel, err := w.PackParcel(tianjin, federation.Content{To: beijing, Epoch: 1})
 		w.must(err)
 		r, err := federation.ReadInboxRecord(federation.TagRecord(nil, nil, parcel))
@@ -242,11 +243,11 @@ func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
 	})
 }
 
-// TestTagDoesNotAuthenticate: a member's valid tag does not make another's parcel count, and a stolen secret does
-// not make a wrong signature count.
+// TestTagDoesNotAuthenticate: a member's valid tag does not make another's parcel count, and a stolen secret
+// does not make a wrong signature count.
 func TestTagDoesNotAuthenticate(t *testing.T) {
 	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
-		secret := secretFor(t, w.Federation, tianjin, beijing)
+		secret := secretFor(t, w.Federation, tianjin)
 		hash, body := w.Root.Hash, []byte("message")
 		chain := federation.Out{}.Next(hash, federation.ContentDigest(hash, body, [federation.HashSize]byte{})).Chain
 		c := federation.Content{To: beijing, Epoch: 1, Messages: []federation.Message{
@@ -278,7 +279,7 @@ func TestTagDoesNotAuthenticate(t *testing.T) {
 func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 	c := regiontest.Config{Inboxes: true, Nodes: 2, Absent: []federation.Region{tianjin}}
 	withInboxes(t, c, func(w *threeRegions) {
-		secret, bj := secretFor(t, w.Federation, tianjin, beijing), w.Regions[beijing]
+		secret, bj := secretFor(t, w.Federation, tianjin), w.Regions[beijing]
 		untagged := inboxCount(t, w.Regions[fuzhou], "untagged")
 		bj.Group.SetLeader(-1)
 		for range 100 {
@@ -362,7 +363,7 @@ func TestIdlePeersHaveNoGoroutines(t *testing.T) { //nolint:paralleltest // see 
 			f.Start(t)
 			passTime(joining)
 			for _, member := range c.Absent {
-				writeAs(t, f, member, secretFor(t, f, member, beijing), federation.Content{
+				writeAs(t, f, member, secretFor(t, f, member), federation.Content{
 					To: beijing, Messages: []federation.Message{
 						{Class: federation.Answer, Body: federation.Greeting(make([]byte, federation.SecretSize))},
 					},

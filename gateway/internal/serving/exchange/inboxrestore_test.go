@@ -154,7 +154,7 @@ func TestFloodInAScanDelaysNobody(t *testing.T) {
 	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(three *threeRegions) {
 		w := &lostRegion{threeRegions: three}
 		w.takeBackup()
-		secret := secretFor(three.t, w.Federation, tianjin, beijing)
+		secret := secretFor(three.t, w.Federation, tianjin)
 		parcel, err := w.PackParcel(tianjin, federation.Content{To: beijing, Epoch: 1})
 		w.must(err)
 		r, err := federation.ReadInboxRecord(federation.TagRecord(nil, nil, parcel))

@@ -72,7 +72,8 @@ func (t *term) unpackParcel(p *peer, seen *federation.Seen, parcel []byte, now t
 	if in.History.IsPending(p.region) {
 		r.Epoch = 0 // parcels of old epochs are read as evidence, and never applied
 	}
-	defer t.s.Metrics.timeStage("crypto")()
+	stopTimer := t.s.Metrics.timeStage("crypto")
+	defer stopTimer()
 	if in.Directory == nil {
 		return nil, "fault"
 	}

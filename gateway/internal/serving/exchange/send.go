@@ -47,7 +47,7 @@ func (t *term) sendParcels(ctx context.Context, p *peer) error {
 	for {
 		more, err := t.sendParcel(ctx, p, &p.sending)
 		if ctx.Err() != nil {
-			return nil
+			return nil //nolint:nilerr // the term has ended, which is not a fault
 		}
 		p.sending.failure.note(ctx, t.s.Logger, p.region, err)
 		if !more && !p.sender.await(ctx, t.sendDelay(p)) {
@@ -316,7 +316,8 @@ func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
 	if dir == nil {
 		return nil, errors.New("exchange: no federation directory is in effect")
 	}
-	defer t.s.Metrics.timeStage("crypto")()
+	stopTimer := t.s.Metrics.timeStage("crypto")
+	defer stopTimer()
 	return federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, *c)
 }
 

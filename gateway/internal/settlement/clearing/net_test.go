@@ -228,6 +228,7 @@ func TestPartyIsClearedLater(t *testing.T) {
 		}, clearing.ErrSignature},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withFive(t, func(t *testing.T, w *country) {
 				w.setTamper(func(d *delivery) {
 					if d.to == fuzhou {
@@ -261,6 +262,7 @@ func TestAbsentOrganizerIsReplaced(t *testing.T) {
 		"after telling one":      {func(d *delivery) bool { return d.Confirmations != nil && d.to != xiamen }, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withFive(t, func(t *testing.T, w *country) {
 				w.lose(c.lose)
 				w.clearNow(beijing)
@@ -319,6 +321,7 @@ func (w *country) rejectAt(id string, codes ...federation.Region) {
 func TestStalledRound(t *testing.T) {
 	t.Parallel()
 	t.Run("the party returns after a key change", func(t *testing.T) {
+		t.Parallel()
 		withFive(t, func(_ *testing.T, w *country) {
 			w.stall()
 			w.replaceKey(4)
@@ -329,6 +332,7 @@ func TestStalledRound(t *testing.T) {
 		})
 	})
 	t.Run("operators reject it", func(t *testing.T) {
+		t.Parallel()
 		withFive(t, func(t *testing.T, w *country) {
 			w.rejectAt(w.stall(), five[:4]...)
 			w.wantAlarms(fuzhou)
@@ -340,6 +344,7 @@ func TestStalledRound(t *testing.T) {
 		})
 	})
 	t.Run("the party cannot stall the next round", func(t *testing.T) {
+		t.Parallel()
 		withFive(t, func(t *testing.T, w *country) {
 			w.rejectAt(w.stall(), five[:4]...)
 			w.must(w.try(chengdu, &ledger.DropRound{ID: w.readStatement(fuzhou).DoNotPay[0].ID, Organizer: beijing}))
@@ -349,6 +354,7 @@ func TestStalledRound(t *testing.T) {
 		})
 	})
 	t.Run("it completes after one party has rejected it", func(t *testing.T) {
+		t.Parallel()
 		withFive(t, func(_ *testing.T, w *country) {
 			id := w.stall()
 			w.rejectAt(id, fuzhou)
@@ -513,6 +519,7 @@ func TestRestoredPartyTakesTheRoundBack(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"round", "days", "round of two", "revoked key", "own revoked key"} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withCountry(t, five, func(w *country) {
 				backups := map[federation.Region]consensustest.Backup{fuzhou: w.regions[fuzhou].group.Backup()}
 				if w.oweAll(); name != "days" {
@@ -580,6 +587,7 @@ func TestOlderPartyIsClearedInLineRounds(t *testing.T) {
 	t.Parallel()
 	for _, organizer := range []federation.Region{beijing, chengdu} {
 		t.Run(string(organizer), func(t *testing.T) {
+			t.Parallel()
 			withFive(t, func(t *testing.T, w *country) {
 				w.data.Members[4].Protocol = 4
 				for _, code := range five[:4] {
