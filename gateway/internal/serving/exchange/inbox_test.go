@@ -318,7 +318,7 @@ func TestSecretsFollowKeyRotations(t *testing.T) {
 		untagged := func() int { return inboxCount(t, bj, "untagged") + inboxCount(t, fz, "untagged") }
 		before := untagged()
 		for _, use := range []crypto.Use{crypto.UseEvidence, crypto.UseData} {
-			w.must(bj.Rotator.Start(t.Context(), ledger.KeyUse(use), "li"))
+			w.must(bj.Rotator.Start(w.t.Context(), ledger.KeyUse(use), "li"))
 			id := bj.Ledger.InForce().Keys.Rotation.New
 			w.must(regiontest.CopyKeys(bj.Nodes[1].Ring, bj.Nodes[0].Ring))
 			for range 10 {

@@ -91,6 +91,9 @@ func (t *term) sendDelay(p *peer) time.Duration {
 	}
 	if p.lastAcked < p.lastSent {
 		dueIn(t.s.Timing.Resend / 2)
+		if left := t.s.Timing.Resend - now.Sub(p.sending.progress); left > 0 { // other wake-ups must not postpone it
+			dueIn(left)
+		}
 	}
 	if !p.ackBy.IsZero() {
 		dueIn(min(p.ackBy.Sub(now), t.s.Timing.AckDelay))
