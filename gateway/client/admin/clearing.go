@@ -92,6 +92,7 @@ type ClearingProof struct {
 
 // The states of a transfer.
 const (
+	TransferWaiting   = "waiting" // the payer is a province's agent, and has not received all its incoming transfers
 	TransferDue       = "due"
 	TransferPaid      = "paid"      // says the payer
 	TransferConfirmed = "confirmed" // by the payee

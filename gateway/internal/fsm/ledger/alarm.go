@@ -57,7 +57,7 @@ const (
 	AlarmRoundOverlaps     = "round_overlaps"     // a round covers days that are already cleared; ID is the round
 	AlarmRoundUnverified   = "round_unverified"   // a round's signatures cannot be verified; ID is the round
 	AlarmRoundDisputed     = "round_disputed"     // not all parties of a round count it; ID is the round
-	AlarmRoundStalled      = "round_stalled"      // not all parties have confirmed a round in time; ID is the round
+	AlarmRoundStalled      = "round_stalled"      // not all parties have confirmed in time; ID is round or round/organizer
 	AlarmTransferLate      = "transfer_late"      // a transfer is not confirmed in time; ID is round/peer
 	AlarmSettlementDiffers = "settlement_differs" // the two regions ended an irregular item differently; ID is the hold
 	AlarmClearingLate      = "clearing_late"      // a month is not cleared in time; ID is peer/month

@@ -51,6 +51,13 @@ func (r *Round) ListMissing() []federation.Region {
 	return missing
 }
 
+// Narrows reports whether a net round is a later attempt of the same run as old. It then takes over the pledge, so that
+// no other organizer can come between two attempts. It keeps the date, so it does not extend the wait.
+func (r *Round) Narrows(old *Round) bool {
+	return r.Net != nil && old.Net != nil && r.Organizer == old.Organizer && r.At.Equal(old.At) &&
+		len(r.Net.Positions) < len(old.Net.Positions)
+}
+
 // isAcceptable reports whether operators may make a round payable. A net round needs all confirmations, and lines that
 // add up to this region's position, because those lines then count as cleared.
 func (x *tx) isAcceptable(r *Round) bool {
@@ -115,12 +122,19 @@ func (x *tx) addConfirmations(now time.Time, c *AddConfirmations) state.Outcome 
 		return state.Outcome{Detail: x.stopRound(r, RoundVerdict{Why: RoundDropped, By: r.Organizer}).Detail}
 	}
 	x.Delete(state.Key(state.KeyClearing, partVerdict+r.ID))
-	x.resolveAlarm(now, &ResolveAlarm{What: AlarmRoundStalled, ID: r.ID, Reason: "all parties have now confirmed it"})
+	x.resolveStall(now, r, "all parties have now confirmed it", "")
 	return state.Outcome{ID: r.ID}
 }
 
 // endStall follows the rejection of an unconfirmed round. Two of them use up the organizer's time for the month.
 func (x *tx) endStall(now time.Time, r *Round, operator string) {
 	x.addWait(now, r.Organizer, waitMax/2)
-	x.resolveAlarm(now, &ResolveAlarm{What: AlarmRoundStalled, ID: r.ID, Reason: RoundRejected, By: operator})
+	x.resolveStall(now, r, RoundRejected, operator)
+}
+
+// resolveStall resolves the alarm that names a missing party, and the one that names the organizer.
+func (x *tx) resolveStall(now time.Time, r *Round, reason, operator string) {
+	for _, id := range []string{r.ID, r.ID + "/" + string(r.Organizer)} {
+		x.resolveAlarm(now, &ResolveAlarm{What: AlarmRoundStalled, ID: id, Reason: reason, By: operator})
+	}
 }

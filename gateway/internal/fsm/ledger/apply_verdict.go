@@ -38,6 +38,9 @@ const (
 	waitMin = 20 * time.Second
 	// confirmedMax is how many net rounds use up that time. A round needs no lines, so nothing else limits their number.
 	confirmedMax = 64
+	// abandonedMax is how many dropped net rounds use it up. Even a short pledge can end this region's own attempt to
+	// organize, and an honest organizer narrows its round instead of dropping it.
+	abandonedMax = 16
 )
 
 // IsPayable reports whether the round's transfers are to be paid.
@@ -154,8 +157,12 @@ func (x *tx) addWait(now time.Time, organizer federation.Region, d time.Duration
 	x.Store(state.KeyClearing, partWaited+string(organizer), w)
 }
 
-func (x *tx) chargeWait(now time.Time, organizer federation.Region) {
-	x.addWait(now, organizer, max(now.Sub(x.readWait(now, organizer).Pledged), waitMin))
+func (x *tx) chargeWait(now time.Time, dropped *Round) {
+	least := waitMin
+	if dropped.Net != nil {
+		least = waitMax / abandonedMax
+	}
+	x.addWait(now, dropped.Organizer, max(now.Sub(x.readWait(now, dropped.Organizer).Pledged), least))
 }
 
 // findObjection returns the verdict against a round that all parties have signed, or nothing if it is payable. A round

@@ -116,7 +116,12 @@ func (l *ClearingLine) addDay(c *ClosedDay) {
 
 func (x *tx) pledgeRound(now time.Time, c *PledgeRound) state.Outcome {
 	old := state.Load[Round](x.Tx, state.KeyClearing, partPledge)
-	if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || x.isDropped(&c.Round) {
+	if old != nil && c.Round.Narrows(old) {
+		// Days that have closed since the first attempt wait for a later round.
+		if slices.ContainsFunc(c.Round.Lines, func(l ClearingLine) bool { return !slices.Contains(old.Lines, l) }) {
+			return state.Refuse(code.WrongState)
+		}
+	} else if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || x.isDropped(&c.Round) {
 		return state.Refuse(code.WrongState)
 	}
 	if old == nil && x.Format >= FormatAlarms && !x.beginWait(now, c.Round.Organizer) {
@@ -159,7 +164,7 @@ func (x *tx) dropRound(now time.Time, c *DropRound) state.Outcome {
 		if old.Net == nil { // the signature of a position does not make a net round payable
 			x.Set(state.Key(state.KeyClearing, partDropped+old.ID), nil)
 		}
-		x.chargeWait(now, old.Organizer)
+		x.chargeWait(now, old)
 	}
 	return state.Outcome{Replay: old == nil}
 }

@@ -86,7 +86,7 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 		return nil, err
 	}
 	at := slices.Index(peers, pledge.Organizer)
-	over := at >= 0 && absent[pledge.Organizer] == nil && tells[at].Pledged != pledge.ID
+	over := at >= 0 && absent[pledge.Organizer] == nil && c.isGivenUp(&pledge, tells[at].Pledged)
 	waited := c.Now().Sub(pledge.At)
 	lapsed := c.keepsVerdicts() && waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
 	switch {
@@ -100,6 +100,12 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 		return absent, err
 	}
 	return absent, c.finishRounds(ctx, absent, eager)
+}
+
+// isGivenUp reports whether an organizer that is pledged to current has given up a round. While a net round is fresh,
+// current may be its next attempt.
+func (c *Clearer) isGivenUp(r *ledger.Round, current string) bool {
+	return current != r.ID && (current == "" || r.Net == nil || c.Now().Sub(r.At) > signWithin)
 }
 
 // exchangeWithEach takes one peer at a time, so that a round that all of them have is fetched only once.

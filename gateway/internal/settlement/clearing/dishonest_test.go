@@ -12,6 +12,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/federationtest"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -196,5 +197,124 @@ func TestAbandonedRoundNamesItsOrganizer(t *testing.T) {
 		if !slices.Equal(events, []string{"round_abandoned peer=110000"}) {
 			w.t.Errorf("%q", events)
 		}
+	})
+}
+
+// pledgeToEmptyRound asks a region to sign an empty round of an earlier month, and returns the round's ID.
+func (w *country) pledgeToEmptyRound(organizer, party federation.Region) string {
+	r := w.makeEmptyRound(organizer, party)
+	r.Month = ledger.FindMonth(r.Month - 1)
+	rename(r)
+	w.askAs(organizer, party, &ledger.ClearingAsk{Sign: r})
+	return r.ID
+}
+
+// TestPledgesBetweenAttemptsStopNoRound: before each attempt, a member tries to pledge another region to an
+// empty round. That works only before the first attempt, so only one region is cleared later.
+func TestPledgesBetweenAttemptsStopNoRound(t *testing.T) {
+	t.Parallel()
+	withCountry(t, listCodes(12), func(w *country) {
+		w.oweAll()
+		liar, organizer, attempts := w.codes[0], w.codes[1], map[string]bool{}
+		w.setTamper(func(d *delivery) {
+			if d.Sign != nil && !attempts[d.Sign.ID] {
+				attempts[d.Sign.ID] = true
+				w.pledgeToEmptyRound(liar, w.codes[1+len(attempts)])
+			}
+		})
+		wantLeftOut(w.t, w.clearNow(organizer), w.codes[2], clearing.ErrBusy)
+		w.setTamper(nil)
+		w.clearNow(w.codes[2])
+		w.wantRounds(2)
+	})
+}
+
+// TestDayClosedBetweenAttemptsWaits: a member does not sign the first attempt, and two parties close another day
+// before the second. That attempt succeeds, and the day is cleared once, in the next round.
+func TestDayClosedBetweenAttemptsWaits(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		closed := false
+		w.lose(func(d *delivery) bool {
+			if d.Sign != nil && d.Sign.FindPosition(chengdu) == nil && !closed {
+				closed = true
+				w.owe(w.day+1, fuzhou, xiamen, 5_00)
+			}
+			return d.Sign != nil && d.to == chengdu
+		})
+		wantLeftOut(t, w.clearNow(beijing), chengdu, clearing.ErrSilent)
+		w.clearEverywhere()
+		w.wantRounds(2)
+	})
+}
+
+// TestPledgingTheOrganizerEnds: a member pledges the organizer itself whenever that begins a run. The organizer
+// refuses it after 16 abandoned rounds.
+func TestPledgingTheOrganizerEnds(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		for range 16 {
+			id := w.pledgeToEmptyRound(beijing, fuzhou)
+			if w.readStatement(fuzhou).WaitsFor != string(beijing) {
+				t.Fatal("the round is refused too early")
+			}
+			w.askAs(beijing, fuzhou, &ledger.ClearingAsk{Drop: id})
+		}
+		w.setTamper(func(d *delivery) {
+			if d.to == beijing && d.Offer != 0 {
+				w.pledgeToEmptyRound(beijing, fuzhou)
+			}
+		})
+		w.clearNow(fuzhou)
+		w.wantRounds(1)
+	})
+}
+
+// TestFalsePositionNamesTheOrganizer: an organizer lists a position that Chengdu never signed, and the others
+// confirm the round. Chengdu's refusal raises an alarm that names the organizer.
+func TestFalsePositionNamesTheOrganizer(t *testing.T) {
+	t.Parallel()
+	withFive(t, func(t *testing.T, w *country) {
+		r := w.draftRound()
+		r.Net.Positions[4].Digest[0]++
+		rename(r)
+		for _, party := range five[1:] {
+			w.askToConfirm(*r, beijing, party)
+		}
+		w.runLeaders(2*time.Hour+2*tickTime, fuzhou)
+		at := w.regions[fuzhou]
+		alarm, err := leader.ReadState(t.Context(), at.Log, at.Ledger, func(v ledger.View) (*ledger.AlarmRecord, error) {
+			return v.Alarm(ledger.AlarmRoundStalled, r.ID+"/"+string(beijing))
+		})
+		if err != nil || alarm == nil || alarm.Peer != beijing || !alarm.IsOpen() {
+			t.Errorf("%+v %v", alarm, err)
+		}
+		w.rejectAt(r.ID, fuzhou)
+		w.wantAlarms(fuzhou)
+	})
+}
+
+// TestAgentCollectsBeforeItPays: two members invent a debt. The agent's transfer is not due until the agent
+// itself has confirmed that the money has arrived.
+func TestAgentCollectsBeforeItPays(t *testing.T) {
+	t.Parallel()
+	withCountry(t, five, func(w *country) {
+		w.data.Members[1].Aliases = []string{"clearing:35"}
+		w.publishDirectory()
+		w.owe(w.day, fuzhou, chengdu, 1e12)
+		w.clearNow(chengdu)
+		in := w.readStatement(fujian).Rounds[0].Transfers[1]
+		want := func(state string) {
+			w.t.Helper()
+			if out := w.readStatement(fujian).Rounds[0].Transfers[0]; out.From != string(fujian) || out.State != state {
+				w.t.Errorf("%+v, want %s", out, state)
+			}
+		}
+		want(admin.TransferWaiting)
+		w.confirm(in.From, in.To, in)
+		w.clearNow(fujian)
+		want(admin.TransferWaiting)
+		w.confirm(in.To, in.From, in)
+		want(admin.TransferDue)
 	})
 }

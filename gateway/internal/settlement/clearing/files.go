@@ -57,7 +57,9 @@ func (t tables) addProof(of string, p admin.ClearingProof) {
 }
 
 func (t tables) addTransfers(all []admin.ClearingTransfer) {
-	words := map[string]string{admin.TransferDue: "待付", admin.TransferPaid: "已付", admin.TransferConfirmed: "已到账"}
+	words := map[string]string{
+		admin.TransferWaiting: "待收齐后再付", admin.TransferDue: "待付", admin.TransferPaid: "已付", admin.TransferConfirmed: "已到账",
+	}
 	for _, x := range all {
 		t.addRow(tableTransfers, x.Round, x.From, x.To, words[x.State]+" "+x.State, x.Paid.Reference,
 			x.Received.Reference, x.Amount)

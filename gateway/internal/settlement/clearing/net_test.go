@@ -253,8 +253,10 @@ func TestAbsentOrganizerIsReplaced(t *testing.T) {
 		lose   func(*delivery) bool
 		rounds int
 	}{
-		"from the start":   {func(*delivery) bool { return true }, 2},
-		"after the pledge": {func(d *delivery) bool { return d.Sign != nil && d.to == chengdu || d.Drop != "" }, 2},
+		"from the start": {func(*delivery) bool { return true }, 2},
+		"after the pledge": {func(d *delivery) bool {
+			return d.Sign != nil && (d.to == chengdu || d.Sign.FindPosition(chengdu) == nil) || d.Drop != ""
+		}, 2},
 		"after one confirmation": {
 			func(d *delivery) bool { return d.Confirm != nil && d.to != xiamen || d.Confirmations != nil }, 1,
 		},

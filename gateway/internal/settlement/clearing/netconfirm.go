@@ -23,12 +23,17 @@ const (
 	fewMissing = 8
 )
 
-// addOwnLines gives a net round this region's due lines, if they are those behind its position.
+// addOwnLines gives a net round this region's due lines, if they are those behind its position. A later attempt
+// takes them from the pledge, so that a peer cannot make it fail by closing another day.
 func (c *Clearer) addOwnLines(ctx context.Context, r *ledger.Round) error {
 	if !c.followsDirectory(r) {
 		return ErrForm
 	}
-	due, err := c.listOffer(ctx, r.Month, true)
+	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	due := pledge.Lines
+	if err == nil && !r.Narrows(&pledge) {
+		due, err = c.listOffer(ctx, r.Month, true)
+	}
 	if err != nil {
 		return err
 	}
@@ -180,7 +185,7 @@ func (c *Clearer) finishRound(ctx context.Context, id string, absent Absent) err
 		return nil
 	})
 	if len(r.ListMissing()) == before {
-		return nil
+		return c.suspectOrganizer(ctx, r.Round, absent)
 	}
 	if _, err = c.addConfirmations(ctx, c.Self, &ledger.AddConfirmations{ID: id, Signatures: r.Signatures}); err != nil {
 		return err
@@ -190,6 +195,29 @@ func (c *Clearer) finishRound(ctx context.Context, id string, absent Absent) err
 		return c.passConfirmations(ctx, party, r.Round)
 	})
 	return nil
+}
+
+// suspectOrganizer names the organizer of a stalled round in an alarm of its own if a missing party refuses the round.
+// The organizer may have listed a false position for that party, or have bound it to another round.
+func (c *Clearer) suspectOrganizer(ctx context.Context, r *ledger.Round, absent Absent) error {
+	refused := slices.ContainsFunc(r.ListMissing(), func(party federation.Region) bool {
+		why, _ := errors.AsType[Error](absent[party])
+		return why == ErrDiffers || why == ErrForm || why == ErrBusy || why == ErrSignature
+	})
+	if !refused || r.Organizer == c.Self || c.Now().Sub(r.At) < stallAfter {
+		return nil
+	}
+	alarm := &ledger.RaiseAlarm{
+		What: ledger.AlarmRoundStalled, ID: r.ID + "/" + string(r.Organizer), Peer: r.Organizer,
+		Amount: r.SumTransfers(c.Self),
+	}
+	stored, err := readState(ctx, c, func(v ledger.View) (*ledger.AlarmRecord, error) {
+		return v.Alarm(alarm.What, alarm.ID)
+	})
+	if err != nil || stored != nil {
+		return err
+	}
+	return c.propose(ctx, alarm)
 }
 
 // passConfirmations gives a round's confirmations to another party, which may respond that it will not pay it.

@@ -25,34 +25,65 @@ const (
 )
 
 // organizeNetRound clears the lines between the regions that have an inbox. If it is patient, it returns ErrBusy
-// instead of leaving out a region that is pledged to another round.
+// instead of leaving out a region that is pledged to another round when it is asked for its offer.
 func (c *Clearer) organizeNetRound(ctx context.Context, month date.Date, absent Absent, patient bool) error {
 	stallers, err := readState(ctx, c, c.listStallers)
 	if err != nil {
 		return err
 	}
+	offers := c.collectOffers(ctx, month, absent)
+	if patient && slices.Contains(slices.Collect(maps.Values(absent)), error(ErrBusy)) {
+		return ErrBusy
+	}
+	// All attempts have the same date, and the parties stay pledged between them. Otherwise, a member could pledge
+	// another party before each attempt.
+	at := c.Now().Truncate(time.Microsecond)
+	var failed []*ledger.Round
 	for range netAttemptsMax {
-		offers := c.collectOffers(ctx, month, absent)
-		if patient && slices.Contains(slices.Collect(maps.Values(absent)), error(ErrBusy)) {
-			return ErrBusy
-		}
 		lines, apart, unmatched := c.matchOffers(offers, absent)
 		if absent[c.Self] != nil || len(lines) == 0 {
 			maps.Copy(absent, unmatched)
-			return absent[c.Self]
+			return cmp.Or(c.dropAttempts(ctx, failed), absent[c.Self])
 		}
-		r := c.planNetRound(month, c.leaveOutStallers(lines, stallers, absent), apart)
+		r := c.planNetRound(month, at, c.leaveOutStallers(lines, stallers, absent), apart)
 		if c.collectSignatures(ctx, r, absent) {
 			err = c.decideNetRound(ctx, r, absent)
+			c.releaseLeftOut(ctx, failed, r)
 			maps.Copy(absent, unmatched)
 			c.auditAbsent(r, absent)
 			return err
 		}
-		if err = cmp.Or(c.dropRound(ctx, r), absent[c.Self]); err != nil {
-			return err
-		}
+		failed = append(failed, r)
 	}
-	return ErrBusy
+	return cmp.Or(c.dropAttempts(ctx, failed), error(ErrBusy))
+}
+
+// dropAttempts gives up a run in which no attempt was signed by all its parties.
+func (c *Clearer) dropAttempts(ctx context.Context, failed []*ledger.Round) error {
+	if len(failed) == 0 {
+		return nil
+	}
+	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	last := slices.IndexFunc(failed, func(r *ledger.Round) bool { return r.ID == pledge.ID })
+	if err != nil || last < 0 {
+		return err
+	}
+	err = c.dropRound(ctx, failed[last])
+	c.releaseLeftOut(ctx, failed[:last], failed[last])
+	return err
+}
+
+// releaseLeftOut releases the parties of failed attempts that are not in the last one. A party that is not reached
+// asks later.
+func (c *Clearer) releaseLeftOut(ctx context.Context, failed []*ledger.Round, last *ledger.Round) {
+	for _, r := range slices.Backward(failed) {
+		left := slices.DeleteFunc(r.ListParties(), func(p federation.Region) bool { return last.FindPosition(p) != nil })
+		Absent{}.visitRegions(ctx, left, func(ctx context.Context, party federation.Region) error {
+			_, err := c.askRegion(ctx, party, &ledger.ClearingAsk{Drop: r.ID})
+			return err
+		})
+		last = r
+	}
 }
 
 func (c *Clearer) auditAbsent(r *ledger.Round, absent Absent) {
@@ -230,7 +261,7 @@ func (all claims) findWorst() federation.Region {
 }
 
 // planNetRound makes the round of sorted lines. The agent of a line's province takes part even without lines.
-func (c *Clearer) planNetRound(month date.Date, lines, apart []ledger.ClearingLine) *ledger.Round {
+func (c *Clearer) planNetRound(month date.Date, at time.Time, lines, apart []ledger.ClearingLine) *ledger.Round {
 	byParty := map[federation.Region][]ledger.ClearingLine{c.Self: nil}
 	for _, l := range lines {
 		byParty[l.A], byParty[l.B] = append(byParty[l.A], l), append(byParty[l.B], l)
@@ -240,7 +271,7 @@ func (c *Clearer) planNetRound(month date.Date, lines, apart []ledger.ClearingLi
 			byParty[agent] = nil
 		}
 	}
-	r := &ledger.Round{Month: month, Organizer: c.Self, At: c.Now().Truncate(time.Microsecond), Net: &ledger.NetRound{}}
+	r := &ledger.Round{Month: month, Organizer: c.Self, At: at, Net: &ledger.NetRound{}}
 	for _, party := range slices.Sorted(maps.Keys(byParty)) {
 		p := c.makePosition(party, byParty[party])
 		p.Agent = c.findAgent(party) == party

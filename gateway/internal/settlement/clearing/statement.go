@@ -126,8 +126,20 @@ func (c *Clearer) describePeerProvinces(lines []ledger.ClearingLine) []admin.Cle
 	return all
 }
 
+// listCollecting lists the agents that have not confirmed all their incoming transfers. An agent cannot check what
+// other regions owe each other, so it passes on only money that has arrived.
+func (r *storedRound) listCollecting() map[federation.Region]bool {
+	agents := map[federation.Region]bool{}
+	for i, t := range r.Transfers {
+		if p := r.FindPosition(t.To); p != nil && p.Agent && ledger.FindMark(r.marks, i, true) == nil {
+			agents[t.To] = true
+		}
+	}
+	return agents
+}
+
 func describeTransfers(r *storedRound) []admin.ClearingTransfer {
-	all := make([]admin.ClearingTransfer, len(r.Transfers))
+	all, collecting := make([]admin.ClearingTransfer, len(r.Transfers)), r.listCollecting()
 	describeMark := func(m *ledger.TransferMark) admin.ClearingMark {
 		by, text := formatMark(r.Round, m)
 		return admin.ClearingMark{Reference: m.Reference, Proof: describeProof(text, []federation.Region{by}, m.By)}
@@ -135,6 +147,9 @@ func describeTransfers(r *storedRound) []admin.ClearingTransfer {
 	for i, t := range r.Transfers {
 		all[i] = admin.ClearingTransfer{
 			Round: r.ID, From: string(t.From), To: string(t.To), Amount: t.Amount.String(), State: admin.TransferDue,
+		}
+		if collecting[t.From] {
+			all[i].State = admin.TransferWaiting
 		}
 		if m := ledger.FindMark(r.marks, i, false); m != nil {
 			all[i].State, all[i].Paid = admin.TransferPaid, describeMark(m)

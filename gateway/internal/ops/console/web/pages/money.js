@@ -186,6 +186,7 @@ function tabulateIrregular(c) {
 /** @type {(c: api.Clearing) => Table} */
 function tabulateTransfers(c) {
   const states = new Map([
+    ["waiting", { level: "warn", text: t("待收齐后再付", "Collect first") }],
     ["due", { level: "warn", text: t("待付", "Due") }],
     ["paid", { level: "warn", text: t("已付，待收款方确认", "Paid, not confirmed") }],
     ["confirmed", { level: "good", text: t("已到账", "Confirmed") }],
