@@ -63,9 +63,9 @@ func (f *mixedFederation) changeOver() {
 		f.t.Errorf("the new leaders wrote %d records to the deleted pair topics", n)
 	}
 
+	c.runInRegions("topics")
 	c.runInOffice("version 4 is published")
 	c.awaitDirectory(4)
-	c.runInRegions("topics")
 	c.awaitRoute("pair_topics")
 	f.awaitPayments()
 	if len(c.blocks) > 0 {

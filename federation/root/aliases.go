@@ -3,7 +3,7 @@ package root
 // This file changes the aliases of members, and describes such changes to those who sign them.
 
 import (
-	"fmt"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,8 +18,8 @@ var (
 )
 
 // ChangeAliases removes aliases from a member and then adds others. An alias is a region code, a pattern such as 5101**
-// or 51****, or a name. It returns ErrDraft and leaves the draft unchanged if an alias is malformed, is a member's
-// code, or belongs to another member, and if the member would have too many.
+// or 51****, a name, or the mark of a clearing agent. It returns ErrDraft and leaves the draft unchanged if an alias is
+// malformed, would have no effect, is a member's code or belongs to another member, and if the member has too many.
 func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, remove []string) error {
 	m, err := findMember(d, code)
 	if err != nil {
@@ -28,20 +28,23 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 	list := append([]string{}, m.Aliases...)
 	for _, alias := range remove {
 		if !slices.Contains(m.Aliases, alias) {
-			return fmt.Errorf("%w: %q is not an alias of %s; see gateway directory show --json", ErrDraft, alias, code)
+			return refuse("%q is not an alias of %s; see gateway directory show --json",
+				"%q 不是 %s 的别名；请查看 gateway directory show --json", alias, code)
 		}
 		list = slices.DeleteFunc(list, func(a string) bool { return a == alias })
 	}
 	for _, alias := range add {
-		if err = checkAlias(d, code, alias); err != nil {
+		if err = cmp.Or(checkAgentAlias(*m, alias), checkAlias(d, code, alias)); err != nil {
 			return err
 		}
 	}
 	list = append(list, add...)
 	slices.Sort(list)
 	if list = slices.Compact(list); len(list) > federation.AliasesMax {
-		return fmt.Errorf("%w: %s would have %d aliases, and at most %d are allowed; replace the codes of a prefecture "+
-			"or a province with one pattern, such as 5101** or 51****", ErrDraft, code, len(list), federation.AliasesMax)
+		return refuse("%s would have %d aliases, and at most %d are allowed; replace the codes of a prefecture "+
+			"or a province with one pattern, such as 5101** or 51****",
+			"%s 将有 %d 个别名，最多允许 %d 个；请用一个通配代码（如 5101** 或 51****）代替一个地市或省的代码",
+			code, len(list), federation.AliasesMax)
 	}
 	m.Aliases = list
 	return nil
@@ -49,15 +52,15 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 
 func checkAlias(d *federation.DirectoryData, owner federation.Region, alias string) error {
 	if codeLike.MatchString(alias) && !codeAlias.MatchString(alias) {
-		return fmt.Errorf("%w: %q is not a valid alias; write six digits, or a pattern such as 5101** or 51****",
-			ErrDraft, alias)
+		return refuse("%q is not a valid alias; write six digits, or a pattern such as 5101** or 51****",
+			"%q 不是有效的别名；请填写六位数字，或 5101**、51**** 这样的通配代码", alias)
 	}
 	for _, m := range d.Members {
 		if string(m.Code) == alias {
-			return fmt.Errorf("%w: %s is a member's code, so it cannot be an alias", ErrDraft, alias)
+			return refuse("%s is a member's code, so it cannot be an alias", "%s 是成员的代码，不能用作别名", alias)
 		}
 		if m.Code != owner && slices.Contains(m.Aliases, alias) {
-			return fmt.Errorf("%w: %q is an alias of %s; remove it there first", ErrDraft, alias, m.Code)
+			return refuse("%q is an alias of %s; remove it there first", "%q 是 %s 的别名；请先从该成员移除", alias, m.Code)
 		}
 	}
 	return nil
@@ -78,4 +81,43 @@ func aliasChanges(code federation.Region, before, after []string) []Line {
 		out = append(out, line("%s: aliases %q are removed", "%s：别名 %q 被移除", code, removed))
 	}
 	return out
+}
+
+// agentWord begins the alias of a clearing agent, through which the transfers of a province go in net rounds.
+const agentWord = "clearing"
+
+func provinceOf(m federation.Member) string { return string(m.Code[:min(len(m.Code), 2)]) }
+
+func agentAliasOf(m federation.Member) string { return agentWord + ":" + provinceOf(m) }
+
+func isAgent(m federation.Member) bool {
+	return m.HasInbox() && slices.Contains(m.Aliases, agentAliasOf(m))
+}
+
+// checkAgentAlias refuses an alias that is meant to make the member a clearing agent, and would not.
+func checkAgentAlias(m federation.Member, alias string) error {
+	switch {
+	case !strings.HasPrefix(strings.ToLower(strings.TrimSpace(alias)), agentWord):
+		return nil
+	case alias != agentAliasOf(m):
+		return refuse("%q would have no effect, because %s can be the clearing agent only of its own province; write %s",
+			"%q 不会生效：%s 只能担任本省的省级清算方；请填写 %s", alias, m.Code, agentAliasOf(m))
+	case !m.HasInbox():
+		return refuse("%s has no inbox, so it cannot be a clearing agent; it needs protocol 5 first (set-protocol)",
+			"%s 没有收件箱，不能担任省级清算方；须先将协议版本改为 5（set-protocol）", m.Code)
+	}
+	return nil
+}
+
+// agentChanges says when a member becomes or stops being a clearing agent, through its aliases or its protocol.
+func agentChanges(before, after federation.Member) []Line {
+	switch {
+	case isAgent(before) == isAgent(after):
+		return nil
+	case isAgent(after):
+		return []Line{line("%s: becomes the CLEARING AGENT of province %s. It now receives and pays the province's "+
+			"clearing transfers", "%s：成为省级清算方（省代码 %s），此后由其收付该省的清算划款", after.Code, provinceOf(after))}
+	}
+	return []Line{line("%s: is no longer the clearing agent of province %s, and stops receiving and paying the "+
+		"province's clearing transfers", "%s：不再担任省级清算方（省代码 %s），不再收付该省的清算划款", after.Code, provinceOf(after))}
 }

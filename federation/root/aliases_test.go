@@ -45,3 +45,33 @@ func TestChangeAliases(t *testing.T) {
 		t.Errorf("the removal of an unknown alias: %v", err)
 	}
 }
+
+// TestClearingAgent: only an alias that makes an agent is accepted, and signers read what it does to money.
+func TestClearingAgent(t *testing.T) {
+	t.Parallel()
+	draft := func(protocol uint16, aliases ...string) federation.DirectoryData {
+		return federation.DirectoryData{Members: []federation.Member{{Code: sh, Protocol: protocol, Aliases: aliases}}}
+	}
+	for alias, protocol := range map[string]uint16{
+		"clearing:35": 5, "clearing:3": 5, "clearing:99": 5, "Clearing:31": 5, "clearing：31": 5, "clearing:31": 1,
+	} {
+		d := draft(protocol)
+		if err := root.ChangeAliases(&d, sh, []string{alias}, nil); !errors.Is(err, root.ErrDraft) {
+			t.Errorf("%s with protocol %d: %v", alias, protocol, err)
+		}
+		if err := root.AddRegion(&federation.DirectoryData{}, draft(protocol, alias).Members[0]); err == nil {
+			t.Errorf("an offer with %s and protocol %d is accepted", alias, protocol)
+		}
+	}
+	agent := draft(5)
+	err := root.ChangeAliases(&agent, sh, []string{"clearing:31"}, nil)
+	if text := fmt.Sprint(root.Changes(draft(5), agent)); err != nil || !strings.Contains(text, "收付该省的清算划款") ||
+		!strings.Contains(text, "now receives and pays the province's clearing transfers") {
+		t.Errorf("%v: %s", err, text)
+	}
+	for _, after := range []federation.DirectoryData{draft(5), draft(1, "clearing:31")} {
+		if text := fmt.Sprint(root.Changes(agent, after)); !strings.Contains(text, "no longer the clearing agent") {
+			t.Error(text)
+		}
+	}
+}

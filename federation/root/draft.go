@@ -106,7 +106,8 @@ func findMember(d *federation.DirectoryData, code federation.Region) (*federatio
 			return &d.Members[i], nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s is not a member; add it with add-region", ErrDraft, code)
+	return nil, refuse("%s is not a member; check the code, or add it with add-region",
+		"%s 不是成员；请核对代码，或用 add-region 添加", code)
 }
 
 // AddRegion adds a member. If it is open and reads an inbox, it is open to all other such members: see KeepClosed.
@@ -116,6 +117,11 @@ func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 	}
 	if len(d.Members) >= federation.MembersMax {
 		return refuse("a directory has at most %d members", "目录最多容纳 %d 个成员", federation.MembersMax)
+	}
+	for _, alias := range m.Aliases {
+		if err := checkAgentAlias(m, alias); err != nil {
+			return err
+		}
 	}
 	m.State = cmp.Or(m.State, federation.MemberPilot)
 	d.Members = append(d.Members, m)

@@ -5,7 +5,6 @@ package root
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -73,7 +72,7 @@ func OpenPair(d *federation.DirectoryData, p federation.Pair) error {
 		d.Pairs = append(d.Pairs, p)
 		sortPairs(d)
 	case d.Pairs[i] == p:
-		return fmt.Errorf("%w: the pair %s and %s is already open on these days", ErrDraft, p.A, p.B)
+		return refuse("the pair %s and %s is already open on these days", "地区对 %s 与 %s 在这些日期已经开通", p.A, p.B)
 	default:
 		d.Pairs[i] = p
 	}
@@ -113,12 +112,19 @@ func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string)
 	if last < firstDay {
 		return refuse("the last day must not be before %s", "最后一日不得早于 %s", firstDay)
 	}
+	x, errA := findMember(d, a)
+	y, errB := findMember(d, b)
+	if err := cmp.Or(errA, errB); err != nil {
+		return err
+	}
+	if a == b {
+		return refuse("a pair needs two different members; check the codes", "地区对须为两个不同的成员；请核对代码")
+	}
 	i := findPair(d, a, b)
 	if i < 0 {
-		x, _ := findMember(d, a)
-		y, _ := findMember(d, b)
-		if a == b || x == nil || y == nil || !x.HasInbox() || !y.HasInbox() {
-			return fmt.Errorf("%w: %s and %s are not a pair", ErrDraft, a, b)
+		if !x.HasInbox() || !y.HasInbox() {
+			return refuse("the pair %s and %s is not open, so there is nothing to close; gateway directory show lists pairs",
+				"地区对 %s 与 %s 未开通，无需关闭；可用 gateway directory show 查看地区对", a, b)
 		}
 		if x.State == federation.MemberPilot || y.State == federation.MemberPilot {
 			// The pair is not open, and its entry must not open it until the last day.
@@ -136,7 +142,7 @@ func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string)
 			"地区对 %s 与 %s 从未开通；如需开通一段时间，请使用 open-pair", p.A, p.B)
 	}
 	if p.Until == last {
-		return fmt.Errorf("%w: %s is already the last day of the pair %s and %s", ErrDraft, last, p.A, p.B)
+		return refuse("%s is already the last day of the pair %s and %s", "%s 已是地区对 %s 与 %s 的最后一日", last, p.A, p.B)
 	}
 	p.Until = last
 	p.From = min(p.From, last) // a pair that was to open later has had no day

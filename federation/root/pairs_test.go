@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gongji/federation"
 	"gongji/federation/federationtest"
@@ -102,7 +103,7 @@ func TestChangeoverKeepsPairs(t *testing.T) {
 	o.wantOpen(sh, bj, fz)
 
 	o.publish(func(d *federation.DirectoryData) error { return root.ClosePair(d, sh, bj, "2026-10-01") },
-		"pair 110000-310000 is open from … to 2026-10-01")
+		"pair 110000-310000 ", "CLOSES", "2026-10-01")
 	o.publish(prune(0))
 	o.publish(func(d *federation.DirectoryData) error { return root.OpenAll(d, sh, "2026-10-31") },
 		"OPEN without an entry", "(1): 310000-650100")
@@ -111,7 +112,7 @@ func TestChangeoverKeepsPairs(t *testing.T) {
 	o.publish(func(d *federation.DirectoryData) error { return root.SetState(d, away, federation.MemberPaused) },
 		"closed until both members are open (1)")
 	o.publish(func(d *federation.DirectoryData) error { return root.SetProtocol(d, sh, 1) },
-		"no longer reads gongji.in.310000")
+		"no longer reads gongji.in.310000", "--pair-topics 310000", "new payments are declined", "get an entry (2)")
 	if len(o.live.Lanes(sh)) != 6 || o.live.PairOpen(sh, bj, federationtest.Start()) {
 		t.Errorf("after lowering: %v", o.Data.Pairs)
 	}
@@ -198,5 +199,35 @@ func TestNewestOnTheBoard(t *testing.T) {
 	d, err := root.Newest(t.Context(), board, o.Root, o.Roots())
 	if err != nil || d.Version() != 21 || federation.PeekVersion(forged) != 99 || federation.PeekVersion(nil) != 0 {
 		t.Errorf("%v, %v", d, err)
+	}
+}
+
+// TestNewDatesAreDescribed: signers read whether new dates close a pair, open it or keep it open.
+func TestNewDatesAreDescribed(t *testing.T) {
+	t.Parallel()
+	version := func(days string) federation.DirectoryData {
+		d := federation.DirectoryData{Issued: time.Date(2026, 12, 26, 16, 0, 0, 0, time.UTC)} // the 27th in Beijing
+		for _, code := range []federation.Region{bj, sh} {
+			d.Members = append(d.Members, federation.Member{Code: code, State: federation.MemberOpen, Protocol: 5})
+		}
+		if from, until, listed := strings.Cut(days, "/"); listed {
+			d.Pairs = []federation.Pair{{A: bj, B: sh, From: from, Until: until}}
+		}
+		return d
+	}
+	for _, c := range [][4]string{
+		{"", "1970-01-02/2026-12-26", "CLOSES: its last day is 2026-12-26", "关闭"},
+		{"", "1970-01-02/2026-12-27", "stays open until 2026-12-27, and then CLOSES", "之后关闭"},
+		{"", "2027-06-01/", "CLOSES, and opens again only from 2027-06-01", "关闭"},
+		{"2026-01-01/", "2027-06-01/2027-07-01", "CLOSES, and opens again only from 2027-06-01 to 2027-07-01", "关闭"},
+		{"", "1970-01-02/", "stay open and get an entry (1)", "保持开通"},
+		{"2026-01-01/2027-01-01", "2026-01-01/", "stays open from 2026-01-01, with no last day", "保持开通"},
+		{"2026-01-01/2026-02-01", "2026-12-27/", "opens from 2026-12-27", "开通"},
+		{"2026-01-01/2026-02-01", "2026-01-01/2026-03-01", "is closed: its last day is 2026-03-01", "已关闭"},
+	} {
+		text := fmt.Sprint(root.Changes(version(c[0]), version(c[1])))
+		if !strings.Contains(text, c[2]) || !strings.Contains(text, c[3]) || strings.ContainsAny(text, "…%") {
+			t.Errorf("%q: %s", c, text)
+		}
 	}
 }

@@ -4,10 +4,10 @@ package root
 // summarized.
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gongji/federation"
 )
@@ -57,23 +57,69 @@ func summarizePairs(pairs []federation.Pair, en, zh string) []Line {
 	return []Line{line(en+" (%d): %s", zh+"（%d 个）：%s", len(pairs), strings.Join(names, ", "))}
 }
 
+// chinaOffset is the offset of Beijing time, in which the days of pairs are counted.
+const chinaOffset = 8 * time.Hour
+
+// describeDays names the days of an entry, without the placeholder for a pair that has always been open.
+func describeDays(p federation.Pair) Line {
+	switch {
+	case p.From <= firstDay && p.Until == "":
+		return line("without a time limit", "不限期")
+	case p.From <= firstDay:
+		return line("until %s", "至 %s", p.Until)
+	case p.Until == "":
+		return line("from %s, with no last day", "自 %s 起，无最后一日", p.From)
+	}
+	return line("from %s to %s", "自 %s 至 %s", p.From, p.Until)
+}
+
+func hasEnded(p federation.Pair, today string) bool { return p.Until != "" && p.Until < today }
+
+// describeEntry says what the entry p does to a pair that had the days of old. An old pair without days had no limit.
+func describeEntry(old, p federation.Pair, today string) Line {
+	say := func(en, zh string, detail Line) Line {
+		head := line("pair %s-%s ", "地区对 %s-%s ", p.A, p.B)
+		return Line{EN: head.EN + fmt.Sprintf(en, detail.EN), ZH: head.ZH + fmt.Sprintf(zh, detail.ZH)}
+	}
+	wasOpen, last := old.From <= today && !hasEnded(old, today), Line{EN: p.Until, ZH: p.Until}
+	switch {
+	case hasEnded(p, today) && hasEnded(old, today):
+		return say("is closed: its last day is %s", "已关闭：最后一日为 %s", last)
+	case hasEnded(p, today):
+		return say("CLOSES: its last day is %s. Payments in progress still finish", "关闭：最后一日为 %s，未了业务仍可办结", last)
+	case !wasOpen:
+		return say("opens %s", "开通，%s", describeDays(p))
+	case p.From > today:
+		return say("CLOSES, and opens again only %s", "关闭，之后重新开通：%s", describeDays(p))
+	case p.Until != "":
+		return say("stays open until %s, and then CLOSES", "保持开通至 %s，之后关闭", last)
+	}
+	return say("stays open %s", "保持开通，%s", describeDays(p))
+}
+
 func pairChanges(before, after federation.DirectoryData) []Line {
 	c := federation.ComparePairs(&before, &after)
-	dated := func(en, zh string) func(federation.Pair) Line {
-		return func(p federation.Pair) Line {
-			from := p.From
-			if from == firstDay {
-				from = "…"
-			}
-			return line(en, zh, p.A, p.B, from, cmp.Or(p.Until, "…"))
+	today := after.Issued.UTC().Add(chinaOffset).Format(time.DateOnly)
+	old := make(pairTable, len(before.Pairs))
+	for _, p := range before.Pairs {
+		old.set(p.A, p.B, p.From, p.Until)
+	}
+	var listed, redated []federation.Pair
+	for _, p := range c.Redated {
+		if _, had := old[pairKey(p.A, p.B)]; !had && p.IsUnlimited(after.Issued) {
+			listed = append(listed, p)
+		} else {
+			redated = append(redated, p)
 		}
 	}
+	closed := federation.Pair{From: federation.NeverOpen, Until: federation.NeverOpen}
 	named := func(en, zh string) func(federation.Pair) Line {
 		return func(p federation.Pair) Line { return line(en, zh, p.A, p.B) }
 	}
 	return slices.Concat(
-		listPairs(c.Added, dated("pair %s-%s opens, %s to %s", "地区对 %s-%s 开通，%s 至 %s")),
-		listPairs(c.Redated, dated("pair %s-%s is open from %s to %s", "地区对 %s-%s 开通期改为 %s 至 %s")),
+		listPairs(c.Added, func(p federation.Pair) Line { return describeEntry(closed, p, today) }),
+		listPairs(redated, func(p federation.Pair) Line { return describeEntry(old[pairKey(p.A, p.B)], p, today) }),
+		summarizePairs(listed, "pairs that stay open and get an entry", "保持开通并新增条目的地区对"),
 		summarizePairs(c.Opened, "pairs that OPEN without an entry, because both members are open and read an inbox",
 			"双方均为开通状态且使用收件箱，无需条目即开通的地区对"),
 		summarizePairs(c.KeptClosed, "pairs that get an entry to keep them closed", "新增条目以保持关闭的地区对"),
@@ -101,8 +147,10 @@ func protocolChanges(before, after federation.Member) []Line {
 			"%s：发布前，其全部节点须运行 0.3.0 或更新版本且效果版本为 8，收件箱 %s 及 ACL 须已创建，否则对端将拒收其消息",
 			after.Code, inbox))
 	case before.HasInbox() && !after.HasInbox():
-		out = append(out, line("%s: no longer reads %s. Its payments wait until the pair topics and ACLs exist for "+
-			"all its pairs", "%s：不再读取 %s。其所有地区对的主题及 ACL 创建之前，支付将等待", after.Code, inbox))
+		out = append(out, line("%s: no longer reads %s. Before you publish, it and its peers must run gateway kafka "+
+			"needs --pair-topics %[1]s --make. Without pair topics, new payments are declined and existing ones wait",
+			"%s：不再读取 %s。发布前，该统筹区及其对端须执行 gateway kafka needs --pair-topics %[1]s --make。"+
+				"缺少专用主题时，新的支付将被拒绝，已有的支付将等待", after.Code, inbox))
 	case after.Protocol > before.Protocol:
 		out = append(out, line("%s: before you publish, all its nodes must support this protocol. Otherwise its peers "+
 			"reject its messages", "%s：发布前，其全部节点须支持该协议版本，否则对端将拒收其消息", after.Code))

@@ -239,6 +239,7 @@ func TestNodeCheck(t *testing.T) {
 		{"  threshold: 2\n", "", "warn +roots .*a single root key.*1 of 2\n.*roots.yaml"},
 		{`rules_file: ""`, "rules_file: ../../copied.yaml", "warn +rules .*invented test data.*copied.yaml"},
 		{`rules_file: ""`, "rules_file: ../../own.yaml", "ok +rules"},
+		{"\nkafka:\n", "\nkafka:\n  pair_topics: ['999999']\n", "warn +kafka .*not a peer.*999999"},
 	} {
 		r.copyChanged("110000/n1/gateway.yaml", "110000/n1/other.yaml", c[0], c[1])
 		_, _ = r.want("check --config @110000/n1/other.yaml", c[2])

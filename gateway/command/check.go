@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -265,11 +266,22 @@ func (c *nodeChecker) checkOfficers() finding.Finding {
 	return finding.Pass("首批安全管理员", "initial security officers").Show(strings.Join(names, ", "))
 }
 
+func (c *nodeChecker) checkPairTopics(peers []federation.Region) {
+	for _, code := range c.conf.Kafka.PairTopics {
+		if !slices.Contains(peers, federation.Region(code)) {
+			c.report("kafka", finding.Warn("kafka.pair_topics 中的代码不是目录中的对端",
+				"a code in kafka.pair_topics is not a peer in the directory").Show(code).
+				Fix("请更正或删除该代码。", "Correct or remove the code."))
+		}
+	}
+}
+
 func (c *nodeChecker) checkKafka(ctx context.Context) {
 	self := federation.Region(c.conf.Region)
 	lanes := []federation.Lane{{}} // the topic of directories
 	if c.directory != nil {
 		lanes = append(lanes, kafkabus.RoutesOf(c.directory, self, c.conf.Kafka.PairTopics)...)
+		c.checkPairTopics(c.directory.Peers(self))
 	}
 	var troubles kafkabus.Troubles
 	bus, err := openKafka(c.conf)

@@ -4,6 +4,8 @@ package command
 
 import (
 	"slices"
+	"strings"
+	"time"
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
@@ -14,14 +16,18 @@ import (
 type dirSetProtocol struct {
 	draftFile
 
-	Regions  []string `arg:"" name:"region" help:"Region codes."`
+	Regions  []string `arg:"" name:"region" help:"Region codes, separated by spaces or commas."`
 	Protocol uint16   `required:"" help:"5: the region reads an inbox. 1: it uses pair topics."`
 }
 
 // Run changes the protocol of all regions or of none.
 func (c *dirSetProtocol) Run(p *Program) error {
+	codes := strings.Fields(strings.ReplaceAll(strings.Join(c.Regions, " "), ",", " "))
+	if len(codes) == 0 {
+		return usageErrorf("specify at least one region code / 请指定至少一个统筹区代码")
+	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
-		for _, code := range c.Regions {
+		for _, code := range codes {
 			if err := root.SetProtocol(d, federation.Region(code), c.Protocol); err != nil {
 				return err
 			}
@@ -29,6 +35,9 @@ func (c *dirSetProtocol) Run(p *Program) error {
 		return nil
 	})
 }
+
+// changeoverWait is how long regions keep reading their pair topics after they have changed to inboxes.
+const changeoverWait = 24 * time.Hour
 
 type dirPrunePairs struct{ draftFile }
 
@@ -47,12 +56,23 @@ func (c *dirPrunePairs) Run(p *Program) error {
 			return refuseWith("specify version %d with --previous", "请用 --previous 指定第 %d 版", d.Version-1)
 		}
 		if root.PrunePairs(d, previous) > 0 {
-			return nil
+			return p.warnOfEarlyPruning(previous)
 		}
 		return p.print("no entry can be removed: it must have begun and have no last day, and both members must be open " +
 			"and have an inbox in the published version / 没有可移除的条目：条目须已生效且无最后一日，" +
 			"双方须为开通状态，并在已发布的版本中使用收件箱\n")
 	})
+}
+
+func (p *Program) warnOfEarlyPruning(previous federation.DirectoryData) error {
+	end := previous.Issued.Add(changeoverWait)
+	if !p.now().Before(end) {
+		return nil
+	}
+	return p.print("warning: version %d is less than a day old. If it changed regions to inboxes, do not publish this "+
+		"draft before %s Beijing time: the regions read their pair topics for one day, and the entries protect these "+
+		"topics from deletion / 警告：第 %[1]d 版签发不满一天。如该版将统筹区改为收件箱，请勿在北京时间 %[2]s 之前发布本草稿："+
+		"各统筹区还要读取专用主题一天，地区对条目可防止这些主题被删除\n", previous.Version, beijingTime(end))
 }
 
 type dirPruneKeys struct{ draftFile }

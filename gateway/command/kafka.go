@@ -9,12 +9,14 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
+	"gongji/federation/root"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -38,6 +40,9 @@ type needsFlags struct {
 	AdminUser string `placeholder:"NAME" help:"With --make, a Kafka user who can create topics and ACLs."`
 }
 
+// principalForm is how Kafka writes a principal: a type, a colon and a name.
+var principalForm = regexp.MustCompile(`^\w+:.`)
+
 // resolve checks the flags, and derives the principal from the login of the user whom the ACLs are for.
 func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile string) error {
 	if replicas < 1 || f.AdminUser != "" && (!f.Make || passwordFile == "") {
@@ -47,6 +52,8 @@ func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile strin
 	var err error
 	if f.Principal == "" {
 		f.Principal, err = principalOf(user)
+	} else if !principalForm.MatchString(f.Principal) {
+		err = usageErrorf("--principal needs a type and a name, such as User:bob / --principal 须包含类型和名称，如 User:bob")
 	}
 	return err
 }
@@ -73,11 +80,17 @@ func (p *Program) createNeeds(ctx context.Context, needs kafkabus.Needs, bus *ka
 		len(needs.Write))
 }
 
+// aheadFlags add the topics that the next version of the directory will need.
+type aheadFlags struct {
+	Inbox      bool     `help:"Include the inbox, although the directory does not list it yet."`
+	PairTopics []string `placeholder:"CODE" help:"Include the pair topics that are needed when these regions go back."`
+}
+
 type kafkaNeeds struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 	needsFlags
+	aheadFlags
 
-	Inbox    bool `help:"Include the inbox, although the directory does not list it yet."`
 	Obsolete bool `help:"Print the calls that delete pair topics that inboxes have replaced."`
 	Quota    *int `placeholder:"BYTES" help:"Produce quota with an inbox, in bytes a second. Default: 1 MiB. 0: none."`
 
@@ -87,15 +100,26 @@ type kafkaNeeds struct {
 	Mechanism string `enum:"plain,scram-sha-256,scram-sha-512" default:"scram-sha-512" help:"SASL for --admin-user."`
 }
 
+func (c *kafkaNeeds) checkFlags() error {
+	if c.Obsolete && (c.Make || c.Inbox || len(c.PairTopics) > 0) {
+		return usageErrorf("--obsolete cannot be used with --make, --inbox or --pair-topics " +
+			"/ --obsolete 不能与 --make、--inbox 或 --pair-topics 同用")
+	}
+	if c.Quota != nil && *c.Quota != 0 && *c.Quota < federation.RecordMax {
+		return usageErrorf("--quota must be at least %d bytes, the size of the largest record, or 0 for no quota "+
+			"/ --quota 至少为 %[1]d 字节（最大一条记录的大小），0 表示不设配额", federation.RecordMax)
+	}
+	return nil
+}
+
 // Run prints or creates what the region needs.
 func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 	conf, err := config.Load(c.Config)
 	if err != nil {
 		return err
 	}
-	if c.Obsolete && (c.Make || c.Inbox) || c.Quota != nil && *c.Quota < 0 {
-		return usageErrorf("--obsolete cannot be used with --make or --inbox, and --quota must not be negative " +
-			"/ --obsolete 不能与 --make 或 --inbox 同用；--quota 不能为负数")
+	if err = c.checkFlags(); err != nil {
+		return err
 	}
 	if c.Obsolete {
 		return p.printLeftovers(ctx, conf)
@@ -110,7 +134,7 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 		}
 	}
 	found := p.findDirectory(ctx, conf)
-	lanes, err := found.lanesOf(conf, c.Inbox)
+	lanes, err := found.lanesOf(conf, c.aheadFlags)
 	if err != nil {
 		return err
 	}
@@ -149,6 +173,10 @@ func (p *Program) printLeftovers(ctx context.Context, conf config.Config) error 
 	if err != nil {
 		return err
 	}
+	if len(leftovers.Obsolete) > 0 && p.now().Sub(found.inForce.Issued()) < changeoverWait {
+		_, _ = fmt.Fprintln(p.Stderr, "warning: the directory is less than a day old. Delete a pair's topics only after "+
+			"it has used inboxes for one day / 警告：目录签发不满一天。地区对使用收件箱满一天后，方可删除其专用主题")
+	}
 	return p.printScript(leftovers.Script(conf.Kafka.Brokers))
 }
 
@@ -185,7 +213,7 @@ func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
 
 type kafkaCheck struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
-	Inbox  bool   `help:"Include the inbox, although the directory does not list it yet."`
+	aheadFlags
 }
 
 // Run checks Kafka with the login of the region.
@@ -194,7 +222,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	lanes, err := p.findDirectory(ctx, conf).lanesOf(conf, c.Inbox)
+	lanes, err := p.findDirectory(ctx, conf).lanesOf(conf, c.aheadFlags)
 	if err != nil {
 		return err
 	}
@@ -227,9 +255,39 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	return p.print("Kafka is healthy: %d inboxes, %d lanes / Kafka 正常：收件箱 %[1]d 个，通道 %d 条\n", all-pairs, pairs)
 }
 
-// lanesOf returns the lanes and inboxes that the region uses. With inbox, they always include its own. Topics do not
-// depend on trust, so a directory that the node would reject is used if there is no other.
-func (s directorySearch) lanesOf(conf config.Config, inbox bool) ([]federation.Lane, error) {
+// findReturningPeers returns the peers with which self needs pair topics after the regions in codes have lost their
+// inboxes. It applies the change that gateway directory set-protocol makes.
+func findReturningPeers(d *federation.Directory, self federation.Region, codes []string) ([]string, error) {
+	if len(codes) == 0 {
+		return nil, nil
+	}
+	next := root.Next(d, d.Issued(), time.Time{})
+	for _, code := range slices.Compact(slices.Sorted(slices.Values(codes))) {
+		switch m, member := d.Member(federation.Region(code)); {
+		case !member:
+			return nil, usageErrorf("--pair-topics: %q is not a member; check the code / %[1]q 不是成员，请核对代码", code)
+		case m.HasInbox():
+			if err := root.SetProtocol(&next, m.Code, 1); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var peers []string
+	for _, pair := range next.Pairs {
+		a, b := string(pair.A), string(pair.B)
+		if pair.B == self {
+			a, b = b, a
+		}
+		if a == string(self) && (slices.Contains(codes, a) || slices.Contains(codes, b)) {
+			peers = append(peers, b)
+		}
+	}
+	return peers, nil
+}
+
+// lanesOf returns the lanes and inboxes that the region uses, and those that the flags add. Topics do not depend on
+// trust, so a directory that the node would reject is used if there is no other.
+func (s directorySearch) lanesOf(conf config.Config, ahead aheadFlags) ([]federation.Lane, error) {
 	d := cmp.Or(s.inForce, s.newest)
 	if d == nil {
 		var err error
@@ -238,8 +296,12 @@ func (s directorySearch) lanesOf(conf config.Config, inbox bool) ([]federation.L
 		}
 	}
 	self := federation.Region(conf.Region)
-	lanes := kafkabus.RoutesOf(d, self, conf.Kafka.PairTopics)
-	if inbox && !d.HasInbox(self) {
+	returning, err := findReturningPeers(d, self, ahead.PairTopics)
+	if err != nil {
+		return nil, err
+	}
+	lanes := kafkabus.RoutesOf(d, self, slices.Concat(conf.Kafka.PairTopics, returning))
+	if ahead.Inbox && !d.HasInbox(self) {
 		lanes = append(lanes, federation.Inbox(self))
 	}
 	if len(lanes) == 0 {

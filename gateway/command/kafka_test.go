@@ -133,7 +133,9 @@ func TestKafkaNeedsOfInbox(t *testing.T) {
 		"--topic gongji.in.110000 --partitions 1 .*LogAppendTime.*retention.bytes.*compression.type=producer",
 		"Write --topic gongji.in. --resource-pattern-type prefixed", "Read --topic gongji.directory .*gongji.in.110000",
 		"--entity-name 'gongji-110000' --add-config producer_byte_rate=1048576")
-	r.must(needs+" --inbox --quota 5", "producer_byte_rate=5\n")
+	r.must(needs+" --inbox --quota 921600", "producer_byte_rate=921600\n")
+	r.mustRefuse(needs+" --inbox --quota 1", "at least 921600")
+	r.mustRefuse(needs+" --principal bob", "such as User:bob")
 	for _, flag := range []string{" --quota 0", " --principal User:ANONYMOUS"} {
 		if out := r.must(needs + " --inbox" + flag); strings.Contains(out, "producer_byte_rate") {
 			t.Errorf("%s sets a quota:\n%s", flag, out)
@@ -156,10 +158,15 @@ func TestKafkaLeftovers(t *testing.T) {
 	r.must(create+plain, "2 topics")
 	r.must("kafka needs --obsolete"+plain, "No pair topics can be deleted")
 	r.mustRefuse("kafka check"+apart, "right: .*gongji.110000.310000")
+	for _, code := range []string{"110000", "310000"} { // either region can be the one that goes back
+		r.mustRefuse("kafka check --pair-topics "+code+plain, "right: .*gongji.110000.310000")
+	}
+	r.mustRefuse(create+plain+" --pair-topics 999999", "not a member")
+	r.must(create+plain+" --pair-topics 310000", "4 topics")
 	r.must(create+apart, "4 topics")
 	r.must("kafka needs --obsolete"+apart, "No pair topics can be deleted")
 	r.must("kafka needs --obsolete"+plain, `--delete --if-exists --topic 'gongji..110000..310000\|gongji..310000..110000'`,
-		"--remove --force --topic gongji.110000.310000 --topic gongji.310000.110000\n")
+		"--remove --force --topic gongji.110000.310000 --topic gongji.310000.110000\n", "less than a day old")
 
 	r.must("directory open-pair 110000 310000 --until 2099-01-01 --draft @office/draft.json " +
 		"--previous @office/directory.json")

@@ -39,6 +39,9 @@ func (l *linkList) Run(ctx context.Context, p *Program) error {
 	if l.wantsJSON() {
 		return p.encodeJSON(shown)
 	}
+	if slices.ContainsFunc(shown.Links, func(x admin.Link) bool { return !x.Reachable && !x.Heard.IsZero() }) {
+		_, _ = fmt.Fprintln(p.Stderr, "时间为北京时间（UTC+8）。 / Times are in Beijing time (UTC+8).")
+	}
 	if err = printLinks(p, shown, len(all.Links) > admin.FewPeersMax); err != nil {
 		return err
 	}

@@ -68,6 +68,10 @@ func TestLinksListWithManyPeers(t *testing.T) {
 	if got, notes := runAgainst(t, few, "links list"); got != released || notes != "" {
 		t.Errorf("with few peers: %q, %q", got, notes)
 	}
+	few.Links[0].Reachable = false
+	if got, notes := runAgainst(t, few, "links list"); !strings.Contains(notes, "Beijing time") {
+		t.Errorf("a time without its zone: %q, %q", got, notes)
+	}
 }
 
 // TestStatusAndWatchWithManyPeers: neither prints a line for each peer.

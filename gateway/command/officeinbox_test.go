@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 const onDraft = " --draft @office/draft.json --previous @office/directory.json"
@@ -47,8 +48,16 @@ func TestOfficeUsesInboxes(t *testing.T) {
 	r.mustRefuse("directory set-protocol 440100 --protocol 6"+onDraft, "between 1 and 5")
 	r.mustRefuse("directory prune-pairs --draft @office/draft.json", "--previous")
 	r.publish()
-	r.must("directory prune-pairs"+onDraft, `no longer need an entry \(4\)`)
-	r.must("directory close-pair 110000 310000"+onDraft, "pair 110000-310000 is open from … to")
+	r.must("directory prune-pairs"+onDraft, `no longer need an entry \(4\)`, "less than a day old.*不满一天")
+	r.check(os.Remove(r.path("office/draft.json")))
+	r.ahead = 25 * time.Hour
+	if said := r.must("directory prune-pairs" + onDraft); strings.Contains(said, "warning") {
+		t.Error(said)
+	}
+	r.must("directory set-protocol 350100,440100 --protocol 1"+onDraft, "350100: no longer reads", "440100: no longer")
+	r.mustRefuse("directory close-pair 110000 999999"+onDraft, "999999 is not a member; check the code.*不是成员")
+	r.must("help directory alias", "clearing:NN makes the region")
+	r.must("directory close-pair 110000 310000"+onDraft, "pair 110000-310000 CLOSES.*关闭")
 	r.must("directory show @office/versions/1.json", "version 1")
 }
 

@@ -44,7 +44,7 @@ type KafkaSASL struct {
 	PasswordFile string `yaml:"password_file"`
 }
 
-func (k *Kafka) validate(p *problems) {
+func (k *Kafka) validate(p *problems, self string) {
 	p.check(len(k.Brokers) > 0 && len(k.Brokers) <= brokersMax, "kafka.brokers",
 		fmt.Sprintf("must list 1 to %d addresses", brokersMax))
 	local := true
@@ -53,7 +53,9 @@ func (k *Kafka) validate(p *problems) {
 		local = local && isLoopback(b)
 	}
 	for i, peer := range k.PairTopics {
-		p.check(federation.Region(peer).Valid(), "kafka.pair_topics["+strconv.Itoa(i)+"]", "must be a six-digit region code")
+		field := "kafka.pair_topics[" + strconv.Itoa(i) + "]"
+		p.check(federation.Region(peer).Valid(), field, "must be a six-digit region code")
+		p.check(peer != self, field, "is this region's own code: list only peer regions")
 	}
 	checkRange(p, "kafka.replicas", k.Replicas, 1, 9)
 	p.check((k.TLS.CertFile == "") == (k.TLS.KeyFile == ""), "kafka.tls",

@@ -163,7 +163,7 @@ func (c Config) validatePeers(p *problems) {
 }
 
 func (c Config) validateFederation(p *problems) {
-	c.Kafka.validate(p)
+	c.Kafka.validate(p, c.Region)
 	p.check(c.Directory.File != "", "directory.file", "is missing")
 	n := len(c.Directory.Roots)
 	p.check(n > 0 && n <= rootsMax, "directory.roots", fmt.Sprintf("must list 1 to %d keys", rootsMax))

@@ -10,7 +10,7 @@ const directoryPage = "operations/directory.md"
 func (f *federation) closeAndReopenPair() {
 	f.t.Helper()
 	blocks := readSection(f.t, directoryPage, "Close and reopen a pair").blocks(2)
-	f.run("", blocks[0], `pair 110000-310000 is open from … to`)
+	f.run("", blocks[0], `pair 110000-310000 CLOSES`)
 	f.awaitVersion()
 	f.run("", blocks[1], `no longer need an entry \(1\)`, `pair entries: 0`)
 	f.awaitVersion()
@@ -19,11 +19,12 @@ func (f *federation) closeAndReopenPair() {
 // leaveAndRejoinInboxes (R-35) moves Fuzhou to pair topics, pays through them, and changes back to inboxes.
 func (f *federation) leaveAndRejoinInboxes() {
 	f.t.Helper()
-	f.run("", readSection(f.t, directoryPage, "Return to pair topics").blocks(1)[0], `pair entries: 2`)
-	f.awaitVersion()
+	back := readSection(f.t, directoryPage, "Return to pair topics")
 	for _, r := range f.regions {
-		f.run("", "gateway kafka needs --make $kafka_admin --config "+r.nodes[0].folder+"/gateway.yaml")
+		f.run("", back.command("kafka needs")+" $kafka_admin --config "+r.nodes[0].folder+"/gateway.yaml")
 	}
+	f.run("", back.blocks(1)[0], `pair entries: 2`)
+	f.awaitVersion()
 	f.verify("returning to pair topics")
 	blocks := readSection(f.t, directoryPage, "Change to inboxes").blocks(2)
 	f.run("", blocks[0], `protocol changes from 1 to 5`)
