@@ -7,31 +7,16 @@ func sampleRound() *Round {
 		[]Transfer{{"110000", "310000", 9}},
 		true,
 		[]DaySignature{sampleClosedDay().ByA},
-		nil,
+		&NetRound{
+			[]ClearingPosition{{"110000", 1, 2, 3, 4, [32]byte{5}, true}},
+			[]ClearingLine{{"110000", "310000", 1, 5, 7, -2}},
+			6, 7,
+		},
 	}
-}
-
-func sampleNetRound() *Round {
-	r := sampleRound()
-	r.Net = &NetRound{[]ClearingPosition{{"110000", 1, 2, 3, 4, [32]byte{5}, true}}, r.Lines, 6, 7}
-	return r
 }
 
 func sampleConfirmations() *AddConfirmations {
 	return &AddConfirmations{"r", 1, sampleRound().Signatures}
-}
-
-func sampleNetAsk() ClearingAsk {
-	return ClearingAsk{
-		Page: 1, Confirm: sampleNetRound(), Confirmations: sampleConfirmations(), Have: []byte{1},
-		LinesOf: &RoundHead{ID: "l"}, Stop: &RoundHead{ID: "s"},
-	}
-}
-
-func sampleNetTell() ClearingTell {
-	return ClearingTell{
-		Waiting: []RoundHead{{"r", 1, 2, 3, 4}}, Confirmations: sampleRound().Signatures, Have: []byte{1},
-	}
 }
 
 func sampleMarks() *MarkTransfers {
@@ -42,10 +27,12 @@ func sampleClearingTell() ClearingTell {
 	r := sampleRound()
 	return ClearingTell{
 		"form",
-		[]RoundHead{{"r", 1, 2, 0, 0}},
+		[]RoundHead{{"r", 1, 2, 3, 4}},
 		"p", r.Lines, r.Signatures[0], r, sampleMarks().Marks,
-		[]RoundHead{{"s", 1, 2, 0, 0}},
-		nil, nil, nil,
+		[]RoundHead{{"s", 1, 2, 3, 4}},
+		[]RoundHead{{"w", 1, 2, 3, 4}},
+		r.Signatures,
+		[]byte{1},
 	}
 }
 

@@ -34,14 +34,13 @@ func sampleRecoveryRecords() []sample {
 		}),
 		of("inbox", InboxRecord{77}),
 		of("peer secret", PeerSecret{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}),
-		of("source with inbox", Source{Region: "310000", InboxOffset: 77}),
 		of("source", Source{
 			"310000",
 			federation.Out{Epoch: 1, Last: 9, Acked: 8, Chain: sampleHash(1)},
 			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
 			WaitsOperators, sampleTime(1), true, 2,
 			RebuildCounts{1, 2, 3, 4},
-			true, 77, 0,
+			true, 77, 78,
 		}),
 		of("recovery ask", RecoveryAsk{announced, sampleTime(1), true, 1, 2}),
 		of("recovery tell", RecoveryTell{
