@@ -53,7 +53,7 @@ func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile strin
 	if f.Principal == "" {
 		f.Principal, err = principalOf(user)
 	} else if !principalForm.MatchString(f.Principal) {
-		err = usageErrorf("--principal needs a type and a name, such as User:bob / --principal 须包含类型和名称，如 User:bob")
+		f.Principal = "User:" + f.Principal // Kafka rejects a name without a type
 	}
 	return err
 }

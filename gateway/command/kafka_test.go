@@ -135,7 +135,7 @@ func TestKafkaNeedsOfInbox(t *testing.T) {
 		"--entity-name 'gongji-110000' --add-config producer_byte_rate=1048576")
 	r.must(needs+" --inbox --quota 921600", "producer_byte_rate=921600\n")
 	r.mustRefuse(needs+" --inbox --quota 1", "at least 921600")
-	r.mustRefuse(needs+" --principal bob", "such as User:bob")
+	r.must(needs+" --inbox --principal bob", "User:bob")
 	for _, flag := range []string{" --quota 0", " --principal User:ANONYMOUS"} {
 		if out := r.must(needs + " --inbox" + flag); strings.Contains(out, "producer_byte_rate") {
 			t.Errorf("%s sets a quota:\n%s", flag, out)
