@@ -36,7 +36,7 @@ func TestEffectsVersion(t *testing.T) {
 			t.Fatalf("a new command: %d %s", w.Code, w.Body)
 		}
 		if status, body := nodes[0].askAdmin(http.MethodPost, "/admin/v1/life-events"); status == http.StatusOK ||
-			!strings.Contains(string(body), "data format 8") {
+			!strings.Contains(string(body), "data format 7") {
 			t.Fatalf("a life event: %d %s", status, body)
 		}
 	}

@@ -90,6 +90,11 @@ func BenchmarkRegions(b *testing.B) {
 			p.awaitReady(codes)
 			b.ReportMetric(time.Since(began).Seconds(), "s-until-ready")
 			p.awaitSpread(regions, machines)
+			if *busyLoop { // a full load on the remaining core would only measure how payments time out
+				createFamilies(p, codes)
+				measureIdle(b, p, hosts)
+				return
+			}
 			measurePayments(b, p, codes, hosts)
 
 			began = time.Now()

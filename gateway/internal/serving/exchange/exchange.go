@@ -119,6 +119,7 @@ type term struct {
 	pending     map[[federation.IDSize]byte]pendingQuery
 	slots       answerSlots  // bounds the answers to all peers together
 	changes     atomic.Int64 // of payments, since the last tick
+	applied     atomic.Bool  // an entry has been applied since the last look at the links
 }
 
 // Bounds of the leader's queues.
@@ -230,6 +231,7 @@ func (s *Exchange) Notify(e ledger.Effects) {
 	if t == nil {
 		return
 	}
+	t.applied.Store(true)
 	t.changes.Add(int64(len(e.Payments)))
 	for _, r := range e.Peers {
 		if p := t.peer(r); p != nil {

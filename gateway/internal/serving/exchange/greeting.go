@@ -157,7 +157,8 @@ func (t *term) greetIfDue(p *peer, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c, again := &p.contact, t.s.Timing.QueryAgain
-	if !p.route.byInbox || !t.s.Ledger.InForce().IsPeer(p.region) {
+	probe := !now.Before(c.probeAt) || c.probeAt.Sub(now) > idleProbe // the clock may have been set back
+	if !p.route.byInbox || !probe && !c.offerDue && !p.isolated || !t.s.Ledger.InForce().IsPeer(p.region) {
 		return
 	}
 	if p.isolated && !t.sendsOnLane(p, now) && now.Sub(c.laneProbe).Abs() >= probeBackoff*again {
@@ -167,7 +168,6 @@ func (t *term) greetIfDue(p *peer, now time.Time) {
 			return nil
 		})
 	}
-	probe := !now.Before(c.probeAt) || c.probeAt.Sub(now) > idleProbe // the clock may have been set back
 	if c.greeting || !probe && (!c.offerDue || now.Sub(c.greeted).Abs() < again/10) {
 		return
 	}

@@ -102,7 +102,12 @@ func (t *term) watchPeers(ctx context.Context) error {
 		if in.Directory == nil || in.History.Stage == ledger.StageRestored {
 			continue
 		}
-		if in.Directory != joined.Directory || in.Format != joined.Format {
+		changed := in.Directory != joined.Directory || in.Format != joined.Format
+		// Links change only through the log, which has a tick every ten seconds. Hundreds of them are not read in between.
+		if !t.applied.Swap(false) && !changed && t.mayRest(&in) {
+			continue
+		}
+		if changed {
 			if err := t.joinPeers(&in); err != nil {
 				return err
 			}
@@ -116,6 +121,11 @@ func (t *term) watchPeers(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// mayRest reports whether there are many links, and none of them chooses its route by the time of a heartbeat.
+func (t *term) mayRest(in *ledger.InForce) bool {
+	return len(in.Directory.Members()) > admin.FewPeersMax && len(t.s.PairTopics) == 0
 }
 
 // joinPeers adds the directory's new peers.

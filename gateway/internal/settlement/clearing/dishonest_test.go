@@ -36,7 +36,7 @@ func TestOrganizerCannotFloodRounds(t *testing.T) {
 	withFive(t, func(t *testing.T, w *country) {
 		stored := 0
 		for range 100 {
-			time.Sleep(time.Millisecond)
+			passTime(time.Millisecond)
 			r := w.makeEmptyRound(beijing, fujian)
 			r.Month = ledger.FindMonth(r.Month - 1)
 			if w.askToConfirm(*r, beijing, fujian) == "" {
