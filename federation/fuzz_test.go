@@ -144,7 +144,12 @@ func FuzzInboxRecord(f *testing.F) {
 		if err != nil && !isRefused(err) {
 			t.Fatal(err)
 		}
-		if has := err == nil && r.HasTag(mac, secret); has != bytes.Equal(record, tagged) || r.HasTag(mac, nil) {
+		if err != nil {
+			return
+		}
+		// Each fuzzing process packs another parcel, so the expected tag is computed from the input.
+		sum := mac(secret, record[federation.TagSize:])
+		if has := r.HasTag(mac, secret); has != bytes.HasPrefix(record, sum[:federation.TagSize]) || r.HasTag(mac, nil) {
 			t.Fatalf("HasTag is %v", has)
 		}
 	})
