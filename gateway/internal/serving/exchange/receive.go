@@ -270,7 +270,7 @@ func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, q 
 	case first.Number <= applied+1:
 		return true
 	}
-	t.scheduleAck(p) // a repeat or a gap: the peer is told how far this region is
+	t.scheduleAck(p) // after a duplicate or a gap, the ack tells the peer where to resume
 	return false
 }
 
