@@ -22,8 +22,10 @@ const (
 	// FormatInbox adds the inbox's offset, the peers' secrets, pairs without an entry in the directory, and rounds of net
 	// positions. It no longer closes empty days. No older record changes.
 	FormatInbox = 8
+	// FormatHistory drops the keys that can be derived from others, and adds the archives of old payments and retention.
+	FormatHistory = 9
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatInbox
+	FormatNewest = FormatHistory
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay
