@@ -24,13 +24,14 @@ const (
 	RegionMismatch  Code = "region_mismatch"
 )
 
-// Where it is, and in which state (404, 409, 421).
+// Where it is, and in which state (404, 409, 410, 421).
 const (
 	NotFound       Code = "not_found"
 	Conflict       Code = "conflict"
 	WrongState     Code = "wrong_state"
 	Expired        Code = "expired"
 	DuplicateGrant Code = "duplicate_grant"
+	PaymentDeleted Code = "payment_deleted"
 	NotHomeRegion  Code = "not_home_region"
 )
 
@@ -70,13 +71,14 @@ const (
 
 // The machine itself (429, 501, 502, 503, 504).
 const (
-	RateLimited       Code = "rate_limited"
-	NotSupported      Code = "not_supported"
-	CoreUnavailable   Code = "core_unavailable"
-	RegionUnreachable Code = "region_unreachable"
-	RegionRecovering  Code = "region_recovering"
-	NoLeader          Code = "no_leader"
-	Timeout           Code = "timeout"
+	RateLimited        Code = "rate_limited"
+	NotSupported       Code = "not_supported"
+	CoreUnavailable    Code = "core_unavailable"
+	RegionUnreachable  Code = "region_unreachable"
+	RegionRecovering   Code = "region_recovering"
+	ArchiveUnavailable Code = "archive_unavailable"
+	NoLeader           Code = "no_leader"
+	Timeout            Code = "timeout"
 )
 
 // declineCodes are those with which a grant may be declined, in the order in which they are published.

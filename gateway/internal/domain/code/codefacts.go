@@ -84,6 +84,11 @@ var codeFacts = []codeFact{
 		"双方已存在共济关系，请先核对，避免重复绑定。",
 	},
 	{
+		PaymentDeleted, 410, false,
+		"The payment records were deleted after the retention period. Request a later payment or period.",
+		"支付记录已超过保存期限并已删除，请查询较晚的支付或时段。",
+	},
+	{
 		NotHomeRegion, 421, false,
 		"Another region is responsible for this request. Send the request to that region.",
 		"应由其他统筹区办理，请将请求发往该统筹区。",
@@ -239,6 +244,11 @@ var codeFacts = []codeFact{
 		RegionRecovering, 503, true,
 		"The region is recovering after a restore. Retry the same request later.",
 		"统筹区正在进行灾后恢复，请稍后用同一请求重试。",
+	},
+	{
+		ArchiveUnavailable, 503, true,
+		"A payment archive is missing or corrupted. Retry the same request after operators have restored it.",
+		"支付归档缺失或已损坏，请在统筹区操作员恢复后用同一请求重试。",
 	},
 	{
 		NoLeader, 503, true,

@@ -18,6 +18,7 @@ var codeTable = map[int][]code.Code{
 	403: {"forbidden", "region_mismatch"},
 	404: {"not_found"},
 	409: {"conflict", "wrong_state", "expired", "duplicate_grant"},
+	410: {"payment_deleted"},
 	421: {"not_home_region"},
 	422: {
 		"payer_scheme", "relation_not_allowed", "payer_not_insured", "beneficiary_not_insured", "region_pair_closed",
@@ -31,7 +32,7 @@ var codeTable = map[int][]code.Code{
 	429: {"rate_limited"},
 	501: {"not_supported"},
 	502: {"core_unavailable", "region_unreachable"},
-	503: {"no_leader", "region_recovering"},
+	503: {"no_leader", "region_recovering", "archive_unavailable"},
 	504: {"timeout"},
 }
 
