@@ -86,7 +86,10 @@ func isConverted(v ledger.View) (bool, error) {
 	if !done || err != nil {
 		return false, err
 	}
-	return v.HasPremiumRegister()
+	if done, err = v.HasPremiumRegister(); !done || err != nil {
+		return false, err
+	}
+	return v.HasNewKeys()
 }
 
 // askMembers reports whether all members announce the newest version.

@@ -39,10 +39,7 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
 		return state.Refuse(code.RegionUnreachable)
 	}
-	others := -p.Counted
-	if b := x.bills.Get(billKey(p.Institution, p.Bill.ID)); b != nil {
-		others += b.Used
-	}
+	others := x.findBill(p.Institution, p.Bill.ID).Used - p.Counted
 	if others+p.Amount+p.CapturedSum() > p.Bill.SelfBorne-p.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne}
 	}

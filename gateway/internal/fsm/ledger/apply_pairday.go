@@ -44,12 +44,12 @@ func (x *tx) countRefundLeg(r *RefundRecord, l *refund.Leg, at time.Time) {
 
 // countMovement adds a movement to its day, once.
 func (x *tx) countMovement(peer, id string, amount money.Amount, at time.Time) {
-	if x.Format < FormatNotices || amount <= 0 || state.Load[PairMovement](x.Tx, state.KeyPairMovement, id+peer) != nil {
+	if x.Format < FormatNotices || amount <= 0 || x.findMovement(federation.Region(peer), id) != nil {
 		return
 	}
 	m := PairMovement{id, date.Of(at), date.Of(at), amount}
 	if m.IsRefund() {
-		if paid := state.Load[PairMovement](x.Tx, state.KeyPairMovement, m.HoldID()+peer); paid != nil && paid.Amount > 0 {
+		if paid := x.findMovement(federation.Region(peer), m.HoldID()); paid != nil && paid.Amount > 0 {
 			m.Of = min(m.Of, paid.Day)
 		}
 	}
@@ -71,34 +71,10 @@ func (x *tx) placeMovement(peer federation.Region, m PairMovement) date.Date {
 		}
 		x.Store(state.KeyPairDay, x.sumMovement(peer, m, 1), &PairMovement{"", m.Day, m.Of, m.Amount})
 	}
-	x.Store(state.KeyPairMovement, m.ID+string(peer), &PairMovement{"", m.Day, m.Of, m.Amount})
+	if x.Format < FormatHistory || !m.isFoundByID() {
+		x.Store(state.KeyPairMovement, m.ID+string(peer), &PairMovement{"", m.Day, m.Of, m.Amount})
+	}
 	return m.Day
-}
-
-// sumMovement adds a movement to the sum of its range, or with -1 takes it out, and returns its key in the day.
-func (x *tx) sumMovement(peer federation.Region, m PairMovement, sign int) string {
-	place := m.Place(x.cfg.Hash)
-	key := pairDayKey(partSum, peer, m.Day) + place[:SummedLength]
-	sum := x.daySums.Get(key)
-	if sum == nil {
-		sum = new(DaySum)
-	}
-	addDigest(&sum.Digest, m.Digest(x.cfg.Hash).Digest, sign)
-	totals, owed := &sum.AToB, m.Owed()*money.Amount(sign)
-	if m.Origin() == min(x.Self, peer) {
-		totals = &sum.BToA
-	}
-	totals.Count += sign
-	switch {
-	case m.Of < m.Day:
-		totals.Corrections += owed
-	case m.IsRefund():
-		totals.Refunded -= owed
-	default:
-		totals.Captured += owed
-	}
-	x.daySums.Put(key, sum)
-	return pairDayKey(partMovement, peer, m.Day) + place + m.ID
 }
 
 func (x *tx) findPairDay(peer federation.Region, day date.Date) *PairDay {
@@ -188,6 +164,7 @@ func (x *tx) closeDay(now time.Time, c *CloseDay) state.Outcome {
 	}
 	d.Closed, d.Compared, d.Differences = &c.Closed, now, 0
 	x.keepPairDay(d)
+	x.foldSums(d)
 	x.Delete(state.Key(state.KeyPairDay, pairDayKey(partReport, peer, d.Day)))
 	return state.Outcome{}
 }
@@ -199,7 +176,7 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 			return state.Refuse(code.InvalidRequest)
 		}
 		seen[a.New.ID] = true
-		old := state.Load[PairMovement](x.Tx, state.KeyPairMovement, a.New.ID+string(c.Peer))
+		old := x.findMovement(c.Peer, a.New.ID)
 		if old == nil {
 			old = new(PairMovement)
 		}
@@ -208,18 +185,25 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 		}
 	}
 	for _, a := range c.Amendments {
-		if a.Old.Amount > 0 {
-			x.Delete(state.Key(state.KeyPairDay, x.sumMovement(c.Peer, a.Old, -1)))
-		}
-		a.New.Day = x.placeMovement(c.Peer, a.New)
-		if a.Old.Amount > 0 && x.Format >= FormatAlarms {
-			x.recordMove(now, c.Peer, a)
-		}
+		x.amendMovement(now, c.Peer, a)
 	}
 	if x.Format >= FormatInbox {
 		x.openReportedDays(c)
 	}
 	return state.Outcome{ID: string(c.Peer)}
+}
+
+func (x *tx) amendMovement(now time.Time, peer federation.Region, a Amendment) {
+	if a.Old.Amount > 0 {
+		x.Delete(state.Key(state.KeyPairDay, x.sumMovement(peer, a.Old, -1)))
+	}
+	if x.Format >= FormatHistory {
+		x.Delete(state.Key(state.KeyPairMovement, a.New.ID+string(peer)))
+	}
+	a.New.Day = x.placeMovement(peer, a.New)
+	if a.Old.Amount > 0 && x.Format >= FormatAlarms {
+		x.recordMove(now, peer, a)
+	}
 }
 
 func (x *tx) readRevision(peer federation.Region, day date.Date) DayRevision {

@@ -42,8 +42,6 @@ func (x *tx) rememberRequest(now time.Time, r Request, result, id string) {
 	x.keepSignedRequest(now, &r, result, id)
 }
 
-func billKey(institution, bill string) string { return state.JoinKey(institution, bill) }
-
 // billDays is how far back a bill's visit may lie: as long as request ids are kept.
 const billDays = RequestDays
 
@@ -63,12 +61,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	if c.VisitDate > day || c.VisitDate < day.AddDays(-billDays) {
 		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
 	}
-	key := billKey(c.Institution, c.Bill.ID)
-	var used money.Amount
-	if b := x.bills.Get(key); b != nil {
-		used = b.Used
-	}
-	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
+	if x.findBill(c.Institution, c.Bill.ID).Used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}
 	}
 	p := &PaymentRecord{
@@ -96,8 +89,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 		x.keepTag(c.PaymentID)
 	}
 	x.rememberRequest(now, c.Request, RequestResultPayment, c.PaymentID)
-	x.Set(state.Key(state.KeyByVisit, state.JoinKey(c.VisitID, idWithTime(now, c.PaymentID))), nil)
-	x.Set(state.Key(state.KeyByBill, state.JoinKey(c.Bill.ID, idWithTime(now, c.PaymentID))), nil)
+	x.indexPayment(p, now)
 	x.payments.Put(c.PaymentID, p)
 	x.actOnPayment(p, x.askPremiumHome(c, p, p.Start(now)))
 	p.keepGrantOrder(c.Offers, c.Wallets)
@@ -201,14 +193,10 @@ func (x *tx) updateBillUse(p *PaymentRecord) {
 	if counts == p.Counted || p.Recovery != nil && p.Recovery.Lost {
 		return
 	}
-	key := billKey(p.Institution, p.Bill.ID)
-	b := x.bills.Get(key)
-	if b == nil {
-		b = new(billRecord)
-	}
+	b := x.findBill(p.Institution, p.Bill.ID)
 	b.Used += counts - p.Counted
 	p.Counted = counts
-	x.bills.Put(key, b)
+	x.keepBill(p.Institution, p.Bill.ID, b)
 }
 
 // actID names the origin's decision on one leg, the same on every repeat. A decision that a home could not understand

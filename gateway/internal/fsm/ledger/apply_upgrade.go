@@ -79,13 +79,16 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		return state.Refuse(code.InvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
-		return state.Outcome{Replay: x.registerOldPremiums()}
+		return state.Outcome{Replay: x.registerOldPremiums() && x.convertKeys()}
 	}
 	if f.Format < FormatInbox && c.Format >= FormatInbox {
 		x.indexOpenDays()
 	}
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.inForceChanged = f.Format, true
+	if x.Format >= FormatHistory {
+		x.Layout = max(x.Layout, state.LayoutMixed)
+	}
 	x.beginFeed()
 	if !f.Done {
 		keys := state.Keys(x.Txn, []byte{state.KeyRequest}, f.After, PageMax)
@@ -98,7 +101,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		f.Done = len(keys) < PageMax && x.countOldMovements()
 	}
 	x.Store(state.KeyMeta, metaFormat, &f)
-	return state.Outcome{Replay: x.registerOldPremiums() && f.Done}
+	return state.Outcome{Replay: x.registerOldPremiums() && f.Done && x.convertKeys()}
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.

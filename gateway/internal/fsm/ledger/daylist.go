@@ -1,13 +1,11 @@
 package ledger
 
-// This file writes and reads a platform's lists by business day: payments, refunds, and the bill.
+// This file writes a platform's lists by business day: payments, refunds, and the bill.
 
 import (
-	"errors"
 	"slices"
 	"time"
 
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -17,6 +15,9 @@ func dayListKey(list DayList, platform string, at time.Time, id string) string {
 }
 
 func (x *tx) storeDayEntry(list DayList, p *PaymentRecord, e DayEntry) {
+	if list == ListPayments && x.Format >= FormatHistory && isListedByID(x.Self, e.ID, e.At) {
+		return
+	}
 	e.Institution = p.Institution
 	x.Store(state.KeyDayList, dayListKey(list, p.Request.Platform, e.At, e.ID), &e)
 }
@@ -97,39 +98,4 @@ func (p *PaymentRecord) Decided() time.Time {
 		at = c.At
 	}
 	return at
-}
-
-// DayQuery asks for the entries of one platform and day.
-type DayQuery struct {
-	List        DayList
-	Platform    string
-	Day         date.Date
-	Status      string   // empty: any
-	Institution string   // empty: any
-	After       DayEntry // At and ID of the last one that was seen; zero: none
-}
-
-// DayEntries visits the entries that a query asks for, oldest first, until visit returns false.
-func (v View) DayEntries(q DayQuery, visit func(e *DayEntry) bool) error {
-	lo := dayListKey(q.List, q.Platform, q.Day.Start(), "")
-	hi := dayListKey(q.List, q.Platform, q.Day.Start().Add(24*time.Hour), "")
-	if q.After.ID != "" {
-		lo = max(lo, dayListKey(q.List, q.Platform, q.After.At, q.After.ID)+"\x00")
-	}
-	if lo >= hi {
-		return nil
-	}
-	var failed error
-	err := state.EachBetween(v.State, state.Key(state.KeyDayList, lo), state.Key(state.KeyDayList, hi),
-		func(e *DayEntry) bool {
-			if e.Status == "" {
-				var p *PaymentRecord
-				if p, failed = v.Payment(e.ID); p == nil {
-					return failed == nil
-				}
-				*e = p.dayEntry()
-			}
-			return q.Status != "" && e.Status != q.Status || q.Institution != "" && e.Institution != q.Institution || visit(e)
-		})
-	return errors.Join(err, failed)
 }

@@ -19,16 +19,12 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/state"
-	"gongji/gateway/internal/support/record"
 )
 
 // Places and their ranges. These are protocol.
 const (
 	PlaceDigits = "0123456789abcdef"
 	PlaceLength = 8
-	// SummedLength is that of the 4,096 ranges whose sums Apply keeps: of ten million movements, one difference has
-	// 2,500 read again.
-	SummedLength = 3
 )
 
 // The parts of state.KeyPairDay. Each is followed by the peer and the day.
@@ -225,41 +221,6 @@ func (v View) ListPastPeers(self federation.Region) []federation.Region {
 // DayReport reads the last comparison of a day.
 func (v View) DayReport(peer federation.Region, day date.Date) (ReportDay, error) {
 	return state.Value[ReportDay](v.State, state.KeyPairDay, pairDayKey(partReport, peer, day))
-}
-
-// SumDay sums a range of at most SummedLength digits; the empty one is the whole day. It reads no movement.
-func (v View) SumDay(peer federation.Region, day date.Date, within string) (DaySum, error) {
-	var sum DaySum
-	err := state.Each(v.State, state.Key(state.KeyPairDay, pairDayKey(partSum, peer, day)+within), func(s *DaySum) bool {
-		addDigest(&sum.Digest, s.Digest, 1)
-		sum.AToB.add(s.AToB)
-		sum.BToA.add(s.BToA)
-		return true
-	})
-	return sum, err
-}
-
-// PairMovements visits the movements of a range by their places until visit returns false; the empty range is the
-// whole day.
-func (v View) PairMovements(
-	peer federation.Region, day date.Date, within string, visit func(PairMovement) bool,
-) error {
-	prefix := state.Key(state.KeyPairDay, pairDayKey(partMovement, peer, day)+within)
-	var err error
-	var m PairMovement
-	v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, value []byte) bool {
-		err = record.Decode(value, &m)
-		m.ID = string(key[len(prefix)-len(within)+PlaceLength:])
-		return err == nil && visit(m)
-	})
-	return err
-}
-
-// PairMovement finds a movement in whichever day; without an amount if there is none.
-func (v View) PairMovement(peer federation.Region, id string) (PairMovement, error) {
-	m, err := state.Value[PairMovement](v.State, state.KeyPairMovement, id+string(peer))
-	m.ID = id
-	return m, err
 }
 
 // FindSide returns what this region knows of a movement as a peer has it, in whichever day. What it does not share

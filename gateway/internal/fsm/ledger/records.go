@@ -133,7 +133,19 @@ func walkHold(c *record.Coder, h *hold.Hold) {
 type useRecord struct{ Used money.Amount }
 
 // billRecord is what the payments of one bill take of it.
-type billRecord struct{ Used money.Amount }
+type billRecord struct {
+	Used money.Amount
+	// First is the idWithTime of one of its payments, which has no key under state.KeyByBill.
+	First string
+}
+
+// Walk implements record.Record. A record without First keeps the bytes that it had before FormatHistory.
+func (b *billRecord) Walk(c *record.Coder) {
+	record.Int(c, &b.Used)
+	if b.First != "" || c.IsReading() {
+		record.Str(c, &b.First)
+	}
+}
 
 // Kinds of what a request has made or changed. The words stand in the state.
 const (

@@ -23,7 +23,8 @@ const (
 	MovedSuspensePaid = "suspense_paid" // the payout of such an item
 )
 
-// FeedEntry is one movement. It names no person, because readers take the details from the hold, payment or grant.
+// FeedEntry is one movement. It cannot be derived, because no other key has the order of the log.
+// It names no person, because readers take the details from the hold, payment or grant.
 type FeedEntry struct {
 	Number uint64
 	At     time.Time

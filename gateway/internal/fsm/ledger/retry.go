@@ -183,8 +183,7 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	}
 	p.Amount, p.AllowPartial, p.AutoConfirm, p.Recovery.Lost = c.Amount, c.AllowPartial, c.AutoConfirm, false
 	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
-	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, idWithTime(p.Created, p.ID))), nil)
-	x.Set(state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, idWithTime(p.Created, p.ID))), nil)
+	x.indexPayment(p, p.Created)
 	billed := dayListKey(ListBill, p.Request.Platform, lastChange(p.StateChanges, p.Created), p.ID)
 	if row := state.Load[DayEntry](x.Tx, state.KeyDayList, billed); row != nil {
 		row.Amount = p.Amount

@@ -114,6 +114,9 @@ func (x *tx) reset(r consensus.Reader) error {
 		return err
 	}
 	x.Format = format.Format
+	if x.Layout, err = readLayout(r); err != nil {
+		return err
+	}
 	if x.Pauses, err = (View{View: access.View{State: r}}).Pauses(); err != nil {
 		return err
 	}
@@ -136,7 +139,11 @@ func (x *tx) applyCommand(now time.Time, c state.Command) state.Outcome {
 }
 
 // view reads the state inside a command. It does not see what the command has changed in tables.
-func (x *tx) view() View { return View{access.View{State: x.Txn}, x.cfg.Book} }
+func (x *tx) view() View { return x.viewOf(x.Txn) }
+
+func (x *tx) viewOf(r consensus.Reader) View {
+	return View{View: access.View{State: r}, book: x.cfg.Book, self: x.cfg.Self, hash: x.cfg.Hash}
+}
 
 // tick deletes a few old requests; the deadlines that have passed were handled before it.
 func (x *tx) tick(now time.Time, _ *Tick) state.Outcome {

@@ -25,10 +25,12 @@ type View struct {
 	access.View
 
 	book adapters.Book
+	self federation.Region
+	hash federation.Hash
 }
 
 // View makes a View of a state.
-func (l *Ledger) View(r consensus.Reader) View { return View{access.View{State: r}, l.x.cfg.Book} }
+func (l *Ledger) View(r consensus.Reader) View { return l.x.viewOf(r) }
 
 // Request finds what a platform's request id was used for.
 func (v View) Request(platform, id string) (*RequestRecord, error) {
@@ -38,12 +40,6 @@ func (v View) Request(platform, id string) (*RequestRecord, error) {
 // Payment finds a payment of this region.
 func (v View) Payment(id string) (*PaymentRecord, error) {
 	return state.Read[PaymentRecord](v.State, state.KeyPayment, id)
-}
-
-// BillUsed is what payments hold or have captured of a bill.
-func (v View) BillUsed(institution, bill string) (money.Amount, error) {
-	b, err := state.Value[billRecord](v.State, state.KeyBill, billKey(institution, bill))
-	return b.Used, err
 }
 
 // Hold finds a hold of this region's payers.
@@ -178,21 +174,6 @@ func (v View) Holds(visit func(*HoldRecord) bool) error {
 // Grants visits all grants that this region keeps.
 func (v View) Grants(visit func(*GrantRecord) bool) error {
 	return state.Each(v.State, []byte{state.KeyGrant}, visit)
-}
-
-// Bills visits what each bill has been used for; key names institution and bill.
-func (v View) Bills(visit func(institution, bill string, used money.Amount) bool) error {
-	var failed error
-	lo := []byte{state.KeyBill}
-	v.State.Scan(lo, state.PrefixEnd(lo), func(key, value []byte) bool {
-		var b billRecord
-		if failed = record.Decode(value, &b); failed != nil {
-			return false
-		}
-		parts := state.SplitKey(key[1:])
-		return len(parts) != 2 || visit(parts[0], parts[1], b.Used)
-	})
-	return failed
 }
 
 // Receipt finds the receipt that covers a message of this region's: the first at its number or behind it.

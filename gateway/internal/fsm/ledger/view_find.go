@@ -9,14 +9,19 @@ import (
 )
 
 // VisitPaymentIDs visits the payments of a bill, then those of a visit with that id, until visit returns false.
-func (v View) VisitPaymentIDs(id string, visit func(paymentID string) bool) {
+func (v View) VisitPaymentIDs(id string, visit func(paymentID string) bool) error {
 	for _, letter := range []byte{state.KeyByBill, state.KeyByVisit} {
-		prefix := state.Key(letter, state.JoinKey(id))
-		v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, _ []byte) bool {
-			parts := state.SplitKey(key[len(prefix):])
-			return len(parts) != 1 || len(parts[0]) <= dateBytes || visit(parts[0][dateBytes:])
-		})
+		ids, err := v.listPaymentIDs(letter, id, "", historyMax)
+		if err != nil {
+			return err
+		}
+		for _, paymentID := range ids {
+			if !visit(paymentID) {
+				break
+			}
+		}
 	}
+	return nil
 }
 
 // VisitPaymentIDsOfPerson visits the payments that have moved money of this region's payers by or for a person, some of

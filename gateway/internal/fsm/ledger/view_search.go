@@ -13,25 +13,21 @@ import (
 // PaymentsOf finds payments by visit or by bill, oldest first, at most limit. after is the id or the cursor of the
 // payment behind which the list begins; empty: from the beginning.
 func (v View) PaymentsOf(visit, bill, after string, limit int) ([]*PaymentRecord, error) {
-	prefix := state.Key(state.KeyByVisit, state.JoinKey(visit))
+	letter, name := byte(state.KeyByVisit), visit
 	if visit == "" {
-		prefix = state.Key(state.KeyByBill, state.JoinKey(bill))
+		letter, name = state.KeyByBill, bill
 	}
-	lo := prefix
+	var from string
 	if after != "" {
-		place, err := v.cursorPosition(after)
-		if err != nil || place == "" {
+		var err error
+		if from, err = v.cursorPosition(after); err != nil || from == "" {
 			return nil, err
 		}
-		lo = append(append([]byte(nil), prefix...), place...)
 	}
-	var ids []string
-	v.State.Scan(lo, state.PrefixEnd(prefix), func(key, _ []byte) bool {
-		if parts := state.SplitKey(key[len(prefix):]); len(parts) == 1 && len(parts[0]) > dateBytes {
-			ids = append(ids, parts[0][dateBytes:])
-		}
-		return len(ids) < limit
-	})
+	ids, err := v.listPaymentIDs(letter, name, from, limit)
+	if err != nil {
+		return nil, err
+	}
 	out := make([]*PaymentRecord, 0, len(ids))
 	for _, id := range ids {
 		p, err := v.Payment(id)

@@ -703,11 +703,6 @@ func (r *useRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *billRecord) Walk(c *record.Coder) {
-	record.Int(c, &r.Used)
-}
-
-// Walk encodes and decodes the fields in their order.
 func (r *RequestRecord) Walk(c *record.Coder) {
 	c.Array(r.Digest[:])
 	record.Str(c, &r.Result)

@@ -4,10 +4,12 @@ package state
 // whose stamp has reached them.
 
 import (
+	"bytes"
 	"cmp"
 	"container/heap"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/consensus"
@@ -23,6 +25,21 @@ type Deadline struct {
 	Kind byte
 	ID   string
 }
+
+// Layout says which keys a state has. A machine sets Tx.Layout from its data format.
+type Layout int
+
+// The layouts, in the order in which a state has them.
+const (
+	LayoutOld   Layout = iota
+	LayoutMixed        // new keys are written, and old ones are being converted
+	LayoutNew
+)
+
+// OpenDeadlines is the prefix of the deadlines of payments and holds in LayoutNew. These move at every step, so each
+// record has one key whose value is the time. The other kinds can be many and last for months. Their keys begin with
+// the time, so that the nearest ones are found without reading all.
+const OpenDeadlines = string(KeyDeadline) + "\xff"
 
 // DeadlinesMax is how many deadlines pass before one command, so that no log entry does too much. The rest pass before
 // the next command, which the leader proposes at once; until then each record still refuses what comes too late, since
@@ -54,19 +71,55 @@ func (x *Tx) SetDeadline(kind byte, id string, due *time.Time, at time.Time) {
 	if due.Equal(at) {
 		return
 	}
+	old, next := Deadline{*due, kind, id}, Deadline{at, kind, id}
+	open := x.Layout != LayoutOld && next.hasOpenKey()
 	if !due.IsZero() {
-		old := Deadline{*due, kind, id}
-		x.buf = old.appendKey(x.buf[:0])
-		x.Delete(x.buf)
+		if !open || x.Layout == LayoutMixed {
+			x.buf = old.appendKey(x.buf[:0])
+			x.Delete(x.buf)
+		}
 		x.removeDeadline(old)
 	}
-	if !at.IsZero() {
-		next := Deadline{at, kind, id}
+	if open {
+		x.writeOpenKey(next)
+	} else if !at.IsZero() {
 		x.buf = next.appendKey(x.buf[:0])
 		x.Set(x.buf, nil)
+	}
+	if !at.IsZero() {
 		x.addDeadline(next)
 	}
 	*due = at
+}
+
+func (d Deadline) hasOpenKey() bool { return d.Kind == DuePayment || d.Kind == DueHold }
+
+func (d Deadline) appendOpenKey(b []byte) []byte {
+	return append(append(append(b, OpenDeadlines...), d.Kind), d.ID...)
+}
+
+func (x *Tx) writeOpenKey(d Deadline) {
+	if x.buf = d.appendOpenKey(x.buf[:0]); d.At.IsZero() {
+		x.Delete(x.buf)
+		return
+	}
+	n := len(x.buf)
+	x.buf = binary.BigEndian.AppendUint64(x.buf, uint64(d.At.UnixMicro())) //nolint:gosec // after 1970
+	x.Set(x.buf[:n], x.buf[n:])
+}
+
+// ConvertDeadline moves a deadline to its key in LayoutNew, given its old key without the letter. It never overwrites
+// another deadline.
+func (x *Tx) ConvertDeadline(key string) {
+	old := Key(KeyDeadline, key)
+	d, err := parseDeadline(old, nil)
+	if x.Fail(err); !d.hasOpenKey() {
+		return
+	}
+	if _, taken := x.Get(d.appendOpenKey(nil)); !taken {
+		x.Delete(old)
+		x.writeOpenKey(d)
+	}
 }
 
 // NextDue is when the next deadline passes; the zero time is never.
@@ -79,16 +132,57 @@ func (x *Tx) NextDue() time.Time {
 
 // EachDeadline visits the deadlines of the state, the nearest first, until visit returns false.
 func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
-	var failed error
-	r.Scan([]byte{KeyDeadline}, []byte{KeyDeadline + 1}, func(key, _ []byte) bool {
-		if len(key) < 11 {
-			failed = fmt.Errorf("state: a deadline key is too short (%d bytes)", len(key))
-			return false
+	var open []Deadline // the payments and holds under way, which every node also has in memory
+	err := scanDeadlines(r, []byte(OpenDeadlines), []byte{KeyDeadline + 1}, func(d Deadline) bool {
+		open = append(open, d)
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(open, Deadline.compare)
+	more := true
+	err = scanDeadlines(r, []byte{KeyDeadline}, []byte(OpenDeadlines), func(d Deadline) bool {
+		for ; more && len(open) > 0 && open[0].compare(d) < 0; open = open[1:] {
+			more = visit(open[0])
 		}
-		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[1:9]))).UTC() //nolint:gosec // written by appendKey
-		return visit(Deadline{at, key[9], string(key[10:])})
+		more = more && visit(d)
+		return more
+	})
+	for ; more && err == nil && len(open) > 0; open = open[1:] {
+		more = visit(open[0])
+	}
+	return err
+}
+
+func scanDeadlines(r consensus.Reader, lo, hi []byte, visit func(d Deadline) bool) error {
+	var failed error
+	r.Scan(lo, hi, func(key, value []byte) bool {
+		var d Deadline
+		d, failed = parseDeadline(key, value)
+		return failed == nil && visit(d)
 	})
 	return failed
+}
+
+func parseDeadline(key, value []byte) (Deadline, error) {
+	stamp, rest := key[1:min(len(key), 9)], key[min(len(key), 9):]
+	if name, open := bytes.CutPrefix(key, []byte(OpenDeadlines)); open {
+		stamp, rest = value, name
+	}
+	if len(stamp) != 8 || len(rest) < 2 {
+		return Deadline{}, fmt.Errorf("state: a deadline key is too short (%d bytes)", len(key))
+	}
+	at := time.UnixMicro(int64(binary.BigEndian.Uint64(stamp))).UTC() //nolint:gosec // written by SetDeadline
+	return Deadline{at, rest[0], string(rest[1:])}, nil
+}
+
+// compare orders by time, then kind and id, so that every replica has the same order.
+func (d Deadline) compare(other Deadline) int {
+	if order := d.At.Compare(other.At); order != 0 { // nearly always, and then the ids need not be fetched from memory
+		return order
+	}
+	return cmp.Or(cmp.Compare(d.Kind, other.Kind), cmp.Compare(d.ID, other.ID))
 }
 
 // ReloadDeadlines brings back the deadlines that have passed without effect and are still in the state.
@@ -148,14 +242,8 @@ type deadlineItem struct {
 // Len, Less, Swap, Push and Pop implement heap.Interface.
 func (h *deadlineHeap) Len() int { return len(*h) }
 
-// Less orders by time, then kind and id, so that every replica goes in one order.
-func (h *deadlineHeap) Less(i, j int) bool {
-	a, b := (*h)[i], (*h)[j]
-	if !a.At.Equal(b.At) { // nearly always, and then the ids need not be fetched from memory
-		return a.At.Before(b.At)
-	}
-	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) < 0
-}
+// Less puts the nearest deadline first.
+func (h *deadlineHeap) Less(i, j int) bool { return (*h)[i].compare((*h)[j].Deadline) < 0 }
 
 // Swap exchanges two items.
 func (h *deadlineHeap) Swap(i, j int) {

@@ -17,14 +17,14 @@ const (
 	KeyArchive       = 'E'
 	KeyEvidence      = 'e' // region, epoch, number of the first message → evidence
 	KeyPayment       = 'p' // payment id → PaymentRecord
-	KeyBill          = 'b' // institution, bill id → billRecord
-	KeyByBill        = 'i' // bill id, time and payment id → nothing
+	KeyBill          = 'b' // 0xff, bill id, institution → billRecord; see ledger/bills.go
+	KeyByBill        = 'i' // bill id, time and payment id → nothing, unless the billRecord names the payment
 	KeyByVisit       = 'v' // visit id, time and payment id → nothing
 	KeyRequest       = 'r' // platform, request id → RequestRecord
 	KeyHold          = 'h' // hold id → HoldRecord
 	KeyLimitUse      = 'u' // what is used of a limit → useRecord
 	KeyCall          = 'c' // hold or grant id, or key of a return → nothing: a call to the core is under way
-	KeyDeadline      = 'd' // time, kind, id → nothing
+	KeyDeadline      = 'd' // time, kind, id → nothing; see also OpenDeadlines
 	KeyToken         = 't' // token of a person → person number, before the first rotation (KeyTokens)
 	KeyPerson        = 'n' // person number → PersonRecord
 	KeyGrant         = 'g' // grant id → GrantRecord (at the payer's home)
@@ -54,17 +54,19 @@ const (
 	KeySignedRequest = 'W'
 	// KeyAudit: h → AuditHead; l, number → auditlog.Entry; c, number → auditlog.Checkpoint; n, node → FileConfirmation.
 	KeyAudit = 'Q'
-	// KeyStatement: account, time, hold, kind and number of a movement → grant id (at the payer's home).
+	// KeyStatement: account, time, hold, kind and number of a movement → grant id (at the payer's home). It cannot be
+	// derived, because no other key leads from an account to its holds when a core system keeps the money.
 	KeyStatement   = 's'
 	KeyKeysRecord  = 'U' // → KeysRecord
 	KeyTokens      = 'T' // generation (from 1), token of a person → person number
 	KeyDestruction = 'D' // id of a key → KeyDestruction
 	KeyEntry       = 'S' // the office's number → EntryRecord
-	// KeyDayList: p, r or b for payments, refunds or the bill; platform; time and id → DayEntry.
+	// KeyDayList: p, r or b for payments, refunds or the bill; platform; time and id → DayEntry. Most payments need
+	// no entry under p; see ledger/view_daylist.go. The bill stays, because its entries must never change.
 	KeyDayList = 'H'
 	// KeyPairDay: the days with each peer, their sums and movements; see ledger/pairday.go.
 	KeyPairDay      = '='
-	KeyPairMovement = '+' // id of a movement, peer → PairMovement
+	KeyPairMovement = '+' // id of a movement, peer → PairMovement, unless it counts on the day in its id
 	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
 	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/apply_alarm.go
 	KeyDirectory    = '%' // old versions of the directory, and keys that have ended; see ledger/keyhistory.go

@@ -20,6 +20,8 @@ type Tx struct {
 	Now time.Time // the command's stamp; the machine knows no other clock
 	Err error     // the state is damaged, and the node must stop
 
+	Layout Layout
+
 	caches        []cache
 	changed       []changedRow
 	buf           []byte

@@ -145,7 +145,7 @@ func (f *Finder) Find(ctx context.Context) (*wirepb.Found, error) {
 func (f *Finder) keepError(err error) { f.err = cmp.Or(f.err, err) }
 
 func (f *Finder) findWord(ctx context.Context) {
-	f.View.VisitPaymentIDs(f.Ask.GetWord(), f.tryPayment)
+	f.keepError(f.View.VisitPaymentIDs(f.Ask.GetWord(), f.tryPayment))
 	for _, no := range f.who.Numbers {
 		f.keepError(f.View.VisitPaymentIDsOfPerson(no, f.tryPayment))
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
@@ -16,10 +15,11 @@ import (
 
 // Bounds that let each answer go into one message.
 const (
-	rangesMax = 16  // of one query
-	listFrom  = 16  // a range with no more movements is listed, not split
-	listMax   = 32  // movements of one range: today's may have grown since it was counted
-	SidesMax  = 128 // movements that one query names
+	rangesMax = 16      // of one query
+	listFrom  = 16      // a range with no more movements is listed, not split
+	listMax   = 32      // movements of one range: today's may have grown since it was counted
+	splitMax  = 100_000 // movements to read, after which a query takes no further range
+	SidesMax  = 128     // movements that one query names
 	parts     = len(ledger.PlaceDigits)
 )
 
@@ -51,7 +51,7 @@ func Describe(
 	tell := new(ledger.DayTell)
 	var err error
 	for _, within := range ask.Split {
-		digests, failed := splitRange(v, hash, peer, ask.Day, within)
+		digests, failed := v.SplitRange(hash, peer, ask.Day, within)
 		tell.Digests, err = append(tell.Digests, digests...), errors.Join(err, failed)
 	}
 	for _, within := range ask.List {
@@ -68,30 +68,11 @@ func Describe(
 	return tell, err
 }
 
-func splitRange(
-	v ledger.View, hash federation.Hash, peer federation.Region, day date.Date, within string,
-) ([]ledger.RangeDigest, error) {
-	digests := make([]ledger.RangeDigest, parts)
-	if len(within) >= ledger.SummedLength {
-		return digests, v.PairMovements(peer, day, within, func(m ledger.PairMovement) bool {
-			digests[strings.IndexByte(ledger.PlaceDigits, m.Place(hash)[len(within)])].Add(m.Digest(hash))
-			return true
-		})
-	}
-	for i, digit := range ledger.PlaceDigits {
-		sum, err := v.SumDay(peer, day, within+string(digit))
-		if err != nil {
-			return nil, err
-		}
-		digests[i] = ledger.RangeDigest{Digest: sum.Digest, Count: sum.AToB.Count + sum.BToA.Count}
-	}
-	return digests, nil
-}
-
 type comparison struct {
 	day         date.Date
 	here, there Side
-	split, list []string // ranges that differ; split is a stack, so that it stays short
+	split, list []string       // ranges that differ; split is a stack, so that it stays short
+	counts      map[string]int // of the ranges in split whose movements have to be read
 	suspects    map[string]bool
 	all         bool // equal sums are not believed
 }
@@ -107,7 +88,7 @@ func CompareAll(ctx context.Context, day date.Date, here, there Side) ([]ledger.
 }
 
 func (c *comparison) findDifferences(ctx context.Context) ([]ledger.DayDifference, error) {
-	c.split, c.suspects = []string{""}, map[string]bool{}
+	c.split, c.counts, c.suspects = []string{""}, map[string]int{}, map[string]bool{}
 	for len(c.split)+len(c.list) > 0 && len(c.suspects) < FoundMax {
 		if err := c.narrowRanges(ctx); err != nil {
 			return nil, err
@@ -125,8 +106,12 @@ func (c *comparison) findDifferences(ctx context.Context) ([]ledger.DayDifferenc
 	return found[:min(len(found), FoundMax)], nil
 }
 
-func popRanges(stack *[]string) []string {
-	rest := max(len(*stack)-rangesMax, 0)
+func (c *comparison) popRanges(stack *[]string) []string {
+	rest := len(*stack)
+	for read := 0; rest > 0 && len(*stack)-rest < rangesMax && read < splitMax; rest-- {
+		read += c.counts[(*stack)[rest-1]]
+		delete(c.counts, (*stack)[rest-1])
+	}
 	top := slices.Clone((*stack)[rest:])
 	*stack = (*stack)[:rest]
 	return top
@@ -136,9 +121,9 @@ func popRanges(stack *[]string) []string {
 func (c *comparison) narrowRanges(ctx context.Context) error {
 	ask := &ledger.DayAsk{Day: c.day}
 	if len(c.list) >= rangesMax || len(c.split) == 0 {
-		ask.List = popRanges(&c.list)
+		ask.List = c.popRanges(&c.list)
 	} else {
-		ask.Split = popRanges(&c.split)
+		ask.Split = c.popRanges(&c.split)
 	}
 	ours, err := c.here(ctx, ask)
 	if err != nil {
@@ -158,6 +143,9 @@ func (c *comparison) narrowRanges(ctx context.Context) error {
 			c.list = append(c.list, within)
 		default:
 			c.split = append(c.split, within)
+			if len(within) >= ledger.SummedLength {
+				c.counts[within] = min(max(our.Count, theirs.Digests[i].Count), splitMax)
+			}
 		}
 	}
 	for _, m := range slices.Concat(ours.Movements, theirs.Movements) {

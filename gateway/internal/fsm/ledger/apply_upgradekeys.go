@@ -1,0 +1,123 @@
+package ledger
+
+// This file converts the keys of the formats before FormatHistory. One cursor passes through the old keys in their
+// order. Every reader accepts both layouts, and every writer already uses the new one, so the state is complete after
+// each page.
+
+import (
+	"cmp"
+
+	"gongji/consensus"
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// metaKeys names the FormatRecord of the conversion. Its After is the last key that was looked at, with its letter.
+const metaKeys = "keys"
+
+// oldKeys is a range of keys, and the conversion of one of them. The key is handed over without its letter.
+type oldKeys struct {
+	lo, hi  string
+	convert func(x *tx, key string)
+}
+
+// listOldKeys lists the ranges in ascending order.
+func listOldKeys() []oldKeys {
+	under := func(letter byte, part string, convert func(*tx, string)) oldKeys {
+		prefix := state.Key(letter, part)
+		return oldKeys{string(prefix), string(state.PrefixEnd(prefix)), convert}
+	}
+	return []oldKeys{
+		under(state.KeyPairMovement, "", (*tx).convertMovement),
+		under(state.KeyPairDay, partSum, (*tx).foldSum),
+		under(state.KeyDayList, string(ListPayments), (*tx).convertDayEntry),
+		{string(state.KeyBill), string(state.KeyBill) + billMark, (*tx).convertBill},
+		{string(state.KeyDeadline), state.OpenDeadlines, (*tx).ConvertDeadline},
+		under(state.KeyByBill, "", (*tx).convertBillIndex),
+	}
+}
+
+// HasNewKeys reports whether all keys have the layout of FormatHistory.
+func (v View) HasNewKeys() (bool, error) {
+	layout, err := readLayout(v.State)
+	return layout == state.LayoutNew, err
+}
+
+func readLayout(r consensus.Reader) (state.Layout, error) {
+	format, err := readFormat(r)
+	keys, failed := state.Value[FormatRecord](r, state.KeyMeta, metaKeys)
+	switch err = cmp.Or(err, failed); {
+	case format.Format < FormatHistory:
+		return state.LayoutOld, err
+	case keys.Done:
+		return state.LayoutNew, err
+	}
+	return state.LayoutMixed, err
+}
+
+// convertKeys looks at no more than PageMax keys, and reports whether none is left.
+func (x *tx) convertKeys() bool {
+	if x.Layout != state.LayoutMixed {
+		return true
+	}
+	x.Fail(x.End()) // the scans must see what this command has changed, perhaps still in the old layout
+	f, err := state.Value[FormatRecord](x.Txn, state.KeyMeta, metaKeys)
+	x.Fail(err)
+	left := PageMax
+	for _, old := range listOldKeys() {
+		var keys []string
+		if lo := max(old.lo, f.After+"\x00"); lo < old.hi && left > 0 {
+			x.Scan([]byte(lo), []byte(old.hi), func(key, _ []byte) bool {
+				keys = append(keys, string(key))
+				return len(keys) < left
+			})
+		}
+		for _, key := range keys {
+			old.convert(x, key[1:])
+			f.After = key
+		}
+		left -= len(keys)
+	}
+	if f.Done = left > 0; f.Done {
+		x.Layout, f.After = state.LayoutNew, ""
+	}
+	x.Store(state.KeyMeta, metaKeys, &f)
+	return f.Done
+}
+
+// convertMovement deletes a key only if the movement is really found without it.
+func (x *tx) convertMovement(key string) {
+	m := state.Load[PairMovement](x.Tx, state.KeyPairMovement, key)
+	cut := len(key) - len(x.Self)
+	if m == nil || cut < 0 {
+		return
+	}
+	if m.ID = key[:cut]; !m.isFoundByID() {
+		return
+	}
+	if _, has := x.Get(state.Key(state.KeyPairDay, x.view().keyInDay(federation.Region(key[cut:]), m.Day, m.ID))); has {
+		x.Delete(state.Key(state.KeyPairMovement, key))
+	}
+}
+
+func (x *tx) convertDayEntry(key string) {
+	if e := state.Load[DayEntry](x.Tx, state.KeyDayList, key); e != nil && isListedByID(x.Self, e.ID, e.At) {
+		x.Delete(state.Key(state.KeyDayList, key))
+	}
+}
+
+func (x *tx) convertBill(key string) {
+	if parts := state.SplitKey([]byte(key)); len(parts) == 2 {
+		x.keepBill(parts[0], parts[1], x.findBill(parts[0], parts[1]))
+	}
+}
+
+func (x *tx) convertBillIndex(key string) {
+	parts := state.SplitKey([]byte(key))
+	if len(parts) != 2 || len(parts[1]) <= dateBytes {
+		return
+	}
+	if p := x.payments.Get(parts[1][dateBytes:]); p != nil && p.Bill.ID == parts[0] && x.nameInBill(p, parts[1]) {
+		x.Delete(state.Key(state.KeyByBill, key))
+	}
+}
