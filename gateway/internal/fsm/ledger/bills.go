@@ -117,6 +117,7 @@ func (v View) listPaymentIDs(letter byte, id, from string, limit int) ([]string,
 			return true
 		})
 		slices.Sort(positions)
+		positions = slices.Compact(positions) // a payment archive has a key for every payment
 	}
 	var ids []string
 	for _, position := range positions[:min(len(positions), max(limit, 1))] {
