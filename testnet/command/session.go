@@ -18,15 +18,20 @@ import (
 	"gongji/testnet/topology"
 )
 
-// regionClients makes a client for each region. Its errors are ignored: the addresses of a session are always valid.
+// regionClients makes an unsigned client for each region.
 func regionClients(session topology.Session) map[string]*client.Client {
+	return regionClientsWith(session, client.Options{})
+}
+
+// regionClientsWith ignores the errors of its clients, because the addresses of a session are always valid.
+func regionClientsWith(session topology.Session, o client.Options) map[string]*client.Client {
 	out := map[string]*client.Client{}
 	for _, r := range session.Regions {
-		var nodes []string
+		o.Nodes = nil
 		for _, n := range r.Nodes {
-			nodes = append(nodes, n.API)
+			o.Nodes = append(o.Nodes, n.API)
 		}
-		c, err := client.New(client.Options{Nodes: nodes})
+		c, err := client.New(o)
 		if err == nil {
 			out[r.Code] = c
 		}

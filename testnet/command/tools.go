@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strconv"
 	"time"
 
@@ -96,7 +97,8 @@ type loadCommand struct {
 
 	Sweep bool `default:"true" help:"After --rate max, also run 1 to 512 clients, 100/s and a hot account." negatable:""`
 
-	Report string `help:"Write the report (JSON) to this file." type:"path" placeholder:"FILE"`
+	Report  string `help:"Write the report (JSON) to this file." type:"path" placeholder:"FILE"`
+	Profile string `help:"Save the nodes' CPU profile for go tool pprof to this file." type:"path" placeholder:"FILE"`
 }
 
 // Run drives payments. It writes the report also after a failure.
@@ -110,6 +112,9 @@ func (l *loadCommand) Run(ctx context.Context, s outputStreams) error {
 		return err
 	}
 	defer done()
+	if nodes, ok := o.Probe.(*probe.Nodes); ok {
+		nodes.SaveNextProfile(l.Profile)
+	}
 	o.Rate, o.Clients, o.Duration, o.Sweep = rate, l.Clients, l.Duration, l.Sweep && rate == 0
 	report, failed := load.Run(ctx, o)
 	if l.Report != "" && report.Seconds > 0 {
@@ -129,13 +134,21 @@ func (l *loadCommand) parseRate() (int, error) {
 	return n, nil
 }
 
-// loadOptions are the options for a load on the federation in dir; done closes its connections.
+// loadOptions are the options for a load on the federation in dir; done closes its connections. The load
+// signs its requests and uses mutual TLS if the folder has the platform for that.
 func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	session, err := topology.ReadSession(dir)
 	if err != nil {
 		return load.Options{}, nil, err
 	}
 	pairs, err := topology.ReadLoadPairs(dir)
+	if err != nil {
+		return load.Options{}, nil, err
+	}
+	platform, err := topology.PlatformOptions(topology.Layout{Dir: dir})
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = fmt.Fprintln(s.err, "Requests are unsigned, because this federation has no platform key for the load.")
+	}
 	if err != nil {
 		return load.Options{}, nil, err
 	}
@@ -151,13 +164,21 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	}
 	p, from := probe.New(nodes), auditSource(session)
 	apis := map[string]load.API{}
-	for code, c := range regionClients(session) {
+	for code, c := range regionClientsWith(session, platform) {
 		apis[code] = journal.Record(code, c)
+	}
+	done := func() {
+		p.Close()
+		from.Close()
+		journal.Close()
+		if platform.HTTP != nil {
+			platform.HTTP.CloseIdleConnections()
+		}
 	}
 	return load.Options{
 		Regions: apis, Pairs: pairs, Clients: load.ClientsStandard, Probe: p,
 		Books: checkFederation(dir, session, from), Progress: s.err,
-	}, func() { p.Close(); from.Close(); journal.Close() }, nil
+	}, done, nil
 }
 
 // chaosCommand is the command that drives payments under faults, or beside a hostile member.

@@ -59,6 +59,7 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 		Dir: dir, Continue: u.Data != "", Processes: u.Processes, Progress: s.err, Self: self,
 		Plan: topology.Plan{
 			BasePort: u.BasePort, Kafka: u.Kafka, LoadAccounts: u.LoadAccounts, Cores: u.Cores, Sandbox: u.Sandbox,
+			Platform: !u.Sandbox,
 		},
 		Gateway: runGateway,
 	})

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ type Node struct {
 type Nodes struct {
 	nodes  []Node
 	client *http.Client
+	saveTo string
 }
 
 var _ load.Probe = (*Nodes)(nil)
@@ -115,6 +117,28 @@ func readMetrics(r io.Reader) (map[string]float64, error) {
 	return out, s.Err()
 }
 
+// SaveNextProfile makes the next call of Profile write the raw profile to a file. If each node has its own process,
+// the files are named path.1, path.2 and so on. An empty path saves nothing.
+func (p *Nodes) SaveNextProfile(path string) { p.saveTo = path }
+
+func (p *Nodes) saveProfiles(profiles [][]byte) error {
+	path := p.saveTo
+	p.saveTo = ""
+	for i, raw := range profiles {
+		name := path
+		if len(profiles) > 1 {
+			name += "." + strconv.Itoa(i+1)
+		}
+		if path == "" || raw == nil {
+			continue
+		}
+		if err := os.WriteFile(name, raw, 0o600); err != nil {
+			return fmt.Errorf("probe: failed to save the profile (无法保存性能剖析文件): %w", err)
+		}
+	}
+	return nil
+}
+
 // Profile takes a CPU profile of every process for d, and returns their sum.
 func (p *Nodes) Profile(ctx context.Context, d time.Duration) (load.Profile, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+answerWait)
@@ -139,7 +163,7 @@ func (p *Nodes) Profile(ctx context.Context, d time.Duration) (load.Profile, err
 			return err
 		})
 	}
-	err := group.Wait()
+	err := errors.Join(group.Wait(), p.saveProfiles(results))
 	out := load.Profile{Stages: map[string]float64{}, Causes: map[string]float64{}}
 	for _, raw := range results {
 		if err == nil && raw != nil {

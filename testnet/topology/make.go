@@ -40,6 +40,8 @@ type Plan struct {
 	Backups string `json:"backups,omitempty"`
 	// PairTopics lists the regions without inboxes, as earlier releases did. The nodes create the topics of each pair.
 	PairTopics bool `json:"pair_topics,omitempty"`
+	// Platform registers the load generator as a platform that signs its requests and uses mutual TLS.
+	Platform bool `json:"platform,omitempty"`
 }
 
 // Brokers are the addresses of the bus.
@@ -122,6 +124,11 @@ func Make(dir string, plan Plan, now time.Time, more ...Person) error {
 	}
 	for _, step := range []func() error{m.makeSecrets, m.writePeople, m.writeCoreFiles, m.writeRules, m.writeConfigs} {
 		if err := step(); err != nil {
+			return err
+		}
+	}
+	if plan.Platform {
+		if err := AddPlatform(m.layout, plan, now); err != nil {
 			return err
 		}
 	}
