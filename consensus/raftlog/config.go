@@ -47,8 +47,12 @@ type Config struct {
 	// such a node may also use ProbeNode. Nil refuses both.
 	GuestHandler consensus.Handler
 	// NewKeys are the prefixes of keys that are mostly asked for before they exist, such as the ids of requests. A filter
-	// in memory, of an eighth of Tuning.CacheSize, answers for them without a read. They change no result.
+	// in memory, of an eighth of Tuning.CacheSize, answers for them without a read. If it has no room for all of
+	// them, it answers for the first prefixes. They change no result.
 	NewKeys []string
+	// OrderedKeys are like NewKeys, for keys that mostly ascend within their series (see SeriesEnd), such as ids that
+	// begin with a time. The filter needs only the recent ones, so it answers for them however many the state has.
+	OrderedKeys []string
 	// SeriesEnd returns the first key behind the series that a key belongs to, such as the numbered messages to one peer;
 	// nil if there is none. Each series gets files of its own, so there should be a few dozen. It is called from any
 	// goroutine and changes no result. Nil means that all keys are one series.
@@ -102,7 +106,7 @@ type Tuning struct {
 	RPCTimeout     time.Duration // I/O deadline of raft's calls, and of status calls between members. 10s
 
 	SnapshotInterval  time.Duration // how often raft looks whether a snapshot is due; drawn from [1,2) times this. 2m
-	SnapshotThreshold uint64        // entries since the last snapshot that make one due. 8192
+	SnapshotThreshold uint64        // entries since the last snapshot that make one due, as 256 MiB of them do. 8192
 	// TrailingLogs are the entries kept behind a snapshot, so that a follower needs no
 	// snapshot after a short absence. Size it to (transfer + restore time) x entries per
 	// second, else a slow follower asks for snapshots for ever. 10240

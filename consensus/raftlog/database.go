@@ -17,8 +17,7 @@ import (
 type database struct {
 	*pebble.DB
 
-	filter    *keyFilter
-	cache     *readCache
+	resident  residentRecords
 	padding   bandPadding // of the job that stores a buffer
 	seed      maphash.Seed
 	bufferMax int           // bytes
@@ -34,6 +33,9 @@ type database struct {
 	top   *layer         // what entries write to, and new views read
 	spare []*writeBuffer // that nobody reads any more
 	err   error          // an entry broke off, or was not stored: nothing may be read or stored any more
+
+	filter     *keyFilter // for new layers; nil until the first one is loaded
+	nextFilter *keyFilter // that is being loaded; may be nil
 }
 
 // layer is a buffer above the one before it, and above Pebble, which has all that came before those two. Its views go
@@ -42,6 +44,7 @@ type layer struct {
 	buffer, older *sharedBuffer
 	whole         int32            // how many of the buffer's writes belong to entries that have ended
 	below         *pebble.Snapshot // taken for the first view. Whether it has the older buffer changes no answer
+	filter        *keyFilter       // has the keys below both buffers; may be nil
 	users         int              // its views, and the database while it is the top
 }
 
@@ -63,8 +66,8 @@ func (j *storeJob) awaitEnd() error {
 	return j.err
 }
 
-// A buffer holds a part of a memtable and one entry, and the read cache as much. Neither is ever large: they are in
-// Go's heap, where the garbage collector asks for several times their size.
+// A buffer holds a part of a memtable and one entry. It is never large, because it is in Go's heap, where the garbage
+// collector asks for several times its size.
 const (
 	bufferShare    = 4
 	bufferBytesMax = 4 << 20
@@ -74,9 +77,9 @@ const (
 func (s *store) newDatabase(db *pebble.DB, m mark) *database {
 	size := s.staggerSize(min(s.memTableSize/bufferShare, bufferBytesMax))
 	d := &database{
-		DB: db, filter: newKeyFilter(s.newKeys, s.filterSize),
-		cache: newReadCache(size, residentTable{prefixes: s.residentKeys, size: s.residentSize}),
-		seed:  maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
+		DB: db, nextFilter: newKeyFilter(slices.Concat(s.newKeys, s.orderedKeys), s.filterSize),
+		resident: residentRecords{table: residentTable{prefixes: s.residentKeys, size: s.residentSize}},
+		seed:     maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
 		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m,
 		storing: &storeJob{done: make(chan struct{})}, closing: make(chan struct{}),
 	}
@@ -99,7 +102,7 @@ func (d *database) Close() error {
 	d.mu.Lock()
 	err := d.leaveLayerLocked(d.top)
 	d.mu.Unlock()
-	return errors.Join(err, d.cache.close(), d.DB.Close())
+	return errors.Join(err, d.resident.close(), d.DB.Close())
 }
 
 // flushStored makes durable what Pebble has. Pebble repeats a flush that fails for ever, so Close ends the wait.
@@ -158,8 +161,8 @@ func (d *database) addLayerLocked(older *sharedBuffer) {
 	buffer := d.spare[0]
 	d.spare = slices.Delete(d.spare, 0, 1)
 	buffer.dropWrites()
-	d.top = &layer{buffer: &sharedBuffer{buffer, 1}, older: older, users: 1}
-	d.cache.setTop(d.top)
+	d.top = &layer{buffer: &sharedBuffer{buffer, 1}, older: older, filter: d.filter, users: 1}
+	d.resident.setTop(d.top)
 }
 
 // beginEntry takes the buffer for the writes of one entry, until endEntry.
@@ -221,14 +224,16 @@ func (d *database) commitBuffer(b *writeBuffer, m mark) error {
 	defer batch.Reset()
 	err := batch.Set(markKey(), m.encode(), nil)
 	key := []byte{prefixData}
+	filter, nextFilter := d.prepareFilters()
 	for w := range b.listWrites() {
 		key = append(key[:1], w.key...)
-		d.cache.replaceRecord(w)
+		d.resident.replaceRecord(w)
 		d.padding.noteKey(w.key)
 		if !w.deleted {
-			d.filter.addKey(w.key)
+			filter.addKey(w.key)
+			nextFilter.addKey(w.key)
 			err = errors.Join(err, batch.Set(key, w.value, nil))
-		} else if !d.filter.deniesKey(w.key) { // what came and went within the buffer needs no deletion
+		} else if !filter.deniesKey(w.key) { // what came and went within the buffer needs no deletion
 			err = errors.Join(err, batch.Delete(key, nil))
 		}
 	}

@@ -27,8 +27,8 @@ func failOn(t *testing.T, err error) {
 	}
 }
 
-// withStore runs a test on an empty state whose filter has the keys that begin with a or bb. Those that begin
-// with b or c are resident, as far as there is room.
+// withStore runs a test on an empty state whose filter has the keys that begin with a, bb or, as ordered
+// keys, d. Those that begin with b or c are resident, as far as there is room.
 func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -38,7 +38,7 @@ func withStore(t *testing.T, test func(t *testing.T, s *store)) {
 			fs: fs, dirs: newDirs(fs, "node"), cache: cache, memTableSize: seriesMemTableMin,
 			logger: slog.New(slog.DiscardHandler), newKeys: []string{"a", "bb"}, filterSize: 1 << 20,
 			seriesEnd: func(key []byte) []byte { return []byte{key[0] + 1} }, standingKeys: "c",
-			residentKeys: []string{"b", "c"}, residentSize: 4 * residentBytesMin,
+			residentKeys: []string{"b", "c"}, residentSize: 4 * residentBytesMin, orderedKeys: []string{"d"},
 		}
 		failOn(t, errors.Join(s.dirs.prepareFolders(fs), s.openLive()))
 		test(t, s)
@@ -59,11 +59,15 @@ func applyWrites(t *testing.T, s *store, write func(x *txn)) {
 	s.publishMark(m)
 }
 
-// shrinkMemory makes buffers and cache so small that a test's few keys go through them again and again.
-func shrinkMemory(d *database) {
-	d.cache.mu.Lock()
-	defer d.cache.mu.Unlock()
-	d.bufferMax, d.cache.half = 2<<10, 4<<10
+// shrinkMemory makes the buffers so small that a test's few keys go through them again and again.
+func shrinkMemory(d *database) { d.bufferMax = 2 << 10 }
+
+// shrinkFilter opens the state again with a filter that a test's few keys fill, and with many series.
+func shrinkFilter(t *testing.T, s *store) {
+	t.Helper()
+	s.filterSize = 64
+	s.seriesEnd = func(key []byte) []byte { return findPrefixEnd(string(key[:min(2, len(key))])) }
+	failOn(t, s.openLive())
 }
 
 // stateModel is a map that gets the same writes as a state.
@@ -117,11 +121,12 @@ func (m stateModel) compareReads(t *testing.T, r consensus.Reader) {
 	}
 }
 
-// TestStateIsAMap: whatever stands in the buffers, the cache, the resident table and the filter, entries and views
-// read what was written.
+// TestStateIsAMap: whatever stands in the buffers, the resident table and the filter, entries and views read what
+// was written.
 func TestStateIsAMap(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
 		m := stateModel{rand.New(rand.NewPCG(1, 2)), map[string]string{}}
+		shrinkFilter(t, s)
 		for range 3000 {
 			shrinkMemory(s.liveDB())
 			applyWrites(t, s, func(x *txn) {
@@ -151,6 +156,7 @@ func TestViewsKeepTheirState(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
 		m := stateModel{rand.New(rand.NewPCG(3, 4)), map[string]string{}}
 		var views sync.WaitGroup
+		shrinkFilter(t, s)
 		shrinkMemory(s.liveDB())
 		for range 400 {
 			before := stateModel{rand.New(rand.NewPCG(m.Uint64(), 0)), maps.Clone(m.values)}
@@ -171,8 +177,9 @@ func TestViewsKeepTheirState(t *testing.T) {
 			})
 			if m.IntN(2) == 0 {
 				failOn(t, s.liveDB().startStore(nil).awaitEnd())
+				failOn(t, s.loadFilter(t.Context(), s.liveDB()))
 				applyWrites(t, s, func(x *txn) {
-					for range 100 { // fills the cache
+					for range 100 { // fills the resident table
 						m.compareReads(t, x)
 					}
 				})

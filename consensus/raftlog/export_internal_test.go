@@ -368,3 +368,12 @@ func RebuildLogOn(fs vfs.FS, dir string, segment int, logs map[uint64]*raft.Log)
 	c := logConfig{fs: fs, segment: segment, diskLimit: time.Minute, logger: &hclogAdapter{slog.New(slog.DiscardHandler)}}
 	return (&logSurvey{}).rebuildLog(c, d, meta, logs)
 }
+
+// CountLargeEntries has a node count as many bytes of entries as make a snapshot due.
+func CountLargeEntries(n *Node) error {
+	p, err := n.activeParts()
+	if err == nil {
+		p.fsm.logBytes.Add(snapshotLogBytes)
+	}
+	return err
+}

@@ -43,6 +43,8 @@ type fsm struct {
 
 	// Counts since the start, which Status reads from any goroutine.
 	commands, entries, installs atomic.Uint64
+	// logBytes is the size of the entries that raft has handed over since the last snapshot began.
+	logBytes atomic.Int64
 }
 
 var (
@@ -77,6 +79,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 
 func (f *fsm) applyEntry(l *raft.Log) entryResult {
 	f.raftIndex = max(f.raftIndex, l.Index)
+	f.logBytes.Add(int64(len(l.Data)))
 	if f.err != nil {
 		return entryResult{err: f.err}
 	}
@@ -172,6 +175,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, fmt.Errorf("cannot take a snapshot while entries are replayed: replay is at %d, state is at %d",
 			f.raftIndex, now)
 	}
+	f.logBytes.Store(0)
 	dir := f.nextCheckpointDir()
 	return &fsmSnapshot{fsm: f, dir: dir, index: f.raftIndex, began: time.Now(), job: f.store.startCheckpoint(dir)}, nil
 }

@@ -1,6 +1,6 @@
 package raftlog
 
-// This file has the hash table in which the write buffer and the read cache keep records. It holds no pointers: in
+// This file has the hash table in which the write buffer keeps records. It holds no pointers: in
 // Go's maps the same records would be most of the garbage collector's work.
 
 import (

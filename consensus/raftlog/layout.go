@@ -53,6 +53,7 @@ func (s *store) pebbleOptions() *pebble.Options {
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy, o.Levels[i].BlockSize = bloom.FilterPolicy(bloomBits), blockSize
 	}
+	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy // Get never reads the filters of the last level
 	return o
 }
 

@@ -16,20 +16,20 @@ import (
 // preloadPage is how many keys are read at a time; a restore waits for no more than that.
 const preloadPage = 16384
 
-// preloadStates preloads each database that becomes the live one, until ctx ends.
+// preloadStates preloads each database that becomes the live one, and each of its new filters, until ctx ends.
 func (s *store) preloadStates(ctx context.Context, residentUsed prometheus.Gauge) {
 	var done *database
 	for {
 		if db := s.liveDB(); db != nil {
+			load := s.loadFilter
 			if db != done {
-				err := s.preloadState(ctx, db)
-				if errors.Is(err, errDamaged) {
-					s.onDamage(err)
-					return
-				}
-				done = db
+				load, done = s.preloadState, db
 			}
-			residentUsed.Set(db.cache.measureResident())
+			if err := load(ctx, db); errors.Is(err, errDamaged) {
+				s.onDamage(err)
+				return
+			}
+			residentUsed.Set(db.resident.measureUse())
 		}
 		if sleep(ctx, time.Second) != nil {
 			return
@@ -37,17 +37,64 @@ func (s *store) preloadStates(ctx context.Context, residentUsed prometheus.Gauge
 	}
 }
 
-// preloadState reads the resident records of a database, and then the keys of its filter, which takes the longer the
-// more history there is. errClosed: it is not the live one any more.
+// preloadState reads the resident records of a database, and then the keys of its filter. errClosed: it is not the
+// live one any more.
 func (s *store) preloadState(ctx context.Context, db *database) error {
-	err := s.readPages(ctx, db, s.residentKeys, db.fillResidentPage)
+	if err := s.readPages(ctx, db, s.residentKeys, db.fillResidentPage); err != nil {
+		return err
+	}
+	return s.loadFilter(ctx, db)
+}
+
+// loadFilter completes a database's new filter, if it has one. The size of the filter limits how many keys it reads.
+func (s *store) loadFilter(ctx context.Context, db *database) error {
+	f := db.findUnloadedFilter()
+	if f == nil {
+		return nil
+	}
+	skipSeries := func(prefix string, from []byte) ([]byte, error) { return s.addSpan(db, f, prefix, from) }
+	err := s.readPages(ctx, db, s.newKeys, func(prefix string, from []byte) ([]byte, error) {
+		if !f.canLoadMore() {
+			return skipSeries(prefix, from)
+		}
+		return visitPage(db, prefix, from, func(it *pebble.Iterator) bool {
+			f.addKey(it.Key()[1:])
+			return f.canLoadMore()
+		})
+	})
 	if err == nil {
-		err = s.readPages(ctx, db, db.filter.prefixes, db.fillFilterPage)
+		err = s.readPages(ctx, db, s.orderedKeys, skipSeries)
 	}
 	if err == nil {
-		db.filter.complete.Store(true)
+		db.useLoadedFilter()
 	}
 	return err
+}
+
+// addSpan is a pageReader that reads only the first and the last key of the next series, and makes them a span.
+func (s *store) addSpan(db *database, f *keyFilter, prefix string, from []byte) ([]byte, error) {
+	it, err := newIterator(db, from, findPrefixEnd(prefix))
+	if err != nil {
+		return nil, err
+	}
+	if !it.First() {
+		return nil, wrapScanError(it.Close())
+	}
+	first := bytes.Clone(it.Key()[1:])
+	var next []byte
+	if s.seriesEnd != nil && len(f.spans) < spansMax {
+		next = s.seriesEnd(first)
+	}
+	if hasPrefix(next, prefix) && bytes.Compare(first, next) < 0 {
+		it.SeekLT(dataKey(next))
+	} else {
+		next = nil
+		it.Last()
+	}
+	if it.Valid() { // otherwise Close returns the error
+		f.spans = append(f.spans, keySpan{first, bytes.Clone(it.Key()[1:])})
+	}
+	return next, wrapScanError(it.Close())
 }
 
 // pageReader reads keys with a prefix, and returns the key at which the next page begins; nil after the last.
@@ -75,15 +122,8 @@ func (s *store) readPages(ctx context.Context, db *database, prefixes []string, 
 	return nil
 }
 
-func (d *database) fillFilterPage(prefix string, from []byte) ([]byte, error) {
-	return visitPage(d, prefix, from, func(it *pebble.Iterator) bool {
-		d.filter.addKey(it.Key()[1:])
-		return true
-	})
-}
-
 func (d *database) fillResidentPage(prefix string, from []byte) ([]byte, error) {
-	if d.cache.measureResident() == 1 {
+	if d.resident.measureUse() == 1 {
 		return nil, nil
 	}
 	r, err := d.beginView()
@@ -103,18 +143,18 @@ func (s *source) fillResident(prefix string, from []byte) ([]byte, error) {
 			return true // the table gets it when that buffer is stored
 		}
 		value, err := it.ValueAndErr()
-		return err == nil && s.db.cache.keepResident(s.layer, keyWrite{key, value, false})
+		return err == nil && s.db.resident.keepRecord(s.layer, keyWrite{key, value, false})
 	})
 }
 
 // visitPage is a pageReader whose page also ends before a key for which visit returns false.
 func visitPage(r pebble.Reader, prefix string, from []byte, visit func(*pebble.Iterator) bool) ([]byte, error) {
-	it, err := newIterator(r, from, nil)
+	it, err := newIterator(r, from, findPrefixEnd(prefix))
 	if err != nil {
 		return nil, err
 	}
 	var next []byte
-	for n, ok := 0, it.First(); ok && hasPrefix(it.Key()[1:], prefix); n, ok = n+1, it.Next() {
+	for n, ok := 0, it.First(); ok; n, ok = n+1, it.Next() {
 		if n == preloadPage || !visit(it) {
 			next = bytes.Clone(it.Key()[1:])
 			break

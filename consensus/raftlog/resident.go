@@ -8,7 +8,68 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"sync"
 )
+
+// residentRecords has the resident records as Pebble has them below the top layer. Safe for concurrent use.
+//
+// Only readers of the top layer use it, and only for keys that they found in neither buffer. When a buffer is stored
+// its writes replace what the table has, and that ends before the buffer is out of their sight. So no value is stale.
+type residentRecords struct {
+	mu    sync.Mutex
+	top   *layer
+	table residentTable
+}
+
+func (r *residentRecords) setTop(l *layer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.top = l
+}
+
+// findValue returns a copy of a value.
+func (r *residentRecords) findValue(l *layer, key hashedKey) ([]byte, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if l != r.top {
+		return nil, false
+	}
+	value, found := r.table.findValue(key)
+	return bytes.Clone(value), found
+}
+
+// keepRecord takes what a reader of a layer has read from Pebble. It reports whether the layer is still the top one.
+func (r *residentRecords) keepRecord(l *layer, w keyWrite) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if l == r.top {
+		r.table.putRecord(w)
+	}
+	return l == r.top
+}
+
+// replaceRecord takes a write that Pebble gets.
+func (r *residentRecords) replaceRecord(w keyWrite) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.table.putRecord(w)
+}
+
+// measureUse returns the used part of the table, 0 to 1. One without any room is full.
+func (r *residentRecords) measureUse() float64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.table.isFull() {
+		return 1
+	}
+	return float64(r.table.used) / float64(r.table.size)
+}
+
+func (r *residentRecords) close() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.table.freeMemory()
+}
 
 // residentTable is a hash table in memory of its own, which the garbage collector neither reads nor counts. It may lack
 // any record, and never has an old one. The room of a record that was removed, or has changed its size, is not used

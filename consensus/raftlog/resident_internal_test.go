@@ -93,7 +93,7 @@ func TestResidentRecordsNeedNoRead(t *testing.T) {
 		if _, err := readFromMemory(s, []byte("d1")); !errors.Is(err, errRead) {
 			t.Errorf("another kind is resident: %v", err)
 		}
-		if used := s.liveDB().cache.measureResident(); used <= 0 || used >= 1 {
+		if used := s.liveDB().resident.measureUse(); used <= 0 || used >= 1 {
 			t.Errorf("%v of the table is used", used)
 		}
 	})

@@ -243,6 +243,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 		fs: fs, dirs: d, cache: p.cache, memTableSize: t.MemTableSize, nodeID: n.cfg.NodeID, logger: n.cfg.Logger,
 		newKeys: n.cfg.NewKeys, filterSize: t.CacheSize / filterShare, seriesEnd: n.cfg.SeriesEnd,
 		standingKeys: n.cfg.StandingKeys, residentKeys: n.cfg.ResidentKeys, residentSize: t.ResidentSize,
+		orderedKeys: n.cfg.OrderedKeys,
 		onFailure: func(err error) {
 			if isDamageError(err) {
 				n.reportStateDamage(p, err)

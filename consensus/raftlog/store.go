@@ -85,6 +85,7 @@ type store struct {
 	memTableSize int
 	nodeID       string
 	newKeys      []string                // prefixes of the keys in the filter
+	orderedKeys  []string                // see Config
 	residentKeys []string                // see Config
 	standingKeys string                  // see Config
 	seriesEnd    func(key []byte) []byte // may be nil

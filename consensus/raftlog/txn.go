@@ -40,22 +40,21 @@ func (s *source) getValue(key []byte) ([]byte, bool, error) {
 	if found {
 		return bytes.Clone(w.value), !w.deleted, nil
 	}
-	if s.db.filter.deniesKey(key) {
+	if s.layer.filter.deniesKey(key) {
 		return nil, false, nil
 	}
-	if w, found = s.db.cache.findRecord(s.layer, hashed); found {
-		return w.value, !w.deleted, nil
+	if value, resident := s.db.resident.findValue(s.layer, hashed); resident {
+		return value, true, nil
 	}
 	value, closer, err := s.below.Get(dataKey(key))
 	if errors.Is(err, pebble.ErrNotFound) {
-		s.db.cache.keepRecord(s.layer, keyWrite{hashed, nil, true})
 		return nil, false, nil
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("%w: read the state: %w", errDamaged, err)
 	}
 	value = bytes.Clone(value)
-	s.db.cache.keepRecord(s.layer, keyWrite{hashed, value, false})
+	s.db.resident.keepRecord(s.layer, keyWrite{hashed, value, false})
 	return value, true, closer.Close()
 }
 

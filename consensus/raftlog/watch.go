@@ -111,8 +111,27 @@ func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 		n.watchDigests(p, others)
 		n.watchLag(p, others, behind)
 		n.watchRoom(p, others)
+		n.watchLogSize(p)
 		if err := p.rejoin.finishIfCaughtUp(p, others); err != nil {
 			n.endRun(err)
+		}
+	}
+}
+
+// snapshotLogBytes is the size of the log after which a snapshot is due. A start reads all entries since the last
+// snapshot several times, and raft itself only counts them, although an entry may be as large as a whole pack.
+const snapshotLogBytes = 256 << 20
+
+// watchLogSize makes a snapshot due when the entries since the last one are few but large.
+func (n *Node) watchLogSize(p *nodeParts) {
+	threshold := n.cfg.Tuning.SnapshotThreshold
+	if p.fsm.logBytes.Load() >= snapshotLogBytes {
+		threshold = 1
+	}
+	if c := p.raft.ReloadableConfig(); c.SnapshotThreshold != threshold {
+		c.SnapshotThreshold = threshold
+		if err := p.raft.ReloadConfig(c); err != nil {
+			n.cfg.Logger.Error("failed to change the snapshot threshold; retrying", slog.Any("error", err))
 		}
 	}
 }

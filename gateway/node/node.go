@@ -288,7 +288,7 @@ func (n *Node) openLog() error {
 	cfg := raftlog.Config{
 		NodeID: n.cfg.NodeID, Bind: n.cfg.Listen.Peer, Bootstrap: true, Dir: n.cfg.DataDir,
 		StateMachine: n.chooseStateMachine(), NewKeys: ledger.NewKeys(), SeriesEnd: n.ledger.SeriesEnd,
-		StandingKeys: ledger.StandingKeys, ResidentKeys: ledger.ResidentKeys(),
+		StandingKeys: ledger.StandingKeys, ResidentKeys: ledger.ResidentKeys(), OrderedKeys: ledger.OrderedKeys(),
 		ExpectsCommands: func() bool { return n.exchange.IsBusy() },
 		FirstCommand:    n.ledger.ChooseFirstCommand, Handler: n.handleForwarded,
 		FS: n.deps.FS, Listen: n.deps.Listen, Dial: n.deps.Dial, TLSServer: server, TLSClient: client,

@@ -39,10 +39,10 @@ func New(
 ) *Office {
 	return &Office{
 		Tx: x, self: self, hash: hash, decode: decode, apply: apply, nonces: newNonceIndex(),
-		audit:     state.NewTable[AuditHead](x, state.KeyAudit, 2),
-		operators: state.NewTable[OperatorRecord](x, state.KeyOperator, OperatorsMax),
-		sessions:  state.NewTable[SessionRecord](x, state.KeySession, OperatorsMax),
-		acts:      state.NewTable[ActRecord](x, state.KeyAct, ActsMax),
+		audit:     state.NewTable[AuditHead](x, state.KeyAudit),
+		operators: state.NewTable[OperatorRecord](x, state.KeyOperator),
+		sessions:  state.NewTable[SessionRecord](x, state.KeySession),
+		acts:      state.NewTable[ActRecord](x, state.KeyAct),
 	}
 }
 

@@ -11,13 +11,19 @@ import (
 const bookHold, bookAccounts = "h", "a"
 
 // NewKeys are the prefixes of the keys that each payment asks for, or deletes, and that the store mostly does not have.
+// The kinds with the fewest keys come first, since the store's filter may not have room for all.
 func NewKeys() []string {
 	return []string{
-		string(state.KeyRequest), string(state.KeyBill), string(state.KeyPayment), string(state.KeyHold),
-		string(state.KeyLimitUse), string(state.KeyOrder), string(state.KeyToken), string(state.KeyTokens),
-		string(state.KeyKeysRecord), string(state.KeyBook) + bookHold, string(state.KeyPairMovement),
-		string(state.KeyPairDay) + partSum, string(state.KeyDeadline),
+		string(state.KeyKeysRecord), string(state.KeyDeadline), string(state.KeyOrder), string(state.KeyCover),
+		string(state.KeyPairDay) + partSum, string(state.KeyToken), string(state.KeyTokens),
+		string(state.KeyPairMovement), string(state.KeyLimitUse), string(state.KeyBill), string(state.KeyRequest),
+		string(state.KeyPairDay) + partMovement,
 	}
+}
+
+// OrderedKeys are like NewKeys, but their ids begin with a region and a time.
+func OrderedKeys() []string {
+	return []string{string(state.KeyPayment), string(state.KeyHold), string(state.KeyBook) + bookHold}
 }
 
 // StandingKeys are the letters of the records that each payment reads and none writes.

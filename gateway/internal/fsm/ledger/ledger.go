@@ -198,7 +198,11 @@ func (l *Ledger) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
 	}
 	x := l.x
 	x.Begin(txn, c.Stamp)
-	x.ForgetNonces(c.Stamp)
+	if x.Format >= FormatHistory { // one scan a second, and not one for nearly every command
+		x.ForgetNonces(c.Stamp.Truncate(time.Second))
+	} else {
+		x.ForgetNonces(c.Stamp)
+	}
 	switch cmd.(type) {
 	case *ResumePayments, *Restored: // they decide which deadlines may pass
 	default:
@@ -240,7 +244,7 @@ func (l *Ledger) NextDue() time.Time {
 	return time.Time{}
 }
 
-// Reset clears the caches, and reads from the state again what is kept in memory. It returns ErrOtherAccounts if
+// Reset reads from the state again what is kept in memory. It returns ErrOtherAccounts if
 // the region's accounts are not where this node, by its configuration, looks for them.
 func (l *Ledger) Reset(r consensus.Reader) error {
 	if err := l.x.reset(r); err != nil {

@@ -161,44 +161,10 @@ func TestManyDeadlinesAtOnce(t *testing.T) {
 	}
 }
 
-// TestSmallMemory: with room for next to nothing, everything is read from the state again, and comes out the same.
-func TestSmallMemory(t *testing.T) {
-	t.Parallel()
-	large, small := newMachine(t), newMachine(t)
-	x := small.l.x
-	x.payments = state.NewTable[PaymentRecord](x.Tx, state.KeyPayment, 2)
-	x.bills = state.NewTable[billRecord](x.Tx, state.KeyBill, 2)
-	x.requests = state.NewTable[RequestRecord](x.Tx, state.KeyRequest, 2)
-	x.holds = state.NewTable[HoldRecord](x.Tx, state.KeyHold, 2)
-	x.links = state.NewTable[LinkRecord](x.Tx, state.KeyLink, 2)
-	x.uses = state.NewTable[useRecord](x.Tx, state.KeyLimitUse, 2)
-	for _, m := range []*machine{large, small} {
-		at := testStart
-		for n := range 40 {
-			at = at.Add(100 * time.Millisecond)
-			m.do(at, newPayment(n, time.Minute, Offer{GrantID: "g-310000-1", Region: "310000"}))
-		}
-		at = at.Add(time.Hour)
-		m.do(at, &Tick{}) // passes over all deadlines, and so touches every payment
-		for n := range 3 {
-			m.do(at.Add(time.Duration(n)*time.Millisecond), newPayment(100+n, time.Minute))
-		}
-		for _, n := range []int{0, 39, 0, 17} {
-			if p := m.begin().payments.Get(fmt.Sprintf("p-310000-%04d", n)); p == nil || p.State != payment.Declined {
-				t.Errorf("%+v", p)
-			}
-		}
-	}
-	if !large.txn.Equal(small.txn) {
-		t.Error("the states differ")
-	}
-}
-
-// TestMemoryInsideACommand: however little room there is, what a command has touched stays until it ends.
+// TestMemoryInsideACommand: what a command has touched stays until it ends.
 func TestMemoryInsideACommand(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.l.x.holds = state.NewTable[HoldRecord](m.l.x.Tx, state.KeyHold, 2)
 	release := func(n int) []byte {
 		return wire.Encode(&wirepb.Body{Kind: &wirepb.Body_Release{Release: &wirepb.Release{
 			HoldId: fmt.Sprintf("h-110000-%d-1", n), PaymentId: fmt.Sprintf("p-110000-%d", n),

@@ -7,18 +7,9 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus"
-	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
-)
-
-// Bounds of the memory that holds decoded records; each is a number of records. Only what is under way is worth the
-// garbage collector's time: the store remembers the others, encoded.
-const (
-	openInMemory  = 2048 // payments, holds and refunds that have not ended
-	otherInMemory = 64
 )
 
 // tx is the ledger with the command that is being applied to it.
@@ -63,33 +54,31 @@ func newTx(cfg Config) *tx {
 	x := new(state.Tx)
 	t := &tx{
 		cfg: cfg, InForce: InForce{Self: cfg.Self},
-		payments:       state.NewTable[PaymentRecord](x, state.KeyPayment, openInMemory),
-		bills:          state.NewTable[billRecord](x, state.KeyBill, otherInMemory),
-		requests:       state.NewTable[RequestRecord](x, state.KeyRequest, otherInMemory),
-		holds:          state.NewTable[HoldRecord](x, state.KeyHold, openInMemory),
-		refunds:        state.NewTable[RefundRecord](x, state.KeyRefund, openInMemory),
-		returns:        state.NewTable[ReturnRecord](x, state.KeyReturn, openInMemory),
-		uses:           state.NewTable[useRecord](x, state.KeyLimitUse, otherInMemory),
-		persons:        state.NewTable[PersonRecord](x, state.KeyPerson, otherInMemory),
-		tokens:         state.NewTable[tokenRecord](x, state.KeyToken, otherInMemory),
-		laterTokens:    state.NewTable[tokenRecord](x, state.KeyTokens, otherInMemory),
-		grants:         state.NewTable[GrantRecord](x, state.KeyGrant, otherInMemory),
-		covers:         state.NewTable[Cover](x, state.KeyCover, otherInMemory),
-		pairs:          state.NewTable[pairRecord](x, state.KeyGrantPair, otherInMemory),
-		index:          state.NewTable[IndexRecord](x, state.KeyIndex, otherInMemory),
-		endedIndex:     state.NewTable[IndexRecord](x, state.KeyEndedIndex, otherInMemory),
-		links:          state.NewTable[LinkRecord](x, state.KeyLink, federation.MembersMax*2),
-		mandates:       state.NewTable[MandatesRecord](x, state.KeyMandate, otherInMemory),
-		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice, otherInMemory),
-		pairDays:       state.NewTable[PairDay](x, state.KeyPairDay, federation.MembersMax*4),
-		daySums:        state.NewTable[DaySum](x, state.KeyPairDay, otherInMemory),
-		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium, otherInMemory),
-		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium, 2*len(policy.PremiumPurposes())),
-		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice, otherInMemory),
-		feedHeads:      state.NewTable[FeedHead](x, state.KeyFeed, otherInMemory),
+		payments:       state.NewTable[PaymentRecord](x, state.KeyPayment),
+		bills:          state.NewTable[billRecord](x, state.KeyBill),
+		requests:       state.NewTable[RequestRecord](x, state.KeyRequest),
+		holds:          state.NewTable[HoldRecord](x, state.KeyHold),
+		refunds:        state.NewTable[RefundRecord](x, state.KeyRefund),
+		returns:        state.NewTable[ReturnRecord](x, state.KeyReturn),
+		uses:           state.NewTable[useRecord](x, state.KeyLimitUse),
+		persons:        state.NewTable[PersonRecord](x, state.KeyPerson),
+		tokens:         state.NewTable[tokenRecord](x, state.KeyToken),
+		laterTokens:    state.NewTable[tokenRecord](x, state.KeyTokens),
+		grants:         state.NewTable[GrantRecord](x, state.KeyGrant),
+		covers:         state.NewTable[Cover](x, state.KeyCover),
+		pairs:          state.NewTable[pairRecord](x, state.KeyGrantPair),
+		index:          state.NewTable[IndexRecord](x, state.KeyIndex),
+		endedIndex:     state.NewTable[IndexRecord](x, state.KeyEndedIndex),
+		links:          state.NewTable[LinkRecord](x, state.KeyLink),
+		mandates:       state.NewTable[MandatesRecord](x, state.KeyMandate),
+		mandateNotices: state.NewTable[MandateNoticeRecord](x, state.KeyMandateNotice),
+		pairDays:       state.NewTable[PairDay](x, state.KeyPairDay),
+		daySums:        state.NewTable[DaySum](x, state.KeyPairDay),
+		premiums:       state.NewTable[PremiumRecord](x, state.KeyPremium),
+		seasons:        state.NewTable[SeasonRecord](x, state.KeyPremium),
+		feeds:          state.NewTable[NoticeFeed](x, state.KeyNotice),
+		feedHeads:      state.NewTable[FeedHead](x, state.KeyFeed),
 	}
-	t.payments.KeepUntil(func(p *PaymentRecord) bool { return p.State.Final() })
-	t.holds.KeepUntil(func(h *HoldRecord) bool { return h.State.Final() })
 	t.Office = access.New(x, string(cfg.Self), cfg.Hash, commands.Decode, t.applyCommand)
 	return t
 }

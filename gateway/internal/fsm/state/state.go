@@ -13,7 +13,7 @@ import (
 )
 
 // Tx is what a machine applies a command to: the state, the command's time, and what it has changed so far. A machine
-// has one, which begins anew with each command: tables and deadlines stay in memory between them.
+// has one, which it uses for every command. Only the deadlines stay in memory between commands.
 type Tx struct {
 	consensus.Txn
 
@@ -22,7 +22,7 @@ type Tx struct {
 
 	Layout Layout
 
-	caches        []cache
+	used          []usedTable
 	changed       []changedRow
 	buf           []byte
 	coder         record.Coder
@@ -33,18 +33,12 @@ type Tx struct {
 // Reset drops what is kept in memory, and reads the deadlines of another state. A command that a damaged disk broke off
 // may have left changed records: they belong to the state before.
 func (x *Tx) Reset(r consensus.Reader) error {
-	x.changed = nil
-	for _, c := range x.caches {
-		c.dropAll()
-	}
+	x.dropRows()
 	return x.readDeadlines(r)
 }
 
 // Begin begins a command.
 func (x *Tx) Begin(txn consensus.Txn, now time.Time) {
-	for _, c := range x.caches {
-		c.startGeneration() // never inside a command: what it has touched must stay where it is
-	}
 	x.Txn, x.Now, x.Err = txn, now, nil
 }
 
@@ -55,7 +49,7 @@ func (x *Tx) Fail(err error) {
 	}
 }
 
-// Store writes a record that no table keeps in memory.
+// Store writes a record that belongs to no table.
 func (x *Tx) Store(prefix byte, key string, r record.Record) {
 	x.buf = x.coder.Append(append(append(x.buf[:0], prefix), key...), r)
 	x.Set(x.buf[:1+len(key)], x.buf[1+len(key):])
@@ -67,6 +61,14 @@ func (x *Tx) End() error {
 	for _, r := range x.changed {
 		r.write(x)
 	}
-	x.changed = x.changed[:0]
+	x.dropRows()
 	return x.Err
+}
+
+func (x *Tx) dropRows() {
+	for _, t := range x.used {
+		t.dropRows()
+	}
+	clear(x.changed)
+	x.used, x.changed = x.used[:0], x.changed[:0]
 }

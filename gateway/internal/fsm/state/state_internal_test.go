@@ -55,11 +55,11 @@ func TestStaleDeadlines(t *testing.T) {
 	}
 }
 
-// TestTableIsBounded: what was not used for a generation is read from the state again.
+// TestTableIsBounded: a table keeps nothing after its command, and reads the state again.
 func TestTableIsBounded(t *testing.T) {
 	t.Parallel()
 	x, txn := new(Tx), adaptertest.NewTxn()
-	table := NewTable[Outcome](x, 'p', 4)
+	table := NewTable[Outcome](x, 'p')
 	for n := range 40 {
 		x.Begin(txn, start)
 		table.Put(fmt.Sprint(n), &Outcome{Code: code.Conflict, ID: fmt.Sprint(n)})
@@ -67,7 +67,7 @@ func TestTableIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := len(table.rows.young) + len(table.rows.old); n > 4 {
+	if n := len(table.rows); n > 0 {
 		t.Errorf("%d records in memory", n)
 	}
 	for _, id := range []string{"0", "39", "0", "17"} {

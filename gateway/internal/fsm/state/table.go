@@ -1,6 +1,6 @@
 package state
 
-// This file keeps records decoded in memory, so that those in use are not read from the database again and again.
+// This file reads and writes records: through tables inside a command, and directly from any state.
 
 import (
 	"fmt"
@@ -15,14 +15,13 @@ type Pointer[T any] interface {
 	record.Record
 }
 
-// Table keeps the decoded records of one kind in memory, so that those in use are not read from the database, which is
-// mostly written. A changed record is written once, when its command ends.
+// Table has the records of one kind that the present command has read or changed, so that all parts of the command
+// see the same record. A changed record is written once, when the command ends. Nothing is kept after that.
 type Table[T any] struct {
 	x        *Tx
 	prefix   byte
-	rows     *Cache[*row[T]]
+	rows     map[string]*row[T]
 	asRecord func(v *T) record.Record
-	isDone   func(v *T) bool // may be nil
 }
 
 type row[T any] struct {
@@ -35,14 +34,22 @@ type row[T any] struct {
 
 type changedRow interface{ write(x *Tx) }
 
-// NewTable makes the table of the records under a letter; limit bounds how many of them stay in memory.
-func NewTable[T any, P Pointer[T]](x *Tx, prefix byte, limit int) *Table[T] {
-	return &Table[T]{x, prefix, NewCache[*row[T]](x, limit), func(v *T) record.Record { return P(v) }, nil}
+type usedTable interface{ dropRows() }
+
+// reusedRowsMax is the size up to which a table's map is used again. Clearing a larger one would slow every command.
+const reusedRowsMax = 128
+
+// NewTable makes the table of the records under a letter.
+func NewTable[T any, P Pointer[T]](x *Tx, prefix byte) *Table[T] {
+	return &Table[T]{x, prefix, map[string]*row[T]{}, func(v *T) record.Record { return P(v) }}
 }
 
-// KeepUntil has a record leave the memory when it is written as done, since few are read again after that. What stays
-// there costs time in every garbage collection.
-func (t *Table[T]) KeepUntil(isDone func(v *T) bool) { t.isDone = isDone }
+func (t *Table[T]) dropRows() {
+	if len(t.rows) > reusedRowsMax {
+		t.rows = map[string]*row[T]{}
+	}
+	clear(t.rows)
+}
 
 // Get returns a record, or nil. What the caller changes in it is written only after a Put.
 func (t *Table[T]) Get(key string) *T {
@@ -67,7 +74,7 @@ func (t *Table[T]) Put(key string, v *T) {
 
 // findRow returns the row of a key; nil if the state is damaged.
 func (t *Table[T]) findRow(key string) *row[T] {
-	if r, known := t.rows.Find(key); known {
+	if r, known := t.rows[key]; known {
 		return r
 	}
 	r := &row[T]{table: t, key: key}
@@ -79,22 +86,20 @@ func (t *Table[T]) findRow(key string) *row[T] {
 			return nil
 		}
 	}
-	t.rows.Keep(key, r)
+	if len(t.rows) == 0 {
+		t.x.used = append(t.x.used, t)
+	}
+	t.rows[key] = r
 	return r
 }
 
 func (r *row[T]) write(x *Tx) {
-	r.changed = false
 	switch {
 	case r.value != nil:
 		x.Store(r.table.prefix, r.key, r.table.asRecord(r.value))
-		if r.table.isDone != nil && r.table.isDone(r.value) {
-			r.table.rows.dropKey(r.key)
-		}
 	case r.written:
 		x.Delete(Key(r.table.prefix, r.key))
 	}
-	r.written = r.value != nil
 }
 
 func decode(data []byte, prefix byte, r record.Record) error {
@@ -126,7 +131,7 @@ func Value[T any, P Pointer[T]](r consensus.Reader, prefix byte, key string) (T,
 	return *v, err
 }
 
-// Load reads a record that no table keeps in memory, inside a command; nil when there is none.
+// Load reads a record that belongs to no table, inside a command; nil when there is none.
 func Load[T any, P Pointer[T]](x *Tx, prefix byte, key string) *T {
 	v, err := Read[T, P](x.Txn, prefix, key)
 	if err != nil {
