@@ -42,9 +42,9 @@ func (w *writeList) Delete(key []byte) {
 	w.Txn.Delete(key)
 }
 
-// TestEffectsOfRelease: at the effects version of a release, each command writes exactly the bytes that the
+// TestEffectsOfRelease: at the effects version of a release, each command writes exactly the bytes that the
 // release wrote for it, and no other kind may be proposed. .ci/releases/record made the files with the releases' own
-// ledgers.
+// ledgers. Each state is then upgraded to the keys of format 9, and must give the same answers.
 func TestEffectsOfRelease(t *testing.T) {
 	t.Parallel()
 	for release, format := range map[string]int{"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers} {
@@ -76,6 +76,8 @@ func repeatCommands(t *testing.T, path string) map[byte]bool {
 		t.Fatal(err)
 	}
 	var r replica
+	var sum federation.Hash
+	var last time.Time
 	released := map[byte]bool{}
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, 4*consensus.CommandMax)
@@ -87,14 +89,23 @@ func repeatCommands(t *testing.T, path string) map[byte]bool {
 				released[byte(kind)] = true
 			}
 		case "region":
-			r = newEmptyReplica(t, federation.Region(words[1]), words[2] == "true", words[3])
+			if r.l != nil {
+				convertReplica(t, r, sum, last)
+			}
+			if sum = hash; fmt.Sprintf("%.4x", hash()) != words[3] {
+				sum = emm.New().Sum
+			}
+			r = newEmptyReplica(t, federation.Region(words[1]), words[2] == "true", sum)
 		default:
 			released[repeatCommand(t, r, number, words)] = true
+			stamp, _ := strconv.ParseInt(words[0], 10, 64) // repeatCommand has checked it
+			last = time.UnixMicro(stamp).UTC()
 		}
 	}
 	if err = lines.Err(); err != nil {
 		t.Fatal(err)
 	}
+	convertReplica(t, r, sum, last)
 	return released
 }
 
@@ -114,12 +125,9 @@ func repeatCommand(t *testing.T, r replica, number uint64, words []string) byte 
 	return data[1]
 }
 
-func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, hashOfNothing string) replica {
+func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, sum federation.Hash) replica {
 	t.Helper()
-	cfg := ledger.Config{Self: self, Hash: hash}
-	if fmt.Sprintf("%.4x", hash()) != hashOfNothing {
-		cfg.Hash = emm.New().Sum
-	}
+	cfg := ledger.Config{Self: self, Hash: sum}
 	if hasBook {
 		cfg.Book = embedded.New(state.KeyBook)
 	}
