@@ -77,6 +77,11 @@ func (v View) ArchiveNodes() (map[string]uint64, error) {
 	return readConfirmations(v.State, state.KeyArchive)
 }
 
+// PaymentArchiveNodes returns for each node up to which payment archive it has the files on its disk.
+func (v View) PaymentArchiveNodes() (map[string]uint64, error) {
+	return readConfirmations(v.State, state.KeyPaymentArchive)
+}
+
 // AuditNodes returns for each node up to which line it has the files of the audit log on its disk.
 func (v View) AuditNodes() (map[string]uint64, error) {
 	return readConfirmations(v.State, state.KeyAudit)

@@ -49,6 +49,9 @@ const (
 	// AlarmRefundWaits: a refund has waited longer than refund.AlarmAfter. It is raised at the refund's origin and at the
 	// home that cannot pay.
 	AlarmRefundWaits = "refund_waits"
+	// AlarmArchiveNeeded means that a refund or another message waits for a payment archive that cannot be read. ID is
+	// the hold or payment.
+	AlarmArchiveNeeded = "archive_needed"
 	// AlarmPersonTwice: a person stood in the index of tokens twice.
 	AlarmPersonTwice  = "person_twice"
 	AlarmRefundFailed = "refund_failed" // at the origin: a leg's money did not come back

@@ -35,6 +35,10 @@ func (x *tx) postEntries(now time.Time, c *PostEntries) state.Outcome {
 	if len(c.Entries) == 0 || len(c.Entries) > EntriesMax {
 		return state.Refuse(code.InvalidRequest)
 	}
+	if !x.checkEntryDrops(c) {
+		return refuseState("Old entries were archived meanwhile, so nothing was posted. Send the entries again.",
+			"其间有历史业务被归档，本次未入账，请重新提交。")
+	}
 	p := entryPoster{tx: x, book: book, now: now, by: c, twoPersons: x.BothHaveRight(c.By, c.Second, operator.Operate)}
 	if rules, err := x.Rules.At(date.Of(now)); err == nil {
 		p.floor = rules.RetainedFloor
@@ -104,8 +108,8 @@ func (p *entryPoster) postEntry(e *Entry) state.Part {
 const paddedEntry = "\x00"
 
 // trimZeros returns a number of digits without its leading zeros, as a spreadsheet changes it, and else nothing.
-func (p *entryPoster) trimZeros(number string) string {
-	if p.Format < FormatAlarms || strings.Trim(number, "0123456789") != "" {
+func trimZeros(number string) string {
+	if strings.Trim(number, "0123456789") != "" {
 		return ""
 	}
 	return strings.TrimLeft(number, "0")
@@ -114,8 +118,8 @@ func (p *entryPoster) trimZeros(number string) string {
 // findTwin finds an entry with the same content whose number differs only in leading zeros. Spreadsheets drop them, and
 // release 0.2.0 read a cell that shows 000123 as 123.
 func (p *entryPoster) findTwin(e *Entry, person string) *EntryRecord {
-	trimmed := p.trimZeros(e.Number)
-	if trimmed == "" || e.Kind == EntryRename {
+	trimmed := trimZeros(e.Number)
+	if p.Format < FormatAlarms || trimmed == "" || e.Kind == EntryRename {
 		return nil
 	}
 	for _, key := range []string{trimmed, paddedEntry + trimmed} {
@@ -171,7 +175,7 @@ func (p *entryPoster) makeEntry(e *Entry, no string, rec *PersonRecord, found *P
 		p.addUse(spendUseKey(no, p.BenefitYear(p.now)), made.Moved)
 	}
 	p.Store(state.KeyEntry, e.Number, made)
-	if trimmed := p.trimZeros(e.Number); trimmed != "" && trimmed != e.Number {
+	if trimmed := trimZeros(e.Number); p.Format >= FormatAlarms && trimmed != "" && trimmed != e.Number {
 		p.Store(state.KeyEntry, paddedEntry+trimmed, made)
 	}
 	if e.Kind == EntryRename || e.Kind.NeedsTwo(e.Amount) {

@@ -229,6 +229,12 @@ func areWithin(most int, texts ...string) bool {
 }
 
 func (x *tx) handleMessage(now time.Time, peer federation.Region, body *wirepb.Body, m *InMessage) {
+	if !x.deferMessage(peer, body) {
+		x.dispatchMessage(now, peer, body, m)
+	}
+}
+
+func (x *tx) dispatchMessage(now time.Time, peer federation.Region, body *wirepb.Body, m *InMessage) {
 	switch k := body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
 		x.handleHoldRequest(now, peer, k.HoldRequest, m)

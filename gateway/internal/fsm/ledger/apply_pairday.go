@@ -78,6 +78,9 @@ func (x *tx) placeMovement(peer federation.Region, m PairMovement) date.Date {
 }
 
 func (x *tx) findPairDay(peer federation.Region, day date.Date) *PairDay {
+	if x.isMonthArchived(peer, day) {
+		return &PairDay{Peer: peer, Day: day, Closed: new(ClosedDay)}
+	}
 	if d := x.pairDays.Get(pairDayKey(partDay, peer, day)); d != nil {
 		return d
 	}
@@ -85,6 +88,9 @@ func (x *tx) findPairDay(peer federation.Region, day date.Date) *PairDay {
 }
 
 func (x *tx) keepPairDay(d *PairDay) {
+	if x.isMonthArchived(d.Peer, d.Day) {
+		return
+	}
 	x.pairDays.Put(pairDayKey(partDay, d.Peer, d.Day), d)
 	switch key := pairDayKey(partOpen, d.Peer, d.Day); {
 	case x.Format < FormatInbox:
@@ -130,6 +136,9 @@ func refuseChangedDay() state.Outcome {
 
 // reportDay keeps the result of a comparison. A closed day stays closed, whatever the peer has lost of it.
 func (x *tx) reportDay(now time.Time, c *ReportDay) state.Outcome {
+	if x.isMonthArchived(c.Peer, c.Day) {
+		return state.Outcome{Replay: true}
+	}
 	d := x.findPairDay(c.Peer, c.Day)
 	d.Compared, d.Differences = now, c.Found
 	x.keepPairDay(d)
@@ -141,6 +150,9 @@ func (x *tx) closeDay(now time.Time, c *CloseDay) state.Outcome {
 	peer := c.Closed.A
 	if peer == x.Self {
 		peer = c.Closed.B
+	}
+	if x.isMonthArchived(peer, c.Closed.Day) {
+		return refuseChangedDay()
 	}
 	d := x.findPairDay(peer, c.Closed.Day)
 	sum, err := x.view().SumDay(peer, d.Day, "")
@@ -176,11 +188,7 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 			return state.Refuse(code.InvalidRequest)
 		}
 		seen[a.New.ID] = true
-		old := x.findMovement(c.Peer, a.New.ID)
-		if old == nil {
-			old = new(PairMovement)
-		}
-		if old.ID = a.New.ID; *old != a.Old || old.Amount > 0 && x.findPairDay(c.Peer, old.Day).Closed != nil {
+		if !x.mayAmend(c.Peer, a) {
 			return refuseChangedDay()
 		}
 	}
@@ -191,6 +199,16 @@ func (x *tx) amendDays(now time.Time, c *AmendDays) state.Outcome {
 		x.openReportedDays(c)
 	}
 	return state.Outcome{ID: string(c.Peer)}
+}
+
+// mayAmend reports whether a movement is still as it was seen, and can change.
+func (x *tx) mayAmend(peer federation.Region, a Amendment) bool {
+	old := x.findMovement(peer, a.New.ID)
+	if old == nil {
+		old = &PairMovement{ID: a.New.ID}
+	}
+	return *old == a.Old && (old.Amount <= 0 || x.findPairDay(peer, old.Day).Closed == nil) &&
+		!x.concernsArchive(peer, &a.New)
 }
 
 func (x *tx) amendMovement(now time.Time, peer federation.Region, a Amendment) {

@@ -61,7 +61,8 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	if c.VisitDate > day || c.VisitDate < day.AddDays(-billDays) {
 		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
 	}
-	if x.findBill(c.Institution, c.Bill.ID).Used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
+	used := x.findBill(c.Institution, c.Bill.ID).Used + x.sumArchivedShares(c.ArchivedShares)
+	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}
 	}
 	p := &PaymentRecord{
@@ -290,6 +291,8 @@ func (x *tx) checkPaymentRequest(r Request, paymentID string) (*PaymentRecord, s
 	switch {
 	case p != nil && x.awaitsRecovery(p), x.view().IsIncomplete(&x.History, paymentID, p):
 		return nil, state.Refuse(code.RegionRecovering), true
+	case p == nil && x.MayBeArchived(paymentID): // it has left since the proposer looked, and a retry recalls it
+		return nil, state.Refuse(code.ArchiveUnavailable), true
 	case p == nil:
 		return nil, state.Refuse(code.NotFound), true
 	}

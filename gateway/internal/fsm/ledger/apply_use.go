@@ -49,6 +49,10 @@ func (x *tx) addUse(key string, by money.Amount) {
 		u = new(useRecord)
 	}
 	u.Used += by
+	if u.Used < 0 && x.mayBeExpired(key) {
+		x.uses.Put(key, nil)
+		return
+	}
 	if u.Used < 0 {
 		x.Fail(fmt.Errorf("ledger: the used amount of a limit became negative"))
 		return

@@ -4,7 +4,9 @@ package ledger
 // and one that closes with other totals after restores is made up for in the next round.
 
 import (
+	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -88,20 +90,32 @@ func (v View) TransferMarks(id string) ([]TransferMark, error) {
 // one of its cleared days is open again, as after a restore.
 func (v View) ListDue(self, peer federation.Region, first, last date.Date) ([]ClearingLine, error) {
 	days, err := v.PairDays(peer, first, FindMonthEnd(last))
-	var due []ClearingLine
+	months, failed := v.listArchivedMonths(peer, first, last)
+	err = errors.Join(err, failed)
+	closed := map[date.Date]uint64{}
+	for _, l := range months {
+		closed[l.Month] = math.MaxUint64
+	}
 	for len(days) > 0 {
 		l := ClearingLine{A: min(self, peer), B: max(self, peer), Month: FindMonth(days[0].Day)}
-		var closed uint64
+		_, archived := closed[l.Month]
 		for end := FindMonthEnd(l.Month); len(days) > 0 && days[0].Day <= end; days = days[1:] {
 			if c := days[0].Closed; c != nil {
 				l.addDay(c)
-				closed |= 1 << (c.Day - l.Month)
+				closed[l.Month] |= 1 << (c.Day - l.Month)
 			}
 		}
-		done, failed := state.Value[ClearingLine](v.State, state.KeyClearing, pairDayKey(partCleared, peer, l.Month))
-		err = errors.Join(err, failed)
+		if !archived {
+			months = append(months, l)
+		}
+	}
+	slices.SortFunc(months, func(a, b ClearingLine) int { return cmp.Compare(a.Month, b.Month) })
+	var due []ClearingLine
+	for _, l := range months {
+		done, unread := state.Value[ClearingLine](v.State, state.KeyClearing, pairDayKey(partCleared, peer, l.Month))
+		err = errors.Join(err, unread)
 		l.Days, l.AToB, l.BToA = l.Days&^done.Days, l.AToB-done.AToB, l.BToA-done.BToA
-		if done.Days&^closed == 0 && (l.Days != 0 || l.AToB != 0 || l.BToA != 0) {
+		if done.Days&^closed[l.Month] == 0 && (l.Days != 0 || l.AToB != 0 || l.BToA != 0) {
 			due = append(due, l)
 		}
 	}

@@ -89,6 +89,8 @@ type CreatePayment struct {
 	Wallets []string `record:"rare"`
 	// InsuredYear is the year that a premium is for. It is 0 if either region has an older data format.
 	InsuredYear int `record:"rare"`
+	// ArchivedShares lists the earlier payments of the bill that may have left the state.
+	ArchivedShares []BillShare `record:"rare"`
 }
 
 // Complete asks again for the holds of an emergency payment that was declined, with the offers and the ticket of a new

@@ -54,6 +54,9 @@ type PostEntries struct {
 	Entries []Entry
 	By      string
 	Second  string // who has approved them, where two are needed
+	// Drops is View.EntryDrops from before the proposer recalled the archived entries with the same numbers. If an entry
+	// has left the state since then, the command is rejected, because that entry could be posted a second time.
+	Drops uint64 `record:"rare"`
 }
 
 // SetSecond names the operator who has approved the entries.

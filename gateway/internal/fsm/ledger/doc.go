@@ -47,6 +47,8 @@
 //   - Net rounds: apply_netround.go, records_netround.go.
 //   - Statements and searches: statement.go, statementrows.go, view_find.go, view_search.go.
 //   - Evidence and archives: apply_evidence.go, apply_archive.go, subject.go, command_archive.go, records_request.go.
+//   - Payment archives: apply_bundle.go, apply_recall.go, bundle.go, bundlepayment.go, bundlerows.go,
+//     records_bundle.go.
 //   - Alarm events and pauses: alarm.go, apply_alarm.go, apply_pause.go, records_alarm.go, records_pause.go.
 //   - Keys: apply_keys.go, apply_destroy.go, tokens.go, command_keys.go, command_destroy.go, records_keys.go,
 //     records_destroy.go, view_keys.go.

@@ -57,6 +57,11 @@ var commands = state.Registry[*tx]{
 	state.On(68, (*tx).dropArchive),
 	state.On(69, (*tx).confirmArchives),
 
+	state.On(160, (*tx).cutPayments).Since(FormatHistory),
+	state.On(161, (*tx).sealPayments).Since(FormatHistory),
+	state.On(162, (*tx).confirmPayments).Since(FormatHistory),
+	state.On(163, (*tx).dropPayments).Since(FormatHistory),
+	state.On(164, (*tx).recall).Since(FormatHistory),
 	state.On(50, (*tx).nameKeys),
 	state.On(51, (*tx).startRotation),
 	state.On(52, (*tx).confirmKey),

@@ -60,6 +60,7 @@ type Effects struct {
 	Premiums   []string            // keys of PremiumRecords that wait for the leader
 	Notified   []string            // platforms that have new notices
 	Subscribed bool                // addresses for notices have changed, or are to be tried again
+	Recalls    bool                // a payment or hold waits to be recalled
 	Alarms     []Alarm
 	Untrusted  []UntrustedParcel // parcels that were signed with a key that is not valid any more
 	// Violations are messages of peers that were refused.
@@ -87,6 +88,8 @@ type InForce struct {
 	Destructions map[string]*KeyDestruction // by key id: what no node may have any more
 	Pauses       []Pause
 	History      History
+	// ArchivedBefore is zero until records begin to leave the state. No record that was made after it has left.
+	ArchivedBefore time.Time
 }
 
 // DirectoryExpired reports whether the directory has expired. Then no new hold begins, also within the region, since it

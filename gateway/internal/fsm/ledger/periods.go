@@ -70,7 +70,9 @@ func (x *tx) checkYearStart(next policy.RuleBook, today date.Date) error {
 	return nil
 }
 
-// hasHolds reports whether any money was ever held for a payment or a wallet. Records of use are never archived.
-func (x *tx) hasHolds() bool { return x.hasKey(state.Key(state.KeyLimitUse, state.JoinKey(useYear))) }
+// hasHolds reports whether any money was ever held for a payment or a wallet. Old records of use are deleted.
+func (x *tx) hasHolds() bool {
+	return !x.ArchivedBefore.IsZero() || x.hasKey(state.Key(state.KeyLimitUse, state.JoinKey(useYear)))
+}
 
 func (x *tx) hasKey(prefix []byte) bool { return len(state.Keys(x.Txn, prefix, "", 1)) > 0 }

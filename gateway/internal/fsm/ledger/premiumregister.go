@@ -112,7 +112,7 @@ func (x *tx) premiumRefusal(premium string) code.Code {
 	switch {
 	case !f.Done:
 		return code.Timeout
-	case x.isPremiumTaken(premium):
+	case x.isPremiumTaken(premium), isPremiumBefore(premium, x.ArchivedBefore): // that year has no register any more
 		return code.PremiumPaid
 	}
 	return ""
@@ -137,6 +137,9 @@ func (x *tx) addPremiumUse(premium, paymentID string) {
 func (x *tx) removePremiumUse(now time.Time, paymentID string, refunded bool) {
 	found, ok := x.Get(registerKey(keyPremiumOf, paymentID))
 	if !ok {
+		if refunded && x.cfg.Book == nil && x.MayBeArchived(paymentID) { // the core system may still have it as paid
+			x.raiseAlarm(AlarmPremiumRefunded, paymentID)
+		}
 		return
 	}
 	premium := string(found)

@@ -45,6 +45,7 @@ func (x *tx) rebuild(_ time.Time, c *Rebuild) state.Outcome {
 	}
 	x.rebuildInsuredYears(c.Years)
 	for i := range c.Refunds {
+		x.deferRefundFacts(c.Source, &c.Refunds[i])
 		returned, asked := x.rebuildReturn(c.Source, &c.Refunds[i]), x.rebuildRefund(c.Source, &c.Refunds[i])
 		count(&s.Counts.Refunds, returned || asked)
 	}

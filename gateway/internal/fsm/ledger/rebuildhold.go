@@ -77,7 +77,7 @@ func (x *tx) findOrAddHold(source federation.Region, f *HoldFacts) *HoldRecord {
 	if !ok || !origin.Valid() || source != x.Self && source != origin {
 		return nil
 	}
-	if h := x.holds.Get(f.ID); h != nil {
+	if h := x.holds.Get(f.ID); h != nil || x.MayBeArchived(f.ID) { // an archived hold must not be booked again
 		return h
 	}
 	if f.Placed <= 0 && f.Captured <= 0 {

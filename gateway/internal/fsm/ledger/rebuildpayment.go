@@ -55,7 +55,7 @@ func (f *LegFacts) lostLeg(home federation.Region) *payment.LostLeg {
 // rebuildLeg adds facts to the leg that a home has, and reports whether they changed it.
 func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 	id, ok := payment.OfHold(f.ID)
-	if !ok || !isIDOf("p", id, x.Self) || len(f.ID) > idMax {
+	if !ok || !isIDOf("p", id, x.Self) || len(f.ID) > idMax || x.mayHaveLeft(state.KeyPayment, id) {
 		return false
 	}
 	p := x.payments.Get(id)

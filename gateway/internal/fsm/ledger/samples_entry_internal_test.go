@@ -5,6 +5,7 @@ func sampleEntries() *PostEntries {
 	renamed := samplePerson()
 	return &PostEntries{
 		[]Entry{{"2026-11-0001", EntryCorrectUp, samplePerson(), 500, "2026-10-0007", "reason", &renamed}}, "li", "wang",
+		3,
 	}
 }
 

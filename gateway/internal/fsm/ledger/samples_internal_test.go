@@ -121,7 +121,7 @@ func sampleParcel() Parcel {
 // sampleCommands are one of each kind.
 func sampleCommands() []state.Command {
 	facts := sampleFacts()
-	return slices.Concat(sampleArchiveCommands(), operatorCommands(), keysCommands(), []state.Command{
+	return slices.Concat(sampleArchiveCommands(), bundleCommands(), operatorCommands(), keysCommands(), []state.Command{
 		&Tick{},
 		&CreatePayment{
 			sampleRequest(), "p-1", samplePerson(), sampleBundle(), "e_credential", "H1", "hospital", "outpatient", "visit",
@@ -130,6 +130,7 @@ func sampleCommands() []state.Command {
 			[]byte("ticket"), "premium", true,
 			[]string{"g-2"},
 			2027,
+			[]BillShare{{"p-0", 20}},
 		},
 		&Confirm{sampleRequest(), "p-1", true, 90},
 		&Cancel{sampleRequest(), "p-1"},
@@ -361,7 +362,7 @@ func sampleRecords() []sample {
 	out = append(append(out, sampleArchives()...), sampleLifeRecords()...)
 	out = append(append(out, sampleEntry()), sampleNotices()...)
 	out = append(out, sampleRecoveryRecords()...)
-	out = append(out, sampleWalletRecords()...)
+	out = append(append(out, sampleWalletRecords()...), bundleRecords()...)
 	for _, c := range sampleCommands() {
 		k := commands.Find(c)
 		out = append(out, sample{fmt.Sprintf("command %02d", k.Number), c, k.Empty})

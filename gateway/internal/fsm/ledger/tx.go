@@ -112,6 +112,9 @@ func (x *tx) reset(r consensus.Reader) error {
 	if x.History, err = state.Value[History](r, state.KeyMeta, metaHistory); err != nil {
 		return err
 	}
+	if x.ArchivedBefore, err = x.viewOf(r).ArchivedBefore(); err != nil {
+		return err
+	}
 	x.Destructions, err = state.ReadAll[KeyDestruction](r, state.KeyDestruction)
 	x.effects, x.local = Effects{}, nil
 	return err

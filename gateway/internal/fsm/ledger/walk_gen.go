@@ -75,14 +75,17 @@ func (r *CreatePayment) Walk(c *record.Coder) {
 	record.List(c, &r.Offers)
 	c.Bytes(&r.Ticket)
 	record.Str(c, &r.Premium)
-	if r.AsksHome || len(r.Wallets) > 0 || r.InsuredYear != 0 || c.IsReading() {
+	if r.AsksHome || len(r.Wallets) > 0 || r.InsuredYear != 0 || len(r.ArchivedShares) > 0 || c.IsReading() {
 		c.Bool(&r.AsksHome)
 	}
-	if len(r.Wallets) > 0 || r.InsuredYear != 0 || c.IsReading() {
+	if len(r.Wallets) > 0 || r.InsuredYear != 0 || len(r.ArchivedShares) > 0 || c.IsReading() {
 		record.Strs(c, &r.Wallets)
 	}
-	if r.InsuredYear != 0 || c.IsReading() {
+	if r.InsuredYear != 0 || len(r.ArchivedShares) > 0 || c.IsReading() {
 		record.Int(c, &r.InsuredYear)
+	}
+	if len(r.ArchivedShares) > 0 || c.IsReading() {
+		record.List(c, &r.ArchivedShares)
 	}
 }
 
@@ -245,6 +248,9 @@ func (r *PostEntries) Walk(c *record.Coder) {
 	record.List(c, &r.Entries)
 	record.Str(c, &r.By)
 	record.Str(c, &r.Second)
+	if r.Drops != 0 || c.IsReading() {
+		c.U64(&r.Drops)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -798,6 +804,126 @@ func (r *ResolveAlarm) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	record.Str(c, &r.Reason)
 	record.Str(c, &r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Row) Walk(c *record.Coder) {
+	c.Bytes(&r.Key)
+	c.Bytes(&r.Value)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Bundle) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.List(c, &r.Rows)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BundlePage) Walk(c *record.Coder) {
+	record.List(c, &r.Bundles)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BundleProof) Walk(c *record.Coder) {
+	c.U64(&r.Archive)
+	record.Int(c, &r.Position)
+	c.Bytes(&r.Path)
+	c.Sub(&r.Bundle)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PaymentArchive) Walk(c *record.Coder) {
+	c.U64(&r.No)
+	c.Time(&r.Before)
+	c.Time(&r.From)
+	c.Time(&r.To)
+	c.Time(&r.Last)
+	c.Time(&r.Cut)
+	record.Int(c, &r.Pages)
+	c.U64(&r.Bundles)
+	c.Array(r.Root[:])
+	c.Array(r.Digest[:])
+	c.Time(&r.Time)
+	record.Str(c, &r.KeyID)
+	c.Bytes(&r.Signature)
+	record.Int(c, &r.Dropped)
+	c.Bool(&r.Gone)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CutPayments) Walk(c *record.Coder) {
+	c.U64(&r.No)
+	record.Int(c, &r.Age)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SealPayments) Walk(c *record.Coder) {
+	c.U64(&r.No)
+	c.Array(r.Digest[:])
+	c.Time(&r.Time)
+	record.Str(c, &r.KeyID)
+	c.Bytes(&r.Signature)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ConfirmPayments) Walk(c *record.Coder) {
+	record.Str(c, &r.Node)
+	c.U64(&r.Through)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DropPayments) Walk(c *record.Coder) {
+	c.U64(&r.No)
+	record.Int(c, &r.Need)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Recall) Walk(c *record.Coder) {
+	c.Bytes(&r.Key)
+	record.Opt(c, &r.Proof)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *paymentCut) Walk(c *record.Coder) {
+	c.U64(&r.Last)
+	c.Time(&r.Horizon)
+	c.Time(&r.Before)
+	c.Time(&r.Quiet)
+	c.Bool(&r.Running)
+	record.Int(c, &r.Source)
+	c.Bytes(&r.Next)
+	c.Sub(&r.Open)
+	c.Bytes(&r.Roots)
+	record.Int(c, &r.Size)
+	c.U64(&r.EntryDrops)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *recalledRecord) Walk(c *record.Coder) {
+	c.U64(&r.Through)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *waitingRecord) Walk(c *record.Coder) {
+	record.List(c, &r.Items)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *waitingItem) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	c.Bytes(&r.Body)
+	record.Opt(c, &r.Refund)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *archivedMonth) Walk(c *record.Coder) {
+	c.Sub(&r.Closed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BillShare) Walk(c *record.Coder) {
+	record.Str(c, &r.PaymentID)
+	record.Int(c, &r.Used)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -78,6 +78,8 @@ const (
 	KeyInstitution = '@'
 	KeyFeed        = '*' // the supervision feed, and the statement rows of wallets; see ledger/apply_feed.go
 	KeyLife        = '~' // departures and life events; see ledger/view_life.go
+	// KeyPaymentArchive: payment archives, and what waits for one; see ledger/bundle.go.
+	KeyPaymentArchive = '<'
 	// KeyBook is the prefix of the region's Book.
 	KeyBook = 'B'
 )
