@@ -4,7 +4,8 @@
 // Both are archived in the same way. The Raft log determines where a file ends, so every node writes an identical file
 // from its own state, and the region signs its digest. Each node confirms in the Raft log which files it has on disk.
 // When a quorum has a file and its retention period in the state has passed, the leader deletes the content from the
-// state. This limits the size of the state, and tolerates the loss of a minority of disks. After a crash at any point,
+// state. Evidence leaves earlier if every node has its file.
+// This limits the size of the state, and tolerates the loss of a minority of disks. After a crash at any point,
 // the whole file is written again.
 //
 // For evidence, evidence.go decides when a file is closed, and pace.go limits the write rate. evidencefile.go defines
@@ -40,7 +41,10 @@ const (
 	// DefaultInterval is how often a node looks whether something is to be done.
 	DefaultInterval = 10 * time.Second
 
-	dropsAtOnce = 16 // commands that take content out of the state, in one look
+	// dropsAtOnce bounds the commands that delete content from the state in one look. They delete about twice as much
+	// evidence as full load produces.
+	dropsAtOnce = 256
+	fetchLooks  = 6 // looks between two attempts to copy missing files
 	writeChunk  = 256 << 10
 	folderMode  = 0o700
 )
@@ -65,6 +69,15 @@ type Deps struct {
 	Now      func() time.Time
 	Logger   *slog.Logger
 	Audit    func(event string, attrs ...slog.Attr)
+
+	// The remaining fields are optional.
+
+	// Early lets evidence leave the state after KeepEarly instead of Keep, if every voter has its file. The salts of
+	// persons then stay until Keep is over.
+	Early     bool
+	KeepEarly time.Duration
+	// Fetch starts to copy missing files from the other nodes, and does not wait.
+	Fetch func()
 }
 
 func (d *Deps) readState(read func(v ledger.View) error) error {
@@ -93,6 +106,9 @@ type file struct {
 	closed time.Time
 	whole  bool // the state has all of its content
 	gone   bool // the state has nothing of it
+	// checked means that isGood works without the content in the state, and that a node calls it when it starts.
+	checked bool
+	early   bool // its content may leave the state as soon as every voter has the file
 	// write writes the content from the state, and isGood reports whether a file has that content.
 	write  func(ctx context.Context, out io.Writer) error
 	isGood func(in io.Reader) (bool, error)
@@ -108,8 +124,10 @@ type Archivist struct {
 	newest    prometheus.Gauge
 	missing   prometheus.Gauge
 	written   uint64 // this process has written or found all files up to that number
+	verified  uint64 // the highest value that written has had
 	dropped   uint64 // all files up to that number have left the state
 	confirmed bool   // this process has written into the log what is in its folder
+	lacking   int    // counts the looks since a file was found missing, from 1
 
 	copied atomic.Bool // a file has come from another node since the last look
 }
@@ -170,6 +188,7 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 	if a.copied.Swap(false) { // it needs its seal and index, and is not missing any more
 		a.written = 0
 		a.missing.Set(0)
+		a.lacking = 0
 	}
 	var files []*file
 	err := a.readState(func(v ledger.View) error {
@@ -185,13 +204,25 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 		if err = a.ensureFile(ctx, root, f); err != nil {
 			return err
 		}
-		a.written = f.number
+		a.written, a.verified = f.number, max(a.verified, f.number)
 		a.newest.Set(float64(f.number))
 	}
+	a.fetchMissing()
 	if err = a.confirmFiles(ctx); err != nil || !lead.Leader {
 		return err
 	}
 	return a.dropOldest(ctx)
+}
+
+// fetchMissing has missing files copied from the other nodes, and repeats that until one arrives.
+func (a *Archivist) fetchMissing() {
+	if a.lacking == 0 || a.Fetch == nil {
+		return
+	}
+	if a.lacking%fetchLooks == 1 {
+		a.Fetch()
+	}
+	a.lacking++
 }
 
 // ensureFile sees to it that a file is on the disk. If neither disk nor state has it any more, that is reported, to be
@@ -205,6 +236,7 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 	}
 	if errors.Is(err, errDropped) {
 		a.missing.Inc()
+		a.lacking = 1
 		a.Logger.LogAttrs(ctx, slog.LevelWarn, "an archive is missing; copy it from another node",
 			slog.String("file", f.name), slog.String("folder", a.Dir))
 		return nil
@@ -215,8 +247,8 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 	return f.finish(root)
 }
 
-// findFile reports whether a file is on the disk. One with other content is renamed while the state can still write the
-// right one.
+// findFile reports whether a file is on the disk. One with other content is renamed, so that the right one can be
+// written or copied.
 func (a *Archivist) findFile(root *os.Root, f *file) (bool, error) {
 	in, err := root.Open(f.name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -226,7 +258,7 @@ func (a *Archivist) findFile(root *os.Root, f *file) (bool, error) {
 		return false, fmt.Errorf("archive: %w", err)
 	}
 	good := true
-	if f.whole {
+	if f.whole || f.checked && f.number > a.verified {
 		if good, err = f.isGood(in); errors.Is(err, errDropped) {
 			good, err = true, nil // there is nothing left to compare it with
 		}
@@ -251,22 +283,44 @@ func (a *Archivist) confirmFiles(ctx context.Context) error {
 	return err
 }
 
-// dropOldest takes content of the oldest file out of the state, if its time is over and a majority of the nodes has
-// it; the state counts them again.
+// dropOldest deletes the content of the oldest files from the state, as far as it is due.
 func (a *Archivist) dropOldest(ctx context.Context) error {
+	for left := dropsAtOnce; left > 0; {
+		due, need, err := a.findDue()
+		if err != nil || due == nil {
+			return err
+		}
+		for before := left; left > 0; left-- {
+			o, err := leader.Propose(ctx, a.Log, a.series.drop(due.number, need))
+			if err != nil || o.Code != "" && left == before {
+				return err
+			}
+			if o.Code != "" { // nothing is left of it
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// findDue returns the oldest file with content in the state, if enough nodes have it and its time is over. It also
+// returns how many nodes are enough, because the state counts them again.
+func (a *Archivist) findDue() (*file, int, error) {
 	var due *file
 	members := a.Members()
 	have, need := 0, len(members)/2+1
 	err := a.readState(func(v ledger.View) error {
 		err := a.series.visitFiles(v, a.dropped, func(f *file) bool {
-			if f.gone {
+			switch {
+			case f.gone:
 				a.dropped = f.number
-				return true
-			}
-			if f.number <= a.written && a.Now().Sub(f.closed) > a.Keep {
+			case f.number > a.written:
+			case a.Now().Sub(f.closed) > a.Keep:
 				due = f
+			case f.early:
+				due, need = f, max(len(members), need)
 			}
-			return false
+			return f.gone
 		})
 		if err != nil || due == nil {
 			return err
@@ -275,15 +329,9 @@ func (a *Archivist) dropOldest(ctx context.Context) error {
 		return err
 	})
 	if err != nil || have < need {
-		return err
+		return nil, 0, err
 	}
-	for range dropsAtOnce {
-		o, err := leader.Propose(ctx, a.Log, a.series.drop(due.number, need))
-		if err != nil || o.Code != "" { // refused: there is nothing left of it
-			return err
-		}
-	}
-	return nil
+	return due, need, nil
 }
 
 // countConfirmed returns how many of the region's nodes have the files up to a number. The state also knows what nodes

@@ -92,13 +92,16 @@ func (s *auditSeries) fileOf(first uint64, last *auditlog.Entry) *file {
 	}
 	return &file{
 		name: auditName(first), mode: 0o600, number: last.Number, closed: last.Line.At, whole: true,
-		write: func(_ context.Context, out io.Writer) error { return write(out) },
+		write: func(_ context.Context, out io.Writer) error {
+			content := newContentWriter(out, s.isCompressing())
+			return errors.Join(write(content), content.endMember())
+		},
 		isGood: func(in io.Reader) (bool, error) {
 			var want bytes.Buffer
 			if err := write(&want); err != nil {
 				return false, err
 			}
-			have, err := io.ReadAll(io.LimitReader(in, int64(want.Len())+1))
+			have, err := io.ReadAll(io.LimitReader(newContentReader(in), int64(want.Len())+1))
 			return err == nil && bytes.Equal(have, want.Bytes()), nil
 		},
 	}

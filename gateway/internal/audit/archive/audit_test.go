@@ -115,7 +115,7 @@ func (r *auditRegion) verifyAll(dir string) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		if strings.Contains(string(data), fmt.Sprintf(`{"number":%d,`, head.Forgotten+1)) {
+		if strings.Contains(string(unzip(r.t, data)), fmt.Sprintf(`{"number":%d,`, head.Forgotten+1)) {
 			break // from here on the state has them all
 		}
 		if err = v.VerifyFile(name, bytes.NewReader(data)); err != nil {
@@ -206,12 +206,12 @@ func TestAuditFiles(t *testing.T) {
 		r.verifyAll(r.dirs[0])
 		names := r.wantSameFiles()
 		for _, name := range names {
-			if rows := bytes.Count(r.readFile(0, name), []byte("\n")); rows > 16*auditLines+2 { // header and checkpoint
+			if rows := bytes.Count(r.readContent(name), []byte("\n")); rows > 16*auditLines+2 { // header and checkpoint
 				r.t.Errorf("%s has %d rows", name, rows)
 			}
 		}
 		good := r.readFile(2, names[1])
-		bad := bytes.Replace(good, []byte("parcel_refused"), []byte("parcel_praised"), 1)
+		bad := bytes.Replace(unzip(r.t, good), []byte("parcel_refused"), []byte("parcel_praised"), 1)
 		if err := os.WriteFile(filepath.Join(r.dirs[2], names[1]), bad, 0o600); err != nil {
 			r.t.Fatal(err)
 		}

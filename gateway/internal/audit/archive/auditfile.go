@@ -9,6 +9,7 @@ import (
 	"bufio"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -112,9 +113,9 @@ type AuditReader struct {
 	scan   *bufio.Scanner
 }
 
-// NewAuditReader reads the header. Errors: FormatError, those of r.
+// NewAuditReader reads the header of a file, which may be compressed. Errors: FormatError, those of r.
 func NewAuditReader(r io.Reader) (*AuditReader, error) {
-	out := &AuditReader{scan: bufio.NewScanner(r)}
+	out := &AuditReader{scan: bufio.NewScanner(newContentReader(r))}
 	out.scan.Buffer(nil, rowMax)
 	var h headerRow
 	more, err := out.readRow(&h)
@@ -152,7 +153,9 @@ func (r *AuditReader) Next() (AuditItem, bool, error) {
 func (r *AuditReader) readRow(into any) (bool, error) {
 	r.Row++
 	if !r.scan.Scan() {
-		if err := r.scan.Err(); err != nil {
+		if err := r.scan.Err(); errors.Is(err, errCompressed) {
+			return false, &FormatError{r.Row}
+		} else if err != nil {
 			return false, fmt.Errorf("auditlog: row %d: %w", r.Row, err)
 		}
 		return false, nil

@@ -28,7 +28,7 @@ func checkCopies(t *testing.T, from, to *archive.Archivist) {
 		t.Error("a name that is no archive's is taken")
 	}
 	for _, want := range [][]string{nil, names[:1]} {
-		data[len(data)/2] ^= 1
+		data[len(data)-6] ^= 1 // in the checksum of the last member
 		err = to.TakeFile(names[0], write)
 		if got, _ := to.ListFiles(); !slices.Equal(got, want) || (err == nil) != (want != nil) {
 			t.Fatalf("it has %q and should have %q: %v", got, want, err)

@@ -4,6 +4,7 @@ package archive
 // leader signs the digest of its file. Every node compares its own file with that digest.
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -36,6 +37,8 @@ type evidenceSeries struct {
 	// fresh wrote the newest file, whose index is not on the disk yet. Reading the file again for its digest and its index
 	// would cost more than writing it did.
 	fresh *evidenceWriter
+	// saltsFrom is the first archive whose salts may still be in the state.
+	saltsFrom uint64
 }
 
 // NewEvidence makes the Archivist of evidence. It closes an archive each day, and earlier after messagesMax messages.
@@ -48,6 +51,9 @@ func NewEvidence(d Deps, messagesMax uint64, reg prometheus.Registerer) (*Archiv
 }
 
 func (s *evidenceSeries) closeNext(ctx context.Context, root *os.Root) error {
+	if err := s.dropOldSalts(ctx); err != nil {
+		return err
+	}
 	newest, due, err := s.readNewest()
 	if err == nil && due {
 		if _, err = leader.Propose(ctx, s.Log, &ledger.CutArchive{No: newest.No + 1}); err == nil {
@@ -66,6 +72,33 @@ func (s *evidenceSeries) closeNext(ctx context.Context, root *os.Root) error {
 	err = s.seal(ctx, io.Discard, newest)
 	s.fresh = nil
 	return err
+}
+
+// dropOldSalts deletes the salts of archives that are older than Keep.
+func (s *evidenceSeries) dropOldSalts(ctx context.Context) error {
+	for range dropsAtOnce {
+		a, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
+			return v.OldestSalts(s.saltsFrom)
+		})
+		if err != nil || a == nil {
+			return err
+		}
+		if s.saltsFrom = a.No; !s.isOld(a) {
+			return nil
+		}
+		if _, err = leader.Propose(ctx, s.Log, &ledger.DropArchive{No: a.No, OnlySalts: true}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *evidenceSeries) isOld(a *ledger.ArchiveRecord) bool { return s.Now().Sub(a.Cut) > s.Keep }
+
+// dropsEarly reports whether evidence may leave the state before Keep. Nodes of older formats would lose its salts, and
+// would not return it to a peer that was restored.
+func (s *evidenceSeries) dropsEarly() bool {
+	return s.Early && s.Ledger.InForce().Format >= ledger.FormatHistory
 }
 
 // readNewest returns the newest archive, with number 0 before the first, and whether the next one is due: when the day
@@ -119,7 +152,7 @@ func (s *evidenceSeries) writeLines(
 	if err != nil {
 		return 0, [federation.HashSize]byte{}, err
 	}
-	w, err := newEvidenceWriter(out, s.Sealer.Hash, s.Region, a.No, previous.Digest)
+	w, err := newEvidenceWriter(newContentWriter(out, s.isCompressing()), s.Sealer.Hash, s.Region, a.No, previous.Digest)
 	var cursor ledger.ArchiveCursor
 	for pace := newPace(a); err == nil && !cursor.IsAtEnd(a); {
 		if err = pace.awaitPage(ctx); err == nil {
@@ -159,7 +192,7 @@ func (s *evidenceSeries) visitFiles(v ledger.View, behind uint64, visit func(*fi
 func (s *evidenceSeries) fileOf(a *ledger.ArchiveRecord) *file {
 	return &file{
 		name: EvidenceName(a.No), mode: evidenceMode, number: a.No, closed: a.Cut, whole: !a.Gone && !a.Dropping,
-		gone: a.Gone,
+		gone: a.Gone, checked: !s.isOld(a), early: s.dropsEarly() && s.Now().Sub(a.Cut) >= s.KeepEarly,
 		write: func(ctx context.Context, out io.Writer) error {
 			_, digest, err := s.writeLines(ctx, out, a)
 			if err != nil || digest == a.Digest {
@@ -175,7 +208,7 @@ func (s *evidenceSeries) fileOf(a *ledger.ArchiveRecord) *file {
 			digest, err := fileDigest(in, s.Sealer.Hash)
 			return err == nil && digest == a.Digest, nil
 		},
-		finish: func(root *os.Root) error { return s.writeIndexAndSeal(root, a) },
+		finish: func(root *os.Root) error { return s.writeCompanions(root, a) },
 	}
 }
 
@@ -183,38 +216,53 @@ func (s *evidenceSeries) isFresh(a *ledger.ArchiveRecord) bool {
 	return s.fresh != nil && s.fresh.last == a.Digest
 }
 
-// indexOf returns the index of an archive that is on the disk.
-func (s *evidenceSeries) indexOf(root *os.Root, a *ledger.ArchiveRecord) ([]byte, error) {
-	if s.isFresh(a) {
-		return s.fresh.index.encodeIndex(), nil
+// writeCompanions writes the index, the seal and the summary of an archive, unless they are there.
+func (s *evidenceSeries) writeCompanions(root *os.Root, a *ledger.ArchiveRecord) error {
+	defer func() { s.fresh = nil }()
+	exists := func(name string) bool {
+		_, err := root.Stat(name)
+		return err == nil
 	}
-	in, err := root.Open(EvidenceName(a.No))
-	if err != nil {
-		return nil, err
+	var err error
+	// A node that starts does not read the files of past years.
+	if !a.Gone || !s.isOld(a) || !exists(indexName(a.No)) || !exists(SealName(a.No)) {
+		err = errors.Join(s.writeIndex(root, a), s.writeSeal(root, a))
 	}
-	data, err := makeIndex(in, s.Sealer.Hash)
-	return data, errors.Join(err, in.Close())
+	if err != nil || a.No%summaryArchives != 0 {
+		return err
+	}
+	return writeSummary(root, s.Sealer.Hash, a)
 }
 
-// writeIndexAndSeal writes what stands beside an archive: the index, unless it is there, and the seal.
-func (s *evidenceSeries) writeIndexAndSeal(root *os.Root, a *ledger.ArchiveRecord) error {
-	defer func() { s.fresh = nil }()
-	if _, missing := root.Stat(indexName(a.No)); errors.Is(missing, fs.ErrNotExist) {
-		err := writeFile(root, indexName(a.No), evidenceMode, func(out io.Writer) error {
-			data, err := s.indexOf(root, a)
-			if err == nil {
-				_, err = out.Write(data)
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
+func (s *evidenceSeries) writeIndex(root *os.Root, a *ledger.ArchiveRecord) error {
+	if s.isFresh(a) {
+		return writeBytes(root, indexName(a.No), s.fresh.index.encodeIndex(s.fresh.out.file.size))
 	}
-	return writeFile(root, SealName(a.No), evidenceMode, func(out io.Writer) error {
-		return json.NewEncoder(out).Encode(Seal{
-			string(s.Region), a.No, a.Entries, hex.EncodeToString(a.Digest[:]), a.Time, a.KeyID, a.Signature,
-		})
+	f, err := openEvidence(root, s.Sealer.Hash, a.No)
+	if err != nil {
+		return err
+	}
+	if err = f.close(); err != nil || f.madeIndex == nil {
+		return err
+	}
+	return writeBytes(root, indexName(a.No), f.madeIndex)
+}
+
+func (s *evidenceSeries) writeSeal(root *os.Root, a *ledger.ArchiveRecord) error {
+	data, err := json.Marshal(Seal{
+		string(s.Region), a.No, a.Entries, hex.EncodeToString(a.Digest[:]), a.Time, a.KeyID, a.Signature,
+	})
+	data = append(data, '\n')
+	if there, _ := root.ReadFile(SealName(a.No)); err != nil || bytes.Equal(there, data) {
+		return err
+	}
+	return writeBytes(root, SealName(a.No), data)
+}
+
+func writeBytes(root *os.Root, name string, data []byte) error {
+	return writeFile(root, name, evidenceMode, func(out io.Writer) error {
+		_, err := out.Write(data)
+		return err
 	})
 }
 
@@ -226,6 +274,6 @@ func (s *evidenceSeries) confirm(through uint64) state.Command {
 	return &ledger.ConfirmArchives{Node: s.Node, Through: through}
 }
 
-func (*evidenceSeries) drop(number uint64, need int) state.Command {
-	return &ledger.DropArchive{No: number, Need: need}
+func (s *evidenceSeries) drop(number uint64, need int) state.Command {
+	return &ledger.DropArchive{No: number, Need: need, KeepSalts: s.dropsEarly()}
 }

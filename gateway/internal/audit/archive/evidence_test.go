@@ -149,6 +149,14 @@ func (r *archivingRegion) readFile(dir int, name string) []byte {
 	return data
 }
 
+// readContent reads a file of the first node, and decompresses it if it is an archive.
+func (r *archivingRegion) readContent(name string) []byte {
+	if ext := filepath.Ext(name); ext == ".archive" || ext == ".jsonl" {
+		return unzip(r.t, r.readFile(0, name))
+	}
+	return r.readFile(0, name)
+}
+
 // TestArchives: every node writes the same files, which verify alone; the state forgets what is old; a change of any
 // line, a missing file and a missing tail are found and named.
 func TestArchives(t *testing.T) {
@@ -157,7 +165,7 @@ func TestArchives(t *testing.T) {
 			r.passDay()
 		}
 		for _, name := range r.wantSameFiles() {
-			if strings.Contains(string(r.readFile(0, name)), r.who.IDNumber) {
+			if strings.Contains(string(r.readContent(name)), r.who.IDNumber) {
 				t.Errorf("a person stands in %s", name)
 			}
 		}
@@ -274,8 +282,8 @@ func (r *archivingRegion) wantDamageFound(last uint64) {
 			r.t.Errorf("%s: %v", what, err)
 		}
 	}
-	for i := 0; i < len(good); i += 97 {
-		bad := bytes.Clone(good)
+	for i, content := 0, unzip(r.t, good); i < len(content); i += 97 {
+		bad := bytes.Clone(content)
 		bad[i] ^= 4
 		put(name, bad)
 		refused("a changed byte", name)

@@ -103,7 +103,7 @@ type messageLine struct {
 
 // evidenceWriter writes one archive, and makes its index meanwhile.
 type evidenceWriter struct {
-	out     io.Writer
+	out     *contentWriter
 	hash    federation.Hash
 	last    [federation.HashSize]byte
 	entries uint64
@@ -113,7 +113,7 @@ type evidenceWriter struct {
 
 // newEvidenceWriter begins archive no of a region behind the one with the digest previous, zero for the first.
 func newEvidenceWriter(
-	out io.Writer, h federation.Hash, region federation.Region, no uint64, previous [federation.HashSize]byte,
+	out *contentWriter, h federation.Hash, region federation.Region, no uint64, previous [federation.HashSize]byte,
 ) (*evidenceWriter, error) {
 	w := &evidenceWriter{out: out, hash: h, index: indexBuilder{h: h}}
 	return w, w.writeLine(&evidenceLine{
@@ -131,7 +131,7 @@ func (w *evidenceWriter) writeLine(l *evidenceLine) error {
 	raw := w.line.Bytes()
 	w.last = w.hash(w.last[:], raw[lineDigits+1:len(raw)-1])
 	hex.Encode(raw, w.last[:])
-	w.index.addLine(l, len(raw))
+	w.index.addLine(l, w.out.position())
 	_, err := w.out.Write(raw)
 	return err
 }
@@ -175,17 +175,20 @@ func nonZero(d *[federation.HashSize]byte) []byte {
 // writeEnd writes the last line. It returns how many records the file has, and its digest.
 func (w *evidenceWriter) writeEnd() (uint64, [federation.HashSize]byte, error) {
 	err := w.writeLine(&evidenceLine{Kind: lineEnd, Entries: w.entries})
-	return w.entries, w.last, err
+	return w.entries, w.last, errors.Join(err, w.out.endMember())
 }
 
-// scanLines visits the lines of a file, numbered from 1.
+// scanLines visits the lines of a file in either form, numbered from 1.
 func scanLines(in io.Reader, visit func(n uint64, raw []byte) error) error {
-	scan := bufio.NewScanner(in)
+	scan := bufio.NewScanner(newContentReader(in))
 	scan.Buffer(make([]byte, 64<<10), lineMax)
 	n := uint64(0)
 	for scan.Scan() {
 		n++
 		if err := visit(n, scan.Bytes()); err != nil {
+			if errors.Is(scan.Err(), errCompressed) {
+				return fmt.Errorf("%w: %w", err, errCompressed)
+			}
 			return err
 		}
 	}

@@ -23,9 +23,10 @@ import (
 const (
 	indexMagic   = "gongji-archive-index-v1\n"
 	indexHead    = len(indexMagic) + 3*8
-	indexLine    = 1 + 6 + 8 + 8 + 8 // kind, peer, epoch, number, offset
-	indexSubject = 16 + 4 + 8        // digest of the subject, place among the lines, number of the message
-	subjectMax   = 4096              // places of one subject that are looked up in one archive
+	linkBytes    = 1 + 6                 // kind and peer
+	indexLine    = linkBytes + 8 + 8 + 8 // then epoch, number, and the position that contentWriter gives
+	indexSubject = 16 + 4 + 8            // digest of the subject, place among the lines, number of the message
+	subjectMax   = 4096                  // places of one subject that are looked up in one archive
 )
 
 // errIndex: an index is not that of its archive. It is made again.
@@ -52,32 +53,29 @@ type indexBuilder struct {
 	h        federation.Hash
 	lines    [][indexLine]byte
 	subjects [][indexSubject]byte
-	size     uint64 // of the archive so far
 }
 
 // makeIndex reads an archive and returns its index. What it costs is bounded by the archive: one pass, and some 60
 // bytes of memory for each line.
-func makeIndex(in io.Reader, h federation.Hash) ([]byte, error) {
+func makeIndex(in *io.SectionReader, h federation.Hash) ([]byte, error) {
 	x := &indexBuilder{h: h}
-	err := scanLines(in, func(_ uint64, raw []byte) error {
+	err := scanPositions(in, func(position uint64, raw []byte) error {
 		var l evidenceLine
 		if len(raw) <= lineDigits || json.Unmarshal(raw[lineDigits+1:], &l) != nil {
 			return fmt.Errorf("%w: a line is corrupted", ErrArchive)
 		}
-		x.addLine(&l, len(raw)+1)
+		x.addLine(&l, position)
 		return nil
 	})
-	return x.encodeIndex(), err
+	return x.encodeIndex(uint64(in.Size())), err //nolint:gosec // a size
 }
 
 // addLine takes the next line in. Subjects refer to it by its place in x.lines until the lines are put in order.
-func (x *indexBuilder) addLine(l *evidenceLine, length int) {
-	offset := x.size
-	x.size += uint64(length) //nolint:gosec // a length
+func (x *indexBuilder) addLine(l *evidenceLine, position uint64) {
 	if kindLetters[l.Kind] == 0 {
 		return
 	}
-	line := binary.BigEndian.AppendUint64(lineKey(l.Kind, l.Peer, l.Epoch, l.Number), offset)
+	line := binary.BigEndian.AppendUint64(lineKey(l.Kind, l.Peer, l.Epoch, l.Number), position)
 	x.lines = append(x.lines, [indexLine]byte(line))
 	about := func(subject string, number uint64) {
 		if subject != "" {
@@ -108,8 +106,8 @@ func subjectOfBody(data []byte) string {
 	return evidence.Subject(body)
 }
 
-// encodeIndex sorts the lines and subjects and encodes them.
-func (x *indexBuilder) encodeIndex() []byte {
+// encodeIndex sorts the lines and subjects and encodes them. size is that of the archive's file.
+func (x *indexBuilder) encodeIndex(size uint64) []byte {
 	order := make([]int, len(x.lines))
 	for i := range order {
 		order[i] = i
@@ -117,7 +115,7 @@ func (x *indexBuilder) encodeIndex() []byte {
 	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(x.lines[a][:], x.lines[b][:]) }) // offsets differ
 	place := make([]uint32, len(order))
 	out := append(make([]byte, 0, indexHead+len(x.lines)*indexLine+len(x.subjects)*indexSubject), indexMagic...)
-	out = binary.BigEndian.AppendUint64(out, x.size)
+	out = binary.BigEndian.AppendUint64(out, size)
 	out = binary.BigEndian.AppendUint64(out, uint64(len(x.lines)))
 	out = binary.BigEndian.AppendUint64(out, uint64(len(x.subjects)))
 	for at, i := range order {
@@ -182,15 +180,22 @@ func (x *index) subjectAt(i int) []byte {
 	return x.readAt(indexHead+x.lines*indexLine+i*indexSubject, indexSubject)
 }
 
-// firstFrom returns the key and offset of the first line that is not before a key; nil at the end.
-func (x *index) firstFrom(key []byte) ([]byte, int64) {
-	at := sort.Search(x.lines, func(i int) bool { return bytes.Compare(x.lineAt(i)[:len(key)], key) >= 0 })
-	if x.err != nil || at == x.lines {
+// searchLines returns the position of the first line that is not before a key.
+func (x *index) searchLines(key []byte) int {
+	return sort.Search(x.lines, func(i int) bool { return bytes.Compare(x.lineAt(i)[:len(key)], key) >= 0 })
+}
+
+// entryAt returns the key and offset of a line. The key is nil if the index has no such line.
+func (x *index) entryAt(at int) ([]byte, int64) {
+	if x.err != nil || at < 0 || at >= x.lines {
 		return nil, 0
 	}
 	b := x.lineAt(at)
-	return b[:len(key)], int64(binary.BigEndian.Uint64(b[len(key):])) //nolint:gosec // read with an error if it is beyond
+	return b[:indexLine-8], int64(binary.BigEndian.Uint64(b[indexLine-8:])) //nolint:gosec // a wrong one cannot be read
 }
+
+// firstFrom returns the key and offset of the first line that is not before a key; nil at the end.
+func (x *index) firstFrom(key []byte) ([]byte, int64) { return x.entryAt(x.searchLines(key)) }
 
 // mention is a message about a subject: the offset of its line, and its number.
 type mention struct {

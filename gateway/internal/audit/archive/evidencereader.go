@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/federation"
@@ -33,39 +34,37 @@ type Folder struct {
 type Reader struct {
 	ledger.View
 
-	folder  Folder
-	root    *os.Root
-	list    []*ledger.ArchiveRecord // what has left the state, in whole or in part, oldest first
-	subject string
-	files   []*evidenceFile // that have something about the subject
-	missing []string
-	places  map[ledger.MessagePlace]*evidenceFile
+	folder Folder
+	root   *os.Root
+	// The archives up to last have left the state, in whole or in part. Those before first are older than the subject.
+	first, last uint64
+	subject     string
+	files       []*evidenceFile // that have something about the subject
+	missing     []string
+	places      map[ledger.MessagePlace]*evidenceFile
 }
 
 var _ evidence.Source = (*Reader)(nil)
 
 // evidenceFile is an open archive with its index.
 type evidenceFile struct {
-	no    uint64
-	data  *os.File
-	index *index
-	close func() error
+	no        uint64
+	data      *io.SectionReader
+	members   *memberReader // nil if the file is not compressed
+	index     *index
+	madeIndex []byte // nil if the index on the disk is valid
+	close     func() error
 }
 
 // Open makes a Reader of what was said since a moment; zero: since the first archive. Archives that the state still has
 // whole are not looked at, so that a young payment costs nothing.
 func (f Folder) Open(v ledger.View, since time.Time) (*Reader, error) {
 	r := &Reader{View: v, folder: f, places: map[ledger.MessagePlace]*evidenceFile{}}
-	if f.Dir == "" {
-		return r, nil
+	var err error
+	if r.last, err = v.LastDroppedArchive(); err != nil || r.last == 0 {
+		return r, err
 	}
-	err := v.Archives(0, func(a *ledger.ArchiveRecord) bool {
-		if (a.Gone || a.Dropping) && !a.Cut.Before(since) {
-			r.list = append(r.list, a)
-		}
-		return true
-	})
-	if err != nil || len(r.list) == 0 {
+	if r.first, err = v.FirstArchiveSince(since); err != nil || f.Dir == "" {
 		return r, err
 	}
 	r.root, err = os.OpenRoot(f.Dir)
@@ -107,24 +106,28 @@ func (r *Reader) noteCut(part string, read, limit int) {
 	}
 }
 
-// openFilesAbout opens the archives that have something about a subject. It searches every archive since the subject
-// began, oldest first, because a refund can come years later. Each costs about twenty reads of its index.
+// openFilesAbout opens the archives that have something about a subject. It considers every archive since the subject
+// began, oldest first, because a refund can come years later.
 func (r *Reader) openFilesAbout(subject string) error {
 	if r.subject == subject {
 		return nil
 	}
 	r.subject = subject
-	for _, a := range r.list {
-		f, err := r.openArchive(a.No)
+	candidates, err := r.listCandidates(subject, r.first)
+	if err != nil {
+		return err
+	}
+	for _, no := range candidates {
+		f, err := r.openArchive(no)
 		if errors.Is(err, os.ErrNotExist) {
-			r.noteMissing(EvidenceName(a.No))
+			r.noteMissing(EvidenceName(no))
 			continue
 		}
 		if err != nil {
 			return err
 		}
 		if n := len(f.index.findSubject(r.folder.Hash, subject)); n > 0 {
-			r.noteCut(EvidenceName(a.No), n, subjectMax)
+			r.noteCut(EvidenceName(no), n, subjectMax)
 			r.files = append(r.files, f)
 			continue
 		}
@@ -135,34 +138,32 @@ func (r *Reader) openFilesAbout(subject string) error {
 	return nil
 }
 
-// openArchive opens an archive with its index, which is made in memory where it is not there or not the archive's.
 func (r *Reader) openArchive(no uint64) (*evidenceFile, error) {
 	if r.root == nil {
 		return nil, os.ErrNotExist
 	}
-	data, err := r.root.Open(EvidenceName(no))
+	return openEvidence(r.root, r.folder.Hash, no)
+}
+
+// openEvidence opens an archive with its index, which is made in memory if it is missing or belongs to another file.
+func openEvidence(root *os.Root, h federation.Hash, no uint64) (*evidenceFile, error) {
+	data, size, err := openSized(root, EvidenceName(no))
 	if err != nil {
 		return nil, err
 	}
-	f := &evidenceFile{no: no, data: data, close: data.Close}
-	st, err := data.Stat()
-	if err != nil {
-		return nil, errors.Join(err, f.close())
+	f := &evidenceFile{no: no, data: io.NewSectionReader(data, 0, size), close: data.Close}
+	if isCompressed(data) {
+		f.members = new(memberReader)
 	}
-	if beside, failed := r.root.Open(indexName(no)); failed == nil {
-		length := int64(0)
-		if s, e := beside.Stat(); e == nil {
-			length = s.Size()
-		}
-		if f.index, err = openIndex(beside, length, st.Size()); err == nil {
+	if beside, length, failed := openSized(root, indexName(no)); failed == nil {
+		if f.index, err = openIndex(beside, length, size); err == nil {
 			f.close = func() error { return errors.Join(data.Close(), beside.Close()) }
 			return f, nil
 		}
 		_ = beside.Close() // it is made again
 	}
-	made, err := makeIndex(data, r.folder.Hash)
-	if err == nil {
-		f.index, err = openIndex(bytes.NewReader(made), int64(len(made)), st.Size())
+	if f.madeIndex, err = makeIndex(f.data, h); err == nil {
+		f.index, err = openIndex(bytes.NewReader(f.madeIndex), int64(len(f.madeIndex)), size)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", EvidenceName(no), errors.Join(err, f.close()))
@@ -170,18 +171,39 @@ func (r *Reader) openArchive(no uint64) (*evidenceFile, error) {
 	return f, nil
 }
 
-// lineAt reads the line at an offset.
-func (f *evidenceFile) lineAt(offset int64) (*evidenceLine, error) {
-	in := bufio.NewReaderSize(io.NewSectionReader(f.data, offset, lineMax), 16<<10)
-	raw, err := in.ReadBytes('\n')
+func openSized(root *os.Root, name string) (*os.File, int64, error) {
+	f, err := root.Open(name)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s at %d: %w", ErrArchive, EvidenceName(f.no), offset, err)
+		return nil, 0, err
 	}
-	l, err := parseLine(raw[:len(raw)-1])
+	info, err := f.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s at %d %w", ErrArchive, EvidenceName(f.no), offset, err)
+		return nil, 0, errors.Join(err, f.Close())
+	}
+	return f, info.Size(), nil
+}
+
+// lineAt reads the line at a position.
+func (f *evidenceFile) lineAt(position int64) (*evidenceLine, error) {
+	raw, err := f.readLine(position)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s at %d: %w", ErrArchive, EvidenceName(f.no), position, err)
+	}
+	raw, _, _ = bytes.Cut(raw, []byte("\n"))
+	l, err := parseLine(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s at %d %w", ErrArchive, EvidenceName(f.no), position, err)
 	}
 	return l, nil
+}
+
+// readLine returns content that begins with the line at a position.
+func (f *evidenceFile) readLine(position int64) ([]byte, error) {
+	if f.members == nil {
+		return bufio.NewReaderSize(io.NewSectionReader(f.data, position, lineMax), 16<<10).ReadBytes('\n')
+	}
+	content, err := f.members.readMember(f.data, position>>memberBits)
+	return content[min(int(position&(memberBytes-1)), len(content)):], err
 }
 
 // eachLine visits the lines of the archives about a subject, with the number of the message that is about it.
@@ -224,14 +246,17 @@ func (r *Reader) Messages(subject string, peer federation.Region) ([]ledger.Mess
 			return failed
 		}
 		r.places[s.MessagePlace] = f
-		said = slices.DeleteFunc(said, func(x ledger.MessageEvidence) bool { return x.MessagePlace == s.MessagePlace })
+		if slices.ContainsFunc(said, func(x ledger.MessageEvidence) bool { return x.MessagePlace == s.MessagePlace }) {
+			return nil
+		}
+		if s.Evidence != nil && s.Evidence.Parcel.Messages[s.Index].PersonsDigest != [federation.HashSize]byte{} {
+			s.Evidence.Parcel.Messages[s.Index].PersonsSalt = r.PersonsSalt(f.no, s.MessagePlace)
+		}
 		said = append(said, *s)
 		return nil
 	})
 	slices.SortFunc(said, func(a, b ledger.MessageEvidence) int {
-		way := map[bool]int{true: 1}
-		return cmp.Or(cmp.Compare(way[a.Sent != nil], way[b.Sent != nil]), cmp.Compare(a.Peer, b.Peer),
-			cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Number, b.Number))
+		return ledger.ComparePlaces(a.MessagePlace, b.MessagePlace)
 	})
 	return said, err
 }
@@ -311,10 +336,25 @@ func (r *Reader) SentMessage(peer federation.Region, epoch, number uint64) (*led
 		return m, err
 	}
 	l, err := r.findLine(lineSent, peer, epoch, number)
-	if err != nil || l == nil {
+	if err != nil {
 		return nil, err
 	}
-	return l.sentMessage()
+	if l != nil {
+		return l.sentMessage()
+	}
+	before := ledger.MessagePlace{Peer: peer, Epoch: epoch, Number: number - 1}
+	err = r.SentAfter(before, func(e, n uint64, next *ledger.OutMessage) bool {
+		if e == epoch && n == number {
+			m = next
+		}
+		return false
+	})
+	if errors.Is(err, ErrMissing) {
+		name, _, _ := strings.Cut(err.Error(), ":")
+		r.noteMissing(name)
+		err = nil
+	}
+	return m, err
 }
 
 // EvidenceAt reads a parcel.

@@ -124,7 +124,7 @@ func listArchives(root *os.Root) ([]uint64, []uint64, []string, error) {
 			sealed = append(sealed, no)
 		case strings.HasSuffix(name, evidenceSuffix), strings.HasSuffix(name, sealSuffix):
 			return nil, nil, nil, fmt.Errorf("%w: %s is not a valid archive name", ErrArchive, name)
-		case !strings.HasSuffix(name, indexSuffix) && !strings.HasSuffix(name, partSuffix):
+		case name != summaryName(no) && !strings.HasSuffix(name, indexSuffix) && !strings.HasSuffix(name, partSuffix):
 			extra = append(extra, name)
 		}
 	}

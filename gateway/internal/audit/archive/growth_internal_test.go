@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"io"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func TestRequestGrowth(t *testing.T) {
 		},
 	}
 	var out bytes.Buffer
-	w, err := newEvidenceWriter(&out, emm.New().Sum, "310000", 1, [32]byte{})
+	w, err := newEvidenceWriter(newContentWriter(&out, false), emm.New().Sum, "310000", 1, [32]byte{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,8 +34,8 @@ func TestRequestGrowth(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	index, err := makeIndex(bytes.NewReader(out.Bytes()), emm.New().Sum)
-	if err != nil || !bytes.Equal(index, w.index.encodeIndex()) {
+	index, err := makeIndex(io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len())), emm.New().Sum)
+	if err != nil || !bytes.Equal(index, w.index.encodeIndex(w.out.file.size)) {
 		t.Errorf("the index made while writing is not the one of the file: %v", err)
 	}
 	state, line := len(record.Encode(a)), out.Len()-head

@@ -105,6 +105,9 @@ func (k *Keeper) checkArchives(ctx context.Context, some []consensus.Member, sta
 	return err
 }
 
+// FetchFiles starts to copy the archives that this node lacks, and does not wait.
+func (k *Keeper) FetchFiles() { k.startFetch() }
+
 // startFetch has the missing files copied, and returns why that failed the last time.
 func (k *Keeper) startFetch() string {
 	select {

@@ -11,6 +11,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -25,6 +26,9 @@ const (
 	announcementMax = 512 // bytes of a key id and a signature
 	// clockSlack is how far the clocks of two clusters of one region may differ.
 	clockSlack = 5 * time.Minute
+	// archiveWait is how long a peer has to wait for an archive that is missing or corrupted here. After that, its
+	// recovery continues with an alarm, because the file may be lost.
+	archiveWait = 15 * time.Minute
 )
 
 var errForm = errors.New("recovery: malformed query or response")
@@ -38,7 +42,9 @@ func (r *Rebuilder) Answer(ctx context.Context, peer federation.Region, query []
 	tell := &ledger.RecoveryTell{Announcement: ask.Announcement}
 	var err error
 	if tell.Waits, err = r.follow(ctx, peer, ask); err == nil && tell.Waits == "" {
-		err = r.Log.Read(ctx, func(s consensus.Reader) error { return r.addMessages(r.Ledger.View(s), peer, ask, tell) })
+		err = r.Log.Read(ctx, func(s consensus.Reader) error {
+			return r.addMessages(ctx, r.Ledger.View(s), peer, ask, tell)
+		})
 	}
 	return record.Encode(tell), err
 }
@@ -68,13 +74,38 @@ func (r *Rebuilder) follow(ctx context.Context, peer federation.Region, ask *led
 
 // addMessages adds a page of the messages from before the peer's recovery and this side's new epoch.
 func (r *Rebuilder) addMessages(
-	v ledger.View, peer federation.Region, ask *ledger.RecoveryAsk, tell *ledger.RecoveryTell,
+	ctx context.Context, v ledger.View, peer federation.Region, ask *ledger.RecoveryAsk, tell *ledger.RecoveryTell,
 ) error {
 	link, err := v.Link(peer)
 	if err != nil {
 		return err
 	}
-	size, after := 0, ledger.MessagePlace{Peer: peer, Epoch: ask.Epoch, Number: ask.Number}
+	source, err := r.Archives.Open(v, time.Time{})
+	if err != nil {
+		return err
+	}
+	after := ledger.MessagePlace{Peer: peer, Epoch: ask.Epoch, Number: ask.Number}
+	err = errors.Join(r.readPage(source, after, link.Out.Epoch, ask, tell), source.Close())
+	if !errors.Is(err, archive.ErrMissing) && !errors.Is(err, archive.ErrArchive) {
+		return err
+	}
+	r.Logger.LogAttrs(ctx, slog.LevelError, "failed to read the messages that a restored peer needs; put an intact copy "+
+		"of the archive on this node", slog.String("peer", string(peer)), slog.String("error", err.Error()))
+	if link.IsRecovering() && r.Now().Sub(link.Recovery.Since) < archiveWait {
+		tell.Messages, tell.Waits = nil, ledger.WaitsUnreachable
+		return nil
+	}
+	// A message that is out of order ends the reading, and makes the peer raise the alarm evidence_rejected.
+	tell.Messages = append(tell.Messages, ledger.KeptMessage{})
+	return nil
+}
+
+// readPage reads the messages after a place. ownEpoch is this side's new epoch.
+func (r *Rebuilder) readPage(
+	source *archive.Reader, after ledger.MessagePlace, ownEpoch uint64, ask *ledger.RecoveryAsk,
+	tell *ledger.RecoveryTell,
+) error {
+	size := 0
 	add := func(m ledger.KeptMessage) bool {
 		if size += len(m.Data) + keptOverhead; size > pageBytes {
 			return false
@@ -83,19 +114,19 @@ func (r *Rebuilder) addMessages(
 		return true
 	}
 	if ask.Own {
-		return v.ReceivedAfter(after, func(e *ledger.Evidence, index int) bool {
+		return source.ReceivedAfter(after, func(e *ledger.Evidence, index int) bool {
 			proof, _ := evidence.ProofOf(r.Sealer.Hash, e, index) // the asker rejects an empty proof
 			return e.Parcel.Epoch < ask.Announcement.Epoch && add(ledger.KeptMessage{
 				Epoch: e.Parcel.Epoch, Number: e.Parcel.Messages[index].Number, Data: federation.EncodeProof(proof.Blind()),
 			})
 		})
 	}
-	return v.SentAfter(after, func(epoch, number uint64, m *ledger.OutMessage) bool {
+	return source.SentAfter(after, func(epoch, number uint64, m *ledger.OutMessage) bool {
 		kept := ledger.KeptMessage{Epoch: epoch, Number: number, Data: m.Body, At: m.At}
 		if m.Persons != nil {
 			kept.PersonsDigest = m.Persons.Digest
 		}
-		return epoch < link.Out.Epoch && add(kept)
+		return epoch < ownEpoch && add(kept)
 	})
 }
 

@@ -21,6 +21,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -51,6 +52,8 @@ type Rebuilder struct {
 	Ledger *ledger.Ledger
 	Sealer federation.Sealer
 	Core   adapters.Core // nil with a Book
+	// Archives has the messages that have left the state.
+	Archives archive.Folder
 	// Ask brings a query to the peer's Answer, and returns the response.
 	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
 	// Leftovers returns the holds and grants that a peer's lane names since the backup, and whether all of it has been

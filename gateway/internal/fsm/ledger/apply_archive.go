@@ -11,13 +11,9 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
-
-// dropMax is how many records one DropArchive deletes from the state.
-const dropMax = 1024
 
 func archiveKey(no uint64) string { return string(binary.BigEndian.AppendUint64([]byte{'a'}, no)) }
 
@@ -44,7 +40,10 @@ func (x *tx) cutArchive(now time.Time, c *CutArchive) state.Outcome {
 	}
 	a := &ArchiveRecord{No: c.No, Since: last.Cut, Cut: now, Spans: spans}
 	x.Store(state.KeyArchive, archiveKey(a.No), a)
-	x.Store(state.KeyArchive, archiveCutKey, &cutRecord{No: c.No, Cut: now, Spans: next})
+	if x.Format >= FormatHistory && last.GroupedFrom == 0 {
+		last.GroupedFrom = now.UnixMicro()
+	}
+	x.Store(state.KeyArchive, archiveCutKey, &cutRecord{No: c.No, Cut: now, Spans: next, GroupedFrom: last.GroupedFrom})
 	return state.Outcome{}
 }
 
@@ -100,98 +99,9 @@ func (x *tx) sealArchive(_ time.Time, c *SealArchive) state.Outcome {
 	return state.Outcome{}
 }
 
-// dropArchive deletes up to dropMax records of a sealed archive from the state.
-func (x *tx) dropArchive(_ time.Time, c *DropArchive) state.Outcome {
-	a := state.Load[ArchiveRecord](x.Tx, state.KeyArchive, archiveKey(c.No))
-	if x.Err != nil || a == nil || !a.IsSealed() || a.Gone || x.CountFiles(state.KeyArchive, a.No) < c.Need {
-		return state.Refuse(code.WrongState)
-	}
-	a.Dropping = true
-	x.Store(state.KeyArchive, archiveKey(a.No), a)
-	left := dropMax
-	for i := range a.Spans {
-		left = x.dropSpan(&a.Spans[i], left)
-		if left == 0 || x.Err != nil {
-			return state.Outcome{}
-		}
-	}
-	a.Gone, a.Spans = true, nil
-	x.Store(state.KeyArchive, archiveKey(a.No), a)
-	return state.Outcome{}
-}
-
 // confirmArchives records up to which archive a node has the files on its disk.
 func (x *tx) confirmArchives(_ time.Time, c *ConfirmArchives) state.Outcome {
 	return x.ConfirmFiles(state.KeyArchive, c.Node, c.Through)
-}
-
-// dropSpan deletes records of one span, at most left, and returns how many more may be deleted.
-func (x *tx) dropSpan(s *Span, left int) int {
-	for _, prefix := range s.keyPrefixes() {
-		var keys [][]byte
-		lo, hi := s.keyBounds(prefix)
-		if prefix == state.KeyOut {
-			// The last message stays: the chain of the receipts that follow begins with it.
-			hi = state.Key(prefix, peerKey(s.Peer, s.ToEpoch, s.ToLast))
-		}
-		x.Scan(lo, hi, func(key, value []byte) bool {
-			keys = append(keys, append([]byte(nil), key...))
-			keys = append(keys, x.subjectIndexKeys(prefix, s.Peer, key, value)...)
-			left--
-			return left > 0 && x.Err == nil
-		})
-		for _, k := range keys {
-			x.Delete(k)
-		}
-		if left == 0 || x.Err != nil {
-			return left
-		}
-	}
-	return left
-}
-
-// subjectIndexKeys returns a record's keys in the index of subjects, which are deleted with it.
-func (x *tx) subjectIndexKeys(prefix byte, peer federation.Region, key, value []byte) [][]byte {
-	numbers := key[1+len(peer):]
-	place := MessagePlace{
-		Peer: peer, Epoch: binary.BigEndian.Uint64(numbers),
-		Number: binary.BigEndian.Uint64(numbers[8:]),
-	}
-	var keys [][]byte
-	about := func(p MessagePlace, body []byte) {
-		if b, err := wire.Decode(body); err == nil && MessageSubject(b) != "" {
-			keys = append(keys, p.key(MessageSubject(b)))
-		}
-	}
-	switch prefix {
-	case state.KeyOut:
-		var m OutMessage
-		if err := record.Decode(value, &m); err != nil {
-			x.Fail(err)
-			return nil
-		}
-		place.Sent = true
-		about(place, m.Body)
-	case state.KeySignedRequest:
-		var a SignedRequestRecord
-		if err := record.Decode(value, &a); err != nil {
-			x.Fail(err)
-			return nil
-		}
-		place.FromPlatform = true
-		keys = append(keys, place.key(a.Subject))
-	case state.KeyEvidence:
-		var e Evidence
-		if err := record.Decode(value, &e); err != nil {
-			x.Fail(err)
-			return nil
-		}
-		for i := range e.Parcel.Messages {
-			place.Number = e.Parcel.Messages[i].Number
-			about(place, e.Parcel.Messages[i].Body)
-		}
-	}
-	return keys
 }
 
 // keyPrefixes are the kinds of records that a span has, in the order of the file.

@@ -27,6 +27,10 @@ type SealArchive struct {
 type DropArchive struct {
 	No   uint64
 	Need int
+	// KeepSalts keeps the salts of persons in the state, because the file does not contain them. OnlySalts deletes
+	// those salts later, and nothing else. Both are false before FormatHistory.
+	KeepSalts bool `record:"rare"`
+	OnlySalts bool `record:"rare"`
 }
 
 // ConfirmArchives is a node's confirmation that its disk has every archive up to a number, except those that the state
@@ -63,6 +67,10 @@ type ArchiveRecord struct {
 	Signature []byte
 	Gone      bool // the state has nothing of it any more
 	Dropping  bool // a part has left the state
+	// From FormatHistory on, DroppedSpans counts the spans that have left the state, and DroppedKey is the last deleted
+	// key of the next span. Both are empty when the archive is gone.
+	DroppedSpans int    `record:"rare"`
+	DroppedKey   []byte `record:"rare"`
 }
 
 // IsSealed reports whether the archive's digest is signed.
@@ -84,4 +92,7 @@ type cutRecord struct {
 	No    uint64
 	Cut   time.Time
 	Spans []Span // To is where the next one begins
+	// GroupedFrom is the time of the first cut in FormatHistory, in Unix microseconds. Later messages about payments are
+	// indexed only in groups.
+	GroupedFrom int64 `record:"rare"`
 }

@@ -4,7 +4,7 @@ package ledger
 // state as its platform signed it, until it is archived, so that no platform can deny it.
 
 import (
-	"encoding/binary"
+	"slices"
 	"time"
 
 	"gongji/consensus"
@@ -98,7 +98,7 @@ func (x *tx) keepSignedRequest(now time.Time, r *Request, result, id string) {
 		At: now, Subject: subject, Platform: key.Platform, Key: key.ID, Public: key.Public, Registered: key.Registered,
 		Request: *s.Request,
 	})
-	x.Set(place.key(subject), binary.BigEndian.AppendUint64(nil, place.Number))
+	x.indexSubject(subject, place, place.Number)
 }
 
 // lastSignedRequest is the number of the newest request that was kept.
@@ -110,9 +110,21 @@ func lastSignedRequest(r consensus.Reader) (uint64, error) {
 // SignedRequests reads the requests about a payment, grant or mandate that stand in the state, oldest first.
 func (v View) SignedRequests(subject string) ([]*SignedRequestRecord, error) {
 	lo := append(state.Key(state.KeySubject, state.JoinKey(subject)), directionRequest)
+	keys := state.Keys(v.State, lo, "", PlacesMax)
+	for i := range keys {
+		keys[i] = keys[i][len(lo)-1:]
+	}
+	err := v.findGrouped(subject, true, func(p MessagePlace, _ uint64) {
+		if key := peerKey(p.Peer, p.Epoch, p.Number); len(keys) < PlacesMax && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
 	var out []*SignedRequestRecord
-	for _, key := range state.Keys(v.State, lo, "", PlacesMax) {
-		a, err := state.Read[SignedRequestRecord](v.State, state.KeySignedRequest, key[len(lo)-1:])
+	for _, key := range keys {
+		a, err := state.Read[SignedRequestRecord](v.State, state.KeySignedRequest, key)
 		if err != nil {
 			return nil, err
 		}

@@ -5,7 +5,10 @@ package ledger
 // the state with it.
 
 import (
+	"bytes"
 	"encoding/binary"
+	"maps"
+	"slices"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/payment"
@@ -42,7 +45,7 @@ func (p MessagePlace) key(subject string) []byte {
 // indexMessage adds a message to the index; first is the number under which its Evidence stands.
 func (x *tx) indexMessage(body *wirepb.Body, p MessagePlace, first uint64) {
 	if subject := MessageSubject(body); subject != "" && len(subject) <= idMax {
-		x.Set(p.key(subject), binary.BigEndian.AppendUint64(nil, first))
+		x.indexSubject(subject, p, first)
 	}
 }
 
@@ -122,30 +125,31 @@ type MessageEvidence struct {
 // Messages reads the messages about a payment, grant or mandate that stand in the state, in the order of direction,
 // peer and number. peer limits it to one region; empty for all.
 func (v View) Messages(subject string, peer federation.Region) ([]MessageEvidence, error) {
-	var places []MessagePlace
-	var firsts []uint64
-	per := map[string]int{}
+	firsts := map[MessagePlace]uint64{}
+	perLink := map[MessagePlace]int{}
+	add := func(p MessagePlace, first uint64) {
+		link := MessagePlace{Sent: p.Sent, Peer: p.Peer}
+		if _, twice := firsts[p]; !twice && (peer == "" || p.Peer == peer) && perLink[link] < PlacesMax {
+			firsts[p] = first
+			perLink[link]++
+		}
+	}
 	lo := state.Key(state.KeySubject, state.JoinKey(subject))
 	v.State.Scan(lo, state.PrefixEnd(lo), func(key, value []byte) bool {
-		rest := key[len(lo):]
-		if len(rest) != 1+6+16 || len(value) != 8 || rest[0] == directionRequest {
-			return true
-		}
-		p := MessagePlace{
-			Sent: rest[0] == 'o', Peer: federation.Region(rest[1:7]),
-			Epoch: binary.BigEndian.Uint64(rest[7:15]), Number: binary.BigEndian.Uint64(rest[15:]),
-		}
-		if peer != "" && p.Peer != peer {
-			return true
-		}
-		if per[string(rest[:7])]++; per[string(rest[:7])] <= PlacesMax {
-			places, firsts = append(places, p), append(firsts, binary.BigEndian.Uint64(value))
+		if rest := key[len(lo):]; len(rest) == 1+6+16 && len(value) == 8 && rest[0] != directionRequest {
+			add(MessagePlace{
+				Sent: rest[0] == 'o', Peer: federation.Region(rest[1:7]),
+				Epoch: binary.BigEndian.Uint64(rest[7:15]), Number: binary.BigEndian.Uint64(rest[15:]),
+			}, binary.BigEndian.Uint64(value))
 		}
 		return true
 	})
-	out := make([]MessageEvidence, 0, len(places))
-	for i, p := range places {
-		s, err := v.readMessage(p, firsts[i])
+	if err := v.findGrouped(subject, false, add); err != nil {
+		return nil, err
+	}
+	out := make([]MessageEvidence, 0, len(firsts))
+	for _, p := range slices.SortedFunc(maps.Keys(firsts), ComparePlaces) {
+		s, err := v.readMessage(p, firsts[p])
 		if err != nil {
 			return nil, err
 		}
@@ -155,6 +159,9 @@ func (v View) Messages(subject string, peer federation.Region) ([]MessageEvidenc
 	}
 	return out, nil
 }
+
+// ComparePlaces orders messages by direction, peer, epoch and number. Received messages come first.
+func ComparePlaces(a, b MessagePlace) int { return bytes.Compare(a.key(""), b.key("")) }
 
 // readMessage reads one message; nil when it has left the state.
 func (v View) readMessage(p MessagePlace, first uint64) (*MessageEvidence, error) {

@@ -175,6 +175,12 @@ func (r *SealArchive) Walk(c *record.Coder) {
 func (r *DropArchive) Walk(c *record.Coder) {
 	c.U64(&r.No)
 	record.Int(c, &r.Need)
+	if r.KeepSalts || r.OnlySalts || c.IsReading() {
+		c.Bool(&r.KeepSalts)
+	}
+	if r.OnlySalts || c.IsReading() {
+		c.Bool(&r.OnlySalts)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -207,6 +213,12 @@ func (r *ArchiveRecord) Walk(c *record.Coder) {
 	c.Bytes(&r.Signature)
 	c.Bool(&r.Gone)
 	c.Bool(&r.Dropping)
+	if r.DroppedSpans != 0 || len(r.DroppedKey) > 0 || c.IsReading() {
+		record.Int(c, &r.DroppedSpans)
+	}
+	if len(r.DroppedKey) > 0 || c.IsReading() {
+		c.Bytes(&r.DroppedKey)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -214,6 +226,9 @@ func (r *cutRecord) Walk(c *record.Coder) {
 	c.U64(&r.No)
 	c.Time(&r.Cut)
 	record.List(c, &r.Spans)
+	if r.GroupedFrom != 0 || c.IsReading() {
+		record.Int(c, &r.GroupedFrom)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -163,7 +163,7 @@ func (s *Service) Evidence(ctx context.Context, platform, id string) ([]byte, er
 	})
 }
 
-// EvidenceOf is the bundle of a payment, grant or mandate; known reports whether this region has it. opening leaves
+// EvidenceOf is the bundle of a payment, grant or mandate; known reports whether the state has it. opening leaves
 // the salts in the bundle, with which a known person can be checked against the digests: only for those who may know
 // persons.
 func (s *Service) EvidenceOf(
@@ -175,9 +175,6 @@ func (s *Service) EvidenceOf(
 		if err != nil {
 			return err
 		}
-		if !ok {
-			return s.newRefusal(code.NotFound)
-		}
 		if err = s.addOwnTicket(v, b, opening); err != nil {
 			return err
 		}
@@ -185,7 +182,13 @@ func (s *Service) EvidenceOf(
 		if err != nil {
 			return err
 		}
-		return errors.Join(s.collectEvidence(v, source, b, opening), source.Close())
+		if !ok {
+			err = s.checkArchived(source, subject)
+		}
+		if err == nil {
+			err = s.collectEvidence(v, source, b, opening)
+		}
+		return errors.Join(err, source.Close())
 	})
 	if err != nil {
 		return nil, err
@@ -198,6 +201,19 @@ func (s *Service) EvidenceOf(
 		s.Audit("evidence_opened", slog.String("subject", subject))
 	}
 	return b.Sign(s.Exchange.Sealer)
+}
+
+// checkArchived returns not_found for a subject that no archive mentions, provided that no archive is missing.
+func (s *Service) checkArchived(source *archive.Reader, subject string) error {
+	messages, err := source.Messages(subject, "")
+	if err != nil || len(messages) > 0 {
+		return err
+	}
+	requests, err := source.SignedRequests(subject)
+	if err != nil || len(requests) > 0 || len(source.MissingArchives()) > 0 {
+		return err
+	}
+	return s.newRefusal(code.NotFound)
 }
 
 // collectEvidence adds the signed messages to a bundle, and the region's own unsigned record of state changes.
