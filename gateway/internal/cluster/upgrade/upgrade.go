@@ -65,11 +65,8 @@ func (u *Upgrader) Run(ctx context.Context) error {
 		lead, changed := u.Log.Leadership()
 		pause := askEvery
 		if agreed && lead.Leader {
-			_, _ = leader.Propose(ctx, u.Log, &ledger.Upgrade{Format: ledger.FormatNewest}) // the state says if it worked
+			u.proposePage(ctx, before)
 			pause = pagePause
-			if now := u.Version(); now > before {
-				u.Logger.InfoContext(ctx, "the effects version increased", slog.Int("from", before), slog.Int("to", now))
-			}
 		}
 		select {
 		case <-changed:
@@ -78,6 +75,17 @@ func (u *Upgrader) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// proposePage raises the version if necessary, and converts one page. After a failure, Run finds the state unchanged.
+func (u *Upgrader) proposePage(ctx context.Context, before int) {
+	out, err := leader.Propose(ctx, u.Log, &ledger.Upgrade{Format: ledger.FormatNewest})
+	if now := u.Version(); now > before {
+		u.Logger.InfoContext(ctx, "the effects version increased", slog.Int("from", before), slog.Int("to", now))
+	}
+	if err == nil && out.Replay {
+		u.Logger.InfoContext(ctx, "the stored data is converted", slog.Int("version", ledger.FormatNewest))
+	}
 }
 
 // isConverted reports whether no older record is left to convert.
