@@ -481,17 +481,22 @@ func TestLoad(t *testing.T) {
 	r.interruptTestnet(t)
 }
 
-// TestBench builds the skeleton and measures both sides, too briefly for the figures to mean anything.
+// TestBench builds release 0.2.0 and measures both sides, too briefly for the times to mean anything. Both sides must
+// archive and delete their evidence.
 func TestBench(t *testing.T) {
-	out, err := runTestnet(t, "bench", "--against", "bench/testdata/skeleton", "--runs", "1", "--window", "2s",
+	out, err := runTestnet(t, "bench", "--runs", "1", "--window", "1s",
 		"--long", "0", "--load-accounts", "60", "--base-port", strconv.Itoa(freeport.Base(t)))
 	table, document, _ := strings.Cut(out, "\n{")
 	var report bench.Report
 	if err = errors.Join(err, json.Unmarshal([]byte("{"+document), &report)); err != nil {
 		t.Fatal(err)
 	}
-	i := slices.IndexFunc(report.Rows, func(r bench.Row) bool { return r.Name == "one client, p50 ms" })
-	if i < 0 || report.Rows[i].Ratio <= 0 || !strings.Contains(table, "| one client, p50 ms |") {
-		t.Errorf("no ratio for one client in\n%s", out)
+	for _, name := range []string{
+		"64 clients, CPU ms per payment", "  of which state, bytes", "  of which archives, bytes",
+	} {
+		i := slices.IndexFunc(report.Rows, func(r bench.Row) bool { return r.Name == name })
+		if i < 0 || report.Rows[i].Ratio <= 0 || !strings.Contains(table, "| "+name+" |") {
+			t.Errorf("no ratio for %q in\n%s", name, out)
+		}
 	}
 }

@@ -1,6 +1,8 @@
-// Package bench compares the gateway's performance with a baseline program, the skeleton. The skeleton has the same
-// data path (Raft, Kafka, SM2 and SM4) but no rules, evidence or audit log. The two programs run alternately, each
-// alone and from an empty directory, so that their ratio is meaningful on a machine whose speed varies.
+// Package bench compares the working tree with a release, and computes the capacity that a region needs.
+//
+// The two sides run in turns, each alone and from the same starting point, so that their ratio is meaningful on a
+// machine whose speed varies. Both get signed requests over mutual TLS from the same load generator.
+// docs/performance.md describes the method.
 package bench
 
 import (
@@ -9,138 +11,227 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"gongji/gateway/config"
 	"gongji/testnet/load"
+	"gongji/testnet/topology"
 )
+
+// Release is the git revision of release 0.2.0, for which the targets are defined.
+const Release = "a184ac6"
 
 // Options says what is measured.
 type Options struct {
-	Self     string // this program, which runs the federation
-	Skeleton string // folder of the skeleton's source
+	Against  string // a git revision, or a folder with the gateway's source
 	BasePort int
 	Accounts int           // of payers
-	Runs     int           // of each side; the table has their medians
+	Runs     int           // of each side; the table has their medians; 0: no comparison
 	Window   time.Duration // of one load
-	Long     time.Duration // of a full load on the gateway at the end; 0: none
+	Long     time.Duration // of a full load with production's memory sizes at the end; 0: none
 	// Connect gives the options of a load on the federation in a folder, and what closes its connections.
 	Connect  func(dir string) (load.Options, func(), error)
 	Progress io.Writer
 }
 
-// The loads of one run, in their order.
 const (
-	loadAlone = iota
-	loadPaced
-	loadFew
-	loadFull
-	loadHot // the skeleton has no accounts
+	warmUp      = 2 * time.Second
+	clientsSome = 64
+	clientsFull = 512
+	// The messages in an evidence archive. With production's 50,000, a short load would end before the first archive.
+	archiveMessages     = 2500
+	archiveMessagesLong = 10_000
 )
 
-const warmUp = 2 * time.Second
-
-func listLoads(window time.Duration) []load.Load {
-	loads := []load.Load{
-		loadAlone: {Name: "alone", Clients: 1},
-		loadPaced: {Name: "paced", Clients: 100, Rate: 100},
-		loadFew:   {Name: "few", Clients: 16},
-		loadFull:  {Name: "full", Clients: 1024},
-		loadHot:   {Name: "hot account", Clients: 1024, Hot: true},
-	}
-	for i := range loads {
-		loads[i].WarmUp, loads[i].Window = min(warmUp, window), window
-	}
-	return loads
-}
-
-// Run builds the skeleton and measures both sides. A goal that is missed is no error; books that do not agree are.
+// Run builds and measures both sides. It must run inside the repository. A missed target is not an error, but a
+// payment that is declined or lost is. After an error, the report has what was measured before it.
 func Run(ctx context.Context, o Options) (Report, error) {
+	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
+	if err != nil {
+		return Report{}, fmt.Errorf("bench: run this command inside the repository, with Go installed "+
+			"(请在源码仓库中运行，并安装 Go): %w", err)
+	}
 	dir, err := os.MkdirTemp("", "gongji-bench-")
 	if err != nil {
 		return Report{}, fmt.Errorf("bench: %w", err)
 	}
-	b := benchmark{o, dir}
+	b := benchmark{Options: o, root: strings.TrimSpace(string(root)), dir: dir}
 	report, err := b.measureAll(ctx)
 	return report, errors.Join(err, os.RemoveAll(dir))
 }
 
-// benchmark is one that is under way, with the folder of its programs and data.
+// benchmark is one that is in progress.
 type benchmark struct {
 	Options
 
-	dir string
+	root string // of the repository
+	dir  string // has the programs and their data
 }
 
 func (b *benchmark) dataDir() string { return filepath.Join(b.dir, "data") }
 
+func (b *benchmark) plan() topology.Plan {
+	return topology.Plan{BasePort: b.BasePort, LoadAccounts: b.Accounts}
+}
+
+func (b *benchmark) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(b.Progress, format+"\n", args...) // The results do not depend on the progress messages.
+}
+
 func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
-	if err := b.buildSkeleton(ctx); err != nil {
+	var base side
+	var err error
+	if b.Runs > 0 {
+		b.say("Building %s.", b.Against)
+		if base, err = b.build(ctx, "base", b.Against); err != nil {
+			return Report{}, err
+		}
+	}
+	b.say("Building the working tree.")
+	tree, err := b.build(ctx, "tree", b.root)
+	if err != nil {
 		return Report{}, err
 	}
-	loads := listLoads(b.Window)
-	skeleton, gateway := make([][]load.Report, b.Runs), make([][]load.Report, b.Runs)
-	for i := range b.Runs {
-		_, err := fmt.Fprintf(b.Progress, "Run %d of %d.\n", i+1, b.Runs)
+	report := Report{Machine: describeMachine()}
+	if b.Runs > 0 {
+		report, err = b.compare(ctx, base, tree)
+	}
+	if err == nil && b.Long > 0 {
+		err = b.measureLong(ctx, tree, &report)
+	}
+	return report, err
+}
+
+// compare measures both sides in turns. The order changes in each round, and the working tree runs last, so that its
+// last folder remains for the payment archives.
+func (b *benchmark) compare(ctx context.Context, base, tree side) (Report, error) {
+	sides := [2]side{base, tree}
+	var controls [2]Sample
+	var samples [2][]Sample
+	for i := range sides {
+		b.say("Preparing %s: grants, and a run without payments.", sides[i].name)
+		err := b.prepare(ctx, &sides[i])
 		if err == nil {
-			skeleton[i], err = b.retrySkeleton(ctx, loads[:loadHot])
-		}
-		if err == nil {
-			gateway[i], err = b.measureRun(ctx, loads)
+			controls[i], err = b.measureRun(ctx, sides[i], false)
 		}
 		if err != nil {
 			return Report{}, err
 		}
 	}
-	report := Compare(skeleton, gateway)
-	if b.Long == 0 {
-		return report, nil
+	fixed, err := b.movePayments(ctx, sides[1])
+	if err != nil {
+		return Report{}, err
 	}
-	err := b.measureWear(ctx, &report)
+	for turn := range 2 * b.Runs {
+		i := (turn + b.Runs - 1 - turn/2) % 2
+		b.say("Run %d of %d: %s.", turn/2+1, b.Runs, sides[i].name)
+		s, failed := b.measureRun(ctx, sides[i], true)
+		if failed != nil {
+			return Report{}, failed
+		}
+		s.Upkeep = s.Upkeep.perPayment(controls[i].Upkeep, s.Payments)
+		b.say("  For each of %d payments: %.2f CPU-ms afterward, %.0f bytes of state, %.0f bytes of archives.",
+			s.Payments, s.Upkeep.CPU, s.Upkeep.State, s.Upkeep.Evidence)
+		samples[i] = append(samples[i], s)
+	}
+	report := CompareSamples(b.Against, samples[0], samples[1])
+	b.say("Moving the last run's payments to payment archives.")
+	moved, err := b.movePayments(ctx, sides[1])
+	if err == nil {
+		report.Units.Moved = moved.perPayment(fixed, samples[1][b.Runs-1].Payments)
+	}
 	return report, err
 }
 
-// measureRun measures the loads in their order. The hot account gets a federation of its own, which 16 clients have
-// used before: behind the full load it would pay for the archives and merges that this has left.
-func (b *benchmark) measureRun(ctx context.Context, loads []load.Load) ([]load.Report, error) {
-	first, err := b.measureGateway(ctx, loads[:loadHot])
+// makeFolder lets a side create its data folder, and adds the platform and the benchmark's settings.
+func (b *benchmark) makeFolder(ctx context.Context, s side) error {
+	err := errors.Join(os.RemoveAll(b.dataDir()),
+		runCommand(ctx, s.program, "make", b.dataDir(), strconv.Itoa(b.BasePort), strconv.Itoa(b.Accounts)))
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("bench: %w", err)
 	}
-	second, err := b.measureGateway(ctx, []load.Load{loads[loadFew], loads[loadHot]})
-	slices.Reverse(second) // the payments before it are counted too
-	return append(first, second...), err
+	settings := topology.Settings{"evidence": topology.Settings{"archive_messages": archiveMessages}}
+	if s.production {
+		settings = topology.Settings{
+			"evidence": topology.Settings{"archive_messages": archiveMessagesLong}, "tuning": config.Default().Tuning,
+		}
+	}
+	layout := topology.Layout{Dir: b.dataDir()}
+	return errors.Join(
+		topology.AddPlatform(layout, b.plan(), time.Now()),
+		topology.EditConfigs(layout, b.plan(), func(topology.Node) topology.Settings { return settings }),
+		topology.NewSession(b.plan(), func(string) int { return 0 }).Write(layout.Session()),
+	)
 }
 
-// measureGateway measures loads on a new federation.
-func (b *benchmark) measureGateway(ctx context.Context, loads []load.Load) ([]load.Report, error) {
-	if err := os.RemoveAll(b.dataDir()); err != nil {
-		return nil, fmt.Errorf("bench: %w", err)
+// prepare makes a side's seed folder.
+func (b *benchmark) prepare(ctx context.Context, s *side) error {
+	if err := b.makeFolder(ctx, *s); err != nil {
+		return err
 	}
-	federation, err := b.startFederation(ctx, "session:")
-	if err != nil {
-		return nil, err
-	}
-	defer federation.stop()
-	o, done, err := b.Connect(b.dataDir())
-	if err != nil {
-		return nil, err
-	}
-	defer done()
-	o.Tolerant = true // an overloaded region declines; the table says how often
-	return load.RunSeries(ctx, o, loads)
+	s.seed = s.program + "-seed"
+	err := b.use(ctx, *s, 0, func(f *federation) error {
+		_, err := load.RunSeries(ctx, f.load, nil)
+		return err
+	})
+	return errors.Join(err, os.Rename(b.dataDir(), s.seed))
 }
 
-func (b *benchmark) startFederation(ctx context.Context, ready string) (*server, error) {
-	return startServer(ctx, ready, b.Self, "--quiet", "--data", b.dataDir(), "--base-port", strconv.Itoa(b.BasePort),
-		"--load-accounts", strconv.Itoa(b.Accounts))
+// measureRun runs a side on a copy of its seed. The sample's Upkeep has totals.
+func (b *benchmark) measureRun(ctx context.Context, s side, pay bool) (Sample, error) {
+	var sample Sample
+	if err := errors.Join(os.RemoveAll(b.dataDir()), runCommand(ctx, "cp", "-Rp", s.seed, b.dataDir())); err != nil {
+		return sample, fmt.Errorf("bench: %w", err)
+	}
+	err := b.use(ctx, s, 0, func(f *federation) error {
+		var err error
+		if pay {
+			sample, err = b.drive(ctx, f)
+		}
+		if err == nil {
+			sample.Upkeep.CPU, err = f.measureCPU(ctx, f.expireEvidence)
+		}
+		return err
+	})
+	if err != nil {
+		return sample, err
+	}
+	return sample, b.measureDisk(ctx, &sample.Upkeep)
 }
 
-// measureWear drives a long full load, and then starts the federation again on what that has left.
-func (b *benchmark) measureWear(ctx context.Context, report *Report) error {
-	long, err := b.measureGateway(ctx, listLoads(b.Long)[loadFull:loadHot])
+// drive measures the three loads, and checks that the regions have recorded every payment.
+func (b *benchmark) drive(ctx context.Context, f *federation) (Sample, error) {
+	f.load.GrantsExist = true
+	warm := min(warmUp, b.Window)
+	reports, err := load.RunSeries(ctx, f.load, []load.Load{
+		{Name: "alone", Clients: 1, WarmUp: warm / 2, Window: b.Window / 2},
+		{Name: "usual", Clients: clientsSome, WarmUp: warm, Window: b.Window},
+		{Name: "full", Clients: clientsFull, WarmUp: warm, Window: b.Window},
+	})
+	if err != nil {
+		return Sample{}, err
+	}
+	return Sample{Alone: reports[0], Some: reports[1], Full: reports[2], Payments: int(reports[2].CountedByClients)}, nil
+}
+
+// measureLong drives a long full load with production's memory sizes, and then restarts the federation.
+func (b *benchmark) measureLong(ctx context.Context, s side, report *Report) error {
+	s.production = true
+	if err := b.makeFolder(ctx, s); err != nil {
+		return err
+	}
+	var long []load.Report
+	err := b.use(ctx, s, 0, func(f *federation) error {
+		var err error
+		long, err = load.RunSeries(ctx, f.load, []load.Load{
+			{Name: "long", Clients: clientsFull, WarmUp: warmUp, Window: b.Long},
+		})
+		return err
+	})
 	if len(long) == 0 {
 		return err
 	}
@@ -148,11 +239,9 @@ func (b *benchmark) measureWear(ctx context.Context, report *Report) error {
 		return err
 	}
 	began := time.Now()
-	federation, err := b.startFederation(ctx, "All regions are connected to each other")
-	if err != nil {
-		return err
-	}
-	defer federation.stop()
-	report.addStart(time.Since(began), long[0].Payments)
-	return nil
+	return b.use(ctx, s, 0, func(*federation) error {
+		report.addLimit(fmt.Sprintf("start of nine nodes after %d payments, s", long[0].CountedByClients),
+			time.Since(began).Seconds(), startMax.Seconds())
+		return nil
+	})
 }

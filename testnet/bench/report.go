@@ -1,9 +1,8 @@
 package bench
 
-// This file makes the table of a benchmark: medians, ratios and goals.
+// This file makes the table of a benchmark: medians, ratios and targets.
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -20,12 +19,13 @@ type Report struct {
 	Machine   string        `json:"machine"`
 	Runs      int           `json:"runs"`
 	Rows      []Row         `json:"rows"`
-	Captured  int           `json:"captured"`             // by the gateway, in all windows
+	Captured  int           `json:"captured"`             // by the working tree
 	Failed    int           `json:"failed"`               // declined or unanswered there
 	PerMinute []load.Minute `json:"per_minute,omitempty"` // of the long load
+	Units     *Units        `json:"units,omitempty"`      // nil without the comparison
 }
 
-// Row compares one figure of the gateway with another figure.
+// Row compares one figure of the working tree with another figure.
 type Row struct {
 	Name    string  `json:"name"`
 	Gateway float64 `json:"gateway"`
@@ -36,98 +36,93 @@ type Row struct {
 	Reached bool    `json:"reached"`
 }
 
-// The goals.
+// Sample is one run of one side.
+type Sample struct {
+	Alone, Some, Full load.Report // with 1, 64 and 512 clients
+	Payments          int         // of the whole run
+	Upkeep            Upkeep      // for each payment
+}
+
+// The targets.
 const (
-	goalSkeleton = 1.3
-	goalSteady   = 1.1
-	goalFlat     = 1.02
-	aloneMax     = 20  // ms
-	memoryMax    = 953 // MiB in a GB
-	startMax     = time.Minute
+	goalSome  = 0.65
+	goalFull  = 0.8
+	goalDisk  = 0.6
+	goalWear  = 1.2
+	memoryMax = 953 // MiB in a GB
+	startMax  = time.Minute
 )
 
-// Minutes of the long load.
 const (
-	wearMinutes   = 10 // after which its pace is compared, as at its end
-	memoryMinutes = 5  // in which caches fill
+	nodeCount = 9
+	// productionExtra is the MiB by which production's two memtables and block cache exceed the testnet's.
+	productionExtra = 2*(64-8) + (128 - 8)
 )
 
-// figure is one of the measurements of a load.
-type figure func(*load.Report) float64
+// figure is one of the measurements of a run.
+type figure func(*Sample) float64
 
-func rateOf(r *load.Report) float64   { return r.PaymentsPerSecond }
-func p50Of(r *load.Report) float64    { return r.Latency.P50 }
-func p99Of(r *load.Report) float64    { return r.Latency.P99 }
-func cpuOf(r *load.Report) float64    { return r.CPUPerPayment }
-func memoryOf(r *load.Report) float64 { return r.PeakRSS }
-
-func medianOf(runs [][]load.Report, which int, f figure) float64 {
+func medianOf(runs []Sample, f figure) float64 {
 	values := make([]float64, len(runs))
 	for i := range runs {
-		values[i] = f(&runs[i][which])
+		values[i] = f(&runs[i])
 	}
 	slices.Sort(values)
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
-// Compare makes the table of both sides' runs. Each run has the loads in their order: one client, 100/s, 16 clients,
-// 1,024 clients, and for the gateway one hot account.
-func Compare(skeleton, gateway [][]load.Report) Report {
-	r := Report{
-		Machine: fmt.Sprintf("%d cores, %s/%s, %s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version()),
-		Runs:    len(gateway),
+func describeMachine() string {
+	return fmt.Sprintf("%d cores, %s/%s, %s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
+}
+
+// CompareSamples makes the table of both sides' runs. Each side needs at least one run.
+func CompareSamples(against string, base, tree []Sample) Report {
+	r := Report{Machine: describeMachine(), Runs: len(tree)}
+	for i := range tree {
+		r.Captured += tree[i].Payments
 	}
-	for _, l := range slices.Concat(gateway...) {
-		r.Captured, r.Failed = r.Captured+l.Payments, r.Failed+l.Errors
+	versus := func(name string, goal float64, f figure) Row {
+		return Row{Name: name, Gateway: medianOf(tree, f), Against: against, Base: medianOf(base, f), Goal: goal}
 	}
-	versus := func(name string, which int, f figure, goal float64) Row {
-		return Row{
-			Name: name, Gateway: medianOf(gateway, which, f), Against: "skeleton", Base: medianOf(skeleton, which, f),
-			Goal: goal,
-		}
+	upkeep := versus("  of which after the load, ms", 0, func(s *Sample) float64 { return s.Upkeep.CPU })
+	state := versus("  of which state, bytes", 0, func(s *Sample) float64 { return s.Upkeep.State })
+	archives := versus("  of which archives, bytes", 0, func(s *Sample) float64 { return s.Upkeep.Evidence })
+	memory := versus("512 clients, memory MiB", 0, func(s *Sample) float64 { return s.Full.PeakRSS })
+	r.addCost(versus("64 clients, CPU ms per payment", goalSome,
+		func(s *Sample) float64 { return s.Some.CPUPerPayment + s.Upkeep.CPU }))
+	r.addCost(versus("512 clients, CPU ms per payment", goalFull,
+		func(s *Sample) float64 { return s.Full.CPUPerPayment + s.Upkeep.CPU }))
+	r.addCost(upkeep)
+	r.addCost(versus("one client, p50 ms", 1, func(s *Sample) float64 { return s.Alone.Latency.P50 }))
+	r.addRate(versus("64 clients, payments/s", 0, func(s *Sample) float64 { return s.Some.PaymentsPerSecond }))
+	r.addRate(versus("512 clients, payments/s", 0, func(s *Sample) float64 { return s.Full.PaymentsPerSecond }))
+	r.addCost(versus("disk kept for a payment, bytes", goalDisk, func(s *Sample) float64 { return s.Upkeep.disk() }))
+	r.addCost(state)
+	r.addCost(archives)
+	r.addCost(memory)
+	r.addLimit(memory.Name, memory.Gateway, memoryMax)
+	r.Units = &Units{
+		AloneCPU:   medianOf(tree, func(s *Sample) float64 { return s.Alone.CPUPerPayment }),
+		NodeMemory: memory.Gateway/nodeCount + productionExtra,
+		Kept:       Upkeep{CPU: upkeep.Gateway, State: state.Gateway, Evidence: archives.Gateway},
 	}
-	r.addRate(versus("1,024 clients, payments/s", loadFull, rateOf, goalSkeleton))
-	r.addCost(versus("1,024 clients, CPU ms per payment", loadFull, cpuOf, 0))
-	r.addRate(versus("16 clients, payments/s", loadFew, rateOf, goalSkeleton))
-	r.addCost(versus("fixed rate of 100/s, p50 ms", loadPaced, p50Of, goalSkeleton))
-	r.addCost(versus("fixed rate of 100/s, p99 ms", loadPaced, p99Of, goalSkeleton))
-	r.addCost(versus("one client, p50 ms", loadAlone, p50Of, goalSkeleton))
-	r.addLimit("one client, p50 ms", medianOf(gateway, loadAlone, p50Of), aloneMax)
-	r.addRate(Row{
-		Name: "one hot account, payments/s", Gateway: medianOf(gateway, loadHot, rateOf), Against: "many accounts",
-		Base: medianOf(gateway, loadFull, rateOf), Goal: goalSteady,
-	})
-	r.addLimit("1,024 clients, memory MiB", medianOf(gateway, loadFull, memoryOf), memoryMax)
 	return r
 }
 
-// AddWear adds the rows of a long load.
+// AddWear adds the rows of a long load with production's memory sizes.
 func (r *Report) AddWear(long *load.Report) {
 	minutes := long.PerMinute
-	r.PerMinute, r.Captured, r.Failed = minutes, r.Captured+long.Payments, r.Failed+long.Errors
-	for _, n := range slices.Compact([]int{min(wearMinutes, len(minutes)), len(minutes)}) {
-		if n > 1 {
-			r.addRate(Row{
-				Name: fmt.Sprintf("minute %d of full load, payments/s", n), Gateway: minutes[n-1].PaymentsPerSecond,
-				Against: "first minute", Base: minutes[0].PaymentsPerSecond, Goal: goalSteady,
-			})
-		}
-	}
-	r.addLimit("soak test, peak memory MiB", long.PeakRSS, memoryMax)
-	if len(minutes) >= 2*memoryMinutes {
+	r.PerMinute, r.Captured, r.Failed = minutes, r.Captured+int(long.CountedByClients), r.Failed+long.Errors
+	if n := len(minutes); n > 1 {
 		r.addCost(Row{
-			Name: "peak memory in the last five minutes, MiB", Gateway: findMostMemory(minutes[len(minutes)-memoryMinutes:]),
-			Against: "first five minutes", Base: findMostMemory(minutes[:memoryMinutes]), Goal: goalFlat,
+			Name: fmt.Sprintf("minute %d of full load, CPU ms per payment", n), Gateway: minutes[n-1].CPUPerPayment,
+			Against: "first minute", Base: minutes[0].CPUPerPayment, Goal: goalWear,
 		})
 	}
-}
-
-func findMostMemory(minutes []load.Minute) float64 {
-	return slices.MaxFunc(minutes, func(a, b load.Minute) int { return cmp.Compare(a.RSS, b.RSS) }).RSS
-}
-
-func (r *Report) addStart(took time.Duration, payments int) {
-	r.addLimit(fmt.Sprintf("start of nine nodes after %d payments, s", payments), took.Seconds(), startMax.Seconds())
+	r.addCost(Row{Name: "long load with production's sizes, memory MiB", Gateway: long.PeakRSS})
+	if r.Units != nil {
+		r.Units.NodeMemory = max(r.Units.NodeMemory, long.PeakRSS/nodeCount)
+	}
 }
 
 func (r *Report) addLimit(name string, value, limit float64) {
@@ -145,27 +140,48 @@ func (r *Report) addRow(row Row, ratio float64) {
 	r.Rows = append(r.Rows, row)
 }
 
-// Print writes the table in Markdown.
+// Print writes the tables in Markdown.
 func (r *Report) Print(w io.Writer) error {
+	heading := fmt.Sprintf("Medians of %d runs", r.Runs)
+	if r.Runs == 0 {
+		heading = "One long run"
+	}
 	lines := []string{
-		fmt.Sprintf("Medians of %d runs on %s. A ratio above 1 means that the gateway's result is worse.\n",
-			r.Runs, r.Machine),
+		heading + " on " + r.Machine + ". A ratio above 1 means that the working tree's result is worse.",
+		"CPU time is that of nine nodes and the broker, without the clients.\n",
 		"| load | gateway | against | ratio | goal |", "| --- | ---: | --- | ---: | --- |",
 	}
 	for _, row := range r.Rows {
-		goal := ""
-		if row.Reached {
-			goal = fmt.Sprintf("%g, reached", row.Goal)
-		} else if row.Goal > 0 {
-			goal = fmt.Sprintf("%g, missed", row.Goal)
-		}
-		lines = append(lines, fmt.Sprintf("| %s | %s | %s: %s | %.2f | %s |",
-			row.Name, formatFigure(row.Gateway), row.Against, formatFigure(row.Base), row.Ratio, goal))
+		lines = append(lines, row.format())
+	}
+	if len(r.PerMinute) > 0 {
+		lines = append(lines, "", "| minute | CPU ms per payment | payments/s | memory MiB |",
+			"| ---: | ---: | ---: | ---: |")
+	}
+	for i, m := range r.PerMinute {
+		lines = append(lines, fmt.Sprintf("| %d | %.2f | %.0f | %.0f |", i+1, m.CPUPerPayment, m.PaymentsPerSecond, m.RSS))
+	}
+	if r.Units != nil {
+		lines = append(lines, r.Units.lines()...)
 	}
 	lines = append(lines, fmt.Sprintf("\n%d payments were captured, and %d were declined or got no response.",
 		r.Captured, r.Failed))
 	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
 	return err
+}
+
+func (row Row) format() string {
+	if row.Against == "" {
+		return fmt.Sprintf("| %s | %s | | | |", row.Name, formatFigure(row.Gateway))
+	}
+	goal := ""
+	if row.Reached {
+		goal = fmt.Sprintf("%g, reached", row.Goal)
+	} else if row.Goal > 0 {
+		goal = fmt.Sprintf("%g, missed", row.Goal)
+	}
+	return fmt.Sprintf("| %s | %s | %s: %s | %.2f | %s |",
+		row.Name, formatFigure(row.Gateway), row.Against, formatFigure(row.Base), row.Ratio, goal)
 }
 
 func formatFigure(v float64) string {

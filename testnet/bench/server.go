@@ -1,61 +1,141 @@
 package bench
 
-// This file runs the side that is being measured as a process of its own.
+// This file builds one side of the benchmark, and runs it as a separate process.
 
 import (
 	"bufio"
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"gongji/testnet/load"
+	"gongji/testnet/poll"
 	"gongji/testnet/runner"
+	"gongji/testnet/topology"
 )
 
 const (
-	startWait = 5 * time.Minute
-	stopWait  = 30 * time.Second // then it is killed
+	waitMax = 5 * time.Minute // for a start, a stop, or the work that follows a step of the clock
+	// productionHeap is the soft limit of Go's heap with production's sizes, which leaves room for nine nodes.
+	productionHeap = 2 << 30
 )
 
-// server is a process that has said that it is ready.
-type server struct {
-	pid      int
-	greeting string // what stood behind the words by which it said so
-	stop     func() // returns when it has ended
+// side is one of the two programs that are compared.
+type side struct {
+	name, program string
+	seed          string // a folder with the grants and no payments, from which each run starts
+	production    bool   // The nodes have production's memory sizes.
 }
 
-// startServer starts a program and waits for a line that begins with ready.
-func startServer(ctx context.Context, ready, program string, args ...string) (*server, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer time.AfterFunc(startWait, cancel).Stop()
-	cmd := exec.CommandContext(ctx, program, args...) //nolint:gosec // this program, or one that it has built
-	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, stopWait
-	// The skeleton gets what the testnet sets for itself.
-	cmd.Env = append(os.Environ(), "GOGC=400", fmt.Sprint("GOMAXPROCS=", runner.CountThreads()))
-	out, err := cmd.StdoutPipe()
-	if cmd.Stderr = cmd.Stdout; err == nil {
-		err = cmd.Start()
+// build compiles the program of a side. source is a folder with the gateway's source, or a git revision.
+func (b *benchmark) build(ctx context.Context, name, source string) (side, error) {
+	s := side{name: name, program: filepath.Join(b.dir, name)}
+	main := filepath.Join(b.root, "testnet", "bench", "testdata", "federation", "main.go")
+	args := []string{"bash", filepath.Join(b.root, ".ci", "releases", "build"), source, s.program, main}
+	if _, err := os.Stat(filepath.Join(source, "go.mod")); err == nil {
+		args = []string{"go", "build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", s.program, main}
 	}
+	if err := runCommand(ctx, args...); err != nil {
+		return s, fmt.Errorf("bench: failed to build %s; --against needs a source folder or a revision in the git "+
+			"history, so try git fetch --unshallow (构建失败：--against 应为源码目录或 git 历史中的版本): %w", source, err)
+	}
+	return s, nil
+}
+
+func runCommand(ctx context.Context, args ...string) error {
+	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput() //nolint:gosec // The user chose the source.
 	if err != nil {
-		cancel()
-		return nil, fmt.Errorf("bench: %w", err)
+		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 	}
-	s := &server{pid: cmd.Process.Pid, stop: func() {
-		cancel()
-		_ = cmd.Wait() // it was interrupted
-	}}
-	last := ""
-	for lines := bufio.NewScanner(out); lines.Scan(); last = lines.Text() {
-		if rest, found := strings.CutPrefix(lines.Text(), ready); found {
-			s.greeting = strings.TrimSpace(rest)
-			go func() { _, _ = io.Copy(io.Discard, out) }() // ends when Wait closes the pipe
-			return s, nil
+	return nil
+}
+
+// federation is the running process of a side.
+type federation struct {
+	load   load.Options
+	nodes  []topology.Node
+	ahead  time.Duration // of its clock
+	input  io.WriteCloser
+	output *bufio.Scanner
+}
+
+// use starts a side on the data folder, calls work, and stops the side.
+func (b *benchmark) use(ctx context.Context, s side, ahead time.Duration, work func(*federation) error) error {
+	heap := runner.HeapLimit
+	if s.production {
+		heap = productionHeap
+	}
+	running, kill := context.WithCancel(ctx)
+	defer kill()
+	//nolint:gosec // The benchmark has built this program.
+	cmd := exec.CommandContext(running, s.program, "run", b.dataDir(), ahead.String(), strconv.Itoa(heap))
+	var said strings.Builder
+	cmd.Stderr = &said
+	input, inputErr := cmd.StdinPipe()
+	output, outputErr := cmd.StdoutPipe()
+	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
+		return fmt.Errorf("bench: %w", err)
+	}
+	f := &federation{nodes: b.plan().Nodes(), ahead: ahead, input: input, output: bufio.NewScanner(output)}
+	limit := time.AfterFunc(waitMax, kill)
+	err := f.awaitReady(ctx)
+	limit.Stop()
+	if err == nil {
+		var done func()
+		if f.load, done, err = b.Connect(b.dataDir()); err == nil {
+			err = work(f)
+			done()
 		}
 	}
-	s.stop()
-	return nil, fmt.Errorf("bench: %s did not become ready; if its ports are in use, choose others with --base-port "+
-		"(程序未能就绪；如端口被占用，请用 --base-port 另选): %s", program, last)
+	defer time.AfterFunc(waitMax, kill).Stop()
+	if err = errors.Join(err, input.Close(), cmd.Wait()); err != nil {
+		return fmt.Errorf("bench: %s: %w\n%s", s.name, err, &said)
+	}
+	return nil
+}
+
+func (f *federation) awaitReady(ctx context.Context) error {
+	if _, err := f.advance(0); err != nil {
+		return fmt.Errorf("the federation did not start; if its ports are in use, choose others with --base-port "+
+			"(联盟未能启动；如端口被占用，请用 --base-port 另选): %w", err)
+	}
+	return await(ctx, "the regions to connect", func() (bool, error) {
+		deaf := slices.DeleteFunc(slices.Clone(f.nodes), func(n topology.Node) bool { return runner.HearsAll(ctx, n) })
+		return len(f.nodes)-len(deaf) >= len(topology.Regions()), nil // Only leaders hear other regions.
+	})
+}
+
+// advance moves the federation's clock forward, and returns the number of log entries that its nodes have applied.
+func (f *federation) advance(step time.Duration) (int, error) {
+	f.ahead += step
+	if _, err := fmt.Fprintln(f.input, step); err != nil {
+		return 0, err
+	}
+	if !f.output.Scan() {
+		return 0, io.ErrUnexpectedEOF
+	}
+	return strconv.Atoi(f.output.Text())
+}
+
+// await polls until done returns true or an error.
+func await(ctx context.Context, what string, done func() (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, waitMax)
+	defer cancel()
+	for {
+		if ok, err := done(); ok || err != nil {
+			return err
+		}
+		if !poll.Pause(ctx, time.Second/2) {
+			return fmt.Errorf("stopped waiting for %s (等待中止): %w", what, ctx.Err())
+		}
+	}
 }

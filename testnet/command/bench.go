@@ -1,6 +1,6 @@
 package command
 
-// This file has the command that measures the gateway against its skeleton, or with many peers.
+// This file has the command that measures the gateway against a release, or with many peers.
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"gongji/testnet/bench"
@@ -19,16 +20,16 @@ import (
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
-	Against string `help:"Source folder of the skeleton." default:"testnet/bench/testdata/skeleton" placeholder:"DIR"`
+	Against string `help:"Git revision or source folder to compare with." default:"a184ac6" placeholder:"REV|DIR"`
 
-	Runs         int           `help:"Number of runs of each side, alternating." default:"3"`
+	Runs         int           `help:"Number of runs of each side, alternating. 0: only --long." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`
-	Long         time.Duration `help:"Duration of the last full load (1 GB of disk per minute). 0: skip it." default:"10m"`
+	Long         time.Duration `help:"Duration of a last full load with production's memory sizes. 0: none." default:"0"`
 	BasePort     int           `help:"First port." default:"19000"`
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
 
-	Peers      int           `help:"Measure one region with N light peers, instead of the skeleton." placeholder:"N"`
+	Peers      int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
 	Phase      time.Duration `help:"With --peers: duration of each load." default:"20s"`
 	Profiles   string        `help:"With --peers: save profiles of the idle leader here." type:"path" placeholder:"DIR"`
@@ -36,9 +37,10 @@ type benchCommand struct {
 
 // Run prints the table and its JSON, also what there is of them after a failure.
 func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
-	if b.Runs < 1 || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
+	if b.Runs < 0 || b.Runs == 0 && b.Long == 0 || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
 		b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour) {
-		return fmt.Errorf("%w: out of range (超出范围): --runs 1 to 99, --window 1s to 1m, --long 0 or 2m to 1h", ErrUsage)
+		return fmt.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long), --window 1s to 1m, "+
+			"--long 0 or 2m to 1h", ErrUsage)
 	}
 	if err := (topology.Plan{BasePort: b.BasePort, LoadAccounts: b.LoadAccounts}).Validate(); err != nil {
 		return fmt.Errorf("%w: %w", ErrUsage, err)
@@ -50,8 +52,11 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if b.Peers != 0 || b.PairTopics || b.Profiles != "" {
 		return b.runWithPeers(ctx, s, self)
 	}
+	if filepath.Base(b.Against) == "skeleton" { // Release 0.2.0 compared with this folder, which no longer exists.
+		b.Against = bench.Release
+	}
 	report, err := bench.Run(ctx, bench.Options{
-		Self: self, Skeleton: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
+		Against: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
 		Long: b.Long, Progress: s.err,
 		Connect: func(dir string) (load.Options, func(), error) { return loadOptions(dir, s) },
 	})

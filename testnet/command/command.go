@@ -38,7 +38,7 @@ testnet broker --data kafka-data --port 19092
 testnet check --data .testnet
 testnet books --data .testnet
 testnet load --rate 200 --duration 1m --report load.json
-testnet bench --runs 3 --long 0
+testnet bench --runs 3 --long 30m
 testnet bench --peers 399
 testnet chaos --faults all --report faults.json
 testnet sites --rounds 1
@@ -61,7 +61,7 @@ type commandLine struct {
 	Books booksCommand `cmd:"" group:"check" help:"Print the account balances that the core systems report, as JSON."`
 
 	Load  loadCommand  `cmd:"" group:"measure" help:"Send two-phase payments between the regions, and report throughput."`
-	Bench benchCommand `cmd:"" group:"measure" help:"Compare a federation with a skeleton, or measure many peers."`
+	Bench benchCommand `cmd:"" group:"measure" help:"Compare this version with a release, or measure many peers."`
 	Chaos chaosCommand `cmd:"" group:"measure" help:"Send payments while injecting faults or running a hostile member."`
 	Sites sitesCommand `cmd:"" group:"measure" help:"Measure the cost of the distance between a region's sites."`
 

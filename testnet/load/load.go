@@ -64,6 +64,7 @@ type Options struct {
 	Duration     time.Duration   // of the measured window
 	Sweep        bool            // afterwards also 1, 16, 128 and 512 clients, 100/s by the clock, and one busy account
 	Tolerant     bool            // payments may fail; the books must agree, and have every captured one
+	GrantsExist  bool            // RunSeries makes no grants, because an earlier run has made them
 	OnGrantsMade func()          // called when the grants are made; may be nil
 	Probe        Probe           // reads CPU time and other figures of the nodes; nil: none
 	Books        check.Federation

@@ -18,7 +18,7 @@ type Load struct {
 }
 
 // RunSeries makes the grants, measures each load, and checks the books. It takes no profile and few samples, since
-// both slow the nodes. Errors: as Run.
+// both slow the nodes. CountedByClients in each report includes the loads before it. Errors: as Run.
 func RunSeries(ctx context.Context, o Options, loads []Load) ([]Report, error) {
 	if len(o.Pairs) < 2 {
 		return nil, ErrOptions
@@ -28,8 +28,10 @@ func RunSeries(ctx context.Context, o Options, loads []Load) ([]Report, error) {
 		return nil, err
 	}
 	d.undisturbed = true
-	if err = d.makeGrants(ctx); err != nil {
-		return nil, err
+	if !o.GrantsExist {
+		if err = d.makeGrants(ctx); err != nil {
+			return nil, err
+		}
 	}
 	reports := make([]Report, len(loads))
 	for i, l := range loads {
@@ -42,6 +44,7 @@ func RunSeries(ctx context.Context, o Options, loads []Load) ([]Report, error) {
 			return nil, err
 		}
 		reports[i].setMain(r)
+		reports[i].CountedByClients = d.captured.Load()
 	}
 	return reports, d.checkBooks(ctx, &Report{})
 }

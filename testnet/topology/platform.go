@@ -150,7 +150,9 @@ func PlatformOptions(l Layout) (client.Options, error) {
 	}
 	dialer := tls.Dialer{
 		NetDialer: &net.Dialer{Timeout: connectMax},
-		Config:    &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13},
+		Config: &tls.Config{
+			Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13,
+		},
 	}
 	dialer.Config.RootCAs.AppendCertsFromPEM(ca)
 	transport := &http.Transport{
