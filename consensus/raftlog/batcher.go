@@ -238,7 +238,7 @@ func (b *batcher) proposePack() {
 	// raft takes entries in the order of these calls; its channel is buffered for more
 	// entries than there are slots, so the call does not wait.
 	began := time.Now()
-	b.spacing.lastEntry = began
+	b.spacing.recordEntry(began, len(taken))
 	future := b.raft.Apply(encodePack(first, commands), b.timeout)
 	b.entries.Go(func() {
 		results, err := awaitEntry(future, len(taken))

@@ -10,27 +10,40 @@ import (
 )
 
 const (
-	// spacingFactor: entries are so many times as far apart as one takes, which is little where there is time to spare;
-	// and at most so many times the linger.
+	// spacingFactor is the ratio of the spacing to the time that one entry takes. That time is short while processors
+	// and disks have spare capacity, and it grows when they are saturated.
 	spacingFactor = 3
-	entryTimeSpan = 8 // entries over which that time is averaged
+	// lingersPerCommand limits the spacing by the size of recent entries, so that it exceeds spacingFactor times the
+	// linger only while waiting collects many commands. With the default linger, this takes 250 commands a second.
+	lingersPerCommand = 2
+	// spacingMax limits the latency that the spacing adds to a command.
+	spacingMax = 32 * time.Millisecond
+	// averageSpan is the number of entries over which their time and size are averaged.
+	averageSpan = 8
 )
 
 // entrySpacing is what the batcher knows of its entries' pace.
 type entrySpacing struct {
 	expectsCommands func() bool  // may be nil
 	lastEntry       time.Time    // only the goroutine that proposes uses it
+	commands        float64      // in an average entry; only the goroutine that proposes uses it
 	entryTime       atomic.Int64 // nanoseconds from proposal to answer
 }
 
+func (s *entrySpacing) recordEntry(proposed time.Time, commands int) {
+	s.lastEntry = proposed
+	s.commands += (float64(commands) - s.commands) / averageSpan
+}
+
 func (s *entrySpacing) recordEntryTime(took time.Duration) {
-	s.entryTime.Add((int64(took) - s.entryTime.Load()) / entryTimeSpan)
+	s.entryTime.Add((int64(took) - s.entryTime.Load()) / averageSpan)
 }
 
 // awaitSpacing waits until the next entry is due or its pack is full, if more commands are expected.
 func (b *batcher) awaitSpacing(ctx context.Context) {
 	s := &b.spacing
-	wait := spacingFactor*min(time.Duration(s.entryTime.Load()), b.linger) - time.Since(s.lastEntry)
+	limit := time.Duration(max(spacingFactor, lingersPerCommand*s.commands) * float64(b.linger))
+	wait := min(spacingFactor*time.Duration(s.entryTime.Load()), limit, spacingMax) - time.Since(s.lastEntry)
 	clearSignal(b.packFull)
 	if wait <= 0 || s.expectsCommands == nil || !s.expectsCommands() || b.isPackFull() {
 		return

@@ -9,7 +9,7 @@
 // The main files, by feature:
 //
 //   - Peers and their routes: peer.go, worker.go, greeting.go.
-//   - Messages: send.go, receive.go, intake.go, protocol.go, budget.go.
+//   - Messages: send.go, pace.go, receive.go, intake.go, protocol.go, budget.go.
 //   - The inbox: inbox.go, inboxstate.go.
 //   - Recovery after a restore: recovery.go, linkrecovery.go, leftovers.go, inboxscan.go.
 //   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.
@@ -111,6 +111,7 @@ type term struct {
 	spawn       func(run func(context.Context) error) bool // starts a goroutine, unless the term has ended
 	inbox       inbox
 	presence    presence
+	entries     entryClock
 	ended       <-chan struct{}
 	peers       map[federation.Region]*peer
 	callQueue   chan string
@@ -232,6 +233,7 @@ func (s *Exchange) Notify(e ledger.Effects) {
 		return
 	}
 	t.applied.Store(true)
+	t.entries.advance()
 	t.changes.Add(int64(len(e.Payments)))
 	for _, r := range e.Peers {
 		if p := t.peer(r); p != nil {

@@ -79,7 +79,8 @@ func (s *Exchange) Ask(
 func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, c <-chan Answer) (Answer, error) {
 	since := t.presence.noteTime(t.s.Now())
 	for {
-		p.queueMessage(m) // if the queue is full, it is tried again below
+		p.queries.push(*m, 0) // if the queue is full, it is tried again below
+		p.sender.wake()
 		select {
 		case a := <-c:
 			return a, nil

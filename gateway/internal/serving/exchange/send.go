@@ -31,6 +31,9 @@ type senderState struct {
 	window   uint64    // after a resend, how many messages may be unacked; 0: any number
 	failure  failureLog
 
+	entry uint64        // term.entries at the last parcel
+	pause time.Duration // see pauseQueries
+
 	traced federation.Ack // the last message that has its span
 }
 
@@ -56,12 +59,6 @@ func (t *term) sendParcels(ctx context.Context, p *peer) error {
 	}
 }
 
-// queueMessage queues a query or an answer for the next parcel, and reports false if the queue is full.
-func (p *peer) queueMessage(m *federation.Message) bool {
-	defer p.sender.wake()
-	return p.queries.push(*m, 0)
-}
-
 // scheduleAck has the sender send an ack soon.
 func (t *term) scheduleAck(p *peer) {
 	p.mu.Lock()
@@ -75,8 +72,8 @@ func (t *term) scheduleAck(p *peer) {
 	}
 }
 
-// sendDelay is how long the sender waits if nothing wakes it: until a resend, a heartbeat or an ack is due. It is 0 if
-// none is.
+// sendDelay is how long the sender waits if nothing wakes it: until a resend, a heartbeat, an ack or a query is due. It
+// is 0 if none is.
 func (t *term) sendDelay(p *peer) time.Duration {
 	now, wait := t.s.Now(), time.Duration(0)
 	dueIn := func(d time.Duration) {
@@ -95,6 +92,9 @@ func (t *term) sendDelay(p *peer) time.Duration {
 			dueIn(left)
 		}
 	}
+	if p.sending.pause > 0 {
+		dueIn(p.sending.pause)
+	}
 	if !p.ackBy.IsZero() {
 		dueIn(min(p.ackBy.Sub(now), t.s.Timing.AckDelay))
 	}
@@ -107,20 +107,26 @@ func (t *term) sendParcel(ctx context.Context, p *peer, l *senderState) (bool, e
 	p.mu.Lock()
 	ackBy := p.ackBy // an ack that is scheduled after the link has been read needs another parcel
 	p.ackBy = time.Time{}
-	beat := t.sendsOnLane(p, now) && now.Sub(p.lastParcel) >= t.s.Timing.Heartbeat
+	sinceParcel := now.Sub(p.lastParcel)
+	due := t.sendsOnLane(p, now) && sinceParcel >= t.s.Timing.Heartbeat || !ackBy.IsZero() && !now.Before(ackBy)
 	p.mu.Unlock()
+	entry := t.entries.read()
+	l.pause = 0
 	g, err := t.gatherOutbox(p, now, l)
 	if err != nil {
 		return false, err
 	}
-	// Queries and answers go first, since somebody is waiting for them.
-	messages := p.queries.take(federation.ParcelMessagesMax/2, 1)
-	more := g.more || len(messages) == federation.ParcelMessagesMax/2
-	messages = append(messages, g.messages...)
-	if len(messages) == 0 && !beat && (ackBy.IsZero() || now.Before(ackBy)) {
-		p.deferAck(ackBy)
-		return false, nil
+	if len(g.messages) == 0 && !due {
+		queued := p.queries.size()
+		if l.pause = t.pauseQueries(p, queued, sinceParcel); queued == 0 || l.pause > 0 {
+			p.deferAck(ackBy)
+			return false, nil
+		}
 	}
+	// Queries and answers go first, since somebody is waiting for them.
+	messages := p.queries.take(parcelQueriesMax, 1)
+	more := g.more || len(messages) == parcelQueriesMax
+	messages = append(messages, g.messages...)
 	if n := federation.Fits(messages); n < len(messages) {
 		// Numbered messages are found again in the outbox; queries that do not fit are asked again.
 		messages, more = messages[:n], true
@@ -134,7 +140,7 @@ func (t *term) sendParcel(ctx context.Context, p *peer, l *senderState) (bool, e
 	t.recordSent(p, l, &g, messages, now)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lastParcel = now
+	p.lastParcel, l.entry = now, entry
 	for i := range messages {
 		if messages[i].Class == federation.Numbered {
 			p.lastSent = max(p.lastSent, messages[i].Number)

@@ -73,6 +73,7 @@ func (t *term) startAnswers(ctx context.Context, p *peer, queries ...peerQuery) 
 				t.sendAnswer(within, p, q.message, q.ask)
 			}
 		}
+		p.sender.wake() // only now, so that the answers share one parcel and one signature
 		return nil
 	})
 }
@@ -89,8 +90,8 @@ func takeSlots(first, second chan struct{}) bool {
 	return true
 }
 
-// sendAnswer makes the answer to a query and queues it for the next parcel. If that fails, nothing is sent: the peer
-// asks again, or gives up.
+// sendAnswer makes the answer to a query and queues it. The caller wakes the sender. If that fails, nothing is sent,
+// and the peer asks again or gives up.
 func (t *term) sendAnswer(ctx context.Context, p *peer, m *federation.Message, ask *wirepb.Body) {
 	began := t.s.Now()
 	body, who, err := t.answerPeer(ctx, p.region, ask, m)
@@ -111,7 +112,7 @@ func (t *term) sendAnswer(ctx context.Context, p *peer, m *federation.Message, a
 	if who != nil {
 		t.s.addPerson(&a, *who)
 	}
-	if !p.queueMessage(&a) {
+	if !p.queries.push(a, 0) {
 		t.s.Metrics.countDroppedQuery(p.region)
 	}
 }

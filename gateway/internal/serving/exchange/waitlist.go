@@ -40,10 +40,12 @@ func (w *waitList) wakeWaiters(ids []string) {
 const busyWaiters = 3
 
 // IsBusy reports whether several requests wait for answers, each of which will bring a command to the log.
-func (s *Exchange) IsBusy() bool {
-	s.waiters.mu.Lock()
-	defer s.waiters.mu.Unlock()
-	return s.waiters.count >= busyWaiters
+func (s *Exchange) IsBusy() bool { return s.waiters.size() >= busyWaiters }
+
+func (w *waitList) size() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.count
 }
 
 func (w *waitList) wakeAll() {

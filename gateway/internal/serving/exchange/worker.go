@@ -86,6 +86,12 @@ func (q *queue[T]) push(item T, size int) bool {
 	return true
 }
 
+func (q *queue[T]) size() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.items)
+}
+
 // pushWaiting is like push, but waits for room until ctx ends.
 func (q *queue[T]) pushWaiting(ctx context.Context, item T, size int) bool {
 	for !q.push(item, size) {
