@@ -66,9 +66,11 @@ func ReadState[T any](
 ) (T, error) {
 	var found T
 	err := Read(ctx, log, func(r consensus.Reader) error {
-		var err error
-		found, err = find(l.View(r))
-		return err
+		return l.ReadWithArchives(r, func(v ledger.View) error {
+			var err error
+			found, err = find(v)
+			return err
+		})
 	})
 	return found, err
 }

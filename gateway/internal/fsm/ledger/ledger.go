@@ -46,6 +46,8 @@ type Config struct {
 	// Notify gets, on every node, what the entries applied since the last call have changed. It must not block. It may be
 	// nil.
 	Notify func(Effects)
+	// Archives has the payments that have left the state. Only queries read it. It may be nil.
+	Archives ArchiveSource
 }
 
 // Effects are what applied entries have changed, for those parts of a node that act on it.

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -71,6 +72,9 @@ func checkOutcome(o state.Outcome, err error) error {
 func documentOf(err error) any {
 	if r, ok := errors.AsType[refusalError](err); ok {
 		return r.document
+	}
+	if r, _ := code.AsRefusal(err); ledger.IsArchiveError(err) {
+		return problemOf(r.Code, r.Detail, r.DetailZH)
 	}
 	if errors.Is(err, consensus.ErrUnknown) {
 		return problemOf(code.Timeout, "", "")

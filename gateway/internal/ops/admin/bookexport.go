@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"gongji/adapters"
-	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
@@ -55,8 +54,8 @@ func (s *Server) exportBook(
 			"from 和 to 须为日期 YYYY-MM-DD。")
 	}
 	e := &bookExport{s: s, from: from, to: to}
-	err := s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
-		e.v = s.Ledger.View(r)
+	err := s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View) error {
+		e.v = v
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
 		var failed error

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"slices"
 
-	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
@@ -95,11 +94,11 @@ func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	err = s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
+	err = s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View) error {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
-		rows, net, failed := clearing.WriteMovements(ctx, w, s.Ledger.View(r), statement, peer)
-		if begun = true; failed == nil {
+		rows, net, failed := clearing.WriteMovements(ctx, w, v, statement, peer)
+		if begun, failed = true, cmp.Or(v.TakeArchiveError(), failed); failed == nil {
 			w.Header().Set(exportSummary, fmt.Sprintf("rows %d, sum %s", rows, net))
 		}
 		return failed

@@ -65,6 +65,9 @@ func (s *Server) refuseEvidence(ctx context.Context, err error) error {
 	if refused, ok := errors.AsType[*api.Error](err); ok {
 		return refuse(refused.Code)
 	}
+	if ledger.IsArchiveError(err) {
+		return err
+	}
 	s.Logger.LogAttrs(ctx, slog.LevelError, "failed to read evidence", slog.String("error", err.Error()))
 	return refuse(code.NoLeader)
 }

@@ -123,7 +123,7 @@ func (s *Server) HTTPServer() *http.Server {
 
 // readState reads the region's newest state.
 func (s *Server) readState(ctx context.Context, read func(ledger.View) error) error {
-	return s.Log.Read(ctx, func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
+	return s.Log.Read(ctx, func(r consensus.Reader) error { return s.Ledger.ReadWithArchives(r, read) })
 }
 
 // exportView calls write with the region's newest state and a limit of time. The limit counts for the client too: one
@@ -138,6 +138,15 @@ func (s *Server) exportView(
 	ctx, cancel := context.WithTimeout(q.Context(), limit)
 	defer cancel()
 	return s.Log.Read(ctx, func(r consensus.Reader) error { return write(ctx, r) })
+}
+
+// exportWithArchives is exportView for exports that also read payment archives.
+func (s *Server) exportWithArchives(
+	w http.ResponseWriter, q *http.Request, write func(context.Context, ledger.View) error,
+) error {
+	return s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
+		return s.Ledger.ReadWithArchives(r, func(v ledger.View) error { return write(ctx, v) })
+	})
 }
 
 // servicePaths are the paths that load balancers and monitoring ask for. The operators' listener serves them too,

@@ -69,6 +69,9 @@ func (t *term) answerSearch(ctx context.Context, from string, ask *wirepb.Search
 		f := search.Finder{View: v, Vault: t.s.Vault, Self: string(t.s.Self), Asker: from, Now: t.s.Now(), Ask: ask}
 		return f.Find(soon)
 	})
+	if ledger.IsArchiveError(err) {
+		found, err = &wirepb.Found{Incomplete: true}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
@@ -46,9 +45,9 @@ func (t *term) answerStatement(
 	var lines []ledger.StatementLine
 	var next string
 	err = t.s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
-		return t.s.Log.Read(ctx, func(r consensus.Reader) error {
+		return t.s.readState(ctx, func(v ledger.View) error {
 			var failed error
-			lines, next, failed = t.s.Ledger.View(r).StatementForBeneficiary(tokens, string(from), ask.GetGrants(),
+			lines, next, failed = v.StatementForBeneficiary(tokens, string(from), ask.GetGrants(),
 				ledger.StatementQuery{
 					From: first, To: last, After: ask.GetAfter(), Limit: limit,
 				})

@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
@@ -114,8 +113,7 @@ func (t *term) answerRows(
 ) (*wirepb.StatementAnswer, error) {
 	answer := new(wirepb.StatementAnswer)
 	err := t.s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
-		return t.s.Log.Read(ctx, func(r consensus.Reader) error {
-			v := t.s.Ledger.View(r)
+		return t.s.readState(ctx, func(v ledger.View) error {
 			accounts, failed := v.AccountsForBeneficiary(tokens, string(from), grants)
 			if failed == nil {
 				answer.Rows, failed = RowReader{View: v}.Read(accounts, q)

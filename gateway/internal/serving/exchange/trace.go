@@ -249,6 +249,9 @@ func (t *term) peerTrace(ctx context.Context, from federation.Region, q *wirepb.
 		out.More = len(source.MissingArchives()) > 0
 		return errors.Join(failed, source.Close())
 	})
+	if ledger.IsArchiveError(err) {
+		return &wirepb.TraceAnswer{More: true}, nil // the peer lists this region as missing
+	}
 	if len(out.GetEvents()) > traceMax {
 		out.Events, out.More = out.Events[:traceMax], true
 	}

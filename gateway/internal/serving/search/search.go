@@ -111,6 +111,8 @@ type Finder struct {
 	ids   map[string]bool
 	spent int
 	err   error
+	// skipped is the error of a payment archive that a scan has passed over.
+	skipped error
 }
 
 // Find returns the newest payments that match. If ctx ends, it returns those so far as incomplete.
@@ -135,7 +137,10 @@ func (f *Finder) Find(ctx context.Context) (*wirepb.Found, error) {
 		f.scanBack(ctx, []string{f.Ask.GetInstitution()}, true)
 	}
 	ids := SortIDs(slices.Collect(maps.Keys(f.ids)))
-	out := &wirepb.Found{More: len(ids) > FoundMax, Incomplete: f.spent >= scanMax}
+	if len(ids) == 0 {
+		f.keepError(f.skipped)
+	}
+	out := &wirepb.Found{More: len(ids) > FoundMax, Incomplete: f.spent >= scanMax || f.skipped != nil}
 	for _, id := range ids[:min(len(ids), FoundMax)] {
 		f.addFacts(out, id)
 	}
@@ -175,6 +180,7 @@ func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
 	if day, err := date.Parse(f.Ask.GetDay()); err == nil {
 		first, end = day.Start().Add(-time.Minute), day.AddDays(1).Start() // an id is made before its payment
 	}
+	f.keepError(f.View.TakeArchiveError())
 	hits := map[string]bool{}
 	for span := time.Minute; end.After(first) && len(hits) <= FoundMax && f.spent < scanMax; span *= 2 {
 		begin := end.Add(-min(span, end.Sub(first)))
@@ -184,6 +190,7 @@ func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
 		}
 		for _, prefix := range prefixes {
 			f.scanRange(ctx, prefix+lo, prefix+hi, texts, hits)
+			f.skipped = cmp.Or(f.View.TakeArchiveError(), f.skipped)
 		}
 		end = begin
 	}

@@ -26,7 +26,7 @@ func (s *Service) ReadAnyState(ctx context.Context, see func(ledger.View) error)
 	seen := false
 	view := func(r consensus.Reader) error {
 		seen = true
-		return see(s.Ledger.View(r))
+		return s.Ledger.ReadWithArchives(r, see)
 	}
 	if lead, _ := s.Log.Leadership(); lead.LeaderID != "" {
 		soon, cancel := context.WithTimeout(ctx, leaderWait)

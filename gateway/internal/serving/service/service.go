@@ -111,7 +111,7 @@ func (s *Service) propose(ctx context.Context, c state.Command) (state.Outcome, 
 
 // readState reads the replicated state as the leader has it.
 func (s *Service) readState(ctx context.Context, see func(v ledger.View) error) error {
-	return s.Log.Read(ctx, func(r consensus.Reader) error { return see(s.Ledger.View(r)) })
+	return s.Log.Read(ctx, func(r consensus.Reader) error { return s.Ledger.ReadWithArchives(r, see) })
 }
 
 // read returns what find finds in the replicated state as the leader has it.
