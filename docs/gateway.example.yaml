@@ -185,9 +185,9 @@ audit:                      # The audit log.
   keep_days: 183            # Minimum time that lines stay in the state. The gateway never deletes the files.
 
 evidence:                   # The signed messages that regions have exchanged.
-  archive_dir: ""           # The folder of archive files, which are identical on every node.
+  archive_dir: ""           # The folder of archive files, which have the same content on every node.
                             # If empty, the folder evidence in data_dir is used.
-  keep_days: 90             # Minimum time that evidence stays in the state and is available for bundles.
+  keep_days: 0              # Minimum time that evidence stays in the state. With 0, it stays until all nodes have it.
                             # The gateway never deletes the files.
   archive_messages: 50000   # An archive is closed at the end of the day, or after this many messages.
 

@@ -227,9 +227,11 @@ type Audit struct {
 
 // Evidence says where the archives of evidence stand. Every node writes them and none removes one.
 type Evidence struct {
-	ArchiveDir      string `yaml:"archive_dir"`      // files; empty: evidence below data_dir
-	KeepDays        int    `yaml:"keep_days"`        // evidence stays in the state, and in bundles, at least that long
-	ArchiveMessages int    `yaml:"archive_messages"` // an archive is closed when the day is over, or after so many
+	ArchiveDir string `yaml:"archive_dir"` // files; empty: evidence below data_dir
+	// KeepDays is how long evidence stays in the state. With 0, it stays until all nodes have its archive. Older
+	// releases reject 0, so it is not written.
+	KeepDays        int `yaml:"keep_days,omitempty"`
+	ArchiveMessages int `yaml:"archive_messages"` // an archive is closed when the day is over, or after so many
 }
 
 // Operators names a region's first operators. All others are registered in the region's replicated state.
@@ -281,9 +283,9 @@ func Default() Config {
 		},
 		Backup:   Backup{SnapshotEvery: time.Hour, KeepLast: 3, KeepDays: 7, KeepMonths: 6},
 		Audit:    Audit{KeepDays: 183},
-		Evidence: Evidence{KeepDays: 90, ArchiveMessages: 50_000}, // about 50 MB a file
-		Rotation: Rotation{RecordsPerSecond: 1000},                // ten million persons in three hours
-		Sweep:    Sweep{GrantsPerSecond: 700},                     // ten million grants, both sides, in eight hours
+		Evidence: Evidence{ArchiveMessages: 50_000}, // about 20 MB a file
+		Rotation: Rotation{RecordsPerSecond: 1000},  // ten million persons in three hours
+		Sweep:    Sweep{GrantsPerSecond: 700},       // ten million grants, both sides, in eight hours
 	}
 }
 

@@ -188,7 +188,7 @@ func TestValidate(t *testing.T) {
 			c.Listen.Admin, c.ListenAnywhere = "0.0.0.0:81", true
 		}},
 		{"admin_tls", func(c *config.Config) { c.AdminTLS.KeyFile = "x" }},
-		{"evidence.keep_days", func(c *config.Config) { c.Evidence.KeepDays = 0 }},
+		{"evidence.keep_days", func(c *config.Config) { c.Evidence.KeepDays = -1 }},
 		{"evidence.archive_messages", func(c *config.Config) { c.Evidence.ArchiveMessages = 0 }},
 		{"audit.keep_days", func(c *config.Config) { c.Audit.KeepDays = 0 }},
 		{"timing.drain", func(c *config.Config) { c.Timing.Drain = -1 }},

@@ -92,7 +92,7 @@ func (c Config) Validate() error {
 	checkRange(&p, "sweep.grants_per_second", c.Sweep.GrantsPerSecond, 1, sweepRateMax)
 	checkRange(&p, "rotation.records_per_second", c.Rotation.RecordsPerSecond, 1, sweepRateMax)
 	checkRange(&p, "audit.keep_days", c.Audit.KeepDays, 1, keepDaysMax)
-	checkRange(&p, "evidence.keep_days", c.Evidence.KeepDays, 1, keepDaysMax)
+	checkRange(&p, "evidence.keep_days", c.Evidence.KeepDays, 0, keepDaysMax)
 	checkRange(&p, "evidence.archive_messages", c.Evidence.ArchiveMessages, 1, archiveMessagesMax)
 	return p.err()
 }

@@ -28,7 +28,7 @@ func (n *Node) openArchives() error {
 		Audit: n.queueAudit, Members: n.listVoters,
 	}
 	messagesMax := uint64(n.cfg.Evidence.ArchiveMessages) //nolint:gosec // the configuration is valid
-	evidence, err := archive.NewEvidence(deps, messagesMax, n.registry)
+	evidence, err := archive.NewEvidence(n.withEvidenceTimes(deps), messagesMax, n.registry)
 	if err != nil {
 		return err
 	}
@@ -37,6 +37,27 @@ func (n *Node) openArchives() error {
 	audit, err := archive.NewAudit(deps, archive.AuditLines)
 	n.archives = []*archive.Archivist{evidence, audit}
 	return err
+}
+
+// Times for which evidence stays in the state if evidence.keep_days is not set.
+const (
+	// evidenceKeep applies to the salts of persons, and to all evidence while a voter lacks its archive.
+	evidenceKeep = 90 * 24 * time.Hour
+	// evidenceKeepShipped applies with continuous backup. Archives are shipped with snapshots, and a restore replays the
+	// deletions that follow its snapshot. It is three times the longest time between two snapshots.
+	evidenceKeepShipped = 3 * 24 * time.Hour
+)
+
+// withEvidenceTimes adds what only the archives of evidence need.
+func (n *Node) withEvidenceTimes(deps archive.Deps) archive.Deps {
+	deps.Fetch = func() { n.members.FetchFiles() }
+	if n.cfg.Evidence.KeepDays == 0 {
+		deps.Keep, deps.Early = evidenceKeep, true
+	}
+	if n.cfg.Backup.Target != "" {
+		deps.KeepEarly = evidenceKeepShipped
+	}
+	return deps
 }
 
 // archiveDir returns the folder of this node's archives of evidence.
