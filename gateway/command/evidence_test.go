@@ -365,7 +365,7 @@ func (c *caseFiles) truncateFile(name string) {
 
 func (c *caseFiles) flipByte(name string) {
 	c.changeFile(name, func(b []byte) []byte {
-		b[len(b)/2] ^= 1
+		b[len(b)-6] ^= 1 // in the checksum, since another change can leave the content as it is
 		return b
 	})
 }

@@ -58,7 +58,9 @@ func TestSampleShowsEveryField(t *testing.T) {
 	if err := yaml.Unmarshal(raw, &shown); err != nil {
 		t.Fatal(err)
 	}
-	if err := yaml.Unmarshal([]byte(encodeConfig(t, config.Default())), &all); err != nil {
+	full := config.Default()
+	full.Evidence.KeepDays = 1 // 0 is not written
+	if err := yaml.Unmarshal([]byte(encodeConfig(t, full)), &all); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := fieldNames("", shown), fieldNames("", all); !slices.Equal(got, want) {

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -141,10 +142,17 @@ func (d *backupDrill) dropArchives() {
 	d.signLines(1)
 	d.stop()
 	d.cfg.Evidence.ArchiveMessages, d.deps.ArchiveEvery = 1, 50*time.Millisecond
+	d.cfg.Evidence.KeepDays = 90 // the test drops it
 	startAll(d.t, d.testNode)
 	until(d.t, "evidence has left the state", func() bool { return d.propose(&ledger.DropArchive{No: 1, Need: 1}) })
 	until(d.t, "audit lines have left the state", func() bool {
-		text, err := os.ReadFile(filepath.Join(d.cfg.DataDir, firstAudit))
+		data, err := os.ReadFile(filepath.Join(d.cfg.DataDir, firstAudit))
+		if err != nil {
+			return false
+		}
+		content, err := gzip.NewReader(bytes.NewReader(data))
+		d.must(err)
+		text, err := io.ReadAll(content)
 		return err == nil && d.propose(&access.DropAudit{Through: uint64(bytes.Count(text, []byte(`{"entry"`))), Need: 1})
 	})
 }

@@ -196,7 +196,7 @@ func stateBytes(b *testing.B, places []*testNode) (int64, int64) {
 		err := p.node.Log().ReadStale(func(r consensus.Reader) error {
 			r.Scan(nil, nil, func(key, value []byte) bool {
 				switch key[0] {
-				case 'e', 'V', 'I', 'o': // evidence, receipts, their index, messages kept after the ack
+				case 'e', 'V', 'I', 'o', 'W', 'E': // parcels, receipts, index, sent messages, requests, archives and salts
 					evidence += int64(len(key) + len(value))
 				default:
 					other += int64(len(key) + len(value))
