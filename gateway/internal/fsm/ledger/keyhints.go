@@ -15,7 +15,9 @@ const bookHold, bookAccounts = "h", "a"
 func NewKeys() []string {
 	return []string{
 		string(state.KeyKeysRecord), string(state.KeyDeadline), string(state.KeyOrder), string(state.KeyCover),
-		string(state.KeyPairDay) + partSum, string(state.KeyToken), string(state.KeyTokens),
+		string(state.KeyLink), string(state.KeySubscription), string(state.KeyInstitution) + partInstitution,
+		string(state.KeyLife) + partDeparture, string(state.KeyPairDay) + partSum,
+		string(state.KeyToken), string(state.KeyTokens),
 		string(state.KeyPairMovement), string(state.KeyLimitUse), string(state.KeyBill), string(state.KeyRequest),
 		string(state.KeyPairDay) + partMovement,
 	}
@@ -30,11 +32,12 @@ func OrderedKeys() []string {
 const StandingKeys = string(state.KeyToken) + string(state.KeyTokens) + string(state.KeyPerson) +
 	string(state.KeyGrant) + string(state.KeyIndex)
 
-// ResidentKeys are the prefixes of the records of a family that each of its payments reads. The smallest come first,
-// since they save the most reads for their memory.
+// ResidentKeys are the prefixes of the records that each payment reads: those of the region, and those of its family.
+// The smallest come first, since they save the most reads for their memory.
 func ResidentKeys() []string {
 	useOf := func(kind string) string { return string(state.KeyLimitUse) + state.JoinKey(kind) }
 	return []string{
+		string(state.KeyKeysRecord), string(state.KeySubscription), string(state.KeyInstitution) + partInstitution,
 		useOf(useOpen), useOf(useYear), useOf(useGrant), string(state.KeyToken), string(state.KeyTokens),
 		string(state.KeyBook) + bookAccounts, string(state.KeyPerson), string(state.KeyGrant),
 	}
