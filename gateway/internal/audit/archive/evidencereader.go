@@ -59,7 +59,7 @@ type evidenceFile struct {
 // Open makes a Reader of what was said since a moment; zero: since the first archive. Archives that the state still has
 // whole are not looked at, so that a young payment costs nothing.
 func (f Folder) Open(v ledger.View, since time.Time) (*Reader, error) {
-	r := &Reader{View: v, folder: f, places: map[ledger.MessagePlace]*evidenceFile{}}
+	r := &Reader{View: v, folder: f, first: 1, places: map[ledger.MessagePlace]*evidenceFile{}}
 	var err error
 	if r.last, err = v.LastDroppedArchive(); err != nil || r.last == 0 {
 		return r, err
