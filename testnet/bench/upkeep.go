@@ -109,8 +109,9 @@ func (f *federation) stepUntil(
 	_, err := f.advance(step)
 	for i := 0; err == nil && i < len(f.nodes); i += topology.NodesPerRegion {
 		err = await(ctx, what, func() (bool, error) {
-			list, failed := readArchives(ctx, f.nodes[i])
-			return failed == nil && done(list, middle), nil
+			list, unavailable := readArchives(ctx, f.nodes[i])
+			_, failed := f.advance(0) // A node may have noticed the jump only after it was acknowledged.
+			return unavailable == nil && done(list, middle), failed
 		})
 	}
 	return err

@@ -81,6 +81,9 @@ func run(layout topology.Layout, start time.Duration) {
 		ahead.Add(int64(step))
 		var applied uint64
 		for _, n := range nodes {
+			n.Log().AcknowledgeClock() // A node refuses to lead after a jump of its clock.
+		}
+		for _, n := range nodes {
 			applied += n.Log().Status().AppliedIndex
 		}
 		fmt.Println(applied)
