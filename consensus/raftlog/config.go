@@ -84,7 +84,8 @@ type Config struct {
 	// any other command. It may be asked more than once in a term. Nil, or a nil result, means nothing.
 	FirstCommand func(stamp time.Time) []byte
 	// ExpectsCommands reports whether more commands are on their way. Then the leader leaves time between its entries, so
-	// that commands share them: up to three times Tuning.Linger. It must not block. Nil means never.
+	// that commands share them: up to three times Tuning.Linger for each command of an average entry, and at most 32 ms.
+	// It must not block. Nil means never.
 	ExpectsCommands func() bool
 	// SignSnapshot returns the content of consensus.SignatureName for the other files of a new snapshot. Nil, or an empty
 	// result, leaves the snapshot unsigned. It may be called from two goroutines at once.

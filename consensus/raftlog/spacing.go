@@ -13,9 +13,6 @@ const (
 	// spacingFactor is the ratio of the spacing to the time that one entry takes. That time is short while processors
 	// and disks have spare capacity, and it grows when they are saturated.
 	spacingFactor = 3
-	// lingersPerCommand limits the spacing by the size of recent entries, so that it exceeds spacingFactor times the
-	// linger only while waiting collects many commands. With the default linger, this takes 250 commands a second.
-	lingersPerCommand = 2
 	// spacingMax limits the latency that the spacing adds to a command.
 	spacingMax = 32 * time.Millisecond
 	// averageSpan is the number of entries over which their time and size are averaged.
@@ -42,8 +39,10 @@ func (s *entrySpacing) recordEntryTime(took time.Duration) {
 // awaitSpacing waits until the next entry is due or its pack is full, if more commands are expected.
 func (b *batcher) awaitSpacing(ctx context.Context) {
 	s := &b.spacing
-	limit := time.Duration(max(spacingFactor, lingersPerCommand*s.commands) * float64(b.linger))
-	wait := min(spacingFactor*time.Duration(s.entryTime.Load()), limit, spacingMax) - time.Since(s.lastEntry)
+	// Slow entries alone do not justify a long wait, because they may be due to distant members. The limit therefore
+	// grows only while waiting collects more commands. With the default linger, this takes about 170 commands a second.
+	limit := time.Duration(max(s.commands, 1) * float64(b.linger))
+	wait := min(spacingFactor*min(time.Duration(s.entryTime.Load()), limit), spacingMax) - time.Since(s.lastEntry)
 	clearSignal(b.packFull)
 	if wait <= 0 || s.expectsCommands == nil || !s.expectsCommands() || b.isPackFull() {
 		return

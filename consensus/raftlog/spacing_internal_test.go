@@ -21,7 +21,7 @@ func TestOnlyBusyLeadersSpaceTheirEntries(t *testing.T) {
 		"quick entries":       {true, 1, 1, 2 * ms, ms, 3 * ms},
 		"quick large entries": {true, 1, 100, 2 * ms, ms, 3 * ms},
 		"slow entries":        {true, 1, 1, 2 * ms, 50 * ms, 6 * ms},
-		"slow medium entries": {true, 1, 4, 2 * ms, 50 * ms, 16 * ms},
+		"slow medium entries": {true, 1, 4, 2 * ms, 50 * ms, 24 * ms},
 		"slow large entries":  {true, 1, 100, 2 * ms, 50 * ms, 32 * ms},
 		"a full pack":         {true, consensus.PackMax, 1, 2 * ms, ms, 0},
 		"without linger":      {true, 1, 100, -1, ms, 0},

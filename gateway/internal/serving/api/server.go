@@ -258,13 +258,14 @@ type call struct {
 func (s *Server) performOperation(ctx context.Context, op *operation, r *http.Request, body []byte) answer {
 	ctx, cancel := context.WithTimeout(ctx, op.timeLimitOf(r))
 	defer cancel()
-	a := s.refusalAnswer(apiError(errPanic, op.Write)) // unless answerRequest comes to its end
+	var a answer
 	func() {
 		defer func() {
 			if recover() != nil {
 				// The value of the panic may hold personal data of the request; the stack holds addresses only.
 				s.logger.LogAttrs(ctx, slog.LevelError, "panic while handling a request",
 					slog.String("operation", op.ID), slog.String("stack", string(debug.Stack())))
+				a = s.refusalAnswer(apiError(errPanic, op.Write))
 			}
 		}()
 		a = s.answerRequest(ctx, op, r, body)

@@ -11,10 +11,27 @@ import (
 	"gongji/federation"
 )
 
+// busyWaiters is the number of waiting requests that makes a leader busy. A single payment never does.
+const busyWaiters = 3
+
+// IsBusy reports whether several requests wait for responses, each of which will bring a command to the log.
+func (s *Exchange) IsBusy() bool {
+	t := s.term.Load()
+	return t != nil && t.countWaiters() >= busyWaiters
+}
+
+// countWaiters counts the requests that wait for a change of the state or for the response to a query.
+func (t *term) countWaiters() int {
+	waiters := t.s.waiters.size()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return waiters + len(t.pending)
+}
+
 // Limits of the time after a parcel during which queries and answers wait for the next log entry. They matter only if
 // that entry is late, for example because all waiting requests depend on a slow core system.
 const (
-	pausePerWaiter = 2 * time.Millisecond
+	pausePerWaiter = 4 * time.Millisecond
 	pauseMax       = 40 * time.Millisecond // a little more than the longest spacing between log entries
 )
 
@@ -62,7 +79,7 @@ func (c *entryClock) wakeAfter(count uint64, w *worker) bool {
 // pauseQueries returns how long the queries and answers for a peer may still wait for the next log entry, which then
 // wakes the sender. It returns 0 unless the leader is busy and has just sent the peer a parcel.
 func (t *term) pauseQueries(p *peer, queued int, sinceParcel time.Duration) time.Duration {
-	waiters := t.s.waiters.size()
+	waiters := t.countWaiters()
 	left := min(time.Duration(waiters)*pausePerWaiter, pauseMax) - sinceParcel.Abs()
 	if waiters < busyWaiters || left <= 0 || queued == 0 || queued >= parcelQueriesMax ||
 		!t.entries.wakeAfter(p.sending.entry, p.sender) {

@@ -48,11 +48,11 @@ func (p *fakePeer) wantSent(when string, parcels, messages int) {
 // TestSingleClientNeverWaitsForAParcel checks that pacing adds no latency without concurrent requests.
 func TestSingleClientNeverWaitsForAParcel(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(_ *testing.T, p *fakePeer) {
-		p.addWaiters(2)
+		p.addWaiters(1)
 		p.requestHold()
 		p.wantSent("a hold request", 1, 1)
-		p.startQueries(3)
-		p.wantSent("queries after it", 3, 3)
+		p.startQueries(1)
+		p.wantSent("a query after it", 1, 1)
 	})
 }
 
@@ -78,12 +78,13 @@ func TestBusyLeaderSendsOneParcelForEachEntry(t *testing.T) {
 }
 
 // TestQueriesDoNotWaitLongForAnEntry checks the limit of the pause, which grows with the number of waiting requests.
+// The queries count as waiting requests too.
 func TestQueriesDoNotWaitLongForAnEntry(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(_ *testing.T, p *fakePeer) {
 		for _, step := range []struct {
 			moreWaiters int
 			pause       time.Duration
-		}{{3, 6 * time.Millisecond}, {100, 40 * time.Millisecond}} {
+		}{{2, 16 * time.Millisecond}, {100, 40 * time.Millisecond}} {
 			p.addWaiters(step.moreWaiters)
 			p.requestHold()
 			p.wantSent("a hold request", 1, 1)

@@ -36,12 +36,6 @@ func (w *waitList) wakeWaiters(ids []string) {
 	}
 }
 
-// busyWaiters is from how many waiting requests on a node is busy. A payment that comes alone never makes it so.
-const busyWaiters = 3
-
-// IsBusy reports whether several requests wait for answers, each of which will bring a command to the log.
-func (s *Exchange) IsBusy() bool { return s.waiters.size() >= busyWaiters }
-
 func (w *waitList) size() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
