@@ -19,9 +19,9 @@ import (
 
 // Bounds of a cut.
 const (
-	// A node sorts one archive in memory.
-	archiveBundlesMax = 32_768
-	archiveBytesMax   = 48 << 20
+	// An archive is copied and repaired as one file. A region with 300,000 payments a day fills about 60 a month.
+	archiveBundlesMax = 262_144
+	archiveBytesMax   = 384 << 20
 	cutRowsMax        = 1024 // rows that one command reads from its sources, which takes a few milliseconds
 	cutBatch          = 16   // rows that one scan reads, because a source often skips ahead
 	looseRowsMax      = 32   // rows that share a bundle without an id, so that one drop deletes about 2,000 keys
@@ -70,17 +70,38 @@ func (x *tx) cutPayments(now time.Time, cmd *CutPayments) state.Outcome {
 	complete := !cut.Running || cut.Open.Bundles >= archiveBundlesMax || cut.Size >= archiveBytesMax
 	if n := len(c.page.Bundles); n == pageBundles || complete && n > 0 {
 		root := c.page.Root(x.cfg.Hash)
-		cut.Roots = append(cut.Roots, root[:]...)
 		cut.Open.Pages++
+		cut.Roots = x.addRoot(cut.Roots, root, cut.Open.Pages)
 	}
 	if complete && cut.Open.Bundles > 0 {
 		a := cut.Open
-		a.No, a.Before, a.Cut, a.Root = cmd.No, cut.Before, now, federation.Root(x.cfg.Hash, splitHashes(cut.Roots))
+		a.No, a.Before, a.Cut, a.Root = cmd.No, cut.Before, now, x.joinRoots(cut.Roots)
 		x.Store(state.KeyPaymentArchive, paymentArchiveKey(a.No), &a)
 		cut.Last, cut.Open, cut.Roots, cut.Size = a.No, PaymentArchive{}, nil, 0
 	}
 	x.Store(state.KeyPaymentArchive, partCut, cut)
 	return state.Outcome{Replay: complete}
+}
+
+// addRoot adds the root of a page to those of the complete subtrees. Subtrees of equal size are joined, so there is
+// one root for each set bit in the number of pages.
+func (x *tx) addRoot(roots []byte, root [federation.HashSize]byte, pages int) []byte {
+	roots = append(roots, root[:]...)
+	for ; pages%2 == 0; pages /= 2 {
+		at := len(roots) - 2*federation.HashSize
+		root = x.joinRoots(roots[at:])
+		roots = append(roots[:at], root[:]...)
+	}
+	return roots
+}
+
+// joinRoots returns the root over subtrees that are ordered from the largest to the smallest.
+func (x *tx) joinRoots(roots []byte) [federation.HashSize]byte {
+	hashes := splitHashes(roots)
+	for n := len(hashes); n > 1; n-- {
+		hashes[n-2] = federation.Root(x.cfg.Hash, hashes[n-2:n])
+	}
+	return hashes[0]
 }
 
 // fillPage continues the pass until the page is full, the command has read enough, or the pass ends.

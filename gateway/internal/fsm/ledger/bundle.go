@@ -34,6 +34,7 @@ const (
 	partPage     = "p" // number, page → BundlePage
 	partRecalled = "r" // key of an anchor → recalledRecord
 	partWaiting  = "w" // key of a payment or hold → waitingRecord
+	partBill     = "b" // institution → its highest archived bill number
 	partMonth    = "m" // peer, month → archivedMonth
 )
 

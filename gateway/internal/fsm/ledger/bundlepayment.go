@@ -78,7 +78,11 @@ func (c *cutter) bundlePayment(r Row) (Bundle, time.Time) {
 	for n := 1; n <= p.Refunds; n++ {
 		s.takeRefund(refund.ID(p.ID, n))
 	}
-	return s.finish(p.ID)
+	b, changed := s.finish(p.ID)
+	if b.ID != "" && p.Counted > 0 && !c.view().MayBeArchivedBill(p.Institution, p.Bill.ID) {
+		c.Set(state.Key(state.KeyPaymentArchive, partBill+p.Institution), []byte(p.Bill.ID))
+	}
+	return b, changed
 }
 
 func (s *collection) takeRefund(id string) {
@@ -204,6 +208,13 @@ func (x *tx) countBundle(b *Bundle, sign money.Amount) {
 			x.uses.Put(key, nil)
 		}
 	}
+}
+
+// MayBeArchivedBill reports whether an archived payment can have paid a bill. Most institutions number their bills in
+// ascending order, so their new payments read no archive.
+func (v View) MayBeArchivedBill(institution, bill string) bool {
+	highest, _ := v.State.Get(state.Key(state.KeyPaymentArchive, partBill+institution))
+	return len(bill) < len(highest) || len(bill) == len(highest) && bill <= string(highest)
 }
 
 // ArchivedBillShares lists what old payments have taken of a bill. It needs a view that includes the archives.

@@ -96,7 +96,7 @@ type paymentCut struct {
 	Source     int    // an index into cutSources
 	Next       []byte // the key at which that source continues
 	Open       PaymentArchive
-	Roots      []byte // of the full pages of Open, concatenated
+	Roots      []byte // of the complete subtrees of Open, concatenated
 	Size       int    // bytes in Open
 	EntryDrops uint64 // see PostEntries.Drops
 }
