@@ -17,5 +17,5 @@ var knownEvents = []string{
 	"sweep_late", "ticket_refused", "day_closed", "round_cleared", "payments_read", "payments_told", "persons_opened",
 	"paused", "reopened", "hold_asked_again", "refund_retried", "console_opened",
 	"institutions_imported", "institutions_removed", "life_event", "beneficiary_renumbered", "supervision_read",
-	"recovery_begun", "recovery_finished", "hold_attributed", "peer_ignored", "link_followed",
+	"recovery_begun", "recovery_finished", "hold_attributed", "peer_ignored", "link_followed", "bill_unchecked",
 }

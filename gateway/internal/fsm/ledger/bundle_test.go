@@ -191,11 +191,12 @@ func (f *agingFed) recallWaiting() {
 	f.flow()
 }
 
-// countKeys counts the keys of a region that contain the unique part of a payment's id, except evidence.
+// countKeys counts the keys of a region that contain the unique part of a payment's id. It ignores evidence, alarms,
+// day lists and the records of archives, which have their own lifetimes.
 func (f *agingFed) countKeys(at federation.Region, p *ledger.PaymentRecord) int {
 	n := 0
 	f.view(at).State.Scan(nil, nil, func(key, _ []byte) bool {
-		if key[0] != state.KeySubject && key[0] != state.KeyPaymentArchive && bytes.Contains(key, []byte(p.ID[1:])) {
+		if !strings.Contains("I!H<", string(key[:1])) && bytes.Contains(key, []byte(p.ID[1:])) {
 			n++
 		}
 		return true
@@ -350,14 +351,16 @@ func TestRecoveryOfArchivedPayment(t *testing.T) {
 	l := p.Legs[0]
 	f.age(440)
 	refund := ledger.RefundFacts{RefundID: "r" + p.ID[1:] + "-1", HoldID: l.HoldID, Amount: 3000, State: "done"}
-	for at, c := range map[federation.Region]*ledger.Rebuild{
+	rebuilds := map[federation.Region]*ledger.Rebuild{
 		beijing: {Source: shanghai, Holds: []ledger.HoldFacts{{
 			ID: l.HoldID, Visit: ledger.Visit{GrantID: l.GrantID}, Placed: 10000, End: "captured", Captured: 10000,
 		}}},
 		shanghai: {Source: beijing, Legs: []ledger.LegFacts{{
 			ID: l.HoldID, Placed: 10000, Share: 10000, End: "captured", Captured: 10000,
 		}}},
-	} {
+	}
+	for _, at := range f.order {
+		c := rebuilds[at]
 		f.must(at, &ledger.Restored{})
 		f.must(at, &ledger.BeginRecovery{Generation: 2, Epoch: 2})
 		c.Generation, c.Refunds = 2, []ledger.RefundFacts{refund}
@@ -367,6 +370,8 @@ func TestRecoveryOfArchivedPayment(t *testing.T) {
 		}
 		f.must(at, f.find(at, f.view(at).ListWaiting()[0]))
 		f.must(at, c)
+		n := f.regions[at].nodes[0]
+		noError(t, n.l.Reset(n.txn)) // only a restarted node sees the parked deadlines
 	}
 	f.wantAccount(f.son, "9930.00", "0.00")
 	f.wantRefund(refund.RefundID, "done 30.00; 110000 done 30.00")

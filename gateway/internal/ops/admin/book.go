@@ -183,6 +183,9 @@ func (s *Server) postEntries(ctx context.Context, c *ledger.PostEntries) ([]stat
 	}
 	ctx, cancel := context.WithTimeout(ctx, operatorTimeout)
 	defer cancel()
+	if err := s.recallEntries(ctx, c); err != nil {
+		return nil, err
+	}
 	out, err := s.Vault.Propose(ctx, s.Log, c)
 	return out.Parts, checkOutcome(out, err)
 }
@@ -325,7 +328,11 @@ func (s *Server) reviewChange(ctx context.Context, in reviewEntries) (*change, e
 	if err = s.checkMaskedPersons(ctx, in.Entries); err != nil {
 		return nil, err
 	}
-	return &change{command: &ledger.PostEntries{Entries: checked, By: callerOf(ctx).name}, request: in}, nil
+	c := &ledger.PostEntries{Entries: checked, By: callerOf(ctx).name}
+	if err = s.recallEntries(ctx, c); err != nil {
+		return nil, err
+	}
+	return &change{command: c, request: in}, nil
 }
 
 // checkMaskedPersons checks that each entry shows the person whose account it names: the second operator decides by

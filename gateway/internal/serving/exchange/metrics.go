@@ -145,7 +145,7 @@ var (
 		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
 		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten, ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete,
-		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected,
+		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected, ledger.AlarmArchiveNeeded,
 		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,

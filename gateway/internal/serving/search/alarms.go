@@ -106,6 +106,12 @@ var alarmTexts = map[string]alarmText{
 			"retries it automatically.",
 		showPayment,
 	},
+	ledger.AlarmArchiveNeeded: {
+		"一笔退费或其他消息正在等待无法读取的支付归档。", "A refund or another message waits for a payment archive that cannot be read.",
+		"请从其他节点或备份恢复该支付归档。网关会自动继续处理并解除本告警。",
+		"Restore the payment archive from another node or a backup. The gateway then continues and resolves this alarm.",
+		showPayment,
+	},
 	ledger.AlarmRefundFailed: {
 		"退费失败，款项未退回共济人账户。", "A refund failed, so the money was not returned to the payer's account.",
 		"请共济人参保地排除原因，再由医院平台重新发起退费。",

@@ -217,7 +217,7 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
-	c.InsuredYear = o.InsuredYear
+	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o)
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
 	return c, err
@@ -340,6 +340,9 @@ func (s *Service) decidePayment(
 	ctx context.Context, c state.Command, id string, wait time.Duration,
 ) (client.Payment, bool, error) {
 	ctx = leader.ShareReads(ctx)
+	if err := s.recallPayment(ctx, id); err != nil {
+		return client.Payment{}, false, err
+	}
 	o, err := s.propose(ctx, c)
 	if err != nil {
 		return client.Payment{}, false, err

@@ -18,6 +18,9 @@ const refundWait = 5 * time.Second
 func (s *Service) CreateRefund(
 	ctx context.Context, key ledger.Request, paymentID string, amount money.Amount, reason string,
 ) (client.Refund, bool, error) {
+	if err := s.recallPayment(ctx, paymentID); err != nil {
+		return client.Refund{}, false, err
+	}
 	o, err := s.propose(ctx, &ledger.CreateRefund{Request: key, PaymentID: paymentID, Amount: amount, Reason: reason})
 	if err != nil {
 		return client.Refund{}, false, err

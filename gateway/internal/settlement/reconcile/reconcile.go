@@ -54,11 +54,10 @@ const (
 
 func (r *Reconciler) readState(ctx context.Context, read func(ledger.View) error) error {
 	return r.Log.Read(ctx, func(s consensus.Reader) error {
-		v := r.Ledger.View(s)
-		if done, err := v.IsUpgraded(); err != nil || !done {
+		if done, err := r.Ledger.View(s).IsUpgraded(); err != nil || !done {
 			return errors.Join(err, ErrUpgrading)
 		}
-		return read(v)
+		return r.Ledger.ReadWithArchives(s, read) // a peer or an operator can ask about an archived day
 	})
 }
 

@@ -143,6 +143,7 @@ const terms = new Map(
     premium_owed: "保费账款不符",
     refund_waits: "退费等待过久",
     refund_failed: "退费失败",
+    archive_needed: "等待支付归档",
     round_dropped: "清算批次已放弃",
     round_overlaps: "清算批次重复",
     round_unverified: "清算签名无法验证",
