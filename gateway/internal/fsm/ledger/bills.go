@@ -80,7 +80,7 @@ func (v View) BillUsed(institution, bill string) (money.Amount, error) {
 	return old.Used, cmp.Or(err, failed)
 }
 
-// Bills visits the bills of which anything is held or captured.
+// Bills visits what each bill is used for. It includes unused bills, so that a check finds one that is wrongly zero.
 func (v View) Bills(visit func(institution, bill string, used money.Amount) bool) error {
 	var failed error
 	lo := []byte{state.KeyBill}
@@ -94,7 +94,7 @@ func (v View) Bills(visit func(institution, bill string, used money.Amount) bool
 			parts = state.SplitKey(key[2:])
 			slices.Reverse(parts)
 		}
-		return len(parts) != 2 || b.Used == 0 || visit(parts[0], parts[1], b.Used)
+		return len(parts) != 2 || visit(parts[0], parts[1], b.Used)
 	})
 	return failed
 }

@@ -99,7 +99,9 @@ func (o oldLayout) checkBills() {
 		}
 	})
 	err := o.v.Bills(func(institution, bill string, used money.Amount) bool {
-		got[institution+"/"+bill] += used.Fen()
+		if used != 0 { // format 9 also has a record for a bill whose only payment was declined immediately
+			got[institution+"/"+bill] += used.Fen()
+		}
 		return true
 	})
 	o.want("bills", maps.Equal(got, want), true, err)
