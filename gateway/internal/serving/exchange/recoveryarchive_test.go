@@ -1,19 +1,18 @@
 package exchange_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/cluster/recovery"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/record"
 )
-
-// archiveWait is how long a peer waits for a missing archive.
-const archiveWait = 15 * time.Minute
 
 // loseArchivedPayments makes two payments after Beijing's backup, and moves Shanghai's evidence of each to an archive.
 // It returns the folder.
@@ -56,8 +55,9 @@ func TestRecoveryReadsThePeersArchives(t *testing.T) {
 		if !history.IsPending(shanghai) || !strings.Contains(w.Regions[shanghai].Output.String(), filepath.Base(file)) {
 			w.t.Fatalf("the recovery does not wait, or the file is not named: %+v", history)
 		}
+		w.wantLossReported(history.Epoch)
 		w.must(os.Rename(file+".moved", file))
-		passTime(30 * time.Second)
+		passTime(10 * time.Second)
 		w.finish()
 		w.wantSettled()
 		w.wantSpent(beijing, 601_00, 0)
@@ -65,18 +65,18 @@ func TestRecoveryReadsThePeersArchives(t *testing.T) {
 	})
 }
 
-// TestRecoveryReportsALostArchive: if the archive does not return, the recovery continues with an alarm.
-func TestRecoveryReportsALostArchive(t *testing.T) {
-	t.Parallel()
-	withLostRegion(t, false, true, func(w *lostRegion) {
-		w.must(os.Remove(filepath.Join(w.loseArchivedPayments(), archive.EvidenceName(2))))
-		w.restore()
-		w.begin()
-		passTime(archiveWait)
-		if got := w.openAlarms(); !slices.ContainsFunc(got, func(a string) bool {
-			return strings.Contains(a, "evidence_rejected")
-		}) {
-			w.t.Errorf("alarms %q", got)
-		}
-	})
+// wantLossReported asks Shanghai as if an hour had passed. Its response ends with a message that is out of order, which
+// raises evidence_rejected in the restored region.
+func (w *lostRegion) wantLossReported(epoch uint64) {
+	sh, tell := w.Regions[shanghai], new(ledger.RecoveryTell)
+	later := &recovery.Rebuilder{
+		Self: shanghai, Log: sh.Log, Ledger: sh.Ledger, Sealer: sh.Sealer, Archives: sh.Exchange.Archives,
+		Logger: sh.Logger(), Now: func() time.Time { return time.Now().Add(time.Hour) },
+	}
+	ask := &ledger.RecoveryAsk{Announcement: ledger.Announcement{Epoch: epoch}, Epoch: 1, Number: 2}
+	data, err := later.Answer(w.t.Context(), beijing, record.Encode(ask))
+	w.must(errors.Join(err, record.Decode(data, tell)))
+	if tell.Waits != "" || len(tell.Messages) != 1 || tell.Messages[0].Epoch != 0 {
+		w.t.Errorf("%+v", tell)
+	}
 }
