@@ -187,6 +187,7 @@ func (x *tx) keepIndexRecord(rec *IndexRecord) {
 	if rec.Entry.Status.Final() || rec.Over {
 		x.index.Put(key, nil)
 		x.endedIndex.Put(key, rec)
+		x.touchPerson(rec.Beneficiary)
 		return
 	}
 	x.index.Put(key, rec)

@@ -157,6 +157,9 @@ func (x *tx) recall(now time.Time, c *Recall) state.Outcome {
 	x.Fail(x.End())
 	_, present := x.Get(c.Key)
 	if !present && c.Proof != nil {
+		if c.Proof.Archive <= x.deletion().Through.Payments { // its persons may be deleted too
+			return state.Refuse(code.PaymentDeleted)
+		}
 		if why := x.checkProof(c.Key, c.Proof); why != "" {
 			return state.Refuse(why)
 		}

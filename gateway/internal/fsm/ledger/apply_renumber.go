@@ -122,6 +122,7 @@ func (x *tx) handleNewNumber(now time.Time, peer federation.Region, m *wirepb.Ne
 	}
 	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(old, g.ID)))
 	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
+	x.touchPerson(old)
 	g.Beneficiary = grant.PersonRef(no)
 	g.Persons = PersonBundle{Sealed: in.Person.Sealed, Salt: in.PersonsSalt, Digest: in.PersonsDigest}
 	x.grants.Put(g.ID, g)

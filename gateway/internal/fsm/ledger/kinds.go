@@ -117,6 +117,12 @@ var commands = state.Registry[*tx]{
 	state.On(132, (*tx).askAgain).Since(FormatNotices),
 	state.On(133, (*tx).retryRefund).Since(FormatNotices),
 
+	state.On(185, (*tx).orderDeletion).Since(FormatHistory),
+	state.On(186, (*tx).signDeletion).Since(FormatHistory),
+	state.On(187, (*tx).deletePersons).Since(FormatHistory),
+	state.On(188, (*tx).reportDeletion).Since(FormatHistory),
+	state.On(189, (*tx).offloadArchives).Since(FormatHistory),
+
 	state.On(190, (*tx).raiseFoundAlarm).Since(FormatAlarms),
 	state.On(191, (*tx).resolveAlarm).Since(FormatAlarms),
 

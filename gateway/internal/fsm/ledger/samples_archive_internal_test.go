@@ -8,7 +8,7 @@ import (
 // sampleArchives are the records and commands of the archives of evidence.
 func sampleArchives() []sample {
 	span := Span{"310000", true, 1, 5, 2, 7, true}
-	return []sample{
+	return append(sampleRetention(), []sample{
 		of("moment", StateChange{sampleTime(1), 3}),
 		of("archive", ArchiveRecord{
 			3, sampleTime(1), sampleTime(2),
@@ -21,7 +21,7 @@ func sampleArchives() []sample {
 		of("cut", cutRecord{3, sampleTime(2), []Span{span}, 0}),
 		of("cut with groups", cutRecord{3, sampleTime(2), []Span{span}, 1_764_000_000_000_000}),
 		of("archive in deletion", ArchiveRecord{No: 3, Dropping: true, DroppedSpans: 1, DroppedKey: []byte("o")}),
-	}
+	}...)
 }
 
 func sampleSignedRequest() SignedRequestRecord {
@@ -35,8 +35,8 @@ func sampleSignedRequest() SignedRequestRecord {
 }
 
 func sampleArchiveCommands() []state.Command {
-	return []state.Command{
+	return append(sampleRetentionCommands(),
 		&LeaderNote{"110000-1"}, &CutArchive{3}, &DropArchive{3, 2, false, false}, &ConfirmArchives{"110000-1", 3},
 		&SealArchive{3, 9, sampleHash(4), sampleTime(3), "k1", []byte("signature")},
-	}
+	)
 }

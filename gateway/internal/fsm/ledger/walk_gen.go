@@ -1956,6 +1956,102 @@ func (r *requestCounter) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ArchiveMarks) Walk(c *record.Coder) {
+	c.U64(&r.Evidence)
+	c.U64(&r.Audit)
+	c.U64(&r.Payments)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *OrderDeletion) Walk(c *record.Coder) {
+	c.Time(&r.Before)
+	c.Sub(&r.From)
+	c.Sub(&r.Through)
+	c.Array(r.AuditDigest[:])
+	c.Sub(&r.Expected)
+	record.Str(c, &r.Operator)
+	record.Str(c, &r.Second)
+	c.Time(&r.Ordered)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PersonCount) Walk(c *record.Coder) {
+	record.Int(c, &r.Expired)
+	record.Int(c, &r.Checked)
+	c.Bool(&r.Partial)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SignDeletion) Walk(c *record.Coder) {
+	c.Time(&r.Ordered)
+	c.Time(&r.Signed)
+	record.Str(c, &r.KeyID)
+	c.Bytes(&r.Signature)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DeletePersons) Walk(c *record.Coder) {
+	c.Time(&r.Ordered)
+	c.U64(&r.Generation)
+	c.Bytes(&r.After)
+	c.Bytes(&r.Next)
+	c.Bool(&r.Last)
+	record.List(c, &r.Tokens)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DeletedToken) Walk(c *record.Coder) {
+	c.Array(r.Token[:])
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DeletionReport) Walk(c *record.Coder) {
+	c.Time(&r.Ordered)
+	record.Str(c, &r.Place)
+	c.Bool(&r.IsStore)
+	record.Int(c, &r.Left)
+	record.Strs(c, &r.Files)
+	record.Int(c, &r.Backups)
+	record.Str(c, &r.Problem)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *OffloadArchives) Walk(c *record.Coder) {
+	c.U64(&r.Through)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Deletion) Walk(c *record.Coder) {
+	c.Time(&r.Ordered)
+	c.Time(&r.Before)
+	record.Str(c, &r.Operator)
+	record.Str(c, &r.Second)
+	c.Sub(&r.Through)
+	c.Array(r.EvidenceDigest[:])
+	c.Array(r.AuditDigest[:])
+	c.Array(r.PaymentsDigest[:])
+	c.Time(&r.Signed)
+	record.Str(c, &r.KeyID)
+	c.Bytes(&r.Signature)
+	c.U64(&r.Generation)
+	c.Bytes(&r.After)
+	record.Int(c, &r.Persons)
+	record.Int(c, &r.Grants)
+	c.Time(&r.Finished)
+	c.U64(&r.Offloaded)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *deletionReports) Walk(c *record.Coder) {
+	record.List(c, &r.List)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *timeRecord) Walk(c *record.Coder) {
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *StateChange) Walk(c *record.Coder) {
 	c.Time(&r.At)
 	record.Int(c, &r.State)
