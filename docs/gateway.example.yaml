@@ -191,6 +191,9 @@ evidence:                   # The signed messages that regions have exchanged.
                             # The gateway never deletes the files.
   archive_messages: 50000   # An archive is closed at the end of the day, or after this many messages.
 
+payments:                   # Payments that are older than 401 days move from the state into archive files.
+  archive_dir: ""           # The folder of these files. If empty, the folder payments in data_dir is used.
+
 sweep:                      # The leader's daily check of the insurance status of everyone who is party to a grant.
   from_hour: 0              # The hour at which the check starts, in Beijing time.
   grants_per_second: 700    # Rate limit. Ten million grants, checked from both sides, take eight hours.

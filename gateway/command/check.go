@@ -113,7 +113,7 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	c.report("core", c.checkCore(ctx))
 	c.report("clock", c.checkClock())
 	c.report("disk", c.checkDisk(conf.DataDir))
-	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir} {
+	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir, conf.Payments.ArchiveDir} {
 		if dir != "" {
 			c.report("disk", c.checkDisk(dir))
 		}

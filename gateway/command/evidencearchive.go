@@ -17,7 +17,7 @@ const sealMax = 1 << 16 // bytes
 type verifyArchive struct {
 	evidenceFlags
 
-	Dir        string `arg:"" help:"Archive folder with NNNNNNNN.archive and .seal files."`
+	Dir        string `arg:"" help:"Folder of evidence archives (NNNNNNNN.archive) or payment archives (payments-*.gpa)."`
 	Checkpoint string `placeholder:"FILE" help:"Seal file stored elsewhere, to detect a truncated archive."`
 }
 
@@ -37,16 +37,20 @@ func (a *verifyArchive) Run(p *Program) error {
 		return err
 	}
 	r := &archive.EvidenceReport{}
+	verify, report := v.Verify, a.printReport
+	if archive.HasPayments(root) {
+		verify, report = v.VerifyPayments, a.printPaymentsReport
+	}
 	wrong := a.readCheckpoint(v)
 	if wrong == nil {
-		r, wrong = v.Verify(root)
+		r, wrong = verify(root)
 	}
 	if wrong = errors.Join(wrong, root.Close()); wrong != nil {
 		r = &archive.EvidenceReport{}
 	}
 	return a.printResult(p, evidenceResult{
 		path: a.Dir, wrong: wrong, doubts: r.Doubts,
-		report: func() error { return a.printReport(p, r, v.Directories != nil) },
+		report: func() error { return report(p, r, v.Directories != nil) },
 		fields: map[string]any{
 			"region": r.Region, "first": r.First, "last": r.Last, "records": r.Records, "signatures": r.Signatures,
 			"requests": r.Requests, "seals": r.Seals, "unsealed": r.Unsealed, "digest": r.Digest,
@@ -62,6 +66,17 @@ func (a *verifyArchive) printReport(p *Program, r *archive.EvidenceReport, signa
 			"check them)",
 			r.Requests)
 	}
+	return a.printSummary(p, r, what)
+}
+
+func (a *verifyArchive) printPaymentsReport(p *Program, r *archive.EvidenceReport, signatures bool) error {
+	if !signatures {
+		return a.printSummary(p, r, "digests of payments, but no signatures (pass --directory and --root to check them)")
+	}
+	return a.printSummary(p, r, fmt.Sprintf("digests of payments and %d signatures", r.Signatures))
+}
+
+func (a *verifyArchive) printSummary(p *Program, r *archive.EvidenceReport, what string) error {
 	err := p.print("%s: ok: archives %d to %d of %s, %d records, %d seals. Checked %s. Newest digest %s\n",
 		a.Dir, r.First,
 		r.Last, r.Region, r.Records, r.Seals, what, r.Digest)

@@ -62,6 +62,7 @@ type Config struct {
 	Rotation  Rotation   `yaml:"rotation"`   // of the keys at rest
 	Audit     Audit      `yaml:"audit"`      // the audit log
 	Evidence  Evidence   `yaml:"evidence"`   // what regions signed to each other
+	Payments  Payments   `yaml:"payments"`   // archives of old payments
 	Operators Operators  `yaml:"operators"`  // who may ask the operators' listener
 	AdminTLS  APITLS     `yaml:"admin_tls"`  // of the operators' listener; empty: plain HTTP, on loopback
 
@@ -232,6 +233,11 @@ type Evidence struct {
 	// releases reject 0, so it is not written.
 	KeepDays        int `yaml:"keep_days,omitempty"`
 	ArchiveMessages int `yaml:"archive_messages"` // an archive is closed when the day is over, or after so many
+}
+
+// Payments says where the archives of old payments are stored.
+type Payments struct {
+	ArchiveDir string `yaml:"archive_dir"` // empty: payments below data_dir
 }
 
 // Operators names a region's first operators. All others are registered in the region's replicated state.
@@ -422,7 +428,7 @@ func makePathsAbsolute(c *Config, dir string) {
 	for _, p := range []*string{
 		&c.Backup.S3File,
 		&c.DataDir, &c.Directory.File, &c.Keys.Dir, &c.Keys.KEKFile, &c.Keys.PassphraseFile,
-		&c.Keys.PINFile, &c.Keys.OfficerPINFile,
+		&c.Keys.PINFile, &c.Keys.OfficerPINFile, &c.Payments.ArchiveDir,
 		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File, &c.Traces.CAFile,
 		&c.AdminTLS.CertFile, &c.AdminTLS.KeyFile, &c.AdminTLS.ClientCAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.TLS.CAFile,
 		&c.APITLS.CertFile, &c.APITLS.KeyFile, &c.APITLS.ClientCAFile,

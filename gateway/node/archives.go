@@ -8,6 +8,7 @@ import (
 
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // hasArchives is false in a simulation that names no folders on the real disk: there all stays in the state.
@@ -15,7 +16,7 @@ func (n *Node) hasArchives() bool {
 	return n.deps.FS == nil || n.cfg.Evidence.ArchiveDir != "" && n.cfg.Audit.ArchiveDir != ""
 }
 
-// openArchives opens the archives of evidence and of the audit log.
+// openArchives opens the archives of evidence, of the audit log and of payments.
 func (n *Node) openArchives() error {
 	if !n.hasArchives() {
 		return nil
@@ -36,7 +37,24 @@ func (n *Node) openArchives() error {
 	deps.Keep = time.Duration(n.cfg.Audit.KeepDays) * day
 	audit, err := archive.NewAudit(deps, archive.AuditLines)
 	n.archives = []*archive.Archivist{evidence, audit}
+	if err != nil || n.payments == nil {
+		return err
+	}
+	deps.Fetch = func() { n.members.FetchFiles() }
+	payments, err := archive.NewPayments(deps, n.payments, n.deps.PaymentAge, n.registry)
+	n.archives = append(n.archives, payments)
 	return err
+}
+
+// openPaymentFolder returns nil in a simulation that names no such folder on the real disk.
+func (n *Node) openPaymentFolder() ledger.ArchiveSource {
+	if !n.hasArchives() || n.deps.FS != nil && n.cfg.Payments.ArchiveDir == "" {
+		return nil
+	}
+	n.payments = &archive.PaymentFolder{
+		Dir: backup.ArchiveDir(n.cfg, archive.KindPayments), Region: n.self, Node: n.cfg.NodeID, Hash: n.sealer.Hash,
+	}
+	return n.payments
 }
 
 // Times for which evidence stays in the state if evidence.keep_days is not set.

@@ -83,6 +83,8 @@ type Deps struct {
 	Settled time.Duration
 	// ArchiveEvery is how often a node checks its archives; 0 is archive.DefaultInterval.
 	ArchiveEvery time.Duration
+	// PaymentAge is the age at which payments leave the state; 0 is 401 days. Only tests and benchmarks may shorten it.
+	PaymentAge time.Duration
 	// PeerWait is how long a new region listens for peers that know an earlier history; 0 is 5 s, or no wait with Bus.
 	PeerWait time.Duration
 	// Silent opens no sockets for the API: requests go to Handler.
@@ -107,7 +109,8 @@ type Node struct {
 	auditor          *auditwriter.Writer
 	backupTarget     *backup.Target // nil without backup.target
 	shipper          *backup.Shipper
-	archives         []*archive.Archivist // of evidence and of the audit log, if hasArchives
+	archives         []*archive.Archivist   // of evidence, the audit log and payments, if hasArchives
+	payments         *archive.PaymentFolder // nil without payment archives
 	admin            *admin.Server
 	members          *members.Keeper
 	overview         *overview.Watch
@@ -269,7 +272,7 @@ func (n *Node) openLog() error {
 	}
 	var err error
 	n.ledger, err = ledger.New(ledger.Config{
-		Self: n.self, Hash: n.sealer.Hash, Book: book,
+		Self: n.self, Hash: n.sealer.Hash, Book: book, Archives: n.openPaymentFolder(),
 		Notify: func(e ledger.Effects) {
 			n.exchange.Notify(e)
 			n.premiums.Notify(e)

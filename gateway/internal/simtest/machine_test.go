@@ -100,6 +100,7 @@ func (m *machine) nodeConfig() config.Config {
 	if dir := m.region.archives; dir != "" {
 		c.Evidence = config.Evidence{ArchiveDir: filepath.Join(dir, m.id, "evidence"), KeepDays: 1, ArchiveMessages: 30}
 		c.Audit.ArchiveDir, c.Audit.KeepDays = filepath.Join(dir, m.id, "audit"), 1
+		c.Payments.ArchiveDir = filepath.Join(dir, m.id, "payments")
 	}
 	return c
 }

@@ -62,7 +62,7 @@ func (r *region) claimFolders(c config.Config) error {
 	h := r.host
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, dir := range []string{c.DataDir, c.Audit.ArchiveDir, c.Evidence.ArchiveDir, c.Keys.Dir} {
+	for _, dir := range []string{c.DataDir, c.Audit.ArchiveDir, c.Evidence.ArchiveDir, c.Payments.ArchiveDir, c.Keys.Dir} {
 		dir = filepath.Clean(cmp.Or(dir, c.DataDir))
 		if owner := cmp.Or(h.folders[dir], r.code); owner != r.code {
 			return refuseFolder(dir, owner)

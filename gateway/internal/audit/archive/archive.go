@@ -11,6 +11,10 @@
 // For evidence, evidence.go decides when a file is closed, and pace.go limits the write rate. evidencefile.go defines
 // the file format, and evidenceindex.go defines its index. evidencereader.go reads archives for bundles and traces, and
 // evidenceverify.go verifies a folder. The code for the audit log is in audit.go, auditfile.go and auditverify.go.
+//
+// Old payments are a third series. payments.go seals and writes them, in the format of paymentfile.go and
+// table.go. paymentindex.go builds the index of each month, and paymentcheck.go finds missing and corrupted files.
+// paymentreader.go merges the files with the state for queries, and paymentverify.go verifies a folder.
 package archive
 
 import (
@@ -129,6 +133,10 @@ type Archivist struct {
 	confirmed bool   // this process has written into the log what is in its folder
 	lacking   int    // counts the looks since a file was found missing, from 1
 
+	// upkeep runs after the files are written and before they are confirmed. It reports whether all files must be looked
+	// at again. It may be nil.
+	upkeep func(ctx context.Context, root *os.Root, changed bool) (bool, error)
+
 	copied atomic.Bool // a file has come from another node since the last look
 }
 
@@ -208,6 +216,9 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 		a.newest.Set(float64(f.number))
 	}
 	a.fetchMissing()
+	if err = a.runUpkeep(ctx, root, len(files) > 0); err != nil {
+		return err
+	}
 	if err = a.confirmFiles(ctx); err != nil || !lead.Leader {
 		return err
 	}
@@ -223,6 +234,17 @@ func (a *Archivist) fetchMissing() {
 		a.Fetch()
 	}
 	a.lacking++
+}
+
+func (a *Archivist) runUpkeep(ctx context.Context, root *os.Root, changed bool) error {
+	if a.upkeep == nil {
+		return nil
+	}
+	again, err := a.upkeep(ctx, root, changed)
+	if again {
+		a.copied.Store(true)
+	}
+	return err
 }
 
 // ensureFile sees to it that a file is on the disk. If neither disk nor state has it any more, that is reported, to be

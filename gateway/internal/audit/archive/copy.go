@@ -24,6 +24,9 @@ var errName = errors.New("archive: invalid archive name")
 // parseName returns the number in the name of one of this folder's files. Seals and indexes are none: each node makes
 // its own.
 func (a *Archivist) parseName(name string) (uint64, bool) {
+	if _, ok := a.series.(*paymentSeries); ok {
+		return parsePaymentsName(name)
+	}
 	form, nameOf := "%d", EvidenceName
 	if a.keepsAudit() {
 		form, nameOf = "audit-%d", auditName
@@ -83,7 +86,7 @@ func (a *Archivist) TakeFile(name string, write func(out io.Writer) error) error
 
 func (a *Archivist) storeCopy(root *os.Root, name string, write func(out io.Writer) error) error {
 	mode := fs.FileMode(evidenceMode)
-	if a.keepsAudit() {
+	if _, ok := a.series.(*evidenceSeries); !ok {
 		mode = 0o600
 	}
 	if err := writeFile(root, copyName, mode, write); err != nil {
@@ -108,6 +111,9 @@ func (a *Archivist) checkCopy(name string, in io.Reader) error {
 		return v.VerifyFile(name, in)
 	}
 	number, _ := a.parseName(name)
+	if s, ok := a.series.(*paymentSeries); ok {
+		return s.checkCopy(number, in)
+	}
 	sealed, err := leader.ReadOwnState(a.Log, a.Ledger, func(v ledger.View) (*ledger.ArchiveRecord, error) {
 		return v.Archive(number)
 	})

@@ -317,6 +317,15 @@ func (x *evidenceCheck) noteRevokedKey(r federation.Region, key string, signed t
 
 // CheckSeal checks the signature of a seal.
 func CheckSeal(s federation.Sealer, dirs *evidence.Directories, seal *Seal) error {
+	raw, err := hex.DecodeString(seal.Digest)
+	if err != nil || len(raw) != federation.HashSize {
+		return fmt.Errorf("%w: the seal's digest is malformed", ErrArchive)
+	}
+	message := sealMessage(federation.Region(seal.Region), seal.No, seal.Entries, [federation.HashSize]byte(raw), seal.Time)
+	return checkSignature(s, dirs, seal, message)
+}
+
+func checkSignature(s federation.Sealer, dirs *evidence.Directories, seal *Seal, message []byte) error {
 	dir, err := dirs.At(seal.Time)
 	if err != nil {
 		return err
@@ -326,11 +335,6 @@ func CheckSeal(s federation.Sealer, dirs *evidence.Directories, seal *Seal) erro
 	if !ok || key.Use != federation.UseSign || key.Revoked || !key.ValidAt(seal.Time) {
 		return fmt.Errorf("%w: the seal is signed with key %q, which was not valid at that time", ErrArchive, seal.KeyID)
 	}
-	raw, err := hex.DecodeString(seal.Digest)
-	if err != nil || len(raw) != federation.HashSize {
-		return fmt.Errorf("%w: the seal's digest is malformed", ErrArchive)
-	}
-	message := sealMessage(region, seal.No, seal.Entries, [federation.HashSize]byte(raw), seal.Time)
 	if s.Verify(key.Public, message, seal.Signature) != nil {
 		return fmt.Errorf("%w: the seal's signature is invalid", ErrArchive)
 	}

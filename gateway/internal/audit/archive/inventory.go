@@ -31,6 +31,9 @@ type Identity struct {
 // Identify reads a file, named as kind/name, and checks the digests of its lines, but no signature. Errors: ErrArchive,
 // AuditError, those of in.
 func Identify(name string, in io.Reader, h federation.Hash) (Identity, error) {
+	if path.Dir(name) == KindPayments {
+		return identifyPayments(in, h)
+	}
 	if path.Dir(name) == KindEvidence {
 		digest, _, err := readLines(in, h, func(*evidenceLine) error { return nil })
 		return Identity{Digest: hex.EncodeToString(digest[:])}, err
@@ -73,6 +76,11 @@ func FindFiles(v ledger.View, names []string, find Finder) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	lacking, err := findPaymentFiles(v, find)
+	if err != nil {
+		return nil, err
+	}
+	missing = append(missing, lacking...)
 	head, err := v.AuditHead()
 	if err != nil {
 		return nil, err

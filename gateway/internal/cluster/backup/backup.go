@@ -170,7 +170,7 @@ func (m *Manifest) keyOf(f File) string {
 }
 
 // fileNamePattern keeps the names in a manifest from leading out of their folders.
-var fileNamePattern = regexp.MustCompile(`^(state|state/db|evidence|audit)/\w[\w.-]*$`)
+var fileNamePattern = regexp.MustCompile(`^(state|state/db|evidence|audit|payments)/\w[\w.-]*$`)
 
 func (m *Manifest) hasPlainNames() bool {
 	for i, f := range slices.Concat(m.State, m.Archives) {
@@ -338,7 +338,10 @@ func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, erro
 
 // ArchiveDir returns a node's folder for a kind of archives.
 func ArchiveDir(c config.Config, kind string) string {
-	own := map[string]string{archive.KindEvidence: c.Evidence.ArchiveDir, archive.KindAudit: c.Audit.ArchiveDir}
+	own := map[string]string{
+		archive.KindEvidence: c.Evidence.ArchiveDir, archive.KindAudit: c.Audit.ArchiveDir,
+		archive.KindPayments: c.Payments.ArchiveDir,
+	}
 	return cmp.Or(own[kind], filepath.Join(c.DataDir, kind))
 }
 

@@ -43,9 +43,14 @@ type Report struct {
 	Expiries []trust.Expiry   `json:"expiries"`
 	// MissingKeys are those of the directory.
 	MissingKeys admin.MissingKeys `json:"missing_keys,omitzero"`
+	// LostArchives names the first payment archives that the node cannot read.
+	LostArchives []string `json:"lost_archives,omitempty"`
 	// Since has for each lasting condition when this node first saw it.
 	Since map[string]time.Time `json:"since"`
 }
+
+// LostArchivesMax limits Report.LostArchives.
+const LostArchivesMax = 10
 
 // Signs are what a node knows without asking anybody.
 type Signs struct {

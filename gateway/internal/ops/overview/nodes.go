@@ -38,6 +38,9 @@ func (j *judge) reportMachine(r *Report) {
 	if days := r.Facts.DiskDays; r.Signs.DiskLow || days != nil && *days < diskDaysMin {
 		j.report("disk", r.Log.ID, "", time.Time{})
 	}
+	if len(r.LostArchives) > 0 {
+		j.report("archive_unavailable", r.Log.ID, strings.Join(r.LostArchives, " "), time.Time{})
+	}
 	if ids := r.MissingKeys.Upcoming; len(ids) > 0 {
 		j.report("key_upcoming", r.Log.ID, strings.Join(ids, " "), time.Time{})
 	}

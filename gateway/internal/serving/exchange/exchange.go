@@ -275,7 +275,7 @@ func trySend[T any](c chan<- T, value T) bool {
 
 // readState reads the region's newest state.
 func (s *Exchange) readState(ctx context.Context, read func(ledger.View) error) error {
-	return leader.Read(ctx, s.Log, func(r consensus.Reader) error { return read(s.Ledger.View(r)) })
+	return leader.Read(ctx, s.Log, func(r consensus.Reader) error { return s.Ledger.ReadWithArchives(r, read) })
 }
 
 // readOwnState reads this node's own state, which may be behind.

@@ -75,6 +75,10 @@ type Config struct {
 	// there is at least one message; evidence leaves the state after ArchiveKeep. Empty: no archives.
 	Archives    string
 	ArchiveKeep time.Duration
+	// ArchiveMessages is how many messages close an archive of evidence before the day ends; 0: one.
+	ArchiveMessages uint64
+	// PaymentAge is the age at which payments leave the state for archives; 0: ledger.PaymentAge.
+	PaymentAge time.Duration
 	// Watch is called with the state of a region after every command, on its first node; nil: nobody looks. It must not
 	// block.
 	Watch func(federation.Region, ledger.View)
@@ -124,6 +128,9 @@ type Node struct {
 	Output   *Output            // the node's log output
 	Audits   *Audits            // events for the audit log
 	Archives *archive.Archivist // nil without Config.Archives
+	// Payments and its Archivist are nil without Config.Archives.
+	Payments        *archive.PaymentFolder
+	PaymentArchives *archive.Archivist
 
 	mem *consensustest.Mem
 }
@@ -325,7 +332,7 @@ func (f *Federation) makeRegion(r *Region) error {
 		}
 		var err error
 		n.Ledger, err = ledger.New(ledger.Config{
-			Self: r.Code, Hash: r.Sealer.Hash, Book: book, Notify: func(e ledger.Effects) {
+			Self: r.Code, Hash: r.Sealer.Hash, Book: book, Archives: f.makePaymentFolder(r, n), Notify: func(e ledger.Effects) {
 				n.Exchange.Notify(e)
 				n.Premiums.Notify(e)
 			},

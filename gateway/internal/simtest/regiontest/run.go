@@ -41,6 +41,7 @@ func (f *Federation) runRegion(ctx context.Context, r *Region) error {
 			g.Go(func() error { return n.Rotator.Run(working) })
 			if n.Archives != nil {
 				g.Go(func() error { return n.Archives.Run(working) })
+				g.Go(func() error { return n.PaymentArchives.Run(working) })
 			}
 		}
 		var again *restoreRequest

@@ -1,0 +1,172 @@
+package archive
+
+// This file keeps a node's folder of payment archives complete. It finds missing and corrupted files, asks for copies,
+// and builds the indexes.
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	checkEvery = time.Minute      // a check lists the folder and reads the header of each index
+	scrubEvery = 10 * time.Minute // ten years of a large region have 7,000 archives, which takes seven weeks
+)
+
+// checkFolder compares the folder with the state. It reports whether the Archivist should look at all files
+// again, because a missing one can be written from the state or has been restored.
+func (s *paymentSeries) checkFolder(ctx context.Context, root *os.Root, changed bool) (bool, error) {
+	now, suspects, known := s.Now(), s.folder.listSuspects(), s.folder.ListUnavailable()
+	if !changed && len(known) == 0 && now.Sub(s.checked).Abs() < checkEvery {
+		return false, nil
+	}
+	c, err := leader.ReadOwnState(s.Log, s.Ledger, readCatalog)
+	if err != nil {
+		return false, err
+	}
+	var unavailable []string
+	for _, name := range slices.Concat(known, s.chooseScrub(now, c.retained)) {
+		if s.examineFile(root, name, c.retained, slices.Contains(known, name)) != nil {
+			unavailable = append(unavailable, name)
+		}
+	}
+	entries, err := fs.ReadDir(root.FS(), ".")
+	if err != nil {
+		return false, err
+	}
+	present, rewrite := map[string]bool{}, false
+	for _, e := range entries {
+		present[e.Name()] = true
+	}
+	for _, a := range c.retained {
+		if name := PaymentsName(a.No); !present[name] && a.No > c.offloaded {
+			unavailable, rewrite = append(unavailable, name), rewrite || !hasLeftState(a)
+		}
+	}
+	unindexed, err := s.updateIndexes(ctx, root, c, present)
+	unavailable = slices.Compact(slices.Sorted(slices.Values(append(unavailable, unindexed...))))
+	s.folder.recordCheck(suspects, unavailable)
+	s.requestCopies(ctx, now, unavailable)
+	if err == nil {
+		s.checked = now
+	}
+	return rewrite || len(known) > 0 && len(unavailable) == 0, err
+}
+
+// requestCopies asks the other nodes for missing files, at most once a minute.
+func (s *paymentSeries) requestCopies(ctx context.Context, now time.Time, unavailable []string) {
+	if len(unavailable) == 0 || now.Sub(s.requested).Abs() < checkEvery {
+		return
+	}
+	s.requested = now
+	s.Logger.LogAttrs(ctx, slog.LevelWarn, "payment archives are unavailable; trying to copy them from the other nodes",
+		slog.String("file", unavailable[0]), slog.Int("files", len(unavailable)), slog.String("folder", s.Dir))
+	if s.Fetch != nil {
+		s.Fetch()
+	}
+}
+
+// chooseScrub returns the archive and the index that are due to be read. None is due when a node starts.
+func (s *paymentSeries) chooseScrub(now time.Time, retained []*ledger.PaymentArchive) []string {
+	if s.scrubbed.IsZero() {
+		s.scrubbed, s.scrubs = now, now.Unix()/int64(scrubEvery/time.Second) // a restart continues the rotation
+	}
+	if len(retained) == 0 || now.Sub(s.scrubbed).Abs() < scrubEvery {
+		return nil
+	}
+	s.scrubbed, s.scrubs = now, s.scrubs+1
+	a := retained[s.scrubs%int64(len(retained))]
+	return []string{PaymentsName(a.No), monthIndexName(a)}
+}
+
+// examineFile reads a whole file, and renames it if it is corrupted. It returns an error if the file stays in the
+// folder but cannot be read. The digests of an archive are computed only for a suspect, because checksums cost less.
+func (s *paymentSeries) examineFile(root *os.Root, name string, retained []*ledger.PaymentArchive, suspect bool) error {
+	files := s.folder.newOpener()
+	t, err := files.openTable(name)
+	if err == nil {
+		for _, err = range t.scan(nil, nil) { //nolint:revive // reading the rows checks their blocks
+		}
+	}
+	i := slices.IndexFunc(retained, func(a *ledger.PaymentArchive) bool { return PaymentsName(a.No) == name })
+	if err == nil && i >= 0 {
+		var f *paymentFile
+		if f, err = files.openArchive(retained[i]); err == nil && suspect {
+			err = f.verify(s.Sealer.Hash)
+		}
+	}
+	files.closeAll()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case !errors.Is(err, errCorrupted):
+		return err
+	case i < 0:
+		return root.Remove(name)
+	}
+	s.Audit("archive_differs", slog.Uint64("archive", retained[i].No), slog.String("reason", "file"),
+		slog.String("file", name))
+	return root.Rename(name, name+".bad")
+}
+
+// updateIndexes makes each index cover exactly the retained archives of its month, newest month first. It returns the
+// files that prevent this.
+func (s *paymentSeries) updateIndexes(
+	ctx context.Context, root *os.Root, c catalog, present map[string]bool,
+) ([]string, error) {
+	months := map[string][]*ledger.PaymentArchive{}
+	for name := range present {
+		if strings.HasPrefix(name, "index-") && strings.HasSuffix(name, monthIndexSuffix) {
+			months[name] = nil
+		}
+	}
+	for _, a := range c.retained {
+		months[monthIndexName(a)] = append(months[monthIndexName(a)], a)
+	}
+	var blocking []string
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(months))) {
+		uncovered, stale := s.compareIndex(name, months[name])
+		if stale || len(months[name]) == 0 {
+			if err := s.rewriteIndex(ctx, root, name, months[name], nil); err != nil {
+				return append(blocking, name), err
+			}
+		}
+		for _, a := range uncovered {
+			if !present[PaymentsName(a.No)] && (a.No > c.offloaded || s.fetchOffloaded(a) != nil) {
+				blocking = append(blocking, PaymentsName(a.No))
+			} else if err := s.rewriteIndex(ctx, root, name, months[name], a); err != nil {
+				if errors.Is(err, errArchiveUnread) {
+					err = s.examineFile(root, PaymentsName(a.No), c.retained, true)
+				}
+				return append(blocking, PaymentsName(a.No)), errors.Join(errArchiveUnread, err)
+			}
+		}
+	}
+	return blocking, nil
+}
+
+// compareIndex returns the archives that an index lacks, and whether it covers others that it should not.
+func (s *paymentSeries) compareIndex(name string, month []*ledger.PaymentArchive) ([]*ledger.PaymentArchive, bool) {
+	files := s.folder.newOpener()
+	defer files.closeAll()
+	index, _ := files.openIndex(name) // an unreadable index covers nothing
+	uncovered := slices.DeleteFunc(slices.Clone(month), index.covers)
+	return uncovered, index.countCovered() > len(month)-len(uncovered)
+}
+
+func (s *paymentSeries) fetchOffloaded(a *ledger.PaymentArchive) error {
+	files := s.folder.newOpener()
+	defer files.closeAll()
+	_, err := files.fetchArchive(a)
+	return err
+}

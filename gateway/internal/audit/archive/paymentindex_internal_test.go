@@ -1,0 +1,49 @@
+package archive
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// TestTermsAreSortedInBoundedMemory: runs on disk give the same index as sorting in memory.
+func TestTermsAreSortedInBoundedMemory(t *testing.T) {
+	t.Parallel()
+	root, err := os.OpenRoot(t.TempDir())
+	decoder, failed := newDecoder()
+	if err != nil || failed != nil {
+		t.Fatal(err, failed)
+	}
+	defer root.Close()
+	const pages, visits, limit = 40, 97, 50
+	s, want := &termSorter{root: root, decoder: decoder, limit: limit}, map[string][]pagePlace{}
+	for page := range pages {
+		var b ledger.Bundle
+		for i := range 10 {
+			term := state.Key(state.KeyByVisit, state.JoinKey(fmt.Sprint((page*31+i*7)%visits)))
+			b.Rows = append(b.Rows, ledger.Row{Key: fmt.Append(bytes.Clone(term), page)})
+			want[string(term)] = append(want[string(term)], pagePlace{1, page})
+		}
+		if err = s.addPage(pagePlace{1, page}, &ledger.BundlePage{Bundles: []ledger.Bundle{b}}); err != nil ||
+			len(s.pending) >= limit {
+			t.Fatalf("%d terms are in memory: %v", len(s.pending), err)
+		}
+	}
+	var last []byte
+	for r, err := range joinRows(mergeRows(append(s.runs, s.sortPending()))) {
+		got, _ := appendPlaces(nil, r.value)
+		if err != nil || bytes.Compare(r.key, last) <= 0 || !slices.Equal(got, want[string(r.key)]) {
+			t.Fatalf("%q has the pages %v: %v", r.key, got, err)
+		}
+		last = bytes.Clone(r.key)
+		delete(want, string(r.key))
+	}
+	if err = s.close(); err != nil || len(want) > 0 {
+		t.Errorf("%d terms are missing: %v", len(want), err)
+	}
+}

@@ -1,0 +1,135 @@
+package archive
+
+// This file verifies payment archives without the gateway that wrote them.
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// paymentFileMax limits a file that arrives as a stream. The largest archives have about 100 MB.
+const paymentFileMax = 1 << 30
+
+// readPaymentFile checks all pages of a file against the file's own seal, but not the signature.
+func readPaymentFile(in io.Reader, h federation.Hash) (*paymentFile, error) {
+	decoder, err := newDecoder()
+	if err != nil {
+		return nil, err
+	}
+	var t *table
+	if onDisk, ok := in.(*os.File); ok {
+		t, err = openTableFile(onDisk, decoder)
+	} else {
+		var data []byte
+		if data, err = io.ReadAll(io.LimitReader(in, paymentFileMax)); err == nil {
+			t, err = openTable(bytes.NewReader(data), int64(len(data)), decoder)
+		}
+	}
+	var f *paymentFile
+	if err == nil {
+		f, err = openPaymentFile(t)
+	}
+	if err == nil {
+		err = f.verify(h)
+	}
+	if errors.Is(err, errCorrupted) {
+		err = fmt.Errorf("%w: %w", ErrArchive, err)
+	}
+	return f, err
+}
+
+// HasPayments reports whether a folder contains payment archives.
+func HasPayments(root *os.Root) bool {
+	names, _ := fs.Glob(root.FS(), "payments-*.gpa") // the pattern is valid
+	return len(names) > 0
+}
+
+// VerifyPayments checks that a folder's payment archives are consecutive, and that each matches its seal. With
+// Directories, it also checks the signatures. The report counts bundles as records. Error: ErrArchive.
+func (v *EvidenceVerifier) VerifyPayments(root *os.Root) (*EvidenceReport, error) {
+	if v.Checkpoint != nil {
+		return nil, fmt.Errorf("%w: the checkpoint is the seal of an evidence archive, but the folder has payment archives",
+			ErrArchive)
+	}
+	entries, err := fs.ReadDir(root.FS(), ".")
+	if err != nil {
+		return nil, err
+	}
+	out := new(EvidenceReport)
+	for _, e := range entries {
+		name := e.Name()
+		no, ok := parsePaymentsName(name)
+		switch {
+		case !ok && !slices.ContainsFunc([]string{monthIndexSuffix, partSuffix}, func(s string) bool {
+			return strings.HasSuffix(name, s)
+		}):
+			out.Extra = append(out.Extra, name)
+		case !ok:
+		case out.Last > 0 && no != out.Last+1:
+			return nil, fmt.Errorf("%w: %s is missing", ErrArchive, PaymentsName(out.Last+1))
+		default:
+			if err = v.verifyPaymentFile(root, no, out); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	return out, nil
+}
+
+func (v *EvidenceVerifier) verifyPaymentFile(root *os.Root, no uint64, out *EvidenceReport) error {
+	in, err := root.Open(PaymentsName(no))
+	if err != nil {
+		return err
+	}
+	f, err := readPaymentFile(in, v.Sealer.Hash)
+	if err = errors.Join(err, in.Close()); err != nil {
+		return err
+	}
+	seal := &f.seal
+	if out.Last == 0 {
+		out.Region, out.First = seal.Region, no
+	}
+	if seal.No != no || seal.Region != out.Region {
+		return fmt.Errorf("%w: the file is archive %d of region %s", ErrArchive, seal.No, seal.Region)
+	}
+	if v.Directories != nil {
+		if err = checkSignature(v.Sealer, v.Directories, &seal.Seal, seal.message()); err != nil {
+			return err
+		}
+		out.Signatures++
+	}
+	out.Last, out.Digest, out.Records, out.Seals = no, seal.Digest, out.Records+seal.Entries, out.Seals+1
+	return nil
+}
+
+func identifyPayments(in io.Reader, h federation.Hash) (Identity, error) {
+	f, err := readPaymentFile(in, h)
+	if err != nil {
+		return Identity{}, err
+	}
+	return Identity{Digest: f.seal.Digest}, nil
+}
+
+// findPaymentFiles is FindFiles for payment archives.
+func findPaymentFiles(v ledger.View, find Finder) ([]string, error) {
+	c, err := readCatalog(v)
+	var missing []string
+	for _, a := range c.retained {
+		name := path.Join(KindPayments, PaymentsName(a.No))
+		if _, ok := find(name, hex.EncodeToString(a.Root[:])); !ok && hasLeftState(a) {
+			missing = append(missing, name)
+		}
+	}
+	return missing, err
+}
