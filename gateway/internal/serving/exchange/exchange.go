@@ -115,6 +115,7 @@ type term struct {
 	ended       <-chan struct{}
 	peers       map[federation.Region]*peer
 	callQueue   chan string
+	recalls     chan struct{} // wakes recallWaiting
 	mu          sync.Mutex
 	queuedCalls map[string]bool
 	pending     map[[federation.IDSize]byte]pendingQuery
@@ -170,7 +171,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	t := &term{
 		s: s, spawn: makeSpawner(work, g), peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
 		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
-		slots: newAnswerSlots(answersMax), ended: work.Done(),
+		slots: newAnswerSlots(answersMax), ended: work.Done(), recalls: make(chan struct{}, 1),
 	}
 	s.term.Store(t)
 	defer func() {
@@ -184,6 +185,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	})
 	g.Go(func() error { return t.watchPeers(work) })
 	g.Go(func() error { return t.tickLedger(work) })
+	g.Go(func() error { return t.recallWaiting(work) })
 	g.Go(func() error { return t.updateGauges(work) })
 	g.Go(func() error { return t.sweepGrants(work) })
 	g.Go(func() error { return t.compareLinks(work) })
@@ -233,6 +235,9 @@ func (s *Exchange) Notify(e ledger.Effects) {
 		return
 	}
 	t.applied.Store(true)
+	if e.Recalls {
+		t.wakeRecalls()
+	}
 	t.entries.advance()
 	t.changes.Add(int64(len(e.Payments)))
 	for _, r := range e.Peers {
