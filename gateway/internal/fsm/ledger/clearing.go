@@ -89,7 +89,7 @@ func (v View) TransferMarks(id string) ([]TransferMark, error) {
 // ListDue lists what is closed with a peer and not cleared, for the months from first to last. A month waits while
 // one of its cleared days is open again, as after a restore.
 func (v View) ListDue(self, peer federation.Region, first, last date.Date) ([]ClearingLine, error) {
-	days, err := v.PairDays(peer, first, FindMonthEnd(last))
+	days, err := v.Live().PairDays(peer, first, FindMonthEnd(last)) // clearing must not need an archive
 	months, failed := v.listArchivedMonths(peer, first, last)
 	err = errors.Join(err, failed)
 	closed := map[date.Date]uint64{}
