@@ -484,7 +484,7 @@ func TestLoad(t *testing.T) {
 // TestBench builds release 0.2.0 and measures both sides, too briefly for the times to mean anything. Both sides must
 // archive and delete their evidence.
 func TestBench(t *testing.T) {
-	out, err := runTestnet(t, "bench", "--runs", "1", "--window", "1s",
+	out, err := runTestnet(t, "bench", "--runs", "1", "--window", "1s", "--clients-max", "8",
 		"--long", "0", "--load-accounts", "60", "--base-port", strconv.Itoa(freeport.Base(t)))
 	table, document, _ := strings.Cut(out, "\n{")
 	var report bench.Report

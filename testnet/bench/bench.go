@@ -33,6 +33,8 @@ type Options struct {
 	Runs     int           // of each side; the table has their medians; 0: no comparison
 	Window   time.Duration // of one load
 	Long     time.Duration // of a full load with production's memory sizes at the end; 0: none
+	// ClientsMax limits the clients of each load, for tests on a busy machine. The rows keep their names.
+	ClientsMax int
 	// Connect gives the options of a load on the federation in a folder, and what closes its connections.
 	Connect  func(dir string) (load.Options, func(), error)
 	Progress io.Writer
@@ -209,8 +211,8 @@ func (b *benchmark) drive(ctx context.Context, f *federation) (Sample, error) {
 	warm := min(warmUp, b.Window)
 	reports, err := load.RunSeries(ctx, f.load, []load.Load{
 		{Name: "alone", Clients: 1, WarmUp: warm / 2, Window: b.Window / 2},
-		{Name: "usual", Clients: clientsSome, WarmUp: warm, Window: b.Window},
-		{Name: "full", Clients: clientsFull, WarmUp: warm, Window: b.Window},
+		{Name: "usual", Clients: min(clientsSome, b.ClientsMax), WarmUp: warm, Window: b.Window},
+		{Name: "full", Clients: min(clientsFull, b.ClientsMax), WarmUp: warm, Window: b.Window},
 	})
 	if err != nil {
 		return Sample{}, err
@@ -228,7 +230,7 @@ func (b *benchmark) measureLong(ctx context.Context, s side, report *Report) err
 	err := b.use(ctx, s, 0, func(f *federation) error {
 		var err error
 		long, err = load.RunSeries(ctx, f.load, []load.Load{
-			{Name: "long", Clients: clientsFull, WarmUp: warmUp, Window: b.Long},
+			{Name: "long", Clients: min(clientsFull, b.ClientsMax), WarmUp: warmUp, Window: b.Long},
 		})
 		return err
 	})

@@ -52,7 +52,8 @@ func (b *benchmark) build(ctx context.Context, name, source string) (side, error
 }
 
 func runCommand(ctx context.Context, args ...string) error {
-	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput() //nolint:gosec // The user chose the source.
+	//nolint:gosec // The user has chosen the source.
+	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 	}

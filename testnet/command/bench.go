@@ -29,6 +29,8 @@ type benchCommand struct {
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
 
+	ClientsMax int `hidden:"" help:"Limit the clients of each load, for tests on a busy machine." default:"512"`
+
 	Peers      int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
 	Phase      time.Duration `help:"With --peers: duration of each load." default:"20s"`
@@ -57,7 +59,7 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	}
 	report, err := bench.Run(ctx, bench.Options{
 		Against: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
-		Long: b.Long, Progress: s.err,
+		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err,
 		Connect: func(dir string) (load.Options, func(), error) { return loadOptions(dir, s) },
 	})
 	if len(report.Rows) == 0 {
