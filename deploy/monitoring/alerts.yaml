@@ -341,7 +341,7 @@ groups:
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/notices-fail.md
 
       - alert: GongjiEvidenceAtRisk
-        expr: gongji_archives_missing > 0
+        expr: gongji_archives_missing > 0 or gongji_payment_archives_unavailable > 0
         labels: {severity: warning, cause: missing}
         annotations: &evidence-at-risk
           summary: "{{ $labels.region }} 证据或审计记录可能缺失 / evidence or audit records are at risk"
