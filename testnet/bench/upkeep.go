@@ -26,6 +26,7 @@ const (
 	// follows it, payments are old enough for a payment archive.
 	evidenceStep = 91 * day
 	paymentStep  = 330 * day
+	dropStep     = 2 * time.Hour // Archived payments leave the state an hour after the cut.
 
 	// A federation is quiet if its nodes together apply at most quietEntries in quietFor.
 	quietFor     = 2 * time.Second
@@ -143,13 +144,14 @@ func (b *benchmark) movePayments(ctx context.Context, s side) (Upkeep, error) {
 }
 
 // awaitPaymentArchives waits until the nodes' logs are quiet and their payment archives have stopped growing. Writing a
-// file adds no log entries. A federation without payments writes no file.
+// file adds no log entries. A federation without payments writes no file. It then lets the archived payments
+// leave the state.
 func (b *benchmark) awaitPaymentArchives(ctx context.Context, f *federation) error {
 	if _, err := f.advance(paymentStep); err != nil {
 		return err
 	}
 	last := -1.0
-	return await(ctx, "the payment archives", func() (bool, error) {
+	err := await(ctx, "the payment archives", func() (bool, error) {
 		err := f.awaitQuiet(ctx)
 		size := 0.0
 		for _, n := range f.nodes {
@@ -159,6 +161,10 @@ func (b *benchmark) awaitPaymentArchives(ctx context.Context, f *federation) err
 		last = size
 		return unchanged, err
 	})
+	if err == nil {
+		_, err = f.advance(dropStep)
+	}
+	return err
 }
 
 func (b *benchmark) nodeData(n topology.Node) string {
