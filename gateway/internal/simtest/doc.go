@@ -79,7 +79,7 @@
 // months and raise alarm events. Platforms pay, cancel and refund, including from virtual limits and across midnight.
 // Mandates and tax offices compete for the same premiums. Core systems lose and duplicate calls, and sometimes capture
 // a canceled payment or release a confirmed one. Signing keys expire or are revoked. One pair of regions is closed, and
-// one is removed.
+// one is removed. With even seeds, payments move to archives after 45 days, and later refunds recall them.
 //
 // One member is dishonest. It re-dates, changes, deletes and invents movements. It collects signatures for rounds that
 // it then drops, notifies only one party that a round has taken effect, and submits dropped rounds later. Before every

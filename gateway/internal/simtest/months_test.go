@@ -43,6 +43,9 @@ const (
 	simulatedMonths = 5                // from October, so that the premium season and the year end in between
 	leadersWait     = 11 * time.Minute // the leaders' loops run every ten minutes
 	heartbeat       = 2 * time.Minute  // rare, because each one is signed
+
+	// monthsPaymentAge lets payments leave the state during a run, soon after their month is cleared.
+	monthsPaymentAge = 45 * 24 * time.Hour
 )
 
 // months is one run of TestMonths. One goroutine plays platforms, operators and the dishonest member in turn.
@@ -130,6 +133,9 @@ func newMonths(t *testing.T, seed uint64) *months {
 				member.Protocol = federation.ProtocolInbox
 			}
 		}
+	}
+	if seed%2 == 0 {
+		config.Archives, config.ArchiveMessages, config.PaymentAge = t.TempDir(), 200, monthsPaymentAge
 	}
 	config.Timing.Heartbeat, config.Timing.Unreachable = heartbeat, 3*heartbeat
 	for _, code := range []federation.Region{regiontest.Shanghai, regiontest.Fuzhou} {
@@ -240,10 +246,14 @@ func (m *months) checkCoverage() {
 			return nil
 		}))
 	}
-	for _, kind := range []string{
+	kinds := []string{
 		"captured", "wallet", "refund", "premium by mandate", "payable round", "re-dated", "lie", "dropped round",
 		"replayed round",
-	} {
+	}
+	if m.Regions[m.liar].Nodes[0].Payments != nil {
+		kinds = append(kinds, "refund from an archive")
+	}
+	for _, kind := range kinds {
 		if m.seen[kind] == 0 {
 			m.events.reportFailure("the run has no %q", kind)
 		}

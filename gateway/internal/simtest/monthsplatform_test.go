@@ -10,6 +10,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/money"
@@ -188,6 +189,12 @@ func (m *months) playRefund(p client.Payment) {
 	if m.rng.IntN(3) > 0 {
 		amount = 1 + m.rng.Int64N(amount)/3
 	}
+	archived := false
+	m.must(at.Log.ReadStale(func(state consensus.Reader) error {
+		_, present := state.Get(ledger.PaymentKey(p.PaymentID))
+		archived = !present
+		return nil
+	}))
 	for range 1 + m.rng.IntN(2) {
 		r, _, err := at.Service.CreateRefund(m.t.Context(), key, p.PaymentID, client.RefundRequest{}, money.Amount(amount))
 		if m.recordRefusal(at, key, err) {
@@ -195,6 +202,9 @@ func (m *months) playRefund(p client.Payment) {
 		}
 		m.must(m.outside.journal.AddRefund(string(at.Code), &r))
 		m.note("refund", p.PaymentID, "%s of %s is %s", r.RefundID, r.Amount, r.Status)
+		if archived {
+			m.seen["refund from an archive"]++
+		}
 	}
 }
 

@@ -70,10 +70,18 @@ func (a *StateExport) writeLine(l client.AuditLine) bool {
 	return a.err == nil
 }
 
-// WriteAll passes each line to write. The last line has no index, digest or stamp: the caller adds those.
+// WriteAll passes each line to write, including those of the payment archives. The last line has no index, digest or
+// stamp, because the caller adds those. It is omitted if an archive is unavailable.
 func (a *StateExport) WriteAll(r consensus.Reader, write func(client.AuditLine) error) error {
-	v := a.c.Ledger.View(r)
 	a.write = write
+	if err := a.c.Ledger.ReadAllWithArchives(r, a.writeRecords); err != nil {
+		return err
+	}
+	a.writeLine(client.AuditLine{End: &a.end})
+	return a.err
+}
+
+func (a *StateExport) writeRecords(v ledger.View) error {
 	a.writeRules()
 	for _, step := range []func(ledger.View) error{
 		a.writeAccounts, a.writeGrants, a.writeHolds, a.writePayments, a.writeBills, a.writeRefunds, a.writeClearing,
@@ -83,8 +91,7 @@ func (a *StateExport) WriteAll(r consensus.Reader, write func(client.AuditLine) 
 			return cmp.Or(err, a.err)
 		}
 	}
-	a.writeLine(client.AuditLine{End: &a.end})
-	return a.err
+	return nil
 }
 
 func (a *StateExport) writeRules() {
@@ -258,10 +265,23 @@ func (a *StateExport) writePayments(v ledger.View) error {
 	})
 }
 
+// writeBills adds the shares of archived payments, because a bill's record counts only those in the state.
 func (a *StateExport) writeBills(v ledger.View) error {
-	return v.Bills(func(institution, bill string, used money.Amount) bool {
-		return a.writeLine(client.AuditLine{Bill: &client.AuditBill{Key: institution + "/" + bill, Used: used.Fen()}})
+	var failed error
+	err := v.Bills(func(institution, bill string, used money.Amount) bool {
+		var shares []ledger.BillShare
+		if v.MayBeArchivedBill(institution, bill) {
+			shares, failed = v.ArchivedBillShares(a.c.Ledger.InForce(), institution, bill)
+		}
+		for _, s := range shares {
+			if _, counted := v.Live().State.Get(ledger.PaymentKey(s.PaymentID)); !counted {
+				used += s.Used
+			}
+		}
+		return failed == nil &&
+			a.writeLine(client.AuditLine{Bill: &client.AuditBill{Key: institution + "/" + bill, Used: used.Fen()}})
 	})
+	return cmp.Or(failed, err)
 }
 
 func (a *StateExport) writeRefunds(v ledger.View) error {

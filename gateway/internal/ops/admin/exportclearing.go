@@ -12,6 +12,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
@@ -59,6 +60,10 @@ func (a *StateExport) writeDays(v ledger.View, peer federation.Region) error {
 				Peer: line.Peer, Day: line.Day, Of: m.Of.String(), ID: m.ID, Origin: string(m.Origin()), Amount: m.Owed().Fen(),
 			}})
 		}))
+		// A day can outlive its movements, because retention deletes the older archives first.
+		if unread := v.TakeArchiveError(); code.Of(unread) != code.PaymentDeleted {
+			err = cmp.Or(err, unread)
+		}
 	}
 	return err
 }
