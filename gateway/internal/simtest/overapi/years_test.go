@@ -80,6 +80,7 @@ func TestNineHundredDays(t *testing.T) {
 		y.checkLateRefund()
 		y.checkLostArchives()
 		y.checkMoney()
+		y.checkDeleted()
 	})
 }
 
@@ -441,5 +442,31 @@ func (y *years) checkMoney() {
 		if text := r.Output.String(); strings.Contains(text, y.payer.IDNumber) {
 			y.t.Errorf("the log of %s has an identity number", r.Code)
 		}
+	}
+}
+
+// checkDeleted deletes the first months after their retention period. Requests for them must say so.
+func (y *years) checkDeleted() {
+	y.ahead.Add(int64(400 * 24 * time.Hour))
+	for _, r := range y.Regions {
+		_, err := r.Put(y.t.Context(), &ledger.OrderDeletion{
+			Before: y.dateOf(90).Start(), Through: ledger.ArchiveMarks{Payments: 100}, Operator: "first", Second: "second",
+			Ordered: y.now().Add(-time.Hour).Truncate(time.Second),
+		})
+		y.must(err)
+	}
+	passTime(archive.DefaultInterval)
+	p, when := y.paid[5].PaymentID, y.dateOf(5).String()
+	for _, rec := range []*httptest.ResponseRecorder{
+		y.getPayment(p, ""), y.getPayment(p, "/trace"), y.getPayment(p, "/refunds"), y.refund(5, "deleted", "1.00"),
+		y.call(y.visit, http.MethodGet, "/v1/payments?day="+when, nil),
+		y.call(y.visit, http.MethodGet, "/v1/daily-bills/"+when, nil),
+		y.statement(y.payer, "payer", client.ViewRows, 5),
+	} {
+		y.wantResponse(rec, http.StatusGone, "payment_deleted")
+	}
+	y.wantResponse(y.getPayment(y.paid[301].PaymentID, ""), http.StatusOK)
+	if _, err := os.Stat(filepath.Join(y.visit.Payments.Dir, "index-2000-01.gpi")); err == nil {
+		y.t.Error("the index of a deleted month remains")
 	}
 }
