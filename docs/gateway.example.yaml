@@ -182,13 +182,13 @@ admin_tls:                  # TLS 1.3 for the admin API. If empty, it uses plain
 
 audit:                      # The audit log.
   archive_dir: ""           # The folder of archive files. If empty, the folder audit in data_dir is used.
-  keep_days: 183            # Minimum time that lines stay in the state. The gateway never deletes the files.
+  keep_days: 183            # Minimum time that lines stay in the state. The files stay until they expire.
 
 evidence:                   # The signed messages that regions have exchanged.
   archive_dir: ""           # The folder of archive files, which have the same content on every node.
                             # If empty, the folder evidence in data_dir is used.
   keep_days: 0              # Minimum time that evidence stays in the state. With 0, it stays until all nodes have it.
-                            # The gateway never deletes the files.
+                            # The files stay until they expire (see retention).
   archive_messages: 50000   # An archive is closed at the end of the day, or after this many messages.
 
 payments:                   # Payments that are older than 401 days move from the state into archive files.
@@ -209,7 +209,13 @@ backup:                     # Continuous backup by the leader (docs/operations/b
   keep_last: 3              # Number of most recent snapshots to keep, together with the log that follows them.
   keep_days: 7              # Number of days for which each day's last snapshot is kept.
   keep_months: 6            # Number of months for which each month's last snapshot is kept.
-  keep_all: false           # If true, nothing is deleted. Use it for a store that forbids deletion.
+  keep_all: false           # If true, no backup is deleted. Use it for a store that forbids deletion.
+  second_target: ""         # A separate store for offloaded payment archives. If empty, there is none.
+  second_s3_file: ""        # Like s3_file, for second_target.
+  offload_after_days: 0     # Payment archives of this age are kept only in the two stores. If 0, the nodes keep them.
+
+retention:                  # When old data expires (docs/operations/retention.md). Use the same value on all nodes.
+  years: 0                  # From 3 to 100, or 0 for never. Two security officers must order each deletion.
 
 upgrade:                    # When the region activates a newer effects version (docs/operations/upgrade.md).
   hold: false               # If true, activation is postponed, so that all nodes can still be rolled back.

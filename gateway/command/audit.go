@@ -235,6 +235,9 @@ func (a *auditVerify) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
+	if err = checkAuditDeletion(p, a.Path, &r, directories); err != nil {
+		return err
+	}
 	return p.print("region %s, lines %d to %d, %d events, %d checkpoints, newest signed %s with %q, %d lines after "+
 		"it\nthe log is complete and its signatures are valid / 完整且签名有效\n",
 		r.Region, r.First, r.Last, r.Events, r.Checkpoints, beijingTime(r.Newest.At), r.Newest.KeyID, r.TailLines())

@@ -116,6 +116,7 @@ type commandLine struct {
 	Clearing  clearingCommands  `cmd:"" group:"accounts" help:"Show, export and confirm the monthly clearing."`
 	Audit     audit             `cmd:"" group:"accounts" help:"Export, read and verify the audit log."`
 	Evidence  evidenceCommands  `cmd:"" group:"accounts" help:"Verify evidence bundles and archives offline."`
+	Retention retentionCommands `cmd:"" group:"accounts" help:"Delete expired archives and identities."`
 
 	Help  usage.HelpCommands `embed:""`
 	Usage usage.Commands     `embed:""`

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/audit/archive"
@@ -45,16 +46,27 @@ func (a *verifyArchive) Run(p *Program) error {
 	if wrong == nil {
 		r, wrong = verify(root)
 	}
+	var deleted uint64
+	var order *archive.DeletionOrder
+	if wrong == nil {
+		order, wrong = v.ReadOrder(root, r)
+		if deleted = order.Marks().Evidence; archive.HasPayments(root) {
+			deleted = order.Marks().Payments
+		}
+		r.Extra = slices.DeleteFunc(r.Extra, func(name string) bool { return name == archive.DeletionName })
+	}
 	if wrong = errors.Join(wrong, root.Close()); wrong != nil {
 		r = &archive.EvidenceReport{}
 	}
 	return a.printResult(p, evidenceResult{
 		path: a.Dir, wrong: wrong, doubts: r.Doubts,
-		report: func() error { return report(p, r, v.Directories != nil) },
+		report: func() error {
+			return errors.Join(report(p, r, v.Directories != nil), printDeletion(p, order, deleted, v.Directories != nil))
+		},
 		fields: map[string]any{
 			"region": r.Region, "first": r.First, "last": r.Last, "records": r.Records, "signatures": r.Signatures,
 			"requests": r.Requests, "seals": r.Seals, "unsealed": r.Unsealed, "digest": r.Digest,
-			"extra": append([]string{}, r.Extra...), "doubts": linesJSON(r.Doubts),
+			"deleted_through": deleted, "extra": append([]string{}, r.Extra...), "doubts": linesJSON(r.Doubts),
 		},
 	})
 }

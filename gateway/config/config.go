@@ -83,6 +83,8 @@ type Config struct {
 	// FreshStart is a day in Beijing, as 2026-12-01. On that day only, nodes with empty folders become a new region
 	// although the core system or a peer shows an earlier history.
 	FreshStart string `yaml:"fresh_start"`
+
+	Retention Retention `yaml:"retention"` // when old data expires
 }
 
 // Listen is where a node listens, as host:port.
@@ -220,13 +222,13 @@ type Rotation struct {
 }
 
 // Audit says where lines of the audit log stand. Whatever leaves the state stands in files that every node writes and
-// none removes; GB/T 22239 and the law ask for six months at least.
+// keeps until they expire; GB/T 22239 and the law ask for six months at least.
 type Audit struct {
 	ArchiveDir string `yaml:"archive_dir"` // files of the log; empty: audit below data_dir
 	KeepDays   int    `yaml:"keep_days"`   // lines stay in the state at least that long
 }
 
-// Evidence says where the archives of evidence stand. Every node writes them and none removes one.
+// Evidence says where the archives of evidence stand. Every node writes them, and keeps them until they expire.
 type Evidence struct {
 	ArchiveDir string `yaml:"archive_dir"` // files; empty: evidence below data_dir
 	// KeepDays is how long evidence stays in the state. With 0, it stays until all nodes have its archive. Older
@@ -422,11 +424,13 @@ func (c Config) Peer(id string) (Peer, bool) {
 
 // makePathsAbsolute makes relative paths absolute, from the folder of the configuration file.
 func makePathsAbsolute(c *Config, dir string) {
-	if b := &c.Backup; b.Target != "" && b.isFolder() && !filepath.IsAbs(b.Target) {
-		b.Target = filepath.Join(dir, b.Target)
+	for _, target := range []*string{&c.Backup.Target, &c.Backup.SecondTarget} {
+		if *target != "" && isFolder(*target) && !filepath.IsAbs(*target) {
+			*target = filepath.Join(dir, *target)
+		}
 	}
 	for _, p := range []*string{
-		&c.Backup.S3File,
+		&c.Backup.S3File, &c.Backup.SecondS3File,
 		&c.DataDir, &c.Directory.File, &c.Keys.Dir, &c.Keys.KEKFile, &c.Keys.PassphraseFile,
 		&c.Keys.PINFile, &c.Keys.OfficerPINFile, &c.Payments.ArchiveDir,
 		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File, &c.Traces.CAFile,

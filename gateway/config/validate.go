@@ -86,6 +86,8 @@ func (c Config) Validate() error {
 	p.check(c.Operators.None == (c.Operators.File == ""), "operators.file",
 		"must name the file with the first security officers (on a testnet, set operators.none instead)")
 	c.Backup.validate(&p)
+	c.Backup.validateOffload(&p, c.DataDir)
+	c.Retention.validate(&p)
 	c.Tuning.validate(&p)
 	c.Timing.validate(&p)
 	checkRange(&p, "sweep.from_hour", c.Sweep.FromHour, 0, 23)

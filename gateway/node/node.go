@@ -45,6 +45,7 @@ import (
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/cluster/members"
+	"gongji/gateway/internal/cluster/retention"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/fsm/ledger"
@@ -111,6 +112,7 @@ type Node struct {
 	shipper          *backup.Shipper
 	archives         []*archive.Archivist   // of evidence, the audit log and payments, if hasArchives
 	payments         *archive.PaymentFolder // nil without payment archives
+	retention        *retention.Keeper
 	admin            *admin.Server
 	members          *members.Keeper
 	overview         *overview.Watch
@@ -158,7 +160,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
 		n.openLog, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openUpgrade,
+		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention, n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -433,6 +435,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })
 	g.Go(func() error { return n.shipper.Run(gctx) })
+	g.Go(func() error { return n.runRetention(gctx) })
 	g.Go(func() error { return n.admin.RunImport(gctx) })
 	g.Go(func() error { return n.monitorKeys(gctx) })
 	g.Go(func() error { return n.watchListedKeys(gctx) })

@@ -49,6 +49,7 @@ func (f *federation) loseBeijing() lostWork {
 	w.grant = f.grant(bj, "parent", w.parent)
 	f.pay(sh, f.bill(sh, w.parent, "5.00", "auto"), "captured")
 	f.backUp()
+	f.deleteExpiredData()
 
 	w.localBill, w.inboundBill = f.bill(bj, bj.child, "70.00", "auto"), f.bill(bj, sh.child, "40.00", "auto")
 	w.remote = f.pay(sh, f.bill(sh, bj.child, "300.00", "auto"), "captured")

@@ -31,6 +31,7 @@ func TestRunbooks(t *testing.T) {
 	f.setUp(func() {
 		f.connectPostgres(server)
 		f.configureBackup()
+		f.configureRetention()
 	})
 	f.enrollStaff()
 	f.addStaff(f.beijing)
@@ -55,6 +56,7 @@ func TestRunbooks(t *testing.T) {
 	f.restoreBeijing()
 	f.recoverBeijing(lost.local.Legs[0])
 	f.judgeRecovery(lost)
+	f.awaitDeletion()
 	f.verify("recovering a region")
 
 	f.paySuspenseItem()

@@ -28,6 +28,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -82,6 +83,10 @@ type Deps struct {
 	KeepEarly time.Duration
 	// Fetch starts to copy missing files from the other nodes, and does not wait.
 	Fetch func()
+	// IsBackedUp reports whether the backup target has a file, and FetchStored copies a file from a store. Both name the
+	// file as kind/name.
+	IsBackedUp  func(name string) bool
+	FetchStored func(ctx context.Context, into *Archivist, name string) error
 }
 
 func (d *Deps) readState(read func(v ledger.View) error) error {
@@ -137,7 +142,9 @@ type Archivist struct {
 	// at again. It may be nil.
 	upkeep func(ctx context.Context, root *os.Root, changed bool) (bool, error)
 
-	copied atomic.Bool // a file has come from another node since the last look
+	absent atomic.Uint64 // the files up to that number are deleted or offloaded
+	taking sync.Mutex    // of TakeFile
+	copied atomic.Bool   // a file has come from another node since the last look
 }
 
 func newArchivist(d Deps, s series) (*Archivist, error) {
@@ -193,11 +200,15 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 			return err
 		}
 	}
+	if err := a.readAbsent(); err != nil {
+		return err
+	}
 	if a.copied.Swap(false) { // it needs its seal and index, and is not missing any more
 		a.written = 0
 		a.missing.Set(0)
 		a.lacking = 0
 	}
+	a.written = max(a.written, a.absent.Load())
 	var files []*file
 	err := a.readState(func(v ledger.View) error {
 		return a.series.visitFiles(v, a.written, func(f *file) bool {
@@ -255,6 +266,9 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 		if err = errDropped; f.whole {
 			err = writeFile(root, f.name, f.mode, func(out io.Writer) error { return f.write(ctx, out) })
 		}
+	}
+	if errors.Is(err, errDropped) && a.fetchFromStores(ctx, f) {
+		err = nil
 	}
 	if errors.Is(err, errDropped) {
 		a.missing.Inc()
@@ -336,7 +350,7 @@ func (a *Archivist) findDue() (*file, int, error) {
 			switch {
 			case f.gone:
 				a.dropped = f.number
-			case f.number > a.written:
+			case f.number > a.written || f.whole && !a.isBackedUp(f):
 			case a.Now().Sub(f.closed) > a.Keep:
 				due = f
 			case f.early:

@@ -50,6 +50,7 @@ type AuditReport struct {
 	Region      string
 	First, Last uint64
 	Digest      auditlog.Digest // of the last line
+	Before      auditlog.Digest // of the line before the first
 	Events      uint64          // that the lines stand for
 	Checkpoints int
 	Newest      *auditlog.Checkpoint // the last one
@@ -137,7 +138,7 @@ func (v *AuditVerifier) errorOf(what string) error {
 func (v *AuditVerifier) verifyHeader(h AuditHeader) error {
 	if !v.begun {
 		v.begun = true
-		v.report = AuditReport{Region: h.Region, First: h.First, Last: h.First - 1, Digest: h.Before}
+		v.report = AuditReport{Region: h.Region, First: h.First, Last: h.First - 1, Digest: h.Before, Before: h.Before}
 		if h.First == 1 && h.Before != (auditlog.Digest{}) {
 			return v.errorOf(WrongDigest)
 		}

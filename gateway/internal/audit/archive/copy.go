@@ -49,7 +49,7 @@ func (a *Archivist) ListFiles() ([]string, error) {
 	}
 	var names []string
 	for _, e := range entries {
-		if _, ok := a.parseName(e.Name()); ok {
+		if number, ok := a.parseName(e.Name()); ok && number > a.absent.Load() {
 			names = append(names, e.Name())
 		}
 	}
@@ -69,11 +69,13 @@ func (a *Archivist) ReadPart(name string, offset, size int64) ([]byte, error) {
 	return data, errors.Join(err, f.Close())
 }
 
-// TakeFile stores a file of another node, unless it is damaged. One call at a time; Run may be running.
+// TakeFile stores a file of another node, unless it is damaged. Run may be running.
 func (a *Archivist) TakeFile(name string, write func(out io.Writer) error) error {
 	if _, ok := a.parseName(name); !ok {
 		return errName
 	}
+	a.taking.Lock()
+	defer a.taking.Unlock()
 	if err := os.MkdirAll(a.Dir, folderMode); err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}

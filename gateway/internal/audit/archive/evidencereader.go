@@ -64,7 +64,9 @@ func (f Folder) Open(v ledger.View, since time.Time) (*Reader, error) {
 	if r.last, err = v.LastDroppedArchive(); err != nil || r.last == 0 {
 		return r, err
 	}
-	if r.first, err = v.FirstArchiveSince(since); err != nil || f.Dir == "" {
+	d, unread := v.Deletion()
+	r.first, err = v.FirstArchiveSince(since)
+	if r.first, err = max(r.first, d.Through.Evidence+1), errors.Join(err, unread); err != nil || f.Dir == "" {
 		return r, err
 	}
 	r.root, err = os.OpenRoot(f.Dir)

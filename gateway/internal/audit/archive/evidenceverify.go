@@ -28,6 +28,7 @@ type EvidenceReport struct {
 	Seals       uint64
 	Requests    uint64 // of platforms, whose signatures were checked under the keys beside them
 	Unsealed    bool   // the newest has no seal yet
+	Previous    string // the digest that the first archive continues
 	Digest      string
 	Doubts      []evidence.Line // keys that signed and were revoked afterwards, once each
 	Extra       []string        // names in the folder that are neither archive, seal nor index
@@ -165,7 +166,9 @@ func (x *evidenceCheck) checkLine(l *evidenceLine, no uint64, first bool) error 
 		if !first && l.Previous != hex.EncodeToString(x.last[:]) {
 			return fmt.Errorf("%w: the file does not continue the hash chain of the previous file", ErrArchive)
 		}
-		x.out.Region = l.Region
+		if x.out.Region = l.Region; first {
+			x.out.Previous = l.Previous
+		}
 		return nil
 	case lineReceived:
 		return x.checkReceived(l)

@@ -61,9 +61,16 @@ type Finder func(name, digest string) (Identity, bool)
 
 // FindFiles asks find for every closed file of a state, and returns what is missing: neither found, nor whole in the
 // state. names are all that find may have, since a state does not know the files of audit lines that have left it.
-func FindFiles(v ledger.View, names []string, find Finder) ([]string, error) {
+// Archives that the state or a later order has deleted are not needed. That order may be nil.
+func FindFiles(v ledger.View, later *DeletionOrder, names []string, find Finder) ([]string, error) {
+	d, err := v.Deletion()
+	if err != nil {
+		return nil, err
+	}
+	deleted := d.Through.Max(later.Marks())
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return IsDeleted(name, deleted) })
 	var missing []string
-	err := v.Archives(1, func(a *ledger.ArchiveRecord) bool {
+	err = v.Archives(deleted.Evidence+1, func(a *ledger.ArchiveRecord) bool {
 		if !a.IsSealed() {
 			return false
 		}
@@ -80,12 +87,14 @@ func FindFiles(v ledger.View, names []string, find Finder) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	missing = append(missing, lacking...)
+	optional := deleted.Max(ledger.ArchiveMarks{Payments: d.Offloaded})
+	missing = append(missing, slices.DeleteFunc(lacking, func(name string) bool { return IsDeleted(name, optional) })...)
 	head, err := v.AuditHead()
 	if err != nil {
 		return nil, err
 	}
-	if line := findDroppedLines(head.Forgotten, hex.EncodeToString(head.Before[:]), names, find); line > 0 {
+	line := findDroppedLines(head.Forgotten, hex.EncodeToString(head.Before[:]), names, find)
+	if line > deleted.Audit {
 		missing = append(missing, fmt.Sprintf("%s/ (the file with line %d)", KindAudit, line))
 	}
 	s := auditSeries{lines: AuditLines}

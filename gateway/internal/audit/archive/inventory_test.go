@@ -28,7 +28,7 @@ func (r *auditRegion) findAmong(names []string) (int, []string) {
 	var missing []string
 	err := r.sh.ReadState(func(v ledger.View) error {
 		var err error
-		missing, err = archive.FindFiles(v, names, find)
+		missing, err = archive.FindFiles(v, nil, names, find)
 		return err
 	})
 	if err != nil {

@@ -9,7 +9,8 @@
 //	directories/VERSION.json   the federation's newest directories, which list the signing keys
 //	generations/NUMBER-ID      the history that the target belongs to, and its generations (never deleted)
 //	generations/NUMBER.…       the results of comparing a leader's log with the target (see continuity.go)
-//	archives/KIND/FILE.SUM     evidence and audit log archives (shared by all backups, never deleted)
+//	archives/KIND/FILE.SUM     payment, evidence and audit archives (shared by all backups)
+//	deletions/TIME.json        the signed orders by which archives were deleted (never deleted)
 //
 // With this layout a backup is either complete or absent, and several nodes can write to one target without a lock.
 // take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go and
@@ -114,6 +115,7 @@ type Manifest struct {
 	history     ledger.History
 	stamp       time.Time
 	directories []*federation.Directory
+	deletion    *archive.DeletionOrder // an order that may be newer than the state, or nil
 }
 
 // Stamp returns the time of the last command in the state. It is known after Verify or Restore.
@@ -205,8 +207,9 @@ type store interface {
 
 func isOurs(key string) bool {
 	top, _, _ := strings.Cut(key, "/")
-	return namePattern.MatchString(top) || slices.Contains(
-		[]string{archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder}, top)
+	return namePattern.MatchString(top) || slices.Contains([]string{
+		archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder, deletionsFolder,
+	}, top)
 }
 
 // pastSlash is the character after the slash: a folder's name with it sorts right after the folder's files.
@@ -367,7 +370,7 @@ func (m *Manifest) inspectState(s consensus.Snapshot, names []string, find archi
 		return err
 	}
 	m.History, m.Generation = m.history.ID, m.history.Generation
-	m.Missing, err = archive.FindFiles(v, names, find)
+	m.Missing, err = archive.FindFiles(v, m.deletion, names, find)
 	return err
 }
 

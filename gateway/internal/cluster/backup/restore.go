@@ -92,6 +92,9 @@ func (t *Target) Verify(ctx context.Context, m *Manifest) error {
 	if t.Trust != nil && m.Version != 0 && m.Region != t.Trust.Region {
 		return fmt.Errorf("%s: %s: %w", t.address, m.Region, ErrOtherRegion)
 	}
+	if err := t.skipDeleted(ctx, m); err != nil {
+		return err
+	}
 	for _, f := range m.Archives {
 		if err := t.checkArchive(ctx, m, f); err != nil {
 			return err
@@ -106,6 +109,9 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 	bare := m.Version == 0 // its archives were always copied by hand
 	if !bare && m.Region != c.Region {
 		return fmt.Errorf("%s: %s: %w", t.address, m.Region, ErrOtherRegion)
+	}
+	if err := t.skipDeleted(ctx, m); err != nil {
+		return err
 	}
 	var good []File
 	for _, f := range m.Archives {
@@ -136,12 +142,8 @@ func (t *Target) checkArchive(ctx context.Context, m *Manifest, f File) error {
 	if path.Dir(f.Name) == archive.KindEvidence && archive.Companions(f.Name) == nil {
 		return t.fetchFile(ctx, m, f, io.Discard)
 	}
-	in, out := io.Pipe()
-	fetched := make(chan error, 1)
-	go func() { fetched <- errors.Join(t.fetchFile(ctx, m, f, out), out.Close()) }()
-	found, wrong := archive.Identify(f.Name, in, t.Hash)
-	_, _ = io.Copy(io.Discard, in) // a pipe that is closed without an error does not fail
-	if err := <-fetched; err != nil || wrong == nil && found == f.Identity {
+	found, wrong, err := t.identify(f.Name, func(out io.Writer) error { return t.fetchFile(ctx, m, f, out) })
+	if err != nil || wrong == nil && found == f.Identity {
 		return err
 	}
 	return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
@@ -162,7 +164,10 @@ func (t *Target) restoreArchives(ctx context.Context, m *Manifest, c config.Conf
 			return fmt.Errorf("%w\nThe restore is incomplete: empty data_dir and run it again / 恢复未完成：请清空 data_dir 后重试", err)
 		}
 	}
-	return nil
+	if m.deletion == nil {
+		return nil
+	}
+	return m.deletion.Save(ArchiveDir(c, archive.KindAudit)) // the node applies it when it starts
 }
 
 // useState checks the state of a backup, sets m.Missing by it, and calls use with a folder that has it.

@@ -66,7 +66,8 @@ type Shipper struct {
 	Logger   *slog.Logger
 
 	gaps     prometheus.Counter
-	diverged string // the key of the marker, in case the target cannot store it
+	newest   atomic.Pointer[Manifest] // of the newest snapshot in the target
+	diverged string                   // the key of the marker, in case the target cannot store it
 
 	mu       sync.Mutex
 	leads    bool
@@ -298,6 +299,7 @@ func (x *session) surveyTarget(ctx context.Context) error {
 		x.reportLoss(ctx)
 	}
 	x.inheritLag(newest.At)
+	x.newest.Store(newest)
 	segments, err := x.Target.listSegments(ctx, x.place.Generation, newest.Index+1)
 	if err != nil {
 		return err

@@ -119,6 +119,7 @@ func (x *session) runSnapshots(ctx context.Context) error {
 			continue
 		}
 		x.stored.Store(m.Index)
+		x.newest.Store(m)
 		x.due, x.revoked, pause = now.Add(every), m.Revoked, shipEvery
 		if err = m.checkComplete(); err == nil {
 			err = errors.Join(x.Record(m), x.thinTarget(ctx, m))

@@ -67,6 +67,7 @@ func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*M
 	if err = errors.Join(err, os.RemoveAll(work)); err != nil {
 		return nil, 0, err
 	}
+	j.applyOwnDeletion(ctx)
 	if t.dir != "" && isInside(t.dir, c.DataDir) {
 		m.warn(inDataDir)
 	}
@@ -178,12 +179,13 @@ func (j *job) collectArchives(ctx context.Context, s consensus.Snapshot) error {
 	if ignoreMissing(err) != nil {
 		return explainDisk(archive.KindAudit, err)
 	}
+	j.m.deletion, _ = archive.ReadDeletion(ArchiveDir(j.node, archive.KindAudit)) // the node replaces a corrupted one
 	names := slices.Collect(maps.Keys(j.known))
 	for _, e := range entries {
 		names = append(names, path.Join(archive.KindAudit, e.Name()))
 	}
 	err = j.m.inspectState(s, names, func(name, digest string) (archive.Identity, bool) {
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || archive.IsDeleted(name, j.m.deletion.Marks()) {
 			return archive.Identity{}, false
 		}
 		return j.addArchive(name, digest)

@@ -270,7 +270,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
 		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
 	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes(), s.listConsoleRoutes(), s.listDayRoutes(),
-		s.listInstitutionRoutes(), s.listClearingRoutes(), s.listRecoveryRoutes())
+		s.listInstitutionRoutes(), s.listClearingRoutes(), s.listRecoveryRoutes(), s.listRetentionRoutes())
 }
 
 // plainHandler is the handler for one of package http.

@@ -64,6 +64,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"members/{id}/move":        {&access.OrderMembers{ID: "n3", Peer: "d:1", From: "c:1"}, "n3 from c:1 to d:1"},
 		"members/{id}/remove":      {&access.OrderMembers{Leaves: "n3"}, "remove the node n3"},
 		"pauses/{region}/reopen":   {&ledger.Reopen{Region: "110000"}, "reopen all payments of this region"},
+		"retention/delete":         {&ledger.OrderDeletion{Through: ledger.ArchiveMarks{Payments: 7}}, "archives: 1 to 7"},
 		"clearing/confirm":         {&ledger.MarkTransfers{ID: "r1"}, "transfer of clearing round r1"},
 		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1 (count 1, sum ¥7.00)"},
 		"clearing/reject":          {judge(ledger.RoundRejected), "reject clearing round r1"},

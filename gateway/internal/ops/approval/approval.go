@@ -102,6 +102,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return summarizeAddress(c), nil
 	case *ledger.DestroyKey:
 		return summarizeDestruction(c), nil
+	case *ledger.OrderDeletion:
+		return summarizeDeletion(c), nil
 	case *access.RegisterPlatform:
 		return r.summarizePlatform(c), nil
 	case *access.PutOperator:

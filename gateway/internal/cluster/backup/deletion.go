@@ -1,0 +1,149 @@
+package backup
+
+// This file deletes expired archives from a target. The signed order is stored first and is never removed, so older
+// backups still verify and restore, and a restored region applies the order again.
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/textfile"
+)
+
+const (
+	deletionsFolder = "deletions"
+	deletionsRead   = 16 // the newest order covers the others, which are only needed if it cannot be verified
+)
+
+// Address returns the folder or the s3:// address of the target.
+func (t *Target) Address() string { return t.address }
+
+// FindDeletion returns the newest order that is later than a time and that isValid accepts, or nil.
+func (t *Target) FindDeletion(
+	ctx context.Context, after time.Time, isValid func(*archive.DeletionOrder) bool,
+) (*archive.DeletionOrder, error) {
+	return callDetached(ctx, t, func() (*archive.DeletionOrder, error) {
+		sizes, err := t.listFolder(ctx, deletionsFolder)
+		keys := slices.Sorted(maps.Keys(sizes))
+		for _, key := range slices.Backward(keys[max(len(keys)-deletionsRead, 0):]) {
+			var text bytes.Buffer
+			if err = t.store.getFile(ctx, key, &text, textfile.SmallMax); ignoreMissing(err) != nil {
+				return nil, err
+			}
+			if o, _ := archive.DecodeDeletion(text.Bytes()); o != nil && o.Ordered.After(after) && isValid(o) {
+				return o, nil
+			}
+		}
+		return nil, ignoreMissing(err)
+	})
+}
+
+// skipDeleted removes from a manifest the archives that were deleted after the backup was made.
+func (t *Target) skipDeleted(ctx context.Context, m *Manifest) error {
+	var err error
+	isValid := func(*archive.DeletionOrder) bool { return true }
+	if t.Trust != nil && !t.Trust.AcceptsUnsigned {
+		isValid = func(o *archive.DeletionOrder) bool {
+			directories, failed := t.readDirectories(ctx, nil)
+			if failed == nil {
+				failed = o.Verify(t.Trust.Checker, directories...)
+			}
+			if failed != nil {
+				m.warn(fmt.Sprintf("%v: specify a newer directory with --directory / 可用 --directory 提供更新的目录", failed))
+			}
+			return failed == nil && o.Region == t.Trust.Region
+		}
+	}
+	if m.deletion, err = t.FindDeletion(ctx, m.StateAt, isValid); m.deletion == nil {
+		return err
+	}
+	m.Archives = slices.DeleteFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, m.deletion.Marks()) })
+	m.warn(fmt.Sprintf("data from before %[1]s was deleted after this backup, and a restored region deletes it again "+
+		"/ %[1]s 之前的数据已在该备份之后删除，恢复后将再次删除", m.deletion.Before.Format(time.RFC3339)))
+	return nil
+}
+
+// claimHistory checks that a running region may change the target.
+func (t *Target) claimHistory(ctx context.Context, h ledger.History) error {
+	if err := checkWritable(h); err != nil {
+		return err
+	}
+	if h.ID == "" {
+		return errNoHistory
+	}
+	return t.claimTarget(ctx, adapters.Generation{History: h.ID, Number: h.Generation})
+}
+
+// ApplyDeletion deletes the expired archives, and reports what is left. It counts the backups from before the time at
+// which the identities were deleted.
+func (t *Target) ApplyDeletion(
+	ctx context.Context, h ledger.History, o *archive.DeletionOrder, finished time.Time,
+) ledger.DeletionReport {
+	r, err := callDetached(ctx, t, func() (ledger.DeletionReport, error) {
+		if err := t.claimHistory(ctx, h); err != nil {
+			return ledger.DeletionReport{}, err
+		}
+		left, err := t.deleteArchives(ctx, o)
+		r := ledger.DeletionReport{Left: len(left), Files: left[:min(len(left), ledger.ReportedFilesMax)]}
+		sizes, unlisted := t.listBackupFiles(ctx)
+		all, damaged, unread := t.readManifests(ctx, sizes)
+		r.Backups = len(damaged) + len(slices.DeleteFunc(all, func(m *Manifest) bool { return m.StateAt.After(finished) }))
+		return r, errors.Join(err, unlisted, unread)
+	})
+	if r.Ordered, r.Place, r.IsStore = o.Ordered, t.address, true; err != nil {
+		r.Problem = err.Error()
+	}
+	return r
+}
+
+// deleteArchives returns the keys of the expired files that remain, and the first reason for that.
+func (t *Target) deleteArchives(ctx context.Context, o *archive.DeletionOrder) ([]string, error) {
+	sizes, err := t.listFolder(ctx, archivesFolder)
+	if err != nil {
+		return nil, err
+	}
+	expired := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(key string) bool {
+		return !archive.IsDeleted(strings.TrimPrefix(key, archivesFolder+"/"), o.Marks())
+	})
+	if err = t.storeDeletion(ctx, o); err != nil {
+		return expired, err
+	}
+	left := slices.DeleteFunc(expired, func(key string) bool {
+		failed := t.store.removeFile(ctx, key)
+		if err == nil {
+			err = failed
+		}
+		return failed == nil
+	})
+	return left, err
+}
+
+func (t *Target) storeDeletion(ctx context.Context, o *archive.DeletionOrder) error {
+	key := fmt.Sprintf("%s/%020d-%020d.json", deletionsFolder, o.Ordered.UnixMicro(), o.Signed.UnixMicro())
+	text := o.Encode()
+	var there bytes.Buffer
+	if t.store.getFile(ctx, key, &there, textfile.SmallMax) == nil && bytes.Equal(there.Bytes(), text) {
+		return nil
+	}
+	return t.store.putFile(ctx, key, bytes.NewReader(text), int64(len(text)))
+}
+
+// applyOwnDeletion brings the node's order to a target of gateway backup. A failure does not fail the backup.
+func (j *job) applyOwnDeletion(ctx context.Context) {
+	if j.m.deletion == nil {
+		return
+	}
+	if left, err := j.deleteArchives(ctx, j.m.deletion); err != nil {
+		j.m.warn(fmt.Sprintf("%[1]d expired files could not be deleted: delete them manually / %[1]d 个过期文件未能删除，请手工删除: "+
+			"%[2]s: %[3]v", len(left), strings.Join(left[:min(len(left), ledger.ReportedFilesMax)], ", "), err))
+	}
+}
