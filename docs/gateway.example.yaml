@@ -157,7 +157,7 @@ tuning:                     # Sizes and limits. There is no setting that disable
                             # If 0, they are always read from disk.
   disk_reserve_mib: 2048    # A disk with more free space than this is not full, even at 95%. 0 also means 2048.
   linger: 2ms               # How long a busy leader waits to batch more commands.
-                            # It waits three times as long while requests are waiting for peer regions.
+                            # While several requests wait for peer regions, the wait grows with the load, up to 32 ms.
   entries_in_flight: 64     # Maximum number of unacknowledged entries for each follower.
   gc_percent: 400           # Garbage collection target of the Go runtime.
   memory_limit_bytes: 0     # Soft memory limit of the Go runtime. 0 means no limit.

@@ -190,7 +190,7 @@ type Tuning struct {
 	MemtableBytes   int           `yaml:"memtable_bytes"`     // of the state store, which has two
 	CacheBytes      int           `yaml:"cache_bytes"`        // of the state store, beside its memtables
 	ResidentMiB     int           `yaml:"resident_mib"`       // at most, for persons, grants and accounts; 0: none
-	Linger          time.Duration `yaml:"linger"`             // a busy leader waits up to three times so long
+	Linger          time.Duration `yaml:"linger"`             // a busy leader waits a multiple of it
 	EntriesInFlight int           `yaml:"entries_in_flight"`  // to one follower, not yet answered
 	DiskReserveMiB  int           `yaml:"disk_reserve_mib"`   // a disk with more free is not full, even at 95 %
 	GCPercent       int           `yaml:"gc_percent"`         // of the Go runtime
