@@ -170,9 +170,10 @@ func TestDeletionOfExpiredData(t *testing.T) {
 		r.signLines(batches)
 	}
 	until(t, "the evidence is in the target", func() bool { return r.countCopies(firstEvidence) == "nodes 3, stores 1" })
-	r.age(1200, "the payment is archived", func() bool { return r.hasLeftState(1) })
+	r.age(1200, "the payment is archived", func() bool { return r.countCopies(firstPayments) == "nodes 3, stores 1" })
+	r.age(1, "it has left the state", func() bool { return r.hasLeftState(1) })
 	kept, refunded := r.payToday(), r.payToday()
-	r.age(500, "the next payments are archived", func() bool { return r.hasLeftState(2) })
+	r.age(500, "the next ones are archived", func() bool { return r.countCopies(secondPayments) == "nodes 3, stores 1" })
 	r.age(2, "they are offloaded", func() bool { return r.countCopies(secondPayments) == "nodes 0, stores 2" })
 
 	r.flipByte(r.second, "archives/"+secondPayments+".*")
