@@ -261,7 +261,7 @@ func (a *Archivist) runUpkeep(ctx context.Context, root *os.Root, changed bool) 
 // ensureFile sees to it that a file is on the disk. If neither disk nor state has it any more, that is reported, to be
 // copied from another node, and the next ones are written.
 func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) error {
-	there, err := a.findFile(root, f)
+	there, err := a.findFile(root, f, f.whole || f.checked && f.number > a.verified)
 	if err == nil && !there {
 		if err = errDropped; f.whole {
 			err = writeFile(root, f.name, f.mode, func(out io.Writer) error { return f.write(ctx, out) })
@@ -280,12 +280,17 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 	if err != nil || f.finish == nil {
 		return err
 	}
-	return f.finish(root)
+	if err = f.finish(root); errors.Is(err, ErrArchive) { // a corrupted file must not hold up the later ones
+		if good, failed := a.findFile(root, f, true); failed == nil && !good {
+			return a.ensureFile(ctx, root, f)
+		}
+	}
+	return err
 }
 
-// findFile reports whether a file is on the disk. One with other content is renamed, so that the right one can be
-// written or copied.
-func (a *Archivist) findFile(root *os.Root, f *file) (bool, error) {
+// findFile reports whether a file is on the disk. With verify, one with other content is renamed, so that the right
+// one can be written or copied.
+func (a *Archivist) findFile(root *os.Root, f *file, verify bool) (bool, error) {
 	in, err := root.Open(f.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -294,7 +299,7 @@ func (a *Archivist) findFile(root *os.Root, f *file) (bool, error) {
 		return false, fmt.Errorf("archive: %w", err)
 	}
 	good := true
-	if f.whole || f.checked && f.number > a.verified {
+	if verify {
 		if good, err = f.isGood(in); errors.Is(err, errDropped) {
 			good, err = true, nil // there is nothing left to compare it with
 		}

@@ -56,17 +56,23 @@ type indexBuilder struct {
 }
 
 // makeIndex reads an archive and returns its index. What it costs is bounded by the archive: one pass, and some 60
-// bytes of memory for each line.
-func makeIndex(in *io.SectionReader, h federation.Hash) ([]byte, error) {
+// bytes of memory for each line. The index of an incomplete file would hide evidence, so such a file is an error.
+func makeIndex(in *io.SectionReader, h federation.Hash, no uint64) ([]byte, error) {
 	x := &indexBuilder{h: h}
+	began, ended := false, false
 	err := scanPositions(in, func(position uint64, raw []byte) error {
 		var l evidenceLine
 		if len(raw) <= lineDigits || json.Unmarshal(raw[lineDigits+1:], &l) != nil {
 			return fmt.Errorf("%w: a line is corrupted", ErrArchive)
 		}
+		began, ended = began || l.Kind == lineHead && l.No == no, l.Kind == lineEnd
 		x.addLine(&l, position)
 		return nil
 	})
+	if err == nil && (!began || !ended) {
+		err = fmt.Errorf("%w: the file is truncated or is another archive: replace it with an intact copy / "+
+			"文件不完整或属于其他归档：请用完好的副本替换", ErrArchive)
+	}
 	return x.encodeIndex(uint64(in.Size())), err //nolint:gosec // a size
 }
 

@@ -88,7 +88,7 @@ func (r *Reader) visitLink(after ledger.MessagePlace, visit func(*evidenceLine) 
 }
 
 // searchLink finds the first archive with a message after a place, or returns nil. It is a binary search that skips
-// archives which are missing or have no line of the link. The caller closes the file.
+// archives which are missing, are corrupted or have no line of the link. The caller closes the file.
 func (r *Reader) searchLink(after ledger.MessagePlace) (*linkCursor, error) {
 	candidates, err := r.listCandidates(linkSubject(linkKey(after)), 1)
 	s := &linkSearch{Reader: r, after: after, candidates: candidates, hi: len(candidates)}
@@ -96,9 +96,9 @@ func (r *Reader) searchLink(after ledger.MessagePlace) (*linkCursor, error) {
 		err = s.halveRange()
 	}
 	if err == nil && !s.isContiguous() {
-		for _, i := range s.absent {
-			if i >= s.lo && (s.best == nil || candidates[i] < s.best.file.no) {
-				err = fmt.Errorf("%s: %w", EvidenceName(candidates[i]), ErrMissing)
+		for _, skipped := range s.skipped {
+			if i := skipped.candidate; i >= s.lo && (s.best == nil || candidates[i] < s.best.file.no) {
+				err = skipped.err
 			}
 		}
 	}
@@ -114,34 +114,53 @@ type linkSearch struct {
 
 	after      ledger.MessagePlace
 	candidates []uint64
-	lo, hi     int   // the candidates that are still to be searched
-	absent     []int // the candidates whose files are missing
+	lo, hi     int // the candidates that are still to be searched
+	skipped    []skippedArchive
 	best       *linkCursor
+}
+
+// skippedArchive is a candidate that cannot be read. That matters only if it may contain the requested messages.
+type skippedArchive struct {
+	candidate int
+	err       error
 }
 
 func (s *linkSearch) halveRange() error {
 	mid := (s.lo + s.hi) / 2
 	for i := mid; i < s.hi; i++ {
-		f, err := s.openArchive(s.candidates[i])
-		if errors.Is(err, fs.ErrNotExist) {
-			s.absent = append(s.absent, i)
+		c, err := s.openCursor(s.candidates[i])
+		switch {
+		case errors.Is(err, ErrMissing), errors.Is(err, ErrArchive):
+			s.skipped = append(s.skipped, skippedArchive{i, err})
 			continue
-		}
-		if err != nil {
+		case err != nil:
 			return err
-		}
-		c, err := f.seekLink(s.after)
-		if err == nil && c.first != nil {
+		case c.first != nil:
 			s.hi = mid
 			return s.replaceBest(c)
 		}
-		if err = errors.Join(err, f.close()); err != nil || c.before {
+		if err = c.file.close(); err != nil || c.before {
 			s.lo = i + 1
 			return err
 		}
 	}
 	s.hi = mid
 	return nil
+}
+
+func (s *linkSearch) openCursor(no uint64) (*linkCursor, error) {
+	f, err := s.openArchive(no)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s: %w", EvidenceName(no), ErrMissing)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c, err := f.seekLink(s.after)
+	if err != nil {
+		return nil, errors.Join(err, f.close())
+	}
+	return c, nil
 }
 
 func (s *linkSearch) replaceBest(c *linkCursor) error {

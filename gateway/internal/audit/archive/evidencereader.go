@@ -164,7 +164,7 @@ func openEvidence(root *os.Root, h federation.Hash, no uint64) (*evidenceFile, e
 		}
 		_ = beside.Close() // it is made again
 	}
-	if f.madeIndex, err = makeIndex(f.data, h); err == nil {
+	if f.madeIndex, err = makeIndex(f.data, h, no); err == nil {
 		f.index, err = openIndex(bytes.NewReader(f.madeIndex), int64(len(f.madeIndex)), size)
 	}
 	if err != nil {

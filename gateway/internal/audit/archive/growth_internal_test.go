@@ -34,11 +34,14 @@ func TestRequestGrowth(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	index, err := makeIndex(io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len())), emm.New().Sum)
+	state, line := len(record.Encode(a)), out.Len()-head
+	if _, _, err = w.writeEnd(); err != nil {
+		t.Fatal(err)
+	}
+	index, err := makeIndex(io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len())), emm.New().Sum, 1)
 	if err != nil || !bytes.Equal(index, w.index.encodeIndex(w.out.file.size)) {
 		t.Errorf("the index made while writing is not the one of the file: %v", err)
 	}
-	state, line := len(record.Encode(a)), out.Len()-head
 	t.Logf("a request: %d bytes in the state until it is archived, %d in the archive", state, line)
 	if state > 512 || line > 1024 {
 		t.Errorf("%d bytes in the state, %d in the archive", state, line)

@@ -86,8 +86,13 @@ func firstMessageTime(v ledger.View, id string) (time.Time, error) {
 	holds, err := v.HoldsOf(id)
 	var first time.Time
 	for _, h := range holds {
-		if len(h.StateChanges) > 0 && (first.IsZero() || h.StateChanges[0].At.Before(first)) {
-			first = h.StateChanges[0].At
+		// Messages about a premium precede the hold, so the search begins when the payment can have been made.
+		at := h.DecideBy.Add(-hold.DecideMax)
+		if len(h.StateChanges) > 0 && h.StateChanges[0].At.Before(at) {
+			at = h.StateChanges[0].At
+		}
+		if first.IsZero() || at.Before(first) {
+			first = at
 		}
 	}
 	return first, err

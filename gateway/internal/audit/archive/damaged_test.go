@@ -1,0 +1,90 @@
+package archive_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gongji/gateway/internal/audit/archive"
+)
+
+// dropArchives makes one payment for each archive, and lets the archives leave the state of the first node.
+func (r *archivingRegion) dropArchives(count int) {
+	a := r.earlyArchivist(r.sh, 0, r.dirs[0], "a")
+	for range count {
+		r.payBill()
+		<-time.After(keep / 2)
+		synctest.Wait()
+		r.must(a.Update(r.t.Context()))
+	}
+}
+
+func (r *archivingRegion) replaceArchive(no uint64, data []byte) {
+	r.must(os.WriteFile(filepath.Join(r.dirs[0], archive.EvidenceName(no)), data, 0o600))
+}
+
+// TestIncompleteArchiveIsAnError: a file whose lines are all intact can still lack evidence. Neither a bundle
+// nor the recovery of a peer may take it for the whole archive.
+func TestIncompleteArchiveIsAnError(t *testing.T) {
+	withArchives(t, func(r *archivingRegion) {
+		r.dropArchives(2)
+		id := r.listPayments()[1]
+		head, _, _ := bytes.Cut(unzip(r.t, r.readFile(0, archive.EvidenceName(2))), []byte("\n"))
+		for name, data := range map[string][]byte{
+			"empty": nil, "truncated": append(head, '\n'), "misnamed": unzip(r.t, r.readFile(0, archive.EvidenceName(1))),
+		} {
+			r.replaceArchive(2, data)
+			r.readEvidence(r.sh, r.dirs[0], func(reader *archive.Reader) {
+				if messages, err := reader.Messages(id, ""); !errors.Is(err, archive.ErrArchive) {
+					r.t.Errorf("%s: the payment has %d messages: %v", name, len(messages), err)
+				}
+			})
+			if numbers, err := r.listLink(false, 1); !errors.Is(err, archive.ErrArchive) {
+				r.t.Errorf("%s: a restored peer gets %v: %v", name, numbers, err)
+			}
+		}
+	})
+}
+
+// TestOlderDamageDoesNotStopRecovery: a restored peer gets its messages although an archive that it does
+// not need is corrupted.
+func TestOlderDamageDoesNotStopRecovery(t *testing.T) {
+	withArchives(t, func(r *archivingRegion) {
+		r.dropArchives(4)
+		r.replaceArchive(3, []byte("corrupted\n"))
+		for _, sent := range []bool{true, false} {
+			if numbers, err := r.listLink(sent, 3); err != nil || !slices.Equal(numbers, []uint64{4}) {
+				r.t.Errorf("sent %t: %v, %v", sent, numbers, err)
+			}
+			if numbers, err := r.listLink(sent, 2); !errors.Is(err, archive.ErrArchive) {
+				r.t.Errorf("sent %t, from the corrupted archive: %v, %v", sent, numbers, err)
+			}
+		}
+	})
+}
+
+// TestOldDamageDoesNotStopArchiving: a node that cannot index an old archive asks for another copy, and
+// continues to write and confirm new archives.
+func TestOldDamageDoesNotStopArchiving(t *testing.T) {
+	withArchives(t, func(r *archivingRegion) {
+		r.dropArchives(1)
+		r.replaceArchive(1, []byte("corrupted\n"))
+		r.must(os.Remove(filepath.Join(r.dirs[0], "00000001.index")))
+		r.payBill()
+		<-time.After(2 * keep)
+		d, fetched := r.depsOf(r.sh.Nodes[0], r.dirs[0]), false
+		d.Fetch = func() { fetched = true }
+		restarted, err := archive.NewEvidence(d, 1, nil)
+		r.must(err)
+		r.updateNodes(restarted)
+		names, err := restarted.ListFiles()
+		if err != nil || !fetched || !slices.Equal(names, []string{archive.EvidenceName(2)}) {
+			r.t.Errorf("the node has %v, and asked for a copy: %t, %v", names, fetched, err)
+		}
+	})
+}
