@@ -499,4 +499,7 @@ func TestBench(t *testing.T) {
 			t.Errorf("no ratio for %q in\n%s", name, out)
 		}
 	}
+	if u := report.Units; u.Moved.PaymentArchives <= 0 || u.Moved.State > u.Kept.State/2 {
+		t.Errorf("the payments have not left the state: %+v", u)
+	}
 }

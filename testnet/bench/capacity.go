@@ -64,8 +64,8 @@ func (u *Units) lines() []string {
 	out := []string{"", "| Unit cost | Value |", "| --- | ---: |"}
 	unit := func(name string, v float64) { out = append(out, fmt.Sprintf("| %s | %s |", name, formatFigure(v))) }
 	unit("CPU for a payment without batching, ms", u.AloneCPU)
-	unit("CPU for closing its day and deleting its evidence, ms", u.Kept.CPU)
-	unit("CPU for moving it to a payment archive, ms", u.Moved.CPU)
+	unit("CPU for deleting its evidence, ms", u.Kept.CPU)
+	unit("CPU for clearing it and moving it to a payment archive, ms", u.Moved.CPU)
 	unit("State before the move, bytes", u.Kept.State)
 	unit("State after the move, bytes", u.Moved.State)
 	unit("Evidence and audit archives, bytes", u.Kept.Evidence)

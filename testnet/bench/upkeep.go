@@ -127,13 +127,18 @@ func readArchives(ctx context.Context, n topology.Node) (admin.Archives, error) 
 	return list, errors.Join(json.NewDecoder(body).Decode(&list), body.Close())
 }
 
-// movePayments restarts the federation after expireEvidence, and lets its payments move to payment archives.
+// movePayments restarts the federation after expireEvidence, clears its payments, and lets them move to archives.
 func (b *benchmark) movePayments(ctx context.Context, s side) (Upkeep, error) {
 	var u Upkeep
 	err := b.use(ctx, s, day+evidenceStep, func(f *federation) error {
 		err := f.awaitQuiet(ctx)
 		if err == nil {
-			u.CPU, err = f.measureCPU(ctx, func(ctx context.Context) error { return b.awaitPaymentArchives(ctx, f) })
+			u.CPU, err = f.measureCPU(ctx, func(ctx context.Context) error {
+				if failed := f.clearPayments(ctx); failed != nil {
+					return failed
+				}
+				return b.awaitPaymentArchives(ctx, f)
+			})
 		}
 		return err
 	})
