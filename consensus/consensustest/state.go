@@ -88,15 +88,21 @@ func (t *memTxn) Get(key []byte) ([]byte, bool) {
 }
 
 func (t *memTxn) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
-	names := slices.Clone(keysInRange(t.s.keys, lo, hi))
 	var own []string
 	for name := range t.writes {
-		own = append(own, name)
+		if name >= string(lo) && (hi == nil || name < string(hi)) {
+			own = append(own, name)
+		}
 	}
 	slices.Sort(own)
-	names = append(names, keysInRange(own, lo, hi)...)
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
+	for stored := keysInRange(t.s.keys, lo, hi); len(stored)+len(own) > 0; {
+		name := slices.Min(slices.Concat(stored[:min(len(stored), 1)], own[:min(len(own), 1)]))
+		if len(stored) > 0 && stored[0] == name {
+			stored = stored[1:]
+		}
+		if len(own) > 0 && own[0] == name {
+			own = own[1:]
+		}
 		if value, ok := t.Get([]byte(name)); ok && !visit([]byte(name), value) {
 			return
 		}
