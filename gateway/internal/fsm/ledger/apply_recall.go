@@ -7,6 +7,7 @@ package ledger
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"time"
 
@@ -21,7 +22,7 @@ import (
 
 // Bounds of what waits. A message beyond them is dropped, which is safe because its sender repeats it.
 const (
-	waitingMax      = 1024           // payments and holds
+	waitingMax      = 1024           // payments or holds whose ids name the same region
 	waitingItemsMax = 2 * refund.Max // messages about one of them
 	waitingBodyMax  = 2 << 10        // bytes of one message, which is more than its known fields can have
 )
@@ -57,7 +58,7 @@ func (x *tx) checkEntryDrops(c *PostEntries) bool {
 // ListWaiting lists the keys of the payments and holds that the leader has to recall.
 func (v View) ListWaiting() [][]byte {
 	var keys [][]byte
-	for _, key := range state.Keys(v.State, state.Key(state.KeyPaymentArchive, partWaiting), "", historyMax) {
+	for _, key := range state.Keys(v.State, state.Key(state.KeyPaymentArchive, partWaiting), "", math.MaxInt) {
 		keys = append(keys, []byte(key[len(partWaiting):]))
 	}
 	return keys
@@ -102,6 +103,9 @@ func (x *tx) deferMessage(peer federation.Region, body *wirepb.Body) bool {
 	if !x.mayHaveLeft(letter, id) {
 		return false
 	}
+	if body.GetPremiumAnswer() != nil { // a restore repeats one for each premium, and a finished payment ignores it
+		return true
+	}
 	if m := body.GetHoldRequest(); m != nil { // no new hold gets such an old id, so the request only needs a response
 		body = &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
 			HoldId: id, PaymentId: m.GetPaymentId(), Amount: m.GetAmount(),
@@ -125,20 +129,29 @@ func (x *tx) deferRefundFacts(source federation.Region, f *RefundFacts) {
 	}
 }
 
-// addWaiting reports whether there was room. Nobody repeats the facts of a recovery, so they have more of it.
+// deferRefundClaim makes an accepted claim of a refund wait if its payment may be archived, and reports whether it has.
+func (x *tx) deferRefundClaim(home federation.Region, d *Difference) bool {
+	refundID, _ := splitRefundLegID(d.ID)
+	id := paymentOfRefund(refundID)
+	return isIDOf("p", id, x.Self) && x.mayHaveLeft(state.KeyPayment, id) &&
+		x.addWaiting(state.KeyPayment, id, waitingItem{Peer: home, Claim: d})
+}
+
+// addWaiting reports whether there was room. Each region's ids have their own room, so that a peer cannot take that of
+// another. Nobody repeats the facts and claims of a recovery, so they have more of it.
 func (x *tx) addWaiting(letter byte, id string, item waitingItem) bool {
 	key := partWaiting + string(state.Key(letter, id))
 	w, err := state.Value[waitingRecord](x.Txn, state.KeyPaymentArchive, key)
 	x.Fail(err)
 	encoded := record.Encode(&item)
+	region := state.Key(state.KeyPaymentArchive, key[:len(key)-len(id)+idPrefix])
 	switch n := len(w.Items); {
 	case slices.ContainsFunc(w.Items, func(i waitingItem) bool { return bytes.Equal(record.Encode(&i), encoded) }):
 		return true
 	case n >= record.ListMax:
 		return false
-	case item.Refund != nil:
-	case n >= waitingItemsMax,
-		n == 0 && len(state.Keys(x.Txn, state.Key(state.KeyPaymentArchive, partWaiting), "", waitingMax)) == waitingMax:
+	case item.Refund != nil, item.Claim != nil:
+	case n >= waitingItemsMax, n == 0 && len(state.Keys(x.Txn, region, "", waitingMax)) == waitingMax:
 		return false
 	}
 	w.Items = append(w.Items, item)
@@ -210,6 +223,8 @@ func (x *tx) handleWaiting(now time.Time, key []byte, found bool) {
 			x.rebuildReturn(item.Peer, item.Refund)
 		case item.Refund != nil:
 			x.rebuildRefund(item.Peer, item.Refund)
+		case item.Claim != nil:
+			x.acceptRefundClaim(item.Peer, item.Claim)
 		case err == nil:
 			x.dispatchMessage(now, item.Peer, body, new(InMessage))
 		}
@@ -225,8 +240,14 @@ func (x *tx) concernsArchive(peer federation.Region, m *PairMovement) bool {
 	if m.Amount > 0 && x.isMonthArchived(peer, m.Day) {
 		return true
 	}
+	key := m.RecordKey(peer)
+	return x.mayHaveLeft(key[0], string(key[1:]))
+}
+
+// RecordKey is the key by which the hold or payment behind a movement with a peer is recalled.
+func (m *PairMovement) RecordKey(peer federation.Region) []byte {
 	if m.Origin() == peer {
-		return x.mayHaveLeft(state.KeyHold, m.HoldID())
+		return state.Key(state.KeyHold, m.HoldID())
 	}
-	return x.mayHaveLeft(state.KeyPayment, m.PaymentID())
+	return PaymentKey(m.PaymentID())
 }

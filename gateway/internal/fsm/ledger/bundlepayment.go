@@ -61,10 +61,13 @@ func (c *cutter) bundlePayment(r Row) (Bundle, time.Time) {
 		rec := state.Load[PremiumRecord](c.Tx, state.KeyPremium, p.Premium)
 		s.stays = s.stays || rec != nil && rec.State.IsOpen()
 	}
+	// A home that has no register yet must still learn of the premium, until nobody can pay for that year any more.
+	unreported := c.findRows(registerKey(keyUnreported, p.Beneficiary.Region, p.ID))
+	s.stays = s.stays || len(unreported) > 0 && !isPremiumBefore(c.localPremium(&p, p.Created), c.cut.Before)
 	// Nothing reads the identities of a finished payment. Without them, no archive depends on a key at rest.
 	p.Beneficiary.Sealed, p.Persons = nil, PersonBundle{}
 	entry := idWithTime(p.Created, p.ID)
-	s.rows = []Row{{r.Key, record.Encode(&p)}}
+	s.rows = append([]Row{{r.Key, record.Encode(&p)}}, unreported...)
 	if p.Bill.ID != "" { // the bill's own record stays out, because other payments share it
 		s.rows = append(s.rows, Row{Key: state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, entry))})
 	}
@@ -218,12 +221,14 @@ func (v View) MayBeArchivedBill(institution, bill string) bool {
 }
 
 // ArchivedBillShares lists what old payments have taken of a bill. It needs a view that includes the archives.
+// Old payments in the state are listed too, because they can leave before the command is applied.
 func (v View) ArchivedBillShares(f InForce, institution, bill string) ([]BillShare, error) {
-	prefix := state.Key(state.KeyByBill, state.JoinKey(bill))
+	ids, err := v.listPaymentIDs(state.KeyByBill, bill, "", historyMax)
+	if err != nil {
+		return nil, err
+	}
 	var shares []BillShare
-	for _, key := range state.Keys(v.State, prefix, "", historyMax) {
-		entry := lastPart(key)
-		id := entry[min(len(entry), dateBytes):]
+	for _, id := range ids {
 		if !f.MayBeArchived(id) {
 			continue
 		}

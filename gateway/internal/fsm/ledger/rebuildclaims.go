@@ -23,7 +23,9 @@ func (x *tx) acceptClaims(peer federation.Region) {
 		case d.Kind == ObligationLeg:
 			x.acceptLegClaim(peer, d)
 		case d.Kind == ObligationRefundLeg:
-			x.acceptRefundClaim(peer, d)
+			if !x.deferRefundClaim(peer, d) {
+				x.acceptRefundClaim(peer, d)
+			}
 		case d.Here != "" && d.Here != wordReleased: // the origin repeats its decision
 		case d.Here == "" && d.There == wordCaptured && x.cfg.Book != nil && isIDOf("h", d.ID, peer):
 			x.raiseMoneyAlarm(AlarmUnattributed, d.ID, peer, d.AmountThere)

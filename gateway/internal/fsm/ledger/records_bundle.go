@@ -107,11 +107,12 @@ type recalledRecord struct{ Through uint64 }
 // waitingRecord is what waits until one payment or hold is recalled, in the order of its arrival.
 type waitingRecord struct{ Items []waitingItem }
 
-// waitingItem is either a message or the facts that a recovery has found about a refund.
+// waitingItem is a message, the facts that a recovery has found about a refund, or a peer's accepted claim of one.
 type waitingItem struct {
 	Peer   federation.Region
 	Body   []byte
 	Refund *RefundFacts
+	Claim  *Difference
 }
 
 // archivedMonth carries the totals of a month with a peer forward, when its closed days leave the state.

@@ -22,7 +22,7 @@ func bundleRecords() []sample {
 			2, sampleTime(1), sampleTime(2), sampleTime(3), true, 4, []byte("next"), a, []byte("roots"), 5, 6,
 		}),
 		of("recalled", recalledRecord{3}),
-		of("waiting", waitingRecord{[]waitingItem{{"310000", []byte("body"), facts}}}),
+		of("waiting", waitingRecord{[]waitingItem{{"310000", []byte("body"), facts, new(sampleDifference())}}}),
 		of("archived month", archivedMonth{ClearingLine{"110000", "310000", 20_000, 3, 4, 5}}),
 	}
 }

@@ -928,6 +928,7 @@ func (r *waitingItem) Walk(c *record.Coder) {
 	record.Str(c, &r.Peer)
 	c.Bytes(&r.Body)
 	record.Opt(c, &r.Refund)
+	record.Opt(c, &r.Claim)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -223,6 +223,12 @@ func (r *Reconciler) PlanAcceptance(
 		if d.Kind == "" {
 			return nil, ErrIDs
 		}
+		// The ledger amends no movement whose hold or payment is archived, because it could not see a duplicate.
+		if m := &d.There.Movement; r.Ledger.InForce().MayBeArchived(m.HoldID()) {
+			if _, failed := leader.Recall(ctx, r.Log, r.Ledger, m.RecordKey(peer)); failed != nil {
+				return nil, failed
+			}
+		}
 		c.Amendments = append(c.Amendments, ledger.Amendment{Old: d.Here.Movement, New: d.There.Movement})
 	}
 	return c, err

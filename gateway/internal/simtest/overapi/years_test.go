@@ -79,6 +79,7 @@ func TestNineHundredDays(t *testing.T) {
 		y.checkOffline()
 		y.checkLateRefund()
 		y.checkLostArchives()
+		y.checkAcceptedRefund()
 		y.checkMoney()
 		y.checkDeleted()
 	})
