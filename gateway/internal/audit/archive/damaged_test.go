@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,6 +86,41 @@ func TestOldDamageDoesNotStopArchiving(t *testing.T) {
 		names, err := restarted.ListFiles()
 		if err != nil || !fetched || !slices.Equal(names, []string{archive.EvidenceName(2)}) {
 			r.t.Errorf("the node has %v, and asked for a copy: %t, %v", names, fetched, err)
+		}
+	})
+}
+
+// TestCorruptedIndexHidesNothing: a corrupted index is an error that names the file. An index of an earlier
+// release, which has no checksums, is still read.
+func TestCorruptedIndexHidesNothing(t *testing.T) {
+	withArchives(t, func(r *archivingRegion) {
+		r.dropArchives(1)
+		const name, magic, head = "00000001.index", "gongji-archive-index-v1\n", 48
+		id, index := r.listPayments()[0], r.readFile(0, name)
+		read := func(data []byte) []error {
+			r.must(os.WriteFile(filepath.Join(r.dirs[0], name), data, 0o600))
+			numbers, ofLink := r.listLink(false, 0)
+			if ofLink == nil && len(numbers) != 1 {
+				r.t.Errorf("a restored peer gets %v", numbers)
+			}
+			var ofBundle error
+			r.readEvidence(r.sh, r.dirs[0], func(reader *archive.Reader) { _, ofBundle = reader.Messages(id, "") })
+			return []error{ofLink, ofBundle}
+		}
+		old := append([]byte(magic), index[len(magic):head]...)
+		for at, lines := head, int(index[head-9]); at < len(index); lines-- {
+			size := 28 // of a subject
+			if lines > 0 {
+				size = 31
+			}
+			old, at = append(old, index[at:at+size]...), at+size+2
+		}
+		r.must(errors.Join(read(old)...))
+		clear(index[head:])
+		for _, err := range read(index) {
+			if !errors.Is(err, archive.ErrArchive) || !strings.Contains(err.Error(), name) {
+				r.t.Errorf("with a corrupted index: %v", err)
+			}
 		}
 	})
 }

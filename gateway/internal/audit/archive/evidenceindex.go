@@ -2,7 +2,7 @@ package archive
 
 // Beside each archive of evidence stands an index, by which the lines about one subject are found without reading the
 // whole file. It is made from the archive alone, can be made again at any time, and proves nothing: a wrong place in it
-// leads to a line that does not verify.
+// leads to a line that does not verify. Each record ends with a checksum, because a corrupted one would hide evidence.
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"slices"
 	"sort"
@@ -21,7 +22,9 @@ import (
 )
 
 const (
-	indexMagic   = "gongji-archive-index-v1\n"
+	indexMagic   = "gongji-archive-index-v2\n"
+	oldMagic     = "gongji-archive-index-v1\n" // its records have no checksums
+	checksumSize = 2
 	indexHead    = len(indexMagic) + 3*8
 	linkBytes    = 1 + 6                 // kind and peer
 	indexLine    = linkBytes + 8 + 8 + 8 // then epoch, number, and the position that contentWriter gives
@@ -120,13 +123,18 @@ func (x *indexBuilder) encodeIndex(size uint64) []byte {
 	}
 	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(x.lines[a][:], x.lines[b][:]) }) // offsets differ
 	place := make([]uint32, len(order))
-	out := append(make([]byte, 0, indexHead+len(x.lines)*indexLine+len(x.subjects)*indexSubject), indexMagic...)
+	out := make([]byte, 0, indexHead+len(x.lines)*(indexLine+checksumSize)+len(x.subjects)*(indexSubject+checksumSize))
+	out = append(out, indexMagic...)
+	add := func(record []byte) {
+		sum := recordChecksum(len(out), record)
+		out = binary.BigEndian.AppendUint16(append(out, record...), sum)
+	}
 	out = binary.BigEndian.AppendUint64(out, size)
 	out = binary.BigEndian.AppendUint64(out, uint64(len(x.lines)))
 	out = binary.BigEndian.AppendUint64(out, uint64(len(x.subjects)))
 	for at, i := range order {
 		place[i] = uint32(at) //nolint:gosec // see addLine
-		out = append(out, x.lines[i][:]...)
+		add(x.lines[i][:])
 	}
 	for i := range x.subjects {
 		s := &x.subjects[i]
@@ -134,9 +142,13 @@ func (x *indexBuilder) encodeIndex(size uint64) []byte {
 	}
 	slices.SortFunc(x.subjects, compareSubjects)
 	for i := range x.subjects {
-		out = append(out, x.subjects[i][:]...)
+		add(x.subjects[i][:])
 	}
 	return out
+}
+
+func recordChecksum(offset int, record []byte) uint16 {
+	return uint16(crc32.Update(uint32(offset), crc32.IEEETable, record)) //nolint:gosec // the low bits are enough
 }
 
 // compareSubjects is the order of their bytes; the first eight mostly decide.
@@ -150,25 +162,35 @@ func compareSubjects(a, b [indexSubject]byte) int {
 // index reads an index where it stands, a few records at a time.
 type index struct {
 	in              io.ReaderAt
+	no              uint64 // of its archive
 	lines, subjects int
+	checksum        int // bytes after each record
 	err             error
 }
 
-// openIndex reads the head of an index; size is that of its archive.
-func openIndex(in io.ReaderAt, length, size int64) (*index, error) {
-	head := make([]byte, indexHead)
-	if _, err := in.ReadAt(head, 0); err != nil || string(head[:len(indexMagic)]) != indexMagic {
+// openIndex reads the head of an index; no and size are those of its archive.
+func openIndex(in io.ReaderAt, no uint64, length, size int64) (*index, error) {
+	x, head := &index{in: in, no: no}, make([]byte, indexHead)
+	_, err := in.ReadAt(head, 0)
+	if bytes.HasPrefix(head, []byte(indexMagic)) {
+		x.checksum = checksumSize
+	}
+	if err != nil || x.checksum == 0 && !bytes.HasPrefix(head, []byte(oldMagic)) {
 		return nil, fmt.Errorf("%w: the header is malformed", errIndex)
 	}
 	n := head[len(indexMagic):]
 	of, lines, subjects := binary.BigEndian.Uint64(n), binary.BigEndian.Uint64(n[8:]), binary.BigEndian.Uint64(n[16:])
-	most := uint64(length)                                      //nolint:gosec // a file's size
-	if of != uint64(size) || lines > most || subjects > most || //nolint:gosec // a file's size
-		uint64(indexHead)+lines*uint64(indexLine)+subjects*uint64(indexSubject) != most {
+	x.lines, x.subjects = int(lines), int(subjects) //nolint:gosec // checked below
+	//nolint:gosec // sizes of files
+	if of != uint64(size) || max(lines, subjects) > uint64(length) || int64(x.subjectOffset(x.subjects)) != length {
 		return nil, fmt.Errorf("%w: it belongs to another file", errIndex)
 	}
-	return &index{in: in, lines: int(lines), subjects: int(subjects)}, nil //nolint:gosec // bounded by the length
+	return x, nil
 }
+
+func (x *index) lineOffset(i int) int { return indexHead + i*(indexLine+x.checksum) }
+
+func (x *index) subjectOffset(i int) int { return x.lineOffset(x.lines) + i*(indexSubject+x.checksum) }
 
 func (x *index) readAt(offset, size int) []byte {
 	b := make([]byte, size)
@@ -180,11 +202,18 @@ func (x *index) readAt(offset, size int) []byte {
 	return b
 }
 
-func (x *index) lineAt(i int) []byte { return x.readAt(indexHead+i*indexLine, indexLine) }
-
-func (x *index) subjectAt(i int) []byte {
-	return x.readAt(indexHead+x.lines*indexLine+i*indexSubject, indexSubject)
+func (x *index) readRecord(offset, size int) []byte {
+	b := x.readAt(offset, size+x.checksum)
+	if x.err == nil && x.checksum > 0 && binary.BigEndian.Uint16(b[size:]) != recordChecksum(offset, b[:size]) {
+		x.err = fmt.Errorf("%w: %s is corrupted: delete it, and the node rebuilds it / 索引已损坏：请删除该文件，节点会重建",
+			ErrArchive, indexName(x.no))
+	}
+	return b[:size]
 }
+
+func (x *index) lineAt(i int) []byte { return x.readRecord(x.lineOffset(i), indexLine) }
+
+func (x *index) subjectAt(i int) []byte { return x.readRecord(x.subjectOffset(i), indexSubject) }
 
 // searchLines returns the position of the first line that is not before a key.
 func (x *index) searchLines(key []byte) int {
@@ -197,6 +226,9 @@ func (x *index) entryAt(at int) ([]byte, int64) {
 		return nil, 0
 	}
 	b := x.lineAt(at)
+	if x.err != nil {
+		return nil, 0
+	}
 	return b[:indexLine-8], int64(binary.BigEndian.Uint64(b[indexLine-8:])) //nolint:gosec // a wrong one cannot be read
 }
 
@@ -216,7 +248,7 @@ func (x *index) findSubject(h federation.Hash, subject string) []mention {
 	var out []mention
 	for ; at < x.subjects && len(out) < subjectMax && x.err == nil; at++ {
 		s := x.subjectAt(at)
-		if !bytes.Equal(s[:16], key) {
+		if x.err != nil || !bytes.Equal(s[:16], key) {
 			break
 		}
 		i := int(binary.BigEndian.Uint32(s[16:]))

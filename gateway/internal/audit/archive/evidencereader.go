@@ -158,14 +158,14 @@ func openEvidence(root *os.Root, h federation.Hash, no uint64) (*evidenceFile, e
 		f.members = new(memberReader)
 	}
 	if beside, length, failed := openSized(root, indexName(no)); failed == nil {
-		if f.index, err = openIndex(beside, length, size); err == nil {
+		if f.index, err = openIndex(beside, no, length, size); err == nil {
 			f.close = func() error { return errors.Join(data.Close(), beside.Close()) }
 			return f, nil
 		}
 		_ = beside.Close() // it is made again
 	}
 	if f.madeIndex, err = makeIndex(f.data, h, no); err == nil {
-		f.index, err = openIndex(bytes.NewReader(f.madeIndex), int64(len(f.madeIndex)), size)
+		f.index, err = openIndex(bytes.NewReader(f.madeIndex), no, int64(len(f.madeIndex)), size)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", EvidenceName(no), errors.Join(err, f.close()))

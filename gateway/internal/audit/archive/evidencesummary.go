@@ -113,21 +113,19 @@ func fillBuckets(root *os.Root, h federation.Hash, last uint64) ([][]byte, bool)
 
 // visitKeys visits the key of each link and each subject of an index once.
 func (x *index) visitKeys(h federation.Hash, visit func(key []byte)) {
-	all := x.readAt(indexHead, x.lines*indexLine+x.subjects*indexSubject)
+	x.in = bytes.NewReader(x.readAt(0, x.subjectOffset(x.subjects))) // one read instead of one for each record
 	var previous []byte
-	for range x.lines {
-		if link := all[:linkBytes]; !bytes.Equal(link, previous) {
+	for i := range x.lines {
+		if link := x.lineAt(i)[:linkBytes]; !bytes.Equal(link, previous) {
 			visit(subjectKey(h, linkSubject(link)))
 			previous = link
 		}
-		all = all[indexLine:]
 	}
-	for range x.subjects {
-		if key := all[:16]; !bytes.Equal(key, previous) {
+	for i := range x.subjects {
+		if key := x.subjectAt(i)[:16]; !bytes.Equal(key, previous) {
 			visit(key)
 			previous = key
 		}
-		all = all[indexSubject:]
 	}
 }
 
