@@ -109,20 +109,23 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// TestOlderEncodings reads the samples as data formats 6 and 7 wrote them. They must be written again with the same
+// TestOlderEncodings reads the samples as data formats 6 to 8 wrote them. They must be written again with the same
 // bytes, because a node writes them beside older nodes until the format is raised.
 func TestOlderEncodings(t *testing.T) {
 	t.Parallel()
-	older, err := os.ReadFile("testdata/encodings-format6.txt")
-	added, failed := os.ReadFile("testdata/encodings-format7.txt")
-	if err = errors.Join(err, failed); err != nil {
-		t.Fatal(err)
+	var older []byte
+	for _, format := range []string{"6", "7", "8"} {
+		lines, err := os.ReadFile("testdata/encodings-format" + format + ".txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		older = append(older, lines...)
 	}
 	samples := map[string]sample{}
 	for _, s := range sampleRecords() {
 		samples[s.name] = s
 	}
-	for line := range strings.Lines(string(older) + string(added)) {
+	for line := range strings.Lines(string(older)) {
 		end := strings.LastIndexByte(line, ' ')
 		data, err := hex.DecodeString(strings.TrimSpace(line[end:]))
 		read := samples[line[:end]].empty()

@@ -14,13 +14,11 @@ func sampleArchives() []sample {
 			3, sampleTime(1), sampleTime(2),
 			[]Span{span},
 			9, sampleHash(4), sampleTime(3), "k1", []byte("signature"), true,
-			true, 0, nil,
+			true, 1, []byte("o"),
 		}),
 		of("asked", sampleSignedRequest()), of("asked head", requestCounter{7}),
 		of("held", access.FileConfirmation{Through: 7}),
-		of("cut", cutRecord{3, sampleTime(2), []Span{span}, 0}),
-		of("cut with groups", cutRecord{3, sampleTime(2), []Span{span}, 1_764_000_000_000_000}),
-		of("archive in deletion", ArchiveRecord{No: 3, Dropping: true, DroppedSpans: 1, DroppedKey: []byte("o")}),
+		of("cut", cutRecord{3, sampleTime(2), []Span{span}, 1_764_000_000_000_000}),
 	}...)
 }
 
@@ -36,7 +34,7 @@ func sampleSignedRequest() SignedRequestRecord {
 
 func sampleArchiveCommands() []state.Command {
 	return append(sampleRetentionCommands(),
-		&LeaderNote{"110000-1"}, &CutArchive{3}, &DropArchive{3, 2, false, false}, &ConfirmArchives{"110000-1", 3},
+		&LeaderNote{"110000-1"}, &CutArchive{3}, &DropArchive{3, 2, true, true}, &ConfirmArchives{"110000-1", 3},
 		&SealArchive{3, 9, sampleHash(4), sampleTime(3), "k1", []byte("signature")},
 	)
 }
