@@ -75,7 +75,9 @@ func (b *backupTake) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	m, fresh, err := target.Take(ctx, c, func(dir string) error {
+	trusting := *target
+	trusting.Trust, _ = backupChoice{}.readTrust(c) // without it, only the deletion order in the snapshot counts
+	m, fresh, err := trusting.Take(ctx, c, func(dir string) error {
 		if _, failed := p.Backup(c, dir); failed != nil {
 			return fmt.Errorf("%w\nA backup needs a snapshot (--now) and enough disk space / 复制需要快照（--now）和足够的空间", failed)
 		}

@@ -157,7 +157,7 @@ func (r *agingRegion) verifyFolders(want error, part string) {
 
 // TestDeletionOfExpiredData (R-36) follows a region through five years. Payment archives leave the nodes for two stores
 // and come back for a read and a refund. An order then deletes the expired data from all nodes and stores, and a
-// restore from an older backup applies it again.
+// restore from an older backup applies it again. An archived payment is then refunded exactly once.
 func TestDeletionOfExpiredData(t *testing.T) {
 	t.Parallel()
 	r := newAgingRegion(t)
@@ -185,7 +185,36 @@ func TestDeletionOfExpiredData(t *testing.T) {
 	_, err = dial(t, r.nodes...).CreateRefund(t.Context(), refunded,
 		client.RefundRequest{RequestID: "late", Amount: "1.00", Reason: "returned"})
 	r.must(err)
+	r.awaitAnswer(refunded, `"refunded":"1.00"`)
 	r.checkDeletion(expired, kept, oldGrant)
+	r.checkRefundsAfterRestore(kept, refunded, oldGrant)
+}
+
+// checkRefundsAfterRestore finishes the recovery. One payment is only in a restored archive. The other one was refunded
+// before the backup, so its archived copy is outdated. Each is refunded exactly once.
+func (r *agingRegion) checkRefundsAfterRestore(archived, refunded, oldGrant string) {
+	server := httptest.NewServer(r.node.Admin())
+	defer server.Close()
+	ctx, url, at := r.t.Context(), server.URL, dial(r.t, r.nodes...)
+	r.run(nil, "recovery", "begin", "--admin", url)
+	r.run(nil, "recovery", "show", "--wait", "2m", "--admin", url)
+	r.run(nil, "recovery", "finish", "--admin", url)
+	for _, id := range []string{archived, refunded, archived} {
+		_, err := at.CreateRefund(ctx, id, client.RefundRequest{RequestID: "late" + id, Amount: "1.00", Reason: "returned"})
+		if (err == nil) != (id == archived) {
+			r.t.Fatalf("the refund of %s: %v", id, err)
+		}
+		r.awaitAnswer(id, `"refunded":"1.00"`)
+		_, err = at.CreateRefund(ctx, id, client.RefundRequest{RequestID: "more" + id, Amount: "0.01", Reason: "returned"})
+		if !strings.Contains(fmt.Sprint(err), "exceeds") {
+			r.t.Errorf("a second refund of %s: %v", id, err)
+		}
+	}
+	if q, err := at.Quota(ctx, client.QuotaRequest{Person: r.family.payer}); err != nil || q.Balance != "4999.00" {
+		r.t.Errorf("the balance after three payments and two refunds is %q: %v", q.Balance, err)
+	}
+	until(r.t, "the identities are deleted again", func() bool { return r.readDeletion().Done })
+	r.wantText(string(r.askAPI("/v1/grants/"+oldGrant)), "not_found")
 }
 
 func (r *agingRegion) checkDeletion(expired, kept, oldGrant string) {

@@ -67,6 +67,22 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 	return err
 }
 
+// CheckSeparate returns an error if two targets are one bucket, or if one folder is or contains the other. Unlike the
+// check of the configuration, it follows links and compares endpoints. The folders must exist.
+func (t *Target) CheckSeparate(o *Target) error {
+	shared := t.dir != "" && o.dir != "" && (isInside(t.dir, o.dir) || isInside(o.dir, t.dir))
+	if first, ok := t.store.(*bucket); ok {
+		second, both := o.store.(*bucket)
+		shared = both && first.name == second.name &&
+			strings.EqualFold(first.client.EndpointURL().Host, second.client.EndpointURL().Host)
+	}
+	if shared {
+		return fmt.Errorf("%s and %s are the same store: change backup.second_target / 两个备份位置实为同一处：请修改 "+
+			"backup.second_target", t.address, o.address)
+	}
+	return nil
+}
+
 // identify reads the archive that write produces. It returns what is wrong with the archive, and the error of write.
 //
 //nolint:revive // the two errors have different causes

@@ -238,7 +238,8 @@ type Deps struct {
 	View func(dir string, view func(consensus.Reader, uint64, time.Time) error) error
 	Hash federation.Hash // of the archives
 	Now  func() time.Time
-	// Trust is for Verify and Restore. If it is nil they check no signature, and warn.
+	// Trust is for Verify and Restore. If it is nil they check no signature, and warn. Take needs it only
+	// for a deletion order that is newer than the snapshot.
 	Trust *Trust
 }
 

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/consensus"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -50,26 +52,49 @@ func (t *Target) FindDeletion(
 // skipDeleted removes from a manifest the archives that were deleted after the backup was made.
 func (t *Target) skipDeleted(ctx context.Context, m *Manifest) error {
 	var err error
-	isValid := func(*archive.DeletionOrder) bool { return true }
-	if t.Trust != nil && !t.Trust.AcceptsUnsigned {
-		isValid = func(o *archive.DeletionOrder) bool {
-			directories, failed := t.readDirectories(ctx, nil)
-			if failed == nil {
-				failed = o.Verify(t.Trust.Checker, directories...)
-			}
-			if failed != nil {
-				m.warn(fmt.Sprintf("%v: specify a newer directory with --directory / 可用 --directory 提供更新的目录", failed))
-			}
-			return failed == nil && o.Region == t.Trust.Region
+	m.deletion, err = t.FindDeletion(ctx, time.Time{}, func(o *archive.DeletionOrder) bool {
+		// The times alone do not decide, because the clock of the backup can have been ahead.
+		if !o.Ordered.After(m.StateAt) &&
+			!slices.ContainsFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, o.Marks()) }) {
+			return false
 		}
-	}
-	if m.deletion, err = t.FindDeletion(ctx, m.StateAt, isValid); m.deletion == nil {
+		return t.Trust == nil || t.Trust.AcceptsUnsigned || t.isSignedOrder(ctx, m, o)
+	})
+	if m.deletion == nil {
 		return err
 	}
 	m.Archives = slices.DeleteFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, m.deletion.Marks()) })
 	m.warn(fmt.Sprintf("data from before %[1]s was deleted after this backup, and a restored region deletes it again "+
 		"/ %[1]s 之前的数据已在该备份之后删除，恢复后将再次删除", m.deletion.Before.Format(time.RFC3339)))
 	return nil
+}
+
+// isSignedOrder checks an order with t.Trust, and adds a warning to the manifest if its signature is not valid.
+func (t *Target) isSignedOrder(ctx context.Context, m *Manifest, o *archive.DeletionOrder) bool {
+	directories, err := t.readDirectories(ctx, nil)
+	if err == nil {
+		err = o.Verify(t.Trust.Checker, directories...)
+	}
+	if err != nil {
+		m.warn(fmt.Sprintf("%v: the order is ignored. A restore accepts a newer directory with --directory "+
+			"/ 已忽略该指令，恢复时可用 --directory 提供更新的目录", err))
+	}
+	return err == nil && o.Region == t.Trust.Region
+}
+
+// findOwnDeletion returns the signed order of a snapshot, or nil. A snapshot can be older than the order in the node's
+// folder, so that one counts too if its signature can be verified.
+func (j *job) findOwnDeletion(ctx context.Context, s consensus.Snapshot) (*archive.DeletionOrder, error) {
+	d, err := ledger.View{View: access.View{State: s.State}}.Deletion()
+	o, _ := archive.ReadDeletion(ArchiveDir(j.node, archive.KindAudit)) // the node replaces a corrupted one
+	switch {
+	case o != nil && (o.Ordered.After(d.Ordered) || d.KeyID == "") && j.Trust != nil && j.isSignedOrder(ctx, j.m, o):
+	case d.KeyID != "":
+		o = archive.NewDeletionOrder(j.node.Region, &d)
+	default:
+		o = nil
+	}
+	return o, err
 }
 
 // claimHistory checks that a running region may change the target.

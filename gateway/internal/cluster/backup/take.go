@@ -179,7 +179,9 @@ func (j *job) collectArchives(ctx context.Context, s consensus.Snapshot) error {
 	if ignoreMissing(err) != nil {
 		return explainDisk(archive.KindAudit, err)
 	}
-	j.m.deletion, _ = archive.ReadDeletion(ArchiveDir(j.node, archive.KindAudit)) // the node replaces a corrupted one
+	if j.m.deletion, err = j.findOwnDeletion(ctx, s); err != nil {
+		return err
+	}
 	names := slices.Collect(maps.Keys(j.known))
 	for _, e := range entries {
 		names = append(names, path.Join(archive.KindAudit, e.Name()))

@@ -85,7 +85,7 @@ func (k *Keeper) keepInStores(ctx context.Context, a *ledger.PaymentArchive) err
 			return fmt.Errorf("retention: %s stays on the nodes: %w", name, err)
 		}
 	}
-	return nil
+	return k.Stores[0].CheckSeparate(k.Stores[1])
 }
 
 func (k *Keeper) removeOwnCopy(ctx context.Context, a *ledger.PaymentArchive) error {

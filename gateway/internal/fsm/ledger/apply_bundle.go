@@ -242,6 +242,7 @@ func (c *cutter) dropBundle(no uint64, b *Bundle) {
 	c.countBundle(b, -1)
 	if strings.HasPrefix(b.ID, entryBundle) {
 		c.cut.EntryDrops++
+		c.keepEntryMark(b.Rows[0])
 	}
 }
 

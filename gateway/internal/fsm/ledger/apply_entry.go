@@ -88,6 +88,9 @@ func (p *entryPoster) postEntry(e *Entry) state.Part {
 	if known == nil {
 		known = p.findTwin(e, no)
 	}
+	if known == nil {
+		known = p.findDeletedEntry(e, no)
+	}
 	rec := p.persons.Get(no)
 	switch {
 	case known != nil && e.Renamed != nil && (rec == nil || rec.Name != p.nameToken(e.Renamed)):

@@ -36,6 +36,7 @@ const (
 	partWaiting  = "w" // key of a payment or hold → waitingRecord
 	partBill     = "b" // institution → its highest archived bill number
 	partMonth    = "m" // peer, month → archivedMonth
+	partEntries  = "e" // person → marks of the account's archived office entries
 )
 
 func paymentArchiveKey(no uint64) string { return partArchive + peerKey("", no) }

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -100,4 +101,30 @@ func TestExpiredPersons(t *testing.T) {
 	f.must(fuzhou, &ledger.RebuildIndex{Peer: beijing}) // it sends every grant with its persons
 	f.flow()
 	f.wantAccount(son, "990.00", "0.00")
+}
+
+// TestDeletedEntryIsNotPostedAgain: a file of entries that is sent again after the deletion of its archive moves
+// no money. New entries are posted, whatever their numbers are.
+func TestDeletedEntryIsNotPostedAgain(t *testing.T) {
+	t.Parallel()
+	f := newAgingFed(t)
+	var file []ledger.Entry
+	for i := range 200 {
+		file = append(file, f.entry(fmt.Sprintf("%04d", 100+i), ledger.EntryCredit, f.son, "1.00"))
+	}
+	f.enter(beijing, "", file...)
+	f.age(440)
+	f.pass(3 * retentionYear)
+	f.must(beijing, &ledger.OrderDeletion{
+		Before: f.now.AddDate(-ledger.RetentionYearsMin, 0, 0), Through: ledger.ArchiveMarks{Payments: 1},
+	})
+	file[0].Number = "100" // a spreadsheet has removed the zero
+	c := &ledger.PostEntries{Entries: append(file, f.entry("1", ledger.EntryCredit, f.son, "1.00")), By: "li"}
+	c.Drops, _ = f.view(beijing).EntryDrops()
+	for i, r := range f.must(beijing, c).Parts {
+		if r.Refused != "" || r.Replay != (i < len(file)) || r.Moved != 100 {
+			t.Fatalf("entry %d: %+v", i, r)
+		}
+	}
+	f.wantAccount(f.son, "10201.00", "0.00")
 }
