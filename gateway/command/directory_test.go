@@ -188,6 +188,11 @@ func TestDirectoryStory(t *testing.T) {
 		"publish @v1.json --roots @roots.yaml --to @live.json", o.signLine("v1.json", "x", "v1.signed", ""))
 	o.must(o.signLine("v1.json", "a", "v1.signed", ""))
 	o.mustRefuse("publish @v1.signed --roots @roots.yaml --to @live.json", "verify @v1.signed --roots @roots.yaml")
+	roots, _ := os.ReadFile(o.path("roots.yaml"))
+	o.writeFile("rounded.yaml", strings.Replace(string(roots), "threshold: 2", "threshold: 1.9", 1))
+	if _, _, err := o.run("directory", "verify", o.path("v1.signed"), "--roots", o.path("rounded.yaml")); err == nil {
+		t.Error("one signature meets a threshold of 1.9")
+	}
 	o.must(o.signLine("v1.signed", "c", "v1.signed", ""), "verify @v1.signed --roots @roots.yaml",
 		"publish @v1.signed --roots @roots.yaml --to @live.json", "publish @v1.signed --roots @roots.yaml --to @live.json")
 

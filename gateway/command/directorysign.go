@@ -41,7 +41,7 @@ func readSignedBy(s checker, roots federation.Roots, path string) (*federation.D
 // parseRoots reads the roots' file: threshold and roots as in a node's configuration.
 func parseRoots(text []byte) (federation.Roots, error) {
 	var file struct {
-		Threshold int           `yaml:"threshold"`
+		Threshold float64       `yaml:"threshold"` // the decoder would round a fraction down for an int
 		Roots     []config.Root `yaml:"roots"`
 	}
 	d := yaml.NewDecoder(bytes.NewReader(text))
@@ -49,7 +49,10 @@ func parseRoots(text []byte) (federation.Roots, error) {
 	if err := d.Decode(&file); err != nil {
 		return federation.Roots{}, err
 	}
-	return config.Directory{Threshold: file.Threshold, Roots: file.Roots}.TrustedRoots()
+	if float64(int(file.Threshold)) != file.Threshold {
+		return federation.Roots{}, errors.New("threshold must be a whole number / threshold 必须是整数")
+	}
+	return config.Directory{Threshold: int(file.Threshold), Roots: file.Roots}.TrustedRoots()
 }
 
 type dirSign struct {

@@ -14,8 +14,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strings"
 	"time"
@@ -369,7 +371,7 @@ func Read(path string) (Config, error) {
 		Tag: "yaml",
 		DecoderConfig: &mapstructure.DecoderConfig{
 			ErrorUnused: true,
-			DecodeHook:  mapstructure.StringToTimeDurationHookFunc(),
+			DecodeHook:  mapstructure.ComposeDecodeHookFunc(mapstructure.StringToTimeDurationHookFunc(), rejectFraction),
 			MatchName:   func(key, field string) bool { return key == field }, // words are case-sensitive
 		},
 	})
@@ -377,6 +379,14 @@ func Read(path string) (Config, error) {
 		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, explainDecoding(err))
 	}
 	return c, nil
+}
+
+// rejectFraction keeps the decoder from silently rounding a value down, such as a retention period of 3.9 years.
+func rejectFraction(from, to reflect.Value) (any, error) {
+	if from.CanFloat() && (to.CanInt() || to.CanUint()) && from.Float() != math.Trunc(from.Float()) {
+		return nil, fmt.Errorf("must be a whole number, not %v / 必须是整数", from.Float())
+	}
+	return from.Interface(), nil
 }
 
 // unknownKeys matches the decoder's message. It names the section, or the Go type at the top level.
@@ -394,7 +404,7 @@ func explainDecoding(err error) string {
 			problems = append(problems, line)
 		}
 	}
-	if len(problems) > 0 {
+	if len(problems) > 0 && !strings.Contains(problems[len(problems)-1], "whole number") {
 		problems[len(problems)-1] += " (put codes in quotes, and give durations a unit)"
 	}
 	if len(keys) > 0 {

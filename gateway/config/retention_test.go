@@ -2,6 +2,8 @@ package config_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -33,6 +35,20 @@ func TestRetentionSettings(t *testing.T) {
 		rejected := strings.Contains(text, "\n  backup.") || strings.Contains(text, "\n  retention.")
 		if rejected != (x.field != "") || !strings.Contains(text, "\n  "+x.field) {
 			t.Errorf("%+v: %s", x, text)
+		}
+	}
+}
+
+// TestFractionIsNotRounded: 3.9 years must not become 3, because that would delete data too early.
+func TestFractionIsNotRounded(t *testing.T) {
+	t.Parallel()
+	for years, want := range map[string]string{"3.9": "'retention.years' must be a whole number", "4.0": "<nil>"} {
+		file := filepath.Join(t.TempDir(), "gateway.yaml")
+		if err := os.WriteFile(file, []byte("retention:\n  years: "+years), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := config.Read(file); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s years: %v", years, err)
 		}
 	}
 }

@@ -276,7 +276,9 @@ func TestReadPeople(t *testing.T) {
 		"nobody":         "",
 		"GBK":            "account: {id_number: \"110101199003070017\", name: \xbc\xd7}",
 		"a list of them": "account: [110101199003070017]",
-		"too long":       strings.Repeat("#", 1<<17),
+		"a fraction": "account: {id_number: \"110101199003070017\", name: 甲}\nunknown: {id_number: \"110101199003070033\", " +
+			"name: 乙}\nresident: {id_number: \"110101201012120033\", name: 丙}\npremium_year: 2100.5",
+		"too long": strings.Repeat("#", 1<<17),
 	} {
 		file := filepath.Join(t.TempDir(), "people.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

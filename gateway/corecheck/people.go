@@ -93,6 +93,12 @@ func parsePeople(data []byte) (People, error) {
 		// What stands between backquotes is a value of the file, and may be a person's.
 		return p, errors.New(regexp.MustCompile("`[^`]*`").ReplaceAllString(err.Error(), "a value"))
 	}
+	var exact struct {
+		Year float64 `yaml:"premium_year"` // the decoder rounds a fraction down for an int
+	}
+	if yaml.Unmarshal(data, &exact) != nil || exact.Year != float64(p.PremiumYear) {
+		return p, errors.New("premium_year must be a whole number / premium_year 必须是整数")
+	}
 	for name, one := range map[string]*Person{
 		"account": &p.Account, "unknown": &p.Unknown, "suspended": p.Suspended, "resident": p.Resident,
 	} {
