@@ -124,16 +124,21 @@ func (d *backupDrill) signLines(batches int) {
 		}
 		until(d.t, "lines are written", func() bool { return d.propose(c) })
 	}
-	p := auditlog.Checkpoint{Region: d.cfg.Region, At: time.Now().UTC().Truncate(time.Microsecond)}
-	d.must(d.node.Log().ReadStale(func(r consensus.Reader) error {
-		head, err := access.View{State: r}.AuditHead()
-		p.Number, p.Digest = head.Number, head.Digest
-		return err
-	}))
-	var err error
-	p.KeyID, p.Signature, err = d.f.keys.Regions[shanghai].Sealer.Sign(p.Message())
-	d.must(err)
-	d.propose(&access.KeepCheckpoint{Checkpoint: p}) // refused if the node itself was first
+	until(d.t, "the lines have a checkpoint", func() bool {
+		p := auditlog.Checkpoint{Region: d.cfg.Region, At: time.Now().UTC().Truncate(time.Microsecond)}
+		signed := false
+		err := d.node.Log().Read(d.t.Context(), func(r consensus.Reader) error { // a follower's state can be behind
+			head, err := access.View{State: r}.AuditHead()
+			p.Number, p.Digest, signed = head.Number, head.Digest, head.Checkpointed == head.Number
+			return err
+		})
+		if err != nil || signed {
+			return signed
+		}
+		p.KeyID, p.Signature, err = d.f.keys.Regions[shanghai].Sealer.Sign(p.Message())
+		d.must(err)
+		return d.propose(&access.KeepCheckpoint{Checkpoint: p})
+	})
 }
 
 // dropArchives restarts the node so that it closes an archive of each kind, and takes their content out of the state.

@@ -26,6 +26,7 @@ func TestBackupIgnoresChangedOrder(t *testing.T) {
 	withSite(t, func(s *site) {
 		n := s.newNode("a", 10, generation(0))
 		n.start().stop()
+		s.Trust.Directories = [][]byte{s.fed.Directory.Signed()}
 		for _, name := range []string{archive.PaymentsName(1), archive.PaymentsName(2)} {
 			must(s.t, makeFile(filepath.Join(s.dir, "archives", archive.KindPayments, name+".00")))
 		}
