@@ -83,13 +83,14 @@ func describeRetention(status admin.Retention) string {
 	if d == nil {
 		return text + "从未删除 / nothing was ever deleted\n"
 	}
+	officers := cmp.Or(strings.Trim(strings.Join(d.Officers, " + "), " +"), "未登录 / not signed in")
 	identities := "进行中 / in progress"
 	if d.Finished != nil {
 		identities = "已完成 / finished"
 	}
 	text += fmt.Sprintf("最近的指令 / last order: %s, %s\n删除此日之前的数据 / deletes data from before: %s\n"+
 		"删除至 / deleted up to: 支付归档 payment archive %d, 证据归档 evidence archive %d, 审计记录 audit line %d\n"+
-		"身份信息 / identities: %d, 授权 / grants: %d (%s)\n", beijingTime(d.Ordered), strings.Join(d.Officers, " + "),
+		"身份信息 / identities: %d, 授权 / grants: %d (%s)\n", beijingTime(d.Ordered), officers,
 		date.Of(d.Before), d.Through.Payments, d.Through.Evidence, d.Through.Audit, d.Persons, d.Grants, identities)
 	rows, details := [][]string{{"位置 PLACE", "状态 STATE", "剩余文件 FILES LEFT", "较早的备份 OLDER BACKUPS"}}, []string{""}
 	for _, place := range d.Places {

@@ -68,7 +68,7 @@ const (
 
 // withEvidenceTimes adds what only the archives of evidence need.
 func (n *Node) withEvidenceTimes(deps archive.Deps) archive.Deps {
-	deps.Fetch = func() { n.members.FetchFiles() }
+	deps.Fetch, deps.Faults = func() { n.members.FetchFiles() }, &n.evidenceFaults
 	if n.cfg.Evidence.KeepDays == 0 {
 		deps.Keep, deps.Early = evidenceKeep, true
 	}
@@ -88,5 +88,7 @@ func (n *Node) archiveFolder() archive.Folder {
 	if !n.hasArchives() {
 		return archive.Folder{}
 	}
-	return archive.Folder{Dir: n.archiveDir(), Hash: n.sealer.Hash}
+	return archive.Folder{
+		Dir: n.archiveDir(), Hash: n.sealer.Hash, Region: n.self, Node: n.cfg.NodeID, Faults: &n.evidenceFaults,
+	}
 }

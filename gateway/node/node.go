@@ -112,6 +112,7 @@ type Node struct {
 	shipper          *backup.Shipper
 	archives         []*archive.Archivist   // of evidence, the audit log and payments, if hasArchives
 	payments         *archive.PaymentFolder // nil without payment archives
+	evidenceFaults   archive.Faults
 	retention        *retention.Keeper
 	admin            *admin.Server
 	members          *members.Keeper

@@ -43,7 +43,7 @@ func (n *Node) makeReport() overview.Report {
 		Version: version.String(), DiskPercent: int(math.Round(100 * n.log.Room().Used)), Draining: n.IsDraining(),
 	}}
 	r.MissingKeys = n.missingKeys()
-	unavailable := n.payments.ListUnavailable()
+	unavailable := append(n.payments.ListUnavailable(), n.evidenceFaults.ListUnavailable()...)
 	r.LostArchives = unavailable[:min(len(unavailable), overview.LostArchivesMax)]
 	r.NotReady, _ = n.service.Ready()
 	if n.practice { // it is ready for reads, but nobody can pay

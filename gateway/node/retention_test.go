@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -172,6 +173,7 @@ func TestDeletionOfExpiredData(t *testing.T) {
 	until(t, "the evidence is in the target", func() bool { return r.countCopies(firstEvidence) == "nodes 3, stores 1" })
 	r.age(1200, "the payment is archived", func() bool { return r.countCopies(firstPayments) == "nodes 3, stores 1" })
 	r.age(1, "it has left the state", func() bool { return r.hasLeftState(1) })
+	r.checkEvidenceRepair(oldGrant)
 	kept, refunded := r.payToday(), r.payToday()
 	r.age(500, "the next ones are archived", func() bool { return r.countCopies(secondPayments) == "nodes 3, stores 1" })
 	r.age(2, "they are offloaded", func() bool { return r.countCopies(secondPayments) == "nodes 0, stores 2" })
@@ -188,6 +190,21 @@ func TestDeletionOfExpiredData(t *testing.T) {
 	r.awaitAnswer(refunded, `"refunded":"1.00"`)
 	r.checkDeletion(expired, kept, oldGrant)
 	r.checkRefundsAfterRestore(kept, refunded, oldGrant)
+}
+
+// checkEvidenceRepair corrupts an evidence archive on a running node. The error names the file, and the node copies it
+// from another node.
+func (r *agingRegion) checkEvidenceRepair(grant string) {
+	file, path := filepath.Join(r.cfg.DataDir, firstEvidence), "/admin/v1/evidence?grant="+grant
+	until(r.t, "the error names the corrupted archive", func() bool {
+		r.must(os.WriteFile(file, []byte("corrupted\n"), 0o600))
+		_, body := r.askAdmin(http.MethodGet, path)
+		return strings.Contains(string(body), "archive_unavailable") && strings.Contains(string(body), firstEvidence)
+	})
+	until(r.t, "the node has repaired the archive", func() bool {
+		status, body := r.askAdmin(http.MethodGet, path)
+		return status == http.StatusOK && !strings.Contains(string(body), filepath.Base(file))
+	})
 }
 
 // checkRefundsAfterRestore finishes the recovery. One payment is only in a restored archive. The other one was refunded

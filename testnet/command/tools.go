@@ -147,7 +147,8 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	}
 	platform, err := topology.PlatformOptions(topology.Layout{Dir: dir})
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = fmt.Fprintln(s.err, "Requests are unsigned, because this federation has no platform key for the load.")
+		_, err = fmt.Fprintln(s.err, "Requests are unsigned, because this federation has no platform key for the load. "+
+			"For signed requests, start the testnet with a new --data folder.")
 	}
 	if err != nil {
 		return load.Options{}, nil, err

@@ -10,7 +10,8 @@
 //
 // For evidence, evidence.go decides when a file is closed, and pace.go limits the write rate. evidencefile.go defines
 // the file format, and evidenceindex.go defines its index. evidencereader.go reads archives for bundles and traces, and
-// evidenceverify.go verifies a folder. The code for the audit log is in audit.go, auditfile.go and auditverify.go.
+// evidenceverify.go verifies a folder. evidencecheck.go finds missing and corrupted files. The code for the audit log
+// is in audit.go, auditfile.go and auditverify.go.
 //
 // Old payments are a third series. payments.go seals and writes them, in the format of paymentfile.go and
 // table.go. paymentindex.go builds the index of each month, and paymentcheck.go finds missing and corrupted files.
@@ -81,6 +82,8 @@ type Deps struct {
 	// persons then stay until Keep is over.
 	Early     bool
 	KeepEarly time.Duration
+	// Faults receives the evidence archives that readers have failed on.
+	Faults *Faults
 	// Fetch starts to copy missing files from the other nodes, and does not wait.
 	Fetch func()
 	// IsBackedUp reports whether the backup target has a file, and FetchStored copies a file from a store. Both name the
@@ -131,12 +134,12 @@ type Archivist struct {
 
 	series    series
 	newest    prometheus.Gauge
-	missing   prometheus.Gauge
-	written   uint64 // this process has written or found all files up to that number
-	verified  uint64 // the highest value that written has had
-	dropped   uint64 // all files up to that number have left the state
-	confirmed bool   // this process has written into the log what is in its folder
-	lacking   int    // counts the looks since a file was found missing, from 1
+	written   uint64   // this process has written or found all files up to that number
+	verified  uint64   // the highest value that written has had
+	dropped   uint64   // all files up to that number have left the state
+	confirmed bool     // this process has written into the log what is in its folder
+	lost      []string // files that are neither in the folder nor in the state
+	lacking   int      // counts the looks since a file was found missing, from 1
 
 	// upkeep runs after the files are written and before they are confirmed. It reports whether all files must be looked
 	// at again. It may be nil.
@@ -156,10 +159,6 @@ func newArchivist(d Deps, s series) (*Archivist, error) {
 		Deps: d, series: s,
 		newest: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "gongji_archive_newest", Help: "Number of the newest evidence archive on this node's disk.",
-		}),
-		missing: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "gongji_archives_missing", Help: "Archives that are missing from this node's folder and whose content is " +
-				"no longer in the state.",
 		}),
 	}, nil
 }
@@ -204,9 +203,7 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 		return err
 	}
 	if a.copied.Swap(false) { // it needs its seal and index, and is not missing any more
-		a.written = 0
-		a.missing.Set(0)
-		a.lacking = 0
+		a.written, a.lost, a.lacking = 0, nil, 0
 	}
 	a.written = max(a.written, a.absent.Load())
 	var files []*file
@@ -271,8 +268,7 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 		err = nil
 	}
 	if errors.Is(err, errDropped) {
-		a.missing.Inc()
-		a.lacking = 1
+		a.lost, a.lacking = append(a.lost, f.name), 1
 		a.Logger.LogAttrs(ctx, slog.LevelWarn, "an archive is missing; copy it from another node",
 			slog.String("file", f.name), slog.String("folder", a.Dir))
 		return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/domain/code"
 )
 
 // dropArchives makes one payment for each archive, and lets the archives leave the state of the first node.
@@ -118,8 +119,44 @@ func TestCorruptedIndexHidesNothing(t *testing.T) {
 		r.must(errors.Join(read(old)...))
 		clear(index[head:])
 		for _, err := range read(index) {
-			if !errors.Is(err, archive.ErrArchive) || !strings.Contains(err.Error(), name) {
+			if !errors.Is(err, archive.ErrArchive) || !strings.Contains(err.Error(), name) ||
+				code.Of(err) != code.ArchiveUnavailable {
 				r.t.Errorf("with a corrupted index: %v", err)
+			}
+		}
+	})
+}
+
+// TestRunningNodeNoticesLostEvidence: a node that is not restarted reports an archive that was removed or
+// corrupted, even if nobody reads it. It asks for a copy, and it verifies a file that an operator puts in its place.
+func TestRunningNodeNoticesLostEvidence(t *testing.T) {
+	withArchives(t, func(r *archivingRegion) {
+		r.dropArchives(1)
+		name := archive.EvidenceName(1)
+		intact, d, fetches := r.readFile(0, name), r.depsOf(r.sh.Nodes[0], r.dirs[0]), 0
+		d.Fetch, d.Faults = func() { fetches++ }, new(archive.Faults)
+		a, err := archive.NewEvidence(d, 1, nil)
+		r.must(err)
+		r.updateNodes(a)
+		for _, step := range []struct {
+			what string
+			data []byte
+			wait time.Duration
+			lost bool
+		}{
+			{"removed", nil, time.Minute, true},
+			{"replaced by a wrong file", []byte("wrong\n"), time.Minute, true},
+			{"replaced by an intact copy", intact, time.Minute, false},
+			{"corrupted", intact[:len(intact)/2], 10 * time.Minute, true},
+		} {
+			if r.replaceArchive(1, step.data); step.data == nil {
+				r.must(os.Remove(filepath.Join(r.dirs[0], name)))
+			}
+			fetches = 0
+			<-time.After(step.wait)
+			r.updateNodes(a)
+			if lost := d.Faults.ListUnavailable(); slices.Contains(lost, name) != step.lost || step.lost && fetches == 0 {
+				r.t.Errorf("%s: the node reports %v, and asked for %d copies", step.what, lost, fetches)
 			}
 		}
 	})

@@ -29,7 +29,7 @@ const DeletionName = "deletion.json"
 const deletionContext = "gongji-deletion-v1\x00"
 
 // ErrDeletion means that an order is not valid, or does not match its folder.
-var ErrDeletion = errors.New("invalid deletion order / 删除指令无效")
+var ErrDeletion = errors.New("the check of the deletion order failed / 删除指令核对未通过")
 
 // DeletionOrder says that the archives up to certain numbers were deleted, and who approved that.
 type DeletionOrder struct {
@@ -118,8 +118,8 @@ func (o *DeletionOrder) Verify(s federation.Sealer, directories ...*federation.D
 func (s DeletedSeries) CheckStart(first uint64, previous string) error {
 	switch {
 	case first > s.Through+1:
-		return fmt.Errorf("%w: it ends at number %[2]d, so %[3]d to %[4]d are missing without authorization "+
-			"/ 指令止于第 %[2]d 号，第 %[3]d 至 %[4]d 号未经授权而缺失", ErrDeletion, s.Through, s.Through+1, first-1)
+		return fmt.Errorf("%w: numbers %[2]d to %[3]d are missing and were not deleted by an order: copy them from another "+
+			"node or a backup / 第 %[2]d 至 %[3]d 号缺失且不在删除指令之内：请从其他节点或备份复制", ErrDeletion, s.Through+1, first-1)
 	case first == s.Through+1 && s.Through > 0 && previous != s.Digest:
 		return fmt.Errorf("%w: number %[2]d does not continue the deleted chain / 第 %[2]d 号与已删除的链不衔接",
 			ErrDeletion, first)
@@ -131,7 +131,7 @@ func (s DeletedSeries) CheckStart(first uint64, previous string) error {
 func DecodeDeletion(data []byte) (*DeletionOrder, error) {
 	o := new(DeletionOrder)
 	if !parseRow(bytes.TrimSpace(data), o) {
-		return nil, fmt.Errorf("%w: the file is corrupted / 文件已损坏", ErrDeletion)
+		return nil, fmt.Errorf("%w: %s %s", ErrDeletion, DeletionName, copyExactly)
 	}
 	return o, nil
 }

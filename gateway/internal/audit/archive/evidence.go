@@ -43,11 +43,20 @@ type evidenceSeries struct {
 
 // NewEvidence makes the Archivist of evidence. It closes an archive each day, and earlier after messagesMax messages.
 func NewEvidence(d Deps, messagesMax uint64, reg prometheus.Registerer) (*Archivist, error) {
-	a, err := newArchivist(d, &evidenceSeries{Deps: d, messagesMax: max(messagesMax, 1)})
-	if err != nil || reg == nil {
-		return a, err
+	d.Faults = cmp.Or(d.Faults, new(Faults))
+	s := &evidenceSeries{Deps: d, messagesMax: max(messagesMax, 1)}
+	a, err := newArchivist(d, s)
+	if err != nil {
+		return nil, err
 	}
-	return a, errors.Join(reg.Register(a.newest), reg.Register(a.missing))
+	a.upkeep = (&evidenceWatch{Archivist: a, evidence: s}).checkFolder
+	if reg == nil {
+		return a, nil
+	}
+	return a, errors.Join(reg.Register(a.newest), reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "gongji_archives_missing",
+		Help: "Evidence archives that are missing or corrupted on this node, and whose content is no longer in the state.",
+	}, func() float64 { return float64(len(d.Faults.ListUnavailable())) })))
 }
 
 func (s *evidenceSeries) closeNext(ctx context.Context, root *os.Root) error {

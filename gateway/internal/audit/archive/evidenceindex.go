@@ -166,7 +166,10 @@ type index struct {
 	lines, subjects int
 	checksum        int // bytes after each record
 	err             error
+	folder          Folder // of a Reader, which reports the errors
 }
+
+func (x *index) fail(cause error) { x.err = x.folder.refuseFile(x.no, indexName(x.no), cause) }
 
 // openIndex reads the head of an index; no and size are those of its archive.
 func openIndex(in io.ReaderAt, no uint64, length, size int64) (*index, error) {
@@ -196,7 +199,7 @@ func (x *index) readAt(offset, size int) []byte {
 	b := make([]byte, size)
 	if x.err == nil {
 		if _, err := x.in.ReadAt(b, int64(offset)); err != nil {
-			x.err = fmt.Errorf("%w: %w", errIndex, err)
+			x.fail(fmt.Errorf("%w: %w", errIndex, err))
 		}
 	}
 	return b
@@ -205,8 +208,7 @@ func (x *index) readAt(offset, size int) []byte {
 func (x *index) readRecord(offset, size int) []byte {
 	b := x.readAt(offset, size+x.checksum)
 	if x.err == nil && x.checksum > 0 && binary.BigEndian.Uint16(b[size:]) != recordChecksum(offset, b[:size]) {
-		x.err = fmt.Errorf("%w: %s is corrupted: delete it, and the node rebuilds it / 索引已损坏：请删除该文件，节点会重建",
-			ErrArchive, indexName(x.no))
+		x.fail(fmt.Errorf("%w: %s has a wrong checksum", ErrArchive, indexName(x.no)))
 	}
 	return b[:size]
 }
@@ -253,7 +255,7 @@ func (x *index) findSubject(h federation.Hash, subject string) []mention {
 		}
 		i := int(binary.BigEndian.Uint32(s[16:]))
 		if i >= x.lines {
-			x.err = fmt.Errorf("%w: it refers to a line that does not exist", errIndex)
+			x.fail(fmt.Errorf("%w: it refers to a line that does not exist", errIndex))
 			break
 		}
 		offset := binary.BigEndian.Uint64(x.lineAt(i)[indexLine-8:])

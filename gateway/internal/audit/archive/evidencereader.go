@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,18 @@ const missingMax = 1000
 type Folder struct {
 	Dir  string
 	Hash federation.Hash
+	// Region and Node name the folder in errors. Faults receives the files that cannot be read, and may be nil.
+	Region federation.Region
+	Node   string
+	Faults *Faults
+}
+
+// refuseFile adds the code archive_unavailable to the error of an archive or its index, and has both files checked.
+func (f Folder) refuseFile(no uint64, name string, cause error) error {
+	if f.Faults != nil {
+		f.Faults.addSuspect(EvidenceName(no))
+	}
+	return errors.Join(cause, explainFault(f.Region, f.Node, path.Join(KindEvidence, name), cause))
 }
 
 // Reader reads the state and, for what has left it, the archives of a folder. Close it. It is for one goroutine and
@@ -144,7 +157,14 @@ func (r *Reader) openArchive(no uint64) (*evidenceFile, error) {
 	if r.root == nil {
 		return nil, os.ErrNotExist
 	}
-	return openEvidence(r.root, r.folder.Hash, no)
+	f, err := openEvidence(r.root, r.folder.Hash, no)
+	switch {
+	case err == nil:
+		f.index.folder = r.folder
+	case !errors.Is(err, os.ErrNotExist):
+		err = r.folder.refuseFile(no, EvidenceName(no), err)
+	}
+	return f, err
 }
 
 // openEvidence opens an archive with its index, which is made in memory if it is missing or belongs to another file.
@@ -187,16 +207,20 @@ func openSized(root *os.Root, name string) (*os.File, int64, error) {
 
 // lineAt reads the line at a position.
 func (f *evidenceFile) lineAt(position int64) (*evidenceLine, error) {
+	var l *evidenceLine
 	raw, err := f.readLine(position)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s at %d: %w", ErrArchive, EvidenceName(f.no), position, err)
+	if err == nil {
+		raw, _, _ = bytes.Cut(raw, []byte("\n"))
+		l, err = parseLine(raw)
 	}
-	raw, _, _ = bytes.Cut(raw, []byte("\n"))
-	l, err := parseLine(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s at %d %w", ErrArchive, EvidenceName(f.no), position, err)
+		return nil, f.refuse(fmt.Errorf("%w: %s at %d: %w", ErrArchive, EvidenceName(f.no), position, err))
 	}
 	return l, nil
+}
+
+func (f *evidenceFile) refuse(cause error) error {
+	return f.index.folder.refuseFile(f.no, EvidenceName(f.no), cause)
 }
 
 // readLine returns content that begins with the line at a position.
@@ -216,11 +240,11 @@ func (r *Reader) eachLine(subject string, visit func(f *evidenceFile, l *evidenc
 	for _, f := range r.files {
 		for _, m := range f.index.findSubject(r.folder.Hash, subject) {
 			l, err := f.lineAt(m.offset)
-			if err == nil {
-				err = visit(f, l, m.number)
-			}
 			if err != nil {
 				return err
+			}
+			if err = visit(f, l, m.number); err != nil {
+				return f.refuse(err)
 			}
 		}
 		if f.index.err != nil {

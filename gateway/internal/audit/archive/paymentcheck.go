@@ -26,7 +26,7 @@ const (
 // checkFolder compares the folder with the state. It reports whether the Archivist should look at all files
 // again, because a missing one can be written from the state or has been restored.
 func (s *paymentSeries) checkFolder(ctx context.Context, root *os.Root, changed bool) (bool, error) {
-	now, suspects, known := s.Now(), s.folder.listSuspects(), s.folder.ListUnavailable()
+	now, suspects, known := s.Now(), s.folder.faults.listSuspects(), s.folder.ListUnavailable()
 	if !changed && len(known) == 0 && now.Sub(s.checked).Abs() < checkEvery {
 		return false, nil
 	}
@@ -55,7 +55,7 @@ func (s *paymentSeries) checkFolder(ctx context.Context, root *os.Root, changed 
 	}
 	unindexed, err := s.updateIndexes(ctx, root, c, present)
 	unavailable = slices.Compact(slices.Sorted(slices.Values(append(unavailable, unindexed...))))
-	s.folder.recordCheck(suspects, unavailable)
+	s.folder.faults.recordCheck(suspects, unavailable)
 	s.requestCopies(ctx, now, unavailable)
 	if err == nil {
 		s.checked = now
@@ -76,16 +76,13 @@ func (s *paymentSeries) requestCopies(ctx context.Context, now time.Time, unavai
 	}
 }
 
-// chooseScrub returns the archive and the index that are due to be read. None is due when a node starts.
+// chooseScrub returns the archive and the index that are due to be read.
 func (s *paymentSeries) chooseScrub(now time.Time, retained []*ledger.PaymentArchive) []string {
-	if s.scrubbed.IsZero() {
-		s.scrubbed, s.scrubs = now, now.Unix()/int64(scrubEvery/time.Second) // a restart continues the rotation
-	}
-	if len(retained) == 0 || now.Sub(s.scrubbed).Abs() < scrubEvery {
+	i, due := s.scrub.chooseNext(now, len(retained))
+	if !due {
 		return nil
 	}
-	s.scrubbed, s.scrubs = now, s.scrubs+1
-	a := retained[s.scrubs%int64(len(retained))]
+	a := retained[i]
 	return []string{PaymentsName(a.No), monthIndexName(a)}
 }
 

@@ -39,8 +39,7 @@ type paymentSeries struct {
 	age        time.Duration
 	runEntries int
 	checked    time.Time // when the folder was last compared with the state
-	scrubbed   time.Time // when a file was last read to find corruption
-	scrubs     int64
+	scrub      scrubTimer
 	requested  time.Time // when the other nodes were last asked for missing files
 }
 

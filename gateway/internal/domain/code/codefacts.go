@@ -247,8 +247,8 @@ var codeFacts = []codeFact{
 	},
 	{
 		ArchiveUnavailable, 503, true,
-		"A payment archive is missing or corrupted. Retry the same request after operators have restored it.",
-		"支付归档缺失或已损坏，请在统筹区操作员恢复后用同一请求重试。",
+		"An archive is missing or corrupted. Retry the same request after operators have restored it.",
+		"归档缺失或已损坏，请在统筹区操作员恢复后用同一请求重试。",
 	},
 	{
 		NoLeader, 503, true,

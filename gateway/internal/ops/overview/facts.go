@@ -43,7 +43,7 @@ type Report struct {
 	Expiries []trust.Expiry   `json:"expiries"`
 	// MissingKeys are those of the directory.
 	MissingKeys admin.MissingKeys `json:"missing_keys,omitzero"`
-	// LostArchives names the first payment archives that the node cannot read.
+	// LostArchives names the first archives that the node cannot read.
 	LostArchives []string `json:"lost_archives,omitempty"`
 	// Since has for each lasting condition when this node first saw it.
 	Since map[string]time.Time `json:"since"`

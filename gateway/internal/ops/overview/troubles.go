@@ -326,9 +326,9 @@ var troubles = []admin.Trouble{
 	{
 		Code: "archive_unavailable", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
 		Manual: "archives.md",
-		Title:  say("节点 {} 的支付归档缺失或已损坏", "Node {} has a missing or corrupted payment archive"),
-		Means: say("该节点无法查询或退还其中的旧支付，新的支付不受影响。",
-			"This node cannot show or refund the old payments in that file. New payments continue."),
+		Title:  say("节点 {} 的归档缺失或已损坏", "Node {} has a missing or corrupted archive"),
+		Means: say("该节点无法查询、证明或退还其中的支付，新的支付不受影响。",
+			"This node cannot show, prove or refund the payments in that file. New payments continue."),
 		Do: say("节点会自动从其他节点复制。如果所有节点都没有，请从备份复制该文件。",
 			"The node copies the file from the other nodes. If no node has it, copy it from a backup."),
 		Command: "gateway evidence verify-archive --help",

@@ -12,6 +12,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
@@ -247,8 +248,11 @@ func (q *inquiry) addCase(f *search.File) {
 func (q *inquiry) addTimeline(ctx context.Context, c *admin.Case) {
 	var lacking []string
 	if !q.out.Stale {
-		if trace, err := q.s.TraceAnywhere(ctx, c.PaymentID); err == nil {
+		switch trace, err := q.s.TraceAnywhere(ctx, c.PaymentID); {
+		case err == nil:
 			c.Timeline, lacking = trace.Events, trace.Missing
+		case code.Of(err) != code.NotFound: // a region that took no part has no trace
+			lacking = []string{string(q.s.Self)}
 		}
 	}
 	for _, region := range lacking {
