@@ -147,7 +147,7 @@ traces:                     # OpenTelemetry tracing (docs/operations/traces.md).
   percent: 100              # Percentage of payments that are traced.
 
 tuning:                     # Sizes and limits. There is no setting that disables fsync.
-  snapshot_entries: 65536   # Number of log entries between two snapshots.
+  snapshot_entries: 65536   # Maximum number of log entries between two snapshots. 256 MiB of log also cause one.
   snapshot_every: 1h        # Maximum age of the newest snapshot, which a backup copies.
   trailing_entries: 16384   # Log entries that are kept after a snapshot, so that slow nodes can catch up.
   segment_bytes: 67108864   # Size of one preallocated log file.

@@ -17,7 +17,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"strings"
 	"time"
@@ -366,12 +365,15 @@ func Read(path string) (Config, error) {
 	if err := k.Load(boundedFile(path), encodedYAML{yaml.Parser()}); err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
+	if err := rejectFractions("", k.Raw()); err != nil {
+		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
+	}
 	c := Default()
 	err := k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
 		Tag: "yaml",
 		DecoderConfig: &mapstructure.DecoderConfig{
 			ErrorUnused: true,
-			DecodeHook:  mapstructure.ComposeDecodeHookFunc(mapstructure.StringToTimeDurationHookFunc(), rejectFraction),
+			DecodeHook:  mapstructure.StringToTimeDurationHookFunc(),
 			MatchName:   func(key, field string) bool { return key == field }, // words are case-sensitive
 		},
 	})
@@ -381,12 +383,24 @@ func Read(path string) (Config, error) {
 	return c, nil
 }
 
-// rejectFraction keeps the decoder from silently rounding a value down, such as a retention period of 3.9 years.
-func rejectFraction(from, to reflect.Value) (any, error) {
-	if from.CanFloat() && (to.CanInt() || to.CanUint()) && from.Float() != math.Trunc(from.Float()) {
-		return nil, fmt.Errorf("must be a whole number, not %v / 必须是整数", from.Float())
+// rejectFractions checks a value of the file. No setting is a fraction, and the decoder would silently round one down.
+func rejectFractions(key string, value any) error {
+	var err error
+	switch v := value.(type) {
+	case float64:
+		if v != math.Trunc(v) {
+			return fmt.Errorf("%s is %v: use a whole number, or put text in quotes / 请使用整数，文本请加引号", key[1:], v)
+		}
+	case map[string]any:
+		for name, item := range v {
+			err = errors.Join(err, rejectFractions(key+"."+name, item))
+		}
+	case []any:
+		for _, item := range v {
+			err = errors.Join(err, rejectFractions(key, item))
+		}
 	}
-	return from.Interface(), nil
+	return err
 }
 
 // unknownKeys matches the decoder's message. It names the section, or the Go type at the top level.
@@ -404,7 +418,7 @@ func explainDecoding(err error) string {
 			problems = append(problems, line)
 		}
 	}
-	if len(problems) > 0 && !strings.Contains(problems[len(problems)-1], "whole number") {
+	if len(problems) > 0 {
 		problems[len(problems)-1] += " (put codes in quotes, and give durations a unit)"
 	}
 	if len(keys) > 0 {

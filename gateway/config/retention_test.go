@@ -42,7 +42,7 @@ func TestRetentionSettings(t *testing.T) {
 // TestFractionIsNotRounded: 3.9 years must not become 3, because that would delete data too early.
 func TestFractionIsNotRounded(t *testing.T) {
 	t.Parallel()
-	for years, want := range map[string]string{"3.9": "'retention.years' must be a whole number", "4.0": "<nil>"} {
+	for years, want := range map[string]string{"3.9": "retention.years is 3.9: use a whole", "4.0": "<nil>"} {
 		file := filepath.Join(t.TempDir(), "gateway.yaml")
 		if err := os.WriteFile(file, []byte("retention:\n  years: "+years), 0o600); err != nil {
 			t.Fatal(err)
