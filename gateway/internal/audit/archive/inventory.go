@@ -24,7 +24,7 @@ const (
 
 // Identity is the place of a file in its region's history.
 type Identity struct {
-	Digest string `json:"digest,omitempty"` // of its last line
+	Digest string `json:"digest,omitempty"` // of its last line, or of the seal of payments
 	Before string `json:"before,omitempty"` // in the audit log: of the line before its first
 }
 
@@ -32,7 +32,7 @@ type Identity struct {
 // AuditError, those of in.
 func Identify(name string, in io.Reader, h federation.Hash) (Identity, error) {
 	if path.Dir(name) == KindPayments {
-		return identifyPayments(in, h)
+		return identifyPaymentFile(in, h)
 	}
 	if path.Dir(name) == KindEvidence {
 		digest, _, err := readLines(in, h, func(*evidenceLine) error { return nil })

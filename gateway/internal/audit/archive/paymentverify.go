@@ -4,7 +4,7 @@ package archive
 
 import (
 	"bytes"
-	"encoding/hex"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -113,12 +113,23 @@ func (v *EvidenceVerifier) verifyPaymentFile(root *os.Root, no uint64, out *Evid
 	return nil
 }
 
-func identifyPayments(in io.Reader, h federation.Hash) (Identity, error) {
+func identifyPaymentFile(in io.Reader, h federation.Hash) (Identity, error) {
 	f, err := readPaymentFile(in, h)
 	if err != nil {
 		return Identity{}, err
 	}
-	return Identity{Digest: f.seal.Digest}, nil
+	return Identity{Digest: f.seal.identify()}, nil
+}
+
+// IdentifyPayments returns the digest that Identify finds in the file of an archive.
+func IdentifyPayments(a *ledger.PaymentArchive) string { return newPaymentSeal("", a).identify() }
+
+// identify covers the signature as well as the content, because a restored region can seal the same content again and
+// then rejects the earlier file. It omits the region, which the state does not name.
+func (s *paymentSeal) identify() string {
+	plain := *s
+	plain.Region = ""
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(plain.message(), " %q %x", s.KeyID, s.Signature)))
 }
 
 // findPaymentFiles is FindFiles for payment archives.
@@ -127,7 +138,7 @@ func findPaymentFiles(v ledger.View, find Finder) ([]string, error) {
 	var missing []string
 	for _, a := range c.retained {
 		name := path.Join(KindPayments, PaymentsName(a.No))
-		if _, ok := find(name, hex.EncodeToString(a.Root[:])); !ok && hasLeftState(a) {
+		if _, ok := find(name, IdentifyPayments(a)); !ok && hasLeftState(a) {
 			missing = append(missing, name)
 		}
 	}

@@ -4,7 +4,6 @@ package retention
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -80,7 +79,7 @@ func (k *Keeper) keepInStores(ctx context.Context, a *ledger.PaymentArchive) err
 	defer cancel()
 	name := nameOf(a)
 	for _, store := range k.Stores {
-		err := store.KeepArchive(ctx, k.Ledger.InForce().History, name, hex.EncodeToString(a.Digest[:]), k.pathOf(name))
+		err := store.KeepArchive(ctx, k.Ledger.InForce().History, name, archive.IdentifyPayments(a), k.pathOf(name))
 		if err != nil {
 			return fmt.Errorf("retention: %s stays on the nodes: %w", name, err)
 		}
