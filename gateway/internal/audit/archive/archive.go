@@ -230,7 +230,7 @@ func (a *Archivist) updateFolder(ctx context.Context, root *os.Root) error {
 	if err = a.confirmFiles(ctx); err != nil || !lead.Leader {
 		return err
 	}
-	return a.dropOldest(ctx)
+	return a.dropOldest(ctx, root)
 }
 
 // fetchMissing has missing files copied from the other nodes, and repeats that until one arrives.
@@ -321,10 +321,10 @@ func (a *Archivist) confirmFiles(ctx context.Context) error {
 }
 
 // dropOldest deletes the content of the oldest files from the state, as far as it is due.
-func (a *Archivist) dropOldest(ctx context.Context) error {
+func (a *Archivist) dropOldest(ctx context.Context, root *os.Root) error {
 	for left := dropsAtOnce; left > 0; {
 		due, need, err := a.findDue()
-		if err != nil || due == nil {
+		if err != nil || due == nil || a.needsRewrite(root, due) {
 			return err
 		}
 		for before := left; left > 0; left-- {
@@ -338,6 +338,17 @@ func (a *Archivist) dropOldest(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// needsRewrite reports whether a file has disappeared or was set aside while the state still has its content. The next
+// look then writes it again.
+func (a *Archivist) needsRewrite(root *os.Root, f *file) bool {
+	_, err := root.Stat(f.name)
+	missing := f.whole && errors.Is(err, fs.ErrNotExist)
+	if missing {
+		a.copied.Store(true)
+	}
+	return missing
 }
 
 // findDue returns the oldest file with content in the state, if enough nodes have it and its time is over. It also

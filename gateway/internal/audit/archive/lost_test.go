@@ -145,3 +145,23 @@ func TestDroppedAfterListing(t *testing.T) {
 		}
 	})
 }
+
+// TestLostFileIsWrittenBeforeDrop: a leader that has lost a file since it confirmed it keeps the content in the
+// state until it has written the file again.
+func TestLostFileIsWrittenBeforeDrop(t *testing.T) {
+	withArchives(t, func(r *archivingRegion) {
+		d := r.depsOf(r.sh.Nodes[0], r.dirs[0])
+		d.Members = func() []string { return []string{"a"} }
+		a, err := archive.NewEvidence(d, 1, nil)
+		r.must(err)
+		r.alone = true
+		r.passDay()
+		r.updateNodes(a)
+		r.must(os.Remove(filepath.Join(r.dirs[0], archive.EvidenceName(1))))
+		r.passDay()
+		r.updateNodes(a)
+		if report, err := r.verifyFolder(r.dirs[0], nil); err != nil || report.First != 1 || !r.firstArchive().Gone {
+			r.t.Errorf("the folder has %+v, and the state has %+v: %v", report, r.firstArchive(), err)
+		}
+	})
+}
