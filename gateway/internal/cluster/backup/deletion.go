@@ -51,18 +51,20 @@ func (t *Target) FindDeletion(
 
 // skipDeleted removes from a manifest the archives that were deleted after the backup was made.
 func (t *Target) skipDeleted(ctx context.Context, m *Manifest) error {
-	var err error
-	m.deletion, err = t.FindDeletion(ctx, time.Time{}, func(o *archive.DeletionOrder) bool {
-		// The times alone do not decide, because the clock of the backup can have been ahead.
-		if !o.Ordered.After(m.StateAt) &&
-			!slices.ContainsFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, o.Marks()) }) {
-			return false
-		}
-		return t.Trust == nil || t.Trust.AcceptsUnsigned || t.isSignedOrder(ctx, m, o)
+	// The times alone do not decide, because the clock of the backup can have been ahead.
+	isLater := func(o *archive.DeletionOrder) bool {
+		return o.Ordered.After(m.StateAt) ||
+			slices.ContainsFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, o.Marks()) })
+	}
+	// An order that the backup already reflects ends the search. The orders before it can name numbers that a restored
+	// region has used again.
+	o, err := t.FindDeletion(ctx, time.Time{}, func(o *archive.DeletionOrder) bool {
+		return !isLater(o) || t.Trust == nil || t.Trust.AcceptsUnsigned || t.isSignedOrder(ctx, m, o)
 	})
-	if m.deletion == nil {
+	if m.deletion = nil; o == nil || !isLater(o) {
 		return err
 	}
+	m.deletion = o
 	m.Archives = slices.DeleteFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, m.deletion.Marks()) })
 	m.warn(fmt.Sprintf("data from before %[1]s was deleted after this backup, and a restored region deletes it again "+
 		"/ %[1]s 之前的数据已在该备份之后删除，恢复后将再次删除", m.deletion.Before.Format(time.RFC3339)))

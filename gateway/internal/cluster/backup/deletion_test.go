@@ -1,8 +1,10 @@
 package backup_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
@@ -90,4 +92,26 @@ func TestStoresMustBeSeparate(t *testing.T) {
 			t.Errorf("case %d: want shared %t", i, x.shared)
 		}
 	}
+}
+
+// TestRepeatedOrderReplacesOriginal: a restored region signs an order again for the archives that it has, and
+// uses the other numbers for new archives. Its backups need those, although the target still has the original order.
+func TestRepeatedOrderReplacesOriginal(t *testing.T) {
+	withSite(t, func(s *site) {
+		o := s.signOrder()
+		for i, through := range []uint64{1, 0} {
+			o.Payments.Through = through
+			name := filepath.Join(s.dir, "deletions", strconv.Itoa(i)+".json")
+			must(s.t, makeFile(name), os.WriteFile(name, o.Encode(), 0o600))
+		}
+		m, err := s.newNode("a", 10, generation(1)).take(true)
+		must(s.t, err)
+		m.Archives = append(m.Archives, backup.File{
+			Name: archive.KindPayments + "/" + archive.PaymentsName(1), SHA256: m.State[0].SHA256,
+		})
+		s.Trust.AcceptsUnsigned = true
+		if err = s.Verify(s.t.Context(), m); !errors.Is(err, backup.ErrDamaged) {
+			s.t.Errorf("the missing archive is not noticed: %v", err)
+		}
+	})
 }
