@@ -43,7 +43,11 @@ func (k *Keeper) cleanNode(ctx context.Context, d *ledger.Deletion) error {
 	r := ledger.DeletionReport{Ordered: d.Ordered, Place: k.Config.NodeID}
 	var err error
 	for _, kind := range []string{archive.KindEvidence, archive.KindAudit, archive.KindPayments} {
-		err = cmp.Or(err, k.cleanFolder(kind, o, &r))
+		var unsaved error
+		if kind != archive.KindAudit || unverified == nil { // a restored state may not know the newer order's key yet
+			unsaved = o.Save(backup.ArchiveDir(k.Config, kind))
+		}
+		err = cmp.Or(err, k.cleanFolder(kind, o, &r), unsaved)
 	}
 	if err != nil {
 		r.Problem = err.Error()
@@ -54,7 +58,6 @@ func (k *Keeper) cleanNode(ctx context.Context, d *ledger.Deletion) error {
 // cleanFolder removes the files in ascending order, so what remains after a crash is still one chain.
 func (k *Keeper) cleanFolder(kind string, o *archive.DeletionOrder, r *ledger.DeletionReport) error {
 	dir := backup.ArchiveDir(k.Config, kind)
-	unsaved := o.Save(dir)
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		name := path.Join(kind, e.Name())
@@ -67,7 +70,7 @@ func (k *Keeper) cleanFolder(kind string, o *archive.DeletionOrder, r *ledger.De
 			}
 		}
 	}
-	return cmp.Or(err, unsaved)
+	return err
 }
 
 // report proposes a report if it differs from the one in the state. Error texts can differ on every attempt.
