@@ -121,8 +121,9 @@ func (r *agingRegion) countCopies(name string) string {
 
 func (r *agingRegion) hasLeftState(no uint64) bool {
 	var a *ledger.PaymentArchive
-	err := r.node.Log().ReadStale(func(state consensus.Reader) (err error) {
+	err := r.node.Log().ReadStale(func(state consensus.Reader) error {
 		var v ledger.View
+		var err error
 		v.State = state
 		a, err = v.PaymentArchive(no)
 		return err

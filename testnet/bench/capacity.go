@@ -77,11 +77,8 @@ func (u *Units) lines() []string {
 	out = append(out, "", "| Payments a day, after ten years | 10,000 | 100,000 | 300,000 |",
 		"| --- | ---: | ---: | ---: |")
 	row := func(name string, f func(n need) float64) {
-		line := "| " + name + " |"
-		for _, daily := range []float64{10_000, 100_000, 300_000} {
-			line += " " + formatFigure(f(u.needFor(daily))) + " |"
-		}
-		out = append(out, line)
+		cell := func(daily float64) string { return formatFigure(f(u.needFor(daily))) }
+		out = append(out, fmt.Sprintf("| %s | %s | %s | %s |", name, cell(10_000), cell(100_000), cell(300_000)))
 	}
 	row("Peak rate, payments/s", func(n need) float64 { return n.peak })
 	row("Busy cores at the peak", func(n need) float64 { return n.busy })

@@ -65,7 +65,8 @@ func (w *evidenceWatch) checkFolder(_ context.Context, root *os.Root, _ bool) (b
 	}
 	if i, due := w.scrub.chooseNext(now, len(names)); due {
 		good, failed := w.examineFile(root, names[i], false)
-		again, err = again || !good, errors.Join(err, failed)
+		// Looking at all files also asks the backup stores for the lost ones again.
+		again, err = again || !good || len(w.lost) > 0, errors.Join(err, failed)
 	}
 	w.Faults.recordCheck(suspects, slices.Clone(w.lost))
 	return again, err

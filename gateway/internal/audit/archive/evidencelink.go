@@ -78,7 +78,8 @@ func (r *Reader) visitLink(after ledger.MessagePlace, visit func(*evidenceLine) 
 	if err != nil || c == nil {
 		return false, err
 	}
-	for l, more := c.first, true; l != nil; c.at++ {
+	for l := c.first; l != nil; c.at++ {
+		var more bool
 		if more, err = visit(l); err != nil || !more {
 			break
 		}

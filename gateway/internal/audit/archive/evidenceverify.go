@@ -325,7 +325,7 @@ func CheckSeal(s federation.Sealer, dirs *evidence.Directories, seal *Seal) erro
 	if err != nil || len(raw) != federation.HashSize {
 		return fmt.Errorf("%w: the seal's digest is malformed", ErrArchive)
 	}
-	message := sealMessage(federation.Region(seal.Region), seal.No, seal.Entries, [federation.HashSize]byte(raw), seal.Time)
+	message := sealMessage(federation.Region(seal.Region), seal.No, seal.Entries, digest(raw), seal.Time)
 	return checkSignature(s, dirs, seal, message)
 }
 

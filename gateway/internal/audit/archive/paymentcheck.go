@@ -92,7 +92,7 @@ func (s *paymentSeries) examineFile(root *os.Root, name string, retained []*ledg
 	files := s.folder.newOpener()
 	t, err := files.openTable(name)
 	if err == nil {
-		for _, err = range t.scan(nil, nil) { //nolint:revive // reading the rows checks their blocks
+		for _, err = range t.scan(nil, nil) { // reading the rows checks their blocks
 		}
 	}
 	i := slices.IndexFunc(retained, func(a *ledger.PaymentArchive) bool { return PaymentsName(a.No) == name })
@@ -132,21 +132,36 @@ func (s *paymentSeries) updateIndexes(
 	}
 	var blocking []string
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(months))) {
-		uncovered, stale := s.compareIndex(name, months[name])
-		if stale || len(months[name]) == 0 {
-			if err := s.rewriteIndex(ctx, root, name, months[name], nil); err != nil {
-				return append(blocking, name), err
-			}
+		files, err := s.updateIndex(ctx, root, name, months[name], func(a *ledger.PaymentArchive) bool {
+			return present[PaymentsName(a.No)] || a.No <= c.offloaded && s.fetchOffloaded(a) == nil
+		})
+		if blocking = append(blocking, files...); err != nil {
+			return blocking, err
 		}
-		for _, a := range uncovered {
-			if !present[PaymentsName(a.No)] && (a.No > c.offloaded || s.fetchOffloaded(a) != nil) {
-				blocking = append(blocking, PaymentsName(a.No))
-			} else if err := s.rewriteIndex(ctx, root, name, months[name], a); err != nil {
-				if errors.Is(err, errArchiveUnread) {
-					err = s.examineFile(root, PaymentsName(a.No), c.retained, true)
-				}
-				return append(blocking, PaymentsName(a.No)), errors.Join(errArchiveUnread, err)
+	}
+	return blocking, nil
+}
+
+// updateIndex is updateIndexes for one month. obtain reports whether an archive is in the folder or could be fetched.
+func (s *paymentSeries) updateIndex(
+	ctx context.Context, root *os.Root, name string, month []*ledger.PaymentArchive,
+	obtain func(*ledger.PaymentArchive) bool,
+) ([]string, error) {
+	uncovered, stale := s.compareIndex(name, month)
+	if stale || len(month) == 0 {
+		if err := s.rewriteIndex(ctx, root, name, month, nil); err != nil {
+			return []string{name}, err
+		}
+	}
+	var blocking []string
+	for _, a := range uncovered {
+		if !obtain(a) {
+			blocking = append(blocking, PaymentsName(a.No))
+		} else if err := s.rewriteIndex(ctx, root, name, month, a); err != nil {
+			if errors.Is(err, errArchiveUnread) {
+				err = s.examineFile(root, PaymentsName(a.No), month, true)
 			}
+			return append(blocking, PaymentsName(a.No)), errors.Join(errArchiveUnread, err)
 		}
 	}
 	return blocking, nil

@@ -19,7 +19,7 @@ func TestTermsAreSortedInBoundedMemory(t *testing.T) {
 	if err != nil || failed != nil {
 		t.Fatal(err, failed)
 	}
-	defer root.Close()
+	defer func() { _ = root.Close() }()
 	const pages, visits, limit = 40, 97, 50
 	s, want := &termSorter{root: root, decoder: decoder, limit: limit}, map[string][]pagePlace{}
 	for page := range pages {

@@ -84,8 +84,6 @@ func (t *Target) CheckSeparate(o *Target) error {
 }
 
 // identify reads the archive that write produces. It returns what is wrong with the archive, and the error of write.
-//
-//nolint:revive // the two errors have different causes
 func (t *Target) identify(name string, write func(io.Writer) error) (archive.Identity, error, error) {
 	in, out := io.Pipe()
 	written := make(chan error, 1)

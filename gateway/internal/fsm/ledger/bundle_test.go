@@ -157,11 +157,11 @@ func (f *agingFed) archive() {
 }
 
 // age clears everything, and archives what is old enough after so many days.
-func (f *agingFed) age(days time.Duration) {
+func (f *agingFed) age(days int) {
 	f.t.Helper()
 	f.pass(oneDay)
 	f.clearDays()
-	f.pass(days * oneDay)
+	f.pass(time.Duration(days) * oneDay)
 	f.archive()
 }
 

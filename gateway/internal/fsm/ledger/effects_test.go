@@ -42,9 +42,9 @@ func (w *writeList) Delete(key []byte) {
 	w.Txn.Delete(key)
 }
 
-// TestEffectsOfRelease: at the effects version of a release, each command writes exactly the bytes that the
-// release wrote for it, and no other kind may be proposed. .ci/releases/record made the files with the releases' own
-// ledgers. Each state is then upgraded to the keys of format 9, and must give the same answers.
+// TestEffectsOfRelease: at the effects version of a release, each command writes exactly the bytes that
+// the release wrote for it, and no other kind may be proposed. .ci/releases/record made the files with the releases'
+// own ledgers. Each state is then upgraded to the keys of format 9, and must give the same answers.
 func TestEffectsOfRelease(t *testing.T) {
 	t.Parallel()
 	for release, format := range map[string]int{"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers} {

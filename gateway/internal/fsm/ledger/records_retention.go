@@ -9,10 +9,12 @@ import (
 )
 
 // ArchiveMarks has one number for each series of archives. For the audit log, it is the number of a line.
+//
+//nolint:recvcheck // only the generated Walk changes it
 type ArchiveMarks struct{ Evidence, Audit, Payments uint64 }
 
 // Max returns the higher number of each series.
-func (m ArchiveMarks) Max(o ArchiveMarks) ArchiveMarks { //nolint:recvcheck // only the generated Walk changes it
+func (m ArchiveMarks) Max(o ArchiveMarks) ArchiveMarks {
 	return ArchiveMarks{max(m.Evidence, o.Evidence), max(m.Audit, o.Audit), max(m.Payments, o.Payments)}
 }
 

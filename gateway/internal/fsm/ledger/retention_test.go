@@ -56,7 +56,8 @@ func TestExpiredPersons(t *testing.T) {
 		f.must(beijing, &ledger.RevokeGrant{Request: f.request(), GrantID: id})
 		f.flow()
 	}
-	active, recent, paid := f.live("A", fuzhou, resident()), f.live("R", fuzhou, resident()), f.live("P", fuzhou, resident())
+	active, recent := f.live("A", fuzhou, resident()), f.live("R", fuzhou, resident())
+	paid := f.live("P", fuzhou, resident())
 	f.grants(son, active)
 	recentGrant, paidGrant := f.grants(son, recent), f.grants(son, paid)
 	f.confirms(f.pays(fuzhou, paid, "10.00"), "10.00")

@@ -4,8 +4,8 @@ package ledger
 func sampleEntries() *PostEntries {
 	renamed := samplePerson()
 	return &PostEntries{
-		[]Entry{{"2026-11-0001", EntryCorrectUp, samplePerson(), 500, "2026-10-0007", "reason", &renamed}}, "li", "wang",
-		3,
+		[]Entry{{"2026-11-0001", EntryCorrectUp, samplePerson(), 500, "2026-10-0007", "reason", &renamed}},
+		"li", "wang", 3,
 	}
 }
 

@@ -37,8 +37,9 @@ func (s *Server) planDeletion(q *http.Request) (*ledger.OrderDeletion, error) {
 	case in.History.InRecovery():
 		return nil, refuse(code.RegionRecovering)
 	}
-	c, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*ledger.OrderDeletion, error) {
-		return retention.Plan(q.Context(), v, s.Config, s.Now())
+	ctx := q.Context()
+	c, err := leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (*ledger.OrderDeletion, error) {
+		return retention.Plan(ctx, v, s.Config, s.Now())
 	})
 	_, unreadable := errors.AsType[*fs.PathError](err)
 	if _, corrupted := errors.AsType[*archive.FormatError](err); unreadable || corrupted {

@@ -293,7 +293,8 @@ func (y *years) checkLookups(day int, refunded string) {
 		} {
 			found, err := r.Service.FindPayments(y.t.Context(), ask, "")
 			y.must(err)
-			if text, _ := json.Marshal(found.Payments); !bytes.Contains(text, []byte(p.PaymentID)) || len(found.Missing) > 0 {
+			text, err := json.Marshal(found.Payments)
+			if y.must(err); !bytes.Contains(text, []byte(p.PaymentID)) || len(found.Missing) > 0 {
 				y.t.Errorf("an operator of %s finds %s for %v; missing: %+v", r.Code, text, ask, found.Missing)
 			}
 		}
@@ -356,7 +357,8 @@ func (y *years) checkLateRefund() {
 // findArchive returns the file that has a key.
 func (y *years) findArchive(r *regiontest.Region, key string) string {
 	var proof *ledger.BundleProof
-	y.must(r.Log.ReadStale(func(s consensus.Reader) (err error) {
+	y.must(r.Log.ReadStale(func(s consensus.Reader) error {
+		var err error
 		proof, err = r.Ledger.FindArchivedBundle(s, []byte(key))
 		return err
 	}))
