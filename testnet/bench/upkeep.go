@@ -4,6 +4,7 @@ package bench
 // It advances the federation's clock, because release 0.2.0 deletes evidence only after 90 days.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ const (
 	evidenceStep = 91 * day
 	paymentStep  = 330 * day
 	dropStep     = 2 * time.Hour // Archived payments leave the state an hour after the cut.
+
+	cutWait = 10 * time.Second // A leader that has not closed an archive by then has no evidence for one.
 
 	// A federation is quiet if its nodes together apply at most quietEntries in quietFor.
 	quietFor     = 2 * time.Second
@@ -82,16 +85,9 @@ func (f *federation) awaitQuiet(ctx context.Context) error {
 
 // expireEvidence ends the day, which closes the last archive, and then lets all archived evidence expire.
 func (f *federation) expireEvidence(ctx context.Context) error {
+	began := time.Now()
 	err := f.stepUntil(ctx, day, "the last evidence archive", func(list admin.Archives, step time.Time) bool {
-		return slices.ContainsFunc(list.Archives, func(a admin.Archive) bool {
-			confirmed := 0
-			for _, newest := range list.Nodes {
-				if newest >= a.No {
-					confirmed++
-				}
-			}
-			return a.Cut.After(step) && confirmed == topology.NodesPerRegion
-		})
+		return isArchived(list, step, time.Since(began))
 	})
 	if err != nil {
 		return err
@@ -99,6 +95,22 @@ func (f *federation) expireEvidence(ctx context.Context) error {
 	return f.stepUntil(ctx, evidenceStep, "the deletion of evidence", func(list admin.Archives, step time.Time) bool {
 		return !slices.ContainsFunc(list.Archives, func(a admin.Archive) bool { return a.InState && a.Cut.Before(step) })
 	})
+}
+
+// isArchived reports whether all nodes of a region have the archive that a step of the clock has closed. If the
+// previous archive already had all evidence, the region closes none.
+func isArchived(list admin.Archives, step time.Time, waited time.Duration) bool {
+	if len(list.Archives) == 0 {
+		return false
+	}
+	last := slices.MaxFunc(list.Archives, func(a, b admin.Archive) int { return cmp.Compare(a.No, b.No) })
+	confirmed := 0
+	for _, newest := range list.Nodes {
+		if newest >= last.No {
+			confirmed++
+		}
+	}
+	return confirmed == topology.NodesPerRegion && (last.Cut.After(step) || waited > cutWait)
 }
 
 // stepUntil advances the clock, and waits until done accepts the evidence archives of every region. done also gets a
