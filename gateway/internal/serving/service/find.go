@@ -12,7 +12,6 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
@@ -251,7 +250,7 @@ func (q *inquiry) addTimeline(ctx context.Context, c *admin.Case) {
 		switch trace, err := q.s.TraceAnywhere(ctx, c.PaymentID); {
 		case err == nil:
 			c.Timeline, lacking = trace.Events, trace.Missing
-		case code.Of(err) != code.NotFound: // a region that took no part has no trace
+		case ledger.IsArchiveError(err):
 			lacking = []string{string(q.s.Self)}
 		}
 	}
