@@ -35,8 +35,8 @@ func Identify(name string, in io.Reader, h federation.Hash) (Identity, error) {
 		return identifyPaymentFile(in, h)
 	}
 	if path.Dir(name) == KindEvidence {
-		digest, _, err := readLines(in, h, func(*evidenceLine) error { return nil })
-		return Identity{Digest: hex.EncodeToString(digest[:])}, err
+		last, _, err := readLines(in, h, func(*evidenceLine) error { return nil })
+		return Identity{Digest: hex.EncodeToString(last[:])}, err
 	}
 	var start strings.Builder // what was read for the header, which the verifier reads again
 	r, err := NewAuditReader(io.TeeReader(in, &start))
