@@ -21,8 +21,9 @@ var (
 	mutantSeedsFlag = flag.Int("mutantseeds", 20, "so many seeds may look for a bug")
 )
 
-// runLimit bounds one seed with a planted bug, or the tests of one removed check. Either takes seconds.
-const runLimit = 5 * time.Minute
+// runLimit bounds one seed with a planted bug, or the tests of one removed check. Either takes seconds of CPU time, but
+// CI runs them at the lowest priority, where they can wait for a processor for many minutes.
+const runLimit = 30 * time.Minute
 
 // sourceEdit is one change of one file: before, which must stand in the file exactly once, is replaced by after.
 type sourceEdit struct{ file, before, after string }
