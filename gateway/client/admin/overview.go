@@ -49,6 +49,7 @@ type Overview struct {
 	HeldCut bool `json:"held_cut"`
 
 	Recovery *RecoveryState `json:"recovery,omitempty"` // nil if the region has never been restored
+	Today    *Today         `json:"today,omitempty"`    // nil if the state could not be read
 }
 
 // Trouble is something that wants a person.

@@ -85,6 +85,8 @@ type Case struct {
 	Told        Told                `json:"told"`
 	Next        *Step               `json:"next"` // nil: nothing is left to do
 	Missing     []Gap               `json:"missing"`
+	// InstitutionName is empty if this region neither lists the institution nor has received its name from a peer.
+	InstitutionName string `json:"institution_name,omitempty"`
 	// Timeline goes through all regions, oldest first. A search has it only if it finds one payment.
 	Timeline []client.TraceEvent `json:"timeline,omitempty"`
 }

@@ -118,7 +118,8 @@ func (s *Server) readPayments(ctx context.Context, in admin.Search) (admin.Findi
 		return found, err
 	}
 	err = s.Log.ReadStale(func(r consensus.Reader) error {
-		return s.newJudge().AddAlarms(s.Ledger.View(r), found.Payments)
+		v := s.Ledger.View(r)
+		return errors.Join(s.newJudge().AddAlarms(v, found.Payments), s.nameInstitutions(v, found.Payments))
 	})
 	if err != nil {
 		return found, err

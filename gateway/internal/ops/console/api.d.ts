@@ -73,6 +73,7 @@ declare namespace api {
     told: Told;
     next: Step | null;
     missing: Gap[];
+    institution_name?: string;
     timeline?: TraceEvent[];
   }
   interface Clearing {
@@ -230,6 +231,13 @@ declare namespace api {
     code: string;
     why: Words;
   }
+  interface InstitutionTraffic {
+    code: string;
+    name?: string;
+    payments: number;
+    paid: string;
+    refunded: string;
+  }
   interface Irregular {
     id: string;
     payment_id: string;
@@ -247,6 +255,11 @@ declare namespace api {
     level: string;
     why: Words;
     since?: string;
+  }
+  interface Latency {
+    p50_ms: number;
+    p90_ms: number;
+    p99_ms: number;
   }
   interface MaskedPerson {
     id_number: string;
@@ -294,6 +307,17 @@ declare namespace api {
     two_persons: boolean;
     command: string;
   }
+  interface Outage {
+    from: string;
+    minutes: number;
+    requests: Outcomes;
+  }
+  interface Outcomes {
+    approved: number;
+    declined: number;
+    rejected: number;
+    failed: number;
+  }
   interface Overview {
     region: string;
     name: string;
@@ -316,6 +340,7 @@ declare namespace api {
     sampled: boolean;
     held_cut: boolean;
     recovery?: RecoveryState | null;
+    today?: Today | null;
   }
   interface Payer {
     hold_id: string;
@@ -326,6 +351,16 @@ declare namespace api {
     taken: string;
     refunded: string;
     code?: string;
+  }
+  interface PeerTotals {
+    movements: number;
+    paid: string;
+    refunded: string;
+  }
+  interface PeerTraffic {
+    region: string;
+    here: PeerTotals;
+    elsewhere: PeerTotals;
   }
   interface Person {
     part: string;
@@ -402,6 +437,17 @@ declare namespace api {
     command?: string;
     settle?: string;
   }
+  interface Today {
+    day: string;
+    payments: number;
+    paid: string;
+    refunds: number;
+    refunded: string;
+    requests: Outcomes;
+    counting: boolean;
+    incomplete: boolean;
+    missing_nodes?: string[];
+  }
   interface Told {
     platform: string;
     notice: string;
@@ -423,6 +469,40 @@ declare namespace api {
     last_week_ms: number;
     declines?: Decline[];
     points?: Point[];
+  }
+  interface TrafficChart {
+    span: string;
+    step_minutes: number;
+    counting: boolean;
+    points: TrafficPoint[];
+    outages: Outage[];
+  }
+  interface TrafficPoint {
+    at: string;
+    minutes: number;
+    requests: Outcomes;
+    latency: Latency;
+    lowest_approved: number | null;
+    worst_failed_percent: number;
+    worst_p99_ms: number;
+  }
+  interface TrafficReason {
+    outcome: string;
+    code: string;
+    words: Words;
+    count: number;
+  }
+  interface TrafficReport {
+    at: string;
+    state_at?: string;
+    today: Today;
+    latency: Latency;
+    reasons: TrafficReason[];
+    here: PeerTotals;
+    elsewhere: PeerTotals;
+    peers: PeerTraffic[];
+    institutions: InstitutionTraffic[];
+    chart: TrafficChart;
   }
   interface Trouble {
     code: string;

@@ -217,7 +217,7 @@ function drawCase(c, alone) {
     ),
     drawFacts([
       [t("使用人", "Patient"), formatPerson(c.patient)],
-      [t("就医地与机构", "Region and institution"), `${nameRegion(c.origin)} ${c.institution}`],
+      [t("就医地与机构", "Region and institution"), `${nameRegion(c.origin)} ${c.institution_name ?? c.institution}`],
       [t("账单 / 就诊", "Bill / visit"), `${c.bill_id || "—"} / ${c.visit_id || "—"}`],
       [t("申请金额", "Requested amount"), formatMoney(c.amount)],
     ]),
