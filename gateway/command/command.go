@@ -47,6 +47,8 @@ type Program struct {
 	LookupEnv func(name string) (string, bool)
 
 	command string // the running command, such as "acts show"
+
+	out, err usage.Translator // for Stdout and for Stderr
 }
 
 const description = "Gongji Gateway lets a medical-insurance account pay relatives' bills across regions."
@@ -155,7 +157,9 @@ func (p *Program) describe(ctx context.Context) usage.Program {
 // Run carries out the command in args. Errors: ErrUsage, ErrRefused, those of Serve and of files.
 func (p *Program) Run(ctx context.Context, args []string) error {
 	own := *p // the caller may run several commands with p at once
-	parsed, run, err := own.describe(ctx).Parse(&commandLine{}, args)
+	program := own.describe(ctx)
+	own.out, own.err = program.NewTranslator(args, p.Stdout), program.NewTranslator(args, p.Stderr)
+	parsed, run, err := program.Parse(&commandLine{}, args)
 	if err != nil {
 		return usageErrorf("%w", err)
 	}

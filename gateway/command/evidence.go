@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/usage"
 )
 
 // Errors of the checks of evidence.
@@ -164,7 +165,6 @@ type verifyBundle struct {
 	Platform []string `placeholder:"ID=KEY" help:"Key from a platform, which must have signed its requests."`
 	Body     []string `placeholder:"FILE" help:"Request body to compare with the signed requests."`
 	Person   string   `placeholder:"TYPE:NUMBER:NAME:REGION" help:"Person to compare with the persons in the bundle."`
-	Lang     string   `enum:"both,zh,en" default:"both" help:"Language: both, zh or en."`
 }
 
 // Run checks the bundle and prints what it proves. Errors: ErrRefused for one that is not good, ErrDoubtful,
@@ -246,10 +246,10 @@ func (e *verifyBundle) printReport(p *Program, r *evidence.Report) error {
 func (e *verifyBundle) printLine(p *Program, mark string, l evidence.Line) error {
 	at := l.Time.Format(time.RFC3339)
 	var err error
-	if e.Lang != "en" {
+	if p.out.Language != usage.English {
 		err = p.print("%s%s %s\n", mark, at, l.ZH)
 	}
-	if e.Lang != "zh" {
+	if p.out.Language != usage.Chinese {
 		err = errors.Join(err, p.print("%s%s %s\n", mark, at, l.EN))
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/usage"
 )
 
 // decisionsMax bounds a file of decisions, in bytes: a payment has at most eight holds, each about a KiB.
@@ -100,7 +101,6 @@ func (d *rulesDiff) Run(p *Program) error {
 
 type rulesExplain struct {
 	Payment string `required:"" placeholder:"FILE" help:"Response of /admin/v1/decisions?payment=ID, or - for stdin."`
-	Lang    string `enum:"both,zh,en" default:"both" help:"Language: both, zh or en."`
 }
 
 // Run reads the file and prints every decision in it.
@@ -122,10 +122,10 @@ func (e *rulesExplain) Run(p *Program) error {
 			return err
 		}
 		lines := []string{fmt.Sprintf("[%d/%d] %q %q", i+1, len(all.Decisions), d.PaymentID, d.HoldID)}
-		if e.Lang != "en" {
+		if p.out.Language != usage.English {
 			lines = append(lines, x.ZH...)
 		}
-		if e.Lang != "zh" {
+		if p.out.Language != usage.Chinese {
 			lines = append(lines, x.EN...)
 		}
 		if err = p.print("%s\n", strings.Join(lines, "\n")); err != nil {

@@ -13,6 +13,9 @@ import (
 
 // HelpCommands is embedded in a command line that Program parses.
 type HelpCommands struct {
+	// Lang only declares the flag. Program.NewTranslator reads it, because errors of the parser need it too.
+	Lang string `enum:"both,zh,en" default:"both" help:"Language: zh, en or both. A terminal follows the locale."`
+
 	Help        helpCommand    `cmd:"" help:"Show the flags and examples of a command."`
 	ShowVersion versionCommand `cmd:"" name:"version" help:"Print the version."`
 }
@@ -23,10 +26,11 @@ type helpCommand struct {
 }
 
 // Run lists all commands. Program.Parse has already handled every other use of help.
-func (h *helpCommand) Run(k *kong.Context) error {
+func (h *helpCommand) Run(k *kong.Context, t Translator) error {
+	replaceHelp(k.Model.Node, t.Text)
 	n, _ := findCommand(k.Model.Node, h.Command)
 	var b strings.Builder
-	b.WriteString("Commands:\n")
+	b.WriteString(t.Text("Commands:\n"))
 	for _, below := range listCommands(findDocumented(n)) {
 		if below.Leaf() {
 			fmt.Fprintf(&b, "  %s\n      %s\n", below.Summary(), below.Help)
@@ -41,45 +45,49 @@ type versionCommand struct{}
 // Run prints the same line as --version.
 func (versionCommand) Run(k *kong.Context) error { return printVersion(k.Kong) }
 
-func printHelp(options kong.HelpOptions, k *kong.Context) error {
+func (t Translator) printHelp(options kong.HelpOptions, k *kong.Context) error {
+	replaceHelp(k.Model.Node, t.Text)
 	n := k.Selected()
 	if n == nil {
-		_, err := io.WriteString(k.Stdout, formatOverview(k.Model.Node))
+		_, err := io.WriteString(k.Stdout, t.formatOverview(k.Model.Node))
 		return err
 	}
 	var b strings.Builder
-	if n.Leaf() {
+	switch {
+	case n.Leaf() && t.Language == Chinese:
+		b.WriteString(formatChineseHelp(n))
+	case n.Leaf():
 		if err := kong.DefaultHelpPrinter(options, k); err != nil {
 			return err
 		}
-	} else {
-		fmt.Fprintf(&b, "Usage: %s <command> [flags]\n\n%s\n\nCommands:\n", joinPath(n, " "),
-			strings.TrimSpace(n.Help+"\n"+n.Detail))
+	default:
+		b.WriteString(t.Sprintf("Usage: %s <command> [flags]\n\n", joinPath(n, " ")))
+		b.WriteString(strings.TrimSpace(n.Help+"\n"+n.Detail) + t.Text("\n\nCommands:\n"))
 		writeCommandList(&b, listChildren(n), listChildren(n))
-		writeDefault(&b, n)
+		t.writeDefault(&b, n)
 	}
 	documented := findDocumented(n)
 	if examples := listExamples(documented); len(examples) > 0 {
-		fmt.Fprintf(&b, "\nExamples:\n  %s\n", strings.Join(examples, "\n  "))
+		b.WriteString(t.Text("\nExamples:\n  ") + strings.Join(examples, "\n  ") + "\n")
 	}
 	if documented != n {
-		fmt.Fprintf(&b, "\nThis is an old form of %q. Both forms work.\n", joinPath(documented, " "))
+		b.WriteString(t.Sprintf("\nThis is an old form of %q. Both forms work.\n", joinPath(documented, " ")))
 	} else if !n.Leaf() {
-		fmt.Fprintf(&b, "\nRun \"%s COMMAND\" for the flags of a command.\n", helpLine(n))
+		b.WriteString(t.Sprintf("\nRun \"%s COMMAND\" for the flags of a command.\n", helpLine(n)))
 	}
 	_, err := io.WriteString(k.Stdout, b.String())
 	return err
 }
 
 // formatOverview lists the top-level commands by group, in the order of the grammar.
-func formatOverview(root *kong.Node) string {
+func (t Translator) formatOverview(root *kong.Node) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Usage: %s <command> [flags]\n%s\n\n", root.Name, root.Help)
+	b.WriteString(t.Sprintf("Usage: %s <command> [flags]\n", root.Name) + root.Help + "\n\n")
 	all := listChildren(root)
 	var titles []string
 	groups := map[string][]*kong.Node{}
 	for _, n := range all {
-		title := "Get help"
+		title := t.Text("Get help")
 		if n.Group != nil {
 			title = n.Group.Title
 		}
@@ -89,11 +97,11 @@ func formatOverview(root *kong.Node) string {
 		groups[title] = append(groups[title], n)
 	}
 	for _, title := range titles {
-		b.WriteString(title + ":\n")
+		b.WriteString(t.Sprintf("%s:\n", title))
 		writeCommandList(&b, groups[title], all)
 	}
-	writeDefault(&b, root)
-	fmt.Fprintf(&b, "Run \"%s help COMMAND\" for flags and examples, such as \"%[1]s help check\".\n", root.Name)
+	t.writeDefault(&b, root)
+	b.WriteString(t.Sprintf("Run \"%s help COMMAND\" for flags and examples, such as \"%[1]s help check\".\n", root.Name))
 	return b.String()
 }
 
@@ -108,9 +116,9 @@ func writeCommandList(b *strings.Builder, commands, all []*kong.Node) {
 	}
 }
 
-func writeDefault(b *strings.Builder, n *kong.Node) {
+func (t Translator) writeDefault(b *strings.Builder, n *kong.Node) {
 	if n.DefaultCmd != nil {
-		fmt.Fprintf(b, "\nWithout a command, %s runs %q.\n", joinPath(n, " "), joinPath(n.DefaultCmd, " "))
+		b.WriteString(t.Sprintf("\nWithout a command, %s runs %q.\n", joinPath(n, " "), joinPath(n.DefaultCmd, " ")))
 	}
 }
 

@@ -23,7 +23,7 @@ func (m *manual) Run(k *kong.Context) error {
 	for _, n := range append(listChildren(k.Model.Node), k.Model.Node) {
 		name := filepath.Join(m.Out, joinPath(n, "-")+".1")
 		if err := os.WriteFile(name, []byte(formatPage(n)), 0o644); err != nil { //nolint:gosec // for everybody to read
-			return fmt.Errorf("无法写入手册，请用 --out 指定可写目录 / failed to write the manual: set --out to a writable folder: %w", err)
+			return Errorf("无法写入手册，请用 --out 指定可写目录 / failed to write the manual: set --out to a writable folder: %w", err)
 		}
 	}
 	return nil

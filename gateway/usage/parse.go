@@ -20,6 +20,10 @@ type Program struct {
 	Examples       string
 	Stdout, Stderr io.Writer
 	Options        []kong.Option
+	// Translations has the Chinese versions of the program's help and messages, in the format of ParseCatalog.
+	Translations string
+	// LookupEnv reads the locale's variables. If it is nil, only --lang selects a language.
+	LookupEnv func(name string) (string, bool)
 }
 
 // Keys in the tag of a command or flag.
@@ -31,9 +35,13 @@ const (
 
 // NewParser returns the parser for grammar, a pointer to a struct with kong's tags.
 func (p Program) NewParser(grammar any) (*kong.Kong, error) {
+	return p.newParser(grammar, Translator{})
+}
+
+func (p Program) newParser(grammar any, t Translator) (*kong.Kong, error) {
 	options := []kong.Option{
 		kong.Name(p.Name), kong.Description(p.Description), kong.Writers(p.Stdout, p.Stderr),
-		kong.Help(printHelp), kong.ValueFormatter(formatValue),
+		kong.Help(t.printHelp), kong.Bind(t), kong.ValueFormatter(formatValue),
 	}
 	parser, err := kong.New(grammar, append(options, p.Options...)...)
 	if err != nil {
@@ -43,21 +51,33 @@ func (p Program) NewParser(grammar any) (*kong.Kong, error) {
 }
 
 // Parse parses args into grammar. It returns false if nothing is left to run, because it has printed the help or the
-// version. An error says what is wrong with the command line, and suggests a correction.
+// version. An error says what is wrong with the command line, and suggests a correction, in the language of
+// Stderr. The Run method of a command can take the Translator of Stdout as a parameter.
 func (p Program) Parse(grammar any, args []string) (*kong.Context, bool, error) {
-	parser, err := p.NewParser(grammar)
+	value, words, given := cutLanguage(args)
+	if err := checkLanguage(value); given && err != nil {
+		return nil, false, err
+	}
+	t := p.NewTranslator(args, p.Stdout)
+	parser, err := p.newParser(grammar, t)
 	if err != nil {
 		return nil, false, err
 	}
 	printed := false
 	parser.Exit = func(int) { printed = true }
-	args = rewriteHelp(parser.Model.Node, args)
-	parsed, err := parser.Parse(args)
+	line := args
+	if rewritten := rewriteHelp(parser.Model.Node, words); !slices.Equal(rewritten, words) {
+		line, words = rewritten, rewritten
+	}
+	parsed, err := parser.Parse(line)
 	if printed {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, explainError(parser.Model.Node, args, err)
+		return nil, false, p.NewTranslator(args, p.Stderr).Translate(explainError(parser.Model.Node, words, err))
+	}
+	if given && parsed.Command() == "manual" { // files do not follow the locale
+		replaceHelp(parser.Model.Node, t.Text)
 	}
 	return parsed, true, nil
 }

@@ -4,7 +4,6 @@ package usage
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -22,15 +21,17 @@ func explainError(root *kong.Node, args []string, err error) error {
 	flag := unknownFlag.FindStringSubmatch(err.Error())
 	switch {
 	case !n.Leaf() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-"):
-		err = fmt.Errorf("unknown command %q / 未知命令%s", strings.TrimSpace(n.Path()+" "+rest[0]),
-			formatSuggestions(suggestCommands(findDocumented(n), rest[0])))
+		err = addSuggestions(Errorf("unknown command %q / 未知命令", strings.TrimSpace(n.Path()+" "+rest[0])),
+			suggestCommands(findDocumented(n), rest[0]))
 	case !n.Leaf() && n.DefaultCmd == nil:
-		err = fmt.Errorf("%q needs a subcommand before any flag / 请先指定子命令: %s", n.Path(), joinNames(listChildren(n)))
+		err = Errorf("%q needs a subcommand before any flag / 请先指定子命令: %s", n.Path(), joinNames(listChildren(n)))
 	case flag != nil:
 		word := findTypedFlag(flag[1], rest)
-		err = fmt.Errorf("unknown flag %s / 未知选项%s", word, formatSuggestions(suggestFlags(n, word, rest)))
+		err = addSuggestions(Errorf("unknown flag %s / 未知选项", word), suggestFlags(n, word, rest))
+	default:
+		err = translateParserError(err)
 	}
-	return fmt.Errorf("%w\nFor usage and examples / 用法和示例: %s", err, helpLine(findDocumented(n)))
+	return Errorf("%w\nFor usage and examples / 用法和示例: %s", err, helpLine(findDocumented(n)))
 }
 
 // findTypedFlag returns the whole word for a long flag with only one dash. The parser reports "-admin" as "-a".
@@ -51,12 +52,12 @@ func joinNames(commands []*kong.Node) string {
 	return strings.Join(names, ", ")
 }
 
-func formatSuggestions(list []string) string {
+func addSuggestions(err error, list []string) error {
 	const suggestionsMax = 5
 	if len(list) == 0 {
-		return ""
+		return err
 	}
-	return "\nDid you mean / 是否要输入: " + strings.Join(list[:min(len(list), suggestionsMax)], ", ")
+	return Errorf("%w\nDid you mean / 是否要输入: %s", err, strings.Join(list[:min(len(list), suggestionsMax)], ", "))
 }
 
 // synonyms map the words that other programs use to the names of our commands.
