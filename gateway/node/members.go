@@ -53,6 +53,9 @@ func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if string(request) == overview.Question {
 		return n.overview.AnswerNode()
 	}
+	if string(request) == overview.RejectionsQuestion {
+		return n.overview.AnswerRejections()
+	}
 	if n.deps.Host != nil && string(request) == askLeaders {
 		return n.offerToLead(ctx)
 	}

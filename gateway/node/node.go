@@ -341,10 +341,10 @@ func (n *Node) openAPI() error {
 		return err
 	}
 	n.api, err = api.New(api.Deps{
-		Region: n.cfg.Region, Service: d, Log: n.log, Hasher: n.sealer.suite, Keys: n.platforms.findKey,
+		Region: n.cfg.Region, Service: d, Log: n.log, Hasher: n.sealer.suite, Keys: n.platforms.findKey, Serves: n.serves,
 		Attempt: n.randomAttempt, Audit: n.queueAudit, National: spoken, Addresses: n.members.FindAPI,
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
-		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, Serves: n.serves,
+		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, PaymentRejected: n.countRejection,
 		Objection: n.generations.Objection, FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
 	})
 	return err

@@ -10,6 +10,7 @@ import (
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/telemetry"
@@ -25,6 +26,9 @@ func (n *Node) openOverview() *overview.Watch {
 	})
 	return n.overview
 }
+
+// countRejection is for the API, which is made before n.overview.
+func (n *Node) countRejection(why code.Code) { n.overview.CountRejection(why) }
 
 func (n *Node) registerCoreFault() error {
 	set := telemetry.NewMetricSet(n.registry)

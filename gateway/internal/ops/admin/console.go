@@ -63,6 +63,7 @@ func (s *Server) listConsoleRoutes() []route {
 		{pattern: "POST /admin/v1/console/sessions", noSession: true, handler: s.redeemCode},
 		{pattern: "GET /admin/v1/overview", needs: dutyObserve, leaderless: true, handler: s.showOverview},
 		{pattern: "GET /admin/v1/overview/events", noSession: true, handler: s.streamOverview}, // see checkViewer
+		{pattern: "GET /admin/v1/traffic", noSession: true, handler: s.showTraffic},            // see checkViewer
 	}
 }
 

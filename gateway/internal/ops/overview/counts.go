@@ -1,7 +1,6 @@
 package overview
 
-// This file reads figures from the node's own state. Payments are sorted by time there, so every node has last week's
-// answer times, whoever led then, and a payment pays nothing for being counted.
+// This file reads the open work and the held money from the node's own state, and sums the traffic with each peer.
 
 import (
 	"cmp"
@@ -18,7 +17,6 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/search"
 )
 
@@ -27,7 +25,6 @@ const (
 	slotsShown  = 36
 	slotsOfHour = 12
 	alarmsShown = 20
-	slotMax     = 500    // payments that are read of one slot
 	heldMax     = 20_000 // open payments and holds that are added up
 )
 
@@ -35,8 +32,38 @@ const (
 type slot struct {
 	answers  map[string]mean
 	declines map[string]map[code.Code]int
-	payments int
-	final    bool // it need not be read again
+	minutes  uint8 // has the minuteBit of each final minute that was added
+}
+
+func newSlot() *slot {
+	return &slot{answers: map[string]mean{}, declines: map[string]map[code.Code]int{}}
+}
+
+func minuteBit(at time.Time) uint8 { return 1 << (at.Sub(at.Truncate(slotLength)) / time.Minute) }
+
+// has reports whether a minute was added. The slot may be nil.
+func (s *slot) has(at time.Time) bool { return s != nil && s.minutes&minuteBit(at) != 0 }
+
+// add adds another slot, which may be nil.
+func (s *slot) add(o *slot) {
+	if o == nil {
+		return
+	}
+	for region, m := range o.answers {
+		s.answers[region] = s.answers[region].add(m)
+	}
+	for region, declines := range o.declines {
+		for why, n := range declines {
+			s.addDeclines(region, why, n)
+		}
+	}
+}
+
+func (s *slot) addDeclines(region string, why code.Code, n int) {
+	if s.declines[region] == nil {
+		s.declines[region] = make(map[code.Code]int)
+	}
+	s.declines[region][why] += n
 }
 
 type mean struct{ sum, count int64 }
@@ -49,7 +76,7 @@ func (w *Watch) countState(now time.Time) Counts {
 	var c Counts
 	c.Err = w.Log.ReadStale(func(r consensus.Reader) error {
 		v := w.Ledger.View(r)
-		return errors.Join(c.addHeld(v), w.countWork(v, now, &c), w.countTraffic(v, now, &c))
+		return errors.Join(c.addHeld(v), w.countWork(v, now, &c))
 	})
 	return c
 }
@@ -95,20 +122,17 @@ func (c *Counts) addHeld(v ledger.View) error {
 	})
 }
 
-func (w *Watch) countTraffic(v ledger.View, now time.Time, c *Counts) error {
-	first, applied := now.Truncate(slotLength).Add(-(slotsShown-1)*slotLength), w.Log.Status().LastStamp
-	slots, regions := map[int64]*slot{}, map[string]bool{}
-	for i := range 2 * slotsShown {
-		at := first.Add(time.Duration(i/2)*slotLength - time.Duration(i%2)*week)
-		s := w.slots[at.Unix()]
-		if s == nil || !s.final {
-			var err error
-			if s, err = w.readSlot(v, at); err != nil {
-				return err
-			}
-			s.final = applied.Sub(at) > 2*slotLength // every hold has been answered or given up by then
-		}
-		slots[at.Unix()], c.Sampled = s, c.Sampled || s.payments == slotMax
+// countPeers adds the response times and declines of each peer.
+func (h *history) countPeers(c *Counts) {
+	slots := maps.Clone(h.slots)
+	for at, got := range h.open {
+		key, sum := time.Unix(at, 0).Truncate(slotLength).Unix(), newSlot()
+		sum.add(slots[key])
+		sum.add(got.slot)
+		slots[key] = sum
+	}
+	regions := map[string]bool{}
+	for _, s := range slots {
 		for region := range s.answers {
 			regions[region] = true
 		}
@@ -116,48 +140,24 @@ func (w *Watch) countTraffic(v ledger.View, now time.Time, c *Counts) error {
 			regions[region] = true
 		}
 	}
-	w.slots, c.Traffic, c.CoreAway = slots, map[string]admin.Traffic{}, map[string]bool{}
-	newest, before := slots[now.Truncate(slotLength).Unix()], slots[now.Add(-slotLength).Truncate(slotLength).Unix()]
+	empty := newSlot()
+	find := func(at time.Time) *slot { return cmp.Or(slots[at.Truncate(slotLength).Unix()], empty) }
+	c.Traffic, c.CoreAway = map[string]admin.Traffic{}, map[string]bool{}
+	c.Sampled, c.Err = h.behind, cmp.Or(c.Err, h.err)
 	for region := range regions {
-		c.Traffic[region] = w.sumSlots(region, first)
+		c.Traffic[region] = sumSlots(find, region, h.firstSlot())
 		const code = code.CoreUnavailable
-		c.CoreAway[region] = newest.declines[region][code]+before.declines[region][code] > 0
+		c.CoreAway[region] = find(h.now).declines[region][code]+find(h.now.Add(-slotLength)).declines[region][code] > 0
 	}
-	return nil
 }
 
-func (w *Watch) readSlot(v ledger.View, at time.Time) (*slot, error) {
-	s := &slot{answers: map[string]mean{}, declines: map[string]map[code.Code]int{}}
-	key := func(t time.Time) []byte {
-		return state.Key(state.KeyPayment, w.Vault.FirstIDAt("p-"+w.Config.Region, t))
-	}
-	return s, state.EachBetween(v.State, key(at), key(at.Add(slotLength)), s.addPayment)
-}
-
-func (s *slot) addPayment(p *ledger.PaymentRecord) bool {
-	for _, d := range p.Declines {
-		if s.declines[d.Region] == nil {
-			s.declines[d.Region] = make(map[code.Code]int)
-		}
-		s.declines[d.Region][d.Code]++
-	}
-	// With several payers the record does not say who took how long.
-	i := slices.IndexFunc(p.StateChanges, func(c ledger.StateChange) bool { return c.State != uint8(payment.Requested) })
-	if len(p.Legs) == 1 && i >= 0 && p.StateChanges[i].At.After(p.Created) {
-		region, took := p.Legs[0].Region, p.StateChanges[i].At.Sub(p.Created)
-		s.answers[region] = s.answers[region].add(mean{max(took.Milliseconds(), 1), 1})
-	}
-	s.payments++
-	return s.payments < slotMax
-}
-
-func (w *Watch) sumSlots(region string, first time.Time) admin.Traffic {
+func sumSlots(find func(time.Time) *slot, region string, first time.Time) admin.Traffic {
 	var t admin.Traffic
 	var hour, before mean
 	declines := make(map[code.Code]int)
 	for i := range slotsShown {
 		at := first.Add(time.Duration(i) * slotLength)
-		s, old := w.slots[at.Unix()], w.slots[at.Add(-week).Unix()].answers[region]
+		s, old := find(at), find(at.Add(-week)).answers[region]
 		t.Points = append(t.Points, admin.Point{At: at, AnswerMS: s.answers[region].value(), LastWeekMS: old.value()})
 		if i >= slotsShown-slotsOfHour {
 			hour, before = hour.add(s.answers[region]), before.add(old)

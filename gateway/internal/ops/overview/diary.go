@@ -101,6 +101,7 @@ func (w *Watch) keepDiary(ctx context.Context, started time.Time) {
 			d = Diary{}
 		}
 		d.BeginRun(started, version.String())
+		w.loadRejections()
 	}
 	d.Disk = slices.Clone(d.Disk)
 	if d.MarkDisk(w.Now(), w.Signs().DiskFree) || first {
@@ -119,13 +120,15 @@ func (w *Watch) RecordEnd(ctx context.Context, cause error) {
 	if d.Ended = true; cause != nil {
 		d.Error = fmt.Sprintf("%.300s", cause)
 	}
+	w.saveRejections(ctx)
 	w.writeDiary(ctx, d)
 }
 
-func (w *Watch) writeDiary(ctx context.Context, d Diary) {
-	done, path := make(chan error, 1), filepath.Join(w.Config.DataDir, diaryName)
+// writeFile replaces a file in data_dir with a JSON document.
+func (w *Watch) writeFile(name string, document any) error {
+	done, path := make(chan error, 1), filepath.Join(w.Config.DataDir, name)
 	go func() {
-		data, err := json.Marshal(d)
+		data, err := json.Marshal(document)
 		if err == nil {
 			err = os.WriteFile(path+".new", data, 0o600)
 		}
@@ -134,12 +137,16 @@ func (w *Watch) writeDiary(ctx context.Context, d Diary) {
 		}
 		done <- err
 	}()
-	err := os.ErrDeadlineExceeded
 	select {
-	case err = <-done:
+	case err := <-done:
+		return err
 	case <-time.After(writeWithin):
+		return os.ErrDeadlineExceeded
 	}
-	if err != nil {
+}
+
+func (w *Watch) writeDiary(ctx context.Context, d Diary) {
+	if err := w.writeFile(diaryName, d); err != nil {
 		w.Logger.WarnContext(ctx, "failed to write the node's record of starts and problems",
 			slog.String("error", err.Error()))
 	}

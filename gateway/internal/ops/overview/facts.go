@@ -45,6 +45,8 @@ type Report struct {
 	MissingKeys admin.MissingKeys `json:"missing_keys,omitzero"`
 	// LostArchives names the first archives that the node cannot read.
 	LostArchives []string `json:"lost_archives,omitempty"`
+	// Rejections has today's counts, without the minutes. Older nodes send none.
+	Rejections *Rejections `json:"rejections,omitempty"`
 	// Since has for each lasting condition when this node first saw it.
 	Since map[string]time.Time `json:"since"`
 }

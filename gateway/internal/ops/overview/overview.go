@@ -2,7 +2,9 @@
 //
 // It writes nothing to the log and needs no leader. The node that receives the request collects a Report from each
 // member, adds its own state, and passes these Facts to Judge, which describes them for operators. Between requests, a
-// node only records when each problem started and how fast its disk is filling.
+// node only records when each problem started, how fast its disk is filling, and which payment requests it rejected.
+//
+// The package also counts the region's traffic, from the state and only while somebody looks.
 package overview
 
 import (
@@ -27,7 +29,7 @@ const Question = `{"ask":"overview"}`
 const (
 	freshFor     = time.Second     // however many look, the members are not asked more often
 	answerWithin = 3 * time.Second // a node that takes longer is away
-	countEvery   = 3 * time.Second // between two walks through open work and recent payments
+	countEvery   = 3 * time.Second // between two walks through open work
 	countShare   = 20              // long walks are rarer, so that they take a twentieth of a core
 )
 
@@ -65,16 +67,25 @@ type Watch struct {
 	probed chan struct{} // closed and replaced whenever core is set; nil before Run
 	diary  Diary
 
+	rejections rejectionCounter
+
+	counting sync.Mutex // guards history; it is taken after looking or reporting
+	history  history
+
+	reporting sync.Mutex            // guards reports, and is held while the members are asked
+	reports   map[string]keptReport // by span
+
 	looking sync.Mutex // guards the rest, and is held while the members are asked
 	last    admin.Overview
 	looked  time.Time
 	counts  Counts
 	countAt time.Time
-	slots   map[int64]*slot // by the second at which they begin
 }
 
 // New makes a watch, and starts nothing.
-func New(d Deps) *Watch { return &Watch{Deps: d, coreWanted: make(chan struct{}, 1)} }
+func New(d Deps) *Watch {
+	return &Watch{Deps: d, coreWanted: make(chan struct{}, 1), reports: map[string]keptReport{}}
+}
 
 // DescribeRegion returns the overview, which callers share and do not change.
 func (w *Watch) DescribeRegion(ctx context.Context) admin.Overview {
@@ -94,7 +105,12 @@ func (w *Watch) DescribeRegion(ctx context.Context) admin.Overview {
 		w.countAt = began.Add(min(max(countEvery, countShare*time.Since(began)), time.Minute))
 	}
 	f.Counts = w.counts
+	w.counting.Lock()
+	defer w.counting.Unlock()
+	w.refreshHistory(0)
+	w.history.countPeers(&f.Counts)
 	w.last, w.looked = Judge(&f), time.Now()
+	w.last.Today = w.describeToday(f.Members)
 	return w.last
 }
 
@@ -145,7 +161,7 @@ func (w *Watch) makeReport() *Report {
 	r := w.Report()
 	lead, _ := w.Log.Leadership()
 	r.Leads, r.Leader, r.Log, r.Signs = lead.Leader, lead.LeaderID, w.Log.Status(), w.Signs()
-	if r.Leads {
+	if r.Rejections = w.copyRejections(false); r.Leads {
 		w.awaitProbe()
 	}
 	w.noteSigns()

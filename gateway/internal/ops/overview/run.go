@@ -29,6 +29,7 @@ func (w *Watch) Run(ctx context.Context) error {
 		}
 		w.noteSigns()
 		w.keepDiary(ctx, started)
+		w.saveRejections(ctx)
 		select {
 		case <-changed:
 		case <-time.After(noteEvery):

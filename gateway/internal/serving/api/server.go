@@ -55,6 +55,9 @@ type Deps struct {
 	Objection func() (string, string)
 	// FetchReads returns HandOnReads of the node that led a term, or nothing, in a bounded time; nil: nobody is asked.
 	FetchReads func(term uint64) []byte
+	// PaymentRejected is called on the node that received a request for a new payment, if the response is an error. It
+	// must be fast, and it may be nil.
+	PaymentRejected func(why code.Code)
 }
 
 // ConcurrentStandard is far above what keeps a group busy (a thousand requests that wait for their entry), and
@@ -90,6 +93,7 @@ type Server struct {
 	patience  time.Duration // Deps.HoldBack
 	serves    func() bool
 	objection func() (string, string)
+	rejected  func(why code.Code) // Deps.PaymentRejected
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -119,7 +123,7 @@ func New(d Deps) (*Server, error) {
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
-		objection: d.Objection,
+		objection: d.Objection, rejected: d.PaymentRejected,
 	}
 	f.shapes = sync.OnceValues(func() (map[string]shape, error) { return readShapes(openAPI, Operations()) })
 	f.addRoutes(d.Gatherer)

@@ -1,0 +1,95 @@
+package overview
+
+import (
+	"encoding/json"
+	"math"
+	"testing"
+	"time"
+	"unsafe"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// TestTrafficMemoryStaysBoundedOverWeeks checks the numbers in docs/limits.md.
+func TestTrafficMemoryStaysBoundedOverWeeks(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	w := New(Deps{Now: func() time.Time { return now }})
+	h := &w.history
+	for i := range 16 * 24 * 60 {
+		if now = now.Add(time.Minute); i%60 == 0 {
+			h.now = now
+			h.dropOutdated(&ledger.History{}, true)
+		}
+		got := &reading{totals: newDayTotals(), slot: newSlot()}
+		got.addBillRow(&ledger.DayEntry{Institution: now.String(), Captured: 1})
+		h.keep(now, got)
+		if i%5 == 0 { // every new minute costs a pass over the week
+			w.CountRejection(code.Code(now.String()))
+		}
+	}
+	h.now = now
+	h.dropOutdated(&ledger.History{}, true)
+	if n := len(h.minutes); n > 10_261 || n < 7*24*60 || uintptr(n)*unsafe.Sizeof(minute{}) > 4<<20 {
+		t.Errorf("%d minutes of %d bytes are kept", n, unsafe.Sizeof(minute{}))
+	}
+	if len(h.slots) > 2*slotsShown || len(h.totals.institutions) > 24*60 {
+		t.Errorf("%d slots and %d institutions are kept", len(h.slots), len(h.totals.institutions))
+	}
+	r := w.copyRejections(true)
+	if len(r.Minutes) > 7*24*12+1 || len(r.Codes) != 1 {
+		t.Errorf("the rejections have %d minutes and the codes %v", len(r.Minutes), r.Codes)
+	}
+	for i := range int64(7 * 24 * 60) {
+		r.Minutes[now.Unix()-60*i] = [2]int{9_999_999, 9_999_999}
+	}
+	if data, err := json.Marshal(r); err != nil || len(data) > rejectionsMax/2 {
+		t.Errorf("a full week of rejections takes %d bytes: %v", len(data), err)
+	}
+}
+
+func TestPercentilesAreAtMostOneBucketTooHigh(t *testing.T) {
+	t.Parallel()
+	var h histogram
+	for ms := range time.Duration(1000) {
+		h.observe((ms + 1) * time.Millisecond)
+	}
+	for _, percent := range []int64{1, 50, 90, 99} {
+		if got, exact := h.findPercentile(percent), 10*percent; got < exact || float64(got) > math.Ceil(1.19*float64(exact)) {
+			t.Errorf("percentile %d is %d ms, want %d ms", percent, got, exact)
+		}
+	}
+	h.observe(-time.Second)
+	if h.observe(time.Hour); h.findPercentile(100) != 65_536 {
+		t.Errorf("the longest duration is %d ms", h.findPercentile(100))
+	}
+}
+
+func TestPaymentFailsIfMoneyIsMissingBecauseOfAnOutage(t *testing.T) {
+	t.Parallel()
+	away, poor := payment.Decline{Code: code.RegionUnreachable}, payment.Decline{Code: code.BalanceInsufficient}
+	failed := reason{admin.OutcomeFailed, code.RegionUnreachable}
+	for name, c := range map[string]struct {
+		first payment.State
+		p     payment.Payment
+		want  reason
+	}{
+		"another payer gave all":    {payment.Held, payment.Payment{Held: 9, Declines: []payment.Decline{away}}, reason{}},
+		"another payer gave a part": {payment.Held, payment.Payment{Held: 5, Declines: []payment.Decline{away}}, failed},
+		"nobody gave":               {payment.Releasing, payment.Payment{Declines: []payment.Decline{poor, away}}, failed},
+		"expired while asking":      {payment.Releasing, payment.Payment{Legs: make([]payment.Leg, 1)}, failed},
+		"no money": {
+			payment.Declined,
+			payment.Payment{Declines: []payment.Decline{{Code: code.GrantNotActive}, poor}},
+			reason{admin.OutcomeDeclined, code.BalanceInsufficient},
+		},
+	} {
+		c.p.Amount = 9
+		if got := findReason(&ledger.PaymentRecord{Payment: c.p}, c.first); got != c.want {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
