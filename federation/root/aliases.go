@@ -34,7 +34,7 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 		list = slices.DeleteFunc(list, func(a string) bool { return a == alias })
 	}
 	for _, alias := range add {
-		if err = cmp.Or(checkAgentAlias(*m, alias), checkAlias(d, code, alias)); err != nil {
+		if err = cmp.Or(checkAgentAlias(*m, alias), checkContactAlias(*m, alias), checkAlias(d, code, alias)); err != nil {
 			return err
 		}
 	}

@@ -119,7 +119,7 @@ func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 		return refuse("a directory has at most %d members", "目录最多容纳 %d 个成员", federation.MembersMax)
 	}
 	for _, alias := range m.Aliases {
-		if err := checkAgentAlias(m, alias); err != nil {
+		if err := cmp.Or(checkAgentAlias(m, alias), checkContactAlias(m, alias)); err != nil {
 			return err
 		}
 	}

@@ -38,6 +38,7 @@ type directory struct {
 	CloseRegion dirClose       `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
 	SetProtocol dirSetProtocol `cmd:"" help:"Change regions to inboxes, or back to pair topics."`
 	Alias       dirAlias       `cmd:"" help:"Change a region's district codes, or make it a clearing agent."`
+	Contact     dirContact     `cmd:"" help:"Set or remove a region's duty contact."`
 	OpenPair    dirOpenPair    `cmd:"" help:"Allow payments between two regions."`
 	ClosePair   dirEndPair     `cmd:"" help:"Set the last day of payments between two regions."`
 	PrunePairs  dirPrunePairs  `cmd:"" help:"Remove the pair entries that regions with inboxes do not need."`

@@ -192,6 +192,9 @@ func formatOverview(o *admin.Overview, screen bool) string {
 		if i == 0 || !screen {
 			line("      → %s", t.Do.ZH)
 			line("      → %s  %s", t.Do.EN, t.Command)
+			for _, c := range t.Contacts {
+				line("      ☎ %s %s: %s", c.Region, c.Name, c.Text)
+			}
 		}
 	}
 	return b.String()

@@ -3,6 +3,7 @@ package topology
 // This file makes the keys and certificates of regions and nodes, and signs the first directory.
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -135,7 +136,8 @@ func makeDirectory(
 		if plan.PairTopics {
 			member.Protocol, pairedWith = pairProtocol, Regions()[:i]
 		}
-		if err := addMember(&data, member, pairedWith); err != nil {
+		err := addMember(&data, member, pairedWith)
+		if err = cmp.Or(err, root.SetContact(&data, member.Code, "测试值班室 000-00"+r.Code)); err != nil {
 			return config.Root{}, err
 		}
 	}

@@ -64,7 +64,16 @@ type Trouble struct {
 	Since   time.Time `json:"since,omitzero"`
 	Command string    `json:"command,omitempty"`
 	Page    string    `json:"page"`   // of the console
-	Manual  string    `json:"manual"` // a page below docs/operations
+	Manual  string    `json:"manual"` // a page below docs/operations, with an optional #heading
+
+	Contacts []Contact `json:"contacts,omitempty"` // of the first five peers to call
+}
+
+// Contact is the duty contact that a region lists in the directory.
+type Contact struct {
+	Region string `json:"region"`
+	Name   string `json:"name"` // of the region
+	Text   string `json:"text"`
 }
 
 // Neighbour is another region.
@@ -81,6 +90,7 @@ type Neighbour struct {
 	Traffic  Traffic   `json:"traffic"`
 	Route    string    `json:"route,omitempty"` // as in Link
 	Province Words     `json:"province,omitzero"`
+	Contact  string    `json:"contact,omitempty"` // its duty contact
 }
 
 // Traffic is what became of this region's requests for holds at a neighbour in the last hour.

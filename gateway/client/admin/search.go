@@ -143,6 +143,9 @@ type Offer struct {
 	Body    string `json:"body,omitempty"` // JSON
 	Two     bool   `json:"two_persons"`    // it is answered 202 with a PendingAct
 	Command string `json:"command"`        // the same on the command line, without --admin and --reason
+
+	Role  string `json:"role,omitempty"`   // that may decide an approval request
+	NotBy string `json:"not_by,omitempty"` // the operator who made the request, and so cannot approve it
 }
 
 // Persons are the patient and the payers of a payment.

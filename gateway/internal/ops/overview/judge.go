@@ -177,6 +177,7 @@ func (j *judge) addNeighbour(l admin.Link) {
 		Region: l.Region, Name: j.findName(l.Region), Pair: "open", Heard: l.Heard, Waiting: l.Waiting,
 		HeldHere: j.Counts.HeldHere[l.Region].String(), HeldAway: j.Counts.HeldAway[l.Region].String(),
 		Traffic: j.Counts.Traffic[l.Region], Route: l.Route, Province: say(province.Name(l.Region)),
+		Contact: j.findContact(l.Region),
 	}
 	switch p, paused := j.findPause(l.Region); {
 	case paused:
@@ -234,7 +235,7 @@ func (j *judge) judgeSilence(n *admin.Neighbour) (admin.Judgement, string) {
 	case some:
 		return j.reportPeer("peer_away", n, "", since), faultUnclear
 	}
-	return j.report("all_away", "", "", since), faultUnclear
+	return j.addContact(j.report("all_away", "", "", since), n), faultUnclear
 }
 
 func (j *judge) reportWork() {

@@ -29,7 +29,7 @@ var groupTitles = map[string]admin.Words{
 // reportPeer reports a trouble of one peer.
 func (j *judge) reportPeer(code string, n *admin.Neighbour, seen string, since time.Time) admin.Judgement {
 	j.affected[code] = append(j.affected[code], n.Region)
-	return j.report(code, n.Name, seen, since)
+	return j.addContact(j.report(code, n.Name, seen, since), n)
 }
 
 // groupTroubles replaces the same trouble of many peers with one. Each neighbour keeps its own judgement.
@@ -47,14 +47,24 @@ func (j *judge) groupTroubles() {
 		if group.Who == owners["them"] {
 			group.Who = say("各对端统筹区的值班人员", "The operators of each affected peer")
 		}
-		j.out.Troubles = slices.DeleteFunc(j.out.Troubles, func(t admin.Trouble) bool {
-			if t.Code == code && !t.Since.IsZero() && (group.Since.IsZero() || t.Since.Before(group.Since)) {
-				group.Since = t.Since
-			}
-			return t.Code == code
-		})
-		j.out.Troubles = append(j.out.Troubles, group)
+		j.replaceWithGroup(group)
 	}
+}
+
+// replaceWithGroup replaces the troubles that have the group's code. It keeps the earliest time and the first contacts.
+func (j *judge) replaceWithGroup(group admin.Trouble) {
+	j.out.Troubles = slices.DeleteFunc(j.out.Troubles, func(t admin.Trouble) bool {
+		if t.Code != group.Code {
+			return false
+		}
+		if !t.Since.IsZero() && (group.Since.IsZero() || t.Since.Before(group.Since)) {
+			group.Since = t.Since
+		}
+		group.Contacts = append(group.Contacts, t.Contacts...)
+		return true
+	})
+	group.Contacts = group.Contacts[:min(len(group.Contacts), contactsMax)]
+	j.out.Troubles = append(j.out.Troubles, group)
 }
 
 // NameSome joins the first names of a list, and gives the total if there are more.

@@ -108,10 +108,11 @@ var troubles = []admin.Trouble{
 		Command: "gateway check --config FILE",
 	},
 	{
-		Code: "paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "console.md",
-		Title: say("本统筹区已暂停", "The region is paused"),
-		Means: say("不再办理新支付；已开始的和退费照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
-		Do:    say("原因消除后恢复。", "Reopen it when the reason for the pause no longer applies."),
+		Code: "paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours",
+		Manual: "payments.md#retry-release-or-pause",
+		Title:  say("本统筹区已暂停", "The region is paused"),
+		Means:  say("不再办理新支付；已开始的和退费照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
+		Do:     say("原因消除后恢复。", "Reopen it when the reason for the pause no longer applies."),
 	},
 	{
 		Code: "key_missing_at_leader", Level: admin.LevelDown, Who: owners["security"], Page: "cluster",
@@ -191,10 +192,11 @@ var troubles = []admin.Trouble{
 		Command: "systemctl status gongji-gateway",
 	},
 	{
-		Code: "pair_paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours", Manual: "console.md",
-		Title: say("与{}的互通已暂停", "Payments with {} are paused"),
-		Means: say("不再办理新支付；已开始的和退费照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
-		Do:    say("原因消除后恢复。", "Reopen it when the reason for the pause no longer applies."),
+		Code: "pair_paused", Level: admin.LevelDown, Who: owners["two"], Page: "neighbours",
+		Manual: "payments.md#retry-release-or-pause",
+		Title:  say("与{}的互通已暂停", "Payments with {} are paused"),
+		Means:  say("不再办理新支付；已开始的和退费照常完成。", "New payments are rejected. Refunds and payments in progress are completed."),
+		Do:     say("原因消除后恢复。", "Reopen it when the reason for the pause no longer applies."),
 	},
 	{
 		Code: "ended", Level: admin.LevelDown, Who: owners["security"], Page: "ends",
