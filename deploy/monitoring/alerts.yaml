@@ -21,6 +21,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 支付因故障失败 / payments are failing because of a technical fault"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-fail.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-fail.zh-CN.md
 
       - alert: GongjiPaymentsSlow
         expr: histogram_quantile(0.9, sum by (region, le) (rate(gongji_api_request_seconds_bucket{operation="createPayment"}[5m]))) > 2
@@ -29,6 +30,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 支付缓慢 / payments are slow"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-slow.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-slow.zh-CN.md
 
       - alert: GongjiNoLeader
         expr: |
@@ -39,6 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 没有主节点，无法支付 / the region has no leader, so nobody can pay"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.zh-CN.md
       - alert: GongjiNoLeader
         expr: max by (region) (gongji_history_blocked) == 1
         for: 30s
@@ -46,6 +49,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 节点以空目录启动或已被取代，无法支付 / the nodes started with empty data folders or were replaced, so nobody can pay"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/no-leader.zh-CN.md
 
       - alert: GongjiNodeDown
         expr: up{job="gongji"} == 0 or sum by (region, instance) (gongji_host_region{state!="running"})
@@ -54,6 +58,7 @@ groups:
         annotations: &node-down
           summary: "{{ $labels.region }} 节点停止或失联 / a node is down or disconnected"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-down.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-down.zh-CN.md
       - alert: GongjiNodeDown
         expr: |
           consensus_members_unreachable > 0
@@ -69,6 +74,7 @@ groups:
         annotations: &node-unfit
           summary: "{{ $labels.region }} 节点无法接任主节点 / a node may be unable to take over as leader"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-unfit.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/node-unfit.zh-CN.md
       - alert: GongjiNodeUnfit
         expr: abs(consensus_clock_offset_seconds) > 0.1
         for: 2m
@@ -91,6 +97,7 @@ groups:
         annotations: &disk-fills
           summary: "{{ $labels.region }} 数据盘将满或已满 / a data disk is almost full or full"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-fills.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-fills.zh-CN.md
       - alert: GongjiDiskFills
         expr: consensus_disk_full == 1
         labels: {severity: critical, cause: full}
@@ -102,6 +109,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 磁盘损坏了文件 / a node found corrupted files on its disk"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-damaged.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/disk-damaged.zh-CN.md
 
       - alert: GongjiBackupOld
         expr: min by (region) (gongji_backup_age_seconds) > 2 * 3600
@@ -110,6 +118,7 @@ groups:
         annotations: &backup-old
           summary: "{{ $labels.region }} 没有近期备份 / there is no recent backup"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-old.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-old.zh-CN.md
       - alert: GongjiBackupOld
         expr: gongji_snapshot_age_seconds > 2 * 3600
         for: 5m
@@ -123,6 +132,7 @@ groups:
         annotations: &backup-lags
           summary: "{{ $labels.region }} 持续备份滞后 / continuous backup has fallen behind"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-lags.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/backup-lags.zh-CN.md
       - alert: GongjiBackupLags
         expr: sum by (region) (increase(gongji_backup_gaps_total[1h])) > 0
         labels: {severity: warning, cause: gap}
@@ -135,6 +145,7 @@ groups:
         annotations: &kafka-trouble
           summary: "{{ $labels.region }} Kafka 故障 / Kafka is unavailable, is misconfigured or has lost data"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/kafka-trouble.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/kafka-trouble.zh-CN.md
       - alert: GongjiKafkaTrouble
         expr: max by (region, trouble) (gongji_kafka_trouble{trouble=~"topic|right|quota"}) > 0
         for: 2m
@@ -152,6 +163,7 @@ groups:
         annotations: &peer-unreachable
           summary: "{{ $labels.region }} 其他统筹区无响应 / a peer region does not respond"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/peer-unreachable.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/peer-unreachable.zh-CN.md
       - alert: GongjiPeerUnreachable
         expr: |
           sum by (region, peer) (increase(gongji_messages_resent_total[3m])) > 0
@@ -167,6 +179,7 @@ groups:
         annotations: &link-stopped
           summary: "{{ $labels.region }} 链路已停止，需人工处理 / a link with a peer region has stopped and needs an operator"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/link-stopped.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/link-stopped.zh-CN.md
       # A link usually resumes automatically after a restore, and GongjiRecovery covers the links of the restored region.
       - alert: GongjiLinkStopped
         expr: |
@@ -186,6 +199,7 @@ groups:
         annotations: &recovery
           summary: "{{ $labels.region }} 灾后恢复尚未完成 / the recovery after a restore is not complete"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/recovery.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/recovery.zh-CN.md
       - alert: GongjiRecovery
         expr: max by (region) (gongji_recovery_uncompared_peers) > 0 and max by (region) (gongji_recovery_stage) == 0
         for: 15m
@@ -204,6 +218,7 @@ groups:
         annotations: &input-refused
           summary: "{{ $labels.region }} 来自 Kafka 的数据被拒收 / data received through Kafka was rejected"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/input-refused.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/input-refused.zh-CN.md
       - alert: GongjiInputRefused
         expr: sum by (region, source, reason) (increase(gongji_directories_refused_total{reason!="directory_older"}[10m])) > 0
         labels: {severity: warning, cause: directory}
@@ -217,6 +232,7 @@ groups:
         annotations: &inbox-flooded
           summary: "{{ $labels.region }} 收件箱收到大量无效记录，或有记录被丢弃 / the inbox is flooded, or records are dropped"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/inbox-flooded.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/inbox-flooded.zh-CN.md
       - alert: GongjiInboxFlooded
         expr: sum by (region) (increase(gongji_inbox_records_total{result="dropped"}[10m])) > 0
         labels: {severity: warning, cause: dropped}
@@ -228,6 +244,7 @@ groups:
         annotations: &ends-soon
           summary: "{{ $labels.region }} 密钥、证书、成员目录或缴费期即将到期或已到期 / a key, a certificate, the directory or the premium season expires soon or has expired"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/ends-soon.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/ends-soon.zh-CN.md
       - alert: GongjiEndsSoon
         expr: |
           min by (region, kind, member, name, use) (
@@ -256,6 +273,7 @@ groups:
         annotations: &keys-trouble
           summary: "{{ $labels.region }} 密钥故障 / a node cannot use its keys correctly"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/keys-trouble.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/keys-trouble.zh-CN.md
       - alert: GongjiKeysTrouble
         expr: |
           gongji_key_rotation_stalled == 1 or gongji_keys_to_destroy > 0
@@ -279,6 +297,7 @@ groups:
         annotations: &core-away
           summary: "{{ $labels.region }} 核心系统无法扣款 / the core system cannot process payments"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.zh-CN.md
       - alert: GongjiCoreAway
         expr: |
           max by (region) (gongji_sweep_late) == 1
@@ -292,6 +311,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 核心数据库丢失了已确认的提交 / the core system's database has lost confirmed commits"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/core-away.zh-CN.md
 
       - alert: GongjiMoneyWaits
         expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 15 * 60
@@ -299,6 +319,7 @@ groups:
         annotations: &money-waits
           summary: "{{ $labels.region }} 资金业务超时未办结 / a payment, hold or refund is overdue"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-waits.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-waits.zh-CN.md
       - alert: GongjiMoneyWaits
         expr: max by (region, thing, state) (gongji_open_overdue_seconds) > 86400
         labels: {severity: critical, cause: a_day}
@@ -317,6 +338,7 @@ groups:
         annotations: &money-differs
           summary: "{{ $labels.region }} 有资金告警未处理 / a money alarm is open"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-differs.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/money-differs.zh-CN.md
       - alert: GongjiMoneyDiffers
         expr: |
           max by (region, what) (max_over_time(gongji_alarms_open{
@@ -331,6 +353,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 业务日逾期未关账或月度逾期未清算 / a business day was not closed by noon, or a month was not cleared on time"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/day-open.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/day-open.zh-CN.md
 
       - alert: GongjiNoticesFail
         expr: max by (region) (gongji_notice_addresses_failing) > 0
@@ -339,6 +362,7 @@ groups:
         annotations:
           summary: "{{ $labels.region }} 平台未接收通知 / notices (webhooks) cannot be delivered to a platform"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/notices-fail.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/notices-fail.zh-CN.md
 
       - alert: GongjiEvidenceAtRisk
         expr: gongji_archives_missing > 0 or gongji_payment_archives_unavailable > 0
@@ -346,6 +370,7 @@ groups:
         annotations: &evidence-at-risk
           summary: "{{ $labels.region }} 证据或审计记录可能缺失 / evidence or audit records are at risk"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/evidence-at-risk.md
+          runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/evidence-at-risk.zh-CN.md
       - alert: GongjiEvidenceAtRisk
         expr: gongji_archive_newest < on (region) group_left () max by (region) (gongji_archive_newest)
         for: 15m

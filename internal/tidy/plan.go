@@ -15,7 +15,7 @@ func folderPlan() map[string][]string {
 		"federation": {"federation"},
 		"crypto":     {"crypto"},
 		"adapters":   {"adapters"},
-		"gateway":    {"gateway", "consensus", "federation", "crypto", "adapters"},
+		"gateway":    {"gateway", "consensus", "federation", "crypto", "adapters", "docs"},
 		"testnet":    {"testnet", "gateway", "consensus", "federation", "crypto", "adapters"},
 		"internal":   {"internal"},
 	}

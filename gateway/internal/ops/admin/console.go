@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"gongji/docs"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
@@ -55,9 +56,10 @@ func newBrowsers() *browsers {
 }
 
 func (s *Server) listConsoleRoutes() []route {
-	home := http.RedirectHandler(console.Path, http.StatusFound)
 	return []route{
-		{pattern: "GET /{$}", noSession: true, handler: plainHandler(home.ServeHTTP)},
+		{pattern: "GET /{$}", noSession: true, handler: plainHandler(console.Redirect)},
+		{pattern: "GET /console", noSession: true, handler: plainHandler(console.Redirect)},
+		{pattern: "GET " + console.ManualPath, noSession: true, handler: plainHandler(console.NewManual(docs.Files))},
 		{pattern: "GET " + console.Path, noSession: true, handler: plainHandler(console.ServeFile)},
 		{pattern: "POST /admin/v1/console/codes", needs: dutyObserve, leaderless: true, handler: s.issueCode},
 		{pattern: "POST /admin/v1/console/sessions", noSession: true, handler: s.redeemCode},

@@ -274,7 +274,7 @@ func (s *Server) refuseOperator(
 		roles := listRoles(needs)
 		detail = fmt.Sprintf("Your role (%s) is not allowed to do this. Ask someone who has the role %s. "+
 			"See docs/operations/operators.md.", who.role, strings.Join(roles, " or "))
-		zh = fmt.Sprintf("您的角色（%s）无权执行此操作。请交由角色为 %s 的人员办理，各角色的权限见 docs/operations/operators.md。",
+		zh = fmt.Sprintf("您的角色（%s）无权执行此操作。请交由角色为 %s 的人员办理，各角色的权限见 docs/operations/operators.zh-CN.md。",
 			who.role, strings.Join(roles, " 或 "))
 	}
 	s.sendAnswer(w, q, problemOf(errCode, detail, zh))

@@ -163,6 +163,11 @@ declare namespace api {
     paid?: ClearingMark;
     received?: ClearingMark;
   }
+  interface Contact {
+    region: string;
+    name: string;
+    text: string;
+  }
   interface Day {
     peer: string;
     day: string;
@@ -279,6 +284,7 @@ declare namespace api {
     traffic: Traffic;
     route?: string;
     province?: Words;
+    contact?: string;
   }
   interface NodeFacts {
     version: string;
@@ -306,6 +312,8 @@ declare namespace api {
     body?: string;
     two_persons: boolean;
     command: string;
+    role?: string;
+    not_by?: string;
   }
   interface Outage {
     from: string;
@@ -516,6 +524,7 @@ declare namespace api {
     command?: string;
     page: string;
     manual: string;
+    contacts?: Contact[];
   }
   interface Words {
     zh: string;

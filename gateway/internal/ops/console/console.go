@@ -25,6 +25,13 @@ var mediaTypes = map[string]string{
 	".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", "": "text/plain",
 }
 
+// Redirect sends a browser from / or /console to Path. The location is relative, so that it keeps the path prefix of a
+// reverse proxy. http.Redirect would make it absolute.
+func Redirect(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Location", strings.TrimPrefix(Path, "/"))
+	w.WriteHeader(http.StatusFound)
+}
+
 // ServeFile answers a request below Path.
 func ServeFile(w http.ResponseWriter, q *http.Request) {
 	name := strings.TrimPrefix(q.URL.Path, Path)

@@ -212,7 +212,7 @@ var alarmTexts = map[string]alarmText{
 func findAlarmText(what string) alarmText {
 	return cmp.Or(alarmTexts[what], alarmText{
 		"网关发现资金异常：" + what + "。", "The gateway found a problem with money: " + what + ".",
-		"请在 docs/operations/alarms.md 中查阅该类告警，核实资金后再付款。",
+		"请在 docs/operations/alarms.zh-CN.md 中查阅该类告警，核实资金后再付款。",
 		"Look up this kind of alarm in docs/operations/alarms.md, and check the money before you pay anything.", "",
 	})
 }

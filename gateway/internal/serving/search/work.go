@@ -158,14 +158,18 @@ func (w *workList) addActs(describe ActDescriber) error {
 		}
 		s, digest := w.newStep("second_person", w.Self, a.Due), hex.EncodeToString(a.Digest[:])
 		item := admin.WorkItem{Kind: "act", ID: a.ID, State: string(a.State), Since: a.Proposed, Target: a.Act.Target}
+		role := operator.RoleOperator
 		if s.Cause, item.Summary = describe(a); a.Needs == operator.Secure {
+			role = operator.RoleSecurity
 			s.Who = say("%s 的另一名安全管理员", "a second security officer of %s", w.Self)
 		}
 		for _, verb := range [][3]string{{"approve", "批准", "Approve"}, {"reject", "驳回", "Reject"}} {
 			o := newOffer(verb[0], "acts", a.ID, verb[0], say(verb[1], verb[2]))
 			o.Body, o.Command = `{"digest":"`+digest+`"}`, o.Command+" --digest "+digest
+			o.Role = string(role)
 			s.Offers = append(s.Offers, o)
 		}
+		s.Offers[0].NotBy = a.By
 		if item.Summary != nil {
 			item.Amount = item.Summary.Sum
 		}

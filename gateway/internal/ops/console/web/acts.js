@@ -2,8 +2,8 @@
 
 import { callNode, explainRefusal } from "./api.js";
 import { h } from "./dom.js";
-import { drawCommand, drawForm, drawNote, drawReason } from "./parts.js";
-import { hasRole, state } from "./state.js";
+import { drawCommand, drawForm, drawGuarded, drawNote, drawReason, explainObstacle } from "./parts.js";
+import { state } from "./state.js";
 import { formatTime, say, t } from "./words.js";
 
 /**
@@ -16,6 +16,9 @@ import { formatTime, say, t } from "./words.js";
  * @property {string} [method]
  * @property {string} [body] JSON
  * @property {boolean} [two] a second person must approve it
+ * @property {string} [role] that it requires; without: operator
+ * @property {boolean} [leaderless] it works without a leader
+ * @property {string} [obstacle] why it is unavailable, apart from the role and the leader
  */
 
 /** @param {Act} act */
@@ -23,13 +26,9 @@ const isDecision = (act) => act.name === "approve" || act.name === "reject";
 
 /** @param {Act} act */
 export function drawAct(act) {
-  const allowed = isDecision(act) ? hasRole("operator", "security_officer") : hasRole("operator");
-  const title = allowed ? act.subject : t("您的角色无权执行", "Your role does not allow this action");
-  return h(
-    "button",
-    { type: "button", "data-act": act.name, disabled: !allowed, title, onclick: () => confirmAct(act) },
-    act.label,
-  );
+  const obstacle = explainObstacle({ roles: [act.role ?? "operator"], leaderless: act.leaderless }) || act.obstacle;
+  const attributes = { "data-act": act.name, title: act.subject, onclick: () => confirmAct(act) };
+  return drawGuarded("button", attributes, act.label, obstacle ?? "");
 }
 
 /** @type {(step: api.Step, subject: string) => HTMLElement} */
@@ -63,6 +62,11 @@ export function drawOffers(step, subject) {
         path: o.path,
         body: o.body,
         two: o.two_persons,
+        role: o.role,
+        obstacle:
+          o.not_by && o.not_by === state.caller?.operator
+            ? t("本人发起的申请须由另一人批准。", "Another person must approve your own request.")
+            : "",
       }),
     ),
   );
@@ -110,7 +114,7 @@ async function confirmAct(act) {
     h("dialog", { "aria-label": act.label, onclose: () => dialog.remove() })
   );
   const failure = h("div", { role: "alert" });
-  const content = h("div");
+  const content = h("div", {}, h("p.muted", {}, t("正在读取申请内容…", "Loading the request…")));
   const button = h(
     "button.primary",
     { type: "submit", disabled: true },
@@ -121,6 +125,7 @@ async function confirmAct(act) {
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
     button.toggleAttribute("disabled", true);
+    failure.replaceChildren(h("p.muted", {}, t("正在提交…", "Submitting…")));
     await performAct(act, values.reason).then(() => dialog.close(), showFailure);
     button.toggleAttribute("disabled", !dialog.open); // a closed dialog stays in the page for a moment
     dispatchEvent(new Event("refresh"));
@@ -152,9 +157,9 @@ async function confirmAct(act) {
 
 /** A second person sees all that is decided on. @type {(act: Act, into: HTMLElement) => Promise<void>} */
 async function showContent(act, into) {
-  if (!isDecision(act)) return;
+  if (!isDecision(act)) return into.replaceChildren();
   /** @type {api.Act} */
-  const stored = await callNode("GET", act.path.replace(/\/\w+$/, ""));
+  const stored = await callNode("GET", act.path.replace(/\/\w+$/, "")).finally(() => into.replaceChildren());
   if (stored.summary) into.append(drawSummary(stored.summary));
 }
 

@@ -1,19 +1,19 @@
 // The session, calls to the node, and its events.
 
-import { redraw, state } from "./state.js";
+import { nodeAddress, redraw, state, stored } from "./state.js";
 import { t } from "./words.js";
 
 const base = "/admin/v1";
 const callWithin = 40e3;
 const silenceMax = 15e3;
 
-// The token is the tab's. A new tab of the same origin asks the open ones, so that a sent address needs no new code.
-const tabs = new BroadcastChannel("session");
+// The token is the tab's. A new tab of the same node asks the open ones, so that a sent address needs no new code.
+const tabs = new BroadcastChannel(`session ${nodeAddress}`);
 /** @param {MessageEvent<string>} event a token, or "" to ask for one */
 tabs.onmessage = ({ data }) => {
-  if (data === "" && state.caller?.operator) tabs.postMessage(sessionStorage.getItem("token"));
-  else if (data && !sessionStorage.getItem("token")) {
-    sessionStorage.setItem("token", data);
+  if (data === "" && state.caller?.operator) tabs.postMessage(stored.get("token"));
+  else if (data && !stored.get("token")) {
+    stored.set("token", data);
     state.locked = false;
   }
 };
@@ -21,12 +21,12 @@ tabs.onmessage = ({ data }) => {
 /** Trades the code in the address for the session, and takes it out of the address. */
 export async function enterSession() {
   const code = location.hash.match(/^#code=(.*)/)?.[1];
-  if (code === undefined) return sessionStorage.getItem("left") || tabs.postMessage("");
-  history.replaceState(null, "", sessionStorage.getItem("wanted") ?? "#/now");
+  if (code === undefined) return stored.get("left") || tabs.postMessage("");
+  history.replaceState(null, "", stored.get("wanted") ?? "#/now");
   try {
     const { token } = await callNode("POST", `${base}/console/sessions`, "", { code });
-    sessionStorage.setItem("token", token);
-    sessionStorage.removeItem("wanted");
+    stored.set("token", token);
+    stored.remove("wanted");
     tabs.postMessage(token);
   } catch {
     state.notice = t(
@@ -38,14 +38,14 @@ export async function enterSession() {
 
 /** Loading the page anew drops whatever it has shown. */
 export function dropSession() {
-  sessionStorage.removeItem("token");
+  stored.remove("token");
   if (state.caller) location.reload();
   state.locked = true;
   redraw();
 }
 
 function makeHeaders() {
-  const token = sessionStorage.getItem("token");
+  const token = stored.get("token");
   return new Headers(token ? { Authorization: `Bearer ${token}` } : {});
 }
 
@@ -76,7 +76,7 @@ export async function callNode(method, path, reason, body) {
     body: body ? JSON.stringify(body) : null,
     signal: AbortSignal.timeout(callWithin),
   };
-  const response = await fetch(path, request).catch(() => {
+  const response = await fetch(nodeAddress + path, request).catch(() => {
     throw new Error(
       t(
         "节点无响应，结果未知。请先核实，或改用其他节点。",
@@ -139,12 +139,15 @@ export async function followEvents() {
 // EventSource cannot send a header, and the token must not stand in a URL.
 async function readEvents() {
   const stop = new AbortController();
-  const token = sessionStorage.getItem("token");
+  const token = stored.get("token");
   let heard = Date.now();
   const guard = setInterval(() => (document.hidden || Date.now() - heard > silenceMax) && stop.abort(), 1000);
   try {
-    const response = await fetch(`${base}/overview/events`, { headers: makeHeaders(), signal: stop.signal });
-    if (response.status === 401) return token === sessionStorage.getItem("token") && dropSession();
+    const response = await fetch(`${nodeAddress}${base}/overview/events`, {
+      headers: makeHeaders(),
+      signal: stop.signal,
+    });
+    if (response.status === 401) return token === stored.get("token") && dropSession();
     state.refusal = response.ok ? "" : explainRefusal(await response.text());
     if (!response.ok || !response.body) return;
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

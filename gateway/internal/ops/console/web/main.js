@@ -6,25 +6,25 @@ import { audit } from "./pages/audit.js";
 import { cluster } from "./pages/cluster.js";
 import { ends } from "./pages/ends.js";
 import { find } from "./pages/find.js";
+import { manual } from "./pages/manual.js";
 import { money } from "./pages/money.js";
 import { neighbours } from "./pages/neighbours.js";
 import { now } from "./pages/now.js";
 import { recovery } from "./pages/recovery.js";
 import { work } from "./pages/work.js";
-import { drawCommand, drawMark, drawNote, drawTrouble, linkNode } from "./parts.js";
+import { drawCommand, drawMark, drawNote, drawTrouble, linkNode, linkRunbook } from "./parts.js";
 import { saveSheet } from "./sheet.js";
-import { hasRole, readAddress, state } from "./state.js";
+import { hasRole, isOld, readAddress, state, stored } from "./state.js";
 import { formatSpan, formatTime, nameTerm, say, t } from "./words.js";
 
-const pages = [now, recovery, find, work, neighbours, cluster, money, ends, audit];
-const oldAfter = 8e3; // an event may wait some seconds for a node that hangs
+/** @type {import("./state.js").Page[]} */
+const pages = [now, recovery, find, work, neighbours, cluster, money, ends, audit, manual];
 const touchEvery = 60e3;
 const sessionIdle = 15 * 60e3;
 const root = document.documentElement;
 let touched = Date.now();
 
 const findPage = () => pages.find((p) => p.id === readAddress().page) ?? now;
-const isOld = () => Date.now() - state.received > oldAfter;
 const focusTitle = () => document.querySelector("h1")?.focus();
 
 function maySee() {
@@ -42,8 +42,14 @@ function drawApp() {
     localStorage.getItem("theme") ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
   const title = [findPage().title(), o?.name, t("共济网关", "Gongji Gateway")].filter(Boolean).join(" · ");
   if (document.title !== title) document.title = title;
-  const app = h("div", { id: "app" }, drawSide(o), o ? drawMain(o) : drawDoor());
+  const app = h("div", { id: "app" }, drawSide(o), drawContent(o));
   patchNode(/** @type {HTMLElement} */ (document.getElementById("app")), app);
+}
+
+/** @param {api.Overview | undefined} o */
+function drawContent(o) {
+  if (findPage() !== manual) return o ? drawMain(o) : drawDoor();
+  return h("main", { id: manual.id }, h("h1", { tabindex: "-1" }, manual.title()), manual.draw());
 }
 
 /** @param {api.Overview | undefined} o */
@@ -55,6 +61,7 @@ function drawSide(o) {
     localStorage.setItem(name, value);
     state.english = localStorage.getItem("language") === "en";
     state.notice = "";
+    if (name === "language" && findPage() === manual) manual.translate();
     drawApp();
   };
   return h(
@@ -67,7 +74,11 @@ function drawSide(o) {
       h("img", { src: "icon.svg", alt: true }),
       h("div", {}, h("b", {}, t("共济网关", "Gongji Gateway")), h("small", {}, o && `${o.name} · ${o.node}`)),
     ),
-    h("nav", {}, o && pages.filter((page) => page !== recovery || o.recovery).map((page) => drawLink(page, o))),
+    h(
+      "nav",
+      {},
+      (o ? pages.filter((page) => page !== recovery || o.recovery) : [now, manual]).map((page) => drawLink(page, o)),
+    ),
     h(
       "div.settings",
       {},
@@ -88,13 +99,13 @@ async function logOut() {
       ),
     ),
   );
-  sessionStorage.setItem("left", "yes");
+  stored.set("left", "yes");
   dropSession();
 }
 
-/** @type {(page: import("./state.js").Page, o: api.Overview) => HTMLElement} */
+/** @type {(page: import("./state.js").Page, o?: api.Overview) => HTMLElement} */
 function drawLink(page, o) {
-  const worst = o.troubles.find((trouble) => trouble.page === page.id);
+  const worst = o?.troubles.find((trouble) => trouble.page === page.id);
   return h(
     "a",
     { href: `#/${page.id}`, "aria-current": page === findPage() && "page" },
@@ -106,7 +117,7 @@ function drawLink(page, o) {
 function drawDoor() {
   if (!state.locked)
     return h("main", {}, h("p.empty", {}, state.refusal || t("正在连接节点…", "Connecting to the node…")));
-  if (location.hash.startsWith("#/")) sessionStorage.setItem("wanted", location.hash);
+  if (location.hash.startsWith("#/")) stored.set("wanted", location.hash);
   return h(
     "main",
     { id: "door" },
@@ -141,6 +152,11 @@ function drawDoor() {
           drawCommand("gateway console --admin URL"),
         ),
       ),
+      h(
+        "p",
+        {},
+        h("a", { href: "#/manual" }, t("查看告警处置手册（无需登录）", "Read the runbooks (no login is needed)")),
+      ),
     ),
   );
 }
@@ -150,6 +166,7 @@ function drawMain(o) {
   const page = findPage();
   const age = formatSpan(Date.now() - (page.answer?.received || state.received));
   const roles = page.roles?.map(nameTerm).join(t("或", " or "));
+  const covered = o.troubles.find((trouble) => page.covers?.includes(trouble.code));
   const save = () =>
     saveSheet(`gongji-${o.region}-${page.id}-${formatTime(o.at).replace(/\D/g, "")}`, page.listRows(o));
   return h(
@@ -160,6 +177,7 @@ function drawMain(o) {
       {},
       h("h1", { tabindex: "-1" }, page.title()),
       h("small.judgement", {}, drawMark(isOld() ? "down" : "good"), t(`${age}前更新`, `Updated ${age} ago`)),
+      covered && linkRunbook(covered),
       maySee() && drawButton("export", t("导出", "Export"), save),
     ),
     h("div", { role: "alert" }, drawAlert(o)),
@@ -220,7 +238,7 @@ function drawAlert(o) {
 }
 
 function loadPage() {
-  if (state.overview && maySee()) findPage().load?.();
+  if (findPage() === manual || (state.overview && maySee())) findPage().load?.();
   drawApp();
 }
 
@@ -235,7 +253,7 @@ function noteUse() {
 await enterSession();
 for (const name of ["keydown", "pointerdown", "wheel"]) addEventListener(name, noteUse, { passive: true });
 addEventListener("redraw", drawApp);
-addEventListener("refresh", loadPage);
+addEventListener("refresh", () => (findPage() === manual ? drawApp() : loadPage()));
 addEventListener("overview", () => {
   findPage().follow?.();
   drawApp();
@@ -244,12 +262,12 @@ addEventListener("hashchange", () => {
   if (location.hash.startsWith("#code=")) return location.reload();
   state.notice = "";
   loadPage();
-  focusTitle();
+  if (!readAddress().query.has("at")) focusTitle(); // The manual moves the focus to the linked heading.
 });
 setInterval(() => {
   // Without events nobody says that the session has ended, and persons must not stay on the screen.
   if (state.overview && findPage().roles && Date.now() - state.received > sessionIdle) location.reload();
   if (!document.hidden) drawApp();
 }, 1000);
-drawApp();
+loadPage();
 followEvents();

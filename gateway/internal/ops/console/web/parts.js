@@ -1,7 +1,8 @@
 // The parts that pages are made of.
 
 import { h } from "./dom.js";
-import { formatSince, formatTime, say, t } from "./words.js";
+import { hasRole, isOld, nodeAddress, state } from "./state.js";
+import { formatSince, formatTime, nameTerm, say, t } from "./words.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
@@ -29,8 +30,65 @@ export function drawJudgement(j) {
   );
 }
 
+/** The address of a page of the manual. @type {(page: string, anchor?: string) => string} */
+export const linkManual = (page, anchor) => `#/manual?page=${page}${anchor ? `&at=${encodeURIComponent(anchor)}` : ""}`;
+
+/** @param {api.Trouble} trouble */
+export function linkRunbook(trouble) {
+  const [page, anchor] = trouble.manual.split("#");
+  const href = linkManual(`operations/${page}`, anchor);
+  return h("a.button.runbook", { href, "aria-description": say(trouble.title) }, t("处置手册", "Runbook"));
+}
+
+/** Shows a text of the node, with links to the pages of the manual that it cites. @param {string} text */
+export const drawCited = (text) =>
+  text
+    .split(/(docs\/[\w/-]+(?:\.zh-CN)?\.md)/)
+    .map((part, i) => (i % 2 ? h("a", { href: linkManual(part.slice(5).replace(".zh-CN", "")) }, part) : part));
+
 /** @type {(level: string, ...text: Child[]) => HTMLElement} */
-export const drawNote = (level, ...text) => h(`div.note.${level}`, {}, text);
+export const drawNote = (level, ...text) =>
+  h(
+    `div.note.${level}`,
+    {},
+    text.map((part) => (typeof part === "string" ? drawCited(part) : part)),
+  );
+
+/**
+ * Says why the user cannot make a call now, or returns "".
+ * @param {{ roles?: string[], leaderless?: boolean }} needs
+ */
+export function explainObstacle({ roles, leaderless }) {
+  if (roles && !hasRole(...roles)) {
+    const names = roles.map(nameTerm).join(t("或", " or "));
+    return t(`仅限${names}执行。`, `This requires the role ${names}.`);
+  }
+  if (isOld()) return t("本节点无响应，请改用其他节点。", "This node is not responding. Use another node.");
+  if (leaderless || state.overview?.leader) return "";
+  return t("没有主节点，暂时无法执行。", "This is unavailable while the region has no leader.");
+}
+
+/**
+ * A button that is disabled if there is an obstacle, and shows it.
+ * @type {(name: string, attributes: import("./dom.js").Attributes, label: string, obstacle: string) => HTMLElement}
+ */
+export const drawGuarded = (name, attributes, label, obstacle) =>
+  h(
+    "span.guarded",
+    {},
+    h(name, { type: "button", ...attributes, disabled: !!obstacle, "aria-description": obstacle }, label),
+    obstacle && h("small", {}, obstacle),
+  );
+
+/** @type {(name: string, text: string) => HTMLElement} */
+const drawContactLine = (name, text) =>
+  h("div.contact", {}, t(`${name}值班联系方式：`, `Duty contact of ${name}: `), h("b", {}, text));
+
+/** The duty contact of a peer, if it lists one. @param {string | undefined} region */
+export function drawContact(region) {
+  const peer = state.overview?.neighbours.find((n) => n.region === region);
+  return peer?.contact && drawContactLine(peer.name, peer.contact);
+}
 
 /** @type {(title: string, ...body: Child[]) => HTMLElement} */
 export const drawSection = (title, ...body) => h("section", {}, h("h2", {}, title), body);
@@ -144,16 +202,23 @@ export function drawAsOf(answer) {
 }
 
 /** @param {string} command */
-export const drawCommand = (command) =>
-  h("code.command", {}, command.replace("--admin URL", `--admin ${location.origin}`));
+export const fillAddress = (command) => command.replaceAll("--admin URL", () => `--admin ${nodeAddress}`);
+
+/** @param {string} command */
+export const drawCommand = (command) => h("code.command", {}, fillAddress(command));
 
 /** @type {(payment: string, text?: string) => HTMLElement} */
 export const linkPayment = (payment, text = payment) =>
   h("a.id", { href: `#/find?${new URLSearchParams({ payment })}` }, text);
 
-/** @type {(node: api.NodeState, text: string) => Child} */
+/**
+ * If a proxy's path prefix ends with this node's ID, the other nodes are next to it.
+ * @type {(node: api.NodeState, text: string) => Child}
+ */
 export function linkNode(node, text) {
-  return /^https?:\/\//.test(node.admin ?? "") && h("a", { href: `${node.admin}/console/${location.hash}` }, text);
+  const proxied = new URL(nodeAddress).pathname.endsWith(`/${state.overview?.node}`);
+  const address = proxied ? nodeAddress.replace(/[^/]+$/, encodeURIComponent(node.id)) : node.admin;
+  return /^https?:\/\//.test(address ?? "") && h("a", { href: `${address}/console/${location.hash}` }, text);
 }
 
 /** @type {(trouble: api.Trouble, linked?: boolean) => HTMLElement} */
@@ -168,14 +233,16 @@ export function drawTrouble(trouble, linked) {
       drawMark(trouble.level),
       h("h3", {}, title),
       h("small", {}, formatSince(trouble.since)),
-      linked && h("a.button", { href: `#/${trouble.page}`, "aria-description": title }, t("去处理", "Open the page")),
+      h(
+        "div.buttons",
+        {},
+        linkRunbook(trouble),
+        linked && h("a.button", { href: `#/${trouble.page}`, "aria-description": title }, t("去处理", "Open the page")),
+      ),
     ),
     drawFacts([
       [t("影响", "Impact"), [say(trouble.means), h("small", {}, trouble.seen)]],
-      [
-        t("谁处理", "Owner"),
-        [say(trouble.who), h("small", {}, `docs/operations/${trouble.manual}`.replace("operations/../", ""))],
-      ],
+      [t("谁处理", "Owner"), [say(trouble.who), trouble.contacts?.map((c) => drawContactLine(c.name, c.text))]],
       [t("怎么做", "What to do"), [say(trouble.do), trouble.command && drawCommand(trouble.command)]],
     ]),
   );

@@ -13,6 +13,19 @@
  * @property {(o: api.Overview) => (string | number | undefined)[][]} listRows for the export, the header first
  */
 
+/** The address of the node's admin API. Behind a reverse proxy, it can have a path prefix. */
+export const nodeAddress = new URL("..", import.meta.url).href.slice(0, -1);
+
+/** The tab's session storage for this node. Several nodes or regions can share an origin behind a proxy. */
+export const stored = {
+  /** @param {string} name */
+  get: (name) => sessionStorage.getItem(`${name} ${nodeAddress}`),
+  /** @type {(name: string, value: string) => void} */
+  set: (name, value) => sessionStorage.setItem(`${name} ${nodeAddress}`, value),
+  /** @param {string} name */
+  remove: (name) => sessionStorage.removeItem(`${name} ${nodeAddress}`),
+};
+
 export const state = {
   english: localStorage.getItem("language") === "en",
   /** @type {api.Overview | undefined} */
@@ -31,6 +44,10 @@ export const state = {
 export function redraw() {
   dispatchEvent(new Event("redraw"));
 }
+
+const oldAfter = 8e3; // an event may wait some seconds for a node that hangs
+
+export const isOld = () => Date.now() - state.received > oldAfter;
 
 /** A node without operators asks for no role. @param {string[]} roles */
 export function hasRole(...roles) {

@@ -31,7 +31,7 @@ function listFacts({ facts: f, lag, site }) {
 /** @type {(n: api.NodeState, o: api.Overview) => import("../dom.js").Child} */
 function drawActs(n, o) {
   if (n.id !== o.node) return n.facts && linkNode(n, t("到该节点的控制台操作", "Open this node's console"));
-  const drain = { subject: n.id, path: "/admin/v1/drain" };
+  const drain = { subject: n.id, path: "/admin/v1/drain", leaderless: true };
   return [
     n.id === o.leader &&
       drawAct({
@@ -39,6 +39,9 @@ function drawActs(n, o) {
         label: t("移交主节点", "Hand over leadership"),
         subject: n.id,
         path: "/admin/v1/leadership/hand-over",
+        obstacle: o.nodes.some((other) => other.id !== n.id && other.state.level !== "down")
+          ? ""
+          : t("没有其他节点可以接任。", "No other node can take over."),
         effect: t(
           "由另一节点接任，其间请求短暂等待。",
           "Another node becomes the leader. Requests are briefly delayed.",

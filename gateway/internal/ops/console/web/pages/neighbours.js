@@ -3,7 +3,16 @@
 import { drawAct } from "../acts.js";
 import { drawChart } from "../chart.js";
 import { h } from "../dom.js";
-import { drawFacts, drawField, drawJudgement, drawLongTable, drawMark, drawSection, drawTable } from "../parts.js";
+import {
+  drawContact,
+  drawFacts,
+  drawField,
+  drawJudgement,
+  drawLongTable,
+  drawMark,
+  drawSection,
+  drawTable,
+} from "../parts.js";
 import { findWorstLevel, groupByProvince, hasManyPeers, hasProblem, matchesPeer, summarizePeers } from "../peers.js";
 import { readAddress, redraw } from "../state.js";
 import { formatAgo, say, t } from "../words.js";
@@ -84,6 +93,7 @@ function drawNeighbour(n, place) {
       n.pair !== "closed" && drawPause(n, n.pair === "paused", t("暂停互通", "Pause this peer")),
     ),
     drawJudgement(n.pay),
+    h("div", {}, drawContact(n.region)),
     drawFacts(listFacts(n)),
     drawFacts([[nameDeclines(), listDeclines(n).map((line) => h("div", {}, line))]]),
     place < chartsMax && n.traffic.points && drawChart(n.traffic.points),
@@ -114,7 +124,7 @@ const drawRow = (n) => [
     h("a", { href: `#/neighbours?region=${n.region}` }, n.name),
     h("small", {}, n.region, n.province && ` · ${say(n.province)}`),
   ],
-  drawJudgement(n.pay),
+  [drawJudgement(n.pay), hasProblem(n) && drawContact(n.region)],
   nameRoute(n),
   formatHeard(n),
   String(n.waiting),

@@ -5,7 +5,9 @@ import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import {
   drawAsOf,
+  drawCited,
   drawCommand,
+  drawContact,
   drawFacts,
   drawJudgement,
   drawLongTable,
@@ -137,7 +139,12 @@ const drawAlarm = (item) => [
     h("small.id", {}, item.payment_id ? linkPayment(item.payment_id, item.id) : item.id),
   ],
   h("span.time", {}, formatMoney(item.amount)),
-  [say(item.next.cause), h("small", {}, say(item.next.what)), drawSettle(item.next), drawOffers(item.next, item.id)],
+  [
+    say(item.next.cause),
+    h("small", {}, drawCited(say(item.next.what))),
+    drawSettle(item.next),
+    drawOffers(item.next, item.id),
+  ],
 ];
 
 const listHeader = () => [
@@ -163,7 +170,7 @@ function drawPeers(peers) {
       listHeader(),
       shown.map((p) => [
         [p.name, h("small", {}, p.region)],
-        drawJudgement(p.status),
+        [drawJudgement(p.status), p.status.level !== "good" && drawContact(p.region)],
         formatRebuilt(p.rebuilt),
         p.differences,
         formatRemark(p),

@@ -3,7 +3,17 @@
 import { drawDeadline, drawOffers, drawSettle, drawSummary } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import { drawAsOf, drawCommand, drawNote, drawProgress, drawSection, drawTable, linkPayment } from "../parts.js";
+import {
+  drawAsOf,
+  drawCited,
+  drawCommand,
+  drawContact,
+  drawNote,
+  drawProgress,
+  drawSection,
+  drawTable,
+  linkPayment,
+} from "../parts.js";
 import { readAddress, state } from "../state.js";
 import { formatAge, formatMoney, formatTime, nameOwner, nameTerm, say, t } from "../words.js";
 
@@ -42,12 +52,12 @@ function drawRow(item) {
     [
       say(item.next.cause),
       item.summary && drawSummary(item.summary),
-      h("small", {}, say(item.next.what)),
+      h("small", {}, drawCited(say(item.next.what))),
       drawSettle(item.next),
       !item.payment_id && item.next.command && drawCommand(`${item.next.command} --admin URL`),
       drawOffers(item.next, `${item.id} ${item.amount ? formatMoney(item.amount) : ""}`),
     ],
-    [nameOwner(item.next), h("small", {}, drawDeadline(item.next))],
+    [nameOwner(item.next), h("small", {}, drawDeadline(item.next)), drawContact(item.peer ?? item.next.region)],
   ];
 }
 
