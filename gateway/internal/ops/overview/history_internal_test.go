@@ -2,15 +2,21 @@ package overview
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
+	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
 )
 
 // TestTrafficMemoryStaysBoundedOverWeeks checks the numbers in docs/limits.md.
@@ -49,6 +55,49 @@ func TestTrafficMemoryStaysBoundedOverWeeks(t *testing.T) {
 	if data, err := json.Marshal(r); err != nil || len(data) > rejectionsMax/2 {
 		t.Errorf("a full week of rejections takes %d bytes: %v", len(data), err)
 	}
+}
+
+// TestCountingResumesAfterItsLimitAndAfterARestore: totals that are too low say so, and no minute is counted twice.
+func TestCountingResumesAfterItsLimitAndAfterARestore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f, err := regiontest.New(regiontest.Config{Codes: []federation.Region{regiontest.Beijing}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Start(t)
+		time.Sleep(time.Second)
+		r := f.Regions[regiontest.Beijing]
+		payer, child := regiontest.NewEmployee("110000", "郑一", 1, 1_000_000), regiontest.NewResident("110000", "郑二", 2)
+		opened := r.OpenAccounts(t.Context(), payer, child)
+		if _, err = r.MakeGrant(t.Context(), payer, child); errors.Join(opened, err) != nil {
+			t.Fatal(opened, err)
+		}
+		for i := range 5 {
+			confirm := func(q *client.PaymentRequest) { q.Confirm = client.ConfirmAuto }
+			if _, err = r.MakePayment(t.Context(), child, fmt.Sprint("v-", i), "1.00", confirm); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		h := history{now: time.Now(), stamp: r.Log.Status().LastStamp}
+		for _, restore := range []ledger.History{{}, {Generation: 1, LostFrom: h.now, Began: h.now}} {
+			h.dropOutdated(&restore, true)
+			var today admin.Today
+			for round := 0; round == 0 || h.behind; round++ {
+				err = r.ReadState(func(v ledger.View) error {
+					return h.readMinutes(&reader{v, "110000", r.Vault, listBilledPlatforms(v), readsMax - 20})
+				})
+				if today, _ = h.sumToday(); err != nil || round == 0 && !today.Counting || round > 1000 {
+					t.Fatalf("round %d has %+v: %v", round, today, err)
+				}
+			}
+			if today.Counting || today.Paid != "5.00" || today.Requests.Approved != 5 ||
+				today.Incomplete != (restore.Generation > 0) {
+				t.Errorf("generation %d has %+v", restore.Generation, today)
+			}
+		}
+	})
 }
 
 func TestPercentilesAreAtMostOneBucketTooHigh(t *testing.T) {

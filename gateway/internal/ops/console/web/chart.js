@@ -1,17 +1,40 @@
-// The chart of a neighbour's answer times.
+// Charts of values over time.
 
 import { h } from "./dom.js";
 import UPlot from "./uplot/uPlot.esm.js";
 import { formatTime, t } from "./words.js";
 
-/** @param {number} seconds */
-const formatMinute = (seconds) => formatTime(seconds * 1000).slice(11, 16);
+/**
+ * @typedef {object} Series
+ * @property {string} label
+ * @property {string} color the name of a CSS variable
+ * @property {"line" | "area" | "dashes" | "bars"} shape
+ * @property {(number | null)[]} values
+ */
 
-class AnswerChart extends HTMLElement {
-  static observedAttributes = ["data-points", "data-theme", "aria-label"];
+/** @typedef {{ series: Omit<Series, "values">[], max?: number }} Layout */
+
+/** @param {number} seconds */
+const formatMinute = (seconds) => formatTime(seconds * 1000).slice(5, 16);
+
+/** A tick at midnight shows the date. @param {number} seconds */
+function formatTick(seconds) {
+  const [day = "", time = ""] = formatMinute(seconds).split(" ");
+  return time === "00:00" ? day : time;
+}
+
+/** A value between two gaps has no line, so it gets a dot. @type {(plot: UPlot, series: number) => number[]} */
+function findLoneValues(plot, series) {
+  const values = [...(plot.data[series] ?? [])];
+  const has = (/** @type {number} */ i) => typeof values[i] === "number";
+  return [...values.keys()].filter((i) => has(i) && !has(i - 1) && !has(i + 1));
+}
+
+class TimeChart extends HTMLElement {
+  static observedAttributes = ["data-values", "data-layout", "data-theme"];
   /** @type {UPlot | undefined} */
   #plot;
-  #sizes = new ResizeObserver(() => this.#draw());
+  #sizes = new ResizeObserver(() => this.#plot?.width !== this.clientWidth && this.#draw());
 
   connectedCallback() {
     this.#sizes.observe(this);
@@ -20,55 +43,89 @@ class AnswerChart extends HTMLElement {
   disconnectedCallback() {
     this.#sizes.disconnect();
     this.#plot?.destroy();
+    this.#plot = undefined;
   }
 
-  attributeChangedCallback() {
-    if (this.#plot) this.#draw();
+  /** New values keep the chart, and with it the cursor. @param {string} name */
+  attributeChangedCallback(name) {
+    if (name === "data-values") this.#plot?.setData(this.#readValues());
+    else if (this.#plot) this.#draw();
+  }
+
+  #readValues() {
+    return JSON.parse(this.dataset.values ?? "[]");
+  }
+
+  /** @param {string} name */
+  #readColor(name) {
+    return getComputedStyle(this).getPropertyValue(name);
+  }
+
+  /** @param {Layout["series"][number]} series */
+  #styleSeries({ label, color, shape }) {
+    const stroke = this.#readColor(color);
+    const line = { label, stroke, width: 1.5, points: { show: false, filter: findLoneValues, size: 5, fill: stroke } };
+    // A bar is at least three pixels wide, so that one minute of a week is visible on a phone.
+    const paths = UPlot.paths.bars?.({ size: [1, Infinity, 3] });
+    if (shape === "bars" && paths) return { label, stroke, fill: stroke, width: 0, points: { show: false }, paths };
+    if (shape === "area") return { ...line, fill: `${stroke}22` };
+    return shape === "dashes" ? { ...line, dash: [4, 4] } : line;
   }
 
   #draw() {
-    /** @type {api.Point[]} */
-    const points = JSON.parse(this.dataset.points ?? "[]");
-    const [accent, muted, line] = ["--accent", "--muted", "--line"].map((name) =>
-      getComputedStyle(this).getPropertyValue(name),
-    );
-    const axis = { stroke: muted, ticks: { show: false }, grid: { stroke: line, width: 1 } };
+    /** @type {Layout} */
+    const layout = JSON.parse(this.dataset.layout ?? "{}");
+    const grid = { stroke: this.#readColor("--line"), width: 1 };
+    const axis = { stroke: this.#readColor("--muted"), ticks: { show: false }, grid };
     this.#plot?.destroy();
     this.#plot = new UPlot(
       {
         width: this.clientWidth,
         height: 140,
+        tzDate: (seconds) => UPlot.tzDate(new Date(seconds * 1000), "Asia/Shanghai"),
         cursor: { y: false, drag: { x: false } },
-        scales: { y: { range: (_plot, _min, max) => [0, (max || 10) * 1.2] } },
+        scales: {
+          x: { range: (_plot, min, max) => [min - (max - min) / 100, max + (max - min) / 100] }, // room for the last bar
+          y: { range: (_plot, _min, max) => [0, layout.max ?? (max || 10) * 1.2] },
+        },
         axes: [
-          { ...axis, size: 26, space: 70, grid: { show: false }, values: (_plot, ticks) => ticks.map(formatMinute) },
-          { ...axis, size: 44 },
+          { ...axis, size: 26, space: 70, grid: { show: false }, values: (_plot, ticks) => ticks.map(formatTick) },
+          { ...axis, size: 48 },
         ],
         series: [
           { label: t("时间", "Time"), value: (_plot, at) => (at ? formatMinute(at) : "--") },
-          { label: t("今天", "Today"), stroke: accent, width: 2, points: { show: true, size: 6, fill: accent } },
-          { label: t("上周", "Last week"), stroke: muted, dash: [4, 4], points: { show: true, size: 4 } },
+          ...layout.series.map((series) => this.#styleSeries(series)),
         ],
       },
-      [
-        points.map((p) => Date.parse(p.at) / 1000),
-        points.map((p) => p.answer_ms || null),
-        points.map((p) => p.last_week_ms || null),
-      ],
+      this.#readValues(),
       this,
     );
   }
 }
-customElements.define("answer-chart", AnswerChart);
+customElements.define("time-chart", TimeChart);
 
-/** @param {api.Point[]} points */
+/** @type {(label: string, points: { at: string }[], series: Series[], max?: number) => HTMLElement} */
+export function drawTimeChart(label, points, series, max) {
+  return h("time-chart", {
+    role: "img",
+    "aria-label": label,
+    "data-layout": JSON.stringify({ series: series.map(({ values: _, ...style }) => style), max }),
+    "data-values": JSON.stringify([points.map((p) => Date.parse(p.at) / 1000), ...series.map((s) => s.values)]),
+    "data-theme": document.documentElement.dataset.theme,
+  });
+}
+
+/** The response times of a peer. @param {api.Point[]} points */
 export function drawChart(points) {
   const label = t("近三小时响应时间（毫秒）", "Response times in the last three hours (ms)");
-  const theme = document.documentElement.dataset.theme;
+  const [today, before] = [points.map((p) => p.answer_ms || null), points.map((p) => p.last_week_ms || null)];
   return h(
     "div",
     {},
     h("small", {}, label),
-    h("answer-chart", { role: "img", "aria-label": label, "data-points": JSON.stringify(points), "data-theme": theme }),
+    drawTimeChart(label, points, [
+      { label: t("今天", "Today"), color: "--accent", shape: "line", values: today },
+      { label: t("上周", "Last week"), color: "--muted", shape: "dashes", values: before },
+    ]),
   );
 }

@@ -11,6 +11,7 @@ import { money } from "./pages/money.js";
 import { neighbours } from "./pages/neighbours.js";
 import { now } from "./pages/now.js";
 import { recovery } from "./pages/recovery.js";
+import { traffic } from "./pages/traffic.js";
 import { work } from "./pages/work.js";
 import { drawCommand, drawMark, drawNote, drawTrouble, linkNode, linkRunbook } from "./parts.js";
 import { saveSheet } from "./sheet.js";
@@ -18,7 +19,7 @@ import { hasRole, isOld, readAddress, state, stored } from "./state.js";
 import { formatSpan, formatTime, nameTerm, say, t } from "./words.js";
 
 /** @type {import("./state.js").Page[]} */
-const pages = [now, recovery, find, work, neighbours, cluster, money, ends, audit, manual];
+const pages = [now, recovery, traffic, find, work, neighbours, cluster, money, ends, audit, manual];
 const touchEvery = 60e3;
 const sessionIdle = 15 * 60e3;
 const root = document.documentElement;

@@ -242,8 +242,7 @@ export const neighbours = {
         "响应时间和拒绝原因，统计的是本区向对方申请的冻结。",
         "Response times and declines refer to the holds that this region requested from each peer. ",
       ),
-      o.sampled &&
-        t("业务量大，每五分钟只统计前 500 笔。", "Only the first 500 payments of every five minutes are counted."),
+      o.sampled && t("本节点仍在统计较早的支付。", "This node is still counting earlier payments."),
     ),
   ],
   listRows: (o) => [

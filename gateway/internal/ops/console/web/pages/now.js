@@ -3,6 +3,7 @@
 import { h } from "../dom.js";
 import { drawJudgement, drawMark, drawSection, drawTrouble, nameLevel } from "../parts.js";
 import { findWorstLevel, hasManyPeers, hasProblem, summarizePeers } from "../peers.js";
+import { drawTodayFigures, drawTodayNotes } from "../today.js";
 import { formatSince, formatTime, say, t } from "../words.js";
 
 const problemTilesMax = 6;
@@ -52,6 +53,16 @@ function drawPeerTiles(o) {
   ];
 }
 
+/** @param {api.Today} today */
+function drawToday(today) {
+  return drawSection(
+    t("今日业务量", "Today's traffic"),
+    drawTodayNotes(today),
+    h("div.tiles", {}, drawTodayFigures(today)),
+    h("a", { href: "#/traffic" }, t("查看趋势和原因", "See charts and reasons")),
+  );
+}
+
 /** @type {import("../state.js").Page} */
 export const now = {
   id: "now",
@@ -66,6 +77,7 @@ export const now = {
           ? h("p.card.empty", {}, t("没有需要处理的问题。", "No problem needs your attention."))
           : o.troubles.map((trouble) => drawTrouble(trouble, true)),
       ),
+      h("div", {}, o.today && drawToday(o.today)),
       drawSection(
         t("能否支付", "Where citizens can pay"),
         h("div.tiles", {}, drawTile(t(`本区 · ${o.name}`, `Here · ${o.name}`), "#/cluster", o.pay), drawPeerTiles(o)),
