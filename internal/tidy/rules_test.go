@@ -3,6 +3,7 @@ package tidy_test
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -12,6 +13,31 @@ import (
 
 const tested = "package x_test\n\nimport \"testing\"\n\n// TestPlain (R-01, R-02).\n" +
 	"func TestPlain(t *testing.T) {\n\tt.%s\n}\n"
+
+const (
+	englishPage = "# Guide\n\n1. Run `gateway status`.\n\n## Fix\n\n| a |\n\n" +
+		"```sh\n# first\ngateway drain # why\n```\n\n```text\nA diagram\n```\n"
+	chinesePage = "# 指南\n\n[English](guide.md)\n\n1. 运行 `gateway status`。\n\n## 修复\n\n| 甲 |\n\n" +
+		"```sh\n# 首先\ngateway drain # 原因\n```\n\n```text\n示意图\n```\n"
+)
+
+// translationFaults are the ways in which a translation can drift from its original.
+func translationFaults() []faultCase {
+	const rule, english, chinese = "translations-match", "crypto/guide.md", "crypto/guide.zh-CN.md"
+	faults := []faultCase{
+		{rule: rule, file: english, at: chinese, gone: true},
+		{rule: rule, file: "docs/README.md", at: "docs/threat-model.md", text: "[a](threat-model.md)\n"},
+		{rule: rule, file: "crypto/DESIGN.zh-CN.md", text: "# 它\n## 目的\n## 背景\n## 限制\n[指南](guide.md)\n"},
+	}
+	for before, after := range map[string]string{
+		"## Fix": "### Fix", "# Guide\n": "# Guide\n## New\n", "gateway drain": "gateway drain --undo",
+		"gateway status": "gateway watch", "| a |": "| a |\n| b |", "1. Run": "1. Log in.\n2. Run",
+	} {
+		text := strings.Replace(englishPage, before, after, 1)
+		faults = append(faults, faultCase{rule: rule, file: english, at: chinese, text: text})
+	}
+	return faults
+}
 
 // cleanTree is a small tree that follows every rule; each case adds one fault.
 func cleanTree() map[string]string {
@@ -23,9 +49,11 @@ func cleanTree() map[string]string {
 		"docs/adr/0006-dependencies.md": "example.org/a: because.\n",
 		"README.md": "[a](docs/adr/0006-dependencies.md), [b](docs/requirements.md), " +
 			"[c](docs/threat-model.md)\n",
-		"docs/requirements.md": "| id | test |\n",
-		"docs/threat-model.md": "shown by `TestPlain`, see [d](compliance.md)\n",
-		"docs/compliance.md":   "shown by `TestPlain`\n",
+		"docs/requirements.md":  "| id | test |\n",
+		"crypto/guide.md":       englishPage,
+		"crypto/guide.zh-CN.md": chinesePage,
+		"docs/threat-model.md":  "shown by `TestPlain`, see [d](compliance.md)\n",
+		"docs/compliance.md":    "shown by `TestPlain`\n",
 		"gateway/main.go": "// Command gateway serves.\npackage main\n\nimport _ " +
 			"\"gongji/gateway/node\"\n",
 		"gateway/node/node.go":               fileWithImport("node", "gongji/consensus/raftlog"),
@@ -237,7 +265,7 @@ func TestRulesPassCleanTree(t *testing.T) {
 func TestRulesCatchPlantedFaults(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
-	for i, p := range append(append(importFaults(), callFaults()...), otherFaults()...) {
+	for i, p := range slices.Concat(importFaults(), callFaults(), otherFaults(), translationFaults()) {
 		seen[p.rule] = true
 		t.Run(fmt.Sprintf("%02d-%s", i, p.rule), func(t *testing.T) {
 			t.Parallel()

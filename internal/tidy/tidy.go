@@ -210,6 +210,7 @@ func Rules() []Rule {
 		{"cited-pages-exist", checkCitedPages},
 		{"links-lead-somewhere", checkLinks},
 		{"pages-are-reachable", checkReachable},
+		{"translations-match", checkTranslations},
 	}
 }
 
