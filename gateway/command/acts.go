@@ -17,6 +17,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/ops/approval"
+	"gongji/gateway/usage"
 )
 
 const actsPath = "/admin/v1/acts"
@@ -31,39 +32,39 @@ type acts struct {
 // printForPeople prints rows where they do not disturb a script.
 func (p *Program) printForPeople(rows [][]string) error {
 	to := p.Stderr
-	if isScreen(p.Stdout) {
+	if usage.IsTerminal(p.Stdout) {
 		to = p.Stdout
 	}
 	_, err := io.WriteString(to, formatTable(rows))
 	return err
 }
 
-func explainWords(mark string, list ...admin.Words) [][]string {
+func (v voice) explainWords(mark string, list ...admin.Words) [][]string {
 	var rows [][]string
 	for _, w := range list {
-		rows = append(rows, []string{"", mark + sayBoth(w)})
+		rows = append(rows, []string{"", mark + v.sayBoth(w)})
 	}
 	return rows
 }
 
 // explainSummary has no rows for nil, which is what a node of an older version sends.
-func explainSummary(s *admin.ActSummary) [][]string {
+func (v voice) explainSummary(s *admin.ActSummary) [][]string {
 	if s == nil {
 		return nil
 	}
-	rows := explainWords("", s.Facts...)
+	rows := v.explainWords("", s.Facts...)
 	if len(s.Items) > 0 {
-		rows = append(rows, []string{"", "明细，金额大的在前 / Items, largest first:"})
+		rows = append(rows, []string{"", v.Text("明细，金额大的在前 / Items, largest first:")})
 	}
-	rows = append(rows, explainWords("- ", s.Items...)...)
+	rows = append(rows, v.explainWords("- ", s.Items...)...)
 	if s.More > 0 {
-		rows = append(rows, []string{"", fmt.Sprintf("- 另有 %d 项 / %[1]d more: gateway acts show --all", s.More)})
+		rows = append(rows, []string{"", v.Sprintf("- 另有 %d 项 / %[1]d more: gateway acts show --all", s.More)})
 	}
-	return append(rows, []string{"", "! " + s.Irreversible.ZH}, []string{"", "! " + s.Irreversible.EN})
+	return append(rows, v.sayRows("", "! "+s.Irreversible.ZH, "! "+s.Irreversible.EN)...)
 }
 
-func explainAct(a *admin.Act) [][]string {
-	return append([][]string{{"", a.Words.ZH}, {"", a.Words.EN}}, explainSummary(a.Summary)...)
+func (v voice) explainAct(a *admin.Act) [][]string {
+	return append(v.sayRows("", a.Words.ZH, a.Words.EN), v.explainSummary(a.Summary)...)
 }
 
 type actList struct{ remoteList }
@@ -82,7 +83,7 @@ func (l *actList) Run(ctx context.Context, p *Program) error {
 		err = errors.Join(err, p.print("%s %s %s %q by %q %q digest %s\n",
 			a.ID, a.State, a.Method, a.Target, a.By, a.Second, a.Digest))
 		if a.Summary != nil {
-			err = errors.Join(err, p.printForPeople(explainAct(a)))
+			err = errors.Join(err, p.printForPeople(p.peopleVoice().explainAct(a)))
 		}
 	}
 	return err
@@ -104,7 +105,7 @@ func (s *actShow) Run(ctx context.Context, p *Program) error {
 	}
 	var a admin.Act
 	if err = json.Unmarshal(data, &a); err != nil {
-		return fmt.Errorf("failed to read the node's response: %w", err)
+		return errorf("failed to read the node's response: %w", err)
 	}
 	if s.Output == "json" || a.Summary == nil {
 		return p.print("%s", data)
@@ -112,13 +113,17 @@ func (s *actShow) Run(ctx context.Context, p *Program) error {
 	if !s.All {
 		a.Summary = approval.Shorten(a.Summary)
 	}
-	rows := append([][]string{{a.ID + " " + a.State}}, explainAct(&a)...)
-	rows = append(rows, explainWords("", a.Summary.Result...)...)
+	v := p.peopleVoice()
+	if s.Output == "table" {
+		v = p.out
+	}
+	rows := append([][]string{{a.ID + " " + a.State}}, v.explainAct(&a)...)
+	rows = append(rows, v.explainWords("", a.Summary.Result...)...)
 	if a.Expires != nil {
-		rows = append(rows, []string{"", "期限 / expires: " + beijingTime(*a.Expires)},
+		rows = append(rows, []string{"", v.Text("期限 / expires: ") + beijingTime(*a.Expires)},
 			[]string{"", "$ gateway acts approve " + a.ID + " --digest " + a.Digest})
 	}
-	if s.Output == "table" || isScreen(p.Stdout) {
+	if s.Output == "table" || usage.IsTerminal(p.Stdout) {
 		return p.print("%s", formatTable(rows))
 	}
 	return errors.Join(p.print("%s", data), p.printForPeople(rows))
@@ -141,7 +146,7 @@ func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context
 		return err
 	}
 	a.Summary = approval.Shorten(a.Summary)
-	if err = p.printForPeople(explainAct(&a)); err != nil {
+	if err = p.printForPeople(p.peopleVoice().explainAct(&a)); err != nil {
 		return err
 	}
 	a, err = fetchAnswer[admin.Act](ctx, p, d.withReason(d.Reason), http.MethodPost, path+"/"+command.Selected().Name,
@@ -154,9 +159,9 @@ func (d *actDecision) Run(ctx context.Context, p *Program, command *kong.Context
 
 func (p *Program) printDecision(a *admin.Act) error {
 	if a.Status >= http.StatusBadRequest {
-		head := fmt.Sprintf("%s: approved, but the operation failed (HTTP %d %s) / 已批准，但操作失败\n", a.ID, a.Status,
+		head := p.out.Sprintf("%s: approved, but the operation failed (HTTP %d %s) / 已批准，但操作失败\n", a.ID, a.Status,
 			http.StatusText(a.Status))
-		if !isScreen(p.Stdout) { // scripts read the status of the operation from the first line
+		if !usage.IsTerminal(p.Stdout) { // scripts read the status of the operation from the first line
 			head = fmt.Sprintf("%s: %s, status %d\n", a.ID, a.State, a.Status) + head
 		}
 		if err := p.print("%s", head); err != nil {
@@ -172,9 +177,10 @@ func (p *Program) printDecision(a *admin.Act) error {
 	if a.Summary != nil {
 		result = a.Summary.Result
 	}
-	rows := append([][]string{{a.ID + ": " + cmp.Or(decisionTexts[a.State], a.State)}}, explainWords("", result...)...)
+	rows := append([][]string{{a.ID + ": " + cmp.Or(p.peopleVoice().Text(decisionTexts[a.State]), a.State)}},
+		p.peopleVoice().explainWords("", result...)...)
 	var err error
-	if !isScreen(p.Stdout) { // scripts read the result of the operation from this line
+	if !usage.IsTerminal(p.Stdout) { // scripts read the result of the operation from this line
 		err = p.print("%s: %s, status %d %q\n", a.ID, a.State, a.Status, a.Result)
 	}
 	return errors.Join(err, p.printForPeople(rows))
@@ -184,4 +190,12 @@ func (p *Program) printDecision(a *admin.Act) error {
 var decisionTexts = map[string]string{
 	"done":     "approved and carried out / 已批准并执行",
 	"rejected": "rejected, so nothing was changed / 已驳回，未作任何更改",
+}
+
+// peopleVoice returns the voice of the stream that printForPeople writes to.
+func (p *Program) peopleVoice() voice {
+	if usage.IsTerminal(p.Stdout) {
+		return p.out
+	}
+	return p.err
 }

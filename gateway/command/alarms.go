@@ -52,12 +52,14 @@ func (s *alarmShow) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	rows := [][]string{{"告警 alarm", a.What + " " + a.ID + " " + a.Amount}, {"发生 raised", beijingTime(a.Raised)}}
+	rows := [][]string{{p.out.Text("告警 alarm"), a.What + " " + a.ID + " " + a.Amount},
+		{p.out.Text("发生 raised"), beijingTime(a.Raised)}}
 	if a.Next != nil {
-		rows = append(rows, explainStep(a.Next, s.nodeFlag())...)
+		rows = append(rows, p.out.explainStep(a.Next, s.nodeFlag())...)
 	} else {
-		rows = append(rows, []string{"原因 cause", sayBoth(a.Cause)},
-			[]string{"已处理 resolved", beijingTime(a.Resolved) + " " + a.By}, []string{"理由 reason", a.Reason})
+		rows = append(rows, []string{p.out.Text("原因 cause"), p.out.sayBoth(a.Cause)},
+			[]string{p.out.Text("已处理 resolved"), beijingTime(a.Resolved) + " " + a.By},
+			[]string{p.out.Text("理由 reason"), a.Reason})
 	}
 	return p.print("%s", formatTable(rows))
 }
@@ -69,5 +71,5 @@ type alarmResolve struct {
 
 // Run resolves the alarm.
 func (r *alarmResolve) Run(ctx context.Context, p *Program) error {
-	return r.postAct(ctx, p, r.path()+"/resolve", nil, "告警已关闭 / the alarm is resolved")
+	return r.postAct(ctx, p, r.path()+"/resolve", nil, p.out.Text("告警已关闭 / the alarm is resolved"))
 }

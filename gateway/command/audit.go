@@ -74,18 +74,18 @@ func (e *auditExport) exportSelection(ctx context.Context, p *Program) error {
 		all.Partial = all.Partial || page.Partial
 	}
 	if all.Partial {
-		_, _ = fmt.Fprintln(p.Stderr, "this person may have more payments than were searched: find them with gateway "+
-			"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索")
+		p.warn("this person may have more payments than were searched: find them with gateway " +
+			"payment find, and then use --payment / 该参保人可能还有未检索的支付，请用 gateway payment find 查找后以 --payment 检索\n")
 	}
 	if all.Archived != 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "lines up to %d are archived and were not searched: read them with gateway audit "+
+		p.warn("lines up to %d are archived and were not searched: read them with gateway audit "+
 			"show / 第 %[1]d 条及以前的记录已归档，未检索，请用 gateway audit show 查看\n", all.Archived)
 	}
 	if err := e.writeSelection(p, all); err != nil || all.Next == 0 {
 		return err
 	}
-	return doubtError(fmt.Sprintf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续",
-		all.Next))
+	return doubtErrorf("the output is incomplete: continue with --from %d / 记录未完，请用 --from %[1]d 继续",
+		all.Next)
 }
 
 func (e *auditExport) writeSelection(p *Program, all admin.AuditLines) error {
@@ -101,7 +101,7 @@ func (e *auditExport) writeSelection(p *Program, all admin.AuditLines) error {
 	if e.wantsJSON() {
 		return p.encodeJSON(all)
 	}
-	rows := [][]string{{"序号 NO", "时间 AT", "事件 EVENT", "操作员 BY", "结果 RESULT", "对象 OBJECT", "理由 REASON"}}
+	rows := [][]string{p.out.headings("序号 NO", "时间 AT", "事件 EVENT", "操作员 BY", "结果 RESULT", "对象 OBJECT", "理由 REASON")}
 	for _, l := range all.Lines {
 		rows = append(rows, []string{
 			strconv.FormatUint(l.Number, 10), beijingTime(l.At), l.Event, l.Operator, l.Result, l.Object, l.Reason,
@@ -127,7 +127,7 @@ func (s *auditShow) Run(p *Program) error {
 				return err
 			}
 			if item.Entry != nil {
-				err = p.print("%s\n", describeEntry(item.Entry))
+				err = p.print("%s\n", p.out.describeEntry(item.Entry))
 			} else {
 				err = p.print("%d: checkpoint of region %q, signed %s with %q\n", item.Checkpoint.Number,
 					item.Checkpoint.Region, beijingTime(item.Checkpoint.At), item.Checkpoint.KeyID)
@@ -142,21 +142,21 @@ func (s *auditShow) Run(p *Program) error {
 // beijingTime writes a time as it is in Beijing.
 func beijingTime(t time.Time) string { return t.In(date.Beijing()).Format(time.DateTime) }
 
-func describeEntry(e *auditlog.Entry) string {
+func (v voice) describeEntry(e *auditlog.Entry) string {
 	l := &e.Line
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d: %s %q", e.Number, beijingTime(l.At), l.Event)
 	if l.Operator != "" {
-		fmt.Fprintf(&b, " by %q", l.Operator)
+		b.WriteString(v.Sprintf(" by %q", l.Operator))
 	}
 	if l.Object != "" {
-		fmt.Fprintf(&b, " on %q", l.Object)
+		b.WriteString(v.Sprintf(" on %q", l.Object))
 	}
 	if l.Result != "" {
 		fmt.Fprintf(&b, ": %s", l.Result)
 	}
 	if l.Count > 1 {
-		fmt.Fprintf(&b, ", %d times", l.Count)
+		b.WriteString(v.Sprintf(", %d times", l.Count))
 	}
 	for _, a := range l.Attrs {
 		fmt.Fprintf(&b, " %s=%q", a.Name, a.Value)
@@ -202,8 +202,7 @@ type auditVerify struct {
 // Run verifies the log, or names the first thing that is wrong.
 func (a *auditVerify) Run(p *Program) error {
 	if len(a.Root) == 0 {
-		_, _ = fmt.Fprintln(p.Stderr,
-			"warning: the directory's own signatures are not verified, because --root is not set / 未给出 --root,目录本身未经校验")
+		p.warn("warning: the directory's own signatures are not verified, because --root is not set / 未给出 --root,目录本身未经校验\n")
 	}
 	directories, err := a.readDirectories(a.Directory, ErrRefused)
 	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {

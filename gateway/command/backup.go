@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -44,8 +43,8 @@ func (s backupStore) openTarget(p *Program, address string) (*backups.Target, er
 	return backups.Open(address, s.S3File, backups.Deps{View: raftlog.ViewBackup, Hash: emm.New().Sum, Now: p.now})
 }
 
-func describeBackup(m *backups.Manifest, now time.Time) string {
-	return fmt.Sprintf("%s: state up to entry %d, as of %s, age %s, %d archive files", m.Name, m.Index,
+func (v voice) describeBackup(m *backups.Manifest, now time.Time) string {
+	return v.Sprintf("%s: state up to entry %d, as of %s, age %s, %d archive files", m.Name, m.Index,
 		m.StateAt.Format(time.RFC3339), max(now.Sub(m.StateAt), 0).Round(time.Second), len(m.Archives))
 }
 
@@ -79,7 +78,7 @@ func (b *backupTake) Run(ctx context.Context, p *Program) error {
 	trusting.Trust, _ = backupChoice{}.readTrust(c) // without it, only the deletion order in the snapshot counts
 	m, fresh, err := trusting.Take(ctx, c, func(dir string) error {
 		if _, failed := p.Backup(c, dir); failed != nil {
-			return fmt.Errorf("%w\nA backup needs a snapshot (--now) and enough disk space / 复制需要快照（--now）和足够的空间", failed)
+			return errorf("%w\nA backup needs a snapshot (--now) and enough disk space / 复制需要快照（--now）和足够的空间", failed)
 		}
 		return nil
 	})
@@ -87,7 +86,7 @@ func (b *backupTake) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	err = p.print("%s: %s, %d of them new\nThe backup contains no keys. Back them up with gateway keys backup.\n", b.Out,
-		describeBackup(m, p.now()), fresh)
+		p.out.describeBackup(m, p.now()), fresh)
 	err = errors.Join(err, printBackupWarnings(p, m))
 	if err = errors.Join(err, b.thinTarget(ctx, p, target, m)); errors.Is(err, backups.ErrDamaged) {
 		return err
@@ -105,7 +104,7 @@ func (b *backupTake) thinTarget(ctx context.Context, p *Program, target *backups
 	keep := backups.Keep{Last: int(b.KeepLast), Days: int(b.KeepDays), Months: int(b.KeepMonths)}
 	removed, err := target.Thin(ctx, m, keep)
 	if err != nil {
-		err = fmt.Errorf("failed to remove old backups / 旧备份未清理: %w", err)
+		err = errorf("failed to remove old backups / 旧备份未清理: %w", err)
 	}
 	for _, name := range removed {
 		err = errors.Join(err, p.print("removed %s\n", name))
@@ -161,7 +160,8 @@ func (b *backupList) Run(ctx context.Context, p *Program) error {
 	for _, name := range names {
 		m, failed := target.ReadManifest(ctx, name)
 		if failed == nil {
-			failed = p.print("%s, %d missing, node %s, generation %d\n", describeBackup(m, p.now()), len(m.Missing), m.Node,
+			failed = p.print("%s, %d missing, node %s, generation %d\n", p.out.describeBackup(m, p.now()), len(m.Missing),
+				m.Node,
 				m.Generation)
 		}
 		err = errors.Join(err, failed)
@@ -172,9 +172,9 @@ func (b *backupList) Run(ctx context.Context, p *Program) error {
 // backupLagMax is the lag of continuous backup above which the status warns. The alert has the same limit.
 const backupLagMax = 30 * time.Second
 
-func judgeContinuousBackup(c *admin.ContinuousBackup) finding.Finding {
+func (v voice) judgeContinuousBackup(c *admin.ContinuousBackup) finding.Finding {
 	lag := time.Duration(c.LagMS) * time.Millisecond
-	seen := fmt.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
+	seen := v.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
 	if c.Problem == "" && lag <= backupLagMax {
 		return finding.Pass("持续备份", "continuous backup").Show(seen)
 	}

@@ -17,12 +17,14 @@ type progressBar struct {
 	out         io.Writer
 	moves       bool
 	what        string
+	line        string // the format of a line where there is no terminal
 	done, total int
 	shown       int
 }
 
 func (p *Program) newProgressBar(what string, total int) *progressBar {
-	b := &progressBar{out: p.Stderr, what: what, total: max(total, 1), shown: -1}
+	b := &progressBar{out: p.Stderr, what: p.err.Text(what), line: p.err.Text("%s: %d of %d\n"), total: max(total, 1),
+		shown: -1}
 	if f, ok := p.Stderr.(*os.File); ok {
 		info, err := f.Stat()
 		b.moves = err == nil && info.Mode()&os.ModeCharDevice != 0
@@ -43,7 +45,7 @@ func (b *progressBar) advance(n int) {
 	}
 	b.shown = part
 	if !b.moves {
-		_, _ = fmt.Fprintf(b.out, "%s: %d of %d\n", b.what, b.done, b.total)
+		_, _ = fmt.Fprintf(b.out, b.line, b.what, b.done, b.total)
 		return
 	}
 	full := part * barWidth / parts

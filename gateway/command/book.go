@@ -123,16 +123,17 @@ func (s *entrySender) sendCall(ctx context.Context, path string, call any, rows 
 	}
 	for _, r := range out.Results {
 		if r.State == bookentry.Refused && len(s.refused) < spreadsheet.RefusalsMax {
-			line := fmt.Sprintf("%s: %s / %s", r.Number, r.Reason.EN, r.Reason.ZH)
+			line := r.Number + ": " + s.p.err.sayPair(r.Reason.EN, r.Reason.ZH)
 			if row := rows[r.Number]; row > 0 {
-				line = fmt.Sprintf("row %d, %s: %s / 第%d行：%s", row, r.Number, r.Reason.EN, row, r.Reason.ZH)
+				line = s.p.err.Sprintf("row %d, %s: %s / 第%d行：%s", row, r.Number, r.Reason.EN, row, r.Reason.ZH)
 			}
 			s.refused = append(s.refused, line)
 		}
 	}
 	if out.Act != nil {
-		s.acts = append(s.acts, fmt.Sprintf("%d entries wait for a second person / 待复核: gateway acts approve %s --digest %s",
-			out.Waiting, out.Act.ID, out.Act.Digest))
+		s.acts = append(s.acts,
+			s.p.out.Sprintf("%d entries wait for a second person / 待复核: gateway acts approve %s --digest %s",
+				out.Waiting, out.Act.ID, out.Act.Digest))
 	}
 	s.sum.Done, s.sum.Repeated = s.sum.Done+out.Done, s.sum.Repeated+out.Repeated
 	s.sum.Refused, s.sum.Waiting = s.sum.Refused+out.Refused, s.sum.Waiting+out.Waiting
@@ -148,7 +149,7 @@ func (s *entrySender) printSummary(err error) error {
 	}
 	a, p := s.sum, s.p
 	if rest := a.Refused - len(s.refused); rest > 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "%d more entries were rejected / 另有%d条被拒绝\n", rest, rest)
+		p.warn("%d more entries were rejected / 另有%d条被拒绝\n", rest, rest)
 	}
 	var said error
 	for _, line := range s.acts {
@@ -159,7 +160,7 @@ func (s *entrySender) printSummary(err error) error {
 		a.Done, a.Repeated, a.Refused, a.Waiting, s.total))
 	switch {
 	case err != nil:
-		return errors.Join(fmt.Errorf("only part of the file was sent, so send it again / 未全部提交，请重新提交该文件: %w", err), said)
+		return errors.Join(errorf("only part of the file was sent, so send it again / 未全部提交，请重新提交该文件: %w", err), said)
 	case a.Refused > 0:
 		return errors.Join(refuseWith("some entries were rejected: correct them, and post the file again",
 			"部分业务被拒绝：请更正后重新提交该文件"), said)

@@ -80,7 +80,7 @@ func (e *bookDownload) downloadTo(ctx context.Context, p *Program, path string) 
 	err = errors.Join(err, response.Body.Close(), f.Close())
 	summary := response.Trailer.Get(exportSummary)
 	if err == nil && summary == "" {
-		err = errors.New("the export was interrupted: run the command again / 导出中断，请重试")
+		err = errorf("the export was interrupted: run the command again / 导出中断，请重试")
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(e.Out))

@@ -6,7 +6,6 @@ package command
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -56,13 +55,13 @@ func (p *Program) printFingerprint(file string, content any) error {
 
 // refuseWith returns ErrRefused with a text in both languages, which take the same arguments.
 func refuseWith(en, zh string, args ...any) error {
-	return refusedErrorf("%s / %s", fmt.Sprintf(en, args...), fmt.Sprintf(zh, args...))
+	return statusError{ErrRefused, &pairError{en, zh, args}}
 }
 
 // redirectOutput returns the program for a command that runs as a step of another.
 func (p *Program) redirectOutput(to io.Writer) *Program {
 	step := *p
-	step.Stdout = to
+	step.Stdout, step.out = to, voice{}
 	return &step
 }
 

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"os"
 	"time"
 
@@ -47,7 +46,7 @@ func (r ringFlags) withRing(work func(*keyfile.Ring) error) error {
 	}
 	ring, err := keyfile.Open(r.Keys, kek, emm.New())
 	if err != nil {
-		return fmt.Errorf("failed to open the key folder %s: %w", r.Keys, err)
+		return errorf("failed to open the key folder %s: %w", r.Keys, err)
 	}
 	return errors.Join(work(ring), ring.Close())
 }
@@ -61,7 +60,7 @@ func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 	case r.KEK != "":
 		kek, err := keyfile.ReadKEK(r.KEK)
 		if errors.Is(err, os.ErrNotExist) {
-			err = fmt.Errorf("%w\nAn existing key folder needs its own --kek-file. For a new folder, create the file first / "+
+			err = errorf("%w\nAn existing key folder needs its own --kek-file. For a new folder, create the file first / "+
 				"已有的密钥目录须使用原 --kek-file，新目录请先创建该文件: (umask 077; openssl rand -hex 32 > %s)", err, r.KEK)
 		}
 		return kek, err
@@ -78,12 +77,12 @@ func findSigner(ring *keyfile.Ring, id string) (cert.Signer, error) {
 	if id == "" {
 		var err error
 		if id, err = ring.Current(crypto.UseSign); err != nil {
-			return nil, fmt.Errorf("the key folder has no signing key (create one with gateway keys generate): %w", err)
+			return nil, errorf("the key folder has no signing key (create one with gateway keys generate): %w", err)
 		}
 	}
 	key, err := cert.RingSigner(ring, id)
 	if err != nil {
-		return nil, fmt.Errorf("failed to use key %s: %w", id, err)
+		return nil, errorf("failed to use key %s: %w", id, err)
 	}
 	return key, nil
 }
@@ -138,7 +137,7 @@ func readBlocks(path string, kinds ...string) ([]*pem.Block, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("%s contains no PEM block of type %s", path, kinds[0])
+		return nil, errorf("%s contains no PEM block of type %s", path, kinds[0])
 	}
 	return out, nil
 }
@@ -150,7 +149,7 @@ func readOneBlock(path, kind string) ([]byte, error) {
 		return nil, err
 	}
 	if len(all) != 1 {
-		return nil, fmt.Errorf("%s contains %d PEM blocks of type %s, but exactly one is required", path, len(all), kind)
+		return nil, errorf("%s contains %d PEM blocks of type %s, but exactly one is required", path, len(all), kind)
 	}
 	return all[0].Bytes, nil
 }
@@ -182,7 +181,7 @@ func readAllBlocks(paths []string, kind string) ([][]byte, error) {
 // writePEM writes a PEM file and prints its name. It replaces an existing file only if replace is set.
 func (p *Program) writePEM(path, kind string, der []byte, replace bool) error {
 	if _, err := os.Stat(path); err == nil && !replace {
-		return fmt.Errorf("%s already exists: choose another file name", path)
+		return errorf("%s already exists: choose another file name", path)
 	}
 	if err := replaceFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
 		return err

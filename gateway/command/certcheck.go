@@ -5,7 +5,6 @@ package command
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"time"
 
 	"gongji/crypto"
@@ -46,7 +45,7 @@ func (c *certCheck) Run(p *Program) error {
 	}
 	for _, l := range trust.Lists() {
 		if l.Overdue(now) {
-			_, _ = fmt.Fprintf(p.Stderr, "warning: the next revocation list of %q has been overdue since %s\n", l.Issuer,
+			p.warn("warning: the next revocation list of %q has been overdue since %s\n", l.Issuer,
 				l.NextUpdate.Format(time.RFC3339))
 		}
 	}
@@ -64,7 +63,7 @@ func (c *certCheck) checkFiles(p *Program, trust *cert.Trust, now time.Time) err
 			parsed, err := c.checkCertificate(trust, b.Bytes, now)
 			if err != nil {
 				bad = true
-				_, _ = fmt.Fprintf(p.Stderr, "%s: %v\n", path, err)
+				p.warn("%s: %v\n", path, err)
 				continue
 			}
 			if err = p.print("%s: ok: %q for %s, until %s\n", path, parsed.Subject, parsed.Use,
@@ -104,7 +103,7 @@ func (c *certShow) Run(p *Program) error {
 		}
 		for _, b := range found {
 			if err = p.printObject(path, b.Type, b.Bytes); err != nil {
-				return fmt.Errorf("%s: %w", path, err)
+				return errorf("%s: %w", path, err)
 			}
 		}
 	}
@@ -160,7 +159,7 @@ func (c *certImport) Run(p *Program) error {
 			return err
 		}
 		if len(ids) == 0 {
-			return fmt.Errorf("the key folder has no encryption key: %w", crypto.ErrNoKey)
+			return errorf("the key folder has no encryption key: %w", crypto.ErrNoKey)
 		}
 		for _, id := range ids {
 			made, failed := e.Import(emm.New(), ring, id)
@@ -169,6 +168,6 @@ func (c *certImport) Run(p *Program) error {
 			}
 			err = failed
 		}
-		return fmt.Errorf("no encryption key in the key folder can decrypt %s: %w", c.File, err)
+		return errorf("no encryption key in the key folder can decrypt %s: %w", c.File, err)
 	})
 }

@@ -5,7 +5,6 @@ package command
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"math/big"
@@ -81,11 +80,11 @@ func (c *certCSR) Run(p *Program) error {
 			id := c.SealKey
 			if id == "" {
 				if id, err = ring.Current(crypto.UseDecrypt); err != nil {
-					return fmt.Errorf("the key folder has no encryption key (create one with gateway keys generate): %w", err)
+					return errorf("the key folder has no encryption key (create one with gateway keys generate): %w", err)
 				}
 			}
 			if seal, err = ring.Public(id); err != nil {
-				return fmt.Errorf("failed to use key %s: %w", id, err)
+				return errorf("failed to use key %s: %w", id, err)
 			}
 		}
 		der, err := cert.NewRequest(key, c.subjectName(common), seal)
@@ -128,7 +127,7 @@ func (i issuerFlags) findIssuer(ring *keyfile.Ring) (*cert.Issuer, error) {
 			return nil, failed
 		}
 	}
-	return nil, fmt.Errorf("the key folder does not contain the private key for %s: check --keys and --ca", i.CA)
+	return nil, errorf("the key folder does not contain the private key for %s: check --keys and --ca", i.CA)
 }
 
 type certIssue struct {
@@ -273,7 +272,7 @@ func (l listFlags) signNextList(p *Program, entry *cert.Entry) error {
 		}
 		if entry != nil {
 			if slices.ContainsFunc(entries, func(e cert.Entry) bool { return e.Serial == entry.Serial }) {
-				return fmt.Errorf("serial number %s is already on the revocation list", entry.Serial)
+				return errorf("serial number %s is already on the revocation list", entry.Serial)
 			}
 			entries = append(entries, *entry)
 		}

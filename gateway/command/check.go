@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -40,8 +39,7 @@ func (r *findingPrinter) report(step string, f finding.Finding) {
 	if f.Step = step; f.Verdict == finding.Failed {
 		r.failed++
 	}
-	_, err := fmt.Fprintln(r.p.Stdout, f)
-	r.err = errors.Join(r.err, err)
+	r.err = errors.Join(r.err, r.p.print("%s\n", r.p.out.formatFinding(f)))
 }
 
 // outcome is ErrRefused if a step has failed.
@@ -68,7 +66,7 @@ func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) fin
 }
 
 func (r *findingPrinter) reportDirectoryEnd(version uint64, end time.Time) {
-	r.report("directory", r.judgeEnd(fmt.Sprint("version ", version), end,
+	r.report("directory", r.judgeEnd(r.p.out.Sprintf("version %d", version), end,
 		"请联盟办公室续期：gateway directory renew。", "Ask the federation authority to run gateway directory renew."))
 }
 
@@ -141,8 +139,8 @@ func (c *nodeChecker) checkSettings() finding.Finding {
 }
 
 // judgeThreshold judges how many root keys a node requires under a directory.
-func judgeThreshold(nodeID string, threshold, roots int) finding.Finding {
-	seen := fmt.Sprintf("%s, %d of %d", nodeID, threshold, roots)
+func (v voice) judgeThreshold(nodeID string, threshold, roots int) finding.Finding {
+	seen := v.Sprintf("%s, %d of %d", nodeID, threshold, roots)
 	if threshold < twoPersons {
 		return finding.Warn("单个根密钥即可签发本节点接受的目录", "a single root key can sign a directory that this node accepts").
 			Show(seen).Fix("请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。",
@@ -153,7 +151,7 @@ func judgeThreshold(nodeID string, threshold, roots int) finding.Finding {
 }
 
 func (c *nodeChecker) checkDirectory(ctx context.Context) {
-	c.report("roots", judgeThreshold(c.conf.NodeID, c.conf.Directory.Threshold, len(c.conf.Directory.Roots)))
+	c.report("roots", c.p.out.judgeThreshold(c.conf.NodeID, c.conf.Directory.Threshold, len(c.conf.Directory.Roots)))
 	found := c.p.findDirectory(ctx, c.conf) // checkKafka reports a topic that cannot be read
 	c.directory, c.newest = found.inForce, found.newest
 	const (
@@ -206,7 +204,7 @@ func (c *nodeChecker) checkKeys() finding.Finding {
 	err := c.withKeys(func(ring crypto.KeyKeeper) error {
 		for _, use := range []crypto.Use{crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseEvidence} {
 			if _, err := ring.Current(use); err != nil {
-				return fmt.Errorf("%s: %w", use, err)
+				return errorf("%s: %w", use, err)
 			}
 		}
 		if c.directory != nil {
@@ -329,7 +327,7 @@ func (c *nodeChecker) checkRules() finding.Finding {
 		return finding.Warn("初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策",
 			"the initial rules are a sample: the shares, limits and institutions are invented test data, not the region's "+
 				"policy").
-			Show(cmp.Or(c.conf.RulesFile, "built-in")).Fix(zh+"已运行的统筹区还须执行 gateway rules apply。",
+			Show(cmp.Or(c.conf.RulesFile, c.p.out.Text("built-in"))).Fix(zh+"已运行的统筹区还须执行 gateway rules apply。",
 			en+" If the region has already run, also run gateway rules apply.")
 	}
 	return finding.Pass("规则有效", "valid").Show(from)

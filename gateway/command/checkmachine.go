@@ -207,7 +207,7 @@ func (c *nodeChecker) checkDisk(dir string) finding.Finding {
 	if err != nil {
 		return finding.Warn("剩余空间未知", "the free space is unknown").Show(err).Fix("请用 df 查看。", "Check it with df.")
 	}
-	seen := fmt.Sprintf("%s, %.0f %% used, %d MiB free, fsync %s", dir, 100*room.Used, room.Free>>20,
+	seen := c.p.out.Sprintf("%s, %.0f %% used, %d MiB free, fsync %s", dir, 100*room.Used, room.Free>>20,
 		took.Round(time.Microsecond))
 	const zh, en = "请清理或扩容磁盘。", "Free some disk space, or use a larger disk."
 	switch {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -66,18 +65,19 @@ func (r *remoteList) printClearing(ctx context.Context, p *Program, method, path
 		return err
 	}
 	for _, region := range slices.Sorted(maps.Keys(s.LeftOut)) {
-		_, _ = fmt.Fprintf(p.Stderr, "%s: %s\n", region, sayBoth(s.LeftOut[region]))
+		p.warn("%s: %s\n", region, p.err.sayBoth(s.LeftOut[region]))
 		err = refuseWith("some regions were left out: see the reasons above", "部分统筹区未纳入清算：原因见上")
 	}
 	if r.wantsJSON() {
 		return cmp.Or(p.encodeJSON(s), err)
 	}
-	parts := []string{fmt.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))}
+	parts := []string{p.out.Sprintf("%s  %s  清算批次 rounds: %d\n", s.Region, s.Month, len(s.Rounds))}
 	if s.WaitsFor != "" {
-		parts = append(parts, "等待发起方决定 / a round is waiting for its organizer: "+s.WaitsFor+"\n")
+		parts = append(parts, p.out.Text("等待发起方决定 / a round is waiting for its organizer: ")+s.WaitsFor+"\n")
 	}
 	for _, page := range clearing.MakeScreenTables(&s) {
-		parts = append(parts, page.Name+"\n"+formatTable(page.Rows))
+		page.Rows[0] = p.out.headings(page.Rows[0]...)
+		parts = append(parts, p.out.Text(page.Name)+"\n"+formatTable(page.Rows))
 	}
 	return cmp.Or(p.print("%s", strings.Join(parts, "\n")), err)
 }
@@ -138,7 +138,7 @@ func (c *clearingConfirm) Run(ctx context.Context, p *Program) error {
 	act := remoteAct{c.remote, c.outputFlag, c.Reason}
 	return act.postAct(ctx, p, clearingPath+"/confirm",
 		admin.ClearingConfirmation{Round: c.Round, Peer: c.Peer, Amount: c.Amount, Reference: c.Reference},
-		"已登记，对方约十分钟内可见 / recorded. The peer will see it in about ten minutes.")
+		p.out.Text("已登记，对方约十分钟内可见 / recorded. The peer will see it in about ten minutes."))
 }
 
 // roundChoice has what the decisions about one round share.
@@ -158,14 +158,14 @@ type clearingAccept struct{ roundChoice }
 
 // Run makes the round payable in this region.
 func (c *clearingAccept) Run(ctx context.Context, p *Program) error {
-	return c.decide(ctx, p, "/accept", "本统筹区已接受该批次，可以付款 / the round is payable in this region")
+	return c.decide(ctx, p, "/accept", p.out.Text("本统筹区已接受该批次，可以付款 / the round is payable in this region"))
 }
 
 type clearingReject struct{ roundChoice }
 
 // Run gives up the round in this region.
 func (c *clearingReject) Run(ctx context.Context, p *Program) error {
-	return c.decide(ctx, p, "/reject", "本统筹区已作废该批次 / the round is rejected in this region")
+	return c.decide(ctx, p, "/reject", p.out.Text("本统筹区已作废该批次 / the round is rejected in this region"))
 }
 
 type clearingCloseOut struct {
@@ -179,7 +179,7 @@ type clearingCloseOut struct {
 func (c *clearingCloseOut) Run(ctx context.Context, p *Program) error {
 	act := remoteAct{c.remote, c.outputFlag, c.Reason}
 	return act.postAct(ctx, p, clearingPath+"/close-out", admin.ClearingChoice{Peer: c.Peer},
-		"已生成批次，请查看 gateway clearing show / the round was created: see gateway clearing show")
+		p.out.Text("已生成批次，请查看 gateway clearing show / the round was created: see gateway clearing show"))
 }
 
 type clearingSettle struct {
@@ -195,5 +195,5 @@ type clearingSettle struct {
 func (c *clearingSettle) Run(ctx context.Context, p *Program) error {
 	act := remoteAct{c.remote, c.outputFlag, c.Reason}
 	return act.postAct(ctx, p, clearingPath+"/settle", admin.Settlement{ID: c.Hold, As: c.As, Reference: c.Reference},
-		"本统筹区已了结该项，账户未变动 / the item is settled in this region, and no account was changed")
+		p.out.Text("本统筹区已了结该项，账户未变动 / the item is settled in this region, and no account was changed"))
 }

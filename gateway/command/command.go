@@ -6,7 +6,6 @@ import (
 	"context"
 	_ "embed"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"time"
@@ -18,10 +17,10 @@ import (
 )
 
 // ErrUsage: the command line is invalid. The text of the error says why.
-var ErrUsage = errors.New("the command line is invalid")
+var ErrUsage = errorf("the command line is invalid")
 
 // ErrRefused: a check failed, or the region rejected the request. The reasons are in the text or have been printed.
-var ErrRefused = errors.New("the command failed for the reasons shown above")
+var ErrRefused = errorf("the command failed for the reasons shown above")
 
 // Program is one run of the command line.
 type Program struct {
@@ -43,12 +42,12 @@ type Program struct {
 	Secret func(question string) ([]byte, error)
 	// Now is the clock; nil: the system's.
 	Now func() time.Time
-	// LookupEnv reads an environment variable. If it is nil, the program uses neither the environment nor a profile.
+	// LookupEnv reads an environment variable. If it is nil, the program uses no variable, locale or profile.
 	LookupEnv func(name string) (string, bool)
 
 	command string // the running command, such as "acts show"
 
-	out, err usage.Translator // for Stdout and for Stderr
+	out, err voice // for Stdout and for Stderr
 }
 
 const description = "Gongji Gateway lets a medical-insurance account pay relatives' bills across regions."
@@ -137,7 +136,7 @@ type serve struct {
 func (s *serve) Run(ctx context.Context, p *Program) error {
 	err := p.Serve(ctx, s.Config)
 	if errors.Is(err, fs.ErrNotExist) && isMissing(s.Config) {
-		return fmt.Errorf("%w\nTo run a node, specify its configuration with --config FILE. For the other commands, run "+
+		return errorf("%w\nTo run a node, specify its configuration with --config FILE. For the other commands, run "+
 			"gateway help. / 运行节点请用 --config 指定配置文件，其他命令见 gateway help。", err)
 	}
 	return err
@@ -146,6 +145,7 @@ func (s *serve) Run(ctx context.Context, p *Program) error {
 func (p *Program) describe(ctx context.Context) usage.Program {
 	return usage.Program{
 		Name: "gateway", Description: description, Examples: examples, Stdout: p.Stdout, Stderr: p.Stderr,
+		Translations: helpTranslations + messageTranslations, LookupEnv: p.LookupEnv,
 		Options: []kong.Option{
 			kong.ExplicitGroups(groups),
 			kong.Vars{"reasons": reasonNames()},
@@ -158,7 +158,7 @@ func (p *Program) describe(ctx context.Context) usage.Program {
 func (p *Program) Run(ctx context.Context, args []string) error {
 	own := *p // the caller may run several commands with p at once
 	program := own.describe(ctx)
-	own.out, own.err = program.NewTranslator(args, p.Stdout), program.NewTranslator(args, p.Stderr)
+	own.out, own.err = voice{program.NewTranslator(args, p.Stdout)}, voice{program.NewTranslator(args, p.Stderr)}
 	parsed, run, err := program.Parse(&commandLine{}, args)
 	if err != nil {
 		return usageErrorf("%w", err)
@@ -167,8 +167,8 @@ func (p *Program) Run(ctx context.Context, args []string) error {
 		return nil
 	}
 	own.command = parsed.Selected().Path()
-	if err = own.fillConnection(parsed); err != nil {
-		return err
+	if err = own.fillConnection(parsed); err == nil {
+		err = parsed.Run()
 	}
-	return parsed.Run()
+	return own.translateError(err)
 }

@@ -10,10 +10,12 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/core"
 	"gongji/gateway/corecheck"
@@ -46,7 +48,7 @@ func (k *coreCheck) Run(ctx context.Context, p *Program) error {
 	}
 	people, err := corecheck.ReadPeople(k.People)
 	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%w\n  Create a template with gateway core check --example > %s / 生成测试人员文件的样例", err, k.People)
+		return errorf("%w\n  Create a template with gateway core check --example > %s / 生成测试人员文件的样例", err, k.People)
 	}
 	if err != nil {
 		return err
@@ -58,14 +60,14 @@ func (k *coreCheck) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	for _, need := range people.Needs() { // what the core system must have, before the first call
-		_, _ = fmt.Fprintf(p.Stderr, "- %s\n  %s\n", need.ZH, need.EN)
+		p.warn("- %s\n", strings.Join(p.err.sayLines(need.ZH, need.EN), "\n  "))
 	}
-	_, _ = fmt.Fprintf(p.Stderr, "其中一项需等待 %s / one check waits for %s\n", k.Delay, k.Delay)
+	p.warn("其中一项需等待 %s / one check waits for %s\n", k.Delay, k.Delay)
 	report, err := corecheck.Run(ctx, system, corecheck.Options{
 		People: people, Core: c.Adapter.Kind, Clock: p.now, Delay: k.Delay, Attempts: checkAttempts, Pause: checkPause,
 		Progress: func(number, of int, promise corecheck.Text, v corecheck.Verdict) {
 			if v != "" {
-				_, _ = fmt.Fprintf(p.Stderr, "%2d/%d %-12s %s / %s\n", number, of, v, promise.ZH, promise.EN)
+				p.warn("%2d/%d %-12s %s\n", number, of, v, p.err.sayBoth(admin.Words{ZH: promise.ZH, EN: promise.EN}))
 			}
 		},
 	})
@@ -88,16 +90,17 @@ func (k *coreCheck) writeReport(p *Program, report corecheck.Report) error {
 		}
 	}
 	for _, broken := range report.Of(corecheck.Broken) {
-		said := fmt.Sprintf("✗ %s: %s / %s\n", broken.ID, broken.Text.ZH, broken.Text.EN)
+		said := fmt.Sprintf("✗ %s: %s\n", broken.ID, p.out.sayBoth(admin.Words{ZH: broken.Text.ZH, EN: broken.Text.EN}))
 		if broken.Seen != nil {
-			said += fmt.Sprintf("  %s / %s\n", broken.Seen.ZH, broken.Seen.EN)
+			said += fmt.Sprintf("  %s\n", p.out.sayBoth(admin.Words{ZH: broken.Seen.ZH, EN: broken.Seen.EN}))
 		}
 		if err := p.print("%s", said); err != nil {
 			return err
 		}
 	}
 	outcome := report.Outcome()
-	if err := p.print("%s\n%s\n%s.html, %s.json\n", outcome.ZH, outcome.EN, k.Out, k.Out); err != nil {
+	lines := strings.Join(p.out.sayLines(outcome.ZH, outcome.EN), "\n")
+	if err := p.print("%s\n%s.html, %s.json\n", lines, k.Out, k.Out); err != nil {
 		return err
 	}
 	if report.Result == corecheck.Fails || report.Result == corecheck.NotAdmissible {

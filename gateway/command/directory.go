@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -95,7 +94,7 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 func (p *Program) printLines(lines []root.Line) error {
 	var err error
 	for _, l := range lines {
-		err = errors.Join(err, p.print("%s\n", l))
+		err = errors.Join(err, p.print("%s\n", p.out.sayPair(l.EN, l.ZH)))
 	}
 	return err
 }
@@ -105,7 +104,7 @@ func (f *draftFile) readDraft(p *Program) (federation.DirectoryData, error) {
 		return d, err
 	}
 	if f.Previous == "" {
-		return federation.DirectoryData{}, fmt.Errorf(
+		return federation.DirectoryData{}, errorf(
 			"%s does not exist: run gateway directory init, or specify the current directory with --previous", f.Draft)
 	}
 	d, err := readDirectory(f.Previous)
@@ -150,7 +149,7 @@ func parseFile[T any](path string, limit int64, parse func([]byte) (T, error)) (
 		return out, err
 	}
 	if out, err = parse(text); err != nil {
-		err = fmt.Errorf("%s: %w", path, err)
+		err = errorf("%s: %w", path, err)
 	}
 	return out, err
 }
@@ -163,7 +162,7 @@ type dirInit struct {
 // Run writes the first draft.
 func (c *dirInit) Run(p *Program) error {
 	if _, err := os.Stat(c.Draft); err == nil {
-		return fmt.Errorf("%s already exists: continue with that draft, or remove it", c.Draft)
+		return errorf("%s already exists: continue with that draft, or remove it", c.Draft)
 	}
 	expires, err := p.daysFromNow(c.Days, 10*yearDays)
 	if err != nil {
@@ -482,7 +481,7 @@ func readDER(path string) ([]byte, error) {
 		return block.Bytes, nil
 	}
 	if len(text) == 0 || text[0] != 0x30 {
-		return nil, fmt.Errorf("%s is neither PEM nor DER", path)
+		return nil, errorf("%s is neither PEM nor DER", path)
 	}
 	return text, nil
 }

@@ -4,7 +4,6 @@ package command
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"time"
 
@@ -23,11 +22,11 @@ func (p *Program) checkCertificates(file string, d *federation.Directory, before
 	}
 	problems := trusted.CheckDirectory(emm.New(), d.Data(), previous, p.now())
 	for _, x := range problems {
-		kind := "certificate / 证书"
+		kind := p.err.Text("certificate / 证书")
 		if x.Warning {
-			kind = "warning / 提示"
+			kind = p.err.Text("warning / 提示")
 		}
-		_, _ = fmt.Fprintf(p.Stderr, "%s: %s: %s\n", file, kind, x)
+		p.warn("%s: %s: %s\n", file, kind, x)
 	}
 	if trusted.Refused(problems) != nil {
 		return refuseWith("the directory has invalid certificates: fix the problems above",
@@ -73,7 +72,7 @@ func limitKeyValidity(d *federation.DirectoryData, region federation.Region, id 
 				continue
 			}
 			if !bytes.Equal(k.Public, c.Public) {
-				return fmt.Errorf("the certificate is not for key %s", id)
+				return errorf("the certificate is not for key %s", id)
 			}
 			k.NotBefore = slices.MaxFunc([]time.Time{k.NotBefore, c.NotBefore}, time.Time.Compare)
 			k.NotAfter = slices.MinFunc([]time.Time{k.NotAfter, c.NotAfter}, time.Time.Compare)

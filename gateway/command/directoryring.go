@@ -6,7 +6,6 @@ package command
 import (
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"gongji/crypto"
@@ -59,12 +58,12 @@ func (c *dirOffer) Run(p *Program) error {
 		return err
 	}
 	if len(m.Keys) == 0 {
-		return fmt.Errorf("the key folder %s has no signing key and no encryption key", c.Keys)
+		return errorf("the key folder %s has no signing key and no encryption key", c.Keys)
 	}
 	if len(m.Keys) > 2 { // more than one of each use: keys are being replaced
-		_, _ = fmt.Fprintln(p.Stderr, "warning: this command does not check that every node has the keys. For a running "+
-			"region, use gateway keys cluster offer / "+
-			"提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keys cluster offer")
+		p.warn("warning: this command does not check that every node has the keys. For a running " +
+			"region, use gateway keys cluster offer / " +
+			"提示：此命令不检查各节点是否持有密钥，运行中的统筹区请使用 gateway keys cluster offer\n")
 	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -50,7 +49,7 @@ func parseRoots(text []byte) (federation.Roots, error) {
 		return federation.Roots{}, err
 	}
 	if float64(int(file.Threshold)) != file.Threshold {
-		return federation.Roots{}, errors.New("threshold must be a whole number / threshold 必须是整数")
+		return federation.Roots{}, errorf("threshold must be a whole number / threshold 必须是整数")
 	}
 	return config.Directory{Threshold: int(file.Threshold), Roots: file.Roots}.TrustedRoots()
 }
@@ -78,7 +77,7 @@ func (c *dirSign) Run(p *Program) error {
 	s := checker{emm.New()}
 	d, err := federation.LoadDirectory(s.Hash, envelope)
 	if err != nil {
-		return fmt.Errorf("%s: %w", c.File, err)
+		return errorf("%s: %w", c.File, err)
 	}
 	before, err := c.checkPrevious(s, roots, d, p.now())
 	if err != nil {
@@ -95,27 +94,27 @@ func (c *dirSign) Run(p *Program) error {
 		return err
 	}
 	if !slices.ContainsFunc(roots.Keys, func(k federation.RootKey) bool { return k.ID == id }) {
-		return fmt.Errorf("key %s is not a root key in %s, so nothing was written", id, c.Roots)
+		return errorf("key %s is not a root key in %s, so nothing was written", id, c.Roots)
 	}
 	good, err := federation.DirectorySigners(s, roots, signed)
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(good, id) {
-		return fmt.Errorf("key %s differs from the key with that ID in %s, so nothing was written", id, c.Roots)
+		return errorf("key %s differs from the key with that ID in %s, so nothing was written", id, c.Roots)
 	}
 	if err = replaceFile(c.Out, signed, publicMode); err != nil {
 		return err
 	}
 	return p.print("%s: signed by %s: %d of %d signatures, %s\n", c.Out, strings.Join(good, ", "), len(good),
-		roots.Threshold, signaturesLeft(len(good), roots.Threshold))
+		roots.Threshold, p.out.signaturesLeft(len(good), roots.Threshold))
 }
 
-func signaturesLeft(good, threshold int) string {
+func (v voice) signaturesLeft(good, threshold int) string {
 	if good >= threshold {
-		return "ready to publish / 签名已足，可以发布"
+		return v.Text("ready to publish / 签名已足，可以发布")
 	}
-	return fmt.Sprintf("%d more must sign / 尚缺 %d 个签名", threshold-good, threshold-good)
+	return v.Sprintf("%d more must sign / 尚缺 %d 个签名", threshold-good, threshold-good)
 }
 
 // readEnvelope returns the file if it is in signed form, or else the draft in that form, without signatures.
@@ -129,7 +128,7 @@ func (c *dirSign) readEnvelope() ([]byte, error) {
 	}
 	d, err := root.Decode(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s is neither a signed directory nor a draft: %w", c.File, err)
+		return nil, errorf("%s is neither a signed directory nor a draft: %w", c.File, err)
 	}
 	envelope, err := federation.SignDirectory(d)
 	if err == nil {
@@ -139,7 +138,7 @@ func (c *dirSign) readEnvelope() ([]byte, error) {
 		return nil, refuseWith("%s is larger than %d KiB when signed: run gateway directory prune-keys and prune-pairs",
 			"%s 签名后超过 %d KiB：请执行 gateway directory prune-keys 和 prune-pairs", c.File, federation.DirectoryMax>>10)
 	}
-	return nil, fmt.Errorf("%s: the draft is inconsistent: %w", c.File, err)
+	return nil, errorf("%s: the draft is inconsistent: %w", c.File, err)
 }
 
 // checkPrevious checks that the directory can be published once it is signed, and returns the previous version.
@@ -147,11 +146,11 @@ func (c *dirSign) checkPrevious(
 	s checker, roots federation.Roots, d *federation.Directory, now time.Time,
 ) (federation.DirectoryData, error) {
 	if d.Expired(now) {
-		return federation.DirectoryData{}, fmt.Errorf("%s has expired: run gateway directory renew", c.File)
+		return federation.DirectoryData{}, errorf("%s has expired: run gateway directory renew", c.File)
 	}
 	if c.Previous == "" {
 		if d.Version() > 1 {
-			return federation.DirectoryData{}, errors.New("version 2 and later need the current directory: specify it with " +
+			return federation.DirectoryData{}, errorf("version 2 and later need the current directory: specify it with " +
 				"--previous")
 		}
 		return federation.DirectoryData{}, nil
@@ -167,16 +166,16 @@ func (c *dirSign) checkPrevious(
 func checkNextVersion(d, previous *federation.Directory) error {
 	if previous == nil {
 		if d.Version() != 1 {
-			return fmt.Errorf("version %d cannot be published before version %d", d.Version(), d.Version()-1)
+			return errorf("version %d cannot be published before version %d", d.Version(), d.Version()-1)
 		}
 		return nil
 	}
 	if d.Version() != previous.Version()+1 {
-		return fmt.Errorf("version %d cannot follow version %d: create a new draft from the current directory",
+		return errorf("version %d cannot follow version %d: create a new draft from the current directory",
 			d.Version(), previous.Version())
 	}
 	if err := d.Follows(previous); err != nil {
-		return fmt.Errorf("the draft is based on a different version %d: create a new draft from the current directory: %w",
+		return errorf("the draft is based on a different version %d: create a new draft from the current directory: %w",
 			previous.Version(), err)
 	}
 	return nil
@@ -189,7 +188,7 @@ func (c *dirSign) signWith(s checker, envelope []byte) ([]byte, string, error) {
 		var err error
 		if id == "" {
 			if id, err = ring.Current(crypto.UseSign); err != nil {
-				return fmt.Errorf("the key folder has no signing key (create one with gateway directory root-key): %w", err)
+				return errorf("the key folder has no signing key (create one with gateway directory root-key): %w", err)
 			}
 		}
 		signed, err = federation.CountersignDirectory(s.Hash, envelope, func(message []byte) (string, []byte, error) {
@@ -217,7 +216,7 @@ func (c *dirShow) Run(p *Program) error {
 	if d, failed := federation.LoadDirectory(emm.New().Sum, text); failed == nil {
 		data = d.Data()
 	} else if data, err = root.Decode(text); err != nil {
-		return fmt.Errorf("%s is neither a signed directory nor a draft: %w", c.File, err)
+		return errorf("%s is neither a signed directory nor a draft: %w", c.File, err)
 	}
 	if c.wantsJSON() {
 		all, failed := root.Encode(data)
@@ -258,7 +257,7 @@ func (c *dirVerify) Run(p *Program) error {
 	d, err := federation.ParseDirectory(s, roots, signed, previous, p.now())
 	if err != nil {
 		good, _ := federation.DirectorySigners(s, roots, signed) // none where the form is bad
-		_, _ = fmt.Fprintf(p.Stderr, "%s: rejected / 不予采用: %v. Valid signatures / 有效签名: %d of %d\n",
+		p.warn("%s: rejected / 不予采用: %v. Valid signatures / 有效签名: %d of %d\n",
 			c.File, err, len(good), roots.Threshold)
 		return refuseWith("regions would reject this directory: see the reason above", "各统筹区不会接受该目录：原因见上")
 	}
@@ -298,7 +297,7 @@ func (c *dirPublish) Run(ctx context.Context, p *Program) error {
 	s := checker{emm.New()}
 	d, err := federation.ParseDirectory(s, roots, signed, nil, p.now())
 	if err != nil {
-		return fmt.Errorf("failed to publish %s: %w", c.File, err)
+		return errorf("failed to publish %s: %w", c.File, err)
 	}
 	var board federation.Board
 	if len(c.Brokers) > 0 {
@@ -315,7 +314,7 @@ func (c *dirPublish) Run(ctx context.Context, p *Program) error {
 	}
 	if previous == nil || previous.Digest() != d.Digest() {
 		if err = checkNextVersion(d, previous); err != nil {
-			return fmt.Errorf("failed to publish %s: %w", c.File, err)
+			return errorf("failed to publish %s: %w", c.File, err)
 		}
 	}
 	return c.publishTo(ctx, p, board, d)
@@ -371,7 +370,7 @@ func (c *dirPublish) findPrevious(
 		take(o)
 	}
 	if newest != nil && newest.Version() == d.Version() && newest.Digest() != d.Digest() {
-		return nil, fmt.Errorf("a different version %d is already published: create a new draft from it", d.Version())
+		return nil, errorf("a different version %d is already published: create a new draft from it", d.Version())
 	}
 	return newest, nil
 }

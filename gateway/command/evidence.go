@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -23,9 +22,9 @@ import (
 var (
 	// ErrDoubtful: everything verifies, but a key that signed was revoked afterwards, or an archive was missing when the
 	// bundle was made.
-	ErrDoubtful = errors.New("the evidence is valid, but a signing key was revoked later or an archive was missing")
+	ErrDoubtful = errorf("the evidence is valid, but a signing key was revoked later or an archive was missing")
 	// ErrUnjudged: nothing is known to be wrong, but none of the given directories has the key of a signature.
-	ErrUnjudged = errors.New("cannot verify the evidence with these directories: pass every directory version with " +
+	ErrUnjudged = errorf("cannot verify the evidence with these directories: pass every directory version with " +
 		"--directory")
 )
 
@@ -66,7 +65,7 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 			d, err = federation.ReadDirectory(s, roots, data, nil)
 		}
 		if err != nil {
-			return nil, statusError{refused, fmt.Errorf("cannot use the directory %s: %w", path, err)}
+			return nil, statusError{refused, errorf("cannot use the directory %s: %w", path, err)}
 		}
 		list = append(list, d)
 	}
@@ -100,7 +99,7 @@ func (f *evidenceFlags) trustedDirectories() (*evidence.Directories, error) {
 	}
 	dirs, err := evidence.NewDirectories(list...)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnjudged, err)
+		return nil, errorf("%w: %w", ErrUnjudged, err)
 	}
 	return dirs, nil
 }
@@ -119,9 +118,9 @@ func (f *evidenceFlags) printResult(p *Program, r evidenceResult) error {
 	verdict, what, result := "good", "", error(nil)
 	switch {
 	case errors.Is(r.wrong, evidence.ErrDirectories), errors.Is(r.wrong, ErrUnjudged):
-		verdict, what, result = "unjudged", "无法判定 / inconclusive", ErrUnjudged
+		verdict, what, result = "unjudged", p.err.Text("无法判定 / inconclusive"), ErrUnjudged
 	case r.wrong != nil:
-		verdict, what = "bad", "不成立 / invalid"
+		verdict, what = "bad", p.err.Text("不成立 / invalid")
 		result = refuseWith("the evidence failed verification: do not rely on it", "证据校验未通过：不可采信")
 	case len(r.doubts) > 0:
 		verdict, result = "doubtful", ErrDoubtful
@@ -130,7 +129,7 @@ func (f *evidenceFlags) printResult(p *Program, r evidenceResult) error {
 		if r.wrong == nil {
 			return errors.Join(r.report(), result)
 		}
-		_, _ = fmt.Fprintf(p.Stderr, "%s: %s: %v\n", r.path, what, r.wrong)
+		p.warn("%s: %s: %v\n", r.path, what, r.wrong)
 		return result
 	}
 	document := map[string]any{}
@@ -224,17 +223,19 @@ func (e *verifyBundle) newVerifier() (*evidence.Verifier, error) {
 }
 
 func (e *verifyBundle) printReport(p *Program, r *evidence.Report) error {
-	err := p.print("%s: ok: %s, prepared by %s at %s: %d signed messages, %d receipts, %d platform requests\n", e.File,
+	// These lines ignore --lang, as in the releases in which it selected only the explanations.
+	head := p.redirectOutput(p.Stdout)
+	err := head.print("%s: ok: %s, prepared by %s at %s: %d signed messages, %d receipts, %d platform requests\n", e.File,
 		r.Subject, r.Region, r.Prepared.Format(time.RFC3339), r.Proofs, r.Receipts, r.Requests)
 	for _, l := range r.Lines {
 		err = errors.Join(err, e.printLine(p, "", l))
 	}
 	if e.Person != "" {
-		err = errors.Join(err, p.print("person / 人员: %d of %d messages are about this person / %d 条报文中 %d 条与该人员相符\n",
+		err = errors.Join(err, head.print("person / 人员: %d of %d messages are about this person / %d 条报文中 %d 条与该人员相符\n",
 			r.Persons, r.PersonsAll, r.PersonsAll, r.Persons))
 	}
 	if len(e.Body) > 0 {
-		err = errors.Join(err, p.print("body / 请求体: %d of %d requests match the given bodies / %d 个请求中 %d 个与所出示者相符\n",
+		err = errors.Join(err, head.print("body / 请求体: %d of %d requests match the given bodies / %d 个请求中 %d 个与所出示者相符\n",
 			r.Bodies, r.Requests, r.Requests, r.Bodies))
 	}
 	for _, l := range r.Doubts {

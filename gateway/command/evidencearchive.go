@@ -4,9 +4,9 @@ package command
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/audit/archive"
@@ -72,9 +72,9 @@ func (a *verifyArchive) Run(p *Program) error {
 }
 
 func (a *verifyArchive) printReport(p *Program, r *archive.EvidenceReport, signatures bool) error {
-	what := fmt.Sprintf("digests, %d signatures and %d platform requests", r.Signatures, r.Requests)
+	what := p.out.Sprintf("digests, %d signatures and %d platform requests", r.Signatures, r.Requests)
 	if !signatures {
-		what = fmt.Sprintf("digests and %d platform requests, but no region signatures (pass --directory and --root to "+
+		what = p.out.Sprintf("digests and %d platform requests, but no region signatures (pass --directory and --root to "+
 			"check them)",
 			r.Requests)
 	}
@@ -83,9 +83,10 @@ func (a *verifyArchive) printReport(p *Program, r *archive.EvidenceReport, signa
 
 func (a *verifyArchive) printPaymentsReport(p *Program, r *archive.EvidenceReport, signatures bool) error {
 	if !signatures {
-		return a.printSummary(p, r, "digests of payments, but no signatures (pass --directory and --root to check them)")
+		return a.printSummary(p, r,
+			p.out.Text("digests of payments, but no signatures (pass --directory and --root to check them)"))
 	}
-	return a.printSummary(p, r, fmt.Sprintf("digests of payments and %d signatures", r.Signatures))
+	return a.printSummary(p, r, p.out.Sprintf("digests of payments and %d signatures", r.Signatures))
 }
 
 func (a *verifyArchive) printSummary(p *Program, r *archive.EvidenceReport, what string) error {
@@ -102,7 +103,7 @@ func (a *verifyArchive) printSummary(p *Program, r *archive.EvidenceReport, what
 		err = errors.Join(err, p.print("not part of the archive / 不属于档案: %s\n", name))
 	}
 	for _, l := range r.Doubts {
-		err = errors.Join(err, p.print("! %s\n! %s\n", l.ZH, l.EN))
+		err = errors.Join(err, p.print("! %s\n", strings.Join(p.out.sayLines(l.ZH, l.EN), "\n! ")))
 	}
 	return err
 }

@@ -59,10 +59,10 @@ func chooseHint(command string, c code.Code) string {
 	return hint
 }
 
-// adviseScheme returns a line of advice if the address of the admin API has no scheme.
-func (r remote) adviseScheme() string {
+// adviseScheme adds a line of advice to err if the address of the admin API has no scheme.
+func (r remote) adviseScheme(err error) error {
 	if strings.Contains(r.Admin, "://") {
-		return ""
+		return err
 	}
-	return "\nBegin the --admin address with http:// or https://. / --admin 地址须以 http:// 或 https:// 开头。"
+	return errorf("%w\nBegin the --admin address with http:// or https://. / --admin 地址须以 http:// 或 https:// 开头。", err)
 }

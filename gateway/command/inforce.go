@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -54,7 +53,7 @@ func (p *Program) findDirectory(ctx context.Context, conf config.Config) directo
 			s.inForce = d
 			break
 		}
-		s.rejected = errors.Join(s.rejected, fmt.Errorf("version %d: %w", d.Version(), err))
+		s.rejected = errors.Join(s.rejected, errorf("version %d: %w", d.Version(), err))
 	}
 	return s
 }

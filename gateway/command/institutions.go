@@ -55,22 +55,22 @@ func (i *institutionsImport) Run(ctx context.Context, p *Program) error {
 	if i.DryRun {
 		return p.print("all rows are valid, and nothing was imported (dry run) / 全部正确，未导入\n")
 	}
-	path, result := institutionsPath, "the import is complete / 导入完成"
+	path, result := institutionsPath, p.out.Text("the import is complete / 导入完成")
 	if i.Compare {
-		path, result = path+"/check", "nothing was changed (--compare) / 仅比对，未做更改"
+		path, result = path+"/check", p.out.Text("nothing was changed (--compare) / 仅比对，未做更改")
 	}
 	answer, err := i.retryPost(ctx, p, path, request)
 	if errors.Is(err, errRejected) {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("the import did not finish, and it is safe to repeat it / 导入未完成，可以重新提交: %w", err)
+		return errorf("the import did not finish, and it is safe to repeat it / 导入未完成，可以重新提交: %w", err)
 	}
 	var changes admin.InstitutionChanges
 	if err = json.Unmarshal(answer, &changes); err != nil {
-		return fmt.Errorf("failed to read the node's response: %w", err)
+		return errorf("failed to read the node's response: %w", err)
 	}
-	return p.print("%s%s\n", describeChanges(&changes), result)
+	return p.print("%s%s\n", p.out.describeChanges(&changes), result)
 }
 
 // readFile prints how the file was read and what it contains.
@@ -106,30 +106,30 @@ func (i *institutionsImport) readFile(p *Program) (admin.InstitutionImport, erro
 // printInstitutionSummary shows the first entries as they were understood, so that the user notices a misread column.
 func (p *Program) printInstitutionSummary(in *admin.InstitutionImport) error {
 	const shown = 5
-	text := fmt.Sprintf("to add or update / 新增或变更: %d\nto remove / 删除: %d\n", len(in.Put), len(in.Remove))
+	text := p.out.Sprintf("to add or update / 新增或变更: %d\nto remove / 删除: %d\n", len(in.Put), len(in.Remove))
 	if len(in.Put) > 0 {
-		text += "first rows / 前几行:\n" + formatInstitutions(in.Put[:min(len(in.Put), shown)])
+		text += p.out.Text("first rows / 前几行:\n") + p.out.formatInstitutions(in.Put[:min(len(in.Put), shown)])
 	}
 	return p.print("%s", text)
 }
 
-func describeChanges(c *admin.InstitutionChanges) string {
+func (v voice) describeChanges(c *admin.InstitutionChanges) string {
 	const shown = 20
-	text := fmt.Sprintf("added / 新增: %d\nchanged / 变更: %d\nunchanged / 未变: %d\nremoved / 删除: %d\n"+
+	text := v.Sprintf("added / 新增: %d\nchanged / 变更: %d\nunchanged / 未变: %d\nremoved / 删除: %d\n"+
 		"institutions in the table / 表内机构数: %d\n", c.Added, c.Changed, c.Unchanged, c.Removed, c.Total)
 	note := func(codes []string, what string) {
 		if len(codes) > 0 {
 			text += fmt.Sprintf("%s: %d (%s)\n", what, len(codes), strings.Join(codes[:min(len(codes), shown)], ", "))
 		}
 	}
-	note(c.Absent, "codes to remove that the table does not have / 表中没有的待删代码")
-	note(c.StillInRules, "WARNING: the rules still designate these institutions, so remove them there too / "+
-		"注意：规则中仍列有这些机构，请同时从规则中删除")
+	note(c.Absent, v.Text("codes to remove that the table does not have / 表中没有的待删代码"))
+	note(c.StillInRules, v.Text("WARNING: the rules still designate these institutions, so remove them there too / "+
+		"注意：规则中仍列有这些机构，请同时从规则中删除"))
 	return text
 }
 
-func formatInstitutions(list []admin.Institution) string {
-	rows := [][]string{{"CODE", "KIND", "FROM", "UNTIL", "NAME", "PURPOSES"}}
+func (v voice) formatInstitutions(list []admin.Institution) string {
+	rows := [][]string{v.headings("CODE", "KIND", "FROM", "UNTIL", "NAME", "PURPOSES")}
 	for _, x := range list {
 		rows = append(rows, []string{
 			x.Code, x.Kind, cmp.Or(x.ValidFrom, "-"), cmp.Or(x.ValidUntil, "-"), x.Name, strings.Join(x.Purposes, ","),
@@ -157,9 +157,9 @@ func (l *institutionsList) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	text := formatInstitutions(page.Institutions)
+	text := p.out.formatInstitutions(page.Institutions)
 	if page.Next != "" {
-		text += "for the next page, add / 下一页请加 --after " + page.Next + "\n"
+		text += p.out.Text("for the next page, add / 下一页请加 --after ") + page.Next + "\n"
 	}
 	return p.print("%s%[2]d in the table, and %[3]d in the rules (not listed here) / 表内%[2]d家，规则中%[3]d家（此处不列出）\n",
 		text, page.Total, page.InRules)
@@ -181,9 +181,10 @@ func (s *institutionsShow) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	validity := "valid today / 今日有效"
+	validity := p.out.Text("valid today / 今日有效")
 	if !e.ValidToday {
-		validity = "NOT valid today / 今日无效"
+		validity = p.out.Text("NOT valid today / 今日无效")
 	}
-	return p.print("%ssource / 来源: %s\n%s\n", formatInstitutions([]admin.Institution{e.Institution}), e.Source, validity)
+	return p.print("%ssource / 来源: %s\n%s\n", p.out.formatInstitutions([]admin.Institution{e.Institution}), e.Source,
+		validity)
 }

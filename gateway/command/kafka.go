@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,7 +58,8 @@ func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile strin
 }
 
 func (p *Program) printScript(script string) error {
-	return p.print("# ADMIN: %s\n%s", "a client settings file for a Kafka administrator / 有权限的管理员用户的客户端配置文件", script)
+	return p.print("# ADMIN: %s\n%s", p.out.Text("a client settings file for a Kafka administrator / 有权限的管理员用户的客户端配置文件"),
+		script)
 }
 
 // createNeeds creates topics and ACLs, and closes the bus.
@@ -139,7 +139,7 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	if found.topicErr != nil {
-		_, _ = fmt.Fprintf(p.Stderr, "%s cannot be read, and a newer directory may need more topics: run this command "+
+		p.warn("%s cannot be read, and a newer directory may need more topics: run this command "+
 			"again when the topic is readable / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n",
 			federation.DirectoryTopic, found.topicErr)
 	}
@@ -174,8 +174,8 @@ func (p *Program) printLeftovers(ctx context.Context, conf config.Config) error 
 		return err
 	}
 	if len(leftovers.Obsolete) > 0 && p.now().Sub(found.inForce.Issued()) < changeoverWait {
-		_, _ = fmt.Fprintln(p.Stderr, "warning: the directory is less than a day old. Delete a pair's topics only after "+
-			"it has used inboxes for one day / 警告：目录签发不满一天。地区对使用收件箱满一天后，方可删除其专用主题")
+		p.warn("warning: the directory is less than a day old. Delete a pair's topics only after " +
+			"it has used inboxes for one day / 警告：目录签发不满一天。地区对使用收件箱满一天后，方可删除其专用主题\n")
 	}
 	return p.printScript(leftovers.Script(conf.Kafka.Brokers))
 }
@@ -238,7 +238,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	failed := false
 	for _, t := range troubles {
 		failed = failed || !t.IsAboutPeers(federation.Region(conf.Region))
-		_, _ = fmt.Fprintf(p.Stderr, "%s: %v\n", t.Kind, t)
+		p.warn("%s: %v\n", t.Kind, t)
 	}
 	if failed {
 		return refuseWith("the Kafka check failed: fix the problems above (docs/kafka.md)",
@@ -334,11 +334,11 @@ func principalOf(k config.Kafka) (string, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return "", fmt.Errorf("%s contains no PEM certificate", k.TLS.CertFile)
+		return "", errorf("%s contains no PEM certificate", k.TLS.CertFile)
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", k.TLS.CertFile, err)
+		return "", errorf("%s: %w", k.TLS.CertFile, err)
 	}
 	return "User:" + cert.Subject.ToRDNSequence().String(), nil
 }

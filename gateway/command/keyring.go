@@ -45,9 +45,9 @@ func (l *keyringList) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	for _, k := range all.Keys {
-		needed := "may be destroyed"
+		needed := p.out.Text("may be destroyed")
 		if k.NeededFor != "" {
-			needed = "needed: " + k.NeededFor + neededNotes[k.NeededFor]
+			needed = p.out.Text("needed: ") + k.NeededFor + p.out.Text(neededNotes[k.NeededFor])
 		}
 		err = errors.Join(err, p.print("%q %s %s\n", k.ID, k.Use, needed))
 	}
@@ -74,9 +74,9 @@ func (l *keyringNodes) Run(ctx context.Context, p *Program) error {
 				continue
 			}
 			printed = append(printed, k.ID)
-			where := "on all nodes"
+			where := p.out.Text("on all nodes")
 			if nodes := listNodesWithout(all, k.ID, k.Public); nodes != "" {
-				where = "missing or unconfirmed on " + nodes
+				where = p.out.Text("missing or unconfirmed on ") + nodes
 			}
 			err = errors.Join(err, p.print("%q %s\n", k.ID, where))
 		}
@@ -130,9 +130,9 @@ func (d *keyringDestructions) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	for _, k := range all.Destroyed {
-		state := "destroyed everywhere"
+		state := p.out.Text("destroyed everywhere")
 		if len(k.Waiting) > 0 {
-			state = "waiting for " + strings.Join(k.Waiting, " ")
+			state = p.out.Text("waiting for ") + strings.Join(k.Waiting, " ")
 		}
 		err = errors.Join(err, p.print("%q %s ordered %s by %q and %q, %q: %s\n",
 			k.ID, k.Use, k.Ordered.Format(time.RFC3339Nano), k.By, k.Second, k.Reason, state))

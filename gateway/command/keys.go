@@ -5,7 +5,6 @@ package command
 import (
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/user"
@@ -81,6 +80,7 @@ func (p *Program) readSecret(path, label string, fresh bool) ([]byte, error) {
 	if path != "" {
 		return keyfile.ReadPassphrase(path)
 	}
+	label = p.err.Text(label)
 	if p.Secret == nil {
 		return nil, usageErrorf("there is no terminal for the prompt \"%s\": pass the secret in a file", label)
 	}
@@ -88,7 +88,7 @@ func (p *Program) readSecret(path, label string, fresh bool) ([]byte, error) {
 	if err != nil || !fresh {
 		return one, err
 	}
-	two, err := p.Secret(label + " (repeat): ")
+	two, err := p.Secret(label + p.err.Text(" (repeat): "))
 	defer clear(two)
 	if err == nil && string(one) != string(two) {
 		err = refusedErrorf("the two entries do not match: run the command again")
@@ -106,10 +106,10 @@ type keysFlags struct {
 func (f keysFlags) checkFolder() error {
 	info, err := os.Stat(f.Dir)
 	if err == nil && !info.IsDir() {
-		err = errors.New("not a folder")
+		err = errorf("not a folder")
 	}
 	if err != nil {
-		return fmt.Errorf("cannot use the key folder %s: %w (create one with gateway keys init)", f.Dir, err)
+		return errorf("cannot use the key folder %s: %w (create one with gateway keys init)", f.Dir, err)
 	}
 	return nil
 }
@@ -182,9 +182,9 @@ func (c *keysInit) Run(p *Program) error {
 
 func (p *Program) printKeys(all []keyfile.Info) error {
 	for _, i := range all {
-		state := "older"
+		state := p.out.Text("older")
 		if i.Current {
-			state = "current"
+			state = p.out.Text("current")
 		}
 		err := p.print("%-34s %-8s %s %-7s %s\n", i.ID, i.Use, i.Created.Format(time.RFC3339), state,
 			base64.StdEncoding.EncodeToString(i.Public))
@@ -266,7 +266,8 @@ func (p *Program) confirmID(id string) error {
 	if p.Ask == nil {
 		return usageErrorf("this command asks for confirmation: run it in a terminal")
 	}
-	typed, err := p.Ask("Data encrypted with key " + id + " will be lost permanently. Type the key ID to confirm: ")
+	typed, err := p.Ask(p.err.Sprintf("Data encrypted with key %s will be lost permanently. Type the key ID to confirm: ",
+		id))
 	if err != nil {
 		return err
 	}
@@ -294,7 +295,7 @@ func (c *keysVerify) Run(p *Program) error {
 	}
 	known := slices.ContainsFunc(report.Journal, func(e keyfile.Entry) bool { return e.Hash == c.Head })
 	if c.Head != "" && !known {
-		report.Problems = append(report.Problems, "the journal was rewritten: it has no line with digest "+c.Head)
+		report.Problems = append(report.Problems, p.err.Text("the journal was rewritten: it has no line with digest ")+c.Head)
 	}
 	for _, problem := range report.Problems {
 		if _, err = io.WriteString(p.Stderr, problem+"\n"); err != nil {

@@ -4,7 +4,6 @@ package command
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -49,7 +48,7 @@ func (c *keysBackup) Run(p *Program) error {
 			contents, err = keyfile.ReadBackup(emm.New(), kek, raw)
 		}
 		if err != nil {
-			return fmt.Errorf("%s was written, but it cannot be read back: %w", c.Out, err)
+			return errorf("%s was written, but it cannot be read back: %w", c.Out, err)
 		}
 		return p.print("%s: saved and verified %d keys and %d IDs of destroyed keys\n",
 			c.Out, len(contents.Keys), len(contents.Destroyed))
@@ -115,7 +114,7 @@ func (p *Program) printRestored(done keyfile.Restored) error {
 		{"WARNING: this key is present, but the backup records it as destroyed. Destroy it again.", done.Alive},
 	} {
 		for _, id := range part.ids {
-			err = errors.Join(err, p.print("%s: %s\n", id, part.said))
+			err = errors.Join(err, p.print("%s: %s\n", id, p.out.Text(part.said)))
 		}
 	}
 	return err

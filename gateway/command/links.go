@@ -34,7 +34,7 @@ func (l *linkPeer) changeLink(ctx context.Context, p *Program, what, done string
 	if err != nil {
 		return err // ErrWaits if a second person must approve
 	}
-	return p.print("%s: %s\n", l.Peer, done)
+	return p.print("%s: %s\n", l.Peer, p.out.Text(done))
 }
 
 type linkBegin struct{ linkPeer }
@@ -77,7 +77,7 @@ func (l *linkDifferences) Run(ctx context.Context, p *Program) error {
 	}
 	unknown := func(state, amount string) string {
 		if state == "" {
-			return "unknown"
+			return p.out.Text("unknown")
 		}
 		return state + " " + amount
 	}

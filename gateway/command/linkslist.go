@@ -40,12 +40,12 @@ func (l *linkList) Run(ctx context.Context, p *Program) error {
 		return p.encodeJSON(shown)
 	}
 	if slices.ContainsFunc(shown.Links, func(x admin.Link) bool { return !x.Reachable && !x.Heard.IsZero() }) {
-		_, _ = fmt.Fprintln(p.Stderr, "时间为北京时间（UTC+8）。 / Times are in Beijing time (UTC+8).")
+		p.warn("时间为北京时间（UTC+8）。 / Times are in Beijing time (UTC+8).\n")
 	}
 	if err = printLinks(p, shown, len(all.Links) > admin.FewPeersMax); err != nil {
 		return err
 	}
-	_, _ = fmt.Fprint(p.Stderr, summarizeLinks(all, len(shown.Links)))
+	_, _ = fmt.Fprint(p.Stderr, p.err.summarizeLinks(all, len(shown.Links)))
 	return nil
 }
 
@@ -69,33 +69,33 @@ func printLinks(p *Program, list admin.Links, grouped bool) error {
 	var problems, others []admin.Link
 	for _, x := range list.Links {
 		if grouped && hasProblem(&x, list.FromLeader) {
-			problems, headings[x.Region] = append(problems, x), "有问题的链路 / Links with problems"
+			problems, headings[x.Region] = append(problems, x), p.err.Text("有问题的链路 / Links with problems")
 		} else {
 			zh, en := province.Name(x.Region)
-			others, headings[x.Region] = append(others, x), zh+" / "+en
+			others, headings[x.Region] = append(others, x), p.err.sayBoth(admin.Words{ZH: zh, EN: en})
 		}
 	}
 	last := ""
 	for _, x := range slices.Concat(problems, others) {
 		if heading := headings[x.Region]; grouped && heading != last {
 			last = heading
-			_, _ = fmt.Fprintf(p.Stderr, "\n%s\n", heading)
+			p.warn("\n%s\n", heading)
 		}
-		if err := p.print("%s\n", formatLink(&x, list.FromLeader)); err != nil {
+		if err := p.print("%s\n", p.out.formatLink(&x, list.FromLeader)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func formatLink(l *admin.Link, fromLeader bool) string {
-	line := fmt.Sprintf("%s  %s  out epoch %d, %d waiting; in epoch %d, %d applied", l.Region,
-		describeLink(l, fromLeader), l.OutEpoch, l.Waiting, l.InEpoch, l.Applied)
+func (v voice) formatLink(l *admin.Link, fromLeader bool) string {
+	line := v.Sprintf("%s  %s  out epoch %d, %d waiting; in epoch %d, %d applied", l.Region,
+		v.describeLink(l, fromLeader), l.OutEpoch, l.Waiting, l.InEpoch, l.Applied)
 	if r := l.Recovery; r != nil {
-		line += fmt.Sprintf("; compared here %t, there %t; %d differences", r.Compared, r.PeerCompared, r.Differences)
+		line += v.Sprintf("; compared here %t, there %t; %d differences", r.Compared, r.PeerCompared, r.Differences)
 	}
 	if l.Route != "" {
-		line += "; route " + l.Route
+		line += v.Text("; route ") + l.Route
 	}
 	if l.Name != "" {
 		line += "; " + dropControls(l.Name)
@@ -105,30 +105,30 @@ func formatLink(l *admin.Link, fromLeader bool) string {
 
 // describeLink says "active" if payments with the peer may begin. A peer with an inbox sends no heartbeats, so it is
 // active until it fails to respond.
-func describeLink(l *admin.Link, fromLeader bool) string {
+func (v voice) describeLink(l *admin.Link, fromLeader bool) string {
 	var troubles []string
 	switch {
 	case l.Stopped != "":
-		troubles = append(troubles, "stopped: "+l.Stopped)
+		troubles = append(troubles, v.Text("stopped: ")+l.Stopped)
 	case l.Paused:
-		troubles = append(troubles, "已暂停 paused by operators")
+		troubles = append(troubles, v.Text("已暂停 paused by operators"))
 	case l.Closed:
-		troubles = append(troubles, "未开通 closed by directory or rules")
+		troubles = append(troubles, v.Text("未开通 closed by directory or rules"))
 	}
 	switch {
 	case l.Reachable && l.Route == admin.RouteInbox:
 	case l.Heard.IsZero() && fromLeader && !l.Reachable:
-		troubles = append(troubles, "无法连通 unreachable")
+		troubles = append(troubles, v.Text("无法连通 unreachable"))
 	case l.Heard.IsZero():
-		troubles = append(troubles, "是否连通未知 reachability unknown")
+		troubles = append(troubles, v.Text("是否连通未知 reachability unknown"))
 	case !l.Reachable:
-		troubles = append(troubles, "无法连通 unreachable since "+beijingTime(l.Heard))
+		troubles = append(troubles, v.Text("无法连通 unreachable since ")+beijingTime(l.Heard))
 	}
-	return cmp.Or(strings.Join(troubles, ", "), "active")
+	return cmp.Or(strings.Join(troubles, ", "), v.Text("active"))
 }
 
 // summarizeLinks counts all links, including those that are not shown. It is empty for a short, complete list.
-func summarizeLinks(all admin.Links, shown int) string {
+func (v voice) summarizeLinks(all admin.Links, shown int) string {
 	if shown == len(all.Links) && shown <= admin.FewPeersMax {
 		return ""
 	}
@@ -141,11 +141,11 @@ func summarizeLinks(all admin.Links, shown int) string {
 			inboxes++
 		}
 	}
-	text := fmt.Sprintf("\n共 %d 条链路，显示 %d 条。有问题 %d 条（--problems），经收件箱 %d 条，经专用主题 %d 条。\n"+
+	text := v.Sprintf("\n共 %d 条链路，显示 %d 条。有问题 %d 条（--problems），经收件箱 %d 条，经专用主题 %d 条。\n"+
 		"Links: %[1]d, shown: %[2]d, with problems (--problems): %[3]d, by inbox: %[4]d, by pair topics: %[5]d.\n",
 		len(all.Links), shown, problems, inboxes, len(all.Links)-inboxes)
 	if !all.FromLeader {
-		text += "主节点未响应，无法判断是否连通。 / The leader did not respond, so reachability is not known.\n"
+		text += v.Text("主节点未响应，无法判断是否连通。 / The leader did not respond, so reachability is not known.\n")
 	}
 	return text
 }

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"text/tabwriter"
+	"strconv"
 	"time"
 
 	"gongji/gateway/client/admin"
@@ -43,7 +43,7 @@ func (l *memberList) Run(ctx context.Context, p *Program) error {
 	if l.wantsJSON() {
 		var err error
 		if l.Wait {
-			err = l.awaitMembers(ctx, &Program{Stdout: p.Stderr, Stderr: p.Stderr, Now: p.Now})
+			err = l.awaitMembers(ctx, p.onStderr())
 		}
 		return errors.Join(err, l.copyAnswer(ctx, p, membersPath))
 	}
@@ -154,7 +154,7 @@ func (r remote) awaitMembers(ctx context.Context, p *Program) error {
 	for told := ""; ; leader.Pause(ctx, membersEvery) {
 		all, err := fetchAnswer[admin.Members](ctx, p, r, http.MethodGet, membersPath, nil)
 		if err != nil {
-			return fmt.Errorf("%w\nThe change continues automatically / 变更会自行继续: gateway members list --wait", err)
+			return errorf("%w\nThe change continues automatically / 变更会自行继续: gateway members list --wait", err)
 		}
 		switch c := all.Change; {
 		case c == nil || c.Result == access.MembersDone:
@@ -164,23 +164,23 @@ func (r remote) awaitMembers(ctx context.Context, p *Program) error {
 				refuseWith("the membership change did not complete", "成员变更未完成"))
 		case c.Why != told && c.Why != "":
 			told = c.Why
-			_, _ = fmt.Fprintf(p.Stderr, "%q / %q\n", c.Why, c.WhyZH)
+			p.warn("%s\n", p.err.sayPair(strconv.Quote(c.Why), strconv.Quote(c.WhyZH)))
 		}
 	}
 }
 
 func (p *Program) printMembers(all admin.Members) error {
-	w := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "ID\tSTATE\tVOTER\tPEER\tAPI\tADMIN")
+	rows := [][]string{p.out.headings("ID", "STATE", "VOTER", "PEER", "API", "ADMIN")}
 	for _, m := range all.Members {
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%t\t%s\t%s\t%s\n", m.ID, all.States[m.ID], m.Voter, m.Peer, cmp.Or(m.API, "-"),
-			cmp.Or(m.Admin, "-"))
+		rows = append(rows, []string{
+			m.ID, all.States[m.ID], strconv.FormatBool(m.Voter), m.Peer, cmp.Or(m.API, "-"), cmp.Or(m.Admin, "-"),
+		})
 	}
-	err := w.Flush()
+	err := p.print("%s", formatTable(rows))
 	if c := all.Change; c != nil {
-		err = errors.Join(err, p.print("change %d, %s: %s\n", c.Number, c.What, cmp.Or(c.Result, "in progress")))
+		err = errors.Join(err, p.print("change %d, %s: %s\n", c.Number, c.What, cmp.Or(c.Result, p.out.Text("in progress"))))
 		if c.Why != "" {
-			err = errors.Join(err, p.print("%q / %q\n", c.Why, c.WhyZH))
+			err = errors.Join(err, p.print("%s\n", p.out.sayPair(strconv.Quote(c.Why), strconv.Quote(c.WhyZH))))
 		}
 	}
 	for _, text := range all.Warnings {

@@ -80,7 +80,7 @@ func (a *noticeAddress) changeAddress(ctx context.Context, p *Program, what, don
 	if _, err := a.doJSON(ctx, p, http.MethodPost, "/admin/v1/notices/"+what, body); err != nil {
 		return err // ErrWaits if a second person must approve
 	}
-	return p.print("%s: %s for %q\n", a.URL, done, a.Platform)
+	return p.print("%s: %s for %q\n", a.URL, p.out.Text(done), a.Platform)
 }
 
 type noticeAllow struct{ noticeAddress }

@@ -203,7 +203,7 @@ func (c *officeSign) Run(p *Program) error {
 	case begun:
 		sign.File = sign.Out
 	case !isMissing(sign.Out):
-		_, _ = fmt.Fprintln(p.Stderr, "the draft has changed, so all key holders must sign again / 草稿已修改，须全部重新签名")
+		p.warn("the draft has changed, so all key holders must sign again / 草稿已修改，须全部重新签名\n")
 	}
 	var err error
 	if sign.ringFlags, err = c.unlockRing(p); err != nil {

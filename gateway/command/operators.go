@@ -165,5 +165,5 @@ type forceRelease struct {
 // Run proposes the release. The reason stands in the body too, where older nodes read it.
 func (f *forceRelease) Run(ctx context.Context, p *Program) error {
 	return f.postAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(f.Hold)+"/force-release", admin.Reason{Reason: f.Reason},
-		"已解冻 / released")
+		p.out.Text("已解冻 / released"))
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"gongji/gateway/client/admin"
+	"gongji/gateway/usage"
 )
 
 // outputFlag lets a command print for programs.
@@ -66,11 +66,11 @@ type remoteAct struct {
 
 // postAct makes a call, and says that it is done or waits for a second person.
 func (a *remoteAct) postAct(ctx context.Context, p *Program, path string, body any, done string) error {
-	forPeople := *p
+	forPeople := p
 	if a.wantsJSON() {
-		forPeople.Stdout = p.Stderr
+		forPeople = p.onStderr()
 	}
-	data, err := a.withReason(a.Reason).doJSON(ctx, &forPeople, http.MethodPost, path, body)
+	data, err := a.withReason(a.Reason).doJSON(ctx, forPeople, http.MethodPost, path, body)
 	switch {
 	case a.wantsJSON() && len(data) > 0:
 		return errors.Join(err, p.print("%s", data))
@@ -84,20 +84,6 @@ func (a *remoteAct) postAct(ctx context.Context, p *Program, path string, body a
 
 func (p *Program) encodeJSON(document any) error { return json.NewEncoder(p.Stdout).Encode(document) }
 
-func sayBoth(w admin.Words) string { return w.ZH + " / " + w.EN }
-
-// countColumns is how wide a text is in a terminal, where Chinese characters and their punctuation take two columns.
-func countColumns(text string) int {
-	const firstWide = '\u2e80'
-	n := 0
-	for _, r := range text {
-		if n++; r >= firstWide {
-			n++
-		}
-	}
-	return n
-}
-
 // formatTable aligns rows. Their texts may come from other regions, so nothing is left that could steer a terminal.
 func formatTable(rows [][]string) string {
 	widths := map[int]int{}
@@ -105,7 +91,7 @@ func formatTable(rows [][]string) string {
 		for i, cell := range row {
 			row[i] = strings.Join(strings.FieldsFunc(cell, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 			if i < len(row)-1 {
-				widths[i] = max(widths[i], countColumns(row[i]))
+				widths[i] = max(widths[i], usage.CountColumns(row[i]))
 			}
 		}
 	}
@@ -113,7 +99,7 @@ func formatTable(rows [][]string) string {
 	for _, row := range rows {
 		for i, cell := range row {
 			if b.WriteString(cell); i < len(row)-1 {
-				b.WriteString(strings.Repeat(" ", widths[i]-countColumns(cell)+2))
+				b.WriteString(strings.Repeat(" ", widths[i]-usage.CountColumns(cell)+2))
 			}
 		}
 		b.WriteByte('\n')

@@ -31,11 +31,11 @@ func (l *pauseList) Run(ctx context.Context, p *Program) error {
 	case len(all.Pauses) == 0:
 		return p.print("没有暂停 / nothing is paused\n")
 	}
-	rows := [][]string{{"统筹区 REGION", "范围 WHAT", "开始 SINCE", "操作员 BY", "理由 REASON"}}
+	rows := [][]string{p.out.headings("统筹区 REGION", "范围 WHAT", "开始 SINCE", "操作员 BY", "理由 REASON")}
 	for _, x := range all.Pauses {
-		what := "两地之间 the pair"
+		what := p.out.Text("两地之间 the pair")
 		if x.Whole {
-			what = "全部 all payments"
+			what = p.out.Text("全部 all payments")
 		}
 		rows = append(rows, []string{x.Region, what, beijingTime(x.Since), x.By, x.Reason})
 	}
@@ -53,14 +53,15 @@ type pauseBegin struct{ pauseTarget }
 // Run begins the pause.
 func (b *pauseBegin) Run(ctx context.Context, p *Program) error {
 	return b.postAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
-		"已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen "+b.Region+" "+b.nodeFlag())
+		p.out.Text("已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen ")+b.Region+" "+b.nodeFlag())
 }
 
 type pauseReopen struct{ pauseTarget }
 
 // Run proposes the end of the pause.
 func (r *pauseReopen) Run(ctx context.Context, p *Program) error {
-	return r.postAct(ctx, p, pausesPath+"/"+url.PathEscape(r.Region)+"/reopen", nil, "暂停已结束 / the pause has ended")
+	return r.postAct(ctx, p, pausesPath+"/"+url.PathEscape(r.Region)+"/reopen", nil,
+		p.out.Text("暂停已结束 / the pause has ended"))
 }
 
 const repeatedNow = "已重新发起，结果见 / retrying now. For the result, run: gateway payment show "
@@ -73,7 +74,7 @@ type holdAskAgain struct {
 
 // Run has the origin asked.
 func (a *holdAskAgain) Run(ctx context.Context, p *Program) error {
-	return a.postAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/ask-again", nil, repeatedNow+a.Hold)
+	return a.postAct(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/ask-again", nil, p.out.Text(repeatedNow)+a.Hold)
 }
 
 type refundCommands struct {
@@ -88,5 +89,5 @@ type refundRetry struct {
 
 // Run has the refund repeated.
 func (r *refundRetry) Run(ctx context.Context, p *Program) error {
-	return r.postAct(ctx, p, "/admin/v1/refunds/"+url.PathEscape(r.Refund)+"/retry", nil, repeatedNow+r.Refund)
+	return r.postAct(ctx, p, "/admin/v1/refunds/"+url.PathEscape(r.Refund)+"/retry", nil, p.out.Text(repeatedNow)+r.Refund)
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,13 +22,6 @@ type paymentCommands struct {
 	Show  paymentShow  `cmd:"" help:"Show one payment with its timeline across all regions."`
 	Stuck paymentStuck `cmd:"" help:"List unfinished work. Exits with 3 for overdue work or a money alarm."`
 }
-
-// doubtError is ErrDoubtful with a text of its own.
-type doubtError string
-
-func (e doubtError) Error() string { return string(e) }
-
-func (doubtError) Unwrap() error { return ErrDoubtful }
 
 type paymentFind struct {
 	remoteAct
@@ -44,7 +38,7 @@ type paymentFind struct {
 func (f *paymentFind) Run(ctx context.Context, p *Program) error {
 	if f.Word == "-" && p.Ask != nil { // keeps the number out of the shell's history
 		var err error
-		if f.Word, err = p.Ask("查询内容 / search for: "); err != nil {
+		if f.Word, err = p.Ask(p.err.Text("查询内容 / search for: ")); err != nil {
 			return err
 		}
 	}
@@ -104,7 +98,7 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string
 	switch {
 	case len(found.Payments) > 0:
 	case len(found.Missing) > 0 || found.Stale:
-		verdict = doubtError("no payment was found, but the search was incomplete / 未找到，但查询不完整")
+		verdict = doubtErrorf("no payment was found, but the search was incomplete / 未找到，但查询不完整")
 	default:
 		verdict = refusedErrorf("no payment was found: check the search term, or ask the visit region " +
 			"/ 未找到支付，请核对输入或向就医地查询")
@@ -114,36 +108,37 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string
 	}
 	var b strings.Builder
 	for i := range found.Payments {
-		b.WriteString(formatCase(&found.Payments[i], node) + "\n")
+		b.WriteString(p.out.formatCase(&found.Payments[i], node) + "\n")
 	}
-	notes := noteStale(found.Stale, found.AsOf)
+	notes := p.out.noteStale(found.Stale, found.AsOf)
 	for _, g := range found.Missing {
-		notes = append(notes, []string{"!", sayBoth(g.Why)})
+		notes = append(notes, []string{"!", p.out.sayBoth(g.Why)})
 	}
 	if found.More {
-		notes = append(notes, []string{"!", "仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: filter with --day"})
+		notes = append(notes,
+			[]string{"!", p.out.Text("仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: filter with --day")})
 	}
 	return errors.Join(p.print("%s%s", b.String(), formatTable(notes)), verdict)
 }
 
-func noteStale(stale bool, at time.Time) [][]string {
+func (v voice) noteStale(stale bool, at time.Time) [][]string {
 	if !stale {
 		return nil
 	}
-	return [][]string{{"!", "没有主节点，本节点数据截至 / no leader, showing this node's state as of " + beijingTime(at)}}
+	return [][]string{{"!", v.Text("没有主节点，本节点数据截至 / no leader, showing this node's state as of ") + beijingTime(at)}}
 }
 
-func formatDeadline(s *admin.Step) string {
+func (v voice) formatDeadline(s *admin.Step) string {
 	if s.Overdue {
-		return beijingTime(s.By) + " 已逾期 overdue"
+		return beijingTime(s.By) + v.Text(" 已逾期 overdue")
 	}
 	return beijingTime(s.By)
 }
 
 // explainStep lists cause, remedy and commands. The commands have the flags that they require, and call the same node.
 // node is the result of remote.nodeFlag.
-func explainStep(s *admin.Step, node string) [][]string {
-	rows := [][]string{{"", s.Cause.ZH + " → " + s.What.ZH}, {"", s.Cause.EN + " → " + s.What.EN}}
+func (v voice) explainStep(s *admin.Step, node string) [][]string {
+	rows := v.sayRows("", s.Cause.ZH+" → "+s.What.ZH, s.Cause.EN+" → "+s.What.EN)
 	for _, command := range []string{s.Settle, s.Command} {
 		if command != "" {
 			rows = append(rows, []string{"", "$ " + command + " " + node})
@@ -158,27 +153,29 @@ func explainStep(s *admin.Step, node string) [][]string {
 	return rows
 }
 
-func formatCase(c *admin.Case, node string) string {
+func (v voice) formatCase(c *admin.Case, node string) string {
 	rows := [][]string{
-		{"支付 payment", fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, beijingTime(c.Created))},
-		{"单据 bill", fmt.Sprintf("%s  visit %s  at %s (%s)", cmp.Or(c.BillID, "?"), c.VisitID, c.Institution, c.Origin)},
-		{"患者 patient", fmt.Sprintf("%s %s (%s)", c.Patient.Name, c.Patient.IDNumber, c.Patient.Region)},
+		{v.Text("支付 payment"), fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, beijingTime(c.Created))},
+		{v.Text("单据 bill"), v.Sprintf("%s  visit %s  at %s (%s)", cmp.Or(c.BillID, "?"), c.VisitID, c.Institution, c.Origin)},
+		{v.Text("患者 patient"), fmt.Sprintf("%s %s (%s)", c.Patient.Name, c.Patient.IDNumber, c.Patient.Region)},
 	}
 	for _, x := range c.Payers {
-		rows = append(rows, []string{"共济人 payer", strings.TrimSpace(fmt.Sprintf("%s %s (%s)  %s  origin: %s, home: %s %s",
-			x.Person.Name, x.Person.IDNumber, x.Person.Region, x.HoldID, cmp.Or(x.AtOrigin, "?"), cmp.Or(x.AtHome, "?"),
-			x.Code))})
+		rows = append(rows,
+			[]string{v.Text("共济人 payer"), strings.TrimSpace(v.Sprintf("%s %s (%s)  %s  origin: %s, home: %s %s",
+				x.Person.Name, x.Person.IDNumber, x.Person.Region, x.HoldID, cmp.Or(x.AtOrigin, "?"), cmp.Or(x.AtHome, "?"),
+				x.Code))})
 	}
-	rows = append(rows, []string{"资金 money", c.Summary.ZH}, []string{"", c.Summary.EN},
-		[]string{"医院 hospital", c.Told.Words.ZH}, []string{"", c.Told.Words.EN})
+	rows = slices.Concat(rows, v.sayRows(v.Text("资金 money"), c.Summary.ZH, c.Summary.EN),
+		v.sayRows(v.Text("医院 hospital"), c.Told.Words.ZH, c.Told.Words.EN))
 	if c.Next == nil {
-		rows = append(rows, []string{"下一步 next", "无已知待办 / no known action is needed"})
+		rows = append(rows, []string{v.Text("下一步 next"), v.Text("无已知待办 / no known action is needed")})
 	} else {
-		rows = append(rows, []string{"下一步 next", sayBoth(c.Next.Who) + ", 期限 by " + formatDeadline(c.Next)})
-		rows = append(rows, explainStep(c.Next, node)...)
+		rows = append(rows,
+			[]string{v.Text("下一步 next"), v.sayBoth(c.Next.Who) + v.Text(", 期限 by ") + v.formatDeadline(c.Next)})
+		rows = append(rows, v.explainStep(c.Next, node)...)
 	}
 	for _, g := range c.Missing {
-		rows = append(rows, []string{"缺失 missing", sayBoth(g.Why)})
+		rows = append(rows, []string{v.Text("缺失 missing"), v.sayBoth(g.Why)})
 	}
 	var events [][]string
 	for _, e := range c.Timeline {
@@ -186,7 +183,7 @@ func formatCase(c *admin.Case, node string) string {
 			e.What += " → " + e.ToState
 		}
 		if e.Verified != nil && !*e.Verified {
-			e.What += " (签名无效 / invalid signature)"
+			e.What += v.Text(" (签名无效 / invalid signature)")
 		}
 		events = append(events, []string{"", e.Time, e.Region, e.What})
 	}
@@ -214,9 +211,9 @@ func (o outputFlag) printWork(p *Program, work *admin.Work, node string) error {
 	var verdict error
 	switch {
 	case work.Alarms > 0:
-		verdict = doubtError(fmt.Sprintf("open money alarms: %d / 有 %[1]d 项资金告警未处理", work.Alarms))
+		verdict = doubtErrorf("open money alarms: %d / 有 %[1]d 项资金告警未处理", work.Alarms)
 	case work.Overdue > 0:
-		verdict = doubtError("some work is overdue / 有事项已逾期")
+		verdict = doubtErrorf("some work is overdue / 有事项已逾期")
 	}
 	if o.wantsJSON() {
 		return errors.Join(p.encodeJSON(work), verdict)
@@ -224,15 +221,15 @@ func (o outputFlag) printWork(p *Program, work *admin.Work, node string) error {
 	var rows [][]string
 	for i, x := range work.Items {
 		if i == 0 {
-			rows = append(rows, []string{"类别 KIND", "编号 ID", "状态 STATE", "金额 YUAN", "开始 SINCE", "期限 BY"})
+			rows = append(rows, p.out.headings("类别 KIND", "编号 ID", "状态 STATE", "金额 YUAN", "开始 SINCE", "期限 BY"))
 		}
-		rows = append(rows, []string{x.Kind, x.ID, x.State, x.Amount, beijingTime(x.Since), formatDeadline(&x.Next)},
-			[]string{"", "责任方 owner: " + sayBoth(x.Next.Who)})
-		rows = append(append(rows, explainStep(&x.Next, node)...), explainSummary(x.Summary)...)
+		rows = append(rows, []string{x.Kind, x.ID, x.State, x.Amount, beijingTime(x.Since), p.out.formatDeadline(&x.Next)},
+			[]string{"", p.out.Text("责任方 owner: ") + p.out.sayBoth(x.Next.Who)})
+		rows = append(append(rows, p.out.explainStep(&x.Next, node)...), p.out.explainSummary(x.Summary)...)
 	}
-	notes := noteStale(work.Stale, work.AsOf)
+	notes := p.out.noteStale(work.Stale, work.AsOf)
 	if work.More {
-		notes = append(notes, []string{"!", "列表未显示全部，可用 --overdue / the list is incomplete: try --overdue"})
+		notes = append(notes, []string{"!", p.out.Text("列表未显示全部，可用 --overdue / the list is incomplete: try --overdue")})
 	}
 	return errors.Join(p.print("%s%s未办结 %d 项，逾期 %d 项 / %[3]d open, %[4]d overdue\n",
 		formatTable(rows), formatTable(notes), work.Total, work.Overdue), verdict)

@@ -97,7 +97,7 @@ func (p *Program) printRefusals(refusals *spreadsheet.Refusals, result, resultZH
 		en += fmt.Sprintf(" (errors not shown: %d)", rest)
 		zh += fmt.Sprintf("（另有%d条未列出）", rest)
 	}
-	return errors.Join(errInvalidRows, p.print("%s: %s / %s，%s\n", en, result, zh, resultZH))
+	return errors.Join(errInvalidRows, p.print("%s\n", p.out.sayPair(en+": "+result, zh+"，"+resultZH)))
 }
 
 // What is said of a list with wrong rows.
@@ -108,22 +108,23 @@ const (
 
 func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 	var text strings.Builder
-	_, _ = fmt.Fprintf(&text, "persons / 人数: %d\n", s.People)
+	text.WriteString(p.out.Sprintf("persons / 人数: %d\n", s.People))
 	for _, d := range []struct {
 		what  string
 		count map[string]int
 		codes []spreadsheet.Code
-	}{{"scheme / 险种", s.Schemes, peoplefile.Schemes()}, {"status / 参保状态", s.Status, peoplefile.Statuses()}} {
+	}{{p.out.Text("scheme / 险种"), s.Schemes, peoplefile.Schemes()},
+		{p.out.Text("status / 参保状态"), s.Status, peoplefile.Statuses()}} {
 		for _, c := range d.codes {
 			if n := d.count[c.Value]; n > 0 {
-				_, _ = fmt.Fprintf(&text, "%s %s %s: %d\n", d.what, c.Value, c.Words[0], n)
+				text.WriteString(p.out.Sprintf("%s %s %s: %d\n", d.what, c.Value, c.Words[0], n))
 			}
 		}
 	}
-	_, _ = fmt.Fprintf(&text, "total balance / 余额合计: %s\n", s.Balance)
+	text.WriteString(p.out.Sprintf("total balance / 余额合计: %s\n", s.Balance))
 	if s.NoYear > 0 {
-		_, _ = fmt.Fprintf(&text, "%d persons have no opening balance for the year: the imported balance is used until a "+
-			"later list provides one / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear)
+		text.WriteString(p.out.Sprintf("%d persons have no opening balance for the year: the imported balance is used until a "+
+			"later list provides one / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear))
 	}
 	return p.print("%s", text.String())
 }
@@ -139,7 +140,7 @@ type peopleComparison struct {
 func (c *peopleComparison) add(rows []int, answer []byte) error {
 	var out admin.RenamedPeople
 	if err := json.Unmarshal(answer, &out); err != nil {
-		return fmt.Errorf("failed to read the node's response: %w", err)
+		return errorf("failed to read the node's response: %w", err)
 	}
 	each := func(places []int, add func(row int)) {
 		for _, at := range places {
@@ -165,14 +166,14 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 	return nil
 }
 
-func (c *peopleComparison) summary() string {
+func (c *peopleComparison) summary(v voice) string {
 	var text strings.Builder
 	if c.unsupported {
-		text.WriteString("this node's version cannot compare balances: existing accounts keep theirs / " +
-			"该节点的版本不能比对余额：已有账户的余额保持不变\n")
+		text.WriteString(v.Text("this node's version cannot compare balances: existing accounts keep theirs / " +
+			"该节点的版本不能比对余额：已有账户的余额保持不变\n"))
 	}
 	if c.existing > 0 {
-		_, _ = fmt.Fprintf(&text, "persons who already have an account / 已有账户的人数: %d\n", c.existing)
+		text.WriteString(v.Sprintf("persons who already have an account / 已有账户的人数: %d\n", c.existing))
 	}
 	for _, d := range []struct {
 		rows   *spreadsheet.Rows
@@ -185,7 +186,7 @@ func (c *peopleComparison) summary() string {
 		{&c.standing, "persons whose scheme or status changes: %[1]d (rows %[2]s) / %[1]d人的险种或参保状态将更新（第%[2]s行）\n"},
 	} {
 		if d.rows.Count > 0 {
-			_, _ = fmt.Fprintf(&text, d.format, d.rows.Count, d.rows)
+			text.WriteString(v.Sprintf(d.format, d.rows.Count, d.rows))
 		}
 	}
 	return text.String()
@@ -211,7 +212,7 @@ func (i *peopleImport) importPeople(ctx context.Context, p *Program, file people
 	if compared.refusals.All > 0 {
 		return p.printRefusals(&compared.refusals, nobodyImported, nobodyImportedZH)
 	}
-	if err = p.print("%s", compared.summary()); err != nil {
+	if err = p.print("%s", compared.summary(p.out)); err != nil {
 		return err
 	}
 	done := 0
@@ -226,7 +227,7 @@ func (i *peopleImport) importPeople(ctx context.Context, p *Program, file people
 	})
 	b.end()
 	if err != nil {
-		return fmt.Errorf("only %d of %d persons were imported, so send the same file again to import the rest "+
+		return errorf("only %d of %d persons were imported, so send the same file again to import the rest "+
 			"/ 已导入%d人，共%d人；请重新提交同一文件以导入其余人员: %w", done, total, done, total, err)
 	}
 	return p.print("imported %d persons / 已导入%d人\n", done, done)

@@ -49,10 +49,10 @@ func (c *platformCall) Run(ctx context.Context, p *Program) error {
 	}
 	a, err := gateway.Do(ctx, request)
 	if errors.Is(err, client.ErrUnanswered) {
-		return errors.Join(err, errors.New("the outcome is unknown: send the same request again / 结果未知，请原样重发"))
+		return errors.Join(err, errorf("the outcome is unknown: send the same request again / 结果未知，请原样重发"))
 	}
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
-		return errors.Join(err, errors.New(refused.Problem.DetailZH))
+		return errors.Join(err, errorf("%s", refused.Problem.DetailZH))
 	}
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (k *platformCheck) Run(ctx context.Context, p *Program) error {
 		KeyFile: k.Key, KeyID: cmp.Or(k.KeyID, keyIDOf(k.Key)),
 		URL: k.URL, RequestFile: k.Request, CAFile: k.CA, TLSCertFile: k.TLSCert, TLSKeyFile: k.TLSKey,
 		Suite: emm.New(), Clock: p.now,
-		Report: func(f platformcheck.Finding) { err = errors.Join(err, p.print("%s\n", f)) },
+		Report: func(f platformcheck.Finding) { err = errors.Join(err, p.print("%s\n", p.out.formatFinding(f))) },
 	})
 	if !good {
 		return errors.Join(refuseWith("a check failed: see the lines marked FAIL", "检查未通过：见标有 FAIL 的各行"), err)

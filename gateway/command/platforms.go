@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -41,16 +40,16 @@ func (l *platformList) Run(ctx context.Context, p *Program) error {
 	}
 	var all client.PlatformList
 	if err = json.Unmarshal(data, &all); err != nil {
-		return fmt.Errorf("failed to read the node's response: %w", err)
+		return errorf("failed to read the node's response: %w", err)
 	}
 	for _, k := range all.Platforms {
-		state := "in force"
+		state := p.out.Text("in force")
 		if k.Revoked != "" {
-			state = "revoked " + k.Revoked + ": " + k.Reason
+			state = p.out.Text("revoked ") + k.Revoked + ": " + k.Reason
 		}
 		worksFor := strings.Join(k.For, ",")
 		if k.ForByRoles {
-			worksFor += " (derived from its roles)"
+			worksFor += p.out.Text(" (derived from its roles)")
 		}
 		err = errors.Join(err, p.print("%q %q %q %q %d/s %q for %q\n", k.KeyID, k.Platform, k.Region,
 			strings.Join(k.Roles, ","), k.RatePerSecond, state, worksFor))
@@ -118,8 +117,8 @@ func (r remote) postChange(ctx context.Context, p *Program, path string, v any, 
 	if err != nil {
 		return err
 	}
-	if c.Unchanged {
-		done = "already " + done
+	if done = p.out.Text(done); c.Unchanged {
+		done = p.out.Sprintf("already %s", done)
 	}
 	return p.print("%q: %s\n", c.KeyID, done)
 }

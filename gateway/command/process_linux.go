@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 
@@ -17,10 +16,10 @@ import (
 // reading it: it has keys and identities in it. This cannot be undone while the process runs.
 func NoCoreDumps() error {
 	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
-		return fmt.Errorf("failed to disable core dumps: %w", err)
+		return errorf("failed to disable core dumps: %w", err)
 	}
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("failed to disable core dumps: %w", err)
+		return errorf("failed to disable core dumps: %w", err)
 	}
 	return nil
 }
@@ -42,7 +41,7 @@ func AskSecret(question string) ([]byte, error) { return promptTerminal(question
 func promptTerminal(question string, shown bool) ([]byte, error) {
 	tty, err := os.OpenFile(terminal, os.O_RDWR, 0)
 	if err != nil {
-		return nil, fmt.Errorf("there is no terminal for the prompt (pass secrets in a file instead): %w", err)
+		return nil, errorf("there is no terminal for the prompt (pass secrets in a file instead): %w", err)
 	}
 	defer func() { _ = tty.Close() }()
 	if _, err = io.WriteString(tty, question); err != nil {
@@ -70,7 +69,7 @@ func promptTerminal(question string, shown bool) ([]byte, error) {
 func readAnswer(r io.Reader) ([]byte, error) {
 	line, err := bufio.NewReaderSize(r, typedMax).ReadSlice('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("failed to read from the terminal: %w", err)
+		return nil, errorf("failed to read from the terminal: %w", err)
 	}
 	return bytes.TrimRight(bytes.Clone(line), "\r\n"), nil
 }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -108,7 +107,7 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 	}
 	r.fillPaths(given, env, profile)
 	if r.Profile != "" {
-		_, _ = fmt.Fprintf(p.Stderr, "profile / 连接配置 %s: %s\n", r.Profile, dropControls(r.Admin))
+		p.warn("profile / 连接配置 %s: %s\n", r.Profile, dropControls(r.Admin))
 	}
 	if given["session"] || given["admin"] && r.Session == "" {
 		return nil // as in the releases that had only flags
@@ -229,7 +228,7 @@ func readProfiles(path string) (profileFile, error) {
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)
 	if err = d.Decode(&file); err == nil && !errors.Is(d.Decode(new(yaml.Node)), io.EOF) {
-		err = errors.New("the file has more than one YAML document")
+		err = errorf("the file has more than one YAML document")
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")

@@ -61,7 +61,7 @@ func (c *dayChoice) callPeer(ctx context.Context, p *Program, peer string, q cal
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return fmt.Errorf("failed to read the node's response: %w", err)
+		return errorf("failed to read the node's response: %w", err)
 	}
 	var d admin.Day
 	if response.StatusCode != http.StatusOK || json.Unmarshal(data, &d) != nil {
@@ -79,23 +79,23 @@ func (c *dayChoice) printDay(p *Program, d *admin.Day) error {
 	if c.wantsJSON() {
 		return json.NewEncoder(p.Stdout).Encode(d)
 	}
-	line, result := d.Day+"  "+d.Peer+"  "+d.State, fmt.Sprint(d.Found, " differences")
+	line, result := d.Day+"  "+d.Peer+"  "+d.State, p.out.Sprintf("%d differences", d.Found)
 	if d.Overdue {
-		line += ", overdue"
+		line += p.out.Text(", overdue")
 	}
 	if d.Net != "" {
-		line += fmt.Sprintf("  payable %s (corrections %s)  receivable %s (corrections %s)  net %s", d.Payable.Owed,
+		line += p.out.Sprintf("  payable %s (corrections %s)  receivable %s (corrections %s)  net %s", d.Payable.Owed,
 			d.Payable.Corrections, d.Receivable.Owed, d.Receivable.Corrections, d.Net)
 	}
 	if d.Compared.IsZero() {
-		result = "not compared"
+		result = p.out.Text("not compared")
 		if d.Net != "" && d.Payable.Movements+d.Receivable.Movements == 0 && !d.Overdue {
-			result += ", no movements in this region"
+			result += p.out.Text(", no movements in this region")
 		}
 	}
 	err := p.print("%s  %s\n", line, result)
 	for i := 0; i < len(d.Differences) && err == nil; i++ {
-		err = p.print("  %s\n", formatDayDifference(&d.Differences[i]))
+		err = p.print("  %s\n", p.out.formatDayDifference(&d.Differences[i]))
 	}
 	for _, i := range d.Irregular {
 		err = cmp.Or(err, p.print("  %s %q: %s, %s\n", i.Kind, i.ID, i.Amount, i.State))
@@ -103,17 +103,17 @@ func (c *dayChoice) printDay(p *Program, d *admin.Day) error {
 	return err
 }
 
-func formatDayDifference(d *admin.DayDifference) string {
+func (v voice) formatDayDifference(d *admin.DayDifference) string {
 	side := func(s admin.DaySide) string {
 		switch {
 		case s.Day == "":
-			return fmt.Sprintf("nothing (%q)", cmp.Or(s.State, "unknown"))
+			return v.Sprintf("nothing (%q)", cmp.Or(s.State, v.Text("unknown")))
 		case s.Corrects != "":
-			return s.Amount + " on " + s.Day + " for " + s.Corrects
+			return v.Sprintf("%s on %s for %s", s.Amount, s.Day, s.Corrects)
 		}
-		return s.Amount + " on " + s.Day
+		return v.Sprintf("%s on %s", s.Amount, s.Day)
 	}
-	return fmt.Sprintf("%s %q: here %s, there %s", cmp.Or(d.Kind, "identical"), d.ID, side(d.Here), side(d.There))
+	return v.Sprintf("%s %q: here %s, there %s", cmp.Or(d.Kind, v.Text("identical")), d.ID, side(d.Here), side(d.There))
 }
 
 type reconcileRun struct {
@@ -183,7 +183,8 @@ func (c *reconcileExplain) Run(ctx context.Context, p *Program) error {
 	if e.Kind+e.Here.State+e.Here.Day+e.There.State+e.There.Day == "" {
 		return p.print("%q: Neither region knows this ID. Check the ID and --peer. / 双方均无此记录，请核对编号和 --peer。\n", e.ID)
 	}
-	err = p.print("%s\npayment %s\n%s\n%s\n", formatDayDifference(&e.DayDifference), e.PaymentID, e.Advice, e.AdviceZH)
+	err = p.print("%s\npayment %s\n%s\n", p.out.formatDayDifference(&e.DayDifference), e.PaymentID,
+		p.out.Choose(e.Advice, e.AdviceZH, e.Advice+"\n"+e.AdviceZH))
 	for _, x := range e.Trace.Events {
 		if x.Verified != nil && err == nil {
 			err = p.print("  %s %q, stored in %q, signed by %q, valid: %t\n",

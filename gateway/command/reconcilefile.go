@@ -63,12 +63,11 @@ func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
 	}
 	_, _ = fmt.Fprint(p.Stderr, about.Summary())
 	if others := &about.Foreign; others.Count > 0 {
-		_, _ = fmt.Fprintf(p.Stderr, "rows skipped because their reference does not begin with h-: %[1]d (rows %[2]s) "+
+		p.warn("rows skipped because their reference does not begin with h-: %[1]d (rows %[2]s) "+
 			"/ 有 %[1]d 行的流水号不以 h- 开头，未参与对账（第%[2]s行）\n", others.Count, others)
 	}
 	if refusals.All > 0 {
-		onStderr := Program{Stdout: p.Stderr, Stderr: p.Stderr}
-		return nil, onStderr.printRefusals(&refusals, "nothing was compared", "未进行对账")
+		return nil, p.onStderr().printRefusals(&refusals, "nothing was compared", "未进行对账")
 	}
 	return body.Bytes(), nil
 }

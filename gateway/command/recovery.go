@@ -61,14 +61,15 @@ type recoveryBegin struct{ recoveryStep }
 
 // Run proposes to begin the recovery.
 func (b *recoveryBegin) Run(ctx context.Context, p *Program) error {
-	return b.postStep(ctx, p, recoveryPath+"/begin", nil, "恢复处理已开始 / the recovery has begun: gateway recovery show")
+	return b.postStep(ctx, p, recoveryPath+"/begin", nil,
+		p.out.Text("恢复处理已开始 / the recovery has begun: gateway recovery show"))
 }
 
 type recoveryFinish struct{ recoveryStep }
 
 // Run proposes to reopen the region.
 func (f *recoveryFinish) Run(ctx context.Context, p *Program) error {
-	return f.postStep(ctx, p, recoveryPath+"/finish", nil, "已恢复支付 / the region accepts payments again")
+	return f.postStep(ctx, p, recoveryPath+"/finish", nil, p.out.Text("已恢复支付 / the region accepts payments again"))
 }
 
 type recoveryIgnore struct {
@@ -80,7 +81,7 @@ type recoveryIgnore struct {
 // Run proposes to stop waiting for the peer.
 func (i *recoveryIgnore) Run(ctx context.Context, p *Program) error {
 	return i.postStep(ctx, p, "/admin/v1/links/"+url.PathEscape(i.Peer)+"/ignore", nil,
-		"不再因该统筹区暂缓全部请求 / the peer no longer blocks all requests")
+		p.out.Text("不再因该统筹区暂缓全部请求 / the peer no longer blocks all requests"))
 }
 
 type recoveryAttribute struct {
@@ -93,7 +94,7 @@ type recoveryAttribute struct {
 // Run proposes the attribution.
 func (a *recoveryAttribute) Run(ctx context.Context, p *Program) error {
 	return a.postStep(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/attribute", admin.Attribution{GrantID: a.Grant},
-		"冻结已归入该授权 / the hold is attributed to the grant")
+		p.out.Text("冻结已归入该授权 / the hold is attributed to the grant"))
 }
 
 type recoveryShow struct {
@@ -115,7 +116,7 @@ func (s *recoveryShow) Run(ctx context.Context, p *Program) error {
 	if s.chooseOutput().wantsJSON() {
 		err = p.encodeJSON(r)
 	} else {
-		err = p.print("%s", s.formatReport(&r))
+		err = p.print("%s", s.formatReport(p.out, &r))
 	}
 	if s.Wait > 0 {
 		err = errors.Join(err, judgeRecovery(r.State))
@@ -152,34 +153,34 @@ func judgeRecovery(s admin.RecoveryState) error {
 	case s.Stage == admin.RecoveryRestored, s.Stage == admin.RecoveryComparing && !s.MayFinish:
 		return refuseWith("the recovery cannot be finished yet", "目前还不能结束恢复处理")
 	case s.Uncompared > 0:
-		return doubtError(fmt.Sprintf("peers left to compare: %d / 尚有 %[1]d 个统筹区未完成比对", s.Uncompared))
+		return doubtErrorf("peers left to compare: %d / 尚有 %[1]d 个统筹区未完成比对", s.Uncompared)
 	}
 	return nil
 }
 
-func describeLostInterval(s *admin.RecoveryState) string {
-	until := "现在 now"
+func (v voice) describeLostInterval(s *admin.RecoveryState) string {
+	until := v.Text("现在 now")
 	if !s.LostUntil.IsZero() {
 		until = beijingTime(s.LostUntil)
 	}
 	return beijingTime(s.LostFrom) + " → " + until
 }
 
-func (s *recoveryShow) formatReport(r *admin.Recovery) string {
-	rows := [][]string{{"阶段 stage", r.State.Stage}, {"", r.Summary.ZH}, {"", r.Summary.EN}}
+func (s *recoveryShow) formatReport(v voice, r *admin.Recovery) string {
+	rows := append([][]string{{v.Text("阶段 stage"), r.State.Stage}}, v.sayRows("", r.Summary.ZH, r.Summary.EN)...)
 	if r.State.Stage != admin.RecoveryNone {
-		rows = append(rows, []string{"可能丢失 may be lost", describeLostInterval(&r.State)})
+		rows = append(rows, []string{v.Text("可能丢失 may be lost"), v.describeLostInterval(&r.State)})
 	}
 	if r.Core != nil {
 		n := r.Rebuilt
-		rows = append(rows, []string{"代次 generation", strconv.FormatUint(r.State.Generation, 10)},
-			[]string{"核心系统 core system", sayBoth(r.Core.Status.Why)},
-			[]string{"已重建 rebuilt", fmt.Sprintf("冻结 holds %d, 分项 legs %d, 退费 refunds %d, 授权 grants %d",
+		rows = append(rows, []string{v.Text("代次 generation"), strconv.FormatUint(r.State.Generation, 10)},
+			[]string{v.Text("核心系统 core system"), v.sayBoth(r.Core.Status.Why)},
+			[]string{v.Text("已重建 rebuilt"), v.Sprintf("冻结 holds %d, 分项 legs %d, 退费 refunds %d, 授权 grants %d",
 				n.Holds, n.Legs, n.Refunds, n.Grants)})
 	}
 	parts := []string{
-		formatTable(append(rows, noteStale(r.Stale, r.AsOf)...)), s.formatPeers(r.Peers), s.formatTasks(r.Tasks),
-		s.formatAlarms(r),
+		formatTable(append(rows, v.noteStale(r.Stale, r.AsOf)...)), s.formatPeers(v, r.Peers), s.formatTasks(v, r.Tasks),
+		s.formatAlarms(v, r),
 	}
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n")
 }
@@ -191,22 +192,22 @@ func (s *recoveryShow) countShown(all int) int {
 	return min(all, peersShown)
 }
 
-func (s *recoveryShow) formatPeers(peers []admin.RecoverySource) string {
+func (s *recoveryShow) formatPeers(v voice, peers []admin.RecoverySource) string {
 	if len(peers) == 0 {
 		return ""
 	}
-	rows := [][]string{{"统筹区 PEER", "状态 STATE", "已重建 REBUILT", "差异 DIFFERENCES", "备注 REMARK"}}
+	rows := [][]string{v.headings("统筹区 PEER", "状态 STATE", "已重建 REBUILT", "差异 DIFFERENCES", "备注 REMARK")}
 	shown := s.countShown(len(peers))
 	for _, x := range peers[:shown] {
 		remark := "-"
 		if x.Rejected > 0 {
-			remark = fmt.Sprintf("%d 条消息无效或缺失 / invalid or missing messages: %[1]d", x.Rejected)
+			remark = v.Sprintf("%d 条消息无效或缺失 / invalid or missing messages: %[1]d", x.Rejected)
 		} else if x.Unproven {
-			remark = "旧版本，不返回签名消息 / older release, returns no signed messages"
+			remark = v.Text("旧版本，不返回签名消息 / older release, returns no signed messages")
 		}
 		n := x.Rebuilt
 		rows = append(rows, []string{
-			strings.TrimSpace(x.Region + " " + x.Name), sayBoth(x.Status.Why),
+			strings.TrimSpace(x.Region + " " + x.Name), v.sayBoth(x.Status.Why),
 			strconv.Itoa(n.Holds + n.Legs + n.Refunds + n.Grants), strconv.Itoa(x.Differences), remark,
 		})
 	}
@@ -214,13 +215,13 @@ func (s *recoveryShow) formatPeers(peers []admin.RecoverySource) string {
 	for rest := peers[shown:]; len(rest) > 0; { // they are sorted by state
 		next := slices.IndexFunc(rest, func(x admin.RecoverySource) bool { return x.State != rest[0].State })
 		count := cmp.Or(max(next, 0), len(rest))
-		others = append(others, []string{fmt.Sprintf("另有 %d 个 / %[1]d more (--all):", count), sayBoth(rest[0].Status.Why)})
+		others = append(others, []string{v.Sprintf("另有 %d 个 / %[1]d more (--all):", count), v.sayBoth(rest[0].Status.Why)})
 		rest = rest[count:]
 	}
 	return formatTable(rows) + formatTable(others)
 }
 
-func (s *recoveryShow) formatTasks(tasks []admin.RecoveryTask) string {
+func (s *recoveryShow) formatTasks(v voice, tasks []admin.RecoveryTask) string {
 	if len(tasks) == 0 {
 		return ""
 	}
@@ -232,7 +233,7 @@ func (s *recoveryShow) formatTasks(tasks []admin.RecoveryTask) string {
 				continue
 			}
 		}
-		rows = append(rows, []string{strconv.Itoa(i+1) + ".", t.What.ZH}, []string{"", t.What.EN})
+		rows = append(rows, v.sayRows(strconv.Itoa(i+1)+".", t.What.ZH, t.What.EN)...)
 		if shown := s.countShown(len(t.Regions)); shown < len(t.Regions) {
 			rows = append(rows, []string{"", fmt.Sprintf("%s … (%d)", strings.Join(t.Regions[:shown], " "), len(t.Regions))})
 		} else if shown > 0 {
@@ -242,10 +243,10 @@ func (s *recoveryShow) formatTasks(tasks []admin.RecoveryTask) string {
 			rows = append(rows, []string{"", "$ " + command + " " + s.nodeFlag()})
 		}
 	}
-	return "待办事项 / Manual actions\n" + formatTable(rows)
+	return v.Text("待办事项 / Manual actions\n") + formatTable(rows)
 }
 
-func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
+func (s *recoveryShow) formatAlarms(v voice, r *admin.Recovery) string {
 	if r.AlarmCount == 0 {
 		return ""
 	}
@@ -253,12 +254,12 @@ func (s *recoveryShow) formatAlarms(r *admin.Recovery) string {
 	for i := range r.Alarms {
 		a := &r.Alarms[i]
 		rows = append(rows, []string{"-", strings.TrimSpace(a.State + " " + a.ID + " " + a.Amount)})
-		rows = append(rows, explainStep(&a.Next, s.nodeFlag())...)
+		rows = append(rows, v.explainStep(&a.Next, s.nodeFlag())...)
 	}
 	if more := r.AlarmCount - len(r.Alarms); more > 0 {
-		rows = append(rows, []string{"-", fmt.Sprintf("另有 %d 项 / %[1]d more: gateway alarms list", more)})
+		rows = append(rows, []string{"-", v.Sprintf("另有 %d 项 / %[1]d more: gateway alarms list", more)})
 	}
-	return "资金告警 / Money alarms\n" + formatTable(rows)
+	return v.Text("资金告警 / Money alarms\n") + formatTable(rows)
 }
 
 // reportRecovery is the first line of gateway status while a recovery needs anything.
@@ -271,7 +272,7 @@ func (s *statusPrinter) reportRecovery() {
 		s.report("recovery", finding.Warn("这是恢复演练", "this is a practice restore").Show(beijingTime(r.LostFrom)))
 	case r.Stage != admin.RecoveryFinished:
 		s.report("recovery", finding.Fail("正在进行灾后恢复，不受理支付", "the region is in recovery and accepts no payments").
-			Show(r.Stage+", may be lost: "+describeLostInterval(r)).Fix(zh, en))
+			Show(r.Stage+s.p.out.Text(", may be lost: ")+s.p.out.describeLostInterval(r)).Fix(zh, en))
 	case r.Uncompared > 0:
 		s.report("recovery", finding.Warn("尚有统筹区未完成比对",
 			"some peers have not been compared yet").Show(r.Uncompared).Fix(zh, en))

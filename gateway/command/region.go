@@ -9,7 +9,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -301,7 +300,7 @@ func (c *regionInit) renderConfig(n nodePlan, nodes []nodePlan, shared folderCon
 	for _, file := range c.Platform {
 		public, _, err := platformcheck.ReadKey(emm.New(), file)
 		if err != nil {
-			return nil, fmt.Errorf("--platform: %w", err)
+			return nil, errorf("--platform: %w", err)
 		}
 		values.Platforms = append(values.Platforms,
 			config.Platform{KeyID: keyIDOf(file), Public: base64.StdEncoding.EncodeToString(public)})

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -74,7 +73,7 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 		if err = p.encodeJSON(s.best); err != nil {
 			return err
 		}
-		s.p = &Program{Stdout: io.Discard, Stderr: p.Stderr, Now: p.Now}
+		s.p = p.redirectOutput(io.Discard)
 	}
 	s.reportRecovery()
 	s.reportReadiness(ctx, c.remote)
@@ -153,7 +152,7 @@ func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
 func (s *statusPrinter) judgeLeader() finding.Finding {
 	switch b := s.best; {
 	case b.isLeader():
-		return finding.Pass("主节点", "leader").Show(fmt.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
+		return finding.Pass("主节点", "leader").Show(s.p.out.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
 	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
 		return finding.Warn("未能询问主节点", "the leader could not be queried").Show(b.Leader).
 			Fix("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only the leader knows lag and reachability. Set --admin to its address.")
@@ -192,7 +191,7 @@ func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 func (s *statusPrinter) reportThresholds() {
 	for _, n := range s.nodes {
 		if d := n.Directory; d.Threshold > 0 && d.Threshold < twoPersons {
-			s.report("roots", judgeThreshold(n.Log.ID, d.Threshold, d.Roots))
+			s.report("roots", s.p.out.judgeThreshold(n.Log.ID, d.Threshold, d.Roots))
 		}
 	}
 }
@@ -202,12 +201,12 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	at := slices.IndexFunc(s.nodes, func(n *nodeStatus) bool { return n.Log.ID == m.ID })
 	if at >= 0 {
 		n := s.nodes[at]
-		seen += fmt.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
+		seen += s.p.out.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
 		refused = n.Log.Refused
 	}
 	lag, heard := s.best.Log.Lag[m.ID]
 	if heard {
-		seen += fmt.Sprint(", lag ", lag)
+		seen += s.p.out.Sprintf(", lag %d", lag)
 	}
 	const zh, en = "请查看其进程、日志和网络。", "Check its process, its log and the network."
 	switch {
@@ -226,7 +225,7 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 }
 
 func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
-	seen := fmt.Sprintf("%s, %d waiting", l.Region, l.Waiting)
+	seen := s.p.out.Sprintf("%s, %d waiting", l.Region, l.Waiting)
 	switch {
 	case l.Stopped != "":
 		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
@@ -262,7 +261,7 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 		return finding.Pass("恢复演练不做备份", "a practice restore is not backed up")
 	}
 	if c := s.best.ContinuousBackup; c != nil {
-		return judgeContinuousBackup(c)
+		return s.p.out.judgeContinuousBackup(c)
 	}
 	const zh, en = "请配置 backup.target，或定时执行 gateway backup。", "Set backup.target, or run gateway backup on a schedule."
 	last := s.best.Backup
@@ -274,7 +273,7 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 	if last == nil {
 		return finding.Warn("没有已知的备份", "no backup is known").Fix(zh, en)
 	}
-	seen := fmt.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
+	seen := s.p.out.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
 		s.p.now().Sub(last.StateAt).Round(time.Second), last.Target)
 	if s.p.now().Sub(last.At) > backupOld {
 		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Fix(zh, en)

@@ -49,7 +49,7 @@ func fetchAnswer[T any](ctx context.Context, p *Program, r remote, method, path 
 		return out, err
 	}
 	if err = json.Unmarshal(data, &out); err != nil {
-		err = fmt.Errorf("failed to read the node's response: %w", err)
+		err = errorf("failed to read the node's response: %w", err)
 	}
 	return out, err
 }
@@ -125,7 +125,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return answer{}, fmt.Errorf("failed to read the node's response: %w", err)
+		return answer{}, errorf("failed to read the node's response: %w", err)
 	}
 	return answer{response.StatusCode, response.Status, data}, nil
 }
@@ -134,7 +134,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, c.method, strings.TrimSuffix(r.Admin, "/")+c.path, bytes.NewReader(c.body))
 	if err != nil {
-		return nil, usageErrorf("%w%s", err, r.adviseScheme())
+		return nil, usageErrorf("%w", r.adviseScheme(err))
 	}
 	if c.body != nil {
 		q.Header.Set("Content-Type", c.kind)
@@ -151,8 +151,9 @@ func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	}
 	response, err := listener.Do(q)
 	if err != nil {
-		return nil, fmt.Errorf("cannot reach the node: %w\nCheck that the node is running, and check --admin and --ca. "+
-			"/ 请确认节点正在运行，并核对 --admin 和 --ca。%s", err, r.adviseScheme())
+		return nil,
+			r.adviseScheme(errorf("cannot reach the node: %w\nCheck that the node is running, and check --admin and --ca. "+
+				"/ 请确认节点正在运行，并核对 --admin 和 --ca。", err))
 	}
 	return response, nil
 }
@@ -164,7 +165,7 @@ var errRejected = refuseWith("the node did not accept the request: see the reaso
 func (p *Program) printRefusal(status string, data []byte) error {
 	if c := p.printProblem(data); c != "" {
 		if hint := chooseHint(p.command, c); hint != "" {
-			_, _ = fmt.Fprintln(p.Stderr, hint)
+			_, _ = fmt.Fprintln(p.Stderr, p.err.Text(hint))
 		}
 		return errRejected
 	}
@@ -177,7 +178,7 @@ func (p *Program) printRefusal(status string, data []byte) error {
 		return refusedErrorf("the node rejected the request: %s: %q", status, strings.TrimSpace(string(data)))
 	}
 	for _, x := range refused.Problems {
-		_, _ = fmt.Fprintf(p.Stderr, "%d: %q: %s / %s\n", x.Line, x.Field, x.Reason, x.ReasonZH)
+		p.warn("%d: %q: %s\n", x.Line, x.Field, p.err.sayPair(x.Reason, x.ReasonZH))
 	}
 	return errRejected
 }

@@ -56,9 +56,9 @@ func (a *nodeAct) changeRole(ctx context.Context, p *Program, method, path strin
 	if a.wantsJSON() {
 		return json.NewEncoder(p.Stdout).Encode(role)
 	}
-	state := "not drained / 未排空"
+	state := p.out.Text("not drained / 未排空")
 	if role.Draining {
-		state = "drained, /readyz returns 503 / 已排空"
+		state = p.out.Text("drained, /readyz returns 503 / 已排空")
 	}
 	return p.print("%s: %s\nleader / 主节点: %s\n", role.Node, state, cmp.Or(role.Leader, "-"))
 }

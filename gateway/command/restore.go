@@ -116,7 +116,7 @@ func (b *backupVerify) Run(ctx context.Context, p *Program) error {
 		}
 	}
 	return errors.Join(printBackupWarnings(p, m),
-		p.print("verified: %s\nA restore reaches entry %d.\n", describeBackup(m, p.now()), max(log.Last, m.Index)))
+		p.print("verified: %s\nA restore reaches entry %d.\n", p.out.describeBackup(m, p.now()), max(log.Last, m.Index)))
 }
 
 // restore fills the folders of a node with a backup.
@@ -175,12 +175,12 @@ func (r *restore) compareWithTarget(ctx context.Context, p *Program, c config.Co
 func explainRestore(err error) error {
 	switch {
 	case errors.Is(err, raftlog.ErrInUse):
-		return fmt.Errorf("%w\nStop the node that uses this data_dir / 请先停止使用该 data_dir 的节点", err)
+		return errorf("%w\nStop the node that uses this data_dir / 请先停止使用该 data_dir 的节点", err)
 	case err == nil, errors.Is(err, backups.ErrGap), errors.Is(err, backups.ErrDamaged),
 		errors.Is(err, backups.ErrUntrusted):
 		return err
 	}
-	return fmt.Errorf("%w\nA restore needs an empty data_dir and enough disk space / 恢复需要空的 data_dir 和足够的空间", err)
+	return errorf("%w\nA restore needs an empty data_dir and enough disk space / 恢复需要空的 data_dir 和足够的空间", err)
 }
 
 // Run fills them.
@@ -221,15 +221,15 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	if m.Version == 0 {
 		same = "--from " + m.Name
 	}
-	next := "Then start the nodes and run gateway recovery begin / 然后启动节点并执行 gateway recovery begin"
+	next := p.out.Text("Then start the nodes and run gateway recovery begin / 然后启动节点并执行 gateway recovery begin")
 	if r.Name != "" {
 		same += " --name " + m.Name
 	}
 	if r.Practice {
-		same, next = same+" --practice", "This practice region serves reads only / 该演练统筹区仅提供查询"
+		same, next = same+" --practice", p.out.Text("This practice region serves reads only / 该演练统筹区仅提供查询")
 	}
 	return errors.Join(err, p.print("%s: %s\nRestored up to entry %d. Its time / 该条日志的时间: %s\n"+
 		"Restore every other node with the same flags / 请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n",
-		c.DataDir, describeBackup(m, p.now()), max(log.Last, m.Index),
+		c.DataDir, p.out.describeBackup(m, p.now()), max(log.Last, m.Index),
 		cmp.Or(reached, m.Stamp()).UTC().Format(time.RFC3339), same, next))
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"strconv"
@@ -39,7 +38,7 @@ func (r *retentionPlan) Run(ctx context.Context, p *Program) error {
 	}
 	err = p.print("%[1]s 之前的数据已过期 / data from before %[1]s has expired\n", date.Of(plan.Before))
 	for _, fact := range plan.Summary.Facts {
-		err = errors.Join(err, p.print("  %s\n", sayBoth(fact)))
+		err = errors.Join(err, p.print("  %s\n", p.out.sayBoth(fact)))
 	}
 	return errors.Join(err, p.print("尚未删除任何数据。如需删除 / nothing was deleted. To delete it, run: gateway retention delete\n"))
 }
@@ -49,7 +48,7 @@ type retentionDelete struct{ remoteAct }
 // Run proposes the order.
 func (r *retentionDelete) Run(ctx context.Context, p *Program) error {
 	return r.postAct(ctx, p, admin.RetentionPath+"/delete", nil,
-		"已下达删除指令，进度见 / the deletion is ordered. For its progress, run: gateway retention status "+r.nodeFlag())
+		p.out.Text("已下达删除指令，进度见 / the deletion is ordered. For its progress, run: gateway retention status ")+r.nodeFlag())
 }
 
 type retentionStatus struct{ remoteList }
@@ -63,36 +62,36 @@ func (r *retentionStatus) Run(ctx context.Context, p *Program) error {
 	if r.wantsJSON() {
 		err = p.encodeJSON(status)
 	} else {
-		err = p.print("%s", describeRetention(status))
+		err = p.print("%s", p.out.describeRetention(status))
 	}
 	if err == nil && status.Deletion != nil && !status.Deletion.Done {
-		return doubtError("删除尚未完成 / the deletion is not finished: see docs/operations/retention.md")
+		return doubtErrorf("删除尚未完成 / the deletion is not finished: see docs/operations/retention.md")
 	}
 	return err
 }
 
-func describeRetention(status admin.Retention) string {
-	text := "保存期限：永久 / retention period: unlimited\n"
+func (v voice) describeRetention(status admin.Retention) string {
+	text := v.Text("保存期限：永久 / retention period: unlimited\n")
 	if status.Years > 0 {
-		text = fmt.Sprintf("保存期限：%[1]d 年 / retention period: %[1]d years\n", status.Years)
+		text = v.Sprintf("保存期限：%[1]d 年 / retention period: %[1]d years\n", status.Years)
 	}
 	if status.Offloaded > 0 {
-		text += fmt.Sprintf("第 %[1]d 号及以前的支付归档已转存 / payment archives up to %[1]d are offloaded\n", status.Offloaded)
+		text += v.Sprintf("第 %[1]d 号及以前的支付归档已转存 / payment archives up to %[1]d are offloaded\n", status.Offloaded)
 	}
 	d := status.Deletion
 	if d == nil {
-		return text + "从未删除 / nothing was ever deleted\n"
+		return text + v.Text("从未删除 / nothing was ever deleted\n")
 	}
-	officers := cmp.Or(strings.Trim(strings.Join(d.Officers, " + "), " +"), "未登录 / not signed in")
-	identities := "进行中 / in progress"
+	officers := cmp.Or(strings.Trim(strings.Join(d.Officers, " + "), " +"), v.Text("未登录 / not signed in"))
+	identities := v.Text("进行中 / in progress")
 	if d.Finished != nil {
-		identities = "已完成 / finished"
+		identities = v.Text("已完成 / finished")
 	}
-	text += fmt.Sprintf("最近的指令 / last order: %s, %s\n删除此日之前的数据 / deletes data from before: %s\n"+
+	text += v.Sprintf("最近的指令 / last order: %s, %s\n删除此日之前的数据 / deletes data from before: %s\n"+
 		"删除至 / deleted up to: 支付归档 payment archive %d, 证据归档 evidence archive %d, 审计记录 audit line %d\n"+
 		"身份信息 / identities: %d, 授权 / grants: %d (%s)\n", beijingTime(d.Ordered), officers,
 		date.Of(d.Before), d.Through.Payments, d.Through.Evidence, d.Through.Audit, d.Persons, d.Grants, identities)
-	rows, details := [][]string{{"位置 PLACE", "状态 STATE", "剩余文件 FILES LEFT", "较早的备份 OLDER BACKUPS"}}, []string{""}
+	rows, details := [][]string{v.headings("位置 PLACE", "状态 STATE", "剩余文件 FILES LEFT", "较早的备份 OLDER BACKUPS")}, []string{""}
 	for _, place := range d.Places {
 		backups := "-"
 		if place.Store {
@@ -112,9 +111,9 @@ func printDeletion(p *Program, o *archive.DeletionOrder, through uint64, verifie
 	if o == nil || through == 0 {
 		return nil
 	}
-	signature := "the region's signature is valid / 统筹区签名有效"
+	signature := p.out.Text("the region's signature is valid / 统筹区签名有效")
 	if !verified {
-		signature = "its signature was not checked / 未校验签名"
+		signature = p.out.Text("its signature was not checked / 未校验签名")
 	}
 	return p.print("numbers 1 to %[1]d were deleted by the order of %[2]q and %[3]q on %[4]s "+
 		"/ 第 1 至 %[1]d 号已按 %[2]q 和 %[3]q 于 %[4]s 下达的指令删除: %[5]s\n",
@@ -130,7 +129,7 @@ func checkAuditDeletion(p *Program, path string, r *archive.AuditReport, directo
 	if o == nil {
 		return err
 	}
-	err = fmt.Errorf("%w: it belongs to another region / 属于其他统筹区", archive.ErrDeletion)
+	err = errorf("%w: it belongs to another region / 属于其他统筹区", archive.ErrDeletion)
 	for _, d := range directories {
 		if o.Region == r.Region && err != nil {
 			err = o.Verify(checker{emm.New()}, d)

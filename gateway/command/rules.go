@@ -61,18 +61,13 @@ func (c *rulesCheck) Run(p *Program) error {
 func (p *Program) printProblems(path string, err error) {
 	wrong, ok := errors.AsType[*rulebook.ProblemsError](err)
 	if !ok {
-		_, _ = fmt.Fprintf(p.Stderr, "%s: %v\n", path, err)
+		p.warn("%s: %v\n", path, err)
 		return
 	}
 	for _, x := range wrong.Problems {
 		field := cmp.Or(x.Field, "document")
-		_, _ = fmt.Fprintf(p.Stderr, "%s:%d: %s: %s / %s\n", path, x.Line, field, x.Reason, x.ReasonZH)
+		p.warn("%s:%d: %s: %s\n", path, x.Line, field, p.err.sayPair(x.Reason, x.ReasonZH))
 	}
-}
-
-func (p *Program) print(format string, args ...any) error {
-	_, err := fmt.Fprintf(p.Stdout, format, args...)
-	return err
 }
 
 type rulesDiff struct {
@@ -111,10 +106,10 @@ func (e *rulesExplain) Run(p *Program) error {
 	}
 	var all rulebook.Decisions
 	if err = json.Unmarshal(data, &all); err != nil {
-		return fmt.Errorf("%s is not a response of /admin/v1/decisions: %w", e.Payment, err)
+		return errorf("%s is not a response of /admin/v1/decisions: %w", e.Payment, err)
 	}
 	if len(all.Decisions) == 0 {
-		return fmt.Errorf("%s contains no decision", e.Payment)
+		return errorf("%s contains no decision", e.Payment)
 	}
 	for i, d := range all.Decisions {
 		x, err := d.Explain()
@@ -143,7 +138,7 @@ type rulesShow struct {
 func (s *rulesShow) Run(p *Program) error {
 	doc, err := rulebook.Document(s.Region)
 	if errors.Is(err, policy.ErrNoRules) {
-		return fmt.Errorf("there are no built-in rules for %q: choose one of %s or %s", s.Region,
+		return errorf("there are no built-in rules for %q: choose one of %s or %s", s.Region,
 			strings.Join(rulebook.Regions(), ", "), rulebook.National)
 	}
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,7 +27,7 @@ import (
 )
 
 // ErrWaits: the act was stored and waits for a second person.
-var ErrWaits = errors.New("the operation has not run yet: a second person must approve it / 操作尚未执行，须由第二人复核")
+var ErrWaits = errorf("the operation has not run yet: a second person must approve it / 操作尚未执行，须由第二人复核")
 
 // tokenFile returns where the token of the session is kept: the file of --session, or one in the user's own folder that
 // nobody else can read.
@@ -38,7 +37,7 @@ func (r remote) tokenFile() (string, error) {
 	}
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", fmt.Errorf("cannot find a folder for the session file (set one with --session): %w", err)
+		return "", errorf("cannot find a folder for the session file (set one with --session): %w", err)
 	}
 	name := sha256.Sum256([]byte(strings.TrimSuffix(r.Admin, "/"))) // only for a file name
 	return filepath.Join(dir, "gongji", "session-"+hex.EncodeToString(name[:8])), nil
@@ -87,7 +86,7 @@ func (p *Program) printProblem(data []byte) code.Code {
 	if json.Unmarshal(data, &x) != nil || x.Code == "" {
 		return ""
 	}
-	_, _ = fmt.Fprintf(p.Stderr, "%s: %s / %s\n", x.Code, x.Detail, x.DetailZH)
+	p.warn("%s: %s\n", x.Code, p.err.sayPair(x.Detail, x.DetailZH))
 	return code.Code(x.Code)
 }
 
@@ -95,13 +94,13 @@ func (p *Program) printProblem(data []byte) code.Code {
 func (p *Program) printPendingAct(data []byte) error {
 	var a admin.PendingAct
 	if err := json.Unmarshal(data, &a); err != nil && len(data) > 0 {
-		return fmt.Errorf("failed to read the node's response: %w", err)
+		return errorf("failed to read the node's response: %w", err)
 	}
 	if a.ID == "" {
 		return nil // accepted for another reason: the work goes on
 	}
 	err := p.print("%s waits for a second person: gateway acts approve %s --digest %s\n", a.ID, a.ID, a.Digest)
-	_, _ = fmt.Fprintf(p.Stderr, "复核人请先阅读 / the second person should read it first: gateway acts show %s\n", a.ID)
+	p.warn("复核人请先阅读 / the second person should read it first: gateway acts show %s\n", a.ID)
 	return errors.Join(err, ErrWaits)
 }
 
@@ -144,7 +143,7 @@ func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
 	}
 	ring, err := keyfile.Open(f.Key, kek, emm.New())
 	if errors.Is(err, keyfile.ErrKEK) {
-		err = fmt.Errorf("failed to decrypt the key in %s: check --key-passphrase-file / "+
+		err = errorf("failed to decrypt the key in %s: check --key-passphrase-file / "+
 			"无法解密密钥，请核对 --key-passphrase-file (%w)", f.Key, err)
 	}
 	return ring, word, err

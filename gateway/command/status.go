@@ -4,7 +4,8 @@ package command
 
 import (
 	"errors"
-	"fmt"
+
+	"gongji/gateway/usage"
 )
 
 // Exit statuses of the program. Scripts rely on them.
@@ -33,7 +34,7 @@ func Status(err error) int {
 
 // statusError gives an error an exit status without changing its text.
 type statusError struct {
-	status error // ErrUsage, ErrRefused or ErrUnjudged
+	status error // ErrUsage, ErrRefused, ErrDoubtful or ErrUnjudged
 	cause  error
 }
 
@@ -41,12 +42,20 @@ func (e statusError) Error() string { return e.cause.Error() }
 
 func (e statusError) Unwrap() []error { return []error{e.status, e.cause} }
 
+// TranslateWith implements usage.Translatable.
+func (e statusError) TranslateWith(t usage.Translator) string { return t.Translate(e.cause).Error() }
+
+// doubtErrorf formats an error that is ErrDoubtful.
+func doubtErrorf(format string, args ...any) error {
+	return statusError{ErrDoubtful, errorf(format, args...)}
+}
+
 // usageErrorf formats an error that is ErrUsage.
 func usageErrorf(format string, args ...any) error {
-	return statusError{ErrUsage, fmt.Errorf(format, args...)}
+	return statusError{ErrUsage, errorf(format, args...)}
 }
 
 // refusedErrorf formats an error that is ErrRefused.
 func refusedErrorf(format string, args ...any) error {
-	return statusError{ErrRefused, fmt.Errorf(format, args...)}
+	return statusError{ErrRefused, errorf(format, args...)}
 }

@@ -10,21 +10,23 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/usage"
 )
 
 const (
-	watchSilence = 15 * time.Second // a node that sends nothing for so long is called again
-	watchPause   = time.Second
-	watchRows    = 5 // of troubles, and of neighbours, on a terminal
-	watchAlarms  = 2 // on a terminal
-	clearScreen  = "\x1b[H\x1b[2J"
+	watchSilence     = 15 * time.Second // a node that sends nothing for so long is called again
+	watchPause       = time.Second
+	watchRows        = 5 // of troubles, and of neighbours, on a terminal
+	watchAlarms      = 2 // on a terminal
+	watchNameColumns = 10
+	clearScreen      = "\x1b[H\x1b[2J"
 )
 
 type consoleLink struct{ remote }
@@ -38,8 +40,8 @@ func (c *consoleLink) Run(ctx context.Context, p *Program) error {
 	address := strings.TrimSuffix(c.Admin, "/") + "/console/"
 	if got.Code != "" {
 		address += "#code=" + got.Code
-		_, _ = fmt.Fprintln(p.Stderr, "请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / "+
-			"Open this link in a browser within a minute. It works once. Do not share it.")
+		p.warn("请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / " +
+			"Open this link in a browser within a minute. It works once. Do not share it.\n")
 	}
 	return p.print("%s\n", dropControls(address))
 }
@@ -71,7 +73,7 @@ func (c *regionWatch) Run(ctx context.Context, p *Program) error {
 		}
 		if c.shown != "" && ctx.Err() == nil {
 			c.shown = ""
-			_, _ = fmt.Fprintln(p.Stderr, "FAIL  连接中断，以上内容已过时；正在重连 / connection lost: the overview is outdated, reconnecting")
+			p.warn("FAIL  连接中断，以上内容已过时；正在重连 / connection lost: the overview is outdated, reconnecting\n")
 		}
 		leader.Pause(ctx, watchPause)
 	}
@@ -126,8 +128,8 @@ func (c *regionWatch) followEvents(ctx context.Context, p *Program) error {
 
 // printOverview draws a terminal anew; a file or pipe gets only what differs from the last.
 func (c *regionWatch) printOverview(p *Program, o *admin.Overview) error {
-	screen, before := !c.Once && isScreen(p.Stdout), c.shown
-	c.shown = formatOverview(o, screen) + formatAlarms(o, screen, c.nodeFlag())
+	screen, before := !c.Once && usage.IsTerminal(p.Stdout), c.shown
+	c.shown = p.out.formatOverview(o, screen) + p.out.formatAlarms(o, screen, c.nodeFlag())
 	head := dropControls(fmt.Sprintf("%s %s, %s, %s", o.Region, o.Name, o.Node, o.At.Format(time.RFC3339)))
 	switch {
 	case c.Output == "json":
@@ -140,44 +142,36 @@ func (c *regionWatch) printOverview(p *Program, o *admin.Overview) error {
 	return p.print("%s\n%s\n", head, c.shown)
 }
 
-func isScreen(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
-
 var levelMarks = map[admin.Level]string{
 	admin.LevelGood: "ok", admin.LevelWarn: "warn", admin.LevelDown: "FAIL", admin.LevelOff: "-", admin.LevelUnknown: "?",
 }
 
 // formatOverview shortens the lists for a screen; the worst stands first in them.
-func formatOverview(o *admin.Overview, screen bool) string {
+func (v voice) formatOverview(o *admin.Overview, screen bool) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { b.WriteString(dropControls(fmt.Sprintf(format, args...)) + "\n") }
 	row := func(name string, j admin.Judgement, more string) {
 		if !j.Since.IsZero() {
-			more += ", since " + j.Since.Format(time.RFC3339)
+			more += v.Text(", since ") + j.Since.Format(time.RFC3339)
 		}
-		line("%-4s  %-10s  %s / %s%s", levelMarks[j.Level], name, j.Why.ZH, j.Why.EN, more)
+		wide := usage.CountColumns(name) - utf8.RuneCountInString(name)
+		line("%-4s  %-*s  %s%s", levelMarks[j.Level], max(watchNameColumns-wide, 0), name, v.sayBoth(j.Why), more)
 	}
-	row("here", o.Pay, fmt.Sprintf(", %d open, %d overdue", o.Open, o.Overdue))
-	peers, summary := choosePeers(o.Neighbours)
+	row(v.Text("here"), o.Pay, v.Sprintf(", %d open, %d overdue", o.Open, o.Overdue))
+	peers, summary := v.choosePeers(o.Neighbours)
 	for i, n := range peers {
 		if screen && i == watchRows {
 			line("      +%d: --once", len(peers)-i)
 			break
 		}
-		row(n.Region, n.Pay, fmt.Sprintf(", %d waiting", n.Waiting))
+		row(n.Region, n.Pay, v.Sprintf(", %d waiting", n.Waiting))
 	}
 	b.WriteString(summary)
 	row("kafka", o.Kafka, "")
 	row("core", o.Core, "")
 	if o.Alarms > 0 {
-		row("money", admin.Judgement{Level: admin.LevelWarn, Why: admin.Words{ZH: "有资金告警", EN: "Money alarms"}},
-			fmt.Sprintf(", %d open", o.Alarms))
+		row(v.Text("money"), admin.Judgement{Level: admin.LevelWarn, Why: admin.Words{ZH: "有资金告警", EN: "Money alarms"}},
+			v.Sprintf(", %d open", o.Alarms))
 	}
 	for _, n := range o.Nodes {
 		row(n.ID, n.State, "")
@@ -188,10 +182,13 @@ func formatOverview(o *admin.Overview, screen bool) string {
 			line("      +%d: --once", len(o.Troubles)-i)
 			break
 		}
-		line("%-4s  %d. %s / %s  %s", levelMarks[t.Level], i+1, t.Title.ZH, t.Title.EN, t.Seen)
+		line("%-4s  %d. %s  %s", levelMarks[t.Level], i+1, v.sayBoth(t.Title), t.Seen)
 		if i == 0 || !screen {
-			line("      → %s", t.Do.ZH)
-			line("      → %s  %s", t.Do.EN, t.Command)
+			advice := v.sayLines(t.Do.ZH, t.Do.EN)
+			advice[len(advice)-1] += "  " + t.Command
+			for _, text := range advice {
+				line("      → %s", text)
+			}
 			for _, c := range t.Contacts {
 				line("      ☎ %s %s: %s", c.Region, c.Name, c.Text)
 			}
@@ -201,7 +198,7 @@ func formatOverview(o *admin.Overview, screen bool) string {
 }
 
 // choosePeers returns the peers that get a line. With many peers, it returns the first with problems and a summary.
-func choosePeers(all []admin.Neighbour) ([]admin.Neighbour, string) {
+func (v voice) choosePeers(all []admin.Neighbour) ([]admin.Neighbour, string) {
 	if len(all) <= admin.FewPeersMax {
 		return all, ""
 	}
@@ -211,11 +208,11 @@ func choosePeers(all []admin.Neighbour) ([]admin.Neighbour, string) {
 	}
 	good, off := count[admin.LevelGood], count[admin.LevelOff]
 	problems := len(all) - good - off
-	return all[:min(problems, peersShown)], fmt.Sprintf("      peers       %d 个正常，%d 个需留意，%d 个未开通 / "+
+	return all[:min(problems, peersShown)], v.Sprintf("      peers       %d 个正常，%d 个需留意，%d 个未开通 / "+
 		"%[1]d healthy, %[2]d need attention, %[3]d not enabled: gateway links list\n", good, problems, off)
 }
 
-func formatAlarms(o *admin.Overview, screen bool, node string) string {
+func (v voice) formatAlarms(o *admin.Overview, screen bool, node string) string {
 	shown := o.OldestAlarms
 	if screen {
 		shown = shown[:min(len(shown), watchAlarms)]
@@ -224,7 +221,7 @@ func formatAlarms(o *admin.Overview, screen bool, node string) string {
 	for i := range shown {
 		a := &shown[i]
 		rows = append(rows, []string{levelMarks[admin.LevelWarn], a.State + " " + a.ID + " " + a.Amount})
-		rows = append(rows, explainStep(&a.Next, node)...)
+		rows = append(rows, v.explainStep(&a.Next, node)...)
 	}
 	if more := o.Alarms - len(shown); more > 0 {
 		rows = append(rows, []string{"", fmt.Sprintf("+%d: gateway alarms list", more)})

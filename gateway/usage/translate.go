@@ -63,7 +63,7 @@ var (
 	verbForm    = regexp.MustCompile(`%([-+# 0-9.]*)(?:\[(\d+)\])?([a-zA-Z%])`)
 	// sharedHead and sharedTail match what both halves of "%s: English / 中文: %d" have in common.
 	sharedHead = regexp.MustCompile(`^(?:%\[\d+\][a-z](?:: |\n))+`)
-	sharedTail = regexp.MustCompile(`(?s): [^\p{Han}]*$`)
+	sharedTail = regexp.MustCompile(`(?s):(?: [^\p{Han}]*)?$`)
 )
 
 // HasChinese reports whether a text contains a Chinese character.
@@ -83,7 +83,9 @@ func splitHalves(text string) Translation {
 	if head := sharedHead.FindString(first); !strings.HasPrefix(second, head) && !usesAny(second, head) {
 		second = head + second
 	}
-	if tail := sharedTail.FindString(second); !usesAny(first, tail) {
+	tail := sharedTail.FindString(second)
+	isProse := !HasChinese(second) && len(tail) > 1 && !strings.HasPrefix(tail, ": gateway ") && len(ListVerbs(tail)) == 0
+	if !isProse && !usesAny(first, tail) {
 		first += tail
 	}
 	switch {
