@@ -53,7 +53,8 @@ type pauseBegin struct{ pauseTarget }
 // Run begins the pause.
 func (b *pauseBegin) Run(ctx context.Context, p *Program) error {
 	return b.postAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
-		p.out.Text("已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen ")+b.Region+" "+b.nodeFlag())
+		p.out.Text("已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen ")+
+			b.Region+" "+b.nodeFlag())
 }
 
 type pauseReopen struct{ pauseTarget }

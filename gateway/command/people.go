@@ -123,8 +123,8 @@ func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 	}
 	text.WriteString(p.out.Sprintf("total balance / 余额合计: %s\n", s.Balance))
 	if s.NoYear > 0 {
-		text.WriteString(p.out.Sprintf("%d persons have no opening balance for the year: the imported balance is used until a "+
-			"later list provides one / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear))
+		text.WriteString(p.out.Sprintf("%d persons have no opening balance for the year: the imported balance is "+
+			"used until a later list provides one / %d人无年初余额：暂以导入时余额为准，可由以后的名单补录\n", s.NoYear, s.NoYear))
 	}
 	return p.print("%s", text.String())
 }
