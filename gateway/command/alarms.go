@@ -52,8 +52,10 @@ func (s *alarmShow) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	rows := [][]string{{p.out.Text("告警 alarm"), a.What + " " + a.ID + " " + a.Amount},
-		{p.out.Text("发生 raised"), beijingTime(a.Raised)}}
+	rows := [][]string{
+		{p.out.Text("告警 alarm"), a.What + " " + a.ID + " " + a.Amount},
+		{p.out.Text("发生 raised"), beijingTime(a.Raised)},
+	}
 	if a.Next != nil {
 		rows = append(rows, p.out.explainStep(a.Next, s.nodeFlag())...)
 	} else {

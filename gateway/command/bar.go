@@ -23,8 +23,10 @@ type progressBar struct {
 }
 
 func (p *Program) newProgressBar(what string, total int) *progressBar {
-	b := &progressBar{out: p.Stderr, what: p.err.Text(what), line: p.err.Text("%s: %d of %d\n"), total: max(total, 1),
-		shown: -1}
+	b := &progressBar{
+		out: p.Stderr, what: p.err.Text(what), line: p.err.Text("%s: %d of %d\n"), total: max(total, 1),
+		shown: -1,
+	}
 	if f, ok := p.Stderr.(*os.File); ok {
 		info, err := f.Stat()
 		b.moves = err == nil && info.Mode()&os.ModeCharDevice != 0
