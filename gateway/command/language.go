@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
-	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/support/finding"
@@ -117,17 +115,12 @@ func (v voice) formatFinding(f finding.Finding) string {
 	return line
 }
 
-var citedPage = regexp.MustCompile(`docs/[a-z/-]+\.md`)
+var citedPage = regexp.MustCompile(`(docs/[a-z/-]+)\.md`)
 
-// englishPages are the pages that messages cite and that have no Chinese version.
-var englishPages = []string{}
-
-// citePages makes a Chinese text cite the Chinese pages if Chinese is selected.
+// citePages makes a Chinese text cite the Chinese pages if Chinese is selected. A test checks that they exist.
 func (v voice) citePages(zh string) string {
-	return citedPage.ReplaceAllStringFunc(zh, func(page string) string {
-		if v.Language != usage.Chinese || slices.Contains(englishPages, page) {
-			return page
-		}
-		return strings.TrimSuffix(page, ".md") + ".zh-CN.md"
-	})
+	if v.Language != usage.Chinese {
+		return zh
+	}
+	return citedPage.ReplaceAllString(zh, "${1}.zh-CN.md")
 }

@@ -179,7 +179,7 @@ func TestTranslationsCiteChinesePagesThatExist(t *testing.T) {
 	}
 	for _, page := range regexp.MustCompile(`docs/[\w/.-]+\.md`).FindAllString(strings.Join(texts, "\n"), -1) {
 		if _, err := os.Stat("../../" + page); err != nil {
-			t.Errorf("%v: translate the page, or add it to englishPages", err)
+			t.Errorf("%v: translate the page", err)
 		}
 	}
 }
