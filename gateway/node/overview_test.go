@@ -31,9 +31,11 @@ func TestWayIntoConsole(t *testing.T) {
 	p.cfg.Timing.Shutdown = time.Hour // a stop that waited for the events would hang
 	people := f.startWithStaff(p)
 	li, olga, wang := people["li"], people["olga"], people["wang"]
-	for _, path := range []string{events, "/admin/v1/overview"} {
+	for _, path := range []string{events, "/admin/v1/overview", "/admin/v1/traffic"} {
 		p.want(nil, http.MethodGet, path, "", http.StatusUnauthorized)
 	}
+	p.want(olga, http.MethodGet, "/admin/v1/traffic", "", http.StatusOK)
+	p.want(olga, http.MethodGet, "/admin/v1/traffic?span=year", "", http.StatusBadRequest)
 	p.want(nil, http.MethodPost, "/admin/v1/console/codes", "", http.StatusUnauthorized)
 	issue := func() string {
 		return string(p.want(li, http.MethodPost, "/admin/v1/console/codes", "", http.StatusOK))

@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	"unsafe"
 
 	"gongji/federation"
 	"gongji/gateway/client"
@@ -39,8 +39,9 @@ func TestTrafficMemoryStaysBoundedOverWeeks(t *testing.T) {
 	}
 	h.now = now
 	h.dropOutdated(&ledger.History{}, true)
-	if n := len(h.minutes); n > 10_261 || n < 7*24*60 || uintptr(n)*unsafe.Sizeof(minute{}) > 4<<20 {
-		t.Errorf("%d minutes of %d bytes are kept", n, unsafe.Sizeof(minute{}))
+	const overhead = 96 // the four outcomes, the allocator's rounding and the entry of the map
+	if n, size := len(h.minutes), binary.Size(histogram{})+overhead; n > 10_261 || n < 7*24*60 || n*size > 4<<20 {
+		t.Errorf("%d minutes of %d bytes are kept", n, size)
 	}
 	if len(h.slots) > 2*slotsShown || len(h.totals.institutions) > 24*60 {
 		t.Errorf("%d slots and %d institutions are kept", len(h.slots), len(h.totals.institutions))

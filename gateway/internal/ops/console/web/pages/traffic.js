@@ -227,7 +227,7 @@ function drawReport(r) {
         "small",
         {},
         t(
-          `笔数和金额取自各平台的日账单，截至 ${formatTime(r.state_at)}。成功率按请求计，含冻结后又取消的支付。`,
+          `笔数和金额取自各平台的日对账单，截至 ${formatTime(r.state_at)}。成功率按请求计，含冻结后又取消的支付。`,
           `The count and the amount come from the daily bills of all platforms as of ${formatTime(r.state_at)}. ` +
             "The success rate counts requests, and a payment that was held and then canceled counts as approved.",
         ),
