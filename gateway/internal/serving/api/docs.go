@@ -1,6 +1,6 @@
 package api
 
-// This file serves /docs: the OpenAPI document as one page in English or Chinese, with no script and nothing to load.
+// This file serves /docs: the OpenAPI document as one page in English or Chinese, with nothing else to load.
 
 import (
 	"bytes"
@@ -22,6 +22,8 @@ var (
 	docsTemplate string
 	//go:embed docs.css
 	docsStyle string
+	//go:embed docs.js
+	docsScript string
 )
 
 var (
@@ -38,9 +40,8 @@ func (s *Server) docsHandler() http.HandlerFunc {
 	for _, language := range []string{"en", "zh"} {
 		pages[language] = sync.OnceValues(func() ([]byte, error) { return renderDocs(language) })
 	}
-	style := sha256.Sum256([]byte(docsStyle))
-	allowed := "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(style[:]) +
-		"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	allowed := "default-src 'none'; style-src " + hashSource(docsStyle) + "; script-src " + hashSource(docsScript) +
+		"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 	return func(w http.ResponseWriter, r *http.Request) {
 		page, err := pages[docsLanguage(r)]()
 		if err != nil {
@@ -50,6 +51,12 @@ func (s *Server) docsHandler() http.HandlerFunc {
 		w.Header().Set("Content-Security-Policy", allowed)
 		s.sendAnswer(w, answer{status: http.StatusOK, contentType: "text/html; charset=utf-8", body: page})
 	}
+}
+
+// hashSource names an inline style or script in a content security policy.
+func hashSource(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
 // docsLanguage is the language of the query, else the browser's first one, else English.
@@ -69,6 +76,7 @@ func renderDocs(language string) ([]byte, error) {
 	t, err := template.New("docs").Funcs(template.FuncMap{
 		"language":   func() string { return language },
 		"style":      func() template.CSS { return template.CSS(docsStyle) }, //nolint:gosec // a file of this package
+		"script":     func() template.JS { return template.JS(docsScript) },  //nolint:gosec // a file of this package
 		"paragraphs": func(text string) []string { return partsIn(language, text) },
 		"say":        func(text string) template.HTML { return markUp(strings.Join(partsIn(language, text), " ")) },
 		"words":      func(text string) []string { return lowerWord.FindAllString(text, -1) },

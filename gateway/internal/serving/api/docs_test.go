@@ -210,3 +210,23 @@ func TestDocsPageIsWhole(t *testing.T) {
 		}
 	}
 }
+
+// TestDocsPageIgnoresHostHeaders: the script shows the browser's address, so no request header reaches the page.
+func TestDocsPageIgnoresHostHeaders(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, nil)
+	const markup = `"><img src=x>`
+	plain := e.sendRequest(t, e.leader, http.MethodGet, "/docs", "")
+	r := e.sendRequest(t, e.leader, http.MethodGet, "/docs", "", "Host", markup, "X-Forwarded-Host", markup)
+	page := string(r.body)
+	if page != string(plain.body) || strings.Contains(page, "127.0.0.1") {
+		t.Error("the page depends on a header, or it contains an address")
+	}
+	_, script, _ := strings.Cut(page, `<script type="module">`)
+	script, _, _ = strings.Cut(script, "</script>")
+	sum := sha256.Sum256([]byte(script))
+	want := "script-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "';"
+	if got := r.header.Get("Content-Security-Policy"); !strings.Contains(got, want) {
+		t.Errorf("policy %q, want %q", got, want)
+	}
+}

@@ -43,9 +43,8 @@ func (m *docMembers[T]) UnmarshalJSON(data []byte) error {
 
 // docModel is the document. encoding/json finds the fields whatever their case.
 type docModel struct {
-	Info    struct{ Title, Version, Summary, Description string }
-	Servers []struct{ URL, Description string }
-	Tags    []struct {
+	Info struct{ Title, Version, Summary, Description string }
+	Tags []struct {
 		Name, Description string
 		Title             string `json:"x-displayName"` //nolint:tagliatelle // as renderers know it
 	}
