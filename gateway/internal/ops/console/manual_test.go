@@ -97,12 +97,12 @@ func TestManualOmitsMarkupAndFallsBackToEnglish(t *testing.T) {
 	t.Parallel()
 	manual := console.NewManual(fstest.MapFS{
 		"a/one.md": {Data: []byte("# One\n\n[中文](one.zh-CN.md)\n\n<script>alert(1)</script>\n\n" +
-			"`<b>` [x](javascript:alert(2)) [two](../two.md#two) [code](../../go.mod)\n\n## Next step\n")},
+			"`<b>` [x](javascript:alert(2)) see\n[two](../two.md#two) [code](../../go.mod)\n\n## Next step\n")},
 		"a/one.zh-CN.md": {Data: []byte("# 一\n\n[English](one.md)\n\n第一行，\n第二行[下](#下一步)\n\n## 下一步\n")},
 		"two.md":         {Data: []byte("# Two\n")},
 	})
 	for name, wanted := range map[string][]string{
-		"en/a/one.md": {`"page":"two.md","anchor":"two"`, `"source":"go.mod"`, `"code","children":["\u003cb\u003e"]`},
+		"en/a/one.md": {`"page":"two.md","anchor":"two"`, `"source":"go.mod"`, `["\u003cb\u003e"]`, `see\n"`},
 		"zh/a/one.md": {`"language":"zh"`, `["next-step","下一步"]`, "第一行，第二行", `"page":"a/one.md","anchor":"下一步"`},
 		"zh/two.md":   {`"language":"en"`},
 	} {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +20,10 @@ import (
 	"github.com/yuin/goldmark/extension"
 	"github.com/yuin/goldmark/renderer/html"
 )
+
+// chineseBreak is a line break inside Chinese text, which a browser would show as a space. goldmark's CJK extension
+// also removes the break before a link in English text.
+var chineseBreak = regexp.MustCompile(`([、。，：；）])\n|(\p{Han})\n(\p{Han})`)
 
 // element is an HTML element. A link has at most one of Page, URL and Source.
 type element struct {
@@ -42,7 +47,7 @@ func renderPage(files fs.FS, name string) (manualPage, error) {
 		source = []byte("# " + name + "\n\n~~~~\n" + string(source) + "\n~~~~\n")
 	}
 	var markup bytes.Buffer
-	converter := goldmark.New(goldmark.WithExtensions(extension.Table, extension.CJK),
+	converter := goldmark.New(goldmark.WithExtensions(extension.Table),
 		goldmark.WithRendererOptions(html.WithXHTML())) // It omits raw HTML and dangerous links.
 	if err = converter.Convert(source, &markup); err != nil {
 		return page, err
@@ -102,6 +107,9 @@ func (e *element) readChildren(d *xml.Decoder, files fs.FS, name string) error {
 		case xml.EndElement:
 			return nil
 		case xml.CharData:
+			if e.Tag != "code" {
+				token = chineseBreak.ReplaceAll(token, []byte("$1$2$3"))
+			}
 			e.Children = append(e.Children, string(token))
 		case xml.StartElement:
 			child := newElement(token, files, name)

@@ -156,7 +156,7 @@ function drawDoor() {
       h(
         "p",
         {},
-        h("a", { href: "#/manual" }, t("查看告警处置手册（无需登录）", "Read the runbooks (no login is needed)")),
+        h("a", { href: "#/manual" }, t("查看告警处理手册（无需登录）", "Read the runbooks (no login is needed)")),
       ),
     ),
   );

@@ -37,7 +37,7 @@ export const linkManual = (page, anchor) => `#/manual?page=${page}${anchor ? `&a
 export function linkRunbook(trouble) {
   const [page, anchor] = trouble.manual.split("#");
   const href = linkManual(`operations/${page}`, anchor);
-  return h("a.button.runbook", { href, "aria-description": say(trouble.title) }, t("处置手册", "Runbook"));
+  return h("a.button.runbook", { href, "aria-description": say(trouble.title) }, t("处理手册", "Runbook"));
 }
 
 /** Shows a text of the node, with links to the pages of the manual that it cites. @param {string} text */

@@ -177,7 +177,7 @@ function drawIndex(all) {
     search
       ? h("div.entries", { id: "results" }, results.slice(0, resultsMax))
       : [
-          drawGroup(t("告警处置手册", "Alert runbooks"), all.filter(isRunbook)),
+          drawGroup(t("告警处理手册", "Alert runbooks"), all.filter(isRunbook)),
           drawGroup(
             t("运维指南", "Operations guides"),
             all.filter((page) => /^operations\/[^/]+$/.test(page.page)),
@@ -197,7 +197,7 @@ export const manual = {
       h(
         "div.buttons",
         {},
-        !isIndex && h("a.button", { href: "#/manual" }, t("← 查找告警处置手册", "← Find a runbook")),
+        !isIndex && h("a.button", { href: "#/manual" }, t("← 查找告警处理手册", "← Find a runbook")),
         h("a.button", { href: linkManual("README.md") }, t("手册目录", "Table of contents")),
       ),
       drawProgress(isIndex ? index : opened),
