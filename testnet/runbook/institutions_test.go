@@ -28,11 +28,13 @@ func (f *federation) importInstitutions() {
 	f.pay(sh, fill(f.t, f.bill(sh, f.beijing.child, "10.00", "auto"), "H31000000001", "H31011500001"), "captured")
 }
 
-// publishAliases (R-04) publishes district codes, and then pays in Beijing for a patient of such a district.
+// publishAliases (R-04) publishes district codes and a duty contact, and then pays for a patient of such a district.
 func (f *federation) publishAliases() {
 	f.t.Helper()
 	const page = "operations/directory.md"
 	f.run("", readSection(f.t, page, "District codes").blocks(1)[0], `310000: new aliases "310101, 310115"`)
+	f.awaitDirectory()
+	f.run("", readSection(f.t, page, "Duty contacts").blocks(1)[0], `310000: new aliases "contact:310000:`)
 	f.awaitDirectory()
 	patient := f.shanghai.child
 	patient.region = "310115"

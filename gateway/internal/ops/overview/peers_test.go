@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/federation/root"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/overview"
@@ -71,6 +73,51 @@ func TestManyPeers(t *testing.T) {
 		}
 		if last := o.Ends[len(o.Ends)-1]; last.Name != "own" {
 			t.Errorf("the keys of peers have displaced this region's certificate: the last item is %+v", last)
+		}
+	}
+}
+
+// TestProblemsShowDutyContacts: a problem has the contacts of the peers to call, up to five.
+func TestProblemsShowDutyContacts(t *testing.T) {
+	t.Parallel()
+	codes := []federation.Region{"110000"}
+	for i := range 40 {
+		codes = append(codes, federation.Region(fmt.Sprintf("44%02d00", i+1)))
+	}
+	keys, err := regiontest.New(regiontest.Config{Absent: codes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	data := root.Next(keys.Directory, keys.Directory.Issued(), keys.Directory.Expires())
+	for _, code := range codes[2:] {
+		if err = root.SetContact(&data, code, "desk "+string(code)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	signed, err := federation.SignDirectory(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	directory, err := federation.LoadDirectory(emm.New(), signed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const five = "440200 440300 440400 440500 440600"
+	for silent, want := range map[int]string{1: "", 2: "440200", 30: five, 40: five} {
+		f := makeFacts(directory)
+		f.InForce.Format, f.Members[0].Report.Links = ledger.FormatInbox, nil
+		for i, code := range codes[1:] {
+			link := admin.Link{Region: string(code), Reachable: i >= silent, Heard: f.Now}
+			f.Members[0].Report.Links = append(f.Members[0].Report.Links, link)
+		}
+		var got []string
+		for _, trouble := range overview.Judge(f).Troubles {
+			for _, contact := range trouble.Contacts {
+				got = append(got, strings.TrimPrefix(contact.Text, "desk "))
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%d silent peers: the contacts are %q, want %s", silent, got, want)
 		}
 	}
 }

@@ -167,7 +167,7 @@ function drawMain(o) {
   const page = findPage();
   const age = formatSpan(Date.now() - (page.answer?.received || state.received));
   const roles = page.roles?.map(nameTerm).join(t("或", " or "));
-  const covered = o.troubles.find((trouble) => page.covers?.includes(trouble.code));
+  const covered = o.troubles.filter((trouble) => page.covers?.includes(trouble.code));
   const save = () =>
     saveSheet(`gongji-${o.region}-${page.id}-${formatTime(o.at).replace(/\D/g, "")}`, page.listRows(o));
   return h(
@@ -178,7 +178,6 @@ function drawMain(o) {
       {},
       h("h1", { tabindex: "-1" }, page.title()),
       h("small.judgement", {}, drawMark(isOld() ? "down" : "good"), t(`${age}前更新`, `Updated ${age} ago`)),
-      covered && linkRunbook(covered),
       maySee() && drawButton("export", t("导出", "Export"), save),
     ),
     h("div", { role: "alert" }, drawAlert(o)),
@@ -189,6 +188,9 @@ function drawMain(o) {
       o.troubles
         .filter((trouble) => trouble.page === page.id && !page.covers?.includes(trouble.code))
         .map((trouble) => drawTrouble(trouble)),
+      covered.map((trouble) =>
+        h("div.judgement.covered", {}, drawMark(trouble.level), say(trouble.title), linkRunbook(trouble)),
+      ),
     ),
     h(
       "div.stack",
