@@ -98,7 +98,7 @@ func TestProblemsShowDutyContacts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	directory, err := federation.LoadDirectory(emm.New(), signed)
+	directory, err := federation.LoadDirectory(emm.New().Sum, signed)
 	if err != nil {
 		t.Fatal(err)
 	}
