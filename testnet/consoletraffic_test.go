@@ -68,8 +68,10 @@ func TestTrafficInBrowser(t *testing.T) {
 	}
 	b.see("#reasons", "相关统筹区暂无响应")
 	b.see("main", "节点 "+n.listOthers()[0]+" 未报告")
+	b.await(`!addEventListener("error", e => { window.thrown = e.message })`)
 	b.click(`a[href="#/traffic?span=week"]`)
-	b.see("main", "每个点代表 30 分钟")
+	b.see("#chart-approvals .u-legend", "最低一分钟")
+	b.await(`!window.thrown`)
 	b.await(`$("#outages table") && JSON.parse($("#chart-failures time-chart").dataset.values)[2].some(Boolean)`)
 	b.takePictures("traffic-fault")
 	b.visit("now")

@@ -103,7 +103,7 @@ type InstitutionTraffic struct {
 type TrafficChart struct {
 	Span        string         `json:"span"`
 	StepMinutes int            `json:"step_minutes"`
-	Counting    bool           `json:"counting"` // the node has not read the whole period, and the oldest points are left out
+	Counting    bool           `json:"counting"` // the oldest points are left out, because they were not read yet
 	Points      []TrafficPoint `json:"points"`   // oldest first
 	Outages     []Outage       `json:"outages"`  // the newest 20, newest first
 }

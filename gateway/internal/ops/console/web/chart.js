@@ -34,6 +34,8 @@ class TimeChart extends HTMLElement {
   static observedAttributes = ["data-values", "data-layout", "data-theme"];
   /** @type {UPlot | undefined} */
   #plot;
+  /** The theme and the layout with which the chart was drawn. */
+  #look = "";
   #sizes = new ResizeObserver(() => this.#plot?.width !== this.clientWidth && this.#draw());
 
   connectedCallback() {
@@ -46,10 +48,19 @@ class TimeChart extends HTMLElement {
     this.#plot = undefined;
   }
 
-  /** New values keep the chart, and with it the cursor. @param {string} name */
-  attributeChangedCallback(name) {
-    if (name === "data-values") this.#plot?.setData(this.#readValues());
-    else if (this.#plot) this.#draw();
+  /**
+   * New values keep the chart, and with it the cursor. The update waits until all attributes are set, because the
+   * layout and the values must have the same number of series.
+   */
+  attributeChangedCallback() {
+    queueMicrotask(() => {
+      if (this.#look === this.#readLook()) this.#plot?.setData(this.#readValues());
+      else if (this.#plot) this.#draw();
+    });
+  }
+
+  #readLook() {
+    return `${this.dataset.theme} ${this.dataset.layout}`;
   }
 
   #readValues() {
@@ -77,6 +88,7 @@ class TimeChart extends HTMLElement {
     const layout = JSON.parse(this.dataset.layout ?? "{}");
     const grid = { stroke: this.#readColor("--line"), width: 1 };
     const axis = { stroke: this.#readColor("--muted"), ticks: { show: false }, grid };
+    this.#look = this.#readLook();
     this.#plot?.destroy();
     this.#plot = new UPlot(
       {
