@@ -31,5 +31,5 @@ func main() {
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	return command.Run(ctx, args, stdout, stderr)
+	return command.RunWithEnv(ctx, args, stdout, stderr, os.LookupEnv)
 }

@@ -37,6 +37,7 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
+	"gongji/testnet/narrate"
 	"gongji/testnet/poll"
 )
 
@@ -79,7 +80,7 @@ var meanings = [last + 1]string{
 // PrintMeanings writes an indented line for each invariant that says what it means.
 func PrintMeanings(w io.Writer) error {
 	for i := Balances; i <= last; i++ {
-		if _, err := fmt.Fprintf(w, "  %-5s %s\n", i.String()+":", meanings[i]); err != nil {
+		if err := narrate.Line(w, "  %-5s %s", i.String()+":", meanings[i]); err != nil {
 			return err
 		}
 	}
@@ -146,7 +147,11 @@ func (r *Report) Texts() map[string]string {
 // Print writes a line for each invariant: "I-1 ok", or "I-1 " and what is wrong.
 func (r *Report) Print(w io.Writer) error {
 	for i := Balances; i <= last; i++ {
-		if _, err := fmt.Fprintln(w, i, r.TextOf(i)); err != nil {
+		text := r.TextOf(i)
+		if r.counts[i] > 0 {
+			text = narrate.Of(w).Choose(text, "未通过："+text, text)
+		}
+		if err := narrate.Line(w, "%s %s", i, text); err != nil {
 			return err
 		}
 	}

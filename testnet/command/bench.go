@@ -6,12 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/bench"
 	"gongji/testnet/load"
 	"gongji/testnet/scale"
@@ -41,11 +41,11 @@ type benchCommand struct {
 func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if b.Runs < 0 || b.Runs == 0 && b.Long == 0 || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
 		b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour) {
-		return fmt.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long), --window 1s to 1m, "+
+		return usage.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long), --window 1s to 1m, "+
 			"--long 0 or 2m to 1h", ErrUsage)
 	}
 	if err := (topology.Plan{BasePort: b.BasePort, LoadAccounts: b.LoadAccounts}).Validate(); err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usage.Errorf("%w: %w", ErrUsage, err)
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -70,7 +70,7 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 
 func (b *benchCommand) runWithPeers(ctx context.Context, s outputStreams, self string) error {
 	if b.Peers < 1 || b.Peers > topology.WidePeersMax || b.Phase < time.Second || b.Phase > 5*time.Minute {
-		return fmt.Errorf("%w: out of range (超出范围): --peers 1 to %d, --phase 1s to 5m", ErrUsage, topology.WidePeersMax)
+		return usage.Errorf("%w: out of range (超出范围): --peers 1 to %d, --phase 1s to 5m", ErrUsage, topology.WidePeersMax)
 	}
 	if b.Profiles != "" {
 		if err := os.MkdirAll(b.Profiles, 0o700); err != nil {

@@ -3,8 +3,7 @@ package command
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	_ "embed"
 	"io"
 	"strings"
 
@@ -13,14 +12,15 @@ import (
 	"gongji/gateway/usage"
 	"gongji/testnet/chaos"
 	"gongji/testnet/hostile"
+	"gongji/testnet/narrate"
 )
 
 // Errors of a command.
 var (
 	// ErrUsage: the command line is not valid.
-	ErrUsage = errors.New("usage")
+	ErrUsage = usage.Errorf("usage")
 	// ErrBooks: an invariant does not hold; the output says which.
-	ErrBooks = errors.New("the check found inconsistent records")
+	ErrBooks = usage.Errorf("the check found inconsistent records")
 )
 
 // dataStandard is the data folder if none is named.
@@ -43,6 +43,11 @@ testnet bench --peers 399
 testnet chaos --faults all --report faults.json
 testnet sites --rounds 1
 `
+
+// translations has the Chinese text of the help, the messages and the demo scenario. See usage.ParseCatalog.
+//
+//go:embed zh.txt
+var translations string
 
 // groups are the headings of the commands in the help.
 var groups = []kong.Group{
@@ -80,23 +85,34 @@ type outputStreams struct {
 // Run reads args and runs their command until it is done or ctx ends. Errors: ErrUsage, ErrBooks, those of the
 // packages that do the work.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	parsed, run, err := describe(ctx, stdout, stderr).Parse(&commandLine{}, args)
+	return RunWithEnv(ctx, args, stdout, stderr, nil)
+}
+
+// RunWithEnv is like Run, but the locale that lookupEnv returns selects the language of a terminal.
+func RunWithEnv(
+	ctx context.Context, args []string, stdout, stderr io.Writer, lookupEnv func(name string) (string, bool),
+) error {
+	program := describe(ctx, stdout, stderr)
+	program.LookupEnv = lookupEnv
+	out, errs := program.NewTranslator(args, stdout), program.NewTranslator(args, stderr)
+	parsed, run, err := program.Parse(&commandLine{}, args)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return errs.Translate(usage.Errorf("%w: %w", ErrUsage, err))
 	}
 	if !run {
 		return nil
 	}
-	return parsed.Run()
+	return errs.Translate(parsed.Run(outputStreams{narrate.Attach(stdout, out), narrate.Attach(stderr, errs)}))
 }
 
 func describe(ctx context.Context, stdout, stderr io.Writer) usage.Program {
 	return usage.Program{
 		Name: "testnet", Description: description, Examples: examples, Stdout: stdout, Stderr: stderr,
+		Translations: translations,
 		Options: []kong.Option{
 			kong.ExplicitGroups(groups),
 			kong.Vars{"kinds": strings.Join(hostile.FloodKinds(), ", "), "faults": strings.Join(chaos.FaultNames(), ", ")},
-			kong.BindTo(ctx, (*context.Context)(nil)), kong.Bind(outputStreams{stdout, stderr}),
+			kong.BindTo(ctx, (*context.Context)(nil)),
 		},
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/chaos"
 	"gongji/testnet/check"
 	"gongji/testnet/runner"
@@ -45,7 +45,7 @@ func (c *chaosCommand) wantsDrill(ctx context.Context) bool {
 // runDrill runs the drill in a temporary folder, which stays after a failure.
 func (c *chaosCommand) runDrill(ctx context.Context, s outputStreams) error {
 	if c.Hostile || c.Lasting < time.Second || c.Lasting > lastingMax {
-		return fmt.Errorf("%w: --faults 不与 --hostile 同用，--lasting 为 1s 至 %[2]s / --faults cannot be combined with "+
+		return usage.Errorf("%w: --faults 不与 --hostile 同用，--lasting 为 1s 至 %[2]s / --faults cannot be combined with "+
 			"--hostile, and --lasting must be 1s to %[2]s", ErrUsage, lastingMax)
 	}
 	if len(c.Faults) == 0 {
@@ -53,7 +53,7 @@ func (c *chaosCommand) runDrill(ctx context.Context, s outputStreams) error {
 	}
 	steps, err := chaos.PlanDrill(c.Seed, c.Faults)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usage.Errorf("%w: %w", ErrUsage, err)
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -80,7 +80,7 @@ func (c *chaosCommand) runDrill(ctx context.Context, s outputStreams) error {
 		err = c.reportDrill(ctx, s, self, steps)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\n节点日志见 / the nodes' logs are in %s", err, c.Data)
+		return usage.Errorf("%w\n节点日志见 / the nodes' logs are in %s", err, c.Data)
 	}
 	return os.RemoveAll(c.Data)
 }

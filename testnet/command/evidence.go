@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/client"
 	gateway "gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/testnet/narrate"
 	"gongji/testnet/story"
 	"gongji/testnet/topology"
 )
@@ -59,16 +60,19 @@ func verifyEvidence(ctx context.Context, out io.Writer, session topology.Session
 	for _, r := range c.Directory.Roots {
 		args = append(args, "--root", r.ID+"="+r.Public)
 	}
+	if language := narrate.Of(out).Language; language != "" {
+		args = append(args, "--lang", string(language))
+	}
 	var said, wrong bytes.Buffer
 	program := gateway.Program{Stdout: &said, Stderr: &wrong}
 	if err = program.Run(ctx, args); err != nil && !errors.Is(err, gateway.ErrDoubtful) {
 		return fmt.Errorf("testnet: verify the evidence: %w: %s", err, wrong.String())
 	}
 	lines := strings.Split(strings.TrimSpace(said.String()), "\n")
-	_, err = fmt.Fprintf(out, "\n── Evidence for the hospital bill, verified offline 离线验证\n%s\n", strings.Join(
+	err = narrate.Line(out, "\n── Evidence for the hospital bill, verified offline 离线验证\n%s", strings.Join(
 		lines[:min(len(lines), 1+sentencesShown)], "\n"))
 	if more := len(lines) - 1 - sentencesShown; err == nil && more > 0 {
-		_, err = fmt.Fprintf(out, "… %d more lines: go run ./gateway %s\n", more, strings.Join(args, " "))
+		err = narrate.Line(out, "… %d more lines: go run ./gateway %s", more, strings.Join(args, " "))
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/chaos"
 	"gongji/testnet/hostile"
 	"gongji/testnet/topology"
@@ -24,7 +25,7 @@ const floodMax = 10_000
 func (c *chaosCommand) runHostile(ctx context.Context, s outputStreams) error {
 	unknown := slices.ContainsFunc(c.Kinds, func(k string) bool { return !slices.Contains(hostile.FloodKinds(), k) })
 	if c.Flood < 1 || c.Flood > floodMax || c.Clients < 1 || unknown {
-		return fmt.Errorf("%w: --flood must be 1 to %d, --clients must be 1 or more, and --kinds must be chosen from %s",
+		return usage.Errorf("%w: --flood must be 1 to %d, --clients must be 1 or more, and --kinds must be chosen from %s",
 			ErrUsage, floodMax,
 			strings.Join(hostile.FloodKinds(), ", "))
 	}

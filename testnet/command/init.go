@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/topology"
 )
 
@@ -45,7 +46,7 @@ func prepareFolder(dir string, plan topology.Plan) error {
 	}
 	made, _, err := topology.ReadPlan(dir)
 	if err == nil && made != plan {
-		return fmt.Errorf("%w: %+v: 该目录的设置不同，请另选 --data / the directory has different settings; choose another --data",
+		return usage.Errorf("%w: %+v: 该目录的设置不同，请另选 --data / the directory has different settings; choose another --data",
 			topology.ErrOther, made)
 	}
 	return err

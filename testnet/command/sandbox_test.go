@@ -82,6 +82,7 @@ func startSandbox(t *testing.T) (topology.Node, string) {
 		}
 		words = append(words, strings.Fields(lines.Text())...)
 	}
+	go func() { _, _ = io.Copy(io.Discard, printed) }() // the closing block; the pipe closes when the sandbox ends
 	return topology.Nodes(base)[topology.NodesPerRegion], strings.Join(words, " ")
 }
 

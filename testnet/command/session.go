@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"time"
@@ -85,28 +84,4 @@ func checkFederation(dir string, session topology.Session, s check.Source) check
 		f.Cores[c.Region] = func(ctx context.Context) (*check.CoreBook, error) { return cores.ReadBook(ctx, c) }
 	}
 	return f
-}
-
-// printNextSteps prints commands that the user can try next. data is the value of --data, if it was given.
-func printNextSteps(w io.Writer, session topology.Session, data string) error {
-	visit, ok := session.Region("310000")
-	if !ok || len(visit.Nodes) == 0 {
-		return nil
-	}
-	api := visit.Nodes[0].API
-	if data != "" {
-		data = " --data '" + strings.ReplaceAll(data, "'", `'\''`) + "'"
-	}
-	_, err := fmt.Fprintf(w, `
-Next steps 继续 (see README.md for more):
-  curl -s %[1]s/v1/rules
-  curl -s %[1]s/v1/commitment
-  curl -s -X POST %[1]s/v1/payments/search -d '{"visit_id":"story"}'
-  curl -s %[1]s/openapi.json
-  go run ./testnet check%[2]s
-  go run ./testnet books%[2]s
-  go run ./testnet load%[2]s --rate max --duration 30s --report load.json
-Press Ctrl-C to stop the federation.
-`, api, data)
-	return err
 }

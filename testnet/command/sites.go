@@ -4,10 +4,10 @@ package command
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/chaos"
 	"gongji/testnet/load"
 	"gongji/testnet/runner"
@@ -25,11 +25,11 @@ type sitesCommand struct {
 // Run prints the table. It works in a temporary folder, which stays after a failure.
 func (c *sitesCommand) Run(ctx context.Context, s outputStreams) error {
 	if c.Rounds < 1 || c.Rounds > 9 || c.Window < time.Second || c.Window > time.Minute {
-		return fmt.Errorf("%w: out of range (超出范围): --rounds 1 to 9, --window 1s to 1m", ErrUsage)
+		return usage.Errorf("%w: out of range (超出范围): --rounds 1 to 9, --window 1s to 1m", ErrUsage)
 	}
 	plan := topology.Plan{BasePort: c.BasePort, LoadAccounts: c.LoadAccounts}
 	if err := plan.Validate(); err != nil {
-		return fmt.Errorf("%w: %w", ErrUsage, err)
+		return usage.Errorf("%w: %w", ErrUsage, err)
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -45,7 +45,7 @@ func (c *sitesCommand) Run(ctx context.Context, s outputStreams) error {
 		Connect: func() (load.Options, func(), error) { return loadOptions(dir, s) },
 	}, s.out)
 	if err != nil {
-		return fmt.Errorf("%w\n节点日志见 / the nodes' logs are in %s", err, dir)
+		return usage.Errorf("%w\n节点日志见 / the nodes' logs are in %s", err, dir)
 	}
 	return os.RemoveAll(dir)
 }

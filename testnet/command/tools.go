@@ -10,11 +10,13 @@ import (
 	"strconv"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/books"
 	"gongji/testnet/chaos"
 	"gongji/testnet/check"
 	"gongji/testnet/cores"
 	"gongji/testnet/load"
+	"gongji/testnet/narrate"
 	"gongji/testnet/probe"
 	"gongji/testnet/runner"
 	"gongji/testnet/topology"
@@ -48,6 +50,7 @@ func (c *checkCommand) Run(ctx context.Context, s outputStreams) error {
 	if err != nil {
 		return err
 	}
+	awaitStoppedNodes(ctx, s, session)
 	report, err := checkSession(ctx, c.Data, session)
 	if err != nil {
 		return err
@@ -56,8 +59,8 @@ func (c *checkCommand) Run(ctx context.Context, s outputStreams) error {
 		return err
 	}
 	for _, region := range report.Incomplete {
-		_, _ = fmt.Fprintf(s.err, // only a note
-			"I-10 skips %s until all its nodes are upgraded. 该统筹区的节点全部升级之前，I-10 不检查该统筹区。\n", region)
+		_ = narrate.Line(s.err, // only a note
+			"I-10 skips %s until all its nodes are upgraded. 该统筹区的节点全部升级之前，I-10 不检查该统筹区。", region)
 	}
 	if !report.OK() {
 		return ErrBooks
@@ -129,7 +132,7 @@ func (l *loadCommand) parseRate() (int, error) {
 	}
 	n, err := strconv.Atoi(l.Rate)
 	if err != nil || n < 1 || n > 100_000 {
-		return 0, fmt.Errorf("%w: --rate must be 1 to 100000, or max", ErrUsage)
+		return 0, usage.Errorf("%w: --rate must be 1 to 100000, or max", ErrUsage)
 	}
 	return n, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/testnet/check"
+	"gongji/testnet/narrate"
 	"gongji/testnet/runner"
 	"gongji/testnet/sandbox"
 	"gongji/testnet/story"
@@ -78,18 +79,38 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 	defer cut(nil)
 	report := upReport{ReadySeconds: time.Since(began).Seconds()}
 	told := make(chan error, 1)
-	go func() { told <- u.playAndReport(playing, s, dir, &report) }()
+	go func() { told <- u.playAndServe(playing, s, federation, dir, &report) }()
 	select {
 	case err = <-told:
 	case end := <-ended:
 		cut(end)
-		return errors.Join(end, <-told)
+		return errors.Join(end, dropErrorAfterInterrupt(ctx, <-told))
 	}
-	if err != nil || u.Once || ctx.Err() != nil {
-		stop()
-		return errors.Join(dropErrorAfterInterrupt(ctx, err), <-ended)
+	stop()
+	return errors.Join(dropErrorAfterInterrupt(ctx, err), <-ended)
+}
+
+// playAndServe plays the demo scenario. Without --once, it then serves the demo page until ctx ends.
+func (u *upCommand) playAndServe(
+	ctx context.Context, s outputStreams, federation *runner.Federation, dir string, report *upReport,
+) error {
+	if err := u.playAndReport(ctx, s, dir, report); err != nil {
+		return err
 	}
-	return <-ended
+	announce := func() error {
+		session, err := topology.ReadSession(dir)
+		if err == nil {
+			_, err = fmt.Fprintf(s.out, "\nsession: %s\n", topology.Layout{Dir: dir}.Session())
+		}
+		if err != nil || u.Once || u.Quiet {
+			return err
+		}
+		return u.printClosingBlock(s.out, session, report.Story)
+	}
+	if u.Once {
+		return announce()
+	}
+	return serveDemo(ctx, federation, dir, announce)
 }
 
 // dropErrorAfterInterrupt drops the error if the user has interrupted the program.
@@ -100,7 +121,7 @@ func dropErrorAfterInterrupt(ctx context.Context, err error) error {
 	return nil
 }
 
-// playAndReport plays the story, checks the books, writes the report, and prints what the user can try next.
+// playAndReport plays the story, checks the books, and writes the report.
 func (u *upCommand) playAndReport(ctx context.Context, s outputStreams, dir string, report *upReport) error {
 	session, err := topology.ReadSession(dir)
 	if err != nil {
@@ -114,14 +135,7 @@ func (u *upCommand) playAndReport(ctx context.Context, s outputStreams, dir stri
 	if u.Report != "" && ctx.Err() == nil {
 		failed = errors.Join(failed, writeReport(u.Report, report))
 	}
-	if failed != nil {
-		return failed
-	}
-	_, err = fmt.Fprintf(s.out, "\nsession: %s\n", topology.Layout{Dir: dir}.Session())
-	if err != nil || u.Once || u.Quiet || u.Sandbox {
-		return err
-	}
-	return printNextSteps(s.out, session, u.Data)
+	return failed
 }
 
 // playAndCheck plays the story, shows its evidence, and checks the books. A sandbox prints its bills instead.
@@ -175,7 +189,7 @@ func playStory(ctx context.Context, s outputStreams, session topology.Session, d
 	if err = showEvidence(ctx, s.out, session, dir, &told); err != nil {
 		return err
 	}
-	if _, err = fmt.Fprintln(s.out, "\n── Checking the records of all three regions 对账"); err != nil {
+	if err = narrate.Line(s.out, "\n── Checking the records of all three regions 对账"); err != nil {
 		return err
 	}
 	return check.PrintMeanings(s.out)

@@ -5,13 +5,13 @@ package runner
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/topology"
 )
 
@@ -45,7 +45,7 @@ func (f *Federation) supervise(ctx context.Context, n topology.Node) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("runner: node %s keeps exiting; see %s", n.ID, topology.Layout{Dir: f.o.Dir}.Log(n.ID))
+	return usage.Errorf("runner: node %s keeps exiting; see %s", n.ID, topology.Layout{Dir: f.o.Dir}.Log(n.ID))
 }
 
 // runProcess runs the node's process once. It ends with its standard input, so a killed testnet leaves no process

@@ -11,7 +11,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -21,8 +20,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/broker"
 	"gongji/testnet/cores"
+	"gongji/testnet/narrate"
 	"gongji/testnet/poll"
 	"gongji/testnet/sandbox"
 	"gongji/testnet/topology"
@@ -42,9 +43,9 @@ const (
 // Errors of a start.
 var (
 	// ErrRunning: a federation runs in that folder or on those ports.
-	ErrRunning = errors.New("runner: a testnet is already running there")
+	ErrRunning = usage.Errorf("runner: a testnet is already running there")
 	// ErrNotReady: a node or region did not become ready in time.
-	ErrNotReady = errors.New("runner: timed out waiting for readiness")
+	ErrNotReady = usage.Errorf("runner: timed out waiting for readiness")
 )
 
 // Options says how the federation is started.
@@ -71,12 +72,17 @@ type Federation struct {
 	pids   map[string]int
 	down   map[string]bool      // see KeepDown
 	inputs map[string]io.Writer // of the processes
+
+	stops        map[string]context.CancelFunc // see StopNode
+	stoppedUntil map[string]time.Time
+	demo         string // see PublishDemo
 }
 
 // New makes a federation that Run starts.
 func New(o Options) *Federation {
 	return &Federation{
 		o: o, ready: make(chan struct{}), pids: map[string]int{}, down: map[string]bool{}, inputs: map[string]io.Writer{},
+		stops: map[string]context.CancelFunc{}, stoppedUntil: map[string]time.Time{},
 	}
 }
 
@@ -142,14 +148,14 @@ func (f *Federation) prepareFolder(ctx context.Context) error {
 func (f *Federation) adoptPlan(made topology.Plan) error {
 	asked := f.o.Plan
 	if asked.Sandbox != made.Sandbox {
-		return fmt.Errorf("%w: a sandbox and a regular testnet cannot share a directory; choose another --data",
+		return usage.Errorf("%w: a sandbox and a regular testnet cannot share a directory; choose another --data",
 			topology.ErrOther)
 	}
 	if asked.Cores != made.Cores {
-		return fmt.Errorf("%w: --cores differs from the first start", topology.ErrOther)
+		return usage.Errorf("%w: --cores differs from the first start", topology.ErrOther)
 	}
 	if asked.BasePort != 0 && asked.BasePort != made.BasePort || asked.Kafka != "" && asked.Kafka != made.Kafka {
-		return fmt.Errorf("%w: it has base port %d and kafka %q", topology.ErrOther, made.BasePort, made.Kafka)
+		return usage.Errorf("%w: it has base port %d and kafka %q", topology.ErrOther, made.BasePort, made.Kafka)
 	}
 	f.plan = made
 	return f.printProgress("Resuming the federation in %s.", f.o.Dir)
@@ -179,10 +185,13 @@ func CheckNotRunning(ctx context.Context, dir string) error {
 	if err != nil {
 		return nil //nolint:nilerr // no session: nobody runs here
 	}
+	if session.Demo != "" && checkPage(ctx, session.Demo+"/demo/setup") == nil { // it may have stopped all nodes
+		return usage.Errorf("%w: the demo page of %s responds", ErrRunning, dir)
+	}
 	for _, r := range session.Regions {
 		for _, n := range r.Nodes {
 			if checkPage(ctx, n.API+"/healthz") == nil {
-				return fmt.Errorf("%w: node %s of %s responds", ErrRunning, n.ID, dir)
+				return usage.Errorf("%w: node %s of %s responds", ErrRunning, n.ID, dir)
 			}
 		}
 	}
@@ -210,7 +219,7 @@ func freePorts(ctx context.Context, plan topology.Plan) error {
 				break
 			}
 			if !poll.Pause(ctx, portsPause) {
-				return fmt.Errorf("%w: the port of %s is in use (%w); try --base-port", ErrRunning, address, err)
+				return usage.Errorf("%w: the port of %s is in use (%w); try --base-port", ErrRunning, address, err)
 			}
 		}
 	}
@@ -241,12 +250,13 @@ func (f *Federation) startBroker(group *errgroup.Group, ctx context.Context) err
 // runNodes runs all nodes until ctx ends.
 func (f *Federation) runNodes(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
+	run := f.runHere
+	if f.o.Processes {
+		run = f.supervise
+	}
 	for _, n := range f.plan.Nodes() {
 		group.Go(func() error {
-			if f.o.Processes {
-				return f.supervise(ctx, n)
-			}
-			return f.runHere(ctx, n)
+			return f.runStoppable(ctx, n.ID, func(life context.Context) error { return run(life, n) })
 		})
 	}
 	group.Go(func() error {
@@ -305,7 +315,7 @@ func (f *Federation) awaitPeers(ctx context.Context, code string) error {
 			}
 		}
 		if !poll.Pause(ctx, readyPause) {
-			return fmt.Errorf("%w: region %s is not connected to its peer regions", ErrNotReady, code)
+			return usage.Errorf("%w: region %s is not connected to its peer regions", ErrNotReady, code)
 		}
 	}
 }
@@ -346,7 +356,7 @@ func awaitNode(ctx context.Context, n topology.Node) error {
 			return nil
 		}
 		if !poll.Pause(ctx, readyPause) {
-			return fmt.Errorf("%w: node %s (%w); see its log", ErrNotReady, n.ID, err)
+			return usage.Errorf("%w: node %s (%w); see its log", ErrNotReady, n.ID, err)
 		}
 	}
 }
@@ -366,6 +376,7 @@ func (f *Federation) writeSession() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	session := topology.NewSession(f.plan, func(node string) int { return f.pids[node] })
+	session.Demo = f.demo
 	if f.cores != nil {
 		session.Cores = f.cores.Session()
 	}
@@ -373,6 +384,5 @@ func (f *Federation) writeSession() error {
 }
 
 func (f *Federation) printProgress(format string, args ...any) error {
-	_, err := fmt.Fprintf(f.o.Progress, format+"\n", args...)
-	return err
+	return narrate.Line(f.o.Progress, format, args...)
 }

@@ -11,6 +11,7 @@ import (
 	"io"
 	"strings"
 
+	"gongji/testnet/narrate"
 	"gongji/testnet/topology"
 )
 
@@ -123,9 +124,10 @@ func People() []topology.Person {
 // Print writes where the bills are sent, and a line for each.
 func Print(w io.Writer, session topology.Session) error {
 	var text strings.Builder
-	text.WriteString("\n── Sandbox 沙箱: the patient decides the outcome 患者决定结果 (docs/sandbox.md)\n")
+	t := narrate.Of(w)
+	text.WriteString(t.Text("\n── Sandbox 沙箱: the patient decides the outcome 患者决定结果 (docs/sandbox.md)\n"))
 	if visit, ok := session.Region(shanghai); ok && len(visit.Nodes) > 0 {
-		fmt.Fprintf(&text, "POST %s/v1/payments: hospital H31000000001, outpatient, 600.00\n\n", visit.Nodes[0].API)
+		text.WriteString(t.Sprintf("POST %s/v1/payments: hospital H31000000001, outpatient, 600.00\n\n", visit.Nodes[0].API))
 	}
 	for _, b := range bills() {
 		fmt.Fprintf(&text, "  %-21s %s %s %s  %s\n", b.id, b.patient.IDNumber, b.patient.Name, b.patient.Region,

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/testnet/narrate"
 	"gongji/testnet/topology"
 )
 
@@ -102,9 +103,9 @@ func (t *player) makeGrant(ctx context.Context, p grantPlan) error {
 		return fmt.Errorf("demo scenario: fetch the commitment: %w", err)
 	}
 	proof := sha256.Sum256([]byte("household register of family 1"))
-	limit := "without setting a limit"
+	limit := t.out.phrase("without setting a limit")
 	if p.perPayment != "" {
-		limit = "with a limit of " + p.perPayment + " for one payment"
+		limit = t.out.phrase("with a limit of %s for one payment", p.perPayment)
 	}
 	t.out.printLine("%s reads the commitment %s (承诺书) and signs it in the national app, %s.", p.person.Name, text.Version,
 		limit)
@@ -260,7 +261,8 @@ func (t *player) expectRefusal(ctx context.Context, r client.PaymentRequest, cod
 	}
 	t.outcome.Refusals = append(t.outcome.Refusals, code)
 	said := problem.Problem
-	t.out.printLine("  → %s rejects the request: %s, %s %s", regionName(said.Origin), code, said.Title, said.TitleZH)
+	title := narrate.Of(t.out.w).Choose(said.Title, said.TitleZH, said.Title+" "+said.TitleZH)
+	t.out.printLine("  → %s rejects the request: %s, %s", regionName(said.Origin), code, title)
 	return nil
 }
 
@@ -281,12 +283,13 @@ func (t *player) paymentRequest(what string, at client.Institution, purpose stri
 func (t *player) printHeld(p client.Payment) {
 	t.out.printLine("%s asks the payers, in order, to cover %s:", regionName(regionOf(p)), p.Amount)
 	for _, d := range p.Declines {
-		t.out.printLine("  %s: declined, %s %s", regionName(d.Region), d.Code, d.MessageZH)
+		t.out.printLine("  %s: declined, %s %s", regionName(d.Region), d.Code,
+			narrate.Of(t.out.w).Choose(d.Message, d.MessageZH, d.MessageZH))
 	}
 	for _, l := range p.Legs {
 		why := ""
 		if l.LimitedBy != "" {
-			why = ", limited by " + l.LimitedBy
+			why = t.out.phrase(", limited by %s", narrate.Of(t.out.w).Text(l.LimitedBy))
 		}
 		t.out.printLine("  %s: %s held (冻结) on %s's account%s", regionName(l.Region), l.Amount, t.payerName(l.GrantID), why)
 	}

@@ -110,14 +110,14 @@ func (t *player) explainLimits(ctx context.Context, legs []client.Leg) error {
 		why := ""
 		switch l.LimitedBy {
 		case "visit_limit":
-			why = "its rules allow at most " + rules.VisitLimits["outpatient"] +
-				" for one outpatient visit, regardless of the bill"
+			why = t.out.phrase("its rules allow at most %s for one outpatient visit, regardless of the bill",
+				rules.VisitLimits["outpatient"])
 		case "annual_quota":
-			why = "its rules allow sharing " + rules.AnnualShare + " of the account's balance at the start of the year"
+			why = t.out.phrase("its rules allow sharing %s of the account's balance at the start of the year", rules.AnnualShare)
 		case "retained_floor":
-			why = "its rules keep a minimum balance of " + rules.RetainedFloor + " in every account"
+			why = t.out.phrase("its rules keep a minimum balance of %s in every account", rules.RetainedFloor)
 		case "payment_limit":
-			why = t.payerName(l.GrantID) + " allows no more for one payment"
+			why = t.out.phrase("%s allows no more for one payment", t.payerName(l.GrantID))
 		}
 		if why != "" {
 			t.out.printLine("  Why not more? %s: %s, %s.", l.LimitedBy, regionName(l.Region), why)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/testnet/narrate"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
@@ -160,13 +161,19 @@ type printer struct {
 
 func (p *printer) printLine(format string, args ...any) {
 	if p.err == nil {
-		_, p.err = fmt.Fprintf(p.w, format+"\n", args...)
+		p.err = narrate.Line(p.w, format, args...)
 	}
 }
 
 func (p *printer) printTitle(text string) {
+	text = narrate.Of(p.w).Text(text)
 	p.printLine("")
 	p.printLine("── %s %s", text, strings.Repeat("─", max(0, 76-len([]rune(text)))))
+}
+
+// phrase translates a part of a line.
+func (p *printer) phrase(format string, args ...any) string {
+	return narrate.Of(p.w).Sprintf(format, args...)
 }
 
 // regionName is a region's name and code for the screen.

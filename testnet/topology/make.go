@@ -16,14 +16,15 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
+	"gongji/gateway/usage"
 )
 
 // Errors of a data folder.
 var (
 	// ErrForeign: the folder has files and no federation; nothing was changed.
-	ErrForeign = errors.New("topology: the directory is not empty and contains no federation")
+	ErrForeign = usage.Errorf("topology: the directory is not empty and contains no federation")
 	// ErrOther: the folder's federation was made with other settings.
-	ErrOther = errors.New("topology: the federation in this directory was created with different settings")
+	ErrOther = usage.Errorf("topology: the federation in this directory was created with different settings")
 )
 
 // Plan has the settings of a federation. The folder keeps them, since a federation that is started again needs the
@@ -55,10 +56,10 @@ func (p Plan) Brokers() []string {
 // Validate returns an error that names the setting that is not valid.
 func (p Plan) Validate() error {
 	if p.BasePort < 1024 || p.BasePort > 65535-portSpan {
-		return fmt.Errorf("topology: the base port must be 1024 to %d", 65535-portSpan)
+		return usage.Errorf("topology: the base port must be 1024 to %d", 65535-portSpan)
 	}
 	if p.LoadAccounts < 3 || p.LoadAccounts > LoadAccountsMax {
-		return fmt.Errorf("topology: the load needs 3 to %d accounts", LoadAccountsMax)
+		return usage.Errorf("topology: the load needs 3 to %d accounts", LoadAccountsMax)
 	}
 	return nil
 }
@@ -89,7 +90,7 @@ func Clear(dir string) error {
 		return fmt.Errorf("topology: %w", err)
 	}
 	if _, err = os.Stat(Layout{dir}.State()); err != nil {
-		return fmt.Errorf("%w: %s", ErrForeign, dir)
+		return usage.Errorf("%w: %s", ErrForeign, dir)
 	}
 	// The file that marks the folder is removed last: a folder that was emptied in part can be emptied again.
 	for _, e := range entries {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"gongji/gateway/usage"
 )
 
 // Session is the content of session.json: addresses, people and institutions, for programs that use the federation.
@@ -14,6 +16,7 @@ type Session struct {
 	People       []Person        `json:"people"`
 	Institutions []Institution   `json:"institutions"`
 	Cores        []SessionCore   `json:"cores,omitempty"` // the regions' own core systems
+	Demo         string          `json:"demo,omitempty"`  // the address of the demo page, if it is served
 }
 
 // SessionRegion is one region of a session.
@@ -77,7 +80,7 @@ func (s Session) Region(code string) (SessionRegion, bool) {
 func readJSON(path string, v any) error {
 	raw, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {
-		return fmt.Errorf("no testnet is running in this directory (start one, or specify its folder with --data): %w",
+		return usage.Errorf("no testnet is running in this directory (start one, or specify its folder with --data): %w",
 			err)
 	}
 	if err := json.Unmarshal(raw, v); err != nil {

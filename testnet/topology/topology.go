@@ -159,6 +159,12 @@ func (p Plan) Nodes() []Node {
 // KafkaAddress is the address of the embedded broker.
 func KafkaAddress(base int) string { return loopbackAddress(base) }
 
+// demoPort is the demo page's port, counted from the base port.
+const demoPort = 80
+
+// DemoAddress is the preferred address of the demo page.
+func (p Plan) DemoAddress() string { return loopbackAddress(p.BasePort + demoPort) }
+
 func loopbackAddress(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 // Topics returns the topics of the regions' inboxes.
