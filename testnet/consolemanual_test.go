@@ -83,7 +83,7 @@ func TestRunbooksBehindProxyInBrowser(t *testing.T) {
 	b.act("#region-310000", "reopen", "对方已恢复")
 	b.visit("work")
 	b.see(".guarded:has([data-act=approve]:disabled)", "须由另一人批准")
-	b.await(`$("[data-act=reject]:enabled")`)
+	b.await(`$("[data-act=reject]:enabled") && $(".covered .runbook").hash.endsWith("operators.md")`)
 	b.takePictures("own-request")
 	n.enter(b, "zhao")
 	b.visit("neighbours")

@@ -59,6 +59,7 @@ function markPlace() {
 
 document.body.classList.add("scripted");
 field.oninput = search;
+/** @param {KeyboardEvent} event */
 field.onkeydown = (event) => {
   if (event.key === "Enter" && !event.isComposing && field.value) findAll("#results a")[0]?.click();
 };

@@ -23,6 +23,7 @@ import { isAttended } from "./work.js";
 
 const loadEvery = 2e3;
 const peersShown = 20;
+const contactsShown = 5;
 const stepTasks = ["begin", "finish"]; // these have a card with a button
 
 /** @type {Answer<api.Recovery>} */
@@ -117,6 +118,7 @@ function drawTask(task) {
     [
       say(task.what),
       h("small", {}, regions.slice(0, peersShown).join(" "), regions.length > peersShown && ` … (${regions.length})`),
+      regions.slice(0, contactsShown).map(drawContact),
     ],
     [
       task.commands?.map((command) => drawCommand(`${command} --admin URL`)),
