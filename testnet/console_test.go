@@ -56,7 +56,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.click("#language")
 
 	t.Log("a complaint takes two steps: open the page, send the form")
-	b.findPayment(child.IDNumber, "投诉 17", "收到 北京 的扣款指令")
+	b.findPayment(child.IDNumber, "投诉 17", "已从共济人")
 	b.see(".case h2", "扣款 80.00")
 	b.see(".case .note", "未登记通知地址")
 	b.await(`!(location.href + $(".case").innerText).includes(%q) && location.hash.includes("payment=p-")`, child.IDNumber)
@@ -99,7 +99,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.visit("audit")
 	b.see("table", markup, "投诉 17")
 	b.checkExport(`"'=1+1<img src=""x"">"`)
-	b.await(`$("[name=person]").value = "li"`)
+	b.await(`$("[name=operator]").value = "li"`)
 	b.click("main .primary")
 	b.await(`$("table")?.innerText.includes("zhao") === false`)
 	b.takePictures("audit")

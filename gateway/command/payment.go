@@ -97,6 +97,8 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string
 	var verdict error
 	switch {
 	case len(found.Payments) > 0:
+	case found.Invalid != nil && len(found.Missing) == 0 && !found.Stale:
+		verdict = refuseWith("%[1]s", "%[2]s", found.Invalid.EN, found.Invalid.ZH)
 	case len(found.Missing) > 0 || found.Stale:
 		verdict = doubtErrorf("no payment was found, but the search was incomplete / 未找到，但查询不完整")
 	default:
@@ -111,6 +113,9 @@ func (o outputFlag) printFindings(p *Program, found *admin.Findings, node string
 		b.WriteString(p.out.formatCase(&found.Payments[i], node) + "\n")
 	}
 	notes := p.out.noteStale(found.Stale, found.AsOf)
+	if found.Invalid != nil && errors.Is(verdict, ErrDoubtful) {
+		notes = append(notes, []string{"!", p.out.sayBoth(*found.Invalid)})
+	}
 	for _, g := range found.Missing {
 		notes = append(notes, []string{"!", p.out.sayBoth(g.Why)})
 	}
@@ -129,6 +134,9 @@ func (v voice) noteStale(stale bool, at time.Time) [][]string {
 }
 
 func (v voice) formatDeadline(s *admin.Step) string {
+	if s.By.IsZero() {
+		return "-"
+	}
 	if s.Overdue {
 		return beijingTime(s.By) + v.Text(" 已逾期 overdue")
 	}

@@ -114,7 +114,7 @@ func auditEvents(t *testing.T) []string {
 			sources = append(sources, file)
 		}
 	}
-	return sourceWords(t, `(?:\bevent[A-Z]\w*\s+= |\b\w+Event = |\bEvent: |`+
+	return sourceWords(t, `(?:\b[eE]vent[A-Z]\w*\s+= |\b\w+Event = |\bEvent: |`+
 		`\b(?:[aA]udit|auditRefusal|writeAudit|queueAudit|propose\w*)\((?:\w+, |\w+\.Context\(\), )*)"([a-z_]+)"`,
 		sources...)
 }

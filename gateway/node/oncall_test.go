@@ -3,6 +3,7 @@ package node_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -36,7 +37,7 @@ func (n *nightShift) await(who string, status int, text string, args ...string) 
 		out.Reset()
 		p := command.Program{Stdout: &out, Stderr: &out}
 		err := p.Run(n.t.Context(), append(args, "--admin", n.url, "--session", session))
-		return command.Status(err) == status && strings.Contains(out.String(), text)
+		return command.Status(err) == status && strings.Contains(fmt.Sprint(&out, err), text)
 	})
 	return out.String()
 }
@@ -80,6 +81,10 @@ func TestOnCall(t *testing.T) {
 		t.Error("a name is not masked")
 	}
 	n.await("li", 1, "", "payment", "find", "no-such-bill", "--reason", "x")
+	spaced := child.IDNumber[:6] + " " + child.IDNumber[6:14] + " " + child.IDNumber[14:]
+	n.await("li", 0, id, "payment", "find", spaced, "--reason", "call from "+spaced)
+	n.await("li", 1, "it has 17 characters instead of 18", "payment", "find", child.IDNumber[1:], "--reason", "x")
+	checkCitizenCall(t, n, spaced, hold)
 	n.await("li", 2, "", "payment", "show", child.IDNumber, "--reason", "x")
 	var found admin.Findings
 	out := n.await("li", 0, payer.IDNumber, "payment", "show", hold, "--open", "--reason", "call back", "--output", "json")
@@ -121,6 +126,7 @@ func TestOnCall(t *testing.T) {
 	for _, off := range []int{-2, 2} {
 		n.await("audrey", 0, `"lines":[]`, "audit", "export", "--day", day.AddDays(off).String(), "-o", "json")
 	}
+	checkAuditPages(t, n, spaced)
 	all := sh[0].want(n.people["audrey"], http.MethodGet, "/admin/v1/audit/log", "", http.StatusOK)
 	if bytes.Contains(append(all, f.log.bytes()...), []byte("19700101")) {
 		t.Error("an identity number stands in a log")

@@ -46,6 +46,8 @@ type Findings struct {
 	Missing  []Gap     `json:"missing"` // with any, an empty list does not mean that there is no such payment
 	AsOf     time.Time `json:"as_of"`
 	Stale    bool      `json:"stale"` // no leader answered: this node's own state, as it was at AsOf
+	// Invalid is set if nothing was found and Word looks like a mistyped identity number. It says what is wrong.
+	Invalid *Words `json:"invalid,omitempty"`
 }
 
 // Gap is a region whose part is missing.
@@ -87,8 +89,24 @@ type Case struct {
 	Missing     []Gap               `json:"missing"`
 	// InstitutionName is empty if this region neither lists the institution nor has received its name from a peer.
 	InstitutionName string `json:"institution_name,omitempty"`
-	// Timeline goes through all regions, oldest first. A search has it only if it finds one payment.
-	Timeline []client.TraceEvent `json:"timeline,omitempty"`
+	// Timeline has the messages and state changes of all regions in causal order, so its times may go backwards. A
+	// search returns it, and Milestones, only if it finds one payment.
+	Timeline   []client.TraceEvent `json:"timeline,omitempty"`
+	Milestones []Milestone         `json:"milestones,omitempty"`
+	Declined   *Words              `json:"declined,omitempty"` // the main reason, if the payment was declined
+}
+
+// Milestone is one business step of a payment.
+type Milestone struct {
+	// Kind is requested, held, waiting, hold_declined, declined, confirmed, cancelled, expired, in_doubt, asked_again,
+	// force_released, captured, capture_failed, released, shortfall, refund_requested, refund_retried, refunded or
+	// refund_failed. More kinds may be added.
+	Kind   string    `json:"kind"`
+	At     time.Time `json:"at,omitzero"` // by the clock of Region; zero if it is not known
+	Region string    `json:"region"`      // in which it happened
+	Amount string    `json:"amount,omitempty"`
+	What   Words     `json:"what"` // who did what
+	Why    *Words    `json:"why,omitempty"`
 }
 
 // Payer is one payer's part of a payment.
@@ -128,7 +146,7 @@ type Step struct {
 	Code    string    `json:"code"` // of the cause, for programs
 	Cause   Words     `json:"cause"`
 	What    Words     `json:"what"`
-	By      time.Time `json:"by"`
+	By      time.Time `json:"by"` // zero: there is no deadline
 	Overdue bool      `json:"overdue"`
 	Offers  []Offer   `json:"offers,omitempty"`
 	Command string    `json:"command,omitempty"` // that shows more, without --admin

@@ -66,9 +66,20 @@ type AuditSearch struct {
 	Person  string `json:"person,omitempty"`  // an operator's name, or an insured person's identity number
 	Payment string `json:"payment,omitempty"` // with its holds and refunds
 	From    uint64 `json:"from,omitempty"`    // the number of the first line to look at
+
+	Since    time.Time `json:"since,omitzero"`
+	Until    time.Time `json:"until,omitzero"`     // lines before this time
+	Operator string    `json:"operator,omitempty"` // who acted, approved or was changed
+	// Kind is the name of an event, or one of the groups access, reads, approvals, payments, clearing, settings,
+	// security, federation and system.
+	Kind string `json:"kind,omitempty"`
+	// Subject is a payment's ID, an identity number, or any text in a line's object or attributes.
+	Subject  string `json:"subject,omitempty"`
+	Newest   bool   `json:"newest,omitempty"`   // read backwards, from the newest line or from From, in shorter pages
+	Describe bool   `json:"describe,omitempty"` // add a sentence to each line
 }
 
-// AuditLines are one page, oldest first. A page may be short or empty before the end.
+// AuditLines are one page, oldest first unless Newest was set. A page may be short or empty before the end.
 type AuditLines struct {
 	Lines    []AuditLine `json:"lines"`
 	Next     uint64      `json:"next,omitempty"`     // From of the next page; 0 at the end
@@ -89,4 +100,5 @@ type AuditLine struct {
 	Reason   string            `json:"reason,omitempty"`
 	Count    int               `json:"count,omitempty"`
 	Attrs    map[string]string `json:"attrs,omitempty"`
+	Words    *Words            `json:"words,omitempty"` // see AuditSearch.Describe
 }

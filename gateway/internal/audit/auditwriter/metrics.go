@@ -18,4 +18,5 @@ var knownEvents = []string{
 	"paused", "reopened", "hold_asked_again", "refund_retried", "console_opened",
 	"institutions_imported", "institutions_removed", "life_event", "beneficiary_renumbered", "supervision_read",
 	"recovery_begun", "recovery_finished", "hold_attributed", "peer_ignored", "link_followed", "bill_unchecked",
+	"citizen_read", "force_release",
 }

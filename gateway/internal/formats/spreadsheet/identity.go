@@ -56,13 +56,17 @@ func (c Cell) IDNumber(idType string) (person.Number, error) {
 	})
 }
 
-func (c Cell) documentNumber() string {
+func (c Cell) documentNumber() string { return NormalizeNumber(c.Text) }
+
+// NormalizeNumber removes blanks and hyphens from the number of a document, and makes its characters half-width
+// capitals.
+func NormalizeNumber(text string) string {
 	return strings.Map(func(r rune) rune {
 		if isBlank(r) || r == '-' {
 			return -1
 		}
 		return unicode.ToUpper(r)
-	}, norm.NFKC.String(c.Text))
+	}, norm.NFKC.String(text))
 }
 
 // byNumber stands for the kinds of documents whose name does not say where the holder lives.

@@ -1,13 +1,13 @@
 package admin
 
-// This file selects lines of the audit log by day, person and payment.
+// This file selects lines of the audit log by time, operator, kind and subject.
 
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -24,6 +24,8 @@ import (
 // Bounds of one page.
 const (
 	auditPageMax     = 1000    // lines in it
+	auditNewestMax   = 100     // lines in it, if the newest come first
+	auditChunk       = 256     // lines that are read at a time to go backwards
 	auditScanMax     = 100_000 // lines looked at
 	auditPaymentsMax = 10_000  // of one person
 )
@@ -39,24 +41,34 @@ func maskWord(word string) string {
 // lineFilter selects lines; what is empty in it selects all.
 type lineFilter struct {
 	from, until time.Time
-	payment     string
-	operator    string
+	kind        string
+	payments    []string
+	operators   []string
+	text        string          // in lower case
 	insured     map[string]bool // the masked number, and the person's payments
 	partial     bool            // the person may have other payments
 }
 
 func (f *lineFilter) matchesLine(l *auditlog.Line) bool {
-	payment, who := f.payment == "", f.operator == "" && f.insured == nil
+	if f.kind != "" && f.kind != l.Event {
+		if _, ok := auditSentences[f.kind][l.Event]; !ok {
+			return false
+		}
+	}
 	texts := []string{l.Operator, l.Object}
 	for _, a := range l.Attrs {
 		texts = append(texts, a.Value)
 	}
-	for word := range strings.FieldsFuncSeq(strings.Join(texts, " "), func(r rune) bool { return r == ' ' || r == '/' }) {
+	text := strings.Join(texts, " ")
+	named, insured := map[string]bool{}, f.insured == nil
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ' ' || r == '/' }) {
 		id := search.PaymentOf(word)
-		payment = payment || id == f.payment
-		who = who || word == f.operator || f.insured[word] || id != "" && f.insured[id]
+		named[word], named[id] = true, true
+		insured = insured || f.insured[word] || id != "" && f.insured[id]
 	}
-	return payment && who
+	lacks := func(word string) bool { return !named[word] }
+	return insured && !slices.ContainsFunc(f.payments, lacks) && !slices.ContainsFunc(f.operators, lacks) &&
+		strings.Contains(strings.ToLower(text), f.text)
 }
 
 func (s *Server) searchAuditLog(w http.ResponseWriter, q *http.Request) (any, error) {
@@ -64,33 +76,96 @@ func (s *Server) searchAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 	if err := readBody(w, q, searchBodyMax, &in); err != nil {
 		return nil, err
 	}
-	var f lineFilter
-	day, err := parseDay(in.Day)
-	if in.Day != "" {
-		f.from, f.until = day.Start(), day.AddDays(1).Start()
-	}
-	if err == nil && in.Payment != "" {
-		f.payment, err = parsePaymentID(in.Payment)
-	}
+	f, err := parseLineFilter(&in)
 	if err == nil && in.Person != "" {
-		err = s.selectPerson(q.Context(), q, in.Person, &f)
+		err = s.selectPerson(q.Context(), q, in.Person, f)
+	}
+	if err == nil {
+		err = s.selectSubject(q, &in, f)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (admin.AuditLines, error) {
-		return f.readPage(v, in.From)
+	page, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (admin.AuditLines, error) {
+		return f.readPage(v, in.From, in.Newest)
 	})
+	for i := 0; in.Describe && i < len(page.Lines); i++ {
+		page.Lines[i].Words = describeLine(&page.Lines[i])
+	}
+	return page, err
+}
+
+func parseLineFilter(in *admin.AuditSearch) (*lineFilter, error) {
+	f := &lineFilter{from: in.Since, until: in.Until, kind: in.Kind}
+	day, err := parseDay(in.Day)
+	switch group, _ := findSentence(in.Kind); {
+	case err != nil:
+		return nil, err
+	case in.Day != "" && (!in.Since.IsZero() || !in.Until.IsZero()):
+		return nil, refuseWith(code.InvalidRequest, "Specify either a day or a range of time.", "日期和时间范围只能指定其一。")
+	case !in.Until.IsZero() && !in.Until.After(in.Since):
+		return nil, refuseWith(code.InvalidRequest, "The end time must be after the start time.", "结束时间须晚于开始时间。")
+	case in.Kind != "" && group == "" && auditSentences[in.Kind] == nil:
+		groups := strings.Join(slices.Sorted(maps.Keys(auditSentences)), ", ")
+		return nil, refuseWith(code.InvalidRequest, "The kind must be the name of an event, or one of: "+groups+".",
+			"类别须为事件名称，或以下之一："+groups+"。")
+	case in.Day != "":
+		f.from, f.until = day.Start(), day.AddDays(1).Start()
+	}
+	if in.Payment != "" {
+		var id string
+		id, err = parsePaymentID(in.Payment)
+		f.payments = []string{id}
+	}
+	return f, err
+}
+
+// selectSubject adds the operator and the subject, which is a payment, an insured person, or else any text.
+func (s *Server) selectSubject(q *http.Request, in *admin.AuditSearch, f *lineFilter) error {
+	subject := strings.TrimSpace(in.Subject)
+	var who search.Subject
+	err := s.readState(q.Context(), func(v ledger.View) error {
+		o, failed := v.Operator(truncateID(in.Operator))
+		if failed == nil && o == nil && in.Operator != "" {
+			return refuseWith(code.InvalidRequest, "There is no operator with this name. See gateway operators list.",
+				"没有这名操作员，请用 gateway operators list 核对。")
+		}
+		if failed == nil {
+			who, failed = search.FindSubject(v, s.Vault, search.NormalizeNumber(subject))
+		}
+		return failed
+	})
+	if in.Operator != "" {
+		f.operators = append(f.operators, in.Operator)
+	}
+	switch id := search.PaymentOf(subject); {
+	case err != nil:
+	case id != "":
+		f.payments = append(f.payments, id)
+	case who.Certain && f.insured != nil:
+		err = refuseWith(code.InvalidRequest, "Specify only one identity number.", "只能指定一个证件号码。")
+	case who.Certain:
+		err = s.selectPerson(q.Context(), q, subject, f)
+	default:
+		f.text = strings.ToLower(subject)
+		if why := search.ExplainInvalid(subject); why != nil && !strings.ContainsAny(subject, "*-") {
+			err = refuseWith(code.InvalidRequest, why.EN, why.ZH) // the log has masked numbers and IDs with hyphens
+		}
+	}
+	return err
 }
 
 // selectPerson takes a word for an operator's name or else for an identity number, which is a search like any other.
 func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string, f *lineFilter) error {
 	err := s.readState(ctx, func(v ledger.View) error {
 		if o, failed := v.Operator(truncateID(word)); o != nil || failed != nil {
-			f.operator = word
+			f.operators = append(f.operators, word)
 			return failed
 		}
-		who, failed := search.FindSubject(v, s.Vault, word)
+		who, failed := search.FindSubject(v, s.Vault, search.NormalizeNumber(word))
+		if why := search.ExplainInvalid(word); failed == nil && !who.Certain && why != nil {
+			return refuseWith(code.InvalidRequest, why.EN, why.ZH)
+		}
 		if failed == nil && !who.Certain && (who.Mask == "" || !strings.ContainsAny(word, "0123456789")) {
 			return refuseWith(code.InvalidRequest,
 				"Specify an operator's name (see gateway operators list) or an identity number.",
@@ -105,7 +180,7 @@ func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string,
 		}
 		return failed
 	})
-	if err != nil || f.operator != "" {
+	if err != nil || f.insured == nil {
 		return err
 	}
 	if _, err = readReason(q, true); err != nil {
@@ -119,42 +194,67 @@ func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string,
 	return err
 }
 
-func (f *lineFilter) readPage(v ledger.View, from uint64) (admin.AuditLines, error) {
+func (f *lineFilter) readPage(v ledger.View, from uint64, newest bool) (admin.AuditLines, error) {
 	out := admin.AuditLines{Lines: []admin.AuditLine{}, Partial: f.partial}
 	head, err := v.AuditHead()
-	earlier := sort.Search(int(head.Number-head.Forgotten), func(i int) bool { // the log's stamps never go back
-		reached := true
-		err = errors.Join(err, v.AuditLines(head.Forgotten+1+uint64(i), func(e *auditlog.Entry) bool {
-			reached = !e.Line.At.Before(f.from)
-			return false
-		}))
-		return reached
-	})
-	if earlier == 0 && from <= head.Forgotten {
-		out.Archived = head.Forgotten
+	first, failed := search.FindAuditLine(v, f.from)
+	err = errors.Join(err, failed)
+	end := head.Number + 1
+	if !f.until.IsZero() {
+		end, failed = search.FindAuditLine(v, f.until)
+		err = errors.Join(err, failed)
 	}
-	from = max(from, head.Forgotten+1+uint64(earlier))
-	failed := v.AuditLines(from, func(e *auditlog.Entry) bool {
-		switch {
-		case !f.until.IsZero() && !e.Line.At.Before(f.until):
-			return false
-		case len(out.Lines) == auditPageMax || e.Number-from == auditScanMax:
+	most, scanned := auditPageMax, 0
+	visit := func(e *auditlog.Entry) bool {
+		if scanned++; len(out.Lines) == most || scanned > auditScanMax {
 			out.Next = e.Number
-		case f.matchesLine(&e.Line):
+		} else if f.matchesLine(&e.Line) {
 			out.Lines = append(out.Lines, convertLine(e))
 		}
 		return out.Next == 0
-	})
+	}
+	if newest {
+		if most = auditNewestMax; from != 0 && from < end {
+			end = from + 1
+		}
+		failed = visitBackwards(v, first, end, visit)
+	} else {
+		failed = v.AuditLines(max(from, first), func(e *auditlog.Entry) bool { return e.Number < end && visit(e) })
+	}
+	if first == head.Forgotten+1 && (newest && out.Next == 0 || !newest && from < first) {
+		out.Archived = head.Forgotten
+	}
 	return out, errors.Join(err, failed)
+}
+
+// visitBackwards visits the lines before end, down to first. The state can only be read forwards.
+func visitBackwards(v ledger.View, first, end uint64, visit func(*auditlog.Entry) bool) error {
+	for end > first {
+		begin := end - min(end-first, auditChunk)
+		var chunk []*auditlog.Entry
+		err := v.AuditLines(begin, func(e *auditlog.Entry) bool {
+			chunk = append(chunk, e)
+			return e.Number+1 < end
+		})
+		for _, e := range slices.Backward(chunk) {
+			if err != nil || !visit(e) {
+				return err
+			}
+		}
+		if end = begin; err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func convertLine(e *auditlog.Entry) admin.AuditLine {
 	l := &e.Line
 	out := admin.AuditLine{
 		Number: e.Number, At: l.At, Node: l.Node, Event: l.Event, Operator: l.Operator, Object: l.Object, Result: l.Result,
-		Reason: joinReason(l.Attrs), Count: l.Count, Attrs: map[string]string{},
+		Reason: search.JoinReason(l.Attrs), Count: l.Count, Attrs: map[string]string{},
 	}
-	for _, a := range slices.DeleteFunc(l.Attrs, isReason) {
+	for _, a := range slices.DeleteFunc(l.Attrs, search.IsReason) {
 		out.Attrs[a.Name] = a.Value
 	}
 	return out

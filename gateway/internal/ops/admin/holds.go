@@ -9,6 +9,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/search"
 )
 
 const (
@@ -51,5 +52,6 @@ func (s *Server) forceRelease(w http.ResponseWriter, q *http.Request) (*change, 
 		return nil, refuseWith(code.Forbidden, "A forced release requires two operators.", "强制解冻须由两名操作员共同完成。")
 	}
 	id := q.PathValue("id")
-	return &change{"force_release", id, &ledger.ForceRelease{HoldID: id, Operator: who, Reason: in.Reason}, in}, nil
+	c := &ledger.ForceRelease{HoldID: id, Operator: who, Reason: in.Reason}
+	return &change{search.EventForceRelease, id, c, in}, nil
 }

@@ -92,14 +92,22 @@ func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findi
 	if err != nil {
 		return admin.Findings{}, err
 	}
+	return runSearch(ctx, s, func(ctx context.Context) (admin.Findings, error) {
+		return s.Service.FindPayments(ctx, ask, where)
+	})
+}
+
+// runSearch limits the number of concurrent searches, and their time.
+func runSearch[T any](ctx context.Context, s *Server, run func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, relayTimeout)
 	defer cancel()
 	select {
 	case s.searches <- struct{}{}:
 		defer func() { <-s.searches }()
-		return s.Service.FindPayments(ctx, ask, where)
+		return run(ctx)
 	case <-ctx.Done():
-		return admin.Findings{}, refuse(code.RateLimited)
+		var none T
+		return none, refuse(code.RateLimited)
 	}
 }
 
@@ -117,27 +125,35 @@ func (s *Server) readPayments(ctx context.Context, in admin.Search) (admin.Findi
 	if err != nil {
 		return found, err
 	}
-	err = s.Log.ReadStale(func(r consensus.Reader) error {
-		v := s.Ledger.View(r)
-		return errors.Join(s.newJudge().AddAlarms(v, found.Payments), s.nameInstitutions(v, found.Payments))
-	})
+	attrs, err := s.completeFindings(&found)
 	if err != nil {
 		return found, err
 	}
-	ids := make([]string, len(found.Payments))
-	for i := range found.Payments {
-		ids[i] = found.Payments[i].PaymentID
-	}
-	l := s.newLine(ctx, eventPaymentsRead, nameSearch(in), auditlog.ResultDone, search.ListInAudit(ids)...)
+	l := s.newLine(ctx, eventPaymentsRead, nameSearch(in), auditlog.ResultDone, attrs...)
 	if found.Stale || s.writeLine(ctx, l) != nil {
 		s.queueLine(ctx, l)
 	}
 	return found, nil
 }
 
+// completeFindings adds alarms and names, and returns the attributes that list the payments in the audit log.
+func (s *Server) completeFindings(found *admin.Findings) ([]auditlog.Attr, error) {
+	ids := make([]string, len(found.Payments))
+	for i := range found.Payments {
+		ids[i] = found.Payments[i].PaymentID
+	}
+	return search.ListInAudit(ids), s.Log.ReadStale(func(r consensus.Reader) error {
+		v := s.Ledger.View(r)
+		return errors.Join(s.newJudge().AddAlarms(v, found.Payments), s.nameInstitutions(v, found.Payments))
+	})
+}
+
 // nameSearch masks every word but the gateway's own ids: it may be a mistyped number, or a name.
 func nameSearch(in admin.Search) string {
 	word := strings.TrimSpace(in.Word)
+	if search.IsIdentityNumber(word) {
+		word = search.NormalizeNumber(word)
+	}
 	if search.PaymentOf(word) == "" {
 		word = maskWord(word)
 	}
@@ -202,8 +218,9 @@ func (s *Server) openPersons(_ http.ResponseWriter, q *http.Request) (any, error
 	return out, s.writeLine(ctx, s.newLine(ctx, eventPersonsOpened, id, auditlog.ResultDone, persons))
 }
 
-func (s *Server) unmaskPersons(v ledger.View, id string, persons []admin.Person) error {
-	numbers := map[string]string{} // by hold; the patient has none
+// listParties returns the person numbers that this region has for a payment, by hold. The patient's key is empty.
+func listParties(v ledger.View, id string) (map[string]string, error) {
+	numbers := map[string]string{}
 	p, err := v.Payment(id)
 	if p != nil {
 		numbers[""] = p.Beneficiary.Number
@@ -214,10 +231,15 @@ func (s *Server) unmaskPersons(v ledger.View, id string, persons []admin.Person)
 			numbers[""], numbers[h.ID] = h.Beneficiary, h.Account
 		}
 	}
+	return numbers, errors.Join(err, failed)
+}
+
+func (s *Server) unmaskPersons(v ledger.View, id string, persons []admin.Person) error {
+	numbers, err := listParties(v, id)
 	for i := range persons {
 		err = errors.Join(err, s.unmaskPerson(v, numbers[persons[i].HoldID], &persons[i]))
 	}
-	return errors.Join(err, failed)
+	return err
 }
 
 func (s *Server) unmaskPerson(v ledger.View, no string, p *admin.Person) error {

@@ -7,27 +7,21 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/serving/search"
 )
 
-const attrReason = "reason"
-
-var identityForm = regexp.MustCompile(`\d{17}[\dXx]`)
+const attrReason = search.AttrReason
 
 // maskNumbers masks the identity numbers that an operator has typed where none belongs.
-func maskNumbers(text string) string {
-	return identityForm.ReplaceAllStringFunc(text, person.MaskNumber)
-}
+func maskNumbers(text string) string { return search.MaskNumbers(text) }
 
 // readReason returns the reason of a call; it is empty only if none is needed.
 func readReason(q *http.Request, needed bool) (string, error) {
@@ -55,19 +49,6 @@ func splitReason(name, reason string) []auditlog.Attr {
 	return search.NumberAttrs(name, parts)
 }
 
-func isReason(a auditlog.Attr) bool { return strings.TrimRight(a.Name, "_234") == attrReason }
-
-// joinReason reverses splitReason.
-func joinReason(attrs []auditlog.Attr) string {
-	var b strings.Builder
-	for _, a := range attrs {
-		if isReason(a) {
-			b.WriteString(a.Value)
-		}
-	}
-	return b.String()
-}
-
 // reasonOfChange is the reason that an act keeps: that of the call's body, or else of its header.
 func reasonOfChange(ctx context.Context, c *change) []auditlog.Attr {
 	if in, ok := c.request.(admin.Reason); ok {
@@ -81,7 +62,7 @@ func reasonOfAct(a *access.ActRecord) string {
 	if a.Change == nil {
 		return ""
 	}
-	return joinReason(a.Change.Line.Attrs)
+	return search.JoinReason(a.Change.Line.Attrs)
 }
 
 // queueLine has a line written into the audit log as soon as the region can.

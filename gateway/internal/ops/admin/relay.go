@@ -14,10 +14,11 @@ import (
 
 const relayTimeout = 20 * time.Second // four rounds of queries, and the search itself
 
-// relayCall asks for payments, for the peers' protocol versions, or else for the links.
+// relayCall asks for payments, for a citizen, for the peers' protocol versions, or else for the links.
 type relayCall struct {
-	Search    *admin.Search `json:"search"`
-	Protocols bool          `json:"protocols,omitempty"`
+	Search    *admin.Search        `json:"search"`
+	Citizen   *admin.CitizenSearch `json:"citizen,omitempty"`
+	Protocols bool                 `json:"protocols,omitempty"`
 }
 
 // askLeader returns the leader's answer, and whether there is one. On the leader itself there is none.
@@ -43,6 +44,8 @@ func (s *Server) AnswerRelay(ctx context.Context, request []byte) []byte {
 	case err != nil:
 	case call.Search != nil:
 		answer, err = s.findPayments(ctx, *call.Search)
+	case call.Citizen != nil:
+		answer, err = s.findCitizen(ctx, *call.Citizen)
 	case call.Protocols:
 		answer = s.listProtocols()
 	default:

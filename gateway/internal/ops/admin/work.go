@@ -16,10 +16,8 @@ import (
 )
 
 const (
-	eventPaused        = "paused"
-	eventReopened      = "reopened"
-	eventAskedAgain    = "hold_asked_again"
-	eventRefundRetried = "refund_retried"
+	eventPaused   = "paused"
+	eventReopened = "reopened"
 )
 
 func (s *Server) listWorkRoutes() []route {
@@ -30,6 +28,7 @@ func (s *Server) listWorkRoutes() []route {
 		},
 		{pattern: "GET /admin/v1/payments/{id}", needs: dutyInquire, reason: true, leaderless: true, handler: s.showPayment},
 		{pattern: "GET /admin/v1/payments/{id}/persons", needs: dutyInquire, reason: true, handler: s.openPersons},
+		{pattern: "POST /admin/v1/citizens/search", needs: dutyInquire, reason: true, reads: true, handler: s.showCitizen},
 		{pattern: "POST /admin/v1/audit/search", needs: dutyAudit, reads: true, handler: s.searchAuditLog},
 		{pattern: "GET /admin/v1/work", needs: dutyObserve, leaderless: true, handler: s.listWork},
 		{pattern: "GET /admin/v1/alarms", needs: dutyObserve, leaderless: true, handler: s.listAlarms},
@@ -102,10 +101,10 @@ func (s *Server) reopenRegion(_ http.ResponseWriter, q *http.Request) (*change, 
 
 func (s *Server) askAgain(_ http.ResponseWriter, q *http.Request) (any, error) {
 	id := readPathID(q, "id")
-	return s.applyChange(q.Context(), &change{eventAskedAgain, id, &ledger.AskAgain{HoldID: id}, nil})
+	return s.applyChange(q.Context(), &change{search.EventAskedAgain, id, &ledger.AskAgain{HoldID: id}, nil})
 }
 
 func (s *Server) retryRefund(_ http.ResponseWriter, q *http.Request) (any, error) {
 	id := readPathID(q, "id")
-	return s.applyChange(q.Context(), &change{eventRefundRetried, id, &ledger.RetryRefund{RefundID: id}, nil})
+	return s.applyChange(q.Context(), &change{search.EventRefundRetried, id, &ledger.RetryRefund{RefundID: id}, nil})
 }

@@ -42,6 +42,7 @@ declare namespace api {
     reason?: string;
     count?: number;
     attrs?: Record<string, string>;
+    words?: Words | null;
   }
   interface AuditLines {
     lines: AuditLine[];
@@ -75,6 +76,44 @@ declare namespace api {
     missing: Gap[];
     institution_name?: string;
     timeline?: TraceEvent[];
+    milestones?: Milestone[];
+    declined?: Words | null;
+  }
+  interface Citizen {
+    person: MaskedPerson;
+    home: boolean;
+    quota?: CitizenQuota | null;
+    as_payer: CitizenGrant[];
+    as_beneficiary: CitizenGrant[];
+    payments: Findings;
+    unknown?: Words[];
+    as_of: string;
+  }
+  interface CitizenGrant {
+    grant_id: string;
+    status: string;
+    relative: MaskedPerson;
+    relation: string;
+    valid_from: string;
+    valid_until?: string;
+    per_payment_limit?: string;
+    monthly_limit?: string;
+    annual_limit?: string;
+    annual_left?: string;
+    used?: string;
+    wallet?: string;
+    wallet_left?: string;
+    available?: string;
+    why?: Words | null;
+  }
+  interface CitizenQuota {
+    year: number;
+    quota: string;
+    used: string;
+    left: string;
+    held: string;
+    available: string;
+    why?: Words | null;
   }
   interface Clearing {
     region: string;
@@ -230,6 +269,7 @@ declare namespace api {
     missing: Gap[];
     as_of: string;
     stale: boolean;
+    invalid?: Words | null;
   }
   interface Gap {
     region: string;
@@ -270,6 +310,14 @@ declare namespace api {
     id_number: string;
     name: string;
     region: string;
+  }
+  interface Milestone {
+    kind: string;
+    at?: string;
+    region: string;
+    amount?: string;
+    what: Words;
+    why?: Words | null;
   }
   interface Neighbour {
     region: string;

@@ -10,7 +10,6 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -128,9 +127,7 @@ func (j Judge) Describe(f *File, gaps map[string]string) admin.Case {
 		}
 	}
 	addMoney(&c, parts)
-	if code := code.Code(p.GetCode()); code != "" {
-		c.Summary = joinWords(c.Summary, admin.Words{ZH: code.MessageZH(), EN: code.Message()})
-	}
+	c.Declined = ExplainCode(p.GetCode())
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,9 @@ const (
 	machineWithin = payment.ResendFirst // by then a message or call has been repeated
 	personWithin  = 24 * time.Hour
 )
+
+// causeReleaseUnconfirmed has no deadline, because a peer's outage must not make a finished payment overdue.
+const causeReleaseUnconfirmed = "release_unconfirmed"
 
 // Judge sees open things from one region at one time.
 type Judge struct {
@@ -53,6 +57,11 @@ var causes = map[string]cause{
 		admin.OwnerOperators, "就医地未响应。", "The visit region is not responding.",
 		"检查该地网关及 Kafka；恢复后自动继续。",
 		"Check that region's gateway and Kafka. The work continues automatically when they recover.",
+	},
+	causeReleaseUnconfirmed: {
+		admin.OwnerGateway, "支付已结束。一个未出资的统筹区尚未确认解冻。",
+		"The payment is finished. A region that paid nothing has not yet confirmed the release of its hold.",
+		"无需操作；该地恢复后自动完成。", "No action is needed. The release completes when that region responds.",
 	},
 	"in_doubt": {
 		admin.OwnerOperators, "冻结存疑：未收到就医地的决定。",
@@ -110,7 +119,7 @@ func (j Judge) newStep(code, region string, by time.Time) *admin.Step {
 	return &admin.Step{
 		Owner: c.owner, Region: region, Who: say(ownerWords[c.owner][0], ownerWords[c.owner][1], region), Code: code,
 		Cause: admin.Words{ZH: c.whyZH, EN: c.whyEN}, What: admin.Words{ZH: c.whatZH, EN: c.whatEN},
-		By: by, Overdue: j.Now.After(by),
+		By: by, Overdue: !by.IsZero() && j.Now.After(by),
 	}
 }
 
@@ -124,7 +133,6 @@ func addCode(s *admin.Step, code code.Code) *admin.Step {
 // findStep names what the others wait for: a core system before the region that waits for it, money before notices.
 func (j Judge) findStep(f *File, gaps map[string]string) *admin.Step {
 	var atHome, returning *admin.Step
-	var changed int64
 	for _, p := range f.listParts() {
 		s := j.judgeHold(p.hold)
 		if s != nil && s.Owner == admin.OwnerCore {
@@ -133,23 +141,20 @@ func (j Judge) findStep(f *File, gaps map[string]string) *admin.Step {
 		if atHome == nil || s != nil && len(s.Offers) > 0 {
 			atHome = s
 		}
-		returning, changed = cmp.Or(returning, j.judgeRefund(p.hold.GetRefund())), max(changed, p.hold.GetChanged())
+		returning = cmp.Or(returning, j.judgeRefund(p.hold.GetRefund()))
 	}
 	origin := OriginOf(f.ID)
 	if f.Payment != nil {
-		s := cmp.Or(j.judgePayment(f.Payment, gaps), returning, j.judgeAftermath(f.Payment))
+		s := cmp.Or(j.judgePayment(f.Payment, gaps), returning, j.judgeAftermath(f.Payment), j.judgeRelease(f.Payment))
 		if s != nil && atHome != nil && len(atHome.Offers) > 0 {
 			s.Offers = append(s.Offers, atHome.Offers[0]) // no release by force while the origin knows the payment
 		}
 		return cmp.Or(s, atHome)
 	}
-	if gaps[origin] != GapNoAnswer || atHome != nil && atHome.Owner == admin.OwnerOperators {
-		return cmp.Or(atHome, returning)
-	}
-	if atHome != nil {
+	if gaps[origin] == GapNoAnswer && atHome != nil && atHome.Owner != admin.OwnerOperators {
 		return j.newStep("origin_silent", origin, atHome.By)
 	}
-	return cmp.Or(returning, j.newStep("origin_silent", origin, timeOf(changed).Add(machineWithin)))
+	return cmp.Or(atHome, returning) // holds that have ended need nothing from the visit region
 }
 
 // judgeHold returns nil for a hold that has ended, or none.
@@ -174,7 +179,7 @@ func (j Judge) judgeHold(h *wirepb.HoldFacts) *admin.Step {
 	return j.newStep("core_silent", h.GetRegion(), timeOf(h.GetChanged()).Add(machineWithin))
 }
 
-// judgePayment returns nil for a payment that has ended with all its legs.
+// judgePayment returns nil for a finished payment, unless its own region's core system still has work to do.
 func (j Judge) judgePayment(p *wirepb.PaymentFacts, gaps map[string]string) *admin.Step {
 	origin, by := OriginOf(p.GetId()), timeOf(p.GetChanged()).Add(machineWithin)
 	switch {
@@ -190,10 +195,27 @@ func (j Judge) judgePayment(p *wirepb.PaymentFacts, gaps map[string]string) *adm
 		case l.GetState() != payment.LegCapturing.String() && l.GetState() != payment.LegReleasing.String():
 		case l.GetRegion() == origin:
 			return j.newStep("core_silent", origin, by)
+		case isFinished(p):
 		case j.Now.After(by) || gaps[l.GetRegion()] == GapNoAnswer:
 			return j.newStep("home_silent", l.GetRegion(), by)
 		default:
 			return j.newStep("under_way", l.GetRegion(), by)
+		}
+	}
+	return nil
+}
+
+func isFinished(p *wirepb.PaymentFacts) bool {
+	return slices.ContainsFunc(payment.States(), func(s payment.State) bool {
+		return s.Final() && s.String() == p.GetStatus()
+	})
+}
+
+// judgeRelease finds a peer that has not confirmed a release, if judgePayment has found nothing.
+func (j Judge) judgeRelease(p *wirepb.PaymentFacts) *admin.Step {
+	for _, l := range p.GetLegs() {
+		if l.GetState() == payment.LegReleasing.String() {
+			return j.newStep(causeReleaseUnconfirmed, l.GetRegion(), time.Time{})
 		}
 	}
 	return nil

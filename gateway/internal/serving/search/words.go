@@ -9,6 +9,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire/wirepb"
 )
 
@@ -76,8 +77,18 @@ func NewRegionGap() admin.Gap {
 			"province (--region), or search by payment ID.")}
 }
 
+// ExplainCode returns the message of a code, or nil for no code. A code of a newer version is shown as it is.
+func ExplainCode(text string) *admin.Words {
+	if text == "" {
+		return nil
+	}
+	return &admin.Words{ZH: cmp.Or(code.Code(text).MessageZH(), text), EN: cmp.Or(code.Code(text).Message(), text)}
+}
+
+func nameMasked(name, number string) string { return cmp.Or(strings.TrimSpace(name+" "+number), "***") }
+
 func describePayer(p *admin.Payer, where string) admin.Words {
-	who := cmp.Or(strings.TrimSpace(p.Person.Name+" "+p.Person.IDNumber), "***") + " (" + p.Person.Region + ")"
+	who := nameMasked(p.Person.Name, p.Person.IDNumber) + " (" + p.Person.Region + ")"
 	switch where {
 	case admin.MoneyTaken:
 		return say("已从 %[2]s 扣款 %[1]s 元。", "%s yuan were debited from %s.", p.Taken, who)

@@ -90,7 +90,9 @@ func newItem(kind, id string, state fmt.Stringer, amount money.Amount, since tim
 func (w *workList) addMoney() error {
 	return w.view.VisitOpen(ledger.OpenVisitors{
 		Payments: func(p *ledger.PaymentRecord) bool {
-			return w.addItem(newItem("payment", p.ID, p.State, p.Amount, p.Created), w.judgePayment(convertPayment(p), nil))
+			facts := convertPayment(p)
+			next := cmp.Or(w.judgePayment(facts, nil), w.judgeRelease(facts))
+			return w.addItem(newItem("payment", p.ID, p.Status(), p.Amount, p.Created), next)
 		},
 		Holds: func(h *ledger.HoldRecord) bool {
 			since, _ := spanOf(h.StateChanges)

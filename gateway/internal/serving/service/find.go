@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -50,15 +52,38 @@ type inquiry struct {
 
 	where       string // the code of the visit region or its province, if the caller has named one
 	needsRegion bool   // there were too many peers to query them all
+	forCitizen  bool   // the visit regions are always queried for declined payments, and no timeline is needed
 }
 
 // FindPayments searches this region and, on the leader, the others. A region that does not answer is named, and takes
 // nothing away from what the rest knows. where is empty, or the start of the codes of the visit regions to query.
 func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search, where string) (admin.Findings, error) {
-	q := &inquiry{
+	var found admin.Findings
+	var readings []string
+	_, _, err := s.ReadAnyState(ctx, func(v ledger.View) error {
+		var failed error
+		readings, failed = search.ListReadings(v, s.Vault, ask.GetWord())
+		return failed
+	})
+	for i := 0; err == nil && i < len(readings) && len(found.Payments) == 0; i++ {
+		next := proto.CloneOf(ask)
+		next.Word = readings[i]
+		found, err = s.newInquiry(next, where).run(ctx)
+	}
+	if len(found.Payments) == 0 {
+		found.Invalid = search.ExplainInvalid(ask.GetWord())
+	}
+	return found, err
+}
+
+func (s *Service) newInquiry(ask *wirepb.Search, where string) *inquiry {
+	return &inquiry{
 		s: s, self: string(s.Self), ask: ask, files: search.Files{}, gaps: map[string]string{}, where: where,
 		out: admin.Findings{Payments: []admin.Case{}, Missing: []admin.Gap{}},
 	}
+}
+
+func (q *inquiry) run(ctx context.Context) (admin.Findings, error) {
 	if err := q.findMatches(ctx); err != nil {
 		return q.out, err
 	}
@@ -72,8 +97,12 @@ func (s *Service) FindPayments(ctx context.Context, ask *wirepb.Search, where st
 	for _, id := range ids {
 		q.addCase(q.files[id])
 	}
-	if len(q.out.Payments) == 1 {
+	detailed := len(q.out.Payments) == 1 && !q.forCitizen
+	if detailed {
 		q.addTimeline(ctx, &q.out.Payments[0])
+	}
+	if err := q.explainCases(ctx, detailed); err != nil {
+		return q.out, err
 	}
 	for _, region := range slices.Sorted(maps.Keys(q.gaps)) {
 		q.out.Missing = append(q.out.Missing, search.NewGap(region, q.gaps[region]))
@@ -144,7 +173,7 @@ func (q *inquiry) findMatches(ctx context.Context) error {
 // askOriginsByMask is the last resort of a patient's home, which has no record of a payment: the payer's home may be
 // away, or no payer may have been asked. The visit regions have to look through their payments.
 func (q *inquiry) askOriginsByMask(ctx context.Context) {
-	if q.who.Known.GetRegion() != q.self || len(q.files) > 0 && !q.lacksPeer() && q.where == "" {
+	if q.who.Known.GetRegion() != q.self || len(q.files) > 0 && !q.lacksPeer() && q.where == "" && !q.forCitizen {
 		return
 	}
 	asks := map[string]*wirepb.Search{}
@@ -273,5 +302,5 @@ func (q *inquiry) addTimeline(ctx context.Context, c *admin.Case) {
 	for _, key := range slices.Sorted(maps.Keys(f.Holds)) {
 		add(f.Holds[key].GetRegion(), f.Holds[key].GetChanges())
 	}
-	sortEvents(c.Timeline)
+	c.Timeline = search.SortByCause(c.Origin, c.Timeline)
 }

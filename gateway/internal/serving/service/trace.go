@@ -22,6 +22,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/exchange"
+	"gongji/gateway/internal/serving/search"
 )
 
 // traceEventsMax bounds what is taken of one peer's answer.
@@ -142,7 +143,7 @@ func sortEvents(events []client.TraceEvent) {
 }
 
 func appendEvents(out []client.TraceEvent, region string, events []*wirepb.TraceEvent) []client.TraceEvent {
-	for _, e := range events {
+	for _, e := range search.SortRegionEvents(events) {
 		c := client.TraceEvent{
 			Time: client.FormatTime(time.UnixMicro(e.GetTime()).UTC()), Region: region, Node: e.GetNode(), What: e.GetWhat(),
 			FromState: e.GetFromState(), ToState: e.GetToState(), MessageID: e.GetMessageId(), SignedBy: e.GetSignedBy(),

@@ -22,6 +22,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/domain/date"
@@ -293,6 +294,11 @@ func (y *years) checkLookups(day int, refunded string) {
 		} {
 			found, err := r.Service.FindPayments(y.t.Context(), ask, "")
 			y.must(err)
+			if len(found.Payments) == 1 && !slices.ContainsFunc(found.Payments[0].Milestones, func(m admin.Milestone) bool {
+				return m.Kind == "captured" && m.Amount == found.Payments[0].Taken
+			}) {
+				y.t.Errorf("the milestones in %s have no capture: %+v", r.Code, found.Payments[0])
+			}
 			text, err := json.Marshal(found.Payments)
 			if y.must(err); !bytes.Contains(text, []byte(p.PaymentID)) || len(found.Missing) > 0 {
 				y.t.Errorf("an operator of %s finds %s for %v; missing: %+v", r.Code, text, ask, found.Missing)

@@ -3,6 +3,7 @@
 import { callNode, dropSession, enterSession, followEvents } from "./api.js";
 import { h, patchNode } from "./dom.js";
 import { audit } from "./pages/audit.js";
+import { citizen } from "./pages/citizen.js";
 import { cluster } from "./pages/cluster.js";
 import { ends } from "./pages/ends.js";
 import { find } from "./pages/find.js";
@@ -19,7 +20,7 @@ import { hasRole, isOld, readAddress, state, stored } from "./state.js";
 import { formatSpan, formatTime, nameTerm, say, t } from "./words.js";
 
 /** @type {import("./state.js").Page[]} */
-const pages = [now, recovery, traffic, find, work, neighbours, cluster, money, ends, audit, manual];
+const pages = [now, recovery, traffic, find, citizen, work, neighbours, cluster, money, ends, audit, manual];
 const touchEvery = 60e3;
 const sessionIdle = 15 * 60e3;
 const root = document.documentElement;

@@ -66,7 +66,8 @@ export function readAddress() {
 export function writeAddress(values) {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(values)) {
-    if (value && !/\d{15}/.test(value)) query.set(name, value);
+    if (value && !/\d{15}|\d{6}-\d{8}-\d{3}/.test(value.normalize("NFKC").replace(/[\s\p{Cf}]/gu, "")))
+      query.set(name, value);
   }
   history.replaceState(null, "", `#/${readAddress().page}${String(query) && `?${query}`}`);
 }

@@ -3,18 +3,24 @@
 import { drawDeadline, drawOffers, drawSettle } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
+import { drawGap, formatPerson, linkInquiry, nameInstitution, takeReason } from "../inquiry.js";
 import {
   drawAsOf,
+  drawCited,
+  drawContact,
   drawFacts,
   drawField,
   drawForm,
+  drawGuarded,
   drawNote,
   drawProgress,
   drawReason,
   drawTable,
+  explainObstacle,
   linkPayment,
 } from "../parts.js";
 import { readAddress, writeAddress } from "../state.js";
+import { drawTimeline, listTimeline } from "../timeline.js";
 import { formatMoney, formatTime, nameOwner, nameRegion, nameTerm, say, t } from "../words.js";
 
 /** @type {Answer<api.Findings>} */
@@ -44,6 +50,11 @@ async function submit(values) {
 // A reason counts for its search and for what that has found. Any other address waits for the operator's word.
 function load() {
   const word = readAddress().query.get("payment");
+  const reason = takeReason();
+  if (word && reason) {
+    last = { values: { word, reason }, address: location.hash };
+    formNumber++;
+  }
   if (location.hash === last.address) return askNode(last.values);
   if (word && answer.value?.payments.some((c) => c.payment_id === word))
     return askNode({ word, reason: last.values.reason ?? "" });
@@ -73,7 +84,7 @@ function drawSearch() {
           preset("payment"),
         ),
         drawReason(last.values.reason ?? ""),
-        h("button.primary", { type: "submit" }, t("查找", "Find")),
+        drawGuarded("button.primary", { type: "submit" }, t("查找", "Find"), explainObstacle({ leaderless: true })),
       ),
       h(
         "details",
@@ -100,28 +111,17 @@ function drawSearch() {
   );
 }
 
-/** @param {api.Gap} gap */
-const formatGap = (gap) => (gap.region && nameRegion(gap.region) + t("：", ": ")) + say(gap.why);
-
-/** @param {api.MaskedPerson} p */
-const formatPerson = (p) => `${p.name} ${p.id_number}`.trim() || "—";
-
-/** @param {api.TraceEvent} e */
-function describeEvent(e) {
-  const [, verb, kind = "", peer = ""] = e.what.match(/^(sent|received|receipt for) (\w+) (?:to|from) (\d+)$/) ?? [];
-  const [what, who] = [nameTerm(kind), nameRegion(peer)];
-  if (verb === "sent") return t(`向 ${who} 发出${what}`, `sent ${what} to ${who}`);
-  if (verb === "received") return t(`收到 ${who} 的${what}`, `received ${what} from ${who}`);
-  if (verb) return t(`${who} 已签收${what}`, `${who} acknowledged the ${what}`);
-  const [thing = "", id] = e.what.split(" ");
-  return e.to_state ? `${nameTerm(thing)}${id ? ` #${id.split("-").pop()}` : ""} → ${nameTerm(e.to_state)}` : e.what;
-}
+/** A person is linked by the payment or hold. @type {(p: api.MaskedPerson, of: string) => import("../dom.js").Child} */
+const linkPerson = (p, of) =>
+  p.id_number ? linkInquiry("citizen", { of }, last.values.reason, formatPerson(p)) : formatPerson(p);
 
 /** @param {api.Case} c */
 function drawDetails(c) {
   const open = () =>
     persons.take(callNode("GET", `/admin/v1/payments/${encodeURIComponent(c.payment_id)}/persons`, last.values.reason));
   return [
+    drawTimeline(c),
+    h("h3", {}, t("共济人", "Payers")),
     drawTable(
       [
         t("共济人", "Payer"),
@@ -133,7 +133,7 @@ function drawDetails(c) {
         t("已退", "Refunded"),
       ],
       c.payers.map((p) => [
-        [formatPerson(p.person), h("small", {}, p.code)],
+        linkPerson(p.person, p.hold_id),
         nameRegion(p.person.region),
         nameTerm(p.at_home || "unknown"),
         nameTerm(p.at_origin || "unknown"),
@@ -144,10 +144,11 @@ function drawDetails(c) {
     h(
       "div.buttons",
       {},
-      h(
+      drawGuarded(
         "button",
-        { id: "persons", type: "button", onclick: open },
+        { id: "persons", onclick: open },
         t("显示完整身份（记入审计）", "Show full identities (audited)"),
+        explainObstacle({}),
       ),
     ),
     drawProgress(persons),
@@ -158,25 +159,6 @@ function drawDetails(c) {
           [formatPerson(p), !p.clear && h("small", {}, t("请向共济人参保地查询", "Contact the payer's region"))],
         ]),
       ),
-    h("h3", {}, t("时间线", "Timeline")),
-    h(
-      "ol.timeline",
-      {},
-      c.timeline?.map((e) =>
-        h(
-          e.to_state ? "li" : "li.muted",
-          {},
-          h("span.time", {}, formatTime(e.time), e.time.match(/\.\d{3}/)?.[0]),
-          h("b", {}, nameRegion(e.region)),
-          h(
-            "span",
-            {},
-            describeEvent(e),
-            e.verified === false && h("span.tag.down", {}, t("验签失败", "invalid signature")),
-          ),
-        ),
-      ),
-    ),
   ];
 }
 
@@ -202,7 +184,7 @@ function drawCase(c, alone) {
           t("下一步", "Next step"),
           c.next
             ? [
-                say(c.next.what),
+                drawCited(say(c.next.what)),
                 h("small", {}, say(c.next.cause)),
                 drawSettle(c.next),
                 drawOffers(c.next, c.payment_id),
@@ -211,23 +193,30 @@ function drawCase(c, alone) {
         ],
         [
           t("责任方与期限", "Owner and deadline"),
-          c.next ? [h("b.owner", {}, nameOwner(c.next)), h("small", {}, drawDeadline(c.next))] : "—",
+          c.next
+            ? [h("b.owner", {}, nameOwner(c.next)), h("small", {}, drawDeadline(c.next)), drawContact(c.next.region)]
+            : "—",
         ],
       ]),
     ),
     drawFacts([
-      [t("使用人", "Patient"), formatPerson(c.patient)],
-      [t("就医地与机构", "Region and institution"), `${nameRegion(c.origin)} ${c.institution_name ?? c.institution}`],
+      [t("使用人", "Patient"), linkPerson(c.patient, c.payment_id)],
+      [
+        t("就医地与机构", "Region and institution"),
+        [nameInstitution(c), c.institution_name && h("small", {}, c.institution)],
+      ],
       [t("账单 / 就诊", "Bill / visit"), `${c.bill_id || "—"} / ${c.visit_id || "—"}`],
       [t("申请金额", "Requested amount"), formatMoney(c.amount)],
     ]),
     alone ? drawDetails(c) : h("div", {}, linkPayment(c.payment_id, t("共济人与时间线 →", "Payers and timeline →"))),
-    c.missing.map((gap) => drawNote("unknown", formatGap(gap))),
+    c.missing.map((gap) => drawGap("unknown", gap)),
   );
 }
 
 /** @param {api.Findings} found */
-function sumUp({ payments, missing, more }) {
+function sumUp({ payments, missing, more, invalid }) {
+  if (invalid && missing.length === 0)
+    return t("也没有使用此编号的账单或就诊。", "No bill or visit has this ID either.");
   if (more)
     return t(
       `找到 ${payments.length} 笔，可能还有更多：请指定日期。`,
@@ -253,9 +242,10 @@ export const find = {
     const found = answer.value;
     return [
       drawSearch(),
+      h("div", { role: "alert" }, found?.invalid && drawNote("down", say(found.invalid))),
       drawProgress(answer, found && sumUp(found)),
       found && [
-        found.missing.map((gap) => drawNote("warn", formatGap(gap))),
+        found.missing.map((gap) => drawGap("warn", gap)),
         found.payments.map((c) => drawCase(c, found.payments.length === 1)),
         drawAsOf(found),
       ],
@@ -267,6 +257,7 @@ export const find = {
       t("时间", "Time"),
       t("地区", "Region"),
       t("情况", "Event"),
+      t("金额", "Amount"),
       t("账单", "Bill"),
       t("使用人", "Patient"),
       t("已扣", "Captured"),
@@ -281,6 +272,7 @@ export const find = {
         formatTime(c.created),
         c.origin,
         say(c.summary),
+        c.amount,
         c.bill_id,
         formatPerson(c.patient),
         c.taken,
@@ -288,7 +280,7 @@ export const find = {
         c.next ? nameOwner(c.next) : "",
         formatTime(c.next?.by),
       ],
-      ...(c.timeline ?? []).map((e) => [c.payment_id, formatTime(e.time), e.region, describeEvent(e)]),
+      ...listTimeline(c).map((row) => [c.payment_id, ...row]),
     ]),
   ],
 };

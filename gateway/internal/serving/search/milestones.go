@@ -1,0 +1,337 @@
+package search
+
+// This file tells a payment in business steps. Their order follows from the protocol and not from clocks: request,
+// holds, decision, captures and releases, refunds.
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+type story struct {
+	own    *Records
+	facts  *wirepb.PaymentFacts // nil if the visit region has not responded
+	origin string
+	out    []admin.Milestone
+}
+
+// ListMilestones returns the business steps of a payment. declined is the main reason if it was declined.
+func (f *File) ListMilestones(own *Records, declined *admin.Words) []admin.Milestone {
+	s := &story{own: own, facts: f.Payment, origin: OriginOf(f.ID)}
+	parts := f.listParts()
+	// An emergency payment that was declined can be completed later, which starts another attempt.
+	changes, again := f.Payment.GetChanges(), time.Time{}
+	for i, c := range slices.Backward(changes) {
+		if c.GetFromState() != "" && !isForward(c.GetFromState()) && isForward(c.GetToState()) {
+			changes, again = changes[i:], timeOf(c.GetTime())
+			break
+		}
+	}
+	if f.Payment != nil {
+		s.add("requested", timeOf(f.Payment.GetCreated()), s.origin, f.Payment.GetAmount(),
+			sayBy(namePlatform(f.Payment.GetPlatform()), "申请支付。", "requested the payment."))
+	}
+	earlier := 0
+	for ; !again.IsZero() && earlier < len(parts) && s.isEarlier(parts[earlier], again); earlier++ {
+		s.addHold(parts[earlier])
+	}
+	if !again.IsZero() {
+		s.add("requested", again, s.origin, f.Payment.GetAmount(),
+			sayBy(s.findRequester(again), "再次申请了此前未受理的支付。", "requested the declined payment again."))
+	}
+	for _, p := range parts[earlier:] {
+		s.addHold(p)
+	}
+	s.addDecision(changes, declined)
+	for _, p := range parts {
+		s.addEnding(p)
+	}
+	if short := f.Payment.GetShortfall(); short > 0 {
+		s.add("shortfall", timeOf(f.Payment.GetChanged()), s.origin, short,
+			say("短款：实际扣款少于医院确认的金额。", "Shortfall: less was debited than the hospital confirmed."))
+	}
+	s.addRefunds(parts)
+	return s.out
+}
+
+// isForward reports whether a payment in this state is on its way to a capture.
+func isForward(state string) bool {
+	return slices.Contains([]string{
+		client.PaymentRequested, client.PaymentHeld, client.PaymentCapturing, client.PaymentCaptured,
+	}, state)
+}
+
+// add appends a milestone. The result is valid until the next call.
+func (s *story) add(kind string, at time.Time, region string, fen int64, what admin.Words) *admin.Milestone {
+	m := admin.Milestone{Kind: kind, At: at, Region: region, What: what}
+	if fen > 0 {
+		m.Amount = formatFen(fen)
+	}
+	s.out = append(s.out, m)
+	return &s.out[len(s.out)-1]
+}
+
+func sayBy(who admin.Words, zh, en string) admin.Words {
+	return joinWords(who, admin.Words{ZH: zh, EN: en})
+}
+
+func namePlatform(name string) admin.Words {
+	switch name {
+	case "":
+		return say("平台", "The platform")
+	case "unsigned": // api.UnsignedPlatform, which only a testnet allows
+		return say("平台（请求未签名）", "An unauthenticated platform")
+	case ledger.PremiumPlatform:
+		return say("保费代缴任务", "The premium collection")
+	}
+	return say("平台 %s ", "Platform %s", name)
+}
+
+func nameOperators(names ...string) admin.Words {
+	switch names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == "" }); len(names) {
+	case 0:
+		return say("操作员", "An operator")
+	case 1:
+		return say("操作员 %s ", "Operator %s", names[0])
+	}
+	return admin.Words{ZH: "操作员 " + strings.Join(names, " 和 ") + " ", EN: "Operators " + strings.Join(names, " and ")}
+}
+
+func quoteReason(reason string) *admin.Words {
+	if reason == "" {
+		return nil
+	}
+	return new(say("理由：%s", "Reason: %s", MaskNumbers(reason)))
+}
+
+// findRequester names the platform whose signed request took effect at a time. One platform may act for another, so
+// without that evidence it names none.
+func (s *story) findRequester(at time.Time) admin.Words {
+	for _, r := range slices.Backward(s.own.Requests) {
+		if r.At.UnixMicro() == at.UnixMicro() {
+			return namePlatform(r.Platform)
+		}
+	}
+	return namePlatform("")
+}
+
+// findLeg returns the visit region's own record of a leg, or an empty one.
+func (s *story) findLeg(p part) *payment.Leg {
+	if s.own.Payment == nil {
+		return &payment.Leg{}
+	}
+	return cmp.Or(s.own.Payment.Leg(p.leg.GetId()), &payment.Leg{})
+}
+
+func (s *story) isEarlier(p part, again time.Time) bool {
+	if s.own.Payment != nil {
+		return s.findLeg(p).Earlier
+	}
+	return p.hold != nil && timeOf(p.hold.GetCreated()).Before(again)
+}
+
+func (p part) namePayer() string {
+	who := cmp.Or(p.hold.GetPayer(), p.leg.GetPayer())
+	return nameMasked(who.GetName(), who.GetNumber())
+}
+
+// reached returns when the hold first had a state, or the zero time.
+func (p part) reached(state hold.State) time.Time {
+	for _, c := range p.hold.GetChanges() {
+		if c.GetToState() == state.String() {
+			return timeOf(c.GetTime())
+		}
+	}
+	return time.Time{}
+}
+
+func (p part) is(state hold.State) bool {
+	return p.hold.GetState() == state.String() || p.leg.GetState() == state.String()
+}
+
+// held is the amount that was really held. A hold has an amount before its core system has confirmed it.
+func (p part) held() int64 {
+	if p.reached(hold.Placed).IsZero() && p.hold.GetCaptured() == 0 {
+		return p.leg.GetAmount()
+	}
+	return p.hold.GetAmount()
+}
+
+func (s *story) addHold(p part) {
+	h, leg := cmp.Or(p.hold, p.leg), s.findLeg(p)
+	why := ExplainCode(cmp.Or(p.hold.GetCode(), p.leg.GetCode()))
+	for _, d := range s.own.Declines {
+		if d.GrantID == leg.GrantID && !leg.Earlier {
+			why = &admin.Words{ZH: d.MessageZH, EN: d.Message}
+		}
+	}
+	switch held := p.held(); {
+	case !leg.GivenUp && p.is(hold.Declined):
+		s.add("hold_declined", p.reached(hold.Declined), h.GetRegion(), 0,
+			say("共济人参保地拒绝冻结。", "The payer's region declined the hold.")).Why = why
+	case !leg.GivenUp && held > 0:
+		m := s.add("held", p.reached(hold.Placed), h.GetRegion(), held,
+			say("冻结了共济人 %s 的资金。", "Money of the payer %s was held.", p.namePayer()))
+		if why != nil && held < max(p.hold.GetAsked(), leg.Asked.Fen()) {
+			m.Why = new(joinWords(say("少于申请金额：", "This is less than was requested."), *why))
+		}
+	case !leg.GivenUp && p.is(hold.Requested):
+		s.add("waiting", time.Time{}, h.GetRegion(), 0,
+			say("正在等待共济人参保地冻结。", "The payer's region has not placed the hold yet."))
+	default:
+		s.add("hold_declined", time.Time{}, h.GetRegion(), 0,
+			say("共济人参保地未及时响应，未使用其资金。", "The payer's region did not respond in time, so its money was not used."))
+	}
+}
+
+// addDecision adds how the visit region ended the last attempt, whose state changes are given.
+func (s *story) addDecision(changes []*wirepb.TraceEvent, declined *admin.Words) {
+	i := slices.IndexFunc(changes, func(c *wirepb.TraceEvent) bool {
+		return c.GetToState() != client.PaymentRequested && c.GetToState() != client.PaymentHeld
+	})
+	if i < 0 {
+		return
+	}
+	at, status := timeOf(changes[i].GetTime()), s.facts.GetStatus()
+	switch {
+	case status == client.PaymentDeclined:
+		s.add("declined", at, s.origin, 0, say("支付未受理。", "The payment was declined.")).Why = declined
+	case isForward(status):
+		s.addConfirmation(at)
+	case status == client.PaymentExpired,
+		status == client.PaymentReleasing && !at.Before(timeOf(s.facts.GetDecideBy())):
+		s.add("expired", at, s.origin, 0, say("支付已过期。", "The payment expired.")).Why = new(say(
+			"平台未在决定时限内确认或取消。", "The platform neither confirmed nor cancelled it before the deadline."))
+	default:
+		s.add("cancelled", at, s.origin, 0, sayBy(s.findRequester(at), "取消了支付。", "cancelled the payment."))
+	}
+}
+
+// addConfirmation has an amount only in the visit region, because no other region is told the confirmed total.
+func (s *story) addConfirmation(at time.Time) {
+	m := s.add("confirmed", at, s.origin, 0, sayBy(s.findRequester(at), "确认了支付。", "confirmed the payment."))
+	p := s.own.Payment
+	if p == nil || p.Confirmed == 0 {
+		return
+	}
+	if m.Amount = p.Confirmed.String(); p.AutoConfirm {
+		m.What = say("按平台的要求自动确认了支付。", "The payment was confirmed automatically, as the platform had requested.")
+	}
+	if rest := p.Amount - p.Confirmed; rest > 0 {
+		m.Why = new(say("申请金额中其余的 %s 元不由共济支付。", "The other %s yuan of the request are not covered.", rest.String()))
+	}
+}
+
+func (s *story) addEnding(p part) {
+	h, held := cmp.Or(p.hold, p.leg), p.held()
+	if at := p.reached(hold.InDoubt); !at.IsZero() {
+		s.add("in_doubt", at, h.GetRegion(), 0,
+			say("冻结存疑：未收到就医地的决定。", "The hold became in doubt because the visit region's decision had not arrived."))
+	}
+	s.addActs(h.GetId(), h.GetRegion())
+	switch captured := max(p.hold.GetCaptured(), p.leg.GetCaptured()); {
+	case captured > 0:
+		m := s.add("captured", p.reached(hold.Captured), h.GetRegion(), captured,
+			say("已从共济人 %s 扣款。", "The payer %s was debited.", p.namePayer()))
+		if captured < held {
+			m.Why = new(say("其余 %s 元未扣款，也不再冻结。", "The other %s yuan were not debited and are no longer held.",
+				formatFen(held-captured)))
+		}
+	case p.is(hold.CaptureFailed) && !p.is(hold.Released):
+		m := s.add("capture_failed", p.reached(hold.CaptureFailed), h.GetRegion(), 0,
+			say("未能从共济人 %s 扣款。", "The payer %s could not be debited.", p.namePayer()))
+		m.Why = s.explainClaim(p)
+	case p.is(hold.Released) && held > 0 && !s.findLeg(p).GivenUp:
+		s.add("released", p.reached(hold.Released), h.GetRegion(), held,
+			say("已为共济人 %s 解冻。", "The hold of the payer %s was released.", p.namePayer())).Why = s.explainClaim(p)
+	}
+}
+
+func (s *story) explainClaim(p part) *admin.Words {
+	if !s.findLeg(p).Claim {
+		return nil
+	}
+	return new(say("共济人参保地的操作员已强制解冻。", "The operators of the payer's region had forced a release."))
+}
+
+// addActs adds what this region's operators did to a hold or a refund.
+func (s *story) addActs(id, region string) {
+	var forced *admin.Words
+	for i := range s.own.acts[id] {
+		l := &s.own.acts[id][i]
+		who, why := nameOperators(l.Operator), quoteReason(JoinReason(l.Attrs))
+		switch l.Event {
+		case EventAskedAgain:
+			s.add("asked_again", l.At, region, 0, sayBy(who, "再次询问了就医地。", "queried the visit region again.")).Why = why
+		case EventRefundRetried:
+			s.add("refund_retried", l.At, region, 0, sayBy(who, "重试了退费。", "retried the refund.")).Why = why
+		default:
+			forced = why
+		}
+	}
+	if h := s.own.holds[id]; h != nil && h.ByForce { // the hold keeps the names longer than the state keeps audit lines
+		at := h.Ended
+		for _, c := range h.StateChanges {
+			if hold.State(c.State) == hold.Releasing {
+				at = c.At
+			}
+		}
+		s.add("force_released", at, region, 0, sayBy(nameOperators(h.Forced...), "强制解冻。", "forced a release.")).Why = forced
+	}
+}
+
+// addRefunds adds each refund in the visit region. Other regions know the refunds to their own payers, and the sums of
+// the others.
+func (s *story) addRefunds(parts []part) {
+	for _, r := range s.own.refunds {
+		s.add("refund_requested", r.Created, s.origin, r.Amount.Fen(),
+			sayBy(namePlatform(r.Request.Platform), "申请退费。", "requested a refund.")).Why = quoteReason(r.Reason)
+		s.addActs(r.ID, s.origin)
+		_, changed := spanOf(r.StateChanges)
+		if !r.State().Final() {
+			changed = time.Time{}
+		}
+		for _, l := range r.Legs {
+			if i := slices.IndexFunc(parts, func(p part) bool { return p.leg.GetId() == l.HoldID }); i >= 0 {
+				s.addReturn(parts[i], changed, l.Amount.Fen(), l.State.String(), l.Code)
+			}
+		}
+	}
+	if s.own.Payment != nil {
+		return
+	}
+	for _, p := range parts {
+		h := cmp.Or(p.hold, p.leg)
+		for _, r := range s.own.returns[h.GetId()] {
+			s.addActs(r.RefundID, h.GetRegion())
+			s.addReturn(p, r.Ended, r.Amount.Fen(), r.State.String(), r.Code)
+		}
+		if len(s.own.returns[h.GetId()]) == 0 && h.GetRefunded() > 0 {
+			s.addReturn(p, time.Time{}, h.GetRefunded(), refund.Done.String(), "")
+		}
+	}
+}
+
+func (s *story) addReturn(p part, at time.Time, fen int64, state string, why code.Code) {
+	kind, what := "waiting", say("向共济人 %s 的退费尚未完成。", "The refund to the payer %s is not complete.", p.namePayer())
+	switch {
+	case state == refund.Failed.String():
+		kind, what = "refund_failed", say("向共济人 %s 退费失败。", "The refund to the payer %s failed.", p.namePayer())
+	case state == refund.Done.String() && why == code.AccountClosed:
+		kind, what = "refunded", say("退给共济人 %s 的款项已挂账。", "The refund to the payer %s is a suspense item.", p.namePayer())
+	case state == refund.Done.String():
+		kind, what, why = "refunded", say("已退回共济人 %s。", "The payer %s was refunded.", p.namePayer()), ""
+	}
+	s.add(kind, at, cmp.Or(p.hold, p.leg).GetRegion(), fen, what).Why = ExplainCode(string(why))
+}

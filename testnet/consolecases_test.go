@@ -1,0 +1,96 @@
+//go:build integration && unix
+
+package main_test
+
+import (
+	"fmt"
+	"testing"
+
+	"gongji/gateway/client"
+	"gongji/testnet/topology"
+)
+
+// TestComplaintInBrowser (R-27, R-28): an operator follows a complaint from a citizen to a refunded payment and back,
+// also while the visit region is down. An auditor then finds each step. Markup in reasons stays text.
+func TestComplaintInBrowser(t *testing.T) {
+	const markup = `<img src="x">&lt;`
+	n := startNight(t)
+	family := topology.People()
+	father, child := family[2], family[3]
+	local := newClient(t, apiAddresses(n.session, "110000", "")...)
+	q := paymentRequest(topology.Pair{Beneficiary: child, Visit: "110000"}) // before there is a grant
+	retryStep(t, func() error {
+		_, err := local.CreatePayment(t.Context(), q)
+		return err
+	})
+	pair := topology.Pair{Payer: father, Beneficiary: child, Visit: "310000"}
+	paid := n.pay(pair, func(q *client.PaymentRequest) { q.Confirm = client.ConfirmAuto })
+	q = paymentRequest(topology.Pair{Payer: father, Beneficiary: child, Visit: "110000"})
+	q.Confirm, q.Bill.ID = client.ConfirmAuto, "MZ-18"
+	var refunded client.Payment
+	refund := client.RefundRequest{RequestID: client.NewRequestID(), Amount: "30.00", Reason: "退药" + markup}
+	retryStep(t, func() error {
+		var err error
+		if refunded, err = local.CreatePayment(t.Context(), q); err != nil || refunded.Status != client.PaymentCaptured {
+			return fmt.Errorf("the payment is %+v: %w", refunded, err)
+		}
+		_, err = local.CreateRefund(t.Context(), refunded.PaymentID, refund)
+		return err
+	})
+	n.admitStaff()
+	b := startBrowser(t)
+	n.enter(b, "li")
+	isText := func() { b.await(`!$("main img") && !/\d{15}/.test(location.href + $("main").innerText)`) }
+
+	t.Log("a mistyped number is explained")
+	b.visit("find")
+	b.fillForm("main", father.IDNumber[:17], "投诉 17")
+	b.see("main", "应为 18 位，实为 17 位")
+	b.takePictures("find-invalid")
+
+	t.Log("from the citizen to a payment and back")
+	b.visit("citizen")
+	b.fillForm("main", father.IDNumber[:6]+"　"+father.IDNumber[6:], markup)
+	b.see("main", "年度共济额度", "本年度已用 ¥130.00")
+	isText()
+	b.takePictures("citizen-payer")
+	b.checkExport(refunded.PaymentID)
+	b.click(`a[href$="` + refunded.PaymentID + `"]`)
+	b.see("[data-step=refund_requested]", "¥30.00", markup)
+	b.await(`[...document.querySelectorAll("[data-step]")].map(e => e.dataset.step).join() == %q`,
+		"requested,held,confirmed,captured,refund_requested,refunded")
+	isText()
+	b.takePictures("payment")
+	b.checkExport("申请退费")
+	b.await(`!history.back()`)
+	b.click(`a[href$="` + paid + `"]`)
+	b.await(`$("#messages") && !$(".case").innerText.includes("扣款指令")`)
+	b.click("#messages summary")
+	b.see("#messages", "收到 上海 的扣款指令")
+	b.takePicture("payment-messages")
+	b.await(`!history.back()`)
+	b.see(".citizen", "年度共济额度")
+
+	t.Log("a finished payment is not overdue while its visit region is down")
+	n.kill["310000-1"]()
+	b.click(`a[href$="` + paid + `"]`)
+	b.see(".case", "未响应", "无需处理", "已从共济人")
+	b.takePictures("payment-fault")
+	b.click(`.case a[href="#/citizen?of=` + paid + `"]`)
+	b.see("main", "本页无法显示的内容", "未响应", "作为使用人获得的授权", "没有可用的共济授权")
+	isText()
+	b.takePictures("citizen-fault")
+
+	t.Log("the audit log is in sentences, newest first")
+	n.enter(b, "zhao")
+	b.visit("audit")
+	b.see("table", "zhao 已登录", "li 查看了参保人", markup)
+	b.await(`(s => s.indexOf("li 查看了参保人") < s.indexOf("li 已登录"))($("table").innerText)`)
+	isText()
+	b.takePictures("audit-all")
+	b.await(`$("[name=kind]").value = "reads"`)
+	b.await(`$("[name=subject]").value = %q`, paid)
+	b.click("main .primary")
+	b.await(`location.hash.includes("kind=reads") && $("table")?.innerText.includes("已登录") === false`)
+	b.takePicture("audit-filtered")
+}
