@@ -299,7 +299,9 @@ func (j Judge) AddAlarms(v ledger.View, cases []admin.Case) error {
 		seen++
 		return seen < openMax
 	})
-	ended := []string{ledger.AlarmShortfall, ledger.AlarmRefundFailed, "notice_failing", "under_way"}
+	ended := []string{
+		ledger.AlarmShortfall, ledger.AlarmRefundFailed, "notice_failing", "under_way", causeReleaseUnconfirmed,
+	}
 	var all error
 	for i := range cases {
 		c := &cases[i]

@@ -252,7 +252,7 @@ func (s *story) addEnding(p part) {
 		m := s.add("capture_failed", p.reached(hold.CaptureFailed), h.GetRegion(), 0,
 			say("未能从共济人 %s 扣款。", "The payer %s could not be debited.", p.namePayer()))
 		m.Why = s.explainClaim(p)
-	case p.is(hold.Released) && held > 0 && !s.findLeg(p).GivenUp:
+	case p.is(hold.Released) && held > 0 && !s.findLeg(p).GivenUp && judgeMoney(p.hold) == admin.MoneyNone:
 		s.add("released", p.reached(hold.Released), h.GetRegion(), held,
 			say("已为共济人 %s 解冻。", "The hold of the payer %s was released.", p.namePayer())).Why = s.explainClaim(p)
 	}

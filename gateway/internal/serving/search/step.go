@@ -145,7 +145,8 @@ func (j Judge) findStep(f *File, gaps map[string]string) *admin.Step {
 	}
 	origin := OriginOf(f.ID)
 	if f.Payment != nil {
-		s := cmp.Or(j.judgePayment(f.Payment, gaps), returning, j.judgeAftermath(f.Payment), j.judgeRelease(f.Payment))
+		s := cmp.Or(j.judgePayment(f.Payment, gaps), j.judgeKeptMoney(f), returning, j.judgeAftermath(f.Payment),
+			j.judgeRelease(f.Payment))
 		if s != nil && atHome != nil && len(atHome.Offers) > 0 {
 			s.Offers = append(s.Offers, atHome.Offers[0]) // no release by force while the origin knows the payment
 		}
@@ -209,6 +210,17 @@ func isFinished(p *wirepb.PaymentFacts) bool {
 	return slices.ContainsFunc(payment.States(), func(s payment.State) bool {
 		return s.Final() && s.String() == p.GetStatus()
 	})
+}
+
+// judgeKeptMoney finds a late release of money that the payer's region itself reports as held or taken.
+func (j Judge) judgeKeptMoney(f *File) *admin.Step {
+	by := timeOf(f.Payment.GetChanged()).Add(machineWithin)
+	for _, p := range f.listParts() {
+		if j.Now.After(by) && p.leg.GetState() == payment.LegReleasing.String() && judgeMoney(p.hold) != admin.MoneyNone {
+			return j.newStep("home_silent", p.leg.GetRegion(), by)
+		}
+	}
+	return nil
 }
 
 // judgeRelease finds a peer that has not confirmed a release, if judgePayment has found nothing.

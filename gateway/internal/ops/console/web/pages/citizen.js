@@ -153,7 +153,7 @@ const drawPayments = (found) =>
         [
           h(c.declined ? "span.tag.warn" : "span.tag.unknown", {}, nameTerm(c.status)),
           " ",
-          say(c.declined ?? c.summary),
+          say((c.money === "none" && c.declined) || c.summary),
           c.missing.filter((gap) => gap.code === "mask_only").map((gap) => h("small", {}, say(gap.why))),
         ],
       ]),
