@@ -77,9 +77,17 @@ func (r *remoteList) printClearing(ctx context.Context, p *Program, method, path
 	}
 	for _, page := range clearing.MakeScreenTables(&s) {
 		page.Rows[0] = p.out.headings(page.Rows[0]...)
-		parts = append(parts, p.out.Text(page.Name)+"\n"+formatTable(page.Rows))
+		parts = append(parts, p.out.nameTable(page.Name)+"\n"+formatTable(page.Rows))
 	}
 	return cmp.Or(p.print("%s", strings.Join(parts, "\n")), err)
+}
+
+// nameTable translates a table's name and the note in parentheses separately, because each has both languages.
+func (v voice) nameTable(name string) string {
+	if title, note, found := strings.Cut(name, " ("); found {
+		return v.Text(title) + " (" + v.Text(strings.TrimSuffix(note, ")")) + ")"
+	}
+	return v.Text(name)
 }
 
 type clearingExport struct {
