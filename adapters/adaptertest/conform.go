@@ -364,7 +364,7 @@ func (r *conformRun) repeatCall(call func() error) error {
 			return stopped
 		}
 	}
-	return fmt.Errorf("%w: %w", newPhrase("no response after %d attempts", "重复 %d 次仍无答复", r.o.Attempts), err)
+	return fmt.Errorf("%w: %w", newPhrase("no response after %d attempts", "重复 %d 次仍无响应", r.o.Attempts), err)
 }
 
 // expectAnswer notes an answer that is none of those wanted.

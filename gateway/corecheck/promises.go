@@ -20,12 +20,12 @@ var reportRules = []struct {
 	id        string // as adaptertest names it
 	name, why Text
 }{
-	{"1", Text{"同一流水号，永远同一答复", "The same reference always gets the same response"}, Text{
-		"答复丢失后，网关用同一流水号重发。核心系统若再办一次，就会重复扣款。",
+	{"1", Text{"同一流水号，永远同一响应", "The same reference always gets the same response"}, Text{
+		"响应丢失后，网关用同一流水号重发。核心系统若再办一次，就会重复扣款。",
 		"When a response is lost, the gateway retries the call with the same reference. A core system that executes the " +
 			"call again takes the money twice.",
 	}},
-	{"2", Text{"已答复的解冻不可逆转", "A confirmed release is final"}, Text{
+	{"2", Text{"已响应的解冻不可逆转", "A confirmed release is final"}, Text{
 		"迟到的冻结若在解冻之后仍被办理，这笔钱将一直冻结。",
 		"If a delayed hold is placed after its release, the money stays held permanently.",
 	}},
@@ -82,7 +82,7 @@ var promises = []struct {
 	zh    string
 	en    string // empty: the name says it
 }{
-	{"hold-repeated", "a retried hold gets the same response and holds the money once", "重发的冻结得到同样的答复，只冻结一次", ""},
+	{"hold-repeated", "a retried hold gets the same response and holds the money once", "重发的冻结得到同样的响应，只冻结一次", ""},
 	{
 		"hold-part-repeated", "a retried partial hold returns the same amount",
 		"余额不足额冻结时，重发得到同样的金额", "A retry of a partial hold returns the same amount",
@@ -93,7 +93,7 @@ var promises = []struct {
 	},
 	{
 		"hold-after-capture", "a hold that is retried after its capture gets the same response",
-		"扣款后重发的冻结得到原答复，不再冻结", "A hold that is retried after its capture gets the first response and holds nothing",
+		"扣款后重发的冻结得到原响应，不再冻结", "A hold that is retried after its capture gets the first response and holds nothing",
 	},
 	{"capture-repeated", "a retried capture debits once", "重发的扣款只扣一次", "A retried capture takes the money once"},
 	{
@@ -121,7 +121,7 @@ var promises = []struct {
 	{"hold-after-release", "a hold that is retried after its release holds nothing", "解冻之后重发的冻结不再冻结", ""},
 	{
 		"release-together", "a confirmed release wins over a concurrent hold",
-		"冻结与解冻同时到达：以已答复的解冻为准", "If a hold and its release arrive together, a confirmed release wins",
+		"冻结与解冻同时到达：以已响应的解冻为准", "If a hold and its release arrive together, a confirmed release wins",
 	},
 	{
 		"void-first", "a refund that arrives after its void is rejected",
@@ -156,7 +156,7 @@ var promises = []struct {
 	},
 	{
 		"late-repeat", "a call completed in time gets the same response after its deadline",
-		"按时办理的请求，过期后重发仍得到原答复", "A call that was completed in time gets the same response after its deadline",
+		"按时办理的请求，过期后重发仍得到原响应", "A call that was completed in time gets the same response after its deadline",
 	},
 	{"identity", "unknown identity numbers and wrong names are rejected", "查无此人或姓名不符的被拒绝", ""},
 	{
@@ -172,7 +172,7 @@ var promises = []struct {
 		"entries", "a day's entries list every movement once, in order",
 		"当日明细按顺序列出每笔变动，不重不漏", "The day's entries list every movement once, in order",
 	},
-	{"premium-once", "a premium is paid once, and a retry gets the same response", "保费只缴一次，重发得到同样的答复", ""},
+	{"premium-once", "a premium is paid once, and a retry gets the same response", "保费只缴一次，重发得到同样的响应", ""},
 	{
 		"premium-together", "eight concurrent copies of a premium are paid once",
 		"同一保费同时到达八次，只缴一次", "Eight concurrent copies of a premium are paid once",

@@ -72,7 +72,7 @@ var meanings = [last + 1]string{
 	Ends:         "every payment reaches a final state 每笔支付都有结果",
 	Replicas:     "a region's nodes have the same data 各节点数据一致",
 	Limits:       "no limit was ever exceeded 从未超出限额",
-	Responses:    "responses to platforms are still true, and nothing was charged twice 答复仍然属实，无重复扣款",
+	Responses:    "responses to platforms are still true, and nothing was charged twice 响应仍然属实，无重复扣款",
 	CoreTables:   "the core system's own tables agree with the gateway 核心系统账表与网关一致",
 	Clearing:     "money between regions is cleared once, is not yet due, or has an alarm event 跨区资金只清算一次，逾期告警",
 }

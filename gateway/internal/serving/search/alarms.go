@@ -120,17 +120,17 @@ var alarmTexts = map[string]alarmText{
 	},
 	ledger.AlarmRoundDropped: {
 		"该清算批次已被放弃，之后又被提交。", "This clearing round was dropped and later submitted anyway.",
-		"请勿付款。向组织方核实原因，并报告联盟办公室。",
+		"请勿付款。向发起方核实原因，并报告联盟办公室。",
 		"Do not pay. Ask the organizing region for the reason, and report it to the federation authority.", showClearing,
 	},
 	ledger.AlarmRoundOverlaps: {
 		"该清算批次包含已清算的业务日。", "This clearing round covers days that are already cleared.",
-		"请勿付款。与先前的批次核对，并联系组织方。",
+		"请勿付款。与先前的批次核对，并联系发起方。",
 		"Do not pay. Compare it with the earlier round, and contact the organizing region.", showClearing,
 	},
 	ledger.AlarmRoundUnverified: {
 		"该清算批次的签名无法验证。", "The signatures of this clearing round cannot be verified.",
-		"请勿付款。核对目录版本及密钥是否已吊销，并联系组织方。",
+		"请勿付款。核对目录版本及密钥是否已吊销，并联系发起方。",
 		"Do not pay. Check the directory for missing or revoked keys, and contact the organizing region.", showClearing,
 	},
 	ledger.AlarmRoundDisputed: {

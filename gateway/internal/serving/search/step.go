@@ -49,7 +49,7 @@ var causes = map[string]cause{
 		"检查核心系统；网关会自动重试。", "Check the core system. The gateway retries automatically.",
 	},
 	"home_silent": {
-		admin.OwnerOperators, "就医地尚未收到共济人参保地的答复。", "The visit region has not received a response from the payer's region.",
+		admin.OwnerOperators, "就医地尚未收到共济人参保地的响应。", "The visit region has not received a response from the payer's region.",
 		"检查该地网关、核心系统及 Kafka；恢复后自动完成。",
 		"Check that region's gateway, its core system and Kafka. The work completes automatically when they recover.",
 	},

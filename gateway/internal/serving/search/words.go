@@ -122,10 +122,10 @@ var noticeWords = map[string]admin.Words{
 
 func describeTold(p *wirepb.PaymentFacts) admin.Told {
 	if p == nil {
-		return admin.Told{Notice: unknown, Words: say("医院得到的答复不明：缺少就医地的记录。",
+		return admin.Told{Notice: unknown, Words: say("医院得到的响应不明：缺少就医地的记录。",
 			"The response to the hospital is not known because the visit region's records are missing.")}
 	}
-	status := say("对医院的答复为“%[2]s”。", "The response to the hospital is %[1]q.", p.GetStatus(), statusesZH[p.GetStatus()])
+	status := say("对医院的响应为“%[2]s”。", "The response to the hospital is %[1]q.", p.GetStatus(), statusesZH[p.GetStatus()])
 	return admin.Told{
 		Platform: p.GetPlatform(), Notice: p.GetNotice(), Words: joinWords(status, noticeWords[p.GetNotice()]),
 	}

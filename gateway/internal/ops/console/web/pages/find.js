@@ -179,7 +179,7 @@ function drawCase(c, alone) {
       `div.note.${c.next ? "warn" : "good"}`,
       {},
       drawFacts([
-        [t("医院得到的答复", "Response to the hospital"), say(c.told.words)],
+        [t("医院得到的响应", "Response to the hospital"), say(c.told.words)],
         [
           t("下一步", "Next step"),
           c.next
@@ -261,7 +261,7 @@ export const find = {
       t("账单", "Bill"),
       t("使用人", "Patient"),
       t("已扣", "Captured"),
-      t("医院得到的答复", "Response to the hospital"),
+      t("医院得到的响应", "Response to the hospital"),
       t("责任方", "Owner"),
       t("期限", "Deadline"),
     ],
