@@ -19,6 +19,7 @@ var (
 	mutantsFlag     = flag.Bool("mutants", false, "plant the bugs of testdata/mutants, one at a time")
 	mutantFlag      = flag.String("mutant", "", "plant only those whose name has this in it")
 	mutantSeedsFlag = flag.Int("mutantseeds", 20, "so many seeds may look for a bug")
+	mutantShareFlag = flag.String("share", "0/1", "K/N: plant every Nth bug, beginning with number K")
 )
 
 // runLimit bounds one seed with a planted bug, or the tests of one removed check. Either takes seconds of CPU time, but
@@ -157,14 +158,18 @@ func TestMutants(t *testing.T) {
 	if !*mutantsFlag {
 		return // TestPatches checks in every run that the patches still fit
 	}
+	var first, step int
+	if _, err := fmt.Sscanf(*mutantShareFlag, "%d/%d", &first, &step); err != nil || first < 0 || first >= step {
+		t.Fatalf("-share %s: write K/N, where K is from 0 to N-1", *mutantShareFlag)
+	}
 	shared := sharedOverlay(t)
 	// Bugs that need a seed of their own take longest, so they begin first and do not run alone at the end.
 	all := mutantsOf(t, "mutants")
 	slices.SortStableFunc(all, func(a, b mutant) int { return len(b.seeds) - len(a.seeds) })
 	var group sync.WaitGroup
 	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
-	for _, m := range all {
-		if strings.Contains(m.name, *mutantFlag) {
+	for i, m := range all {
+		if i%step == first && strings.Contains(m.name, *mutantFlag) {
 			slots <- struct{}{}
 			group.Go(func() {
 				defer func() { <-slots }()
