@@ -39,6 +39,10 @@ func TestDemoInBrowser(t *testing.T) {
 	b.click("#bind")
 	b.typeInto("relative-name", markup)
 	b.takeDemoPictures("bind")
+	b.typeInto("relative-id", "310101194912292451")
+	b.click("#bind-1 .primary")
+	b.see("#phone .note.down", "身份证号无效")
+	b.typeInto("relative-id", "３１０１０１ 19491229 245x")
 	b.click("#bind-1 .primary")
 	b.click("#bind-2 .primary")
 	b.see("#bind-3", markup, "自愿授权")
@@ -51,6 +55,7 @@ func TestDemoInBrowser(t *testing.T) {
 
 	t.Log("a double click and a lost response top up once")
 	b.click("#top-up-now")
+	b.await(`$("#top-up input").value >= 2 * 360`) // the README's steps pay the prefilled bill twice
 	b.typeInto("top-up", "abc")
 	b.click("#top-up .primary")
 	b.see("#phone .note.down", "金额无效")
@@ -221,7 +226,7 @@ func tryClosingBlock(b *browser, output string) string {
 	_, block, _ := strings.Cut(output, "session: ")
 	path, _ := program()
 	commands := regexp.MustCompile(`(?m)^  ((?:curl|go run) .*)`).FindAllStringSubmatch(block, -1)
-	results := []string{`"hotline"`, `"status":"captured"`, "I-10 ok", "p50"}
+	results := []string{`"hotline"`, `"status":"captured"`, "I-10", "笔支付"}
 	addresses := regexp.MustCompile(`(?m)^  \p{Han}\S* +(http\S+)`).FindAllStringSubmatch(block, -1)
 	if len(commands) != len(results) || len(addresses) != 5 {
 		t.Fatalf("the closing block is incomplete:\n%s", block)

@@ -39,7 +39,8 @@ func (r *findingPrinter) report(step string, f finding.Finding) {
 	if f.Step = step; f.Verdict == finding.Failed {
 		r.failed++
 	}
-	r.err = errors.Join(r.err, r.p.print("%s\n", r.p.out.formatFinding(f)))
+	p := r.p
+	r.err = errors.Join(r.err, p.print("%s\n", r.p.out.formatFinding(f)))
 }
 
 // outcome is ErrRefused if a step has failed.

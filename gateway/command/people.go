@@ -113,8 +113,10 @@ func (p *Program) printPeopleSummary(s *peoplefile.Summary) error {
 		what  string
 		count map[string]int
 		codes []spreadsheet.Code
-	}{{p.out.Text("scheme / 险种"), s.Schemes, peoplefile.Schemes()},
-		{p.out.Text("status / 参保状态"), s.Status, peoplefile.Statuses()}} {
+	}{
+		{p.out.Text("scheme / 险种"), s.Schemes, peoplefile.Schemes()},
+		{p.out.Text("status / 参保状态"), s.Status, peoplefile.Statuses()},
+	} {
 		for _, c := range d.codes {
 			if n := d.count[c.Value]; n > 0 {
 				text.WriteString(p.out.Sprintf("%s %s %s: %d\n", d.what, c.Value, c.Words[0], n))

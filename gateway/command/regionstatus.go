@@ -142,7 +142,7 @@ func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
 	if state.Ready {
 		s.report("ready", finding.Pass("已就绪", "ready").Show(r.Admin))
 	} else {
-		s.report("ready", finding.Fail("未就绪", "not ready").Show(strings.Join(state.Reasons, "; ")).Fix(zh, en))
+		s.report("ready", finding.Fail("未就绪", "not ready").Show(s.p.out.sayReadiness(state.Reasons)).Fix(zh, en))
 	}
 	for _, w := range state.Warnings {
 		s.report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))

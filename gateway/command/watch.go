@@ -184,17 +184,22 @@ func (v voice) formatOverview(o *admin.Overview, screen bool) string {
 		}
 		line("%-4s  %d. %s  %s", levelMarks[t.Level], i+1, v.sayBoth(t.Title), t.Seen)
 		if i == 0 || !screen {
-			advice := v.sayLines(t.Do.ZH, t.Do.EN)
-			advice[len(advice)-1] += "  " + t.Command
-			for _, text := range advice {
-				line("      → %s", text)
-			}
-			for _, c := range t.Contacts {
-				line("      ☎ %s %s: %s", c.Region, c.Name, c.Text)
-			}
+			v.writeAdvice(line, &t)
 		}
 	}
 	return b.String()
+}
+
+// writeAdvice writes what to do about a problem, and whom to call.
+func (v voice) writeAdvice(line func(format string, args ...any), t *admin.Trouble) {
+	advice := v.sayLines(t.Do.ZH, t.Do.EN)
+	advice[len(advice)-1] += "  " + t.Command
+	for _, text := range advice {
+		line("      → %s", text)
+	}
+	for _, c := range t.Contacts {
+		line("      ☎ %s %s: %s", c.Region, c.Name, c.Text)
+	}
 }
 
 // choosePeers returns the peers that get a line. With many peers, it returns the first with problems and a summary.

@@ -22,8 +22,11 @@ func (n *nightShift) post(who, path, reason string, in, out any, status int) {
 		q := must(http.NewRequest(http.MethodPost, n.url+"/admin/v1/"+path, bytes.NewReader(must(json.Marshal(in)))))
 		q.Header.Set("Authorization", "Bearer "+n.people[who].token)
 		q.Header.Set(admin.ReasonHeader, reason)
-		response := must(http.DefaultClient.Do(q))
-		defer response.Body.Close()
+		response, err := http.DefaultClient.Do(q)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		defer func() { _ = response.Body.Close() }()
 		body = must(io.ReadAll(response.Body))
 		return response.StatusCode == status
 	})
@@ -85,8 +88,10 @@ func checkAuditPages(t *testing.T, n *nightShift, number string) {
 	paused := all[slices.IndexFunc(all, func(l admin.AuditLine) bool { return l.Event == "paused" })].At
 	for want, in := range map[string]admin.AuditSearch{
 		"li reopened payments with region 110000. wang approved it.": {Kind: "payments", Operator: "wang"},
-		"li paused new payments":                                     {Kind: "payments", Subject: "110000", Since: paused, Until: paused.Add(time.Microsecond)},
-		"li viewed the citizen":                                      {Kind: "citizen_read", Subject: number},
+		"li paused new payments": {
+			Kind: "payments", Subject: "110000", Since: paused, Until: paused.Add(time.Microsecond),
+		},
+		"li viewed the citizen": {Kind: "citizen_read", Subject: number},
 	} {
 		in.Newest, in.Describe = true, true
 		if got := read(in).Lines; len(got) == 0 || !strings.HasPrefix(got[0].Words.EN, want) {

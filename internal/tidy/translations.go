@@ -116,7 +116,7 @@ func compareSections(chinese, english *File) []Finding {
 	return found
 }
 
-func (s pageSection) differences(english pageSection) []string {
+func (s *pageSection) differences(english pageSection) []string {
 	if s.level != english.level {
 		return []string{"the heading has another level"}
 	}

@@ -106,6 +106,7 @@ func (u *upCommand) printClosingBlock(w io.Writer, session topology.Session, tol
 		if u.Data != "" {
 			data = " --data '" + strings.ReplaceAll(u.Data, "'", `'\''`) + "'"
 		}
+		data += t.Choose("", " --lang zh", "")
 		lines = append(lines, "  go run ./testnet check"+data, "  go run ./testnet load"+data+" --rate 20 --duration 3s")
 	}
 	lines = append(lines, "", t.Text("Open in a browser. No login is needed:"))

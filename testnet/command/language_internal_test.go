@@ -35,8 +35,8 @@ func listMessages(t *testing.T) []string {
 	paths, _ := filepath.Glob("../*/*.go") // the pattern is valid
 	var texts []string
 	for _, path := range paths {
-		if !regexp.MustCompile(`^\.\./(story|runner|command|topology|check|sandbox)/`).MatchString(filepath.ToSlash(path)) ||
-			strings.HasSuffix(path, "_test.go") {
+		if !regexp.MustCompile(`^\.\./(story|runner|command|topology|check|sandbox|load)/`).
+			MatchString(filepath.ToSlash(path)) || strings.HasSuffix(path, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/client"
+	"gongji/testnet/narrate"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
@@ -167,9 +168,10 @@ func (w *window) setOpen(open bool) {
 
 // measureStep makes one measurement: the warm-up, the window, and the wait for the last payment.
 func (d *driver) measureStep(ctx context.Context, s stepPlan) (*result, error) {
-	how := fmt.Sprintf("%d clients", s.clients)
+	t := narrate.Of(d.o.Progress)
+	how := t.Sprintf("%d clients", s.clients)
 	if s.rate > 0 {
-		how = fmt.Sprintf("a fixed rate of %d payments/s", s.rate)
+		how = t.Sprintf("a fixed rate of %d payments/s", s.rate)
 	}
 	if err := d.printProgress("Load %s: %s for %s.", s.name, how, s.window); err != nil {
 		return nil, err
@@ -194,7 +196,7 @@ func (d *driver) measureStep(ctx context.Context, s stepPlan) (*result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r, d.printProgress("  %s", r.summarize())
+	return r, d.printProgress("  %s", r.summarize().describe(t))
 }
 
 // driveClients has each client make one payment after another until stop.

@@ -19,6 +19,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/testnet/check"
+	"gongji/testnet/narrate"
 	"gongji/testnet/topology"
 )
 
@@ -178,7 +179,7 @@ func (d *driver) checkBooks(ctx context.Context, report *Report) error {
 	case !checked.OK():
 		return fmt.Errorf("%w: the check found inconsistent records", ErrFailed)
 	}
-	return nil
+	return d.printProgress("The regions recorded all %d payments, and all invariants hold.", report.CapturedInBooks)
 }
 
 // countInBooks counts this run's captured payments in the books of all regions.
@@ -199,6 +200,5 @@ func (d *driver) countInBooks(ctx context.Context) (int64, error) {
 }
 
 func (d *driver) printProgress(format string, args ...any) error {
-	_, err := fmt.Fprintf(d.o.Progress, format+"\n", args...)
-	return err
+	return narrate.Line(d.o.Progress, format, args...)
 }

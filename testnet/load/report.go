@@ -1,8 +1,9 @@
 package load
 
 import (
-	"fmt"
 	"math"
+
+	"gongji/gateway/usage"
 )
 
 // Report is the result of a load. The fields of the first block are fixed, since other programs read them.
@@ -60,8 +61,10 @@ type Step struct {
 }
 
 // String describes the step in one line.
-func (s Step) String() string {
-	return fmt.Sprintf("%.0f payments/s, p50 %.0f ms, p99 %.0f ms, %.2f CPU-ms per payment, %.1f commands per entry, "+
+func (s Step) String() string { return s.describe(usage.Translator{}) }
+
+func (s Step) describe(t usage.Translator) string {
+	return t.Sprintf("%.0f payments/s, p50 %.0f ms, p99 %.0f ms, %.2f CPU-ms per payment, %.1f commands per entry, "+
 		"%.1f messages per parcel, %d errors", s.PaymentsPerSecond, s.Latency.P50, s.Latency.P99, s.CPUPerPayment,
 		s.CommandsPerEntry, s.MessagesPer, s.Errors)
 }

@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { NoResponse, Platform, succeeded } from "./platform.js";
-import { beijingTime, regionName, setup, t, term } from "./words.js";
+import { beijingTime, regionName, setup, t, term, toIdNumber } from "./words.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 /** @typedef {import("./platform.js").Call} Call */
@@ -48,7 +48,7 @@ export function fillPerson(prefix, { name, id_number, region }) {
 /** @type {(prefix: string) => api.Person} */
 export const readPerson = (prefix) => ({
   id_type: "01",
-  id_number: readField(`${prefix}-id`),
+  id_number: toIdNumber(readField(`${prefix}-id`)),
   name: readField(`${prefix}-name`),
   region: readField(`${prefix}-region`),
 });

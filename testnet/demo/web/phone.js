@@ -3,7 +3,19 @@
 import { h } from "./dom.js";
 import * as ui from "./parts.js";
 import { newId } from "./platform.js";
-import { beijingDay, beijingTime, institutionName, money, regionName, setup, t, term, toFen, toYuan } from "./words.js";
+import {
+  beijingDay,
+  beijingTime,
+  InputError,
+  institutionName,
+  money,
+  regionName,
+  setup,
+  t,
+  term,
+  toFen,
+  toYuan,
+} from "./words.js";
 
 const people = [...setup.payers, setup.patient];
 const limitNames = /** @type {const} */ (["per_payment_limit", "monthly_limit", "annual_limit"]);
@@ -111,10 +123,12 @@ function bind({ version, digest }) {
  * @param {api.Grant} grant
  */
 function topUp(grant) {
-  pane.write("top-up", () => ({
-    ...request("POST", `/v1/grants/${grant.grant_id}/top-ups`, { amount: toYuan(toFen(ui.readField("top-up"))) }),
-    repeatWhile: "requested",
-  }));
+  pane.write("top-up", () => {
+    const fen = toFen(ui.readField("top-up"));
+    if (fen === 0) throw new InputError("金额必须大于零。", "The amount must be more than zero.");
+    const path = `/v1/grants/${grant.grant_id}/top-ups`;
+    return { ...request("POST", path, { amount: toYuan(fen) }), repeatWhile: "requested" };
+  });
 }
 
 /** @param {api.Grant} grant */
@@ -165,7 +179,7 @@ function openBinding() {
 
 /** @param {api.Grant} grant */
 function openTopUp(grant) {
-  ui.fields["top-up"] = "300.00";
+  ui.fields["top-up"] = "1000.00";
   open("top-up", { grant });
 }
 
@@ -248,7 +262,10 @@ function drawPatientHome() {
 /** @param {number} step */
 function drawBinding(step) {
   const names = [t("家人", "Relative"), t("方式", "Funding"), t("承诺", "Consent")];
-  const next = () => Object.assign(screen, { name: `bind-${step + 1}` });
+  const next = () => {
+    ui.readPerson("relative"); // throws if the number is invalid
+    screen.name = `bind-${step + 1}`;
+  };
   const { commitment } = shown;
   const relations = ["parent", "spouse", "child", "sibling"];
   const fundingHelp =

@@ -113,6 +113,16 @@ export function toFen(text) {
 /** Returns an amount in the format of the API. @param {number} fen */
 export const toYuan = (fen) => `${Math.floor(fen / 100)}.${String(fen % 100).padStart(2, "0")}`;
 
+/** Accepts spaces and full-width digits, and verifies the check digit (GB 11643). @param {string} text */
+export function toIdNumber(text) {
+  const number = text.normalize("NFKC").replace(/\s/g, "").toUpperCase();
+  const sum = [...number].reduce((total, digit) => (2 * total + (digit === "X" ? 10 : Number(digit))) % 11, 0);
+  if (!/^\d{17}[\dX]$/.test(number) || sum !== 1) {
+    throw new InputError("身份证号无效，请对照证件核对。", "The identity number is invalid. Compare it with the card.");
+  }
+  return number;
+}
+
 /** @param {string | undefined} yuan */
 export const money = (yuan) => (yuan ? `¥${yuan.replace(/\B(?=(\d{3})+\.)/g, ",")}` : "—");
 

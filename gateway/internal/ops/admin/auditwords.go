@@ -122,7 +122,9 @@ var auditSentences = map[string]map[string]sentence{
 		"members_ordered":   {"{operator} 发起了节点变更：{object}。", "{operator} ordered a change of nodes: {object}."},
 		"members_cancelled": {"{operator} 取消了节点变更。", "{operator} cancelled a change of nodes."},
 		"members_ended":     {"节点变更已结束：{object}。", "A change of nodes ended: {object}."},
-		"deletion_ordered":  {"{operator} 下令删除 {object} 之前的过期数据。", "{operator} ordered the deletion of data before {object}."},
+		"deletion_ordered": {
+			"{operator} 下令删除 {object} 之前的过期数据。", "{operator} ordered the deletion of data before {object}.",
+		},
 		"deletion_repeated": {
 			"{operator} 再次下令删除 {object} 之前的过期数据。", "{operator} repeated the order to delete data before {object}.",
 		},
@@ -164,7 +166,9 @@ var auditSentences = map[string]map[string]sentence{
 		"directory_set":      {"{operator} 提交了成员目录（{object}）。", "{operator} submitted a directory ({object})."},
 		"directory_in_force": {"成员目录第 {version} 版已生效。", "Version {version} of the directory took effect."},
 		"directory_refused":  {"一份成员目录被拒绝。", "A directory was rejected."},
-		"directory_ages":     {"成员目录第 {version} 版即将或已经过期。", "Version {version} of the directory expires soon or has expired."},
+		"directory_ages": {
+			"成员目录第 {version} 版即将或已经过期。", "Version {version} of the directory expires soon or has expired.",
+		},
 		"directory_certificate": {
 			"成员目录第 {version} 版中有证书存在问题。", "A certificate in version {version} of the directory has a problem.",
 		},
@@ -219,5 +223,5 @@ func describeLine(l *admin.AuditLine) *admin.Words {
 			return cmp.Or(fields[name], l.Attrs[name], "?")
 		})
 	}
-	return &admin.Words{ZH: fill(s.zh, "未署名的调用方"), EN: fill(s.en, "An unnamed caller")}
+	return &admin.Words{ZH: fill(s.zh, "匿名调用方"), EN: fill(s.en, "An unnamed caller")}
 }

@@ -59,7 +59,9 @@ func (s *Server) findCitizen(ctx context.Context, in admin.CitizenSearch) (admin
 	if err != nil {
 		return admin.Citizen{}, err
 	}
-	return runSearch(ctx, s, func(ctx context.Context) (admin.Citizen, error) { return s.Service.Citizen(ctx, number, no) })
+	return runSearch(ctx, s, func(ctx context.Context) (admin.Citizen, error) {
+		return s.Service.Citizen(ctx, number, no)
+	})
 }
 
 // findParty returns the person number of a payment's patient, or of a hold's payer.

@@ -169,7 +169,7 @@ func sumSlots(find func(time.Time) *slot, region string, first time.Time) admin.
 	t.AnswerMS, t.LastWeekMS = hour.value(), before.value()
 	for _, code := range slices.Sorted(maps.Keys(declines)) {
 		t.Declines = append(t.Declines, admin.Decline{
-			Code: string(code), Words: say(code.MessageZH(), code.Message()), Count: declines[code],
+			Code: string(code), Words: explainCode(code), Count: declines[code],
 		})
 	}
 	slices.SortStableFunc(t.Declines, func(a, b admin.Decline) int { return cmp.Compare(b.Count, a.Count) })

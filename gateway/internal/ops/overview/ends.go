@@ -23,7 +23,7 @@ const (
 var expiryWords = map[trust.Kind]admin.End{
 	trust.KindKey: {
 		Kind: say("统筹区密钥及证书", "Region key and certificate"),
-		Do: say("该地区生成新密钥，由联盟办公室列入目录",
+		Do: say("该统筹区生成新密钥，由联盟办公室列入目录",
 			"That region generates a new key, and the federation authority adds it to the directory."),
 	},
 	trust.KindAuthority: {

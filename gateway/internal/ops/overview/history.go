@@ -67,11 +67,11 @@ func (w *Watch) refreshHistory(period time.Duration) {
 		h.dropOutdated(&restore, upgraded)
 		return h.readMinutes(&reader{View: v, region: w.Config.Region, vault: w.Vault, platforms: listBilledPlatforms(v)})
 	})
-	share := time.Duration(countShare)
+	pause := countShare * time.Since(began)
 	if h.behind {
-		share = catchUpShare
+		pause = catchUpShare * time.Since(began)
 	}
-	h.next = began.Add(min(max(freshFor, share*time.Since(began)), time.Minute))
+	h.next = began.Add(min(max(freshFor, pause), time.Minute))
 }
 
 func (h *history) dropOutdated(restore *ledger.History, upgraded bool) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,8 +105,8 @@ func TestCountingResumesAfterItsLimitAndAfterARestore(t *testing.T) {
 func TestPercentilesAreAtMostOneBucketTooHigh(t *testing.T) {
 	t.Parallel()
 	var h histogram
-	for ms := range time.Duration(1000) {
-		h.observe((ms + 1) * time.Millisecond)
+	for ms := range 1000 {
+		h.observe(time.Duration(ms+1) * time.Millisecond)
 	}
 	for _, percent := range []int64{1, 50, 90, 99} {
 		if got, exact := h.findPercentile(percent), 10*percent; got < exact || float64(got) > math.Ceil(1.19*float64(exact)) {
@@ -115,6 +116,25 @@ func TestPercentilesAreAtMostOneBucketTooHigh(t *testing.T) {
 	h.observe(-time.Second)
 	if h.observe(time.Hour); h.findPercentile(100) != 65_536 {
 		t.Errorf("the longest duration is %d ms", h.findPercentile(100))
+	}
+}
+
+func TestCompletedEmergencyPaymentIsNoOutage(t *testing.T) {
+	t.Parallel()
+	p := &ledger.PaymentRecord{Payment: payment.Payment{Amount: 9, Held: 9, Legs: make([]payment.Leg, 1)}}
+	for _, s := range []payment.State{payment.Declined, payment.Requested, payment.Captured} {
+		p.StateChanges = append(p.StateChanges, ledger.StateChange{State: uint8(s)})
+	}
+	if got := findReason(p, payment.Declined); got != (reason{admin.OutcomeDeclined, completedLater}) {
+		t.Errorf("the reason is %v", got)
+	}
+}
+
+func TestInsufficientBalanceIsNotBlamedOnTheAccountAlone(t *testing.T) {
+	t.Parallel()
+	got := explainCode(code.BalanceInsufficient)
+	if !strings.Contains(got.EN, "wallet") || !strings.Contains(got.ZH, "钱包") {
+		t.Errorf("an empty wallet is explained as %v", got)
 	}
 }
 

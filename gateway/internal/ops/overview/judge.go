@@ -151,7 +151,7 @@ func (j *judge) judgeRegion() admin.Judgement {
 		return j.report("directory_expired", "", "", j.InForce.Directory.Expires())
 	case j.out.Paused:
 		p, _ := j.findPause(j.out.Region)
-		return j.report("paused", "", p.By+": "+p.Reason, p.Since)
+		return j.report("paused", "", strings.TrimPrefix(p.By+": "+p.Reason, ": "), p.Since)
 	case !j.best.Leads:
 		return j.report("leader_silent", j.out.Leader, "", time.Time{})
 	case j.best.Signs.NoRoom:
@@ -181,7 +181,8 @@ func (j *judge) addNeighbour(l admin.Link) {
 	}
 	switch p, paused := j.findPause(l.Region); {
 	case paused:
-		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.reportPeer("pair_paused", &n, p.By+": "+p.Reason, p.Since)
+		why := strings.TrimPrefix(p.By+": "+p.Reason, ": ") // on a testnet, the operator has no name
+		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.reportPeer("pair_paused", &n, why, p.Since)
 	case !j.InForce.PairListed(j.Now, federation.Region(l.Region)):
 		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "目录或规则未开通", "Not enabled in the directory or the rules")
 	default:

@@ -211,6 +211,8 @@ func findReason(p *ledger.PaymentRecord, first payment.State) reason {
 		return d.Code == code.RegionUnreachable || d.Code == code.CoreUnavailable
 	})
 	switch {
+	case !held && wasCompleted(p): // its legs and declines are now those of the later attempt
+		return reason{admin.OutcomeDeclined, completedLater}
 	case away >= 0 && (!held || p.Held < p.Amount):
 		return reason{admin.OutcomeFailed, p.Declines[away].Code}
 	case held:
@@ -227,6 +229,15 @@ func findReason(p *ledger.PaymentRecord, first payment.State) reason {
 	}
 	return why
 }
+
+// wasCompleted reports whether a declined emergency payment was requested again.
+func wasCompleted(p *ledger.PaymentRecord) bool {
+	i := slices.IndexFunc(p.StateChanges, func(c ledger.StateChange) bool { return c.State == uint8(payment.Declined) })
+	return i >= 0 && i < len(p.StateChanges)-1
+}
+
+// completedLater replaces the reason of a decline that a later attempt has overwritten.
+const completedLater code.Code = "completed_later"
 
 // otherCode stands for internal errors, and for the codes of newer versions.
 const otherCode code.Code = "other"

@@ -35,7 +35,7 @@ type Rejections struct {
 }
 
 func newRejections(day date.Date) *Rejections {
-	return &Rejections{Day: day.String(), Codes: map[code.Code]int{}, Minutes: map[int64][2]int{}}
+	return &Rejections{Day: day.String(), Codes: make(map[code.Code]int), Minutes: map[int64][2]int{}}
 }
 
 func (r *Rejections) add(o *Rejections) {
@@ -80,7 +80,7 @@ func (c *rejectionCounter) advance(now time.Time) {
 		return
 	}
 	if day := date.Of(now).String(); day > c.counts.Day { // a clock that is set back must not erase the day
-		c.counts.Day, c.counts.Codes = day, map[code.Code]int{}
+		c.counts.Day, c.counts.Codes = day, make(map[code.Code]int)
 	}
 	c.minute = at
 	maps.DeleteFunc(c.counts.Minutes, func(old int64, _ [2]int) bool {

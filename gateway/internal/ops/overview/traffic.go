@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/search"
 )
 
 const (
@@ -141,11 +142,15 @@ func explainCode(c code.Code) admin.Words {
 	if c == noActiveGrant {
 		return say("使用人没有可用的共济授权", "The patient has no usable grant")
 	}
+	if c == completedLater {
+		return say("急诊支付起初未受理，之后已补办", "An emergency payment was declined at first and requested again later")
+	}
 	if !c.Valid() {
 		return say("内部错误或未知原因，请查看节点日志", "An internal error or an unknown reason. See the node's log")
 	}
-	en, _, _ := strings.Cut(c.Message(), ". ")
-	zh, _, _ := strings.Cut(c.MessageZH(), "，请")
+	words := search.ExplainCode(string(c))
+	en, _, _ := strings.Cut(words.EN, ". ")
+	zh, _, _ := strings.Cut(words.ZH, "，请")
 	return say(strings.TrimSuffix(zh, "。"), strings.TrimSuffix(en, "."))
 }
 

@@ -95,7 +95,7 @@ func (r *watchedRegion) start(i int) {
 	})
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { w.RecordEnd(r.t.Context(), w.Run(ctx)) })
+	running.Go(func() { w.RecordEnd(context.WithoutCancel(ctx), w.Run(ctx)) })
 	r.watches[id], r.stops[id] = w, func() {
 		cancel()
 		running.Wait()

@@ -169,7 +169,7 @@ var troubles = []admin.Trouble{
 		Means: say("跨区支付被拒绝。Kafka 可连通，尚不能判断是哪一方的问题。",
 			"Payments with other regions are rejected. Kafka is reachable, so the fault may be in this region or in the "+
 				"peers."),
-		Do: say("致电任一地区，核对双方的 Kafka、目录版本和时钟。",
+		Do: say("致电任一统筹区，核对双方的 Kafka、目录版本和时钟。",
 			"Contact the operators of one peer, and compare Kafka settings, directory versions and clocks."),
 		Command: "gateway kafka check --config FILE",
 	},
@@ -177,7 +177,7 @@ var troubles = []admin.Trouble{
 		Code: "peer_away", Level: admin.LevelDown, Who: owners["them"], Page: "neighbours",
 		Manual: "alerts/peer-unreachable.md",
 		Title:  say("{}无响应", "{} is not responding"),
-		Means: say("涉及该地区的新支付被拒绝，进行中的等待。Kafka 正常。",
+		Means: say("涉及该统筹区的新支付会被拒绝，进行中的支付会延迟。Kafka 正常。",
 			"New payments that involve that region are rejected, and payments in progress are delayed. Kafka is working."),
 		Do: say("致电对方值班人员。对方恢复后自动继续。",
 			"Contact that region's operators. Payments continue automatically when the region recovers."),

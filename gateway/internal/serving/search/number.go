@@ -45,7 +45,8 @@ func IsIdentityNumber(word string) bool {
 
 // MaskNumbers masks the identity numbers that somebody has typed where none belongs.
 func MaskNumbers(text string) string {
-	return spacedForm.ReplaceAllStringFunc(numberForm.ReplaceAllStringFunc(text, person.MaskNumber), func(s string) string {
+	text = numberForm.ReplaceAllStringFunc(text, person.MaskNumber)
+	return spacedForm.ReplaceAllStringFunc(text, func(s string) string {
 		if IsIdentityNumber(s) {
 			return person.MaskNumber(NormalizeNumber(s))
 		}

@@ -82,6 +82,9 @@ func ExplainCode(text string) *admin.Words {
 	if text == "" {
 		return nil
 	}
+	if text == string(code.BalanceInsufficient) { // a wallet has this code too, whatever the account's balance is
+		return new(say("医保钱包或个人账户的可用余额不足。", "The wallet or the personal account has too little available."))
+	}
 	return &admin.Words{ZH: cmp.Or(code.Code(text).MessageZH(), text), EN: cmp.Or(code.Code(text).Message(), text)}
 }
 

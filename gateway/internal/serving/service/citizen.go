@@ -200,7 +200,7 @@ func (r *citizenReader) addGiven(ctx context.Context) error {
 			!ok && code.Of(failed) != code.PayerScheme { // the resident scheme has no account
 			r.note("quota")
 		}
-		return nil //nolint:nilerr // the rest of the page is still useful
+		return nil // the rest of the page is still useful
 	}
 	r.out.Quota = &admin.CitizenQuota{
 		Year: q.Year, Quota: q.Quota, Used: q.Used, Left: q.Left, Held: q.Held, Available: q.Available,

@@ -98,7 +98,7 @@ function drawSearch() {
         {},
         draw(
           t(
-            "对象：支付号、地区代码、身份证号（需理由）等",
+            "对象：支付号、统筹区代码、身份证号（需理由）等",
             "Subject: payment, region, identity number (needs a reason)",
           ),
           "subject",

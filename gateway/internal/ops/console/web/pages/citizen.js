@@ -95,6 +95,10 @@ function nameGrantTerm(word) {
 const formatLeft = (all, left) =>
   formatMoney(all) + (left ? t(`，剩余 ${formatMoney(left)}`, `, ${formatMoney(left)} left`) : "");
 
+/** Only the payer's region knows what is left. @param {api.CitizenGrant} g */
+const formatWallet = (g) =>
+  formatLeft(g.wallet ?? "", g.wallet_left) + (g.wallet_left ? "" : t("，剩余未知", ", remainder unknown"));
+
 /** @param {api.CitizenGrant} g */
 const listLimits = (g) =>
   [
@@ -118,11 +122,11 @@ const drawGrants = (title, relative, grants) =>
   drawSection(
     title,
     drawLongTable(
-      [relative, t("状态", "Status"), t("钱包", "Wallet"), t("限额", "Limits"), t("单笔现可支付", "Available now")],
+      [relative, t("状态", "Status"), t("钱包", "Wallet"), t("限额", "Limits"), t("当前单笔可用", "Available now")],
       grants.map((g) => [
         [formatPerson(g.relative), h("small", {}, `${nameRegion(g.relative.region)} · ${formatRelation(g)}`)],
         [nameGrantTerm(g.status), h("small", {}, formatValidity(g)), h("small.id", {}, g.grant_id)],
-        g.wallet ? formatLeft(g.wallet, g.wallet_left) : t("无，直接从账户扣款", "None: direct debit"),
+        g.wallet ? formatWallet(g) : t("无，直接从账户扣款", "None: direct debit"),
         listLimits(g).map((text) => h("p", {}, text)),
         [formatMoney(g.available), g.why && h("small", {}, say(g.why))],
       ]),
@@ -204,7 +208,7 @@ const listGrant = (kind, g) => [
   formatValidity(g),
   nameGrantTerm(g.status),
   g.available,
-  [g.wallet && t("钱包 ", "Wallet ") + formatLeft(g.wallet, g.wallet_left), ...listLimits(g), g.why && say(g.why)]
+  [g.wallet && t("钱包 ", "Wallet ") + formatWallet(g), ...listLimits(g), g.why && say(g.why)]
     .filter(Boolean)
     .join("; "),
 ];

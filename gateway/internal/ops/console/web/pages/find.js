@@ -55,7 +55,8 @@ function load() {
     last = { values: { word, reason }, address: location.hash };
     formNumber++;
   }
-  if (location.hash === last.address) return askNode(last.values);
+  const foundNothing = !word && answer.value?.payments.length === 0; // repeating it would only add an audit line
+  if (location.hash === last.address && !foundNothing) return askNode(last.values);
   if (word && answer.value?.payments.some((c) => c.payment_id === word))
     return askNode({ word, reason: last.values.reason ?? "" });
   answer.clear();
@@ -255,7 +256,7 @@ export const find = {
     [
       t("支付编号", "Payment"),
       t("时间", "Time"),
-      t("地区", "Region"),
+      t("统筹区", "Region"),
       t("情况", "Event"),
       t("金额", "Amount"),
       t("账单", "Bill"),

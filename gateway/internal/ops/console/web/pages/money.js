@@ -116,7 +116,7 @@ function tabulateStopped(c) {
     missing.length > 0 &&
     drawNote(
       "warn",
-      t(`尚未确认的地区（${missing.length}）：`, `Regions that have not confirmed (${missing.length}): `),
+      t(`尚未确认的统筹区（${missing.length}）：`, `Regions that have not confirmed (${missing.length}): `),
       missing.slice(0, 10).map(nameRegion).join(", "),
     );
   const table = {
@@ -224,7 +224,7 @@ function tabulateRound(r) {
   const [after, before] = [r.amount, r.pair_amount].map(formatMoney);
   return {
     title: t("各区头寸 · ", "Positions · ") + formatTime(r.at),
-    header: [t("地区", "Region"), ...nameSums()],
+    header: [t("统筹区", "Region"), ...nameSums()],
     rows: [
       ...r.positions.map((p) => [nameRegion(p.region), ...listSums(p.sums)]),
       [t("合计", "Total"), ...listSums(r.total)],
@@ -254,7 +254,7 @@ function listTables(o) {
   const held = {
     title: t("当前已冻结、尚待决定的资金", "Money that is held and waiting for a decision"),
     header: [
-      t("地区", "Region"),
+      t("统筹区", "Region"),
       t("本区账户，在对方就医", "Our accounts, for bills in that region"),
       t("对方账户，在本区就医", "Their accounts, for bills in this region"),
     ],

@@ -46,7 +46,7 @@ function listFacts(n) {
   return [
     [t("问题在哪一方", "Source of the fault"), words[n.fault ?? ""] ?? "—"],
     [t("最近联络", "Last contact"), formatHeard(n)],
-    [t("待确认消息", "Unacknowledged messages"), String(n.waiting)],
+    [t("待确认报文", "Unacknowledged messages"), String(n.waiting)],
     [t("近一小时响应", "Response time, last hour"), formatAnswer(n.traffic.answer_ms)],
     [t("上周同时段", "A week ago"), formatAnswer(n.traffic.last_week_ms)],
     [t("互通", "Payments with this peer"), words[n.pair] ?? n.pair],
@@ -114,7 +114,7 @@ const listHeader = () => [
   t("状态", "Status"),
   t("传输方式", "Route"),
   t("最近联络", "Last contact"),
-  t("待确认消息", "Unacknowledged"),
+  t("待确认报文", "Unacknowledged"),
   t("近一小时响应", "Response time"),
 ];
 
@@ -247,7 +247,7 @@ export const neighbours = {
   ],
   listRows: (o) => [
     [
-      t("地区", "Region"),
+      t("统筹区", "Region"),
       t("状态", "Status"),
       ...o.neighbours
         .slice(0, 1)

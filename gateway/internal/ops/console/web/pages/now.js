@@ -31,7 +31,7 @@ function sumUp(o) {
   if (good === open.length) return ["good", t("参保人可以正常支付", "Citizens can pay"), count];
   if (down.length === 0)
     return ["warn", t("本区可以支付，跨区支付需留意", "Citizens can pay here, but a peer needs attention"), count];
-  const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个地区`, `${down.length} peers`);
+  const who = down.length === 1 ? down[0]?.name : t(`${down.length} 个统筹区`, `${down.length} peers`);
   return ["warn", t(`本区可以支付，与${who}的支付中断`, `Citizens can pay here, but not with ${who}`), count];
 }
 
