@@ -22,7 +22,7 @@ import (
 	"path/filepath"
 	"time"
 
-	yaml "gopkg.in/yaml.v3"
+	yaml "go.yaml.in/yaml/v3"
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"

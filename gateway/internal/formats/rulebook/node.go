@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"

@@ -5,7 +5,7 @@ package rulebook
 import (
 	"slices"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"

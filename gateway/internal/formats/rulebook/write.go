@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/internal/domain/policy"
 )
