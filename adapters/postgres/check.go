@@ -1,86 +1,57 @@
 package postgres
 
-// This file checks tables, rights and statements before the adapter serves, so that a wrong setting is found at the
-// start and not by a payment. The probe repeats that check.
+// This file checks the adapter's tables, the rights and the region's statements.
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"gongji/adapters"
+	"gongji/adapters/internal/sqlcore"
 )
 
 // ErrSetup: the database, the tables or the region's statements are not as they must be. Its text says what to change.
 var ErrSetup = errors.New("postgres: the core system's database")
 
-// Probe reports whether the database can take money now: the server is the primary, the tables, rights and statements
-// pass the check of the start, and a commit reaches the synchronous standbys. It moves no money.
-func (c *Core) Probe(ctx context.Context) error {
-	err := c.checkDatabase(ctx, txProbe)
-	if fault := c.statementsFault.Load(); err == nil && fault != nil && !c.statementsTested.Load() {
-		err = fault
+// Check implements sqlcore.Region. Each statement must be prepared without an error, have the right parameters and
+// columns, and change nothing when no account is given.
+func (t *tx) Check(ctx context.Context, trial func(do func() error) error) ([]string, error) {
+	all, err := t.checkTables(ctx)
+	if err != nil || len(all) > 0 || t.d.accounts == nil {
+		return all, err
 	}
-	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
-		return err
-	}
-	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, describeError(err))
-}
-
-// ensureReady checks a database that has not passed the check yet.
-func (c *Core) ensureReady(ctx context.Context) error {
-	if c.checked.Load() {
-		return nil
-	}
-	err := c.checkDatabase(ctx, txCheck)
-	if err == nil {
-		c.checked.Store(true)
-	}
-	return err
-}
-
-// checkDatabase checks tables and statements. An error that is not ErrSetup may pass without anybody's help.
-func (c *Core) checkDatabase(ctx context.Context, kind txKind) error {
-	err := c.transact(ctx, kind, func(t *tx) error {
-		wrong, failed := t.checkTables(ctx)
-		if failed == nil && len(wrong) == 0 && c.accounts != nil {
-			wrong, failed = t.checkStatements(ctx)
+	for _, form := range sqlcore.StatementForms() {
+		err = trial(func() error {
+			wrong, failed := t.checkStatement(ctx, form)
+			all = append(all, wrong...)
+			return failed
+		})
+		if err != nil {
+			return nil, err
 		}
-		if failed == nil && len(wrong) > 0 {
-			return fmt.Errorf("%w is not ready:\n  %s", ErrSetup, strings.Join(wrong, "\n  "))
-		}
-		return failed
-	})
-	_, connecting := errors.AsType[*pgconn.ConnectError](err)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && connecting && !isTransient(refused.Code) {
-		return fmt.Errorf("%w rejected the connection: %s (SQLSTATE %s)", ErrSetup, refused.Message, refused.Code)
 	}
-	return withoutEffect(err)
+	return all, nil
 }
 
 func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	const noSchema = "3F000"
-	schema := t.c.o.Schema
-	missing := []string{fmt.Sprintf("the adapter's tables in schema %s are missing or outdated: run `gateway core "+
-		"migrate --config FILE`", schema)}
+	schema := t.d.o.Schema
 	var at int
 	err := t.queryRow(ctx, fillIn(schema, "select coalesce(max(version), 0) from {schema}.migration")).Scan(&at)
 	code := codeOf(err)
 	switch {
-	case code == noSchema, code == codeNoTable, err == nil && at < version:
-		return missing, nil
+	case code == noSchema, code == codeNoTable:
+		return sqlcore.CheckVersion(schema, 0, version), nil
 	case code == codeRights:
-		return []string{t.c.missingRights()}, nil
+		return []string{t.d.missingRights()}, nil
 	case err != nil:
 		return nil, err
-	case at > version:
-		return []string{fmt.Sprintf("the adapter's tables in schema %s were created by a newer program (version %d, but "+
-			"this program supports %d): upgrade this node", schema, at, version)}, nil
+	case at != version:
+		return sqlcore.CheckVersion(schema, at, version), nil
 	}
 	tables := []string{"migration", "account", "hold", "act", "movement"}
 	var found int
@@ -95,10 +66,9 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	case err != nil:
 		return nil, err
 	case found < len(tables):
-		return []string{fmt.Sprintf("some of the adapter's tables in schema %s were dropped: restore them together with "+
-			"the accounts / 适配器的部分表已被删除：请与账户表一并恢复", schema)}, nil
+		return []string{sqlcore.ExplainDropped(schema)}, nil
 	case !may:
-		return []string{t.c.missingRights()}, nil
+		return []string{t.d.missingRights()}, nil
 	case unlogged != "":
 		return []string{"the adapter " + notDurable(unlogged)}, nil
 	}
@@ -110,58 +80,30 @@ func notDurable(tables string) string {
 		"table (ALTER TABLE … SET LOGGED) / 无日志表或外部表可能丢失已提交的变更：请改用普通表"
 }
 
-func (c *Core) missingRights() string {
+func (d *database) missingRights() string {
 	return fmt.Sprintf("the gateway's user %s has no permission to use the adapter's tables: run `gateway core "+
 		"migrate` again, or grant usage on schema %s and select, insert, update on its tables",
-		c.pool.Config().ConnConfig.User, c.o.Schema)
+		d.pool.Config().ConnConfig.User, d.o.Schema)
 }
 
-// statementForm is what a statement of the region must look like.
-type statementForm struct {
-	field       string
-	least, most int // parameters
-	columns     []string
-}
-
-// checkStatements says what is wrong with the region's statements: each must be prepared without an error, have the
-// right parameters and columns, and change nothing when no account is given. All of it is undone.
-func (t *tx) checkStatements(ctx context.Context) ([]string, error) {
-	var all []string
-	for _, form := range []statementForm{
-		{fieldAccount, 1, 2, []string{"account", "name", "scheme", "status", "balance"}},
-		{fieldTake, 2, 4, []string{"balance"}},
-		{fieldGive, 2, 4, []string{"balance"}},
-	} {
-		err := t.withTrial(ctx, func() error {
-			wrong, failed := t.checkStatement(ctx, form)
-			all = append(all, wrong...)
-			return failed
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-func (t *tx) checkStatement(ctx context.Context, form statementForm) ([]string, error) {
-	sql, parameters := t.c.accounts.statement(form.field)
+func (t *tx) checkStatement(ctx context.Context, form sqlcore.StatementForm) ([]string, error) {
+	sql, parameters := t.d.accounts.statement(form.Field)
 	encoded, err := t.encodeStatement(sql)
 	if err != nil {
 		return nil, err
 	}
-	description, err := t.Prepare(ctx, "", encoded)
+	description, err := t.pg.Prepare(ctx, "", encoded)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !isTransient(refused.Code) {
-		return []string{explainError(form.field, sql, refused)}, nil
+		return []string{explainError(form.Field, sql, refused)}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if wrong := form.check(description); len(wrong) > 0 {
+	if wrong := checkForm(form, description); len(wrong) > 0 {
 		return wrong, nil
 	}
 	parameters.Store(int64(len(description.ParamOIDs)))
-	return t.tryWithoutAccount(ctx, form.field, sql)
+	return t.tryWithoutAccount(ctx, form.Field, sql)
 }
 
 // explainError says what PostgreSQL has against a statement, and where.
@@ -184,13 +126,8 @@ func explainError(field, sql string, e *pgconn.PgError) string {
 	return text
 }
 
-// fenColumns are the columns that must be whole numbers in the database too: fen, never yuan with a point.
-func fenColumns() []string {
-	return []string{"balance", "held", "opening", "credited"}
-}
-
-func (form statementForm) check(d *pgconn.StatementDescription) []string {
-	field, least, most := form.field, form.least, form.most
+func checkForm(form sqlcore.StatementForm, d *pgconn.StatementDescription) []string {
+	field, least, most := form.Field, form.Least, form.Most
 	var all []string
 	add := func(format string, args ...any) {
 		all = append(all, "adapter.postgres."+field+" "+fmt.Sprintf(format, args...))
@@ -212,18 +149,18 @@ func (form statementForm) check(d *pgconn.StatementDescription) []string {
 	has := map[string]bool{}
 	for _, f := range d.Fields {
 		has[f.Name] = true
-		if slices.Contains(fenColumns(), f.Name) &&
+		if sqlcore.IsFenColumn(f.Name) &&
 			!slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID}, f.DataTypeOID) {
 			add("returns %s as %s, but it must be an integer amount in fen: write (%s * 100)::bigint AS %s if the table "+
 				"stores yuan",
 				f.Name, name(f.DataTypeOID), f.Name, f.Name)
 		}
 	}
-	for _, c := range form.columns {
+	for _, c := range form.Columns {
 		if has[c] {
 			continue
 		}
-		if field == fieldAccount {
+		if field == sqlcore.FieldAccount {
 			add("returns no column %s: name the column, as in SELECT … AS %s", c, c)
 		} else {
 			add("returns no column %s: end the statement with RETURNING … AS %s to return the new balance in fen", c, c)
@@ -235,17 +172,16 @@ func (form statementForm) check(d *pgconn.StatementDescription) []string {
 // tryWithoutAccount runs a statement with all parameters null but the amount. It has to find and change nothing.
 func (t *tx) tryWithoutAccount(ctx context.Context, field, sql string) ([]string, error) {
 	args := []any{nil, "1", nil, nil}
-	if field == fieldAccount {
+	if field == sqlcore.FieldAccount {
 		args[1] = nil
 	}
-	rows, err := t.queryRegion(ctx, field, args...)
+	rows, err := t.RunStatement(ctx, field, args...)
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign): // the region's own tables refuse nobody
 		return nil, nil
 	case len(rows) > 0, ok && refused.Code == codeCheck:
-		return []string{fmt.Sprintf("adapter.postgres.%s affects rows even for an account that does not exist: its WHERE "+
-			"must compare the account with $1", field)}, nil
+		return []string{"adapter.postgres." + field + " " + sqlcore.AffectsEveryAccount}, nil
 	case ok && isTransient(refused.Code):
 		return nil, err
 	case ok && isClass(refused.Code, classData): // the message quotes a value of the table

@@ -4,18 +4,15 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-)
 
-// errReadOnly means that the server is a standby, or a former primary that its administrator has made read-only.
-var errReadOnly = errors.New("the server is a standby or is set to read-only: point the address at the primary, " +
-	"or list all servers in the connection / 该服务器是备库或已设为只读：请将地址指向主库，或在连接串中列出所有服务器")
+	"gongji/adapters/internal/sqlcore"
+)
 
 // isReadOnlySQL is true on a server that must not be written to. ALTER DATABASE and ALTER ROLE do not reach the
 // sessions that are already open, so their settings are read from the catalog, the most specific first.
@@ -70,7 +67,7 @@ func validateConnection(ctx context.Context, conn *pgconn.PgConn) error {
 		return fmt.Errorf("checking whether the server is the primary: %w", err)
 	}
 	if len(results) < 3 || len(results[1].Rows) != 1 || string(results[1].Rows[0][0]) != "f" {
-		return errReadOnly
+		return sqlcore.ErrReadOnly
 	}
 	conn.CustomData()[keyDirect] = len(results[2].Rows) > 0
 	return nil
@@ -79,18 +76,10 @@ func validateConnection(ctx context.Context, conn *pgconn.PgConn) error {
 // withMode adds to a statement's arguments that it is prepared under a name, where that is safe. This saves planning
 // it for every call.
 func (t *tx) withMode(args []any) []any {
-	if direct, _ := t.Conn().PgConn().CustomData()[keyDirect].(bool); direct && t.c.prepares {
+	if direct, _ := t.pg.Conn().PgConn().CustomData()[keyDirect].(bool); direct && t.d.prepares {
 		return append([]any{pgx.QueryExecModeCacheStatement}, args...)
 	}
 	return args
-}
-
-func (t *tx) exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	return t.Exec(ctx, sql, t.withMode(args)...)
-}
-
-func (t *tx) queryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	return t.QueryRow(ctx, sql, t.withMode(args)...)
 }
 
 // noteCanceledWait notes that somebody canceled a commit's wait for the synchronous standby. PostgreSQL then sends a

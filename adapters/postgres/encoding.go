@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/text/encoding/simplifiedchinese"
 
-	"gongji/adapters"
+	"gongji/adapters/internal/sqlcore"
 )
 
 // plainBytesSQL turns conversion off for one transaction in a database whose encoding has no Chinese characters. Such
@@ -25,13 +25,13 @@ func isGBK(encoding string) bool {
 
 // hasPlainBytes reports whether the database converts no text.
 func (t *tx) hasPlainBytes() bool {
-	encoding := t.Conn().PgConn().ParameterStatus("server_encoding")
+	encoding := t.pg.Conn().PgConn().ParameterStatus("server_encoding")
 	return encoding == "SQL_ASCII" || encoding == "LATIN1"
 }
 
 // encodeStatement writes a statement of the region in the encoding of the region's data.
 func (t *tx) encodeStatement(sql string) (string, error) {
-	if !t.c.gbk || !t.hasPlainBytes() {
+	if !t.d.gbk || !t.hasPlainBytes() {
 		return sql, nil
 	}
 	encoded, err := simplifiedchinese.GB18030.NewEncoder().String(sql)
@@ -41,23 +41,20 @@ func (t *tx) encodeStatement(sql string) (string, error) {
 	return encoded, nil
 }
 
-// compareName returns a refusal unless the database has the given name. Plain bytes are read both as UTF-8 and as GBK,
-// because some names in GBK are valid UTF-8 too.
-func (t *tx) compareName(known, given string) error {
-	if t.c.o.SameName(strings.TrimSpace(known), given) {
-		return nil
+// MatchEncoded reads plain bytes as GBK. They have been read as UTF-8 first, because some names in GBK are valid UTF-8
+// too.
+func (t *tx) MatchEncoded(stored string, matches func(string) bool) (bool, error) {
+	decoded, err := simplifiedchinese.GB18030.NewDecoder().String(stored)
+	if matched := t.hasPlainBytes() && err == nil && matches(decoded); !matched {
+		return false, nil
 	}
-	if !t.hasPlainBytes() {
-		return refuse(adapters.ReasonIdentity)
+	s := t.d.accounts.statements
+	if sql := s.Account + s.Take + s.Give; !t.d.gbk && utf8.RuneCountInString(sql) != len(sql) {
+		return false, &sqlcore.StatementError{
+			Field: sqlcore.FieldAccount,
+			What: "returned a name in GBK, but the statements contain Chinese text in UTF-8: add client_encoding=GBK to " +
+				"the connection / 数据为 GBK 编码而语句含中文：请在连接串中加入 client_encoding=GBK",
+		}
 	}
-	decoded, err := simplifiedchinese.GB18030.NewDecoder().String(known)
-	if err != nil || !t.c.o.SameName(strings.TrimSpace(decoded), given) {
-		return refuse(adapters.ReasonIdentity)
-	}
-	s := t.c.accounts.statements
-	if sql := s.Account + s.Take + s.Give; !t.c.gbk && utf8.RuneCountInString(sql) != len(sql) {
-		return &statementError{fieldAccount, "returned a name in GBK, but the statements contain Chinese text in UTF-8: " +
-			"add client_encoding=GBK to the connection / 数据为 GBK 编码而语句含中文：请在连接串中加入 client_encoding=GBK"}
-	}
-	return nil
+	return true, nil
 }

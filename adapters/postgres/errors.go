@@ -3,15 +3,13 @@ package postgres
 // This file describes errors without the database's own texts, which may quote a person.
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"gongji/adapters"
+	"gongji/adapters/internal/sqlcore"
 )
 
 // SQLSTATE codes, and classes of two letters.
@@ -34,16 +32,29 @@ const (
 	codeCanceled       = "57014" // also: the statement took longer than the timeout
 )
 
-// unavailableError logs why a call had no effect.
-func (c *Core) unavailableError(ctx context.Context, err error) error {
-	if errors.Is(err, adapters.ErrUnavailable) {
-		return err
+// Explain implements sqlcore.Database.
+func (*database) Explain(err error) sqlcore.Fault {
+	response, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return sqlcore.Fault{}
 	}
-	if ctx.Err() == nil {
-		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database failed and had no effect",
-			slog.String("cause", describeError(err)))
+	fault := sqlcore.Fault{Text: describeError(err)}
+	if _, connecting := errors.AsType[*pgconn.ConnectError](err); connecting && !isTransient(response.Code) {
+		fault.Login = fmt.Sprintf("%s (SQLSTATE %s)", response.Message, response.Code)
 	}
-	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, describeError(err))
+	switch code := response.Code; {
+	case isLostRace(err):
+		fault.Class = sqlcore.ClassLostRace
+	case code == codeUnique:
+		fault.Class = sqlcore.ClassUnique
+	case code == codeCheck:
+		fault.Class = sqlcore.ClassCheck
+	case isClass(code, classIntegrity), isClass(code, classRaised):
+		fault.Class = sqlcore.ClassRejected
+	case code == codeReadOnly:
+		fault.Class = sqlcore.ClassReadOnly
+	}
+	return fault
 }
 
 // describeError names an error without any value of the database.
@@ -65,7 +76,7 @@ func describeError(err error) string {
 		parts = append(parts, "a character does not exist in the database's encoding: correct the row / "+
 			"有字符不在数据库编码范围内：请更正该行")
 	case codeCanceled, codeLocked:
-		parts = append(parts, "a statement timed out: look for a lock or a missing index / 语句超时：请检查锁或缺失的索引")
+		parts = append(parts, sqlcore.TimedOut)
 	}
 	return strings.Join(parts, ", ")
 }

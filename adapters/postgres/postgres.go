@@ -5,17 +5,16 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters"
+	"gongji/adapters/internal/sqlcore"
 )
 
 // Options say where the adapter's tables are. The functions are optional.
@@ -31,76 +30,73 @@ type Options struct {
 	OnLostCommits func()
 }
 
-// Core is an adapters.Core whose holds stand in a database.
-type Core struct {
-	o        Options
-	pool     *pgxpool.Pool
-	gbk      bool // the connection string says that the region's data is in GBK
-	prepares bool // the connection string allows named statements
-	sql      queries
-	accounts *accounts         // the region's statements; nil for a core system outside
-	outside  adapters.Accounts // nil where the accounts stand in the database
-
-	checked          atomic.Bool             // the database was found as it must be
-	statementsTested atomic.Bool             // take and give were tried on a real account
-	lastReceipt      atomic.Pointer[receipt] // of the last confirmed commit that wrote
-	// statementsFault is why the last trial of take and give failed.
-	statementsFault atomic.Pointer[statementError]
-	ownGeneration   atomic.Pointer[func() uint64] // see ActAs
+// Statements are the region's own SQL over its accounts. Every amount is whole fen as a bigint.
+type Statements struct {
+	// Account finds a person: $1 the number of the document, $2 its type. It returns no row, or one with the columns
+	// account (what the others know the account by), name, scheme, status and balance; and, where the region has them,
+	// held (kept back by the region itself), year, opening and credited.
+	Account string
+	// Take lowers a balance, if it suffices: $1 the account, $2 the amount, $3 the reference, $4 what for (hold or
+	// capture). It returns no row, or one with the column balance as it is afterwards.
+	Take string
+	// Give raises a balance, with the same parameters; $4 is capture, release or refund. Its row may have the column
+	// status too: the account of somebody whose status is terminated takes no refund.
+	Give string
+	// AtCapture takes the money at the capture and leaves it in the account until then.
+	AtCapture bool
 }
 
-var (
-	_ adapters.Core   = (*Core)(nil)
-	_ adapters.Prober = (*Core)(nil)
-)
+// Core is an adapters.Core whose holds are stored in a database. It is also an adapters.Prober, HoldLister, Fence,
+// Fenced and UseReporter. Close waits for the running calls and closes the connections.
+type Core struct{ *shared }
+
+type shared = sqlcore.Core
 
 // Open serves accounts in the database itself. The tables and the region's statements are checked now; a database that
 // cannot be reached or written to is checked before the first call. Errors: ErrSetup, with all that is wrong.
 func Open(ctx context.Context, o Options, s Statements) (*Core, error) {
-	return openCore(ctx, o, &Core{accounts: &accounts{statements: s}})
+	return openCore(ctx, o, &accounts{statements: s}, nil)
 }
 
 // OpenOutside keeps the holds of a core system that has none. Errors as of Open.
 func OpenOutside(ctx context.Context, o Options, core adapters.Accounts) (*Core, error) {
-	return openCore(ctx, o, &Core{outside: core})
+	return openCore(ctx, o, nil, core)
 }
 
-func openCore(ctx context.Context, o Options, c *Core) (*Core, error) {
+func openCore(ctx context.Context, o Options, region *accounts, outside adapters.Accounts) (*Core, error) {
 	cfg, err := pgxpool.ParseConfig(o.Connection)
 	if err != nil { // the library's error names the string without its password
 		return nil, fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
 	}
-	c.gbk = isGBK(cfg.ConnConfig.RuntimeParams["client_encoding"])
-	c.prepares = cfg.ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
-	configurePool(cfg, o)
-	if o.SameName == nil {
-		o.SameName = func(known, given string) bool { return known == given }
+	db := &database{
+		o: o, accounts: region, gbk: isGBK(cfg.ConnConfig.RuntimeParams["client_encoding"]),
+		prepares: cfg.ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement,
 	}
-	if c.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
+	configurePool(cfg, o)
+	if db.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSetup, err)
 	}
-	c.o, c.sql = o, queriesIn(o.Schema)
-	if err = c.ensureReady(ctx); errors.Is(err, ErrSetup) {
-		c.pool.Close()
+	core, err := sqlcore.Open(ctx, sqlcore.Options{
+		Dialect: newDialect(o.Schema), Database: db, Timeout: o.Timeout, Logger: o.Logger, SameName: o.SameName,
+		OnLostCommits: o.OnLostCommits, AtCapture: region != nil && region.statements.AtCapture, Outside: outside,
+	})
+	if err != nil {
 		return nil, err
 	}
-	if err != nil {
-		o.Logger.LogAttrs(ctx, slog.LevelWarn, "the core system's database is not available yet",
-			slog.String("cause", describeError(err)))
-	}
-	return c, nil
+	return &Core{core}, nil
 }
 
-// Close waits for the calls under way and closes the connections.
-func (c *Core) Close() error {
-	c.pool.Close()
-	return nil
-}
+// generationLock is the key of an advisory lock. Every transaction that may move money shares it, so none of a lower
+// generation commits after a higher one was recorded.
+const generationLock = "hashtextextended('{schema}', 1735355496)"
 
-// Capabilities are the same for every region. NativeHolds says whether what is held is out of everybody's reach.
-func (c *Core) Capabilities() adapters.Capabilities {
-	return adapters.Capabilities{
-		NativeHolds: c.accounts != nil && !c.accounts.statements.AtCapture, RemembersRefusals: true, ReleaseIsFinal: true,
+func newDialect(schema string) sqlcore.Dialect {
+	return sqlcore.Dialect{
+		Name: "postgres", ErrSetup: ErrSetup, Schema: schema,
+		Now: "clock_timestamp()", Bytewise: ` collate "C"`, IgnoreAccount: "on conflict do nothing",
+		Barrier:        "select from {schema}.migration for key share", // a row lock is written to the log
+		LockGeneration: "select pg_advisory_xact_lock(" + generationLock + ")",
+		RunTriggers:    "set constraints all immediate", Yuan: "$2::bigint / 100.0",
 	}
 }
 

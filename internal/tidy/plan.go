@@ -74,6 +74,10 @@ func importLimits() []importLimit {
 			why: "only adapters/postgres may, and the testnet, which reads a region's own tables",
 		},
 		{
+			path: "github.com/go-sql-driver/mysql", only: []string{"adapters/mysql", "testnet/cores"},
+			tests: []string{"testnet"}, why: "only adapters/mysql may, and the testnet, which reads a region's own tables",
+		},
+		{
 			path: "github.com/tjfoc/gmsm", only: []string{"crypto/sm"}, tests: []string{"gateway/node"}, // its TLCP as a proxy
 			why: "only crypto/sm may",
 		},

@@ -1,14 +1,11 @@
-package postgres
+package sqlcore
 
 // This file finds persons and places holds.
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"gongji/adapters"
 )
@@ -17,7 +14,7 @@ func refuse(reason adapters.Reason) error { return &adapters.RefusedError{Reason
 
 // findAccount asks the database, or the core system outside.
 func (t *tx) findAccount(ctx context.Context, p adapters.Person) (coreAccount, error) {
-	if t.c.accounts != nil {
+	if t.c.outside == nil {
 		return t.findPerson(ctx, p)
 	}
 	return t.c.findOutside(ctx, p)
@@ -39,7 +36,7 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	}
 	var s accountRow
 	var refused error // counts only if the transaction ends on the primary
-	err = c.runRead(ctx, txLookup, func(t *tx) error {
+	err = c.runRead(ctx, TxLookup, func(t *tx) error {
 		s, refused = accountRow{}, nil
 		if c.outside == nil {
 			f, refused = t.findPerson(ctx, p)
@@ -47,10 +44,7 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 		if refused != nil && adapters.ReasonOf(refused) == "" {
 			return refused
 		}
-		failed := t.queryRow(ctx, c.sql.held, f.name).Scan(&s.held, &s.taken, &s.year, &s.opening)
-		if errors.Is(failed, pgx.ErrNoRows) {
-			return nil
-		}
+		_, failed := t.readRow(ctx, c.sql.held, []any{f.name}, &s.held, &s.taken, &s.year, &s.opening)
 		return failed
 	})
 	if err = cmp.Or(err, refused); err != nil {
@@ -72,8 +66,8 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 	}
 	var h *holdRow
 	var refused error
-	err := c.run(ctx, txDurable, func(t *tx) error {
-		_, err := t.exec(ctx, c.sql.lock, call.Ref)
+	err := c.run(ctx, TxDurable, func(t *tx) error {
+		err := t.Lock(ctx, call.Ref)
 		if err == nil {
 			h, err = t.readHold(ctx, call.Ref)
 		}
@@ -117,7 +111,7 @@ func (t *tx) repeatHold(ctx context.Context, h *holdRow, p adapters.Person, amou
 		switch {
 		case err == nil && f.name != h.account:
 			return refuse(adapters.ReasonConflict), nil
-		case err != nil && adapters.ReasonOf(err) == "" && t.c.accounts != nil:
+		case err != nil && adapters.ReasonOf(err) == "" && t.c.outside == nil:
 			return nil, err
 		}
 	}
@@ -156,7 +150,7 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, notAfter time.Time, p ad
 		s.year, s.opening = year, f.Balance+s.taken
 	}
 	s.balance = f.Balance + s.taken
-	if t.c.accounts != nil {
+	if t.c.outside == nil {
 		if err = t.testStatements(ctx, h, p, f.Balance); err != nil {
 			return err
 		}
@@ -174,8 +168,8 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, notAfter time.Time, p ad
 // findAndLock finds an account and locks the adapter's own row of it. The balance is read again under the lock; one
 // from outside only if money moved since it was asked for.
 func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *accountRow, error) {
-	var asked time.Time
-	if err := t.queryRow(ctx, "select clock_timestamp()").Scan(&asked); err != nil {
+	asked, err := t.readClock(ctx)
+	if err != nil {
 		return coreAccount{}, nil, err
 	}
 	f, err := t.findAccount(ctx, p)
@@ -183,12 +177,12 @@ func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *
 		return f, nil, err
 	}
 	s, err := t.lockAccountRow(ctx, f.name)
-	if err != nil || t.c.accounts == nil && s.changed.Before(asked) {
+	if err != nil || t.c.outside != nil && s.changed.Before(asked) {
 		return f, s, err
 	}
 	current, err := t.findAccount(ctx, p)
 	if err == nil && current.name != f.name {
-		err = errRetry
+		err = ErrRetry
 	}
 	return current, s, err
 }
@@ -199,7 +193,7 @@ func (c *Core) Status(ctx context.Context, hold string) (adapters.Hold, error) {
 		return adapters.Hold{}, refuse(adapters.ReasonInvalid)
 	}
 	var h *holdRow
-	err := c.runRead(ctx, txDurable, func(t *tx) error {
+	err := c.runRead(ctx, TxDurable, func(t *tx) error {
 		var err error
 		h, err = t.readHold(ctx, hold)
 		return err

@@ -1,4 +1,4 @@
-package postgres
+package sqlcore
 
 // This file moves money with the region's statements, and verifies that each moved exactly the requested amount. A
 // trigger, a rule, a view or a column's type can change or swallow an update while the statement still returns a row.
@@ -22,19 +22,22 @@ type transfer struct {
 }
 
 // errNone means that the statement found no account, or none with enough money.
-var errNone = errors.New("postgres: the statement changed no account")
+var errNone = errors.New("the statement changed no account")
+
+// ChangedSeveralRows describes a statement that changed more than one account.
+const ChangedSeveralRows = "changed more than one row: its WHERE must select exactly one account / " +
+	"修改了多行：WHERE 必须只选中一个账户"
 
 // moveMoney runs Take or Give, and returns the row and its balance. Errors: errNone.
-func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (row, int64, error) {
-	rows, err := t.queryRegion(ctx, field, m.account, strconv.FormatInt(m.amount, 10), m.ref, string(m.kind))
+func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (Row, int64, error) {
+	rows, err := t.RunStatement(ctx, field, m.account, m.amount, m.ref, string(m.kind))
 	switch {
 	case err != nil:
 		return nil, 0, err
 	case len(rows) == 0:
 		return nil, 0, errNone
 	case len(rows) > 1:
-		return nil, 0, &statementError{field, "changed more than one row: its WHERE must select exactly one account / " +
-			"修改了多行：WHERE 必须只选中一个账户"}
+		return nil, 0, &StatementError{field, ChangedSeveralRows}
 	}
 	balance, err := rows[0].number(field, "balance", true)
 	return rows[0], balance, err
@@ -42,21 +45,24 @@ func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (row, int6
 
 // withSavepoint undoes what do did when it fails, and leaves the rest of the transaction as it is.
 func (t *tx) withSavepoint(ctx context.Context, do func() error) error {
-	s, err := t.Begin(ctx)
+	t.savepoints++
+	name := "gongji_" + strconv.Itoa(t.savepoints)
+	_, err := t.Exec(ctx, "savepoint "+name)
 	if err != nil {
 		return err
 	}
 	if err = do(); err == nil {
-		return s.Commit(ctx)
+		_, err = t.Exec(ctx, "release savepoint "+name)
+		return err
 	}
-	if failed := s.Rollback(ctx); failed != nil {
+	if failed := t.Undo(ctx, name); failed != nil {
 		return fmt.Errorf("rolling back a statement: %w", failed) // not err, which a caller may take for a refusal
 	}
 	return err
 }
 
 // errTrialDone ends a trial, so that it is undone.
-var errTrialDone = errors.New("postgres: the trial is over")
+var errTrialDone = errors.New("the trial is over")
 
 // withTrial always undoes what do did.
 func (t *tx) withTrial(ctx context.Context, do func() error) error {
@@ -77,22 +83,22 @@ func (t *tx) takeAbove(ctx context.Context, m transfer, least int64) (int64, err
 	var balance int64
 	err := t.withSavepoint(ctx, func() error {
 		var err error
-		_, balance, err = t.moveMoney(ctx, fieldTake, m)
+		_, balance, err = t.moveMoney(ctx, FieldTake, m)
 		if err == nil && balance < least {
 			return errNone
 		}
 		return err
 	})
-	if codeOf(err) == codeCheck { // the region's own table forbids it
+	if t.c.classify(err) == ClassCheck { // the region's own table forbids it
 		err = errNone
 	}
 	return balance, err
 }
 
-func wrongAmount(field string, moved, asked int64) error {
-	return &statementError{field, fmt.Sprintf("changed the balance by %d fen instead of %d, and was rolled back: check "+
-		"the table's triggers, rules and column type. If the table stores yuan, write $2::bigint / 100.0 "+
-		"/ 余额变动与请求金额不符，已回滚：请检查触发器、规则、列类型和金额单位", moved, asked)}
+func (t *tx) wrongAmount(field string, moved, asked int64) error {
+	return &StatementError{field, fmt.Sprintf("changed the balance by %d fen instead of %d, and was rolled back: check "+
+		"the table's triggers, rules and column type. If the table stores yuan, write %s "+
+		"/ 余额变动与请求金额不符，已回滚：请检查触发器、规则、列类型和金额单位", moved, asked, t.c.o.Yuan)}
 }
 
 // rehearse tries a movement between two credits, and undoes all three. The first credit locks the account's row and
@@ -103,9 +109,9 @@ func (t *tx) rehearse(ctx context.Context, field string, m transfer) error {
 		kind  adapters.Kind
 		by    int64
 	}
-	credit := step{fieldGive, adapters.KindRelease, 1}
+	credit := step{FieldGive, adapters.KindRelease, 1}
 	steps := []step{credit, {field, m.kind, m.amount}, credit}
-	if field == fieldTake {
+	if field == FieldTake {
 		steps[0].by, steps[1].by = m.amount, -m.amount
 	}
 	return t.withTrial(ctx, func() error {
@@ -117,7 +123,7 @@ func (t *tx) rehearse(ctx context.Context, field string, m transfer) error {
 				return err
 			}
 			if i > 0 && balance != last+s.by {
-				return wrongAmount(s.field, balance-last, s.by)
+				return t.wrongAmount(s.field, balance-last, s.by)
 			}
 			last = balance
 		}
@@ -134,7 +140,7 @@ func trialRef(step, ref string) string {
 // verifyMovement rehearses a movement for which only the account's key is known, so that the account cannot be read. If
 // the region's tables reject the rehearsal, the movement itself decides.
 func (t *tx) verifyMovement(ctx context.Context, field string, m transfer) error {
-	if err := t.rehearse(ctx, field, m); !isInconclusive(err) {
+	if err := t.rehearse(ctx, field, m); !t.isInconclusive(err) {
 		return err
 	}
 	return nil
@@ -142,8 +148,9 @@ func (t *tx) verifyMovement(ctx context.Context, field string, m transfer) error
 
 // isInconclusive reports whether the region's tables or functions rejected a rehearsal, for example because they accept
 // no credit without a matching debit.
-func isInconclusive(err error) bool {
-	return errors.Is(err, errNone) || isClass(codeOf(err), classIntegrity) || isClass(codeOf(err), classRaised)
+func (t *tx) isInconclusive(err error) bool {
+	class := t.c.classify(err)
+	return errors.Is(err, errNone) || class == ClassUnique || class == ClassCheck || class == ClassRejected
 }
 
 // testStatements rehearses Take and Give with one fen before the first hold, so that no money is held that cannot be
@@ -157,16 +164,16 @@ func (t *tx) testStatements(ctx context.Context, h *holdRow, p adapters.Person, 
 		if _, failed := t.takeHeld(ctx, trial, p, balance, 0); failed != nil {
 			return failed
 		}
-		return t.rehearse(ctx, fieldTake, transfer{h.account, 1, h.ref, adapters.KindHold})
+		return t.rehearse(ctx, FieldTake, transfer{h.account, 1, h.ref, adapters.KindHold})
 	})
-	if codeOf(err) == codeCheck { // the next account will tell
+	if t.c.classify(err) == ClassCheck { // the next account will tell
 		return nil
 	}
 	if errors.Is(err, errNone) {
-		err = &statementError{fieldGive, "found no account for returning the money that the take statement debited: " +
+		err = &StatementError{FieldGive, "found no account for returning the money that the take statement debited: " +
 			"check its WHERE / 无法退回刚扣除的金额：请检查 WHERE 条件"}
 	}
-	if wrong, ok := errors.AsType[*statementError](err); ok {
+	if wrong, ok := errors.AsType[*StatementError](err); ok {
 		t.c.statementsFault.Store(wrong)
 	}
 	t.c.statementsTested.Store(err == nil)
@@ -182,14 +189,14 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 		left, err = t.takeAbove(ctx, m, least)
 	}
 	if errors.Is(err, errNone) { // usually another program of the region was quicker
-		return 0, fmt.Errorf("%w: %w", errRetry, &statementError{
-			fieldTake,
+		return 0, fmt.Errorf("%w: %w", ErrRetry, &StatementError{
+			FieldTake,
 			"changed no row although the balance is sufficient: check its WHERE and the table's triggers " +
 				"/ 余额充足却未扣款：请检查 WHERE 条件和触发器",
 		})
 	}
-	if err == nil {
-		_, err = t.Exec(ctx, "set constraints all immediate") // deferred triggers run now
+	if err == nil && t.c.o.RunTriggers != "" {
+		_, err = t.Exec(ctx, t.c.o.RunTriggers)
 	}
 	if err != nil {
 		return 0, err
@@ -200,7 +207,7 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 	case adapters.ReasonOf(err) != "" && left == 0: // the statement leaves empty accounts out
 		after.Balance = 0
 	case adapters.ReasonOf(err) != "": // not a refusal of the hold, because the money must be put back
-		return 0, errRetry
+		return 0, ErrRetry
 	case err != nil:
 		return 0, err
 	}
@@ -209,9 +216,9 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 	}
 	// Either another program changed the balance before the row was locked, or the statement moved another amount.
 	if after.Balance == left {
-		if err = t.rehearse(ctx, fieldTake, m); !isInconclusive(err) {
+		if err = t.rehearse(ctx, FieldTake, m); !t.isInconclusive(err) {
 			return left, err
 		}
 	}
-	return 0, fmt.Errorf("%w: %w", errRetry, wrongAmount(fieldTake, after.Balance-before, -m.amount))
+	return 0, fmt.Errorf("%w: %w", ErrRetry, t.wrongAmount(FieldTake, after.Balance-before, -m.amount))
 }

@@ -1,6 +1,6 @@
-package postgres
+package sqlcore
 
-// This file carries out captures, releases, refunds and voids; core.go places holds.
+// This file carries out captures, releases, refunds and voids; holds.go places holds.
 
 import (
 	"context"
@@ -45,7 +45,7 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 	for range repeatsMax {
 		var answer error
 		var pending *act
-		err := c.run(ctx, txDurable, func(t *tx) error {
+		err := c.run(ctx, TxDurable, func(t *tx) error {
 			var err error
 			one := a
 			pending, err = t.carryOut(ctx, &one)
@@ -67,7 +67,7 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 
 // carryOut answers an act, or returns what has to be settled before.
 func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
-	if _, err := t.exec(ctx, t.c.sql.lock, a.subject); err != nil {
+	if err := t.Lock(ctx, a.subject); err != nil {
 		return nil, err
 	}
 	known, err := t.readAct(ctx, a.kind, a.ref)
@@ -182,7 +182,7 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 		return t.enterCapture(ctx, h, a)
 	default:
 		m := transfer{h.account, a.amount, a.ref, adapters.KindCapture}
-		err := t.verifyMovement(ctx, fieldTake, m)
+		err := t.verifyMovement(ctx, FieldTake, m)
 		if err == nil {
 			_, err = t.takeAbove(ctx, m, h.floor)
 		}
@@ -214,12 +214,12 @@ func (t *tx) enterCapture(ctx context.Context, h *holdRow, a *act) error {
 // giveBack returns what was held. If the account is gone meanwhile, the call fails at each repeat until somebody
 // corrects the table.
 func (t *tx) giveBack(ctx context.Context, m transfer) error {
-	err := t.verifyMovement(ctx, fieldGive, m)
+	err := t.verifyMovement(ctx, FieldGive, m)
 	if err == nil {
-		_, _, err = t.moveMoney(ctx, fieldGive, m)
+		_, _, err = t.moveMoney(ctx, FieldGive, m)
 	}
 	if errors.Is(err, errNone) {
-		return &statementError{fieldGive, "found no account to return the held money to (reference " + m.ref + ")"}
+		return &StatementError{FieldGive, "found no account to return the held money to (reference " + m.ref + ")"}
 	}
 	return err
 }
@@ -277,11 +277,11 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 
 // giveRefund credits a refund. Errors: errNone, also for an account that has ended.
 func (t *tx) giveRefund(ctx context.Context, m transfer) error {
-	if err := t.verifyMovement(ctx, fieldGive, m); err != nil {
+	if err := t.verifyMovement(ctx, FieldGive, m); err != nil {
 		return err
 	}
 	return t.withSavepoint(ctx, func() error {
-		given, _, err := t.moveMoney(ctx, fieldGive, m)
+		given, _, err := t.moveMoney(ctx, FieldGive, m)
 		if status, _ := strconv.Atoi(given["status"]); err == nil && status == adapters.StatusTerminated {
 			return errNone
 		}

@@ -1,4 +1,4 @@
-package postgres
+package sqlcore
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func (c *Core) completeOutside(ctx context.Context, a *act) error {
 	if err != nil && reason == "" { // even one that surely never left is repeated by whoever comes next
 		return fmt.Errorf("%w: the core system has not responded: %w", adapters.ErrUnknown, err)
 	}
-	err = c.run(ctx, txDurable, func(t *tx) error { return t.enterAnswer(ctx, *a, reason) })
+	err = c.run(ctx, TxDurable, func(t *tx) error { return t.enterAnswer(ctx, *a, reason) })
 	if err != nil {
 		return fmt.Errorf("%w: %w", adapters.ErrUnknown, err)
 	}
@@ -54,7 +54,7 @@ func (t *tx) recoverTransfer(ctx context.Context, a *act) error {
 
 // enterAnswer writes what the core system outside said, unless somebody else has done so.
 func (t *tx) enterAnswer(ctx context.Context, a act, refused adapters.Reason) error {
-	if _, err := t.exec(ctx, t.c.sql.lock, a.subject); err != nil {
+	if err := t.Lock(ctx, a.subject); err != nil {
 		return err
 	}
 	known, err := t.readAct(ctx, a.kind, a.ref)
@@ -81,7 +81,7 @@ func (t *tx) enterAnswer(ctx context.Context, a act, refused adapters.Reason) er
 		err = t.writeHold(ctx, h)
 	}
 	if err == nil {
-		err = t.writeAct(ctx, &a)
+		err = t.finishAct(ctx, &a)
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package postgres
+package sqlcore
 
 // This file lists the adapter's movements of one day, which a region compares with those of its core system.
 
@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"gongji/adapters"
 )
@@ -27,20 +25,15 @@ func (c *Core) Entries(ctx context.Context, day time.Time, cursor string) ([]ada
 	}
 	var all []adapters.Movement
 	next := ""
-	err := c.runRead(ctx, txDurable, func(t *tx) error {
+	err := c.runRead(ctx, TxDurable, func(t *tx) error {
 		all, next = nil, ""
-		rows, err := t.Query(ctx, c.sql.entries, from, from.AddDate(0, 0, 1), after, id, adapters.EntriesMax)
-		if err != nil {
-			return err
-		}
 		var e adapters.Movement
-		columns := []any{&id, &e.Seq, &e.At, &e.Kind, &e.Ref, &e.Amount, &e.Balance, &e.Held}
-		_, err = pgx.ForEachRow(rows, columns, func() error {
-			all = append(all, e)
-			return nil
-		})
+		var last int64
+		args := []any{from, from.AddDate(0, 0, 1), after, id, adapters.EntriesMax}
+		columns := []any{&last, &e.Seq, &e.At, &e.Kind, &e.Ref, &e.Amount, &e.Balance, &e.Held}
+		err := t.Query(ctx, c.sql.entries, args, columns, func() { all = append(all, e) })
 		if len(all) == adapters.EntriesMax {
-			next = fmt.Sprintf("%d-%d", e.At.UnixMicro(), id)
+			next = fmt.Sprintf("%d-%d", e.At.UnixMicro(), last)
 		}
 		return err
 	})

@@ -1,4 +1,4 @@
-package postgres
+package sqlcore
 
 // This file lists open holds and keeps the region's generation. The generation is a row of the table act, so it needs
 // no migration, and nodes of earlier releases ignore it.
@@ -7,8 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/jackc/pgx/v5"
 
 	"gongji/adapters"
 )
@@ -20,27 +18,16 @@ var (
 	_ adapters.UseReporter = (*Core)(nil)
 )
 
-const (
-	openHoldsSQL = `select ref, held, placed from {schema}.hold where state = 1 and ref collate "C" > $1
-		order by ref collate "C" limit $2`
-	wasUsedSQL       = "select exists(select from {schema}.hold where not starts_with(ref, $1))"
-	putGenerationSQL = `insert into {schema}.act (kind, ref, subject, amount, state) values ($1, $2, $3, $4, 2)
-		on conflict (kind, ref) do update set amount = excluded.amount, asked = clock_timestamp()`
-	// generationLock is the key of an advisory lock. Every transaction that may move money shares it, so none of a lower
-	// generation commits after a higher one was recorded.
-	generationLock = "hashtextextended('{schema}', 1735355496)"
-	generationRef  = "region"
-)
+const generationRef = "region"
 
 // OpenHolds returns a page of the open holds. The cursor is the last reference of the page before.
 func (c *Core) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHold, string, error) {
 	var page []adapters.OpenHold
-	err := c.runRead(ctx, txDurable, func(t *tx) error {
-		rows, err := t.Query(ctx, fillIn(c.o.Schema, openHoldsSQL), cursor, adapters.EntriesMax)
-		if err == nil {
-			page, err = pgx.CollectRows(rows, pgx.RowToStructByPos[adapters.OpenHold])
-		}
-		return err
+	err := c.runRead(ctx, TxDurable, func(t *tx) error {
+		var h adapters.OpenHold
+		page = nil
+		return t.Query(ctx, c.sql.openHolds, []any{cursor, adapters.EntriesMax}, []any{&h.Ref, &h.Held, &h.At},
+			func() { page = append(page, h) })
 	})
 	switch {
 	case err != nil:
@@ -54,8 +41,10 @@ func (c *Core) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHol
 // WasUsed reports whether the tables have a hold that does not come from `gateway core check`.
 func (c *Core) WasUsed(ctx context.Context) (bool, error) {
 	var used bool
-	err := c.runRead(ctx, txLookup, func(t *tx) error {
-		return t.queryRow(ctx, fillIn(c.o.Schema, wasUsedSQL), adapters.CheckRefPrefix).Scan(&used)
+	err := c.runRead(ctx, TxLookup, func(t *tx) error {
+		var failed error
+		used, failed = t.readRow(ctx, c.sql.wasUsed, []any{adapters.CheckRefPrefix}, new(int))
+		return failed
 	})
 	return used, err
 }
@@ -63,7 +52,7 @@ func (c *Core) WasUsed(ctx context.Context) (bool, error) {
 // Generation returns the highest generation that was recorded.
 func (c *Core) Generation(ctx context.Context) (adapters.Generation, error) {
 	var g adapters.Generation
-	err := c.runRead(ctx, txLookup, func(t *tx) error {
+	err := c.runRead(ctx, TxLookup, func(t *tx) error {
 		var failed error
 		g, failed = t.readGeneration(ctx)
 		return failed
@@ -83,14 +72,18 @@ func (c *Core) RaiseGeneration(ctx context.Context, g adapters.Generation) error
 		return refuse(adapters.ReasonInvalid)
 	}
 	var known adapters.Generation
-	err := c.run(ctx, txProbe, func(t *tx) error {
-		_, failed := t.exec(ctx, fillIn(c.o.Schema, "select pg_advisory_xact_lock("+generationLock+")"))
+	err := c.run(ctx, TxProbe, func(t *tx) error {
+		_, failed := t.Exec(ctx, c.sql.lockGeneration)
 		if failed == nil {
 			known, failed = t.readGeneration(ctx)
 		}
-		if failed == nil && (known.History == "" || known.History == g.History && known.Number < g.Number) {
-			_, failed = t.exec(ctx, fillIn(c.o.Schema, putGenerationSQL), string(actGeneration), generationRef, g.History,
-				int64(g.Number)) //nolint:gosec // Valid limits the number
+		kind, number := string(actGeneration), int64(g.Number) //nolint:gosec // Valid limits the number
+		switch {
+		case failed != nil:
+		case known.History == "":
+			_, failed = t.Exec(ctx, c.sql.newAct, kind, generationRef, g.History, number, actDone, "", 0)
+		case known.History == g.History && known.Number < g.Number:
+			_, failed = t.Exec(ctx, c.sql.putGeneration, kind, generationRef, number)
 		}
 		return failed
 	})

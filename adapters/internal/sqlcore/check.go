@@ -1,0 +1,98 @@
+package sqlcore
+
+// This file checks the database before the adapter serves, so that a wrong setting is found at the start and not by a
+// payment. The probe repeats that check.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"gongji/adapters"
+)
+
+// Probe reports whether the database can take money now: the server is the primary, the tables, rights and statements
+// pass the check of the start, and a commit reaches the synchronous standbys. It moves no money.
+func (c *Core) Probe(ctx context.Context) error {
+	err := c.checkDatabase(ctx, TxProbe)
+	if fault := c.statementsFault.Load(); err == nil && fault != nil && !c.statementsTested.Load() {
+		err = fault
+	}
+	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
+		return err
+	}
+	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, c.describe(err))
+}
+
+// ensureReady checks a database that has not passed the check yet.
+func (c *Core) ensureReady(ctx context.Context) error {
+	if c.checked.Load() {
+		return nil
+	}
+	err := c.checkDatabase(ctx, TxCheck)
+	if err == nil {
+		c.checked.Store(true)
+	}
+	return err
+}
+
+// checkDatabase checks tables and statements. An error that is not ErrSetup may be temporary.
+func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
+	err := c.transact(ctx, kind, func(t *tx) error {
+		wrong, failed := t.Check(ctx, func(do func() error) error { return t.withTrial(ctx, do) })
+		if len(wrong) > 0 {
+			return fmt.Errorf("%w is not ready:\n  %s", c.o.ErrSetup, strings.Join(wrong, "\n  "))
+		}
+		return failed
+	})
+	if why := c.o.Explain(err).Login; why != "" {
+		return fmt.Errorf("%w rejected the connection: %s", c.o.ErrSetup, why)
+	}
+	return withoutEffect(err)
+}
+
+// CheckVersion returns what is wrong if the adapter's tables do not have the version that the program supports.
+// Missing tables have the version 0.
+func CheckVersion(schema string, found, supported int) []string {
+	switch {
+	case found < supported:
+		return []string{fmt.Sprintf("the adapter's tables in schema %s are missing or outdated: run `gateway core "+
+			"migrate --config FILE` / 适配器的表不存在或版本过旧：请执行该命令", schema)}
+	case found > supported:
+		return []string{fmt.Sprintf("the adapter's tables in schema %s were created by a newer program (version %d, but "+
+			"this program supports %d): upgrade this node / 表由更新的程序创建：请升级本节点", schema, found, supported)}
+	}
+	return nil
+}
+
+// ExplainDropped is the message for a schema that lacks some of the adapter's tables.
+func ExplainDropped(schema string) string {
+	return fmt.Sprintf("some of the adapter's tables in schema %s were dropped: restore them together with "+
+		"the accounts / 适配器的部分表已被删除：请与账户表一并恢复", schema)
+}
+
+// AffectsEveryAccount describes a statement that found or changed a row although it was given no account.
+const AffectsEveryAccount = "affects rows even for an account that does not exist: its WHERE must compare the " +
+	"account with $1 / 对不存在的账户也有效果：WHERE 必须用 $1 比较账户"
+
+// StatementForm is what a statement of the region must look like.
+type StatementForm struct {
+	Field       string
+	Least, Most int      // parameters
+	Columns     []string // that it must return
+}
+
+// StatementForms returns the forms of the three statements.
+func StatementForms() []StatementForm {
+	return []StatementForm{
+		{FieldAccount, 1, 2, []string{"account", "name", "scheme", "status", "balance"}},
+		{FieldTake, 2, 4, []string{"balance"}},
+		{FieldGive, 2, 4, []string{"balance"}},
+	}
+}
+
+// IsFenColumn reports whether a column must be a whole number in the database too: fen, and never yuan with a point.
+func IsFenColumn(name string) bool {
+	return name == "balance" || name == "held" || name == "opening" || name == "credited"
+}

@@ -1,0 +1,189 @@
+package sqlcore
+
+// This file reads and writes the adapter's own tables: holds, movements, and the answers that a repeated call gets
+// again.
+
+import (
+	"context"
+	"time"
+
+	"gongji/adapters"
+)
+
+// holdRow is a hold as it is stored.
+type holdRow struct {
+	adapters.Hold
+
+	ref, account string
+	asked, floor int64
+	taken        bool
+	capture      string // reference of a capture that the core system outside has not answered
+	stored       bool   // the table has the row
+}
+
+func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
+	h := &holdRow{ref: ref}
+	var err error
+	h.stored, err = t.readRow(ctx, t.c.sql.hold, []any{ref}, &h.account, &h.asked, &h.floor, &h.State, &h.Reason,
+		&h.Held, &h.taken, &h.capture, &h.Captured, &h.Refunded)
+	return h, err // HoldNone if there is no row
+}
+
+// writeHold needs the lock of the hold's reference.
+func (t *tx) writeHold(ctx context.Context, h *holdRow) error {
+	t.receipt = receipt{ref: h.ref}
+	sql, args := t.c.sql.putHold, []any{h.ref, h.State, h.capture, h.Captured, h.Refunded}
+	if !h.stored {
+		sql, args = t.c.sql.newHold, append(args, h.account, h.asked, h.floor, h.Reason, h.Held, h.taken)
+	}
+	_, err := t.Exec(ctx, sql, args...)
+	return err
+}
+
+// actKind tells the spaces of references apart. The words are stored.
+type actKind string
+
+const (
+	actCapture actKind = "capture"
+	actRelease actKind = "release"
+	actRefund  actKind = "refund"
+	actVoid    actKind = "void"
+	// actGeneration is the one row whose subject is the region's history and whose amount is its generation.
+	actGeneration actKind = "generation"
+)
+
+// actState is how far an act came. The numbers are stored.
+type actState int16
+
+const (
+	actNone     actState = 0
+	actUnderWay actState = 1 // at the core system outside, which has not answered
+	actDone     actState = 2
+	actRefused  actState = 3
+)
+
+// act is a call under its reference, with its answer.
+type act struct {
+	account  string // of the hold; not stored
+	kind     actKind
+	ref      string
+	subject  string // the hold; of a void, the refund
+	amount   int64
+	notAfter time.Time // not stored
+
+	state    actState
+	reason   adapters.Reason
+	captured int64
+}
+
+// refuse makes a refusal of the act.
+func (a *act) refuse(reason adapters.Reason) { a.state, a.reason = actRefused, reason }
+
+// outcome is what the caller is told.
+func (a *act) outcome() error {
+	switch a.state {
+	case actRefused:
+		return &adapters.RefusedError{Reason: a.reason, Captured: a.captured}
+	case actDone:
+		return nil
+	case actNone, actUnderWay:
+	}
+	return adapters.ErrUnknown
+}
+
+// readAct finds what a reference was answered.
+func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error) {
+	s := &act{kind: kind, ref: ref}
+	_, err := t.readRow(ctx, t.c.sql.act, []any{string(kind), ref}, &s.subject, &s.amount, &s.state, &s.reason,
+		&s.captured)
+	return s, err
+}
+
+// writeAct stores a new act. If a call for another hold has used the reference meanwhile, the transaction restarts.
+func (t *tx) writeAct(ctx context.Context, a *act) error { return t.storeAct(ctx, t.c.sql.newAct, a) }
+
+// finishAct stores the outcome of an act that was under way.
+func (t *tx) finishAct(ctx context.Context, a *act) error {
+	return t.storeAct(ctx, t.c.sql.finishAct, a)
+}
+
+func (t *tx) storeAct(ctx context.Context, sql string, a *act) error {
+	t.receipt = receipt{kind: a.kind, ref: a.ref}
+	rows, err := t.Exec(ctx, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
+	if err == nil && rows == 0 {
+		return ErrRetry
+	}
+	return err
+}
+
+// accountRow is the adapter's own row of an account. It is locked until the transaction ends.
+type accountRow struct {
+	account     string
+	held, taken int64
+	balance     int64 // as last seen, with what is taken
+	movements   int64
+	changed     time.Time
+	year        int // of opening; 0: none yet
+	opening     int64
+}
+
+func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, error) {
+	p := &accountRow{account: account}
+	var changed *time.Time // null before the first movement
+	into := []any{&p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening}
+	found, err := t.readRow(ctx, t.c.sql.account, []any{account}, into...)
+	if err == nil && !found {
+		if _, err = t.Exec(ctx, t.c.sql.newAccount, account); err == nil {
+			found, err = t.readRow(ctx, t.c.sql.account, []any{account}, into...)
+		}
+	}
+	if err == nil && !found {
+		err = ErrRetry
+	}
+	if changed != nil {
+		p.changed = *changed
+	}
+	return p, err
+}
+
+// writeMovement applies a movement to the account's row, and writes both.
+func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind adapters.Kind, ref string,
+	amount int64,
+) error {
+	balance, held := adapters.Movement{Kind: kind, Amount: amount}.Change()
+	p.balance += balance
+	p.held += held
+	if taken {
+		p.taken += held
+	}
+	p.movements++
+	now, err := t.readClock(ctx)
+	if err != nil {
+		return err
+	}
+	if now.After(p.changed) { // a clock that was set back does not turn the order round
+		p.changed = now
+	}
+	_, err = t.Exec(ctx, t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
+		p.balance, p.held)
+	if err == nil {
+		_, err = t.Exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
+			p.year, p.opening)
+	}
+	return err
+}
+
+// isLate reports whether the database's clock is past a time.
+func (t *tx) isLate(ctx context.Context, notAfter time.Time) (bool, error) {
+	if notAfter.IsZero() {
+		return false, nil
+	}
+	now, err := t.readClock(ctx)
+	return now.After(notAfter), err
+}
+
+func (t *tx) readClock(ctx context.Context) (time.Time, error) {
+	var now time.Time
+	_, err := t.readRow(ctx, t.c.sql.clock, nil, &now)
+	return now, err
+}

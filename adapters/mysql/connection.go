@@ -1,0 +1,175 @@
+package mysql
+
+// This file connects to the first server that may be written to, and makes each session independent of the server's
+// defaults.
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"gongji/adapters/internal/sqlcore"
+)
+
+const (
+	serversMax = 8
+	// connectionAgeMax is how long it can take to notice that a semi-synchronous plugin was installed.
+	connectionAgeMax = time.Minute
+	// idleSeconds is when the server ends a session outside a transaction. It is longer than connectionAgeMax.
+	idleSeconds = 120
+)
+
+// sessionSQL sets everything that could change the result of a statement. READ COMMITTED takes no gap locks, and it
+// lets a statement see what was committed while the transaction waited for a lock. A strict mode turns a truncated
+// value into an error.
+const sessionSQL = `set session transaction isolation level read committed;
+	set session sql_mode = 'STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1,
+	completion_type = 0, div_precision_increment = 4, sql_safe_updates = 0, sql_select_limit = 18446744073709551615,
+	wait_timeout = %d, innodb_lock_wait_timeout = %[2]d, lock_wait_timeout = %[2]d`
+
+const variablesSQL = `show global variables where variable_name in
+	('read_only', 'max_statement_time', 'rpl_semi_sync_source_enabled', 'rpl_semi_sync_master_enabled')`
+
+// connector implements driver.Connector for a list of servers.
+type connector struct {
+	servers []*mysqldriver.Config
+	timeout time.Duration
+}
+
+func newConnector(connection string, timeout time.Duration) (*connector, error) {
+	c := &connector{timeout: timeout}
+	for line := range strings.Lines(connection) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		cfg, err := mysqldriver.ParseDSN(line)
+		if err != nil || cfg.Net != "tcp" && cfg.Net != "unix" { // the library's error may quote a part of the password
+			return nil, fmt.Errorf("%w: connection %d is invalid: write it as user:password@tcp(host:3306)/database / "+
+				"第 %[2]d 个连接串无效：请按此格式书写", ErrSetup, len(c.servers)+1)
+		}
+		// The server converts every stored encoding to utf8mb4, in which the driver can safely quote arguments.
+		cfg.InterpolateParams, cfg.MultiStatements, cfg.ClientFoundRows, cfg.ParseTime = true, true, true, true
+		cfg.Loc, cfg.Logger = time.UTC, &mysqldriver.NopLogger{}
+		cfg.RejectReadOnly, cfg.AllowAllFiles, cfg.ColumnsWithAlias = false, false, false
+		err = cfg.Apply(mysqldriver.Charset("utf8mb4", ""), mysqldriver.TimeTruncate(time.Microsecond),
+			mysqldriver.TinyInt1IsBool(false))
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrSetup, err)
+		}
+		c.servers = append(c.servers, cfg)
+	}
+	if n := len(c.servers); n < 1 || n > serversMax {
+		return nil, fmt.Errorf("%w: the connection must list 1 to %d servers, one on each line / "+
+			"连接串应列出 1 至 %[2]d 台服务器，每行一台", ErrSetup, serversMax)
+	}
+	return c, nil
+}
+
+func (*connector) Driver() driver.Driver { return mysqldriver.MySQLDriver{} }
+
+// Connect returns the errors of all servers if none is a primary.
+func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
+	var failures []error
+	for _, cfg := range c.servers {
+		s, err := c.connectTo(ctx, cfg)
+		if err == nil {
+			return s, nil
+		}
+		failures = append(failures, err)
+	}
+	return nil, &connectError{errors.Join(failures...)}
+}
+
+// connectError wraps the errors that occurred before a session was ready.
+type connectError struct{ cause error }
+
+func (e *connectError) Error() string { return strings.ReplaceAll(e.cause.Error(), "\n", "; ") }
+
+func (e *connectError) Unwrap() error { return e.cause }
+
+// driverConn is what database/sql needs of the driver's connection.
+type driverConn interface {
+	driver.Conn
+	driver.ExecerContext
+	driver.QueryerContext
+	driver.NamedValueChecker
+	driver.SessionResetter
+	driver.Validator
+	driver.Pinger
+}
+
+// session is a connection with the names that its server uses.
+type session struct {
+	driverConn
+
+	timeLimit string // an assignment that limits the time of a statement, with %d for the milliseconds
+	semiSync  string // the prefix of the semi-synchronous variables; empty if the server has none
+}
+
+func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*session, error) {
+	limit := cfg.Timeout
+	if limit == 0 {
+		limit = c.timeout / 2 // leaves time for a second server
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	server, err := mysqldriver.NewConnector(cfg)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := server.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	complete, ok := conn.(driverConn)
+	if !ok {
+		return nil, errors.Join(errors.New("the MySQL driver lacks a method"), conn.Close())
+	}
+	s := &session{driverConn: complete, timeLimit: "max_execution_time = %d"}
+	_, err = s.ExecContext(ctx, fmt.Sprintf(sessionSQL, idleSeconds, toSeconds(c.timeout)), nil)
+	if err == nil {
+		err = s.readVariables(ctx)
+	}
+	if err != nil {
+		_ = s.Close() // err says more
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *session) readVariables(ctx context.Context) error {
+	rows, err := s.QueryContext(ctx, variablesSQL, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }() // an error appears in the session's next statement
+	row := make([]driver.Value, 2)
+	for err = rows.Next(row); err == nil; err = rows.Next(row) {
+		switch name := fmt.Sprintf("%s", row[0]); name {
+		case "read_only":
+			if isOn(fmt.Sprintf("%s", row[1])) {
+				return sqlcore.ErrReadOnly
+			}
+		case "max_statement_time": // MariaDB
+			s.timeLimit = name + " = %d / 1000"
+		default:
+			s.semiSync = strings.TrimSuffix(name, "_enabled")
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// isOn reads a switch. MariaDB's read_only has further values, which all mean that it is on.
+func isOn(value string) bool { return value != "0" && value != "OFF" }
+
+// toSeconds rounds up, because the server's timeouts are whole seconds.
+func toSeconds(d time.Duration) int64 { return max(int64((d+time.Second-1)/time.Second), 1) }

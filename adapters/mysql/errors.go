@@ -1,0 +1,120 @@
+package mysql
+
+// This file classifies the server's errors, and describes them without the server's own texts, which may quote a
+// person.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"gongji/adapters/internal/sqlcore"
+)
+
+// Error numbers. Those with a remark exist in only one of the two servers.
+const (
+	numberDatabaseDenied     = 1044
+	numberLoginDenied        = 1045
+	numberNoDatabase         = 1049
+	numberShutdown           = 1053
+	numberDuplicate          = 1062
+	numberHostDenied         = 1130
+	numberTableDenied        = 1142
+	numberColumnDenied       = 1143
+	numberNoTable            = 1146
+	numberIncompleteRollback = 1196
+	numberLockTimeout        = 1205
+	numberDeadlock           = 1213
+	numberReadOnlyOption     = 1290
+	numberInterrupted        = 1317
+	numberSignal             = 1644
+	numberPluginDenied       = 1698
+	numberReadOnlyTx         = 1792
+	numberReadOnlyMode       = 1836
+	numberKilled             = 1927 // MariaDB
+	numberStatementTimeout   = 1969 // MariaDB
+	numberQueryTimeout       = 3024 // MySQL
+	numberConflict           = 3101 // MySQL, in a replication group
+	numberCheck              = 3819 // MySQL
+	numberConstraint         = 4025 // MariaDB
+	numberIdle               = 4031 // MySQL
+)
+
+// Explain implements sqlcore.Database.
+func (*database) Explain(err error) sqlcore.Fault {
+	e, ok := errors.AsType[*mysqldriver.MySQLError](err)
+	if !ok {
+		return sqlcore.Fault{}
+	}
+	if connecting, found := errors.AsType[*connectError](err); found { // the server has read no table yet
+		fault := sqlcore.Fault{Text: connecting.Error()}
+		if isOneOf(err, numberDatabaseDenied, numberLoginDenied, numberNoDatabase, numberHostDenied, numberPluginDenied) {
+			fault.Login = fault.Text
+		}
+		return fault
+	}
+	fault := sqlcore.Fault{Text: describeError(err)}
+	switch {
+	case isOneOf(err, numberDeadlock, numberConflict):
+		fault.Class = sqlcore.ClassLostRace
+	case e.Number == numberDuplicate:
+		fault.Class = sqlcore.ClassUnique
+	case isOneOf(err, numberCheck, numberConstraint):
+		fault.Class = sqlcore.ClassCheck
+	case isState(err, "23"), e.Number == numberSignal:
+		fault.Class = sqlcore.ClassRejected
+	case isOneOf(err, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode):
+		fault.Class = sqlcore.ClassReadOnly
+	}
+	return fault
+}
+
+// describeError names an error without any value of the database.
+func describeError(err error) string {
+	e, ok := errors.AsType[*mysqldriver.MySQLError](err)
+	if !ok {
+		return err.Error()
+	}
+	text := fmt.Sprintf("error %d, SQLSTATE %s", e.Number, e.SQLState[:])
+	switch {
+	case isOneOf(err, numberLockTimeout, numberStatementTimeout, numberQueryTimeout):
+		text += ", " + sqlcore.TimedOut
+	case isOneOf(err, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode):
+		text += ", " + sqlcore.ErrReadOnly.Error()
+	case isState(err, "22"):
+		text += ", a value does not fit its column: check the column's type and length / 取值与列不符：请检查列的类型和长度"
+	case isOneOf(err, numberTableDenied, numberColumnDenied, numberNoTable): // the message has only names
+		text += ", " + e.Message
+	}
+	return text
+}
+
+// numberOf returns 0 for an error that does not come from the server.
+func numberOf(err error) uint16 {
+	if e, ok := errors.AsType[*mysqldriver.MySQLError](err); ok {
+		return e.Number
+	}
+	return 0
+}
+
+func isOneOf(err error, numbers ...uint16) bool { return slices.Contains(numbers, numberOf(err)) }
+
+// isState reports whether an error's SQLSTATE begins with a class.
+func isState(err error, class string) bool {
+	e, ok := errors.AsType[*mysqldriver.MySQLError](err)
+	return ok && strings.HasPrefix(string(e.SQLState[:]), class)
+}
+
+// isClosing reports whether the server is ending the session.
+func isClosing(err error) bool {
+	return isState(err, "08") || isOneOf(err, numberShutdown, numberKilled, numberIdle)
+}
+
+// isTransient reports whether an error says nothing about the setup.
+func isTransient(err error) bool {
+	return numberOf(err) == 0 || isClosing(err) || isOneOf(err, numberLockTimeout, numberDeadlock, numberInterrupted,
+		numberStatementTimeout, numberQueryTimeout, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode)
+}

@@ -1,0 +1,287 @@
+package mysql
+
+// This file begins and commits transactions, and runs their statements.
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gongji/adapters/internal/sqlcore"
+)
+
+// The rows of the table row_lock. MySQL's named locks last for a session and not for a transaction, so the adapter
+// locks rows instead. The numbers are stored.
+const (
+	referenceRows = 4096 // from 0; a reference locks the row of its hash
+	generationRow = "-1"
+	barrierRow    = "-2"
+)
+
+// database implements sqlcore.Database.
+type database struct {
+	o      Options
+	schema string // quoted
+	pool   *sql.DB
+	region map[string][]statement // by field; nil for an external core system
+
+	resetting sync.Mutex
+	// cannotUndo is set when a rollback has left a change behind. Every further trial could change a balance.
+	cannotUndo atomic.Bool
+}
+
+func (d *database) Reset() {
+	d.resetting.Lock()
+	defer d.resetting.Unlock()
+	d.pool.SetMaxIdleConns(0)
+	d.pool.SetMaxIdleConns(max(d.o.Connections, 1))
+}
+
+func (d *database) Close() error { return d.pool.Close() }
+
+// tx implements sqlcore.Tx.
+type tx struct {
+	d       *database
+	conn    *sql.Conn
+	session *session
+	// failed is the last error. After a deadlock, the server has ended the transaction and would commit each further
+	// statement separately.
+	failed error
+	ended  bool
+}
+
+// Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE, which
+// would override a setting that protects a former primary.
+func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Duration) (sqlcore.Tx, error) {
+	if kind != sqlcore.TxLookup && d.cannotUndo.Load() {
+		return nil, errCannotUndo
+	}
+	conn, err := d.pool.Conn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := &tx{d: d, conn: conn}
+	err = conn.Raw(func(s any) error {
+		t.session, _ = s.(*session) // the connector returns nothing else
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	start := "start transaction"
+	switch kind {
+	case sqlcore.TxLookup:
+		start = "set transaction isolation level repeatable read; start transaction read only"
+	case sqlcore.TxDurable:
+		start += "; select id from " + d.schema + ".row_lock where id = " + generationRow + " lock in share mode"
+	case sqlcore.TxCheck, sqlcore.TxProbe:
+	}
+	beginning, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if _, err = conn.ExecContext(beginning, t.setLimits(d.o.Timeout, toSeconds(2*d.o.Timeout))+start); err == nil {
+		return t, nil
+	}
+	t.discard()
+	if numberOf(err) != 0 && !isClosing(err) && d.Explain(err).Class != sqlcore.ClassReadOnly ||
+		errors.Is(ctx.Err(), context.Canceled) {
+		return nil, err
+	}
+	d.Reset() // a connection that broke while it was idle is rarely the only one
+	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
+}
+
+// setLimits returns a statement that limits how long one statement may run, and how long the session may be silent.
+func (t *tx) setLimits(statement time.Duration, silentSeconds int64) string {
+	return fmt.Sprintf("set session "+t.session.timeLimit+", wait_timeout = %d; ", statement.Milliseconds(), silentSeconds)
+}
+
+// bind converts one of the adapter's own statements. Its strings are bytes, so that no collation applies to them.
+func bind(text string, args []any) (string, []any) {
+	if len(args) == 0 {
+		return text, nil
+	}
+	var values []any
+	text = ownParameter.ReplaceAllStringFunc(text, func(name string) string {
+		number, _ := strconv.Atoi(name[1:]) // the pattern has matched digits
+		value := args[number-1]
+		if s, ok := value.(string); ok {
+			value = append([]byte{}, s...) // nil would be NULL
+		}
+		values = append(values, value)
+		return "?"
+	})
+	return text, values
+}
+
+var ownParameter = regexp.MustCompile(`\$\d+`)
+
+func (t *tx) Exec(ctx context.Context, text string, args ...any) (int64, error) {
+	text, args = bind(text, args)
+	return t.execute(ctx, text, args)
+}
+
+func (t *tx) execute(ctx context.Context, text string, args []any) (int64, error) {
+	if t.failed != nil {
+		return 0, t.failed
+	}
+	var result sql.Result
+	if result, t.failed = t.conn.ExecContext(ctx, text, args...); t.failed != nil {
+		return 0, t.failed
+	}
+	return result.RowsAffected()
+}
+
+func (t *tx) Query(ctx context.Context, text string, args, into []any, each func()) error {
+	text, args = bind(text, args)
+	return t.read(ctx, text, args, func(rows *sql.Rows) error {
+		for rows.Next() {
+			if err := rows.Scan(into...); err != nil {
+				return err
+			}
+			each()
+		}
+		return nil
+	})
+}
+
+func (t *tx) read(ctx context.Context, text string, args []any, visit func(*sql.Rows) error) error {
+	if t.failed != nil {
+		return t.failed
+	}
+	rows, err := t.conn.QueryContext(ctx, text, args...)
+	if err == nil {
+		err = errors.Join(visit(rows), rows.Err(), rows.Close()) //nolint:sqlclosecheck // its error counts too
+	}
+	t.failed = err
+	return err
+}
+
+func (t *tx) queryRow(ctx context.Context, text string, into ...any) error {
+	return t.Query(ctx, text, nil, into, func() {})
+}
+
+var errCannotUndo = errors.New("a statement in adapter.mysql has changed a non-transactional table through a view or " +
+	"a trigger, and the rollback could not undo that: convert the table to InnoDB, check its last changes, and restart " +
+	"the nodes / 语句经视图或触发器修改了非事务表，无法回滚：请将该表改为 InnoDB，核对其最近的变更，然后重启节点")
+
+// Undo fails if the server has already rolled back the whole transaction, because the savepoint is then gone.
+func (t *tx) Undo(ctx context.Context, savepoint string) error {
+	cause := t.failed
+	t.failed = nil
+	var number int
+	err := t.Query(ctx, "rollback to savepoint "+savepoint+"; show warnings", nil,
+		[]any{new(string), &number, new(string)}, func() {
+			if number == numberIncompleteRollback {
+				t.d.cannotUndo.Store(true)
+			}
+		})
+	switch {
+	case err != nil && cause != nil && t.d.Explain(cause).Class == sqlcore.ClassLostRace:
+		t.failed = cause
+	case err == nil && t.d.cannotUndo.Load():
+		t.failed = errCannotUndo
+	}
+	return t.failed
+}
+
+func (t *tx) Lock(ctx context.Context, ref string) error {
+	found := false
+	row := int64(crc32.ChecksumIEEE([]byte(ref)) % referenceRows)
+	err := t.Query(ctx, "select id from "+t.d.schema+".row_lock where id = $1 for update", []any{row},
+		[]any{new(int)}, func() { found = true })
+	if err == nil && !found {
+		return errors.New(explainLockRows(t.d.o.Schema))
+	}
+	return err
+}
+
+// ReadServer reads read_only itself, because the setting does not stop a user with administrative privileges.
+func (t *tx) ReadServer(ctx context.Context) (bool, error) {
+	readOnly, semiSync, variable := "", "0", "0"
+	if t.session.semiSync != "" {
+		variable = "@@global." + t.session.semiSync + "_enabled"
+	}
+	err := t.queryRow(ctx, "select @@global.read_only, "+variable, &readOnly, &semiSync)
+	if err == nil && isOn(readOnly) {
+		err = sqlcore.ErrReadOnly
+	}
+	return isOn(semiSync), err
+}
+
+// Commit does not trust a successful COMMIT alone. When no replica responds in time, the server continues
+// asynchronously and reports success. The commit therefore counts only if the server is still semi-synchronous
+// afterwards, and has counted no unconfirmed commit in the meantime.
+func (t *tx) Commit(ctx context.Context, standby bool) error {
+	const noReplica = "no semi-synchronous replica has confirmed the commit: start the replica, or turn " +
+		"semi-synchronous replication off / 半同步备库未确认提交：请启动备库，或关闭半同步复制"
+	var before, after replication
+	if standby {
+		before = t.readReplication(ctx)
+	}
+	if t.failed != nil {
+		return t.failed
+	}
+	// MariaDB's time limit would also interrupt the wait for the replica.
+	_, err := t.execute(ctx, t.setLimits(0, idleSeconds)+"commit; do 0", nil)
+	if t.ended = err == nil; t.ended && standby {
+		after = t.readReplication(ctx)
+	}
+	switch {
+	case t.d.Explain(err).Class == sqlcore.ClassLostRace:
+		return err
+	case standby && (ctx.Err() != nil || err == nil) && (!after.active || after.unconfirmed != before.unconfirmed):
+		return &sqlcore.CommitError{Cause: noReplica}
+	case err != nil:
+		return &sqlcore.CommitError{Cause: "the database did not confirm a commit: " + describeError(err)}
+	}
+	return nil
+}
+
+// replication is the status of semi-synchronous replication on the primary.
+type replication struct {
+	active      bool
+	unconfirmed string // how many commits no replica has confirmed
+}
+
+// readReplication returns the zero value and sets t.failed if the status cannot be read.
+func (t *tx) readReplication(ctx context.Context) replication {
+	var r replication
+	var name, value string
+	prefix := t.session.semiSync
+	err := t.Query(ctx, "show global status where variable_name in ('"+prefix+"_status', '"+prefix+"_no_tx')", nil,
+		[]any{&name, &value}, func() {
+			if strings.HasSuffix(name, "_status") {
+				r.active = isOn(value)
+			} else {
+				r.unconfirmed = value
+			}
+		})
+	if err != nil {
+		return replication{}
+	}
+	return r
+}
+
+func (t *tx) Close(ctx context.Context) {
+	if !t.ended {
+		if _, err := t.conn.ExecContext(ctx, t.setLimits(0, idleSeconds)+"rollback"); err != nil {
+			t.discard() // the server rolls back when the connection ends
+			return
+		}
+	}
+	_ = t.conn.Close() // it fails only if the connection is already closed
+}
+
+// discard closes the connection instead of returning it to the pool.
+func (t *tx) discard() {
+	_ = t.conn.Raw(func(any) error { return driver.ErrBadConn })
+}
