@@ -92,7 +92,7 @@ crypto:
 
 adapter:
   kind: embedded            # embedded keeps the accounts in the region's own replicated state.
-                            # rest and postgres connect to the region's core system.
+                            # rest, postgres and mysql connect to the region's core system.
   people_file: ""           # For embedded only. People and opening balances, which are imported once.
   rest:                     # A core system that implements the published HTTP contract (docs/core-api.md).
                             # All files in this section are reloaded when they change.
@@ -109,7 +109,7 @@ adapter:
     attempts: 3             # Attempts for each call. All of them use the same reference.
     connections: 16         # Maximum number of connections from each node.
     native_holds: true      # Set to false if the core system has no holds. The adapter then stores them in the
-                            # database that the section postgres specifies.
+                            # database that the section postgres or mysql specifies.
     remembers_refusals: true # The core system rejects a retry of a rejected call again (contract rule 1).
     release_is_final: true  # The core system rejects a hold that arrives after its release (contract rule 2).
     premiums: false         # Set to true if the core system registers premiums.
@@ -122,6 +122,15 @@ adapter:
     account: ""             # The region's SQL statement that finds an account.
     take: ""                # The region's SQL statement that debits an account.
     give: ""                # The region's SQL statement that returns money to an account.
+  mysql:                    # Accounts in MySQL or MariaDB (docs/core-mysql.md). The keys are those of postgres.
+    connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
+    schema: gongji          # The database of the adapter's own tables.
+    connections: 16
+    timeout: 5s
+    take_at: hold
+    account: ""
+    take: []                # A list of at most 8 statements. The last one returns the new balance.
+    give: []
 
 api_tls:                    # TLS 1.3 for the platform API. The files are reloaded when they change.
   cert_file: ""

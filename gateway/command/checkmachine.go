@@ -29,7 +29,7 @@ func (c *nodeChecker) checkFiles(configFile string) {
 		k.Keys.Dir, k.Keys.KEKFile, k.Keys.PassphraseFile, k.Keys.PINFile, k.Keys.OfficerPINFile, k.TLS.KeyFile,
 		k.APITLS.KeyFile, k.AdminTLS.KeyFile, k.Front.KeyFile, k.National.SecretsFile, k.Kafka.TLS.KeyFile,
 		k.Kafka.SASL.PasswordFile, k.Adapter.PeopleFile, k.Adapter.Postgres.ConnectionFile, k.Adapter.REST.KeyFile,
-		k.Adapter.REST.Sign.SecretFile,
+		k.Adapter.REST.Sign.SecretFile, k.Adapter.MySQL.ConnectionFile,
 	}
 	all := append([]string{
 		configFile, k.Directory.File, k.RulesFile, k.Operators.File, k.TLS.CertFile, k.TLS.CAFile, k.APITLS.CertFile,

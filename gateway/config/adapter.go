@@ -5,6 +5,7 @@ package config
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -16,9 +17,11 @@ const (
 	AdapterREST = "rest"
 	// AdapterPostgres is a core system whose accounts stand in a database of PostgreSQL.
 	AdapterPostgres = "postgres"
+	// AdapterMySQL is a core system whose accounts are in MySQL or MariaDB.
+	AdapterMySQL = "mysql"
 )
 
-// When the adapter for PostgreSQL takes money out of an account.
+// When the adapter for a database takes money out of an account.
 const (
 	TakeAtHold    = "hold"    // nobody else can spend what is held
 	TakeAtCapture = "capture" // the account stays as it is until then; the region's other programs may empty it before
@@ -26,10 +29,16 @@ const (
 
 // Adapter chooses what keeps the money.
 type Adapter struct {
-	Kind       string   `yaml:"kind"`        // embedded, rest, postgres
+	Kind       string   `yaml:"kind"`        // embedded, rest, postgres, mysql
 	PeopleFile string   `yaml:"people_file"` // embedded: persons and openings, imported once; see People
 	REST       REST     `yaml:"rest"`        // kind rest
 	Postgres   Postgres `yaml:"postgres"`    // kind postgres; and for the holds of a core behind rest that has none
+	MySQL      MySQL    `yaml:"mysql"`       // the same for kind mysql
+}
+
+// UsesMySQL reports whether the adapter's own tables are in the database of the section mysql.
+func (a Adapter) UsesMySQL() bool {
+	return a.Kind == AdapterMySQL || a.Kind == AdapterREST && !a.REST.NativeHolds && a.MySQL.ConnectionFile != ""
 }
 
 // Postgres is a database of PostgreSQL 15 or later, with the adapter's own tables and, for kind postgres, the accounts.
@@ -50,20 +59,76 @@ type Postgres struct {
 	Give    string `yaml:"give"`
 }
 
+// MySQL is a MySQL or MariaDB server. Its fields mean the same as those of Postgres. See docs/core-mysql.md.
+type MySQL struct {
+	// ConnectionFile has one line for each server, such as user:password@tcp(host:3306)/database.
+	ConnectionFile string        `yaml:"connection_file"`
+	Schema         string        `yaml:"schema"`
+	Connections    int           `yaml:"connections"`
+	Timeout        time.Duration `yaml:"timeout"`
+
+	TakeAt  string     `yaml:"take_at"`
+	Account string     `yaml:"account"`
+	Take    Statements `yaml:"take"`
+	Give    Statements `yaml:"give"`
+}
+
+const statementsMax = 8
+
+// Statements is a list of SQL statements, followed by empty strings. It is an array, so that an Adapter stays
+// comparable.
+type Statements [statementsMax]string
+
+// List returns the statements without the empty strings.
+func (s Statements) List() []string {
+	return slices.DeleteFunc(s[:], func(text string) bool { return text == "" })
+}
+
+// MarshalYAML writes the statements as a list.
+func (s Statements) MarshalYAML() (any, error) { return s.List(), nil }
+
+// UnmarshalMapstructure reads one statement, or a list of them.
+func (s *Statements) UnmarshalMapstructure(value any) error {
+	list, ok := value.([]any)
+	if !ok {
+		list = []any{value}
+	}
+	*s = Statements{}
+	for i, item := range list {
+		text, isText := item.(string)
+		if !isText || i >= len(s) {
+			return fmt.Errorf("must be a list of at most %d SQL statements: put each in quotes if it contains a colon / "+
+				"应为至多 %[1]d 条 SQL 语句的列表：语句含冒号时请加引号", len(s))
+		}
+		s[i] = text
+	}
+	return nil
+}
+
 func (a Adapter) validate(p *problems) {
+	section, s := AdapterPostgres, a.Postgres
+	if m := a.MySQL; a.UsesMySQL() {
+		section, s = AdapterMySQL, Postgres{
+			ConnectionFile: m.ConnectionFile, Schema: m.Schema, Connections: m.Connections, Timeout: m.Timeout,
+			TakeAt: m.TakeAt, Account: m.Account, Take: strings.Join(m.Take[:], ""), Give: strings.Join(m.Give[:], ""),
+		}
+	}
 	switch a.Kind {
 	case AdapterEmbedded:
 	case AdapterREST:
 		a.REST.validate(p)
 		if !a.REST.NativeHolds {
-			a.Postgres.validateTables(p)
+			s.validateTables(p, section)
 		}
-	case AdapterPostgres:
-		a.Postgres.validateTables(p)
-		a.Postgres.validateStatements(p)
+	case AdapterPostgres, AdapterMySQL:
+		s.validateTables(p, section)
+		s.validateStatements(p, section)
 	default:
-		p.add("adapter.kind", "must be embedded, rest or postgres")
+		p.add("adapter.kind", "must be embedded, rest, postgres or mysql")
 	}
+	p.check(a.MySQL.ConnectionFile == "" || a.UsesMySQL() && a.Postgres.ConnectionFile == "",
+		"adapter.mysql.connection_file", "needs adapter.kind mysql, or rest without native holds, and excludes "+
+			"adapter.postgres: remove the section that you do not use / 只能使用一种数据库：请删除不用的一节")
 	p.check(a.Kind == AdapterEmbedded || a.PeopleFile == "", "adapter.people_file",
 		"is allowed only when adapter.kind is embedded")
 }
@@ -75,21 +140,23 @@ const (
 	timeoutMax     = time.Minute
 )
 
-func (s Postgres) validateTables(p *problems) {
-	p.check(s.ConnectionFile != "", "adapter.postgres.connection_file", "is missing")
-	p.check(schemaForm.MatchString(s.Schema), "adapter.postgres.schema",
+func (s Postgres) validateTables(p *problems, section string) {
+	key := "adapter." + section + "."
+	p.check(s.ConnectionFile != "", key+"connection_file", "is missing")
+	p.check(schemaForm.MatchString(s.Schema), key+"schema",
 		"must be 1 to 63 characters from a-z 0-9 _ and begin with a letter")
-	checkRange(p, "adapter.postgres.connections", s.Connections, 1, connectionsMax)
-	checkRange(p, "adapter.postgres.timeout", s.Timeout, timeoutMin, timeoutMax)
+	checkRange(p, key+"connections", s.Connections, 1, connectionsMax)
+	checkRange(p, key+"timeout", s.Timeout, timeoutMin, timeoutMax)
 }
 
-func (s Postgres) validateStatements(p *problems) {
-	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), "adapter.postgres.take_at",
-		"must be hold or capture")
+func (s Postgres) validateStatements(p *problems, section string) {
+	key, page := "adapter."+section+".", "docs/core-postgres.md"
+	if section == AdapterMySQL {
+		page = "docs/core-mysql.md"
+	}
+	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), key+"take_at", "must be hold or capture")
 	for _, f := range []struct{ field, text string }{{"account", s.Account}, {"take", s.Take}, {"give", s.Give}} {
-		p.check(f.text != "", "adapter.postgres."+f.field,
-			"is missing: specify the SQL statement (see docs/core-postgres.md)")
-		p.check(len(f.text) <= statementMax, "adapter.postgres."+f.field,
-			fmt.Sprintf("must be at most %d bytes long", statementMax))
+		p.check(f.text != "", key+f.field, "is missing: specify the SQL statement (see "+page+")")
+		p.check(len(f.text) <= statementMax, key+f.field, fmt.Sprintf("must be at most %d bytes long", statementMax))
 	}
 }

@@ -265,6 +265,7 @@ func Default() Config {
 				NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true,
 			},
 			Postgres: Postgres{Schema: "gongji", Connections: 16, Timeout: 5 * time.Second, TakeAt: TakeAtHold},
+			MySQL:    MySQL{Schema: "gongji", Connections: 16, Timeout: 5 * time.Second, TakeAt: TakeAtHold},
 		},
 		Log:    Log{Level: "info"},
 		Traces: Traces{Percent: 100},
@@ -463,7 +464,7 @@ func makePathsAbsolute(c *Config, dir string) {
 		&c.Front.CertFile, &c.Front.KeyFile, &c.Front.ClientCAFile, &c.National.SecretsFile,
 		&c.Kafka.TLS.CAFile, &c.Kafka.TLS.CertFile, &c.Kafka.TLS.KeyFile, &c.Kafka.SASL.PasswordFile,
 		&c.Adapter.PeopleFile, &c.Adapter.Postgres.ConnectionFile, &c.Adapter.REST.CAFile, &c.Adapter.REST.CertFile,
-		&c.Adapter.REST.KeyFile, &c.Adapter.REST.Sign.SecretFile, &c.Notices.CAFile,
+		&c.Adapter.REST.KeyFile, &c.Adapter.REST.Sign.SecretFile, &c.Adapter.MySQL.ConnectionFile, &c.Notices.CAFile,
 	} {
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(dir, *p)

@@ -30,8 +30,8 @@ func Open(ctx context.Context, c config.Config, d Deps) (adapters.Core, io.Close
 	switch c.Adapter.Kind {
 	case config.AdapterEmbedded:
 		return nil, nil, ErrNone
-	case config.AdapterPostgres:
-		return openPostgres(ctx, c.Adapter.Postgres, d, nil)
+	case config.AdapterPostgres, config.AdapterMySQL:
+		return openDatabase(ctx, c.Adapter, d, nil)
 	case config.AdapterREST:
 		return openREST(ctx, c.Adapter, d)
 	}

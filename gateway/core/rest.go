@@ -31,7 +31,7 @@ func openREST(ctx context.Context, c config.Adapter, d Deps) (adapters.Core, io.
 			Premiums: c.REST.Premiums,
 		}), client, nil
 	}
-	opened, holds, err := openPostgres(ctx, c.Postgres, d, rest.NewAccounts(client))
+	opened, holds, err := openDatabase(ctx, c, d, rest.NewAccounts(client))
 	if err != nil {
 		return nil, nil, errors.Join(err, client.Close())
 	}

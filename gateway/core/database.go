@@ -1,6 +1,6 @@
 package core
 
-// This file opens core systems whose accounts, or whose holds, are in PostgreSQL, and makes the adapter's tables.
+// This file opens core systems whose accounts, or whose holds, are in a database, and creates the adapter's tables.
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gongji/adapters"
+	"gongji/adapters/mysql"
 	"gongji/adapters/postgres"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/person"
@@ -17,12 +18,18 @@ import (
 	"gongji/gateway/internal/support/textfile"
 )
 
-// openPostgres opens a core system whose accounts are in a database; or, if outside has them, adds holds in a database
-// to a core system that knows none.
-func openPostgres(ctx context.Context, c config.Postgres, d Deps, outside adapters.Accounts) (
+// closingCore is a core system with its connections.
+type closingCore interface {
+	adapters.Core
+	io.Closer
+}
+
+// openDatabase opens a core system whose accounts are in a database. If outside has the accounts, the database stores
+// only their holds.
+func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapters.Accounts) (
 	adapters.Core, io.Closer, error,
 ) {
-	connection, err := readConnection(c.ConnectionFile)
+	connection, err := readConnection(a)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -32,16 +39,27 @@ func openPostgres(ctx context.Context, c config.Postgres, d Deps, outside adapte
 	if err = set.Err(); err != nil {
 		return nil, nil, fmt.Errorf("core: %w", err)
 	}
+	p, m := a.Postgres, a.MySQL
 	o := postgres.Options{
-		Connection: connection, Schema: c.Schema, Connections: c.Connections, Timeout: c.Timeout, Logger: d.Logger,
+		Connection: connection, Schema: p.Schema, Connections: p.Connections, Timeout: p.Timeout, Logger: d.Logger,
 		SameName: isSameName, OnLostCommits: losses.Inc,
 	}
-	var opened *postgres.Core
-	if outside != nil {
+	if a.UsesMySQL() {
+		o.Schema, o.Connections, o.Timeout = m.Schema, m.Connections, m.Timeout
+	}
+	var opened closingCore
+	switch {
+	case a.UsesMySQL() && outside != nil:
+		opened, err = mysql.OpenOutside(ctx, mysql.Options(o), outside)
+	case a.UsesMySQL():
+		opened, err = mysql.Open(ctx, mysql.Options(o), mysql.Statements{
+			Account: m.Account, Take: m.Take.List(), Give: m.Give.List(), AtCapture: m.TakeAt == config.TakeAtCapture,
+		})
+	case outside != nil:
 		opened, err = postgres.OpenOutside(ctx, o, outside)
-	} else {
+	default:
 		opened, err = postgres.Open(ctx, o, postgres.Statements{
-			Account: c.Account, Take: c.Take, Give: c.Give, AtCapture: c.TakeAt == config.TakeAtCapture,
+			Account: p.Account, Take: p.Take, Give: p.Give, AtCapture: p.TakeAt == config.TakeAtCapture,
 		})
 	}
 	if err != nil {
@@ -58,8 +76,11 @@ func isSameName(known, given string) bool {
 }
 
 // readConnection reads a connection string, which may have a password.
-func readConnection(path string) (string, error) {
-	return readSecret("adapter.postgres.connection_file", path)
+func readConnection(a config.Adapter) (string, error) {
+	if a.UsesMySQL() {
+		return readSecret("adapter.mysql.connection_file", a.MySQL.ConnectionFile)
+	}
+	return readSecret("adapter.postgres.connection_file", a.Postgres.ConnectionFile)
 }
 
 const secretMax = 4 << 10 // bytes
@@ -89,20 +110,27 @@ func Migrate(ctx context.Context, c config.Config, m Migration) (string, error) 
 		return "", errors.New("core: there are no tables to create, because the core system stores the holds " +
 			"(adapter.rest.native_holds)")
 	}
-	connection, err := readConnection(c.Adapter.Postgres.ConnectionFile)
+	connection, err := readConnection(c.Adapter)
 	if err != nil {
 		return "", err
 	}
 	schema, nodes := c.Adapter.Postgres.Schema, connection
+	printSQL, migrate := postgres.MigrationSQL, postgres.Migrate
+	if c.Adapter.UsesMySQL() {
+		schema, printSQL = c.Adapter.MySQL.Schema, mysql.MigrationSQL
+		migrate = func(ctx context.Context, m postgres.Migration) (int, int, error) {
+			return mysql.Migrate(ctx, mysql.Migration(m))
+		}
+	}
 	if m.Print {
-		return postgres.MigrationSQL(schema, nodes)
+		return printSQL(schema, nodes)
 	}
 	if m.OwnerFile != "" {
-		if connection, err = readConnection(m.OwnerFile); err != nil {
+		if connection, err = readSecret("--owner", m.OwnerFile); err != nil {
 			return "", err
 		}
 	}
-	from, to, err := postgres.Migrate(ctx, postgres.Migration{Connection: connection, Schema: schema, Nodes: nodes})
+	from, to, err := migrate(ctx, postgres.Migration{Connection: connection, Schema: schema, Nodes: nodes})
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("core: %w", err)
