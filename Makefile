@@ -19,7 +19,7 @@ build:
 	mkdir -p bin
 	$(GO) build -o bin/ ./gateway ./testnet
 
-#? packages: build the deb, rpm and tar.gz packages in dist/ (see docs/operations/install.md)
+#? packages: build the deb, rpm and tar.gz packages for ARCHS (default: amd64 arm64 loong64) in dist/ (see docs/operations/install.md)
 packages:
 	GO=$(GO) bash deploy/build packages
 
