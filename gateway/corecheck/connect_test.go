@@ -15,11 +15,11 @@ import (
 	"gongji/internal/freeport"
 )
 
-// TestConnect runs the commands of docs/connect.md in an empty folder. Only the path of the repository and the port
-// differ.
+// TestConnect runs the commands of the guides in an empty folder. Only the path of the repository and the port
+// differ. A repository check makes sure that the Chinese pages have the same commands.
 func TestConnect(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"connect.md", "connect.zh-CN.md"} {
+	for _, name := range []string{"connect.md", "core-mysql.md"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			typePage(t, name)

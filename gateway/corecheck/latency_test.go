@@ -1,0 +1,124 @@
+//go:build integration
+
+package corecheck_test
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/adapters/mysql/mysqltest"
+	"gongji/adapters/postgres/pgtest"
+	"gongji/gateway/config"
+	"gongji/gateway/core"
+	"gongji/gateway/corecheck"
+)
+
+func require(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// findBlocks returns the texts between two markers on a page of the manual.
+func findBlocks(t *testing.T, page, begin, end string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", page))
+	require(t, err)
+	var all strings.Builder
+	for _, m := range regexp.MustCompile("(?s)"+begin+"\n(.*?)"+end).FindAllStringSubmatch(string(text), -1) {
+		all.WriteString(m[1])
+	}
+	return all.String()
+}
+
+// prepareDatabase starts a server that flushes every commit, and sets it up as its guide says. It returns the
+// configuration.
+func prepareDatabase(t *testing.T, name string) config.Config {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "db") //nolint:usetesting // a socket needs a short name
+	require(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	tables := findBlocks(t, "core-mysql.md", "sql <<'END'", "END")
+	files := map[string]string{"core.yaml": findBlocks(t, "core-mysql.md", "core.yaml <<'END'", "END")}
+	if name == "postgres" {
+		server, failed := pgtest.Start(t.Context(), dir, "fsync=on")
+		require(t, failed)
+		t.Cleanup(func() { _ = server.Stop() })
+		files["owner"], files["core.connection"] = server.Connection(pgtest.User, name), server.Connection("gateway", name)
+		files["core.yaml"] = findBlocks(t, "core-postgres.md", "```yaml", "```")
+		people := regexp.MustCompile(`INSERT INTO insured[^;]*;`).FindString(tables)
+		require(t, pgtest.Exec(t.Context(), files["owner"], findBlocks(t, "core-postgres.md", "```sql", "```")+people))
+	} else {
+		server, failed := mysqltest.Start(t.Context(), mysqltest.Flavor(name), dir)
+		require(t, failed)
+		t.Cleanup(func() { _ = server.Kill() })
+		files["owner"], files["core.connection"] = server.Connection(mysqltest.User, ""),
+			server.Connection("gateway:trial", "region")
+		require(t, mysqltest.Exec(t.Context(), files["owner"], tables))
+	}
+	for file, text := range files {
+		require(t, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
+	}
+	c, err := config.LoadAdapter(filepath.Join(dir, "core.yaml"))
+	require(t, err)
+	_, err = core.Migrate(t.Context(), c, core.Migration{OwnerFile: filepath.Join(dir, "owner")})
+	require(t, err)
+	return c
+}
+
+// checkDatabase runs gateway core check, and returns the median of each kind of call in milliseconds.
+func checkDatabase(t *testing.T, c config.Config) map[string]float64 {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "people.yaml")
+	require(t, os.WriteFile(path, []byte(corecheck.PeopleExample), 0o600))
+	people, err := corecheck.ReadPeople(path)
+	require(t, err)
+	system, closer, err := core.Open(t.Context(), c,
+		core.Deps{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	require(t, err)
+	defer func() { _ = closer.Close() }()
+	report, err := corecheck.Run(t.Context(), system, corecheck.Options{
+		People: people, Core: c.Adapter.Kind, Clock: time.Now, Delay: time.Millisecond, Attempts: 3, Pause: time.Second,
+	})
+	if err != nil || report.Result != corecheck.Conforms {
+		t.Fatalf("%s: %v, %+v", c.Adapter.Kind, err, report)
+	}
+	medians := map[string]float64{}
+	for _, s := range report.Speed {
+		medians[s.Call] = s.P50MS
+	}
+	return medians
+}
+
+// TestGuidesOfAllDatabasesConform (R-25) sets up each database as its guide says. With -v, it also prints the ratios of
+// the latencies, which it does not assert.
+func TestGuidesOfAllDatabasesConform(t *testing.T) {
+	const rounds = 3
+	names := []string{"postgres", "mysql", "mariadb"}
+	configs, medians := map[string]config.Config{}, map[string][]float64{}
+	for _, name := range names {
+		configs[name] = prepareDatabase(t, name)
+	}
+	for range rounds {
+		for _, name := range names {
+			for call, ms := range checkDatabase(t, configs[name]) {
+				medians[name+call] = append(medians[name+call], ms)
+			}
+		}
+	}
+	median := func(key string) float64 { return slices.Sorted(slices.Values(medians[key]))[rounds/2] }
+	for _, call := range []string{"person", "hold", "capture", "release", "refund"} {
+		base := median("postgres" + call)
+		t.Logf("%-8s PostgreSQL %.2f ms, MySQL %.2f times that, MariaDB %.2f times that", call, base,
+			median("mysql"+call)/base, median("mariadb"+call)/base)
+	}
+}
