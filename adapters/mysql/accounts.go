@@ -32,6 +32,13 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 	return rows, nil
 }
 
+// ReadBalance runs only the last statement of a list, which is a SELECT.
+func (t *tx) ReadBalance(ctx context.Context, field string, args ...any) ([]sqlcore.Row, error) {
+	list := t.d.region[field]
+	rows, _, err := t.readRegion(ctx, list[len(list)-1], args)
+	return rows, err
+}
+
 // readRegion returns at most two rows of a SELECT, and the types of its columns.
 func (t *tx) readRegion(ctx context.Context, s statement, args []any) ([]sqlcore.Row, []*sql.ColumnType, error) {
 	var all []sqlcore.Row

@@ -87,8 +87,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	}
 	for _, table := range ownTables { // these statements match no row, but they need the privileges
 		if err == nil {
-			_, err = t.Exec(ctx, fmt.Sprintf("update %[1]s.%[2]s set %[3]s = %[3]s where false; "+
-				"insert into %[1]s.%[2]s select * from %[1]s.%[2]s where false", schema, table[0], table[1]))
+			_, err = t.execute(ctx, fmt.Sprintf("update %[1]s.%[2]s set %[3]s = %[3]s where false; "+
+				"insert into %[1]s.%[2]s select * from %[1]s.%[2]s where false", schema, table[0], table[1]), nil)
 		}
 	}
 	if err == nil {

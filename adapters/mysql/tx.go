@@ -57,6 +57,9 @@ type tx struct {
 	// statement separately.
 	failed error
 	ended  bool
+
+	delayed     string // statements that are sent with the next one
+	delayedArgs []any
 }
 
 // Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE, which
@@ -124,13 +127,31 @@ func bind(text string, args []any) (string, []any) {
 
 var ownParameter = regexp.MustCompile(`\$\d+`)
 
-func (t *tx) Exec(ctx context.Context, text string, args ...any) (int64, error) {
+// Exec saves a round trip for every statement that returns no rows. If a delayed statement fails, the server runs none
+// of those after it, so a later savepoint does not exist and cannot hide the error.
+func (t *tx) Exec(ctx context.Context, text string, args ...any) error {
 	text, args = bind(text, args)
-	return t.execute(ctx, text, args)
+	switch {
+	case strings.HasPrefix(text, "release savepoint"): // an unused savepoint costs nothing
+	case strings.HasPrefix(text, "select"):
+		_, err := t.execute(ctx, text, args)
+		return err
+	default:
+		t.delayed, t.delayedArgs = t.delayed+text+"; ", append(t.delayedArgs, args...)
+	}
+	return t.failed
 }
 
+// addDelayed puts the delayed statements in front of a statement.
+func (t *tx) addDelayed(text string, args []any) (string, []any) {
+	text, args = t.delayed+text, append(t.delayedArgs, args...)
+	t.delayed, t.delayedArgs = "", nil
+	return text, args
+}
+
+// execute returns the number of rows that the statement matched.
 func (t *tx) execute(ctx context.Context, text string, args []any) (int64, error) {
-	if t.failed != nil {
+	if text, args = t.addDelayed(text, args); t.failed != nil {
 		return 0, t.failed
 	}
 	var result sql.Result
@@ -154,7 +175,7 @@ func (t *tx) Query(ctx context.Context, text string, args, into []any, each func
 }
 
 func (t *tx) read(ctx context.Context, text string, args []any, visit func(*sql.Rows) error) error {
-	if t.failed != nil {
+	if text, args = t.addDelayed(text, args); t.failed != nil {
 		return t.failed
 	}
 	rows, err := t.conn.QueryContext(ctx, text, args...)
@@ -226,6 +247,9 @@ func (t *tx) Commit(ctx context.Context, standby bool) error {
 	var before, after replication
 	if standby {
 		before = t.readReplication(ctx)
+	}
+	if t.delayed != "" { // its failure must not look like an unknown outcome
+		_, t.failed = t.execute(ctx, "do 0", nil)
 	}
 	if t.failed != nil {
 		return t.failed

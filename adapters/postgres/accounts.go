@@ -59,3 +59,6 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 	}
 	return all, rows.Err()
 }
+
+// ReadBalance returns no row, because one statement both moves the money and returns the balance.
+func (*tx) ReadBalance(context.Context, string, ...any) ([]sqlcore.Row, error) { return nil, nil }

@@ -76,9 +76,9 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
 }
 
-func (t *tx) Exec(ctx context.Context, sql string, args ...any) (int64, error) {
-	done, err := t.pg.Exec(ctx, sql, t.withMode(args)...)
-	return done.RowsAffected(), err
+func (t *tx) Exec(ctx context.Context, sql string, args ...any) error {
+	_, err := t.pg.Exec(ctx, sql, t.withMode(args)...)
+	return err
 }
 
 func (t *tx) Query(ctx context.Context, sql string, args, into []any, each func()) error {
@@ -102,8 +102,7 @@ func (t *tx) Undo(ctx context.Context, savepoint string) error {
 }
 
 func (t *tx) Lock(ctx context.Context, ref string) error {
-	_, err := t.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended($1, 1735355495))", ref)
-	return err
+	return t.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended($1, 1735355495))", ref)
 }
 
 // serverStateSQL returns whether the server is read-only, and whether a commit waits for a synchronous standby.

@@ -182,10 +182,7 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 		return t.enterCapture(ctx, h, a)
 	default:
 		m := transfer{h.account, a.amount, a.ref, adapters.KindCapture}
-		err := t.verifyMovement(ctx, FieldTake, m)
-		if err == nil {
-			_, err = t.takeAbove(ctx, m, h.floor)
-		}
+		err := t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
 		if errors.Is(err, errNone) {
 			a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
 			return nil
@@ -214,10 +211,10 @@ func (t *tx) enterCapture(ctx context.Context, h *holdRow, a *act) error {
 // giveBack returns what was held. If the account is gone meanwhile, the call fails at each repeat until somebody
 // corrects the table.
 func (t *tx) giveBack(ctx context.Context, m transfer) error {
-	err := t.verifyMovement(ctx, FieldGive, m)
-	if err == nil {
-		_, _, err = t.moveMoney(ctx, FieldGive, m)
-	}
+	err := t.moveVerified(ctx, FieldGive, m, func() (int64, error) {
+		_, balance, failed := t.moveMoney(ctx, FieldGive, m)
+		return balance, failed
+	})
 	if errors.Is(err, errNone) {
 		return &StatementError{FieldGive, "found no account to return the held money to (reference " + m.ref + ")"}
 	}
@@ -277,15 +274,17 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 
 // giveRefund credits a refund. Errors: errNone, also for an account that has ended.
 func (t *tx) giveRefund(ctx context.Context, m transfer) error {
-	if err := t.verifyMovement(ctx, FieldGive, m); err != nil {
-		return err
-	}
-	return t.withSavepoint(ctx, func() error {
-		given, _, err := t.moveMoney(ctx, FieldGive, m)
-		if status, _ := strconv.Atoi(given["status"]); err == nil && status == adapters.StatusTerminated {
-			return errNone
-		}
-		return err
+	return t.moveVerified(ctx, FieldGive, m, func() (int64, error) {
+		var balance int64
+		err := t.withSavepoint(ctx, func() error {
+			given, after, failed := t.moveMoney(ctx, FieldGive, m)
+			if status, _ := strconv.Atoi(given["status"]); failed == nil && status == adapters.StatusTerminated {
+				return errNone
+			}
+			balance = after
+			return failed
+		})
+		return balance, err
 	})
 }
 

@@ -27,8 +27,8 @@ type Database interface {
 type Tx interface {
 	Region
 
-	// Exec returns the number of rows that the statement matched.
-	Exec(ctx context.Context, sql string, args ...any) (int64, error)
+	// Exec may delay the statement and send it with the next one, which then returns its error.
+	Exec(ctx context.Context, sql string, args ...any) error
 	// Query stores each row's columns in the pointers of into, and then calls each.
 	Query(ctx context.Context, sql string, args, into []any, each func()) error
 	// Undo rolls back to a savepoint.
@@ -50,6 +50,9 @@ type Region interface {
 	// RunStatement runs the region's SQL of a field, and returns at most two rows. If Take or Give returns no row, the
 	// caller undoes its changes.
 	RunStatement(ctx context.Context, field string, args ...any) ([]Row, error)
+	// ReadBalance returns the rows that Take or Give would return, but without moving money. It returns none if the
+	// statement cannot be run in that way.
+	ReadBalance(ctx context.Context, field string, args ...any) ([]Row, error)
 	// MatchEncoded reports whether a stored name, which does not match as UTF-8, matches in the region's encoding.
 	MatchEncoded(stored string, matches func(string) bool) (bool, error)
 	// Check returns what is wrong with the server, the adapter's tables and the region's statements. It runs everything

@@ -47,13 +47,12 @@ func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (Row, int6
 func (t *tx) withSavepoint(ctx context.Context, do func() error) error {
 	t.savepoints++
 	name := "gongji_" + strconv.Itoa(t.savepoints)
-	_, err := t.Exec(ctx, "savepoint "+name)
+	err := t.Exec(ctx, "savepoint "+name)
 	if err != nil {
 		return err
 	}
 	if err = do(); err == nil {
-		_, err = t.Exec(ctx, "release savepoint "+name)
-		return err
+		return t.Exec(ctx, "release savepoint "+name)
 	}
 	if failed := t.Undo(ctx, name); failed != nil {
 		return fmt.Errorf("rolling back a statement: %w", failed) // not err, which a caller may take for a refusal
@@ -137,13 +136,37 @@ func trialRef(step, ref string) string {
 	return fmt.Sprintf("try%s-%08x", step, crc32.ChecksumIEEE([]byte(ref)))
 }
 
-// verifyMovement rehearses a movement for which only the account's key is known, so that the account cannot be read. If
-// the region's tables reject the rehearsal, the movement itself decides.
-func (t *tx) verifyMovement(ctx context.Context, field string, m transfer) error {
-	if err := t.rehearse(ctx, field, m); !t.isInconclusive(err) {
+// errUnverified undoes a movement whose balances before and after do not differ by its amount.
+var errUnverified = errors.New("the movement was not verified")
+
+// moveVerified calls move, which returns the new balance, for an account of which only the key is known. If the balance
+// can be read first, the difference verifies the movement. Otherwise, or if another program has changed the balance in
+// between, a rehearsal does. If the region's tables reject the rehearsal, the movement itself decides.
+func (t *tx) moveVerified(ctx context.Context, field string, m transfer, move func() (int64, error)) error {
+	rows, err := t.ReadBalance(ctx, field, m.account, m.amount, m.ref, string(m.kind))
+	if err != nil {
 		return err
 	}
-	return nil
+	if len(rows) == 1 {
+		err = t.withSavepoint(ctx, func() error {
+			before, unread := rows[0].number(field, "balance", true)
+			after, failed := move()
+			if field == FieldTake {
+				before, after = after, before
+			}
+			if failed == nil && (unread != nil || after-before != m.amount) {
+				return errUnverified
+			}
+			return failed
+		})
+		if !errors.Is(err, errUnverified) && !errors.Is(err, errNone) {
+			return err
+		}
+	}
+	if err = t.rehearse(ctx, field, m); err == nil || t.isInconclusive(err) {
+		_, err = move()
+	}
+	return err
 }
 
 // isInconclusive reports whether the region's tables or functions rejected a rehearsal, for example because they accept
@@ -196,7 +219,7 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 		})
 	}
 	if err == nil && t.c.o.RunTriggers != "" {
-		_, err = t.Exec(ctx, t.c.o.RunTriggers)
+		err = t.Exec(ctx, t.c.o.RunTriggers)
 	}
 	if err != nil {
 		return 0, err

@@ -73,7 +73,7 @@ func (c *Core) RaiseGeneration(ctx context.Context, g adapters.Generation) error
 	}
 	var known adapters.Generation
 	err := c.run(ctx, TxProbe, func(t *tx) error {
-		_, failed := t.Exec(ctx, c.sql.lockGeneration)
+		failed := t.Exec(ctx, c.sql.lockGeneration)
 		if failed == nil {
 			known, failed = t.readGeneration(ctx)
 		}
@@ -81,9 +81,9 @@ func (c *Core) RaiseGeneration(ctx context.Context, g adapters.Generation) error
 		switch {
 		case failed != nil:
 		case known.History == "":
-			_, failed = t.Exec(ctx, c.sql.newAct, kind, generationRef, g.History, number, actDone, "", 0)
+			failed = t.Exec(ctx, c.sql.newAct, kind, generationRef, g.History, number, actDone, "", 0)
 		case known.History == g.History && known.Number < g.Number:
-			_, failed = t.Exec(ctx, c.sql.putGeneration, kind, generationRef, number)
+			failed = t.Exec(ctx, c.sql.putGeneration, kind, generationRef, number)
 		}
 		return failed
 	})

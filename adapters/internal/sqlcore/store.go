@@ -36,8 +36,7 @@ func (t *tx) writeHold(ctx context.Context, h *holdRow) error {
 	if !h.stored {
 		sql, args = t.c.sql.newHold, append(args, h.account, h.asked, h.floor, h.Reason, h.Held, h.taken)
 	}
-	_, err := t.Exec(ctx, sql, args...)
-	return err
+	return t.Exec(ctx, sql, args...)
 }
 
 // actKind tells the spaces of references apart. The words are stored.
@@ -102,18 +101,14 @@ func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error
 // writeAct stores a new act. If a call for another hold has used the reference meanwhile, the transaction restarts.
 func (t *tx) writeAct(ctx context.Context, a *act) error { return t.storeAct(ctx, t.c.sql.newAct, a) }
 
-// finishAct stores the outcome of an act that was under way.
+// finishAct stores the outcome of an act that was under way. It needs the lock of the act's subject.
 func (t *tx) finishAct(ctx context.Context, a *act) error {
 	return t.storeAct(ctx, t.c.sql.finishAct, a)
 }
 
 func (t *tx) storeAct(ctx context.Context, sql string, a *act) error {
 	t.receipt = receipt{kind: a.kind, ref: a.ref}
-	rows, err := t.Exec(ctx, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
-	if err == nil && rows == 0 {
-		return ErrRetry
-	}
-	return err
+	return t.Exec(ctx, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
 }
 
 // accountRow is the adapter's own row of an account. It is locked until the transaction ends.
@@ -133,7 +128,7 @@ func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, e
 	into := []any{&p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening}
 	found, err := t.readRow(ctx, t.c.sql.account, []any{account}, into...)
 	if err == nil && !found {
-		if _, err = t.Exec(ctx, t.c.sql.newAccount, account); err == nil {
+		if err = t.Exec(ctx, t.c.sql.newAccount, account); err == nil {
 			found, err = t.readRow(ctx, t.c.sql.account, []any{account}, into...)
 		}
 	}
@@ -164,10 +159,10 @@ func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind 
 	if now.After(p.changed) { // a clock that was set back does not turn the order round
 		p.changed = now
 	}
-	_, err = t.Exec(ctx, t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
+	err = t.Exec(ctx, t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
 		p.balance, p.held)
 	if err == nil {
-		_, err = t.Exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
+		err = t.Exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
 			p.year, p.opening)
 	}
 	return err

@@ -133,7 +133,7 @@ func (t *tx) prepareCommit(ctx context.Context, kind TxKind) (bool, error) {
 		return false, err
 	}
 	if kind == TxProbe || kind == TxDurable && standby && t.receipt.ref == "" {
-		if _, err = t.Exec(ctx, t.c.sql.barrier); err != nil {
+		if err = t.Exec(ctx, t.c.sql.barrier); err != nil {
 			return false, err
 		}
 	}
