@@ -18,10 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"gongji/gateway/client"
 	"gongji/internal/freeport"
+	"gongji/testnet/cores"
 	"gongji/testnet/topology"
 )
 
@@ -30,18 +29,8 @@ import (
 // in every way while families pay: no money is lost or taken twice, and payments that do not need that system are all
 // captured.
 func TestCores(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "net")
-	l := topology.Layout{Dir: dir}
-	t.Cleanup(func() {
-		if there, err := os.Readlink(filepath.Join(l.Cores(), "postgres")); err == nil {
-			_ = os.RemoveAll(there)
-		}
-	})
-	out, err := runTestnet(t, "--once", "--cores", "--data", dir, "--base-port", strconv.Itoa(freeport.Base(t)),
-		"--load-accounts", "6")
-	if err != nil || !strings.Contains(out, allOK) || strings.Count(out, "Captured (扣款)") < 3 {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	l := playWithCores(t)
+	dir := l.Dir
 	bad := &faultyCore{t: t, pid: l.CorePID()}
 	server := httptest.NewServer(bad)
 	t.Cleanup(server.Close)
@@ -58,9 +47,29 @@ func TestCores(t *testing.T) {
 		makeGrant(t, s, p)
 	}
 	useWallets(t, s, pairs)
-	captured := bad.payDuringFaults(s, pairs)
+	awaitInvariants(t, dir, s, bad.payDuringFaults(s, pairs))
+	r.interruptTestnet(t)
+}
+
+// playWithCores plays the demo scenario in a new data folder with core systems, and stops the testnet.
+func playWithCores(t *testing.T, flags ...string) topology.Layout {
+	t.Helper()
+	l := topology.Layout{Dir: filepath.Join(t.TempDir(), "net")}
+	t.Cleanup(func() { _ = cores.RemoveDatabase(l) })
+	out, err := runTestnet(t, append(flags, "--once", "--cores", "--data", l.Dir, "--base-port",
+		strconv.Itoa(freeport.Base(t)), "--load-accounts", "6")...)
+	if err != nil || !strings.Contains(out, allOK) || strings.Count(out, "Captured (扣款)") < 3 {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return l
+}
+
+// awaitInvariants waits until all invariants hold after faults, and checks that no captured payment was lost.
+func awaitInvariants(t *testing.T, dir string, s topology.Session, captured map[string]string) {
+	t.Helper()
 	until := time.Now().Add(2 * time.Minute) // the nodes repeat failed calls after pauses that have grown
-	for out, err = runTestnet(t, "check", "--data", dir); err != nil && time.Now().Before(until); {
+	out, err := runTestnet(t, "check", "--data", dir)
+	for err != nil && time.Now().Before(until) {
 		out, err = runTestnet(t, "check", "--data", dir)
 	}
 	if err != nil || out != allOK {
@@ -72,21 +81,19 @@ func TestCores(t *testing.T) {
 			t.Errorf("%s had been captured and is %s, %v", id, p.Status, err)
 		}
 	}
-	r.interruptTestnet(t)
 }
 
 // checkMissingFen takes a fen out of the region's own table without the gateway: the check must find that.
 func checkMissingFen(t *testing.T, dir string, s topology.Session) {
 	t.Helper()
-	conn, err := pgx.Connect(t.Context(), s.Cores[0].Postgres)
+	db, err := cores.OpenDatabase(s.Cores[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = conn.Close(context.Background()) }()
+	defer func() { _ = db.Close() }()
 	move := func(by string) {
-		if _, err = conn.Exec(t.Context(), "UPDATE insured SET balc = balc + "+by+" WHERE psn_name = '林建国'"); err != nil {
-			t.Fatal(err)
-		}
+		_, err = db.ExecContext(t.Context(), "UPDATE insured SET balc = balc + "+by+" WHERE psn_name = '林建国'")
+		must(t, err)
 	}
 	move("-0.01")
 	if out, err := runTestnet(t, "check", "--data", dir); err == nil || !strings.Contains(out, "I-1 account") {

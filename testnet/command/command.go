@@ -33,6 +33,7 @@ const examples = `# Play the demo scenario, check the balances, and exit.
 testnet up --once
 # Start a sandbox for platform developers.
 testnet up --sandbox
+testnet up --cores --database mysql
 testnet init --kafka 127.0.0.1:19092 --data .testnet
 testnet broker --data kafka-data --port 19092
 testnet check --data .testnet

@@ -42,6 +42,7 @@ func TestUsage(t *testing.T) {
 	for _, args := range [][]string{
 		{"--no-such-flag"},
 		{"dance"},
+		{"--database", "mysql"},
 		{"node"},
 		{"load", "--rate", "0"},
 		{"load", "--rate", "many"},

@@ -1,6 +1,6 @@
 package command
 
-// This file refuses what a sandbox cannot be combined with.
+// This file rejects flags and commands that cannot be combined.
 
 import (
 	"gongji/gateway/usage"
@@ -13,6 +13,9 @@ var errSandbox = usage.Errorf("a sandbox keeps Fuzhou's accounts in the memory o
 func (u *upCommand) Validate() error {
 	if u.Sandbox && (u.Processes || u.Cores) {
 		return usage.Errorf("--sandbox cannot be combined with --processes or --cores: %w", errSandbox)
+	}
+	if u.Database != "" && !u.Cores {
+		return usage.Errorf("--database has no effect without --cores; add --cores")
 	}
 	return nil
 }

@@ -28,7 +28,8 @@ type upCommand struct {
 	Data         string `help:"Data folder to keep between runs. Default: a new .testnet." type:"path" placeholder:"DIR"`
 	Kafka        string `help:"Use the Kafka broker at this address instead of the embedded one." placeholder:"ADDR"`
 	Processes    bool   `help:"Run each node in its own process."`
-	Cores        bool   `help:"Use separate core systems: PostgreSQL, a Java server and imported accounts."`
+	Cores        bool   `help:"Use separate core systems: a database, a Java server and imported accounts."`
+	Database     string `help:"Database for --cores: postgres (default), mysql or mariadb." placeholder:"NAME"`
 	Report       string `help:"Write a report (JSON) to this file." type:"path" placeholder:"FILE"`
 	LoadAccounts int    `help:"Number of payer accounts for testnet load." default:"3000" placeholder:"N"`
 }
@@ -60,7 +61,7 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 		Dir: dir, Continue: u.Data != "", Processes: u.Processes, Progress: s.err, Self: self,
 		Plan: topology.Plan{
 			BasePort: u.BasePort, Kafka: u.Kafka, LoadAccounts: u.LoadAccounts, Cores: u.Cores, Sandbox: u.Sandbox,
-			Platform: !u.Sandbox,
+			Platform: !u.Sandbox, Database: u.Database,
 		},
 		Gateway: runGateway,
 	})

@@ -21,8 +21,8 @@ func thisYear() int { return time.Now().In(topology.Beijing()).Year() }
 
 // ReadBook reads a core system's tables.
 func ReadBook(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
-	if c.Postgres != "" {
-		return readDatabase(ctx, c.Postgres)
+	if c.Connection() != "" {
+		return readDatabase(ctx, c)
 	}
 	return readServer(ctx, c)
 }

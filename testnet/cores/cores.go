@@ -1,4 +1,4 @@
-// Package cores runs core systems for the testnet's regions (testnet --cores). Beijing's accounts are in PostgreSQL,
+// Package cores runs core systems for the testnet's regions (testnet --cores). Beijing's accounts are in a database,
 // and Shanghai's are in the reference server of examples/core. Fuzhou's are imported from a regional agency's file into
 // the embedded account store. For `testnet check`, the package reads the accounts from the core systems' own tables.
 package cores
@@ -12,15 +12,15 @@ import (
 	"os"
 	"path/filepath"
 
-	"gongji/adapters/postgres/pgtest"
 	"gongji/testnet/topology"
 )
 
 // Systems are the running core systems.
 type Systems struct {
-	layout   topology.Layout
-	database *pgtest.Server
-	server   *server
+	layout       topology.Layout
+	tables       topology.SessionCore // of Beijing's database
+	stopDatabase func() error
+	server       *server
 }
 
 // Gateway runs the gateway's own command line, as an operator would.
@@ -40,11 +40,14 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 	if _, err := os.Stat(l.CoreConnection()); errors.Is(err, os.ErrNotExist) {
 		fresh = true
 	}
-	dir, err := databaseDir(l, fresh)
-	if err != nil {
-		return err
+	var err error
+	if fresh {
+		err = linkDatabase(l, plan)
 	}
-	if s.database, err = pgtest.Start(ctx, dir); err != nil {
+	if err == nil {
+		err = s.startDatabase(ctx, plan, databaseDir(l))
+	}
+	if err != nil {
 		return fmt.Errorf("cores: %w", err)
 	}
 	if fresh {
@@ -58,11 +61,10 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 
 // makeDatabase makes the region's table with its people, and has the gateway add the adapter's tables.
 func (s *Systems) makeDatabase(ctx context.Context, l topology.Layout, plan topology.Plan, gateway Gateway) error {
-	connection := s.database.Connection(pgtest.User, "postgres")
-	if err := fillDatabase(ctx, connection, l); err != nil {
-		return err
+	if err := fillDatabase(ctx, s.tables, l); err != nil {
+		return fmt.Errorf("cores: filling the database: %w", err)
 	}
-	if err := os.WriteFile(l.CoreConnection(), []byte(connection+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(l.CoreConnection(), []byte(s.tables.Connection()+"\n"), 0o600); err != nil {
 		return fmt.Errorf("cores: %w", err)
 	}
 	for _, n := range plan.Nodes() {
@@ -76,7 +78,7 @@ func (s *Systems) makeDatabase(ctx context.Context, l topology.Layout, plan topo
 // Session says how the core systems' own tables are read.
 func (s *Systems) Session() []topology.SessionCore {
 	return []topology.SessionCore{
-		{Region: topology.PostgresRegion, Postgres: s.database.Connection(pgtest.User, "postgres")},
+		s.tables,
 		{
 			Region: topology.ServerRegion, Book: append(s.server.command, "book", "--data", s.layout.CoreBook()),
 			Accounts: s.layout.CoreAccounts(),
@@ -90,27 +92,29 @@ func (s *Systems) Stop() error {
 	if s.server != nil {
 		err = s.server.stop()
 	}
-	if s.database != nil {
-		err = errors.Join(err, s.database.Stop())
+	if s.stopDatabase != nil {
+		if failed := s.stopDatabase(); !errors.Is(failed, os.ErrProcessDone) { // a killed server needs no stop
+			err = errors.Join(err, failed)
+		}
 	}
 	return err
 }
 
-// databaseDir is the folder of PostgreSQL's files. Its path must be short and open to PostgreSQL's own user, which the
-// data folder's may not be; a link in the data folder leads there.
-func databaseDir(l topology.Layout, fresh bool) (string, error) {
+// databaseDir is the folder of the database's files. Its path must be short and open to PostgreSQL's own user, which
+// the data folder's may not be.
+func databaseDir(l topology.Layout) string {
 	const digits = 12
 	name := sha256.Sum256([]byte(l.Dir))
-	dir := filepath.Join(os.TempDir(), "gongji-core-"+hex.EncodeToString(name[:])[:digits])
-	if !fresh {
-		return dir, nil
+	return filepath.Join(os.TempDir(), "gongji-core-"+hex.EncodeToString(name[:])[:digits])
+}
+
+// linkDatabase empties the folder of a new database, and links to it from the data folder.
+func linkDatabase(l topology.Layout, plan topology.Plan) error {
+	if err := errors.Join(RemoveDatabase(l), os.MkdirAll(l.Cores(), 0o700)); err != nil {
+		return err
 	}
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(l.Cores(), 0o700)); err != nil {
-		return "", fmt.Errorf("cores: %w", err)
+	if err := os.Symlink(databaseDir(l), filepath.Join(l.Cores(), plan.CoreDatabase())); !errors.Is(err, os.ErrExist) {
+		return err
 	}
-	link := filepath.Join(l.Cores(), "postgres")
-	if err := os.Symlink(dir, link); err != nil && !errors.Is(err, os.ErrExist) {
-		return "", fmt.Errorf("cores: %w", err)
-	}
-	return dir, nil
+	return nil
 }

@@ -1,13 +1,17 @@
 package cores
 
-// This file fills and reads Beijing's accounts in PostgreSQL.
+// This file starts Beijing's database, and fills and reads its accounts. The same SQL serves every kind of database.
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
+	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
 
+	"gongji/adapters/mysql/mysqltest"
+	"gongji/adapters/postgres/pgtest"
 	"gongji/testnet/check"
 	"gongji/testnet/topology"
 )
@@ -15,79 +19,135 @@ import (
 // createTables creates a table as regions have them: yuan with two places, codes as text.
 const createTables = `
 CREATE TABLE insured (
-  psn_no bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  certno text NOT NULL UNIQUE, psn_name text NOT NULL, insutype text NOT NULL, stas text NOT NULL,
+  psn_no bigint PRIMARY KEY,
+  certno varchar(50) NOT NULL UNIQUE, psn_name varchar(100) NOT NULL,
+  insutype varchar(20) NOT NULL, stas varchar(20) NOT NULL,
   balc numeric(16,2) NOT NULL CHECK (balc >= 0),
   opened numeric(16,2) NOT NULL,                -- when the account was opened
   year_balc numeric(16,2) NOT NULL              -- at the beginning of the year
-);`
+)`
 
-// fillDatabase creates the region's table with its people.
-func fillDatabase(ctx context.Context, connection string, l topology.Layout) error {
-	conn, err := pgx.Connect(ctx, connection)
-	if err != nil {
-		return fmt.Errorf("cores: %w", err)
+// CheckDatabase returns an error if the plan needs a MySQL or MariaDB server that is not installed.
+func CheckDatabase(plan topology.Plan) error {
+	if !plan.UsesMySQL() {
+		return nil
 	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	if _, err = conn.Exec(ctx, createTables); err != nil {
-		return fmt.Errorf("cores: %w", err)
+	_, err := mysqltest.Find(mysqltest.Flavor(plan.Database))
+	return err
+}
+
+// startDatabase starts the plan's database server in dir.
+func (s *Systems) startDatabase(ctx context.Context, plan topology.Plan, dir string) error {
+	s.tables.Region = topology.PostgresRegion
+	if !plan.UsesMySQL() {
+		started, err := pgtest.Start(ctx, dir)
+		if err == nil {
+			s.stopDatabase, s.tables.Postgres = started.Stop, started.Connection(pgtest.User, "postgres")
+		}
+		return err
 	}
-	people, err := l.CorePeople(topology.PostgresRegion)
+	started, err := mysqltest.Start(ctx, mysqltest.Flavor(plan.Database), dir)
 	if err != nil {
 		return err
 	}
-	rows := make([][]any, 0, len(people))
-	for _, p := range people {
-		rows = append(rows, []any{p.IDNumber, p.Name, p.Scheme, p.Status, p.Balance, p.Balance, p.YearOpening})
-	}
-	batch := &pgx.Batch{}
-	for _, row := range rows {
-		batch.Queue(`INSERT INTO insured (certno, psn_name, insutype, stas, balc, opened, year_balc)
-			VALUES ($1, $2, $3, $4, $5::text::numeric, $6::text::numeric, $7::text::numeric)`, row...)
-	}
-	if err = conn.SendBatch(ctx, batch).Close(); err != nil {
-		return fmt.Errorf("cores: the people of %s: %w", topology.PostgresRegion, err)
-	}
-	return nil
+	s.stopDatabase, s.tables.MySQL = started.Stop, started.Connection(mysqltest.User, "region")
+	return mysqltest.Exec(ctx, started.Connection(mysqltest.User, ""), "CREATE DATABASE IF NOT EXISTS region")
 }
 
+// OpenDatabase returns a pool of connections to a core system's database.
+func OpenDatabase(c topology.SessionCore) (*sql.DB, error) {
+	if c.MySQL != "" {
+		return mysqltest.Open(c.MySQL)
+	}
+	return sql.Open("pgx", c.Postgres)
+}
+
+// inTransaction runs do in a transaction, and commits it if do succeeds.
+func inTransaction(ctx context.Context, c topology.SessionCore, o *sql.TxOptions, do func(*sql.Tx) error) error {
+	db, err := OpenDatabase(c)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = db.Close() }()
+	tx, err := db.BeginTx(ctx, o)
+	if err != nil {
+		return err
+	}
+	if err = do(tx); err != nil {
+		return errors.Join(err, tx.Rollback())
+	}
+	return tx.Commit()
+}
+
+// fillDatabase creates the region's table with its people.
+func fillDatabase(ctx context.Context, c topology.SessionCore, l topology.Layout) error {
+	people, err := l.CorePeople(c.Region)
+	if err != nil {
+		return err
+	}
+	insert := "INSERT INTO insured VALUES ($1, $2, $3, $4, $5, $6, $7, $8)"
+	if c.MySQL != "" {
+		insert = "INSERT INTO insured VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
+	}
+	err = inTransaction(ctx, c, nil, func(tx *sql.Tx) error {
+		_, failed := tx.ExecContext(ctx, createTables)
+		return failed
+	})
+	if err != nil { // MySQL commits after CREATE TABLE, so the rows need their own transaction
+		return err
+	}
+	return inTransaction(ctx, c, nil, func(tx *sql.Tx) error {
+		for i, p := range people {
+			_, failed := tx.ExecContext(ctx, insert, i+1, p.IDNumber, p.Name, p.Scheme, p.Status, p.Balance, p.Balance,
+				p.YearOpening)
+			if failed != nil {
+				return failed
+			}
+		}
+		return nil
+	})
+}
+
+// The adapter takes held money out of the region's table, so the balance is balc plus the open holds.
+const (
+	selectAccounts = `SELECT concat(i.psn_no), i.certno, floor(i.opened * 100),
+		floor(i.balc * 100) + coalesce(a.taken, 0), coalesce(a.held, 0), floor(i.year_balc * 100)
+		FROM insured i LEFT JOIN gongji.account a ON a.account = concat(i.psn_no) ORDER BY i.psn_no`
+	selectMovements = "SELECT account, at, kind, ref, amount, balance, held FROM gongji.movement ORDER BY id"
+)
+
 // readDatabase reads balances from the region's own table, and holds and movements from the adapter's.
-func readDatabase(ctx context.Context, connection string) (*check.CoreBook, error) {
-	conn, err := pgx.Connect(ctx, connection)
-	if err != nil {
-		return nil, fmt.Errorf("cores: %w", err)
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	tx, err := conn.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
-	if err != nil {
-		return nil, fmt.Errorf("cores: %w", err)
-	}
-	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
-	b := check.NewCoreBook()
-	// The adapter takes held money out of the region's table: the balance is balc plus the open holds.
-	accounts, err := tx.Query(ctx, `SELECT i.psn_no::text, i.certno, (i.opened * 100)::bigint,
-		(i.balc * 100)::bigint + coalesce(a.taken, 0), coalesce(a.held, 0), (i.year_balc * 100)::bigint
-		FROM insured i LEFT JOIN gongji.account a ON a.account = i.psn_no::text ORDER BY i.psn_no`)
-	if err == nil {
-		a := check.CoreAccount{Year: thisYear()}
-		_, err = pgx.ForEachRow(accounts, []any{&a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening},
-			func() error {
+func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
+	b, a := check.NewCoreBook(), check.CoreAccount{Year: thisYear()}
+	var m check.CoreMovement
+	err := inTransaction(ctx, c, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
+		func(tx *sql.Tx) error {
+			failed := forEachRow(ctx, tx, selectAccounts, func() error {
 				b.AddAccount(a)
 				return nil
-			})
-	}
+			}, &a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening)
+			if failed != nil {
+				return failed
+			}
+			return forEachRow(ctx, tx, selectMovements, func() error { return b.AddMovement(m) },
+				&m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held)
+		})
 	if err != nil {
-		return nil, fmt.Errorf("cores: accounts: %w", err)
-	}
-	movements, err := tx.Query(ctx,
-		"SELECT account, at, kind, ref, amount, balance, held FROM gongji.movement ORDER BY id")
-	if err == nil {
-		var m check.CoreMovement
-		_, err = pgx.ForEachRow(movements, []any{&m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held},
-			func() error { return b.AddMovement(m) })
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cores: movements: %w", err)
+		return nil, fmt.Errorf("cores: reading the database: %w", err)
 	}
 	return b, nil
+}
+
+func forEachRow(ctx context.Context, tx *sql.Tx, query string, visit func() error, into ...any) error {
+	rows, err := tx.QueryContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }()
+	for err == nil && rows.Next() {
+		if err = rows.Scan(into...); err == nil {
+			err = visit()
+		}
+	}
+	return errors.Join(err, rows.Err())
 }

@@ -22,16 +22,10 @@ func CheckServer() error {
 	return err
 }
 
-// RemoveDatabase removes the files of a stopped PostgreSQL, which lie outside the data folder.
-func RemoveDatabase(l topology.Layout) error {
-	dir, err := databaseDir(l, false)
-	if err != nil {
-		return err
-	}
-	return os.RemoveAll(dir)
-}
+// RemoveDatabase removes the files of a stopped database, which lie outside the data folder.
+func RemoveDatabase(l topology.Layout) error { return os.RemoveAll(databaseDir(l)) }
 
-// LockAccounts locks the database's table of accounts while a function runs, and returns how many statements wait for
+// LockAccounts locks PostgreSQL's table of accounts while a function runs, and returns how many statements wait for
 // it at the end.
 func LockAccounts(ctx context.Context, connection string, meanwhile func() error) (int, error) {
 	conn, err := pgx.Connect(ctx, connection)

@@ -22,9 +22,11 @@ func (f *Federation) startCores(ctx context.Context) error {
 	if f.cores, err = cores.Start(ctx, topology.Layout{Dir: f.o.Dir}, f.plan, f.o.Gateway); err != nil {
 		return err
 	}
-	return f.printProgress("Core systems: Beijing's accounts are in PostgreSQL, and Shanghai's are in the reference "+
-		"server on %s.",
-		f.plan.CoreAddress())
+	names := map[string]string{
+		topology.DatabasePostgres: "PostgreSQL", topology.DatabaseMySQL: "MySQL", topology.DatabaseMariaDB: "MariaDB",
+	}
+	return f.printProgress("Core systems: Beijing's accounts are in %s, and Shanghai's are in the reference server on %s.",
+		names[f.plan.CoreDatabase()], f.plan.CoreAddress())
 }
 
 func (f *Federation) stopCores() error {

@@ -154,6 +154,10 @@ func (f *Federation) adoptPlan(made topology.Plan) error {
 	if asked.Cores != made.Cores {
 		return usage.Errorf("%w: --cores differs from the first start", topology.ErrOther)
 	}
+	if asked.Database != "" && asked.Database != made.CoreDatabase() {
+		return usage.Errorf("%w: it uses --database %s; omit the flag, or choose another --data", topology.ErrOther,
+			made.CoreDatabase())
+	}
 	if asked.BasePort != 0 && asked.BasePort != made.BasePort || asked.Kafka != "" && asked.Kafka != made.Kafka {
 		return usage.Errorf("%w: it has base port %d and kafka %q", topology.ErrOther, made.BasePort, made.Kafka)
 	}
@@ -166,6 +170,9 @@ func (f *Federation) makeNew() error {
 		f.plan.BasePort = topology.BasePort
 	}
 	if err := f.plan.Validate(); err != nil {
+		return err
+	}
+	if err := cores.CheckDatabase(f.plan); err != nil { // before the folder remembers a database that cannot start
 		return err
 	}
 	if err := f.printProgress("Creating a new federation in %s: keys, certificates, directory, people.",

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,22 @@ func TestRefusesOtherSettings(t *testing.T) {
 		o.Plan = other
 		if err := runner.New(o).Run(t.Context()); !errors.Is(err, topology.ErrOther) {
 			t.Errorf("%+v: Run gave %v", other, err)
+		}
+	}
+}
+
+func TestASecondStartWithAnotherDatabaseIsRejected(t *testing.T) {
+	for made, asked := range map[string]string{"": topology.DatabaseMySQL, topology.DatabaseMySQL: "postgres"} {
+		o := testOptions(filepath.Join(t.TempDir(), "net"), topology.BasePort)
+		o.Plan.Cores, o.Plan.Database = true, made
+		if err := topology.Make(o.Dir, o.Plan, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		want := "it uses --database " + o.Plan.CoreDatabase()
+		o.Plan.Database = asked
+		err := runner.New(o).Run(t.Context())
+		if !errors.Is(err, topology.ErrOther) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q after %q: Run gave %v", asked, made, err)
 		}
 	}
 }

@@ -4,6 +4,7 @@ package topology
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"os"
@@ -16,10 +17,23 @@ import (
 
 // Regions with core systems, by what keeps their accounts.
 const (
-	PostgresRegion = "110000" // a database of PostgreSQL
+	PostgresRegion = "110000" // a database: PostgreSQL, unless the plan names another
 	ServerRegion   = "310000" // the reference server of adapters/rest
 	BookRegion     = "350100" // the embedded book, filled by an import
 )
+
+// The databases that can store Beijing's accounts.
+const (
+	DatabasePostgres = "postgres"
+	DatabaseMySQL    = "mysql"
+	DatabaseMariaDB  = "mariadb"
+)
+
+// CoreDatabase is the database that stores Beijing's accounts in a plan with core systems.
+func (p Plan) CoreDatabase() string { return cmp.Or(p.Database, DatabasePostgres) }
+
+// UsesMySQL reports whether Beijing uses the MySQL adapter.
+func (p Plan) UsesMySQL() bool { return p.Database == DatabaseMySQL || p.Database == DatabaseMariaDB }
 
 // corePort is the reference server's port, counted from the base port.
 const corePort = 50
@@ -56,9 +70,13 @@ func (l Layout) CorePeople(region string) ([]config.Person, error) {
 type SessionCore struct {
 	Region   string   `json:"region"`
 	Postgres string   `json:"postgres,omitempty"` // connection string
+	MySQL    string   `json:"mysql,omitempty"`    // connection string of MySQL or MariaDB
 	Book     []string `json:"book,omitempty"`     // command that prints the book
 	Accounts string   `json:"accounts,omitempty"` // file that its accounts were opened from
 }
+
+// Connection is the connection string of the core system's database, or "" if it has none.
+func (c SessionCore) Connection() string { return cmp.Or(c.Postgres, c.MySQL) }
 
 // CoreAccount is one account in the reference server's file.
 type CoreAccount struct {
@@ -151,15 +169,31 @@ RETURNING (balc * 100)::bigint AS balance`
 RETURNING (balc * 100)::bigint AS balance, stas AS status`
 )
 
+// The same statements for MySQL and MariaDB, which read the new balance with a second statement.
+const (
+	mysqlAccount = `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,
+  FLOOR(balc * 100) AS balance, FLOOR(year_balc * 100) AS opening, YEAR(UTC_TIMESTAMP() + INTERVAL 8 HOUR) AS year
+FROM insured WHERE certno = $1`
+	mysqlTake    = "UPDATE insured SET balc = balc - $2 / 100 WHERE psn_no = $1 AND balc >= $2 / 100"
+	mysqlGive    = "UPDATE insured SET balc = balc + $2 / 100 WHERE psn_no = $1"
+	mysqlBalance = "SELECT FLOOR(balc * 100) AS balance, stas AS status FROM insured WHERE psn_no = $1"
+)
+
 // adapterConfig is the configuration of the system that keeps a region's accounts.
 func (m *folderMaker) adapterConfig(n Node, region string) config.Adapter {
 	a := config.Default().Adapter
+	connection := filepath.Join("..", "..", "cores", filepath.Base(m.layout.CoreConnection()))
 	switch {
 	case !m.plan.Cores:
 		a.PeopleFile = filepath.Join(region, peopleName)
+	case n.Region == PostgresRegion && m.plan.UsesMySQL():
+		a.Kind = config.AdapterMySQL
+		a.MySQL.ConnectionFile, a.MySQL.Account = connection, mysqlAccount
+		a.MySQL.Take = config.Statements{mysqlTake, mysqlBalance}
+		a.MySQL.Give = config.Statements{mysqlGive, mysqlBalance}
 	case n.Region == PostgresRegion:
 		a.Kind = config.AdapterPostgres
-		a.Postgres.ConnectionFile = filepath.Join("..", "..", "cores", filepath.Base(m.layout.CoreConnection()))
+		a.Postgres.ConnectionFile = connection
 		a.Postgres.Account, a.Postgres.Take, a.Postgres.Give = sqlAccount, sqlTake, sqlGive
 	case n.Region == ServerRegion:
 		a.Kind = config.AdapterREST

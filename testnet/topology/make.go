@@ -35,6 +35,8 @@ type Plan struct {
 	LoadAccounts int    `json:"load_accounts"`
 	Cores        bool   `json:"cores,omitempty"`   // the regions have their own core systems
 	Sandbox      bool   `json:"sandbox,omitempty"` // it has the magic bills of package sandbox
+	// Database stores Beijing's accounts if the plan has core systems. See CoreDatabase.
+	Database string `json:"database,omitempty"`
 	// Sites has the codes of the regions that have five nodes in three sites, separated by commas.
 	Sites string `json:"sites,omitempty"`
 	// Backups has the codes of the regions that have continuous backup, separated by commas.
@@ -60,6 +62,9 @@ func (p Plan) Validate() error {
 	}
 	if p.LoadAccounts < 3 || p.LoadAccounts > LoadAccountsMax {
 		return usage.Errorf("topology: the load needs 3 to %d accounts", LoadAccountsMax)
+	}
+	if p.CoreDatabase() != DatabasePostgres && !p.UsesMySQL() {
+		return usage.Errorf("topology: unknown database %q; choose postgres, mysql or mariadb", p.Database)
 	}
 	return nil
 }
