@@ -66,8 +66,12 @@ func (t *tx) readRegion(ctx context.Context, s statement, args []any) ([]sqlcore
 func toRow(columns []*sql.ColumnType, values []sql.NullString) sqlcore.Row {
 	row := sqlcore.Row{}
 	for i, value := range values {
+		name := strings.ToLower(columns[i].Name())
+		if name != "account" { // without its spaces, a key could be that of another account
+			value.String = strings.Trim(value.String, " \t\r\n")
+		}
 		if value.Valid {
-			row[strings.ToLower(columns[i].Name())] = strings.Trim(value.String, " \t\r\n")
+			row[name] = value.String
 		}
 	}
 	return row

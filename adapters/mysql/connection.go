@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -28,7 +29,7 @@ const (
 // sessionSQL sets everything that could change the result of a statement. READ COMMITTED takes no gap locks, and it
 // lets a statement see what was committed while the transaction waited for a lock. A strict mode turns a truncated
 // value into an error.
-const sessionSQL = `set session transaction isolation level read committed;
+const sessionSQL = `set names utf8mb4; set session transaction isolation level read committed;
 	set session sql_mode = 'STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1,
 	completion_type = 0, div_precision_increment = 4, sql_safe_updates = 0, sql_select_limit = 18446744073709551615,
 	wait_timeout = %d, innodb_lock_wait_timeout = %[2]d, lock_wait_timeout = %[2]d`
@@ -42,11 +43,18 @@ type connector struct {
 	timeout time.Duration
 }
 
+// removedOption matches an option of older drivers, which makes this driver panic.
+var removedOption = regexp.MustCompile(`[?&]strict=[^/]*$`)
+
 func newConnector(connection string, timeout time.Duration) (*connector, error) {
 	c := &connector{timeout: timeout}
 	for line := range strings.Lines(connection) {
 		if line = strings.TrimSpace(line); line == "" {
 			continue
+		}
+		if removedOption.MatchString(line) {
+			return nil, fmt.Errorf("%w: remove the option strict from the connection, because the adapter is always "+
+				"strict / 请从连接串中删除 strict 选项：适配器始终使用严格模式", ErrSetup)
 		}
 		cfg, err := mysqldriver.ParseDSN(line)
 		if err != nil || cfg.Net != "tcp" && cfg.Net != "unix" { // the library's error may quote a part of the password

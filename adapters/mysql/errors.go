@@ -86,6 +86,9 @@ func describeError(err error) string {
 		text += ", " + sqlcore.ErrReadOnly.Error()
 	case isState(err, "22"):
 		text += ", a value does not fit its column: check the column's type and length / 取值与列不符：请检查列的类型和长度"
+	case e.Number == numberDuplicate:
+		text += ", a key exists already: a column for references must be VARBINARY(64), because references can differ " +
+			"only in letter case / 键重复：流水号可能仅大小写不同，保存流水号的列应为 VARBINARY(64)"
 	case isOneOf(err, numberTableDenied, numberColumnDenied, numberNoTable): // the message has only names
 		text += ", " + e.Message
 	}

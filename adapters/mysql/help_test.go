@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,21 +26,40 @@ var flavors = []mysqltest.Flavor{mysqltest.MySQL, mysqltest.MariaDB}
 // servers are shared by the tests, and each test has its own databases.
 var servers = make([]*mysqltest.Server, len(flavors))
 
+// folder has the data of the servers, and an unused data folder for each flavor.
+var folder string
+
+// copyData returns a new server's folder.
+func copyData(flavor mysqltest.Flavor, name string) (string, error) {
+	dir := filepath.Join(folder, string(flavor)+"-"+name)
+	return dir, errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(filepath.Join(folder, string(flavor)))))
+}
+
+// startShared starts a server that is not strict, and whose default isolation level takes gap locks.
+func startShared(flavor mysqltest.Flavor) (*mysqltest.Server, error) {
+	if err := mysqltest.Create(context.Background(), flavor, filepath.Join(folder, string(flavor))); err != nil {
+		return nil, err
+	}
+	dir, err := copyData(flavor, "shared")
+	if err != nil {
+		return nil, err
+	}
+	return mysqltest.Start(context.Background(), flavor, dir, "sql-mode=", "skip-log-bin")
+}
+
 func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 
 func runTests(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "my")
-	if err != nil {
+	var err error
+	if folder, err = os.MkdirTemp("", "my"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
+	defer func() { _ = os.RemoveAll(folder) }()
 	var starting sync.WaitGroup
 	failures := make([]error, len(flavors))
 	for i, flavor := range flavors {
-		starting.Go(func() {
-			servers[i], failures[i] = mysqltest.Start(context.Background(), flavor, filepath.Join(dir, string(flavor)))
-		})
+		starting.Go(func() { servers[i], failures[i] = startShared(flavor) })
 	}
 	starting.Wait()
 	defer func() {
@@ -114,7 +134,7 @@ func newRegion(t testing.TB, server *mysqltest.Server) *region {
 	name := fmt.Sprintf("region%d", databases.Add(1))
 	r := &region{name: name, server: server, options: mysql.Options{
 		Connection: server.Connection(name, name), Schema: name + "_gongji", Connections: 16, Timeout: 20 * time.Second,
-		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError})),
 	}}
 	must(t, mysqltest.Exec(t.Context(), server.Connection(mysqltest.User, ""), fmt.Sprintf(`create database %[1]s;
 		use %[1]s; %[2]s create user %[1]s@localhost; grant select, update on insured to %[1]s@localhost;
@@ -161,4 +181,79 @@ func must(t testing.TB, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func (r *region) execSQL(t testing.TB, statements string) {
+	t.Helper()
+	if _, err := r.db.ExecContext(t.Context(), statements); err != nil {
+		t.Fatalf("%s: %v", statements, err)
+	}
+}
+
+// await waits until a query returns more than 0.
+func (r *region) await(t testing.TB, query string) {
+	t.Helper()
+	waitUntil(t, query, func() bool { return r.queryNumber(t, query) > 0 })
+}
+
+// sessions is the end of a query for the gateway's sessions.
+func (r *region) sessions() string {
+	return " from information_schema.processlist where user = '" + r.name + "'"
+}
+
+// beginProgram starts a transaction of one of the region's own programs.
+func (r *region) beginProgram(t testing.TB, statements string) *sql.Tx {
+	t.Helper()
+	tx, err := r.db.BeginTx(t.Context(), nil)
+	must(t, err)
+	_, err = tx.ExecContext(t.Context(), statements)
+	must(t, err)
+	return tx
+}
+
+func holdFen(ctx context.Context, core *mysql.Core, ref string, fen int64) error {
+	_, err := core.Hold(ctx, adapters.Call{Ref: ref}, anna, fen, 0)
+	return err
+}
+
+func captureFen(ctx context.Context, core *mysql.Core, ref string, fen int64) error {
+	return core.Capture(ctx, adapters.Call{Ref: ref + "/c"}, ref, fen)
+}
+
+func inBackground(call func() error) chan error {
+	done := make(chan error, 1)
+	go func() { done <- call() }()
+	return done
+}
+
+// wantError fails unless err is of a kind and contains some words.
+func wantError(t testing.TB, err, kind error, words string) {
+	t.Helper()
+	if !errors.Is(err, kind) || !strings.Contains(err.Error(), words) {
+		t.Errorf("got %v\nwant %v with %q", err, kind, words)
+	}
+}
+
+func waitUntil(t testing.TB, what string, done func() bool) {
+	t.Helper()
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.After(40 * time.Second); !done(); {
+		select {
+		case <-tick.C:
+		case <-end:
+			t.Fatalf("never: %s", what)
+		}
+	}
+}
+
+// retry repeats a call until it succeeds or is rejected.
+func retry(t testing.TB, call func() error) error {
+	t.Helper()
+	var err error
+	waitUntil(t, "a response", func() bool {
+		err = call()
+		return err == nil || adapters.ReasonOf(err) != ""
+	})
+	return err
 }

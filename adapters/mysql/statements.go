@@ -23,7 +23,7 @@ type statement struct {
 
 // token matches a string, a quoted name, a comment, a parameter, a word, or a sign that matters.
 var token = regexp.MustCompile(`(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|` + "`[^`]*`" +
-	`|/\*.*?\*/|(?:#|--[ \t\r]|--\n)[^\n]*|[\p{L}\p{N}_$]+|[?;()]`)
+	`|/\*.*?\*/|(?:#|--[ \t\r])[^\n]*|--(?:\n|$)|[\p{L}\p{N}_$]+|[?;()]`)
 
 func splitStatement(text string) statement {
 	var s statement

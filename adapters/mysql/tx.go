@@ -206,7 +206,7 @@ func (t *tx) Undo(ctx context.Context, savepoint string) error {
 			}
 		})
 	switch {
-	case err != nil && cause != nil && t.d.Explain(cause).Class == sqlcore.ClassLostRace:
+	case err != nil && cause != nil && (isTransient(cause) || t.d.Explain(cause).Class == sqlcore.ClassLostRace):
 		t.failed = cause
 	case err == nil && t.d.cannotUndo.Load():
 		t.failed = errCannotUndo

@@ -97,7 +97,7 @@ func importLimits() []importLimit {
 		},
 		{
 			path: Module + "/" + freeport, only: []string{freeport, "federation/federationtest"},
-			tests: []string{"consensus", "federation", "gateway", "testnet"}, why: "it lends ports to tests",
+			tests: []string{"consensus", "federation", "adapters", "gateway", "testnet"}, why: "it lends ports to tests",
 		},
 		{
 			path: Module + "/" + leaktest, only: []string{leaktest}, tests: []string{"gateway", "testnet"},

@@ -70,23 +70,12 @@ func Start(ctx context.Context, flavor Flavor, dir string, settings ...string) (
 	}
 	program, err := Find(flavor)
 	if err == nil {
-		err = os.MkdirAll(dir, 0o700)
+		err = Create(ctx, flavor, dir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--innodb-buffer-pool-size=32M"}
-	if os.Getuid() == 0 {
-		args = append(args, "--user=root")
-	}
-	if flavor == MariaDB {
-		args = append(args, "--innodb-log-file-size=8M")
-	}
-	if _, err = os.Stat(filepath.Join(dir, "data", "mysql")); errors.Is(err, os.ErrNotExist) {
-		if err = initialize(ctx, flavor, program, args); err != nil {
-			return nil, err
-		}
-	}
+	args := dataOptions(flavor, dir)
 	s := &Server{dir: dir, done: make(chan error, 1)}
 	args = append(args, "--socket="+s.Socket(), "--pid-file="+filepath.Join(dir, "pid"), "--tmpdir="+dir,
 		"--skip-networking", "--bind-address=127.0.0.1", "--max-connections=300", "--performance-schema=off",
@@ -98,16 +87,37 @@ func Start(ctx context.Context, flavor Flavor, dir string, settings ...string) (
 	return s, s.awaitReady(ctx)
 }
 
-func initialize(ctx context.Context, flavor Flavor, program string, args []string) error {
+func dataOptions(flavor Flavor, dir string) []string {
+	args := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--innodb-buffer-pool-size=32M"}
+	if os.Getuid() == 0 {
+		args = append(args, "--user=root")
+	}
+	if flavor == MariaDB {
+		return append(args, "--innodb-log-file-size=8M")
+	}
+	return append(args, "--loose-innodb-redo-log-capacity=16M")
+}
+
+// Create initializes a server's data in dir, unless it exists. Start also accepts a copy of dir, which saves time.
+func Create(ctx context.Context, flavor Flavor, dir string) error {
+	program, err := Find(flavor)
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if _, missing := os.Stat(filepath.Join(dir, "data", "mysql")); err != nil || missing == nil {
+		return err
+	}
+	args := append(dataOptions(flavor, dir), "--tmpdir="+dir)
 	more := []string{"--initialize-insecure", "--innodb-flush-method=nosync", "--innodb-doublewrite=off"}
 	if flavor == MariaDB {
 		program, more = "mariadb-install-db", []string{"--auth-root-authentication-method=normal", "--skip-test-db"}
 	}
 	cmd := exec.CommandContext(ctx, program, slices.Concat(args, more)...) //nolint:gosec // the server's own program
-	if output, err := cmd.CombinedOutput(); err != nil {
+	output, err := cmd.CombinedOutput()
+	if err != nil {
 		return fmt.Errorf("mysqltest: creating the data folder: %w: %s", err, output)
 	}
-	return nil
+	return os.RemoveAll(filepath.Join(dir, "data", "auto.cnf")) // so that each copy gets its own server UUID
 }
 
 // awaitReady starts the server and waits until it reports that it accepts connections.

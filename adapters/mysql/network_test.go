@@ -1,0 +1,106 @@
+//go:build integration
+
+package mysql_test
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gongji/adapters"
+)
+
+// What a proxy does with the next commit.
+const (
+	forward int32 = iota
+	dropResponse
+	dropRequest
+	goSilent // the server sees neither the commit nor the end of the connection
+)
+
+// proxy is an address that leads to a server.
+type proxy struct {
+	target atomic.Pointer[string]
+	fault  atomic.Int32
+}
+
+// newProxy makes the region's later cores connect through a proxy.
+func newProxy(t *testing.T, r *region) *proxy {
+	t.Helper()
+	p, socket := &proxy{}, filepath.Join(folder, r.name+".socket")
+	p.target.Store(new(r.server.Socket()))
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "unix", socket)
+	must(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		for client, failed := listener.Accept(); failed == nil; client, failed = listener.Accept() {
+			go p.serve(t, client)
+		}
+	}()
+	r.options.Connection = r.name + "@unix(" + socket + ")/" + r.name
+	return p
+}
+
+func (p *proxy) serve(t *testing.T, client net.Conn) {
+	t.Helper()
+	defer func() { _ = client.Close() }()
+	server, err := new(net.Dialer).DialContext(t.Context(), "unix", *p.target.Load())
+	if err != nil {
+		return
+	}
+	defer func() { _ = server.Close() }()
+	responses := inBackground(func() error {
+		_, _ = io.Copy(client, server)
+		return client.Close()
+	})
+	buffer := make([]byte, 1<<16)
+	for n, failed := client.Read(buffer); failed == nil; n, failed = client.Read(buffer) {
+		fault := forward
+		if bytes.Contains(buffer[:n], []byte("; commit")) {
+			fault = p.fault.Swap(forward)
+		}
+		if fault != forward {
+			_ = client.Close()
+		}
+		if fault == forward || fault == dropResponse {
+			_, _ = server.Write(buffer[:n])
+		}
+		if fault == dropResponse || fault == goSilent {
+			<-responses
+		}
+	}
+}
+
+// TestUnknownCommitIsResolvedByRetry: the money is taken once, whether the server received the commit or not.
+// The server frees the locks of a client that has become silent.
+func TestUnknownCommitIsResolvedByRetry(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		r.options.Timeout = time.Second
+		p, ctx := newProxy(t, r), t.Context()
+		core := r.openCore(t, testStatements())
+		must(t, retry(t, func() error { return holdFen(ctx, core, "first", 100) }))
+		balance := int64(4900)
+		for ref, fault := range map[string]int32{"response": dropResponse, "request": dropRequest, "silent": goSilent} {
+			p.fault.Store(fault)
+			var err error
+			waitUntil(t, "a commit", func() bool {
+				err = holdFen(ctx, core, ref, 100)
+				return p.fault.Load() == forward
+			})
+			wantError(t, err, adapters.ErrUnknown, "did not confirm")
+			if fault == dropResponse {
+				r.await(t, "select count(*) from flow where ref = 'response'")
+			} else {
+				r.wantBalance(t, balance)
+			}
+			must(t, retry(t, func() error { return holdFen(ctx, core, ref, 100) }))
+			balance -= 100
+			r.wantBalance(t, balance)
+		}
+	})
+}
