@@ -197,3 +197,51 @@ func TestWrongStatementIsExplainedAtStart(t *testing.T) {
 		}
 	})
 }
+
+// TestTriggerCannotChangeLaterMovements (R-25): the trigger is created after the first hold has passed its trial.
+func TestTriggerCannotChangeLaterMovements(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		s, ctx := testStatements(), t.Context()
+		core := r.openCore(t, s)
+		s.AtCapture = true
+		late := r.openCore(t, s)
+		must(t, errors.Join(holdFen(ctx, core, "paid", 500), captureFen(ctx, core, "paid", 500),
+			holdFen(ctx, core, "open", 500), holdFen(ctx, late, "late", 500)))
+		calls := []func() error{
+			func() error { return captureFen(ctx, core, "open", 200) },
+			func() error { return captureFen(ctx, late, "late", 200) },
+			func() error { return core.Refund(ctx, adapters.Call{Ref: "f"}, "paid", 300) },
+		}
+		r.execSQL(t, `create trigger a before update on insured for each row
+			set new.balc = new.balc - (abs(old.balc - new.balc) > 1) / 100`)
+		for _, call := range calls {
+			wantError(t, call(), adapters.ErrUnavailable, "changed the balance by")
+		}
+		r.wantBalance(t, 4000)
+		r.execSQL(t, "drop trigger a")
+		for _, call := range calls {
+			must(t, call())
+		}
+		r.wantBalance(t, 4400)
+	})
+}
+
+// TestFloatingPointBalanceMovesExactAmounts (R-25): a DOUBLE works, and a FLOAT that is too coarse moves nothing.
+func TestFloatingPointBalanceMovesExactAmounts(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		const fen = "CAST(ROUND(balc * 100) AS SIGNED)"
+		r.execSQL(t, "alter table insured modify balc double not null")
+		core := r.openCore(t, replaceIn(testStatements(), "FLOOR(balc * 100)", fen))
+		must(t, errors.Join(holdFen(t.Context(), core, "h", 1237), captureFen(t.Context(), core, "h", 1001)))
+		if got := r.queryNumber(t, "select "+fen+" from insured where psn_no = 1"); got != 3999 {
+			t.Errorf("the account has %d fen, want 3999", got)
+		}
+		r.execSQL(t, "alter table insured modify balc float not null; update insured set balc = 5000000")
+		wantError(t, holdFen(t.Context(), core, "coarse", 1237), adapters.ErrUnavailable, "changed the balance by")
+		if got := r.queryNumber(t, "select "+fen+" from insured where psn_no = 1"); got != 500_000_000 {
+			t.Errorf("the account has %d fen, want 500000000", got)
+		}
+	})
+}
