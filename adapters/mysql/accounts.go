@@ -32,11 +32,22 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 	return rows, nil
 }
 
-// ReadBalance runs only the last statement of a list, which is a SELECT.
+// ReadBalance runs only the last statement of a list, which is a SELECT. It is undone, because it may call a
+// function that moves money. If such a function rejects the call, there is no balance to compare.
 func (t *tx) ReadBalance(ctx context.Context, field string, args ...any) ([]sqlcore.Row, error) {
 	list := t.d.region[field]
+	const savepoint = "gongji_read"
+	if err := t.Exec(ctx, "savepoint "+savepoint); err != nil {
+		return nil, err
+	}
 	rows, _, err := t.readRegion(ctx, list[len(list)-1], args)
-	return rows, err
+	switch {
+	case err == nil:
+		return rows, t.Exec(ctx, "rollback to savepoint "+savepoint)
+	case isTransient(err):
+		return nil, err
+	}
+	return nil, t.Undo(ctx, savepoint)
 }
 
 // readRegion returns at most two rows of a SELECT, and the types of its columns.

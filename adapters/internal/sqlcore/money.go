@@ -136,36 +136,55 @@ func trialRef(step, ref string) string {
 	return fmt.Sprintf("try%s-%08x", step, crc32.ChecksumIEEE([]byte(ref)))
 }
 
-// errUnverified undoes a movement whose balances before and after do not differ by its amount.
-var errUnverified = errors.New("the movement was not verified")
+// errUnreadable means that the balance cannot be read without a movement.
+var errUnreadable = errors.New("the balance cannot be read")
 
-// moveVerified calls move, which returns the new balance, for an account of which only the key is known. If the balance
-// can be read first, the difference verifies the movement. Otherwise, or if another program has changed the balance in
-// between, a rehearsal does. If the region's tables reject the rehearsal, the movement itself decides.
-func (t *tx) moveVerified(ctx context.Context, field string, m transfer, move func() (int64, error)) error {
+// moveCompared calls move, and undoes it unless the balances before and after differ by its amount. Errors:
+// errUnreadable, without a call of move.
+func (t *tx) moveCompared(ctx context.Context, field string, m transfer, move func() (int64, error)) error {
 	rows, err := t.ReadBalance(ctx, field, m.account, m.amount, m.ref, string(m.kind))
 	if err != nil {
 		return err
 	}
-	if len(rows) == 1 {
-		err = t.withSavepoint(ctx, func() error {
-			before, unread := rows[0].number(field, "balance", true)
-			after, failed := move()
-			if field == FieldTake {
-				before, after = after, before
-			}
-			if failed == nil && (unread != nil || after-before != m.amount) {
-				return errUnverified
-			}
-			return failed
-		})
-		if !errors.Is(err, errUnverified) && !errors.Is(err, errNone) {
+	if len(rows) != 1 {
+		return errUnreadable
+	}
+	before, err := rows[0].number(field, "balance", true)
+	if err != nil {
+		return errUnreadable
+	}
+	by := m.amount
+	if field == FieldTake {
+		by = -by
+	}
+	return t.withSavepoint(ctx, func() error {
+		after, failed := move()
+		if failed == nil && after-before != by {
+			return t.wrongAmount(field, after-before, by)
+		}
+		return failed
+	})
+}
+
+// moveVerified calls move, which returns the new balance, for an account of which only the key is known. If the balance
+// can be read first, the difference verifies the movement. Otherwise, or if another program may have changed the
+// balance in between, a rehearsal does. If the region's tables reject the rehearsal, the balances are compared again,
+// now that the row is locked. If they cannot be read either, the movement itself decides.
+func (t *tx) moveVerified(ctx context.Context, field string, m transfer, move func() (int64, error)) error {
+	err := t.moveCompared(ctx, field, m, move)
+	_, wrong := errors.AsType[*StatementError](err)
+	if !wrong && !errors.Is(err, errUnreadable) && !errors.Is(err, errNone) {
+		return err
+	}
+	if err = t.rehearse(ctx, field, m); t.isInconclusive(err) {
+		err = t.moveCompared(ctx, field, m, move)
+		if !errors.Is(err, errUnreadable) {
 			return err
 		}
+	} else if err != nil {
+		return err
 	}
-	if err = t.rehearse(ctx, field, m); err == nil || t.isInconclusive(err) {
-		_, err = move()
-	}
+	_, err = move()
 	return err
 }
 

@@ -61,6 +61,9 @@ func (t *tx) enterAnswer(ctx context.Context, a act, refused adapters.Reason) er
 	if err != nil || known.state != actUnderWay {
 		return err
 	}
+	if known.subject != a.subject || known.amount != a.amount { // a failover lost the act, and its reference was reused
+		return ErrRetry
+	}
 	h, err := t.readHold(ctx, a.subject)
 	if err != nil {
 		return err
