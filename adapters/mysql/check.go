@@ -97,8 +97,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	switch {
 	case isOneOf(err, numberDatabaseDenied, numberTableDenied, numberColumnDenied):
 		return []string{fmt.Sprintf("the adapter's tables in schema %s are missing, or the gateway's user has no "+
-			"permission to use them: run `gateway core migrate --config FILE`, or grant select, insert, update on %s.* / "+
-			"适配器的表不存在，或网关用户无权使用：请执行该命令或授权", name, schema)}, nil
+			"permission to use them: run `gateway core migrate --config FILE --owner FILE`, or grant select, insert, "+
+			"update on %s.* / 适配器的表不存在，或网关用户无权使用：请执行该命令或授权", name, schema)}, nil
 	case numberOf(err) == numberNoTable:
 		return []string{sqlcore.ExplainDropped(name)}, nil
 	case err == nil && lockRows != referenceRows+2:
@@ -108,8 +108,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 }
 
 func explainLockRows(schema string) string {
-	return "rows are missing from the table " + schema + ".row_lock: run `gateway core migrate --config FILE` / " +
-		"该表缺少部分行：请执行该命令"
+	return "rows are missing from the table " + schema + ".row_lock: run `gateway core migrate --config FILE --owner FILE` " +
+		"/ 该表缺少部分行：请执行该命令"
 }
 
 // enginesSQL lists the tables whose engine does not support transactions and savepoints, with the session's database.
@@ -188,7 +188,9 @@ func explainStatementError(err error) string {
 	switch {
 	case isOneOf(err, numberTableDenied, numberColumnDenied):
 		return e.Error() + ": grant the gateway's user the privileges that the statement needs / 请授予网关用户该语句所需的权限"
-	case ok && (isState(err, "42") || isState(err, "3D") || isState(err, "21")):
+	case isState(err, "3D"):
+		return "the connection names no database: add its name after the slash / 连接串未指定数据库：请在斜杠后写上库名"
+	case ok && (isState(err, "42") || isState(err, "21")):
 		return e.Error() + ": correct the statement / 请修改该语句"
 	}
 	return describeError(err)

@@ -57,7 +57,8 @@ func newConnector(connection string, timeout time.Duration) (*connector, error) 
 				"strict / 请从连接串中删除 strict 选项：适配器始终使用严格模式", ErrSetup)
 		}
 		cfg, err := mysqldriver.ParseDSN(line)
-		if err != nil || cfg.Net != "tcp" && cfg.Net != "unix" { // the library's error may quote a part of the password
+		// The library's error may quote a part of the password.
+		if err != nil || cfg.Net != "tcp" && cfg.Net != "unix" || strings.HasPrefix(line, "mysql://") {
 			return nil, fmt.Errorf("%w: connection %d is invalid: write it as user:password@tcp(host:3306)/database / "+
 				"第 %[2]d 个连接串无效：请按此格式书写", ErrSetup, len(c.servers)+1)
 		}
@@ -88,6 +89,10 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		s, err := c.connectTo(ctx, cfg)
 		if err == nil {
 			return s, nil
+		}
+		if isOneOf(err, numberLoginDenied, numberPluginDenied) {
+			// The server's message has the user, which may be a misplaced password.
+			err = &mysqldriver.MySQLError{Number: numberOf(err), Message: "access denied"}
 		}
 		failures = append(failures, err)
 	}

@@ -32,6 +32,7 @@ const (
 	numberInterrupted        = 1317
 	numberSignal             = 1644
 	numberPluginDenied       = 1698
+	numberMixedEngines       = 1785 // MySQL, with GTIDs
 	numberReadOnlyTx         = 1792
 	numberReadOnlyMode       = 1836
 	numberKilled             = 1927 // MariaDB
@@ -52,7 +53,8 @@ func (*database) Explain(err error) sqlcore.Fault {
 	if connecting, found := errors.AsType[*connectError](err); found { // the server has read no table yet
 		fault := sqlcore.Fault{Text: connecting.Error()}
 		if isOneOf(err, numberDatabaseDenied, numberLoginDenied, numberNoDatabase, numberHostDenied, numberPluginDenied) {
-			fault.Login = fault.Text
+			fault.Login = fault.Text + ": check the user, the password and the database in the connection file / " +
+				"请检查连接文件中的用户名、密码和数据库名"
 		}
 		return fault
 	}
@@ -84,6 +86,9 @@ func describeError(err error) string {
 		text += ", " + sqlcore.TimedOut
 	case isOneOf(err, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode):
 		text += ", " + sqlcore.ErrReadOnly.Error()
+	case e.Number == numberMixedEngines:
+		text += ", a trigger or a view writes to a non-transactional table: convert that table to InnoDB / " +
+			"触发器或视图写入了非事务表：请将该表改为 InnoDB"
 	case isState(err, "22"):
 		text += ", a value does not fit its column: check the column's type and length / 取值与列不符：请检查列的类型和长度"
 	case e.Number == numberDuplicate:

@@ -59,6 +59,10 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 		}
 		return err
 	})
+	if isOneOf(err, numberDatabaseDenied, numberTableDenied) {
+		err = fmt.Errorf("%w: use --owner with a user who may create the database and grant privileges / "+
+			"请用 --owner 指定有权建库和授权的用户", err)
+	}
 	if err != nil {
 		return 0, 0, fmt.Errorf("mysql: migration: %w", err)
 	}
@@ -103,7 +107,7 @@ func MigrationSQL(schema, nodes string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return text + "-- Replace % with the host of the user, if it has one.\n" +
+	return text + "-- Replace % with the host of the user, if it has one. / 如果该用户限定了主机，请把 % 改为该主机。\n" +
 		grantSQL(schema, servers.servers[0].User, "%"), nil
 }
 

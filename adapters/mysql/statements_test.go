@@ -64,7 +64,7 @@ func TestInvalidConnectionIsRejectedWithoutItsPassword(t *testing.T) {
 	const valid = "user:secret@tcp(127.0.0.1:3306)/core"
 	for _, connection := range []string{
 		"", "user:secret", "user:secret/core", "mysql://user:secret@127.0.0.1/core", valid + "?timeout=secret",
-		valid + "?strict=true", strings.Repeat(valid+"\n", serversMax+1),
+		"mysql://" + valid, valid + "?strict=true", strings.Repeat(valid+"\n", serversMax+1),
 	} {
 		_, err := newConnector(connection, time.Second)
 		if !errors.Is(err, ErrSetup) || strings.Contains(err.Error(), "secret") {

@@ -190,11 +190,15 @@ func TestWrongStatementIsExplainedAtStart(t *testing.T) {
 			r.wantSetupError(t, replaceIn(testStatements(), c[0], c[1]), c[2])
 		}
 		r.wantBalance(t, 5000)
-		r.options.Connection = r.server.Connection(r.name+":secret", r.name)
-		_, err := mysql.Open(t.Context(), r.options, testStatements())
-		if wantError(t, err, mysql.ErrSetup, "rejected the connection"); strings.Contains(fmt.Sprint(err), "secret") {
-			t.Errorf("the error has the password: %v", err)
+		for _, login := range []string{r.name + ":secret", "secret"} {
+			r.options.Connection = r.server.Connection(login, r.name)
+			_, err := mysql.Open(t.Context(), r.options, testStatements())
+			if wantError(t, err, mysql.ErrSetup, "请检查连接文件"); strings.Contains(fmt.Sprint(err), "secret") {
+				t.Errorf("the error has the password: %v", err)
+			}
 		}
+		r.options.Connection = r.server.Connection(r.name, "")
+		r.wantSetupError(t, testStatements(), "names no database")
 	})
 }
 

@@ -65,6 +65,10 @@ func (k *coreCheck) Run(ctx context.Context, p *Program) error {
 	p.warn("其中一项需等待 %s / one check waits for %s\n", k.Delay, k.Delay)
 	report, err := corecheck.Run(ctx, system, corecheck.Options{
 		People: people, Core: c.Adapter.Kind, Clock: p.now, Delay: k.Delay, Attempts: checkAttempts, Pause: checkPause,
+		ShowBalance: func(yuan string) {
+			p.warn("测试账户余额为 %[1]s 元，请与核心系统核对 / the test account has %[1]s yuan; compare that with the core system\n",
+				yuan)
+		},
 		Progress: func(number, of int, promise corecheck.Text, v corecheck.Verdict) {
 			if v != "" {
 				p.warn("%2d/%d %-12s %s\n", number, of, v, p.err.sayBoth(admin.Words{ZH: promise.ZH, EN: promise.EN}))

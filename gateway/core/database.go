@@ -91,7 +91,7 @@ func readSecret(field, path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("core: %s: %w", field, err)
 	}
-	return strings.TrimSpace(string(text)), nil
+	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil // Notepad may write a byte order mark
 }
 
 // Migration says how the adapter's tables are made.

@@ -46,6 +46,8 @@ type People struct {
 	Suspended   *Person `yaml:"suspended"`    // in the employee scheme, not in normal status
 	Resident    *Person `yaml:"resident"`     // in the resident scheme
 	PremiumYear int     `yaml:"premium_year"` // the first of twelve years whose premiums of Resident mean nothing
+	// Balance is what Account must have in yuan, such as 50.00. If it is empty, the balance is only shown.
+	Balance string `yaml:"balance"`
 }
 
 // PeopleExample is a template for the file of test persons. Its value is part of the released Go API.

@@ -20,6 +20,25 @@ import (
 // was changed.
 var ErrTestAccount = errors.New("corecheck: the file of test persons does not match the data in the core system")
 
+// probeError is an ErrTestAccount that says why a database cannot be used.
+type probeError struct{ cause error }
+
+func (e probeError) Error() string {
+	return "the core system's database cannot be used / 核心系统的数据库无法使用: " + e.cause.Error()
+}
+
+func (e probeError) Unwrap() []error { return []error{ErrTestAccount, e.cause} }
+
+// probe returns a probeError if the core system knows that it cannot move money.
+func probe(ctx context.Context, core adapters.Core) error {
+	if prober, ok := core.(adapters.Prober); ok {
+		if err := prober.Probe(ctx); err != nil {
+			return probeError{err}
+		}
+	}
+	return nil
+}
+
 // Options are a run against one core.
 type Options struct {
 	People People
@@ -34,6 +53,8 @@ type Options struct {
 	// Progress, if set, is called for each promise when its check begins, with an empty verdict, and again with the
 	// verdict.
 	Progress func(number, of int, promise Text, verdict Verdict)
+	// ShowBalance, if set, gets the test account's balance in yuan before any money moves.
+	ShowBalance func(yuan string)
 }
 
 // Run checks a core and returns the report. An error comes from the options, the test persons or ctx; what the core
@@ -41,9 +62,14 @@ type Options struct {
 // prevents that.
 func Run(ctx context.Context, core adapters.Core, o Options) (Report, error) {
 	r := newRecorder(core, o.Clock, o.People.newMasker())
+	if err := probe(ctx, core); err != nil {
+		return Report{}, err
+	}
 	if err := o.checkPeople(ctx, r); err != nil {
 		return Report{}, err
 	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	r.took, r.noReply = map[string][]time.Duration{}, map[string]int{}
 	began := o.Clock()
 	var recording adapters.Core = r
@@ -61,14 +87,21 @@ func Run(ctx context.Context, core adapters.Core, o Options) (Report, error) {
 			} else {
 				r.markDecisive()
 			}
+			verdict := verdictOf(c, core.Capabilities())
 			if o.Progress != nil {
 				_, text := promiseOf(c)
-				o.Progress(number, of, text, verdictOf(c, core.Capabilities()))
+				o.Progress(number, of, text, verdict)
+			}
+			if verdict != Broken {
+				return
+			}
+			if fault := probe(ctx, core); fault != nil { // every further check would fail slowly for the same cause
+				abort(fault)
 			}
 		},
 	})
 	if ctx.Err() != nil {
-		return Report{}, ctx.Err()
+		return Report{}, context.Cause(ctx)
 	}
 	if err != nil {
 		return Report{}, fmt.Errorf("corecheck: %w", errors.New(r.mask.Replace(err.Error())))
@@ -108,6 +141,7 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 		}
 	}
 	look(&o.People.Account, func(a adapters.Account) bool {
+		wrong = append(wrong, o.checkBalance(a.Balance)...)
 		return a.Scheme == adapters.SchemeEmployee && a.Status == adapters.StatusNormal &&
 			a.Balance-a.Held >= adaptertest.ConformBalance
 	}, Text{
@@ -126,6 +160,21 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 		return fmt.Errorf("%w: %w", ErrTestAccount, errors.Join(wrong...))
 	}
 	return nil
+}
+
+// checkBalance shows the balance, and compares it with the file. No other check can find a core system that uses yuan
+// for fen in all of its calls, and such a system moves a hundred times the money.
+func (o Options) checkBalance(fen int64) []error {
+	yuan := fmt.Sprintf("%d.%02d", fen/100, fen%100)
+	if o.ShowBalance != nil {
+		o.ShowBalance(yuan)
+	}
+	if o.People.Balance == "" || o.People.Balance == yuan {
+		return nil
+	}
+	return []error{fmt.Errorf("the test account has %s yuan, but the file says %s: write the balance with two decimals, "+
+		"and check that all amounts are in fen / 测试账户余额为 %[1]s 元，而文件中是 %[2]s：余额应带两位小数，并请检查所有金额是否以分为单位",
+		yuan, o.People.Balance)}
 }
 
 // askPerson reads a person's account, and repeats the call if there is no answer, as the run does.

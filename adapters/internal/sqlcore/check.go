@@ -58,7 +58,7 @@ func CheckVersion(schema string, found, supported int) []string {
 	switch {
 	case found < supported:
 		return []string{fmt.Sprintf("the adapter's tables in schema %s are missing or outdated: run `gateway core "+
-			"migrate --config FILE` / 适配器的表不存在或版本过旧：请执行该命令", schema)}
+			"migrate --config FILE --owner FILE` / 适配器的表不存在或版本过旧：请执行该命令", schema)}
 	case found > supported:
 		return []string{fmt.Sprintf("the adapter's tables in schema %s were created by a newer program (version %d, but "+
 			"this program supports %d): upgrade this node / 表由更新的程序创建：请升级本节点", schema, found, supported)}

@@ -62,7 +62,7 @@ func prepareDatabase(t *testing.T, name string) config.Config {
 		require(t, failed)
 		t.Cleanup(func() { _ = server.Kill() })
 		files["owner"], files["core.connection"] = server.Connection(mysqltest.User, ""),
-			server.Connection("gateway:trial", "region")
+			"\ufeff"+server.Connection("gateway:trial", "region")+"\r\n" // as Notepad saves it
 		require(t, mysqltest.Exec(t.Context(), files["owner"], tables))
 	}
 	for file, text := range files {
@@ -75,20 +75,47 @@ func prepareDatabase(t *testing.T, name string) config.Config {
 	return c
 }
 
-// checkDatabase runs gateway core check, and returns the median of each kind of call in milliseconds.
-func checkDatabase(t *testing.T, c config.Config) map[string]float64 {
+// runCheck runs gateway core check for a test account that has 50.00 yuan.
+func runCheck(t *testing.T, c config.Config) (corecheck.Report, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "people.yaml")
-	require(t, os.WriteFile(path, []byte(corecheck.PeopleExample), 0o600))
+	require(t, os.WriteFile(path, []byte(corecheck.PeopleExample+"balance: 50.00\n"), 0o600))
 	people, err := corecheck.ReadPeople(path)
 	require(t, err)
 	system, closer, err := core.Open(t.Context(), c,
 		core.Deps{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	require(t, err)
 	defer func() { _ = closer.Close() }()
-	report, err := corecheck.Run(t.Context(), system, corecheck.Options{
-		People: people, Core: c.Adapter.Kind, Clock: time.Now, Delay: time.Millisecond, Attempts: 3, Pause: time.Second,
+	return corecheck.Run(t.Context(), system, corecheck.Options{
+		People: people, Core: c.Adapter.Kind, Clock: time.Now, Delay: time.Millisecond, Attempts: 3, Pause: time.Millisecond,
 	})
+}
+
+// checkMistakes expects the check to stop with the cause of a mistake in the statements or the connection.
+func checkMistakes(t *testing.T, c config.Config) {
+	t.Helper()
+	amountInYuan := c
+	for i := range c.Adapter.MySQL.Take {
+		m := &amountInYuan.Adapter.MySQL
+		m.Take[i], m.Give[i] = strings.ReplaceAll(m.Take[i], " / 100", ""), strings.ReplaceAll(m.Give[i], " / 100", "")
+	}
+	allInYuan, unreachable := amountInYuan, c
+	allInYuan.Adapter.MySQL.Account = strings.ReplaceAll(c.Adapter.MySQL.Account, " * 100", "")
+	unreachable.Adapter.MySQL.ConnectionFile = filepath.Join(t.TempDir(), "connection")
+	require(t, os.WriteFile(unreachable.Adapter.MySQL.ConnectionFile, []byte("a@unix("+t.TempDir()+"/none)/b"), 0o600))
+	for want, wrong := range map[string]config.Config{
+		"changed the balance by": amountInYuan, "the test account has 0.50 yuan": allInYuan, "数据库无法使用": unreachable,
+	} {
+		if _, err := runCheck(t, wrong); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+// checkDatabase returns the median of each kind of call in milliseconds.
+func checkDatabase(t *testing.T, c config.Config) map[string]float64 {
+	t.Helper()
+	report, err := runCheck(t, c)
 	if err != nil || report.Result != corecheck.Conforms {
 		t.Fatalf("%s: %v, %+v", c.Adapter.Kind, err, report)
 	}
@@ -108,6 +135,7 @@ func TestGuidesOfAllDatabasesConform(t *testing.T) {
 	for _, name := range names {
 		configs[name] = prepareDatabase(t, name)
 	}
+	checkMistakes(t, configs["mariadb"])
 	for range rounds {
 		for _, name := range names {
 			for call, ms := range checkDatabase(t, configs[name]) {
