@@ -149,11 +149,24 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 	if err == nil {
 		err = s.readVariables(ctx)
 	}
+	if err == nil {
+		_, err = s.ExecContext(ctx, s.limitStatements(c.timeout), nil)
+	}
 	if err != nil {
 		_ = s.Close() // err says more
 		return nil, err
 	}
 	return s, nil
+}
+
+// limitStatements returns the statement that limits how long each later statement may run. 0 removes the limit.
+func (s *session) limitStatements(d time.Duration) string {
+	return fmt.Sprintf("set session "+s.timeLimit, d.Milliseconds())
+}
+
+// limitSilence returns the statement that makes the server end a session that sends nothing.
+func limitSilence(seconds int64) string {
+	return fmt.Sprintf("set session wait_timeout = %d; ", seconds)
 }
 
 func (s *session) readVariables(ctx context.Context) error {

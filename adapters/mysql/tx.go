@@ -55,8 +55,9 @@ type tx struct {
 	session *session
 	// failed is the last error. After a deadlock, the server has ended the transaction and would commit each further
 	// statement separately.
-	failed error
-	ended  bool
+	failed    error
+	ended     bool
+	beforeEnd string // restores what Begin has changed in the session
 
 	delayed     string // statements that are sent with the next one
 	delayedArgs []any
@@ -80,17 +81,18 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	if err != nil {
 		return nil, err
 	}
-	start := "start transaction"
+	start := limitSilence(toSeconds(2*d.o.Timeout)) + "start transaction"
+	t.beforeEnd = limitSilence(idleSeconds)
 	switch kind {
-	case sqlcore.TxLookup:
-		start = "set transaction isolation level repeatable read; start transaction read only"
+	case sqlcore.TxLookup: // it locks no row, so it may be silent for as long as an idle session
+		start, t.beforeEnd = "set transaction isolation level repeatable read; start transaction read only", ""
 	case sqlcore.TxDurable:
 		start += "; select id from " + d.schema + ".row_lock where id = " + generationRow + " lock in share mode"
 	case sqlcore.TxCheck, sqlcore.TxProbe:
 	}
 	beginning, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if _, err = conn.ExecContext(beginning, t.setLimits(d.o.Timeout, toSeconds(2*d.o.Timeout))+start); err == nil {
+	if _, err = conn.ExecContext(beginning, start); err == nil {
 		return t, nil
 	}
 	t.discard()
@@ -100,11 +102,6 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	}
 	d.Reset() // a connection that broke while it was idle is rarely the only one
 	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
-}
-
-// setLimits returns a statement that limits how long one statement may run, and how long the session may be silent.
-func (t *tx) setLimits(statement time.Duration, silentSeconds int64) string {
-	return fmt.Sprintf("set session "+t.session.timeLimit+", wait_timeout = %d; ", statement.Milliseconds(), silentSeconds)
 }
 
 // bind converts one of the adapter's own statements. Its strings are bytes, so that no collation applies to them.
@@ -254,8 +251,11 @@ func (t *tx) Commit(ctx context.Context, standby bool) error {
 	if t.failed != nil {
 		return t.failed
 	}
-	// MariaDB's time limit would also interrupt the wait for the replica.
-	_, err := t.execute(ctx, t.setLimits(0, idleSeconds)+"commit; do 0", nil)
+	commit := "commit"
+	if standby { // MariaDB's time limit would also interrupt the wait for the replica
+		commit = t.session.limitStatements(0) + "; commit; " + t.session.limitStatements(t.d.o.Timeout)
+	}
+	_, err := t.execute(ctx, t.beforeEnd+commit, nil)
 	if t.ended = err == nil; t.ended && standby {
 		after = t.readReplication(ctx)
 	}
@@ -297,7 +297,8 @@ func (t *tx) readReplication(ctx context.Context) replication {
 
 func (t *tx) Close(ctx context.Context) {
 	if !t.ended {
-		if _, err := t.conn.ExecContext(ctx, t.setLimits(0, idleSeconds)+"rollback"); err != nil {
+		rollback := t.beforeEnd + "rollback; " + t.session.limitStatements(t.d.o.Timeout) // a commit may have failed
+		if _, err := t.conn.ExecContext(ctx, rollback); err != nil {
 			t.discard() // the server rolls back when the connection ends
 			return
 		}

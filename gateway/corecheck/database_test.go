@@ -3,6 +3,7 @@
 package corecheck_test
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -58,7 +59,8 @@ func prepareDatabase(t *testing.T, name string) config.Config {
 		people := regexp.MustCompile(`INSERT INTO insured[^;]*;`).FindString(tables)
 		require(t, pgtest.Exec(t.Context(), files["owner"], findBlocks(t, "core-postgres.md", "```sql", "```")+people))
 	} else {
-		server, failed := mysqltest.Start(t.Context(), mysqltest.Flavor(name), dir)
+		words := strings.Fields(name) // the flavor and its settings
+		server, failed := mysqltest.Start(t.Context(), mysqltest.Flavor(words[0]), dir, words[1:]...)
 		require(t, failed)
 		t.Cleanup(func() { _ = server.Kill() })
 		files["owner"], files["core.connection"] = server.Connection(mysqltest.User, ""),
@@ -129,8 +131,10 @@ func checkDatabase(t *testing.T, c config.Config) map[string]float64 {
 // TestGuidesOfAllDatabasesConform (R-25) sets up each database as its guide says. With -v, it also prints the ratios of
 // the latencies, which it does not assert.
 func TestGuidesOfAllDatabasesConform(t *testing.T) {
-	const rounds = 3
-	names := []string{"postgres", "mysql", "mariadb"}
+	rounds, names := 1, []string{"postgres", "mariadb", "mysql"}
+	if testing.Verbose() {
+		rounds, names = 5, append(names, "mysql skip-log-bin")
+	}
 	configs, medians := map[string]config.Config{}, map[string][]float64{}
 	for _, name := range names {
 		configs[name] = prepareDatabase(t, name)
@@ -146,7 +150,10 @@ func TestGuidesOfAllDatabasesConform(t *testing.T) {
 	median := func(key string) float64 { return slices.Sorted(slices.Values(medians[key]))[rounds/2] }
 	for _, call := range []string{"person", "hold", "capture", "release", "refund"} {
 		base := median("postgres" + call)
-		t.Logf("%-8s PostgreSQL %.2f ms, MySQL %.2f times that, MariaDB %.2f times that", call, base,
-			median("mysql"+call)/base, median("mariadb"+call)/base)
+		line := fmt.Sprintf("%-8s postgres %.2f ms", call, base)
+		for _, name := range names[1:] {
+			line += fmt.Sprintf(", %s %.2f", name, median(name+call)/base)
+		}
+		t.Log(line)
 	}
 }
