@@ -108,8 +108,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 }
 
 func explainLockRows(schema string) string {
-	return "rows are missing from the table " + schema + ".row_lock: run `gateway core migrate --config FILE --owner FILE` " +
-		"/ 该表缺少部分行：请执行该命令"
+	return "rows are missing from the table " + schema + ".row_lock: run `gateway core migrate --config FILE " +
+		"--owner FILE` / 该表缺少部分行：请执行该命令"
 }
 
 // enginesSQL lists the tables whose engine does not support transactions and savepoints, with the session's database.

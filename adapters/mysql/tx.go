@@ -63,8 +63,8 @@ type tx struct {
 	delayedArgs []any
 }
 
-// Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE, which
-// would override a setting that protects a former primary.
+// Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE,
+// which would override a setting that protects a former primary.
 func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Duration) (sqlcore.Tx, error) {
 	if kind != sqlcore.TxLookup && d.cannotUndo.Load() {
 		return nil, errCannotUndo
@@ -87,7 +87,7 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	case sqlcore.TxLookup: // it locks no row, so it may be silent for as long as an idle session
 		start, t.beforeEnd = "set transaction isolation level repeatable read; start transaction read only", ""
 	case sqlcore.TxDurable:
-		start += "; select id from " + d.schema + ".row_lock where id = " + generationRow + " lock in share mode"
+		start += d.shareGeneration()
 	case sqlcore.TxCheck, sqlcore.TxProbe:
 	}
 	beginning, cancel := context.WithTimeout(ctx, limit)
@@ -102,6 +102,11 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	}
 	d.Reset() // a connection that broke while it was idle is rarely the only one
 	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
+}
+
+// shareGeneration returns the statement that keeps the generation from rising during a transaction.
+func (d *database) shareGeneration() string {
+	return "; select id from " + d.schema + ".row_lock where id = " + generationRow + " lock in share mode"
 }
 
 // bind converts one of the adapter's own statements. Its strings are bytes, so that no collation applies to them.
@@ -297,8 +302,9 @@ func (t *tx) readReplication(ctx context.Context) replication {
 
 func (t *tx) Close(ctx context.Context) {
 	if !t.ended {
+		t.failed, t.delayed, t.delayedArgs = nil, "", nil
 		rollback := t.beforeEnd + "rollback; " + t.session.limitStatements(t.d.o.Timeout) // a commit may have failed
-		if _, err := t.conn.ExecContext(ctx, rollback); err != nil {
+		if _, err := t.execute(ctx, rollback, nil); err != nil {
 			t.discard() // the server rolls back when the connection ends
 			return
 		}

@@ -77,6 +77,8 @@ const statementsMax = 8
 
 // Statements is a list of SQL statements, followed by empty strings. It is an array, so that an Adapter stays
 // comparable.
+//
+//nolint:recvcheck // only the decoder changes the array
 type Statements [statementsMax]string
 
 // List returns the statements without the empty strings.

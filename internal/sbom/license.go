@@ -56,7 +56,7 @@ func readLicenses(dir string) (string, error) {
 		if entry.IsDir() || !licenseFile.MatchString(entry.Name()) {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		text, err := os.ReadFile(filepath.Join(dir, entry.Name())) //nolint:gosec // a folder of the module cache
 		if err != nil {
 			return "", err
 		}

@@ -122,8 +122,10 @@ var ErrReadOnly = errors.New("the server is a standby or is set to read-only: po
 // CommitError is a commit that the database did not confirm. It is an adapters.ErrUnknown.
 type CommitError struct{ Cause string }
 
+// Error returns the cause.
 func (e *CommitError) Error() string { return adapters.ErrUnknown.Error() + ": " + e.Cause }
 
+// Unwrap returns adapters.ErrUnknown.
 func (*CommitError) Unwrap() error { return adapters.ErrUnknown }
 
 // The fields of the configuration that have the region's statements.
@@ -139,4 +141,5 @@ type Row map[string]string
 // StatementError is something that a statement of the region must not do. It contains no stored value.
 type StatementError struct{ Field, What string }
 
+// Error names the field without its section.
 func (e *StatementError) Error() string { return e.Field + " " + e.What }

@@ -126,7 +126,7 @@ func (t *tx) runAndCommit(ctx context.Context, kind TxKind, last *receipt, do fu
 // confirmed by a synchronous standby.
 //
 // A commit whose wait was interrupted is visible on the primary although no standby has it, and only a transaction that
-// wrote waits. So a transaction that only read runs the barrier, which is written to the log after all that it has seen.
+// wrote waits. So a transaction that only read runs the barrier, which is written to the log after what it has seen.
 func (t *tx) prepareCommit(ctx context.Context, kind TxKind) (bool, error) {
 	standby, err := t.ReadServer(ctx)
 	if err != nil {

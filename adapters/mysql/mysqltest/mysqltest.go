@@ -182,7 +182,7 @@ func (s *Server) Stop() error {
 func (s *Server) Kill() error {
 	err := s.cmd.Process.Kill()
 	if err == nil {
-		<-s.done
+		_ = <-s.done
 	}
 	return err
 }
