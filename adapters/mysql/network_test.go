@@ -70,7 +70,7 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 			_, _ = server.Write(buffer[:n])
 		}
 		if fault == dropResponse || fault == goSilent {
-			_ = <-responses
+			<-responses //nolint:errcheck // only its end matters
 		}
 	}
 }

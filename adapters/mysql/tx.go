@@ -81,7 +81,7 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	if err != nil {
 		return nil, err
 	}
-	start := limitSilence(toSeconds(2*d.o.Timeout)) + "start transaction"
+	start := limitSilence(toSeconds(2*d.o.Timeout)) + "start transaction" //nolint:gosec // the schema is quoted
 	t.beforeEnd = limitSilence(idleSeconds)
 	switch kind {
 	case sqlcore.TxLookup: // it locks no row, so it may be silent for as long as an idle session

@@ -182,7 +182,7 @@ func (s *Server) Stop() error {
 func (s *Server) Kill() error {
 	err := s.cmd.Process.Kill()
 	if err == nil {
-		_ = <-s.done
+		<-s.done //nolint:errcheck // it only says that the server was killed
 	}
 	return err
 }
