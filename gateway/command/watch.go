@@ -197,7 +197,7 @@ func (v voice) writeAdvice(line func(format string, args ...any), t *admin.Troub
 	for _, text := range advice {
 		line("      → %s", text)
 	}
-	for _, c := range t.Contacts {
+	for _, c := range t.ListContacts() {
 		line("      ☎ %s %s: %s", c.Region, c.Name, c.Text)
 	}
 }

@@ -66,7 +66,16 @@ type Trouble struct {
 	Page    string    `json:"page"`   // of the console
 	Manual  string    `json:"manual"` // a page below docs/operations, with an optional #heading
 
-	Contacts []Contact `json:"contacts,omitempty"` // of the first five peers to call
+	// Contacts are those of the first five peers to call. It is a pointer, so that a Trouble stays comparable.
+	Contacts *[]Contact `json:"contacts,omitempty"`
+}
+
+// ListContacts returns the duty contacts, if there are any.
+func (t Trouble) ListContacts() []Contact {
+	if t.Contacts == nil {
+		return nil
+	}
+	return *t.Contacts
 }
 
 // Contact is the duty contact that a region lists in the directory.

@@ -33,8 +33,15 @@ func (j *judge) findContact(region string) string {
 // addContact adds a peer's contact to the problem that was reported with this judgement.
 func (j *judge) addContact(reported admin.Judgement, n *admin.Neighbour) admin.Judgement {
 	at := slices.IndexFunc(j.out.Troubles, func(t admin.Trouble) bool { return t.Title == reported.Why })
-	if t := &j.out.Troubles[at]; n.Contact != "" && t.Code != "pair_paused" && len(t.Contacts) < contactsMax {
-		t.Contacts = append(t.Contacts, admin.Contact{Region: n.Region, Name: n.Name, Text: n.Contact})
+	if t := &j.out.Troubles[at]; n.Contact != "" && t.Code != "pair_paused" {
+		appendContacts(t, admin.Contact{Region: n.Region, Name: n.Name, Text: n.Contact})
 	}
 	return reported
+}
+
+// appendContacts adds contacts up to the limit. It makes a new list, because copies of a problem share the old one.
+func appendContacts(t *admin.Trouble, more ...admin.Contact) {
+	if all := slices.Concat(t.ListContacts(), more); len(all) > 0 {
+		t.Contacts = new(all[:min(len(all), contactsMax)])
+	}
 }

@@ -60,10 +60,9 @@ func (j *judge) replaceWithGroup(group admin.Trouble) {
 		if !t.Since.IsZero() && (group.Since.IsZero() || t.Since.Before(group.Since)) {
 			group.Since = t.Since
 		}
-		group.Contacts = append(group.Contacts, t.Contacts...)
+		appendContacts(&group, t.ListContacts()...)
 		return true
 	})
-	group.Contacts = group.Contacts[:min(len(group.Contacts), contactsMax)]
 	j.out.Troubles = append(j.out.Troubles, group)
 }
 

@@ -112,7 +112,7 @@ func TestProblemsShowDutyContacts(t *testing.T) {
 		}
 		var got []string
 		for _, trouble := range overview.Judge(f).Troubles {
-			for _, contact := range trouble.Contacts {
+			for _, contact := range trouble.ListContacts() {
 				got = append(got, strings.TrimPrefix(contact.Text, "desk "))
 			}
 		}
