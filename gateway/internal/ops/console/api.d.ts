@@ -572,7 +572,7 @@ declare namespace api {
     command?: string;
     page: string;
     manual: string;
-    contacts?: Contact[];
+    contacts?: Contact[] | null;
   }
   interface Words {
     zh: string;
