@@ -137,12 +137,18 @@ func (p *Payment) CoveredSum() money.Amount {
 	return sum
 }
 
-// InferAmount sets the amount of a payment whose request is lost. Each leg asked for what the earlier ones had left.
+// InferAmount sets the amount of a payment whose request is lost. Each leg asked for what the earlier ones had left. A
+// leg that was released although a later one was captured had been given up, so it covered nothing. That can become
+// known late, so the amount can also fall.
 func (p *Payment) InferAmount() {
 	var before money.Amount
-	for i := range p.Legs {
-		p.Amount = max(p.Amount, before+p.Legs[i].Asked)
-		before += p.Legs[i].Amount
+	last := p.lastShared()
+	p.Amount = 0
+	for i, l := range p.Legs {
+		p.Amount = max(p.Amount, before+l.Asked)
+		if givenUp := i < last && l.Share == 0 && l.State != LegPlaced; !givenUp {
+			before += l.Amount
+		}
 	}
 }
 

@@ -49,3 +49,28 @@ func TestLostPaymentIsRebuiltInAnyOrder(t *testing.T) {
 		}
 	})
 }
+
+// TestAbandonedLegDoesNotRaiseRebuiltAmount: the core system placed a hold after the visit region had given it
+// up, and another payer paid the whole amount. The patient owes no cash, in whichever order the facts arrive.
+func TestAbandonedLegDoesNotRaiseRebuiltAmount(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 1, 2, 0, 0, 0, time.UTC)
+	const id, own, other = "p-110000-a", "110000", "310000"
+	late, paid := payment.HoldID(id, 1), payment.HoldID(id, 2)
+	facts := []payment.LostLeg{
+		{Leg: payment.Leg{HoldID: late, Region: own, Asked: 40, Amount: 40}},
+		{Leg: payment.Leg{HoldID: late, Region: own, Asked: 40, Amount: 40}, Release: true},
+		{Leg: payment.Leg{HoldID: paid, Region: other, Asked: 100, Amount: 100}},
+		{Leg: payment.Leg{HoldID: paid, Region: other, Asked: 100, Amount: 100, Share: 100}},
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		p := &payment.Payment{ID: id, State: payment.Requested, AllowPartial: true, DecideBy: now.Add(time.Hour)}
+		for _, f := range rapid.Permutation(facts).Draw(t, "order") {
+			p.MergeLeg(&f, own)
+			p.InferAmount()
+		}
+		if p.Settle(now, now, true); p.Amount != 100 || p.Held != 100 || p.CashDue() != 0 {
+			t.Fatalf("the amount is %s, of which %s is held and %s is due in cash", p.Amount, p.Held, p.CashDue())
+		}
+	})
+}
