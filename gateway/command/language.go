@@ -45,7 +45,7 @@ func (p *Program) onStderr() *Program {
 func errorf(format string, args ...any) error { return usage.Errorf(format, args...) }
 
 // translateError returns a command's error in the language of standard error. A library may know only English, so a
-// Chinese user is told at least which command failed.
+// Chinese user at least sees which command failed.
 func (p *Program) translateError(err error) error {
 	err = p.err.Translate(err)
 	if err != nil && p.err.Language == usage.Chinese && !usage.HasChinese(err.Error()) {
@@ -82,7 +82,7 @@ func (v voice) sayLines(zh, en string) []string {
 	return []string{zh, en}
 }
 
-// sayRows is sayLines for a table. The label stands in front of the first line.
+// sayRows is sayLines for a table. The label precedes the first line.
 func (v voice) sayRows(label, zh, en string) [][]string {
 	var rows [][]string
 	for _, line := range v.sayLines(zh, en) {

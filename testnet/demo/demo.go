@@ -61,7 +61,7 @@ type Options struct {
 	// Federation changes when the data folder is created again. The page then discards what it has saved.
 	Federation string
 	Nodes      Nodes
-	// Journal receives the payments and refunds that the page is told about, for invariant I-8.
+	// Journal receives the payments and refunds in the responses to the page, for invariant I-8.
 	Journal *check.Journal
 	// Check runs the invariant check. It is nil for a sandbox.
 	Check func(ctx context.Context) (*check.Report, error)

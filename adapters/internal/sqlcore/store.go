@@ -78,7 +78,7 @@ type act struct {
 // refuse makes a refusal of the act.
 func (a *act) refuse(reason adapters.Reason) { a.state, a.reason = actRefused, reason }
 
-// outcome is what the caller is told.
+// outcome is the result that the caller receives.
 func (a *act) outcome() error {
 	switch a.state {
 	case actRefused:

@@ -218,7 +218,7 @@ func (s *story) addDecision(changes []*wirepb.TraceEvent, declined *admin.Words)
 	}
 }
 
-// addConfirmation has an amount only in the visit region, because no other region is told the confirmed total.
+// addConfirmation has an amount only in the visit region, because no other region receives the confirmed total.
 func (s *story) addConfirmation(at time.Time) {
 	m := s.add("confirmed", at, s.origin, 0, sayBy(s.findRequester(at), "确认了支付。", "confirmed the payment."))
 	p := s.own.Payment
