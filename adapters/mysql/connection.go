@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"regexp"
 	"strings"
 	"time"
@@ -121,8 +122,9 @@ type driverConn interface {
 type session struct {
 	driverConn
 
-	timeLimit string // an assignment that limits the time of a statement, with %d for the milliseconds
-	semiSync  string // the prefix of the semi-synchronous variables; empty if the server has none
+	socket    net.Conn // closing it interrupts a statement
+	timeLimit string   // an assignment that limits the time of a statement, with %d for the milliseconds
+	semiSync  string   // the prefix of the semi-synchronous variables; empty if the server has none
 }
 
 func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*session, error) {
@@ -132,6 +134,13 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	s := &session{timeLimit: "max_execution_time = %d"}
+	cfg = cfg.Clone()
+	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		var failed error
+		s.socket, failed = new(net.Dialer).DialContext(ctx, network, address)
+		return s.socket, failed
+	}
 	server, err := mysqldriver.NewConnector(cfg)
 	if err != nil {
 		return nil, err
@@ -144,7 +153,7 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 	if !ok {
 		return nil, errors.Join(errors.New("the MySQL driver lacks a method"), conn.Close())
 	}
-	s := &session{driverConn: complete, timeLimit: "max_execution_time = %d"}
+	s.driverConn = complete
 	_, err = s.ExecContext(ctx, fmt.Sprintf(sessionSQL, idleSeconds, toSeconds(c.timeout)), nil)
 	if err == nil {
 		err = s.readVariables(ctx)

@@ -3,6 +3,7 @@
 package mysql_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -146,4 +147,43 @@ func payOnce(t *testing.T, core *mysql.Core, ref string, broken *atomic.Int64) {
 			t.Errorf("%s: %v", ref, err)
 		}
 	}
+}
+
+// TestDeadlineIsCheckedAfterTheLock: the clock is read in the same round trip as the lock, but after the wait.
+func TestDeadlineIsCheckedAfterTheLock(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		core := r.openCore(t, testStatements())
+		program := r.beginProgram(t, "select max(writes) from "+r.options.Schema+".row_lock where id >= 0 for update")
+		call := adapters.Call{Ref: "h", NotAfter: time.Now().Add(time.Second)}
+		done := inBackground(func() error {
+			_, err := core.Hold(t.Context(), call, anna, 100, 0)
+			return err
+		})
+		r.await(t, "select count(*)"+r.sessions()+" and info like 'select id from%row_lock%'")
+		<-time.After(time.Until(call.NotAfter))
+		must(t, program.Rollback())
+		if err := <-done; adapters.ReasonOf(err) != adapters.ReasonLate {
+			t.Errorf("got %v, want a late hold", err)
+		}
+		r.wantBalance(t, 5000)
+	})
+}
+
+// TestCanceledCallStopsWaiting: the call ends although its lock is still taken, and its connection is not used again.
+func TestCanceledCallStopsWaiting(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		r.options.Connections, r.options.Timeout = 1, time.Hour
+		core := r.openCore(t, testStatements())
+		program := r.beginProgram(t, "update insured set stas = stas where psn_no = 1")
+		ctx, cancel := context.WithCancel(t.Context())
+		done := inBackground(func() error { return holdFen(ctx, core, "h", 100) })
+		r.await(t, "select count(*)"+r.sessions()+" and info like 'UPDATE insured%'")
+		cancel()
+		wantError(t, <-done, adapters.ErrUnavailable, "canceled")
+		must(t, program.Rollback())
+		must(t, holdFen(t.Context(), core, "h", 100))
+		r.wantBalance(t, 4900)
+	})
 }

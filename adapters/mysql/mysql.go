@@ -93,7 +93,7 @@ func openCore(ctx context.Context, d *database, o sqlcore.Options) (*Core, error
 		Name: "mysql", ErrSetup: ErrSetup, Schema: d.schema,
 		Now: "utc_timestamp(6)", IgnoreAccount: "on duplicate key update account = account",
 		Barrier:        "update {schema}.row_lock set writes = writes + 1 where id = " + barrierRow,
-		LockGeneration: "select id from {schema}.row_lock where id = " + generationRow + " for update",
+		LockGeneration: "select max(writes) from {schema}.row_lock where id >= " + generationRow + " for update",
 		Yuan:           "$2 / 100",
 	}
 	core, err := sqlcore.Open(ctx, o)

@@ -106,6 +106,23 @@ func TestLowerGenerationMovesNoMoney(t *testing.T) {
 	})
 }
 
+// TestReplacedTablesMoveNoMoney: the address of a running node leads to a database without the earlier rows.
+func TestReplacedTablesMoveNoMoney(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		core, g := r.openCore(t, testStatements()), adapters.Generation{History: "history"}
+		core.ActAs(func() uint64 { return 0 })
+		must(t, core.RaiseGeneration(t.Context(), g))
+		must(t, holdFen(t.Context(), core, "h", 100))
+		r.execSQL(t, strings.ReplaceAll("delete from {s}.hold; delete from {s}.act", "{s}", r.options.Schema))
+		wantError(t, core.Release(t.Context(), adapters.Call{Ref: "h/r"}, "h"), adapters.ErrUnavailable, "no longer has")
+		wantError(t, holdFen(t.Context(), core, "other", 100), adapters.ErrUnavailable, "no longer has")
+		r.wantBalance(t, 4900)
+		must(t, core.RaiseGeneration(t.Context(), g))
+		must(t, holdFen(t.Context(), core, "other", 100))
+	})
+}
+
 // TestListsContinueAcrossPages: the movements all have the first microsecond of a day in Beijing.
 func TestListsContinueAcrossPages(t *testing.T) {
 	t.Parallel()

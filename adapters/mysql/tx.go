@@ -1,6 +1,6 @@
 package mysql
 
-// This file begins and commits transactions, and runs their statements.
+// This file begins, undoes and commits transactions.
 
 import (
 	"context"
@@ -9,8 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,7 +21,7 @@ import (
 // locks rows instead. The numbers are stored.
 const (
 	referenceRows = 4096 // from 0; a reference locks the row of its hash
-	generationRow = "-1"
+	generationRow = "-1" // a new generation locks it, and then the rows of all references
 	barrierRow    = "-2"
 )
 
@@ -59,8 +57,9 @@ type tx struct {
 	ended     bool
 	beforeEnd string // restores what Begin has changed in the session
 
-	delayed     string // statements that are sent with the next one
-	delayedArgs []any
+	interrupted bool // a context has ended during a statement, which closes the connection
+
+	delayed batch // is sent with the next statement
 }
 
 // Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE,
@@ -81,18 +80,14 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	if err != nil {
 		return nil, err
 	}
-	start := limitSilence(toSeconds(2*d.o.Timeout)) + "start transaction" //nolint:gosec // the schema is quoted
+	start := limitSilence(toSeconds(2*d.o.Timeout)) + "start transaction"
 	t.beforeEnd = limitSilence(idleSeconds)
-	switch kind {
-	case sqlcore.TxLookup: // it locks no row, so it may be silent for as long as an idle session
+	if kind == sqlcore.TxLookup { // it locks no row, so it may be silent for as long as an idle session
 		start, t.beforeEnd = "set transaction isolation level repeatable read; start transaction read only", ""
-	case sqlcore.TxDurable:
-		start += d.shareGeneration()
-	case sqlcore.TxCheck, sqlcore.TxProbe:
 	}
 	beginning, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if _, err = conn.ExecContext(beginning, start); err == nil {
+	if _, err = t.execute(beginning, start, nil); err == nil {
 		return t, nil
 	}
 	t.discard()
@@ -102,94 +97,6 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	}
 	d.Reset() // a connection that broke while it was idle is rarely the only one
 	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
-}
-
-// shareGeneration returns the statement that keeps the generation from rising during a transaction.
-func (d *database) shareGeneration() string {
-	return "; select id from " + d.schema + ".row_lock where id = " + generationRow + " lock in share mode"
-}
-
-// bind converts one of the adapter's own statements. Its strings are bytes, so that no collation applies to them.
-func bind(text string, args []any) (string, []any) {
-	if len(args) == 0 {
-		return text, nil
-	}
-	var values []any
-	text = ownParameter.ReplaceAllStringFunc(text, func(name string) string {
-		number, _ := strconv.Atoi(name[1:]) // the pattern has matched digits
-		value := args[number-1]
-		if s, ok := value.(string); ok {
-			value = append([]byte{}, s...) // nil would be NULL
-		}
-		values = append(values, value)
-		return "?"
-	})
-	return text, values
-}
-
-var ownParameter = regexp.MustCompile(`\$\d+`)
-
-// Exec saves a round trip for every statement that returns no rows. If a delayed statement fails, the server runs none
-// of those after it, so a later savepoint does not exist and cannot hide the error.
-func (t *tx) Exec(ctx context.Context, text string, args ...any) error {
-	text, args = bind(text, args)
-	switch {
-	case strings.HasPrefix(text, "release savepoint"): // an unused savepoint costs nothing
-	case strings.HasPrefix(text, "select"):
-		_, err := t.execute(ctx, text, args)
-		return err
-	default:
-		t.delayed, t.delayedArgs = t.delayed+text+"; ", append(t.delayedArgs, args...)
-	}
-	return t.failed
-}
-
-// addDelayed puts the delayed statements in front of a statement.
-func (t *tx) addDelayed(text string, args []any) (string, []any) {
-	text, args = t.delayed+text, append(t.delayedArgs, args...)
-	t.delayed, t.delayedArgs = "", nil
-	return text, args
-}
-
-// execute returns the number of rows that the statement matched.
-func (t *tx) execute(ctx context.Context, text string, args []any) (int64, error) {
-	if text, args = t.addDelayed(text, args); t.failed != nil {
-		return 0, t.failed
-	}
-	var result sql.Result
-	if result, t.failed = t.conn.ExecContext(ctx, text, args...); t.failed != nil {
-		return 0, t.failed
-	}
-	return result.RowsAffected()
-}
-
-func (t *tx) Query(ctx context.Context, text string, args, into []any, each func()) error {
-	text, args = bind(text, args)
-	return t.read(ctx, text, args, func(rows *sql.Rows) error {
-		for rows.Next() {
-			if err := rows.Scan(into...); err != nil {
-				return err
-			}
-			each()
-		}
-		return nil
-	})
-}
-
-func (t *tx) read(ctx context.Context, text string, args []any, visit func(*sql.Rows) error) error {
-	if text, args = t.addDelayed(text, args); t.failed != nil {
-		return t.failed
-	}
-	rows, err := t.conn.QueryContext(ctx, text, args...)
-	if err == nil {
-		err = errors.Join(visit(rows), rows.Err(), rows.Close()) //nolint:sqlclosecheck // its error counts too
-	}
-	t.failed = err
-	return err
-}
-
-func (t *tx) queryRow(ctx context.Context, text string, into ...any) error {
-	return t.Query(ctx, text, nil, into, func() {})
 }
 
 var errCannotUndo = errors.New("a statement in adapter.mysql has changed a non-transactional table through a view or " +
@@ -216,15 +123,16 @@ func (t *tx) Undo(ctx context.Context, savepoint string) error {
 	return t.failed
 }
 
-func (t *tx) Lock(ctx context.Context, ref string) error {
-	found := false
+func (t *tx) Lock(_ context.Context, ref string) error {
 	row := int64(crc32.ChecksumIEEE([]byte(ref)) % referenceRows)
-	err := t.Query(ctx, "select id from "+t.d.schema+".row_lock where id = $1 for update", []any{row},
-		[]any{new(int)}, func() { found = true })
-	if err == nil && !found {
-		return errors.New(explainLockRows(t.d.o.Schema))
-	}
-	return err
+	t.delayed.add("select id from "+t.d.schema+".row_lock where id = ? for update", []any{row},
+		func(rows *sql.Rows) error {
+			if !rows.Next() && rows.Err() == nil {
+				return errors.New(explainLockRows(t.d.o.Schema))
+			}
+			return nil
+		})
+	return t.failed
 }
 
 // ReadServer reads read_only itself, because the setting does not stop a user with administrative privileges.
@@ -250,11 +158,8 @@ func (t *tx) Commit(ctx context.Context, standby bool) error {
 	if standby {
 		before = t.readReplication(ctx)
 	}
-	if t.delayed != "" { // its failure must not look like an unknown outcome
-		_, t.failed = t.execute(ctx, "do 0", nil)
-	}
-	if t.failed != nil {
-		return t.failed
+	if err := t.flush(ctx); err != nil { // this failure must not look like an unknown outcome
+		return err
 	}
 	commit := "commit"
 	if standby { // MariaDB's time limit would also interrupt the wait for the replica
@@ -301,13 +206,15 @@ func (t *tx) readReplication(ctx context.Context) replication {
 }
 
 func (t *tx) Close(ctx context.Context) {
-	if !t.ended {
-		t.failed, t.delayed, t.delayedArgs = nil, "", nil
+	if !t.ended && !t.interrupted {
+		t.failed, t.delayed = nil, batch{}
 		rollback := t.beforeEnd + "rollback; " + t.session.limitStatements(t.d.o.Timeout) // a commit may have failed
-		if _, err := t.execute(ctx, rollback, nil); err != nil {
-			t.discard() // the server rolls back when the connection ends
-			return
-		}
+		_, err := t.execute(ctx, rollback, nil)
+		t.ended = err == nil
+	}
+	if !t.ended || t.interrupted {
+		t.discard() // the server rolls back when the connection ends
+		return
 	}
 	_ = t.conn.Close() // it fails only if the connection is already closed
 }

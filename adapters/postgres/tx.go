@@ -92,6 +92,10 @@ func (t *tx) Query(ctx context.Context, sql string, args, into []any, each func(
 	return err
 }
 
+func (t *tx) Queue(sql string, args, into []any, each func()) func(context.Context) error {
+	return func(ctx context.Context) error { return t.Query(ctx, sql, args, into, each) }
+}
+
 func (t *tx) queryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return t.pg.QueryRow(ctx, sql, t.withMode(args)...)
 }

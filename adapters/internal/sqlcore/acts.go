@@ -70,7 +70,8 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 	if err := t.Lock(ctx, a.subject); err != nil {
 		return nil, err
 	}
-	known, err := t.readAct(ctx, a.kind, a.ref)
+	readKnown, isLate, readHold := t.queueAct(a.kind, a.ref), t.queueIsLate(a.notAfter), t.queueHold(a.subject)
+	known, err := readKnown(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +90,7 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 		a.state, a.reason, a.captured = known.state, known.reason, known.captured
 		return none, nil
 	}
-	late, err := t.isLate(ctx, a.notAfter)
+	late, err := isLate(ctx)
 	var done bool
 	if late { // a lost act that was in time is entered again
 		done, err = t.isTransferred(ctx, a)
@@ -104,7 +105,11 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 	if a.kind == actVoid {
 		return t.void(ctx, a)
 	}
-	return t.carryOutOnHold(ctx, a)
+	h, err := readHold(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return t.carryOutOnHold(ctx, h, a)
 }
 
 // loadAccount adds the account of its hold to an act that the core system outside was told of.
@@ -121,11 +126,8 @@ func (t *tx) openCapture(ctx context.Context, h *holdRow) (*act, error) {
 	return capture, err
 }
 
-func (t *tx) carryOutOnHold(ctx context.Context, a *act) (*act, error) {
-	h, err := t.readHold(ctx, a.subject)
-	if err != nil {
-		return nil, err
-	}
+func (t *tx) carryOutOnHold(ctx context.Context, h *holdRow, a *act) (*act, error) {
+	var err error
 	if h.capture != "" { // its outcome decides what this act finds
 		return t.openCapture(ctx, h)
 	}

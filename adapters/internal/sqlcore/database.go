@@ -13,7 +13,7 @@ import (
 // Database is a pool of connections to the primary server.
 type Database interface {
 	// Begin starts a transaction. If a pooled connection is broken, or silent for longer than limit, it resets the pool
-	// and returns ErrRetry. A TxDurable transaction shares the lock that Dialect.LockGeneration takes.
+	// and returns ErrRetry.
 	Begin(ctx context.Context, kind TxKind, limit time.Duration) (Tx, error)
 	// Explain classifies an error of the database. It returns the zero Fault for any other error.
 	Explain(err error) Fault
@@ -26,14 +26,12 @@ type Database interface {
 // one fails too, until Undo succeeds.
 type Tx interface {
 	Region
+	Statements
 
-	// Exec may delay the statement and send it with the next one, which then returns its error.
-	Exec(ctx context.Context, sql string, args ...any) error
-	// Query stores each row's columns in the pointers of into, and then calls each.
-	Query(ctx context.Context, sql string, args, into []any, each func()) error
 	// Undo rolls back to a savepoint.
 	Undo(ctx context.Context, savepoint string) error
-	// Lock waits for the transactions that have locked the same reference, and holds the lock until the end.
+	// Lock waits for the transactions that have locked the same reference, and holds the lock until the end. It may be
+	// delayed as Exec is.
 	Lock(ctx context.Context, ref string) error
 	// ReadServer reports whether a commit waits for a synchronous standby. It returns ErrReadOnly unless the server is
 	// the primary.
@@ -43,6 +41,17 @@ type Tx interface {
 	Commit(ctx context.Context, standby bool) error
 	// Close rolls back an open transaction and releases its connection.
 	Close(ctx context.Context)
+}
+
+// Statements is the part of a transaction that runs the adapter's own SQL.
+type Statements interface {
+	// Exec may delay the statement and send it with the next one, which then returns its error.
+	Exec(ctx context.Context, sql string, args ...any) error
+	// Query stores each row's columns in the pointers of into, and then calls each.
+	Query(ctx context.Context, sql string, args, into []any, each func()) error
+	// Queue announces a Query, so that it can share a round trip with other statements. It runs after all earlier
+	// statements, and at the latest in the returned function, which must be called at most once.
+	Queue(sql string, args, into []any, each func()) func(ctx context.Context) error
 }
 
 // Region is the part of a transaction that depends on the region's own statements and tables.
@@ -70,7 +79,7 @@ type Dialect struct {
 	Bytewise       string // follows a column to compare it byte by byte
 	IgnoreAccount  string // follows an INSERT into the table account to ignore an existing row
 	Barrier        string // writes to the server's log, so that the commit waits for the standby
-	LockGeneration string // waits for all TxDurable transactions, and blocks new ones
+	LockGeneration string // waits for all TxDurable transactions that have called Tx.Lock, and blocks new ones
 	RunTriggers    string // runs the deferred triggers; empty if the database has none
 	Yuan           string // how a region converts $2 to yuan
 }
@@ -85,7 +94,7 @@ const (
 	TxCheck
 	// TxDurable may write. When it commits, all that it wrote or read is on the synchronous standbys.
 	TxDurable
-	// TxProbe is a TxDurable that always writes, and does not share the generation's lock.
+	// TxProbe is a TxDurable that always writes, and that Dialect.LockGeneration does not wait for.
 	TxProbe
 )
 

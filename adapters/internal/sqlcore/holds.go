@@ -68,8 +68,9 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 	var refused error
 	err := c.run(ctx, TxDurable, func(t *tx) error {
 		err := t.Lock(ctx, call.Ref)
+		readHold, isLate := t.queueHold(call.Ref), t.queueIsLate(call.NotAfter)
 		if err == nil {
-			h, err = t.readHold(ctx, call.Ref)
+			h, err = readHold(ctx)
 		}
 		if err != nil {
 			return err
@@ -79,7 +80,7 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 			return err
 		}
 		h.asked, h.floor = amount, floor
-		err = t.placeHold(ctx, h, call.NotAfter, p)
+		err = t.placeHold(ctx, h, isLate, p)
 		refused = nil
 		if reason := adapters.ReasonOf(err); reason != "" {
 			h.State, h.Reason, h.Held, refused, err = adapters.HoldRefused, reason, 0, refuse(reason), nil
@@ -122,8 +123,8 @@ func (t *tx) repeatHold(ctx context.Context, h *holdRow, p adapters.Person, amou
 }
 
 // placeHold finds the account, decides how much can be held, and holds it. A refusal has changed nothing.
-func (t *tx) placeHold(ctx context.Context, h *holdRow, notAfter time.Time, p adapters.Person) error {
-	late, err := t.isLate(ctx, notAfter)
+func (t *tx) placeHold(ctx context.Context, h *holdRow, isLate pending[bool], p adapters.Person) error {
+	late, err := isLate(ctx)
 	if err != nil {
 		return err
 	}
@@ -168,9 +169,12 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, notAfter time.Time, p ad
 // findAndLock finds an account and locks the adapter's own row of it. The balance is read again under the lock; one
 // from outside only if money moved since it was asked for.
 func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *accountRow, error) {
-	asked, err := t.readClock(ctx)
-	if err != nil {
-		return coreAccount{}, nil, err
+	var asked time.Time
+	if t.c.outside != nil {
+		var err error
+		if asked, err = t.queueClock()(ctx); err != nil {
+			return coreAccount{}, nil, err
+		}
 	}
 	f, err := t.findAccount(ctx, p)
 	if err != nil {

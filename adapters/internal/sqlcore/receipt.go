@@ -14,17 +14,40 @@ type receipt struct {
 	ref  string
 }
 
-// checkReceipt looks for the last confirmed row. A log loses its end first, so the last row stands for all. A loss is
-// reported once and stops no call. It runs before the transaction's own writes, which may create the lost row again.
-func (t *tx) checkReceipt(ctx context.Context, last *receipt) error {
+// expectedRow is the search for the last confirmed row. A log loses its end first, so the last row stands for all.
+type expectedRow struct {
+	last  *receipt // nil if there is nothing to check
+	found pending[bool]
+}
+
+func (t *tx) expectRow(last *receipt) {
 	if last == nil {
-		return nil
+		return
 	}
 	sql, args := t.c.sql.hasHold, []any{last.ref}
 	if last.kind != "" {
 		sql, args = t.c.sql.hasAct, []any{string(last.kind), last.ref}
 	}
-	if found, err := t.readRow(ctx, sql, args, new(int)); found || err != nil {
+	t.expected = expectedRow{last, t.queueRow(sql, args, new(int))}
+}
+
+// write stores a hold or an act. It checks the receipt first, because the statement may create a lost row again.
+func (t *tx) write(ctx context.Context, row receipt, sql string, args ...any) error {
+	if err := t.checkReceipt(ctx); err != nil {
+		return err
+	}
+	t.receipt = row
+	return t.Exec(ctx, sql, args...)
+}
+
+// checkReceipt ends the search of expectRow. A loss is reported once and stops no call.
+func (t *tx) checkReceipt(ctx context.Context) error {
+	last := t.expected.last
+	if last == nil {
+		return nil
+	}
+	t.expected.last = nil
+	if found, err := t.expected.found(ctx); found || err != nil {
 		return err
 	}
 	if _, err := t.ReadServer(ctx); err != nil { // a standby may only be lagging

@@ -61,8 +61,18 @@ func (c *Core) Generation(ctx context.Context) (adapters.Generation, error) {
 }
 
 func (t *tx) readGeneration(ctx context.Context) (adapters.Generation, error) {
-	row, err := t.readAct(ctx, actGeneration, generationRef)
-	return adapters.Generation{History: row.subject, Number: uint64(max(row.amount, 0))}, err
+	return t.queueGeneration()(ctx)
+}
+
+func (t *tx) queueGeneration() pending[adapters.Generation] {
+	read := t.queueAct(actGeneration, generationRef)
+	return func(ctx context.Context) (adapters.Generation, error) {
+		row, err := read(ctx)
+		if row.subject != "" {
+			t.c.hadGeneration.Store(true)
+		}
+		return adapters.Generation{History: row.subject, Number: uint64(max(row.amount, 0))}, err
+	}
 }
 
 // RaiseGeneration records a generation, unless a higher one or another history is recorded. It waits for the
@@ -99,15 +109,27 @@ func (c *Core) ActAs(number func() uint64) { c.ownGeneration.Store(&number) }
 var errSuperseded = errors.New("the region was restored on other nodes: stop this node / " +
 	"本统筹区已在其他节点上恢复：请停止本节点")
 
-// checkGeneration fails if the transaction wrote for a cluster that was replaced.
-func (t *tx) checkGeneration(ctx context.Context) error {
+var errGenerationGone = errors.New("the database no longer has the region's generation: check that the connection " +
+	"reaches the right server / 数据库中已没有本统筹区的代次：请检查连接是否指向正确的服务器")
+
+// queueGenerationCheck returns a function that fails if the transaction wrote for a cluster that was replaced, or in a
+// database that was.
+func (t *tx) queueGenerationCheck() func(ctx context.Context) error {
 	own := t.c.ownGeneration.Load()
 	if own == nil || t.receipt.ref == "" {
+		return func(context.Context) error { return nil }
+	}
+	had, read := t.c.hadGeneration.Load(), t.queueGeneration()
+	return func(ctx context.Context) error {
+		recorded, err := read(ctx)
+		switch {
+		case err != nil:
+			return err
+		case had && recorded.History == "":
+			return errGenerationGone
+		case recorded.Number > (*own)():
+			return fmt.Errorf("the recorded generation is %d: %w", recorded.Number, errSuperseded)
+		}
 		return nil
 	}
-	recorded, err := t.readGeneration(ctx)
-	if err == nil && recorded.Number > (*own)() {
-		return fmt.Errorf("the recorded generation is %d: %w", recorded.Number, errSuperseded)
-	}
-	return err
 }

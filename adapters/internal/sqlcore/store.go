@@ -22,21 +22,27 @@ type holdRow struct {
 }
 
 func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
+	return t.queueHold(ref)(ctx)
+}
+
+func (t *tx) queueHold(ref string) pending[*holdRow] {
 	h := &holdRow{ref: ref}
-	var err error
-	h.stored, err = t.readRow(ctx, t.c.sql.hold, []any{ref}, &h.account, &h.asked, &h.floor, &h.State, &h.Reason,
-		&h.Held, &h.taken, &h.capture, &h.Captured, &h.Refunded)
-	return h, err // HoldNone if there is no row
+	read := t.queueRow(t.c.sql.hold, []any{ref}, &h.account, &h.asked, &h.floor, &h.State, &h.Reason, &h.Held, &h.taken,
+		&h.capture, &h.Captured, &h.Refunded)
+	return func(ctx context.Context) (*holdRow, error) {
+		var err error
+		h.stored, err = read(ctx)
+		return h, err // HoldNone if there is no row
+	}
 }
 
 // writeHold needs the lock of the hold's reference.
 func (t *tx) writeHold(ctx context.Context, h *holdRow) error {
-	t.receipt = receipt{ref: h.ref}
 	sql, args := t.c.sql.putHold, []any{h.ref, h.State, h.capture, h.Captured, h.Refunded}
 	if !h.stored {
 		sql, args = t.c.sql.newHold, append(args, h.account, h.asked, h.floor, h.Reason, h.Held, h.taken)
 	}
-	return t.Exec(ctx, sql, args...)
+	return t.write(ctx, receipt{ref: h.ref}, sql, args...)
 }
 
 // actKind tells the spaces of references apart. The words are stored.
@@ -92,10 +98,16 @@ func (a *act) outcome() error {
 
 // readAct finds what a reference was answered.
 func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error) {
+	return t.queueAct(kind, ref)(ctx)
+}
+
+func (t *tx) queueAct(kind actKind, ref string) pending[*act] {
 	s := &act{kind: kind, ref: ref}
-	_, err := t.readRow(ctx, t.c.sql.act, []any{string(kind), ref}, &s.subject, &s.amount, &s.state, &s.reason,
-		&s.captured)
-	return s, err
+	read := t.queueRow(t.c.sql.act, []any{string(kind), ref}, &s.subject, &s.amount, &s.state, &s.reason, &s.captured)
+	return func(ctx context.Context) (*act, error) {
+		_, err := read(ctx)
+		return s, err
+	}
 }
 
 // writeAct stores a new act. If a call for another hold has used the reference meanwhile, the transaction restarts.
@@ -107,8 +119,7 @@ func (t *tx) finishAct(ctx context.Context, a *act) error {
 }
 
 func (t *tx) storeAct(ctx context.Context, sql string, a *act) error {
-	t.receipt = receipt{kind: a.kind, ref: a.ref}
-	return t.Exec(ctx, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
+	return t.write(ctx, receipt{a.kind, a.ref}, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
 }
 
 // accountRow is the adapter's own row of an account. It is locked until the transaction ends.
@@ -120,16 +131,25 @@ type accountRow struct {
 	changed     time.Time
 	year        int // of opening; 0: none yet
 	opening     int64
+	clock       pending[time.Time] // follows the lock; nil after changed was set from it
 }
 
 func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, error) {
+	if t.account != nil && t.account.account == account {
+		return t.account, nil
+	}
 	p := &accountRow{account: account}
 	var changed *time.Time // null before the first movement
-	into := []any{&p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening}
-	found, err := t.readRow(ctx, t.c.sql.account, []any{account}, into...)
+	lock := func() (bool, error) {
+		read := t.queueRow(t.c.sql.account, []any{account}, &p.held, &p.taken, &p.balance, &p.movements, &changed,
+			&p.year, &p.opening)
+		p.clock = t.queueClock()
+		return read(ctx)
+	}
+	found, err := lock()
 	if err == nil && !found {
 		if err = t.Exec(ctx, t.c.sql.newAccount, account); err == nil {
-			found, err = t.readRow(ctx, t.c.sql.account, []any{account}, into...)
+			found, err = lock()
 		}
 	}
 	if err == nil && !found {
@@ -137,6 +157,9 @@ func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, e
 	}
 	if changed != nil {
 		p.changed = *changed
+	}
+	if err == nil {
+		t.account = p
 	}
 	return p, err
 }
@@ -152,14 +175,16 @@ func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind 
 		p.taken += held
 	}
 	p.movements++
-	now, err := t.readClock(ctx)
-	if err != nil {
-		return err
+	if p.clock != nil {
+		now, err := p.clock(ctx)
+		if err != nil {
+			return err
+		}
+		if p.clock = nil; now.After(p.changed) { // a clock that was set back does not turn the order round
+			p.changed = now
+		}
 	}
-	if now.After(p.changed) { // a clock that was set back does not turn the order round
-		p.changed = now
-	}
-	err = t.Exec(ctx, t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
+	err := t.Exec(ctx, t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
 		p.balance, p.held)
 	if err == nil {
 		err = t.Exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
@@ -168,17 +193,23 @@ func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind 
 	return err
 }
 
-// isLate reports whether the database's clock is past a time.
-func (t *tx) isLate(ctx context.Context, notAfter time.Time) (bool, error) {
+// queueIsLate reports whether the database's clock is past a time.
+func (t *tx) queueIsLate(notAfter time.Time) pending[bool] {
 	if notAfter.IsZero() {
-		return false, nil
+		return func(context.Context) (bool, error) { return false, nil }
 	}
-	now, err := t.readClock(ctx)
-	return now.After(notAfter), err
+	clock := t.queueClock()
+	return func(ctx context.Context) (bool, error) {
+		now, err := clock(ctx)
+		return now.After(notAfter), err
+	}
 }
 
-func (t *tx) readClock(ctx context.Context) (time.Time, error) {
+func (t *tx) queueClock() pending[time.Time] {
 	var now time.Time
-	_, err := t.readRow(ctx, t.c.sql.clock, nil, &now)
-	return now, err
+	read := t.queueRow(t.c.sql.clock, nil, &now)
+	return func(ctx context.Context) (time.Time, error) {
+		_, err := read(ctx)
+		return now, err
+	}
 }

@@ -30,13 +30,28 @@ type tx struct {
 	c          *Core
 	receipt    receipt // of the last row that it wrote; without a reference if it only read
 	savepoints int
+	expected   expectedRow
+	account    *accountRow // the one that it has locked
 }
+
+// pending returns the result of a queued query.
+type pending[T any] func(ctx context.Context) (T, error)
 
 // readRow stores the columns of a query's only row in the pointers of into, and reports whether there was a row.
 func (t *tx) readRow(ctx context.Context, sql string, args []any, into ...any) (bool, error) {
 	found := false
 	err := t.Query(ctx, sql, args, into, func() { found = true })
 	return found, err
+}
+
+// queueRow is a readRow that may be sent together with other statements.
+func (t *tx) queueRow(sql string, args []any, into ...any) pending[bool] {
+	found := false
+	wait := t.Queue(sql, args, into, func() { found = true })
+	return func(ctx context.Context) (bool, error) {
+		err := wait(ctx)
+		return found, err
+	}
 }
 
 // run runs a call's transaction until it is committed. Its error is adapters.ErrUnavailable when nothing was done, and
@@ -102,17 +117,18 @@ func (t *tx) runAndCommit(ctx context.Context, kind TxKind, last *receipt, do fu
 		defer cancel()
 		t.Close(rollingBack)
 	}()
-	err := t.checkReceipt(ctx, last)
-	if err == nil {
-		err = do(t)
-	}
-	if err == nil {
-		err = t.checkGeneration(ctx)
-	}
-	if err != nil {
+	t.expectRow(last)
+	if err := do(t); err != nil {
 		return err
 	}
+	if err := t.checkReceipt(ctx); err != nil {
+		return err
+	}
+	checkGeneration := t.queueGenerationCheck()
 	standby, err := t.prepareCommit(ctx, kind)
+	if err == nil {
+		err = checkGeneration(ctx)
+	}
 	if err == nil {
 		err = t.Commit(ctx, standby)
 	}
