@@ -82,6 +82,8 @@ listen_anywhere: false      # If true, the platform API and the admin API may us
 core_dumps: false           # If true, the system may write this process's memory to disk. For developers only.
 fresh_start: ""             # A date, such as "2026-12-01", on which empty nodes may discard the region's history
                             # (docs/operations/generations.md).
+new_core: ""                # A date on which the nodes may accept a core system without the region's earlier holds
+                            # (docs/operations/generations.md).
 rules_file: ""              # The rules for a region that has none yet (check them with gateway rules check FILE).
                             # If empty, invented sample rules for a pilot region are used.
 

@@ -345,7 +345,7 @@ func (c *nodeChecker) checkCore(ctx context.Context) finding.Finding {
 		return failCore(err)
 	}
 	defer func() { _ = closer.Close() }() // it was only asked
-	return judgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system))
+	return judgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))
 }
 
 func checkPeopleFile(file string) finding.Finding {

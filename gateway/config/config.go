@@ -85,6 +85,10 @@ type Config struct {
 	// although the core system or a peer shows an earlier history.
 	FreshStart string `yaml:"fresh_start"`
 
+	// NewCore is a day in Beijing too. On that day only, the nodes accept a core system that lacks the region's earlier
+	// holds, provided that none of these is unfinished.
+	NewCore string `yaml:"new_core"`
+
 	Retention Retention `yaml:"retention"` // when old data expires
 }
 

@@ -71,8 +71,10 @@ func (c Config) Validate() error {
 	p.check(regionForm.MatchString(c.Region), "region", "must be a six-digit code in quotes")
 	p.checkName("node_id", c.NodeID)
 	p.check(c.DataDir != "", "data_dir", "is missing")
-	_, notDay := time.Parse(time.DateOnly, c.FreshStart)
-	p.check(c.FreshStart == "" || notDay == nil, "fresh_start", "must be a date in quotes, such as \"2026-12-01\"")
+	for _, setting := range [][2]string{{"fresh_start", c.FreshStart}, {"new_core", c.NewCore}} {
+		_, notDay := time.Parse(time.DateOnly, setting[1])
+		p.check(setting[1] == "" || notDay == nil, setting[0], "must be a date in quotes, such as \"2026-12-01\"")
+	}
 	c.validateAddresses(&p)
 	c.validatePeers(&p)
 	c.Traces.validate(&p)

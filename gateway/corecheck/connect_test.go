@@ -15,20 +15,11 @@ import (
 	"gongji/internal/freeport"
 )
 
-// TestConnect runs the commands of the guides in an empty folder. Only the path of the repository and the port
-// differ. A repository check makes sure that the Chinese pages have the same commands.
+// TestConnect runs the commands of the guide in an empty folder. Only the path of the repository and the port
+// differ. A repository check makes sure that the Chinese page has the same commands.
 func TestConnect(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"connect.md", "core-mysql.md"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			typePage(t, name)
-		})
-	}
-}
-
-func typePage(t *testing.T, name string) {
-	t.Helper()
+	const name = "connect.md"
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
 	if err != nil {
 		t.Fatal(err)

@@ -40,7 +40,8 @@ func (n *Node) openGenerations() error {
 	n.generations = generation.New(generation.Deps{
 		Log: n.log, Ledger: n.ledger, Places: n.listFences(), Markers: markersOf(n.deps.FS, n.cfg.DataDir),
 		Random: n.deps.Random, Logger: n.deps.Logger, Practice: n.practice, PeerWait: n.deps.PeerWait,
-		FreshStart: func() bool { return n.cfg.FreshStart == date.Of(n.deps.Clock()).String() },
+		FreshStart: func() bool { return n.isToday(n.cfg.FreshStart) },
+		NewCore:    func() bool { return n.isToday(n.cfg.NewCore) },
 		HeardAll:   n.hasHeardAllPeers,
 	})
 	if core, ok := n.deps.Core.(adapters.Fenced); ok {
@@ -57,6 +58,11 @@ func (n *Node) openGenerations() error {
 		})
 	return set.Err()
 }
+
+// checkCore is for the exchange, which may be made before n.generations.
+func (n *Node) checkCore(ctx context.Context) error { return n.generations.CheckCore(ctx) }
+
+func (n *Node) isToday(day string) bool { return day == date.Of(n.deps.Clock()).String() }
 
 // listFences returns the places that know the region's history. The first one's name for it is preferred.
 func (n *Node) listFences() []generation.Place {

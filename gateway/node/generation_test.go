@@ -27,14 +27,20 @@ import (
 	"gongji/gateway/node"
 )
 
-// newCoreNodes returns nodes in Beijing whose core system has the accounts that payAtHome needs.
-func newCoreNodes(t *testing.T, count int) ([]*testNode, *adaptertest.SimCore) {
-	t.Helper()
+// newFamilyCore returns a core system with the accounts that payAtHome needs.
+func newFamilyCore() *adaptertest.SimCore {
 	core := adaptertest.NewCore(1, time.Now, adaptertest.Faults{})
 	for i, name := range []string{"张一", "张二"} {
 		core.AddPerson(adapters.Person{IDType: "01", Number: newInsured(beijing, i+1, name, "").IDNumber, Name: name},
 			adapters.Account{Scheme: 310, Status: 1, Balance: int64(1-i) * 4084_00})
 	}
+	return core
+}
+
+// newCoreNodes returns nodes in Beijing that use a newFamilyCore.
+func newCoreNodes(t *testing.T, count int) ([]*testNode, *adaptertest.SimCore) {
+	t.Helper()
+	core := newFamilyCore()
 	nodes := newTestbed(t, beijing).newNodes(beijing, count)
 	for _, p := range nodes {
 		p.deps.Core, p.cfg.Adapter.PeopleFile = core, ""

@@ -317,7 +317,7 @@ func (n *Node) openExchange() error {
 		NewLaneSealer: n.sealer.newLaneSealer, MAC: n.sealer.suite.MAC, PairTopics: n.cfg.Kafka.PairTopics,
 		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle,
-		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer,
+		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer, CheckCore: n.checkCore,
 	})
 	return err
 }

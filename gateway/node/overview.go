@@ -71,5 +71,5 @@ func (n *Node) tryCore(ctx context.Context) wire.Core {
 	if n.deps.Core == nil {
 		return wire.Core{Kind: n.cfg.Adapter.Kind, State: wire.CoreAnswers}
 	}
-	return admin.ProbeCore(ctx, n.cfg.Adapter, n.deps.Core)
+	return admin.ProbeCore(ctx, n.cfg.Adapter, n.deps.Core, n.generations.CheckCore)
 }

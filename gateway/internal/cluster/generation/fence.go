@@ -24,15 +24,16 @@ const (
 
 // Place is a system outside the cluster that knows something about the region's history.
 type Place struct {
-	IsTarget bool           // the backup target; otherwise the core system
-	Fence    adapters.Fence // may be nil
+	IsTarget bool             // the backup target; otherwise the core system
+	Fence    adapters.Fence   // may be nil
+	Records  adapters.Records // only of the core system
 	// WasUsed reports traces of a gateway that recorded no generation. It may be nil, or fail with ErrUnsupported.
 	WasUsed func(ctx context.Context) (bool, error)
 }
 
 // CorePlace returns the Place of a core system, with whichever optional capabilities it has.
 func CorePlace(core adapters.Core) Place {
-	p := Place{WasUsed: func(ctx context.Context) (bool, error) { return hasGatewayHold(ctx, core) }}
+	p := Place{Records: core, WasUsed: func(ctx context.Context) (bool, error) { return hasGatewayHold(ctx, core) }}
 	p.Fence, _ = core.(adapters.Fence)
 	if reporter, ok := core.(adapters.UseReporter); ok {
 		p.WasUsed = reporter.WasUsed
@@ -92,7 +93,7 @@ func (k *Keeper) watchFence(ctx context.Context, f *fence) {
 				pause = whileNoSupport
 			case err != nil && failing:
 				pause = afterFailure
-			case err != nil && ctx.Err() == nil:
+			case err != nil && ctx.Err() == nil && !errors.Is(err, errOtherCore):
 				k.logFailure(ctx, f.Place, err)
 			}
 			failing = err != nil
@@ -111,17 +112,26 @@ func (k *Keeper) logFailure(ctx context.Context, p Place, err error) {
 		slog.String("error", err.Error()))
 }
 
-// look reads a fence. The leader records its generation if the fence is behind.
+// look reads a fence. The leader records its generation if the fence is behind. A core system receives it only after
+// it was checked, because the generation later proves that it is the right one.
 func (k *Keeper) look(ctx context.Context, f *fence) error {
 	g, err := f.readGeneration(ctx)
 	if err == nil {
-		f.seen.Store(&g)
+		if before := f.seen.Swap(&g); f.Records != nil && before != nil && before.History != g.History {
+			k.core.forget()
+		}
 	}
 	h := k.Ledger.InForce().History
 	if first := !f.looked.Swap(true); first || g.Number > h.Generation {
 		signal(k.wake)
 	}
-	if err == nil && isActive(h) && k.isLeader() && (g.History == "" || g.History == h.ID && g.Number < h.Generation) {
+	if err != nil || !isActive(h) || !k.isLeader() {
+		return err
+	}
+	if f.Records != nil {
+		err = k.CheckCore(ctx)
+	}
+	if err == nil && (g.History == "" || g.History == h.ID && g.Number < h.Generation) {
 		return f.raiseGeneration(ctx, h)
 	}
 	return err

@@ -3,6 +3,7 @@
 // The leader assigns an ID to the history, and records its generation at every fence (fence.go). A fence is a system
 // outside the cluster: the core system or the backup target. A node that finds a higher generation at a fence stops. A
 // cluster that started with empty folders waits for a restore if there is any sign of an earlier history (guard.go).
+// No money moves in a core system that lacks the region's holds (core.go).
 // Marker files in the data folder preserve these findings for the next start and for commands (marker.go).
 package generation
 
@@ -41,6 +42,8 @@ type Deps struct {
 	Practice bool
 	// FreshStart reports whether operators have declared that the region deliberately starts without its history.
 	FreshStart func() bool
+	// NewCore reports whether operators have declared that the core system deliberately lacks the earlier holds.
+	NewCore func() bool
 	// PeerWait is how long a new region listens to its peers before it serves, unless HeardAll reports true earlier.
 	PeerWait time.Duration
 	HeardAll func() bool
@@ -58,6 +61,7 @@ type Keeper struct {
 	Deps
 
 	fences  []*fence
+	core    coreCheck
 	wake    chan struct{}
 	applied atomic.Pointer[inForce] // at the last call of Notify
 
@@ -86,6 +90,7 @@ func New(d Deps) *Keeper {
 		k.fences = append(k.fences, &fence{Place: p, wake: make(chan struct{}, 1)})
 	}
 	k.applied.Store(&inForce{})
+	k.core.turn = make(chan struct{}, 1)
 	return k
 }
 
@@ -226,6 +231,9 @@ func (k *Keeper) ListWarnings() []string {
 		return []string{PracticeNotice}
 	}
 	var warnings []string
+	if mismatch := k.core.mismatch.Load(); mismatch != nil {
+		warnings = append(warnings, (*mismatch).Error())
+	}
 	own := k.Ledger.InForce().History.ID
 	for _, f := range k.fences {
 		if seen := f.seen.Load(); seen != nil && seen.History != "" && seen.History != own {

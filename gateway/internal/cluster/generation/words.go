@@ -10,6 +10,7 @@ var ErrSuperseded = errors.New("this node is superseded: the region was restored
 	"/ 本节点已被取代：本统筹区已在其他节点上恢复。请勿再启动本节点，并保留其 data_dir 以备核查")
 
 var (
+	errOtherCore      = errors.New("the core system lacks this region's earlier holds")
 	errJoinedPractice = errors.New("this node has joined a practice restore: start it again, and it will run without " +
 		"Kafka and the core system / 本节点加入了恢复演练：请重新启动，此后不再连接 Kafka 和核心系统")
 	errNoPractice = errors.New("data_dir contains a file named practice, but its state is not a practice restore: " +
@@ -30,6 +31,11 @@ const (
 		"available (the node's log gives the cause) / 节点以空目录启动，且无法通过%s核对是否已有历史：请恢复其连接，原因见节点日志"
 	otherHistory = "%s belongs to another history of this region: check the configuration (see " +
 		"docs/operations/generations.md) / %s属于本统筹区的另一段历史：请检查配置"
+	unfinishedInCore = "%w, and unfinished holds, refunds or wallets (%d) need them: point adapter at the earlier core " +
+		"system, or restore its tables (see docs/operations/generations.md) / 核心系统缺少本统筹区以前的冻结记录，" +
+		"而未办结的冻结、退款或钱包（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
+	undeclaredCore = "%w: point adapter at the earlier core system, or set new_core if the change is intended (see " +
+		"docs/operations/generations.md) / 核心系统缺少本统筹区以前的冻结记录：请将 adapter 指回原核心系统；如确需更换，请设置 new_core"
 )
 
 func (p Place) name() string {

@@ -52,6 +52,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	if r.Core == nil {
 		return nil
 	}
+	if err := r.CheckCore(ctx); err != nil {
+		return err
+	}
 	wait, err := r.fenceCore(ctx, history)
 	if err != nil {
 		return err

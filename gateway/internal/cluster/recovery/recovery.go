@@ -52,6 +52,8 @@ type Rebuilder struct {
 	Ledger *ledger.Ledger
 	Sealer federation.Sealer
 	Core   adapters.Core // nil with a Book
+	// CheckCore returns an error if Core is not the system that has the region's holds.
+	CheckCore func(ctx context.Context) error
 	// Archives has the messages that have left the state.
 	Archives archive.Folder
 	// Ask brings a query to the peer's Answer, and returns the response.

@@ -63,6 +63,11 @@ func (v View) Cover(grantID string) (*Cover, error) {
 	return state.Read[Cover](v.State, state.KeyCover, grantID)
 }
 
+// Covers visits all covers until visit returns false.
+func (v View) Covers(visit func(*Cover) bool) error {
+	return state.Each(v.State, []byte{state.KeyCover}, visit)
+}
+
 // IsDrawn reports whether the hold's money comes from a virtual limit.
 func (h *HoldRecord) IsDrawn() bool { return h.Verdict != nil && h.Verdict.LimitFacts.Reserved }
 

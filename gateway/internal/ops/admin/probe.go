@@ -17,8 +17,8 @@ import (
 const probeTimeout = 6 * time.Second
 
 // ProbeCore finds out whether a core system can take money. One that is not an adapters.Prober is asked for a hold
-// that was never placed, which changes nothing.
-func ProbeCore(ctx context.Context, c config.Adapter, core adapters.Core) admin.Core {
+// that was never placed, which changes nothing. The optional check is the node's own condition for using it.
+func ProbeCore(ctx context.Context, c config.Adapter, core adapters.Core, check func(context.Context) error) admin.Core {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var err error
@@ -34,6 +34,9 @@ func ProbeCore(ctx context.Context, c config.Adapter, core adapters.Core) admin.
 			err = nil
 		}
 	}
+	if err == nil && check != nil {
+		err = check(ctx)
+	}
 	if err != nil {
 		return admin.Core{Kind: c.Kind, State: admin.CoreAway, Cause: err.Error()}
 	}
@@ -46,7 +49,7 @@ func (s *Server) describeCore(q *http.Request) admin.Core {
 	case s.Exchange.Core == nil:
 		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
 	case q.URL.Query().Get("core") == "ask":
-		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core)
+		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core, s.Exchange.CheckCore)
 	}
 	return admin.Core{Kind: s.Config.Adapter.Kind}
 }

@@ -102,7 +102,11 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 	within, cancel := context.WithTimeout(t.s.withYear(ctx), t.s.Timing.CoreCall)
 	defer cancel()
 	done := t.s.Metrics.timeStage("core")
-	result, err := call(within)
+	var result state.Command
+	err := t.s.CheckCore(within)
+	if err == nil {
+		result, err = call(within)
+	}
 	done()
 	t.s.Metrics.countCoreCall(ctx, err)
 	if err != nil {

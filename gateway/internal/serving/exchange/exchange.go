@@ -78,13 +78,15 @@ type Deps struct {
 	Vault   *vault.Vault
 	Tickets *evidence.Tickets
 	Core    adapters.Core
-	Now     func() time.Time // the wall clock of this node
-	Random  func([]byte)     // fills a slice with random bytes; it cannot fail
-	Logger  *slog.Logger
-	Metrics *Metrics
-	Audit   func(event string, attrs ...slog.Attr) // refusals of what peers send; must not block
-	Timing  Timing
-	Tracer  *telemetry.Tracer // nil: no traces
+	// CheckCore returns an error while Core must not be asked to move money. It is optional.
+	CheckCore func(ctx context.Context) error
+	Now       func() time.Time // the wall clock of this node
+	Random    func([]byte)     // fills a slice with random bytes; it cannot fail
+	Logger    *slog.Logger
+	Metrics   *Metrics
+	Audit     func(event string, attrs ...slog.Attr) // refusals of what peers send; must not block
+	Timing    Timing
+	Tracer    *telemetry.Tracer // nil: no traces
 	// Archives is this node's folder of archives, where evidence is that has left the state; zero: none.
 	Archives archive.Folder
 	// NewLaneSealer makes the Sealer of federation.ProtocolLaneSecrets for one peer; nil: Sealer is used.
@@ -151,6 +153,9 @@ func New(d Deps) (*Exchange, error) {
 		d.Vault == nil || d.Tickets == nil || d.Now == nil || d.Random == nil || d.Logger == nil || d.Metrics == nil ||
 		d.Audit == nil {
 		return nil, errors.New("exchange: a required field of Deps is missing")
+	}
+	if d.CheckCore == nil {
+		d.CheckCore = func(context.Context) error { return nil }
 	}
 	if d.Core != nil {
 		if c := d.Core.Capabilities(); !c.ReleaseIsFinal && !c.RemembersRefusals {
