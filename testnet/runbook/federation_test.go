@@ -23,6 +23,7 @@ import (
 	"gongji/internal/freeport"
 	"gongji/testnet/check"
 	"gongji/testnet/poll"
+	"gongji/testnet/topology"
 )
 
 const bringUp = "operations/bring-up.md"
@@ -41,8 +42,8 @@ type federation struct {
 	*shell
 
 	beijing, shanghai, fuzhou *region
-	regions                   []*region // those that have joined
-	database                  string    // the owner's connection to Beijing's core system
+	regions                   []*region            // those that have joined
+	database                  topology.SessionCore // the owner's connection to Beijing's core system
 	kafka                     *realkafka.Broker
 	journal                   *check.Journal
 	requests                  int           // numbers the platforms' requests
@@ -143,7 +144,7 @@ func (f *federation) startPostgres() *pgtest.Server {
 	server, err := pgtest.Start(f.t.Context(), home)
 	must(f.t, err)
 	f.t.Cleanup(func() { must(f.t, server.Stop()) })
-	f.database = server.Connection(pgtest.User, "postgres")
+	f.database.Postgres = server.Connection(pgtest.User, "postgres")
 	return server
 }
 

@@ -147,7 +147,7 @@ func (f *federation) awaitLinks(r *region) {
 }
 
 func (f *federation) readCore(ctx context.Context) (*check.CoreBook, error) {
-	return cores.ReadBook(ctx, topology.SessionCore{Postgres: f.database})
+	return cores.ReadBook(ctx, f.database)
 }
 
 // checkInvariants runs the testnet's check. It has no login, so a proxy adds the auditor's session.

@@ -125,7 +125,7 @@ func (f *federation) recoverBeijing(local client.Leg) {
 // queryCore returns the number that a query of Beijing's core system selects.
 func (f *federation) queryCore(query string, args ...any) int {
 	f.t.Helper()
-	conn, err := pgx.Connect(f.t.Context(), f.database)
+	conn, err := pgx.Connect(f.t.Context(), f.database.Postgres)
 	must(f.t, err)
 	var n int
 	err = conn.QueryRow(f.t.Context(), query, args...).Scan(&n)

@@ -69,13 +69,18 @@ func TestRunbooks(t *testing.T) {
 // TestTrialOnOneMachine (R-25) runs docs/operations/bring-up.md as written, with the testnet's broker and no login.
 func TestTrialOnOneMachine(t *testing.T) {
 	f := newFederation(t)
-	trial := readSection(t, bringUp, "Try it on one machine")
-	f.definitions = trial.blocks(2)[1]
-	t.Cleanup(func() { f.kill("broker.pid") })
-	f.run("", "exec > broker.log 2>&1\n"+trial.command("testnet broker")+" echo $! > broker.pid")
-	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
+	f.startTrialBroker()
 	f.stopAtEnd()
 	f.setUp(func() {})
+}
+
+func (f *federation) startTrialBroker() {
+	f.t.Helper()
+	trial := readSection(f.t, bringUp, "Try it on one machine")
+	f.definitions = trial.blocks(2)[1]
+	f.t.Cleanup(func() { f.kill("broker.pid") })
+	f.run("", "exec > broker.log 2>&1\n"+trial.command("testnet broker")+" echo $! > broker.pid")
+	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
 }
 
 // setUp runs the 15 steps of docs/operations/bring-up.md. configure runs before the nodes are checked and started.
@@ -102,18 +107,24 @@ func (f *federation) connectPostgres(server *pgtest.Server) {
 	blocks := readSection(f.t, "core-postgres.md", "1. Connect").blocks(4)
 	payer, child := f.beijing.payer, f.beijing.child
 	// The check of the books needs the two opening balances.
-	must(f.t, pgtest.Exec(f.t.Context(), f.database, blocks[0]+blocks[1]+fmt.Sprintf(`
+	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, blocks[0]+blocks[1]+fmt.Sprintf(`
 		ALTER TABLE insured ADD opened numeric, ADD year_balc numeric;
 		INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
 		payer.number, payer.name, child.number, child.name)))
+	f.setAdapter(blocks[2], server.Connection("gateway", "postgres"))
+	f.write(filepath.Join(f.beijing.nodes[0].folder, "owner.connection"), f.database.Postgres)
+	f.run(f.beijing.nodes[0].folder, blocks[3])
+}
+
+// setAdapter replaces the section adapter of Beijing's nodes.
+func (f *federation) setAdapter(section, connection string) {
+	f.t.Helper()
 	for _, n := range f.beijing.nodes {
 		file := filepath.Join(n.folder, "gateway.yaml")
 		f.write(file, regexp.MustCompile(`(?m)^adapter:\n(  .*\n)+`).
-			ReplaceAllLiteralString(readFile(f.t, f.path(file)), blocks[2]))
-		f.write(filepath.Join(n.folder, "core.connection"), server.Connection("gateway", "postgres"))
+			ReplaceAllLiteralString(readFile(f.t, f.path(file)), section))
+		f.write(filepath.Join(n.folder, "core.connection"), connection)
 	}
-	f.write(filepath.Join(f.beijing.nodes[0].folder, "owner.connection"), f.database)
-	f.run(f.beijing.nodes[0].folder, blocks[3])
 }
 
 // addFamily imports a region's payer and child into its embedded account store, and creates their grant.

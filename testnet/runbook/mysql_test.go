@@ -1,0 +1,105 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file connects a region to MariaDB, and later moves it to another core system.
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gongji/adapters/mysql/mysqltest"
+	"gongji/testnet/cores"
+)
+
+// TestMySQLGuide (R-25) runs the commands of docs/core-mysql.md in an empty folder, and gives the result to Beijing's
+// nodes. Then it changes the core system. After each procedure it changes every leader, and pays between the regions.
+func TestMySQLGuide(t *testing.T) {
+	f := newFederation(t)
+	f.startTrialBroker()
+	f.followMySQLGuide()
+	f.stopAtEnd()
+	f.setUp(func() {
+		f.setAdapter(readFile(t, f.path("guide", "core.yaml")), readFile(t, f.path("guide", "core.connection")))
+	})
+	f.enrollStaff()
+	f.addStaff(f.beijing)
+	f.addStaff(f.shanghai)
+	f.addFamily(f.shanghai)
+	f.verify("connecting MariaDB")
+	f.changeCore()
+}
+
+// followMySQLGuide leaves the guide's server running, and adds Beijing's family to its table.
+func (f *federation) followMySQLGuide() {
+	f.t.Helper()
+	script := strings.Join(readSection(f.t, "core-mysql.md", "1. Try it").blocks(4), "")
+	f.write(filepath.Join("guide", "output"), "")
+	f.t.Cleanup(func() { f.kill(filepath.Join("guide", "db.pid")) })
+	_, err := f.try("guide", "exec > output 2>&1\n"+fill(f.t, script, "gongji=$HOME/gongji-gateway", "",
+		"server=$!", "server=$!; echo $server > db.pid", "kill $server", ""))
+	out := readFile(f.t, f.path("guide", "output"))
+	if err != nil || !regexp.MustCompile(`(?s)\nconforms: it can be connected.*\n50\.00\n$`).MatchString(out) {
+		f.t.Fatalf("%v\n%s", err, out)
+	}
+	f.database.MySQL = "root@unix(" + f.path("guide", "db.sock") + ")/region"
+	payer, child := f.beijing.payer, f.beijing.child
+	// The check of the books needs the two opening balances. A production system has no traces of gateway core check.
+	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, fmt.Sprintf(`DELETE FROM flow; DELETE FROM insured;
+		ALTER TABLE insured ADD opened DECIMAL(16,2), ADD year_balc DECIMAL(16,2);
+		INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
+		payer.number, payer.name, child.number, child.name)))
+	f.recreateGatewayTables()
+}
+
+func (f *federation) recreateGatewayTables() {
+	f.t.Helper()
+	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, "DROP DATABASE gongji"))
+	f.run("guide", readSection(f.t, "core-mysql.md", "1. Try it").command("core migrate"))
+}
+
+func (f *federation) readPayerBalance() int64 {
+	f.t.Helper()
+	db, err := cores.OpenDatabase(f.database)
+	must(f.t, err)
+	defer func() { _ = db.Close() }()
+	var fen int64
+	must(f.t, db.QueryRowContext(f.t.Context(), "SELECT FLOOR(balc * 100) FROM insured WHERE psn_no = 1").Scan(&fen))
+	return fen
+}
+
+// changeCore gives Beijing a database with the same accounts but without the gateway's rows. The nodes reject it until
+// new_core is set.
+func (f *federation) changeCore() {
+	f.t.Helper()
+	page, first := readSection(f.t, "operations/generations.md", "Change the core system"), f.beijing.nodes[0]
+	f.retry("", f.as(operator, first, page.command("pause begin")))
+	before := f.readPayerBalance()
+	f.killRegion(f.beijing)
+	f.recreateGatewayTables()
+	f.startBeijing()
+	f.logIn(f.beijing, operator)
+	status := f.as(operator, first, "{ "+page.command("gateway status")+" || true; } | grep -E ") // the pause fails it
+	f.retry("", status+"'FAIL +core .*set new_core'")
+
+	f.killRegion(f.beijing)
+	for _, n := range f.beijing.nodes {
+		file := filepath.Join(n.folder, "gateway.yaml")
+		f.write(file, readFile(f.t, f.path(file))+fill(f.t, page.command("new_core:"), "2026-12-01", f.today())+"\n")
+	}
+	f.startBeijing()
+	f.awaitReady(f.beijing)
+	f.logIn(f.beijing, operator, secondOperator)
+	f.retry("", status+"'ok +core'")
+	f.withApproval(f.beijing, operator, secondOperator, page.command("pause reopen"),
+		"gateway acts approve ACT --digest DIGEST --admin URL")
+	f.changeLeader(f.beijing)
+	f.awaitLinks(f.beijing)
+	f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "0.01", "auto"), "captured")
+	if taken := before - f.readPayerBalance(); taken != 1 {
+		f.t.Errorf("%d fen were taken, want 1", taken)
+	}
+}
