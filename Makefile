@@ -84,6 +84,6 @@ proto:
 	GOBIN=$(CURDIR)/bin $(GO) install -modfile=tools/go.mod google.golang.org/protobuf/cmd/protoc-gen-go
 	PATH="$(CURDIR)/bin:$$PATH" $(GO) generate -run protoc ./...
 
-#? check: run all CI checks
+#? check: run every check, including the slow ones that CI runs in turns
 check:
-	bash .ci/run
+	CI_SHARE=0/1 bash .ci/run
