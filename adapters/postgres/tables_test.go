@@ -174,6 +174,20 @@ func TestSwallowedTake(t *testing.T) {
 	r.wantBalance(t, 4900)
 }
 
+// TestCaptureThatStopsAtZeroIsUndone (R-25): the statement never lets a balance fall below zero. A rehearsal does not
+// notice that, because it credits the amount first.
+func TestCaptureThatStopsAtZeroIsUndone(t *testing.T) {
+	t.Parallel()
+	r, s := newRegion(t), testStatements()
+	s.AtCapture, s.Take = true, `update insured set balc = greatest(balc - $2::bigint / 100.0, 0)
+		where psn_no = $1::text::bigint returning floor(balc * 100)::bigint as balance`
+	core := r.openCore(t, s)
+	must(t, holdFen(t.Context(), core, "h", 1000))
+	execSQL(t, r.conn, "update insured set balc = 3 where psn_no = 1")
+	wantError(t, core.Capture(t.Context(), adapters.Call{Ref: "c"}, "h", 1000), adapters.ErrUnavailable,
+		"changed the balance by -300 fen")
+}
+
 // TestCreditsNeedDebits (R-19): a region's trigger accepts no more credit than was debited, so it rejects rehearsals.
 // The real movements are carried out.
 func TestCreditsNeedDebits(t *testing.T) {

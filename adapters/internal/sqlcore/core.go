@@ -38,7 +38,7 @@ type Core struct {
 	// statementsFault is why the last trial of take and give failed.
 	statementsFault atomic.Pointer[StatementError]
 	ownGeneration   atomic.Pointer[func() uint64] // see ActAs
-	hadGeneration   atomic.Bool                   // the database once had a generation
+	ownHistory      atomic.Pointer[string]        // that this Core has recorded, or has moved money under
 }
 
 var (

@@ -101,8 +101,9 @@ func (t *tx) wrongAmount(field string, moved, asked int64) error {
 }
 
 // rehearse tries a movement between two credits, and undoes all three. The first credit locks the account's row and
-// returns the balance before the movement. The last one shows whether the movement was really stored.
-func (t *tx) rehearse(ctx context.Context, field string, m transfer) error {
+// returns the balance before the movement. The last one shows whether the movement was really stored. rehearse
+// returns the balance that the account had.
+func (t *tx) rehearse(ctx context.Context, field string, m transfer) (int64, error) {
 	type step struct {
 		field string
 		kind  adapters.Kind
@@ -113,7 +114,8 @@ func (t *tx) rehearse(ctx context.Context, field string, m transfer) error {
 	if field == FieldTake {
 		steps[0].by, steps[1].by = m.amount, -m.amount
 	}
-	return t.withTrial(ctx, func() error {
+	var before int64
+	err := t.withTrial(ctx, func() error {
 		var last int64
 		for i, s := range steps {
 			ref := trialRef(strconv.Itoa(i), m.ref)
@@ -121,13 +123,16 @@ func (t *tx) rehearse(ctx context.Context, field string, m transfer) error {
 			if err != nil {
 				return err
 			}
-			if i > 0 && balance != last+s.by {
+			if i == 0 {
+				before = balance - s.by
+			} else if balance != last+s.by {
 				return t.wrongAmount(s.field, balance-last, s.by)
 			}
 			last = balance
 		}
 		return nil
 	})
+	return before, err
 }
 
 // trialRef is the reference of a step of a trial. It differs between calls, so that a unique index of the region does
@@ -153,6 +158,11 @@ func (t *tx) moveCompared(ctx context.Context, field string, m transfer, move fu
 	if err != nil {
 		return errUnreadable
 	}
+	return t.moveFrom(ctx, field, m, before, move)
+}
+
+// moveFrom calls move, and undoes it unless the new balance differs from before by its amount.
+func (t *tx) moveFrom(ctx context.Context, field string, m transfer, before int64, move func() (int64, error)) error {
 	by := m.amount
 	if field == FieldTake {
 		by = -by
@@ -168,20 +178,27 @@ func (t *tx) moveCompared(ctx context.Context, field string, m transfer, move fu
 
 // moveVerified calls move, which returns the new balance, for an account of which only the key is known. If the balance
 // can be read first, the difference verifies the movement. Otherwise, or if another program may have changed the
-// balance in between, a rehearsal does. If the region's tables reject the rehearsal, the balances are compared again,
-// now that the row is locked. If they cannot be read either, the movement itself decides.
+// balance in between, a rehearsal shows the balance. If the region's tables reject the rehearsal, the balances are
+// compared again, now that the row is locked. If they cannot be read either, the movement itself decides.
 func (t *tx) moveVerified(ctx context.Context, field string, m transfer, move func() (int64, error)) error {
 	err := t.moveCompared(ctx, field, m, move)
 	_, wrong := errors.AsType[*StatementError](err)
 	if !wrong && !errors.Is(err, errUnreadable) && !errors.Is(err, errNone) {
 		return err
 	}
-	if err = t.rehearse(ctx, field, m); t.isInconclusive(err) {
-		err = t.moveCompared(ctx, field, m, move)
-		if !errors.Is(err, errUnreadable) {
+	before, err := t.rehearse(ctx, field, m)
+	switch {
+	case t.isInconclusive(err):
+		if err = t.moveCompared(ctx, field, m, move); !errors.Is(err, errUnreadable) {
 			return err
 		}
-	} else if err != nil {
+	case err != nil:
+		return err
+	case field == FieldTake: // the rehearsal began with a credit, so it could not meet a limit such as zero
+		err = t.moveFrom(ctx, field, m, before, move)
+		if _, wrong = errors.AsType[*StatementError](err); wrong { // or the undone rehearsal has let another program in
+			err = fmt.Errorf("%w: %w", ErrRetry, err)
+		}
 		return err
 	}
 	_, err = move()
@@ -206,7 +223,8 @@ func (t *tx) testStatements(ctx context.Context, h *holdRow, p adapters.Person, 
 		if _, failed := t.takeHeld(ctx, trial, p, balance, 0); failed != nil {
 			return failed
 		}
-		return t.rehearse(ctx, FieldTake, transfer{h.account, 1, h.ref, adapters.KindHold})
+		_, failed := t.rehearse(ctx, FieldTake, transfer{h.account, 1, h.ref, adapters.KindHold})
+		return failed
 	})
 	if t.c.classify(err) == ClassCheck { // the next account will tell
 		return nil
@@ -257,8 +275,9 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 		return left, nil
 	}
 	// Either another program changed the balance before the row was locked, or the statement moved another amount.
-	if after.Balance == left {
-		if err = t.rehearse(ctx, FieldTake, m); !t.isInconclusive(err) {
+	// A rehearsal cannot tell that from a statement that stops at zero.
+	if after.Balance == left && left > 0 {
+		if _, err = t.rehearse(ctx, FieldTake, m); !t.isInconclusive(err) {
 			return left, err
 		}
 	}

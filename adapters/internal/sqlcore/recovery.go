@@ -68,9 +68,6 @@ func (t *tx) queueGeneration() pending[adapters.Generation] {
 	read := t.queueAct(actGeneration, generationRef)
 	return func(ctx context.Context) (adapters.Generation, error) {
 		row, err := read(ctx)
-		if row.subject != "" {
-			t.c.hadGeneration.Store(true)
-		}
 		return adapters.Generation{History: row.subject, Number: uint64(max(row.amount, 0))}, err
 	}
 }
@@ -100,6 +97,9 @@ func (c *Core) RaiseGeneration(ctx context.Context, g adapters.Generation) error
 	if err == nil && known.History != "" && known.History != g.History {
 		return refuse(adapters.ReasonConflict)
 	}
+	if err == nil {
+		c.ownHistory.Store(&g.History)
+	}
 	return err
 }
 
@@ -119,16 +119,18 @@ func (t *tx) queueGenerationCheck() func(ctx context.Context) error {
 	if own == nil || t.receipt.ref == "" {
 		return func(context.Context) error { return nil }
 	}
-	had, read := t.c.hadGeneration.Load(), t.queueGeneration()
+	history, read := t.c.ownHistory.Load(), t.queueGeneration()
 	return func(ctx context.Context) error {
 		recorded, err := read(ctx)
 		switch {
 		case err != nil:
 			return err
-		case had && recorded.History == "":
+		case history != nil && recorded.History != *history:
 			return errGenerationGone
 		case recorded.Number > (*own)():
 			return fmt.Errorf("the recorded generation is %d: %w", recorded.Number, errSuperseded)
+		case history == nil && recorded.History != "":
+			t.c.ownHistory.CompareAndSwap(nil, &recorded.History)
 		}
 		return nil
 	}
