@@ -251,8 +251,8 @@ func judgeCore(c admin.Core) finding.Finding {
 
 func failCore(cause any) finding.Finding {
 	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(cause).Fix(
-		"请核对 adapter 配置及该系统是否运行；新数据库须先执行 gateway core migrate。",
-		"Check the adapter section and that the system is running. For a new database, run gateway core migrate.")
+		"请核对 adapter 配置及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。",
+		"Check the adapter section and that the system is running. If tables are missing, run gateway core migrate.")
 }
 
 // judgeBackup judges the backup with the newest state that any node knows of.

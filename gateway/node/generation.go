@@ -59,7 +59,7 @@ func (n *Node) openGenerations() error {
 	return set.Err()
 }
 
-// checkCore is for the exchange, which may be made before n.generations.
+// checkCore is for the parts that are made before n.generations.
 func (n *Node) checkCore(ctx context.Context) error { return n.generations.CheckCore(ctx) }
 
 func (n *Node) isToday(day string) bool { return day == date.Of(n.deps.Clock()).String() }

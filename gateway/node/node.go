@@ -372,7 +372,7 @@ func (n *Node) openPremiums(d *service.Service) error {
 	}
 	n.premiums, err = premium.New(premium.Deps{
 		Log: n.log, Ledger: n.ledger, Service: d, Vault: n.vault, Core: n.deps.Core, Now: n.deps.Clock,
-		Logger: n.deps.Logger, Metrics: metrics,
+		Logger: n.deps.Logger, Metrics: metrics, CheckCore: n.checkCore,
 	})
 	return err
 }

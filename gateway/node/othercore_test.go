@@ -1,8 +1,10 @@
 package node_test
 
 import (
+	"context"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -55,14 +57,27 @@ func awaitPaymentStatus(t *testing.T, p *testNode, id, status string) {
 // payAgain asks for another 10.00 yuan under the grant of payAtHome.
 func payAgain(t *testing.T, p *testNode) client.Payment {
 	t.Helper()
+	return must(requestPayment(t.Context(), t, p))
+}
+
+// tryPayment does not retry for long while the core system is unavailable.
+func tryPayment(t *testing.T, p *testNode) (client.Payment, error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	return requestPayment(ctx, t, p)
+}
+
+func requestPayment(ctx context.Context, t *testing.T, p *testNode) (client.Payment, error) {
+	t.Helper()
 	child, id := newInsured(beijing, 2, "张二", "0.00"), client.NewRequestID()
-	return must(dial(t, p).CreatePayment(t.Context(), client.PaymentRequest{
+	return dial(t, p).CreatePayment(ctx, client.PaymentRequest{
 		RequestID: id, Beneficiary: personOf(beijing, child), Confirm: client.ConfirmAuto,
 		Credential:  client.Credential{Type: client.CredentialECredential, HolderIDNumber: child.IDNumber},
 		Institution: client.Institution{Code: "H11000000001", Kind: "hospital"}, Purpose: "outpatient", VisitID: id,
 		VisitDate: date.Of(time.Now()).String(), Amount: "10.00",
 		Bill: client.Bill{ID: id, Total: "10.00", FundPaid: "0.00", SelfBorne: "10.00"},
-	}))
+	})
 }
 
 func wantSpent(t *testing.T, core *adaptertest.SimCore, fen int64) {
@@ -86,7 +101,7 @@ func TestCaptureWaitsForTheCoreThatHasItsHold(t *testing.T) {
 		p.restartWithCore(connect(other), date.Of(time.Now()).String())
 		must(dial(t, p).Confirm(t.Context(), held.PaymentID, client.Confirmation{RequestID: client.NewRequestID()},
 			time.Second))
-		p.awaitCoreStatus("unfinished holds, refunds or wallets (1)")
+		p.awaitCoreStatus("wallets or premiums (1)")
 		if now := must(dial(t, p).Payment(t.Context(), held.PaymentID)); now.Status != client.PaymentCapturing {
 			t.Errorf("the payment is %s", now.Status)
 		}
@@ -99,6 +114,31 @@ func TestCaptureWaitsForTheCoreThatHasItsHold(t *testing.T) {
 		wantSpent(t, earlier, 60_00)
 		wantSpent(t, other, 0)
 	})
+}
+
+// countingCore counts the persons that are looked up.
+type countingCore struct {
+	adapters.Core
+
+	lookups *atomic.Int64
+}
+
+func (c countingCore) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
+	c.lookups.Add(1)
+	return c.Core.Person(ctx, p)
+}
+
+// TestOtherCoreIsNotAskedAboutPersons: its responses could create a wallet without money, or end a grant.
+func TestOtherCoreIsNotAskedAboutPersons(t *testing.T) {
+	t.Parallel()
+	nodes, _ := newCoreNodes(t, 1)
+	p, other := nodes[0], countingCore{newFamilyCore(), new(atomic.Int64)}
+	startAll(t, p)
+	payAtHome(t, p)
+	p.restartWithCore(other, "")
+	if paid, _ := tryPayment(t, p); other.lookups.Load() > 0 {
+		t.Errorf("%d persons were looked up for the payment %+v", other.lookups.Load(), paid)
+	}
 }
 
 // TestOtherCoreNeedsTodaysDeclaration: nothing is unfinished. After one payment, the setting is not needed.
@@ -114,7 +154,9 @@ func TestOtherCoreNeedsTodaysDeclaration(t *testing.T) {
 		awaitPaymentStatus(t, p, first.PaymentID, client.PaymentCaptured)
 
 		p.restartWithCore(connect(other), (date.Of(time.Now()) - 1).String())
-		awaitPaymentStatus(t, p, payAgain(t, p).PaymentID, client.PaymentDeclined)
+		if refused, err := tryPayment(t, p); err == nil {
+			awaitPaymentStatus(t, p, refused.PaymentID, client.PaymentDeclined)
+		}
 		p.awaitCoreStatus("set new_core")
 		if warnings := strings.Join(p.readReadiness().Warnings, "\n"); !strings.Contains(warnings, "earlier holds") {
 			t.Errorf("the warnings are %q", warnings)

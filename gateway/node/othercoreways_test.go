@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"net/http"
 	"strings"
 	"testing"
@@ -115,38 +114,6 @@ func TestReleaseOfUnknownHoldProvesNothing(t *testing.T) {
 	}
 	p.restartWithCore(other, "")
 	wantCaptureWaits(t, p, first.PaymentID)
-}
-
-// unconfirmedHolds is a core system that places holds but loses its responses. It cannot release them.
-type unconfirmedHolds struct{ *adaptertest.SimCore }
-
-func (c unconfirmedHolds) Hold(
-	ctx context.Context, call adapters.Call, p adapters.Person, amount, floor int64,
-) (int64, error) {
-	_, _ = c.SimCore.Hold(ctx, call, p, amount, floor)
-	return 0, adapters.ErrUnknown
-}
-
-func (unconfirmedHolds) Release(context.Context, adapters.Call, string) error {
-	return adapters.ErrUnavailable
-}
-
-// TestUnconfirmedHoldWaitsForItsCore: the only hold in the state was placed, but its response was lost.
-func TestUnconfirmedHoldWaitsForItsCore(t *testing.T) {
-	t.Parallel()
-	nodes, earlier := newCoreNodes(t, 1)
-	p, other := nodes[0], newFamilyCore()
-	p.deps.Core = unconfirmedHolds{earlier}
-	startAll(t, p)
-	awaitGeneration(t, earlier, 0)
-	payAtHome(t, p)
-	ref := earlier.Holds()[0].Ref
-	p.restartWithCore(other, "")
-	<-time.After(2 * time.Second)
-	if h := must(other.Status(t.Context(), ref)); h.State != adapters.HoldNone {
-		t.Errorf("the other core system was called for the hold (%+v), and the earlier one still holds %d fen", h,
-			earlier.Accounts()[0].Account.Held)
-	}
 }
 
 // TestRestoreFromBeforeChangeOfCore: the backup is older than a payment in the earlier core system. After

@@ -77,6 +77,7 @@ func (f *federation) changeCore() {
 	f.t.Helper()
 	page, first := readSection(f.t, "operations/generations.md", "Change the core system"), f.beijing.nodes[0]
 	f.retry("", f.as(operator, first, page.command("pause begin")))
+	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, page.command("SELECT ref")))
 	before := f.readPayerBalance()
 	f.killRegion(f.beijing)
 	f.recreateGatewayTables()

@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"gongji/adapters"
+	"gongji/consensus"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -19,86 +21,123 @@ import (
 
 // coreCheck is what a node has found out about its core system.
 type coreCheck struct {
-	accepted atomic.Bool
-	mismatch atomic.Pointer[error] // the last result, if the core system lacks the region's holds
+	turn    chan struct{} // allows one check at a time
+	changes atomic.Uint64 // how often the history at the core system has changed
+	last    atomic.Pointer[coreFinding]
+}
 
-	turn  chan struct{} // allows one check at a time, and guards holds
-	holds *knownHolds   // kept after a mismatch, because reading them visits every hold
+// occasion identifies the circumstances of a check. Its result does not apply to another one: a region may have got
+// its first holds under another leader, and the address may now lead to another system.
+type occasion struct {
+	lead    consensus.Leadership
+	changes uint64
+}
+
+// coreFinding is the result of a check.
+type coreFinding struct {
+	occasion
+
+	mismatch error       // nil if the core system is accepted
+	holds    *knownHolds // kept after a mismatch, because reading them visits every hold
 }
 
 // knownHolds describes the holds that a core system has confirmed to this region.
 type knownHolds struct {
 	samples    []string // references
-	unfinished int      // holds, refunds and wallets for which that core system must still be called
+	unfinished int      // holds, refunds, wallets and premiums for which that core system must still be called
+	examples   []string // the IDs of the first unfinished ones
 }
 
-// CheckCore returns an error unless calls that move money may be sent to the core system. After a success it returns
-// immediately, until the core system reports another history.
+const examplesMax = 20
+
+func (h *knownHolds) addUnfinished(id string) {
+	if h.unfinished++; len(h.examples) < examplesMax {
+		h.examples = append(h.examples, id)
+	}
+}
+
+// currentFinding returns nil if the core system has not been checked on this occasion.
+func (k *Keeper) currentFinding() (*coreFinding, occasion) {
+	now := occasion{changes: k.core.changes.Load()}
+	now.lead, _ = k.Log.Leadership()
+	if last := k.core.last.Load(); last != nil && last.occasion == now {
+		return last, now
+	}
+	return nil, now
+}
+
+// CheckCore returns adapters.ErrUnavailable unless the core system may be asked about persons and money. After a
+// success it returns immediately, until the leader changes or the core system reports another history.
 func (k *Keeper) CheckCore(ctx context.Context) error {
 	at := slices.IndexFunc(k.fences, func(f *fence) bool { return f.Records != nil })
-	if at < 0 || k.core.accepted.Load() || k.isOwn(k.fences[at].seen.Load()) {
+	if last, _ := k.currentFinding(); at < 0 || last != nil && last.mismatch == nil {
 		return nil
 	}
-	return k.verifyCore(ctx, k.fences[at])
-}
-
-// forget makes the next call check the core system again.
-func (c *coreCheck) forget() {
-	c.accepted.Store(false)
-	c.mismatch.Store(nil)
-}
-
-func (k *Keeper) verifyCore(ctx context.Context, f *fence) error {
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+	var err error
 	select {
 	case k.core.turn <- struct{}{}:
-		defer func() { <-k.core.turn }()
+		err = k.verifyCore(ctx, k.fences[at].Place)
+		<-k.core.turn
 	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", adapters.ErrUnavailable, ctx.Err())
+		err = ctx.Err()
 	}
-	if k.core.accepted.Load() {
-		return nil
-	}
-	err := k.compareCore(ctx, f)
-	switch {
-	case err == nil:
-		k.core.holds = nil
-		k.core.mismatch.Store(nil)
-		k.core.accepted.Store(true)
-		return nil
-	case errors.Is(err, errOtherCore) && k.core.mismatch.Swap(&err) == nil:
-		k.Logger.ErrorContext(ctx, "this node is not calling the core system", slog.String("reason", err.Error()))
-	}
-	if errors.Is(err, adapters.ErrUnavailable) {
+	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", adapters.ErrUnavailable, err)
 }
 
-// compareCore accepts a core system that has the region's history or any one of the sampled holds. One is enough,
-// because a failover may have lost the newest hold, and an earlier change of the core system the oldest.
-func (k *Keeper) compareCore(ctx context.Context, f *fence) error {
-	first, err := leader.ReadState(ctx, k.Log, k.Ledger, readFirstHold)
+func (k *Keeper) verifyCore(ctx context.Context, p Place) error {
+	last, now := k.currentFinding()
+	next := &coreFinding{occasion: now}
+	if last != nil {
+		if last.mismatch == nil {
+			return nil
+		}
+		next.holds = last.holds
+	}
+	err := k.compareCore(ctx, p, next)
+	if err != nil && !errors.Is(err, errOtherCore) {
+		return err
+	}
+	if next.mismatch = err; err != nil && last == nil {
+		k.Logger.ErrorContext(ctx, "this node is not using the core system", slog.String("reason", err.Error()),
+			slog.String("unfinished", strings.Join(next.holds.examples, " ")))
+	}
+	k.core.last.Store(next)
+	return err
+}
+
+// compareCore accepts a core system that has any one of the sampled holds, or the region's history. One hold is enough,
+// because a failover may have lost the newest, and an earlier change of the core system the oldest. In a recovery the
+// history is not enough: the backup may be older than such a change, and this system would not show what was paid.
+func (k *Keeper) compareCore(ctx context.Context, p Place, finding *coreFinding) error {
+	first, err := leader.ReadOwnState(k.Log, k.Ledger, readFirstHold)
 	if err != nil || len(first) == 0 {
 		return err
 	}
-	g, err := f.readGeneration(ctx)
-	if err != nil && !errors.Is(err, adapters.ErrUnsupported) || k.isOwn(&g) {
-		return err
-	}
-	if found, failed := f.hasAnyHold(ctx, first); found || failed != nil {
+	if found, failed := p.hasAnyHold(ctx, first); found || failed != nil {
 		return failed
 	}
-	if k.core.holds == nil {
-		if k.core.holds, err = leader.ReadOwnState(k.Log, k.Ledger, readAllHolds); err != nil {
+	g, unread := p.readGeneration(ctx)
+	if h := k.Ledger.InForce().History; unread == nil && h.ID != "" && g.History == h.ID && !h.InRecovery() {
+		return nil
+	}
+	if finding.holds == nil {
+		if finding.holds, err = leader.ReadOwnState(k.Log, k.Ledger, readAllHolds); err != nil {
 			return err
 		}
 	}
-	if found, failed := f.hasAnyHold(ctx, k.core.holds.samples); found || failed != nil {
-		return failed
-	}
-	switch n := k.core.holds.unfinished; {
-	case n > 0:
-		return fmt.Errorf(unfinishedInCore, errOtherCore, n)
+	found, err := p.hasAnyHold(ctx, finding.holds.samples)
+	switch {
+	case found || err != nil:
+		return err
+	case unread != nil && !errors.Is(unread, adapters.ErrUnsupported):
+		return unread
+	case finding.holds.unfinished > 0:
+		return fmt.Errorf(unfinishedInCore, errOtherCore, finding.holds.unfinished)
 	case !k.NewCore():
 		return fmt.Errorf(undeclaredCore, errOtherCore)
 	}
@@ -106,15 +145,10 @@ func (k *Keeper) compareCore(ctx context.Context, f *fence) error {
 	return nil
 }
 
-func (k *Keeper) isOwn(g *adapters.Generation) bool {
-	return g != nil && g.History != "" && g.History == k.Ledger.InForce().History.ID
-}
-
+// hasAnyHold does not count a reference that the core system knows only from a release.
 func (p Place) hasAnyHold(ctx context.Context, refs []string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, callMax)
-	defer cancel()
 	for _, ref := range refs {
-		if h, err := p.Records.Status(ctx, ref); err != nil || h.State != adapters.HoldNone {
+		if h, err := p.Records.Status(ctx, ref); err != nil || h.Held > 0 {
 			return err == nil, err
 		}
 	}
@@ -164,7 +198,7 @@ func readAllHolds(v ledger.View) (*knownHolds, error) {
 			newest = h
 		}
 		if h.InCore && (h.Checked && !h.State.Final() || h.Refunding > 0) {
-			known.unfinished++
+			known.addUnfinished(h.ID)
 		}
 		return true
 	})
@@ -173,15 +207,29 @@ func readAllHolds(v ledger.View) (*knownHolds, error) {
 			known.samples = append(known.samples, ref)
 		}
 		if len(c.Holds) > 0 {
-			known.unfinished++
+			known.addUnfinished(c.GrantID)
 		}
 		return true
 	}))
-	if err != nil {
+	if err = errors.Join(err, known.addPremiums(v)); err != nil {
 		return nil, err
 	}
 	if newest != nil {
 		known.samples = append(known.samples, newest.ID)
 	}
 	return known, nil
+}
+
+// addPremiums adds the premiums that are being registered in the core system.
+func (h *knownHolds) addPremiums(v ledger.View) error {
+	for _, key := range v.DuePremiums() {
+		p, err := v.Premium(key)
+		if err != nil {
+			return err
+		}
+		if p != nil && p.State == ledger.StatePaying {
+			h.addUnfinished(p.PaymentID)
+		}
+	}
+	return nil
 }

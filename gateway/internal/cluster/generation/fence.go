@@ -116,9 +116,9 @@ func (k *Keeper) logFailure(ctx context.Context, p Place, err error) {
 // it was checked, because the generation later proves that it is the right one.
 func (k *Keeper) look(ctx context.Context, f *fence) error {
 	g, err := f.readGeneration(ctx)
-	if err == nil {
+	if err == nil || errors.Is(err, adapters.ErrUnsupported) {
 		if before := f.seen.Swap(&g); f.Records != nil && before != nil && before.History != g.History {
-			k.core.forget()
+			k.core.changes.Add(1)
 		}
 	}
 	h := k.Ledger.InForce().History

@@ -231,8 +231,8 @@ func (k *Keeper) ListWarnings() []string {
 		return []string{PracticeNotice}
 	}
 	var warnings []string
-	if mismatch := k.core.mismatch.Load(); mismatch != nil {
-		warnings = append(warnings, (*mismatch).Error())
+	if last, _ := k.currentFinding(); last != nil && last.mismatch != nil {
+		warnings = append(warnings, last.mismatch.Error())
 	}
 	own := k.Ledger.InForce().History.ID
 	for _, f := range k.fences {

@@ -217,6 +217,9 @@ func (k *Keeper) nameOldHistory(ctx context.Context, s facts) {
 			k.guard.failing = true
 			return
 		}
+		if g.History != "" && p.Records != nil && k.CheckCore(ctx) != nil {
+			return // the name would make another core system pass for the right one
+		}
 		if g.History != "" {
 			id = g.History
 			break

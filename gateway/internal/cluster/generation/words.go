@@ -31,11 +31,12 @@ const (
 		"available (the node's log gives the cause) / 节点以空目录启动，且无法通过%s核对是否已有历史：请恢复其连接，原因见节点日志"
 	otherHistory = "%s belongs to another history of this region: check the configuration (see " +
 		"docs/operations/generations.md) / %s属于本统筹区的另一段历史：请检查配置"
-	unfinishedInCore = "%w, and unfinished holds, refunds or wallets (%d) need them: point adapter at the earlier core " +
-		"system, or restore its tables (see docs/operations/generations.md) / 核心系统缺少本统筹区以前的冻结记录，" +
-		"而未办结的冻结、退款或钱包（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
-	undeclaredCore = "%w: point adapter at the earlier core system, or set new_core if the change is intended (see " +
-		"docs/operations/generations.md) / 核心系统缺少本统筹区以前的冻结记录：请将 adapter 指回原核心系统；如确需更换，请设置 new_core"
+	unfinishedInCore = "%w, and unfinished holds, refunds, wallets or premiums (%d) need them: point adapter at the " +
+		"earlier core system, or restore its tables (see docs/operations/generations.md) / " +
+		"核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退款、钱包或保费（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
+	undeclaredCore = "%w: point adapter at the earlier core system or, if the change is intended, set new_core to " +
+		"today's date in Beijing (see docs/operations/generations.md) / 核心系统缺少本统筹区以前的冻结记录：请将 adapter " +
+		"指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期"
 )
 
 func (p Place) name() string {

@@ -78,7 +78,7 @@ type Deps struct {
 	Vault   *vault.Vault
 	Tickets *evidence.Tickets
 	Core    adapters.Core
-	// CheckCore returns an error while Core must not be asked to move money. It is optional.
+	// CheckCore returns an error while Core must not be used. It is optional.
 	CheckCore func(ctx context.Context) error
 	Now       func() time.Time // the wall clock of this node
 	Random    func([]byte)     // fills a slice with random bytes; it cannot fail

@@ -79,7 +79,10 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()
-	a, err := s.Core.Person(s.withYear(ctx), ledger.CorePerson(who))
+	var a adapters.Account
+	if err = s.CheckCore(ctx); err == nil {
+		a, err = s.Core.Person(s.withYear(ctx), ledger.CorePerson(who))
+	}
 	s.Metrics.countCoreCall(ctx, err)
 	if isRefusal(err) {
 		return ledger.Facts{}, adapters.ReasonOf(err), nil

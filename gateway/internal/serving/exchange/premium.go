@@ -88,7 +88,10 @@ func (t *term) checkPremiumAtCore(
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.CoreCall)
 	defer cancel()
-	paid, err := register.PremiumPaid(ctx, ledger.CorePerson(who), string(purpose), year)
+	var paid bool
+	if err = t.s.CheckCore(ctx); err == nil {
+		paid, err = register.PremiumPaid(ctx, ledger.CorePerson(who), string(purpose), year)
+	}
 	t.s.Metrics.countCoreCall(ctx, err)
 	if err != nil {
 		return fmt.Errorf("exchange: check a premium in the core system: %w", err)

@@ -53,9 +53,11 @@ type Deps struct {
 	Service Starter
 	Vault   *vault.Vault
 	Core    adapters.Core // nil where the region keeps a Book: then its log is the register of what is paid
-	Now     func() time.Time
-	Logger  *slog.Logger
-	Metrics *Metrics
+	// CheckCore returns an error while Core must not be used. It is optional.
+	CheckCore func(ctx context.Context) error
+	Now       func() time.Time
+	Logger    *slog.Logger
+	Metrics   *Metrics
 }
 
 // Collector is the leader's part of the collection. Safe for concurrent use.

@@ -105,6 +105,11 @@ func (t *term) resolvePremium(ctx context.Context, o *service.PremiumOrder) (*le
 	if t.c.Core != nil && t.c.register == nil {
 		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: code.NotSupported}, nil
 	}
+	if t.c.CheckCore != nil {
+		if err := t.c.CheckCore(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if o.Premium.State == ledger.StatePaying {
 		return t.registerPaid(ctx, o)
 	}
