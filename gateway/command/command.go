@@ -159,7 +159,7 @@ func (p *Program) Run(ctx context.Context, args []string) error {
 	own := *p // the caller may run several commands with p at once
 	program := own.describe(ctx)
 	own.out, own.err = voice{program.NewTranslator(args, p.Stdout)}, voice{program.NewTranslator(args, p.Stderr)}
-	parsed, run, err := program.Parse(&commandLine{}, args)
+	parsed, run, err := parse(program, args)
 	if err != nil {
 		return usageErrorf("%w", err)
 	}

@@ -71,8 +71,23 @@ func splitWords(line string) []string {
 // parseLine parses a command line without running it. Folders that the manual names need not exist.
 func parseLine(ctx context.Context, args []string) error {
 	program := Program{Stdout: io.Discard, Stderr: io.Discard}
-	if _, _, err := program.describe(ctx).Parse(&commandLine{}, args); !errors.Is(err, fs.ErrNotExist) {
+	if _, _, err := parse(program.describe(ctx), args); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
+}
+
+// TestSmallModelHasOnlyTheNamedCommand: without it, every command would still work, but slowly.
+func TestSmallModelHasOnlyTheNamedCommand(t *testing.T) {
+	t.Parallel()
+	program := Program{Stdout: io.Discard, Stderr: io.Discard}
+	for line, small := range map[string]bool{"holds in-doubt --admin http://127.0.0.1:1": true, "completion bash": false} {
+		parsed, _, err := parse(program.describe(t.Context()), strings.Fields(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if commands := len(parsed.Model.Children); (commands == 1) != small {
+			t.Errorf("gateway %s was parsed with %d commands", line, commands)
+		}
+	}
 }
