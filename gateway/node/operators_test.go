@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"gongji/crypto"
@@ -26,8 +27,14 @@ type member struct {
 	token      string
 }
 
+// enrolled keeps each member for all tests, because hashing a passphrase takes long.
+var enrolled sync.Map
+
 func newMember(t testing.TB, name string) *member {
 	t.Helper()
+	if known, ok := enrolled.Load(name); ok {
+		return new(known.(member))
+	}
 	suite := emm.New()
 	key, err := suite.Generate()
 	if err != nil {
@@ -38,6 +45,7 @@ func newMember(t testing.TB, name string) *member {
 	if p.card, err = operator.Enroll(suite, name, key.Public(), []byte(p.passphrase), salt, key.Sign); err != nil {
 		t.Fatal(err)
 	}
+	enrolled.Store(name, *p)
 	return p
 }
 

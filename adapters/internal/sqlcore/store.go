@@ -119,7 +119,8 @@ func (t *tx) finishAct(ctx context.Context, a *act) error {
 }
 
 func (t *tx) storeAct(ctx context.Context, sql string, a *act) error {
-	return t.write(ctx, receipt{a.kind, a.ref}, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason, a.captured)
+	return t.write(ctx, receipt{a.kind, a.ref}, sql, string(a.kind), a.ref, a.subject, a.amount, a.state, a.reason,
+		a.captured)
 }
 
 // accountRow is the adapter's own row of an account. It is locked until the transaction ends.

@@ -18,7 +18,9 @@ const probeTimeout = 6 * time.Second
 
 // ProbeCore finds out whether a core system can take money. One that is not an adapters.Prober is asked for a hold
 // that was never placed, which changes nothing. The optional check is the node's own condition for using it.
-func ProbeCore(ctx context.Context, c config.Adapter, core adapters.Core, check func(context.Context) error) admin.Core {
+func ProbeCore(
+	ctx context.Context, c config.Adapter, core adapters.Core, check func(context.Context) error,
+) admin.Core {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var err error
