@@ -236,22 +236,30 @@ func wantError(t testing.TB, err, kind error, words string) {
 
 func waitUntil(t testing.TB, what string, done func() bool) {
 	t.Helper()
+	if !poll(done) {
+		t.Fatalf("never: %s", what)
+	}
+}
+
+// poll reports whether done became true in time.
+func poll(done func() bool) bool {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.After(40 * time.Second); !done(); {
 		select {
 		case <-tick.C:
 		case <-end:
-			t.Fatalf("never: %s", what)
+			return false
 		}
 	}
+	return true
 }
 
-// retry repeats a call until it succeeds or is rejected.
-func retry(t testing.TB, call func() error) error {
-	t.Helper()
+// retry repeats a call until it succeeds or is rejected, and returns its last error. It never ends the test, so any
+// goroutine may use it.
+func retry(call func() error) error {
 	var err error
-	waitUntil(t, "a response", func() bool {
+	poll(func() bool {
 		err = call()
 		return err == nil || adapters.ReasonOf(err) != ""
 	})

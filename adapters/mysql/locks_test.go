@@ -62,7 +62,7 @@ func TestLockTimeoutHasNoEffect(t *testing.T) {
 		})
 		must(t, program.Rollback())
 		r.wantBalance(t, 5000)
-		must(t, retry(t, func() error { return holdFen(t.Context(), core, "h", 100) }))
+		must(t, retry(func() error { return holdFen(t.Context(), core, "h", 100) }))
 		r.wantBalance(t, 4900)
 	})
 }
@@ -88,6 +88,7 @@ func TestWaitingCallTakesNoGapLocks(t *testing.T) {
 func TestKilledSessionsLoseNoMoney(t *testing.T) {
 	t.Parallel()
 	onEachServer(t, func(t *testing.T, r *region) {
+		r.options.Timeout = time.Second // a killed batch can keep its locks for four times as long
 		for _, atCapture := range []bool{false, true} {
 			s := testStatements()
 			s.AtCapture = atCapture
@@ -114,7 +115,9 @@ func payUnderFailures(t *testing.T, r *region, core *mysql.Core, fail func(step 
 		paying.Go(func() {
 			for n := range payments {
 				begun <- struct{}{}
-				payOnce(t, core, fmt.Sprint(before, "-", i, "-", n), &broken)
+				if !t.Failed() {
+					payOnce(t, core, fmt.Sprint(before, "-", i, "-", n), &broken)
+				}
 			}
 		})
 	}
@@ -143,8 +146,9 @@ func payOnce(t *testing.T, core *mysql.Core, ref string, broken *atomic.Int64) {
 		func() error { return core.Refund(t.Context(), adapters.Call{Ref: ref + "/f"}, ref, 10) },
 	} {
 		broken.Add(-1)
-		if err := retry(t, func() error { broken.Add(1); return call() }); err != nil {
+		if err := retry(func() error { broken.Add(1); return call() }); err != nil {
 			t.Errorf("%s: %v", ref, err)
+			return
 		}
 	}
 }

@@ -20,12 +20,27 @@ const (
 	dropResponse
 	dropRequest
 	goSilent // the server sees neither the commit nor the end of the connection
+	cutBatch // the server stops before the commit and sends no response, as after KILL QUERY between two statements
 )
 
 // proxy is an address that leads to a server.
 type proxy struct {
 	target atomic.Pointer[string]
 	fault  atomic.Int32
+}
+
+// responseWriter discards the server's responses when it is muted.
+type responseWriter struct {
+	io.Writer
+
+	muted atomic.Bool
+}
+
+func (w *responseWriter) Write(b []byte) (int, error) {
+	if w.muted.Load() {
+		return len(b), nil
+	}
+	return w.Writer.Write(b)
 }
 
 // newProxy makes the region's later cores connect through a proxy.
@@ -53,8 +68,9 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 		return
 	}
 	defer func() { _ = server.Close() }()
+	output := &responseWriter{Writer: client}
 	responses := inBackground(func() error {
-		_, _ = io.Copy(client, server)
+		_, _ = io.Copy(output, server)
 		return client.Close()
 	})
 	buffer := make([]byte, 1<<16)
@@ -63,11 +79,17 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 		if bytes.Contains(buffer[:n], []byte("; commit")) {
 			fault = p.fault.Swap(forward)
 		}
-		if fault != forward {
-			_ = client.Close()
-		}
-		if fault == forward || fault == dropResponse {
+		switch fault {
+		case forward:
 			_, _ = server.Write(buffer[:n])
+		case cutBatch:
+			output.muted.Store(true)
+			_, _ = server.Write(bytes.Replace(buffer[:n], []byte("; commit"), []byte("; do 0  "), 1))
+		case dropResponse:
+			_ = client.Close()
+			_, _ = server.Write(buffer[:n])
+		default:
+			_ = client.Close()
 		}
 		if fault == dropResponse || fault == goSilent {
 			<-responses //nolint:errcheck // only its end matters
@@ -76,16 +98,18 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 }
 
 // TestUnknownCommitIsResolvedByRetry: the money is taken once, whether the server received the commit or not.
-// The server frees the locks of a client that has become silent.
+// The server frees the locks of a client that has become silent, and the client those of a server that has.
 func TestUnknownCommitIsResolvedByRetry(t *testing.T) {
 	t.Parallel()
 	onEachServer(t, func(t *testing.T, r *region) {
 		r.options.Timeout = time.Second
 		p, ctx := newProxy(t, r), t.Context()
 		core := r.openCore(t, testStatements())
-		must(t, retry(t, func() error { return holdFen(ctx, core, "first", 100) }))
+		must(t, retry(func() error { return holdFen(ctx, core, "first", 100) }))
 		balance := int64(4900)
-		for ref, fault := range map[string]int32{"response": dropResponse, "request": dropRequest, "silent": goSilent} {
+		for ref, fault := range map[string]int32{
+			"response": dropResponse, "request": dropRequest, "silent": goSilent, "cut": cutBatch,
+		} {
 			p.fault.Store(fault)
 			var err error
 			waitUntil(t, "a commit", func() bool {
@@ -98,7 +122,7 @@ func TestUnknownCommitIsResolvedByRetry(t *testing.T) {
 			} else {
 				r.wantBalance(t, balance)
 			}
-			must(t, retry(t, func() error { return holdFen(ctx, core, ref, 100) }))
+			must(t, retry(func() error { return holdFen(ctx, core, ref, 100) }))
 			balance -= 100
 			r.wantBalance(t, balance)
 		}
