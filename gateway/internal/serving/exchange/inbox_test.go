@@ -378,3 +378,24 @@ func TestIdlePeersHaveNoGoroutines(t *testing.T) { //nolint:paralleltest // see 
 		t.Errorf("%d goroutines with 2 peers, and %d with 100", few, many)
 	}
 }
+
+// TestFirstProbesMakeNoSeries: a leader probes its peers before the node's check of the bus has declared them.
+// Even then, 100 idle peers have no series of their own, and every probe is counted.
+func TestFirstProbesMakeNoSeries(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := regiontest.Config{Inboxes: true, Codes: []federation.Region{beijing}}
+		for i := range 100 {
+			c.Absent = append(c.Absent, federation.Region(fmt.Sprint(400000+i)))
+		}
+		f, err := regiontest.New(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Start(t)
+		passTime(joining)
+		if got := gauges(t, f.Regions[beijing].Registry, "gongji_parcels_total"); len(got) != 1 || got["out other"] < 100 {
+			t.Errorf("%d series count the parcels, and %v parcels are under the peer other", len(got), got["out other"])
+		}
+	})
+}

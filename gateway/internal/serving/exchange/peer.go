@@ -130,6 +130,8 @@ func (t *term) mayRest(in *ledger.InForce) bool {
 
 // joinPeers adds the directory's new peers.
 func (t *term) joinPeers(in *ledger.InForce) error {
+	// The node declares the peers up to two seconds later. Until then, the first probes would make series for all of them.
+	t.s.Metrics.Peers.SetCount(len(in.Directory.Peers(t.s.Self)))
 	peers := in.Peers()
 	for _, region := range peers {
 		if t.peer(region) != nil {
