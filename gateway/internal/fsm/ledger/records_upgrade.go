@@ -24,8 +24,11 @@ const (
 	FormatInbox = 8
 	// FormatHistory drops the keys that can be derived from others, and adds the archives of old payments and retention.
 	FormatHistory = 9
+	// FormatRoutine changes how grants, wallets, premiums and recovery handle routine events, such as New Year or a
+	// person whom the core system briefly does not know.
+	FormatRoutine = 10
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatHistory
+	FormatNewest = FormatRoutine
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay
