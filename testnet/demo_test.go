@@ -149,7 +149,7 @@ func TestDemoInBrowser(t *testing.T) {
 	b.click("#unbind .primary")
 	b.see(".account", "¥5,886.86", "¥0.00")
 	b.click("#check")
-	b.see(".check", "十项检查全部通过")
+	b.see(".check", "十一项检查全部通过")
 	if out, err := runTestnet(t, "check", "--data", dir); err != nil || out != allOK {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -28,7 +28,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\n"
+const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\nI-11 ok\n"
 
 // program builds the testnet once for all tests of this package.
 var program = sync.OnceValues(func() (string, error) {

@@ -376,7 +376,7 @@ func (r *HostileReport) Print(w io.Writer) error {
 		"with it: %.3f (goal %.1f); %d payments failed\nflood: %d records in %.0f s; the lanes waited %.0f s; all "+
 		"records were read %.0f s after the measurement windows\n",
 		len(r.Changed), g.Without, g.With, g.Ratio, g.Goal, g.Errors, records, seconds, g.Delayed, g.Drain)
-	for i := check.Balances; i <= check.Clearing && err == nil; i++ {
+	for i := check.Balances; i <= check.Wallets && err == nil; i++ {
 		_, err = fmt.Fprintln(w, i, r.Invariants[i.String()])
 	}
 	return err

@@ -250,20 +250,29 @@ func quotaOf(share string, opening int64) (int64, bool) {
 	return q.Int64(), q.IsInt64()
 }
 
+// calendarMonth returns the year and month of a time in Beijing, as year*100 + month.
+func calendarMonth(at time.Time) int {
+	const beijing = 8 * time.Hour
+	year, month, _ := at.UTC().Add(beijing).Date()
+	return year*100 + int(month)
+}
+
 // checkGrant checks I-7 for the limits of a grant: for one payment, a month and a year, and its wallet.
 func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 	var grant client.AuditGrant
-	var holds []*client.AuditHold
+	var holds, strays []*client.AuditHold
 	for _, item := range items {
 		switch {
 		case item.Grant != nil:
 			grant = *item.Grant
 		case item.Hold != nil:
 			holds = append(holds, item.Hold)
+		case item.Stray != nil:
+			strays = append(strays, item.Stray)
 		}
 	}
 	b.checkPayer(&grant, holds)
-	b.checkWallet(&grant, holds)
+	b.checkWallet(&grant, holds, strays)
 	years, months := map[int]int64{}, map[int]int64{}
 	for _, e := range limitEvents(holds) {
 		h, month := e.hold, calendarMonth(e.hold.CheckedAt)

@@ -34,6 +34,7 @@ type accountItem struct {
 // grantItem is one line about a grant.
 type grantItem struct {
 	Grant *client.AuditGrant `json:"g,omitempty"`
+	Stray *client.AuditHold  `json:"s,omitempty"` // see addStrayHold
 	Hold  *client.AuditHold  `json:"h,omitempty"`
 }
 
@@ -102,7 +103,7 @@ func (b *regionBooks) addHold(h *client.AuditHold) error {
 		b.accounts.addItem(h.Account, accountItem{Hold: h}),
 		b.grants.addItem(h.GrantID, grantItem{Hold: h}),
 		b.legs.addItem(h.ID, legItem{Region: b.region, Hold: h}),
-		b.addTaken(h), b.addDebts(h),
+		b.addTaken(h), b.addDebts(h), b.addStrayHold(h),
 	)
 }
 

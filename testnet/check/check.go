@@ -1,4 +1,4 @@
-// Package check verifies the money invariants I-1 to I-10 of docs/glossary.md from outside the gateway. It reads every
+// Package check verifies the money invariants I-1 to I-11 of docs/glossary.md from outside the gateway. It reads every
 // region's audit, every node's state digests, the tables of external core systems and the platforms' journal. It
 // recomputes everything without using the gateway's code.
 //
@@ -14,6 +14,7 @@
 //   - I-9: The core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts.
 //   - I-10: Money between regions is in one signed day and one payable round, or is listed as uncleared with an alarm
 //     event.
+//   - I-11: For each wallet, top-ups = left + held + spent + returned.
 //
 // A restored region reports the time interval that it may have lost. I-8 then exempts the responses from that interval,
 // but only for facts that no peer region and no core system knew. I-9 accepts a hold without a payer if recovery has
@@ -41,7 +42,7 @@ import (
 	"gongji/testnet/poll"
 )
 
-// Invariant is the number of an invariant, 1 to 10.
+// Invariant is the number of an invariant, 1 to 11.
 type Invariant int
 
 // The invariants; see the package's text.
@@ -56,11 +57,12 @@ const (
 	Responses
 	CoreTables
 	Clearing
+	Wallets
 
-	last = Clearing
+	last = Wallets
 )
 
-// String is I-1 to I-10.
+// String is I-1 to I-11.
 func (i Invariant) String() string { return fmt.Sprintf("I-%d", int(i)) }
 
 // meanings explains each invariant in a few words, in English and Chinese.
@@ -75,6 +77,7 @@ var meanings = [last + 1]string{
 	Responses:    "responses to platforms are still true, and nothing was charged twice 响应仍然属实，无重复扣款",
 	CoreTables:   "the core system's own tables agree with the gateway 核心系统账表与网关一致",
 	Clearing:     "money between regions is cleared once, is not yet due, or has an alarm event 跨区资金只清算一次，逾期告警",
+	Wallets:      "every top-up of a wallet is left, held, spent or returned 钱包额度等于剩余、冻结、已用与退回之和",
 }
 
 // PrintMeanings writes an indented line for each invariant that says what it means.
@@ -241,6 +244,7 @@ type checkRun struct {
 	payments *spool[paymentItem]
 	requests *spool[requestItem]
 	debts    *spool[debtItem]
+	wallets  toldWallets
 	payers   map[string]string          // from the journal: a digest of the payer's identity number, by grant
 	regions  map[string]*regionClearing // of the regions whose audit was read to its end
 }
@@ -251,7 +255,7 @@ func newCheckRun(f Federation) (*checkRun, error) {
 		return nil, fmt.Errorf("%w: %w", errBooks, err)
 	}
 	return &checkRun{
-		f: f, now: f.Now(), suite: emm.New(), dir: dir,
+		f: f, now: f.Now(), suite: emm.New(), dir: dir, wallets: newToldWallets(),
 		legs: newSpool[legItem](dir, "legs"), bills: newSpool[billItem](dir, "bills"),
 		payments: newSpool[paymentItem](dir, "payments"), requests: newSpool[requestItem](dir, "requests"),
 		debts: newSpool[debtItem](dir, "debts"), payers: map[string]string{}, regions: map[string]*regionClearing{},

@@ -159,7 +159,7 @@ func TestGoodBooks(t *testing.T) {
 	if err := r.Print(&out); err != nil || !r.OK() {
 		t.Errorf("%v\n%s", err, &out)
 	}
-	want := "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\n"
+	want := "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\nI-11 ok\n"
 	if out.String() != want {
 		t.Errorf("printed %q", out.String())
 	}

@@ -20,7 +20,7 @@ import (
 	"gongji/gateway/client"
 )
 
-// response is one line of the journal: a payment, a refund, a grant, or a refusal. Amounts are in fen.
+// response is one line of the journal: a payment, a refund, a grant, a top-up, or a refusal. Amounts are in fen.
 type response struct {
 	At        time.Time `json:"at,omitzero"` // when it was received
 	Region    string    `json:"region"`
@@ -38,12 +38,14 @@ type response struct {
 	Legs []toldLeg `json:"legs,omitempty"`
 
 	GrantID string `json:"grant,omitempty"`
-	Payer   string `json:"payer,omitempty"` // see digestNumber
+	Payer   string `json:"payer,omitempty"`  // see digestNumber
+	Wallet  bool   `json:"wallet,omitempty"` // the request has created the grant with a wallet
 }
 
 // toldLeg is one payer's part of a payment, or of a refund, where only Refunded is set.
 type toldLeg struct {
 	HoldID   string `json:"hold"`
+	GrantID  string `json:"grant,omitempty"`
 	Region   string `json:"region"`
 	Amount   int64  `json:"amount,omitempty"`
 	Captured int64  `json:"captured,omitempty"`
@@ -100,7 +102,7 @@ func (j *Journal) AddPayment(region string, p *client.Payment) error {
 	}
 	for _, l := range p.Legs {
 		told.Legs = append(told.Legs,
-			toldLeg{l.HoldID, l.Region, parseFen(l.Amount), parseFen(l.Captured), parseFen(l.Refunded)})
+			toldLeg{l.HoldID, l.GrantID, l.Region, parseFen(l.Amount), parseFen(l.Captured), parseFen(l.Refunded)})
 	}
 	return j.add(told)
 }
@@ -122,6 +124,22 @@ func (j *Journal) AddRefund(region string, r *client.Refund) error {
 // AddGrant records whose account a grant may use.
 func (j *Journal) AddGrant(region, grantID string, payer client.Person) error {
 	return j.add(&response{Region: region, GrantID: grantID, Payer: digestNumber(payer.IDNumber)})
+}
+
+// AddWallet is AddGrant for a grant with a wallet. It also records the request and its first amount.
+func (j *Journal) AddWallet(region, grantID string, r client.GrantRequest) error {
+	return j.add(&response{
+		Region: region, GrantID: grantID, Payer: digestNumber(r.Payer.IDNumber), Wallet: true, RequestID: r.RequestID,
+		Amount: max(0, parseFen(r.Limit)),
+	})
+}
+
+// AddTopUp records a top-up if a region showed it as done.
+func (j *Journal) AddTopUp(region string, t *client.TopUp) error {
+	if t.Status != client.TopUpDone {
+		return nil
+	}
+	return j.add(&response{Region: region, GrantID: t.GrantID, RequestID: t.RequestID, Amount: parseFen(t.Amount)})
 }
 
 // AddRefusal records that a region refused a request for a payment or refund and said that nothing had happened.
@@ -169,10 +187,22 @@ func (p *Platform) keepRefusal(requestID string, err error) error {
 // CreateGrant makes a grant and records its payer.
 func (p *Platform) CreateGrant(ctx context.Context, r client.GrantRequest) (client.Grant, error) {
 	g, err := p.Client.CreateGrant(ctx, r)
-	if err == nil {
-		err = p.journal.AddGrant(p.region, g.GrantID, r.Payer)
+	switch {
+	case err != nil:
+		return g, err
+	case r.Funding == client.FundingVirtualLimit:
+		return g, p.journal.AddWallet(p.region, g.GrantID, r)
 	}
-	return g, err
+	return g, p.journal.AddGrant(p.region, g.GrantID, r.Payer)
+}
+
+// CreateTopUp adds money to a wallet and records the response.
+func (p *Platform) CreateTopUp(ctx context.Context, grantID string, r client.TopUpRequest) (client.TopUp, error) {
+	t, err := p.Client.CreateTopUp(ctx, grantID, r)
+	if err == nil {
+		err = p.journal.AddTopUp(p.region, &t)
+	}
+	return t, err
 }
 
 // CreatePayment asks for a payment and records the response.

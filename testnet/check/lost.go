@@ -47,7 +47,8 @@ func (b *regionBooks) addUnattributedHold(h *client.AuditHold) error {
 	} else {
 		h.CoreCaptured, h.CoreRefunded = h.Captured, h.Refunded-h.Suspense()
 	}
-	return errors.Join(err, b.legs.addItem(h.ID, legItem{Region: b.region, Hold: h}), b.addTaken(h), b.addDebts(h))
+	return errors.Join(err, b.legs.addItem(h.ID, legItem{Region: b.region, Hold: h}), b.addTaken(h), b.addDebts(h),
+		b.addStrayHold(h))
 }
 
 // checkRebuilt checks that the region has reported everything that is missing from its rebuilt records.

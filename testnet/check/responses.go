@@ -44,8 +44,9 @@ type requestItem struct {
 }
 
 func (p *checkRun) addResponse(r *response) error {
+	p.wallets.addResponse(r)
 	if r.GrantID != "" {
-		p.payers[r.GrantID] = r.Payer
+		p.payers[r.GrantID] = cmp.Or(r.Payer, p.payers[r.GrantID])
 		return nil
 	}
 	err := p.addRequest(r.Region, r.RequestID, requestItem{

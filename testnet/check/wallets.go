@@ -1,26 +1,74 @@
 package check
 
-// This file checks the limits of a grant that span several payments: its wallet, and its calendar periods.
+// This file checks that the money of each wallet is accounted for (I-11). Each term has its own source: top-ups come
+// from their records and the journal, spending from the core system, and returns from the payer's statement.
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"gongji/gateway/client"
 )
 
-// calendarMonth returns the year and month of a time in Beijing, as year*100 + month.
-func calendarMonth(at time.Time) int {
-	const beijing = 8 * time.Hour
-	year, month, _ := at.UTC().Add(beijing).Date()
-	return year*100 + int(month)
+// toldWallets is what the journal says about wallets.
+type toldWallets struct {
+	requests map[string]string      // the region and request that created each wallet
+	newest   map[string]string      // the last wallet that each request has created
+	topUps   map[string][]*response // by wallet
+	holds    map[string]string      // the wallet of each hold
 }
 
-// checkWallet checks I-7 for a wallet: what it has given and what it has left are together at most what its top-ups
-// have added. The sum is lower if money was returned while the wallet could not take it.
-func (b *regionBooks) checkWallet(g *client.AuditGrant, holds []*client.AuditHold) {
-	if !g.Wallet {
-		return
+func newToldWallets() toldWallets {
+	return toldWallets{map[string]string{}, map[string]string{}, map[string][]*response{}, map[string]string{}}
+}
+
+func (t toldWallets) addResponse(r *response) {
+	if r.Wallet {
+		request := r.Region + " " + r.RequestID
+		t.requests[r.GrantID], t.newest[request] = request, r.GrantID
 	}
+	if r.GrantID != "" && r.Amount > 0 {
+		t.topUps[r.GrantID] = append(t.topUps[r.GrantID], r)
+	}
+	for _, l := range r.Legs {
+		if t.requests[l.GrantID] != "" {
+			t.holds[l.HoldID] = l.GrantID
+		}
+	}
+}
+
+// addStrayHold counts a hold for the wallet that paid it, if a restore has separated the two. A wallet that a retried
+// request has created again also gets the holds of the lost one.
+func (b *regionBooks) addStrayHold(h *client.AuditHold) error {
+	id := cmp.Or(b.wallets.holds[h.ID], h.GrantID)
+	id = cmp.Or(b.wallets.newest[b.wallets.requests[id]], id)
+	if id == "" || id == h.GrantID && !h.Unattributed {
+		return nil
+	}
+	return b.grants.addItem(id, grantItem{Stray: h})
+}
+
+// walletUse returns what a hold has taken from its wallet: the amount that is still held, and the amount that is spent.
+// A refund into suspense never reaches the account, so it stays spent.
+func walletUse(h *client.AuditHold) (int64, int64) {
+	if h.Checked && !slices.Contains([]string{captured, released, declined, captureFailed}, h.State) {
+		return h.Amount, 0
+	}
+	return 0, h.CoreCaptured - h.CoreRefunded
+}
+
+func (b *regionBooks) checkWallet(g *client.AuditGrant, holds, strays []*client.AuditHold) {
+	if g.Wallet {
+		b.checkWalletLimit(g, holds)
+		b.checkTopUps(g)
+		b.checkWalletSum(g, holds)
+		b.checkSpentOnce(g, holds, strays)
+	}
+}
+
+// checkWalletLimit checks I-7: what a wallet has given and what it has left are together at most its top-ups.
+func (b *regionBooks) checkWalletLimit(g *client.AuditGrant, holds []*client.AuditHold) {
 	var given int64
 	for _, e := range limitEvents(holds) {
 		if b.isCheckLost(e.hold) && (g.Status == client.GrantRevoked || g.Status == client.GrantEnded) {
@@ -31,5 +79,88 @@ func (b *regionBooks) checkWallet(g *client.AuditGrant, holds []*client.AuditHol
 	if given+g.Reserve > g.ToppedUp+g.Overdrawn {
 		b.report.addFailure(Limits, "wallet %s has given %d fen and has %d left, but its top-ups add up to %d", g.ID,
 			given, g.Reserve, g.ToppedUp+g.Overdrawn)
+	}
+}
+
+// checkTopUps checks that a wallet has the top-ups that were reported as done, except those of a lost interval.
+func (b *regionBooks) checkTopUps(g *client.AuditGrant) {
+	var told int64
+	counted := map[string]bool{}
+	for _, r := range b.wallets.topUps[g.ID] {
+		if !counted[r.RequestID] && !isLost(b.clearing.lost, r.At) {
+			told, counted[r.RequestID] = told+r.Amount, true
+		}
+	}
+	if told > g.ToppedUp {
+		b.report.addFailure(Wallets, "wallet %s: top-ups of %d fen were reported as done, but it has received %d", g.ID,
+			told, g.ToppedUp)
+	}
+}
+
+// checkWalletSum checks that top-ups = left + held + spent + returned.
+func (b *regionBooks) checkWalletSum(g *client.AuditGrant, holds []*client.AuditHold) {
+	var onHold, spent, returned, recovered int64
+	for _, h := range holds {
+		open, taken := walletUse(h)
+		onHold, spent = onHold+open, spent+taken
+		if isLost(b.clearing.lost, h.CheckedAt) {
+			recovered += h.Amount
+		}
+	}
+	if g.Returned != nil {
+		returned = *g.Returned
+	}
+	left := g.Reserve + g.Uncovered
+	missing := g.ToppedUp + min(g.Overdrawn, recovered) - left - onHold - spent - returned
+	var least, most int64
+	if g.Status == client.GrantRevoked || g.Status == client.GrantEnded {
+		least, most = b.sumLateRefunds(g, holds)
+		least -= recovered // a wallet that has ended does not record what was paid from lost top-ups
+		if g.Returned == nil {
+			least, most = -recovered, missing
+		}
+	}
+	if missing < least || missing > most {
+		b.report.addFailure(Wallets, "wallet %s has top-ups of %d fen, but %d left, %d held, %d spent and %d returned",
+			g.ID, g.ToppedUp, left, onHold, spent, returned+most)
+	}
+}
+
+// sumLateRefunds returns the least and the most that refunds have returned directly to the account, because the wallet
+// had ended. The two differ if the order is unknown: within one log entry, or if a recovery has rebuilt the end.
+func (b *regionBooks) sumLateRefunds(g *client.AuditGrant, holds []*client.AuditHold) (int64, int64) {
+	var least, most int64
+	for _, h := range holds {
+		for _, r := range h.Returns {
+			switch {
+			case r.State != refundDone || r.Suspense:
+			case r.EndedAt.Equal(g.EndedAt) || b.isAfterLoss(r.EndedAt) && b.isAfterLoss(g.EndedAt):
+				most += r.Amount
+			case r.EndedAt.After(g.EndedAt):
+				least, most = least+r.Amount, most+r.Amount
+			}
+		}
+	}
+	return least, most
+}
+
+func (b *regionBooks) isAfterLoss(at time.Time) bool {
+	return slices.ContainsFunc(b.clearing.lost, func(l client.AuditRecovery) bool { return at.After(l.LostFrom) })
+}
+
+// checkSpentOnce checks that no hold got money that earlier holds had already taken. It does not rely on the overdraft
+// that the gateway reports, because only a hold from a lost interval can have been paid from a lost top-up.
+func (b *regionBooks) checkSpentOnce(g *client.AuditGrant, holds, strays []*client.AuditHold) {
+	all := slices.Concat(strays, holds)
+	slices.SortStableFunc(all, func(x, y *client.AuditHold) int { return x.CheckedAt.Compare(y.CheckedAt) })
+	var given int64
+	for _, h := range all {
+		open, taken := walletUse(h)
+		given += open + taken
+		if given > g.ToppedUp && open+taken > 0 && !isLost(b.clearing.lost, h.CheckedAt) && !slices.Contains(strays, h) {
+			b.report.addFailure(Wallets, "with hold %s, wallet %s has paid %d fen from top-ups of %d", h.ID, g.ID, given,
+				g.ToppedUp)
+			return
+		}
 	}
 }

@@ -63,7 +63,7 @@ type commandLine struct {
 	Init   initCommand   `cmd:"" group:"run" help:"Create a federation's folder, and print how to start its nodes."`
 	Broker brokerCommand `cmd:"" group:"run" help:"Run only the embedded Kafka, for regions that you set up yourself."`
 
-	Check checkCommand `cmd:"" group:"check" help:"Check a running federation against the money invariants I-1 to I-10."`
+	Check checkCommand `cmd:"" group:"check" help:"Check a running federation against the money invariants I-1 to I-11."`
 	Books booksCommand `cmd:"" group:"check" help:"Print the account balances that the core systems report, as JSON."`
 
 	Load  loadCommand  `cmd:"" group:"measure" help:"Send two-phase payments between the regions, and report throughput."`

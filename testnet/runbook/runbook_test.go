@@ -20,7 +20,7 @@ import (
 
 // TestRunbooks runs the manual's procedures one after the other on one federation, with Apache
 // Kafka (TLS, SCRAM, ACLs, quotas) and with Beijing's accounts in PostgreSQL. After each procedure it changes every
-// leader, pays between all regions, and checks I-1 to I-10.
+// leader, pays between all regions, and checks I-1 to I-11.
 func TestRunbooks(t *testing.T) {
 	f := newFederation(t)
 	firstDay := f.today()

@@ -13,7 +13,7 @@ import (
 
 // TestFourthMember (R-23, R-28): a fourth member with valid keys is admitted, plays all attacks of package hostile,
 // and is expelled. Each attack is refused, counted, and in the audit log of the attacked region; no money moves, the
-// others can go on paying, and the ten invariants hold. `testnet chaos --hostile` does the same to a federation of
+// others can go on paying, and the eleven invariants hold. `testnet chaos --hostile` does the same to a federation of
 // processes. Records that the member forges in an inbox are never attributed to an honest region (R-35).
 func TestFourthMember(t *testing.T) {
 	f := startInProcess(t, topology.Plan{})

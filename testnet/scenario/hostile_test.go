@@ -191,7 +191,7 @@ func TestPlainClientOnTheLane(t *testing.T) {
 	f.checkInvariants(t)
 }
 
-// checkInvariants checks the ten invariants.
+// checkInvariants checks the eleven invariants.
 func (f *testFederation) checkInvariants(t *testing.T) {
 	t.Helper()
 	source := f.auditSource()

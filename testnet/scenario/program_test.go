@@ -23,7 +23,7 @@ import (
 )
 
 // allOK is the output of `testnet check` when everything agrees.
-const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\n"
+const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\nI-11 ok\n"
 
 // programMax bounds a command of the testnet; endMax bounds the time from SIGINT to its end.
 const (
@@ -182,7 +182,7 @@ func (r *testnetProcess) endTestnet(t *testing.T) {
 	}
 }
 
-// mustCheck runs `testnet check`: all ten invariants must hold.
+// mustCheck runs `testnet check`: all eleven invariants must hold.
 func (r *testnetProcess) mustCheck(t *testing.T) {
 	t.Helper()
 	if out, err := runTestnet(t, "check", "--data", r.dir); err != nil || out != allOK {

@@ -206,7 +206,7 @@ function drawCheck() {
   }
   return [
     ui.button("check", busy ? t("核对中……", "Checking…") : t("核对三地账务", "Check all accounts"), runCheck),
-    failures?.length === 0 && h("span.badge.good", {}, t("十项检查全部通过", "All ten checks passed")),
+    failures?.length === 0 && h("span.badge.good", {}, t("十一项检查全部通过", "All eleven checks passed")),
     failures?.map((text) => h("p.note.down", {}, text)),
   ];
 }

@@ -56,3 +56,16 @@ func (v View) TopUps(g *GrantRecord) ([]*TopUp, error) {
 	}
 	return list, nil
 }
+
+// SumWalletReturns adds up the returns of a wallet that its payer's statement shows.
+func (v View) SumWalletReturns(g *GrantRecord) (money.Amount, error) {
+	var sum money.Amount
+	rows := state.Key(state.KeyFeed, partWalletRow+state.JoinKey(string(g.Payer)))
+	err := state.Each(v.State, rows, func(e *FeedEntry) bool {
+		if e.ID == g.ID && e.Kind == MovedWalletReturn {
+			sum += e.Amount
+		}
+		return true
+	})
+	return sum, err
+}

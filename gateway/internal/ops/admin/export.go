@@ -21,7 +21,7 @@ import (
 	"gongji/gateway/internal/settlement/clearing"
 )
 
-// exportState exports the state as lines of JSON, from which the invariants I-1 to I-10 are checked. They contain no
+// exportState exports the state as lines of JSON, from which the invariants I-1 to I-11 are checked. They contain no
 // identities.
 func (s *Server) exportState(w http.ResponseWriter, r *http.Request) (any, error) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
@@ -146,7 +146,7 @@ func (a *StateExport) writeGrants(v ledger.View) error {
 			Status: string(g.EffectiveStatus(date.Of(a.c.Now()))), Since: g.ChangedAt, Payer: string(g.Payer),
 		}
 		line.Monthly = g.Terms.MonthlyLimit.Fen()
-		failed = errors.Join(a.describeReserve(v, g, &line), describeTopUps(v, g, &line))
+		failed = errors.Join(a.describeReserve(v, g, &line), describeTopUps(v, g, &line), a.describeReturns(v, g, &line))
 		return failed == nil && a.writeLine(client.AuditLine{Grant: &line})
 	})
 	return errors.Join(failed, err)
@@ -158,7 +158,7 @@ func describeTopUps(v ledger.View, g *ledger.GrantRecord, line *client.AuditGran
 		return nil
 	}
 	list, err := v.TopUps(g)
-	line.Wallet, line.Overdrawn = true, g.Reserve.Overdrawn.Fen()
+	line.Wallet, line.Overdrawn, line.Uncovered = true, g.Reserve.Overdrawn.Fen(), g.Reserve.Left.Fen()-line.Reserve
 	for _, t := range list {
 		switch t.Status {
 		case ledger.TopUpDone:
@@ -167,6 +167,26 @@ func describeTopUps(v ledger.View, g *ledger.GrantRecord, line *client.AuditGran
 			line.Overdrawn += t.Settled.Fen()
 		}
 	}
+	return err
+}
+
+// describeReturns adds when a wallet has ended, and what it has returned to the account.
+func (a *StateExport) describeReturns(v ledger.View, g *ledger.GrantRecord, line *client.AuditGrant) error {
+	if !line.Wallet {
+		return nil
+	}
+	if g.Status.Final() {
+		line.EndedAt = g.ChangedAt
+	}
+	if last := g.Terms.ValidUntil; last != 0 && last < date.Of(cmp.Or(line.EndedAt, a.c.Now())) {
+		line.EndedAt = last.AddDays(1).Start()
+	}
+	feed, err := v.FeedHead()
+	if err != nil || feed.Since.IsZero() || g.Status.Final() && g.ChangedAt.Before(feed.Since) {
+		return err
+	}
+	returned, err := v.SumWalletReturns(g)
+	line.Returned = new((returned + g.Reserve.Unreported).Fen())
 	return err
 }
 

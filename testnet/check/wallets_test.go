@@ -1,0 +1,115 @@
+package check_test
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/testnet/check"
+)
+
+// walletParts has a wallet of 200.00, of which 100.00 are spent and 50.00 are held.
+type walletParts struct {
+	parts
+
+	journal *check.Journal
+	err     error
+}
+
+func (w *walletParts) refund(at time.Time, suspense bool) {
+	w.hold.Returns = []client.AuditReturn{{Amount: 4000, State: "done", EndedAt: at, Suspense: suspense}}
+	if w.hold.Refunded = 4000; !suspense {
+		w.hold.CoreRefunded = 4000
+	}
+}
+
+func (w *walletParts) revoke(returned *int64) {
+	w.grant.Status, w.grant.EndedAt, w.grant.Reserve, w.grant.Returned = "revoked", afterNoon(8), 0, returned
+}
+
+func (w *walletParts) lose(h *client.AuditHold) {
+	lost := &client.AuditRecovery{LostFrom: h.CheckedAt, LostUntil: h.CheckedAt}
+	w.world.lines[home] = slices.Insert(w.world.lines[home], 1, client.AuditLine{Recovery: lost})
+}
+
+// losePayer leaves the journal as the only record that the captured hold was paid from a wallet of 120.00.
+func (w *walletParts) losePayer(wallet string) {
+	w.lose(w.hold)
+	w.hold.Unattributed, w.hold.GrantID, w.hold.Account = true, "", ""
+	w.grant.ToppedUp, w.grant.Reserve = 12000, 7000
+	request := client.GrantRequest{RequestID: "bind", Limit: "120.00"}
+	w.err = errors.Join(w.journal.AddWallet(home, wallet, request),
+		w.journal.AddPayment(home, &client.Payment{Legs: []client.Leg{{HoldID: w.hold.ID, GrantID: wallet}}}),
+		w.journal.AddWallet(home, "g1", request))
+}
+
+func (w *walletParts) topUp(request, status string) {
+	w.err = errors.Join(w.err,
+		w.journal.AddTopUp(home, &client.TopUp{GrantID: "g1", RequestID: request, Status: status, Amount: "150.00"}))
+}
+
+// TestWalletMoneyIsAccountedFor (R-29, R-33, I-11) changes the records of a wallet.
+func TestWalletMoneyIsAccountedFor(t *testing.T) {
+	const ok, sum, twice = "ok", "has top-ups of", "has paid 15000 fen from top-ups of 12000"
+	type w = *walletParts
+	for _, tc := range []struct {
+		name, want string
+		change     func(w w)
+	}{
+		{"unchanged", ok, func(w) {}},
+		{"a fen is missing", sum, func(w w) { w.grant.Reserve-- }},
+		{"a fen too many", sum, func(w w) { w.grant.Reserve++ }},
+		{"the core took more", sum, func(w w) { w.hold.CoreCaptured++ }},
+		{"partly without a backing hold", ok, func(w w) { w.grant.Reserve, w.grant.Uncovered = 1000, 4000 }},
+		{"refund refills", ok, func(w w) { w.refund(afterNoon(6), false); w.grant.Reserve += 4000 }},
+		{"refund does not refill", sum, func(w w) { w.refund(afterNoon(6), false) }},
+		{"refund into suspense", ok, func(w w) { w.refund(afterNoon(6), true) }},
+		{"revoked", ok, func(w w) { w.revoke(new(int64(5000))) }},
+		{"return is not reported", sum, func(w w) { w.revoke(new(int64(0))) }},
+		{"return is reported twice", sum, func(w w) { w.revoke(new(int64(10000))) }},
+		{"revoked by an earlier release", ok, func(w w) { w.revoke(nil) }},
+		{"overspent in an earlier release", sum, func(w w) { w.revoke(nil); w.grant.ToppedUp = 14999 }},
+		{"refund after the end", ok, func(w w) { w.revoke(new(int64(5000))); w.refund(afterNoon(9), false) }},
+		{"refund lost before the end", sum, func(w w) { w.revoke(new(int64(5000))); w.refund(afterNoon(6), false) }},
+		{"retried and failed top-ups", ok, func(w w) { w.topUp("a", "done"); w.topUp("a", "done"); w.topUp("b", "failed") }},
+		{"a top-up is missing", "reported as done", func(w w) { w.topUp("a", "done"); w.topUp("b", "done") }},
+		{"overdraft without a restore", sum, func(w w) { w.grant.ToppedUp, w.grant.Overdrawn = 19000, 1000 }},
+		{"paid from a lost top-up", ok, func(w w) {
+			w.lose(w.open)
+			w.grant.ToppedUp, w.grant.Overdrawn, w.grant.Reserve = 12000, 3000, 0
+		}},
+		{"spent again and attributed later", twice, func(w w) {
+			w.lose(w.hold)
+			w.grant.ToppedUp, w.grant.Overdrawn, w.grant.Reserve = 12000, 3000, 0
+		}},
+		{"spent again while unattributed", twice, func(w w) { w.losePayer("g1") }},
+		{"funded again by the same request", twice, func(w w) { w.losePayer("g0") }},
+		{"unattributed and not spent again", ok, func(w w) {
+			w.losePayer("g1")
+			w.open.State, w.grant.Reserve = "released", 12000
+		}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			w := &walletParts{parts: goodParts()}
+			w.grant.Wallet, w.grant.ToppedUp, w.grant.Reserve, w.grant.Returned = true, 20000, 5000, new(int64)
+			f := w.federation(t)
+			f.Journal = filepath.Join(t.TempDir(), "journal")
+			if w.journal, w.err = check.OpenJournal(f.Journal); w.err != nil {
+				t.Fatal(w.err)
+			}
+			defer w.journal.Close()
+			tc.change(w)
+			r, err := check.Once(t.Context(), f)
+			if err = errors.Join(err, w.err); err != nil {
+				t.Fatal(err)
+			}
+			if got := r.TextOf(check.Wallets); !strings.Contains(got, tc.want) {
+				t.Errorf("got %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
