@@ -24,6 +24,8 @@ type regionStatus struct {
 
 	Output string `short:"o" enum:"table,json,raw" default:"table" help:"table, json, or raw for the unchecked response."`
 	JSON   bool   `hidden:"" replacedby:"--output raw"`
+
+	IgnoreMoney bool `help:"Report money alarms and overdue work as warnings, which do not affect the exit status."`
 }
 
 const (
@@ -47,6 +49,10 @@ type statusPrinter struct {
 
 	nodes []*nodeStatus // all that have answered
 	best  *nodeStatus   // the leader, which alone knows lag and links; else the node that was named
+	first *nodeStatus   // the node that was named
+
+	address     string // of first
+	ignoreMoney bool
 }
 
 // Run prints the findings. The error is ErrRefused if one has failed.
@@ -63,26 +69,53 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 		return refuseWith("%s returned no status: set --admin to a node's listen.admin address",
 			"%s 未返回状态：请指定节点的 listen.admin", c.Admin)
 	}
-	s := statusPrinter{findingPrinter: findingPrinter{p: p}, nodes: c.askMembers(ctx, &first), best: &first}
-	for _, n := range s.nodes {
-		if n.isLeader() && n.Log.Term >= s.best.Log.Term {
-			s.best = n
-		}
+	if first.Readiness == nil { // an older node
+		first.Readiness = c.fetchReadiness(ctx)
 	}
+	s := newStatusPrinter(p, &first, c.askMembers(ctx, &first))
+	s.address, s.ignoreMoney = c.Admin, c.IgnoreMoney
 	if c.Output == "json" { // judged as for people, for the exit status
 		if err = p.encodeJSON(s.best); err != nil {
 			return err
 		}
-		s.p = p.redirectOutput(io.Discard)
+		s.p = s.p.redirectOutput(io.Discard)
 	}
+	return s.reportAll()
+}
+
+// ReportStatus prints what gateway status prints for the responses of a region's nodes to
+// GET /admin/v1/status?core=ask. The error is ErrRefused if a check has failed.
+func (p *Program) ReportStatus(first admin.Status, others ...admin.Status) error {
+	nodes := []*nodeStatus{{first}}
+	for i := range others {
+		nodes = append(nodes, &nodeStatus{others[i]})
+	}
+	return newStatusPrinter(p, nodes[0], nodes).reportAll()
+}
+
+func newStatusPrinter(p *Program, first *nodeStatus, all []*nodeStatus) *statusPrinter {
+	s := &statusPrinter{findingPrinter: findingPrinter{p: new(*p)}, nodes: all, best: first, first: first}
+	for _, n := range all {
+		if n.isLeader() && n.Log.Term >= s.best.Log.Term {
+			s.best = n
+		}
+	}
+	if p.Now == nil && !s.best.Now.IsZero() { // the leader's clock decides what has expired
+		s.p.Now = func() time.Time { return s.best.Now }
+	}
+	return s
+}
+
+func (s *statusPrinter) reportAll() error {
 	s.reportRecovery()
-	s.reportReadiness(ctx, c.remote)
+	s.reportReadiness()
+	s.reportFindings()
 	if s.best.Paused {
 		s.report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Fix(seePausesZH, seePauses))
 	}
 	s.report("leader", s.judgeLeader())
 	s.reportNodes()
-	s.reportSites(first.Members) // a leader of an older release knows no sites
+	s.reportSites(s.first.Members) // a leader of an older release knows no sites
 	s.reportThresholds()
 	s.reportLinks()
 	if s.best.Core.State != "" {
@@ -127,26 +160,70 @@ func (c *regionStatus) maySendToken(address string) bool {
 		(to.Scheme == "https" || to.Scheme == named.Scheme && to.Hostname() == named.Hostname())
 }
 
-func (s *statusPrinter) reportReadiness(ctx context.Context, r remote) {
-	const zh, en = "请查阅 docs/operations/health.md。", "See docs/operations/health.md."
-	type readiness struct {
-		Ready    bool     `json:"ready"`
-		Reasons  []string `json:"reasons"`
-		Warnings []string `json:"warnings"`
-	}
-	a, err := r.exchangeCall(ctx, call{method: http.MethodGet, path: "/readyz"})
-	state, unread := parseJSON[readiness](a.body)
+func (c *regionStatus) fetchReadiness(ctx context.Context) *admin.Readiness {
+	a, err := c.exchangeCall(ctx, call{method: http.MethodGet, path: "/readyz"})
+	state, unread := parseJSON[admin.Readiness](a.body)
 	if err = cmp.Or(err, unread); err != nil {
 		state.Reasons = []string{err.Error()}
 	}
-	if state.Ready {
-		s.report("ready", finding.Pass("已就绪", "ready").Show(r.Admin))
+	return &state
+}
+
+// reportReadiness fails if the named node or the leader is not ready. It reports each warning once.
+func (s *statusPrinter) reportReadiness() {
+	const zh, en = "请查阅 docs/operations/health.md。", "See docs/operations/health.md."
+	own := cmp.Or(s.first.Readiness, &admin.Readiness{})
+	if own.Ready {
+		s.report("ready", finding.Pass("已就绪", "ready").Show(s.address))
 	} else {
-		s.report("ready", finding.Fail("未就绪", "not ready").Show(s.p.out.sayReadiness(state.Reasons)).Fix(zh, en))
+		s.report("ready", finding.Fail("未就绪", "not ready").Show(s.p.out.sayReadiness(own.Reasons)).Fix(zh, en))
 	}
-	for _, w := range state.Warnings {
+	if r := s.best.Readiness; own.Ready && r != nil && !r.Ready {
+		s.report("ready", finding.Fail("主节点未就绪", "the leader is not ready").
+			Show(s.p.out.sayReadiness(r.Reasons)).Fix(zh, en))
+	}
+	for _, w := range own.Warnings {
 		s.report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))
 	}
+	for _, n := range s.nodes {
+		for _, w := range cmp.Or(n.Readiness, own).Warnings {
+			if !slices.Contains(own.Warnings, w) {
+				s.report("ready", finding.Warn("节点提示", "node warning").Show(n.Log.ID+": "+w).Fix(zh, en))
+			}
+		}
+	}
+}
+
+// reportFindings reports the leader's findings, and those that only another node has. Money is judged by one node,
+// because a follower's state may be old.
+func (s *statusPrinter) reportFindings() {
+	judge := s.best
+	if judge.Now.IsZero() { // the leader runs an older release
+		judge = s.first
+	}
+	for _, f := range judge.Findings {
+		s.reportFinding(f)
+	}
+	isMoney := func(f admin.Finding) bool { return f.Step == admin.StepMoney }
+	if !judge.Now.IsZero() && !slices.ContainsFunc(judge.Findings, isMoney) {
+		s.report(admin.StepMoney, finding.Pass("没有告警或逾期业务", "no alarm is open and no work is overdue"))
+	}
+	for _, n := range s.nodes {
+		for _, f := range n.Findings {
+			if !isMoney(f) && !slices.ContainsFunc(judge.Findings, func(o admin.Finding) bool { return o.What == f.What }) {
+				f.Seen = strings.TrimSuffix(n.Log.ID+": "+f.Seen, ": ")
+				s.reportFinding(f)
+			}
+		}
+	}
+}
+
+func (s *statusPrinter) reportFinding(f admin.Finding) {
+	out := finding.Warn(dropControls(f.What.ZH), dropControls(f.What.EN))
+	if f.Failed && (f.Step != admin.StepMoney || !s.ignoreMoney) {
+		out.Verdict = finding.Failed
+	}
+	s.report(dropControls(f.Step), out.Show(f.Seen).Fix(dropControls(f.Fix.ZH), dropControls(f.Fix.EN)))
 }
 
 func (s *statusPrinter) judgeLeader() finding.Finding {

@@ -51,6 +51,8 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 	n.await("olga", 3, "gateway clearing show --month 2026-11", "payment", "stuck")
 	n.await("olga", 3, "与对方的该月清算未按时完成", "payment", "stuck", "--overdue")
 	n.await("olga", 3, `gateway alarms resolve a_later_kind 'x'\''; y' --reason TEXT --admin `+n.url, "alarms", "list")
+	n.await("olga", 1, "money alarms are open: 1 a_later_kind, 1 clearing_late", "status")
+	n.await("olga", 0, "money alarms are open", "status", "--ignore-money")
 	out := n.await("olga", 0, "Open money alarms: 2", "watch", "--once")
 	if !strings.Contains(out, "clearing_late "+month+" 600.00") || !strings.Contains(out,
 		"not cleared with the other region on time") {
@@ -71,6 +73,7 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 	n.await("audrey", 0, `"event":"alarm_resolved","operator":"li","object":"clearing_late `+month+
 		`","result":"done","reason":"cleared, ticket 7"`, "audit", "export", "--person", "li", "-o", "json")
 	n.await("li", 0, "resolved", "alarms", "resolve", "a_later_kind", "x'; y", "--reason", "x")
+	n.await("olga", 0, "no alarm is open", "status")
 	n.await("olga", 0, "0 open", "payment", "stuck")
 	n.await("olga", 0, `"alarms":0`, "watch", "--once", "--output", "json")
 }

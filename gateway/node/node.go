@@ -88,6 +88,9 @@ type Deps struct {
 	PaymentAge time.Duration
 	// PeerWait is how long a new region listens for peers that know an earlier history; 0 is 5 s, or no wait with Bus.
 	PeerWait time.Duration
+	// ConfirmedClock is a time that the caller vouches for, as a testnet does. While Clock agrees with it, a leader needs
+	// no witness and no operator to confirm its clock.
+	ConfirmedClock func() time.Time
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
 	// Host is the process, if it runs nodes of other regions too.
@@ -361,6 +364,7 @@ func (n *Node) openAdmin() error {
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
+		Findings: n.listFindings,
 	})
 	return err
 }

@@ -1,12 +1,14 @@
 package node
 
-// This file has the warnings of /readyz, and what it says of the disk.
+// This file has the warnings of /readyz, what it says of the disk, and the node's findings for the status.
 
 import (
 	"fmt"
 	"slices"
 
 	"gongji/consensus/raftlog"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
 )
 
 // listWarnings returns what operators should know though this node may be ready.
@@ -15,6 +17,36 @@ func (n *Node) listWarnings() []string {
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
 		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
 		n.listInboxWarnings())
+}
+
+// listFindings returns the problems that gateway status cannot derive from the other fields of the status.
+func (n *Node) listFindings() []admin.Finding {
+	return slices.Concat(
+		n.listPaymentBlocks(),
+	)
+}
+
+// listPaymentBlocks returns why a ready node rejects new payments.
+func (n *Node) listPaymentBlocks() []admin.Finding {
+	var out []admin.Finding
+	if n.log.GroupLacksRoom() {
+		out = append(out, admin.Finding{
+			Step: "payments", Failed: true, What: admin.Words{ZH: "所有节点磁盘已满", EN: "the disks of all nodes are full"},
+			Fix: admin.Words{ZH: "请腾出空间或扩容。", EN: "Free disk space or enlarge the disks."},
+		})
+	}
+	d := n.ledger.InForce().Directory
+	if d == nil {
+		return out
+	}
+	if m, ok := d.Member(n.self); !ok || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
+		out = append(out, admin.Finding{
+			Step: "payments", Failed: true,
+			What: admin.Words{ZH: "成员目录已暂停或关闭本统筹区", EN: "the directory has paused or closed this region"},
+			Fix:  admin.Words{ZH: "请联系联盟办公室。", EN: "Contact the federation authority."},
+		})
+	}
+	return out
 }
 
 // listInboxWarnings reports a directory that is ahead of the region's nodes.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"time"
 
 	"gongji/gateway/config"
 	"gongji/gateway/node"
@@ -106,6 +107,7 @@ func runNode(
 	}
 	version.LogStart(log, c.Region, c.NodeID)
 	deps.Logger = slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
+	deps.ConfirmedClock = time.Now
 	n, err := node.New(c, deps)
 	if err != nil {
 		return err

@@ -28,7 +28,32 @@ type Status struct {
 	ContinuousBackup *ContinuousBackup `json:"continuous_backup,omitempty"` // on the leader, with backup.target
 
 	Recovery *RecoveryState `json:"recovery,omitempty"` // nil if the region has never been restored
+
+	Now time.Time `json:"now,omitzero"` // the node's clock
+
+	// Only a request with core=ask returns these two. Older nodes report neither.
+	Readiness *Readiness `json:"readiness,omitempty"`
+	Findings  []Finding  `json:"findings,omitempty"`
 }
+
+// Readiness is the response of /readyz.
+type Readiness struct {
+	Ready    bool     `json:"ready"`
+	Reasons  []string `json:"reasons"`
+	Warnings []string `json:"warnings"`
+}
+
+// Finding is a problem that a node has found, and that no other field of Status shows.
+type Finding struct {
+	Step   string `json:"step"`   // what was checked, such as money or clock; later versions may add steps
+	Failed bool   `json:"failed"` // false for a warning
+	What   Words  `json:"what"`
+	Seen   string `json:"seen,omitempty"` // details, which are the same in both languages
+	Fix    Words  `json:"fix"`
+}
+
+// StepMoney is the Step of the findings about money alarms and overdue work.
+const StepMoney = "money"
 
 // Directory is the federation's directory in force.
 type Directory struct {

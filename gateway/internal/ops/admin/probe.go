@@ -50,7 +50,7 @@ func (s *Server) describeCore(q *http.Request) admin.Core {
 	switch {
 	case s.Exchange.Core == nil:
 		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
-	case q.URL.Query().Get("core") == "ask":
+	case isThorough(q):
 		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core, s.Exchange.CheckCore)
 	}
 	return admin.Core{Kind: s.Config.Adapter.Kind}

@@ -73,6 +73,8 @@ type Deps struct {
 	// NodeKeys asks all members for their keys. MissingKeys returns the listed keys that this node lacks.
 	NodeKeys    func(ctx context.Context) admin.RegionKeys
 	MissingKeys func() admin.MissingKeys
+	// Findings returns the problems that only the node knows, for the status.
+	Findings func() []admin.Finding
 	// HighestGeneration returns the highest generation that the state, the core system or the backup target knows.
 	HighestGeneration func(ctx context.Context) (uint64, error)
 	// JudgeDirectory returns what is wrong with a directory's certificates; present is the one in force, or nil.
@@ -326,14 +328,16 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
 	}
-	now := s.Now()
+	if out.Now = s.Now(); isThorough(q) {
+		s.addFindings(q.Context(), &out)
+	}
 	for _, e := range s.Expiries.Expiries() {
 		if len(out.Expiries) == expiriesMax {
 			break
 		}
 		out.Expiries = append(out.Expiries, admin.Expiry{
 			Kind: string(e.Kind), Member: string(e.Region), Name: e.Name, Use: string(e.Use), NotAfter: e.At,
-			DaysLeft: int(e.DaysLeft(now)),
+			DaysLeft: int(e.DaysLeft(out.Now)),
 		})
 	}
 	return out, nil

@@ -1,0 +1,73 @@
+package admin
+
+// This file adds the node's readiness, the open money alarms and the overdue work to the status.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// isThorough reports whether a status request asks for the checks that are too expensive to poll.
+func isThorough(q *http.Request) bool { return q.URL.Query().Get("core") == "ask" }
+
+func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
+	reasons, warnings := s.Service.Ready()
+	out.Readiness = &admin.Readiness{Ready: len(reasons) == 0, Reasons: reasons, Warnings: warnings}
+	var work admin.Work
+	_, _, err := s.Service.ReadAnyState(ctx, func(v ledger.View) error {
+		var failed error
+		work, failed = s.newJudge().ListWork(v, true,
+			func(*access.ActRecord) (admin.Words, *admin.ActSummary) { return admin.Words{}, nil })
+		return failed
+	})
+	if out.Findings = append(s.Findings(), judgeWork(work)...); err != nil {
+		out.Findings = append(out.Findings, admin.Finding{
+			Step: admin.StepMoney, Failed: true, Seen: err.Error(),
+			What: admin.Words{ZH: "无法读取未结事项", EN: "the open work cannot be read"},
+			Fix:  admin.Words{ZH: "请查看该节点的日志。", EN: "Check the node's log."},
+		})
+	}
+}
+
+// judgeWork judges a list of alarms and overdue items. Notices and approval requests hold no money.
+func judgeWork(work admin.Work) []admin.Finding {
+	alarms, stuck, other := map[string]int{}, map[string]int{}, map[string]int{}
+	for i := range work.Items {
+		switch item := &work.Items[i]; item.Kind {
+		case admin.KindAlarm:
+			alarms[item.State]++
+		case "notice", "act":
+			other[item.Kind]++
+		default:
+			stuck[item.Kind+" "+item.Next.Code]++
+		}
+	}
+	var out []admin.Finding
+	add := func(counts map[string]int, failed bool, zh, en, command string) {
+		var seen []string
+		for _, kind := range slices.Sorted(maps.Keys(counts)) {
+			seen = append(seen, fmt.Sprint(counts[kind], " ", kind))
+		}
+		if work.More {
+			seen = append(seen, "…")
+		}
+		if len(counts) > 0 {
+			out = append(out, admin.Finding{
+				Step: admin.StepMoney, Failed: failed, What: admin.Words{ZH: zh, EN: en}, Seen: strings.Join(seen, ", "),
+				Fix: admin.Words{ZH: "请执行 " + command + "。", EN: "Run " + command + "."},
+			})
+		}
+	}
+	add(alarms, true, "有资金告警未处理", "money alarms are open", "gateway alarms list")
+	add(stuck, true, "有资金滞留在逾期业务中", "money is stuck in overdue work", "gateway payment stuck --overdue")
+	add(other, false, "有通知或审批已逾期", "notices or approvals are overdue", "gateway payment stuck --overdue")
+	return out
+}
