@@ -208,6 +208,7 @@ payments:                   # Payments that are older than 401 days move from th
 sweep:                      # The leader's daily check of the insurance status of everyone who is party to a grant.
   from_hour: 0              # The hour at which the check starts, in Beijing time.
   grants_per_second: 700    # Rate limit. Ten million grants, checked from both sides, take eight hours.
+  unknown_checks: 30        # Grants end after this many consecutive checks in which the core system does not know the person.
 
 rotation:                   # The leader's scan of records while a key for data at rest is rotated.
   records_per_second: 1000  # Rate limit. Ten million people take three hours.

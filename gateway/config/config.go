@@ -219,6 +219,8 @@ type Timing struct {
 type Sweep struct {
 	FromHour        int `yaml:"from_hour"`         // it begins at this hour in Beijing
 	GrantsPerSecond int `yaml:"grants_per_second"` // at most; each grant is seen from both sides
+	// UnknownChecks is the number of consecutive daily checks after which the grants of an unknown person end.
+	UnknownChecks int `yaml:"unknown_checks"`
 }
 
 // Rotation is the leader's walk through what an old key made, while a key at rest is replaced.
@@ -297,9 +299,9 @@ func Default() Config {
 		},
 		Backup:   Backup{SnapshotEvery: time.Hour, KeepLast: 3, KeepDays: 7, KeepMonths: 6},
 		Audit:    Audit{KeepDays: 183},
-		Evidence: Evidence{ArchiveMessages: 50_000}, // about 20 MB a file
-		Rotation: Rotation{RecordsPerSecond: 1000},  // ten million persons in three hours
-		Sweep:    Sweep{GrantsPerSecond: 700},       // ten million grants, both sides, in eight hours
+		Evidence: Evidence{ArchiveMessages: 50_000},              // about 20 MB a file
+		Rotation: Rotation{RecordsPerSecond: 1000},               // ten million persons in three hours
+		Sweep:    Sweep{GrantsPerSecond: 700, UnknownChecks: 30}, // ten million grants, both sides, in eight hours
 	}
 }
 

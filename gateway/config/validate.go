@@ -94,6 +94,7 @@ func (c Config) Validate() error {
 	c.Timing.validate(&p)
 	checkRange(&p, "sweep.from_hour", c.Sweep.FromHour, 0, 23)
 	checkRange(&p, "sweep.grants_per_second", c.Sweep.GrantsPerSecond, 1, sweepRateMax)
+	checkRange(&p, "sweep.unknown_checks", c.Sweep.UnknownChecks, 1, 3650)
 	checkRange(&p, "rotation.records_per_second", c.Rotation.RecordsPerSecond, 1, sweepRateMax)
 	checkRange(&p, "audit.keep_days", c.Audit.KeepDays, 1, keepDaysMax)
 	checkRange(&p, "evidence.keep_days", c.Evidence.KeepDays, 0, keepDaysMax)

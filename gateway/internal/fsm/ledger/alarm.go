@@ -26,6 +26,9 @@ const (
 	AlarmHoldForgotten = "hold_forgotten"
 	// AlarmLimitUncovered: the core system holds less than is left of a virtual limit. ID is the grant.
 	AlarmLimitUncovered = "limit_uncovered"
+	// AlarmGrantsEnding means that the daily check would end unusually many grants. ID is day/number of grants. An
+	// operator who resolves it approves that number.
+	AlarmGrantsEnding = "grants_ending"
 
 	// AlarmReceiptForked: a peer has acknowledged other content than was sent to it. ID is the peer.
 	AlarmReceiptForked = "receipt_forked"

@@ -48,7 +48,7 @@ func (x *tx) raiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 	}
 	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(what, id))
 	switch {
-	case a == nil, !a.IsOpen() && (amount > a.Amount || what == AlarmLimitUncovered):
+	case a == nil, !a.IsOpen() && (amount > a.Amount || what == AlarmLimitUncovered || what == AlarmGrantsEnding):
 		x.openAlarm(&AlarmRecord{What: what, ID: id, Peer: peer, Amount: amount})
 	case amount > a.Amount:
 		a.Amount = amount
@@ -97,10 +97,24 @@ func (x *tx) resolveAlarm(now time.Time, c *ResolveAlarm) state.Outcome {
 			DetailZH: "该告警已由 " + a.By + " 处理，请用 gateway alarms show 查看。",
 		}
 	}
-	x.Delete(a.openKey())
-	a.Resolved, a.By, a.Reason = now, c.By, c.Reason
-	x.Store(state.KeyAlarm, alarmKey(a.What, a.ID), a)
+	x.markResolved(now, a, c.By, c.Reason)
+	if a.What == AlarmGrantsEnding {
+		x.approveWithheldEnds()
+	}
 	return state.Outcome{ID: a.ID}
+}
+
+func (x *tx) markResolved(now time.Time, a *AlarmRecord, by, reason string) {
+	x.Delete(a.openKey())
+	a.Resolved, a.By, a.Reason = now, by, reason
+	x.Store(state.KeyAlarm, alarmKey(a.What, a.ID), a)
+}
+
+// closeAlarm resolves an open alarm whose cause has gone. It approves nothing.
+func (x *tx) closeAlarm(what, id, reason string) {
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(what, id)); a != nil && a.IsOpen() {
+		x.markResolved(x.Now, a, byGateway, reason)
+	}
 }
 
 // Alarm finds a money alarm, open or resolved.

@@ -93,7 +93,7 @@ func (x *tx) decideForBeneficiary(
 
 // endInsurance sends the payers' homes that a beneficiary's insurance here has ended.
 func (x *tx) endInsurance(now time.Time, c *EndInsurance) state.Outcome {
-	if x.isStillInsured(c.Person, policy.Standing.BeneficiaryInsuranceEnded) {
+	if x.isStillInsured(c.Person, policy.Standing.BeneficiaryInsuranceEnded) || x.areEndsWithheld() {
 		return state.Refuse(code.WrongState)
 	}
 	var list []string
@@ -161,10 +161,10 @@ func (f *Facts) Standing() policy.Standing {
 }
 
 // endIfPayerUninsured ends a grant when its payer's insurance has ended. A suspension does not end it, since the
-// payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. A wrong
-// name at a look-up says nothing about the owner of the number.
+// payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. Only the
+// daily check ends the grants of an unknown person.
 func (x *tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Standing) {
-	if !payer.PayerInsuranceEnded() {
+	if !payer.PayerInsuranceEnded() || x.Format >= FormatRoutine && !payer.Known || x.areEndsWithheld() {
 		return
 	}
 	x.endForPayer(now, grantID)

@@ -278,7 +278,7 @@ func judgeHold(
 	if err != nil {
 		return v, code.Of(err)
 	}
-	v.setDecision(gatherLimitFacts(h, g, f, rules, used))
+	v.setDecision(gatherLimitFacts(h, g, f, rules, in.Format, used))
 	if v.Given <= 0 {
 		return v, v.LimitedBy
 	}
@@ -287,7 +287,7 @@ func judgeHold(
 
 // gatherLimitFacts gathers what the limits depend on; used reads a record of use.
 func gatherLimitFacts(
-	h *HoldRecord, g *GrantRecord, f *Facts, rules *policy.Rules, used func(key string) money.Amount,
+	h *HoldRecord, g *GrantRecord, f *Facts, rules *policy.Rules, format int, used func(key string) money.Amount,
 ) policy.LimitFacts {
 	open := f.Held
 	if h.InCore {
@@ -308,10 +308,11 @@ func gatherLimitFacts(
 	if g.Terms.MonthlyLimit > 0 {
 		in.GrantMonthlyLimit, in.UsedMonth = g.Terms.MonthlyLimit, used(monthUseKey(h.GrantID, h.Month))
 	}
-	if g.hasReserve() { // the account was checked when the limit was set; its quota is checked again in another year
+	if g.hasReserve() { // the account was checked when the money was added
 		in.Balance, in.OpenHolds = g.Reserve.Left, 0
 		counted := g.Reserve.CountedIn(h.Year)
-		in.Reserved, in.QuotaCounted = true, counted == g.Reserve.Left && (counted > 0 || g.Reserve.Year == h.Year)
+		allOfThisYear := counted == g.Reserve.Left && (counted > 0 || g.Reserve.Year == h.Year)
+		in.Reserved, in.QuotaCounted = true, format >= FormatRoutine || allOfThisYear
 		if !in.QuotaCounted {
 			in.CountedPart = counted
 		}
@@ -407,7 +408,7 @@ func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 	switch c.Call {
 	case hold.CallPerson:
 		if c.Refused != "" {
-			if adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
+			if x.Format < FormatRoutine && adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
 				x.endForPayer(now, h.GrantID)
 			}
 			next = h.Check(now, 0, "", holdRefusalCode(adapters.Reason(c.Refused)))

@@ -69,6 +69,7 @@ func (x *tx) applyLifeEvent(now time.Time, c *EnterLifeEvents, e *LifeEvent) {
 		x.renumberPerson(now, no, e)
 	}
 	x.touchPerson(no)
+	x.markFound(no)
 	x.Store(state.KeyLife, partLifeNumber+e.Number, &LifeEventRecord{Kind: e.Kind, Person: no, At: now})
 	x.WriteAudit(now, access.AuditLine(eventLife, c.By, e.Number, auditlog.ResultDone,
 		access.Attr("second", c.Second), access.Attr("kind", string(e.Kind)), access.Attr("person", no)))

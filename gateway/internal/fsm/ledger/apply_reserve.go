@@ -104,6 +104,8 @@ func (x *tx) resizeReserve(now time.Time, g *GrantRecord, left money.Amount) {
 		r.Left = 0
 	}
 	if left > 0 {
+		restore := x.allowBackingHold(account)
+		defer restore()
 		r.Number++
 		held, err := x.cfg.Book.Hold(x, now, g.ReserveRef(), account, left.Fen(), 0)
 		if x.bookRefusal(err) == "" {
@@ -113,8 +115,25 @@ func (x *tx) resizeReserve(now time.Time, g *GrantRecord, left money.Amount) {
 	x.countReserve(g, r.Left-before)
 }
 
-// holdInBook places a leg's hold in the Book: from the account, or from the reserve of its grant. What the leg takes
-// from a reserve counts in the leg's year from now on.
+// allowBackingHold lets the Book hold a wallet's money whatever the payer's insurance status is, until the returned
+// function is called. That money was shared while the payer was insured.
+func (x *tx) allowBackingHold(account string) func() {
+	a, known := x.bookAccount(account)
+	if x.Format < FormatRoutine || !known || mayGiveMoney(a) {
+		return func() {}
+	}
+	set := func(scheme, status int) {
+		x.bookRefusal(x.cfg.Book.Open(x, x.Now, account, adapters.Account{Scheme: scheme, Status: status, Provisional: true}))
+	}
+	set(adapters.SchemeEmployee, adapters.StatusNormal)
+	return func() { set(a.Scheme, a.Status) }
+}
+
+func mayGiveMoney(a adapters.Account) bool {
+	return a.Scheme == adapters.SchemeEmployee && a.Status == adapters.StatusNormal
+}
+
+// holdInBook places a leg's hold in the Book: from the account, or from the reserve of its grant.
 func (x *tx) holdInBook(now time.Time, h *HoldRecord) []hold.Action {
 	g := x.grants.Get(h.GrantID)
 	amount, floor := h.Amount, h.Floor()
@@ -137,15 +156,14 @@ func (x *tx) holdInBook(now time.Time, h *HoldRecord) []hold.Action {
 	return h.OnCoreHeld(now, money.Amount(held))
 }
 
-// refillReserve puts what a leg has released back into the reserve. It stays in the account when the grant is over, or
-// when the payer's insurance is not in force, since the Book places no holds then.
+// refillReserve puts what a leg has released back into the reserve. It stays in the account when the grant is over.
 func (x *tx) refillReserve(now time.Time, h *HoldRecord, amount money.Amount) {
 	g := x.grants.Get(h.GrantID)
 	if amount <= 0 || g == nil || !g.hasReserve() || g.EffectiveStatus(date.Of(now)).Final() || x.Err != nil {
 		return
 	}
 	account, ok := x.bookAccount(h.Account)
-	if !ok || account.Scheme != adapters.SchemeEmployee || account.Status != adapters.StatusNormal {
+	if !ok || x.Format < FormatRoutine && !mayGiveMoney(account) {
 		return
 	}
 	x.returnToReserve(g, h, amount)

@@ -34,8 +34,14 @@ func (s *SweepRecord) PassOf(day date.Date) SweepRecord {
 	begun := *s
 	if s.Side == 0 {
 		begun.Day, begun.Side, begun.After, begun.Seen, begun.Ended = day, SweepPayers, nil, 0, 0
+		begun.Withheld = 0
 	}
 	return begun
+}
+
+// IsDue reports whether a day still needs a pass. An approval by operators repeats the day's pass.
+func (s *SweepRecord) IsDue(day date.Date) bool {
+	return day > s.Finished || day == s.Finished && s.Approved > 0
 }
 
 // sweepGrants applies one page. A page that does not begin where the pass stands is refused.
@@ -45,7 +51,7 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 		x.Fail(err)
 		return state.Outcome{}
 	}
-	if s.Side == 0 && c.Day <= s.Finished {
+	if s.Side == 0 && !s.IsDue(c.Day) {
 		return state.Refuse(code.WrongState)
 	}
 	s = s.PassOf(c.Day)
@@ -53,7 +59,12 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 	if c.Day != s.Day || c.Side != s.Side || !bytes.Equal(c.After, s.After) || !goesOn {
 		return state.Refuse(code.WrongState)
 	}
-	for _, id := range c.Ends[:min(len(c.Ends), PageMax)] {
+	s.Seen += c.Seen
+	ends := c.Ends[:min(len(c.Ends), PageMax)]
+	if x.Format >= FormatRoutine {
+		ends = x.withholdUnusualEnds(&s, append(x.countMissing(&s, c), ends...))
+	}
+	for _, id := range ends {
 		if x.endGrantOfSweep(now, c.Side, id) {
 			s.Ended++
 		}
@@ -61,7 +72,6 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 	for _, id := range c.Over[:min(len(c.Over), PageMax)] {
 		x.markGrantOver(now, c.Side, id)
 	}
-	s.Seen += c.Seen
 	s.After = c.Next
 	if c.Last {
 		s.After = nil
@@ -69,6 +79,7 @@ func (x *tx) sweepGrants(now time.Time, c *SweepGrants) state.Outcome {
 	}
 	if s.Side > SweepBeneficiaries {
 		s.Side, s.Finished, s.FinishedAt = 0, s.Day, now
+		x.reportWithheldEnds(&s)
 	}
 	x.Store(state.KeySweep, "", &s)
 	return state.Outcome{}

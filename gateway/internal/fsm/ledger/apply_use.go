@@ -66,7 +66,7 @@ func (x *tx) updateHoldUse(h *HoldRecord) {
 		return
 	}
 	if by := h.UsedAmount() - h.Counted; by != 0 {
-		x.addUse(yearUseKey(h.Account, h.Year), by)
+		x.countInQuota(h, h.Counted, h.UsedAmount())
 		x.addUse(visitUseKey(h.Account, h.Origin, h.VisitID), by)
 		x.addUse(grantUseKey(h.GrantID, h.CalendarYear()), by)
 		if h.Month != 0 {

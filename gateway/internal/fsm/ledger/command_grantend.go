@@ -36,7 +36,25 @@ type SweepGrants struct {
 	Seen  int64
 	Ends  []string // grants whose person's insurance has ended
 	Over  []string // grants of the index whose validity is over
+	// Unknown and Misnamed are the grants whose person the core system does not know, or knows under another name.
+	Unknown  []string `record:"rare"`
+	Misnamed []string `record:"rare"`
+	// UnknownMax is the number of consecutive passes after which the grants of an unknown person end.
+	UnknownMax int `record:"rare"`
 }
+
+// MissingPerson is a person with an open grant whom the daily check has not found in the core system.
+type MissingPerson struct {
+	Person   string    // number
+	GrantID  string    // one of the person's grants, by which operators can find them
+	Misnamed bool      // the identity number is known under another name, which never ends a grant
+	Checks   int       // consecutive passes with this result
+	Day      date.Date // of the last of them
+	Since    time.Time
+}
+
+// ForgetMissing deletes the MissingPerson records of people who were found again, or who have no open grant.
+type ForgetMissing struct{ Persons []string }
 
 // SweepRecord is how far the sweep has come.
 type SweepRecord struct {
@@ -47,4 +65,11 @@ type SweepRecord struct {
 	Ended      int64 // of them, by this pass
 	Finished   date.Date
 	FinishedAt time.Time
+	// Withheld is how many grants this pass has not ended, because they are unusually many.
+	Withheld int64 `record:"rare"`
+	// ReportedOn and Reported are the day and the number of grants of the open AlarmGrantsEnding.
+	ReportedOn date.Date `record:"rare"`
+	Reported   int64     `record:"rare"`
+	// Approved is how many more grants than usual may end. While it is set, a pass is due or under way.
+	Approved int64 `record:"rare"`
 }

@@ -32,6 +32,7 @@ var commands = state.Registry[*tx]{
 	state.On(11, (*tx).setOrder),
 	state.On(25, (*tx).endInsurance),
 	state.On(26, (*tx).sweepGrants),
+	state.On(221, (*tx).forgetMissing).Since(FormatRoutine),
 	state.On(27, (*tx).rebuildIndex),
 	state.On(29, (*tx).makeMandate),
 	state.On(30, (*tx).endMandates),

@@ -216,6 +216,7 @@ func (x *tx) placeInBook(h *HoldRecord) money.Amount {
 	}
 	x.holdInBook(x.Now, fresh)
 	h.DrawnYears = fresh.DrawnYears
+	x.addQuotaYears(h, fresh.QuotaYears)
 	return fresh.Amount
 }
 

@@ -69,6 +69,9 @@ type HoldRecord struct {
 	DrawnYears []YearAmount
 	// InstitutionName is the name that the visit region has sent. It is empty if that region sent none.
 	InstitutionName string
+	// QuotaYears has the benefit years of the top-ups that it was drawn from, newest first. What it uses counts in these
+	// years, and any rest in Year. It is empty before FormatRoutine, and if all of the money is from Year.
+	QuotaYears []YearAmount
 }
 
 // Walk implements record.Record.
@@ -93,7 +96,8 @@ func (h *HoldRecord) Walk(c *record.Coder) {
 	c.Bool(&h.Void)
 	c.U64(&h.Posted)
 	record.List(c, &h.StateChanges)
-	hasWalletFields := h.Month != 0 || len(h.DrawnYears) > 0 || h.InstitutionName != "" || c.IsReading()
+	hasQuotaYears := len(h.QuotaYears) > 0 || c.IsReading()
+	hasWalletFields := h.Month != 0 || len(h.DrawnYears) > 0 || h.InstitutionName != "" || hasQuotaYears
 	if h.Unsecured || hasWalletFields {
 		c.Bool(&h.Unsecured)
 	}
@@ -101,8 +105,11 @@ func (h *HoldRecord) Walk(c *record.Coder) {
 		record.Int(c, &h.Month)
 		record.List(c, &h.DrawnYears)
 	}
-	if h.InstitutionName != "" || c.IsReading() {
+	if h.InstitutionName != "" || hasQuotaYears {
 		record.Str(c, &h.InstitutionName)
+	}
+	if hasQuotaYears {
+		record.List(c, &h.QuotaYears)
 	}
 }
 

@@ -2,9 +2,9 @@ package ledger
 
 // This file keeps track of the benefit years in whose quotas a wallet's money counts.
 //
-// Money counts in the year of its top-up until a payment draws it, and then in the year of that payment. A payment
-// draws the newest money first, because that needs no further quota. What a payment releases or refunds returns to the
-// years that it came from, oldest first.
+// Money counts only in the year of its top-up, even after a payment has drawn it. Before FormatRoutine, drawn money
+// counted in the year of the payment. A payment draws the newest money first. What it releases or refunds returns to
+// the years that it came from, oldest first.
 
 import (
 	"slices"
@@ -71,13 +71,39 @@ func cutYears(parts []YearAmount, amount money.Amount) ([]YearAmount, []YearAmou
 
 // drawReserve takes an amount for a hold out of a wallet, which must have that much.
 func (x *tx) drawReserve(g *GrantRecord, h *HoldRecord, amount money.Amount) {
-	if taken := x.takeLaterYears(g, amount); len(taken) > 0 {
-		if rest := amount - sumYears(taken); rest > 0 {
-			taken = append(taken, YearAmount{g.Reserve.Year, rest})
-		}
+	taken := x.takeLaterYears(g, amount)
+	hasLater := len(taken) > 0
+	if rest := amount - sumYears(taken); rest > 0 {
+		taken = append(taken, YearAmount{g.Reserve.Year, rest})
+	}
+	if hasLater {
 		h.DrawnYears = append(h.DrawnYears, taken...)
 	}
+	x.addQuotaYears(h, taken)
 	x.resizeReserve(x.Now, g, g.Reserve.Left-amount)
+}
+
+// addQuotaYears makes what a hold has drawn count in the years of its top-ups.
+func (x *tx) addQuotaYears(h *HoldRecord, drawn []YearAmount) {
+	if x.Format < FormatRoutine || !slices.ContainsFunc(drawn, func(p YearAmount) bool { return p.Year != h.Year }) {
+		return
+	}
+	x.countInQuota(h, h.Counted, 0)
+	h.QuotaYears = append(h.QuotaYears, drawn...)
+	x.countInQuota(h, 0, h.Counted)
+}
+
+// countInQuota updates the payer's quotas when the amount that a hold uses changes.
+func (x *tx) countInQuota(h *HoldRecord, before, after money.Amount) {
+	for _, p := range h.QuotaYears {
+		if by := min(after, p.Amount) - min(before, p.Amount); by != 0 {
+			x.addUse(yearUseKey(h.Account, p.Year), by)
+		}
+		before, after = before.Less(p.Amount), after.Less(p.Amount)
+	}
+	if after != before {
+		x.addUse(yearUseKey(h.Account, h.Year), after-before)
+	}
 }
 
 // returnToReserve puts an amount that a hold no longer needs back into its wallet. An overdraft is settled first.

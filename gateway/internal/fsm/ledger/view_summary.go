@@ -100,15 +100,14 @@ func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules, in 
 	return s, err
 }
 
-// decideByGrant applies only the limits that the payer has set, and the amount left in a wallet. A payment from a
-// wallet of an earlier year is also limited by the payer's quota, but a summary must not reveal that quota.
+// decideByGrant applies only the limits that the payer has set, and the amount left in a wallet.
 func (v View) decideByGrant(now time.Time, g *GrantRecord, rules *policy.Rules, f InForce) (policy.Decision, error) {
 	var failed error
 	h := &HoldRecord{
 		Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: string(g.Payer), CheckedAt: now,
 	}
 	f.setPeriod(h, now)
-	in := gatherLimitFacts(h, g, &Facts{Balance: money.Max}, rules, v.readUses(&failed))
+	in := gatherLimitFacts(h, g, &Facts{Balance: money.Max}, rules, f.Format, v.readUses(&failed))
 	in.Terms, in.Reserved, in.QuotaCounted = policy.Terms{}, true, true
 	return policy.Decide(in), failed
 }

@@ -381,6 +381,30 @@ func (r *SweepGrants) Walk(c *record.Coder) {
 	record.Int(c, &r.Seen)
 	record.Strs(c, &r.Ends)
 	record.Strs(c, &r.Over)
+	if len(r.Unknown) > 0 || len(r.Misnamed) > 0 || r.UnknownMax != 0 || c.IsReading() {
+		record.Strs(c, &r.Unknown)
+	}
+	if len(r.Misnamed) > 0 || r.UnknownMax != 0 || c.IsReading() {
+		record.Strs(c, &r.Misnamed)
+	}
+	if r.UnknownMax != 0 || c.IsReading() {
+		record.Int(c, &r.UnknownMax)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *MissingPerson) Walk(c *record.Coder) {
+	record.Str(c, &r.Person)
+	record.Str(c, &r.GrantID)
+	c.Bool(&r.Misnamed)
+	record.Int(c, &r.Checks)
+	record.Int(c, &r.Day)
+	c.Time(&r.Since)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ForgetMissing) Walk(c *record.Coder) {
+	record.Strs(c, &r.Persons)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -392,6 +416,18 @@ func (r *SweepRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Ended)
 	record.Int(c, &r.Finished)
 	c.Time(&r.FinishedAt)
+	if r.Withheld != 0 || r.ReportedOn != 0 || r.Reported != 0 || r.Approved != 0 || c.IsReading() {
+		record.Int(c, &r.Withheld)
+	}
+	if r.ReportedOn != 0 || r.Reported != 0 || r.Approved != 0 || c.IsReading() {
+		record.Int(c, &r.ReportedOn)
+	}
+	if r.Reported != 0 || r.Approved != 0 || c.IsReading() {
+		record.Int(c, &r.Reported)
+	}
+	if r.Approved != 0 || c.IsReading() {
+		record.Int(c, &r.Approved)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

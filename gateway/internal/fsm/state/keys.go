@@ -35,7 +35,7 @@ const (
 	KeyGrantPair     = 'q' // payer, beneficiary → grant id in force
 	KeyIndex         = 'x' // beneficiary, grant id → IndexRecord (at the beneficiary's home) of a grant that is not over
 	KeyByHome        = 'G' // the beneficiary's home, grant id → nothing (at the payer's home)
-	KeySweep         = 'a' // → SweepRecord
+	KeySweep         = 'a' // → SweepRecord; m, person number → MissingPerson
 	KeyEndedIndex    = 'A' // beneficiary, grant id → IndexRecord of a grant that is over
 	KeyIndexID       = 'j' // grant id → beneficiary (at the beneficiary's home)
 	KeyOrder         = 'k' // beneficiary → orderRecord

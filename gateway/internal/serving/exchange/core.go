@@ -138,6 +138,9 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	}
 	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {
 		result.Refused = string(refusal.Reason)
+		if refusal.Reason == adapters.ReasonUnknownPerson && t.s.Ledger.InForce().Format < ledger.FormatRoutine {
+			result.Refused = string(adapters.ReasonIdentity) // the same decline, but it does not end the grant
+		}
 		if refusal.Captured > 0 {
 			result.Amount = money.Amount(refusal.Captured)
 		}

@@ -54,6 +54,7 @@ type Timing struct {
 	CoreCall    time.Duration // one call to a core system outside
 	SweepFrom   time.Duration // the daily sweep of grants begins so long after midnight in Beijing
 	SweepRate   int           // grants that the sweep looks at in a second
+	UnknownMax  int           // consecutive sweeps after which the grants of an unknown person end
 }
 
 // DefaultTiming fits regions a country apart.
@@ -62,7 +63,7 @@ func DefaultTiming() Timing {
 		Resend: time.Second, Heartbeat: time.Second, Unreachable: 5 * time.Second,
 		Query: 3 * time.Second, QueryAgain: time.Second,
 		AckDelay: 50 * time.Millisecond, AckLinger: 200 * time.Millisecond,
-		CoreCall: 5 * time.Second, SweepRate: 700,
+		CoreCall: 5 * time.Second, SweepRate: 700, UnknownMax: 30,
 	}
 }
 

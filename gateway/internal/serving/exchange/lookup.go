@@ -28,8 +28,6 @@ type InsuredPerson struct {
 	No    string        // person number, empty for one whom the state does not know
 	Who   person.Person // with the name as the state has it
 	Facts ledger.Facts  // Known is false for a number that the region does not know, or knows under another name
-
-	unknown bool // the core system does not know the number itself, under any name
 }
 
 // PersonFacts asks the region's Book or core about a person, and returns the person number too. Errors:
@@ -66,8 +64,8 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 	if err != nil || s.Core == nil {
 		return i, err
 	}
-	f, reason, err := s.coreFacts(ctx, who)
-	i.Facts, i.unknown = left.Correct(f), reason == adapters.ReasonUnknownPerson
+	f, _, err := s.coreFacts(ctx, who)
+	i.Facts = left.Correct(f)
 	return i, err
 }
 
@@ -136,8 +134,7 @@ func (t *term) lookUp(
 		return nil, err
 	}
 	no, f := i.No, i.Facts
-	// A wrong name says nothing about the owner of the number. What the core says of the number itself does.
-	if no != "" && (i.unknown || f.Known && f.Standing().BeneficiaryInsuranceEnded()) {
+	if no != "" && f.Known && f.Standing().BeneficiaryInsuranceEnded() {
 		if err = t.endInsurance(ctx, no); err != nil {
 			return nil, err
 		}

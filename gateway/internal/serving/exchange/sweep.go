@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ const (
 	sweepRetryMax   = time.Minute      // the longest such wait
 	sweepCallsMax   = 8                // calls to a core at the same time
 	pagePauseMin    = time.Millisecond // the least pause behind a page
+	recheckWaitMax  = 2 * time.Hour    // the longest wait before missing persons are looked up again
 )
 
 // sweepGrants checks every day the insurance of all persons behind grants, and ends the grants of those who are insured
@@ -32,24 +34,40 @@ const (
 func (t *term) sweepGrants(ctx context.Context) error {
 	defer t.s.Metrics.setSweep(ledger.SweepRecord{}, false)
 	var told date.Date // the day whose delay was audited
+	var recheckAt time.Time
 	for ticks := time.Tick(sweepCheckEvery); awaitTick(ctx, ticks); {
-		for ctx.Err() == nil {
-			at, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
-			if err != nil {
+		at, err := t.finishPass(ctx, &told)
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		if now := t.s.Now(); !now.Before(recheckAt) || now.Sub(at.FinishedAt) < time.Minute {
+			if err = t.recheckMissing(ctx, at.Finished); err != nil {
 				return err
 			}
-			told = t.reportLateSweep(at, told)
-			now := t.s.Now()
-			today := date.Of(now)
-			if at.Side == 0 && (at.Finished >= today || now.Before(today.Start().Add(t.s.Timing.SweepFrom))) {
-				break // no pass is under way or due
-			}
-			if err = t.sweepPage(ctx, at.PassOf(today)); err != nil {
-				return err
-			}
+			recheckAt = t.s.Now().Add(min(now.Sub(at.FinishedAt)/2, recheckWaitMax))
 		}
 	}
 	return nil
+}
+
+// finishPass checks pages until no pass is under way or due.
+func (t *term) finishPass(ctx context.Context, told *date.Date) (ledger.SweepRecord, error) {
+	for {
+		at, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
+		if err != nil || ctx.Err() != nil {
+			return at, err
+		}
+		*told = t.reportLateSweep(at, *told)
+		now := t.s.Now()
+		today := date.Of(now)
+		early := at.Approved == 0 && now.Before(today.Start().Add(t.s.Timing.SweepFrom))
+		if at.Side == 0 && (!at.IsDue(today) || early) {
+			return at, nil
+		}
+		if err = t.sweepPage(ctx, at.PassOf(today)); err != nil {
+			return at, err
+		}
+	}
 }
 
 // reportLateSweep shows how far the sweep is, and reports to operators, once a day, that one was not finished in time.
@@ -74,121 +92,174 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 	if err != nil {
 		return err
 	}
-	gone, err := t.findEnded(ctx, at.Side, page.Items)
+	var persons []string
+	for _, i := range page.Items {
+		if !i.Over {
+			persons = append(persons, i.Person)
+		}
+	}
+	found, err := t.awaitFindings(ctx, slices.Compact(persons))
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	c := &ledger.SweepGrants{
-		Day: at.Day, Side: at.Side, After: at.After, Next: page.Next, Last: page.Last, Seen: int64(len(page.Items)),
-	}
-	for _, i := range page.Items {
-		switch {
-		case i.Lapsed, i.Over && at.Side == ledger.SweepBeneficiaries:
-			c.Over = append(c.Over, i.GrantID)
-		case !i.Over && gone[i.Person]:
-			c.Ends = append(c.Ends, i.GrantID)
-		}
-	}
+	c := t.describePage(at, page, found)
 	if t.propose(ctx, c) == nil { // it fails only when leadership ends; the next leader reads the page again
+		after, failed := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
+		if failed != nil {
+			return failed
+		}
 		t.s.Metrics.sweeps.WithLabelValues("seen").Add(float64(len(page.Items)))
-		t.s.Metrics.sweeps.WithLabelValues("ended").Add(float64(len(c.Ends)))
+		t.s.Metrics.sweeps.WithLabelValues("ended").Add(float64(max(after.Ended-at.Ended, 0)))
 	}
-	rate := time.Duration(max(t.s.Timing.SweepRate, 1))
-	leader.Pause(ctx, max(time.Duration(len(page.Items))*time.Second/rate-t.s.Now().Sub(began), pagePauseMin))
+	t.keepSweepRate(ctx, began, len(page.Items))
 	return nil
 }
 
-// findEnded returns the persons of a page whose insurance has ended. With a Book the state knows; a core outside is
-// asked until it has answered for everybody.
-func (t *term) findEnded(
-	ctx context.Context, side ledger.SweepSide, items []ledger.SweepItem,
-) (map[string]bool, error) {
-	over := policy.Standing.PayerInsuranceEnded
-	if side == ledger.SweepBeneficiaries {
-		over = policy.Standing.BeneficiaryInsuranceEnded
-	}
-	gone := map[string]bool{}
-	if t.s.Core == nil {
-		return gone, t.eachPerson(items, func(v ledger.View, no string) error {
-			f, _, err := v.Account(no)
-			gone[no] = over(f.Standing())
-			return err
-		})
-	}
-	sealed := map[string][]byte{}
-	err := t.eachPerson(items, func(v ledger.View, no string) error {
-		left, err := v.Departure(no)
-		if gone[no] = left != nil; gone[no] || err != nil {
-			return err
-		}
-		p, err := v.Person(no)
-		if p != nil {
-			sealed[no] = p.Sealed
-		}
-		return err
-	})
-	for wait := sweepRetryMin; err == nil && len(sealed) > 0 && ctx.Err() == nil; wait = min(2*wait, sweepRetryMax) {
-		t.askCoreForEnded(ctx, sealed, gone, over)
-		if len(sealed) > 0 {
-			t.s.Metrics.undecidedCalls.Inc()
-			leader.Pause(ctx, wait)
-		}
-	}
-	return gone, err
+func (t *term) keepSweepRate(ctx context.Context, began time.Time, checked int) {
+	rate := time.Duration(max(t.s.Timing.SweepRate, 1))
+	leader.Pause(ctx, max(time.Duration(checked)*time.Second/rate-t.s.Now().Sub(began), pagePauseMin))
 }
 
-// eachPerson visits each person behind the grants of a page that are not over, once.
-func (t *term) eachPerson(items []ledger.SweepItem, visit func(v ledger.View, no string) error) error {
-	return t.s.readOwnState(func(v ledger.View) error {
-		seen := map[string]bool{}
-		for _, i := range items {
-			if i.Over || seen[i.Person] {
-				continue
+// personFinding is what the check has learned about a person. The zero value changes nothing.
+type personFinding struct {
+	standing policy.Standing
+	reason   adapters.Reason // why the standing is not known
+}
+
+func (t *term) describePage(
+	at ledger.SweepRecord, page ledger.SweepPage, found map[string]personFinding,
+) *ledger.SweepGrants {
+	c := &ledger.SweepGrants{
+		Day: at.Day, Side: at.Side, After: at.After, Next: page.Next, Last: page.Last, Seen: int64(len(page.Items)),
+	}
+	hasEnded := policy.Standing.PayerInsuranceEnded
+	if at.Side == ledger.SweepBeneficiaries {
+		hasEnded = policy.Standing.BeneficiaryInsuranceEnded
+	}
+	for _, i := range page.Items {
+		switch f := found[i.Person]; {
+		case i.Lapsed, i.Over && at.Side == ledger.SweepBeneficiaries:
+			c.Over = append(c.Over, i.GrantID)
+		case i.Over:
+		case f.standing.Known && hasEnded(f.standing):
+			c.Ends = append(c.Ends, i.GrantID)
+		case t.s.Ledger.InForce().Format < ledger.FormatRoutine: // older formats cannot count missing persons
+		case f.reason == adapters.ReasonUnknownPerson:
+			c.Unknown, c.UnknownMax = append(c.Unknown, i.GrantID), t.s.Timing.UnknownMax
+		case f.reason == adapters.ReasonIdentity:
+			c.Misnamed = append(c.Misnamed, i.GrantID)
+		}
+	}
+	return c
+}
+
+// recheckMissing looks missing persons up between two passes. Otherwise a table that is reloaded every night at the
+// hour of the check would make everybody unknown in every pass. finished is the day of the last pass.
+func (t *term) recheckMissing(ctx context.Context, finished date.Date) error {
+	for after := ""; ctx.Err() == nil; {
+		began := t.s.Now()
+		page, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]*ledger.MissingPerson, error) {
+			return v.MissingPersons(after, ledger.PageMax)
+		})
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		persons := make([]string, len(page))
+		for i, m := range page {
+			persons[i], after = m.Person, m.Person
+		}
+		found, err := t.findPersons(ctx, persons)
+		if err != nil || len(found) == 0 { // the core system is unavailable
+			return err
+		}
+		c := new(ledger.ForgetMissing)
+		for _, m := range page {
+			f := found[m.Person]
+			if m.Day < finished || f.standing.Known || !m.Misnamed && f.reason == adapters.ReasonIdentity {
+				c.Persons = append(c.Persons, m.Person)
 			}
-			seen[i.Person] = true
-			if err := visit(v, i.Person); err != nil {
+		}
+		if len(c.Persons) > 0 {
+			_ = t.propose(ctx, c) // it fails only when leadership ends; the next leader looks again
+		}
+		t.keepSweepRate(ctx, began, len(page))
+	}
+	return nil
+}
+
+// awaitFindings retries until the core system has responded for everybody.
+func (t *term) awaitFindings(ctx context.Context, persons []string) (map[string]personFinding, error) {
+	all := map[string]personFinding{}
+	for wait := sweepRetryMin; ; wait = min(2*wait, sweepRetryMax) {
+		found, err := t.findPersons(ctx, persons)
+		maps.Copy(all, found)
+		persons = slices.DeleteFunc(persons, func(no string) bool { _, ok := found[no]; return ok })
+		if err != nil || len(persons) == 0 || ctx.Err() != nil {
+			return all, err
+		}
+		t.s.Metrics.undecidedCalls.Inc()
+		leader.Pause(ctx, wait)
+	}
+}
+
+// findPersons looks persons up once. It leaves out those for whom an external core system does not respond.
+func (t *term) findPersons(ctx context.Context, persons []string) (map[string]personFinding, error) {
+	found, sealed := map[string]personFinding{}, map[string][]byte{}
+	err := t.s.readOwnState(func(v ledger.View) error {
+		for _, no := range persons {
+			f, ask, err := t.findInState(v, no)
+			switch {
+			case err != nil:
 				return err
+			case ask != nil:
+				sealed[no] = ask.Sealed
+			default:
+				found[no] = f
 			}
 		}
 		return nil
 	})
-}
-
-// askCoreForEnded asks a core about persons, and removes from sealed those for whom it has answered.
-func (t *term) askCoreForEnded(
-	ctx context.Context, sealed map[string][]byte, gone map[string]bool, over func(policy.Standing) bool,
-) {
+	if err != nil {
+		return nil, err
+	}
 	var mu sync.Mutex
 	var g errgroup.Group
 	g.SetLimit(sweepCallsMax)
-	for no, s := range maps.Clone(sealed) {
+	for no, s := range sealed {
 		g.Go(func() error {
-			if ended, err := t.askCoreIfEnded(ctx, s, over); err == nil { // else it is asked again
+			if f, failed := t.findInCore(ctx, s); failed == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				delete(sealed, no)
-				gone[no] = ended
+				found[no] = f
 			}
 			return nil
 		})
 	}
-	_ = g.Wait() // none of them fails
+	return found, g.Wait()
 }
 
-// askCoreIfEnded asks a core whether one person's insurance has ended. Only a clear answer ends anything: an account
-// that says so, or that the core does not know the number.
-func (t *term) askCoreIfEnded(ctx context.Context, sealed []byte, over func(policy.Standing) bool) (bool, error) {
+// findInState returns what life events and the Book say, or else the record with which the core system is queried.
+func (t *term) findInState(v ledger.View, no string) (personFinding, *ledger.PersonRecord, error) {
+	if left, err := v.Departure(no); err != nil || left != nil {
+		return personFinding{standing: policy.Standing{Known: true, Status: policy.StatusTerminated}}, nil, err
+	}
+	if t.s.Core != nil {
+		p, err := v.Person(no)
+		return personFinding{}, p, err
+	}
+	f, _, err := v.Account(no)
+	if !f.Known {
+		return personFinding{reason: adapters.ReasonUnknownPerson}, nil, err
+	}
+	return personFinding{standing: f.Standing()}, nil, err
+}
+
+func (t *term) findInCore(ctx context.Context, sealed []byte) (personFinding, error) {
 	who, opening := t.s.Vault.Open(sealed)
 	if opening != nil {
 		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
-		return false, nil //nolint:nilerr // nobody can be asked about them; the others go on
+		return personFinding{}, nil //nolint:nilerr // nobody can be asked about them; the others go on
 	}
 	f, reason, err := t.s.coreFacts(ctx, who)
-	switch {
-	case err != nil:
-		return false, err
-	case reason != "":
-		return reason == adapters.ReasonUnknownPerson, nil
-	}
-	return over(f.Standing()), nil
+	return personFinding{f.Standing(), reason}, err
 }

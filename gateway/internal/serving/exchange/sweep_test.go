@@ -45,8 +45,8 @@ func (r *personRegister) setPerson(p regiontest.Person, status int, err error) {
 	}
 }
 
-// TestSweepAsksTheCore: a core's remembered word ends grants, that it knows nobody included; its silence and a
-// name that is not the number's end none, and the pass waits for it, longer than a day if need be, with an alarm.
+// TestSweepAsksTheCore: a termination ends grants. An unknown person, another name and a missing response end
+// none. The pass waits for a response, longer than a day if need be, with an alarm.
 func TestSweepAsksTheCore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestSweepAsksTheCore(t *testing.T) {
 		passTime(16 * time.Hour)                               // the day is over
 		core.setPerson(payers[4], adapters.StatusNormal, nil)
 		passTime(2 * time.Minute)
-		want("ended", "active", "ended", "active", "active")
+		want("ended", "active", "active", "active", "active")
 		if list := strings.Join(fz.Audits.List(), "\n"); !strings.Contains(list, "sweep_late") {
 			t.Errorf("no alarm: %s", list)
 		}

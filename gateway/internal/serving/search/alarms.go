@@ -62,6 +62,14 @@ var alarmTexts = map[string]alarmText{
 		"告知共济人该授权下的支付可能不足额。网关每小时重试冻结。",
 		"Notify the payer that this grant may not cover payments in full. The gateway retries the hold every hour.", "",
 	},
+	ledger.AlarmGrantsEnding: {
+		"每日核查将终止的共济关系异常多，已停止终止。告警编号为日期和数量。",
+		"The daily check would end unusually many grants, so it has stopped ending them. The alarm's ID shows the day and " +
+			"their number.",
+		"请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止仍未参保人员的共济关系。",
+		"First verify the insurance statuses in the core system, and correct them. When you resolve this alarm, the check " +
+			"runs again and permanently ends the grants of those who are still not insured.", "",
+	},
 	ledger.AlarmPremiumUndecided: {
 		"保费已扣款，但核心系统尚未确认是否已登记。", "A premium was debited, but the core system has not confirmed its registration.",
 		"恢复核心系统，再核实保费已登记或已退回。",

@@ -62,8 +62,8 @@ func (w *World) yearOpening(person string) int {
 func (w *World) UsedYear(person, year string) int {
 	sum := 0
 	for _, h := range w.Holds {
-		if h.Payer == person && h.Year == year {
-			sum += h.amountInUse()
+		if h.Payer == person {
+			sum += h.usedByYear()[year]
 		}
 	}
 	for _, g := range w.Grants {
@@ -139,8 +139,8 @@ func (w *World) Limits(g *Grant, visitRegion, visit, purpose string) []Limit {
 		{"annual_quota", quota},
 		{"retained_floor", notBelowZero(free - rules.Floor)},
 	}
-	if g.Wallet { // its money is held already, and only that of earlier years still needs this year's quota
-		limits = []Limit{{"balance_insufficient", g.Left()}, {"annual_quota", quota + g.LeftByYear[year]}}
+	if g.Wallet { // its money is held already, and has used the quota of its own year
+		limits = []Limit{{"balance_insufficient", g.Left()}}
 	}
 	if most, ok := rules.VisitLimit[purpose]; ok {
 		limits = append(limits, Limit{"visit_limit", notBelowZero(most - w.UsedVisit(g.Payer, visitRegion, visit))})

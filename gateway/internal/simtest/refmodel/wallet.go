@@ -3,6 +3,7 @@ package refmodel
 // This file has wallets, their top-ups, and the years in which their money counts.
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 )
@@ -99,12 +100,22 @@ func drawFromWallet(g *Grant, h *Hold) {
 }
 
 // refillWallet returns what a hold has freed to its wallet, the oldest money first. It becomes free on the account
-// instead if the grant is over, or if the payer may not give money now.
+// instead if the grant is over.
 func (w *World) refillWallet(h *Hold, freed int) {
-	g, payer := w.findGrant(h.Grant), w.Persons[h.Payer]
-	if g.Wallet && !w.IsOver(g) && payer.Scheme == 310 && payer.Status == 1 {
+	if g := w.findGrant(h.Grant); g.Wallet && !w.IsOver(g) {
 		moveMoney(h.DrawnByYear, g.LeftByYear, keysInOrder(h.DrawnByYear), freed)
 	}
+}
+
+// usedByYear is what a hold uses of each year's quota. Wallet money counts in the year of its top-up.
+func (h *Hold) usedByYear() map[string]int {
+	if h.DrawnByYear == nil {
+		return map[string]int{h.Year: h.amountInUse()}
+	}
+	used, years := map[string]int{}, keysInOrder(h.DrawnByYear)
+	slices.Reverse(years)
+	moveMoney(maps.Clone(h.DrawnByYear), used, years, h.amountInUse())
+	return used
 }
 
 func moveMoney(from, to map[string]int, years []string, amount int) {

@@ -1,0 +1,158 @@
+package exchange_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// forEachHome runs a test with a core system at the payers' home, and again with one at the beneficiaries' home.
+func forEachHome(t *testing.T, act func(w *walletFamily, home federation.Region)) {
+	t.Helper()
+	for name, home := range map[string]federation.Region{"payers": beijing, "beneficiaries": fuzhou} {
+		t.Run(name, func(t *testing.T) {
+			withWalletFamily(t, []federation.Region{home}, func(w *walletFamily) { act(w, home) })
+		})
+	}
+}
+
+func (c *agencyCore) setEmpty(empty bool) { c.change(func() { c.isEmpty = empty }) }
+
+// bindFamilies returns the grants of n new families, and their members who live in one region.
+func (w *walletFamily) bindFamilies(n int, home federation.Region) ([]string, []regiontest.Person) {
+	ids, people := make([]string, n), make([]regiontest.Person, n)
+	for i := range n {
+		w.son = regiontest.NewEmployee(string(beijing), "王建国", 100+i, 5000_00)
+		w.mother = regiontest.NewResident(string(fuzhou), "李秀英", 100+i)
+		w.insure(w.son, w.mother)
+		if ids[i], people[i] = w.bind(w.mother, withLimit("100.00")), w.mother; home == beijing {
+			people[i] = w.son
+		}
+	}
+	return ids, people
+}
+
+func (w *walletFamily) wantGrants(status string, ids ...string) {
+	w.t.Helper()
+	for _, id := range ids {
+		if g := w.readGrant(id); g.Status != status {
+			w.t.Fatalf("the grant is %s (%s), want %s", g.Status, g.EndCause, status)
+		}
+	}
+}
+
+// wantWork checks that the open work mentions a text. An empty text means that there is no open work.
+func (w *walletFamily) wantWork(at federation.Region, text string) {
+	w.t.Helper()
+	if work := strings.Join(w.listWork(at), "; "); !strings.Contains(work, text) || text == "" && work != "" {
+		w.t.Fatalf("the open work is %q, want %q", work, text)
+	}
+}
+
+func (w *walletFamily) wantPaid(who regiontest.Person, amount string) {
+	w.t.Helper()
+	if p := w.spend(who, amount); p.Captured != amount {
+		w.t.Fatalf("%s of %s is captured: %+v", p.Captured, amount, p.DeclineReason)
+	}
+}
+
+func (w *walletFamily) wantUnpaid(who regiontest.Person) {
+	w.t.Helper()
+	p, err := w.Regions[shanghai].MakePayment(w.t.Context(), who, w.key().ID, "1.00")
+	if err == nil && p.Status != "declined" {
+		w.t.Fatalf("the payment is %s", p.Status)
+	}
+}
+
+// TestNightlyReloadEndsNoGrant: for more than 30 nights, the table of persons is empty during the check.
+func TestNightlyReloadEndsNoGrant(t *testing.T) {
+	t.Parallel()
+	forEachHome(t, func(w *walletFamily, home federation.Region) {
+		id := w.bind(w.mother, withLimit("100.00"))
+		for range 32 {
+			w.cores[home].setEmpty(true)
+			w.skipDays(1)
+			w.wantUnpaid(w.mother)
+			w.cores[home].setEmpty(false)
+			passTime(20 * time.Second)
+		}
+		w.wantGrants("active", id)
+		w.wantPaid(w.mother, "100.00")
+	})
+}
+
+// TestUnknownPersonEndsGrantsAfterThirtyChecks: one check that finds the person restarts the count.
+func TestUnknownPersonEndsGrantsAfterThirtyChecks(t *testing.T) {
+	t.Parallel()
+	forEachHome(t, func(w *walletFamily, home federation.Region) {
+		ids := []string{w.bind(w.mother, withLimit("100.00")), w.bind(w.father)}
+		for day := -2; day < 30; day++ {
+			w.cores[home].setEmpty(day != 0)
+			w.skipDays(1)
+		}
+		w.wantGrants("active", ids...)
+		w.skipDays(1)
+		w.wantGrants("ended", ids...)
+	})
+}
+
+// TestManyEndsWaitForAnOperator: eight people are terminated, one of them by mistake.
+func TestManyEndsWaitForAnOperator(t *testing.T) {
+	t.Parallel()
+	forEachHome(t, func(w *walletFamily, home federation.Region) {
+		ids, people := w.bindFamilies(8, home)
+		for _, p := range people {
+			w.setStatus(p, policy.StatusTerminated)
+		}
+		w.skipDays(1)
+		w.wantUnpaid(w.mother)
+		w.skipDays(1)
+		w.wantGrants("active", ids...)
+		w.wantWork(home, "alarm grants_ending 2000-12-29/8")
+		w.setStatus(people[7], policy.StatusNormal)
+		_, err := w.Regions[home].Put(w.t.Context(),
+			&ledger.ResolveAlarm{What: ledger.AlarmGrantsEnding, ID: "2000-12-29/8", Reason: "verified", By: "li"})
+		w.must(err)
+		passTime(15 * time.Second)
+		w.wantGrants("ended", ids[:7]...)
+		w.wantWork(home, "")
+		w.wantPaid(w.mother, "100.00")
+	})
+}
+
+// TestCorrectedStatusesClearTheAlarm: a wrong import into the embedded account store is corrected.
+func TestCorrectedStatusesClearTheAlarm(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, nil, func(w *walletFamily) {
+		ids, people := w.bindFamilies(6, beijing)
+		for _, p := range people {
+			w.setStatus(p, policy.StatusTerminated)
+		}
+		w.skipDays(1)
+		w.wantWork(beijing, "grants_ending")
+		w.insure(people...)
+		w.skipDays(1)
+		w.wantWork(beijing, "")
+		w.wantGrants("active", ids...)
+	})
+}
+
+// TestNewNumberInNextMorningsFile: the core system has the new number a night before the event is approved.
+func TestNewNumberInNextMorningsFile(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{fuzhou}, func(w *walletFamily) {
+		id, next, core := w.bind(w.mother, withLimit("1000.00")), w.mother, w.cores[fuzhou]
+		next.IDNumber = regiontest.IdentityNumber(next.Region, 77)
+		core.change(func() { core.old, core.now = corePersonOf(w.mother), corePersonOf(next) })
+		w.skipDays(1)
+		w.must(w.Regions[fuzhou].EnterLifeEvent(w.t.Context(), "1", ledger.LifeNewNumber, w.mother, &next))
+		w.wantGrants("active", id)
+		w.wantWork(fuzhou, "")
+		w.wantPaid(next, "50.00")
+	})
+}
