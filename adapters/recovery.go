@@ -49,6 +49,12 @@ type Fenced interface {
 	ActAs(number func() uint64)
 }
 
+// LossCounter is implemented by a Core that notices when its system has lost confirmed operations, as in a failover.
+type LossCounter interface {
+	// CountLosses returns how often that has happened since the Core was opened. It must not block.
+	CountLosses() uint64
+}
+
 // CheckRefPrefix is the prefix of every reference that `gateway core check` uses. No reference of a gateway has it.
 const CheckRefPrefix = "check-"
 

@@ -61,6 +61,8 @@ type SimOptions struct {
 	Page   int  // entries in a page of Entries; EntriesMax if zero
 	// NoRecovery makes the calls of adapters.HoldLister and adapters.Fence return ErrUnsupported.
 	NoRecovery bool
+	// Notes makes the calls of adapters.NoteKeeper work, as in the SQL adapters. Otherwise they return ErrUnsupported.
+	Notes bool
 }
 
 // SimCore is a core system outside, simulated: a correct book behind a line with faults that are
@@ -71,6 +73,9 @@ type SimOptions struct {
 type SimCore struct {
 	clock func() time.Time
 	page  int
+
+	keepsNotes bool
+	notes      sync.Map // simRef → adapters.Note
 
 	mu      sync.Mutex
 	rng     *rand.Rand
@@ -115,6 +120,7 @@ func NewCoreWith(o SimOptions) *SimCore {
 	return &SimCore{
 		clock: o.Clock, page: page, faults: o.Faults, ledger: newSimLedger(o.Claims, o.Flaws),
 		rng: rand.New(rand.NewPCG(o.Seed, 0x67_6f_6e_67)), noRecovery: o.NoRecovery,
+		keepsNotes: o.Notes,
 	}
 }
 
@@ -400,6 +406,7 @@ func (s *SimCore) Person(ctx context.Context, p adapters.Person) (adapters.Accou
 func (s *SimCore) Hold(
 	ctx context.Context, c adapters.Call, p adapters.Person, amount, floor int64,
 ) (int64, error) {
+	s.keepNote(ctx, adapters.KindHold, c.Ref)
 	return s.callWithFaults(ctx, s.ledger.holdAct(c, p, amount, floor))
 }
 
@@ -417,6 +424,7 @@ func (s *SimCore) Release(ctx context.Context, c adapters.Call, hold string) err
 
 // Refund gives back from a captured hold.
 func (s *SimCore) Refund(ctx context.Context, c adapters.Call, hold string, amount int64) error {
+	s.keepNote(ctx, adapters.KindRefund, c.Ref)
 	_, err := s.callWithFaults(ctx, s.ledger.refundAct(c, hold, amount))
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 var (
 	_ adapters.HoldLister = (*SimCore)(nil)
+	_ adapters.NoteKeeper = (*SimCore)(nil)
 	_ adapters.Fence      = (*SimCore)(nil)
 )
 
@@ -70,4 +71,41 @@ func (s *SimCore) RaiseGeneration(ctx context.Context, g adapters.Generation) er
 		s.generation = adapters.Generation{History: g.History, Number: max(g.Number, s.generation.Number)}
 		return nil
 	})
+}
+
+func (s *SimCore) keepNote(ctx context.Context, kind adapters.Kind, ref string) {
+	if n, ok := adapters.NoteOf(ctx); ok && s.keepsNotes {
+		s.notes.LoadOrStore(simRef{string(kind), ref}, n)
+	}
+}
+
+// Note implements adapters.NoteKeeper if SimOptions.Notes is set.
+func (s *SimCore) Note(ctx context.Context, kind adapters.Kind, ref string) (adapters.Note, error) {
+	if !s.keepsNotes {
+		return adapters.Note{}, adapters.ErrUnsupported
+	}
+	var n adapters.Note
+	err := s.callOptional(ctx, func() error {
+		stored, _ := s.notes.Load(simRef{string(kind), ref})
+		n, _ = stored.(adapters.Note)
+		return nil
+	})
+	return n, err
+}
+
+// IsHoldOf implements adapters.NoteKeeper if SimOptions.Notes is set.
+func (s *SimCore) IsHoldOf(ctx context.Context, hold string, p adapters.Person) (bool, error) {
+	if !s.keepsNotes {
+		return false, adapters.ErrUnsupported
+	}
+	same := false
+	err := s.callOptional(ctx, func() error {
+		h := s.ledger.holds[hold]
+		if h == nil || h.number == "" {
+			return newRefusal(adapters.ReasonNotHeld)
+		}
+		same = h.number == p.Number
+		return nil
+	})
+	return same, err
 }

@@ -181,7 +181,8 @@ type AuditGrant struct {
 	ToppedUp int64 `json:"topped_up,omitempty"` // the sum of the top-ups that are done
 	// Overdrawn is what recovered payments have spent from top-ups that a restore has lost.
 	Overdrawn int64 `json:"overdrawn,omitempty"`
-	// Uncovered is what the wallet has left in addition to Reserve, without a backing hold.
+	// Uncovered is what the wallet has left in addition to Reserve, without a backing hold. It includes money that is
+	// withheld because unattributed holds may have spent it.
 	Uncovered int64 `json:"uncovered,omitempty"`
 	// Returned is the sum of the wallet's returns in the payer's statement, and of one that waits for a recovery. It is nil
 	// if the wallet ended before statements had such rows, and in the audit of release 0.3.0 or older.

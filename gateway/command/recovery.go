@@ -87,14 +87,26 @@ func (i *recoveryIgnore) Run(ctx context.Context, p *Program) error {
 type recoveryAttribute struct {
 	recoveryStep
 
-	Hold  string `arg:"" help:"Hold ID, from the alarm hold_unattributed."`
-	Grant string `arg:"" help:"Grant under which the hold was placed."`
+	Hold  string   `arg:"" help:"Hold ID, from the alarm hold_unattributed."`
+	Grant string   `arg:"" help:"Grant under which the hold was placed."`
+	More  []string `arg:"" help:"Further pairs of a hold and its grant, for the same approval." optional:""`
 }
 
 // Run proposes the attribution.
 func (a *recoveryAttribute) Run(ctx context.Context, p *Program) error {
-	return a.postStep(ctx, p, "/admin/v1/holds/"+url.PathEscape(a.Hold)+"/attribute", admin.Attribution{GrantID: a.Grant},
-		p.out.Text("冻结已归入该授权 / the hold is attributed to the grant"))
+	done := p.out.Text("冻结已归入该授权 / the hold is attributed to the grant")
+	if len(a.More) == 0 {
+		path := "/admin/v1/holds/" + url.PathEscape(a.Hold) + "/attribute"
+		return a.postStep(ctx, p, path, admin.Attribution{GrantID: a.Grant}, done)
+	}
+	if len(a.More)%2 != 0 {
+		return usageErrorf("the last hold has no grant: give pairs of HOLD GRANT / 最后一笔冻结缺少授权：请成对给出冻结和授权")
+	}
+	all := admin.Attributions{Holds: []admin.HoldGrant{{HoldID: a.Hold, GrantID: a.Grant}}}
+	for i := 0; i < len(a.More); i += 2 {
+		all.Holds = append(all.Holds, admin.HoldGrant{HoldID: a.More[i], GrantID: a.More[i+1]})
+	}
+	return a.postStep(ctx, p, recoveryPath+"/attribute", all, done)
 }
 
 type recoveryShow struct {

@@ -170,7 +170,7 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 		report.Rebuilt.Holds < 3 || report.Rebuilt.Legs != 1 {
 		t.Fatalf("%+v, %v", report, err)
 	}
-	r.operate(nil, "recovery show", "The comparison is complete", "$ gateway recovery finish")
+	r.operate(nil, "recovery show", "The comparison is complete", "Call the platforms", "$ gateway recovery finish")
 	r.operate(command.ErrRefused, "recovery attribute h-310000-1-1 g-110000-1", "no such hold")
 	paid, err := r.clients[shanghai].Payment(t.Context(), taken)
 	if err != nil {
@@ -178,6 +178,10 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 	}
 	leg := paid.Legs[0] // the recovery has attributed it, so this changes nothing
 	r.staff.proposeAndApprove(r.staff.operators, "recovery", "attribute", leg.HoldID, leg.GrantID)
+	pair := " " + leg.HoldID + " " + leg.GrantID
+	r.operate(command.ErrRefused, "recovery attribute"+pair+pair, "listed twice")
+	r.staff.proposeAndApprove(r.staff.operators, "recovery", "attribute", leg.HoldID, leg.GrantID,
+		"h"+after[1:]+"-1", leg.GrantID)
 	r.staff.proposeAndApprove(r.staff.operators, "recovery", "finish")
 	r.awaitLinkWarning(false)
 

@@ -35,6 +35,7 @@ type Core struct {
 	checked          atomic.Bool             // the database has passed the check
 	statementsTested atomic.Bool             // take and give were tried on a real account
 	lastReceipt      atomic.Pointer[receipt] // of the last confirmed commit that wrote
+	losses           atomic.Uint64           // see CountLosses
 	// statementsFault is why the last trial of take and give failed.
 	statementsFault atomic.Pointer[StatementError]
 	ownGeneration   atomic.Pointer[func() uint64] // see ActAs

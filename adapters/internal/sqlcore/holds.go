@@ -163,6 +163,9 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, isLate pending[bool], p 
 		}
 		s.balance = left + s.taken + h.Held
 	}
+	if err = t.writeNote(ctx, adapters.KindHold, h.ref); err != nil {
+		return err
+	}
 	return t.writeMovement(ctx, s, h.taken, adapters.KindHold, h.ref, h.Held)
 }
 

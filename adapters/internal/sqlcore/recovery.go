@@ -15,6 +15,7 @@ var (
 	_ adapters.HoldLister  = (*Core)(nil)
 	_ adapters.Fence       = (*Core)(nil)
 	_ adapters.Fenced      = (*Core)(nil)
+	_ adapters.LossCounter = (*Core)(nil)
 	_ adapters.UseReporter = (*Core)(nil)
 )
 
@@ -48,6 +49,9 @@ func (c *Core) WasUsed(ctx context.Context) (bool, error) {
 	})
 	return used, err
 }
+
+// CountLosses implements adapters.LossCounter.
+func (c *Core) CountLosses() uint64 { return c.losses.Load() }
 
 // Generation returns the highest generation that was recorded.
 func (c *Core) Generation(ctx context.Context) (adapters.Generation, error) {

@@ -111,7 +111,12 @@ func (t *tx) queueAct(kind actKind, ref string) pending[*act] {
 }
 
 // writeAct stores a new act. If a call for another hold has used the reference meanwhile, the transaction restarts.
-func (t *tx) writeAct(ctx context.Context, a *act) error { return t.storeAct(ctx, t.c.sql.newAct, a) }
+func (t *tx) writeAct(ctx context.Context, a *act) error {
+	if err := t.storeAct(ctx, t.c.sql.newAct, a); err != nil || a.kind != actRefund || a.subject == "" {
+		return err
+	}
+	return t.writeNote(ctx, adapters.KindRefund, a.ref)
+}
 
 // finishAct stores the outcome of an act that was under way. It needs the lock of the act's subject.
 func (t *tx) finishAct(ctx context.Context, a *act) error {

@@ -10,6 +10,7 @@ package admin
 //	POST /admin/v1/recovery/finish
 //	POST /admin/v1/links/{peer}/ignore
 //	POST /admin/v1/holds/{id}/attribute   Attribution
+//	POST /admin/v1/recovery/attribute     Attributions
 
 import "time"
 
@@ -93,5 +94,16 @@ type RecoveryTask struct {
 
 // Attribution names the grant under which a recovered hold was placed.
 type Attribution struct {
+	GrantID string `json:"grant_id"`
+}
+
+// Attributions names the grants of several recovered holds in one approval request.
+type Attributions struct {
+	Holds []HoldGrant `json:"holds"`
+}
+
+// HoldGrant is one item of Attributions.
+type HoldGrant struct {
+	HoldID  string `json:"hold_id"`
 	GrantID string `json:"grant_id"`
 }

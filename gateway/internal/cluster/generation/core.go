@@ -4,6 +4,7 @@ package generation
 // money, and it would execute a retried call a second time.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ import (
 // coreCheck is what a node has found out about its core system.
 type coreCheck struct {
 	turn    chan struct{} // allows one check at a time
-	changes atomic.Uint64 // how often the history at the core system has changed
+	changes atomic.Uint64 // how often the core system has shown another history, or has come back
 	last    atomic.Pointer[coreFinding]
 }
 
@@ -37,8 +38,9 @@ type occasion struct {
 type coreFinding struct {
 	occasion
 
-	mismatch error       // nil if the core system is accepted
-	holds    *knownHolds // kept after a mismatch, because reading them visits every hold
+	mismatch error        // nil if the core system is accepted
+	holds    *knownHolds  // kept after a mismatch, because reading them visits every hold
+	expected *expectation // kept too, because calls that were under way can still change the mark
 }
 
 // knownHolds describes the holds that a core system has confirmed to this region.
@@ -59,6 +61,11 @@ func (h *knownHolds) addUnfinished(id string) {
 // currentFinding returns nil if the core system has not been checked on this occasion.
 func (k *Keeper) currentFinding() (*coreFinding, occasion) {
 	now := occasion{changes: k.core.changes.Load()}
+	for _, f := range k.fences {
+		if counter, ok := f.Records.(adapters.LossCounter); ok {
+			now.changes += counter.CountLosses()
+		}
+	}
 	now.lead, _ = k.Log.Leadership()
 	if last := k.core.last.Load(); last != nil && last.occasion == now {
 		return last, now
@@ -67,7 +74,7 @@ func (k *Keeper) currentFinding() (*coreFinding, occasion) {
 }
 
 // CheckCore returns adapters.ErrUnavailable unless the core system may be asked about persons and money. After a
-// success it returns immediately, until the leader changes or the core system reports another history.
+// success it returns immediately, until the leader changes or the core system may have been replaced.
 func (k *Keeper) CheckCore(ctx context.Context) error {
 	at := slices.IndexFunc(k.fences, func(f *fence) bool { return f.Records != nil })
 	if last, _ := k.currentFinding(); at < 0 || last != nil && last.mismatch == nil {
@@ -96,7 +103,7 @@ func (k *Keeper) verifyCore(ctx context.Context, p Place) error {
 		if last.mismatch == nil {
 			return nil
 		}
-		next.holds = last.holds
+		next.holds, next.expected = last.holds, last.expected
 	}
 	err := k.compareCore(ctx, p, next)
 	if err != nil && !errors.Is(err, errOtherCore) {
@@ -104,16 +111,30 @@ func (k *Keeper) verifyCore(ctx context.Context, p Place) error {
 	}
 	if next.mismatch = err; err != nil && last == nil {
 		k.Logger.ErrorContext(ctx, "this node is not using the core system", slog.String("reason", err.Error()),
-			slog.String("unfinished", strings.Join(next.holds.examples, " ")))
+			slog.String("unfinished", strings.Join(cmp.Or(next.holds, new(knownHolds)).examples, " ")))
 	}
 	k.core.last.Store(next)
 	return err
 }
 
-// compareCore accepts a core system that has any one of the sampled holds, or the region's history. One hold is enough,
-// because a failover may have lost the newest, and an earlier change of the core system the oldest. In a recovery the
-// history is not enough: the backup may be older than such a change, and this system would not show what was paid.
 func (k *Keeper) compareCore(ctx context.Context, p Place, finding *coreFinding) error {
+	var err error
+	if finding.expected == nil || !finding.lead.Leader {
+		finding.expected, err = leader.ReadOwnState(k.Log, k.Ledger, readExpectation)
+	}
+	if err == nil {
+		err = k.compareHolds(ctx, p, finding)
+	}
+	if err != nil {
+		return err
+	}
+	return k.compareNewest(ctx, p, finding.expected)
+}
+
+// compareHolds accepts a core system that has any one of the sampled holds, or the region's history. One hold is
+// enough, because an earlier change of the core system may have lost the oldest. In a recovery the history is not
+// enough: the backup may be older than such a change, and this system would not show what was paid.
+func (k *Keeper) compareHolds(ctx context.Context, p Place, finding *coreFinding) error {
 	first, err := leader.ReadOwnState(k.Log, k.Ledger, readFirstHold)
 	if err != nil || len(first) == 0 {
 		return err

@@ -66,6 +66,7 @@ type fence struct {
 	wake   chan struct{}
 	seen   atomic.Pointer[adapters.Generation] // the last response
 	looked atomic.Bool                         // a call has ended, with or without a response
+	silent atomic.Bool                         // the last call got no response
 }
 
 func (k *Keeper) wakeFences() {
@@ -116,11 +117,7 @@ func (k *Keeper) logFailure(ctx context.Context, p Place, err error) {
 // it was checked, because the generation later proves that it is the right one.
 func (k *Keeper) look(ctx context.Context, f *fence) error {
 	g, err := f.readGeneration(ctx)
-	if err == nil || errors.Is(err, adapters.ErrUnsupported) {
-		if before := f.seen.Swap(&g); f.Records != nil && before != nil && before.History != g.History {
-			k.core.changes.Add(1)
-		}
-	}
+	k.noteResponse(f, g, err)
 	h := k.Ledger.InForce().History
 	if first := !f.looked.Swap(true); first || g.Number > h.Generation {
 		signal(k.wake)
@@ -132,9 +129,25 @@ func (k *Keeper) look(ctx context.Context, f *fence) error {
 		err = k.CheckCore(ctx)
 	}
 	if err == nil && (g.History == "" || g.History == h.ID && g.Number < h.Generation) {
-		return f.raiseGeneration(ctx, h)
+		g.History, err = h.ID, f.raiseGeneration(ctx, h)
+	}
+	if err == nil && f.Records != nil && g.History == h.ID {
+		return k.noteFenced(ctx)
 	}
 	return err
+}
+
+// noteResponse has the core system checked again if its history has changed, or if an outage begins or ends.
+func (k *Keeper) noteResponse(f *fence, g adapters.Generation, err error) {
+	silent := err != nil && !errors.Is(err, adapters.ErrUnsupported)
+	changed := f.silent.Swap(silent) != silent
+	if !silent {
+		before := f.seen.Swap(&g)
+		changed = changed || before != nil && before.History != g.History
+	}
+	if changed && f.Records != nil {
+		k.core.changes.Add(1)
+	}
 }
 
 // judgeFences returns ErrSuperseded when a fence has a higher generation. Lagging cannot explain that: an active state

@@ -42,8 +42,9 @@ var errCursor = errors.New("recovery: the core system returned the same cursor t
 type coreReading struct {
 	*Rebuilder
 
-	found *facts
-	refs  map[string]*holdTimes // the references to look at
+	found   *facts
+	refs    map[string]*holdTimes // the references to look at
+	entries []adapters.Movement
 }
 
 type holdTimes struct{ placed, ended time.Time }
@@ -87,7 +88,7 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 			return fmt.Errorf("recovery: %s: %w", ref, err)
 		}
 	}
-	return nil
+	return c.readNotes(ctx)
 }
 
 // fenceCore records the generation at the core system. It returns how long old nodes may still move money after that.
@@ -158,6 +159,7 @@ func (c *coreReading) readEntries(ctx context.Context, day date.Date, since time
 }
 
 func (c *coreReading) readEntry(e *adapters.Movement) {
+	c.entries = append(c.entries, *e)
 	holdID, number, _ := strings.Cut(e.Ref, "/")
 	n, err := strconv.Atoi(number)
 	paymentID, isHold := payment.OfHold(holdID)
@@ -238,11 +240,14 @@ func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number i
 		return err
 	}
 	if ref := ledger.FormatReserveRef(grantID, number); cover == nil && status.State == adapters.HoldOpen {
-		return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
+		if err = c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref); err != nil {
+			return err
+		}
 	}
 	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
 	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {
 		f.Open = append(f.Open, ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
+		slices.SortFunc(f.Open, func(a, b ledger.CoverHold) int { return a.Number - b.Number })
 	}
 	return nil
 }

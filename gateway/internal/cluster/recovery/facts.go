@@ -40,6 +40,9 @@ type facts struct {
 	years   ordered[ledger.PremiumYearFacts]
 	grants  ordered[string] // the last notice of each grant and mandate
 
+	holdNotes   []ledger.HoldNote
+	refundNotes []ledger.RefundNote
+
 	ambiguous map[string]bool // ids that the peer has used for different requests
 }
 

@@ -160,7 +160,7 @@ func (r *Rebuilder) proposeFacts(ctx context.Context, report *ledger.ReportSourc
 			return err
 		}
 	}
-	return nil
+	return r.proposeNotes(ctx, report.Generation, found)
 }
 
 func (r *Rebuilder) propose(ctx context.Context, c state.Command) error {

@@ -101,6 +101,7 @@ func (x *tx) resolveAlarm(now time.Time, c *ResolveAlarm) state.Outcome {
 	if a.What == AlarmGrantsEnding {
 		x.approveWithheldEnds()
 	}
+	x.noteResolved(a)
 	return state.Outcome{ID: a.ID}
 }
 

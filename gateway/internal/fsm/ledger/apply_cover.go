@@ -157,6 +157,7 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 	if r.Call == hold.CallRelease {
 		c.Drawn = c.Drawn.Less(asked.Amount)
 	} else if r.Held > 0 {
+		x.markPlaced(FormatReserveRef(c.GrantID, asked.Number))
 		c.Holds = append(c.Holds, CoverHold{asked.Number, min(r.Held, asked.Amount)})
 	}
 	switch {

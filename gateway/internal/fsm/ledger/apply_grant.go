@@ -76,6 +76,7 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	x.Set(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)), nil)
 	x.rememberRequest(now, c.Request, RequestResultGrant, g.ID)
 	x.sendGrantNotice(rec, &c.Beneficiary)
+	x.continueLostGrant(rec)
 	return state.Outcome{ID: g.ID}
 }
 

@@ -68,7 +68,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		x.runHoldActions(now, h, h.Check(now, 0, "", code))
 		return
 	}
-	if x.noRoom || x.History.InRecovery() || len(x.History.Unsettled) > 0 && x.mayHaveSpent(string(g.Payer)) {
+	if x.noRoom || !x.catchUpGrant(g) {
 		h.State = hold.Requested
 		x.runHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
 		return
@@ -248,7 +248,7 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 		return h.Check(now, 0, "", code.NotFound)
 	}
 	g, f = x.limitByMandate(g, h.Purpose), new(x.departure(h.Account).Correct(*f))
-	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.amountUsed)
+	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.usesWithDoubts(h, f))
 	h.Verdict = verdict
 	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
 	if refused != "" {
@@ -444,6 +444,7 @@ func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
 		return state.Outcome{}
 	}
+	x.markCoreResult(h, c)
 	x.runHoldActions(now, h, next)
 	return state.Outcome{}
 }

@@ -26,6 +26,15 @@ const (
 	partPremium = "p" // grant id, payment id → nothing: a recovered premium whose beneficiary is not known
 	partTag     = "t" // request part of a tag → payment id
 	partLost    = "v" // visit id, payment id → nothing
+
+	partLostBill   = "b" // tag of a bill, payment id → nothing
+	partRefundTag  = "f" // id of a recovered refund → tag of its request
+	partRemade     = "g" // tag of a grant that was made while peers were unsettled → its id
+	partDoubt      = "h" // hold id → holdDoubt
+	partClue       = "c" // clue, its value, hold id → nothing
+	partDoubtTotal = "d" // doubtTotal
+	partWallet     = "w" // tag of a grant → walletDoubt
+	partUnproven   = "n" // id of a hold whose grant was inferred or named by operators → nothing
 )
 
 // followEvery is how often a peer's recovery is followed without operators.
@@ -201,6 +210,8 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 		x.settlePeer(c.Source)
 	case c.Source != x.Self:
 		x.requestIndexPage(&RebuildRecord{Peer: c.Source, Began: now})
+	default:
+		x.measureGaps()
 	}
 	x.thaw()
 	return state.Outcome{}

@@ -26,8 +26,8 @@ func (x *tx) createRefund(now time.Time, c *CreateRefund) state.Outcome {
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}
-	if code := x.checkRefundRetry(c, p); code != "" {
-		return state.Refuse(code)
+	if out, done = x.checkRefundRetry(c, p); done {
+		return out
 	}
 	share := p.Refund
 	if x.Format >= FormatAlarms {
@@ -63,6 +63,7 @@ func (x *tx) actOnRefund(r *RefundRecord, tell []int) {
 		l := &r.Legs[i]
 		x.sendTo(federation.Region(l.Region), &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: &wirepb.Refund{
 			RefundId: r.ID, HoldId: l.HoldID, PaymentId: r.PaymentID, Amount: l.Amount.Fen(),
+			RequestTag: x.tagRefund(&r.Request),
 		}}}, nil, nil)
 	}
 	wake := r.NextDeadline()

@@ -67,7 +67,7 @@ func (x *tx) checkFirstAmount(payer string, c *MakeGrant, rules *policy.Rules) e
 	if err := x.checkTopUpRules(payer, c.Terms.Limit, rules.TopUps, "/limit"); err != nil {
 		return err
 	}
-	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit, rules, "/limit")
+	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit.Less(x.spentBeforeRestore(c)), rules, "/limit")
 }
 
 // createReserve holds a new grant's virtual limit from the payer.

@@ -156,6 +156,7 @@ func (x *tx) applyReturnResult(now time.Time, c *ReturnResult) state.Outcome {
 	var next []refund.Action
 	switch {
 	case c.Call == refund.CallRefund && c.Refused == "":
+		x.markEnded(h, r.Amount)
 		next = r.OnCoreRefunded(now)
 	case c.Call == refund.CallRefund:
 		next = r.OnCoreRefused(now, refundRefusalCode(adapters.Reason(c.Refused)), c.Final)

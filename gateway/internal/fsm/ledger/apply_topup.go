@@ -35,6 +35,9 @@ func (x *tx) makeTopUp(now time.Time, c *MakeTopUp) state.Outcome {
 	if g == nil {
 		return state.Refuse(code.NotFound)
 	}
+	if x.mayHaveSpentTopUp(g) {
+		return state.Refuse(code.RegionRecovering)
+	}
 	rules, err := x.Rules.At(date.Of(now))
 	if err != nil {
 		return state.Refuse(code.RegionPairClosed)
@@ -211,6 +214,7 @@ func (x *tx) applyTopUpResult(c *Cover, g *GrantRecord, asked money.Amount, r *C
 		x.countRequested(g, &t, -asked)
 		x.growReserve(g, []YearAmount{{t.Year, asked}})
 		x.settleOverdraft(g)
+		x.withholdFromTopUp(g)
 		x.finishTopUp(g, &t)
 		x.grants.Put(g.ID, g)
 	}

@@ -63,6 +63,7 @@ func (x *tx) addUse(key string, by money.Amount) {
 // updateHoldUse updates the records of use to what the hold counts now.
 func (x *tx) updateHoldUse(h *HoldRecord) {
 	if h.Account == "" {
+		x.trackDoubt(h, nil)
 		return
 	}
 	if by := h.UsedAmount() - h.Counted; by != 0 {

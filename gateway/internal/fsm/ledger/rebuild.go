@@ -121,10 +121,13 @@ func (x *tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) boo
 // rebuildCover makes a cover name the holds that the core system has now.
 func (x *tx) rebuildCover(f *CoverFacts) {
 	c, g := x.covers.Get(f.GrantID), x.grants.Get(f.GrantID)
-	if c == nil || g == nil {
-		return
+	if x.doubtCover(c, f); c != nil && g != nil {
+		x.resetCover(c, g, f)
 	}
-	c.Holds, c.Number = f.Open, max(c.Number, f.Number)+coverNumberSkip
+}
+
+func (x *tx) resetCover(c *Cover, g *GrantRecord, f *CoverFacts) {
+	c.Holds, c.Number = slices.Clone(f.Open), max(c.Number, f.Number)+coverNumberSkip
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
 	c.Drawn = max(c.Drawn, c.sumHolds().Less(g.Reserve.Left))
 	x.planCoverCall(c, g.Reserve.Left)

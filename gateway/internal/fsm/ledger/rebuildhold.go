@@ -39,13 +39,7 @@ func (x *tx) rebuildHold(source federation.Region, f *HoldFacts) bool {
 	}
 	before, account, end := h.Hold, h.Account, hold.ParseEnd(f.End)
 	h.Void = h.Void || f.Void
-	if v := &f.Visit; h.GrantID == "" && v.GrantID != "" {
-		h.GrantID, h.Asked, h.DecideBy = v.GrantID, max(v.Asked, h.Asked), v.DecideBy
-		h.Purpose, h.Institution, h.VisitID = policy.Purpose(v.Purpose), v.Institution, v.VisitID
-		if h.State == hold.Placed {
-			h.WakeAt = h.DecideBy.Add(hold.Grace)
-		}
-	}
+	x.addProvenRequest(h, &f.Visit)
 	h.RecoverPlaced(x.lostTime(f.PlacedAt), max(f.Placed, f.Captured))
 	h.StateChanges = addStateChange(h.StateChanges, cmp.Or(h.Placed, x.Now), uint8(h.State))
 	actions := x.endRecoveredHold(source, h, f, end)
@@ -68,6 +62,21 @@ func (x *tx) rebuildHold(source federation.Region, f *HoldFacts) bool {
 		x.SetDeadline(state.DueUnattributed, h.ID, new(time.Time), x.Now)
 	}
 	return h.State != before.State || h.Account != account
+}
+
+// addProvenRequest adds a peer's hold request. It also corrects operators who have named another grant meanwhile.
+func (x *tx) addProvenRequest(h *HoldRecord, v *Visit) {
+	if v.GrantID == "" || h.GrantID != "" && (x.Format < FormatRoutine || h.Purpose != "") {
+		return
+	}
+	if g := x.findNamedGrant(v.GrantID); g != nil && g.ID != h.GrantID && x.mayCorrect(h) {
+		x.detach(h)
+	}
+	h.GrantID, h.Asked, h.DecideBy = cmp.Or(h.GrantID, v.GrantID), max(v.Asked, h.Asked), v.DecideBy
+	x.describeHold(h, policy.Purpose(v.Purpose), v.Institution, v.VisitID)
+	if h.State == hold.Placed {
+		h.WakeAt = h.DecideBy.Add(hold.Grace)
+	}
 }
 
 // findOrAddHold returns nil if the source cannot speak about the hold, or if an unknown one was only declined.
@@ -119,7 +128,7 @@ func (x *tx) endRecoveredHold(source federation.Region, h *HoldRecord, f *HoldFa
 
 // attribute gives a recovered hold the account of a grant, and reports whether that was possible.
 func (x *tx) attribute(h *HoldRecord, grantID string) bool {
-	g := x.grants.Get(grantID)
+	g := x.findNamedGrant(grantID)
 	if g == nil || !h.Checked {
 		return false
 	}
@@ -138,6 +147,12 @@ func (x *tx) attribute(h *HoldRecord, grantID string) bool {
 	for _, r := range returns {
 		x.bookReturn(h, r)
 		x.postReturn(h, r)
+	}
+	if x.Format >= FormatRoutine {
+		if !h.InCore {
+			x.refillReserve(x.Now, h, h.Refunded)
+		}
+		x.countAttributed(g, h)
 	}
 	x.resolveAlarm(x.Now, &ResolveAlarm{What: AlarmUnattributed, ID: h.ID, Reason: "attributed to " + g.ID, By: byGateway})
 	return true
@@ -301,51 +316,4 @@ func (x *tx) adoptForgottenHold(id string) *HoldRecord {
 		h.State = hold.InDoubt
 	}
 	return h
-}
-
-// isForAnotherPerson reports whether a retry has shown that a hold's patient is not the beneficiary of a grant.
-func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
-	p := x.payments.Get(h.PaymentID)
-	return p != nil && p.Beneficiary.Number != "" && p.Beneficiary.Number != string(g.Beneficiary)
-}
-
-func (x *tx) attributeHold(now time.Time, c *AttributeHold) state.Outcome {
-	h := x.holds.Get(c.HoldID)
-	if h == nil {
-		h = x.adoptClaimedHold(c.HoldID)
-	}
-	switch {
-	case h == nil || x.grants.Get(c.GrantID) == nil:
-		return state.Outcome{
-			Code: code.NotFound, Detail: "This region has no such hold or no such grant. Check both ids.",
-			DetailZH: "本统筹区没有该笔冻结或该共济关系，请核对两个编号。",
-		}
-	case !h.IsUnattributed() && h.GrantID == c.GrantID:
-		return state.Outcome{ID: h.ID, Replay: true}
-	case !h.IsUnattributed():
-		return refuseState("The hold needs no attribution. See gateway alarms list.",
-			"该笔冻结无需指定归属，请查看 gateway alarms list。")
-	case x.isForAnotherPerson(h, x.grants.Get(c.GrantID)):
-		return state.Outcome{
-			Code: code.IdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
-			DetailZH: "该授权的使用人不是这笔支付的患者，请核对授权编号。",
-		}
-	case !x.attribute(h, c.GrantID):
-		return state.Outcome{
-			Code: code.BalanceInsufficient,
-			Detail: "The payer's account has too little for this hold. If credits were lost, post them and try again. " +
-				"Otherwise have the payment refunded, or collect the money from the payer.",
-			DetailZH: "共济人账户不足以承担该笔冻结，如有入账丢失，请补记后重试；否则请办理退费或向共济人追缴。",
-		}
-	}
-	x.runHoldActions(now, h, nil)
-	if p := x.payments.Get(h.PaymentID); p != nil && p.Leg(h.ID) != nil {
-		l := p.Leg(h.ID)
-		l.GrantID, l.Payer, l.PayerName = h.GrantID, h.Payer, h.PayerName
-		x.payments.Put(p.ID, p)
-		if p.Recovery != nil && p.Purpose == "" {
-			x.Set(state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownTagged+h.GrantID, p.ID)), nil)
-		}
-	}
-	return state.Outcome{ID: h.ID}
 }

@@ -164,6 +164,9 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed)
 	p.Recovery.Unsettled = false
+	if x.Format >= FormatRoutine && p.Recovery.Lost && p.Purpose == "" && !p.Recovery.BillKnown {
+		x.Set(state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownWithAmount(p.Amount), p.ID)), nil)
+	}
 	for _, e := range effects {
 		x.sendLegMessage(p, e)
 	}

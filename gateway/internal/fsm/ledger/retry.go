@@ -77,6 +77,13 @@ const (
 	unknownTagged   = "\x00"
 )
 
+// unknownWithAmount lists the payments of which neither the visit nor the bill is known.
+func unknownWithAmount(amount money.Amount) string { return unknownTagged + amount.String() }
+
+func refusedKey(r *Request) []byte {
+	return state.Key(state.KeyRecovery, partRefused+state.JoinKey(r.Platform, r.ID))
+}
+
 func lostKey(p *PaymentRecord) []byte {
 	visit := p.VisitID
 	if visit == "" && !p.Recovery.Untagged {
@@ -135,7 +142,7 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	if x.mayBePaid(c.PaymentID, c.Offers) {
 		return state.Refuse(code.RegionRecovering), true
 	}
-	visits := []string{c.VisitID, unknownUntagged}
+	visits := []string{c.VisitID, unknownUntagged, unknownWithAmount(c.Amount)}
 	if c.Purpose.Premium() {
 		visits = append(visits, unknownTagged)
 	}
@@ -189,6 +196,8 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 		row.Amount = p.Amount
 		x.storeDayEntry(ListBill, p, *row)
 	}
+	x.attributeByRetry(p)
+	x.resolveDuplicate(p.ID)
 	x.actOnPayment(p, p.ApplyTerms(now))
 	if x.cfg.Book != nil && p.Confirmed > 0 && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
@@ -216,7 +225,7 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 
 // resembles reports whether a request can be for the same bill as a recovered payment.
 func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
-	if p.UsedAmount() == 0 || !p.Recovery.Lost {
+	if p.UsedAmount() == 0 || !p.Recovery.Lost || p.Recovery.BillKnown && !c.Purpose.Premium() {
 		return false
 	}
 	if p.Purpose != "" {
@@ -245,7 +254,7 @@ func (x *tx) mayBeOffered(l *payment.Leg, offers []Offer, anywhere bool) bool {
 // request is refused. After operators have resolved the alarm, only requests that were never refused go through. So a
 // late retry cannot move money.
 func (x *tx) blockDuplicate(r Request, id string, amount money.Amount) bool {
-	refused := state.Key(state.KeyRecovery, partRefused+state.JoinKey(r.Platform, r.ID))
+	refused := refusedKey(&r)
 	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, id)); a == nil {
 		x.raiseMoneyAlarm(AlarmPossibleDuplicate, id, "", amount)
 	} else if !a.IsOpen() {
@@ -254,26 +263,6 @@ func (x *tx) blockDuplicate(r Request, id string, amount money.Amount) bool {
 	}
 	x.Set(refused, nil)
 	return true
-}
-
-// checkRefundRetry returns why a refund cannot be made now. A refund has no tag, so one that resembles a recovered
-// refund needs operators.
-func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) code.Code {
-	if x.hasUnsettledLeg(p) && p.Created.Before(x.History.Began) {
-		return code.RegionRecovering
-	}
-	if p.Recovery == nil || c.Amount > p.CapturedSum()-p.RefundedSum() {
-		return ""
-	}
-	for n := 1; n <= p.Refunds; n++ {
-		r := x.refunds.Get(refund.ID(p.ID, n))
-		if r != nil && r.Request.ID == "" && r.failedSum() < r.Amount &&
-			(r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)) &&
-			x.blockDuplicate(c.Request, r.ID, r.Amount) {
-			return code.PossibleDuplicate
-		}
-	}
-	return ""
 }
 
 // nextRefundNumber skips ahead for the first refund after a recovery of a payment that is older than that.

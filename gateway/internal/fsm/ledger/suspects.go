@@ -38,8 +38,25 @@ func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) {
 	for _, id := range grantIDs {
 		if g := x.grants.Get(id); g != nil {
 			x.Set(append(suspectAccountKey(string(g.Payer)), peer...), nil)
+		} else if x.Format >= FormatRoutine && isIDOf("g", id, x.Self) {
+			x.Set(append(suspectGrantKey(id), peer...), nil)
 		}
 	}
+}
+
+// suspectGrantKey also finds the grant that the request of a lost one makes again.
+func suspectGrantKey(id string) []byte {
+	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("grant "+grantTagOf(id)))
+}
+
+// catchUpGrant books what a grant is known to have paid before a restore, and reports whether it can take new holds.
+func (x *tx) catchUpGrant(g *GrantRecord) bool {
+	h := &x.History
+	if h.InRecovery() || len(h.Unsettled) > 0 &&
+		(x.mayHaveSpent(string(g.Payer)) || x.view().hasUnsettledSuspect(h, suspectGrantKey(g.ID))) {
+		return false
+	}
+	return x.cfg.Book == nil || x.bookNamedHolds(g)
 }
 
 // mayHaveSpent reports whether a peer that has not been compared may have taken money from an account. A core system

@@ -1129,6 +1129,22 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *CoreMark) Walk(c *record.Coder) {
+	record.Str(c, &r.Placed)
+	record.Str(c, &r.Ended)
+	record.Int(c, &r.Captured)
+	record.Int(c, &r.Refunded)
+	c.Bool(&r.Fenced)
+	c.Bool(&r.Reset)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *MarkCore) Walk(c *record.Coder) {
+	c.Bool(&r.Fenced)
+	record.Opt(c, &r.Forget)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *Cover) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.List(c, &r.Holds)
@@ -1900,6 +1916,9 @@ func (r *PaymentRecovery) Walk(c *record.Coder) {
 	c.Bool(&r.Untagged)
 	c.Time(&r.At)
 	c.Bool(&r.Claimed)
+	if r.BillKnown || c.IsReading() {
+		c.Bool(&r.BillKnown)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2133,6 +2152,69 @@ func (r *YearAmount) Walk(c *record.Coder) {
 func (r *topUpDay) Walk(c *record.Coder) {
 	record.Int(c, &r.Day)
 	record.Int(c, &r.Count)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AttributeHolds) Walk(c *record.Coder) {
+	record.List(c, &r.List)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RebuildNotes) Walk(c *record.Coder) {
+	c.U64(&r.Generation)
+	record.List(c, &r.Holds)
+	record.List(c, &r.Refunds)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *HoldNote) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.GrantID)
+	record.Str(c, &r.Bill)
+	record.List(c, &r.Balances)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *LastBalance) Walk(c *record.Coder) {
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RefundNote) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Tag)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *holdDoubt) Walk(c *record.Coder) {
+	c.Sub(&r.Counted)
+	record.Str(c, &r.GrantID)
+	record.Str(c, &r.Patient)
+	record.Int(c, &r.Taken)
+	record.List(c, &r.Balances)
+	record.Strs(c, &r.Accounts)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *doubtSum) Walk(c *record.Coder) {
+	record.Int(c, &r.Used)
+	record.Int(c, &r.Open)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *doubtTotal) Walk(c *record.Coder) {
+	c.Sub(&r.Sum)
+	record.Int(c, &r.GapMax)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *walletDoubt) Walk(c *record.Coder) {
+	c.Sub(&r.Cover)
+	record.Int(c, &r.Drawn)
+	c.Bool(&r.Fresh)
+	record.Int(c, &r.Gap)
+	record.Int(c, &r.Withheld)
+	record.List(c, &r.Years)
 }
 
 // Walk encodes and decodes the fields in their order.

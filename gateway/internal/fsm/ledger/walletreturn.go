@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // returnWait is how often a report that waits for a recovery is tried again.
@@ -33,4 +34,11 @@ func (x *tx) correctWalletReturn(h *HoldRecord, used money.Amount) {
 		g.Reserve.Unreported -= used
 		x.grants.Put(g.ID, g)
 	}
+}
+
+// reportLateReturn adds to what an ended wallet has returned. The report waits, so that correctWalletReturn applies.
+func (x *tx) reportLateReturn(g *GrantRecord, amount money.Amount) {
+	g.Reserve.ReportWaits, g.Reserve.Unreported = true, g.Reserve.Unreported+amount
+	x.SetDeadline(state.DueGrant, g.ID, &g.Reserve.Due, x.Now.Add(returnWait))
+	x.grants.Put(g.ID, g)
 }

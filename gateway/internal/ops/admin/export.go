@@ -157,8 +157,13 @@ func describeTopUps(v ledger.View, g *ledger.GrantRecord, line *client.AuditGran
 	if string(g.Terms.Funding) != client.FundingVirtualLimit {
 		return nil
 	}
+	withheld, err := v.Withheld(g.ID)
+	if err != nil {
+		return err
+	}
 	list, err := v.TopUps(g)
-	line.Wallet, line.Overdrawn, line.Uncovered = true, g.Reserve.Overdrawn.Fen(), g.Reserve.Left.Fen()-line.Reserve
+	line.Wallet, line.Overdrawn = true, g.Reserve.Overdrawn.Fen()
+	line.Uncovered = (g.Reserve.Left + withheld).Fen() - line.Reserve
 	for _, t := range list {
 		switch t.Status {
 		case ledger.TopUpDone:

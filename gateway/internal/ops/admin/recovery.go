@@ -4,7 +4,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -22,8 +21,6 @@ const (
 	eventRecoveryFinished = "recovery_finished"
 	eventPeerIgnored      = "peer_ignored"
 	eventHoldAttributed   = "hold_attributed"
-
-	attributionMax = 1 << 10 // bytes of a body
 )
 
 func (s *Server) listRecoveryRoutes() []route {
@@ -36,6 +33,7 @@ func (s *Server) listRecoveryRoutes() []route {
 			change: s.linkChange(eventPeerIgnored, s.ignorePeer),
 		},
 		{pattern: "POST /admin/v1/holds/{id}/attribute", needs: dutyOperate, change: s.attributeHold},
+		{pattern: "POST /admin/v1/recovery/attribute", needs: dutyOperate, change: s.attributeHolds},
 	}
 }
 
@@ -143,39 +141,4 @@ func (s *Server) finishRecovery(_ http.ResponseWriter, q *http.Request) (*change
 
 func (s *Server) ignorePeer(peer federation.Region, _ *ledger.LinkRecord) state.Command {
 	return &ledger.IgnorePeer{Generation: s.Ledger.InForce().History.Generation, Peer: peer}
-}
-
-func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change, error) {
-	var in admin.Attribution
-	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
-		return nil, refuseWith(code.InvalidRequest, "Specify the grant in the request body: {\"grant_id\": \"g-…\"}.",
-			`请在请求体中指明授权：{"grant_id": "g-…"}。`)
-	}
-	c := &ledger.AttributeHold{HoldID: q.PathValue("id"), GrantID: in.GrantID}
-	if err := s.readState(q.Context(), func(v ledger.View) error { return checkAttribution(v, c) }); err != nil {
-		return nil, err
-	}
-	return &change{eventHoldAttributed, c.HoldID + " " + c.GrantID, c, in}, nil
-}
-
-// checkAttribution also keeps mistyped ids out of the log.
-func checkAttribution(v ledger.View, c *ledger.AttributeHold) error {
-	h, err := v.Hold(c.HoldID)
-	if err != nil {
-		return err
-	}
-	g, err := v.Grant(c.GrantID)
-	claim, unread := v.Alarm(ledger.AlarmUnattributed, c.HoldID)
-	switch {
-	case err != nil || unread != nil:
-		return errors.Join(err, unread)
-	case h == nil && claim == nil:
-		return refuseWith(code.NotFound, "This region has no such hold. See gateway recovery show.",
-			"本统筹区没有该笔冻结，请用 gateway recovery show 核对。")
-	case g == nil:
-		return refuseWith(code.NotFound,
-			"This region has no such grant. If the grant was lost, the payer must create it again.",
-			"本统筹区没有该授权。如已丢失，请共济人重新建立。")
-	}
-	return nil
 }

@@ -94,6 +94,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return summarizeIgnoring(c), nil
 	case *ledger.AttributeHold:
 		return r.summarizeAttribution(c)
+	case *ledger.AttributeHolds:
+		return r.summarizeAttributions(c)
 	case *ledger.Reopen:
 		return r.summarizeReopening(c), nil
 	case *ledger.SetDirectory:

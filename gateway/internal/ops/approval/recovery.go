@@ -38,7 +38,9 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 		"Payments resume immediately, and this cannot be withdrawn. First make sure that these changes from the lost "+
 			"interval were entered again: revocations of platform keys and operators, rule changes, pauses and account "+
 			"entries."),
-		describeLoss(h))
+		describeLoss(h), say("丢失时段内撤销的本地授权将恢复支付，直至平台重新发送撤销请求。请先电话通知各平台。",
+			"A local grant that was revoked in the lost interval pays again until its platform sends the revocation again. "+
+				"Call the platforms first."))
 	sources, err := r.View.Sources()
 	var sum ledger.RebuildCounts
 	var open []string
@@ -72,15 +74,57 @@ func summarizeIgnoring(c *ledger.IgnorePeer) *admin.ActSummary {
 			"overdrawn."))
 }
 
+func warnOfAttribution() admin.Words {
+	return say("该款项将计入共济人的明细和额度，其平台将收到通知。使用内置账本时，还将从其账户扣除，且无法撤销。请先与核心系统或就医地核对。",
+		"The amount counts toward the payer's statement and quotas, and the payer's platform is notified. The embedded "+
+			"account store also debits the payer, which cannot be undone. Check with the core system or the visit region "+
+			"first.")
+}
+
+// describeParties names the payer and the beneficiary of a grant in masked form.
+func (r Reader) describeParties(grantID string) (admin.Words, error) {
+	g, err := r.View.Grant(grantID)
+	if g == nil {
+		return say("本统筹区没有该授权。", "This region has no such grant."), err
+	}
+	name := func(no string) string {
+		p, failed := r.View.Person(no)
+		if err = errors.Join(err, failed); p == nil {
+			return "?"
+		}
+		return p.MaskedName + " " + p.MaskedNumber
+	}
+	words := say("共济人 %s，使用人 %s", "Payer %s, beneficiary %s", name(string(g.Payer)), name(string(g.Beneficiary)))
+	return words, err
+}
+
+func (r Reader) summarizeAttributions(c *ledger.AttributeHolds) (*admin.ActSummary, error) {
+	s := newSummary(say("将 %d 笔冻结归入授权", "attribute %d holds to grants", len(c.List)), warnOfAttribution())
+	s.Count = len(c.List)
+	for i := range c.List {
+		one, err := r.summarizeAttribution(&c.List[i])
+		if err != nil {
+			return nil, err
+		}
+		item := one.Title
+		for _, fact := range one.Facts {
+			item = say("%s；%s", "%s; %s", item, fact)
+		}
+		s.Items = append(s.Items, item)
+	}
+	return s, nil
+}
+
 func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {
-	s := newSummary(say("将冻结 %s 归入授权 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID), say(
-		"归入后无法撤销。该款项将计入共济人的明细和额度；使用内置账本时，还将从其账户扣除。请先与核心系统或就医地核对。",
-		"This cannot be undone. The amount counts toward the payer's statement and quotas. If the region uses the "+
-			"embedded account store, the payer's account is also debited. Check with the core system or the visit region "+
-			"first."))
+	parties, err := r.describeParties(c.GrantID)
+	if err != nil {
+		return nil, err
+	}
+	s := newSummary(say("将冻结 %s 归入授权 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID),
+		warnOfAttribution(), parties)
 	h, err := r.View.Hold(c.HoldID)
 	if h == nil {
-		s.Facts = []admin.Words{say("本统筹区没有该笔冻结。", "This region has no such hold.")}
+		s.Facts = append(s.Facts, say("本统筹区没有该笔冻结。", "This region has no such hold."))
 		claim, unread := r.View.Alarm(ledger.AlarmUnattributed, c.HoldID)
 		if claim != nil {
 			s.Count, s.Sum = 1, claim.Amount.String()
@@ -91,8 +135,12 @@ func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary
 	}
 	s.Title, s.Count, s.Sum = say("%s（¥%s）", "%s (¥%s)", s.Title, h.Amount), 1, h.Amount.String()
 	s.Facts = []admin.Words{
+		parties,
 		say("支付 %s，就医地 %s", "Payment %s in region %s", h.PaymentID, h.Origin),
 		say("冻结当前状态：%s，已扣款 ¥%s", "Current state of the hold: %s, captured ¥%s", h.State, h.Captured),
+	}
+	if h.Account != "" && h.GrantID != c.GrantID {
+		s.Facts = append(s.Facts, say("此操作更正原先归入的授权 %s", "This corrects the attribution to grant %s", h.GrantID))
 	}
 	g, err := r.View.Grant(c.GrantID)
 	if g != nil {

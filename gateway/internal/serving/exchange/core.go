@@ -63,6 +63,9 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	if ctx, err = t.withNote(ctx, h, back); err != nil {
+		return false, err
+	}
 	if back != nil {
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
 		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
@@ -94,6 +97,30 @@ func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who perso
 // withYear tells the core system's adapter which benefit year the region is in.
 func (s *Exchange) withYear(ctx context.Context) context.Context {
 	return adapters.WithYear(ctx, s.Ledger.InForce().BenefitYear(s.Now()))
+}
+
+// withNote passes on what a recovery needs to recognize a hold or a return. Both may be nil.
+func (t *term) withNote(ctx context.Context, h *ledger.HoldRecord, back *ledger.ReturnRecord) (context.Context, error) {
+	if back == nil && (h == nil || h.PendingCall() != hold.CallHold) {
+		return ctx, nil
+	}
+	var note adapters.Note
+	history := t.s.Ledger.InForce().History
+	err := t.s.readOwnState(func(v ledger.View) error {
+		if back != nil {
+			r, failed := v.Refund(back.RefundID)
+			if r != nil {
+				note.Digest = v.RefundTag(&history, &r.Request)
+			}
+			return failed
+		}
+		p, failed := v.Payment(h.PaymentID)
+		if note.Grant = h.GrantID; p != nil {
+			note.Digest = v.BillTag(&history, p.Institution, p.Bill.ID)
+		}
+		return failed
+	})
+	return adapters.WithNote(ctx, note), err
 }
 
 // callAndPropose makes a call to the core and writes the answer into the log. It reports whether there was none: the

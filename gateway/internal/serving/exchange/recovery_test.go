@@ -38,11 +38,19 @@ type lostRegion struct {
 
 func withLostRegion(t *testing.T, core, tags bool, act func(w *lostRegion)) {
 	t.Helper()
+	runLostRegion(t, map[bool]string{false: inBook, true: inPlainCore}[core], tags, act)
+}
+
+func runLostRegion(t *testing.T, kind string, tags bool, act func(w *lostRegion)) {
+	t.Helper()
+	core := kind != inBook
 	synctest.Test(t, func(t *testing.T) {
 		w := &lostRegion{son: regiontest.NewResident(string(beijing), "王小刚", 5)}
 		config := regiontest.Config{Inboxes: !core} // so that most stories run on both routes
 		if core {
-			w.sim = adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both})
+			w.sim = adaptertest.NewCoreWith(adaptertest.SimOptions{
+				Clock: time.Now, Claims: both, Notes: kind == inCoreWithNotes,
+			})
 			config.Cores = map[federation.Region]adapters.Core{beijing: w.sim}
 		}
 		f, err := regiontest.New(config)
@@ -295,15 +303,13 @@ func TestRetryAfterRecoveryTakesNothing(t *testing.T) {
 		if again := w.pay(beijing, w.niece, "lost", "70.00"); again != paid {
 			w.t.Errorf("the retry made %s, and the original is %s", again, paid)
 		}
-		_, err = w.refund(beijing, paid, "first", 3_00)
-		w.wantCode(err, code.PossibleDuplicate)
+		if again := w.wantRefunded(beijing, paid, "first", 3_00); again != first {
+			w.t.Errorf("the retry made %s, and the original is %s", again, first)
+		}
 		if second := w.wantRefunded(beijing, paid, "second", 5_00); second == first {
 			w.t.Errorf("%s is used twice", first)
 		}
 		w.wantSpent(shanghai, 62_00, 0)
-		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: first, Reason: "new", By: "li"})
-		_, err = w.refund(beijing, paid, "first", 3_00)
-		w.wantCode(err, code.PossibleDuplicate)
 		w.wantRefunded(beijing, paid, "third", 3_00)
 		w.wantSpent(shanghai, 59_00, 0)
 		w.wantDayAgrees()
@@ -558,7 +564,7 @@ func TestPaymentOfTwoPayersAfterRecovery(t *testing.T) {
 			w.wantAlarms("recovery_incomplete " + paid)
 			return
 		}
-		w.wantAlarms("hold_unattributed " + holdOf(paid))
+		w.wantAlarms()
 		w.wantRefunded(beijing, paid, "all", 100_00)
 		w.wantSpent(beijing, 0, 0)
 		w.wantSpent(shanghai, 0, 0)

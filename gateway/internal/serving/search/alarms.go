@@ -180,11 +180,12 @@ var alarmTexts = map[string]alarmText{
 		"gateway reconcile show --day {period}",
 	},
 	ledger.AlarmUnattributed: {
-		"该笔冻结已重建，但共济人不明或其账户余额不足，因此未计入任何明细和额度。",
-		"This hold was recovered, but its payer is unknown or has an insufficient balance. It is not included in any " +
-			"statement or quota.",
-		"通过核心系统或就医地查明对应的授权，再由两名操作员执行 gateway recovery attribute。",
-		"Find its grant in the core system or with the visit region. Then two operators run gateway recovery attribute.",
+		"该笔冻结已重建，但共济人不明或其账户余额不足，因此未计入任何明细。它可能已用掉的钱包资金暂不可用。",
+		"This hold was recovered, but its payer is unknown or has an insufficient balance. It is in no statement, and " +
+			"wallet money that it may have spent is withheld.",
+		"请平台重新发送丢失时段内的授权和支付请求。如告警仍在，请向平台索取原响应中的 grant_id，再由两名操作员执行 gateway recovery attribute。",
+		"Ask the platforms to send the grants and payments of the lost interval again. If the alarm remains, ask for the " +
+			"grant_id in the payment's original response. Then two operators run gateway recovery attribute.",
 		showPayment,
 	},
 	ledger.AlarmRecoveryIncomplete: {

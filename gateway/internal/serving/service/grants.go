@@ -107,7 +107,7 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		return nil, err
 	}
 	beneficiary := r.Beneficiary
-	c := &ledger.MakeGrant{Request: key, GrantID: s.newGrantID(key.Platform), Terms: r.Terms}
+	c := &ledger.MakeGrant{Request: key, GrantID: s.newGrantID(key), Terms: r.Terms}
 	known, err := s.Exchange.FindInsured(ctx, r.Payer)
 	if err != nil {
 		return nil, s.queryError(err, s.Self)

@@ -38,9 +38,9 @@ const plainIDLetters = 20
 const markLetters = 8
 
 // newGrantID makes the id of a new grant, with the mark of the platform at its end.
-func (s *Service) newGrantID(platform string) string {
-	id := s.Vault.ID("g-" + string(s.Self))
-	return id + s.platformMark(id, platform)
+func (s *Service) newGrantID(key ledger.Request) string {
+	id := s.Ledger.TagGrantID(s.Vault.ID("g-"+string(s.Self)), key)
+	return id + s.platformMark(id, key.Platform)
 }
 
 func (s *Service) platformMark(id, platform string) string {

@@ -1,0 +1,110 @@
+package recovery
+
+// This file finds out whose the holds of the lost interval are. A core system may have stored that. Otherwise its
+// entries show at least the balance by which the account can be recognized.
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// balancesMax limits the balances of one hold. There are several only if accounts have had identical entries.
+const balancesMax = 8
+
+func (c *coreReading) readNotes(ctx context.Context) error {
+	balances := findLastBalances(c.entries)
+	for _, h := range c.found.holds.list {
+		n, err := c.readNote(ctx, adapters.KindHold, h.ID)
+		if err != nil {
+			return err
+		}
+		c.found.holdNotes = append(c.found.holdNotes,
+			ledger.HoldNote{ID: h.ID, GrantID: n.Grant, Bill: n.Digest, Balances: balances[h.ID]})
+	}
+	for _, r := range c.found.refunds.list {
+		n, err := c.readNote(ctx, adapters.KindRefund, (&refund.Return{RefundID: r.RefundID, HoldID: r.HoldID}).Ref())
+		if err != nil {
+			return err
+		}
+		c.found.addRefundTag(r.RefundID, n.Digest)
+	}
+	return nil
+}
+
+func (c *coreReading) readNote(ctx context.Context, kind adapters.Kind, ref string) (adapters.Note, error) {
+	var n adapters.Note
+	keeper, ok := c.Core.(adapters.NoteKeeper)
+	if !ok {
+		return n, nil
+	}
+	err := c.callCore(ctx, func(ctx context.Context) error {
+		var failed error
+		if n, failed = keeper.Note(ctx, kind, ref); errors.Is(failed, adapters.ErrUnsupported) {
+			return nil
+		}
+		return failed
+	})
+	return n, err
+}
+
+// findLastBalances follows each reference's account to its last entry. An entry continues the one that has the
+// preceding number and the amounts from which it starts.
+func findLastBalances(entries []adapters.Movement) map[string][]ledger.LastBalance {
+	type position struct {
+		seq           uint64
+		balance, held int64
+	}
+	ends, byRef := map[position][]ledger.LastBalance{}, map[string][]ledger.LastBalance{}
+	for _, e := range slices.Backward(entries) {
+		own := []ledger.LastBalance{{Amount: money.Amount(e.Balance)}}
+		last := ends[position{e.Seq, e.Balance, e.Held}]
+		if last == nil {
+			last = own
+		}
+		if byRef[e.Ref] == nil {
+			byRef[e.Ref] = joinBalances(own, last) // the later entries may be another account's
+		}
+		balance, held := e.Change()
+		before := position{e.Seq - 1, e.Balance - balance, e.Held - held}
+		ends[before] = joinBalances(ends[before], last)
+	}
+	return byRef
+}
+
+func joinBalances(list, more []ledger.LastBalance) []ledger.LastBalance {
+	for _, b := range more {
+		if len(list) < balancesMax && !slices.Contains(list, b) {
+			list = append(list, b)
+		}
+	}
+	return list
+}
+
+func (f *facts) addRefundTag(refundID, tag string) {
+	if tag != "" {
+		f.refundNotes = append(f.refundNotes, ledger.RefundNote{ID: refundID, Tag: tag})
+	}
+}
+
+func (r *Rebuilder) proposeNotes(ctx context.Context, generation uint64, found *facts) error {
+	if r.Ledger.InForce().Format < ledger.FormatRoutine {
+		return nil
+	}
+	for some := range slices.Chunk(found.holdNotes, pageMax) {
+		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Holds: some}); err != nil {
+			return err
+		}
+	}
+	for some := range slices.Chunk(found.refundNotes, pageMax) {
+		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Refunds: some}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

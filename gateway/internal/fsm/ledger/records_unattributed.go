@@ -1,0 +1,68 @@
+package ledger
+
+// This file has the commands and records that concern recovered holds whose grant is not known.
+
+import "gongji/gateway/internal/domain/money"
+
+// AttributionsMax is how many holds one approval can attribute. The approver sees all of them.
+const AttributionsMax = 200
+
+// AttributeHolds attributes several holds with one approval.
+type AttributeHolds struct{ List []AttributeHold }
+
+// RebuildNotes brings one page of what a source has stored about holds and refunds. It follows their Rebuild.
+type RebuildNotes struct {
+	Generation uint64
+	Holds      []HoldNote
+	Refunds    []RefundNote
+}
+
+// HoldNote is what a core system shows about the payer and the bill of a hold.
+type HoldNote struct {
+	ID      string
+	GrantID string // empty unless the core system stores notes
+	Bill    string // the tag of the bill, for a payment of this region
+	// Balances are the balances that the hold's account may have now, according to the core system's entries.
+	Balances []LastBalance
+}
+
+// LastBalance is the balance of an account after its last entry.
+type LastBalance struct{ Amount money.Amount }
+
+// RefundNote is the tag of the request that made a refund of this region.
+type RefundNote struct{ ID, Tag string }
+
+// holdDoubt is what is known about an unattributed hold.
+type holdDoubt struct {
+	Counted  doubtSum
+	GrantID  string       // that a source has named
+	Patient  string       // the person number that a retry has shown
+	Taken    money.Amount // from the account so far; Balances follow it
+	Balances []LastBalance
+	Accounts []string // that were seen with one of the Balances
+}
+
+// doubtSum is what the holds of a core system use for which no source has named a grant.
+type doubtSum struct {
+	Used money.Amount
+	Open money.Amount // the part whose alarms operators have not resolved
+}
+
+// doubtTotal adds up all holdDoubts.
+type doubtTotal struct {
+	Sum doubtSum
+	// GapMax is the largest gap of a wallet. Above it, a change of the sum affects no wallet.
+	GapMax money.Amount
+}
+
+// walletDoubt describes a wallet whose backing holds changed in the lost interval.
+type walletDoubt struct {
+	Cover CoverFacts // as the core system has shown it
+	Drawn money.Amount
+	Fresh bool // Gap does not reflect Cover yet
+	// Gap is what the wallet would have according to the known holds, less what the core system held for it. It is
+	// negative if top-ups were lost.
+	Gap      money.Amount
+	Withheld money.Amount // taken out of the wallet
+	Years    []YearAmount // of Withheld, as in HoldRecord.DrawnYears
+}

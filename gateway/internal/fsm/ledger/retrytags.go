@@ -1,0 +1,155 @@
+package ledger
+
+// This file has the tags by which grants, bills and refunds are recognized after a restore. They are keyed like
+// the tags of payments in retry.go.
+
+import (
+	"strings"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// The lengths of the tags.
+const (
+	grantRandom   = 8 // the letters of a grant's id before its tag
+	grantLetters  = 12
+	billLetters   = 26
+	refundLetters = 12 // each for the request's ID and for its content
+)
+
+// TagGrantID replaces the end of a new grant's random id by the tag of its request.
+func (l *Ledger) TagGrantID(id string, r Request) string {
+	key := l.InForce().History.ID
+	if key == "" {
+		return id
+	}
+	return id[:idPrefix+grantRandom] + tagPart(l.x.cfg.Hash, grantLetters, key, r.Platform, r.ID, string(r.Digest[:]))
+}
+
+// grantTagOf returns random letters for a grant that has no tag, which then equal those of no other grant.
+func grantTagOf(id string) string {
+	const from = idPrefix + grantRandom
+	if len(id) < from+grantLetters {
+		return id
+	}
+	return id[from : from+grantLetters]
+}
+
+// BillTag returns the digest of a bill that a core system stores with a hold. It is empty in a history without an id.
+func (v View) BillTag(h *History, institution, bill string) string {
+	if h.ID == "" || bill == "" {
+		return ""
+	}
+	return tagPart(v.hash, billLetters, h.ID, institution, bill)
+}
+
+func lostBillKey(parts ...string) []byte {
+	return state.Key(state.KeyRecovery, partLostBill+state.JoinKey(parts...))
+}
+
+func (x *tx) noteLostBill(paymentID, tag string) {
+	if p := x.payments.Get(paymentID); tag != "" && p != nil && p.Recovery != nil && p.Recovery.Lost {
+		p.Recovery.BillKnown = true
+		x.payments.Put(p.ID, p)
+		x.Set(lostBillKey(tag, p.ID), nil)
+	}
+}
+
+// sumLostShares is what recovered payments take of a bill, as long as their requests have not been retried.
+func (x *tx) sumLostShares(institution, bill string) money.Amount {
+	if !x.tracksDoubts() {
+		return 0
+	}
+	var sum money.Amount
+	for _, key := range state.Keys(x.Txn, lostBillKey(x.view().BillTag(&x.History, institution, bill)), "", PageMax) {
+		if p := x.payments.Get(state.SplitKey([]byte(key[len(partLostBill):]))[1]); p != nil && p.Recovery.Lost {
+			sum += p.UsedAmount()
+		}
+	}
+	return sum
+}
+
+// RefundTag returns the digest of a refund's request that peers and core systems store. It may be empty.
+func (v View) RefundTag(h *History, r *Request) string {
+	if h.ID == "" || r.ID == "" {
+		return ""
+	}
+	return tagPart(v.hash, refundLetters, h.ID, "refund", r.Platform, r.ID) +
+		tagPart(v.hash, refundLetters, h.ID, "refund", r.Platform, r.ID, string(r.Digest[:]))
+}
+
+func (x *tx) tagRefund(r *Request) string {
+	if x.Format < FormatRoutine {
+		return ""
+	}
+	return x.view().RefundTag(&x.History, r)
+}
+
+func refundTagKey(refundID string) []byte {
+	return state.Key(state.KeyRecovery, partRefundTag+refundID)
+}
+
+// checkRefundRetry handles a refund request that may repeat a lost one. true means that the Outcome is its response.
+func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome, bool) {
+	if x.hasUnsettledLeg(p) && p.Created.Before(x.History.Began) {
+		return state.Refuse(code.RegionRecovering), true
+	}
+	if p.Recovery == nil {
+		return state.Outcome{}, false
+	}
+	own := x.tagRefund(&c.Request)
+	var similar []*RefundRecord
+	for n := 1; n <= p.Refunds; n++ {
+		r := x.refunds.Get(refund.ID(p.ID, n))
+		if r == nil || r.Request.ID != "" {
+			continue
+		}
+		switch tag, tagged := x.Get(refundTagKey(r.ID)); {
+		case tagged && !strings.HasPrefix(own, string(tag[:len(tag)/2])): // another request made it
+		case tagged && own != string(tag):
+			return state.Refuse(code.Conflict), true
+		case tagged && r.Amount == c.Amount:
+			return x.adoptRefund(c, r), true
+		case r.failedSum() < r.Amount && (r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)):
+			similar = append(similar, r)
+		}
+	}
+	return x.checkSimilarRefunds(c, p, similar)
+}
+
+// checkSimilarRefunds decides about recovered refunds that no tag links to a request. The request gets one of them if it
+// cannot be a further refund, or if it was rejected and operators have looked at it since.
+func (x *tx) checkSimilarRefunds(c *CreateRefund, p *PaymentRecord, similar []*RefundRecord) (state.Outcome, bool) {
+	_, rejected := x.Get(refusedKey(&c.Request))
+	exceeds, adopts := c.Amount > p.CapturedSum()-p.RefundedSum(), x.Format >= FormatRoutine
+	for _, r := range similar {
+		a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, r.ID))
+		if adopts && r.Amount == c.Amount && (exceeds || rejected && a != nil && !a.IsOpen()) {
+			return x.adoptRefund(c, r), true
+		}
+		if !exceeds && x.blockDuplicate(c.Request, r.ID, r.Amount) {
+			return state.Refuse(code.PossibleDuplicate), true
+		}
+	}
+	return state.Refuse(code.PossibleDuplicate), adopts && rejected // another request has got the recovered refund
+}
+
+// adoptRefund gives a recovered refund the request that has been retried.
+func (x *tx) adoptRefund(c *CreateRefund, r *RefundRecord) state.Outcome {
+	r.Request, r.Reason = c.Request.withoutAuth(), c.Reason
+	x.Delete(refundTagKey(r.ID))
+	x.rememberRequest(x.Now, c.Request, RequestResultRefund, r.ID)
+	x.refunds.Put(r.ID, r)
+	x.resolveDuplicate(r.ID)
+	return state.Outcome{ID: r.ID, Replay: true}
+}
+
+// resolveDuplicate ends the alarm of a recovered payment or refund whose request has become known.
+func (x *tx) resolveDuplicate(id string) {
+	if x.Format >= FormatRoutine {
+		x.resolveAlarm(x.Now, &ResolveAlarm{What: AlarmPossibleDuplicate, ID: id, Reason: "retried", By: byGateway})
+	}
+}
