@@ -23,7 +23,8 @@ type database struct {
 	bufferMax int           // bytes
 	batch     *pebble.Batch // of the job that stores a buffer; used again, with its memory
 
-	closing chan struct{} // closed by Close
+	closing   chan struct{} // closed by beginClose
+	closeOnce sync.Once
 
 	lock    chan struct{} // buffered 1; guards the next fields. No mutex, since its holder may wait for the disk
 	applied mark          // of the last whole entry in the buffer
@@ -95,9 +96,11 @@ func (d *database) hashKey(key []byte) hashedKey {
 	return hashedKey{key, uint32(maphash.Bytes(d.seed, key))}
 }
 
+func (d *database) beginClose() { d.closeOnce.Do(func() { close(d.closing) }) }
+
 // Close closes a database that has no view any more.
 func (d *database) Close() error {
-	close(d.closing)
+	d.beginClose()
 	<-d.storing.done
 	d.mu.Lock()
 	err := d.leaveLayerLocked(d.top)

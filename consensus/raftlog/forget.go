@@ -33,7 +33,9 @@ func (n *Node) Forget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = p.store.compact(ctx); err != nil {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // The store closes only after the compaction has ended.
+	if err = p.awaitCall(func() error { return p.store.compact(ctx) }); err != nil {
 		return err
 	}
 	config := p.raft.ReloadableConfig()

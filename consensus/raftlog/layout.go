@@ -4,6 +4,7 @@ package raftlog
 // never what it answers.
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"math"
 	"strings"
@@ -77,11 +78,15 @@ func (s *store) cutTables(o *pebble.Options) {
 	}
 }
 
+// findTableEnd returns a key after first, or nil for no end. With any other key, Pebble fails every flush.
 func findTableEnd(first []byte, findEnd func(key []byte) []byte) []byte {
-	if len(first) < 2 || first[0] != prefixData {
+	if len(first) == 0 || first[0] < prefixData {
 		return []byte{prefixData} // the mark stands alone
 	}
-	if end := findEnd(first[1:]); end != nil {
+	if len(first) == 1 || first[0] > prefixData {
+		return nil
+	}
+	if end := findEnd(first[1:]); bytes.Compare(end, first[1:]) > 0 {
 		return dataKey(end)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,7 @@ type Node struct {
 	fatal    chan error // buffered 1: the reason for which Run ends
 	askSlots chan struct{}
 	leaving  atomic.Bool
+	failure  atomic.Pointer[error] // the first error that no restart repairs
 
 	mu                sync.Mutex
 	started           bool
@@ -75,6 +77,9 @@ func New(cfg Config) (*Node, error) {
 
 // endRun makes Run end with err. Only the first counts.
 func (n *Node) endRun(err error) {
+	if !callsForRestart(err) && n.failure.CompareAndSwap(nil, &err) {
+		n.cfg.Logger.Error("fatal error; the node is stopping", slog.Any("error", err))
+	}
 	select {
 	case n.fatal <- err:
 	default:
@@ -291,7 +296,7 @@ func (n *Node) Snapshot() error {
 	if err != nil {
 		return err
 	}
-	err = p.raft.Snapshot().Error()
+	err = p.awaitCall(func() error { return p.raft.Snapshot().Error() })
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}

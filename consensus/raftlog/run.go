@@ -46,6 +46,18 @@ type nodeParts struct {
 	handOverFailed time.Time // only watchRoom uses it
 }
 
+// awaitCall waits for a call until the node stops. On a failed disk, the call itself may never return.
+func (p *nodeParts) awaitCall(call func() error) error {
+	ended := make(chan error, 1)
+	go func() { ended <- call() }()
+	select {
+	case err := <-ended:
+		return err
+	case <-p.ctx.Done():
+		return consensus.ErrNoLeader
+	}
+}
+
 // Run serves until ctx ends, which is no error, or the node has to stop. It may be
 // called once; a new Node on the same folder goes on.
 func (n *Node) Run(ctx context.Context) error {
@@ -75,9 +87,15 @@ func (n *Node) Run(ctx context.Context) error {
 // stopLooks is for how many seconds a node that is stopped still waits for room.
 const stopLooks = 3
 
+// failureLooks is how many seconds a node gets to close its files after a fatal error. Pebble retries a failed flush
+// forever, so without this limit the process would never exit.
+const failureLooks = 8
+
 // superviseRuns runs the node, again after each restart, and measures its disk meanwhile. When ctx ends on a full
 // disk, goroutines stay behind until their write ends, or the process: as with a disk that hangs.
 func (n *Node) superviseRuns(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	n.measureRoom()
 	ended := make(chan error, 1)
 	go func() {
@@ -88,7 +106,7 @@ func (n *Node) superviseRuns(ctx context.Context) error {
 		}
 		ended <- err
 	}()
-	for ticks, waits := time.Tick(watchInterval), 0; waits < stopLooks; {
+	for ticks, waits, failed := time.Tick(watchInterval), 0, 0; waits < stopLooks; {
 		select {
 		case err := <-ended:
 			if errors.Is(err, errDisagrees) && callsForRestart(err) {
@@ -99,6 +117,11 @@ func (n *Node) superviseRuns(ctx context.Context) error {
 			n.measureRoom()
 			if ctx.Err() != nil && n.Room().Exhausted {
 				waits++
+			}
+			if failure := n.failure.Load(); failure == nil {
+				failed = 0
+			} else if failed++; failed == failureLooks {
+				return *failure
 			}
 		}
 	}
@@ -140,6 +163,7 @@ func (n *Node) prepareRestart(ctx context.Context, why error) bool {
 		n.cfg.Logger.Debug("found more corruption at the same time", slog.Any("error", another))
 	default:
 	}
+	n.failure.Store(nil)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.stopped, n.elected, n.leads = false, false, false

@@ -165,6 +165,9 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	case failure = <-n.fatal:
 	}
 	n.closeForShutdown(p, failure)
+	if db := p.store.liveDB(); db != nil && errors.Is(failure, ErrDisk) {
+		db.beginClose() // Raft may be waiting for a snapshot whose flush keeps failing.
+	}
 	stopCallers()
 	err := n.endRaft(p, &callers, failure)
 	stopReceivers()

@@ -171,10 +171,12 @@ func (s *store) close() error {
 	wait := s.noReadersLocked()
 	s.setMarkLocked(s.mark) // whoever waits for it learns that the store is closed
 	s.mu.Unlock()
-	<-wait
 	if db == nil {
+		<-wait
 		return nil
 	}
+	db.beginClose() // A reader may be waiting for a flush that keeps failing.
+	<-wait
 	return db.Close()
 }
 
