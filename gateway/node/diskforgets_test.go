@@ -3,8 +3,11 @@ package node_test
 import (
 	"encoding/json"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"gongji/crypto"
 	"gongji/gateway/client/admin"
@@ -64,4 +67,25 @@ func TestDiskForgets(t *testing.T) {
 	}
 	t.Logf("files that name an old token as the bound of a table that is gone: %d", h.CountClear("files"))
 	t.Logf("segments of the log that still have an old token: %d", h.CountClear("log"))
+}
+
+// TestPurgeIsRetriedAfterRestart (R-28, R-37): a node that stopped before its purge runs it at any later start.
+func TestPurgeIsRetriedAfterRestart(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, shanghai)
+	n := f.newNodes(shanghai, 1, newInsured(shanghai, 922, "欧阳标记戊", "5000.00"))[0]
+	startAll(t, n)
+	until(t, "the rotation begins", func() bool {
+		return n.postAdmin("/admin/v1/keys/rotate", `{"use":"data","operator":"li"}`) == http.StatusOK
+	})
+	purges := func() int { return strings.Count(string(f.log.bytes()), `"event":"rotation_forgotten"`) }
+	until(t, "the first purge", func() bool { return purges() == 1 })
+	n.stop()
+	markers, err := filepath.Glob(filepath.Join(n.cfg.DataDir, "purged-*"))
+	if err != nil || len(markers) != 1 || os.Remove(markers[0]) != nil {
+		t.Fatal(markers, err)
+	}
+	n.deps.Clock = func() time.Time { return time.Now().Add(10 * time.Minute) }
+	startAll(t, n)
+	until(t, "the second purge", func() bool { return purges() == 2 })
 }

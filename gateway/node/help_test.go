@@ -158,7 +158,8 @@ func fastTuning() raftlog.Tuning {
 	return raftlog.Tuning{
 		Heartbeat: 300 * time.Millisecond, Election: 300 * time.Millisecond, LeaderLease: 200 * time.Millisecond,
 		SnapshotInterval: 500 * time.Millisecond, SnapshotThreshold: 16, TrailingLogs: 8,
-		SegmentSize: 1 << 20, MemTableSize: 256 << 10, ResidentSize: 1 << 20,
+		SegmentSize: 1 << 20, ResidentSize: 1 << 20,
+		MemTableSize: 4 << 20, // the smallest size that uses the same code as the default
 	}
 }
 

@@ -70,6 +70,7 @@ func (n *Node) openRotator() error {
 	n.rotator, err = rotate.New(rotate.Deps{
 		Node: n.cfg.NodeID, Log: n.log, Ledger: n.ledger, Vault: n.vault, Ring: n.keys, HandOver: n.log.HandOver,
 		Forget: n.log.Forget, Now: n.deps.Clock, Logger: n.deps.Logger, Metrics: metrics, Audit: n.queueAudit, Timing: timing,
+		Folder: markersOf(n.deps.FS, n.cfg.DataDir).Folder,
 	})
 	return err
 }

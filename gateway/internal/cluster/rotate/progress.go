@@ -25,6 +25,9 @@ func (r *Rotator) Progress(ctx context.Context) (admin.KeysAtRest, error) {
 		if err != nil {
 			return p, err
 		}
+		if use != ledger.KeyEvidence && r.needsPurge(&k) {
+			continue
+		}
 		// Only those behind the one in force: a newer one may be waiting for its rotation.
 		for _, id := range ids[min(slices.Index(ids, k.InForce(use))+1, len(ids)):] {
 			if slices.Contains(ids, k.InForce(use)) && r.MayDestroy(ctx, crypto.Use(use), id) == nil {

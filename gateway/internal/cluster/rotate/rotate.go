@@ -52,6 +52,7 @@ type Deps struct {
 	Ring     crypto.KeyKeeper
 	HandOver func(ctx context.Context)       // gives leadership to another node
 	Forget   func(ctx context.Context) error // removes from this node's disk what the state has deleted
+	Folder   Folder
 	Now      func() time.Time
 	Logger   *slog.Logger
 	Metrics  *Metrics
@@ -63,8 +64,6 @@ type Deps struct {
 type Rotator struct {
 	Deps
 	keyCheck
-	purged       uint64 // the newest rotation after which Forget was called
-	pending      bool   // a rotation was under way since the last Forget
 	stalled      uint64 // the newest rotation that was reported as stalled
 	pageError    error  // why the last page could not be made; nil if it was
 	ordersSeen   int    // how many orders to destroy a key were carried out, at ordersSeenAt
@@ -75,7 +74,7 @@ type Rotator struct {
 func New(d Deps) (*Rotator, error) {
 	if d.Node == "" || d.Log == nil || d.Ledger == nil || d.Vault == nil || d.Ring == nil || d.HandOver == nil ||
 		d.Forget == nil || d.Now == nil || d.Logger == nil || d.Metrics == nil || d.Audit == nil || d.Timing.Look <= 0 ||
-		d.Timing.Rate <= 0 || d.Timing.Stalled <= 0 {
+		d.Folder == nil || d.Timing.Rate <= 0 || d.Timing.Stalled <= 0 {
 		return nil, errors.New("rotate: a required field of Deps is missing")
 	}
 	return &Rotator{Deps: d}, nil
@@ -109,12 +108,11 @@ func (r *Rotator) runDueSteps(ctx context.Context) error {
 	r.checkKeys(ctx, &k)
 	lead, _ := r.Log.Leadership()
 	under, on := k.ActiveRotation()
-	if !on && under.Stage == ledger.RotationDone {
-		if err := r.purgeOldKey(ctx, &under); err != nil {
+	if !on && r.needsPurge(&k) {
+		if err := r.purgeOldKeys(ctx, &k); err != nil {
 			return err
 		}
 	}
-	r.pending = r.pending || on
 	if under.Stage == ledger.RotationPreparing && !slices.Contains(under.Confirmed, r.Node) {
 		if err := r.confirmKey(ctx, &under); err != nil {
 			return err
@@ -196,24 +194,6 @@ func (r *Rotator) members() []string {
 // notConfirmed returns the members that have not confirmed.
 func notConfirmed(members, confirmed []string) []string {
 	return slices.DeleteFunc(slices.Clone(members), func(m string) bool { return slices.Contains(confirmed, m) })
-}
-
-// purgeOldKey removes from this node's disk what the old key had made, once after each rotation. A node that has just
-// started does it only if the rotation ended within Timing.Stalled.
-func (r *Rotator) purgeOldKey(ctx context.Context, done *ledger.RotationRecord) error {
-	if r.purged == done.Number || done.Use == ledger.KeyEvidence {
-		return nil
-	}
-	if !r.pending && r.Now().Sub(done.Ended) > r.Timing.Stalled {
-		r.purged = done.Number
-		return nil
-	}
-	if err := r.Forget(ctx); err != nil {
-		return err
-	}
-	r.purged, r.pending = done.Number, false
-	r.Audit("rotation_forgotten", slog.Uint64("rotation", done.Number), slog.String("old", done.Old))
-	return nil
 }
 
 // reportStalled reports a rotation without progress to operators, once.

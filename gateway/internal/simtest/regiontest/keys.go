@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"gongji/crypto"
@@ -70,6 +71,7 @@ func (f *Federation) makeRotator(r *Region, n *Node) error {
 		Node: n.mem.Status().ID, Log: n.Log, Ledger: n.Ledger, Vault: n.Vault, Ring: n.Ring,
 		HandOver: func(context.Context) { r.Group.SetLeader((r.nodeOf(n) + 1) % len(r.Nodes)) },
 		Forget:   func(context.Context) error { return nil }, // in memory nothing is left of deleted values
+		Folder:   new(memoryFolder),
 		Now:      r.clock, Logger: n.Logger(), Metrics: metrics, Audit: n.Audits.addEvent, Timing: timing,
 	})
 	return err
@@ -77,4 +79,17 @@ func (f *Federation) makeRotator(r *Region, n *Node) error {
 
 func (r *Region) nodeOf(n *Node) int {
 	return slices.Index(r.Nodes, n)
+}
+
+// memoryFolder implements rotate.Folder.
+type memoryFolder struct{ files sync.Map }
+
+func (f *memoryFolder) Has(name string) bool {
+	_, has := f.files.Load(name)
+	return has
+}
+
+func (f *memoryFolder) Write(name, text string) error {
+	f.files.Store(name, text)
+	return nil
 }
