@@ -45,6 +45,7 @@ func (s *store) pebbleOptions() *pebble.Options {
 		LBaseMaxBytes: int64(s.memTableSize),
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.onFailure,
+			FlushEnd:        s.reportFlush,
 			DataCorruption:  s.reportCorruption,
 		},
 	}

@@ -269,7 +269,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 		standingKeys: n.cfg.StandingKeys, residentKeys: n.cfg.ResidentKeys, residentSize: t.ResidentSize,
 		orderedKeys: n.cfg.OrderedKeys,
 		onFailure: func(err error) {
-			if isDamageError(err) {
+			if isDamageError(err) && !errors.Is(err, errFlush) {
 				n.reportStateDamage(p, err)
 				return
 			}

@@ -165,7 +165,7 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	case failure = <-n.fatal:
 	}
 	n.closeForShutdown(p, failure)
-	if db := p.store.liveDB(); db != nil && errors.Is(failure, ErrDisk) {
+	if db := p.store.liveDB(); db != nil && ctx.Err() == nil {
 		db.beginClose() // Raft may be waiting for a snapshot whose flush keeps failing.
 	}
 	stopCallers()

@@ -113,6 +113,17 @@ func (s *store) reportCorruption(i pebble.DataCorruptionInfo) {
 	<-time.After(pause)
 }
 
+// errFlush marks a device error in a flush. A flush only writes, so it is no sign of a corrupted file that a restart
+// could repair.
+var errFlush = errors.New("failed to write a table")
+
+// reportFlush runs before Pebble reports the same error as a background error.
+func (s *store) reportFlush(i pebble.FlushInfo) {
+	if errors.Is(i.Err, syscall.EIO) {
+		s.onFailure(fmt.Errorf("%w: %w", errFlush, i.Err))
+	}
+}
+
 // openLive opens the live database and reads its mark. If it is open, it is closed first: Pebble would not open it a
 // second time, which must not be taken for damage.
 func (s *store) openLive() error {
