@@ -51,8 +51,9 @@ type layout struct {
 	used    []*usedColumn
 	coded   []*usedColumn // those that have Codes
 	columns []column
-	width   int  // columns up to the last one that has a heading
-	cells   int  // cells of the header row, empty ones too
+	width   int // columns up to the last one that has a heading
+	cells   int // cells of the header row, empty ones too
+	earlier recordEnds
 	strict  bool // a cell without a heading is a mistake, as one comma too many makes in a text
 	commas  bool // commas separate the cells
 }

@@ -176,12 +176,21 @@ func (r *partReader) failure() error {
 // content is what a cell or a shared string contains.
 type content struct {
 	text                      []byte
+	first                     []byte // Some programs store a cell's value twice.
 	hasValue, formula, struck bool
+	differs                   bool // The stored values differ, so what the cell shows depends on the program.
+}
+
+func (c *content) endValue() {
+	if len(c.first) == 0 {
+		c.first = append(c.first, c.text...)
+	}
+	c.differs = c.differs || len(c.text) > 0 && !bytes.Equal(c.first, c.text)
 }
 
 // readContent reads up to the end tag of a cell or a shared string. Phonetic guides are left out.
 func (r *partReader) readContent(end string, c *content) error {
-	*c = content{text: c.text[:0]}
+	*c = content{text: c.text[:0], first: c.first[:0]}
 	inText, phonetic := false, false
 	for {
 		token, err := r.xml.RawToken()
@@ -200,6 +209,8 @@ func (r *partReader) readContent(end string, c *content) error {
 			}
 		case xml.EndElement:
 			if t.Name.Local == end {
+				c.endValue()
+				c.text = append(c.text[:0], c.first...)
 				return nil
 			}
 			inText, phonetic = false, phonetic && t.Name.Local != "rPh"
@@ -208,6 +219,10 @@ func (r *partReader) readContent(end string, c *content) error {
 }
 
 func (c *content) noteElement(e *xml.StartElement, isText bool) {
+	if name := e.Name.Local; name == "v" || name == "is" {
+		c.endValue()
+		c.text = c.text[:0]
+	}
 	c.hasValue = c.hasValue || isText
 	c.formula = c.formula || e.Name.Local == "f"
 	c.struck = c.struck || e.Name.Local == "strike" && (&switchElement{attribute(e, "val")}).isOn()

@@ -16,6 +16,7 @@ type rawRow struct {
 	number  int
 	cells   []rawCell
 	hidden  bool
+	unended bool   // the last line of a text, without a line end
 	comment string // the comments on its cells
 }
 
@@ -202,7 +203,7 @@ func (t *Table) checkComment(raw rawRow, isRecord bool) error {
 func (t *Table) makeRow(raw rawRow) (Row, error) {
 	l := &t.layout
 	r := Row{Number: raw.number, layout: l, cells: make([]Cell, len(l.used))}
-	err := l.checkShape(raw)
+	err := cmp.Or(l.checkShape(raw), l.checkCutOff(raw))
 	for i, u := range l.used {
 		if u.at < 0 {
 			r.cells[i] = Cell{Row: raw.number, Heading: u.Name}

@@ -239,6 +239,11 @@ func (s *sheetSource) readCell(e *xml.StartElement) error {
 	if err = s.part.readContent("c", &s.content); err != nil {
 		return err
 	}
+	if s.content.differs {
+		name := columnLetters(s.column-1) + strconv.Itoa(s.row.number)
+		return fileError("cell "+name+" stores two different values: check it in a spreadsheet, and save the file again",
+			"单元格"+name+"存有两个不同的值：请用表格软件核对后重新保存")
+	}
 	c, err := s.book.makeCell(&s.content, attribute(e, "t"), numberOr(e, "s", 0))
 	if !c.isEmpty() {
 		s.setCell(s.column-1, c)

@@ -124,21 +124,27 @@ func (s *textSource) nextRow() (rawRow, error) {
 	if row > RowsMax {
 		return rawRow{number: row}, fileError("it has more than 2,000,000 rows: split it", "超过200万行：请拆分")
 	}
-	return rawRow{number: row, cells: s.cells}, nil
+	return rawRow{number: row, cells: s.cells, unended: s.lines.unended}, nil
 }
 
 // lines passes a text on to package csv, with one kind of line end and with bounds on the length of rows.
 type lines struct {
-	scan   *bufio.Scanner
-	rest   []byte
-	budget int // bytes that may still be read for one row
+	scan    *bufio.Scanner
+	rest    []byte
+	budget  int  // bytes that may still be read for one row
+	unended bool // the newest line had no line end
 }
 
 func newLines(r io.Reader) *lines {
 	s := bufio.NewScanner(r)
 	s.Buffer(make([]byte, 0, 4096), lineMax)
-	s.Split(splitLine)
-	return &lines{scan: s, budget: lineMax}
+	l := &lines{scan: s, budget: lineMax}
+	s.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		length, line, err := splitLine(data, atEOF)
+		l.unended = length > 0 && length == len(line)
+		return length, line, err
+	})
+	return l
 }
 
 // splitLine takes \n, \r\n, and the \r alone that old programs write.
