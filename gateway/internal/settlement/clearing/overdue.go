@@ -45,11 +45,12 @@ func (c *Clearer) listHeld(v ledger.View) (map[federation.Region][]ledger.Cleari
 
 // visitRests visits each region with which this one has days.
 func (c *Clearer) visitRests(v ledger.View, visit func(peer federation.Region, r *rest)) error {
+	v = v.Live() // Only closed days are archived, and the state keeps their sums.
 	held, err := c.listHeld(v)
 	for _, peer := range v.ListPastPeers(c.Self) {
 		r, failed := c.readRest(v, peer)
-		if err = cmp.Or(err, failed); err != nil {
-			break
+		if err = cmp.Or(err, failed); failed != nil {
+			continue
 		}
 		r.held = held[peer]
 		visit(peer, &r)
@@ -159,14 +160,19 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 }
 
 // RaiseAlarms raises an alarm for each month that is not cleared in time, and for each round and transfer that is not
-// confirmed in time.
+// confirmed in time. A failed read suppresses no other alarm.
 func (c *Clearer) RaiseAlarms(ctx context.Context) error {
-	commands, err := readState(ctx, c, c.findProblems)
+	var unread error
+	commands, err := readState(ctx, c, func(v ledger.View) ([]state.Command, error) {
+		var found []state.Command
+		found, unread = c.findProblems(v.Live())
+		return found, nil
+	})
 	if err == nil && !c.keepsVerdicts() {
 		return ErrVersion
 	}
 	for i := 0; i < len(commands) && err == nil; i++ {
 		err = c.propose(ctx, commands[i])
 	}
-	return err
+	return errors.Join(err, unread)
 }
