@@ -324,8 +324,11 @@ func (a *Archivist) confirmFiles(ctx context.Context) error {
 func (a *Archivist) dropOldest(ctx context.Context, root *os.Root) error {
 	for left := dropsAtOnce; left > 0; {
 		due, need, err := a.findDue()
-		if err != nil || due == nil || a.needsRewrite(root, due) {
+		if err != nil || due == nil {
 			return err
+		}
+		if good, failed := a.verifyBeforeDrop(root, due); !good {
+			return failed
 		}
 		for before := left; left > 0; left-- {
 			o, err := leader.Propose(ctx, a.Log, a.series.drop(due.number, need))
@@ -340,15 +343,17 @@ func (a *Archivist) dropOldest(ctx context.Context, root *os.Root) error {
 	return nil
 }
 
-// needsRewrite reports whether a file has disappeared or was set aside while the state still has its content. The next
-// look then writes it again.
-func (a *Archivist) needsRewrite(root *os.Root, f *file) bool {
-	_, err := root.Stat(f.name)
-	missing := f.whole && errors.Is(err, fs.ErrNotExist)
-	if missing {
+// verifyBeforeDrop reads a file once more while the state still has its content, and reports whether it is intact. The
+// next look writes a missing or corrupted file again.
+func (a *Archivist) verifyBeforeDrop(root *os.Root, f *file) (bool, error) {
+	if !f.whole {
+		return true, nil
+	}
+	good, err := a.findFile(root, f, true)
+	if !good {
 		a.copied.Store(true)
 	}
-	return missing
+	return good && err == nil, err
 }
 
 // findDue returns the oldest file with content in the state, if enough nodes have it and its time is over. It also
