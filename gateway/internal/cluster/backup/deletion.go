@@ -23,7 +23,7 @@ import (
 
 const (
 	deletionsFolder = "deletions"
-	deletionsRead   = 16 // the newest order covers the others, which are only needed if it cannot be verified
+	deletionsRead   = 16 // older orders are only needed after a restore, or if the newest cannot be verified
 )
 
 // Address returns the folder or the s3:// address of the target.
@@ -57,15 +57,26 @@ func (t *Target) skipDeleted(ctx context.Context, m *Manifest) error {
 			slices.ContainsFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, o.Marks()) })
 	}
 	// An order that the backup already reflects ends the search. The orders before it can name numbers that a restored
-	// region has used again.
-	o, err := t.FindDeletion(ctx, time.Time{}, func(o *archive.DeletionOrder) bool {
-		return !isLater(o) || t.Trust == nil || t.Trust.AcceptsUnsigned || t.isSignedOrder(ctx, m, o)
+	// region has used again. Every order after it counts, because a restored region repeats an order only for the
+	// archives that it has.
+	var later []*archive.DeletionOrder
+	_, err := t.FindDeletion(ctx, time.Time{}, func(o *archive.DeletionOrder) bool {
+		if isLater(o) && (t.Trust == nil || t.Trust.AcceptsUnsigned || t.isSignedOrder(ctx, m, o)) {
+			later = append(later, o)
+		}
+		return !isLater(o)
 	})
-	if m.deletion = nil; o == nil || !isLater(o) {
+	if m.deletion = nil; err != nil || len(later) == 0 {
 		return err
 	}
-	m.deletion = o
-	m.Archives = slices.DeleteFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, m.deletion.Marks()) })
+	m.deletion = later[0]
+	for _, o := range later {
+		before := len(m.Archives)
+		m.Archives = slices.DeleteFunc(m.Archives, func(f File) bool { return archive.IsDeleted(f.Name, o.Marks()) })
+		if len(m.Archives) < before && o.Ordered.Equal(m.deletion.Ordered) {
+			m.deletion = o // the version that this backup's generation signed
+		}
+	}
 	m.warn(fmt.Sprintf("data from before %[1]s was deleted after this backup, and a restored region deletes it again "+
 		"/ %[1]s 之前的数据已在该备份之后删除，恢复后将再次删除", m.deletion.Before.Format(time.RFC3339)))
 	return nil
