@@ -34,10 +34,11 @@ import (
 func TestTwoVersions(t *testing.T) {
 	t.Run("0.1.0", func(t *testing.T) { upgradeRelease(t, "66d7219", 1) })
 	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
+	t.Run("0.3.0", func(t *testing.T) { upgradeRelease(t, "3f32f0cd", 9) })
 }
 
 // newestEffects is in the metrics of a region whose nodes are all upgraded.
-const newestEffects = "\ngongji_effects_version 9\n"
+const newestEffects = "\ngongji_effects_version 10\n"
 
 // upgradeRelease upgrades a release that has an effects version.
 func upgradeRelease(t *testing.T, release string, effects int) {
@@ -53,7 +54,10 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
 	}
 	f.replaceAll(older, "")
-	if effects > 1 { // release 0.1.0 closes no days
+	switch effects {
+	case 1: // release 0.1.0 closes no days
+		f.replaceAll(newer, "")
+	case 4:
 		f.replaceRegions(f.session.Regions[:1], newer, "")
 		f.closeDaysAcrossVersions(f.session.Regions[0], f.session.Regions[1])
 		f.useWalletsAcrossVersions()
@@ -61,8 +65,16 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(f.session.Regions[1].Nodes[0].Admin+"/metrics", newestEffects)
 		f.changeOver()
 		f.replaceRegions(f.session.Regions[2:], newer, "")
-	} else {
-		f.replaceAll(newer, "")
+	default:
+		f.replaceRegions(f.session.Regions[:1], newer, "")
+		f.closeDaysAcrossVersions(f.session.Regions[0], f.session.Regions[1])
+		for _, homes := range [][2]string{{upgradedRegion, "350100"}, {"350100", upgradedRegion}} {
+			useWallet(t, f.session, topology.Pair{
+				Payer: f.relative(homes[0], topology.Employee), Beneficiary: f.relative(homes[1], topology.Resident),
+				Visit: "310000",
+			})
+		}
+		f.replaceRegions(f.session.Regions[1:], newer, "")
 	}
 	for _, r := range f.session.Regions {
 		f.awaitPage(r.Nodes[0].Admin+"/metrics", newestEffects)

@@ -47,7 +47,9 @@ func (w *writeList) Delete(key []byte) {
 // own ledgers. Each state is then upgraded to the keys of format 9, and must give the same answers.
 func TestEffectsOfRelease(t *testing.T) {
 	t.Parallel()
-	for release, format := range map[string]int{"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers} {
+	for release, format := range map[string]int{
+		"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers, "3f32f0cd": ledger.FormatHistory,
+	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			released := repeatCommands(t, "testdata/effects-"+release+".txt.gz")

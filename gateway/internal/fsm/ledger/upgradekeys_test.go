@@ -309,6 +309,10 @@ func convertReplica(t *testing.T, r replica, sum federation.Hash, at time.Time) 
 			done = out.Replay
 		}
 	}
+	defer upgrade(ledger.FormatNewest, func() {})
+	if r.l.InForce().Format >= ledger.FormatHistory {
+		return
+	}
 	upgrade(ledger.FormatInbox, func() {})
 	upgrade(ledger.FormatInbox, func() {}) // the deadlines that the first one has set may pass
 	upgrade(ledger.FormatHistory, oldLayout{t, r.txn.Clone(), r.l.View(r.txn), sum}.check)
