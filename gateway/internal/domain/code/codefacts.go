@@ -85,8 +85,8 @@ var codeFacts = []codeFact{
 	},
 	{
 		PaymentDeleted, 410, false,
-		"The payment records were deleted after the retention period. Request a later payment or period.",
-		"支付记录已超过保存期限并已删除，请查询较晚的支付或时段。",
+		"The records were deleted after the retention period. Request a later period. For a refund, call the payer's agency.",
+		"支付记录已超过保存期限并已删除，请查询较晚的时段；如需退费，请联系共济人参保地的经办机构。",
 	},
 	{
 		NotHomeRegion, 421, false,

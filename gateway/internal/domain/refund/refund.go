@@ -66,7 +66,7 @@ func ParseState(word string) (State, bool) {
 func legCodes() []code.Code {
 	return []code.Code{
 		code.IdentityMismatch, code.PayerNotInsured, code.AccountClosed, code.CoreUnavailable,
-		code.RefundExceedsCaptured,
+		code.RefundExceedsCaptured, code.PaymentDeleted,
 	}
 }
 

@@ -18,7 +18,11 @@ import (
 const (
 	alarmRecords = "a" // what, id → AlarmRecord
 	alarmsOpen   = "o" // time when it was raised, what, id → nothing
+	alarmsByPeer = "p" // peer, what, id → nothing, for the open alarms of raiseReportedAlarm
 )
+
+// reportedAlarmsMax limits the open alarms of one kind that rest only on one peer's reports.
+const reportedAlarmsMax = 100
 
 func alarmKey(what, id string) string { return alarmRecords + state.JoinKey(what, id) }
 
@@ -54,6 +58,30 @@ func (x *tx) raiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 		a.Amount = amount
 		x.Store(state.KeyAlarm, alarmKey(what, id), a)
 	}
+}
+
+// raiseReportedAlarm raises an alarm about a payment that this region cannot verify. Beyond reportedAlarmsMax, one alarm
+// with the peer's code as its id stands for the rest, so that a peer cannot bury other alarms.
+func (x *tx) raiseReportedAlarm(what, paymentID string) {
+	peer := regionOfID(paymentID)
+	if x.Format < FormatRoutine || peer == x.Self {
+		x.raiseAlarm(what, paymentID)
+		return
+	}
+	x.effects.Alarms = appendOnce(x.effects.Alarms, Alarm{what, paymentID})
+	if _, known := x.Get(state.Key(state.KeyAlarm, alarmKey(what, paymentID))); known {
+		return
+	}
+	if len(state.Keys(x.Txn, reportedAlarmKey(string(peer), what), "", reportedAlarmsMax)) < reportedAlarmsMax {
+		x.Set(reportedAlarmKey(string(peer), what, paymentID), nil)
+		x.openAlarm(&AlarmRecord{What: what, ID: paymentID, Peer: peer})
+	} else if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(what, string(peer))); a == nil || !a.IsOpen() {
+		x.openAlarm(&AlarmRecord{What: what, ID: string(peer), Peer: peer})
+	}
+}
+
+func reportedAlarmKey(parts ...string) []byte {
+	return state.Key(state.KeyAlarm, alarmsByPeer+state.JoinKey(parts...))
 }
 
 func (x *tx) openAlarm(a *AlarmRecord) {
@@ -107,6 +135,9 @@ func (x *tx) resolveAlarm(now time.Time, c *ResolveAlarm) state.Outcome {
 
 func (x *tx) markResolved(now time.Time, a *AlarmRecord, by, reason string) {
 	x.Delete(a.openKey())
+	if x.Format >= FormatRoutine {
+		x.Delete(reportedAlarmKey(string(a.Peer), a.What, a.ID))
+	}
 	a.Resolved, a.By, a.Reason = now, by, reason
 	x.Store(state.KeyAlarm, alarmKey(a.What, a.ID), a)
 }

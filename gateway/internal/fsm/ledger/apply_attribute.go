@@ -92,6 +92,7 @@ func (x *tx) describeHold(h *HoldRecord, purpose policy.Purpose, institution, vi
 		x.addUse(visitUseKey(h.Account, h.Origin, visitID), h.Counted)
 	}
 	h.Purpose, h.Institution, h.VisitID = purpose, institution, visitID
+	x.trimVisit(h, x.amountUsed)
 }
 
 // bookNamedHolds attributes the holds that name a grant, and reports whether none of them is left. The Book may lack

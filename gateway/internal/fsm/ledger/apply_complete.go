@@ -39,7 +39,10 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
 		return state.Refuse(code.RegionUnreachable)
 	}
-	others := x.findBill(p.Institution, p.Bill.ID).Used - p.Counted + x.sumLostShares(p.Institution, p.Bill.ID)
+	others := x.sumBill(p.Institution, p.Bill.ID) - p.Counted + x.sumLostShares(p.Institution, p.Bill.ID)
+	if x.Format >= FormatRoutine {
+		others += x.sumArchivedShares(c.ArchivedShares)
+	}
 	if others+p.Amount+p.CapturedSum() > p.Bill.SelfBorne-p.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne}
 	}

@@ -74,6 +74,7 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		return
 	}
 	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
+	x.trimVisit(h, x.amountUsed)
 	if p := x.persons.Get(h.Account); p != nil {
 		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName
 	}

@@ -197,6 +197,7 @@ func (s *obligationScan) listAll(after string) ([]Obligation, string, error) {
 	}{
 		{state.Key(state.KeyHold, "h-"+s.peer+"-"), decodeThen(s.addHold)},
 		{[]byte{state.KeyPayment}, decodeThen(s.addPayment)},
+		{s.waitingPrefix(), decodeThen(func(w *waitingRecord) { s.out = append(s.out, w.listRefunds()...) })},
 		{[]byte{state.KeyReturn}, decodeThen(s.addReturn)},
 		{[]byte{state.KeyRefund}, decodeThen(s.addRefund)},
 	}

@@ -61,7 +61,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	if c.VisitDate > day || c.VisitDate < day.AddDays(-billDays) {
 		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
 	}
-	used := x.findBill(c.Institution, c.Bill.ID).Used + x.sumArchivedShares(c.ArchivedShares) +
+	used := x.sumBill(c.Institution, c.Bill.ID) + x.sumArchivedShares(c.ArchivedShares) +
 		x.sumLostShares(c.Institution, c.Bill.ID)
 	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}

@@ -75,6 +75,15 @@ func (x *tx) mayHaveLeft(letter byte, id string) bool {
 	return x.payments.Get(id) == nil
 }
 
+// mayBeDeleted reports whether an id is from the period whose payments retention has deleted.
+func (x *tx) mayBeDeleted(id string) bool {
+	if x.Format < FormatRoutine {
+		return false
+	}
+	d := x.deletion()
+	return d.Through.Payments > 0 && isMadeBefore(id, d.Before)
+}
+
 // findNeededRecord returns the letter and id of the record that a message's handler reads. The id is empty if there is
 // none, or if the peer may not name it.
 func (x *tx) findNeededRecord(peer federation.Region, body *wirepb.Body) (byte, string) {

@@ -75,6 +75,14 @@ func (x *tx) actOnRefund(r *RefundRecord, tell []int) {
 	x.effects.Payments = appendOnce(x.effects.Payments, r.PaymentID)
 }
 
+// acceptRefundCode replaces a code that older nodes of this region would not store.
+func (x *tx) acceptRefundCode(sent string) code.Code {
+	if code.Code(sent) == code.PaymentDeleted && x.Format < FormatRoutine {
+		return code.CoreUnavailable
+	}
+	return code.Code(sent)
+}
+
 // handleRefundAnswer applies the answer of a leg's home. No other region may send it.
 func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) {
 	r := x.refunds.Get(m.GetRefundId())
@@ -93,7 +101,7 @@ func (x *tx) handleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 		return
 	}
 	before := r.State()
-	x.storeRefundAnswer(p, r, r.OnAnswer(l.HoldID, said, code.Code(m.GetCode())), before)
+	x.storeRefundAnswer(p, r, r.OnAnswer(l.HoldID, said, x.acceptRefundCode(m.GetCode())), before)
 }
 
 // storeRefundAnswer stores a refund after a home's response. ended is the leg that the response has ended, or nil.

@@ -28,6 +28,12 @@ func (x *tx) handleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 	r = &ReturnRecord{Return: refund.Return{
 		RefundID: m.GetRefundId(), HoldID: m.GetHoldId(), Origin: string(peer), Amount: money.Amount(m.GetAmount()),
 	}}
+	if h == nil && isIDOf("h", r.HoldID, peer) && x.mayBeDeleted(r.HoldID) {
+		x.countPeerCost(peer)
+		r.State, r.Code = refund.ReturnFailed, code.PaymentDeleted
+		x.sendRefundAnswer(&r.Return)
+		return
+	}
 	if !ok || !isIDOf("r", m.GetRefundId(), peer) || h == nil || h.Origin != string(peer) || h.PaymentID != paymentID ||
 		m.GetPaymentId() != paymentID || len(r.VoidRef()) > adapters.RefMax {
 		x.reportViolation(peer, ViolationRefund, m.GetRefundId())

@@ -37,6 +37,7 @@ func (x *tx) findBill(institution, bill string) *billRecord {
 }
 
 func (x *tx) keepBill(institution, bill string, b *billRecord) {
+	x.listPaddedBill(institution, bill, b != nil && b.Used > 0)
 	switch x.Layout {
 	case state.LayoutOld:
 		x.bills.Put(oldBillKey(institution, bill), b)
@@ -70,14 +71,19 @@ func (x *tx) nameInBill(p *PaymentRecord, entry string) bool {
 	return true
 }
 
-// BillUsed is what payments hold or have captured of a bill.
+// BillUsed is what payments hold or have captured of a bill, with or without spaces around its ID.
 func (v View) BillUsed(institution, bill string) (money.Amount, error) {
-	b, err := state.Read[billRecord](v.State, state.KeyBill, billKey(institution, bill))
-	if b != nil {
-		return b.Used, nil
-	}
-	old, failed := state.Value[billRecord](v.State, state.KeyBill, oldBillKey(institution, bill))
-	return old.Used, cmp.Or(err, failed)
+	var err error
+	used := sumPaddings(bill, func(id string) *billRecord {
+		b, failed := state.Read[billRecord](v.State, state.KeyBill, billKey(institution, id))
+		if err = cmp.Or(err, failed); b != nil {
+			return b
+		}
+		old, failed := state.Value[billRecord](v.State, state.KeyBill, oldBillKey(institution, id))
+		err = cmp.Or(err, failed)
+		return &old
+	})
+	return used, err
 }
 
 // Bills visits what each bill is used for. It includes unused bills, so that a check finds one that is wrongly zero.

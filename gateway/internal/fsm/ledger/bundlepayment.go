@@ -199,7 +199,7 @@ func (x *tx) countBundle(b *Bundle, sign money.Amount) {
 		if bill.Used += sign * p.Counted; bill.First == idWithTime(p.Created, p.ID) {
 			bill.First = "" // the bundle has an index row in its place
 		}
-		if *bill == (billRecord{}) {
+		if bill.isEmpty() {
 			bill = nil
 		}
 		x.keepBill(p.Institution, p.Bill.ID, bill)

@@ -106,6 +106,8 @@ type Complete struct {
 	Persons      *PersonBundle // for the new hold requests; commits to the person as the new ticket does
 	// Wallets names the offers that are wallets, from FormatWallet on.
 	Wallets []string `record:"rare"`
+	// ArchivedShares is as in CreatePayment, from FormatRoutine on.
+	ArchivedShares []BillShare `record:"rare"`
 }
 
 // Confirm is the platform's decision to take Amount, or all that is held.

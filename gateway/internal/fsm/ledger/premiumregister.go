@@ -125,7 +125,7 @@ func (x *tx) addPremiumUse(premium, paymentID string) {
 		return
 	}
 	if x.isPremiumTaken(premium) {
-		x.raiseAlarm(AlarmPremiumTwice, paymentID)
+		x.raiseReportedAlarm(AlarmPremiumTwice, paymentID)
 	}
 	x.Set(registerKey(keyPremiumUse, premium, paymentID), nil)
 	x.Set(registerKey(keyPremiumOf, paymentID), []byte(premium))
@@ -138,7 +138,7 @@ func (x *tx) removePremiumUse(now time.Time, paymentID string, refunded bool) {
 	found, ok := x.Get(registerKey(keyPremiumOf, paymentID))
 	if !ok {
 		if refunded && x.cfg.Book == nil && x.MayBeArchived(paymentID) { // the core system may still have it as paid
-			x.raiseAlarm(AlarmPremiumRefunded, paymentID)
+			x.raiseReportedAlarm(AlarmPremiumRefunded, paymentID)
 		}
 		return
 	}
@@ -195,7 +195,9 @@ func (x *tx) handlePremiumUse(now time.Time, peer federation.Region, m *wirepb.P
 	case usePartial:
 		x.doubtPremiumUse(id, AlarmPremiumPartial)
 	case useUnknown:
-		if x.doubtPremiumUse(id, AlarmPremiumLost) {
+		if counts := x.doubtPremiumUse(id, AlarmPremiumLost); counts && x.Format >= FormatRoutine {
+			x.raiseReportedAlarm(AlarmPremiumLost, id)
+		} else if counts {
 			x.raiseMoneyAlarm(AlarmPremiumLost, id, peer, 0)
 		}
 	case useReleased, useRefunded:

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
@@ -237,7 +236,7 @@ func (x *tx) rebuildRefund(home federation.Region, f *RefundFacts) bool {
 	}
 	var ended *refund.Leg
 	if said, _ := refund.ParseState(f.State); said.Final() {
-		ended = r.OnAnswer(f.HoldID, said, code.Code(f.Code))
+		ended = r.OnAnswer(f.HoldID, said, x.acceptRefundCode(f.Code))
 	}
 	if ended == nil && !added {
 		return false

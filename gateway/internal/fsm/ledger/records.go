@@ -144,13 +144,20 @@ type billRecord struct {
 	Used money.Amount
 	// First is the idWithTime of one of its payments, which has no key under state.KeyByBill.
 	First string
+	// Padded lists the used bills whose IDs are this one with spaces around it, from FormatRoutine on.
+	Padded []string
 }
+
+func (b *billRecord) isEmpty() bool { return b.Used == 0 && b.First == "" && len(b.Padded) == 0 }
 
 // Walk implements record.Record. A record without First keeps the bytes that it had before FormatHistory.
 func (b *billRecord) Walk(c *record.Coder) {
 	record.Int(c, &b.Used)
-	if b.First != "" || c.IsReading() {
+	if b.First != "" || len(b.Padded) > 0 || c.IsReading() {
 		record.Str(c, &b.First)
+	}
+	if len(b.Padded) > 0 || c.IsReading() {
+		record.Strs(c, &b.Padded)
 	}
 }
 

@@ -304,7 +304,7 @@ func sampleRecords() []sample {
 		}),
 		of("clearing tell", sampleClearingTell()),
 		of("use", useRecord{money.Amount(5)}),
-		of("bill", billRecord{money.Amount(6), "first"}),
+		of("bill", billRecord{money.Amount(6), "first", []string{"b-1 "}}),
 		of("institution", sampleInstitution()),
 		of("institution count", institutionCount{7}),
 		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), &ResolvedDigest{sampleHash(2)}}),

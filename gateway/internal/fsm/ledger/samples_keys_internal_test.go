@@ -15,6 +15,7 @@ func keysCommands() []state.Command {
 			[]Offer{{"g-1", "110000", "not_found"}},
 			[]byte("ticket"), &person, &persons,
 			[]string{"g-1"},
+			[]BillShare{{"p-0", 5}},
 		},
 		&NameKeys{"token-1", "data-1", "evidence-1"},
 		&StartRotation{KeyToken, "token-2", []byte("probe"), "li"},

@@ -264,6 +264,7 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 	}
 	mandates, failed := v.Mandates(g.ID)
 	g = limitGrant(mandates, g, w.Purpose)
+	in.trimVisit(h, v.readUses(&failed))
 	verdict, code := judgeHold(now, h, g, facts, in, v.addDoubtfulUse(in, h, facts, v.readUses(&failed), &failed))
 	if code != "" {
 		return QuoteResult{Code: code}, failed

@@ -15,7 +15,9 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -66,6 +68,12 @@ func (s *obligationScan) addUnfinished(after string) error {
 		}
 		return true
 	}
+	unread := state.Each(s.v.State, s.waitingPrefix(), func(w *waitingRecord) bool {
+		for _, o := range w.listRefunds() {
+			add(s.peer, true, o)
+		}
+		return true
+	})
 	err := s.v.VisitOpen(OpenVisitors{
 		Payments: func(p *PaymentRecord) bool {
 			for i := range p.Legs {
@@ -86,7 +94,30 @@ func (s *obligationScan) addUnfinished(after string) error {
 			break
 		}
 	}
-	return err
+	return cmp.Or(err, unread)
+}
+
+// waitingPrefix begins the keys of the messages that wait for the peer's archived holds.
+func (s *obligationScan) waitingPrefix() []byte {
+	return state.Key(state.KeyPaymentArchive, partWaiting+string(state.Key(state.KeyHold, "h-"+s.peer+"-")))
+}
+
+// listRefunds lists the refunds that wait for an archived hold. They have no record yet, but they will move money.
+func (w *waitingRecord) listRefunds() []Obligation {
+	var list []Obligation
+	for _, item := range w.Items {
+		var r ReturnRecord
+		if f := item.Refund; f != nil {
+			r.RefundID, r.HoldID, r.Amount = f.RefundID, f.HoldID, f.Amount
+		} else if body, err := wire.Decode(item.Body); err == nil {
+			m := body.GetRefund()
+			r.RefundID, r.HoldID, r.Amount = m.GetRefundId(), m.GetHoldId(), money.Amount(m.GetAmount())
+		}
+		if r.RefundID != "" {
+			list = append(list, returnObligation(&r))
+		}
+	}
+	return list
 }
 
 func (s *obligationScan) addMoved(after string) error {

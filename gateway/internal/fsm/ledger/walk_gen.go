@@ -100,8 +100,11 @@ func (r *Complete) Walk(c *record.Coder) {
 	c.Bytes(&r.Ticket)
 	record.Opt(c, &r.Beneficiary)
 	record.Opt(c, &r.Persons)
-	if len(r.Wallets) > 0 || c.IsReading() {
+	if len(r.Wallets) > 0 || len(r.ArchivedShares) > 0 || c.IsReading() {
 		record.Strs(c, &r.Wallets)
+	}
+	if len(r.ArchivedShares) > 0 || c.IsReading() {
+		record.List(c, &r.ArchivedShares)
 	}
 }
 

@@ -5,10 +5,10 @@ package service
 import (
 	"context"
 	"log/slog"
+	"strings"
 
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -27,24 +27,32 @@ func (s *Service) recallPayment(ctx context.Context, id string) error {
 
 // findArchivedShares lists what archived payments have taken of a bill. An unavailable archive must not stop new
 // payments. The log then still rejects the bill with its true visit date, which is too old.
-func (s *Service) findArchivedShares(o *payment.Order) []ledger.BillShare {
+func (s *Service) findArchivedShares(institution, bill string) []ledger.BillShare {
+	shares := s.readArchivedShares(institution, bill)
+	if trimmed := strings.TrimSpace(bill); trimmed != bill {
+		shares = append(shares, s.readArchivedShares(institution, trimmed)...)
+	}
+	return shares
+}
+
+func (s *Service) readArchivedShares(institution, bill string) []ledger.BillShare {
 	in := s.Ledger.InForce()
 	if in.ArchivedBefore.IsZero() {
 		return nil
 	}
 	var shares []ledger.BillShare
 	err := s.Log.ReadStale(func(r consensus.Reader) error {
-		if !s.Ledger.View(r).MayBeArchivedBill(o.Institution, o.Bill.ID) {
+		if !s.Ledger.View(r).MayBeArchivedBill(institution, bill) {
 			return nil
 		}
 		return s.Ledger.ReadWithArchives(r, func(v ledger.View) error {
 			var failed error
-			shares, failed = v.ArchivedBillShares(in, o.Institution, o.Bill.ID)
+			shares, failed = v.ArchivedBillShares(in, institution, bill)
 			return failed
 		})
 	})
 	if code.Of(err) == code.ArchiveUnavailable {
-		s.Audit("bill_unchecked", slog.String("institution", o.Institution), slog.String("bill", o.Bill.ID))
+		s.Audit("bill_unchecked", slog.String("institution", institution), slog.String("bill", bill))
 	}
 	return shares
 }

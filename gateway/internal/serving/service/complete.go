@@ -64,6 +64,7 @@ func (s *Service) completeCommand(
 	c := &ledger.Complete{
 		Request: key, PaymentID: p.ID, AutoConfirm: p.AutoConfirm, DecideWithin: o.DecideWithin,
 		Offers: s.ledgerOffers(ticket), Wallets: s.walletsForLog(ticket),
+		ArchivedShares: s.findArchivedShares(p.Institution, p.Bill.ID),
 	}
 	if change.AutoConfirm != nil {
 		c.AutoConfirm = *change.AutoConfirm

@@ -217,7 +217,7 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
-	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o)
+	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o.Institution, o.Bill.ID)
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
 	return c, err

@@ -1,0 +1,65 @@
+package ledger
+
+// This file makes IDs count as one if they differ only in the spaces around them, which a CHAR column adds (R-11,
+// A payment keeps its IDs as the platform sent them.
+
+import (
+	"slices"
+	"strings"
+
+	"gongji/gateway/internal/domain/money"
+)
+
+// paddingsMax limits the paddings of one bill. With a further one, the bill counts as fully paid.
+const paddingsMax = 16
+
+// sumPaddings adds up what is used of a bill under all its IDs.
+func sumPaddings(bill string, find func(id string) *billRecord) money.Amount {
+	trimmed := strings.TrimSpace(bill)
+	plain := find(trimmed)
+	used := plain.Used
+	for _, id := range plain.Padded {
+		used += find(id).Used
+	}
+	switch {
+	case bill == trimmed || slices.Contains(plain.Padded, bill):
+		return used
+	case len(plain.Padded) >= paddingsMax:
+		return money.Max
+	}
+	return used + find(bill).Used // An earlier format may have stored it without listing it.
+}
+
+// sumBill returns what the payments in the state hold or have captured of a bill.
+func (x *tx) sumBill(institution, bill string) money.Amount {
+	if x.Format < FormatRoutine {
+		return x.findBill(institution, bill).Used
+	}
+	return sumPaddings(bill, func(id string) *billRecord { return x.findBill(institution, id) })
+}
+
+// listPaddedBill keeps a padded ID in the record of the trimmed one while it is used.
+func (x *tx) listPaddedBill(institution, bill string, used bool) {
+	trimmed := strings.TrimSpace(bill)
+	if x.Format < FormatRoutine || bill == trimmed {
+		return
+	}
+	plain := x.findBill(institution, trimmed)
+	plain.Padded = slices.DeleteFunc(slices.Clone(plain.Padded), func(id string) bool { return id == bill })
+	if used {
+		plain.Padded = append(plain.Padded, bill)
+	}
+	if plain.isEmpty() {
+		plain = nil
+	}
+	x.keepBill(institution, trimmed, plain)
+}
+
+// trimVisit sets the ID under which a new hold counts toward the limit of its visit. A visit that began in an earlier
+// format continues under its padded ID.
+func (f InForce) trimVisit(h *HoldRecord, used func(key string) money.Amount) {
+	trimmed := strings.TrimSpace(h.VisitID)
+	if f.Format >= FormatRoutine && trimmed != h.VisitID && used(visitUseKey(h.Account, h.Origin, h.VisitID)) == 0 {
+		h.VisitID = trimmed
+	}
+}
