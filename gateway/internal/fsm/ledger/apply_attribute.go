@@ -87,12 +87,13 @@ func (x *tx) attributeAndStore(h *HoldRecord, grantID string) bool {
 
 // describeHold adds the visit to a recovered hold, which then counts in that visit's limit.
 func (x *tx) describeHold(h *HoldRecord, purpose policy.Purpose, institution, visitID string) {
-	if x.Format >= FormatRoutine && h.Counted > 0 {
-		x.addUse(visitUseKey(h.Account, h.Origin, h.VisitID), -h.Counted)
-		x.addUse(visitUseKey(h.Account, h.Origin, visitID), h.Counted)
-	}
+	before := h.VisitID
 	h.Purpose, h.Institution, h.VisitID = purpose, institution, visitID
 	x.trimVisit(h, x.amountUsed)
+	if x.Format >= FormatRoutine && h.Counted > 0 {
+		x.addUse(visitUseKey(h.Account, h.Origin, before), -h.Counted)
+		x.addUse(visitUseKey(h.Account, h.Origin, h.VisitID), h.Counted)
+	}
 }
 
 // bookNamedHolds attributes the holds that name a grant, and reports whether none of them is left. The Book may lack
