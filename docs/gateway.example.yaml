@@ -124,6 +124,8 @@ adapter:
     account: ""             # The region's SQL statement that finds an account.
     take: ""                # The region's SQL statement that debits an account.
     give: ""                # The region's SQL statement that returns money to an account.
+    premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
+    pay_premium: ""         # The region's SQL statement that registers a premium. Set it together with premium_paid.
   mysql:                    # Accounts in MySQL or MariaDB (docs/core-mysql.md). The keys are those of postgres.
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
@@ -133,6 +135,8 @@ adapter:
     account: ""
     take: []                # A list of at most 8 statements. The last one returns the new balance.
     give: []
+    premium_paid: ""
+    pay_premium: []
 
 api_tls:                    # TLS 1.3 for the platform API. The files are reloaded when they change.
   cert_file: ""

@@ -29,6 +29,9 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 			return nil, &sqlcore.StatementError{Field: field, What: sqlcore.ChangedSeveralRows}
 		}
 	}
+	if field == sqlcore.FieldPayPremium { // it needs no SELECT
+		return []sqlcore.Row{{}}, nil
+	}
 	return rows, nil
 }
 

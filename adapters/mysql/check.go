@@ -24,7 +24,7 @@ func (t *tx) Check(ctx context.Context, trial func(do func() error) error) ([]st
 		}
 	}
 	var all []string
-	for _, form := range sqlcore.StatementForms() {
+	for _, form := range sqlcore.StatementForms(hasPremiums(t.d.region)) {
 		for i := range t.d.region[form.Field] {
 			err := trial(func() error {
 				wrong, failed := t.tryWithoutAccount(ctx, form, i)
@@ -128,7 +128,7 @@ func (t *tx) checkEngines(ctx context.Context) ([]string, error) {
 		if strings.EqualFold(schema, t.d.o.Schema) && isOwnTable(table) {
 			who = "the adapter"
 		}
-		for _, field := range []string{sqlcore.FieldGive, sqlcore.FieldTake} {
+		for _, field := range []string{sqlcore.FieldPayPremium, sqlcore.FieldGive, sqlcore.FieldTake} {
 			if slices.ContainsFunc(t.d.region[field], func(s statement) bool {
 				return s.writes() && slices.Contains(s.words, strings.ToLower(table)) &&
 					(schema == current || slices.Contains(s.words, strings.ToLower(schema)))
@@ -149,12 +149,9 @@ func isOwnTable(name string) bool {
 	return slices.ContainsFunc(ownTables, func(table [2]string) bool { return table[0] == name })
 }
 
-// tryWithoutAccount runs one statement with all parameters null but the amount. It must find and change nothing.
+// tryWithoutAccount runs one statement for no account. It must find and change nothing.
 func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, i int) (string, error) {
-	list, args := t.d.region[form.Field], []any{nil, 1, nil, nil}
-	if form.Field == sqlcore.FieldAccount {
-		args[1] = nil
-	}
+	list, args := t.d.region[form.Field], form.Trial
 	s, last := list[i], i == len(list)-1
 	var matched int64
 	var columns []*sql.ColumnType
@@ -167,7 +164,7 @@ func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, 
 		matched = int64(len(rows))
 	}
 	class := t.d.Explain(err).Class
-	rejected := class == sqlcore.ClassCheck || class == sqlcore.ClassRejected || class == sqlcore.ClassUnique
+	rejected := class.IsRejection()
 	switch {
 	case s.verb() == "insert" && (rejected || err == nil): // a new row has no account to compare
 		return "", nil

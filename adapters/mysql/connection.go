@@ -1,7 +1,6 @@
 package mysql
 
-// This file connects to the first server that may be written to, and makes each session independent of the server's
-// defaults.
+// This file connects to a server that may be written to, and makes each session independent of its defaults.
 
 import (
 	"context"
@@ -40,8 +39,9 @@ const variablesSQL = `show global variables where variable_name in
 
 // connector implements driver.Connector for a list of servers.
 type connector struct {
-	servers []*mysqldriver.Config
-	timeout time.Duration
+	servers  []*mysqldriver.Config
+	timeout  time.Duration
+	watching bool // a read-only server is accepted too
 }
 
 // removedOption matches an option of older drivers, which makes this driver panic.
@@ -156,7 +156,7 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 	s.driverConn = complete
 	_, err = s.ExecContext(ctx, fmt.Sprintf(sessionSQL, idleSeconds, toSeconds(c.timeout)), nil)
 	if err == nil {
-		err = s.readVariables(ctx)
+		err = s.readVariables(ctx, c.watching)
 	}
 	if err == nil {
 		_, err = s.ExecContext(ctx, s.limitStatements(c.timeout), nil)
@@ -178,7 +178,7 @@ func limitSilence(seconds int64) string {
 	return fmt.Sprintf("set session wait_timeout = %d; ", seconds)
 }
 
-func (s *session) readVariables(ctx context.Context) error {
+func (s *session) readVariables(ctx context.Context, watching bool) error {
 	rows, err := s.QueryContext(ctx, variablesSQL, nil)
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func (s *session) readVariables(ctx context.Context) error {
 	for err = rows.Next(row); err == nil; err = rows.Next(row) {
 		switch name := fmt.Sprintf("%s", row[0]); name {
 		case "read_only":
-			if isOn(fmt.Sprintf("%s", row[1])) {
+			if !watching && isOn(fmt.Sprintf("%s", row[1])) {
 				return sqlcore.ErrReadOnly
 			}
 		case "max_statement_time": // MariaDB

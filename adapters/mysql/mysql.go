@@ -10,7 +10,6 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -27,8 +26,8 @@ var ErrSetup = errors.New("mysql: the core system's database")
 
 // Options say where the adapter's tables are. The functions are optional.
 type Options struct {
-	// Connection has one line for each server, such as user:password@tcp(host:3306)/database. The adapter uses the first
-	// server that is not read-only.
+	// Connection has one line for each server, such as user:password@tcp(host:3306)/database. The adapter uses the
+	// primary among them.
 	Connection  string
 	Schema      string // the database of the adapter's tables, which Migrate was given too
 	Connections int    // at most
@@ -38,6 +37,11 @@ type Options struct {
 	SameName func(known, given string) bool
 	// OnLostCommits is called when a server lacks a commit that this Core has reported. It must not block.
 	OnLostCommits func()
+	// ReadConnection returns the current Connection. A changed one is used as soon as it passes the check of Open.
+	ReadConnection func() (string, error)
+	// PrimaryFile is optional. The adapter notes in it how often the primary has changed, so that it also recognizes a
+	// former primary after its own restart, while the other servers are down.
+	PrimaryFile string
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is a whole number of fen. The statements name
@@ -55,6 +59,11 @@ type Statements struct {
 	Give []string
 	// AtCapture takes the money at the capture and leaves it in the account until then.
 	AtCapture bool
+	// PremiumPaid returns a row if a premium is paid: $1 is the account, $2 the insured year, and $3 the purpose. It is
+	// optional, together with PayPremium.
+	PremiumPaid string
+	// PayPremium registers a premium. It also receives the amount as $4, and the reference as $5.
+	PayPremium []string
 }
 
 // Core is an adapters.Core whose holds are stored in a database. It is also an adapters.Prober, HoldLister, Fence,
@@ -70,31 +79,24 @@ func Open(ctx context.Context, o Options, s Statements) (*Core, error) {
 	if len(wrong) > 0 {
 		return nil, fmt.Errorf("%w is not ready:\n  %s", ErrSetup, strings.Join(wrong, "\n  "))
 	}
-	return openCore(ctx, &database{o: o, region: region}, sqlcore.Options{AtCapture: s.AtCapture})
+	return openCore(ctx, &serverSource{o: o, region: region}, sqlcore.Options{AtCapture: s.AtCapture})
 }
 
 // OpenOutside stores the holds of a core system that has none. Its errors are those of Open.
 func OpenOutside(ctx context.Context, o Options, core adapters.Accounts) (*Core, error) {
-	return openCore(ctx, &database{o: o}, sqlcore.Options{Outside: core})
+	return openCore(ctx, &serverSource{o: o}, sqlcore.Options{Outside: core})
 }
 
-func openCore(ctx context.Context, d *database, o sqlcore.Options) (*Core, error) {
-	servers, err := newConnector(d.o.Connection, d.o.Timeout)
-	if err != nil {
-		return nil, err
-	}
-	d.schema, d.pool = quoteName(d.o.Schema), sql.OpenDB(servers)
-	d.pool.SetMaxOpenConns(max(d.o.Connections, 1))
-	d.pool.SetConnMaxLifetime(connectionAgeMax)
-	d.Reset()
-	o.Database, o.Timeout, o.Logger, o.SameName = d, d.o.Timeout, d.o.Logger, d.o.SameName
-	o.OnLostCommits = d.o.OnLostCommits
+func openCore(ctx context.Context, d *serverSource, o sqlcore.Options) (*Core, error) {
+	o.ReadServers, o.Timeout, o.Logger, o.SameName = d.read, d.o.Timeout, d.o.Logger, d.o.SameName
+	o.OnLostCommits, o.PrimaryFile, o.Premiums = d.o.OnLostCommits, d.o.PrimaryFile, hasPremiums(d.region)
 	o.Dialect = sqlcore.Dialect{
-		Name: "mysql", ErrSetup: ErrSetup, Schema: d.schema,
+		Name: "mysql", ErrSetup: ErrSetup, Schema: quoteName(d.o.Schema),
 		Now: "utc_timestamp(6)", IgnoreAccount: "on duplicate key update account = account",
 		Barrier:        "update {schema}.row_lock set writes = writes + 1 where id = " + barrierRow,
 		LockGeneration: "select max(writes) from {schema}.row_lock where id >= " + generationRow + " for update",
 		Yuan:           "$2 / 100",
+		Instance:       "select concat_ws(' ', @@hostname, @@port, @@server_id)",
 	}
 	core, err := sqlcore.Open(ctx, o)
 	if err != nil {

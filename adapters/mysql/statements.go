@@ -74,12 +74,17 @@ func (s statement) verb() string {
 
 func (s statement) writes() bool { return s.verb() != "select" }
 
+func (s statement) overwrites() bool { return slices.Contains(s.topWords, "duplicate") }
+
 // parseStatements returns the statements by field, and what is wrong with their form.
 func parseStatements(s Statements) (map[string][]statement, []string) {
-	texts := map[string][]string{sqlcore.FieldAccount: {s.Account}, sqlcore.FieldTake: s.Take, sqlcore.FieldGive: s.Give}
+	texts := map[string][]string{
+		sqlcore.FieldAccount: {s.Account}, sqlcore.FieldTake: s.Take, sqlcore.FieldGive: s.Give,
+		sqlcore.FieldPremiumPaid: {s.PremiumPaid}, sqlcore.FieldPayPremium: s.PayPremium,
+	}
 	parsed := map[string][]statement{}
 	var wrong []string
-	for _, form := range sqlcore.StatementForms() {
+	for _, form := range sqlcore.StatementForms(s.PremiumPaid != "" || len(s.PayPremium) > 0) {
 		for _, text := range texts[form.Field] {
 			parsed[form.Field] = append(parsed[form.Field], splitStatement(text))
 		}
@@ -89,6 +94,8 @@ func parseStatements(s Statements) (map[string][]statement, []string) {
 	}
 	return parsed, wrong
 }
+
+func hasPremiums(region map[string][]statement) bool { return region[sqlcore.FieldPayPremium] != nil }
 
 func checkList(form sqlcore.StatementForm, list []statement) string {
 	var used []int
@@ -100,9 +107,13 @@ func checkList(form sqlcore.StatementForm, list []statement) string {
 	}
 	slices.Sort(used)
 	used = slices.Compact(used)
-	moves := form.Field != sqlcore.FieldAccount
+	moves := form.Amount > 0
 	switch {
-	case len(list) == 0 || list[len(list)-1].writes():
+	case form.Field == sqlcore.FieldPremiumPaid && list[0].writes():
+		return "must be a SELECT / 必须是 SELECT 语句"
+	case form.Field == sqlcore.FieldPayPremium && slices.ContainsFunc(list, statement.overwrites):
+		return "uses ON DUPLICATE KEY, which hides that a premium is already paid: remove it / 该子句会掩盖已缴费的记录：请删除"
+	case len(form.Columns) > 0 && (len(list) == 0 || list[len(list)-1].writes()):
 		return "must end with a SELECT that returns the column balance / 最后一条语句必须是返回 balance 列的 SELECT"
 	case moves && !slices.ContainsFunc(list, statement.writes):
 		return "changes nothing: write a list with an UPDATE before the SELECT / 没有修改任何数据：请写成列表，在 SELECT 之前执行 UPDATE"

@@ -34,7 +34,7 @@ type database struct {
 
 	resetting sync.Mutex
 	// cannotUndo is set when a rollback has left a change behind. Every further trial could change a balance.
-	cannotUndo atomic.Bool
+	cannotUndo *atomic.Bool
 }
 
 func (d *database) Reset() {

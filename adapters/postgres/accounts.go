@@ -17,8 +17,10 @@ type accounts struct {
 	statements Statements
 
 	// How many parameters each statement has. The check sets them, also while calls are running.
-	find, take, give atomic.Int64
+	find, take, give, paid, pay atomic.Int64
 }
+
+func (a *accounts) hasPremiums() bool { return a.statements.PremiumPaid+a.statements.PayPremium != "" }
 
 // statement returns the SQL of a field of the configuration, and the number of its parameters.
 func (a *accounts) statement(field string) (string, *atomic.Int64) {
@@ -27,6 +29,10 @@ func (a *accounts) statement(field string) (string, *atomic.Int64) {
 		return a.statements.Take, &a.take
 	case sqlcore.FieldGive:
 		return a.statements.Give, &a.give
+	case sqlcore.FieldPremiumPaid:
+		return a.statements.PremiumPaid, &a.paid
+	case sqlcore.FieldPayPremium:
+		return a.statements.PayPremium, &a.pay
 	}
 	return a.statements.Account, &a.find
 }
@@ -56,6 +62,9 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 			}
 		}
 		all = append(all, one)
+	}
+	if field == sqlcore.FieldPayPremium { // it needs no RETURNING
+		all = make([]sqlcore.Row, min(rows.CommandTag().RowsAffected(), 2))
 	}
 	return all, rows.Err()
 }

@@ -24,7 +24,7 @@ func (t *tx) Check(ctx context.Context, trial func(do func() error) error) ([]st
 	if err != nil || len(all) > 0 || t.d.accounts == nil {
 		return all, err
 	}
-	for _, form := range sqlcore.StatementForms() {
+	for _, form := range sqlcore.StatementForms(t.d.accounts.hasPremiums()) {
 		err = trial(func() error {
 			wrong, failed := t.checkStatement(ctx, form)
 			all = append(all, wrong...)
@@ -103,7 +103,7 @@ func (t *tx) checkStatement(ctx context.Context, form sqlcore.StatementForm) ([]
 		return wrong, nil
 	}
 	parameters.Store(int64(len(description.ParamOIDs)))
-	return t.tryWithoutAccount(ctx, form.Field, sql)
+	return t.tryWithoutAccount(ctx, form, sql)
 }
 
 // explainError says what PostgreSQL has against a statement, and where.
@@ -141,10 +141,10 @@ func checkForm(form sqlcore.StatementForm, d *pgconn.StatementDescription) []str
 	}
 	if n := len(d.ParamOIDs); n < least || n > most {
 		add("has %d parameters: it can use $1 to $%d, and must use the first %d", n, most, least)
-	} else if least > 1 && d.ParamOIDs[1] != pgtype.Int8OID {
-		add("uses $2 as %s, but $2 is an integer amount in fen: write $2::bigint, or $2::bigint "+
+	} else if form.Amount > 0 && d.ParamOIDs[form.Amount-1] != pgtype.Int8OID {
+		add("uses $%d as %s, but $%[1]d is an integer amount in fen: write $%[1]d::bigint, or $%[1]d::bigint "+
 			"/ 100.0 if the table stores yuan",
-			name(d.ParamOIDs[1]))
+			form.Amount, name(d.ParamOIDs[form.Amount-1]))
 	}
 	has := map[string]bool{}
 	for _, f := range d.Fields {
@@ -169,17 +169,17 @@ func checkForm(form sqlcore.StatementForm, d *pgconn.StatementDescription) []str
 	return all
 }
 
-// tryWithoutAccount runs a statement with all parameters null but the amount. It has to find and change nothing.
-func (t *tx) tryWithoutAccount(ctx context.Context, field, sql string) ([]string, error) {
-	args := []any{nil, "1", nil, nil}
-	if field == sqlcore.FieldAccount {
-		args[1] = nil
-	}
-	rows, err := t.RunStatement(ctx, field, args...)
+// tryWithoutAccount runs a statement for no account. It has to find and change nothing.
+func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, sql string) ([]string, error) {
+	field := form.Field
+	rows, err := t.RunStatement(ctx, field, form.Trial...)
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign): // the region's own tables refuse nobody
 		return nil, nil
+	case field == sqlcore.FieldPayPremium && t.d.Explain(err).Class.IsRejection(): // for example, of its year
+		return nil, nil
+	case field == sqlcore.FieldPayPremium && err == nil: // a new row has no account to compare
 	case len(rows) > 0, ok && refused.Code == codeCheck:
 		return []string{"adapter.postgres." + field + " " + sqlcore.AffectsEveryAccount}, nil
 	case ok && isTransient(refused.Code):

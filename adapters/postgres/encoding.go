@@ -49,7 +49,8 @@ func (t *tx) MatchEncoded(stored string, matches func(string) bool) (bool, error
 		return false, nil
 	}
 	s := t.d.accounts.statements
-	if sql := s.Account + s.Take + s.Give; !t.d.gbk && utf8.RuneCountInString(sql) != len(sql) {
+	sql := s.Account + s.Take + s.Give + s.PremiumPaid + s.PayPremium
+	if !t.d.gbk && utf8.RuneCountInString(sql) != len(sql) {
 		return false, &sqlcore.StatementError{
 			Field: sqlcore.FieldAccount,
 			What: "returned a name in GBK, but the statements contain Chinese text in UTF-8: add client_encoding=GBK to " +

@@ -5,13 +5,9 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters"
 	"gongji/adapters/internal/sqlcore"
@@ -28,6 +24,11 @@ type Options struct {
 	SameName func(known, given string) bool
 	// OnLostCommits is called when a server lacks a commit that this Core has reported. It must not block.
 	OnLostCommits func()
+	// ReadConnection returns the current Connection. A changed one is used as soon as it passes the check of Open.
+	ReadConnection func() (string, error)
+	// PrimaryFile is optional. The adapter notes in it how often the primary has changed, so that it also recognizes a
+	// former primary after its own restart, while the other servers are down.
+	PrimaryFile string
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is whole fen as a bigint.
@@ -44,6 +45,11 @@ type Statements struct {
 	Give string
 	// AtCapture takes the money at the capture and leaves it in the account until then.
 	AtCapture bool
+	// PremiumPaid returns a row if a premium is paid: $1 is the account, $2 the insured year, and $3 the purpose. It is
+	// optional, together with PayPremium.
+	PremiumPaid string
+	// PayPremium registers a premium. It also receives the amount as $4, and the reference as $5.
+	PayPremium string
 }
 
 // Core is an adapters.Core whose holds are stored in a database. It is also an adapters.Prober, HoldLister, Fence,
@@ -64,21 +70,11 @@ func OpenOutside(ctx context.Context, o Options, core adapters.Accounts) (*Core,
 }
 
 func openCore(ctx context.Context, o Options, region *accounts, outside adapters.Accounts) (*Core, error) {
-	cfg, err := pgxpool.ParseConfig(o.Connection)
-	if err != nil { // the library's error names the string without its password
-		return nil, fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
-	}
-	db := &database{
-		o: o, accounts: region, gbk: isGBK(cfg.ConnConfig.RuntimeParams["client_encoding"]),
-		prepares: cfg.ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement,
-	}
-	configurePool(cfg, o)
-	if db.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSetup, err)
-	}
+	source := &serverSource{o: o, accounts: region}
 	core, err := sqlcore.Open(ctx, sqlcore.Options{
-		Dialect: newDialect(o.Schema), Database: db, Timeout: o.Timeout, Logger: o.Logger, SameName: o.SameName,
+		Dialect: newDialect(o.Schema), Timeout: o.Timeout, Logger: o.Logger, SameName: o.SameName,
 		OnLostCommits: o.OnLostCommits, AtCapture: region != nil && region.statements.AtCapture, Outside: outside,
+		ReadServers: source.read, PrimaryFile: o.PrimaryFile, Premiums: region != nil && region.hasPremiums(),
 	})
 	if err != nil {
 		return nil, err
@@ -97,6 +93,7 @@ func newDialect(schema string) sqlcore.Dialect {
 		Barrier:        "select from {schema}.migration for key share", // a row lock is written to the log
 		LockGeneration: "select pg_advisory_xact_lock(" + generationLock + ")",
 		RunTriggers:    "set constraints all immediate", Yuan: "$2::bigint / 100.0",
+		Instance: "select extract(epoch from pg_postmaster_start_time())::text",
 	}
 }
 

@@ -57,6 +57,10 @@ type Postgres struct {
 	Account string `yaml:"account"`
 	Take    string `yaml:"take"`
 	Give    string `yaml:"give"`
+	// PremiumPaid and PayPremium let the region collect premiums by mandate. Older releases reject these keys, so they
+	// are not written if they are empty.
+	PremiumPaid string `yaml:"premium_paid,omitempty"`
+	PayPremium  string `yaml:"pay_premium,omitempty"`
 }
 
 // MySQL is a MySQL or MariaDB server. Its fields mean the same as those of Postgres. See docs/core-mysql.md.
@@ -71,6 +75,9 @@ type MySQL struct {
 	Account string     `yaml:"account"`
 	Take    Statements `yaml:"take"`
 	Give    Statements `yaml:"give"`
+
+	PremiumPaid string     `yaml:"premium_paid,omitempty"`
+	PayPremium  Statements `yaml:"pay_premium,omitempty"`
 }
 
 const statementsMax = 8
@@ -85,6 +92,9 @@ type Statements [statementsMax]string
 func (s Statements) List() []string {
 	return slices.DeleteFunc(s[:], func(text string) bool { return text == "" })
 }
+
+// IsZero reports whether the list is empty.
+func (s Statements) IsZero() bool { return s == Statements{} }
 
 // MarshalYAML writes the statements as a list.
 func (s Statements) MarshalYAML() (any, error) { return s.List(), nil }
@@ -113,6 +123,7 @@ func (a Adapter) validate(p *problems) {
 		section, s = AdapterMySQL, Postgres{
 			ConnectionFile: m.ConnectionFile, Schema: m.Schema, Connections: m.Connections, Timeout: m.Timeout,
 			TakeAt: m.TakeAt, Account: m.Account, Take: strings.Join(m.Take[:], ""), Give: strings.Join(m.Give[:], ""),
+			PremiumPaid: m.PremiumPaid, PayPremium: strings.Join(m.PayPremium[:], ""),
 		}
 	}
 	switch a.Kind {
@@ -157,7 +168,12 @@ func (s Postgres) validateStatements(p *problems, section string) {
 		page = "docs/core-mysql.md"
 	}
 	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), key+"take_at", "must be hold or capture")
-	for _, f := range []struct{ field, text string }{{"account", s.Account}, {"take", s.Take}, {"give", s.Give}} {
+	type statement struct{ field, text string }
+	needed := []statement{{"account", s.Account}, {"take", s.Take}, {"give", s.Give}}
+	if s.PremiumPaid != "" || s.PayPremium != "" {
+		needed = append(needed, statement{"premium_paid", s.PremiumPaid}, statement{"pay_premium", s.PayPremium})
+	}
+	for _, f := range needed {
 		p.check(f.text != "", key+f.field, "is missing: specify the SQL statement (see "+page+")")
 		p.check(len(f.text) <= statementMax, key+f.field, fmt.Sprintf("must be at most %d bytes long", statementMax))
 	}

@@ -60,6 +60,8 @@ func TestSampleShowsEveryField(t *testing.T) {
 	}
 	full := config.Default()
 	full.Evidence.KeepDays = 1 // 0 is not written
+	full.Adapter.Postgres.PremiumPaid, full.Adapter.Postgres.PayPremium = "x", "x"
+	full.Adapter.MySQL.PremiumPaid, full.Adapter.MySQL.PayPremium = "x", config.Statements{"x"}
 	if err := yaml.Unmarshal([]byte(encodeConfig(t, full)), &all); err != nil {
 		t.Fatal(err)
 	}

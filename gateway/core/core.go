@@ -21,6 +21,8 @@ var ErrNone = errors.New("core: adapter.kind is embedded, so there is no externa
 type Deps struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// DataDir is optional. An adapter for a database keeps the file database-primary in it.
+	DataDir string
 }
 
 // Open opens the core system of a valid configuration. The caller closes it after its last call. A core that cannot be

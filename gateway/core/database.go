@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"gongji/adapters"
@@ -43,6 +44,10 @@ func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapter
 	o := postgres.Options{
 		Connection: connection, Schema: p.Schema, Connections: p.Connections, Timeout: p.Timeout, Logger: d.Logger,
 		SameName: isSameName, OnLostCommits: losses.Inc,
+		ReadConnection: func() (string, error) { return readConnection(a) },
+	}
+	if d.DataDir != "" {
+		o.PrimaryFile = filepath.Join(d.DataDir, "database-primary")
 	}
 	if a.UsesMySQL() {
 		o.Schema, o.Connections, o.Timeout = m.Schema, m.Connections, m.Timeout
@@ -54,12 +59,14 @@ func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapter
 	case a.UsesMySQL():
 		opened, err = mysql.Open(ctx, mysql.Options(o), mysql.Statements{
 			Account: m.Account, Take: m.Take.List(), Give: m.Give.List(), AtCapture: m.TakeAt == config.TakeAtCapture,
+			PremiumPaid: m.PremiumPaid, PayPremium: m.PayPremium.List(),
 		})
 	case outside != nil:
 		opened, err = postgres.OpenOutside(ctx, o, outside)
 	default:
 		opened, err = postgres.Open(ctx, o, postgres.Statements{
 			Account: p.Account, Take: p.Take, Give: p.Give, AtCapture: p.TakeAt == config.TakeAtCapture,
+			PremiumPaid: p.PremiumPaid, PayPremium: p.PayPremium,
 		})
 	}
 	if err != nil {

@@ -95,7 +95,7 @@ func checkConformance(t *testing.T, opened adapters.Core) {
 		Unknown:   adapters.Person{IDType: "01", Number: "110101197001010041", Name: "无名"},
 		Suspended: &adapters.Person{IDType: "01", Number: "110101198507150025", Name: "伯仁"},
 		Resident:  &adapters.Person{IDType: "01", Number: "110101201012120033", Name: "赛丽"},
-		RefPrefix: "manual-", Clock: time.Now, Attempts: 3,
+		RefPrefix: "manual-", Clock: time.Now, Attempts: 3, PremiumYear: 2100,
 	})
 	if err != nil || !report.OK() {
 		t.Errorf("%v\n%s", err, report)

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,6 +78,8 @@ func prepareDatabase(t *testing.T, name string) config.Config {
 	return c
 }
 
+var runs atomic.Int32
+
 // runCheck runs gateway core check for a test account that has 50.00 yuan.
 func runCheck(t *testing.T, c config.Config) (corecheck.Report, error) {
 	t.Helper()
@@ -84,6 +87,7 @@ func runCheck(t *testing.T, c config.Config) (corecheck.Report, error) {
 	require(t, os.WriteFile(path, []byte(corecheck.PeopleExample+"balance: 50.00\n"), 0o600))
 	people, err := corecheck.ReadPeople(path)
 	require(t, err)
+	people.PremiumYear = 2100 + 12*int(runs.Add(1)) // a registration is never taken back
 	system, closer, err := core.Open(t.Context(), c,
 		core.Deps{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	require(t, err)
@@ -124,6 +128,9 @@ func checkDatabase(t *testing.T, c config.Config) map[string]float64 {
 	medians := map[string]float64{}
 	for _, s := range report.Speed {
 		medians[s.Call] = s.P50MS
+	}
+	if _, called := medians["pay_premium"]; !called {
+		t.Errorf("%s registered no premium", c.Adapter.Kind)
 	}
 	return medians
 }

@@ -16,7 +16,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-// createTables creates a table as regions have them: yuan with two places, codes as text.
+// createTables creates tables as regions have them: yuan with two places, codes as text.
 const createTables = `
 CREATE TABLE insured (
   psn_no bigint PRIMARY KEY,
@@ -25,6 +25,10 @@ CREATE TABLE insured (
   balc numeric(16,2) NOT NULL CHECK (balc >= 0),
   opened numeric(16,2) NOT NULL,                -- when the account was opened
   year_balc numeric(16,2) NOT NULL              -- at the beginning of the year
+);
+CREATE TABLE premium (
+  psn_no bigint, insu_year integer, purpose varchar(16), amt numeric(16,2) NOT NULL, ref varchar(64),
+  PRIMARY KEY (psn_no, insu_year, purpose)
 )`
 
 // CheckDatabase returns an error if the plan needs a MySQL or MariaDB server that is not installed.

@@ -167,6 +167,8 @@ FROM insured WHERE certno = $1`
 RETURNING (balc * 100)::bigint AS balance`
 	sqlGive = `UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1
 RETURNING (balc * 100)::bigint AS balance, stas AS status`
+	sqlPremiumPaid = "SELECT 1 FROM premium WHERE psn_no = $1 AND insu_year = $2 AND purpose = $3"
+	sqlPayPremium  = "INSERT INTO premium VALUES ($1, $2, $3, $4::bigint / 100.0, $5)"
 )
 
 // The same statements for MySQL and MariaDB, which read the new balance with a second statement.
@@ -176,6 +178,7 @@ const (
 FROM insured WHERE certno = $1`
 	mysqlTake    = "UPDATE insured SET balc = balc - $2 / 100 WHERE psn_no = $1 AND balc >= $2 / 100"
 	mysqlGive    = "UPDATE insured SET balc = balc + $2 / 100 WHERE psn_no = $1"
+	mysqlPremium = "INSERT INTO premium VALUES ($1, $2, $3, $4 / 100, $5)"
 	mysqlBalance = "SELECT FLOOR(balc * 100) AS balance, stas AS status FROM insured WHERE psn_no = $1"
 )
 
@@ -191,10 +194,12 @@ func (m *folderMaker) adapterConfig(n Node, region string) config.Adapter {
 		a.MySQL.ConnectionFile, a.MySQL.Account = connection, mysqlAccount
 		a.MySQL.Take = config.Statements{mysqlTake, mysqlBalance}
 		a.MySQL.Give = config.Statements{mysqlGive, mysqlBalance}
+		a.MySQL.PremiumPaid, a.MySQL.PayPremium = sqlPremiumPaid, config.Statements{mysqlPremium}
 	case n.Region == PostgresRegion:
 		a.Kind = config.AdapterPostgres
 		a.Postgres.ConnectionFile = connection
 		a.Postgres.Account, a.Postgres.Take, a.Postgres.Give = sqlAccount, sqlTake, sqlGive
+		a.Postgres.PremiumPaid, a.Postgres.PayPremium = sqlPremiumPaid, sqlPayPremium
 	case n.Region == ServerRegion:
 		a.Kind = config.AdapterREST
 		a.REST.URL = "http://" + m.plan.CoreAddress() + "/gongji/v1"

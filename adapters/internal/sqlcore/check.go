@@ -81,15 +81,23 @@ type StatementForm struct {
 	Field       string
 	Least, Most int      // parameters
 	Columns     []string // that it must return
+	Amount      int      // the parameter with the amount; 0 if the statement only reads
+	Trial       []any    // arguments that match no account
 }
 
-// StatementForms returns the forms of the three statements.
-func StatementForms() []StatementForm {
-	return []StatementForm{
-		{FieldAccount, 1, 2, []string{"account", "name", "scheme", "status", "balance"}},
-		{FieldTake, 2, 4, []string{"balance"}},
-		{FieldGive, 2, 4, []string{"balance"}},
+// StatementForms returns the forms of the three statements for accounts, and optionally of the two for premiums.
+func StatementForms(premiums bool) []StatementForm {
+	forms := []StatementForm{
+		{FieldAccount, 1, 2, []string{"account", "name", "scheme", "status", "balance"}, 0, []any{nil, nil}},
+		{FieldTake, 2, 4, []string{"balance"}, 2, []any{nil, 1, nil, nil}},
+		{FieldGive, 2, 4, []string{"balance"}, 2, []any{nil, 1, nil, nil}},
 	}
+	if !premiums {
+		return forms
+	}
+	trial := []any{nil, "2100", adapters.PremiumResident, 1, nil}
+	return append(forms,
+		StatementForm{FieldPremiumPaid, 3, 3, nil, 0, trial}, StatementForm{FieldPayPremium, 4, 5, nil, 4, trial})
 }
 
 // IsFenColumn reports whether a column must be a whole number in the database too: fen, and never yuan with a point.

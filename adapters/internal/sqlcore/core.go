@@ -16,7 +16,12 @@ import (
 // Options are the settings of a Core. SameName, OnLostCommits and Outside are optional.
 type Options struct {
 	Dialect
-	Database
+	Database // is set by Open
+
+	// ReadServers returns the servers of the connection. Later calls return none unless the connection has changed.
+	ReadServers func() ([]Server, error)
+	PrimaryFile string // stores the number of the last takeover; may be empty
+	Premiums    bool   // the region has the statements for premiums
 
 	Timeout       time.Duration
 	Logger        *slog.Logger
@@ -31,6 +36,9 @@ type Core struct {
 	o       Options
 	sql     queries
 	outside adapters.Accounts
+
+	connection reloader
+	takeovers  takeoverMemory
 
 	checked          atomic.Bool             // the database has passed the check
 	statementsTested atomic.Bool             // take and give were tried on a real account
@@ -54,6 +62,9 @@ func Open(ctx context.Context, o Options) (*Core, error) {
 		o.SameName = func(known, given string) bool { return known == given }
 	}
 	c := &Core{o: o, sql: newQueries(o.Dialect), outside: o.Outside}
+	if err := c.connect(ctx); err != nil {
+		return nil, err
+	}
 	err := c.ensureReady(ctx)
 	if errors.Is(err, o.ErrSetup) {
 		return nil, errors.Join(err, c.Close())
@@ -65,13 +76,27 @@ func Open(ctx context.Context, o Options) (*Core, error) {
 	return c, nil
 }
 
+func (c *Core) connect(ctx context.Context) error {
+	c.takeovers.file, c.takeovers.logger = c.o.PrimaryFile, c.o.Logger
+	c.takeovers.load(ctx)
+	servers, err := c.o.ReadServers()
+	if err != nil {
+		return err
+	}
+	list, err := c.openServers(servers)
+	c.connection.c, c.connection.work, c.o.Database = c, newBackground(), &c.connection
+	c.connection.list.Store(list)
+	return err
+}
+
 // Close waits for the running calls and closes the connections.
 func (c *Core) Close() error { return c.o.Close() }
 
-// Capabilities are the same for every region. NativeHolds says whether nobody else can spend the held money.
+// Capabilities depend on the statements. NativeHolds says whether nobody else can spend the held money.
 func (c *Core) Capabilities() adapters.Capabilities {
 	return adapters.Capabilities{
 		NativeHolds: c.outside == nil && !c.o.AtCapture, RemembersRefusals: true, ReleaseIsFinal: true,
+		Premiums: c.o.Premiums,
 	}
 }
 

@@ -57,7 +57,7 @@ type Statements interface {
 // Region is the part of a transaction that depends on the region's own statements and tables.
 type Region interface {
 	// RunStatement runs the region's SQL of a field, and returns at most two rows. If Take or Give returns no row, the
-	// caller undoes its changes.
+	// caller undoes its changes. PayPremium returns one row if it has written one.
 	RunStatement(ctx context.Context, field string, args ...any) ([]Row, error)
 	// ReadBalance returns the rows that Take or Give would return, but without moving money. It returns none if the
 	// statement cannot be run in that way.
@@ -81,6 +81,7 @@ type Dialect struct {
 	Barrier        string // writes to the server's log, so that the commit waits for the standby
 	LockGeneration string // waits for all TxDurable transactions that have called Tx.Lock, and blocks new ones
 	RunTriggers    string // runs the deferred triggers; empty if the database has none
+	Instance       string // returns a text that differs between running servers
 	Yuan           string // how a region converts $2 to yuan
 }
 
@@ -110,6 +111,9 @@ const (
 	ClassRejected       // another constraint, or a function of the region, rejected a row
 	ClassReadOnly
 )
+
+// IsRejection reports whether the tables did not accept a row.
+func (c Class) IsRejection() bool { return c == ClassUnique || c == ClassCheck || c == ClassRejected }
 
 // Fault is an error of the database.
 type Fault struct {
@@ -142,6 +146,9 @@ const (
 	FieldAccount = "account"
 	FieldTake    = "take"
 	FieldGive    = "give"
+
+	FieldPremiumPaid = "premium_paid"
+	FieldPayPremium  = "pay_premium"
 )
 
 // Row is one row of a statement of the region, as text by column. It has no NULL columns.

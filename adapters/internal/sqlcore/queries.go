@@ -15,6 +15,8 @@ type queries struct {
 	act, newAct, finishAct, hasAct, putGeneration        string
 	account, newAccount, putAccount, held                string
 	newMovement, entries, clock, barrier, lockGeneration string
+
+	putTakeover, lastMoved string
 }
 
 func newQueries(d Dialect) queries {
@@ -52,5 +54,9 @@ func newQueries(d Dialect) queries {
 		entries: fill(`select id, seq, at, kind, ref, amount, balance, held from {schema}.movement
 			where at >= $1 and at < $2 and at >= $3 and (at > $3 or id > $4) order by at, id limit $5`),
 		clock: "select " + d.Now, barrier: fill(d.Barrier), lockGeneration: fill(d.LockGeneration),
+
+		putTakeover: fill(`update {schema}.act set subject = $3, amount = $4, asked = {now}
+			where kind = $1 and ref = $2 and amount < $4`),
+		lastMoved: fill("select at from {schema}.movement order by at desc limit 1"),
 	}
 }

@@ -1,0 +1,64 @@
+//go:build integration
+
+package mysql_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
+	"gongji/adapters/mysql"
+)
+
+const premiumTable = `create table premium (psn_no bigint, insu_year integer check (insu_year <> 2030),
+	purpose varchar(16), amt numeric(16,2), ref varchar(64), primary key (psn_no, insu_year, purpose))`
+
+func premiumStatements() mysql.Statements {
+	s := testStatements()
+	s.PremiumPaid = "SELECT 1 FROM premium WHERE psn_no = $1 AND insu_year = $2 AND purpose = $3"
+	s.PayPremium = []string{"INSERT INTO premium VALUES ($1, $2, $3, $4 / 100, $5)"}
+	return s
+}
+
+// TestPremiums (R-20): premiums are registered in the region's own table, which also has those that were paid in cash.
+func TestPremiums(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		t.Helper()
+		if r.openCore(t, testStatements()).Capabilities().Premiums {
+			t.Error("premiums are offered without their statements")
+		}
+		_, err := mysql.Open(t.Context(), r.options, premiumStatements())
+		wantError(t, err, mysql.ErrSetup, "pay_premium")
+		r.execSQL(t, premiumTable+"; grant select, insert on premium to "+r.name+"@localhost")
+		core := r.openCore(t, premiumStatements())
+		if report := adaptertest.RunCoreContract(t, core, adaptertest.ConformOptions{
+			Person: anna, Unknown: nobody, Suspended: &boris, Resident: &celia, RefPrefix: "run-", Clock: time.Now,
+			Attempts: 3, PremiumYear: 2100,
+		}); !report.OK() || r.queryNumber(t, "select count(*) from premium where amt = 400") != 3 {
+			t.Error(report)
+		}
+		pay := func(ref string, year int, want adapters.Reason) {
+			t.Helper()
+			got := core.PayPremium(t.Context(), adapters.Call{Ref: ref}, celia, adapters.PremiumResident, year, 400_01)
+			if adapters.ReasonOf(got) != want || want == "" && got != nil {
+				t.Errorf("%s: got %v, want %q", ref, got, want)
+			}
+		}
+		r.execSQL(t, "insert into premium values (3, 2027, 'resident_premium', 400, 'cash')")
+		pay("paid in cash", 2027, adapters.ReasonPaid)
+		r.execSQL(t, "delete from premium")
+		pay("after a refund", 2027, "")
+		pay("rejected by the table", 2030, adapters.ReasonClosed)
+		blind := premiumStatements()
+		blind.PremiumPaid += " AND amt = 0"
+		core = r.openCore(t, blind)
+		pay("not found afterwards", 2028, adapters.ReasonClosed)
+		r.execSQL(t, "update insured set psn_name = '改名' where psn_no = 3")
+		pay("after a refund", 2027, "")
+		if n := r.queryNumber(t, "select count(*) from premium where amt = 400.01"); n != 1 {
+			t.Errorf("the region's table has %d premiums, want 1", n)
+		}
+	})
+}

@@ -1,0 +1,105 @@
+package postgres
+
+// This file splits a connection string into its servers, and notices when it or a file that it names has changed.
+
+import (
+	"bytes"
+	"context"
+	"crypto/subtle"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"gongji/adapters/internal/sqlcore"
+)
+
+// serverSource implements sqlcore.Options.ReadServers.
+type serverSource struct {
+	o        Options
+	accounts *accounts
+	last     *pgxpool.Config
+}
+
+// errChanged replaces the library's error, which may quote a misplaced password, in a node's log.
+var errChanged = errors.New("the connection string is empty or invalid, or a file that it names is: run gateway " +
+	"check / 连接串为空或无效，或其引用的文件无效：请执行 gateway check")
+
+func (s *serverSource) read() ([]sqlcore.Server, error) {
+	text := s.o.Connection
+	if s.last != nil && s.o.ReadConnection != nil {
+		var err error
+		if text, err = s.o.ReadConnection(); err != nil {
+			return nil, err
+		}
+	}
+	cfg, err := pgxpool.ParseConfig(text) // it reads the certificates and the password file
+	switch {
+	case s.last != nil && (err != nil || text == "" && s.o.Connection != ""):
+		return nil, errChanged
+	case err != nil: // the library's error names the string without its password
+		return nil, fmt.Errorf("%w: invalid connection string: %w", ErrSetup, err)
+	case s.last != nil && isSameLogin(s.last.ConnConfig, cfg.ConnConfig):
+		return nil, nil
+	}
+	s.last = cfg
+	var servers []sqlcore.Server
+	for _, route := range listRoutes(cfg.ConnConfig) {
+		address := addressOf(route)
+		if !slices.ContainsFunc(servers, func(known sqlcore.Server) bool { return known.Address == address }) {
+			servers = append(servers, sqlcore.Server{Address: address, Open: func(watching bool) (sqlcore.Database, error) {
+				return s.openPool(cfg.Copy(), address, watching)
+			}})
+		}
+	}
+	return servers, nil
+}
+
+// listRoutes returns the ways to connect. A server has two if TLS is optional.
+func listRoutes(c *pgx.ConnConfig) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+}
+
+func addressOf(route *pgconn.FallbackConfig) string {
+	_, address := pgconn.NetworkAddress(route.Host, route.Port)
+	return address
+}
+
+func isSameLogin(a, b *pgx.ConnConfig) bool {
+	return a.ConnString() == b.ConnString() && a.User == b.User &&
+		subtle.ConstantTimeCompare([]byte(a.Password), []byte(b.Password)) == 1 &&
+		slices.EqualFunc(listRoutes(a), listRoutes(b), func(x, y *pgconn.FallbackConfig) bool {
+			return addressOf(x) == addressOf(y) && isSameTLS(x.TLSConfig, y.TLSConfig)
+		})
+}
+
+func isSameTLS(a, b *tls.Config) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.RootCAs.Equal(b.RootCAs) && slices.EqualFunc(a.Certificates, b.Certificates, func(x, y tls.Certificate) bool {
+		return slices.EqualFunc(x.Certificate, y.Certificate, bytes.Equal)
+	})
+}
+
+func (s *serverSource) openPool(cfg *pgxpool.Config, address string, watching bool) (sqlcore.Database, error) {
+	c := cfg.ConnConfig
+	routes := slices.DeleteFunc(listRoutes(c), func(r *pgconn.FallbackConfig) bool { return addressOf(r) != address })
+	c.Host, c.Port, c.TLSConfig, c.Fallbacks = routes[0].Host, routes[0].Port, routes[0].TLSConfig, routes[1:]
+	db := &database{
+		o: s.o, accounts: s.accounts, gbk: isGBK(c.RuntimeParams["client_encoding"]),
+		prepares: c.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement,
+	}
+	if configurePool(cfg, s.o); watching {
+		cfg.MaxConns, cfg.MinConns, cfg.MinIdleConns, c.ValidateConnect = 1, 0, 0, nil
+	}
+	var err error
+	if db.pool, err = pgxpool.NewWithConfig(context.Background(), cfg); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSetup, err)
+	}
+	return db, nil
+}
