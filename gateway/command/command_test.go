@@ -75,7 +75,8 @@ func TestCheck(t *testing.T) {
 	bad := writeFile(t, "bad.yaml", strings.Replace(
 		builtInRules(t, "350100", `"0.70"`, "0.70"), "consent: payer", "consent: me", 1))
 	out, errs, err := run(t, "rules", "check", good)
-	if err != nil || errs != "" || !strings.Contains(out, "good.yaml: ok: region 350100, in force from 1999-01-01") {
+	if err != nil || errs != "" || !strings.Contains(out, "good.yaml: ok: region 350100, in force from 1999-01-01") ||
+		!strings.Contains(out, "-12-31 collects for the insured year") {
 		t.Errorf("%q %q %v", out, errs, err)
 	}
 	out, errs, err = run(t, "rules", "check", bad, good, filepath.Join(t.TempDir(), "none"))

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"strings"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/support/textfile"
@@ -50,11 +51,28 @@ func (c *rulesCheck) Run(p *Program) error {
 		if err = p.print("%s: ok: region %s, in force from %s\n", path, r.Region, r.EffectiveFrom); err != nil {
 			return err
 		}
+		if err = p.printSeasons(path, &r); err != nil {
+			return err
+		}
 	}
 	if bad {
 		return errInvalidRules
 	}
 	return nil
+}
+
+// printSeasons prints the insured year of each current or next premium season.
+func (p *Program) printSeasons(path string, r *policy.Rules) error {
+	var err error
+	for _, premium := range r.Premiums {
+		day := max(r.EffectiveFrom, date.Of(p.now()))
+		for last := day + 366; day < last && !premium.InSeason(day); {
+			day++
+		}
+		err = errors.Join(err, p.print("%s: %s: the season that ends on %s collects for the insured year %d\n", path,
+			premium.Purpose, day+date.Date(premium.DaysLeft(day)-1), premium.CollectsFor(day))) //nolint:gosec // days of a year
+	}
+	return err
 }
 
 // printProblems prints what is wrong with a file, a line each: FILE:LINE: FIELD: reason / 原因.

@@ -87,6 +87,13 @@ func (p Premium) CollectsFor(day date.Date) int {
 	return day.Year() + 1
 }
 
+// IsEarly reports whether the season looks like one for the current year, although it collects for the next: it starts
+// before June, or it ends before September of the year in which it starts.
+func (p Premium) IsEarly() bool {
+	const june, september = 601, 901
+	return p.SeasonFrom < june || p.SeasonFrom <= p.SeasonTo && p.SeasonTo < september
+}
+
 // DaysLeft is how many days of the season are left on a day of it, that day included.
 func (p Premium) DaysLeft(day date.Date) int {
 	year := day.Year()

@@ -73,6 +73,11 @@ func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		x.runHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
 		return
 	}
+	if !x.admitPremiumHold(h, g, int(m.GetInsuredYear())) {
+		h.State = hold.Requested
+		x.runHoldActions(now, h, h.Check(now, 0, "", code.PremiumPaid))
+		return
+	}
 	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
 	x.trimVisit(h, x.amountUsed)
 	if p := x.persons.Get(h.Account); p != nil {

@@ -63,6 +63,9 @@ func (x *tx) beginPremiumAtOnce(now time.Time, p policy.Purpose, no string, d *M
 	if s == nil || s.Year != premium.CollectsFor(day) || step == SeasonClose || (step == SeasonIdle && s.Day != day) {
 		return
 	}
+	if x.Format >= FormatRoutine && !premium.InSeason(day) { // new rules have ended the season today
+		return
+	}
 	rec := x.premiums.Get(premiumKey(p, s.Year, no))
 	switch {
 	case rec != nil && !rec.canRetry() && !rec.State.IsOpen():
@@ -127,6 +130,9 @@ func (x *tx) sendPremiumResults(now time.Time, rec *PremiumRecord) {
 // sendPremiumResult sends one payer's home the result, unless it was sent before.
 func (x *tx) sendPremiumResult(now time.Time, rec *PremiumRecord, p *PaymentRecord, d *MandateNoticeRecord) {
 	r := premiumResult(rec, p, d.GrantID)
+	if x.Format >= FormatRoutine && r.Code == code.PremiumPaid { // payers' homes do not accept this code in a result
+		r = PremiumResult{Status: PremiumSkipped}
+	}
 	if d.Year == rec.Year && d.Status == r.Status && d.Code == r.Code {
 		return
 	}

@@ -342,7 +342,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 	}
 	if m.GetCode() != "" {
 		errCode := code.Code(m.GetCode())
-		if !x.mayDecline(errCode) {
+		if !x.mayDecline(errCode) && !x.isPaidElsewhere(p, errCode) {
 			errCode = code.CoreUnavailable
 		}
 		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), errCode))

@@ -79,6 +79,9 @@ func (x *tx) setRules(now time.Time, c *SetRules) state.Outcome {
 	if err = x.checkYearStart(book, today); err != nil {
 		return refusalOf(err)
 	}
+	if err = x.checkSeasons(&rules); err != nil {
+		return refusalOf(err)
+	}
 	if known && rules.EffectiveFrom <= today {
 		if !x.keepReplacedRules(now, day, old) {
 			return state.Refuse(code.RateLimited)

@@ -37,7 +37,7 @@ func (c *cutter) cutSources() []cutSource {
 	uses := func(kind string) cutSource {
 		return cutSource{state.Key(state.KeyLimitUse, state.JoinKey(kind)), c.expireUse}
 	}
-	return []cutSource{
+	sources := []cutSource{
 		{[]byte{state.KeyPayment}, c.takeByID(c.bundlePayment)},
 		{[]byte{state.KeyHold}, c.takeByID(c.bundleHold)},
 		{[]byte{state.KeyDayList}, c.takeDayEntry},
@@ -49,6 +49,10 @@ func (c *cutter) cutSources() []cutSource {
 		{registerKey(keyPremiumOf), c.expirePremiumUse},
 		uses(useYear), uses(useSpend), uses(useGrant), uses(useMonth),
 	}
+	if c.Format >= FormatRoutine {
+		sources = append(sources, cutSource{registerKey(keyPremiumHold), c.expirePremiumHold})
+	}
+	return sources
 }
 
 // takeIfOld archives rows that were made before the horizon. Otherwise it skips the group, whose later rows are newer.

@@ -24,6 +24,7 @@ const (
 	keyPremiumUse   = "c" // premium, payment id → nothing, or the alarm for a doubt: the payment counts
 	keyPremiumOf    = "p" // payment id → premium, while the payment counts
 	keyRefundedCore = "b" // premium → the refunded payment that was registered in the core
+	keyPremiumHold  = "h" // premium, hold id → the beneficiary's home at that time, at the payer's home
 	keyPremiumStage = "o" // payment id → premiumStage, at the origin
 	keyUnreported   = "u" // home, payment id → nothing: that home kept no register yet, at the origin; see also passFreed
 )

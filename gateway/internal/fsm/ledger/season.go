@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -65,6 +66,24 @@ func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 		return day.Year()
 	}
 	return day.Year() + 1
+}
+
+// checkSeasons rejects a version that introduces an early season. It is usually meant to extend the last season, but it
+// would take the next premium of every mandate. A region that has always collected that early may continue.
+func (x *tx) checkSeasons(next *policy.Rules) error {
+	before, none := x.Rules.At(min(next.EffectiveFrom, date.Of(x.Now)))
+	if x.Format < FormatRoutine || none != nil {
+		return nil //nolint:nilerr // a region's first rules extend nothing
+	}
+	for _, p := range next.Premiums {
+		if old, ok := before.Premium(p.Purpose); p.IsEarly() && (!ok || !old.IsEarly()) {
+			return code.RefuseWith(code.InvalidRequest, "/premiums/"+string(p.Purpose)+"/season_from",
+				"A season collects for the year after its start, so this one would charge next year's premium early. To "+
+					"extend a season past New Year, keep its season_from and change only season_to.",
+				"缴费期征收的是其开始日次年的保费，该缴费期会提前扣缴下一年度的保费。如需跨年延长缴费期，请保留原 season_from，只修改 season_to。")
+		}
+	}
+	return nil
 }
 
 // beginPass prepares the season for going through the persons on a day.

@@ -292,8 +292,14 @@ func (s *Exchange) PayerFacts(ctx context.Context, grantID string) (*ledger.Fact
 }
 
 // checkPerson says whether a person is known here and insured, for a grant made elsewhere.
-func (t *term) checkPerson(ctx context.Context, who person.Person) (*wirepb.CheckPersonAnswer, error) {
+func (t *term) checkPerson(
+	ctx context.Context, q *wirepb.CheckPerson, who person.Person,
+) (*wirepb.CheckPersonAnswer, error) {
 	a := &wirepb.CheckPersonAnswer{}
+	if q.GetForMandate() {
+		a.NoPremiums = t.s.Core != nil && !t.s.Core.Capabilities().Premiums
+		return a, nil
+	}
 	if who.Region != string(t.s.Self) {
 		return a, nil
 	}

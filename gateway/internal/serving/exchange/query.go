@@ -223,7 +223,7 @@ func (t *term) answerQuery(
 		q, err := t.quoteHold(ctx, from, k.Quote, who)
 		return &wirepb.Body{Kind: &wirepb.Body_QuoteAnswer{QuoteAnswer: q}}, nil, err
 	case *wirepb.Body_CheckPerson:
-		a, err := t.checkPerson(ctx, who)
+		a, err := t.checkPerson(ctx, k.CheckPerson, who)
 		return &wirepb.Body{Kind: &wirepb.Body_CheckPersonAnswer{CheckPersonAnswer: a}}, nil, err
 	case *wirepb.Body_StatementAsk:
 		a, err := t.answerStatement(ctx, from, k.StatementAsk, who)

@@ -14,6 +14,7 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -117,7 +118,8 @@ func TestRegister(t *testing.T) {
 	})
 }
 
-// TestCoreWithoutPremiums: a core that takes no premiums leaves them waiting, and the payers are told.
+// TestCoreWithoutPremiums: a new mandate is rejected if the core takes no premiums. An existing one waits, and
+// its payer is told.
 func TestCoreWithoutPremiums(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -131,7 +133,17 @@ func TestCoreWithoutPremiums(t *testing.T) {
 		w.openAccounts(payers, son)
 		core.AddPerson(corePerson(mother), adapters.Account{Scheme: adapters.SchemeResident, Status: adapters.StatusNormal})
 		id := w.makeGrant(son, mother)
-		w.makeMandate(id)
+		_, err := w.tryMandate(id, client.MandateRequest{Purpose: "resident_premium"})
+		if err == nil || !strings.Contains(err.Error(), "purpose_not_open") {
+			t.Errorf("a new mandate: %v", err)
+		}
+		_, err = w.Regions[payers].Put(t.Context(), &ledger.MakeMandate{
+			Request: ledger.Request{Platform: "p", ID: "earlier"}, MandateID: "m-" + string(payers) + "-1", GrantID: id,
+			Purpose: "resident_premium",
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 		time.Sleep(10 * time.Second)
 		w.wantResults(id, "2001 waiting 400.00 not_supported;")
 	})

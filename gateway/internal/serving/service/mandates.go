@@ -6,11 +6,14 @@ import (
 	"context"
 	"slices"
 
+	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -20,6 +23,9 @@ func (s *Service) CreateMandate(
 	ctx context.Context, key ledger.Request, grantID string, purpose policy.Purpose, most money.Amount,
 ) (client.Mandate, bool, error) {
 	if err := s.checkGrantHome(grantID); err != nil {
+		return client.Mandate{}, false, err
+	}
+	if err := s.checkHomeCollects(ctx, grantID); err != nil {
 		return client.Mandate{}, false, err
 	}
 	o, err := s.propose(ctx, &ledger.MakeMandate{
@@ -33,6 +39,37 @@ func (s *Service) CreateMandate(
 	}
 	m, err := s.Mandate(ctx, o.ID)
 	return m, o.Replay, err
+}
+
+// checkHomeCollects rejects a mandate if the beneficiary's home says that it cannot register premiums. A home that is
+// unreachable or runs an earlier release does not say so, and reports it later as the mandate's result.
+func (s *Service) checkHomeCollects(ctx context.Context, grantID string) error {
+	var home string
+	beneficiary, err := read(ctx, s, func(v ledger.View) (*ledger.PersonRecord, error) {
+		g, failed := v.Grant(grantID)
+		if g == nil || g.EffectiveStatus(date.Of(s.Now())) != grant.StatusActive {
+			return nil, failed // the ledger rejects the mandate
+		}
+		home = g.BeneficiaryRegion
+		return v.Person(string(g.Beneficiary))
+	})
+	if err != nil || beneficiary == nil {
+		return err
+	}
+	who, err := s.Vault.Open(beneficiary.Sealed)
+	if err != nil {
+		return err
+	}
+	who.Region = home // the record of a person who has moved names their earlier region
+	question := &wirepb.Body{Kind: &wirepb.Body_CheckPerson{CheckPerson: &wirepb.CheckPerson{ForMandate: true}}}
+	got, err := s.Exchange.Ask(ctx, federation.Region(home), question, who)
+	if err == nil && got.Body.GetCheckPersonAnswer().GetNoPremiums() {
+		return code.RefuseWith(code.PurposeNotOpen, "/purpose",
+			"The core system of the beneficiary's region cannot register premiums, so a mandate would never pay. Pay the "+
+				"premium through that region's tax office.",
+			"使用人参保地的核心系统不能登记保费，代缴委托无法扣款。请通过当地税务部门缴费。")
+	}
+	return nil
 }
 
 // awaitMandateNotice waits a short while until the beneficiary's home has confirmed a change of mandates.

@@ -2006,6 +2006,7 @@ func (x *QuoteAnswer) GetPayerName() string {
 // CheckPerson asks a person's home whether the identity is known and insured. Persons: that person.
 type CheckPerson struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	ForMandate    bool                   `protobuf:"varint,140,opt,name=for_mandate,json=forMandate,proto3" json:"for_mandate,omitempty"` // only no_premiums is needed, so the core system is not called
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2040,11 +2041,19 @@ func (*CheckPerson) Descriptor() ([]byte, []int) {
 	return file_wire_proto_rawDescGZIP(), []int{17}
 }
 
+func (x *CheckPerson) GetForMandate() bool {
+	if x != nil {
+		return x.ForMandate
+	}
+	return false
+}
+
 type CheckPersonAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"`   // under this name
-	Scheme        int32                  `protobuf:"varint,2,opt,name=scheme,proto3" json:"scheme,omitempty"` // insutype: 310 or 390
-	Status        int32                  `protobuf:"varint,3,opt,name=status,proto3" json:"status,omitempty"` // psn_insu_stas: 1, 2 or 4
+	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"`                               // under this name
+	Scheme        int32                  `protobuf:"varint,2,opt,name=scheme,proto3" json:"scheme,omitempty"`                             // insutype: 310 or 390
+	Status        int32                  `protobuf:"varint,3,opt,name=status,proto3" json:"status,omitempty"`                             // psn_insu_stas: 1, 2 or 4
+	NoPremiums    bool                   `protobuf:"varint,140,opt,name=no_premiums,json=noPremiums,proto3" json:"no_premiums,omitempty"` // with for_mandate: the home's core system cannot register premiums
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2098,6 +2107,13 @@ func (x *CheckPersonAnswer) GetStatus() int32 {
 		return x.Status
 	}
 	return 0
+}
+
+func (x *CheckPersonAnswer) GetNoPremiums() bool {
+	if x != nil {
+		return x.NoPremiums
+	}
+	return false
 }
 
 // Refund asks a payer's home to give back what a hold took; refund_id and hold_id together name the act.
@@ -4961,12 +4977,16 @@ const file_wire_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\tR\x04code\x12\x14\n" +
 	"\x05payer\x18\x04 \x01(\tR\x05payer\x12\x1d\n" +
 	"\n" +
-	"payer_name\x18\x05 \x01(\tR\tpayerName\"\r\n" +
-	"\vCheckPerson\"Y\n" +
+	"payer_name\x18\x05 \x01(\tR\tpayerName\"/\n" +
+	"\vCheckPerson\x12 \n" +
+	"\vfor_mandate\x18\x8c\x01 \x01(\bR\n" +
+	"forMandate\"{\n" +
 	"\x11CheckPersonAnswer\x12\x14\n" +
 	"\x05known\x18\x01 \x01(\bR\x05known\x12\x16\n" +
 	"\x06scheme\x18\x02 \x01(\x05R\x06scheme\x12\x16\n" +
-	"\x06status\x18\x03 \x01(\x05R\x06status\"\x96\x01\n" +
+	"\x06status\x18\x03 \x01(\x05R\x06status\x12 \n" +
+	"\vno_premiums\x18\x8c\x01 \x01(\bR\n" +
+	"noPremiums\"\x96\x01\n" +
 	"\x06Refund\x12\x1b\n" +
 	"\trefund_id\x18\x01 \x01(\tR\brefundId\x12\x17\n" +
 	"\ahold_id\x18\x02 \x01(\tR\x06holdId\x12\x1d\n" +

@@ -1,0 +1,75 @@
+package ledger
+
+// This file keeps a payer's region from paying an insured year again after the beneficiary has moved. The
+// register of the new home is empty, and only the payer's region has seen both payments.
+
+import (
+	"slices"
+	"strings"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// admitPremiumHold notes a hold for a premium, unless that year is paid at another home of the beneficiary. Between
+// payments at one home, its register decides.
+func (x *tx) admitPremiumHold(h *HoldRecord, g *GrantRecord, year int) bool {
+	if x.Format < FormatRoutine || !h.Purpose.Premium() {
+		return true
+	}
+	if year = x.acceptYear(year); year == 0 { // an older release names no year
+		year = InsuredYear(x.Rules, h.Purpose, x.Now)
+	}
+	premium := premiumKey(h.Purpose, year, string(g.Beneficiary))
+	if g.BeneficiaryRegion != string(x.Self) && x.isPremiumTaken(premium) || x.hasMandatePaidElsewhere(g, h.Purpose, year) {
+		return false
+	}
+	for _, key := range state.Keys(x.Txn, registerKey(keyPremiumHold, premium), "", PageMax) {
+		row := state.Key(state.KeyPremium, key)
+		home, _ := x.Get(row)
+		switch earlier := x.holds.Get(lastPart(key)); {
+		case earlier == nil || earlier.State.Final() && earlier.UsedAmount() == 0:
+			x.Delete(row)
+		case string(home) != g.BeneficiaryRegion:
+			return false
+		}
+	}
+	x.Set(registerKey(keyPremiumHold, premium, h.ID), []byte(g.BeneficiaryRegion))
+	return true
+}
+
+// hasMandatePaidElsewhere finds the premiums of older data formats, whose holds were not noted.
+func (x *tx) hasMandatePaidElsewhere(g *GrantRecord, p policy.Purpose, year int) bool {
+	isPaid := func(r PremiumResult) bool {
+		return r.Year == year && r.Status == PremiumPaid && x.hasPaidFor(r.PaymentID)
+	}
+	return slices.ContainsFunc(x.grantIDsOf(state.KeyByBeneficiary, string(g.Beneficiary), historyMax),
+		func(id string) bool {
+			earlier, mandates := x.grants.Get(id), x.mandates.Get(grantMandatesKey(id))
+			return earlier != nil && mandates != nil && earlier.BeneficiaryRegion != g.BeneficiaryRegion &&
+				slices.ContainsFunc(mandates.List, func(m Mandate) bool {
+					return m.Purpose == p && slices.ContainsFunc(m.Results, isPaid)
+				})
+		})
+}
+
+// hasPaidFor reports whether an account of this region has given a payment money that was not refunded.
+func (x *tx) hasPaidFor(paymentID string) bool {
+	holds := state.Key(state.KeyHold, "h-"+strings.TrimPrefix(paymentID, "p-")+"-")
+	return slices.ContainsFunc(state.Keys(x.Txn, holds, "", HoldsOfMax), func(id string) bool {
+		h := x.holds.Get(id)
+		return h != nil && h.UsedAmount() > 0
+	})
+}
+
+// isPaidElsewhere reports whether a payer's region has declined a premium because it has paid it at an earlier home.
+func (x *tx) isPaidElsewhere(p *PaymentRecord, declined code.Code) bool {
+	return x.Format >= FormatRoutine && p.Purpose.Premium() && declined == code.PremiumPaid
+}
+
+func (c *cutter) expirePremiumHold(r Row) {
+	if isPremiumBefore(state.SplitKey(r.Key[1:])[1], c.cut.Before) {
+		c.Delete(r.Key)
+	}
+}
