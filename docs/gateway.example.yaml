@@ -2,7 +2,7 @@
 #
 # The settings in the first part are required, and their values here are examples. Settings below a "defaults" comment
 # are optional, and show their default values. Relative paths are resolved against the folder of this file.
-# Put region codes in quotes.
+# Put region codes in quotes. Variables and ~ are not expanded. Credential files are reloaded when they change.
 
 region: "110000"            # The code of this pooling region.
 node_id: "110000-1"         # The ID of this node. It must be listed in peers.
@@ -170,7 +170,7 @@ tuning:                     # Sizes and limits. There is no setting that disable
   cache_bytes: 134217728    # Size of the state store's cache, in addition to its memtables.
   resident_mib: 1024        # Memory limit for people, grants and accounts (about 1.5 KB for each grant).
                             # If 0, they are always read from disk.
-  disk_reserve_mib: 2048    # A disk with more free space than this is not full, even at 95%. 0 also means 2048.
+  disk_reserve_mib: 2048    # A disk with more free space than this is not full, even at 95%.
   linger: 2ms               # How long a busy leader waits to batch more commands.
                             # While several requests wait for peer regions, the wait grows with the load, up to 32 ms.
   entries_in_flight: 64     # Maximum number of unacknowledged entries for each follower.

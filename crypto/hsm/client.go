@@ -24,6 +24,9 @@ type Options struct {
 	Sessions int
 	// Dial opens connections; nil: a net.Dialer. Tests record the traffic with it.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// ReadPIN optionally returns the current PIN of a role. It is called when the module has a new PIN or has rejected
+	// the last one, so a PIN that works stays in use. The client does not change the result.
+	ReadPIN map[Role]func() []byte
 }
 
 const (
@@ -204,7 +207,7 @@ func (p *pool) newSession() (*link, error) {
 	}
 	p.backoff = min(max(2*p.backoff, backoffMin), backoffMax)
 	if errors.Is(err, ErrPIN) || errors.Is(err, ErrLocked) {
-		p.backoff = pinBackoff
+		p.backoff, p.proofs = pinBackoff, nil
 	}
 	p.retryAt, p.lastError = time.Now().Add(p.backoff), err
 	return nil, err

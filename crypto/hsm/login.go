@@ -105,6 +105,10 @@ func (p *pool) proofsFor(salt []byte) (*proofs, error) {
 		return nil, fmt.Errorf("%w: closed", crypto.ErrAway)
 	}
 	if p.proofs == nil || !bytes.Equal(p.salt, salt) { // a salt is no secret
+		if read := p.options.ReadPIN[p.role]; read != nil {
+			clear(p.pin)
+			p.pin = bytes.Clone(read())
+		}
 		p.salt, p.proofs = bytes.Clone(salt), deriveProofs(p.options.Suite, p.pin, salt)
 	}
 	return p.proofs, nil

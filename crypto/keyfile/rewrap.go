@@ -10,7 +10,7 @@ import (
 // Rewrap wraps every key of the ring in the folder dir under another key-encryption key; ids, secrets
 // and times stay. It may be repeated with the same two after a crash or a failure, and must be:
 // until it has ended the ring does not open (ErrRewrap). Programs that have the ring open go on
-// working with its keys, but can no longer change it, and are to be started again with the new
+// working with its keys, but can no longer change it until they call ChangeKEK with the new
 // key-encryption key. The old files are replaced: who holds the old key-encryption key opens only
 // what he copied before. Errors: ErrPermissions, ErrFormat, ErrKEK if a file opens under neither,
 // those of os.
@@ -29,6 +29,23 @@ func Rewrap(dir string, from, to *KEK, suite crypto.Suite, options ...Option) er
 		return errors.Join(err, folder.close())
 	}
 	return errors.Join(r.rewrapKeys(to), unlock(), folder.close())
+}
+
+// ChangeKEK makes an open ring follow a Rewrap of its folder. If kek does not open every key, the ring keeps the
+// previous one. Errors are those of Open.
+func (r *Ring) ChangeKEK(kek *KEK) error {
+	if kek == nil || r.dir == nil {
+		return ErrKEK
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	previous := r.kek
+	r.kek = kek
+	err := r.refreshTable(true)
+	if err != nil {
+		r.kek = previous
+	}
+	return err
 }
 
 // rewrapKeys opens every file before it changes the first: a wrong key-encryption key changes nothing.

@@ -239,6 +239,7 @@ func TestNodeCheck(t *testing.T) {
 		{"  threshold: 2\n", "", "warn +roots .*a single root key.*1 of 2\n.*roots.yaml"},
 		{`rules_file: ""`, "rules_file: ../../copied.yaml", "warn +rules .*invented test data.*copied.yaml"},
 		{`rules_file: ""`, "rules_file: ../../own.yaml", "ok +rules"},
+		{"\nkeys:", "\nbackup: {target: ..}\nkeys:", "ok +backup"},
 		{"\nkafka:\n", "\nkafka:\n  pair_topics: ['999999']\n", "warn +kafka .*not a peer.*999999"},
 	} {
 		r.copyChanged("110000/n1/gateway.yaml", "110000/n1/other.yaml", c[0], c[1])
@@ -252,8 +253,12 @@ func TestNodeCheck(t *testing.T) {
 	r.copyChanged("110000/n1/operators.json", "operators.json", `"lin"`, `"liu"`)
 	core := httptest.NewServer(http.NotFoundHandler())
 	defer core.Close()
+	r.write("s3.yaml", "{access_key: a, secret_key: b, endpoint: '"+core.URL+"'}")
 	for _, c := range [][3]string{
 		{"node_id:", "node:", "config"},
+		{"\nkeys:", "\nbackup: {target: '${BACKUP_DIR}/bj'}\nkeys:", `config .*line \d+: backup.target`},
+		{"\nkeys:", "\nbackup: {target: kek}\nkeys:", "backup .*cannot be used"},
+		{"\nkeys:", "\nbackup: {target: 's3://backups/bj', s3_file: ../../s3.yaml}\nkeys:", "backup .*s3://backups"},
 		{"kafka-password", "../../open", "files .*other users can access"},
 		{"kafka-password", "../../one", "kafka .*password"},
 		{"node.crt, key_file: node.key", "../../moved/node.crt, key_file: ../../moved/node.key", "tls .*not 127.0.0.1"},

@@ -99,7 +99,13 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 		c.report("config", f)
 		return c.outcome()
 	}
-	c.report("config", c.checkSettings())
+	for _, m := range conf.ListMisleading() {
+		c.report("config", finding.Fail("取值的实际含义与字面不符", "a value does not mean what it appears to mean").
+			Show(p.out.Sprintf("line %d: %s", m.Line, m.Key)).Fix(m.ZH, m.EN))
+	}
+	if f := c.checkSettings(); c.failed == 0 || f.Verdict == finding.Failed {
+		c.report("config", f)
+	}
 	c.checkFiles(k.Config)
 	c.checkTLS()
 	c.checkAddresses(ctx)
@@ -110,6 +116,8 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	c.checkKafka(ctx)
 	c.report("rules", c.checkRules())
 	c.report("core", c.checkCore(ctx))
+	c.checkBackup(ctx, conf.Backup.Target, conf.Backup.S3File)
+	c.checkBackup(ctx, conf.Backup.SecondTarget, conf.Backup.SecondS3File)
 	c.report("clock", c.checkClock())
 	c.report("disk", c.checkDisk(conf.DataDir))
 	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir, conf.Payments.ArchiveDir} {

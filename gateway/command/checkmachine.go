@@ -29,12 +29,13 @@ func (c *nodeChecker) checkFiles(configFile string) {
 		k.Keys.Dir, k.Keys.KEKFile, k.Keys.PassphraseFile, k.Keys.PINFile, k.Keys.OfficerPINFile, k.TLS.KeyFile,
 		k.APITLS.KeyFile, k.AdminTLS.KeyFile, k.Front.KeyFile, k.National.SecretsFile, k.Kafka.TLS.KeyFile,
 		k.Kafka.SASL.PasswordFile, k.Adapter.PeopleFile, k.Adapter.Postgres.ConnectionFile, k.Adapter.REST.KeyFile,
-		k.Adapter.REST.Sign.SecretFile, k.Adapter.MySQL.ConnectionFile,
+		k.Adapter.REST.Sign.SecretFile, k.Adapter.MySQL.ConnectionFile, k.Backup.S3File, k.Backup.SecondS3File,
 	}
 	all := append([]string{
 		configFile, k.Directory.File, k.RulesFile, k.Operators.File, k.TLS.CertFile, k.TLS.CAFile, k.APITLS.CertFile,
 		k.APITLS.ClientCAFile, k.AdminTLS.CertFile, k.AdminTLS.ClientCAFile, k.Front.CertFile, k.Front.ClientCAFile,
 		k.Kafka.TLS.CAFile, k.Kafka.TLS.CertFile, k.Adapter.REST.CAFile, k.Adapter.REST.CertFile, k.Notices.CAFile,
+		k.Traces.CAFile,
 	}, secrets...)
 	slices.Sort(all)
 	all = slices.DeleteFunc(slices.Compact(all), func(path string) bool { return path == "" })
@@ -189,6 +190,37 @@ func (c *nodeChecker) checkClock() finding.Finding {
 		return finding.Warn("未发现时间同步", "no time synchronization was detected").Show(now).Fix(zh, en)
 	}
 	return finding.Pass("时钟已同步", "synchronized").Show(now)
+}
+
+// backupTimeout limits the test of one backup target.
+const backupTimeout = 30 * time.Second
+
+func (c *nodeChecker) checkBackup(ctx context.Context, address, s3File string) {
+	if address == "" {
+		return
+	}
+	if s3File == "" && isMissing(address) { // the test would create it
+		f := c.checkDisk(address)
+		if f.Verdict != finding.Failed {
+			f = finding.Warn("备份目录尚不存在", "the backup folder does not exist yet").Show(address).
+				Fix("请挂载共享存储并创建该目录，否则节点会自行创建。",
+					"Mount the shared storage and create the folder. Otherwise the node creates it.")
+		}
+		c.report("backup", f)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+	defer cancel()
+	target, err := backupStore{s3File}.openTarget(c.p, address)
+	if err == nil {
+		err = target.Probe(ctx, c.conf.Region, c.conf.Backup.KeepAll)
+	}
+	if err != nil {
+		c.report("backup", finding.Fail("备份位置不可用", "the backup target cannot be used").Show(err).
+			Fix("请按 docs/operations/backup.md 核对 backup 配置。", "Check the backup section. See docs/operations/backup.md."))
+		return
+	}
+	c.report("backup", finding.Pass("可以写入和读取", "can be written and read").Show(address))
 }
 
 // syncSlow is when a disk is too slow: a payment waits for several writes in a row.

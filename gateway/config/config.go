@@ -90,6 +90,8 @@ type Config struct {
 	NewCore string `yaml:"new_core"`
 
 	Retention Retention `yaml:"retention"` // when old data expires
+
+	misleading []Misleading
 }
 
 // Listen is where a node listens, as host:port.
@@ -327,14 +329,14 @@ func LoadAdapter(path string) (Config, error) {
 	return c, p.err()
 }
 
-// boundedFile gives koanf a file of at most FileMax bytes.
-type boundedFile string
+// fileText gives koanf a file that was already read.
+type fileText []byte
 
 // ReadBytes returns the content.
-func (f boundedFile) ReadBytes() ([]byte, error) { return textfile.Read(string(f), FileMax) }
+func (f fileText) ReadBytes() ([]byte, error) { return f, nil }
 
 // Read is what koanf calls without a parser.
-func (boundedFile) Read() (map[string]any, error) { return nil, errors.ErrUnsupported }
+func (fileText) Read() (map[string]any, error) { return nil, errors.ErrUnsupported }
 
 // loadFile reads a file of bounded size, and makes its relative paths absolute.
 func loadFile(path string) (Config, error) {
@@ -353,40 +355,36 @@ func loadFile(path string) (Config, error) {
 	return c, nil
 }
 
-// encodedYAML parses a file in the encoding in which an editor has saved it.
-type encodedYAML struct{ *yaml.YAML }
-
-// Unmarshal decodes, and parses.
-func (p encodedYAML) Unmarshal(data []byte) (map[string]any, error) {
-	text, err := textfile.DecodeText(data)
-	if err != nil {
-		return nil, err
-	}
-	return p.YAML.Unmarshal(text)
-}
-
 // Read reads the file over the defaults and does no more: relative paths stay, nothing is
 // validated. Load is what a node uses.
 func Read(path string) (Config, error) {
 	k := koanf.New("\x00") // no delimiter: names with dots are not paths
-	if err := k.Load(boundedFile(path), encodedYAML{yaml.Parser()}); err != nil {
-		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
+	text, err := textfile.Read(path, FileMax)
+	if err == nil {
+		text, err = textfile.DecodeText(text) // it is in the encoding in which an editor has saved it
 	}
-	if err := rejectFractions("", k.Raw()); err != nil {
+	if err == nil {
+		err = k.Load(fileText(text), yaml.Parser())
+	}
+	if err == nil {
+		err = rejectFractions("", k.Raw())
+	}
+	if err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
 	c := Default()
-	err := k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
+	err = k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
 		Tag: "yaml",
 		DecoderConfig: &mapstructure.DecoderConfig{
-			ErrorUnused: true,
-			DecodeHook:  mapstructure.StringToTimeDurationHookFunc(),
-			MatchName:   func(key, field string) bool { return key == field }, // words are case-sensitive
+			ErrorUnused: true, IgnoreUntaggedFields: true,
+			DecodeHook: mapstructure.StringToTimeDurationHookFunc(),
+			MatchName:  func(key, field string) bool { return key == field }, // words are case-sensitive
 		},
 	})
 	if err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, explainDecoding(err))
 	}
+	c.misleading = findMisleading(text, c)
 	return c, nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // ErrNone: the configuration names no core system: the accounts are in the region's own log.
@@ -23,6 +24,8 @@ type Deps struct {
 	Registerer prometheus.Registerer
 	// DataDir is optional. An adapter for a database keeps the file database-primary in it.
 	DataDir string
+	// Files is set by a node, which reports invalid credential files. Other programs leave it nil.
+	Files *textfile.Watch
 }
 
 // Open opens the core system of a valid configuration. The caller closes it after its last call. A core that cannot be

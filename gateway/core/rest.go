@@ -3,6 +3,7 @@ package core
 // This file opens core systems that are called over HTTP.
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -45,19 +46,23 @@ func (b closerPair) Close() error { return errors.Join(b[0].Close(), b[1].Close(
 
 // newClient reads all files that the configuration names once, so that mistakes are reported at the start.
 func newClient(c config.REST, d Deps) (*rest.Client, error) {
-	o := rest.Options{
-		URL: c.URL, AttemptTimeout: c.Timeout, AttemptsMax: c.Attempts, ConnectionsMax: c.Connections, Logger: d.Logger,
-		TLS: func() (*tls.Config, error) { return readTLS(c) },
-	}
-	if _, err := o.TLS(); err != nil {
+	files := cmp.Or(d.Files, &textfile.Watch{Clock: time.Now, Logger: d.Logger})
+	secure, err := textfile.NewCache(files, "adapter.rest", func() (*tls.Config, error) { return readTLS(c) },
+		c.CAFile, c.CertFile, c.KeyFile)
+	if err != nil {
 		return nil, err
 	}
-	if c.Sign.Dialect != "" {
-		secret := func() (string, error) { return readSecret("adapter.rest.sign.secret_file", c.Sign.SecretFile) }
-		if _, err := secret(); err != nil {
-			return nil, err
+	o := rest.Options{
+		URL: c.URL, AttemptTimeout: c.Timeout, AttemptsMax: c.Attempts, ConnectionsMax: c.Connections, Logger: d.Logger,
+		TLS: func() (*tls.Config, error) { return secure.Latest(), nil },
+	}
+	if path := c.Sign.SecretFile; c.Sign.Dialect != "" {
+		const setting = "adapter.rest.sign.secret_file"
+		secret, failed := textfile.NewCache(files, setting, func() (string, error) { return readSecret(setting, path) }, path)
+		if failed != nil {
+			return nil, failed
 		}
-		o.Sign = newSigner(c.Sign, secret, time.Now)
+		o.Sign = newSigner(c.Sign, func() (string, error) { return secret.Latest(), nil }, time.Now)
 	}
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "gongji_core_call_seconds", Help: "Duration of calls to the core system, including retries, by outcome.",

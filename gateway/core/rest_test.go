@@ -55,7 +55,7 @@ func TestOpenREST(t *testing.T) {
 	if opened.Capabilities() != can {
 		t.Errorf("it can do %+v", opened.Capabilities())
 	}
-	for _, key := range []string{"one", "two"} {
+	for _, key := range []string{"one", "two", ""} { // an empty file leaves the previous secret in use
 		if err = os.WriteFile(c.Adapter.REST.Sign.SecretFile, []byte(key), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -63,11 +63,11 @@ func TestOpenREST(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if strings.Join(keys, " ") != "one/v1/status two/v1/status" {
+	if strings.Join(keys, " ") != "one/v1/status two/v1/status two/v1/status" {
 		t.Errorf("called with %q", keys)
 	}
 	if metrics, err := registry.Gather(); err != nil || len(metrics) != 1 ||
-		strings.Count(metrics[0].String(), "sample_count:2") != 1 {
+		strings.Count(metrics[0].String(), "sample_count:3") != 1 {
 		t.Errorf("metrics: %v, %v", metrics, err)
 	}
 }
@@ -99,6 +99,9 @@ func TestOpenRESTOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = closer.Close() })
+	if err = os.WriteFile(cert, []byte("half a file"), 0o600); err != nil { // the previous contents stay in use
+		t.Fatal(err)
+	}
 	if _, err = opened.Status(t.Context(), "h-1"); err != nil {
 		t.Error(err)
 	}

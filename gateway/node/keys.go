@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/support/telemetry"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -45,12 +46,19 @@ func (n *Node) openKeys(chosen crypto.Suite) error {
 	if n.cfg.Keys.Module != "" {
 		return n.openModule(chosen)
 	}
-	kek, err := n.readKEK()
-	if err != nil {
-		return err
-	}
-	order := crypto.Order{Who: "node " + n.cfg.NodeID, Reason: "rotation"}
-	opened, err := keyfile.Open(n.cfg.Keys.Dir, kek, chosen, keyfile.WithOrder(order))
+	var opened *keyfile.Ring
+	_, err := textfile.NewCache(&n.files, "keys", func() (struct{}, error) {
+		kek, failed := n.readKEK()
+		switch {
+		case failed != nil:
+		case opened != nil:
+			failed = opened.ChangeKEK(kek)
+		default:
+			order := crypto.Order{Who: "node " + n.cfg.NodeID, Reason: "rotation"}
+			opened, failed = keyfile.Open(n.cfg.Keys.Dir, kek, chosen, keyfile.WithOrder(order))
+		}
+		return struct{}{}, failed
+	}, n.cfg.Keys.KEKFile, n.cfg.Keys.PassphraseFile)
 	if err != nil {
 		return err
 	}
@@ -104,15 +112,17 @@ var ErrVariableTime = errors.New("engine gmsm does not process secret keys in co
 // openModule connects to the process that has the keys. The engine of this process then works with public keys and
 // content keys only.
 func (n *Node) openModule(chosen crypto.Suite) error {
-	pin, err := keyfile.ReadPassphrase(n.cfg.Keys.PINFile)
+	pin, err := n.watchPIN("keys.pin_file", n.cfg.Keys.PINFile)
 	if err != nil {
-		return fmt.Errorf("node: keys.pin_file: %w", err)
+		return err
 	}
-	o := hsm.Options{Socket: n.cfg.Keys.Socket(), PIN: pin, Suite: chosen}
+	o := hsm.Options{Socket: n.cfg.Keys.Socket(), PIN: pin(), Suite: chosen}
+	o.ReadPIN = map[hsm.Role]func() []byte{hsm.RoleUser: pin}
 	if n.cfg.Keys.OfficerPINFile != "" {
-		if o.Officer, err = keyfile.ReadPassphrase(n.cfg.Keys.OfficerPINFile); err != nil {
-			return fmt.Errorf("node: keys.officer_pin_file: %w", err)
+		if pin, err = n.watchPIN("keys.officer_pin_file", n.cfg.Keys.OfficerPINFile); err != nil {
+			return err
 		}
+		o.Officer, o.ReadPIN[hsm.RoleOfficer] = pin(), pin
 	}
 	c, err := hsm.Open(o)
 	if err != nil {
@@ -121,6 +131,14 @@ func (n *Node) openModule(chosen crypto.Suite) error {
 	n.keys = c
 	n.closers = append(n.closers, c)
 	return nil
+}
+
+func (n *Node) watchPIN(setting, path string) (func() []byte, error) {
+	pin, err := textfile.NewCache(&n.files, setting, func() ([]byte, error) { return keyfile.ReadPassphrase(path) }, path)
+	if err != nil {
+		return nil, fmt.Errorf("node: %s: %w", setting, err)
+	}
+	return pin.Latest, nil
 }
 
 func (n *Node) readKEK() (*keyfile.KEK, error) {
@@ -136,7 +154,7 @@ func (n *Node) readKEK() (*keyfile.KEK, error) {
 }
 
 // monitorKeys warns at the start if operations with secret keys do not take constant time, and then checks the keys
-// until ctx ends.
+// and the credential files until ctx ends.
 func (n *Node) monitorKeys(ctx context.Context) error {
 	if why := n.keyWatch.timingLeak; why != nil {
 		n.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "operations with secret keys are not constant-time",
@@ -151,6 +169,7 @@ func (n *Node) monitorKeys(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+		n.files.Check()
 		n.checkKeys(ctx, looks%looksPerReload == 0)
 	}
 }

@@ -37,7 +37,6 @@ import (
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
-	"gongji/gateway/core"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/audit/evidence"
@@ -58,6 +57,7 @@ import (
 	"gongji/gateway/internal/serving/notice"
 	"gongji/gateway/internal/serving/premium"
 	"gongji/gateway/internal/serving/service"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 )
 
@@ -129,7 +129,8 @@ type Node struct {
 	directoryWatch   *directorywatch.Watch
 	bus              federation.Bus
 	busWatch         *busWatch
-	peerCerts        *fileCache[*peerCertificates]
+	peerCerts        *textfile.Cache[*peerCertificates]
+	files            textfile.Watch
 	closers          []io.Closer // opened by New
 	keys             crypto.KeyKeeper
 	keyWatch         keyWatch
@@ -161,7 +162,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 			collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	}
 	for _, step := range []func() error{
-		n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
+		n.rejectMisleading, n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
 		n.openLog, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention, n.openUpgrade,
@@ -255,20 +256,6 @@ func (n *Node) openBus() error {
 	}
 	n.bus = bus
 	n.closers = append(n.closers, bus)
-	return nil
-}
-
-// openCore opens the core system that the configuration names, if there is one.
-func (n *Node) openCore() error {
-	if n.deps.Core != nil || n.cfg.Adapter.Kind == config.AdapterEmbedded {
-		return nil
-	}
-	opened, closer, err := core.Open(context.Background(), n.cfg, core.Deps{Logger: n.deps.Logger, Registerer: n.registry})
-	if err != nil {
-		return err
-	}
-	n.deps.Core = opened
-	n.closers = append(n.closers, closer)
 	return nil
 }
 

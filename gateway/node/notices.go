@@ -7,21 +7,19 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"sync"
 
 	"gongji/gateway/internal/serving/notice"
 	"gongji/gateway/internal/support/textfile"
 )
 
 func (n *Node) openNotices() error {
-	var authorities *x509.CertPool
-	var err error
-	if file := n.cfg.Notices.CAFile; file != "" {
-		if authorities, err = textfile.ReadCertPool(file); err != nil {
-			return fmt.Errorf("node: notices.ca_file: %w", err)
-		}
+	roots, err := n.watchAuthorities("notices.ca_file", n.cfg.Notices.CAFile)
+	if err != nil {
+		return fmt.Errorf("node: notices.ca_file: %w", err)
 	}
-	transport := notice.NewTransport(authorities, n.cfg.Notices.AllowLocal)
-	n.closers = append(n.closers, idleConnections{transport})
+	transport := &noticeTransport{roots: roots, web: notice.NewTransport(roots.Get(), n.cfg.Notices.AllowLocal)}
+	n.closers = append(n.closers, transport)
 	n.notices, err = notice.NewSender(notice.Deps{
 		Log: n.log, Ledger: n.ledger, Sealer: n.sealer, Transport: transport, Now: n.deps.Clock, Logger: n.deps.Logger,
 		Registerer: n.registry,
@@ -36,11 +34,32 @@ func (n *Node) runNotices(ctx context.Context) error {
 	return n.notices.Run(ctx)
 }
 
-// idleConnections are those that a transport keeps open.
-type idleConnections struct{ *http.Transport }
+// noticeTransport calls platforms with the current authorities.
+type noticeTransport struct {
+	roots *textfile.Cache[*x509.CertPool]
 
-// Close closes them.
-func (c idleConnections) Close() error {
-	c.CloseIdleConnections()
+	mu  sync.Mutex
+	web *http.Transport
+}
+
+func (t *noticeTransport) current() *http.Transport {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if roots := t.roots.Get(); roots != t.web.TLSClientConfig.RootCAs {
+		t.web.CloseIdleConnections()
+		t.web = t.web.Clone()
+		t.web.TLSClientConfig.RootCAs = roots
+	}
+	return t.web
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *noticeTransport) RoundTrip(q *http.Request) (*http.Response, error) {
+	return t.current().RoundTrip(q)
+}
+
+// Close closes the idle connections.
+func (t *noticeTransport) Close() error {
+	t.current().CloseIdleConnections()
 	return nil
 }

@@ -34,19 +34,19 @@ func (n *Node) peerTLS() (*tls.Config, *tls.Config, error) {
 		return nil, nil, nil
 	}
 	var err error
-	n.peerCerts, err = newFileCache(n.deps.Clock, n.deps.Logger, n.readPeerCertificates,
+	n.peerCerts, err = textfile.NewCache(&n.files, "tls", n.readPeerCertificates,
 		of.CertFile, of.KeyFile, of.CAFile)
 	if err != nil {
 		return nil, nil, fmt.Errorf("node: tls: %w", err)
 	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return n.peerCerts.get().server, nil },
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return n.peerCerts.Get().server, nil },
 	}, n.renewPeerClient(), nil
 }
 
 // renewPeerClient returns the configuration for the next stream to another node.
-func (n *Node) renewPeerClient() *tls.Config { return n.peerCerts.get().client }
+func (n *Node) renewPeerClient() *tls.Config { return n.peerCerts.Get().client }
 
 func (n *Node) readPeerCertificates() (*peerCertificates, error) {
 	pair, err := textfile.ReadKeyPair(n.cfg.TLS.CertFile, n.cfg.TLS.KeyFile)
@@ -116,7 +116,7 @@ func (n *Node) listPeerExpiries() []trust.Expiry {
 	if n.peerCerts == nil {
 		return nil
 	}
-	return n.peerCerts.get().expiries
+	return n.peerCerts.Get().expiries
 }
 
 // listCertificateWarnings tells of certificates between the nodes that end soon, or are of no use.
@@ -125,7 +125,7 @@ func (n *Node) listCertificateWarnings() []string {
 		return nil
 	}
 	var warnings []string
-	c, now := n.peerCerts.get(), n.deps.Clock()
+	c, now := n.peerCerts.Get(), n.deps.Clock()
 	for _, e := range c.expiries {
 		if e.DaysLeft(now) <= certificateWarningDays {
 			warnings = append(warnings, fmt.Sprintf("the certificate of %[1]s %[2]s is valid until %[3]s: replace its file "+

@@ -21,7 +21,7 @@ import (
 type platforms struct {
 	ledger  *ledger.Ledger
 	suite   crypto.Suite
-	secrets *fileCache[map[string]string] // nil: the national signing convention is not used
+	secrets *textfile.Cache[map[string]string] // nil: the national signing convention is not used
 
 	mu    sync.Mutex
 	cache map[*access.PlatformKey]*api.Platform // of records in force; nil: it cannot be used
@@ -82,7 +82,7 @@ func (p *platforms) newPlatform(k *access.PlatformKey) (*api.Platform, error) {
 				Switches: switches,
 			},
 			Secret: func() (string, bool) {
-				secret, ok := p.secrets.get()[id]
+				secret, ok := p.secrets.Get()[id]
 				return secret, ok
 			},
 		}
@@ -108,7 +108,7 @@ func (n *Node) nationalKeys() (*api.NationalKeys, error) {
 			n.sealer.suite.Name())
 	}
 	var err error
-	n.platforms.secrets, err = newFileCache(n.deps.Clock, n.deps.Logger, func() (map[string]string, error) {
+	n.platforms.secrets, err = textfile.NewCache(&n.files, "national.secrets_file", func() (map[string]string, error) {
 		return readSecrets(n.cfg.National.SecretsFile)
 	}, n.cfg.National.SecretsFile)
 	if err != nil {

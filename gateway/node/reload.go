@@ -4,83 +4,37 @@ package node
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
-	"log/slog"
 	"os"
-	"slices"
-	"sync"
-	"time"
 
+	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/support/textfile"
 )
 
-// reloadEvery is the shortest time between two checks of a file.
-const reloadEvery = time.Second
-
-// fileCache has a value that was loaded from files, and loads it again when one of them has changed. If that fails, the
-// old value stays in force, and the error is logged once for each change. It is safe for concurrent use.
-type fileCache[T any] struct {
-	paths []string
-	load  func() (T, error)
-	clock func() time.Time
-	log   *slog.Logger
-
-	mu        sync.Mutex
-	value     T
-	stamps    []fileStamp
-	checkedAt time.Time
+// watchFiles runs before any credential is read. The bus reads its own files for each connection, so they are watched
+// here only for the warning.
+func (n *Node) watchFiles() {
+	n.files.Clock, n.files.Logger = n.deps.Clock, n.deps.Logger
+	k := n.cfg.Kafka
+	if k.TLS != (config.KafkaTLS{}) { // the bus reports a file that is invalid at the start
+		_, _ = textfile.NewCache(&n.files, "kafka.tls", kafkabus.TLSFiles(k.TLS).Config,
+			k.TLS.CAFile, k.TLS.CertFile, k.TLS.KeyFile)
+	}
+	if path := k.SASL.PasswordFile; path != "" {
+		_, _ = textfile.NewCache(&n.files, "kafka.sasl", func() (os.FileInfo, error) { return os.Stat(path) }, path)
+	}
 }
 
-type fileStamp struct {
-	at   time.Time
-	size int64
-}
-
-// newFileCache loads the first value, and fails if that is not possible.
-func newFileCache[T any](
-	clock func() time.Time, log *slog.Logger, load func() (T, error), paths ...string,
-) (*fileCache[T], error) {
-	r := &fileCache[T]{paths: paths, load: load, clock: clock, log: log}
-	r.stamps = r.readStamps()
-	var err error
-	r.value, err = load()
-	return r, err
-}
-
-func (r *fileCache[T]) readStamps() []fileStamp {
-	out := make([]fileStamp, len(r.paths))
-	for i, p := range r.paths {
-		if info, err := os.Stat(p); err == nil {
-			out[i] = fileStamp{info.ModTime(), info.Size()}
+// watchAuthorities follows a ca_file. Without one, the value is nil, which stands for the system's authorities.
+func (n *Node) watchAuthorities(setting, path string) (*textfile.Cache[*x509.CertPool], error) {
+	return textfile.NewCache(&n.files, setting, func() (*x509.CertPool, error) {
+		if path == "" {
+			return nil, nil //nolint:nilnil // the system's
 		}
-	}
-	return out
-}
-
-// get returns the current value.
-func (r *fileCache[T]) get() T {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := r.clock()
-	if passed := now.Sub(r.checkedAt); passed >= 0 && passed < reloadEvery {
-		return r.value
-	}
-	r.checkedAt = now
-	stamps := r.readStamps()
-	if slices.Equal(stamps, r.stamps) {
-		return r.value
-	}
-	r.stamps = stamps
-	value, err := r.load()
-	if err != nil {
-		r.log.Error("failed to reload changed files; the previous contents remain in use",
-			slog.Any("files", r.paths), slog.String("error", err.Error()))
-		return r.value
-	}
-	r.value = value
-	r.log.Info("reloaded changed files", slog.Any("files", r.paths))
-	return value
+		return textfile.ReadCertPool(path)
+	}, path)
 }
 
 // serverTLS returns the configuration of a TLS 1.3 server, or nil without files: then the listener speaks plain HTTP,
@@ -94,7 +48,7 @@ func (n *Node) serverTLS(of config.APITLS, auth tls.ClientAuthType) (*tls.Config
 	if of.ClientCAFile != "" {
 		paths = append(paths, of.ClientCAFile)
 	}
-	cached, err := newFileCache(n.deps.Clock, n.deps.Logger, func() (*tls.Config, error) {
+	cached, err := textfile.NewCache(&n.files, "api_tls, admin_tls or front", func() (*tls.Config, error) {
 		cert, err := textfile.ReadKeyPair(of.CertFile, of.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("node: api tls: %w", err)
@@ -116,6 +70,6 @@ func (n *Node) serverTLS(of config.APITLS, auth tls.ClientAuthType) (*tls.Config
 	}
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cached.get(), nil },
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return cached.Get(), nil },
 	}, nil
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // TestReloadedCertificates: a new certificate is used for the next connection, without a restart. A file that cannot be
@@ -29,6 +30,7 @@ func TestReloadedCertificates(t *testing.T) {
 	files := config.APITLS{CertFile: cert, KeyFile: key}
 	writeCertificate(t, cert, key, 1)
 	n := &Node{deps: Deps{Clock: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)}}
+	n.files.Clock, n.files.Logger = n.deps.Clock, n.deps.Logger
 	server, err := n.serverTLS(files, tls.NoClientCert)
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +51,7 @@ func TestReloadedCertificates(t *testing.T) {
 		t.Fatalf("certificate %d", got)
 	}
 	writeCertificate(t, cert, key, 2)
-	now = now.Add(2 * reloadEvery)
+	now = now.Add(2 * textfile.ReloadEvery)
 	if err = os.Chtimes(cert, now, now); err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +61,7 @@ func TestReloadedCertificates(t *testing.T) {
 	if err = os.WriteFile(cert, []byte("no certificate"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	now = now.Add(2 * reloadEvery)
+	now = now.Add(2 * textfile.ReloadEvery)
 	if got := shown(); got != 2 {
 		t.Errorf("after a broken file: certificate %d", got)
 	}

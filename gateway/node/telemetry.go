@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gongji/gateway/internal/support/telemetry"
-	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/version"
 )
 
@@ -23,6 +22,7 @@ type nodeTelemetry struct {
 func (n *Node) openTelemetry() error {
 	n.telemetry.lines = telemetry.NewLogHandler(n.deps.Logger.Handler(), "region", "node")
 	n.deps.Logger = slog.New(n.telemetry.lines)
+	n.watchFiles()
 	c := n.cfg.Traces
 	if c.Endpoint == "" {
 		return nil
@@ -31,12 +31,11 @@ func (n *Node) openTelemetry() error {
 		Endpoint: c.Endpoint, Percent: c.Percent, Region: n.cfg.Region, Node: n.cfg.NodeID, Version: version.String(),
 		Now: n.deps.Clock, Logger: n.deps.Logger,
 	}
-	if c.CAFile != "" {
-		var err error
-		if d.Roots, err = textfile.ReadCertPool(c.CAFile); err != nil {
-			return fmt.Errorf("node: traces.ca_file: %w: name a readable PEM file / 请指定可读的 PEM 证书文件", err)
-		}
+	roots, err := n.watchAuthorities("traces.ca_file", c.CAFile)
+	if err != nil {
+		return fmt.Errorf("node: traces.ca_file: %w: name a readable PEM file / 请指定可读的 PEM 证书文件", err)
 	}
+	d.Roots = roots.Get
 	n.telemetry.tracer = telemetry.NewTracer(d)
 	return nil
 }

@@ -3,7 +3,9 @@ package node
 // This file has the warnings of /readyz, what it says of the disk, and the node's findings for the status.
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"gongji/consensus/raftlog"
@@ -16,7 +18,7 @@ func (n *Node) listWarnings() []string {
 	return slices.Concat(n.listRecoveryWarnings(),
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
 		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
-		n.listInboxWarnings())
+		n.listInboxWarnings(), n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings())
 }
 
 // listFindings returns the problems that gateway status cannot derive from the other fields of the status.
@@ -95,4 +97,24 @@ func (n *Node) listMemberWarnings() []string {
 	}
 	return []string{"peers: the configuration and the Raft log list different members or addresses: see this node's " +
 		"log output or gateway members list for the fix / 配置与日志中的成员或其地址不一致：处理办法见本节点日志或 gateway members list"}
+}
+
+// rejectMisleading keeps a node without data from starting with a misleading configuration. A node with data has relied
+// on what the values really mean, so it only warns.
+func (n *Node) rejectMisleading() error {
+	err := n.cfg.RejectMisleading()
+	if err == nil || !errors.Is(raftlog.CheckRestorable(n.deps.FS, n.cfg.DataDir), raftlog.ErrOccupied) {
+		return err
+	}
+	n.deps.Logger.Warn("the configuration has misleading values; they keep their previous meaning",
+		slog.Any("values", n.listConfigWarnings()))
+	return nil
+}
+
+func (n *Node) listConfigWarnings() []string {
+	var warnings []string
+	for _, m := range n.cfg.ListMisleading() {
+		warnings = append(warnings, "configuration: "+m.String())
+	}
+	return warnings
 }

@@ -30,6 +30,8 @@ func TestMySQLGuide(t *testing.T) {
 	f.addStaff(f.shanghai)
 	f.addFamily(f.shanghai)
 	f.verify("connecting MariaDB")
+	f.changePassword()
+	f.verify("changing the database password")
 	f.changeCore()
 }
 

@@ -74,7 +74,7 @@ func (t *Target) CheckSeparate(o *Target) error {
 	if first, ok := t.store.(*bucket); ok {
 		second, both := o.store.(*bucket)
 		shared = both && first.name == second.name &&
-			strings.EqualFold(first.client.EndpointURL().Host, second.client.EndpointURL().Host)
+			strings.EqualFold(first.client.Get().EndpointURL().Host, second.client.Get().EndpointURL().Host)
 	}
 	if shared {
 		return fmt.Errorf("%s and %s are the same store: change backup.second_target / 两个备份位置实为同一处：请修改 "+

@@ -43,6 +43,7 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // Errors of backups.
@@ -241,6 +242,8 @@ type Deps struct {
 	// Trust is for Verify and Restore. If it is nil they check no signature, and warn. Take needs it only
 	// for a deletion order that is newer than the snapshot.
 	Trust *Trust
+	// Files is optional. With it, the settings of an S3 store are read again when they change.
+	Files *textfile.Watch
 }
 
 // Target is where the backups of a region stand.
@@ -260,7 +263,7 @@ func Open(address, s3File string, d Deps) (*Target, error) {
 		t.dir, t.store = address, folder(address)
 		return t, nil
 	}
-	b, err := openBucket(address, s3File)
+	b, err := openBucket(address, s3File, d.Files)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -51,24 +52,45 @@ type bucketSettings struct {
 }
 
 type bucket struct {
-	client *minio.Client
+	client *textfile.Cache[*minio.Client]
 	name   string
 	prefix string // empty, or ends with a slash
 }
 
-func openBucket(address, file string) (*bucket, error) {
+func openBucket(address, file string, files *textfile.Watch) (*bucket, error) {
 	rest, ok := strings.CutPrefix(address, "s3://")
 	rest = strings.TrimRight(rest, "/")
 	if !ok || file == "" || !fs.ValidPath(rest) || strings.ContainsAny(rest, "@:?#") {
 		return nil, fmt.Errorf("%w: specify s3://BUCKET/PREFIX together with --s3-file / 请同时给出 s3://桶/前缀 和 --s3-file",
 			ErrSettings)
 	}
-	client, err := newClient(file)
+	client, err := watchClient(file, files)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrSettings, file, err)
 	}
 	name, prefix, _ := strings.Cut(rest+"/", "/")
 	return &bucket{client: client, name: name, prefix: prefix}, nil
+}
+
+// watchClient follows new keys and authorities. Another endpoint could lack what this node has already uploaded.
+func watchClient(file string, files *textfile.Watch) (*textfile.Cache[*minio.Client], error) {
+	var host string
+	return textfile.NewCacheFunc(files, "backup.s3_file or second_s3_file", func() (*minio.Client, error) {
+		client, err := newClient(file)
+		if err != nil {
+			return nil, err
+		}
+		if host = cmp.Or(host, client.EndpointURL().Host); host != client.EndpointURL().Host {
+			return nil, errors.New("the endpoint has changed: restart the node to use it / endpoint 已改变：请重启节点使其生效")
+		}
+		return client, nil
+	}, func() []string {
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+			return []string{file}
+		}
+		s, _ := readSettings(file) // newClient reports the error
+		return []string{file, s.CAFile}
+	})
 }
 
 func readSettings(file string) (bucketSettings, error) {
@@ -154,7 +176,7 @@ func (b *bucket) listFiles(ctx context.Context, from, until string) (map[string]
 	if len(from) > shared+1 { // no key equals from, which is only the beginning of one
 		options.StartAfter = b.prefix + from
 	}
-	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
+	for o := range b.client.Get().ListObjectsIter(ctx, b.name, options) {
 		if o.Err != nil {
 			return nil, b.explainError("", o.Err)
 		}
@@ -177,14 +199,14 @@ func (b *bucket) putFile(ctx context.Context, key string, in io.Reader, size int
 	defer cancel()
 	// Content-MD5 is what all stores understand, and buckets with object lock demand; signed chunks are neither.
 	options := minio.PutObjectOptions{SendContentMd5: true, DisableContentSha256: true}
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+key, in, size, options)
+	_, err := b.client.Get().PutObject(ctx, b.name, b.prefix+key, in, size, options)
 	return b.explainError(key, err)
 }
 
 func (b *bucket) getFile(ctx context.Context, key string, out io.Writer, limit int64) error {
 	ctx, cancel := limitCall(ctx, limit)
 	defer cancel()
-	in, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
+	in, _, _, err := minio.Core{Client: b.client.Get()}.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
 	if err != nil {
 		return b.explainError(key, err)
 	}
@@ -195,5 +217,5 @@ func (b *bucket) getFile(ctx context.Context, key string, out io.Writer, limit i
 func (b *bucket) removeFile(ctx context.Context, key string) error {
 	ctx, cancel := limitCall(ctx, 0)
 	defer cancel()
-	return b.explainError(key, b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{}))
+	return b.explainError(key, b.client.Get().RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{}))
 }

@@ -34,9 +34,9 @@ const (
 
 // TracerDeps are what a Tracer works with.
 type TracerDeps struct {
-	Endpoint              string         // scheme, host and port of the collector
-	Roots                 *x509.CertPool // nil: the system's
-	Percent               int            // of the payments
+	Endpoint              string                // scheme, host and port of the collector
+	Roots                 func() *x509.CertPool // the current authorities; nil: the system's
+	Percent               int                   // of the payments
 	Region, Node, Version string
 	Now                   func() time.Time
 	Logger                *slog.Logger
@@ -57,8 +57,21 @@ type Tracer struct {
 func NewTracer(d TracerDeps) *Tracer {
 	return &Tracer{
 		TracerDeps: d, queue: make(chan *tracepb.Span, queueMax),
-		web: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: d.Roots, MinVersion: tls.VersionTLS12}},
+		web: newTransport(nil),
 	}
+}
+
+func newTransport(roots *x509.CertPool) *http.Transport {
+	return &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
+}
+
+// currentTransport replaces the transport when the authorities have changed.
+func (t *Tracer) currentTransport() *http.Transport {
+	if t.Roots != nil && t.Roots() != t.web.TLSClientConfig.RootCAs {
+		t.web.CloseIdleConnections()
+		t.web = newTransport(t.Roots())
+	}
+	return t.web
 }
 
 // Run sends spans until ctx ends, and then those that still wait. What the collector does not take is lost.
@@ -66,7 +79,7 @@ func (t *Tracer) Run(ctx context.Context) {
 	if t == nil {
 		return
 	}
-	defer t.web.CloseIdleConnections()
+	defer func() { t.web.CloseIdleConnections() }()
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(stopWithin, cancel) })
@@ -154,7 +167,7 @@ func (t *Tracer) post(ctx context.Context, body []byte) result {
 	}
 	q.Header.Set("Content-Type", protobufType)
 	q.Header.Set("User-Agent", "gongji-gateway/"+t.Version)
-	response, err := t.web.RoundTrip(q)
+	response, err := t.currentTransport().RoundTrip(q)
 	if err != nil {
 		return result{err: err, retryable: true}
 	}

@@ -2,10 +2,12 @@ package telemetry
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -105,4 +107,19 @@ func TestRetriesEnd(t *testing.T) {
 			t.Errorf("calls at %v", busy.calls)
 		}
 	})
+}
+
+// TestExporterFollowsAuthorities: a collector with a new certificate is reached without a restart.
+func TestExporterFollowsAuthorities(t *testing.T) {
+	t.Parallel()
+	collector := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer collector.Close()
+	roots := x509.NewCertPool()
+	tracer := NewTracer(TracerDeps{Endpoint: collector.URL, Roots: func() *x509.CertPool { return roots }})
+	before := tracer.post(t.Context(), nil)
+	roots = x509.NewCertPool()
+	roots.AddCert(collector.Certificate())
+	if after := tracer.post(t.Context(), nil); before.err == nil || after.err != nil {
+		t.Errorf("before the change: %v, after it: %v", before.err, after.err)
+	}
 }
