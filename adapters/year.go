@@ -38,3 +38,18 @@ func YearOf(ctx context.Context, now time.Time) int {
 	}
 	return BusinessYear(now)
 }
+
+type yearStartKey struct{}
+
+// WithYearStart returns a context that tells a Core when the year of WithYear has begun.
+func WithYearStart(ctx context.Context, start time.Time) context.Context {
+	return context.WithValue(ctx, yearStartKey{}, start)
+}
+
+// YearStartOf returns when a benefit year begins: on the day of WithYearStart, or else on 1 January in Beijing.
+func YearStartOf(ctx context.Context, year int) time.Time {
+	if start, ok := ctx.Value(yearStartKey{}).(time.Time); ok {
+		return start.AddDate(year-YearOf(ctx, start), 0, 0)
+	}
+	return time.Date(year, time.January, 1, -8, 0, 0, 0, time.UTC)
+}

@@ -18,14 +18,14 @@ type peopleEvent struct {
 	remote
 	reasonFlag
 
-	Kind        string `arg:"" help:"moved_out, died, new_number, moved_back or death_withdrawn."`
+	Kind        string `arg:"" help:"moved_out, died, new_number, new_name, moved_back or death_withdrawn."`
 	Number      string `required:"" help:"The agency's own number of the event. An event is entered only once."`
 	IDType      string `name:"id-type" default:"01" help:"Type of the identity document."`
 	IDNumber    string `name:"id-number" required:"" help:"Identity number of the person."`
 	Name        string `required:"" help:"Name of the person."`
 	NewIDType   string `name:"new-id-type" default:"01" help:"Type of the new identity document."`
 	NewIDNumber string `name:"new-id-number" help:"New identity number, for new_number."`
-	NewName     string `help:"New name, if it changes with the number."`
+	NewName     string `help:"New name, for new_name or new_number."`
 }
 
 // Run submits one event.
@@ -44,7 +44,8 @@ type peopleEvents struct {
 	File   string `arg:"" help:"CSV, TSV or XLSX file."`
 	DryRun bool   `help:"Only check the file. No node is contacted."`
 
-	Kind string `enum:",moved_out,died,new_number,moved_back" default:"" help:"Kind of all rows if the file has none."`
+	//nolint:lll // a struct tag cannot be wrapped
+	Kind string `enum:",moved_out,died,new_number,new_name,moved_back" default:"" help:"Kind of all rows if the file has none."`
 }
 
 func (e *peopleEvents) isOffline() bool { return e.DryRun }

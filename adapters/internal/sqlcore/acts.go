@@ -5,7 +5,6 @@ package sqlcore
 import (
 	"context"
 	"errors"
-	"strconv"
 
 	"gongji/adapters"
 )
@@ -48,6 +47,7 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 		err := c.run(ctx, TxDurable, func(t *tx) error {
 			var err error
 			one := a
+			setUnreturned(ctx, 0) // an earlier attempt may have been rolled back
 			pending, err = t.carryOut(ctx, &one)
 			answer = one.outcome()
 			return err
@@ -88,7 +88,7 @@ func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
 		return t.loadAccount(ctx, known)
 	default:
 		a.state, a.reason, a.captured = known.state, known.reason, known.captured
-		return none, nil
+		return none, t.reportUnreturned(ctx, a.subject)
 	}
 	late, err := isLate(ctx)
 	var done bool
@@ -144,7 +144,7 @@ func (t *tx) carryOutOnHold(ctx context.Context, h *holdRow, a *act) (*act, erro
 		err = t.release(ctx, h, a)
 	case actRefund:
 		err = t.refund(ctx, h, a)
-	case actVoid, actGeneration:
+	case actVoid, actUnreturned, actGeneration:
 	}
 	if err == nil && a.state != actRefused && h.State != adapters.HoldNone {
 		err = t.writeHold(ctx, h)
@@ -177,7 +177,7 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 		a.state, h.capture = actUnderWay, a.ref
 	case h.taken:
 		if rest := h.Held - a.amount; rest > 0 {
-			if err := t.giveBack(ctx, transfer{h.account, rest, a.ref, adapters.KindCapture}); err != nil {
+			if err := t.giveBack(ctx, h, transfer{h.account, rest, a.ref, adapters.KindCapture}); err != nil {
 				return err
 			}
 		}
@@ -187,7 +187,7 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 		err := t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
 		if errors.Is(err, errNone) {
 			a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
-			return nil
+			return t.checkAccountExists(ctx, m)
 		}
 		if err != nil {
 			return err
@@ -210,19 +210,6 @@ func (t *tx) enterCapture(ctx context.Context, h *holdRow, a *act) error {
 	return err
 }
 
-// giveBack returns what was held. If the account is gone meanwhile, the call fails at each repeat until somebody
-// corrects the table.
-func (t *tx) giveBack(ctx context.Context, m transfer) error {
-	err := t.moveVerified(ctx, FieldGive, m, func() (int64, error) {
-		_, balance, failed := t.moveMoney(ctx, FieldGive, m)
-		return balance, failed
-	})
-	if errors.Is(err, errNone) {
-		return &StatementError{FieldGive, "found no account to return the held money to (reference " + m.ref + ")"}
-	}
-	return err
-}
-
 func (t *tx) release(ctx context.Context, h *holdRow, a *act) error {
 	a.state = actDone
 	switch h.State {
@@ -233,7 +220,7 @@ func (t *tx) release(ctx context.Context, h *holdRow, a *act) error {
 		a.captured = h.Captured
 	case adapters.HoldOpen:
 		if h.taken {
-			if err := t.giveBack(ctx, transfer{h.account, h.Held, a.ref, adapters.KindRelease}); err != nil {
+			if err := t.giveBack(ctx, h, transfer{h.account, h.Held, a.ref, adapters.KindRelease}); err != nil {
 				return err
 			}
 		}
@@ -260,7 +247,10 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		a.state = actUnderWay
 		h.Refunded += a.amount // counts at once, so that two refunds never give back more than was captured
 	default:
-		err := t.giveRefund(ctx, transfer{h.account, a.amount, a.ref, adapters.KindRefund})
+		err := t.giveUnlessClosed(ctx, transfer{h.account, a.amount, a.ref, adapters.KindRefund})
+		if isMissing(err) && adapters.IsAccountExpected(ctx) {
+			return missingAccount(a.ref)
+		}
 		if errors.Is(err, errNone) {
 			a.refuse(adapters.ReasonClosed)
 			return nil
@@ -272,22 +262,6 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		return t.enterRefund(ctx, h, a)
 	}
 	return nil
-}
-
-// giveRefund credits a refund. Errors: errNone, also for an account that has ended.
-func (t *tx) giveRefund(ctx context.Context, m transfer) error {
-	return t.moveVerified(ctx, FieldGive, m, func() (int64, error) {
-		var balance int64
-		err := t.withSavepoint(ctx, func() error {
-			given, after, failed := t.moveMoney(ctx, FieldGive, m)
-			if status, _ := strconv.Atoi(given["status"]); failed == nil && status == adapters.StatusTerminated {
-				return errNone
-			}
-			balance = after
-			return failed
-		})
-		return balance, err
-	})
 }
 
 // enterRefund writes a refund whose money has been given.

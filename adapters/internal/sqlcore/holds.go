@@ -45,7 +45,10 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 			return refused
 		}
 		_, failed := t.readRow(ctx, c.sql.held, []any{f.name}, &s.held, &s.taken, &s.year, &s.opening)
-		return failed
+		if failed != nil || s.year == 0 { // the account never had a hold
+			return failed
+		}
+		return t.completeOpening(ctx, &f)
 	})
 	if err = cmp.Or(err, refused); err != nil {
 		return adapters.Account{}, err
@@ -56,6 +59,17 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	f.Balance = max(f.Balance, 0) + s.taken // an overdrawn account has nothing to share
 	f.Held += s.held
 	return f.Account, nil
+}
+
+// completeOpening adds to the region's own opening balance what holds had taken out of the account at that time.
+func (t *tx) completeOpening(ctx context.Context, f *coreAccount) error {
+	if f.Year == 0 || f.Provisional || !t.c.Capabilities().NativeHolds {
+		return nil
+	}
+	var taken int64
+	_, err := t.readRow(ctx, t.c.sql.heldAt, []any{f.name, adapters.YearStartOf(ctx, f.Year).UTC()}, &taken)
+	f.Opening += taken
+	return err
 }
 
 // Hold keeps money back: out of the account at once, or, with AtCapture and for a core system outside, in the
@@ -202,8 +216,10 @@ func (c *Core) Status(ctx context.Context, hold string) (adapters.Hold, error) {
 	var h *holdRow
 	err := c.runRead(ctx, TxDurable, func(t *tx) error {
 		var err error
-		h, err = t.readHold(ctx, hold)
-		return err
+		if h, err = t.readHold(ctx, hold); err != nil {
+			return err
+		}
+		return t.reportUnreturned(ctx, hold)
 	})
 	if err != nil {
 		return adapters.Hold{}, err

@@ -53,6 +53,8 @@ const (
 	actRelease actKind = "release"
 	actRefund  actKind = "refund"
 	actVoid    actKind = "void"
+	// actUnreturned has the reference of a hold, and the amount that its closed account has not taken back.
+	actUnreturned actKind = "unreturned"
 	// actGeneration is the one row whose subject is the region's history and whose amount is its generation.
 	actGeneration actKind = "generation"
 )

@@ -33,7 +33,7 @@ type Work struct {
 
 // WorkItem is one thing that is not finished.
 type WorkItem struct {
-	Kind      string    `json:"kind"` // payment, hold, refund, premium, notice, act, alarm or irregular
+	Kind      string    `json:"kind"` // payment, hold, refund, premium, wallet, grant, notice, act, alarm or irregular
 	ID        string    `json:"id"`
 	PaymentID string    `json:"payment_id,omitempty"`
 	State     string    `json:"state"`

@@ -202,7 +202,11 @@ func (c *coreReading) selectRefs(v ledger.View) error {
 }
 
 func (c *coreReading) readStatus(ctx context.Context, ref string) error {
-	status, err := c.Core.Status(ctx, ref)
+	asking, unreturned := adapters.WithUnreturned(ctx)
+	status, err := c.Core.Status(asking, ref)
+	if fen := unreturned.Load(); err == nil && fen > 0 && c.Ledger.InForce().Format >= ledger.FormatRoutine {
+		err = c.propose(ctx, &ledger.KeepUnreturned{Ref: ref, Amount: money.Amount(fen)})
+	}
 	if err != nil {
 		return err
 	}

@@ -74,7 +74,8 @@ func TestDeclineCodes(t *testing.T) {
 		"visit_limit", "payment_limit", "grant_annual_limit", "grant_monthly_limit", "core_unavailable", "region_unreachable",
 		"funding_not_allowed",
 	}
-	if got := code.Declines(); !slices.Equal(got, append(slices.Clone(want), "own_account_first", "premium_paid")) {
+	if got := code.Declines(); !slices.Equal(got,
+		append(slices.Clone(want), "identity_mismatch", "own_account_first", "premium_paid")) {
 		t.Errorf("DeclineCodes() = %v", got)
 	}
 	for _, c := range code.All() {

@@ -113,6 +113,7 @@ type OpenVisitors struct {
 	Holds    func(*HoldRecord) bool
 	Refunds  func(*RefundRecord) bool
 	Returns  func(*ReturnRecord) bool
+	Covers   func(*Cover) bool
 }
 
 // VisitOpen visits everything that has a deadline in the state, the nearest first, until one of the visitors returns
@@ -130,6 +131,8 @@ func (v View) VisitOpen(o OpenVisitors) error {
 			more, failed = visitRecord(o.Refunds, v.Refund, d.ID)
 		case state.DueReturn:
 			more, failed = visitRecord(o.Returns, v.Return, d.ID)
+		case state.DueCover:
+			more, failed = visitRecord(o.Covers, v.Cover, d.ID)
 		}
 		return more && failed == nil
 	})

@@ -1,10 +1,12 @@
 package ledger
 
 // This file keeps virtual limits where a core system outside has the accounts. The log says what is left of a
-// limit, and holds in the core follow it, one call at a time. A core cannot change a hold: to hold less, the newest
-// holds are released and the rest is held anew; to hold more, another hold is added.
+// limit, and holds in the core follow it, one call at a time. A core cannot change a hold: to hold less, the rest of
+// the newest holds is held again and they are released; to hold more, another hold is added.
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,7 +20,7 @@ import (
 const (
 	// CoverHoldsMax is how many holds a Cover has; then the newest is replaced by a larger one.
 	CoverHoldsMax = 8
-	// coverRetry is how often a core is asked again for what the account did not have.
+	// coverRetry is the longest wait before a core is asked again for what the account did not have.
 	coverRetry = time.Hour
 )
 
@@ -115,13 +117,17 @@ func (x *tx) resizeCover(g *GrantRecord, left money.Amount) {
 func (x *tx) planCoverCall(c *Cover, left money.Amount) {
 	held := c.sumHolds()
 	switch c.Drawn = min(c.Drawn, held); {
+	case c.Replaced > 0:
+		x.keepCover(c, hold.CallRelease, hold.CallWait)
+	case x.Format >= FormatRoutine && (c.Drawn > 0 || len(c.Holds) >= CoverHoldsMax && (held < left || len(c.TopUps) > 0)):
+		x.replaceHolds(c, left)
 	case c.Drawn > 0 || held < left && len(c.Holds) == CoverHoldsMax:
 		x.keepCover(c, hold.CallRelease, hold.CallWait)
 	case held >= left && len(c.TopUps) > 0:
-		c.Short = false
+		x.markCovered(c)
 		x.askForTopUp(c)
 	case held >= left:
-		c.Short = false
+		x.markCovered(c)
 		x.keepCover(c, 0, 0)
 	default:
 		c.Number++
@@ -130,11 +136,68 @@ func (x *tx) planCoverCall(c *Cover, left money.Amount) {
 	}
 }
 
+// replaceHolds begins to release the newest holds: as many as free what is drawn, or else two, to make room. Their
+// rest is held first, so that the owner cannot spend it between two calls.
+func (x *tx) replaceHolds(c *Cover, left money.Amount) {
+	var freed money.Amount
+	for freed < c.Drawn || c.Drawn == 0 && c.Replaced < 2 {
+		c.Replaced++
+		freed += c.Holds[len(c.Holds)-c.Replaced].Amount
+	}
+	rest := min(freed-c.Drawn, left-(c.sumHolds()-freed))
+	if rest <= 0 {
+		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		return
+	}
+	c.Number++
+	c.Holds = append(c.Holds, CoverHold{c.Number, rest})
+	x.keepCover(c, hold.CallHold, hold.CallWait)
+}
+
+// keepReplacement moves the hold that was just placed before those that it replaces. A partial one needs a second
+// hold later, so a nearly full cover releases it instead.
+func (c *Cover) keepReplacement(asked money.Amount) {
+	last := len(c.Holds) - 1
+	placed, kept := c.Holds[last], last-c.Replaced
+	if c.Drawn += placed.Amount; placed.Amount < asked && kept+2 >= CoverHoldsMax {
+		c.Replaced++
+		return
+	}
+	c.Holds = slices.Insert(c.Holds[:last], kept, placed)
+}
+
+// markCovered is called when the core system holds exactly what is left.
+func (x *tx) markCovered(c *Cover) {
+	if c.Short && x.Format >= FormatRoutine {
+		x.closeAlarm(AlarmLimitUncovered, c.GrantID, "the core system holds all that is left")
+	}
+	if c.Returning > 0 {
+		x.postWalletReturn(x.grants.Get(c.GrantID), c.GrantID, c.Returning)
+	}
+	c.Short, c.Retry, c.Returning = false, 0, 0
+}
+
+// markShort is called when the core system has held too little. The first retries come soon, because the core system
+// may have lost sight of the payer only briefly.
+func (x *tx) markShort(c *Cover) {
+	if !c.Short {
+		x.raiseAlarm(AlarmLimitUncovered, c.GrantID)
+	}
+	if c.Short = true; x.Format >= FormatRoutine {
+		c.Retry = min(max(2*c.Retry, time.Minute), coverRetry)
+	}
+}
+
 // keepCover stores a cover with its call, and wakes it after a wait; with none, never.
 func (x *tx) keepCover(c *Cover, call hold.Action, wait time.Duration) {
 	var due time.Time
 	if c.Call, c.Wait = call, wait; wait > 0 {
 		due = x.Now.Add(wait)
+	}
+	if call == 0 {
+		c.Asked = 0
+	} else if x.Format >= FormatRoutine {
+		c.Asked = cmp.Or(c.Asked, x.Now.Unix())
 	}
 	x.keepCall(c.GrantID, call != 0)
 	x.SetDeadline(state.DueCover, c.GrantID, &c.Due, due)
@@ -153,27 +216,27 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 	if asked.Number != r.Number {
 		return state.Outcome{}
 	}
-	c.Holds = c.Holds[:len(c.Holds)-1]
+	c.Holds, c.Asked = c.Holds[:len(c.Holds)-1], 0
 	if r.Call == hold.CallRelease {
-		c.Drawn = c.Drawn.Less(asked.Amount)
+		c.Drawn, c.Replaced = c.Drawn.Less(asked.Amount), max(c.Replaced-1, 0)
 	} else if r.Held > 0 {
 		x.markPlaced(FormatReserveRef(c.GrantID, asked.Number))
 		c.Holds = append(c.Holds, CoverHold{asked.Number, min(r.Held, asked.Amount)})
+		if c.Replaced > 0 {
+			c.keepReplacement(asked.Amount)
+		}
 	}
 	switch {
 	case c.ForTopUp:
 		x.applyTopUpResult(c, g, asked.Amount, r)
-	case r.Call == hold.CallRelease || r.Held >= asked.Amount || c.Drawn > 0:
+	case r.Call == hold.CallRelease || r.Held >= asked.Amount || c.Drawn > 0 || c.Replaced > 0:
 		x.planCoverCall(c, g.Reserve.Left)
 	case r.Stale:
 		x.keepCover(c, 0, hold.CallWait)
 	default:
-		if !c.Short {
-			x.raiseAlarm(AlarmLimitUncovered, g.ID)
-		}
-		c.Short = true
+		x.markShort(c)
 		x.failTopUps(c, g, len(c.TopUps), topUpRefusalCode(r))
-		x.keepCover(c, 0, coverRetry)
+		x.keepCover(c, 0, cmp.Or(c.Retry, coverRetry))
 	}
 	return state.Outcome{}
 }

@@ -216,27 +216,6 @@ func (p *entryPoster) refineRefusal(reason adapters.Reason, e *Entry, no string)
 	return reason
 }
 
-// renamePerson gives a person another name. If a rotation of the token key has not reached the person yet, it also
-// moves them to the new index, so that the rotation does not bring the old name back.
-func (p *entryPoster) renamePerson(no string, rec *PersonRecord, found *PersonToken, renamed *Person) bool {
-	k := &p.Keys
-	now, before := renamed.Tokens().forKey(k.Token), renamed.Tokens().forKey(found.Key)
-	if now == nil || before == nil || before.Token != found.Token {
-		return false // another identity number
-	}
-	if before.Token != now.Token {
-		old, oldKey := p.tokenIndex(k.Generation-1, found.Token)
-		table, key := p.tokenIndex(k.Generation, now.Token)
-		if table.Get(key) == nil {
-			table.Put(key, &tokenRecord{Person: no})
-			old.Put(oldKey, nil)
-		}
-	}
-	rec.Name, rec.Sealed, rec.MaskedName = now.Name, renamed.Sealed, renamed.MaskedName
-	p.persons.Put(no, rec)
-	return true
-}
-
 // Entry finds what the office has entered under a number.
 func (v View) Entry(number string) (*EntryRecord, error) {
 	return state.Read[EntryRecord](v.State, state.KeyEntry, number)

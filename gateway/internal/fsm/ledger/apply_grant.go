@@ -63,12 +63,13 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	}
 	x.findOrAddPerson(&c.Payer) // only now: a refused grant registers nobody
 	x.findOrAddPerson(&c.Beneficiary)
+	x.renameVisitor(&c.Beneficiary)
 	rec := &GrantRecord{Grant: g, Persons: c.Persons, Request: c.Request.ID}
 	if x.Format >= FormatNotices {
 		rec.Platform = c.Request.Platform
 	}
 	x.publishGrant(rec)
-	x.createReserve(now, rec)
+	x.createReserve(now, rec, rules)
 	x.keepGrant(now, rec)
 	x.pairs.Put(pair, &pairRecord{GrantID: g.ID})
 	x.Set(state.Key(state.KeyByPayer, state.JoinKey(payerNo, g.ID)), nil)

@@ -339,8 +339,11 @@ func (x *tx) sendHoldAnswer(h *HoldRecord) {
 	if h.State == hold.Declined && errCode == "" {
 		errCode = code.CoreUnavailable
 	}
-	origin := federation.Region(h.Origin)
-	x.sendTo(origin, newHoldAnswer(h.ID, h.Amount, x.codeForPeer(origin, h.LimitedBy), x.codeForPeer(origin, errCode), h),
+	origin, limitedBy := federation.Region(h.Origin), h.LimitedBy
+	if x.Format >= FormatRoutine && errCode == code.NotFound && h.Account != "" { // see DeclineOfAnswer
+		limitedBy = code.IdentityMismatch
+	}
+	x.sendTo(origin, newHoldAnswer(h.ID, h.Amount, x.codeForPeer(origin, limitedBy), x.codeForPeer(origin, errCode), h),
 		nil, nil)
 }
 

@@ -46,6 +46,9 @@ func (x *tx) enterLifeEvents(now time.Time, c *EnterLifeEvents) state.Outcome {
 			x.Fail(err)
 			return state.Outcome{}
 		}
+		if c.Events[i].Kind == LifeNewName && x.Format < FormatRoutine {
+			part = state.Part{Refused: LifeInvalid}
+		}
 		if part == (state.Part{}) {
 			x.applyLifeEvent(now, c, &c.Events[i])
 			x.deliverLocal(now) // the next event sees the result, and the queue stays short
@@ -67,6 +70,8 @@ func (x *tx) applyLifeEvent(now time.Time, c *EnterLifeEvents, e *LifeEvent) {
 		x.liftDeparture(now, no, x.departure(no).Status)
 	case LifeNewNumber:
 		x.renumberPerson(now, no, e)
+	case LifeNewName:
+		x.renameResident(e.New, e.Persons)
 	}
 	x.touchPerson(no)
 	x.markFound(no)

@@ -64,11 +64,20 @@ func (x *tx) publishTopUp(g *GrantRecord, n PlatformNotice) {
 }
 
 // publishWalletReturn reports money that goes back to the account because its wallet has ended. The source is the
-// grant itself, or a hold that was still open at that time.
+// grant itself, or a hold that was still open at that time. The report waits until the backing holds are released.
 func (x *tx) publishWalletReturn(g *GrantRecord, source string, amount money.Amount) {
 	if x.Format < FormatWallet || amount <= 0 || g.Reserve.ReportWaits { // a waiting report will include it
 		return
 	}
+	if c := x.covers.Get(g.ID); x.Format >= FormatRoutine && c != nil && len(c.Holds) > 0 {
+		c.Returning += amount
+		x.covers.Put(g.ID, c)
+		return
+	}
+	x.postWalletReturn(g, source, amount)
+}
+
+func (x *tx) postWalletReturn(g *GrantRecord, source string, amount money.Amount) {
 	x.postWalletMovement(g, MovedWalletReturn, source, amount)
 	x.notifyPlatform(g.Platform, PlatformNotice{
 		Kind: NoticeWalletReturn, Status: StatusDone, GrantID: g.ID, Amount: amount,

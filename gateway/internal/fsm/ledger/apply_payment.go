@@ -345,7 +345,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 		if !x.mayDecline(errCode) && !x.isPaidElsewhere(p, errCode) {
 			errCode = code.CoreUnavailable
 		}
-		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), errCode))
+		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), x.DeclineOfAnswer(errCode, m.GetLimitedBy())))
 		return
 	}
 	if m.GetAmount() <= 0 {

@@ -206,6 +206,10 @@ func (x *tx) expirePremium(now time.Time, item state.Deadline) bool {
 	if rec == nil || !rec.Due.Equal(item.At) {
 		return false
 	}
+	if x.Format >= FormatRoutine && rec.canRetry() {
+		x.retryByDay(rec)
+		return true
+	}
 	if rec.State == StatePaying && !rec.TakeBy.IsZero() && !now.Before(rec.TakeBy) {
 		x.captureUndecidedPremium(rec)
 	}
@@ -400,6 +404,7 @@ func (x *tx) failPremiumAttempt(now time.Time, rec *PremiumRecord, errCode code.
 	default:
 		x.endPremium(now, rec, StateWaiting, errCode)
 	}
+	x.planRetryByDay(rec)
 }
 
 // endPremium ends an attempt, and sends the payers' homes its result.

@@ -3,7 +3,7 @@ package ledger
 // This file gives a person a new identity number.
 //
 // The person's home changes the identity of the person record, so everything that refers to the person number
-// continues. A payer's home changes no person record. It moves single grants to the new identity, and only those whose
+// continues. A payer's home changes no person's number. It moves single grants to the new identity, and only those whose
 // beneficiary the sender insures. A dishonest region therefore cannot rename the people of another region.
 
 import (
@@ -110,7 +110,7 @@ func (x *tx) handleNewNumber(now time.Time, peer federation.Region, m *wirepb.Ne
 		return
 	}
 	payer, old, no := string(g.Payer), string(g.Beneficiary), x.findOrAddPerson(in.Person)
-	if no == old {
+	if renamed := x.renameVisitor(in.Person); no == old && !renamed {
 		x.countPeerCost(peer)
 		return
 	}

@@ -71,19 +71,28 @@ func (x *tx) checkFirstAmount(payer string, c *MakeGrant, rules *policy.Rules) e
 }
 
 // createReserve holds a new grant's virtual limit from the payer.
-func (x *tx) createReserve(now time.Time, g *GrantRecord) {
+func (x *tx) createReserve(now time.Time, g *GrantRecord, rules *policy.Rules) {
 	if !g.hasReserve() {
 		return
 	}
 	g.Reserve.Year = x.BenefitYear(now)
 	if x.cfg.Book == nil {
 		x.covers.Put(g.ID, &Cover{GrantID: g.ID})
+		if x.Format >= FormatRoutine && g.Terms.Limit > 0 && !x.repeatsLostWallet(g) {
+			x.requestFirstAmount(g, rules.RetainedFloor)
+			return
+		}
 	}
 	x.resizeReserve(now, g, g.Terms.Limit)
 	if x.Format >= FormatWallet && g.Terms.Limit > 0 {
 		x.countTopUp(g, date.Of(now), 1)
 		x.announceTopUp(g, g.firstTopUp(g.Terms.Limit))
 	}
+}
+
+// repeatsLostWallet reports whether the grant's request had already made a wallet, which a restore has lost.
+func (x *tx) repeatsLostWallet(g *GrantRecord) bool {
+	return x.findWalletDoubt(g.ID) != nil || x.tracksDoubts() && len(x.listHoldsByClue(clueGrant, grantTagOf(g.ID))) > 0
 }
 
 // reserveWait is how long the reserve of a grant that is over waits until it is released again, if the region has no

@@ -1,9 +1,11 @@
 package ledger
 
-// This file keeps the money of refunds that a closed account cannot take. Each such refund is an irregular
+// This file keeps refunds and released money that a closed account cannot take. Each is an irregular
 // item of the payer's region, which stays open until two operators have recorded its payout.
 
 import (
+	"errors"
+	"strings"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -37,6 +39,33 @@ func (x *tx) openSuspense(h *HoldRecord, r *ReturnRecord) {
 	x.correctWalletReturn(h, r.Amount) // reverses the correction that updateHoldUse has made
 }
 
+// releaseSuffix ends the ID of a suspense item that comes from a hold and not from a refund.
+const releaseSuffix = "/r"
+
+func (x *tx) keepUnreturned(_ time.Time, c *KeepUnreturned) state.Outcome {
+	key := state.Key(state.KeyLife, partUnreturned+c.Ref)
+	_, known := x.Get(key)
+	if !known {
+		x.Set(key, nil)
+		x.openIrregular(c.Ref+releaseSuffix, IrregularSuspense, string(x.Self), c.Amount)
+	}
+	return state.Outcome{Replay: known}
+}
+
+// SuspenseOwner returns the person number of the payer to whom a suspense item is owed, and when its hold or wallet
+// began. Both are empty if a restore has lost them.
+func (v View) SuspenseOwner(i *Irregular) (string, time.Time, error) {
+	h, err := v.Hold(i.HoldID())
+	if h != nil {
+		return h.Account, h.Placed, nil
+	}
+	g, failed := v.Grant(i.HoldID())
+	if g == nil {
+		return "", time.Time{}, errors.Join(err, failed)
+	}
+	return string(g.Payer), g.CreatedAt, err
+}
+
 // settleSuspense records the payout of a suspense item. Unlike other ends, a payout cannot be corrected.
 func (x *tx) settleSuspense(now time.Time, i *Irregular, c *SettleIrregular) state.Outcome {
 	switch {
@@ -47,9 +76,11 @@ func (x *tx) settleSuspense(now time.Time, i *Irregular, c *SettleIrregular) sta
 			"挂账款项只能以 paid 了结一次，请查看 gateway clearing show。")
 	}
 	i.End, i.Ended, i.Reference = EndPaid, now, c.Reference
-	x.appendToFeed(FeedEntry{
-		At: now, Kind: MovedSuspensePaid, ID: i.HoldID(), Part: (&PairMovement{ID: i.ID}).refundID(), Amount: i.Amount,
-	})
+	if !strings.HasSuffix(i.ID, releaseSuffix) { // the feed has reported that money as released or returned
+		x.appendToFeed(FeedEntry{
+			At: now, Kind: MovedSuspensePaid, ID: i.HoldID(), Part: (&PairMovement{ID: i.ID}).refundID(), Amount: i.Amount,
+		})
+	}
 	x.storeIrregular(i)
 	return state.Outcome{ID: i.ID}
 }
@@ -70,8 +101,8 @@ func (v View) IsInSuspense(m PairMovement) (bool, error) {
 // knows of payouts, and a lost refund can be requested again under another id. The doubt therefore covers every item
 // whose hold is older than a restore.
 func (v View) MayBePaidOut(i *Irregular) (bool, error) {
-	h, err := v.Hold(i.HoldID())
-	if h == nil {
+	_, began, err := v.SuspenseOwner(i)
+	if err != nil {
 		return false, err
 	}
 	history, err := state.Value[History](v.State, state.KeyMeta, metaHistory)
@@ -80,7 +111,7 @@ func (v View) MayBePaidOut(i *Irregular) (bool, error) {
 	}
 	doubtful := false
 	err = v.LostIntervals(func(l *LostInterval) bool {
-		doubtful = !h.Placed.After(l.Until)
+		doubtful = !began.After(l.Until)
 		return !doubtful
 	})
 	return doubtful, err

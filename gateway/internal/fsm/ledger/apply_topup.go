@@ -52,14 +52,25 @@ func (x *tx) makeTopUp(now time.Time, c *MakeTopUp) state.Outcome {
 	if g.Terms.Limit == 0 && g.Reserve.TopUps == 0 {
 		g.Reserve.Year = t.Year
 	}
-	g.Reserve.TopUps++
-	g.Reserve.Overdrawn -= t.Settled
-	x.Set(state.Key(state.KeyTopUp, topUpListKey(g.ID)+fmt.Sprintf("%04d", g.Reserve.TopUps)), []byte(t.ID))
-	x.countTopUp(g, date.Of(now), 1)
-	x.holdTopUp(g, t)
+	x.addTopUp(g, t)
 	x.rememberRequest(now, c.Request, RequestResultTopUp, t.ID)
 	x.grants.Put(g.ID, g)
 	return state.Outcome{ID: t.ID}
+}
+
+func (x *tx) addTopUp(g *GrantRecord, t *TopUp) {
+	g.Reserve.TopUps++
+	g.Reserve.Overdrawn -= t.Settled
+	x.Set(state.Key(state.KeyTopUp, topUpListKey(g.ID)+fmt.Sprintf("%04d", g.Reserve.TopUps)), []byte(t.ID))
+	x.countTopUp(g, date.Of(t.Created), 1)
+	x.holdTopUp(g, t)
+}
+
+// requestFirstAmount turns the limit of a new grant into a top-up that waits for the core system.
+func (x *tx) requestFirstAmount(g *GrantRecord, floor money.Amount) {
+	t := g.firstTopUp(g.Terms.Limit)
+	t.Status, t.Ended, t.Floor, g.Terms.Limit = TopUpRequested, time.Time{}, floor, 0
+	x.addTopUp(g, t)
 }
 
 // findTopUp returns the top-up that a request has made, or nil if the request has made something else.
@@ -241,6 +252,9 @@ func (x *tx) failTopUps(c *Cover, g *GrantRecord, n int, why code.Code) {
 
 // topUpRefusalCode says why the core system has held less than it was asked for.
 func topUpRefusalCode(r *CoverResult) code.Code {
+	if r.Unknown {
+		return code.IdentityMismatch
+	}
 	if r.Uninsured {
 		return code.PayerNotInsured
 	}

@@ -19,6 +19,7 @@ const (
 	LifeMovedOut       = LifeKind(grant.EventMovedOut)
 	LifeDied           = LifeKind(grant.EventDied)
 	LifeNewNumber      = LifeKind("new_number")
+	LifeNewName        = LifeKind("new_name")
 	LifeMovedBack      = LifeKind("moved_back")      // lifts LifeMovedOut
 	LifeDeathWithdrawn = LifeKind("death_withdrawn") // lifts a LifeDied that was entered by mistake
 )
@@ -42,7 +43,7 @@ type LifeEvent struct {
 	Kind      LifeKind
 	Person    Person
 	InCore    bool         // the core system knows Person
-	New       *Person      // the new identity, for LifeNewNumber only
+	New       *Person      // the new identity, for LifeNewNumber and LifeNewName only
 	Persons   PersonBundle // the new identity, for other regions
 	Confirmed bool         // the core system confirms New
 }
@@ -70,6 +71,12 @@ func (c *EnterLifeEvents) persons() ([]*Person, []*PersonBundle) {
 	return persons, bundles
 }
 
+// ConfirmName stores the name under which an external core system has just found a person.
+type ConfirmName struct {
+	Person  Person
+	Persons PersonBundle // the same identity, for other regions
+}
+
 // LifeEventRecord remembers an event, so that a file can be sent again.
 type LifeEventRecord struct {
 	Kind   LifeKind
@@ -87,7 +94,7 @@ type Departure struct {
 	Status    int      // of the account in the Book before the event
 }
 
-// Renumbering is the latest change of a person's identity number.
+// Renumbering is the latest change of a person's identity number or name.
 type Renumbering struct {
 	At      time.Time
 	Persons PersonBundle // the new identity, for regions that still use an old one

@@ -20,6 +20,7 @@ var commands = state.Registry[*tx]{
 	state.On(6, (*tx).applyCoreResult),
 	state.On(18, (*tx).applyReturnResult),
 	state.On(180, (*tx).applyCoverResult).Since(FormatCovers),
+	state.On(222, (*tx).keepUnreturned).Since(FormatRoutine),
 	state.On(15, (*tx).forceRelease),
 	state.On(240, (*tx).updateInbox).Since(FormatInbox),
 
@@ -140,6 +141,7 @@ var commands = state.Registry[*tx]{
 	state.On(214, (*tx).followRecovery).Since(FormatRecovery),
 	state.On(215, (*tx).attributeHold).Since(FormatRecovery),
 	state.On(216, (*tx).ignorePeer).Since(FormatRecovery),
+	state.On(223, (*tx).confirmName).Since(FormatRoutine),
 	state.On(234, (*tx).enterLifeEvents).Since(FormatWallet),
 }
 

@@ -18,6 +18,15 @@ func (x *tx) codeForPeer(peer federation.Region, c code.Code) code.Code {
 	return c.ForOlderPeer()
 }
 
+// DeclineOfAnswer reads the code of a declined hold or quote. A payer whom the core system does not find is sent as
+// not_found, limited by identity_mismatch, because earlier releases know only the first of these decline codes.
+func (f InForce) DeclineOfAnswer(declined code.Code, limitedBy string) code.Code {
+	if f.Format >= FormatRoutine && declined == code.NotFound && limitedBy == string(code.IdentityMismatch) {
+		return code.IdentityMismatch
+	}
+	return declined
+}
+
 // mayDecline reports whether all nodes of this region know a decline code that a peer has sent.
 func (x *tx) mayDecline(c code.Code) bool {
 	return c.MayDecline() && (x.Format >= FormatWallet || c == c.ForOlderPeer())

@@ -23,6 +23,15 @@ func (f InForce) BenefitYear(at time.Time) int {
 	return day.Year()
 }
 
+// BenefitYearStart returns when the benefit year of a time has begun.
+func (f InForce) BenefitYearStart(at time.Time) time.Time {
+	month, day := 1, 1
+	if rules, err := f.Rules.At(date.Of(at)); err == nil && rules.YearStarts != 0 {
+		month, day = rules.YearStarts/100, rules.YearStarts%100
+	}
+	return time.Date(f.BenefitYear(at), time.Month(month), day, 0, 0, 0, 0, date.Beijing())
+}
+
 // setPeriod makes a hold count in the benefit year and the calendar month of a time.
 func (f InForce) setPeriod(h *HoldRecord, at time.Time) {
 	h.Year = f.BenefitYear(at)

@@ -129,7 +129,7 @@ func (x *tx) rebuildCover(f *CoverFacts) {
 func (x *tx) resetCover(c *Cover, g *GrantRecord, f *CoverFacts) {
 	c.Holds, c.Number = slices.Clone(f.Open), max(c.Number, f.Number)+coverNumberSkip
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
-	c.Drawn = max(c.Drawn, c.sumHolds().Less(g.Reserve.Left))
+	c.Replaced, c.Drawn = 0, max(c.Drawn, c.sumHolds().Less(g.Reserve.Left))
 	x.planCoverCall(c, g.Reserve.Left)
 }
 

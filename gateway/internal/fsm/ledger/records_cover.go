@@ -24,6 +24,14 @@ type Cover struct {
 	// ForTopUp is set while the call under way holds the oldest top-up. Floor is the minimum balance of that call.
 	ForTopUp bool         `record:"rare"`
 	Floor    money.Amount `record:"rare"`
+	// Replaced is how many of the last holds are to be released. A CallHold under way holds their rest first.
+	Replaced int `record:"rare"`
+	// Returning is what an ended wallet reports as returned when the core system has released all its holds.
+	Returning money.Amount `record:"rare"`
+	// Asked is when the call under way was first made, in Unix seconds.
+	Asked int64 `record:"rare"`
+	// Retry is the last wait before the core system was asked for what is missing.
+	Retry time.Duration `record:"rare"`
 }
 
 // CoverHold is one hold of a Cover.
@@ -41,4 +49,11 @@ type CoverResult struct {
 	Stale   bool         // refused since the reference had been used, in a history that a restore has lost
 	// Uninsured is set if the core has refused because of the payer's insurance. It only names why a top-up has failed.
 	Uninsured bool `record:"rare"`
+	Unknown   bool `record:"rare"` // likewise, if it has not found the payer under the stored number and name
+}
+
+// KeepUnreturned opens a suspense item for held money that a closed account has not taken back. It is idempotent.
+type KeepUnreturned struct {
+	Ref    string // of a payment's hold or a backing hold
+	Amount money.Amount
 }

@@ -204,7 +204,9 @@ func sampleCommands() []state.Command {
 		&access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"},
 		&access.EndMembers{Number: 2, Result: "refused", Why: "why", WhyZH: "原因"},
 		&Pause{"310000", "li", "why", sampleTime(1)},
-		&CoverResult{"g-1", 2, hold.CallHold, 3, true, true},
+		&CoverResult{"g-1", 2, hold.CallHold, 3, true, true, true},
+		&KeepUnreturned{"g-1/v1", 5},
+		&ConfirmName{samplePerson(), sampleBundle()},
 		&Reopen{"310000", sampleTime(1)},
 		&AskAgain{"h-1"},
 		&RetryRefund{"r-1"},
@@ -407,6 +409,7 @@ func sampleNotices() []sample {
 		}),
 		of("cover", Cover{
 			"g-1", []CoverHold{{2, 3}}, hold.CallHold, 2, 1, true, time.Second, sampleTime(1), []TopUp{sampleTopUp()}, true, 4,
+			1, 5, 6, time.Minute,
 		}),
 		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),

@@ -96,6 +96,8 @@ func PersonsOf(cmd state.Command) ([]*Person, []*PersonBundle) {
 		return c.persons()
 	case *MakeGrant:
 		return []*Person{&c.Payer, &c.Beneficiary}, []*PersonBundle{&c.Persons}
+	case *ConfirmName:
+		return []*Person{&c.Person}, []*PersonBundle{&c.Persons}
 	case *SetOrder:
 		return []*Person{&c.Beneficiary}, nil
 	case *SetStanding:

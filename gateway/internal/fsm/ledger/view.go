@@ -260,7 +260,7 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		facts = &f
 	}
 	if !facts.Known {
-		return QuoteResult{Code: code.NotFound}, nil
+		return QuoteResult{Code: code.NotFound, LimitedBy: code.IdentityMismatch}, nil
 	}
 	mandates, failed := v.Mandates(g.ID)
 	g = limitGrant(mandates, g, w.Purpose)

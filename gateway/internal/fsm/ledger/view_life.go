@@ -15,6 +15,7 @@ import (
 const (
 	partDeparture  = "d" // person number → Departure
 	partLifeNumber = "e" // the agency's number → LifeEventRecord
+	partUnreturned = "u" // reference of a hold → nothing: KeepUnreturned has opened its item
 )
 
 // Departure returns the mark of a person who has moved away or died, or of a replaced identity number.
@@ -71,10 +72,15 @@ func (j lifeJudge) findSubject(p *Person) (lifeSubject, error) {
 	return lifeSubject{found, mark}, err
 }
 
+func (e *LifeEvent) isWellFormed() bool {
+	renames := e.Kind == LifeNewName
+	return e.Number != "" && len(e.Number) <= adapters.RefMax && (renames || e.Kind == LifeNewNumber) == (e.New != nil) &&
+		(e.New == nil || (e.New.Token == e.Person.Token) == renames)
+}
+
 // judge returns an empty Part for an event that can be applied.
 func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
-	if e.Number == "" || len(e.Number) > adapters.RefMax || (e.Kind == LifeNewNumber) != (e.New != nil) ||
-		e.New != nil && e.New.Token == e.Person.Token {
+	if !e.isWellFormed() {
 		return state.Part{Refused: LifeInvalid}, nil
 	}
 	who, err := j.findSubject(&e.Person)
@@ -93,6 +99,9 @@ func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
 		return state.Part{Replay: true}, nil
 	case done != nil:
 		return state.Part{Refused: LifeConflict}, nil
+	}
+	if e.Kind == LifeNewName && next.NameMatches { // a request has brought the new name first
+		who = next
 	}
 	if reason := j.checkResident(e, who); reason != "" {
 		return state.Part{Refused: reason}, nil
@@ -133,10 +142,10 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 		if marked == "" || (marked == LifeDied) != (e.Kind == LifeDeathWithdrawn) {
 			return LifeNotDeparted
 		}
-	case LifeMovedOut, LifeDied, LifeNewNumber:
+	case LifeMovedOut, LifeDied, LifeNewNumber, LifeNewName:
 		switch {
 		// A recovery can rebuild a move or a death before an earlier change of number is entered again.
-		case marked != "" && marked != e.Kind && e.Kind != LifeNewNumber:
+		case marked != "" && marked != e.Kind && e.New == nil:
 			return LifeDeparted
 		case next.No != "" && next.owner() != who.No:
 			return LifeNumberTaken

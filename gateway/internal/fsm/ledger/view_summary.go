@@ -1,11 +1,12 @@
 package ledger
 
-// This file reads what a beneficiary may know about grants. No result depends on a payer's balance or quota.
+// This file reads what a beneficiary may know about grants. No result shows a payer's balance or quota.
 
 import (
 	"slices"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
@@ -33,17 +34,31 @@ type GrantState struct {
 	Left      money.Amount // in a wallet, or 0 for direct debit
 	Available money.Amount // for one payment from a wallet, or 0 for direct debit
 	LimitedBy code.Code    // why the grant is not usable, or why a wallet cannot give more
+
+	cover *Cover // of a wallet in an external core system
 }
 
 // Refuse marks the grant as unusable.
 func (s *GrantState) Refuse(why code.Code) { s.Usable, s.Available, s.LimitedBy = false, 0, why }
 
-// CheckPayer marks the grant as unusable if its payer may not pay. It reads no amount of the facts.
+// CheckPayer marks the grant as unusable if its payer may not pay. If the account lacks a
+// wallet's money, only what is held for the wallet is offered, because any other amount would reveal the balance.
 func (s *GrantState) CheckPayer(f *Facts) {
 	if !f.Known {
 		s.Refuse(code.NotFound)
 	} else if err := policy.CheckPayer(policy.Scheme(f.Scheme), policy.InsuredStatus(f.Status)); err != nil {
 		s.Refuse(code.Of(err))
+	}
+	if s.cover == nil {
+		return
+	}
+	held := s.cover.sumHolds()
+	switch payable := (f.Balance + held).Less(f.Held); {
+	case payable >= s.Available:
+	case payable >= held && held > 0:
+		s.Available, s.LimitedBy = held, code.BalanceInsufficient
+	default:
+		s.Refuse(code.BalanceInsufficient)
 	}
 }
 
@@ -82,6 +97,9 @@ func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules, in 
 		return s, err
 	case g.hasReserve():
 		s.Left, s.Available, s.LimitedBy = g.Reserve.Left, d.Given, d.LimitedBy
+		if s.cover, err = v.Cover(g.ID); err != nil {
+			return s, err
+		}
 	case !s.Usable:
 		s.LimitedBy = d.LimitedBy
 	}
@@ -90,6 +108,8 @@ func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules, in 
 		s.Refuse(code.GrantNotActive)
 	case !rules.AllowsRelation(g.Terms.Relation):
 		s.Refuse(code.RelationNotAllowed)
+	case !in.PairOpen(now, federation.Region(g.BeneficiaryRegion)):
+		s.Refuse(code.RegionPairClosed)
 	case !rules.AllowsFunding(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), string(g.Terms.Funding)):
 		s.Refuse(code.FundingNotAllowed)
 	case v.book != nil:

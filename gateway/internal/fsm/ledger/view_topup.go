@@ -16,8 +16,8 @@ func topUpListKey(grantID string) string { return "g" + state.JoinKey(grantID) }
 
 func topUpDayKey(payer string) string { return "d" + payer }
 
-// firstTopUp presents the limit with which a grant was made as a top-up. It has no record, so grants of every data
-// format have it.
+// firstTopUp presents the limit with which a grant was made as a top-up. It has a record only if it had to wait
+// for an external core system.
 func (g *GrantRecord) firstTopUp(amount money.Amount) *TopUp {
 	return &TopUp{
 		ID: "t" + g.ID[1:], GrantID: g.ID, Request: g.Request, Amount: amount, Status: TopUpDone, Year: g.Reserve.Year,
@@ -57,11 +57,15 @@ func (v View) TopUps(g *GrantRecord) ([]*TopUp, error) {
 	return list, nil
 }
 
-// SumWalletReturns adds up the returns of a wallet that its payer's statement shows.
+// SumWalletReturns adds up the returns of a wallet that its payer's statement shows, or will show after a release.
 func (v View) SumWalletReturns(g *GrantRecord) (money.Amount, error) {
-	var sum money.Amount
+	cover, err := state.Value[Cover](v.State, state.KeyCover, g.ID)
+	if err != nil {
+		return 0, err
+	}
+	sum := cover.Returning
 	rows := state.Key(state.KeyFeed, partWalletRow+state.JoinKey(string(g.Payer)))
-	err := state.Each(v.State, rows, func(e *FeedEntry) bool {
+	err = state.Each(v.State, rows, func(e *FeedEntry) bool {
 		if e.ID == g.ID && e.Kind == MovedWalletReturn {
 			sum += e.Amount
 		}

@@ -541,6 +541,12 @@ func (r *EnterLifeEvents) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ConfirmName) Walk(c *record.Coder) {
+	c.Sub(&r.Person)
+	c.Sub(&r.Persons)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *LifeEventRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Kind)
 	record.Str(c, &r.Person)
@@ -1157,14 +1163,26 @@ func (r *Cover) Walk(c *record.Coder) {
 	c.Bool(&r.Short)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
-	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || c.IsReading() {
+	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
 		record.List(c, &r.TopUps)
 	}
-	if r.ForTopUp || r.Floor != 0 || c.IsReading() {
+	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
 		c.Bool(&r.ForTopUp)
 	}
-	if r.Floor != 0 || c.IsReading() {
+	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
 		record.Int(c, &r.Floor)
+	}
+	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+		record.Int(c, &r.Replaced)
+	}
+	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+		record.Int(c, &r.Returning)
+	}
+	if r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+		record.Int(c, &r.Asked)
+	}
+	if r.Retry != 0 || c.IsReading() {
+		record.Int(c, &r.Retry)
 	}
 }
 
@@ -1181,9 +1199,18 @@ func (r *CoverResult) Walk(c *record.Coder) {
 	record.Int(c, &r.Call)
 	record.Int(c, &r.Held)
 	c.Bool(&r.Stale)
-	if r.Uninsured || c.IsReading() {
+	if r.Uninsured || r.Unknown || c.IsReading() {
 		c.Bool(&r.Uninsured)
 	}
+	if r.Unknown || c.IsReading() {
+		c.Bool(&r.Unknown)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeepUnreturned) Walk(c *record.Coder) {
+	record.Str(c, &r.Ref)
+	record.Int(c, &r.Amount)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -53,6 +54,12 @@ func (s *Server) enterLifeEvents(w http.ResponseWriter, q *http.Request) (any, e
 			"strings number, kind, id_type, id_number, name, new_id_type, new_id_number and new_name.",
 			`请提交 {"events": […]}，每次 1 至 128 笔。字段均为字符串：number、kind、id_type、id_number、name、`+
 				"new_id_type、new_id_number、new_name。")
+	}
+	renames := func(e admin.LifeEvent) bool { return e.Kind == string(ledger.LifeNewName) }
+	if s.Ledger.InForce().Format < ledger.FormatRoutine && slices.ContainsFunc(in.Events, renames) {
+		return nil, refuseWith(code.NotSupported,
+			"The event new_name needs data format 10. Finish the upgrade of all nodes of this region first.",
+			"姓名变更需要数据格式 10。请先完成本统筹区所有节点的升级。")
 	}
 	events, err := s.prepareLifeEvents(ctx, in.Events)
 	if err != nil {
@@ -163,7 +170,7 @@ func (s *Server) listProtocols() peerProtocols {
 
 // findOlderRegion returns a region that keeps a grant to the person and cannot follow a new number, or "".
 func (s *Server) findOlderRegion(v ledger.View, e *ledger.LifeEvent, heard peerProtocols) (federation.Region, error) {
-	if e.New == nil {
+	if e.Kind != ledger.LifeNewNumber {
 		return "", nil
 	}
 	found, err := v.FindPerson(e.Person.Tokens())

@@ -15,6 +15,7 @@ var lifeKinds = map[ledger.LifeKind]admin.Words{
 	ledger.LifeMovedOut:       {ZH: "医保关系转出", EN: "insurance moved out"},
 	ledger.LifeDied:           {ZH: "死亡", EN: "death"},
 	ledger.LifeNewNumber:      {ZH: "证件号码变更", EN: "new identity number"},
+	ledger.LifeNewName:        {ZH: "姓名变更", EN: "new name"},
 	ledger.LifeMovedBack:      {ZH: "医保关系转回", EN: "insurance moved back"},
 	ledger.LifeDeathWithdrawn: {ZH: "撤销死亡登记", EN: "death entry withdrawn"},
 }

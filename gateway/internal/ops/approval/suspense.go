@@ -14,9 +14,10 @@ func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, e
 		"清退只能登记一次，且无法更正。网关不会划转资金，请先与付款凭证核对。",
 		"A payout is recorded only once and cannot be corrected. The gateway moves no money, so compare it with the "+
 			"record of the payout first."))
-	h, err := r.View.Hold(c.Item.HoldID())
-	if h != nil && r.WithPersons {
-		s.Facts = append(s.Facts, say("共济人：%s %s", "Payer: %s %s", h.PayerName, h.Payer))
+	no, _, err := r.View.SuspenseOwner(&c.Item)
+	p, failed := r.View.Person(no)
+	if p != nil && r.WithPersons {
+		s.Facts = append(s.Facts, say("共济人：%s %s", "Payer: %s %s", p.MaskedName, p.MaskedNumber))
 	}
 	doubtful, unread := r.View.MayBePaidOut(&c.Item)
 	if doubtful {
@@ -25,5 +26,5 @@ func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, e
 				"it is not paid twice."))
 	}
 	return addItems(s, []item{{c.Item.Amount, say("¥%s，日期 %s，付款凭证号 %q", "¥%s of %s, payout reference %q",
-		c.Item.Amount, c.Item.Day, c.Reference)}}), errors.Join(err, unread)
+		c.Item.Amount, c.Item.Day, c.Reference)}}), errors.Join(err, failed, unread)
 }

@@ -1,5 +1,5 @@
 // Package lifeevent validates the life events that a regional agency enters through the admin API or a daily file: a
-// move, a death or a new identity number (R-32). It also explains rejections in English and Chinese.
+// move, a death, a new identity number or name (R-32). It also explains rejections in English and Chinese.
 package lifeevent
 
 import (
@@ -28,6 +28,7 @@ func Kinds() []spreadsheet.Code {
 		kind(ledger.LifeMovedOut, "转出", "关系转出", "医保关系转出", "转移", "关系转移", "迁出", "moved"),
 		kind(ledger.LifeDied, "死亡", "死亡登记", "死亡注销", "去世", "death"),
 		kind(ledger.LifeNewNumber, "证件号码变更", "证件变更", "号码变更", "身份证号变更", "身份证号码变更"),
+		kind(ledger.LifeNewName, "姓名变更", "更名", "改名"),
 		kind(ledger.LifeMovedBack, "转回", "转入", "关系转入", "医保关系转入", "迁回"),
 		kind(ledger.LifeDeathWithdrawn, "撤销死亡登记", "死亡撤销"),
 	}
@@ -36,7 +37,7 @@ func Kinds() []spreadsheet.Code {
 // Valid is an event whose form is correct.
 type Valid struct {
 	Who  person.Person
-	Next *person.Person // the new identity; nil unless the number changes
+	Next *person.Person // the new identity; nil unless the number or the name changes
 }
 
 var numberForm = regexp.MustCompile(`^[^\pZ\pC\x{FF01}-\x{FF5E}]+$`)
@@ -58,8 +59,8 @@ func Check(e *admin.LifeEvent, region string) (Valid, []bookentry.Problem) {
 			"流水号中含有证件号码：请改用顺序号")
 	}
 	if !slices.ContainsFunc(Kinds(), func(k spreadsheet.Code) bool { return k.Value == e.Kind }) {
-		add("kind", "the kind must be moved_out, died, new_number, moved_back or death_withdrawn",
-			"可填：moved_out 转出、died 死亡、new_number 证件号码变更、moved_back 转回、death_withdrawn 撤销死亡登记")
+		add("kind", "the kind must be moved_out, died, new_number, new_name, moved_back or death_withdrawn",
+			"可填：moved_out 转出、died 死亡、new_number 证件号码变更、new_name 姓名变更、moved_back 转回、death_withdrawn 撤销死亡登记")
 	}
 	who, err := person.Parse(cmp.Or(e.IDType, person.IDTypeResident), e.IDNumber, e.Name, region)
 	if err != nil {
@@ -67,9 +68,17 @@ func Check(e *admin.LifeEvent, region string) (Valid, []bookentry.Problem) {
 	}
 	out := Valid{Who: who}
 	switch renumbers := e.Kind == string(ledger.LifeNewNumber); {
+	case e.Kind == string(ledger.LifeNewName):
+		next, wrong := person.Parse(who.IDType, e.IDNumber, e.NewName, region)
+		if out.Next = &next; wrong != nil {
+			problems = append(problems, describePerson(wrong, "new_"))
+		} else if cmp.Or(e.NewIDNumber, e.IDNumber) != e.IDNumber || next.Name.Equal(who.Name) {
+			add("new_name", "new_name requires another name and the same number: use new_number if the number changes",
+				"姓名变更须填写不同的新姓名，且证件号码不变：号码变化请办理证件号码变更")
+		}
 	case !renumbers && e.NewIDNumber+e.NewName != "":
-		add("kind", "only new_number can have a new identity number or a new name: change the kind, or leave them empty",
-			"只有证件号码变更才填写新证件号码或新姓名：请更改业务类型，或留空")
+		add("kind", "only new_number and new_name can have a new number or name: change the kind, or leave them empty",
+			"只有证件号码变更和姓名变更才填写新证件号码或新姓名：请更改业务类型，或留空")
 	case renumbers && e.NewIDNumber == "":
 		add("new_id_number", "new_number requires the new identity number", "证件号码变更须填写新证件号码")
 	case renumbers:
@@ -78,7 +87,8 @@ func Check(e *admin.LifeEvent, region string) (Valid, []bookentry.Problem) {
 		if out.Next = &next; wrong != nil {
 			problems = append(problems, describePerson(wrong, "new_"))
 		} else if next.Number.Equal(who.Number) {
-			add("new_id_number", "the new identity number is the same as the old one", "新旧证件号码相同")
+			add("new_id_number", "the new identity number is the same as the old one: use new_name to change only the name",
+				"新旧证件号码相同：仅变更姓名请办理姓名变更")
 		}
 	}
 	return out, problems

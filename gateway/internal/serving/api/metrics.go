@@ -122,7 +122,7 @@ func (s *Server) observePayment(c *call, result any, a *answer) {
 		if _, known := m.homes.Load(d.Region); !known {
 			d.Region = labelOther
 		}
-		if code.Code(d.Code).MayDecline() {
+		if c := code.Code(d.Code); c.MayDecline() || c == code.IdentityMismatch {
 			m.declines.WithLabelValues(d.Region, d.Code).Inc()
 		}
 	}

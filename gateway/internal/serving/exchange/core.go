@@ -81,6 +81,10 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 		return t.makeHoldCall(ctx, h, who)
 	}
 	c, err := t.readCover(id)
+	if c != nil && c.Replaced > 0 { // no other payment of the account may see the money held twice
+		free, failed := t.freeDrawnMoney(ctx, id, who)
+		return !free, failed
+	}
 	return c != nil && t.makeCoverCall(ctx, c, who), err
 }
 
@@ -90,13 +94,14 @@ func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who perso
 			return true, err
 		}
 	}
-	call := func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) }
+	call := t.keepUnreturned(h.ID, func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) })
 	return h.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
 }
 
 // withYear tells the core system's adapter which benefit year the region is in.
 func (s *Exchange) withYear(ctx context.Context) context.Context {
-	return adapters.WithYear(ctx, s.Ledger.InForce().BenefitYear(s.Now()))
+	in, now := s.Ledger.InForce(), s.Now()
+	return adapters.WithYearStart(adapters.WithYear(ctx, in.BenefitYear(now)), in.BenefitYearStart(now))
 }
 
 // withNote passes on what a recovery needs to recognize a hold or a return. Both may be nil.
@@ -157,6 +162,7 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	case hold.CallHold:
 		err = t.askHold(ctx, h, who, result)
 	case hold.CallCapture:
+		ctx = t.awaitAccount(ctx, h.DecideBy)
 		err = t.s.Core.Capture(ctx, adapters.Call{Ref: h.ID + "/c", NotAfter: repeatUntil(h)}, h.ID, h.Take.Fen())
 	case hold.CallRelease:
 		err = t.askRelease(ctx, h, who)

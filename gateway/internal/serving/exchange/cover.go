@@ -24,9 +24,9 @@ func (t *term) readCover(grantID string) (*ledger.Cover, error) {
 // freeDrawnMoney makes a cover's calls until it no longer holds what legs have drawn from the limit, and reports
 // whether it got so far. Before that the core could refuse a leg for lack of money.
 func (t *term) freeDrawnMoney(ctx context.Context, grantID string, who person.Person) (bool, error) {
-	for range ledger.CoverHoldsMax + 2 { // a hold under way, each release, and a last look
+	for range 2 * (ledger.CoverHoldsMax + 3) { // a replacement under way, and another one
 		c, err := t.readCover(grantID)
-		if err != nil || c == nil || c.Drawn == 0 {
+		if err != nil || c == nil || c.Drawn == 0 && c.Replaced == 0 {
 			return err == nil, err
 		}
 		if t.makeCoverCall(ctx, c, who) {
@@ -43,7 +43,7 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 		return false
 	}
 	h, ref := c.FindCalledHold()
-	return t.callAndPropose(ctx, func(ctx context.Context) (state.Command, error) {
+	return t.callAndPropose(ctx, t.keepUnreturned(ref, func(ctx context.Context) (state.Command, error) {
 		result := &ledger.CoverResult{GrantID: c.GrantID, Number: h.Number, Call: c.Call}
 		if c.Call == hold.CallHold {
 			held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: ref}, ledger.CorePerson(who), h.Amount.Fen(), c.Floor.Fen())
@@ -54,8 +54,10 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 			}
 			result.Uninsured = len(c.TopUps) > 0 && (reason == adapters.ReasonStatus || reason == adapters.ReasonScheme ||
 				reason == adapters.ReasonUnknownPerson)
+			result.Unknown = t.s.Ledger.InForce().Format >= ledger.FormatRoutine &&
+				(reason == adapters.ReasonUnknownPerson || reason == adapters.ReasonIdentity)
 			result.Stale = reason == adapters.ReasonConflict || reason == adapters.ReasonReleased
 		}
 		return result, t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
-	})
+	}))
 }

@@ -63,7 +63,7 @@ func (w *limitRegion) readAccount() adapters.Account { return w.sim.Accounts()[0
 
 // spendAllBut has the owner spend what the core lets them, apart from a rest.
 func (w *limitRegion) spendAllBut(rest int64) {
-	const ref = "own"
+	ref := fmt.Sprint("own-", rest)
 	ctx, call := w.t.Context(), adapters.Call{Ref: ref}
 	held, err := w.sim.Hold(ctx, call, corePersonOf(w.payer), adapters.AmountMax, rest)
 	if err != nil || w.sim.Capture(ctx, call, ref, held) != nil {
@@ -149,8 +149,9 @@ func TestLimitInCoreAtOnce(t *testing.T) {
 // next payment gets what is there, and new money covers the limit again.
 func TestLimitSpentMeanwhile(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
+		w.spendAllBut(0) // with free money, the rest would be held before the release
 		w.rec.answerWith(func(kind, ref string) error {
-			if kind == "hold" && strings.HasSuffix(ref, "/v2") {
+			if kind == "hold" && strings.HasSuffix(ref, "/v3") {
 				w.spendAllBut(30_00)
 			}
 			return nil

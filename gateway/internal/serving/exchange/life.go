@@ -6,11 +6,12 @@ import (
 	"context"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// PrepareLifeEvent seals the persons of an event. next is the new identity for ledger.LifeNewNumber, and otherwise nil.
+// PrepareLifeEvent seals the persons of an event. next is the new identity for a new number or name, and otherwise nil.
 // It returns adapters.ErrUnavailable or adapters.ErrUnknown if the core system does not respond.
 func (s *Exchange) PrepareLifeEvent(
 	ctx context.Context, number string, kind ledger.LifeKind, who person.Person, next *person.Person,
@@ -31,7 +32,7 @@ func (s *Exchange) PrepareLifeEvent(
 		}
 		// Two insured people with different numbers and different names are not the same person.
 		other := e.InCore && known.Facts.Status != adapters.StatusTerminated && !next.Name.Equal(who.Name)
-		e.Confirmed = f.Known && !other
+		e.Confirmed = f.Known && (!other || kind == ledger.LifeNewName)
 	}
 	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
 	if err != nil {
@@ -40,4 +41,24 @@ func (s *Exchange) PrepareLifeEvent(
 	e.New = &renumbered
 	e.Persons, err = s.Vault.SealBundle(*next)
 	return e, err
+}
+
+// confirmName replaces the stored name by one that the core system has just confirmed. If that fails, the person's next
+// request tries again.
+func (s *Exchange) confirmName(ctx context.Context, who person.Person) error {
+	if s.Ledger.InForce().Format < ledger.FormatRoutine {
+		return nil
+	}
+	c := new(ledger.ConfirmName)
+	who, err := s.Ledger.InForce().Rules.NameDocument(who, date.Of(s.Now()))
+	if err == nil {
+		c.Person, err = s.Vault.Person(who, s.Vault.NewPersonNumber())
+	}
+	if err == nil {
+		c.Persons, err = s.Vault.SealBundle(who)
+	}
+	if err == nil {
+		_, _ = s.Vault.Propose(ctx, s.Log, c)
+	}
+	return err
 }

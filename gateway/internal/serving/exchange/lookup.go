@@ -38,10 +38,12 @@ func (s *Exchange) PersonFacts(ctx context.Context, who person.Person) (string, 
 }
 
 // FindInsured finds a person in the state and asks the region's Book or core about them. The result has the name that
-// a command about the person has to carry. Life events override what an external core reports.
+// a command about the person has to carry. Life events override what an external core reports. A new name that
+// it confirms is stored.
 func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredPerson, error) {
 	i := InsuredPerson{Who: who}
 	var left *ledger.Departure
+	var renamed bool
 	err := s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
 		return s.readState(ctx, func(v ledger.View) error {
 			found, failed := v.FindPerson(tokens)
@@ -53,7 +55,7 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 				return failed
 			}
 			named, stored, failed := s.Vault.IsStored(found, who)
-			i.Who = stored
+			i.Who, renamed = stored, !named
 			if failed != nil || s.Core != nil || !named {
 				return failed
 			}
@@ -65,7 +67,9 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 		return i, err
 	}
 	f, _, err := s.coreFacts(ctx, who)
-	i.Facts = left.Correct(f)
+	if i.Facts = left.Correct(f); i.Facts.Known && renamed {
+		err = s.confirmName(ctx, who)
+	}
 	return i, err
 }
 

@@ -144,6 +144,7 @@ var (
 	alarmKinds = []string{
 		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
+		ledger.AlarmGrantsEnding,
 		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten, ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete,
 		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected, ledger.AlarmArchiveNeeded,
 		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,

@@ -72,13 +72,16 @@ func (w *walletFamily) wantUnpaid(who regiontest.Person) {
 // TestNightlyReloadEndsNoGrant: for more than 30 nights, the table of persons is empty during the check.
 func TestNightlyReloadEndsNoGrant(t *testing.T) {
 	t.Parallel()
-	forEachHome(t, func(w *walletFamily, home federation.Region) {
+	withWalletFamily(t, []federation.Region{beijing, fuzhou}, func(w *walletFamily) {
 		id := w.bind(w.mother, withLimit("100.00"))
 		for range 32 {
-			w.cores[home].setEmpty(true)
+			w.cores[beijing].setEmpty(true)
+			w.cores[fuzhou].setEmpty(true)
 			w.skipDays(1)
 			w.wantUnpaid(w.mother)
-			w.cores[home].setEmpty(false)
+			w.cores[fuzhou].setEmpty(false)
+			w.wantUnpaid(w.mother)
+			w.cores[beijing].setEmpty(false)
 			passTime(20 * time.Second)
 		}
 		w.wantGrants("active", id)
@@ -96,6 +99,7 @@ func TestUnknownPersonEndsGrantsAfterThirtyChecks(t *testing.T) {
 			w.skipDays(1)
 		}
 		w.wantGrants("active", ids...)
+		w.wantOverdue(home, "unknown_person")
 		w.skipDays(1)
 		w.wantGrants("ended", ids...)
 	})

@@ -1,10 +1,22 @@
 package exchange_test
 
 import (
+	"context"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
 	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/search"
+	"gongji/gateway/internal/simtest/regiontest"
 )
 
 // forEachStore runs a test with the payer's account in the embedded store, and again with it in a core system.
@@ -62,5 +74,182 @@ func TestRefundReachesTheWalletOfASuspendedPayer(t *testing.T) {
 			w.t.Errorf("nothing of %s is spent, but %s is left", g.Limit, g.LimitLeft)
 		}
 		w.wantAccount("1000.00", "1000.00")
+		w.wantWork(beijing, "")
+	})
+}
+
+// failCalls makes the core system fail the listed kinds of calls, and no others.
+func (c *agencyCore) failCalls(err error, kinds ...string) {
+	c.change(func() {
+		c.before = func(kind, _ string) error {
+			if slices.Contains(kinds, kind) {
+				return err
+			}
+			return nil
+		}
+	})
+}
+
+func (w *walletFamily) wantOverdue(at federation.Region, state string) {
+	w.t.Helper()
+	w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+		work, err := search.Judge{Self: string(at), Now: time.Now()}.ListWork(v, true, nil)
+		if !slices.ContainsFunc(work.Items, func(i admin.WorkItem) bool { return i.State == state }) {
+			w.t.Errorf("no %s is overdue: %+v", state, work.Items)
+		}
+		return err
+	}))
+}
+
+// listMoved returns the amounts of one kind of movement in the payers' supervision feed.
+func (w *walletFamily) listMoved(kind string) []string {
+	list, err := w.Regions[beijing].Service.Service.Movements(w.t.Context(), "test", "", 100)
+	w.must(err)
+	var amounts []string
+	for i := range list.Movements {
+		if m := &list.Movements[i]; m.Kind == kind {
+			amounts = append(amounts, m.Amount)
+		}
+	}
+	return amounts
+}
+
+// TestFirstAmountIsDoneOnlyWhenHeld: the core system responds to look-ups, but to holds only much later.
+func TestFirstAmountIsDoneOnlyWhenHeld(t *testing.T) {
+	t.Parallel()
+	for end, response := range map[string]error{
+		"done 1000.00": nil, "failedidentity_mismatch 0.00": &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson},
+	} {
+		withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+			w.cores[beijing].failCalls(adapters.ErrUnknown, "hold")
+			id := w.bind(w.mother, withLimit("1000.00"))
+			want := func(want string) {
+				list, err := w.Regions[beijing].Service.TopUps(w.t.Context(), id)
+				w.must(err)
+				if got := list.TopUps[0].Status + list.TopUps[0].Code + " " + w.readGrant(id).LimitLeft; got != want {
+					w.t.Errorf("the top-up and the wallet are %q, want %q", got, want)
+				}
+			}
+			want(client.TopUpRequested + " 0.00")
+			w.skip(time.Hour)
+			w.wantOverdue(beijing, "top_up")
+			w.cores[beijing].failCalls(response, "hold")
+			w.skip(time.Hour)
+			want(end)
+			w.wantWork(beijing, "")
+		})
+	}
+}
+
+// TestStuckReturnIsOpenWork: a wallet's return is reported only when the core system has made it.
+func TestStuckReturnIsOpenWork(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		id := w.bind(w.mother, withLimit("1000.00"))
+		w.cores[beijing].failCalls(adapters.ErrUnknown, "release")
+		w.must(w.Regions[beijing].EnterLifeEvent(w.t.Context(), "1", ledger.LifeMovedOut, w.son, nil))
+		w.skip(time.Hour)
+		w.wantWork(beijing, id+" 1000.00")
+		w.wantOverdue(beijing, "wallet_return")
+		early := w.listMoved("wallet_return")
+		w.cores[beijing].failCalls(nil)
+		w.skip(time.Hour)
+		w.wantWork(beijing, "")
+		if late := w.listMoved("wallet_return"); len(early) > 0 || !slices.Equal(late, []string{"1000.00"}) {
+			w.t.Errorf("the returns are %v before the release, and %v after it", early, late)
+		}
+	})
+}
+
+// TestWalletStaysHeldDuringAPayment: before each call, the core system holds all that no payment has drawn. The
+// refunds add so many backing holds that some have to be merged.
+func TestWalletStaysHeldDuringAPayment(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		w.bind(w.mother, withLimit("1000.00"))
+		core := w.cores[beijing]
+		core.change(func() {
+			core.before = func(kind, ref string) error {
+				if held := core.Accounts()[0].Account.Held; held < 980_00 {
+					w.t.Errorf("%d fen are held before the %s of %s", held, kind, ref)
+				}
+				return nil
+			}
+		})
+		paid := w.spend(w.mother, "10.00")
+		for range 10 {
+			w.giveBack(paid, 1_00)
+			passTime(time.Second)
+		}
+		w.wantPaid(w.mother, "20.00")
+		w.wantAccount("1000.00", "980.00")
+	})
+}
+
+// TestSummaryOffersOnlyWhatTheAccountHas: a refund cannot be held during a reload, and the owner spends it.
+func TestSummaryOffersOnlyWhatTheAccountHas(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		w.bind(w.mother, withLimit("1000.00"))
+		paid, core, own := w.spend(w.mother, "400.00"), w.cores[beijing], adapters.Call{Ref: "own"}
+		core.setEmpty(true)
+		w.giveBack(paid, 400_00)
+		passTime(time.Second)
+		core.setEmpty(false)
+		w.wantOffer("1000.00", "")
+		_, err := core.Hold(w.t.Context(), own, corePersonOf(w.son), adapters.AmountMax, 7_00)
+		w.must(err)
+		w.wantOffer("600.00", "")
+		w.must(core.Release(w.t.Context(), own, own.Ref))
+		w.skip(time.Minute)
+		w.wantWork(beijing, "")
+	})
+}
+
+// closingCore keeps what it releases, as a SQL core does for a terminated account. Its first response is lost.
+type closingCore struct {
+	*adaptertest.SimCore
+
+	responds atomic.Bool
+}
+
+func (c *closingCore) Release(ctx context.Context, call adapters.Call, hold string) error {
+	if err := c.SimCore.Release(ctx, call, hold); err != nil || !c.responds.Swap(true) {
+		return adapters.ErrUnknown
+	}
+	status, err := c.Status(ctx, hold)
+	adapters.UnreturnedOf(ctx).Store(status.Held)
+	return err
+}
+
+// TestWalletOfAClosedAccountGoesIntoSuspense: the item is opened once, and is paid out like that of a refund.
+func TestWalletOfAClosedAccountGoesIntoSuspense(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		core := &closingCore{SimCore: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both})}
+		f, err := regiontest.New(regiontest.Config{Cores: map[federation.Region]adapters.Core{beijing: core}})
+		w := &walletFamily{
+			Federation: f, t: t, cores: map[federation.Region]*agencyCore{beijing: {SimCore: core.SimCore}},
+			son:    regiontest.NewEmployee(string(beijing), "王建国", 1, 5000_00),
+			mother: regiontest.NewResident(string(fuzhou), "李秀英", 2),
+		}
+		w.must(err)
+		w.Start(t)
+		passTime(joining)
+		w.insure(w.son, w.mother)
+		ref, home := w.bind(w.mother, withLimit("1000.00"))+"/v1", w.Regions[beijing]
+		w.must(home.EnterLifeEvent(t.Context(), "1", ledger.LifeDied, w.son, nil))
+		passTime(10 * time.Second)
+		w.wantWork(beijing, "irregular suspense "+ref+"/r 1000.00")
+		payout, err := home.Exchange.Clearer().PlanSettlement(t.Context(), ref+"/r", ledger.EndPaid, "PAYOUT-1")
+		w.must(err)
+		_, err = home.Put(t.Context(), payout)
+		w.must(err)
+		_, err = home.Put(t.Context(), &ledger.KeepUnreturned{Ref: ref, Amount: 1000_00})
+		w.must(err)
+		w.wantWork(beijing, "")
+		if returns := w.listMoved("wallet_return"); len(returns) != 1 {
+			t.Errorf("the feed has the returns %v", returns)
+		}
 	})
 }

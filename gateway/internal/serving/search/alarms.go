@@ -59,8 +59,8 @@ var alarmTexts = map[string]alarmText{
 	},
 	ledger.AlarmLimitUncovered: {
 		"核心系统冻结的金额少于该授权剩余的虚拟额度。", "The core system holds less than the remaining virtual limit of this grant.",
-		"告知共济人该授权下的支付可能不足额。网关每小时重试冻结。",
-		"Notify the payer that this grant may not cover payments in full. The gateway retries the hold every hour.", "",
+		"告知共济人该授权下的支付可能不足额。网关至少每小时重试冻结一次。",
+		"Notify the payer that this grant may not cover payments in full. The gateway retries the hold at least hourly.", "",
 	},
 	ledger.AlarmGrantsEnding: {
 		"每日核查将终止的共济关系异常多，已停止终止。告警编号为日期和数量。",

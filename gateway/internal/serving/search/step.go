@@ -86,8 +86,19 @@ var causes = map[string]cause{
 		admin.OwnerGateway, "保费尚未代缴成功。", "The premium has not been paid yet.",
 		"缴费期内每日自动重试。", "The gateway retries on each day of the premium season.",
 	},
+	causeUnknownPerson: {
+		admin.OwnerOperators, "核心系统中查无该共济关系的一方，支付将被拒绝。",
+		"The core system does not know a person of this grant, so payments are declined.",
+		"请在核心系统中恢复该人员，或用 gateway people event 登记其转出、死亡或新证件号码。",
+		"Restore the person in the core system, or enter the move, death or new number with gateway people event.",
+	},
+	causeOtherName: {
+		admin.OwnerOperators, "该共济关系一方的姓名与核心系统不符。", "The core system has another name for a person of this grant.",
+		"请用 gateway people event new_name 登记新姓名。", "Enter the new name with gateway people event new_name.",
+	},
 	causeSuspense: {
-		admin.OwnerOperators, "共济人账户已注销，退费款项已挂账。", "The payer's account is closed, so a refund is kept as a suspense item.",
+		admin.OwnerOperators, "共济人账户已注销，应退回的款项已挂账。",
+		"The payer's account is closed, so the money that was to return to it is kept as a suspense item.",
 		"向共济人或其继承人清退该款项，再登记付款凭证号。",
 		"Pay the money to the payer or the heirs, then record the payout reference.",
 	},

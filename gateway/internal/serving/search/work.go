@@ -39,7 +39,8 @@ type ActDescriber func(*access.ActRecord) (admin.Words, *admin.ActSummary)
 // ListWork lists open work, oldest first. Money alarms are listed even if they are not overdue.
 func (j Judge) ListWork(v ledger.View, overdueOnly bool, describeAct ActDescriber) (admin.Work, error) {
 	w := &workList{Judge: j, view: v, overdueOnly: overdueOnly, out: admin.Work{Items: []admin.WorkItem{}}}
-	err := errors.Join(w.addAlarms(), w.addActs(describeAct), w.addAddresses(), w.addMoney(), w.addIrregulars())
+	err := errors.Join(w.addAlarms(), w.addActs(describeAct), w.addAddresses(), w.addMoney(), w.addIrregulars(),
+		w.addMissingPersons())
 	for _, purpose := range policy.PremiumPurposes() {
 		err = errors.Join(err, w.addPremiums(purpose))
 	}
@@ -102,6 +103,7 @@ func (w *workList) addMoney() error {
 		Refunds: func(r *ledger.RefundRecord) bool {
 			return w.addItem(newItem("refund", r.ID, r.State(), r.Amount, r.Created), w.judgeRefund(convertRefund(r)))
 		},
+		Covers: w.addCover,
 		Returns: func(r *ledger.ReturnRecord) bool {
 			return r.Origin == w.Self || // its refund is listed
 				w.addItem(newItem("refund", r.RefundID, r.State, r.Amount, r.Asked), w.judgeRefund(convertReturn(w.Self, r)))

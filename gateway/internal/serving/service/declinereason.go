@@ -33,6 +33,11 @@ var (
 		"The shared amount that is left does not cover the payment. Ask the payer to top up the wallet.",
 		"剩余共济额度不足以支付本笔费用，请共济人为钱包追加额度。",
 	}
+	payerNotFound = explanation{
+		"The payer's region cannot find the payer under the registered name and identity number. Try again later. " +
+			"If either has changed, ask the payer to call the hotline.",
+		"共济人参保地按登记的姓名和证件号码查无此人，请稍后重试；如姓名或号码已变更，请共济人拨打服务热线。",
+	}
 	summaryNotSupported = explanation{
 		"The payer's region runs an older version that cannot report what is left. Ask the payer, or call the hotline.",
 		"共济人参保地的系统版本较旧，暂不能查询剩余额度，请询问共济人或拨打服务热线。",
@@ -67,6 +72,9 @@ func (s *Service) walletsForLog(ticket *wirepb.Ticket) []string {
 // explainDecline returns the message of a decline. For a wallet, balance_insufficient says nothing about the payer's
 // account.
 func explainDecline(p *payment.Payment, d payment.Decline, wallets []string) explanation {
+	if d.Code == code.IdentityMismatch {
+		return payerNotFound
+	}
 	if d.Code != code.BalanceInsufficient || !slices.Contains(wallets, d.GrantID) {
 		return explainCode(d.Code)
 	}

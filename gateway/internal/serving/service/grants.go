@@ -67,8 +67,8 @@ func (s *Service) CreateGrant(ctx context.Context, key ledger.Request, r grant.R
 		return client.Grant{}, false, err
 	}
 	if !o.Replay {
-		s.awaitNotice(ctx, r.Beneficiary.Region)
 		s.awaitCover(ctx, o.ID)
+		s.awaitNotice(ctx, r.Beneficiary.Region)
 	}
 	g, err := s.Grant(ctx, o.ID)
 	return g, o.Replay, err

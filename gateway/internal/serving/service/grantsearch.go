@@ -28,13 +28,11 @@ func (s *Service) SearchGrants(
 		find = ledger.View.GrantsOfPayer
 	}
 	out, next := []client.Grant{}, ""
-	err := s.readStateOf(ctx, who, func(v ledger.View, no string) error {
-		if no == "" {
-			return nil
-		}
-		if left, err := v.Departure(no); err != nil || left.IsReplaced() && who.Region == string(s.Self) {
-			return cmp.Or(err, code.Refuse(code.IdentityMismatch, "/"+role))
-		}
+	no, failed := s.findNamed(ctx, who, role)
+	if no == "" {
+		return out, "", failed
+	}
+	failed = s.readState(ctx, func(v ledger.View) error {
 		if role == client.RoleBeneficiary && who.Region == string(s.Self) {
 			index, err := v.Index(no)
 			if err != nil {
@@ -52,7 +50,7 @@ func (s *Service) SearchGrants(
 		out, err = showAll(found, func(g *ledger.GrantRecord) (client.Grant, error) { return s.clientGrant(v, g) })
 		return err
 	})
-	return out, next, err
+	return out, next, failed
 }
 
 // grantsReadMax is how many of a person's grants one search reads at most.
@@ -90,18 +88,27 @@ func showAll[T any](list []T, show func(T) (client.Grant, error)) ([]client.Gran
 	return out, nil
 }
 
-// readStateOf calls see with the state and the number that a person has there, empty if the state does not know the
-// person.
-func (s *Service) readStateOf(ctx context.Context, p person.Person, see func(v ledger.View, no string) error) error {
-	return s.Vault.WithTokens(p, func(tokens ledger.Tokens) error {
-		return s.readState(ctx, func(v ledger.View) error {
-			f, err := v.FindPerson(tokens)
-			if err != nil {
-				return err
-			}
-			return see(v, f.No)
-		})
-	})
+// findNamed returns a person's number. A wrong name looks like an unknown person, for whom the number is empty.
+func (s *Service) findNamed(ctx context.Context, who person.Person, role string) (string, error) {
+	f, err := s.findStored(ctx, who)
+	switch isHome := who.Region == string(s.Self); {
+	case err != nil:
+		return "", err
+	case f.replaced && isHome:
+		return "", code.Refuse(code.IdentityMismatch, "/"+role)
+	case f.nameMatches:
+		return f.no, nil
+	case f.no == "" || !isHome:
+		return "", nil
+	}
+	_, facts, err := s.Exchange.PersonFacts(ctx, who) // the name may have changed
+	if err != nil {
+		return "", s.queryError(err, s.Self)
+	}
+	if !facts.Known {
+		return "", nil
+	}
+	return f.no, nil
 }
 
 // clientIndexedGrant is an entry of the index as the API shows a grant; the grant itself if this region keeps it.

@@ -82,7 +82,8 @@ func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *paym
 		case got == nil:
 			effects = p.OnLegRefused(s.Now(), l.HoldID, errCode)
 		case got.GetCode() != "":
-			effects = p.OnLegRefused(s.Now(), l.HoldID, code.Code(got.GetCode()))
+			errCode = s.Ledger.InForce().DeclineOfAnswer(code.Code(got.GetCode()), got.GetLimitedBy())
+			effects = p.OnLegRefused(s.Now(), l.HoldID, errCode)
 		default:
 			l.Payer, l.PayerName = got.GetPayer(), got.GetPayerName()
 			effects = p.OnLegPlaced(s.Now(), l.HoldID, money.Amount(got.GetAmount()), code.Code(got.GetLimitedBy()))

@@ -47,7 +47,13 @@ func (s *Service) Summary(ctx context.Context, who person.Person) (client.Summar
 	}
 	out := client.Summary{Grants: []client.GrantSummary{}, More: len(known) > exchange.SummaryGrantsMax}
 	known = known[:min(len(known), exchange.SummaryGrantsMax)]
+	var refused code.Code
+	var wg sync.WaitGroup
+	if len(known) > 0 {
+		wg.Go(func() { refused = s.checkPatient(wait, who) })
+	}
 	sources := s.querySummaries(wait, who, known)
+	wg.Wait()
 	for _, region := range slices.Sorted(maps.Keys(sources)) {
 		switch err := sources[region].err; {
 		case errors.Is(err, exchange.ErrNotLeading):
@@ -59,10 +65,34 @@ func (s *Service) Summary(ctx context.Context, who person.Person) (client.Summar
 	for i := range known {
 		g := &known[i]
 		if sources[g.Payer.Region].completeSummary(g); !grant.Status(g.Status).Final() {
+			s.refuseSummary(g, refused)
 			out.Grants = append(out.Grants, *g)
 		}
 	}
 	return out, nil
+}
+
+// checkPatient returns the code with which every payment for a beneficiary would be rejected now, or an empty one.
+func (s *Service) checkPatient(ctx context.Context, who person.Person) code.Code {
+	_, facts, err := s.Exchange.PersonFacts(ctx, who)
+	if err != nil {
+		return code.CoreUnavailable
+	}
+	if err = grant.CheckBeneficiary(facts.Standing()); err != nil {
+		return code.Of(err)
+	}
+	return ""
+}
+
+// refuseSummary applies the result of checkPatient to a grant that could pay otherwise.
+func (s *Service) refuseSummary(g *client.GrantSummary, refused code.Code) {
+	if refused == "" || !g.Usable {
+		return
+	}
+	g.Usable, g.Reason = false, explainCode(refused).reason(refused, s.hotline())
+	if g.Available != "" {
+		g.Available, g.LimitedBy = money.Amount(0).String(), string(refused)
+	}
 }
 
 // knownGrants returns what this region's index knows about a beneficiary's grants, in the order of use.
@@ -143,6 +173,9 @@ func confirmSummary(g *client.GrantSummary, state *wirepb.GrantState) {
 	limitedBy := code.Code(state.GetLimitedBy())
 	g.Confirmed, g.Usable, g.Status = true, state.GetUsable(), cmp.Or(state.GetStatus(), g.Status)
 	why := explainCode(limitedBy)
+	if limitedBy == code.NotFound && state.GetStatus() != "" { // the grant exists, so its payer is missing
+		limitedBy, why = code.IdentityMismatch, payerNotFound
+	}
 	if g.Funding == string(grant.FundingVirtualLimit) {
 		g.LimitLeft, g.Available = money.Amount(state.GetLeft()).String(), money.Amount(state.GetAvailable()).String()
 		g.LimitedBy = string(limitedBy)

@@ -1,0 +1,36 @@
+package adapters
+
+// This file lets a caller say how a Core should treat an account that is closed or missing. A Core may ignore it.
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+type (
+	unreturnedKey struct{}
+	expectedKey   struct{}
+)
+
+// WithUnreturned is for a Core that takes held money out of the account. With the returned context, Release and Capture
+// do not give such money back to a terminated account, because its balance may have been paid out. They succeed and
+// store the amount in the returned value, and the caller owes it to the owner. Retries and Status store it too.
+func WithUnreturned(ctx context.Context) (context.Context, *atomic.Int64) {
+	fen := new(atomic.Int64)
+	return context.WithValue(ctx, unreturnedKey{}, fen), fen
+}
+
+// UnreturnedOf returns the value of WithUnreturned, or nil if the caller cannot keep money.
+func UnreturnedOf(ctx context.Context) *atomic.Int64 {
+	fen, _ := ctx.Value(unreturnedKey{}).(*atomic.Int64)
+	return fen
+}
+
+// WithAccountExpected says that a missing account may come back, for example after its table has been reloaded. Capture
+// and Refund then fail with ErrUnavailable instead of a permanent rejection.
+func WithAccountExpected(ctx context.Context) context.Context {
+	return context.WithValue(ctx, expectedKey{}, true)
+}
+
+// IsAccountExpected reports whether the context comes from WithAccountExpected.
+func IsAccountExpected(ctx context.Context) bool { return ctx.Value(expectedKey{}) != nil }

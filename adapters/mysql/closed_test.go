@@ -1,0 +1,80 @@
+//go:build integration
+
+package mysql_test
+
+import (
+	"strings"
+	"testing"
+
+	"gongji/adapters"
+)
+
+// TestClosedAccountGetsNothingBack: the caller learns what it owes, also from a retry and from the status.
+func TestClosedAccountGetsNothingBack(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		core := r.openCore(t, testStatements())
+		must(t, holdFen(t.Context(), core, "wallet", 1000))
+		must(t, holdFen(t.Context(), core, "bill", 300))
+		r.execSQL(t, "update insured set balc = 0, stas = '4' where psn_no = 1")
+		for range 2 {
+			ctx, rest := adapters.WithUnreturned(t.Context())
+			must(t, core.Capture(ctx, adapters.Call{Ref: "c"}, "bill", 100))
+			ctx, released := adapters.WithUnreturned(t.Context())
+			must(t, core.Release(ctx, adapters.Call{Ref: "r"}, "wallet"))
+			ctx, stored := adapters.WithUnreturned(t.Context())
+			_, err := core.Status(ctx, "wallet")
+			if must(t, err); rest.Load() != 200 || released.Load() != 1000 || stored.Load() != 1000 {
+				t.Errorf("unreturned: %d, %d and %d fen", rest.Load(), released.Load(), stored.Load())
+			}
+		}
+		if fen := r.queryNumber(t, "select floor(balc * 100) from insured where psn_no = 1"); fen != 0 {
+			t.Errorf("the account has %d fen", fen)
+		}
+	})
+}
+
+// TestMissingAccountIsAwaited: a reload of the table rejects neither a capture nor a refund.
+func TestMissingAccountIsAwaited(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		s := testStatements()
+		s.AtCapture = true
+		core, ctx := r.openCore(t, s), adapters.WithAccountExpected(t.Context())
+		must(t, holdFen(ctx, core, "h", 300))
+		must(t, holdFen(ctx, core, "spent", 300))
+		for _, call := range []func() error{
+			func() error { return core.Capture(ctx, adapters.Call{Ref: "c"}, "h", 300) },
+			func() error { return core.Refund(ctx, adapters.Call{Ref: "f"}, "h", 100) },
+		} {
+			r.execSQL(t, "delete from flow; update insured set psn_no = 99 where psn_no = 1")
+			wantError(t, call(), adapters.ErrUnavailable, "found no account")
+			r.execSQL(t, "update insured set psn_no = 1 where psn_no = 99")
+			must(t, call())
+		}
+		if fen := r.queryNumber(t, "select floor(balc * 100) from insured where psn_no = 1"); fen != 4800 {
+			t.Errorf("the account has %d fen", fen)
+		}
+		r.execSQL(t, "update insured set balc = 0 where psn_no = 1")
+		if err := core.Capture(ctx, adapters.Call{Ref: "d"}, "spent", 300); adapters.ReasonOf(err) != adapters.ReasonBalance {
+			t.Errorf("a capture from an empty account: %v", err)
+		}
+	})
+}
+
+// TestOpeningIncludesHeldMoney: the region's own figure lacks the wallet that was held at New Year.
+func TestOpeningIncludesHeldMoney(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		s := testStatements()
+		s.Account = strings.Replace(s.Account, "SELECT", "SELECT 2001 AS year, 4000 AS opening,", 1)
+		core, ctx := r.openCore(t, s), adapters.WithYear(t.Context(), 2001)
+		must(t, holdFen(ctx, core, "wallet", 1000))
+		r.execSQL(t, "update "+r.options.Schema+".movement set at = '2000-12-28 10:00:00'")
+		must(t, core.Release(ctx, adapters.Call{Ref: "r"}, "wallet"))
+		must(t, holdFen(ctx, core, "later", 70))
+		if a, err := core.Person(ctx, anna); err != nil || a.Opening != 5000 {
+			t.Errorf("%+v, %v", a, err)
+		}
+	})
+}

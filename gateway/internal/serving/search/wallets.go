@@ -1,0 +1,66 @@
+package search
+
+// This file lists wallets that wait for the core system, and people whom it does not know, as open work.
+
+import (
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// Causes of a grant whose person is missing.
+const (
+	causeUnknownPerson = "unknown_person"
+	causeOtherName     = "other_name"
+)
+
+const (
+	// missingWithin leaves time for the next day's file of life events.
+	missingWithin = 2 * personWithin
+	// missingReadMax is how many missing persons are read. More than that are unusual in any region.
+	missingReadMax = 10 * itemsMax
+)
+
+func (w *workList) addCover(c *ledger.Cover) bool {
+	if c.Call == 0 { // it waits for money, and has an alarm
+		return true
+	}
+	called, _ := c.FindCalledHold()
+	item := admin.WorkItem{
+		Kind: "wallet", ID: c.GrantID, State: "backing_hold", Amount: called.Amount.String(), Since: c.Due.Add(-c.Wait),
+	}
+	if c.Asked != 0 {
+		item.Since = time.Unix(c.Asked, 0).UTC()
+	}
+	switch {
+	case c.Returning > 0:
+		item.State, item.Amount = ledger.MovedWalletReturn, c.Returning.String()
+	case len(c.TopUps) > 0:
+		item.State, item.Amount = ledger.MovedTopUp, c.TopUps[0].Amount.String()
+	}
+	return w.addItem(item, w.newStep("core_silent", w.Self, item.Since.Add(refund.AlarmAfter)))
+}
+
+// addMissingPersons makes unusually many missing persons overdue immediately.
+func (w *workList) addMissingPersons() error {
+	sweep, err := w.view.Sweep()
+	if err != nil {
+		return err
+	}
+	missing, err := w.view.MissingPersons("", missingReadMax)
+	within := missingWithin
+	if len(missing) == missingReadMax || int64(len(missing)) > sweep.UsualEnds() && sweep.Side == 0 {
+		within = 0
+	}
+	w.out.More = w.out.More || len(missing) == missingReadMax
+	for _, m := range missing {
+		item := admin.WorkItem{Kind: "grant", ID: m.GrantID, State: causeUnknownPerson, Since: m.Since}
+		if m.Misnamed {
+			item.State = causeOtherName
+		}
+		w.addItem(item, w.newStep(item.State, w.Self, m.Since.Add(within)))
+	}
+	return err
+}
