@@ -97,17 +97,20 @@ func (f *federation) killRegion(r *region) {
 }
 
 // kill ends the process of a pid file as a power cut would, if it still runs in the test's folder.
-func (f *federation) kill(pidFile string) {
+func (f *federation) kill(pidFile string) { f.end(pidFile, syscall.SIGKILL) }
+
+// end sends a signal to the process of a pid file, and waits until it has exited.
+func (f *federation) end(pidFile string, signal syscall.Signal) {
 	text, _ := os.ReadFile(f.path(pidFile)) // missing if it was never started
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
-	for {
+	for ; ; signal = 0 {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/cwd", pid))
 		running := false
 		for _, thread := range threads {
 			dir, _ := os.Readlink(thread)
 			running = running || strings.HasPrefix(dir, f.dir)
 		}
-		if !running || syscall.Kill(pid, syscall.SIGKILL) != nil {
+		if !running || syscall.Kill(pid, signal) != nil {
 			return
 		}
 		<-time.After(10 * time.Millisecond)

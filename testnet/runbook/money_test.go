@@ -155,7 +155,9 @@ func (f *federation) checkInvariants() {
 	f.t.Helper()
 	books := check.Federation{
 		TempDir: f.dir, Now: f.now, Journal: f.path("responses.jsonl"),
-		Cores: map[string]func(context.Context) (*check.CoreBook, error){f.beijing.code: f.readCore},
+	}
+	if f.database.Postgres+f.database.MySQL != "" {
+		books.Cores = map[string]func(context.Context) (*check.CoreBook, error){f.beijing.code: f.readCore}
 	}
 	addresses := map[string]string{}
 	for _, r := range f.regions {

@@ -63,7 +63,9 @@ func TestRunbooks(t *testing.T) {
 	f.verify("paying out a suspense item")
 
 	f.closeDays(firstDay)
-	f.verify("closing the day")
+	f.reconcileWithCore(firstDay)
+	f.repairArchive()
+	f.verify("closing the day and repairing an archive")
 }
 
 // TestTrialOnOneMachine runs docs/operations/bring-up.md as written, with the testnet's broker and no login.

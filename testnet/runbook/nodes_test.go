@@ -1,0 +1,182 @@
+//go:build integration && linux
+
+package runbook_test
+
+import (
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// TestNodeProcedures (R-24, R-33, R-37) runs the procedures for nodes, disks and sites.
+func TestNodeProcedures(t *testing.T) {
+	runProcedures(t, []procedure{
+		{"restart", (*federation).restartRegion},
+		{"disks", (*federation).replaceDisks},
+		{"move", (*federation).moveNodes},
+		{"sites", (*federation).growAndLoseSite},
+		{"practice restore", (*federation).practiceRestore},
+		{"host", (*federation).hostNode},
+	})
+}
+
+func (f *federation) restartRegion() {
+	for _, n := range f.beijing.nodes {
+		f.awaitOutput(operator, f.page("restart.md", "Restart a region").command("members list"),
+			`(?s)(.*?(leads|follows)){3}`)
+		f.whileStopped(n, "")
+	}
+	page, n := f.page("restart.md", "Hand over and drain"), f.beijing.nodes[0]
+	f.retry("", f.as(operator, n, page.command("gateway drain --admin")))
+	f.run("", "curl -s "+n.admin+"/readyz", "the node is drained")
+	f.do(operator, page.command("--undo"))
+	f.curlAs(operator, n, f.page("nodes.md", "Clocks").command("curl"))
+}
+
+// replaceDisks lets a node repair a corrupted log, replaces its disk, and moves its archives to another disk.
+func (f *federation) replaceDisks() {
+	n := f.beijing.nodes[1]
+	readSection(f.t, "damaged-disk.md", "What to do").blocks(0)
+	f.whileStopped(n, "printf corrupted | dd of=$(ls data/wal/*.wal) bs=1 seek=4000 conv=notrunc")
+	f.retry(n.folder, "grep 'repaired the log' gateway.log")
+	f.whileStopped(n, "rm -r data; mkdir data; cp -a ../bj1/data/{evidence,audit} data")
+	f.page("disks.md", "Free disk space").command("archive_dir")
+	for _, kind := range []string{"evidence", "audit", "payments"} {
+		f.configure(`\z`, kind+": {archive_dir: large/"+kind+"}\n", n)
+	}
+	f.whileStopped(n, "mkdir large; mv data/{evidence,audit,payments} large")
+}
+
+// nodeAt returns a node of Beijing whose three ports begin at an offset.
+func (f *federation) nodeAt(id string, offset int) node {
+	const host = "http://127.0.0.1:"
+	return node{id, filepath.Join("110000", id), fmt.Sprint(host, f.base+offset), fmt.Sprint(host, f.base+offset+1)}
+}
+
+func (n node) peer() string {
+	address, _ := url.Parse(n.admin)
+	port, _ := strconv.Atoi(address.Port())
+	return fmt.Sprint("127.0.0.1:", port+1)
+}
+
+// setMembers writes node_id, listen and peers for all the nodes. Five nodes get three sites.
+func (f *federation) setMembers(nodes ...node) {
+	var peers strings.Builder
+	for i, n := range nodes {
+		site := ""
+		if len(nodes) == 5 {
+			site = ", site: " + []string{"east", "west", "remote"}[i/2]
+		}
+		fmt.Fprintf(&peers, "  - {id: %s, addr: %q, api: %q%s}\n", n.id, n.peer(), n.api, site)
+		f.configure(`^node_id:.*`, "node_id: "+n.id, n)
+		f.configure(`^listen:\n(  .*\n)+`, strings.ReplaceAll(
+			fmt.Sprintf("listen:\n  api: %q\n  admin: %q\n  peer: %q\n", n.api, n.admin, n.peer()), "http://", ""), n)
+	}
+	f.configure(`^peers:\n(  .*\n)+`, "peers:\n"+peers.String(), nodes...)
+}
+
+// prepareNode gives a new node the region's keys, a certificate and a copy of a member's configuration.
+func (f *federation) prepareNode(id string, offset int) node {
+	n := f.nodeAt(id, offset)
+	f.run("", fill(f.t, f.page("bring-up.md", "The region's folder").command("region cert 110000 bj4"),
+		"bj4,10.0.0.4", "127.0.0.1", "bj4", id)+fmt.Sprintf(`
+		mkdir %[1]s; tar -C 110000/bj1 -c --exclude=./data --exclude='*.log' --exclude='*.pid' . | tar -C %[1]s -x
+		cp %[2]s-tls/node.* %[1]s`, n.folder, id))
+	return n
+}
+
+// changeMembers runs a membership command for a node that has just started, and waits for its end.
+func (f *federation) changeMembers(command string, started node) {
+	f.retry("", "curl -s --fail "+started.admin+"/healthz; : < /dev/tcp/"+strings.Replace(started.peer(), ":", "/", 1))
+	f.byOfficers(strings.NewReplacer("10.0.0.4:18002", started.peer(), "10.0.1.2:18002", started.peer()).Replace(command))
+	f.do("lin", f.page("nodes.md", "Members").command("list --wait"))
+}
+
+func (f *federation) moveNodes() {
+	page, nodes := f.page("nodes.md", "Move a node"), f.beijing.nodes
+	f.stopNodes(nodes[1])
+	nodes[1] = f.nodeAt("bj2", 113)
+	f.setMembers(nodes...)
+	f.startNodes(nodes[1])
+	f.changeMembers(page.command("move bj2"), nodes[1])
+	f.awaitReady(f.beijing)
+
+	f.stopNodes(nodes...)
+	for i, n := range nodes {
+		nodes[i] = f.nodeAt(n.id, 106+10*i)
+	}
+	f.setMembers(nodes...)
+	for _, n := range nodes {
+		f.run(n.folder, page.command("--offline"))
+	}
+	f.startNodes(nodes...)
+	f.awaitReady(f.beijing)
+}
+
+// growAndLoseSite grows Beijing to five nodes and loses a site. It replaces one lost node, and shrinks to three again.
+func (f *federation) growAndLoseSite() {
+	r := f.beijing
+	f.page("sites.md", "Five nodes in three sites (两地三中心)").command("site: east")
+	for i, id := range []string{"bj4", "bj5"} {
+		n := f.prepareNode(id, 130+10*i)
+		r.nodes = append(r.nodes, n)
+		f.setMembers(r.nodes...)
+		f.startNodes(n)
+		f.changeMembers(fill(f.t, f.page("nodes.md", "Add a node").command("members add"), "bj4", id), n)
+	}
+	for _, n := range r.nodes[:4] {
+		f.whileStopped(n, "")
+	}
+	for _, n := range r.nodes[2:4] {
+		f.kill(filepath.Join(n.folder, "gateway.pid"))
+	}
+	r.nodes = slices.Delete(r.nodes, 2, 4)
+	f.awaitOutput(operator, f.page("sites.md", "When a site is lost").command("gateway status")+" --admin URL",
+		`ok +leader .*: bj[125]`)
+	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
+
+	n, remote := f.prepareNode("bj6", 150), r.nodes[2]
+	f.setMembers(append(slices.Clone(r.nodes), n)...)
+	f.startNodes(n)
+	f.changeMembers(fill(f.t, f.page("nodes.md", "Replace a node").command("members replace"), "bj4", n.id), n)
+	for _, id := range []string{"bj4", remote.id} {
+		f.changeMembers(fill(f.t, f.page("nodes.md", "Remove a node").command("members remove"), "bj4", id), n)
+	}
+	f.stopNodes(remote)
+	r.nodes[2] = n
+	f.setMembers(r.nodes...)
+}
+
+func (f *federation) practiceRestore() {
+	paid := f.pay(f.beijing, f.bill(f.beijing, f.beijing.child, "1.00", "auto"), "captured")
+	f.run(f.beijing.nodes[0].folder,
+		fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0], "/backup/110000", f.path("manual")))
+	n := f.prepareNode("practice", 160)
+	f.setMembers(n)
+	f.run(n.folder, f.page("backup.md", "Practice a restore").command("--practice")+" --from "+f.path("manual"))
+	f.startNodes(n)
+	f.retry("", "gateway platforms call --key hospital.pem --url "+n.api+" GET /v1/payments/"+paid.PaymentID+
+		` | grep '"status":"captured"'`)
+	f.stopNodes(n)
+}
+
+// hostNode moves a standalone node into a host, and stops and starts it there.
+func (f *federation) hostNode() {
+	n := f.beijing.nodes[1]
+	f.run("", "mkdir -p machine/host/regions; cd machine/host\n"+
+		fill(f.t, f.page("hosts.md", "Set up a host").command("gateway host"), "/var/lib/gongji/", "")+
+		" --listen 127.0.0.1:19170,127.0.0.1:19171,127.0.0.1:19172 --monitor 127.0.0.1:19173 >log 2>&1 & echo $! >host.pid")
+	f.stopNodes(n)
+	const hosted = "machine/host/regions/110000"
+	stop := hosted + "/" + f.page("hosts.md", "Stop, reconfigure or remove a node").command("stop")
+	for _, step := range [][2]string{
+		{"mv " + n.folder + " " + hosted, "running"}, {"touch " + stop, "stopped"}, {"rm " + stop, "running"},
+	} {
+		f.run("", step[0])
+		f.retry("", "curl -s http://127.0.0.1:19173/regions | grep "+step[1])
+	}
+}

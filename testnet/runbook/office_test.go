@@ -1,0 +1,177 @@
+//go:build integration && linux
+
+package runbook_test
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/testnet/topology"
+)
+
+// TestOfficeProcedures (R-27, R-28, R-37) runs the procedures of operators, security officers and auditors.
+func TestOfficeProcedures(t *testing.T) {
+	f := runProcedures(t, []procedure{
+		{"access", (*federation).manageAccess},
+		{"rules and entries", (*federation).changeRulesAndAccounts},
+		{"complaint", (*federation).investigatePayment},
+		{"pause and link", (*federation).pauseAndRestartLink},
+		{"hold in doubt", (*federation).releaseHoldInDoubt},
+	})
+	f.startFromScratch()
+}
+
+func (f *federation) manageAccess() {
+	staff := f.page("operators.md", "Add, lock and remove operators")
+	f.do("lin", fill(f.t, staff.command("operators lock"), "NAME", auditor))
+	f.do("lin", staff.command("operators list"), auditor+".*locked")
+	f.byOfficers(fill(f.t, staff.command("operators unlock"), "NAME", auditor))
+	f.do("lin", f.page("operators.md", "Dual control").command("gateway acts list")+" --admin URL")
+	f.logIn(f.beijing, auditor)
+
+	keys := f.page("platforms.md", "Register, list and revoke keys")
+	f.byOfficers(`openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:SM2 -out office-1.pem
+		PUBLIC=$(openssl pkey -in office-1.pem -pubout -outform DER | tail -c 65 | base64 -w0)
+		` + keys.command("register office-1"))
+	f.do("lin", keys.command("platforms list"), "office-1")
+	call := "gateway platforms call --key office-1.pem --url " + f.beijing.nodes[0].api + " GET /v1/info"
+	f.retry("", call)
+	f.do("lin", fill(f.t, keys.command("platforms revoke"), "hospital-1", "office-1"))
+	f.retry("", "! "+call)
+
+	// The platform does not register the address, so nothing calls it.
+	allow := f.page("notices.md", "Allow an address")
+	f.byOfficers(allow.command("notices allow"))
+	f.do(operator, f.page("notices.md", "Troubleshoot failed deliveries").command("notices list"), "his.example")
+	f.do("lin", allow.command("notices withdraw"))
+}
+
+func (f *federation) changeRulesAndAccounts() {
+	write, apply := readSection(f.t, "rules.md", "Write a version"), readSection(f.t, "rules.md", "Apply a version")
+	day := f.now().In(topology.Beijing()).AddDate(0, 0, 2).Format(time.DateOnly)
+	f.run("", fill(f.t, write.command("rules show"), "100000", "110000")+`; cp rules.yaml old.yaml
+		sed -i 's/^effective_from:.*/effective_from: `+day+`/' rules.yaml; `+write.command("rules check"))
+	f.do(operator, fill(f.t, apply.blocks(1)[0], "2027-01-01", day), day+".*to_come")
+
+	entries := fill(f.t, readSection(f.t, "book.md", "1. Try it").blocks(1)[0], "go run ./gateway", "gateway",
+		"110105199412083943,张国庆", f.beijing.payer.number+","+f.beijing.payer.name)
+	post, _, _ := strings.Cut(entries, "gateway book export")
+	f.byOperators(f.beijing, post)
+	export := readSection(f.t, "book.md", "5. Export balances and movements").command("export balances")
+	f.do(auditor, fill(f.t, export, "go run ./", "")+"; cat balances.csv", f.beijing.payer.number)
+}
+
+func (f *federation) investigatePayment() {
+	id := f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "3.00", "auto"), "captured").PaymentID
+	find := f.page("payments.md", "Find a payment")
+	f.do(operator, fill(f.t, find.command("find WORD"), "WORD", f.beijing.child.number), id)
+	f.do(operator, fill(f.t, find.command("payment show"), "PAYMENT", id), f.beijing.payer.name)
+	f.awaitOutput(auditor, fill(f.t, f.page("payments.md", "Search the audit log").command("--payment"), "PAYMENT", id),
+		"call back")
+	f.do(operator, f.page("console.md", "List the links").command("links list"), "310000")
+	f.awaitOutput(operator, f.page("console.md", "Watch from a terminal").command("gateway watch")+" --once", "bj1")
+
+	f.curlAs(auditor, f.beijing.nodes[0],
+		fill(f.t, f.page("evidence.md", "Export a bundle").command("curl"), "p-310000-…", id))
+	f.run("", f.withTrust(f.page("evidence.md", "Verify a bundle").command("evidence verify")), id)
+	log := f.page("operators.md", "The audit log")
+	f.do(auditor, log.command("audit export")+"; "+log.command("audit show"), "call back")
+	f.run("", f.withTrust(log.command("audit verify")))
+}
+
+func (f *federation) pauseAndRestartLink() {
+	page := f.page("payments.md", "Retry, release or pause")
+	f.do(operator, page.command("pause begin")+"; "+page.command("pause list"), "ticket 12")
+	if p, err := f.send(f.beijing, f.bill(f.beijing, f.beijing.child, "1.00", "auto")); err == nil {
+		f.t.Errorf("a paused region accepted %+v", p)
+	}
+	f.byOperators(f.beijing, page.command("pause reopen"))
+	f.restartLink()
+}
+
+func (f *federation) restartLink() {
+	page := f.page("recovery.md", "Restart a single link")
+	f.byOperators(f.beijing, page.command("links begin")+" --admin URL")
+	f.retry("", f.as(operator, f.shanghai.nodes[0], "{ gateway status --admin URL || true; } | grep 'FAIL *link'"))
+	f.byOperators(f.shanghai, page.command("links resume")+" --admin URL")
+}
+
+func (f *federation) releaseHoldInDoubt() {
+	bill := strings.Replace(f.bill(f.shanghai, f.beijing.child, "7.00", "manual"), "{", `{"decide_within_seconds":10,`, 1)
+	p := f.pay(f.shanghai, bill, "held")
+	f.killRegion(f.shanghai)
+	page, hold := f.page("money.md", "Holds in doubt"), p.Legs[0].HoldID
+	f.awaitOutput(operator, page.command("holds in-doubt"), hold)
+	f.awaitOutput(operator, f.page("payments.md", "Open work").command("payment stuck"), hold)
+	f.do(operator, fill(f.t, f.page("payments.md", "Retry, release or pause").command("ask-again"), "HOLD", hold))
+	f.byOperators(f.beijing, fill(f.t, page.command("force-release"), "h-310000-…-1", hold))
+	f.startNodes(f.shanghai.nodes...)
+	await(f.t, "the end of the payment", func() error {
+		err := f.call(f.shanghai, http.MethodGet, "/v1/payments/"+p.PaymentID, "", &p)
+		if err == nil && p.Status != client.PaymentExpired {
+			err = fmt.Errorf("%+v", p)
+		}
+		return err
+	})
+	f.resolveAlarms()
+}
+
+func (f *federation) resolveAlarms() {
+	page := f.page("money.md", "Money alarms")
+	for _, r := range f.regions {
+		list := f.retry("", f.as(operator, r.nodes[0], page.command("alarms list")+" || test $? = 3"))
+		for _, m := range regexp.MustCompile(`alarms resolve (\S+ \S+)`).FindAllStringSubmatch(list, -1) {
+			f.run("", f.as(operator, r.nodes[0], fill(f.t, page.command("alarms resolve")+"; "+page.command("alarms show"),
+				"refund_waits ID", m[1])), "ticket 12")
+		}
+	}
+}
+
+// startFromScratch discards Beijing's payments, so the invariants no longer cover the earlier ones.
+func (f *federation) startFromScratch() {
+	r := f.beijing
+	f.stopNodes(r.nodes...)
+	f.run("", "rm -r 110000/*/data")
+	setting := f.page("generations.md", "Start a region from scratch").command("fresh_start")
+	f.configure(`\z`, fill(f.t, setting, "2026-12-01", f.today())+"\n", r.nodes...)
+	f.startNodes(r.nodes...)
+	f.regions = []*region{f.shanghai}
+	f.addStaff(r)
+	f.restartLink()
+	page := f.page("recovery.md", "Restart a single link")
+	for _, pair := range [][2]*region{{r, f.shanghai}, {f.shanghai, r}} {
+		peer := pair[1].code + " --admin URL"
+		f.retry("", f.as(operator, pair[0].nodes[0], fill(f.t, page.command("links differences"), "PEER", peer))+" | grep h-")
+		f.byOperators(pair[0], fill(f.t, page.command("links accept"), "PEER", peer))
+	}
+	f.grant(r, "child", r.child)
+	f.changeLeader(r)
+	f.awaitOutput(operator, "gateway status --admin URL", `ok +link`)
+	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
+}
+
+func (f *federation) reconcileWithCore(day string) {
+	f.do(operator, fill(f.t, f.page("reconcile.md", "Reconcile with the core system").command("--peer core"),
+		"2026-12-24", day), "0 differences")
+}
+
+// repairArchive loses Shanghai's first evidence archive on every node, and puts one copy back.
+func (f *federation) repairArchive() {
+	const file = "data/evidence/00000001"
+	for _, n := range f.shanghai.nodes {
+		f.retry(n.folder, "test -f "+file+".seal")
+	}
+	f.page("archives.md", "Repair a missing or corrupted file").blocks(0)
+	f.run("310000", fmt.Sprintf(`cp sh1/%[1]s.seal newest.seal; cp -p sh1/%[1]s.archive saved; rm sh?/%[1]s.archive
+		mv saved sh2/%[1]s.archive`, file))
+	verify := f.page("evidence.md", "Verify an archive folder").command("verify-archive")
+	for _, n := range f.shanghai.nodes {
+		f.retry(n.folder, "test -f "+file+".archive")
+		f.retry("310000", f.withTrust(fill(f.t, verify, "data/110000-1", n.id+"/data")))
+	}
+}

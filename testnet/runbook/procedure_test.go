@@ -1,0 +1,158 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file runs independent procedures on the federation of the trial setup, which has the default configuration.
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+type procedure struct {
+	name string
+	run  func(*federation)
+}
+
+// runProcedures verifies the federation after each procedure. The flag -run can select single procedures.
+func runProcedures(t *testing.T, procedures []procedure) *federation {
+	t.Helper()
+	f := newFederation(t)
+	f.startTrialBroker()
+	t.Cleanup(func() { // Procedures start further processes.
+		files, _ := filepath.Glob(f.path("*", "*", "*.pid"))
+		for _, file := range files {
+			f.kill(strings.TrimPrefix(file, f.dir))
+		}
+	})
+	f.stopAtEnd()
+	f.setUp(func() {})
+	f.enrollStaff()
+	f.addStaff(f.beijing)
+	f.addStaff(f.shanghai)
+	f.addFamily(f.shanghai)
+	for _, p := range procedures {
+		t.Run(p.name, func(t *testing.T) {
+			f.t = t
+			f.keepSessions()
+			p.run(f)
+			f.verify(p.name)
+		})
+		f.t = t
+	}
+	return f
+}
+
+// keepSessions uses the sessions that verify does not use, so that they do not expire on a slow machine.
+func (f *federation) keepSessions() {
+	for _, r := range f.regions {
+		for _, who := range []string{"chen", "lin", secondOperator} {
+			f.retry("", f.as(who, r.nodes[0], "gateway whoami --admin URL"))
+		}
+	}
+}
+
+func (f *federation) page(page, heading string) section {
+	f.t.Helper()
+	return readSection(f.t, "operations/"+page, heading)
+}
+
+// do runs a command in Beijing with a person's session.
+func (f *federation) do(who, command string, patterns ...string) string {
+	f.t.Helper()
+	return f.run("", f.as(who, f.beijing.nodes[0], command), patterns...)
+}
+
+// awaitOutput repeats a command in Beijing until its output matches a pattern, and returns the last group.
+func (f *federation) awaitOutput(who, command, pattern string) string {
+	f.t.Helper()
+	var found []string
+	await(f.t, command, func() error {
+		out, _ := f.try("", f.as(who, f.beijing.nodes[0], command))
+		if found = regexp.MustCompile(pattern).FindStringSubmatch(out); found == nil {
+			return fmt.Errorf("no %s in:\n%s", pattern, out)
+		}
+		return nil
+	})
+	return found[len(found)-1]
+}
+
+const approveAct = "gateway acts approve ACT --digest DIGEST --admin URL"
+
+func (f *federation) byOfficers(command string) {
+	f.t.Helper()
+	f.withApproval(f.beijing, "chen", "lin", command, approveAct)
+}
+
+func (f *federation) byOperators(r *region, command string) {
+	f.t.Helper()
+	f.withApproval(r, operator, secondOperator, command, approveAct)
+}
+
+// curlAs runs a curl command of the manual against a node, with a person's session.
+func (f *federation) curlAs(who string, n node, command string) string {
+	f.t.Helper()
+	return f.retry("", fill(f.t, command, "curl", "curl --fail-with-body", "http://127.0.0.1:18001", n.admin,
+		"cat session", "cat "+f.sessionFile(who, n)))
+}
+
+func (f *federation) stopNodes(nodes ...node) {
+	for _, n := range nodes {
+		f.end(filepath.Join(n.folder, "gateway.pid"), syscall.SIGTERM)
+	}
+}
+
+func (f *federation) startNodes(nodes ...node) {
+	f.t.Helper()
+	for _, n := range nodes {
+		f.run(n.folder, "gateway --config gateway.yaml >> gateway.log 2>&1 & echo $! > gateway.pid")
+	}
+}
+
+// whileStopped stops a node of Beijing, runs a script in its folder, and waits until the region is ready again.
+func (f *federation) whileStopped(n node, script string) {
+	f.t.Helper()
+	f.stopNodes(n)
+	f.run(n.folder, script)
+	f.startNodes(n)
+	f.awaitReady(f.beijing)
+}
+
+// configure replaces the matches of a pattern in the configuration of nodes. The pattern \z appends.
+func (f *federation) configure(pattern, text string, nodes ...node) {
+	f.t.Helper()
+	for _, n := range nodes {
+		file, match := filepath.Join(n.folder, "gateway.yaml"), regexp.MustCompile("(?m)"+pattern)
+		before := readFile(f.t, f.path(file))
+		if !match.MatchString(before) {
+			f.t.Fatalf("%s has no %s", file, pattern)
+		}
+		f.write(file, match.ReplaceAllLiteralString(before, text))
+	}
+}
+
+// trustFlags returns the flags with which an auditor verifies signatures offline.
+func (f *federation) trustFlags() string {
+	f.t.Helper()
+	var flags strings.Builder
+	versions, err := filepath.Glob(f.path("office", "versions", "*.json"))
+	must(f.t, err)
+	for _, file := range versions {
+		flags.WriteString(" --directory " + file)
+	}
+	root := regexp.MustCompile(`(?s)(sign-[\w-]+).*?([\w+/]{87}=)`)
+	for _, m := range root.FindAllStringSubmatch(readFile(f.t, f.path("office", "roots.yaml")), -1) {
+		flags.WriteString(" --root " + m[1] + "=" + m[2])
+	}
+	return flags.String()
+}
+
+// withTrust replaces the example directories and root keys of a command.
+func (f *federation) withTrust(command string) string {
+	f.t.Helper()
+	return regexp.MustCompile(` --(directory|root) \S+`).ReplaceAllString(command, "") + f.trustFlags()
+}
