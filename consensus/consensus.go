@@ -146,6 +146,7 @@ type Status struct {
 	Peers        []string          `json:"peers"`
 	Commands     uint64            `json:"commands"` // applied since start
 	Entries      uint64            `json:"entries"`  // applied since start
-	// Refused is the reason why the node refuses to lead: clock_off, clock_jump, disk_slow, log_damaged or state_damaged.
+	// Refused is the reason why the node refuses to lead: clock_off, clock_jump, disk_slow, log_damaged, state_damaged,
+	// other_history or diverged. Later versions may add reasons.
 	Refused string `json:"refused"`
 }

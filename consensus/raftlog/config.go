@@ -83,6 +83,14 @@ type Config struct {
 	// FirstCommand returns what a new leader applies, with that stamp, after all entries of earlier leaders and before
 	// any other command. It may be asked more than once in a term. Nil, or a nil result, means nothing.
 	FirstCommand func(stamp time.Time) []byte
+	// History returns the name that the state machine has given to this log, or "" before that. It is called after Applied
+	// and Reset. The name must depend only on the state, and only a restore may change it. Nodes with different names
+	// reject each other's streams. Nil means no check.
+	History func() string
+	// OnDivergence is called before a node stops with ErrDiverged, while it can still propose commands. Its results
+	// between the two times may be wrong. from is zero if it has not agreed with the others since its start. After an
+	// error it is called again, for up to ten seconds. It may be nil.
+	OnDivergence func(ctx context.Context, from, until time.Time) error
 	// ExpectsCommands reports whether more commands are on their way. Then the leader leaves time between its entries, so
 	// that commands share them: up to three times Tuning.Linger for each command of an average entry, and at most 32 ms.
 	// It must not block. Nil means never.

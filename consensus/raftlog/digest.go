@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"gongji/consensus"
 )
@@ -27,8 +28,9 @@ type digestAt struct {
 // digestHistory has the digests at the last multiples of DigestInterval. They are kept in memory only
 // and are empty after a restart.
 type digestHistory struct {
-	mu   sync.Mutex
-	ring []digestAt // ascending
+	mu    sync.Mutex
+	ring  []digestAt             // ascending
+	times [digestsKept]time.Time // the last stamp at each digest of the ring
 }
 
 // recordDigest records the digest when the state goes from one mark to the next over a multiple of
@@ -46,7 +48,9 @@ func (d *digestHistory) recordDigest(from, to mark) {
 	}
 	if len(d.ring) == digestsKept {
 		d.ring = append(d.ring[:0], d.ring[1:]...)
+		copy(d.times[:], d.times[1:])
 	}
+	d.times[len(d.ring)] = from.stampTime()
 	d.ring = append(d.ring, digestAt{index: at, digest: from.digest})
 }
 
@@ -82,6 +86,19 @@ func (d *digestHistory) findMajorityConflict(others []peerStatus, quorum int) (u
 		}
 	}
 	return 0, false
+}
+
+// findLastAgreement returns the time of the newest digest that so many other members share, or the zero time.
+func (d *digestHistory) findLastAgreement(others []peerStatus, needed int) time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, own := range slices.Backward(d.ring) {
+		differs := func(o peerStatus) bool { return !slices.Contains(o.digests, own) }
+		if len(slices.DeleteFunc(slices.Clone(others), differs)) >= needed {
+			return d.times[i]
+		}
+	}
+	return time.Time{}
 }
 
 // Digests returns digests of this node's state in hex, by index: at the last multiples of

@@ -45,6 +45,9 @@ var (
 	errFrame     = errors.New("raftlog: malformed frame")
 	errOtherEra  = errors.New("raftlog: only one of the two nodes was restored: stop the old one and move its data " +
 		"directory away / 两个节点中只有一个经过恢复：请停止旧节点并移走其数据目录")
+	errOtherHistory = errors.New("raftlog: the data directories of the two nodes belong to different histories: stop " +
+		"the node with the wrong one and move it away / 两个节点的数据目录属于不同的历史：请停止目录有误的节点并移走该目录")
+	errNoLineage = errors.New("raftlog: the node closed the stream without naming its history")
 	// errDamaged: a file does not hold what was written to it. The node ends raft and repairs its files.
 	errDamaged = errors.New("raftlog: data on the disk is corrupted")
 	// errDisagrees: raft remembers another end of the log than the disk has. The node starts raft again, which reads it.

@@ -35,6 +35,7 @@ const (
 	callFollows  = 18 // a nodeKey → 1 if that is the leader that this node follows, else nothing
 
 	callRestorePoint = 19 // nothing → to what the node was restored, or nothing (restorepoint.go)
+	callBarrier      = 20 // index (8 bytes) of a barrier → the digest of the state after it, or nothing
 )
 
 // Outcomes of calls.

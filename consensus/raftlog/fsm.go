@@ -35,6 +35,7 @@ type fsm struct {
 	onFailure         func(error)
 	onMembers         func([]raft.Server) // told the new members, or none if a snapshot may hide changes
 	onRepeat          func()              // told when the same snapshot came again
+	onApplied         func(index uint64)  // told when the state machine has moved; may be nil
 	nextCheckpointDir func() string       // names a folder for the next checkpoint
 
 	raftIndex uint64 // last index that raft has handed over; less than the state's while raft replays after a start
@@ -45,6 +46,8 @@ type fsm struct {
 	commands, entries, installs atomic.Uint64
 	// logBytes is the size of the entries that raft has handed over since the last snapshot began.
 	logBytes atomic.Int64
+	// barrier is the mark after the last barrier of a leader.
+	barrier atomic.Pointer[mark]
 }
 
 var (
@@ -73,8 +76,15 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	}
 	if now := f.store.currentMark().index; now > before {
 		f.sm.Applied(now)
+		f.noteApplied()
 	}
 	return answers
+}
+
+func (f *fsm) noteApplied() {
+	if f.onApplied != nil && f.err == nil {
+		f.onApplied(f.store.currentMark().index)
+	}
 }
 
 func (f *fsm) applyEntry(l *raft.Log) entryResult {
@@ -104,6 +114,9 @@ func (f *fsm) applyEntry(l *raft.Log) entryResult {
 		return f.failEntry(l.Index, err)
 	}
 	f.digests.recordDigest(m, next)
+	if l.Type == raft.LogCommand && len(p.commands) == 0 {
+		f.barrier.Store(new(next))
+	}
 	f.commands.Add(uint64(len(p.commands)))
 	f.entries.Add(1)
 	f.store.publishMark(next)
@@ -224,6 +237,7 @@ func (f *fsm) resetMachine() error {
 	if err != nil {
 		return fmt.Errorf("the state machine cannot load the state: %w", err)
 	}
+	f.noteApplied()
 	return nil
 }
 

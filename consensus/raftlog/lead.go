@@ -15,9 +15,11 @@ import (
 
 // Reasons for which a node refuses to lead, as Status shows them.
 const (
-	refusedClockOff  = "clock_off"  // its clock does not agree with a majority's; ends by itself
-	refusedClockJump = "clock_jump" // its clock jumped; ends by AcknowledgeClock
-	RefusedDiskSlow  = "disk_slow"  // a write of the log takes too long; ends with the write
+	refusedClockOff  = "clock_off"     // its clock does not agree with a majority's; ends by itself
+	refusedClockJump = "clock_jump"    // its clock jumped; ends by AcknowledgeClock
+	RefusedDiskSlow  = "disk_slow"     // a write of the log takes too long; ends with the write
+	RefusedHistory   = "other_history" // half of the voters or more belong to another history
+	refusedDiverged  = "diverged"      // its state differs from the majority's, and it is about to stop
 )
 
 // Reasons in Status.Refused of a node whose disk has damaged the log or the state. They end when the other members
@@ -26,6 +28,13 @@ const (
 	RefusedLog   = "log_damaged"
 	RefusedState = "state_damaged"
 )
+
+// refusals lists the reasons, the most important first.
+func refusals() []string {
+	return []string{
+		refusedDiverged, RefusedHistory, RefusedLog, RefusedState, refusedClockJump, refusedClockOff, RefusedDiskSlow,
+	}
+}
 
 // retryInterval is the time between two attempts: of an elected node to serve, and of others that
 // wait for an answer from the group.
@@ -130,7 +139,10 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 		n.cfg.Logger.Debug("lost leadership before this node started serving", slog.Any("error", err))
 		return
 	}
-	if a, ok := barrier.Response().(entryResult); !ok || a.err != nil || n.applyFirstCommand(p) != nil {
+	if a, ok := barrier.Response().(entryResult); !ok || a.err != nil || n.differsAtBarrier(ctx, p) {
+		return
+	}
+	if n.applyFirstCommand(p) != nil {
 		return
 	}
 	n.mu.Lock()
@@ -175,7 +187,7 @@ func (n *Node) publishLeadershipLocked() {
 
 // refusalLocked returns the first reason not to lead, empty if there is none. n.mu is held.
 func (n *Node) refusalLocked() string {
-	for _, reason := range []string{RefusedLog, RefusedState, refusedClockJump, refusedClockOff, RefusedDiskSlow} {
+	for _, reason := range refusals() {
 		if n.refused[reason] {
 			return reason
 		}

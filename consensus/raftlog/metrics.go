@@ -104,7 +104,7 @@ func (m *metrics) declareSeries() {
 	for _, what := range []string{damagedLog, damagedState, damagedSnapshot} {
 		m.damage.WithLabelValues(what)
 	}
-	for _, why := range []string{RefusedDiskSlow, RefusedLog, RefusedState, refusedClockOff, refusedClockJump} {
+	for _, why := range refusals() {
 		m.refused.WithLabelValues(why)
 	}
 }

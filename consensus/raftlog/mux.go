@@ -11,8 +11,10 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -27,6 +29,9 @@ const (
 	streamState = 0x03
 	// streamNamed comes first where there is no TLS, with the caller's nodeKey and then the real kind.
 	streamNamed = 0x04
+	// streamLineage comes before the real kind, with the caller's lineage. The other node responds with its own. A node
+	// of release 0.3.0 or earlier closes the stream instead.
+	streamLineage = 0x05
 )
 
 const (
@@ -75,8 +80,9 @@ func newMux(ctx context.Context, n *Node) (*mux, error) {
 // muxConn is a connection that the mux can close.
 type muxConn struct {
 	net.Conn
-	mux  *mux
-	once sync.Once
+	mux     *mux
+	once    sync.Once
+	lineage atomic.Pointer[lineage] // of the other end, at the handshake
 }
 
 // Close closes the connection and lets the mux forget it.
@@ -177,11 +183,45 @@ func (m *mux) acceptHandshake(c *muxConn, key *nodeKey) (net.Conn, byte, error) 
 		}
 		*key, kind[0] = nodeKey(rest[:]), rest[len(key)]
 	}
+	if kind[0] == streamLineage && m.cfg.History != nil {
+		var rest [lineageLen + 1]byte
+		if _, err := io.ReadFull(conn, rest[:]); err != nil {
+			return nil, 0, err
+		}
+		_, err := conn.Write(m.node.lineages.getOwn().encode())
+		if err = errors.Join(err, c.admitLineage(decodeLineage(rest[:lineageLen]))); err != nil {
+			return nil, 0, err
+		}
+		kind[0] = rest[lineageLen]
+	}
 	return conn, kind[0], c.SetDeadline(time.Time{})
+}
+
+func (c *muxConn) admitLineage(other lineage) error {
+	if c.lineage.Store(&other); c.mux.node.lineages.getOwn().conflicts(other) {
+		return errOtherHistory
+	}
+	return nil
 }
 
 // connect opens a stream of a kind to another member.
 func (m *mux) connect(ctx context.Context, addr string, kind byte) (net.Conn, error) {
+	if m.cfg.History == nil || kind == streamNone {
+		return m.openStream(ctx, addr, []byte{kind})
+	}
+	head := slices.Concat([]byte{streamLineage}, m.node.lineages.getOwn().encode(), []byte{kind})
+	conn, err := m.openStream(ctx, addr, head)
+	if m.node.lineages.noteDial(addr, errors.Is(err, errOtherHistory)) {
+		m.cfg.Logger.Error("rejected a node of another history", slog.Any("error", err))
+	}
+	if errors.Is(err, errNoLineage) {
+		return m.openStream(ctx, addr, []byte{kind})
+	}
+	return conn, err
+}
+
+// openStream opens a stream that begins with head.
+func (m *mux) openStream(ctx context.Context, addr string, head []byte) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
 	defer cancel()
 	stop := context.AfterFunc(m.ctx, cancel)
@@ -194,20 +234,20 @@ func (m *mux) connect(ctx context.Context, addr string, kind byte) (net.Conn, er
 	if err != nil {
 		return nil, err
 	}
-	conn, err := m.dialHandshake(ctx, c, addr, kind)
+	conn, err := m.dialHandshake(ctx, c, addr, head)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open a stream to %s: %w", addr, err), c.Close())
 	}
 	return conn, nil
 }
 
-func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, kind byte) (net.Conn, error) {
+func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, head []byte) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	if err := c.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
 	conn, own := net.Conn(c), keyOfName(m.cfg.NodeID)
-	head := slices.Concat([]byte{streamNamed}, own[:], []byte{kind})
+	name := slices.Concat([]byte{streamNamed}, own[:])
 	cfg := m.cfg.TLSClient
 	if cfg != nil && m.cfg.RenewTLSClient != nil {
 		cfg = m.cfg.RenewTLSClient()
@@ -225,15 +265,29 @@ func (m *mux) dialHandshake(ctx context.Context, c *muxConn, addr string, kind b
 		if err := t.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}
-		conn, head = t, []byte{kind}
+		conn, name = t, nil
 		m.mu.Lock()
 		m.keys[addr] = keyOfCertificate(t)
 		m.mu.Unlock()
 	}
-	if _, err := conn.Write(head); err != nil {
+	_, err := conn.Write(slices.Concat(name, head))
+	if head[0] == streamLineage {
+		err = c.awaitLineage(conn) // which also fails if the write has
+	}
+	if err != nil {
 		return nil, err
 	}
 	return conn, c.SetDeadline(time.Time{})
+}
+
+func (c *muxConn) awaitLineage(stream io.Reader) error {
+	switch other, err := readLineage(stream); {
+	case err == nil:
+		return c.admitLineage(other)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return err
+	}
+	return errNoLineage
 }
 
 // Accept returns the next of raft's streams.

@@ -31,6 +31,8 @@ type Node struct {
 	askSlots chan struct{}
 	leaving  atomic.Bool
 	failure  atomic.Pointer[error] // the first error that no restart repairs
+	lineages lineages
+	diverged atomic.Pointer[error]
 
 	mu                sync.Mutex
 	started           bool
@@ -71,7 +73,7 @@ func New(cfg Config) (*Node, error) {
 	return &Node{
 		cfg: cfg, metrics: m, clock: &wallClock{now: cfg.Clock}, fatal: make(chan error, 1),
 		askSlots: make(chan struct{}, askCallsMax), refused: make(map[string]bool), leadershipChanged: make(chan struct{}),
-		leadWake: make(chan struct{}, 1), disk: disk,
+		leadWake: make(chan struct{}, 1), disk: disk, lineages: lineages{foreign: make(map[string]bool)},
 	}, nil
 }
 

@@ -117,6 +117,15 @@ func (r *rejoinState) finishIfCaughtUp(p *nodeParts, others []peerStatus) error 
 	return nil
 }
 
+// forgetMembers drops the statuses of members that this node must not catch up with.
+func (r *rejoinState) forgetMembers(ids []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range ids {
+		delete(r.heard, id)
+	}
+}
+
 // countVotersHeard leaves out new members and former ones: they are in no majority. r.mu is held.
 func (r *rejoinState) countVotersHeard(p *nodeParts) int {
 	n := 0

@@ -180,6 +180,7 @@ func (n *Node) runOnce(whole context.Context) (failure error) {
 	if err := n.openDisk(p); err != nil {
 		return err
 	}
+	n.loadLineage()
 	if err := n.openLog(ctx, p); err != nil {
 		return err
 	}
@@ -288,6 +289,7 @@ func (n *Node) openDisk(p *nodeParts) error {
 	p.fsm = &fsm{
 		ctx: p.ctx, store: p.store, sm: n.cfg.StateMachine, digests: p.digests, metrics: n.metrics,
 		logger: n.cfg.Logger, onFailure: n.endRun, onRepeat: n.checkLogEnd, onMembers: func([]raft.Server) {},
+		onApplied: n.followLineage,
 		nextCheckpointDir: func() string {
 			cuts++
 			return fs.PathJoin(d.checkpoints, fmt.Sprintf("%s%d", checkpointPrefix, cuts))

@@ -105,6 +105,9 @@ func (c *callStream) handleCall(f frame) error {
 	case callRestorePoint:
 		c.startCall(f.id, c.node.readRestorePoint)
 		return nil
+	case callBarrier:
+		c.startCall(f.id, func() ([]byte, error) { return c.node.answerBarrier(c.ctx, f.payload) })
+		return nil
 	case callFollows:
 		c.sendAnswer(f.id, c.from.mux.answerFollows(f.payload), nil)
 		return nil

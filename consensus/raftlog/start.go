@@ -89,10 +89,13 @@ func newRaft(cfg *raft.Config, p *nodeParts, logs raft.LogStore) (r *raft.Raft, 
 // with an existing group before it votes.
 func (n *Node) formsGroup(ctx context.Context, p *nodeParts) (bool, error) {
 	fresh := n.bootStatus.lastIndex == 0 && n.bootStatus.applied == 0
-	switch {
-	case !fresh || p.rejoin.isActive():
+	if !fresh || p.rejoin.isActive() {
 		return false, nil
-	case !n.cfg.Bootstrap:
+	}
+	if err := n.forgetLineage(); err != nil {
+		return false, err
+	}
+	if !n.cfg.Bootstrap {
 		return false, p.rejoin.startCatchUp()
 	}
 	ask := func() []peerStatus { return askStatuses(ctx, p.client, n.cfg.Clock, n.otherPeers()) }

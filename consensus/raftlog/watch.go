@@ -108,7 +108,8 @@ func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 		n.metrics.silent.Set(float64(max(0, len(n.otherMembers(p))-len(others))))
 		p.transport.proof.recordStatuses(others)
 		n.watchClock(others, p.voterCount())
-		n.watchDigests(p, others)
+		n.watchLineage(p)
+		n.watchDigests(ctx, p, others)
 		n.watchLag(p, others, behind)
 		n.watchRoom(p, others)
 		n.watchLogSize(p)
@@ -144,12 +145,6 @@ func (n *Node) watchClock(others []peerStatus, voters int) {
 	n.metrics.offset.Set(offset.Seconds())
 	if verdict != clockUnknown {
 		n.setRefusal(refusedClockOff, verdict == clockOff)
-	}
-}
-
-func (n *Node) watchDigests(p *nodeParts, others []peerStatus) {
-	if index, found := p.digests.findMajorityConflict(others, p.voterCount()/2+1); found {
-		n.endRun(fmt.Errorf("%w: at index %d: %s", ErrDiverged, index, p.digests.describeAt(n.cfg.NodeID, others, index)))
 	}
 }
 

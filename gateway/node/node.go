@@ -292,6 +292,7 @@ func (n *Node) openLog() error {
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 		GuestHandler: n.answerGuest, SignSnapshot: n.chooseSnapshotSigner(),
+		History: n.nameHistory, OnDivergence: n.raiseDivergence,
 	}
 	n.log.ledger, n.log.serves = n.ledger, func() bool { return n.generations.Serves() }
 	n.log.Node, err = raftlog.New(cfg)
@@ -373,7 +374,8 @@ func (n *Node) openPremiums(d *service.Service) error {
 func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons())
+	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons(),
+		n.listLineageReasons())
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the node cannot read the latest state")
 	}

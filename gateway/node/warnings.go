@@ -25,6 +25,7 @@ func (n *Node) listWarnings() []string {
 func (n *Node) listFindings() []admin.Finding {
 	return slices.Concat(
 		n.listPaymentBlocks(),
+		n.listForeignMembers(),
 	)
 }
 

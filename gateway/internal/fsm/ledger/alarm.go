@@ -147,3 +147,7 @@ func visitRecord[T any](visit func(*T) bool, find func(id string) (*T, error), i
 	t, err := find(id)
 	return t == nil || visit(t), err
 }
+
+// AlarmNodeDiverged means that a node's state differed from the majority's. ID is the node and the interval in which
+// its responses may be wrong, as NODE/FROM/UNTIL.
+const AlarmNodeDiverged = "node_diverged"

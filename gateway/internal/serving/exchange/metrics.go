@@ -146,6 +146,7 @@ var (
 		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
 		ledger.AlarmGrantsEnding,
 		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten, ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete,
+		ledger.AlarmNodeDiverged,
 		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected, ledger.AlarmArchiveNeeded,
 		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,

@@ -204,6 +204,14 @@ var alarmTexts = map[string]alarmText{
 			"not, resolve this alarm and ask the hospital to send the request with a new request ID.",
 		showPayment,
 	},
+	ledger.AlarmNodeDiverged: {
+		"某节点的状态与多数节点不一致。告警编号给出该节点和一个时段（UTC），该时段内对支付、退费和授权的响应可能有误。",
+		"A node's state differed from the majority's. The alarm's ID names the node and an interval (UTC). Responses " +
+			"about payments, refunds and grants in that interval may be wrong.",
+		"请各平台重新查询该时段的请求，并与当时收到的响应核对。不要清空任何节点，见 docs/damaged-disk.zh-CN.md。",
+		"Ask the platforms to query their requests of that interval again, and to compare the results with the responses " +
+			"that they received. Do not wipe any node. See docs/damaged-disk.md.", "",
+	},
 	ledger.AlarmPaidTwice: {
 		"这笔重建的支付与之后的另一笔支付来自同一请求。", "This recovered payment has the same request as a later payment.",
 		"请医院平台对其中一笔全额退费。", "Ask the hospital's platform to refund one of the two payments in full.", showPayment,

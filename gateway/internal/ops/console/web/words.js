@@ -134,6 +134,7 @@ const terms = new Map(
     hold_unattributed: "共济人不明",
     recovery_incomplete: "重建不完整",
     possible_duplicate: "疑似重复",
+    node_diverged: "节点状态不一致",
     paid_twice: "重复支付",
     evidence_rejected: "证据无效",
     hold_asked_again: "再次询问",
