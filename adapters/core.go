@@ -91,6 +91,12 @@ type Prober interface {
 	Probe(ctx context.Context) error
 }
 
+// Clock is implemented by a Core that can report its own time. A gateway compares its clock with it after a start.
+type Clock interface {
+	// ReadClock returns the core system's time, with a precision of a second or better. It changes nothing.
+	ReadClock(ctx context.Context) (time.Time, error)
+}
+
 // Records has the methods that query the history of a Core.
 type Records interface {
 	// Status returns the record of a hold. HoldNone is never final, because a delayed call may still arrive.

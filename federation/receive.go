@@ -71,6 +71,27 @@ func (r *Receiver) Unpack(record []byte) (*Opened, error) {
 	return &Opened{Header: h, Raw: e.header, Signature: e.signature, Messages: messages, Leaves: leaves}, nil
 }
 
+// ReadSignedHeader returns the header of a parcel that was signed for a lane. It decrypts nothing and uses no clock, so
+// a region that doubts its own clock can learn a peer's time. It does not detect replays. Error: *RefusedError.
+func ReadSignedHeader(dir *Directory, s Sealer, lane Lane, record []byte) (Header, error) {
+	e, err := decodeEnvelope(record)
+	if err != nil {
+		return Header{}, err
+	}
+	h, err := DecodeHeader(e.header)
+	if err != nil {
+		return Header{}, err
+	}
+	if lane != (Lane{From: h.From, To: h.To}) {
+		return Header{}, refuse(RefusedLane, string(h.From))
+	}
+	signer, err := signerOf(dir, &h)
+	if err != nil {
+		return Header{}, err
+	}
+	return h, signatureRefusal(s.Verify(signer.Public, headerMessage(e.header), e.signature), &h)
+}
+
 // checkBeforeSignature runs the checks that need no key. It checks the sender's entry in the directory, the lane, the
 // time, and whether the parcel was already accepted.
 func (r *Receiver) checkBeforeSignature(h *Header) error {

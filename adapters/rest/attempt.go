@@ -103,6 +103,9 @@ func (c *Client) exchangeHTTP(request *http.Request, read func([]byte) error) er
 		return &failure{sent: true, away: true, cause: err}
 	}
 	defer response.Body.Close() //nolint:errcheck // read to its end, or given up
+	if date, ok := request.Context().Value(dateKey{}).(*string); ok {
+		*date = response.Header.Get("Date")
+	}
 	answer, err := io.ReadAll(io.LimitReader(response.Body, answerMax+1))
 	switch {
 	case err != nil:

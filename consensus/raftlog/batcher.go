@@ -44,6 +44,8 @@ type batcher struct {
 	waitingBytes int   // bytes of those
 	refusal      error // nil while this node serves as leader, else the answer to each new command
 	lastStamp    int64 // last stamp given
+	// timeless selects the commands that pass the refusal while the log's time is frozen. Otherwise it is nil.
+	timeless func(command []byte) bool
 }
 
 // proposal is one command on its way.
@@ -77,6 +79,19 @@ func (b *batcher) acceptCommands(last int64) {
 	b.lastStamp = max(b.lastStamp, last)
 }
 
+// acceptTimeless accepts only some commands until refuseCommands, and stamps them without the clock.
+func (b *batcher) acceptTimeless(last int64, timeless func(command []byte) bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.timeless, b.lastStamp = timeless, max(b.lastStamp, last)
+}
+
+func (b *batcher) isFrozen() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.timeless != nil
+}
+
 // refuseCommands refuses commands with err from now on, and also those that wait and are in no entry
 // yet, since they were never proposed.
 func (b *batcher) refuseCommands(err error) {
@@ -84,6 +99,7 @@ func (b *batcher) refuseCommands(err error) {
 	if !errors.Is(b.refusal, consensus.ErrStopped) {
 		b.refusal = err
 	}
+	b.timeless = nil
 	refused := slices.DeleteFunc(b.queue, func(p *proposal) bool { return p.state != proposalQueued })
 	for _, p := range refused {
 		b.withdrawLocked(p)
@@ -98,7 +114,7 @@ func (b *batcher) refuseCommands(err error) {
 // submit queues a command, or returns why it is refused.
 func (b *batcher) submit(p *proposal) error {
 	b.mu.Lock()
-	if b.refusal != nil {
+	if b.refusal != nil && (b.timeless == nil || !b.timeless(p.command)) {
 		defer b.mu.Unlock()
 		return b.refusal
 	}
@@ -224,6 +240,9 @@ func (b *batcher) proposePack() {
 	}
 	b.mu.Lock()
 	taken := b.takePackLocked()
+	if b.timeless != nil {
+		now = 0
+	}
 	first := max(b.lastStamp+1, now)
 	b.lastStamp = max(b.lastStamp, first+int64(len(taken))-1)
 	b.mu.Unlock()

@@ -80,6 +80,11 @@ type Config struct {
 	RenewTLSClient func() *tls.Config
 	// Clock is the wall clock that stamps are taken from. Nil means time.Now.
 	Clock func() time.Time
+	// CheckClock is called on an elected node before it first moves the log's time, which is last, by more than
+	// consensus.ClockJumpMax. It blocks until the clock is confirmed, or returns false when ctx ends. Meanwhile the node
+	// does not serve, but it accepts the commands that Timeless selects and gives them the log's time. Both may be nil.
+	CheckClock func(ctx context.Context, last time.Time) bool
+	Timeless   func(command []byte) bool
 	// FirstCommand returns what a new leader applies, with that stamp, after all entries of earlier leaders and before
 	// any other command. It may be asked more than once in a term. Nil, or a nil result, means nothing.
 	FirstCommand func(stamp time.Time) []byte

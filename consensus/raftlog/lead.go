@@ -142,12 +142,12 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	if a, ok := barrier.Response().(entryResult); !ok || a.err != nil || n.differsAtBarrier(ctx, p) {
 		return
 	}
-	if n.applyFirstCommand(p) != nil {
+	if !n.awaitClockCheck(ctx, p, epoch) || !n.mayServe(p, epoch) || n.applyFirstCommand(p) != nil {
 		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.parts != p || n.electionCount != epoch || !n.elected || n.stopped || n.refusalLocked() != "" {
+	if !n.mayServeLocked(p, epoch) {
 		return
 	}
 	p.batcher.acceptCommands(p.store.currentMark().stamp)
@@ -155,6 +155,17 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	n.metrics.leader.Set(1)
 	n.publishLeadershipLocked()
 	n.cfg.Logger.Info("this node is now the leader", slog.Uint64("term", n.leadership.Term))
+}
+
+// mayServe reports whether this node is still elected by the election with the number epoch, and does not refuse.
+func (n *Node) mayServe(p *nodeParts, epoch uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.mayServeLocked(p, epoch)
+}
+
+func (n *Node) mayServeLocked(p *nodeParts, epoch uint64) bool {
+	return n.parts == p && n.electionCount == epoch && n.elected && !n.stopped && n.refusalLocked() == ""
 }
 
 // stopServingLocked stops serving. Commands that are in no entry yet are refused; the others

@@ -25,6 +25,7 @@ type metrics struct {
 	waiting    prometheus.Gauge
 	leader     prometheus.Gauge
 	offset     prometheus.Gauge
+	logAhead   prometheus.Gauge
 	silent     prometheus.Gauge
 	lag        *prometheus.GaugeVec
 	stuck      *prometheus.GaugeVec
@@ -74,11 +75,12 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			"1 while this node's disk is full. The node then leads only if no other node has disk space."),
 		resident: gauge("resident_used_ratio",
 			"Used fraction of the memory for resident records, 0 to 1. At 1, further records are read from disk."),
-		waiting: gauge("commands_waiting", "Commands that this leader has accepted and not yet responded to."),
-		leader:  gauge("leader", "1 while this node is the leader and serves requests."),
-		offset:  gauge("clock_offset_seconds", "Offset of this node's clock from the median of the cluster."),
-		silent:  gauge("members_unreachable", "Other members of the cluster that do not respond to this node."),
-		lag:     byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
+		waiting:  gauge("commands_waiting", "Commands that this leader has accepted and not yet responded to."),
+		leader:   gauge("leader", "1 while this node is the leader and serves requests."),
+		offset:   gauge("clock_offset_seconds", "Offset of this node's clock from the median of the cluster."),
+		logAhead: gauge("log_ahead_seconds", "How far the log's time is ahead of this node's clock."),
+		silent:   gauge("members_unreachable", "Other members of the cluster that do not respond to this node."),
+		lag:      byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
 		stuck: byLabel("follower_stuck",
 			"On the leader: 1 while a follower responds but is far behind and makes no progress.", "peer"),
 		damage: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -95,7 +97,8 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		register(reg, &m.commands, &m.entries, &m.installs, &m.reinstalls), register(reg, &m.damage),
 		register(reg, &m.restarts), register(reg, &m.diskFree, &m.diskUsed, &m.diskFull, &m.resident),
 		register(reg, &m.packSize, &m.apply, &m.logWrite, &m.checkpoint),
-		register(reg, &m.waiting, &m.leader, &m.offset, &m.silent), register(reg, &m.lag, &m.stuck, &m.refused),
+		register(reg, &m.waiting, &m.leader, &m.offset, &m.silent, &m.logAhead),
+		register(reg, &m.lag, &m.stuck, &m.refused),
 	)
 }
 

@@ -34,6 +34,8 @@ type Node struct {
 	lineages lineages
 	diverged atomic.Pointer[error]
 
+	clockTrusted atomic.Bool // see startclock.go
+
 	mu                sync.Mutex
 	started           bool
 	stopped           bool
@@ -134,7 +136,7 @@ func (n *Node) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if leads {
+	if leads || p.batcher.isFrozen() {
 		return p.proposeHere(ctx, command)
 	}
 	return n.forwardCall(ctx, p, callPropose, command)
@@ -305,9 +307,10 @@ func (n *Node) Snapshot() error {
 	return err
 }
 
-// AcknowledgeClock is called when an operator has checked the clock after a jump: the
+// AcknowledgeClock is called when an operator has checked the clock after a start or a jump: the
 // node may lead again.
 func (n *Node) AcknowledgeClock() {
 	n.clock.acknowledgeJump()
+	n.ConfirmClock()
 	n.setRefusal(refusedClockJump, false)
 }

@@ -131,7 +131,7 @@ func (c *callStream) handlePropose(f frame) error {
 	if len(f.payload) > consensus.CommandMax {
 		return consensus.ErrTooLarge
 	}
-	p, err := c.node.leaderParts()
+	p, err := c.node.activeParts() // the batcher knows whether this node leads
 	if err != nil {
 		return err
 	}

@@ -123,7 +123,9 @@ func (n *Node) bootstrapGroup(p *nodeParts, cfg *raft.Config) error {
 // before any command is stamped.
 func (n *Node) readStampClock() (int64, error) {
 	now, err := n.clock.readMicros()
-	if err != nil {
+	if err != nil && n.cfg.CheckClock != nil && !n.clockTrusted.Load() {
+		n.recheckClock()
+	} else if err != nil {
 		n.setRefusal(refusedClockJump, true)
 	}
 	return now, err

@@ -100,7 +100,7 @@ func askPeers[T any](ctx context.Context, c *client, peers []Peer, kind byte, pa
 func (n *Node) watchGroup(ctx context.Context, p *nodeParts) {
 	behind := make(map[string]followerProgress)
 	for ticks := time.Tick(watchInterval); awaitTick(ctx, ticks) == nil; {
-		_, _ = n.readStampClock() // which refuses to lead after a jump
+		n.watchLogTime(p) // which also refuses to lead after a jump
 		others := n.askOthers(ctx, p)
 		if ctx.Err() != nil {
 			return

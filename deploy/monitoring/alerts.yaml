@@ -81,6 +81,11 @@ groups:
         labels: {severity: warning, cause: clock}
         annotations: *node-unfit
       - alert: GongjiNodeUnfit
+        expr: min by (region) (consensus_log_ahead_seconds) > 5
+        for: 1m
+        labels: {severity: critical, cause: log_time}
+        annotations: *node-unfit
+      - alert: GongjiNodeUnfit
         expr: consensus_follower_stuck == 1 or increase(consensus_snapshots_repeated_total[10m]) > 2
         for: 1m
         labels: {severity: warning, cause: stuck}

@@ -28,6 +28,7 @@ var readinessReasons = []admin.Words{
 	},
 	{EN: "the nodes started with empty folders", ZH: "节点以空目录启动"},
 	{EN: "this node's data folder belongs to another history", ZH: "本节点的数据目录属于另一段历史"},
+	{EN: "the clock is not confirmed", ZH: "时钟尚未确认"},
 	{EN: "this node is superseded", ZH: "本节点已被取代"},
 	{EN: "this node is missing active keys", ZH: "本节点缺少在用的密钥"},
 	{EN: "the region's keys are unavailable", ZH: "统筹区的密钥不可用"},

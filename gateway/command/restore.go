@@ -122,8 +122,9 @@ func (b *backupVerify) Run(ctx context.Context, p *Program) error {
 // restore fills the folders of a node with a backup.
 type restore struct {
 	backupChoice
-	Incomplete bool `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
-	Practice   bool `help:"Practice restore: contact no peer or core system, and write no backups."`
+	Before     string `placeholder:"TIME" help:"Leave out the entries from this time on: now, or an RFC 3339 time."`
+	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
+	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
 }
 
 // fillNode restores the snapshot in a folder, and replays entries on top of it. It returns the time of the last entry,
@@ -191,6 +192,9 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	}
 	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
 		return explainRestore(err)
+	}
+	if err = r.applyBefore(ctx, p, c); err != nil {
+		return err
 	}
 	target, m, err := r.findBackup(ctx, p, c)
 	if err != nil {

@@ -115,6 +115,7 @@ func (c *orphanPayment) jumpClock(t testing.TB) {
 		status, list := c.sh.callAs(li, http.MethodGet, "/admin/v1/holds/in-doubt", "")
 		return status == http.StatusOK && strings.Contains(string(list), c.hold)
 	})
+	c.sh.awaitStatus(li, 1, "money is stuck in overdue work: 1 hold in_doubt")
 	id, digest := c.proposeRelease(li)
 	c.mustRefuse(t, &old, id, digest, http.StatusUnauthorized)
 	c.mustRefuse(t, nil, id, digest, http.StatusUnauthorized)

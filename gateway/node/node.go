@@ -41,6 +41,7 @@ import (
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/clockcheck"
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/cluster/members"
@@ -107,6 +108,7 @@ type Node struct {
 	log              versionedLog
 	upgrader         *upgrade.Upgrader
 	generations      *generation.Keeper
+	clockGuard       *clockcheck.Guard
 	practice         bool // a practice restore, which contacts no other system
 	ledger           *ledger.Ledger
 	exchange         *exchange.Exchange
@@ -163,7 +165,7 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	}
 	for _, step := range []func() error{
 		n.rejectMisleading, n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
-		n.openLog, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
+		n.openLog, n.openClockGuard, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention, n.openUpgrade,
 	} {
@@ -292,7 +294,7 @@ func (n *Node) openLog() error {
 		Clock: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry, Cache: n.deps.Cache, Tuning: n.raftTuning(),
 		RenewTLSClient: n.renewPeerClient, Peers: listPeers(n.cfg), NodeHandler: n.answerNode,
 		GuestHandler: n.answerGuest, SignSnapshot: n.chooseSnapshotSigner(),
-		History: n.nameHistory, OnDivergence: n.raiseDivergence,
+		History: n.nameHistory, OnDivergence: n.raiseDivergence, CheckClock: n.checkClock, Timeless: ledger.IsLogin,
 	}
 	n.log.ledger, n.log.serves = n.ledger, func() bool { return n.generations.Serves() }
 	n.log.Node, err = raftlog.New(cfg)
@@ -353,7 +355,7 @@ func (n *Node) openAdmin() error {
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
-		Findings: n.listFindings,
+		Findings: n.listFindings, AcknowledgeClock: n.acknowledgeClock,
 	})
 	return err
 }
@@ -375,7 +377,7 @@ func (n *Node) notReady(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
 	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons(),
-		n.listLineageReasons())
+		n.listLineageReasons(), n.listClockReasons())
 	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
 		reasons = append(reasons, "the node cannot read the latest state")
 	}

@@ -64,6 +64,7 @@ func (n *Node) readSigns() overview.Signs {
 	room := n.log.Room()
 	return overview.Signs{
 		Kafka: n.busWatch.lastWarnings(), DiskFree: room.Free, DiskLow: room.Low, NoRoom: n.log.GroupLacksRoom(),
+		AwaitsClock: n.clockGuard.IsWaiting(),
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 
 // listWarnings returns what operators should know though this node may be ready.
 func (n *Node) listWarnings() []string {
-	return slices.Concat(n.listRecoveryWarnings(),
+	return slices.Concat(n.listClockWarnings(), n.listRecoveryWarnings(),
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
 		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
 		n.listInboxWarnings(), n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings())
@@ -26,6 +26,7 @@ func (n *Node) listFindings() []admin.Finding {
 	return slices.Concat(
 		n.listPaymentBlocks(),
 		n.listForeignMembers(),
+		n.clockGuard.ListFindings(),
 	)
 }
 

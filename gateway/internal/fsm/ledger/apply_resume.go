@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -20,6 +21,16 @@ func (l *Ledger) ChooseFirstCommand(now time.Time) []byte {
 		return nil
 	}
 	return EncodeCommand(&ResumePayments{})
+}
+
+// IsLogin reports whether a command is an operator's login, which a new leader accepts before its clock is confirmed.
+func IsLogin(command []byte) bool {
+	kind, err := commands.ReadKind(command)
+	if err != nil {
+		return false
+	}
+	_, ok := kind.Empty().(*access.Login)
+	return ok
 }
 
 func (x *tx) resumePayments(now time.Time, _ *ResumePayments) state.Outcome {

@@ -35,6 +35,9 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 			Fix:  admin.Words{ZH: "请查看该节点的日志。", EN: "Check the node's log."},
 		})
 	}
+	out.Readiness.Warnings = slices.DeleteFunc(warnings, func(w string) bool { // /readyz repeats some findings
+		return slices.ContainsFunc(out.Findings, func(f admin.Finding) bool { return strings.HasPrefix(w, f.What.EN) })
+	})
 }
 
 // judgeWork judges a list of alarms and overdue items. Notices and approval requests hold no money.

@@ -5,6 +5,7 @@ package admin
 // out by guessing. Five wrong passphrases with the right key lock the operator.
 
 import (
+	"context"
 	"encoding/base64"
 	"log/slog"
 	"maps"
@@ -112,9 +113,7 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 	if !operator.ValidName(in.Name) {
 		return nil, s.refuseLogin(q, in.Name, "operator", code.Unauthenticated)
 	}
-	o, err := leader.ReadState(q.Context(), s.Log, s.Ledger, func(v ledger.View) (*access.OperatorRecord, error) {
-		return v.Operator(in.Name)
-	})
+	o, err := s.readOperator(q.Context(), in.Name)
 	switch {
 	case err != nil:
 		return nil, refuse(code.NoLeader)
@@ -130,6 +129,30 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 		return nil, s.refuseLogin(q, in.Name, "rate", code.RateLimited)
 	}
 	return s.beginSession(q, o, good)
+}
+
+// readOperator falls back to this node's own state while an elected leader waits for its clock to be confirmed. The log
+// rejects the login if the record has changed since.
+func (s *Server) readOperator(ctx context.Context, name string) (*access.OperatorRecord, error) {
+	read := func(v ledger.View) (*access.OperatorRecord, error) { return v.Operator(name) }
+	o, err := leader.ReadState(ctx, s.Log, s.Ledger, read)
+	if lead, _ := s.Log.Leadership(); err != nil && lead.LeaderID != "" {
+		if own, _ := leader.ReadOwnState(s.Log, s.Ledger, read); own != nil {
+			return own, nil
+		}
+	}
+	return o, err
+}
+
+// awaitSession waits briefly until this node has a new session, because a leader that waits serves no reads.
+func (s *Server) awaitSession(ctx context.Context, digest [32]byte) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for ; ctx.Err() == nil; leader.Pause(ctx, 10*time.Millisecond) {
+		if in, _ := s.readSession(ctx, digest, true); in.session != nil {
+			return
+		}
+	}
 }
 
 func (s *Server) isSignedBy(o *access.OperatorRecord, in *admin.Login) bool {
@@ -160,6 +183,7 @@ func (s *Server) beginSession(q *http.Request, o *access.OperatorRecord, good bo
 	if err = checkOutcome(out, err); err != nil {
 		return nil, err
 	}
+	s.awaitSession(q.Context(), s.Suite.Sum(token))
 	return admin.Session{
 		Token: base64.RawURLEncoding.EncodeToString(token), Operator: out.ID, Role: string(o.Role),
 		IdleSeconds: int(access.SessionIdle / time.Second), EndsInSeconds: int(access.SessionLifetime / time.Second),

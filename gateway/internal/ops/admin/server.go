@@ -49,7 +49,6 @@ const (
 type Log interface {
 	consensus.Log
 	Digests() map[uint64]string
-	AcknowledgeClock()
 }
 
 // Deps are what a Server works with; all are needed.
@@ -73,6 +72,8 @@ type Deps struct {
 	// NodeKeys asks all members for their keys. MissingKeys returns the listed keys that this node lacks.
 	NodeKeys    func(ctx context.Context) admin.RegionKeys
 	MissingKeys func() admin.MissingKeys
+	// AcknowledgeClock records that an operator has checked the clock.
+	AcknowledgeClock func(ctx context.Context)
 	// Findings returns the problems that only the node knows, for the status.
 	Findings func() []admin.Finding
 	// HighestGeneration returns the highest generation that the state, the core system or the backup target knows.
@@ -304,8 +305,8 @@ func (s *Server) Calls() []string {
 	return out
 }
 
-func (s *Server) acknowledgeClock(_ http.ResponseWriter, _ *http.Request) (any, error) {
-	s.Log.AcknowledgeClock()
+func (s *Server) acknowledgeClock(_ http.ResponseWriter, q *http.Request) (any, error) {
+	s.AcknowledgeClock(q.Context())
 	return noContent, nil
 }
 

@@ -60,6 +60,8 @@ type Signs struct {
 	DiskFree uint64   `json:"disk_free"`
 	DiskLow  bool     `json:"disk_low"`
 	NoRoom   bool     `json:"no_room"` // on any node that could lead
+
+	AwaitsClock bool `json:"awaits_clock,omitempty"` // it is elected, but its clock is not confirmed
 }
 
 // Counts are read from the state of the node that asks. The maps are by region.

@@ -11,6 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/clockcheck"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
@@ -145,6 +146,10 @@ func (j *judge) judgeRegion() admin.Judgement {
 	switch {
 	case j.out.Leader == "":
 		return j.report("no_leader", j.Node, "", j.own.Since[sinceNoLeader])
+	case clockcheck.IsLogAhead(j.own.Log, j.Now):
+		return j.report("log_ahead", "", j.own.Log.LastStamp.Format(time.RFC3339), time.Time{})
+	case slices.ContainsFunc(j.Members, func(m Member) bool { return m.Report != nil && m.Report.Signs.AwaitsClock }):
+		return j.report("clock_unconfirmed", j.out.Leader, "", time.Time{})
 	case j.InForce.History.InRecovery():
 		return j.reportRecovery()
 	case j.InForce.DirectoryExpired(j.Now):

@@ -56,6 +56,22 @@ var troubles = []admin.Trouble{
 		Command: "systemctl status gongji-gateway",
 	},
 	{
+		Code: "log_ahead", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "clocks.md",
+		Title: say("日志时间在未来", "The log's time is in the future"),
+		Means: say("跨区支付失败，冻结不会过期，新支付的日期可能有误。",
+			"Payments with other regions fail, holds do not expire, and new payments may get a wrong date."),
+		Do: say("如时钟偏慢，请校正；否则暂停支付并修复日志。",
+			"If the clocks are behind, correct them. Otherwise, pause payments and repair the log."),
+		Command: "gateway status --admin URL",
+	},
+	{
+		Code: "clock_unconfirmed", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "clocks.md",
+		Title:   say("主节点 {} 的时钟尚未确认", "The clock of the leader {} is not confirmed"),
+		Means:   say("无法办理任何支付。数据未受影响。", "No payment is possible. No data has changed."),
+		Do:      say("校正各节点的时钟；如时钟无误，请予以确认。", "Correct the nodes' clocks, or confirm them if they are right."),
+		Command: "gateway status --admin URL",
+	},
+	{
 		Code: "recovery_practice", Level: admin.LevelDown, Who: owners["us"], Page: "recovery", Manual: "backup.md",
 		Title: say("这是恢复演练", "This is a practice restore"),
 		Means: say("仅提供查询，不连接其他系统。", "The region serves read requests only and contacts no other system."),

@@ -444,6 +444,21 @@ func TestHistoryIsLost(t *testing.T) {
 	})
 }
 
+// TestLogTimeInTheFuture: a region has once run with a clock that was ahead.
+func TestLogTimeInTheFuture(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		w.start()
+		for _, ahead := range []time.Duration{4 * time.Minute, 0} {
+			w.bj.stop()
+			w.bj.ahead.Store(int64(ahead))
+			w.start()
+		}
+		w.expectAfter(3, "bj NodeUnfit log_time")
+		w.expectAfter(2)
+	})
+}
+
 // TestNobodyLooksAfterIt: no backup is made, nothing is renewed, and a premium is more than its payer has.
 func TestNobodyLooksAfterIt(t *testing.T) {
 	t.Parallel()

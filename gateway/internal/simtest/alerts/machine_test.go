@@ -38,6 +38,7 @@ type machine struct {
 
 func (m *machine) start() {
 	m.deps.Clock = func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
+	m.deps.ConfirmedClock = time.Now
 	m.deps.Ring, m.deps.Listen, m.deps.Dial = &m.keys, m.listen, m.dial
 	n := must(node.New(m.cfg, m.deps))
 	ctx, cancel := context.WithCancel(context.Background())

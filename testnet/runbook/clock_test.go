@@ -1,0 +1,87 @@
+//go:build integration && linux
+
+package runbook_test
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+const clockPage = "operations/clocks.md"
+
+// TestWrongClocksAtTheStart (R-24, R-33): PostgreSQL and a peer hold back a region whose clocks are a year ahead. An
+// operator confirms the wrong time anyway. The status then fails, and the manual's repair loses no payment.
+func TestWrongClocksAtTheStart(t *testing.T) {
+	f := newFederation(t)
+	f.startTrialBroker()
+	server := f.startPostgres()
+	f.stopAtEnd()
+	f.setUp(func() {
+		f.connectPostgres(server)
+		f.configureBackup()
+	})
+	bj, first := f.beijing, f.beijing.nodes[0]
+	f.enrollStaff()
+	f.addStaff(bj)
+	f.addStaff(f.shanghai)
+	f.addFamily(f.shanghai)
+	paid := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "30.00", "auto"), "captured")
+	f.backUp()
+	awaitFailure := func(text string) {
+		f.logIn(bj, operator)
+		f.retry("", f.as(operator, first, "{ gateway status --admin URL || true; } | grep -E 'FAIL +clock.*"+text+"'"))
+	}
+
+	f.killRegion(bj)
+	stop := f.startWithWrongClocks(bj, 365*24*time.Hour)
+	awaitFailure("its clock is ahead.*310000.*core")
+	f.run("", fill(t, readSection(t, clockPage, "Confirm a clock").blocks(1)[0],
+		"URL", first.admin, "cat session", "cat "+f.sessionFile(operator, first)))
+	f.awaitReady(bj)
+	f.logIn(bj, operator)
+	stop()
+	f.startBeijing()
+	awaitFailure("time is in the future")
+
+	repair := readSection(t, clockPage, "Repair a log time in the future").blocks(2)
+	f.retry("", f.as(operator, first, repair[0]))
+	f.killRegion(bj)
+	for _, n := range bj.nodes {
+		f.run(n.folder, repair[1])
+	}
+	f.startBeijing()
+	f.awaitReady(bj)
+	f.logIn(bj, operator, secondOperator, auditor)
+	steps := readSection(t, "operations/recovery.md", "Recover a region").blocks(5)
+	f.withApproval(bj, operator, secondOperator, steps[0], steps[1])
+	f.run("", f.as(operator, first, steps[2]))
+	f.withApproval(bj, operator, secondOperator, steps[3], steps[4])
+	f.refund(f.shanghai, paid)
+	f.verify("repairing the log's time")
+}
+
+// startWithWrongClocks runs a region's nodes in the testnet's program, and returns a function that kills them.
+func (f *federation) startWithWrongClocks(r *region, ahead time.Duration) func() {
+	f.t.Helper()
+	var running []*exec.Cmd
+	stop := func() {
+		for _, process := range running {
+			_, _ = process.Process.Kill(), process.Wait()
+		}
+	}
+	f.t.Cleanup(stop)
+	for _, n := range r.nodes {
+		process := exec.CommandContext(f.t.Context(), filepath.Join(programs, "testnet"), "node", "--hooks",
+			"--config", f.path(n.folder, "gateway.yaml"))
+		input, err := process.StdinPipe()
+		must(f.t, err)
+		_, err = fmt.Fprintf(input, `{"clock_ahead":%d}`, ahead)
+		must(f.t, err)
+		must(f.t, process.Start())
+		running = append(running, process)
+	}
+	return stop
+}
