@@ -244,7 +244,7 @@ groups:
         annotations: *inbox-flooded
 
       - alert: GongjiEndsSoon
-        expr: max by (region) (gongji_directory_used_ratio) > 0.5
+        expr: min by (region) (gongji_directory_seconds_left and gongji_directory_version > 0) < 60 * 86400
         labels: {severity: warning, cause: directory}
         annotations: &ends-soon
           summary: "{{ $labels.region }} 密钥、证书、成员目录或缴费期即将到期或已到期 / a key, a certificate, the directory or the premium season expires soon or has expired"
@@ -253,13 +253,13 @@ groups:
       - alert: GongjiEndsSoon
         expr: |
           min by (region, kind, member, name, use) (
-            gongji_certificate_left_seconds{kind!="revocation_list"} < 30 * 86400 or gongji_certificate_left_seconds < 86400)
+            gongji_certificate_left_seconds{kind!="revocation_list"} < 60 * 86400 or gongji_certificate_left_seconds < 86400)
         labels: {severity: warning, cause: certificate}
         annotations: *ends-soon
       - alert: GongjiEndsSoon
         expr: |
           min by (region, kind, member, name, use) (
-            (gongji_directory_seconds_left and gongji_directory_used_ratio > 0.8)
+            (gongji_directory_seconds_left and gongji_directory_version > 0)
             or gongji_certificate_left_seconds{kind!="revocation_list"}) < 2 * 86400
         labels: {severity: critical, cause: last_days}
         annotations: *ends-soon

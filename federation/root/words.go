@@ -37,9 +37,9 @@ func Head(d federation.DirectoryData, now time.Time) []Line {
 }
 
 // warnBefore is how long before its end a key or a pair is listed by Ends.
-const warnBefore = 30 * 24 * time.Hour
+const warnBefore = federation.ExpiryWarning
 
-// Ends are the keys and pairs that end within thirty days or have ended, those of closed members left out.
+// Ends are the keys and pairs that end within sixty days or have ended, those of closed members left out.
 func Ends(d federation.DirectoryData, now time.Time) []Line {
 	var out []Line
 	for _, m := range d.Members {

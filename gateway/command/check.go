@@ -52,7 +52,7 @@ func (r *findingPrinter) outcome() error {
 }
 
 // endsSoon is how long before its end something is warned of.
-const endsSoon = 30 * 24 * time.Hour
+const endsSoon = federation.ExpiryWarning
 
 // judgeEnd judges something that expires; zh and en say how it is renewed.
 func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) finding.Finding {

@@ -52,7 +52,7 @@ type directory struct {
 }
 
 // draftFile is the draft that a command changes. If the file does not exist, the draft begins as the version after
-// Previous.
+// Previous, with a renewed validity.
 type draftFile struct {
 	Draft    string `required:"" placeholder:"FILE" help:"Draft file. If it is missing, it is created from --previous."`
 	Previous string `placeholder:"FILE" help:"Current signed directory, on which the draft is based."`
@@ -67,6 +67,9 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 	}
 	before, err := root.Encode(d)
 	if err != nil {
+		return err
+	}
+	if err = f.renewIfNew(&d); err != nil {
 		return err
 	}
 	if err = change(&d); err != nil {
@@ -187,24 +190,6 @@ func (p *Program) daysFromNow(days, most int) (time.Time, error) {
 		return time.Time{}, usageErrorf("--days must be between 1 and %d", most)
 	}
 	return p.now().AddDate(0, 0, days), nil
-}
-
-type dirRenew struct {
-	draftFile
-
-	Days int `default:"180" help:"Days from now until the directory expires."`
-}
-
-// Run moves the expiry.
-func (c *dirRenew) Run(p *Program) error {
-	expires, err := p.daysFromNow(c.Days, 10*yearDays)
-	if err != nil {
-		return err
-	}
-	return c.changeDraft(p, func(d *federation.DirectoryData) error {
-		d.Issued, d.Expires = p.now().UTC().Truncate(time.Second), expires.UTC().Truncate(time.Second)
-		return nil
-	})
 }
 
 type dirAdd struct {

@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/trust"
 )
 
-const certificateWarningDays = 30
+const certificateWarningDays = 60
 
 // peerCertificates is what the files of the configuration's tls held at one time.
 type peerCertificates struct {

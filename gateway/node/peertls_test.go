@@ -26,7 +26,7 @@ func (a *authority) issueUntil(t *testing.T, p *testNode, end time.Time) {
 }
 
 // TestExpiredPeerCertificate: nodes whose certificates have ended say so. With new ones, even of a new authority, they
-// find each other without a restart. The warning begins 30 days before the end.
+// find each other without a restart. The warning begins 60 days before the end.
 func TestExpiredPeerCertificate(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
@@ -44,9 +44,9 @@ func TestExpiredPeerCertificate(t *testing.T) {
 	}
 	until(t, "it is audited", func() bool { return strings.Contains(string(f.log.bytes()), `"within_days":0`) })
 	ca = newAuthority(t, f.dir)
-	ca.issueUntil(t, nodes[0], time.Now().Add(30*day))
-	ca.issueUntil(t, nodes[1], time.Now().Add(31*day))
-	for i, days := range []string{"29.9", "30.9"} {
+	ca.issueUntil(t, nodes[0], time.Now().Add(60*day))
+	ca.issueUntil(t, nodes[1], time.Now().Add(61*day))
+	for i, days := range []string{"59.9", "60.9"} {
 		p := nodes[i]
 		metric := `gongji_certificate_days_left{kind="node",name="` + p.cfg.NodeID + `",region="110000",use=""} ` + days
 		until(t, "ready, with the new end", func() bool {

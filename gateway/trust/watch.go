@@ -24,7 +24,7 @@ const lookInterval = time.Minute
 const (
 	fewPeers    = telemetry.FewPeersMax
 	peerKeysMax = 2 * fewPeers
-	peerHorizon = 30 * 24 * time.Hour // when the first warning is due
+	peerHorizon = federation.ExpiryWarning // when the first warning is due
 )
 
 // warningDays are the days before the end at which operators are warned, the earliest first. A revocation list is valid
@@ -33,7 +33,7 @@ func warningDays(k Kind) []int {
 	if k == KindList {
 		return []int{1, 0}
 	}
-	return []int{30, 7, 1, 0}
+	return []int{60, 30, 7, 1, 0}
 }
 
 // WatchConfig is what a Watch works with.
@@ -49,7 +49,7 @@ type WatchConfig struct {
 }
 
 // Watch knows when keys, certificates and revocation lists of this region and of its peers end: as a metric, as a list
-// for the status, and as audited events 30, 7, 1 and 0 days before. Safe for concurrent use.
+// for the status, and as audited events 60, 30, 7, 1 and 0 days before. Safe for concurrent use.
 type Watch struct {
 	config WatchConfig
 	days   *prometheus.Desc

@@ -14,8 +14,8 @@ import (
 	"gongji/gateway/trust"
 )
 
-// TestWatch: people are told 30, 7, 1 and 0 days before a key ends, once each; a list's authority on its last
-// day; the leader alone tells. The metric counts the days.
+// TestWatch: people are told 60, 30, 7, 1 and 0 days before a key ends, once each; a list's authority on its
+// last day; the leader alone tells. The metric counts the days.
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -55,7 +55,7 @@ func TestWatch(t *testing.T) {
 	for _, c := range []struct {
 		days int
 		want string
-	}{{31, ""}, {30, "30"}, {20, ""}, {7, "7"}, {1, "1"}, {-1, "0"}, {-2, ""}} {
+	}{{61, ""}, {60, "60"}, {31, ""}, {30, "30"}, {20, ""}, {7, "7"}, {1, "1"}, {-1, "0"}, {-2, ""}} {
 		got := at(end.AddDate(0, 0, -c.days), "key 350100")
 		if c.want == "" && len(got) != 0 || c.want != "" && (len(got) != 2 || !strings.HasSuffix(got[0], " "+c.want)) {
 			t.Errorf("%d days before: %q, want two for %q", c.days, got, c.want)

@@ -4,6 +4,7 @@ package directorywatch
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -15,26 +16,28 @@ import (
 	"gongji/gateway/internal/support/telemetry"
 )
 
-// Stage is how much of a directory's validity is used up.
+// Stage is how close a directory is to its expiry.
 type Stage string
 
-// The stages.
+// lateFrom is the remaining time at which StageLate begins.
+const lateFrom = 14 * 24 * time.Hour
+
+// The stages. Their values are in the audit log, and keep the names of earlier releases.
 const (
 	StageFresh   Stage = ""
-	StageHalf    Stage = "half"        // half is used: a successor should be prepared
-	StageLate    Stage = "four_fifths" // four fifths are used: a successor is urgent
+	StageHalf    Stage = "half"        // 60 days are left: a successor should be prepared
+	StageLate    Stage = "four_fifths" // 14 days are left: a successor is urgent
 	StageExpired Stage = "expired"     // no new holds
 )
 
 // StageOf is the stage that a directory is in.
 func StageOf(d *federation.Directory, now time.Time) Stage {
-	whole := d.Expires().Sub(d.Issued())
 	switch left := d.Expires().Sub(now); {
 	case left <= 0:
 		return StageExpired
-	case left <= whole/5:
+	case left <= lateFrom:
 		return StageLate
-	case left <= whole/2:
+	case left <= federation.ExpiryWarning:
 		return StageHalf
 	}
 	return StageFresh
@@ -50,12 +53,10 @@ func Warnings(d *federation.Directory, now time.Time) []string {
 	case StageExpired:
 		return []string{"the directory expired at " + at +
 			": new holds are rejected, but all other operations continue / 目录已于 " + at + " 过期：不再办理新的资金冻结，其余业务照常"}
-	case StageLate:
-		return []string{"80% of the directory's validity period has passed: it expires at " + at +
-			" / 目录有效期已过五分之四，将于 " + at + " 过期"}
-	case StageHalf:
-		return []string{"half of the directory's validity period has passed: it expires at " + at +
-			" / 目录有效期已过半，将于 " + at + " 过期"}
+	case StageLate, StageHalf:
+		return []string{fmt.Sprintf("the directory expires at %[1]s (days left: %[2]d): request the next version from "+
+			"the federation authority / 目录将于 %[1]s 到期，剩余 %[2]d 天：请联盟办公室签发下一版",
+			at, int(d.Expires().Sub(now).Hours()/24))}
 	case StageFresh:
 	}
 	return nil
@@ -112,9 +113,9 @@ func NewMetrics(reg prometheus.Registerer, l *ledger.Ledger, now func() time.Tim
 	gauge("gongji_directory_seconds_left", "Seconds until the current directory expires. Negative after it has expired.",
 		func(d *federation.Directory) float64 { return d.Expires().Sub(now()).Seconds() })
 	gauge("gongji_directory_used_ratio",
-		"Elapsed fraction of the directory's validity period. Warnings start at 0.5 and 0.8, and 1 means expired.",
+		"Elapsed fraction of the directory's validity period, which counts as at least 180 days. 1 means expired.",
 		func(d *federation.Directory) float64 {
-			return now().Sub(d.Issued()).Seconds() / d.Expires().Sub(d.Issued()).Seconds()
+			return 1 - d.Expires().Sub(now()).Seconds()/d.Validity().Seconds()
 		})
 	m.declareSeries()
 	return m, set.Err()

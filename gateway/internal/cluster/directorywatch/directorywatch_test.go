@@ -157,39 +157,40 @@ func TestFloodHidesNothing(t *testing.T) {
 	})
 }
 
-// TestAges: half, four fifths and the end of a directory's validity are told in time, once each.
+// TestAges: the last 60 and 14 days and the expiry are reported once each. The warning depends only on the
+// time that is left, although each of these versions was just issued.
 func TestAges(t *testing.T) {
 	t.Parallel()
-	short := func(d *federation.DirectoryData) { d.Issued, d.Expires = time.Now(), time.Now().Add(10*time.Minute) }
-	withWatches(t, short, func(t *testing.T, w *fixture) {
-		for _, c := range []struct {
-			at    time.Duration
+	const day = 24 * time.Hour
+	withWatches(t, nil, func(t *testing.T, w *fixture) {
+		for i, c := range []struct {
+			left  time.Duration
 			stage directorywatch.Stage
 			words string
+			used  float64
 		}{
-			{4 * time.Minute, directorywatch.StageFresh, ""},
-			{6 * time.Minute, directorywatch.StageHalf, "过半"},
-			{9 * time.Minute, directorywatch.StageLate, "五分之四"},
-			{11 * time.Minute, directorywatch.StageExpired, "过期"},
+			{61 * day, directorywatch.StageFresh, "", 0.66},
+			{60 * day, directorywatch.StageHalf, "剩余 59 天", 0.66},
+			{14 * day, directorywatch.StageLate, "剩余 13 天", 0.92},
+			{0, directorywatch.StageExpired, "过期", 1},
+			{180 * day, directorywatch.StageFresh, "", 0},
 		} {
-			passTime(time.Until(inForce(w.bj).Issued().Add(c.at)))
+			w.post(federation.DirectoryKey(uint64(i+2)), w.next(inForce(w.bj), func(d *federation.DirectoryData) {
+				d.Issued, d.Expires = time.Now(), time.Now().Add(c.left+10*time.Second)
+			}))
+			passTime(2 * time.Minute)
 			reasons, warned := w.bj.Service.Ready()
 			told := strings.Join(warned, "")
 			if len(reasons) != 0 || !strings.Contains(told, c.words) || (c.words == "") != (told == "") {
-				t.Errorf("after %s: %v, %v", c.at, reasons, warned)
+				t.Errorf("with %s left: %v, %v", c.left, reasons, warned)
 			}
 			if n := countAudits(w.bj, "directory_ages", "stage="+string(c.stage)); c.stage != "" && n != 1 {
-				t.Errorf("after %s: told %d times: %v", c.at, n, w.bj.Audits.List())
+				t.Errorf("with %s left: told %d times: %v", c.left, n, w.bj.Audits.List())
 			}
-		}
-		if left := sumMetric(t, w.bj, "gongji_directory_seconds_left"); left >= 0 {
-			t.Errorf("%v seconds are left", left)
-		}
-		fresh := w.next(inForce(w.bj), nil)
-		w.post(federation.DirectoryKey(2), fresh)
-		passTime(time.Minute)
-		if _, warned := w.bj.Service.Ready(); len(warned) != 0 {
-			t.Errorf("a fresh one: %v", warned)
+			used, left := sumMetric(t, w.bj, "gongji_directory_used_ratio"), sumMetric(t, w.bj, "gongji_directory_seconds_left")
+			if used < c.used || used > c.used+0.01 || (left < 0) != (c.left == 0) {
+				t.Errorf("with %s left, the metrics are %v and %v", c.left, used, left)
+			}
 		}
 	})
 }

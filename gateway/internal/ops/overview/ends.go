@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
@@ -17,7 +18,7 @@ import (
 const (
 	endsMax     = 200
 	peerEndsMax = 2 * admin.FewPeersMax // the keys of peers must not displace this region's own items
-	warnFrom    = 30 * day
+	warnFrom    = federation.ExpiryWarning
 )
 
 var expiryWords = map[trust.Kind]admin.End{
@@ -54,7 +55,7 @@ func (j *judge) addEnds() {
 	if d := j.InForce.Directory; d != nil {
 		j.out.Ends = append(j.out.Ends, admin.End{
 			Kind: say("成员目录", "Directory"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
-			Level: j.rateEnd(d.Expires(), min(warnFrom, d.Expires().Sub(d.Issued())/2)),
+			Level: j.rateEnd(d.Expires()),
 			Do:    say("请联盟办公室签发下一版", "Request the next version from the federation authority."),
 		})
 		for _, p := range d.Data().Pairs {
@@ -79,11 +80,11 @@ func (j *judge) countEnds(level admin.Level) int {
 	return len(slices.DeleteFunc(slices.Clone(j.out.Ends), func(e admin.End) bool { return e.Level != level }))
 }
 
-func (j *judge) rateEnd(at time.Time, warn time.Duration) admin.Level {
+func (j *judge) rateEnd(at time.Time) admin.Level {
 	switch left := at.Sub(j.Now); {
 	case left <= 0:
 		return admin.LevelDown
-	case left < warn:
+	case left < warnFrom:
 		return admin.LevelWarn
 	}
 	return admin.LevelGood
@@ -99,7 +100,7 @@ func (j *judge) addExpiries(r *Report) {
 			}
 		}
 		e := expiryWords[x.Kind]
-		e.Name, e.At, e.Level = strings.TrimSpace(string(x.Region)+" "+x.Name), x.At, j.rateEnd(x.At, warnFrom)
+		e.Name, e.At, e.Level = strings.TrimSpace(string(x.Region)+" "+x.Name), x.At, j.rateEnd(x.At)
 		if x.Kind == trust.KindList && e.Level == admin.LevelDown { // an overdue list stops nothing
 			e.Level = admin.LevelWarn
 		}
@@ -112,7 +113,7 @@ func (j *judge) addExpiries(r *Report) {
 func (j *judge) addPairEnd(name string, last date.Date, do admin.Words) {
 	if at := last.Start().Add(day); at.After(j.Now) {
 		j.out.Ends = append(j.out.Ends, admin.End{
-			Kind: say("互通期限", "Pair"), Name: name, At: at, Level: j.rateEnd(at, warnFrom), Do: do,
+			Kind: say("互通期限", "Pair"), Name: name, At: at, Level: j.rateEnd(at), Do: do,
 		})
 	}
 }

@@ -53,7 +53,7 @@ func TestManyPeers(t *testing.T) {
 			f.Counts.Traffic[string(code)] = admin.Traffic{Points: []admin.Point{{}}}
 			for range 10 {
 				leader.Expiries = append(leader.Expiries,
-					trust.Expiry{Kind: trust.KindKey, Region: code, At: f.Now.Add(31 * 24 * time.Hour)})
+					trust.Expiry{Kind: trust.KindKey, Region: code, At: f.Now.Add(61 * 24 * time.Hour)})
 			}
 		}
 		leader.Expiries = append(leader.Expiries, trust.Expiry{Kind: trust.KindNode, Name: "own", At: f.Now.AddDate(9, 0, 0)})

@@ -1,0 +1,37 @@
+package node
+
+// This file finds out when a node has become ready.
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	readyEvery  = 50 * time.Millisecond // how often a starting node checks whether it is ready
+	readyWithin = time.Second           // the state answers within that, or counts as not ready
+)
+
+// watchReadiness closes ready as soon as everything is there, the bus too, and then goes on checking the bus.
+func (n *Node) watchReadiness(ctx context.Context) error {
+	ticker := time.NewTicker(readyEvery)
+	defer ticker.Stop()
+	for began, every := false, readyEvery; ; {
+		well := n.checkBus(ctx)
+		lead, _ := n.log.Leadership()
+		if !began && well && lead.LeaderID != "" && len(n.notReady(ctx)) == 0 {
+			close(n.ready)
+			began = true
+			ticker.Reset(busEvery)
+		}
+		if !began && n.deps.Host != nil { // dozens start at once, and each check asks Kafka about all lanes of a region
+			every = min(every+every/2, busEvery)
+			ticker.Reset(every)
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
