@@ -193,7 +193,8 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
 		return explainRestore(err)
 	}
-	if err = r.applyBefore(ctx, p, c); err != nil {
+	limit, err := r.applyBefore(ctx, p, c)
+	if err != nil {
 		return err
 	}
 	target, m, err := r.findBackup(ctx, p, c)
@@ -211,7 +212,7 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 			return failed
 		}
 		//nolint:contextcheck // local files are checked without a context
-		reached, failed = r.fillNode(p, c, dir, log.Entries(ctx))
+		reached, failed = r.fillNode(p, c, dir, entriesBefore(ctx, log, limit))
 		return explainRestore(failed)
 	}
 	if err = target.Restore(ctx, m, c, fill, r.Incomplete); err != nil {

@@ -1,59 +1,62 @@
 package command
 
-// This file finds the entry for gateway restore --before.
+// This file selects the backup and the entries for gateway restore --before.
 
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
+	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
 )
 
-// applyBefore sets the name and the index that --before stands for.
-func (r *restore) applyBefore(ctx context.Context, p *Program, c config.Config) error {
+// applyBefore returns the time of --before, and selects the newest backup that is older. Without the flag it returns
+// the zero time.
+func (r *restore) applyBefore(ctx context.Context, p *Program, c config.Config) (time.Time, error) {
 	limit, err := time.Parse(time.RFC3339, r.Before)
 	switch {
 	case r.Before == "":
-		return nil
+		return time.Time{}, nil
 	case r.Index != 0 || r.Name != "":
-		return usageErrorf("--before cannot be combined with --index or --name / --before 不能与 --index 或 --name 同时使用")
+		return limit, usageErrorf("--before cannot be combined with --index or --name / --before 不能与 --index 或 --name 同用")
 	case r.Before == "now":
 		limit = p.now()
 	case err != nil:
-		return usageErrorf("--before must be now, or a time such as 2027-01-05T10:00:00+08:00 / --before 应为 now 或具体时间")
+		return limit, usageErrorf("--before must be now, or a time such as 2027-01-05T10:00:00+08:00 " +
+			"/ --before 应为 now 或具体时间")
 	}
 	target, m, err := r.findBackup(ctx, p, c)
 	for err == nil && m.Index > 1 && !m.StateAt.Before(limit) {
 		m, err = target.FindBefore(ctx, "", m.Index-1)
 	}
 	if errors.Is(err, backups.ErrNone) || err == nil && (m.Version == 0 || !m.StateAt.Before(limit)) {
-		return refuseWith("no backup is known to be older than %s: see gateway backup list, or use --from",
+		return limit, refuseWith("no backup is known to be older than %s: see gateway backup list, or use --from",
 			"没有确知早于 %s 的备份：请查看 gateway backup list，或使用 --from", limit.Format(time.RFC3339))
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		r.Name = m.Name
 	}
-	r.Name, r.Index = m.Name, m.Index
-	log, err := target.OpenLog(ctx, m, 0, r.Incomplete)
-	if err != nil {
-		return err
-	}
-	return r.advanceIndex(ctx, log, limit)
+	return limit, err
 }
 
-func (r *restore) advanceIndex(ctx context.Context, log *backups.ShippedLog, limit time.Time) error {
-	entries := log.Entries(ctx)
-	if entries == nil {
-		return nil
+// entriesBefore is log.Entries, but ends before the first entry whose time reaches a limit that is not zero.
+func entriesBefore(ctx context.Context, log *backups.ShippedLog, limit time.Time) iter.Seq2[consensus.Entry, error] {
+	all := log.Entries(ctx)
+	if all == nil || limit.IsZero() {
+		return all
 	}
-	for e, err := range entries {
-		if err != nil || !raftlog.StampOf(e).Before(limit) {
-			return err
+	return func(yield func(consensus.Entry, error) bool) {
+		last := log.Last
+		for e, err := range all {
+			if !raftlog.StampOf(e).Before(limit) || !yield(e, err) {
+				break
+			}
+			last = e.Index
 		}
-		r.Index = e.Index
+		log.Last = last
 	}
-	return nil
 }
