@@ -139,7 +139,10 @@ func newMonths(t *testing.T, seed uint64) *months {
 	}
 	config.Timing.Heartbeat, config.Timing.Unreachable = heartbeat, 3*heartbeat
 	for _, code := range []federation.Region{regiontest.Shanghai, regiontest.Fuzhou} {
-		m.cores[code] = adaptertest.NewCore(seed, m.now, adaptertest.Faults{})
+		m.cores[code] = adaptertest.NewCoreWith(adaptertest.SimOptions{
+			Seed: seed, Clock: m.now,
+			Claims: adapters.Capabilities{NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true, Premiums: true},
+		})
 		config.Cores[code] = m.cores[code]
 	}
 	var err error
