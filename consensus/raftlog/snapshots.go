@@ -110,6 +110,14 @@ func (s *snapshotStore) newID(index, term uint64) (string, error) {
 	}
 }
 
+// wasRemoved reports whether a listed snapshot no longer exists. It waits for a removal that is in progress.
+func (s *snapshotStore) wasRemoved(id string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names, err := listDir(s.fs, s.dir)
+	return err == nil && !slices.Contains(names, id)
+}
+
 // allMetas returns the metadata of every visible snapshot, the newest first.
 func (s *snapshotStore) allMetas() ([]snapMeta, error) {
 	names, err := listDir(s.fs, s.dir)
@@ -119,11 +127,11 @@ func (s *snapshotStore) allMetas() ([]snapMeta, error) {
 	var metas []snapMeta
 	for _, name := range slices.DeleteFunc(names, isUnfinished) {
 		meta, err := s.readMeta(name)
-		if err != nil {
+		if err == nil {
+			metas = append(metas, meta)
+		} else if !s.wasRemoved(name) {
 			s.logger.Error("snapshot is not usable", slog.String("id", name), slog.Any("error", err))
-			continue
 		}
-		metas = append(metas, meta)
 	}
 	slices.SortFunc(metas, func(a, b snapMeta) int {
 		return cmp.Or(cmp.Compare(b.Index, a.Index), cmp.Compare(b.Term, a.Term), cmp.Compare(b.ID, a.ID))
