@@ -19,7 +19,8 @@ var errClockJump = errors.New("raftlog: wall clock jumped")
 // the process, which does not jump. It is read for every entry and every second, so a jump
 // is found before a command is stamped with a wrong time.
 type wallClock struct {
-	now func() time.Time
+	now     func() time.Time
+	mayJump bool
 
 	mu     sync.Mutex
 	wall   int64 // microseconds, at the last reading
@@ -33,7 +34,7 @@ func (c *wallClock) readMicros() (int64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	wall, mono := c.now().UnixMicro(), time.Now()
-	if !c.mono.IsZero() && !c.jumped {
+	if !c.mono.IsZero() && !c.jumped && !c.mayJump {
 		drift := time.Duration(wall-c.wall)*time.Microsecond - mono.Sub(c.mono)
 		c.jumped = drift.Abs() > consensus.ClockJumpMax
 	}

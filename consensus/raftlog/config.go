@@ -131,6 +131,9 @@ type Tuning struct {
 	CacheSize    int64 // bytes of the block cache when Cache is nil. 64 MiB
 	ResidentSize int   // bytes for the records of ResidentKeys, taken as they are needed; 4 KiB to 32 GiB. None
 
+	// ClockJumps accepts jumps of Config.Clock, for a testnet that moves the clocks of all members together.
+	ClockJumps bool
+
 	// Linger is how long the leader gathers commands for the next entry, and only while others are
 	// under way: a command alone never waits, and the end of the others ends the waiting.
 	// At most 10ms; negative switches it off. 2ms

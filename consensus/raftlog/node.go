@@ -73,7 +73,8 @@ func New(cfg Config) (*Node, error) {
 	disk := &roomFS{FS: cfg.FS}
 	cfg.FS = disk
 	return &Node{
-		cfg: cfg, metrics: m, clock: &wallClock{now: cfg.Clock}, fatal: make(chan error, 1),
+		cfg: cfg, metrics: m, clock: &wallClock{now: cfg.Clock, mayJump: cfg.Tuning.ClockJumps},
+		fatal:    make(chan error, 1),
 		askSlots: make(chan struct{}, askCallsMax), refused: make(map[string]bool), leadershipChanged: make(chan struct{}),
 		leadWake: make(chan struct{}, 1), disk: disk, lineages: lineages{foreign: make(map[string]bool)},
 	}, nil

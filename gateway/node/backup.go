@@ -90,7 +90,7 @@ func describeBackup(s raftlog.Saved) string {
 func (n *Node) newSnapshots() *backup.Snapshots {
 	return &backup.Snapshots{
 		Log: n.log, DataDir: n.cfg.DataDir, Now: n.deps.Clock, Logger: n.deps.Logger,
-		Every: cmp.Or(n.cfg.Tuning.SnapshotEvery, config.Default().Tuning.SnapshotEvery),
+		Every: cmp.Or(n.cfg.Tuning.SnapshotEvery, config.Default().Tuning.SnapshotEvery), Apart: snapshotEvery,
 	}
 }
 

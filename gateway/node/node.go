@@ -94,6 +94,8 @@ type Deps struct {
 	ConfirmedClock func() time.Time
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
+	// ClockJumps says that the caller moves Clock forward on purpose. Tuning overrides it. See also Node.CatchUp.
+	ClockJumps bool
 	// Host is the process, if it runs nodes of other regions too.
 	Host Host
 	// WatchCommand shows a simulation each command before this node applies it. It must not keep or change the bytes.

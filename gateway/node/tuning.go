@@ -30,5 +30,6 @@ func (n *Node) raftTuning() raftlog.Tuning {
 		// Pebble takes its two memtables out of the block cache. Without room for them nothing is left for blocks.
 		CacheSize: int64(t.CacheBytes) + 2*int64(t.MemtableBytes), ResidentSize: t.ResidentMiB << 20,
 		Linger: t.Linger, MaxRPCsInFlight: t.EntriesInFlight, DiskReserve: uint64(t.DiskReserveMiB) << 20,
+		ClockJumps: n.deps.ClockJumps,
 	}
 }

@@ -68,22 +68,28 @@ func parseFen(yuan string) int64 {
 }
 
 // Journal appends responses to a file. Several goroutines and processes may write to the same file.
-type Journal struct{ file *os.File }
+type Journal struct {
+	file *os.File
+	now  *func() time.Time // a pointer keeps the type comparable
+}
 
 // OpenJournal opens a journal, and creates it if necessary.
-func OpenJournal(path string) (*Journal, error) {
+func OpenJournal(path string) (*Journal, error) { return OpenJournalWithClock(path, time.Now) }
+
+// OpenJournalWithClock is OpenJournal for nodes whose clock is not the machine's.
+func OpenJournalWithClock(path string, now func() time.Time) (*Journal, error) {
 	f, err := os.OpenFile(filepath.Clean(path), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("check: the journal: %w", err)
 	}
-	return &Journal{f}, nil
+	return &Journal{f, &now}, nil
 }
 
 // Close closes the file. Nothing is buffered, so nothing can be lost here.
 func (j *Journal) Close() { _ = j.file.Close() }
 
 func (j *Journal) add(r *response) error {
-	r.At = time.Now()
+	r.At = (*j.now)()
 	line, err := json.Marshal(r)
 	if err == nil {
 		_, err = j.file.Write(append(line, '\n')) // one write, so that lines do not mix
@@ -191,6 +197,9 @@ func (p *Platform) CreateGrant(ctx context.Context, r client.GrantRequest) (clie
 	case err != nil:
 		return g, err
 	case r.Funding == client.FundingVirtualLimit:
+		if parseFen(g.Limit) < parseFen(r.Limit) { // the first amount is still requested, or it has failed
+			r.Limit = g.Limit
+		}
 		return g, p.journal.AddWallet(p.region, g.GrantID, r)
 	}
 	return g, p.journal.AddGrant(p.region, g.GrantID, r.Payer)

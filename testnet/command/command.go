@@ -36,6 +36,7 @@ testnet up --sandbox
 testnet up --cores --database mysql
 testnet init --kafka 127.0.0.1:19092 --data .testnet
 testnet broker --data kafka-data --port 19092
+testnet advance --days 40
 testnet check --data .testnet
 testnet books --data .testnet
 testnet load --rate 200 --duration 1m --report load.json
@@ -62,6 +63,8 @@ type commandLine struct {
 	Up     upCommand     `cmd:"" default:"withargs" group:"run" help:"Start a federation, and play the demo scenario."`
 	Init   initCommand   `cmd:"" group:"run" help:"Create a federation's folder, and print how to start its nodes."`
 	Broker brokerCommand `cmd:"" group:"run" help:"Run only the embedded Kafka, for regions that you set up yourself."`
+
+	Advance advanceCommand `cmd:"" group:"run" help:"Move the clock of a running federation forward."`
 
 	Check checkCommand `cmd:"" group:"check" help:"Check a running federation against the money invariants I-1 to I-11."`
 	Books booksCommand `cmd:"" group:"check" help:"Print the account balances that the core systems report, as JSON."`

@@ -35,13 +35,17 @@ func serveDemo(ctx context.Context, federation *runner.Federation, dir string, s
 	if err := errors.Join(noSession, noPlan, noDirectory); err != nil {
 		return err
 	}
-	journal, err := check.OpenJournal(layout.Journal())
+	journal, err := check.OpenJournalWithClock(layout.Journal(), federation.Now)
 	if err != nil {
 		return err
 	}
 	defer journal.Close()
 	digest := sha256.Sum256(directory)
 	o := demo.Options{Session: session, Federation: hex.EncodeToString(digest[:8]), Nodes: federation, Journal: journal}
+	o.Now = federation.Now
+	o.Advance = func(ctx context.Context, r demo.AdvanceRequest) demo.AdvanceResult {
+		return handleAdvance(ctx, federation, dir, r)
+	}
 	if !plan.Sandbox {
 		o.Check = func(ctx context.Context) (*check.Report, error) { return checkSession(ctx, dir, session) }
 	}

@@ -33,6 +33,9 @@ func (c *chaosCommand) runHostile(ctx context.Context, s outputStreams) error {
 	if err != nil {
 		return err
 	}
+	if clock, _ := topology.ReadClock(c.Data); clock.Ahead > 0 { // loadOptions reports a corrupted file
+		return usage.Errorf("--hostile needs a testnet whose clock was not advanced; start one with a new --data folder")
+	}
 	for _, r := range session.Regions {
 		for _, n := range r.Nodes {
 			if n.PID == 0 {

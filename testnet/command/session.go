@@ -70,14 +70,22 @@ func auditSource(session topology.Session) *check.HTTP {
 	return check.NewHTTP(checkRegions(session), admin)
 }
 
+// clockOf returns the clock of the running testnet in dir. It follows an advance.
+func clockOf(dir string) func() time.Time {
+	return func() time.Time {
+		clock, _ := topology.ReadClock(dir) // the testnet does not start with a corrupted file
+		return clock.Now()
+	}
+}
+
 // checkFederation describes the federation in dir for the check.
 func checkFederation(dir string, session topology.Session, s check.Source) check.Federation {
 	layout := topology.Layout{Dir: dir}
 	f := check.Federation{
-		Regions: checkRegions(session), Source: s, Now: time.Now, Journal: layout.Journal(),
+		Regions: checkRegions(session), Source: s, Now: clockOf(dir), Started: session.Started, Journal: layout.Journal(),
 		Cores: map[string]func(context.Context) (*check.CoreBook, error){},
 	}
-	if written, err := os.Stat(layout.Session()); err == nil { // every start writes the session
+	if written, err := os.Stat(layout.Session()); err == nil && f.Started.IsZero() { // an earlier release
 		f.Started = written.ModTime()
 	}
 	for _, c := range session.Cores {

@@ -156,7 +156,12 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	if err != nil {
 		return load.Options{}, nil, err
 	}
-	journal, err := check.OpenJournal(topology.Layout{Dir: dir}.Journal())
+	clock, err := topology.ReadClock(dir)
+	if err != nil {
+		return load.Options{}, nil, err
+	}
+	platform.Clock = clock.Now
+	journal, err := check.OpenJournalWithClock(topology.Layout{Dir: dir}.Journal(), clock.Now)
 	if err != nil {
 		return load.Options{}, nil, err
 	}

@@ -169,7 +169,8 @@ func (u *upCommand) playAndCheck(
 
 // playStory plays the story, shows its evidence, and introduces the invariants.
 func playStory(ctx context.Context, s outputStreams, session topology.Session, dir string, report *upReport) error {
-	journal, err := check.OpenJournal(topology.Layout{Dir: dir}.Journal())
+	now := clockOf(dir)
+	journal, err := check.OpenJournalWithClock(topology.Layout{Dir: dir}.Journal(), now)
 	if err != nil {
 		return err
 	}
@@ -179,10 +180,10 @@ func playStory(ctx context.Context, s outputStreams, session topology.Session, d
 		apps[code] = journal.Record(code, c)
 		regions[code] = apps[code]
 	}
-	if report.Wallet, err = story.PlayWallet(ctx, apps, s.out, time.Now()); err != nil {
+	if report.Wallet, err = story.PlayWallet(ctx, apps, s.out, now()); err != nil {
 		return err
 	}
-	told, err := story.Play(ctx, regions, s.out, time.Now())
+	told, err := story.Play(ctx, regions, s.out, now())
 	report.Story = &told
 	if err != nil {
 		return err

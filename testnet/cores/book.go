@@ -4,7 +4,6 @@ package cores
 
 import (
 	"context"
-	"time"
 
 	"gongji/testnet/books"
 	"gongji/testnet/check"
@@ -16,8 +15,6 @@ const (
 	openingKind = "credit"
 	openingRef  = "opening"
 )
-
-func thisYear() int { return time.Now().In(topology.Beijing()).Year() }
 
 // ReadBook reads a core system's tables.
 func ReadBook(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {

@@ -21,6 +21,8 @@ type Systems struct {
 	tables       topology.SessionCore // of Beijing's database
 	stopDatabase func() error
 	server       *server
+	shifted      bool // the database has the triggers of SetClock
+	year         int  // to which SetClock has carried the balances over
 }
 
 // Gateway runs the gateway's own command line, as an operator would.
@@ -51,9 +53,12 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 		return fmt.Errorf("cores: %w", err)
 	}
 	if fresh {
-		if err = s.makeDatabase(ctx, l, plan, gateway); err != nil {
-			return err
-		}
+		err = s.makeDatabase(ctx, l, plan, gateway)
+	} else if err = addYearColumn(ctx, s.tables); err == nil {
+		err = topology.UseYearColumn(l, plan)
+	}
+	if err != nil {
+		return err
 	}
 	s.server, err = startServer(l, plan)
 	return err
@@ -61,7 +66,7 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 
 // makeDatabase makes the region's table with its people, and has the gateway add the adapter's tables.
 func (s *Systems) makeDatabase(ctx context.Context, l topology.Layout, plan topology.Plan, gateway Gateway) error {
-	if err := fillDatabase(ctx, s.tables, l); err != nil {
+	if err := errors.Join(fillDatabase(ctx, s.tables, l), addYearColumn(ctx, s.tables)); err != nil {
 		return fmt.Errorf("cores: filling the database: %w", err)
 	}
 	if err := os.WriteFile(l.CoreConnection(), []byte(s.tables.Connection()+"\n"), 0o600); err != nil {

@@ -7,6 +7,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strconv"
+	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
 
@@ -112,32 +114,50 @@ func fillDatabase(ctx context.Context, c topology.SessionCore, l topology.Layout
 	})
 }
 
-// The adapter takes held money out of the region's table, so the balance is balc plus the open holds.
+// The adapter takes held money out of the region's table, so the balance is balc plus the open holds, plus what a
+// closed account has not taken back.
 const (
 	selectAccounts = `SELECT concat(i.psn_no), i.certno, floor(i.opened * 100),
-		floor(i.balc * 100) + coalesce(a.taken, 0), coalesce(a.held, 0), floor(i.year_balc * 100)
-		FROM insured i LEFT JOIN gongji.account a ON a.account = concat(i.psn_no) ORDER BY i.psn_no`
+		floor(i.balc * 100) + coalesce(a.taken, 0) + coalesce(u.fen, 0),
+		coalesce(a.held, 0), floor(i.year_balc * 100), %s
+		FROM insured i LEFT JOIN gongji.account a ON a.account = concat(i.psn_no)
+		LEFT JOIN (SELECT h.account, sum(x.amount) AS fen FROM gongji.act x JOIN gongji.hold h ON h.ref = x.ref
+			WHERE x.kind = 'unreturned' GROUP BY h.account) u ON u.account = a.account
+		ORDER BY i.psn_no`
 	selectMovements = "SELECT account, at, kind, ref, amount, balance, held FROM gongji.movement ORDER BY id"
 )
 
 // readDatabase reads balances from the region's own table, and holds and movements from the adapter's.
 func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
-	b, a := check.NewCoreBook(), check.CoreAccount{Year: thisYear()}
+	b, a := check.NewCoreBook(), check.CoreAccount{}
+	year := "i.balc_year"
+	if !hasYearColumn(ctx, c) { // a testnet of an earlier release is running
+		year = strconv.Itoa(yearOf(time.Now()))
+	}
 	var m check.CoreMovement
+	years, heldAtNewYear := map[string]int{}, map[string]int64{}
 	err := inTransaction(ctx, c, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
 		func(tx *sql.Tx) error {
-			failed := forEachRow(ctx, tx, selectAccounts, func() error {
+			failed := forEachRow(ctx, tx, fmt.Sprintf(selectAccounts, year), func() error {
 				b.AddAccount(a)
+				years[a.Name] = a.Year
 				return nil
-			}, &a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening)
+			}, &a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening, &a.Year)
 			if failed != nil {
 				return failed
 			}
-			return forEachRow(ctx, tx, selectMovements, func() error { return b.AddMovement(m) },
-				&m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held)
+			return forEachRow(ctx, tx, selectMovements, func() error {
+				if yearOf(m.At) < years[m.Account] {
+					heldAtNewYear[m.Account] = m.Held
+				}
+				return b.AddMovement(m)
+			}, &m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held)
 		})
 	if err != nil {
 		return nil, fmt.Errorf("cores: reading the database: %w", err)
+	}
+	for _, account := range b.Accounts() {
+		account.YearOpening += heldAtNewYear[account.Account]
 	}
 	return b, nil
 }

@@ -60,7 +60,7 @@ func startServer(l topology.Layout, plan topology.Plan) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{"-c", superviseScript, l.CorePID()}, run...)
+	args := append([]string{"-c", superviseScript, l.CorePID(), run[0], "-Dclock.file=" + l.ClockFile()}, run[1:]...)
 	args = append(args, "serve", "--accounts", l.CoreAccounts(), "--data", l.CoreBook(), "--listen", plan.CoreAddress())
 	s := &server{command: run, cmd: exec.Command("sh", args...)} //nolint:gosec,noctx // the reference server; stop ends it
 	log, err := os.OpenFile(filepath.Join(l.Cores(), "server.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -112,7 +112,8 @@ func readServer(ctx context.Context, c topology.SessionCore) (*check.CoreBook, e
 	}
 	var printed struct {
 		Accounts []struct {
-			Account, Balance, Held string
+			Account, Balance, Held, Opening string
+			Year                            int
 		}
 		Movements []struct {
 			Account, Time, Kind, Ref, Amount, Balance, Held string
@@ -139,7 +140,7 @@ func readServer(ctx context.Context, c topology.SessionCore) (*check.CoreBook, e
 	for _, a := range printed.Accounts {
 		b.AddAccount(check.CoreAccount{
 			Name: a.Account, IDNumber: owners[a.Account].IDNumber, Opening: opened[a.Account], Balance: parseFen(a.Balance),
-			Held: parseFen(a.Held), YearOpening: parseFen(owners[a.Account].Opening), Year: thisYear(),
+			Held: parseFen(a.Held), YearOpening: parseFen(a.Opening), Year: a.Year,
 		})
 	}
 	for _, m := range printed.Movements {

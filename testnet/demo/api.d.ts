@@ -35,7 +35,11 @@ declare namespace api {
   interface Institution { code: string; name: string; kind: string; region: string; purposes: string[] }
   interface Setup {
     regions: Region[]; patient: Person; payers: [Person, Person]; institutions: Institution[]; federation: string;
-    can_check: boolean;
+    can_check: boolean; can_advance: boolean; now: string;
   }
+  interface ClosedDay { day: string; sums: { payable: string }; proof: { signatures: unknown[] } }
+  interface Transfer { from: string; to: string; amount: string; state: string }
+  interface Round { transfers?: Transfer[]; pairs?: { peer: string; days?: ClosedDay[] }[] }
+  interface Clearing { region: string; month: string; rounds?: Round[] }
   interface NodeState { id: string; role: string; starts_in: number }
 }

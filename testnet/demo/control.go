@@ -33,6 +33,8 @@ type setup struct {
 	Institutions []topology.Institution `json:"institutions"`
 	Federation   string                 `json:"federation"`
 	CanCheck     bool                   `json:"can_check"`
+	CanAdvance   bool                   `json:"can_advance"`
+	Now          time.Time              `json:"now"`
 }
 
 type region struct {
@@ -46,6 +48,7 @@ type region struct {
 type NodeStates struct {
 	Federation string      `json:"federation"`
 	Nodes      []NodeState `json:"nodes"`
+	Now        time.Time   `json:"now"` // the testnet's time
 }
 
 // NodeState is the state of one node.
@@ -59,6 +62,7 @@ type NodeState struct {
 
 func (s *Server) serveSetup(w http.ResponseWriter, _ *http.Request) {
 	out := setup{Institutions: s.o.Session.Institutions, Federation: s.o.Federation, CanCheck: s.o.Check != nil}
+	out.CanAdvance, out.Now = s.o.Advance != nil, s.o.Now()
 	for _, r := range topology.Regions() {
 		running, _ := s.o.Session.Region(r.Code)
 		out.Regions = append(out.Regions, region{r.Code, r.Name, r.NameZH, running.Nodes})
@@ -95,6 +99,7 @@ func (s *Server) serveNodes(w http.ResponseWriter, q *http.Request) {
 		})
 	}
 	group.Wait()
+	out.Now = s.o.Now()
 	respond(w, http.StatusOK, out)
 }
 

@@ -65,6 +65,10 @@ type Options struct {
 	Journal *check.Journal
 	// Check runs the invariant check. It is nil for a sandbox.
 	Check func(ctx context.Context) (*check.Report, error)
+	// Now is the testnet's clock. If it is nil, the machine's clock is used.
+	Now func() time.Time
+	// Advance moves that clock. If it is nil, the page has no button for that.
+	Advance func(ctx context.Context, r AdvanceRequest) AdvanceResult
 }
 
 // Server serves the page.
@@ -77,6 +81,9 @@ type Server struct {
 
 // New creates a server. The first node must be running, because New downloads the console's files from it.
 func New(ctx context.Context, o Options) (*Server, error) {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	s := &Server{o: o, client: &http.Client{Transport: &http.Transport{}}, shared: map[string][]byte{}}
 	for _, name := range sharedFiles {
 		data, err := s.download(ctx, o.Session.Regions[0].Nodes[0].Admin+"/console/"+name)
@@ -122,6 +129,11 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("POST /demo/stop/{target}", sameOrigin(s.stopFor(StopTime)))
 	mux.Handle("POST /demo/start/{target}", sameOrigin(s.stopFor(0)))
 	mux.Handle("POST /demo/check", sameOrigin(s.serveCheck))
+	mux.Handle("GET /demo/time", sameOrigin(s.serveTime))
+	mux.Handle("GET /demo/clearing", sameOrigin(s.serveClearing))
+	if s.o.Advance != nil {
+		mux.Handle("POST /demo/advance", sameOrigin(s.serveAdvance))
+	}
 	s.addProxies(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		w.Header().Set("Content-Security-Policy", contentPolicy)

@@ -45,9 +45,13 @@ func newDriver(o Options) (*driver, error) {
 			}
 		}
 	}
+	now := time.Now
+	if o.Books.Now != nil {
+		now = o.Books.Now
+	}
 	return &driver{
 		o: o, run: strings.ToLower(rand.Text()[:10]),
-		today: time.Now().In(topology.Beijing()).Format(time.DateOnly),
+		today: now().In(topology.Beijing()).Format(time.DateOnly),
 	}, nil
 }
 

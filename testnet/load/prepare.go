@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 
 	"golang.org/x/sync/errgroup"
@@ -43,6 +44,9 @@ func (d *driver) makeGrants(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("load: create a grant: %w", err)
 			}
+			if id == "" {
+				return nil
+			}
 			return d.awaitGrant(ctx, pair, id)
 		})
 	}
@@ -61,6 +65,9 @@ func (d *driver) makeGrant(ctx context.Context, pair topology.Pair, text client.
 		Proofs:    []client.Proof{{Kind: "household_register", Digest: digest}},
 		ValidFrom: validFrom,
 	})
+	if problem, ok := errors.AsType[*client.ProblemError](err); ok && problem.Problem.Code == "conflict" {
+		return "", nil // the grant exists, and the region has forgotten its request after 400 days
+	}
 	return g.GrantID, err
 }
 

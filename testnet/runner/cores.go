@@ -22,11 +22,23 @@ func (f *Federation) startCores(ctx context.Context) error {
 	if f.cores, err = cores.Start(ctx, topology.Layout{Dir: f.o.Dir}, f.plan, f.o.Gateway); err != nil {
 		return err
 	}
+	if err = f.setCoreClock(ctx, f.Clock()); err != nil {
+		return errors.Join(err, f.stopCores())
+	}
 	names := map[string]string{
 		topology.DatabasePostgres: "PostgreSQL", topology.DatabaseMySQL: "MySQL", topology.DatabaseMariaDB: "MariaDB",
 	}
 	return f.printProgress("Core systems: Beijing's accounts are in %s, and Shanghai's are in the reference server on %s.",
 		names[f.plan.CoreDatabase()], f.plan.CoreAddress())
+}
+
+func (f *Federation) setCoreClock(ctx context.Context, clock topology.Clock) error {
+	if f.cores == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	defer cancel()
+	return f.cores.SetClock(ctx, clock)
 }
 
 func (f *Federation) stopCores() error {

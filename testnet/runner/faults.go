@@ -101,13 +101,13 @@ func (h *hooks) followInput(input io.Reader) {
 }
 
 // installFor puts the hooks under the node that listens to its peers at that address.
-func (h *hooks) installFor(peer string) (node.Deps, error) {
+func (h *hooks) installFor(peer string, now func() time.Time) (node.Deps, error) {
 	source, err := SourceAddress(peer)
 	if err != nil {
 		return node.Deps{}, err
 	}
 	vfs.Default = h // with Deps.FS a node takes itself for a simulation, and keeps no archives
-	deps := node.Deps{Clock: func() time.Time { return time.Now().Add(h.present.Load().ClockAhead) }}
+	deps := node.Deps{Clock: func() time.Time { return now().Add(h.present.Load().ClockAhead) }}
 	if runtime.GOOS == "linux" { // elsewhere loopback may have one address only
 		deps.Dial = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source}}).DialContext
 	}

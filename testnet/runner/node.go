@@ -8,9 +8,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"time"
 
 	"gongji/gateway/config"
 	"gongji/gateway/node"
@@ -32,11 +32,17 @@ func CountThreads() int { return max(runtime.GOMAXPROCS(0), 4) }
 // runHere runs the node in this process, with a log file of its own.
 func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	layout := topology.Layout{Dir: f.o.Dir}
+	control, err := newNodeControl(f.o.Dir)
+	if err != nil {
+		return err
+	}
+	detach := f.attachControl(n.ID, control.connect())
+	defer detach()
 	log, err := openLog(layout.Log(n.ID))
 	if err != nil {
 		return err
 	}
-	err = runNode(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}, (*node.Node).Run)
+	err = control.openAndRun(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}, (*node.Node).Run)
 	return errors.Join(err, log.Close())
 }
 
@@ -57,9 +63,14 @@ func (f *Federation) shareMemory() func() {
 // RunNode runs one node in its own process until ctx or standard input ends. The input ends with the testnet, so a
 // killed testnet leaves no nodes behind.
 func RunNode(ctx context.Context, path string, log io.Writer) error {
+	control, err := newNodeControl(folderOf(path))
+	if err != nil {
+		return err
+	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() { // ends with the process, since a read of standard input cannot be cancelled
+		control.serve(pipes{os.Stdin, os.Stdout})
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		stop()
 	}()
@@ -68,7 +79,7 @@ func RunNode(ctx context.Context, path string, log io.Writer) error {
 		return err
 	}
 	debug.SetGCPercent(c.Tuning.GCPercent)
-	return runNode(ctx, path, log, node.Deps{}, (*node.Node).RunGracefully)
+	return control.openAndRun(ctx, path, log, node.Deps{}, (*node.Node).RunGracefully)
 }
 
 // RunNodeWithHooks is RunNode for a node that takes disturbances from its standard input.
@@ -77,8 +88,12 @@ func RunNodeWithHooks(ctx context.Context, path string, log io.Writer) error {
 	if err != nil {
 		return err
 	}
+	control, err := newNodeControl(folderOf(path))
+	if err != nil {
+		return err
+	}
 	h := newHooks(log)
-	deps, err := h.installFor(c.Listen.Peer)
+	deps, err := h.installFor(c.Listen.Peer, control.now)
 	if err != nil {
 		return err
 	}
@@ -90,27 +105,33 @@ func RunNodeWithHooks(ctx context.Context, path string, log io.Writer) error {
 		stop()
 	}()
 	debug.SetGCPercent(c.Tuning.GCPercent)
-	return runNode(ctx, path, log, deps, (*node.Node).Run)
+	return control.openAndRun(ctx, path, log, deps, (*node.Node).Run)
 }
 
-func runNode(
+// folderOf returns the data folder that has a node's configuration file.
+func folderOf(path string) string { return filepath.Join(filepath.Dir(path), "..", "..") }
+
+func (c *nodeControl) openAndRun(
 	ctx context.Context, path string, log io.Writer, deps node.Deps, run func(*node.Node, context.Context) error,
 ) error {
-	c, err := config.Load(path)
+	cfg, err := config.Load(path)
 	if err != nil {
 		return err
 	}
 	var level slog.Level
-	err = level.UnmarshalText([]byte(c.Log.Level))
+	err = level.UnmarshalText([]byte(cfg.Log.Level))
 	if err != nil {
 		return err
 	}
-	version.LogStart(log, c.Region, c.NodeID)
+	version.LogStart(log, cfg.Region, cfg.NodeID)
 	deps.Logger = slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
-	deps.ConfirmedClock = time.Now
-	n, err := node.New(c, deps)
+	deps.ConfirmedClock = c.now
+	if deps.Clock == nil { // the jumps of a fault drill must still be detected
+		deps.Clock, deps.ClockJumps = c.now, true
+	}
+	n, err := node.New(cfg, deps)
 	if err != nil {
 		return err
 	}
-	return run(n, ctx)
+	return c.runNode(ctx, n, run)
 }

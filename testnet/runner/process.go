@@ -60,17 +60,20 @@ func (f *Federation) runProcess(ctx context.Context, n topology.Node) error {
 	if f.o.Hooks {
 		cmd.Args = append(cmd.Args, "--hooks")
 	}
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stderr = log
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = stopWait
 	life, err := cmd.StdinPipe()
-	if err != nil {
+	results, noPipe := cmd.StdoutPipe()
+	if err = errors.Join(err, noPipe); err != nil {
 		return errors.Join(err, log.Close())
 	}
 	err = cmd.Start()
 	if err != nil {
 		return errors.Join(err, life.Close(), log.Close())
 	}
+	detach := f.attachControl(n.ID, pipes{results, life})
+	defer detach()
 	f.setProcess(n.ID, cmd.Process.Pid, life)
 	err = f.updateSession()
 	return errors.Join(err, cmd.Wait(), log.Close())

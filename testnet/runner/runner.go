@@ -14,7 +14,7 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
+	"net/rpc"
 	"sync"
 	"time"
 
@@ -76,6 +76,14 @@ type Federation struct {
 	stops        map[string]context.CancelFunc // see StopNode
 	stoppedUntil map[string]time.Time
 	demo         string // see PublishDemo
+
+	controls map[string]*rpc.Client
+	clock    topology.Clock
+	started  time.Time // when a node last started
+
+	advancing sync.Mutex     // held during Advance
+	leaders   map[string]int // the index of each region's last known leader, for Advance
+	moving    sync.Mutex     // held while the clock is set
 }
 
 // New makes a federation that Run starts.
@@ -83,6 +91,7 @@ func New(o Options) *Federation {
 	return &Federation{
 		o: o, ready: make(chan struct{}), pids: map[string]int{}, down: map[string]bool{}, inputs: map[string]io.Writer{},
 		stops: map[string]context.CancelFunc{}, stoppedUntil: map[string]time.Time{},
+		controls: map[string]*rpc.Client{}, leaders: map[string]int{},
 	}
 }
 
@@ -162,7 +171,15 @@ func (f *Federation) adoptPlan(made topology.Plan) error {
 		return usage.Errorf("%w: it has base port %d and kafka %q", topology.ErrOther, made.BasePort, made.Kafka)
 	}
 	f.plan = made
-	return f.printProgress("Resuming the federation in %s.", f.o.Dir)
+	var err error
+	if f.clock, err = topology.ReadClock(f.o.Dir); err != nil {
+		return err
+	}
+	err = f.printProgress("Resuming the federation in %s.", f.o.Dir)
+	if err == nil && f.clock.Ahead > 0 {
+		err = f.printProgress("Today is %s.", f.clock.Today())
+	}
+	return errors.Join(err, f.renewExpired())
 }
 
 func (f *Federation) makeNew() error {
@@ -268,6 +285,9 @@ func (f *Federation) runNodes(ctx context.Context) error {
 	}
 	group.Go(func() error {
 		err := f.awaitReady(ctx)
+		if err == nil {
+			f.followMidnight(ctx)
+		}
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // the end came first, and its reason is told by whoever ended
 		}
@@ -282,7 +302,7 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
 	for _, r := range topology.Regions() {
-		nodes := slices.DeleteFunc(f.plan.Nodes(), func(n topology.Node) bool { return n.Region != r.Code })
+		nodes := f.nodesOf(r.Code)
 		for _, n := range nodes {
 			if err := awaitNode(ctx, n); err != nil {
 				return err
@@ -383,7 +403,7 @@ func (f *Federation) writeSession() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	session := topology.NewSession(f.plan, func(node string) int { return f.pids[node] })
-	session.Demo = f.demo
+	session.Demo, session.Today, session.Started = f.demo, f.clock.Today(), f.started
 	if f.cores != nil {
 		session.Cores = f.cores.Session()
 	}

@@ -24,7 +24,7 @@ func (f *Federation) openSandbox() error {
 	}
 	people, err := topology.Layout{Dir: f.o.Dir}.CorePeople(sandbox.CoreRegion)
 	if err == nil {
-		f.sandbox, err = sandbox.New(people)
+		f.sandbox, err = sandbox.NewWithClock(people, f.Now)
 	}
 	return err
 }

@@ -50,9 +50,12 @@ type Sandbox struct {
 }
 
 // New opens the accounts of CoreRegion's people.
-func New(people []config.Person) (*Sandbox, error) {
+func New(people []config.Person) (*Sandbox, error) { return NewWithClock(people, time.Now) }
+
+// NewWithClock is New for a testnet whose clock can be advanced.
+func NewWithClock(people []config.Person, now func() time.Time) (*Sandbox, error) {
 	s := &Sandbox{
-		SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{}),
+		SimCore: adaptertest.NewCore(0, now, adaptertest.Faults{}),
 		faults:  map[string]fault{}, holds: map[string]fault{}, lateCalls: map[string]time.Time{},
 	}
 	var failed error
@@ -64,7 +67,7 @@ func New(people []config.Person) (*Sandbox, error) {
 	for _, p := range people {
 		s.AddPerson(adapters.Person{IDType: "01", Number: p.IDNumber, Name: p.Name}, adapters.Account{
 			Scheme: int(whole(p.Scheme)), Status: int(whole(p.Status)), Balance: whole(p.Balance),
-			Year: adapters.BusinessYear(time.Now()), Opening: whole(p.YearOpening),
+			Year: adapters.BusinessYear(now()), Opening: whole(p.YearOpening),
 		})
 	}
 	if failed != nil {

@@ -15,8 +15,8 @@ import (
 )
 
 // certifier is the federation's certificate authority for the regions' double certificates (GM/T 0015), below a root.
-// It exists only while the data folder is made; the directory has both authorities' certificates and the revocation
-// list.
+// It exists only while the data folder is made or renewed. The directory has both authorities' certificates and the
+// revocation list.
 type certifier struct {
 	suite  crypto.Suite
 	root   []byte
@@ -25,9 +25,10 @@ type certifier struct {
 	terms  cert.Terms
 }
 
-func newCertifier(now time.Time) (*certifier, error) {
+// newCertifier creates an authority whose certificates are valid from since until validFor after now.
+func newCertifier(since, now time.Time) (*certifier, error) {
 	suite := emm.New()
-	a := &certifier{suite: suite, terms: cert.Terms{NotBefore: now.Add(-validBefore), NotAfter: now.Add(validFor)}}
+	a := &certifier{suite: suite, terms: cert.Terms{NotBefore: since, NotAfter: now.Add(validFor)}}
 	rootKey, err := suite.Generate()
 	if err != nil {
 		return nil, fmt.Errorf("topology: authority: %w", err)
@@ -54,7 +55,7 @@ func newCertifier(now time.Time) (*certifier, error) {
 	if a.issuer, err = cert.NewIssuer(der, key); err != nil {
 		return nil, err
 	}
-	a.list, err = a.issuer.List(nil, big.NewInt(1), now.Add(-validBefore), now.Add(validFor))
+	a.list, err = a.issuer.List(nil, big.NewInt(1), since, now.Add(validFor))
 	return a, err
 }
 

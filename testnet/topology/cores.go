@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/text/encoding/simplifiedchinese"
 
@@ -161,7 +162,7 @@ func peopleTable(people []config.Person) ([]byte, error) {
 // The SQL that Beijing's office would write for its own table.
 const (
 	sqlAccount = `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,
-  (balc * 100)::bigint AS balance, (year_balc * 100)::bigint AS opening, extract(year FROM now())::int AS year
+  (balc * 100)::bigint AS balance, (year_balc * 100)::bigint AS opening, balc_year AS year
 FROM insured WHERE certno = $1`
 	sqlTake = `UPDATE insured SET balc = balc - $2::bigint / 100.0 WHERE psn_no = $1 AND balc >= $2::bigint / 100.0
 RETURNING (balc * 100)::bigint AS balance`
@@ -174,13 +175,29 @@ RETURNING (balc * 100)::bigint AS balance, stas AS status`
 // The same statements for MySQL and MariaDB, which read the new balance with a second statement.
 const (
 	mysqlAccount = `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,
-  FLOOR(balc * 100) AS balance, FLOOR(year_balc * 100) AS opening, YEAR(UTC_TIMESTAMP() + INTERVAL 8 HOUR) AS year
+  FLOOR(balc * 100) AS balance, FLOOR(year_balc * 100) AS opening, balc_year AS year
 FROM insured WHERE certno = $1`
 	mysqlTake    = "UPDATE insured SET balc = balc - $2 / 100 WHERE psn_no = $1 AND balc >= $2 / 100"
 	mysqlGive    = "UPDATE insured SET balc = balc + $2 / 100 WHERE psn_no = $1"
 	mysqlPremium = "INSERT INTO premium VALUES ($1, $2, $3, $4 / 100, $5)"
 	mysqlBalance = "SELECT FLOOR(balc * 100) AS balance, stas AS status FROM insured WHERE psn_no = $1"
 )
+
+// UseYearColumn updates the configurations of an earlier release, which took the year from the database's clock.
+func UseYearColumn(l Layout, plan Plan) error {
+	update := strings.NewReplacer("extract(year FROM now())::int", "balc_year",
+		"YEAR(UTC_TIMESTAMP() + INTERVAL 8 HOUR)", "balc_year")
+	for _, n := range plan.Nodes() {
+		old, err := os.ReadFile(l.Config(n.ID))
+		if text := update.Replace(string(old)); err == nil && text != string(old) {
+			err = WriteFile(l.Config(n.ID), []byte(text))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // adapterConfig is the configuration of the system that keeps a region's accounts.
 func (m *folderMaker) adapterConfig(n Node, region string) config.Adapter {

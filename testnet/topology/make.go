@@ -160,7 +160,7 @@ type folderMaker struct {
 
 func (m *folderMaker) makeSecrets() error {
 	keys := map[string][]federation.Key{}
-	certifier, err := newCertifier(m.now)
+	certifier, err := newCertifier(m.now.Add(-validBefore), m.now)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"gongji/crypto"
@@ -27,7 +28,7 @@ import (
 	"gongji/gateway/config"
 )
 
-// Validity of keys and certificates. A testnet's folder is not kept for years.
+// Validity of keys and certificates. Renew extends it.
 const (
 	validBefore = 24 * time.Hour // for clocks that are behind
 	validFor    = 2 * 365 * 24 * time.Hour
@@ -178,7 +179,7 @@ func signDirectory(l Layout, ring *keyfile.Ring, data federation.DirectoryData) 
 	return config.Root{ID: id, Public: base64.StdEncoding.EncodeToString(public)}, WriteFile(l.Directory(), signed)
 }
 
-// authority is the certificate authority for the nodes of one region. It exists only while the folder is made.
+// authority is the certificate authority for the nodes of one region. Its key is not stored.
 type authority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
@@ -191,9 +192,10 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("topology: certificates: %w", err)
 	}
+	since := slices.MinFunc([]time.Time{now, time.Now()}, time.Time.Compare) // TLS uses the machine's clock
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name},
-		NotBefore: now.Add(-validBefore), NotAfter: now.Add(validFor),
+		NotBefore: since.Add(-validBefore), NotAfter: now.Add(validFor),
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, IsCA: true, BasicConstraintsValid: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -214,10 +216,14 @@ func (a *authority) issueCertificate(dir, id string) error {
 	if err != nil {
 		return fmt.Errorf("topology: certificates: %w", err)
 	}
+	return a.certify(dir, id, key)
+}
+
+func (a *authority) certify(dir, id string, key *ecdsa.PrivateKey) error {
 	a.serial++
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(a.serial), Subject: pkix.Name{CommonName: id},
-		NotBefore: a.now.Add(-validBefore), NotAfter: a.now.Add(validFor), KeyUsage: x509.KeyUsageDigitalSignature,
+		NotBefore: a.certificate.NotBefore, NotAfter: a.now.Add(validFor), KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		DNSNames:    []string{id, "localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
 	}

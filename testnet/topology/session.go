@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"gongji/gateway/usage"
 )
@@ -17,6 +18,9 @@ type Session struct {
 	Institutions []Institution   `json:"institutions"`
 	Cores        []SessionCore   `json:"cores,omitempty"` // the regions' own core systems
 	Demo         string          `json:"demo,omitempty"`  // the address of the demo page, if it is served
+
+	Today   string    `json:"today,omitempty"`  // by the testnet's clock, in Beijing time
+	Started time.Time `json:"started,omitzero"` // when a node last started, by the same clock
 }
 
 // SessionRegion is one region of a session.

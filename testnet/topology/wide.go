@@ -87,7 +87,7 @@ func (w Wide) Make(dir string, plan Plan, now time.Time) error {
 // admitMembers makes the certified keys of all members, and returns the first directory.
 func (w Wide) admitMembers(l Layout, now time.Time) (federation.DirectoryData, error) {
 	data := root.Begin(now.Add(-validBefore), now.Add(validFor))
-	a, err := newCertifier(now)
+	a, err := newCertifier(now.Add(-validBefore), now)
 	if err != nil {
 		return data, err
 	}

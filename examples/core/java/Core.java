@@ -132,7 +132,7 @@ public final class Core {
             Map<String, Object> said;
             long end;
             synchronized (this) {
-                at = Math.max(at, System.currentTimeMillis());
+                at = Math.max(at, now());
                 List<?> before = List.of(answers.size(), history, generation);
                 said = carryOut(call, q);
                 boolean changed = !before.equals(List.of(answers.size(), history, generation));
@@ -417,7 +417,8 @@ public final class Core {
         Map<String, Object> print() {
             List<Object> accounts = new ArrayList<>(), all = new ArrayList<>();
             byName.values().forEach(a ->
-                accounts.add(map("account", a.name, "balance", yuan(a.balance), "held", yuan(a.held))));
+                accounts.add(map("account", a.name, "balance", yuan(a.balance), "held", yuan(a.held),
+                    "year", (long) a.year, "opening", yuan(a.opening))));
             movements.forEach(m -> all.add(with(map("account", m.account), m.said)));
             return map("accounts", accounts, "movements", all);
         }
@@ -752,6 +753,13 @@ public final class Core {
             }
         });
         return server;
+    }
+
+    /** Returns the time. For tests, the property clock.file names a file with a number of seconds to add. */
+    static long now() throws IOException {
+        String file = System.getProperty("clock.file");
+        String ahead = file != null && Files.exists(Path.of(file)) ? Files.readString(Path.of(file)).strip() : "0";
+        return System.currentTimeMillis() + 1000 * Long.parseLong(ahead);
     }
 
     static void serve(Map<String, String> o) throws Exception {

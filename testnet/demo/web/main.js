@@ -1,5 +1,6 @@
 // The demo page: the header, the guide, and the timers that keep the three panes up to date.
 
+import * as calendar from "./calendar.js";
 import * as cashier from "./cashier.js";
 import { h, patchNode } from "./dom.js";
 import { button, drawInspector, fields } from "./parts.js";
@@ -48,6 +49,7 @@ function drawPage() {
     ),
     drawGuide(),
     h("div", { role: "alert" }, regions.status.offline && h("p.note.down", {}, offline)),
+    calendar.draw(),
     h("main", {}, phone.draw(), cashier.draw(), regions.draw()),
     drawInspector(),
   );
@@ -70,6 +72,7 @@ function draw() {
 
 function refresh() {
   for (const read of [phone.refresh, cashier.refresh, regions.refreshNodes, regions.refreshTrace]) read();
+  calendar.refresh();
   draw();
 }
 

@@ -5,7 +5,7 @@ import { currentPayment, regionOf } from "./cashier.js";
 import { h } from "./dom.js";
 import * as ui from "./parts.js";
 import { Platform } from "./platform.js";
-import { regionName, setup, t, term } from "./words.js";
+import { clock, regionName, setup, t, term } from "./words.js";
 
 const controlsMax = 20;
 const api = new Platform("regions", setup.regions, ui.redraw);
@@ -26,6 +26,7 @@ export const refreshNodes = ui.oneAtATime(async () => {
     const states = await (await fetch("demo/nodes")).json();
     if (states.federation !== setup.federation) location.reload();
     nodes = states.nodes;
+    clock.ahead = Date.parse(states.now) - Date.now();
     status.offline = false;
   } catch {
     nodes = [];

@@ -130,4 +130,7 @@ export const money = (yuan) => (yuan ? `¥${yuan.replace(/\B(?=(\d{3})+\.)/g, ",
 export const beijingTime = (at) =>
   new Date(new Date(at).getTime() + 8 * 3600e3).toISOString().slice(0, 23).replace("T", " ");
 
-export const beijingDay = (daysAgo = 0) => beijingTime(Date.now() - daysAgo * 86400e3).slice(0, 10);
+/** By how many milliseconds the testnet's clock is ahead of the browser's. */
+export const clock = { ahead: Date.parse(setup.now) - Date.now() };
+
+export const beijingDay = (daysAgo = 0) => beijingTime(Date.now() + clock.ahead - daysAgo * 86400e3).slice(0, 10);

@@ -132,6 +132,7 @@ type file struct {
 type Archivist struct {
 	Deps
 
+	updating  sync.Mutex // of Update
 	series    series
 	newest    prometheus.Gauge
 	written   uint64   // this process has written or found all files up to that number
@@ -182,6 +183,8 @@ func (a *Archivist) Run(ctx context.Context) error {
 
 // Update writes the files that are missing, and the leader closes and drops what is due.
 func (a *Archivist) Update(ctx context.Context) error {
+	a.updating.Lock()
+	defer a.updating.Unlock()
 	if err := os.MkdirAll(a.Dir, folderMode); err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}

@@ -96,11 +96,12 @@ type Log interface {
 	Snapshot() error
 }
 
-// Snapshots keeps the newest snapshot of a node fresh. All fields are needed.
+// Snapshots keeps the newest snapshot of a node fresh. All fields but Apart are needed.
 type Snapshots struct {
 	Log     Log
 	DataDir string
 	Every   time.Duration // the snapshot gets no older
+	Apart   time.Duration // the least real time between two periodic snapshots
 	Now     func() time.Time
 	Logger  *slog.Logger
 }
@@ -131,15 +132,17 @@ func (s *Snapshots) RegisterMetrics(registry prometheus.Registerer) error {
 func (s *Snapshots) Run(ctx context.Context) error {
 	period := s.Every - s.Every/10 // early, since a snapshot takes time
 	due := s.Now().Add(min(period, startPause))
+	var last time.Time // by the machine's clock, because a testnet's clock can pass many periods in a second
 	for failing := false; ctx.Err() == nil; leader.Pause(ctx, lookEvery) {
 		requests := s.listRequests()
 		now := s.Now()
-		if left := due.Sub(now); len(requests) == 0 && left > 0 && left <= period { // more: the clock was set back
+		early := due.After(now) && due.Sub(now) <= period // more: the clock was set back
+		if len(requests) == 0 && (early || time.Since(last) < min(period, s.Apart)) {
 			continue
 		}
 		err := s.takeSnapshot(ctx, now, requests)
 		if err == nil {
-			due, failing = now.Add(period), false
+			due, last, failing = now.Add(period), time.Now(), false
 			continue
 		}
 		if !failing && ctx.Err() == nil {

@@ -162,6 +162,7 @@ func (s *Server) unknownPath() answer { return s.refusalAnswer(&Error{Code: code
 
 // ServeHTTP serves one request. It returns the request's Gongji-Call, by which a client recognizes its own response.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Date", s.clock().UTC().Format(http.TimeFormat)) // clients date their signatures by it
 	if id := r.Header.Get(headerCall); validID(id) {
 		w.Header().Set(headerCall, id)
 	}

@@ -108,7 +108,8 @@ type Exchange struct {
 
 // term is the work of one leadership, and what it has to remember.
 type term struct {
-	searching sync.Mutex // held while a day is searched for a peer
+	searching sync.Mutex  // held while a day is searched for a peer
+	unpaced   atomic.Bool // the daily check ignores its rate; see sweepToday
 
 	s           *Exchange
 	spawn       func(run func(context.Context) error) bool // starts a goroutine, unless the term has ended

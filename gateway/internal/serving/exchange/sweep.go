@@ -111,7 +111,9 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 		t.s.Metrics.sweeps.WithLabelValues("seen").Add(float64(len(page.Items)))
 		t.s.Metrics.sweeps.WithLabelValues("ended").Add(float64(max(after.Ended-at.Ended, 0)))
 	}
-	t.keepSweepRate(ctx, began, len(page.Items))
+	if !t.unpaced.Load() {
+		t.keepSweepRate(ctx, began, len(page.Items))
+	}
 	return nil
 }
 

@@ -111,6 +111,29 @@ func (c *Collector) workAsLeader(ctx context.Context) error {
 	return g.Wait()
 }
 
+// CatchUp takes the steps of the seasons that are due, without waiting for the timer. It returns an error while
+// premiums are being collected, and on a node that does not lead.
+func (c *Collector) CatchUp(ctx context.Context) error {
+	t := c.term.Load()
+	if t == nil {
+		return errors.New("the leader is not collecting premiums")
+	}
+	for _, p := range policy.PremiumPurposes() {
+		err := t.collectSeason(ctx, p)
+		s, unread := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (*ledger.SeasonRecord, error) {
+			return v.Season(p)
+		})
+		if err = errors.Join(err, unread); err != nil {
+			return err
+		}
+		_, step := ledger.NextSeasonStep(c.Ledger.InForce().Rules, p, s, c.Now())
+		if step != ledger.SeasonIdle || s != nil && s.Open > 0 {
+			return errors.New("premiums are being collected")
+		}
+	}
+	return nil
+}
+
 // Notify is told by the ledger, on every node, what was applied. It does not block.
 func (c *Collector) Notify(e ledger.Effects) {
 	t := c.term.Load()

@@ -45,6 +45,40 @@ type turnMemory struct {
 	postponed int                             // runs in a row that have waited for pledged regions
 }
 
+func newTurnMemory() *turnMemory {
+	return &turnMemory{compared: map[federation.Region]string{}, leftOut: map[federation.Region]time.Time{}}
+}
+
+// ClearIfDue does the periodic work of Run once. It contacts the peers only if a month or a round is unfinished, and it
+// returns an error if a month that this region should clear remains.
+func (c *Clearer) ClearIfDue(ctx context.Context) error {
+	isWaiting := func() (bool, error) {
+		month := c.FindLastMonth()
+		begun, urgent := findPhase(month, c.Now().Add(-findTurn(c.findRank())))
+		waiting, err := c.listWaiting(ctx, month, urgent)
+		return begun && len(waiting) > 0, err
+	}
+	concerned, err := readState(ctx, c, func(v ledger.View) (int, error) {
+		n := 0
+		failed := c.visitRounds(v, func(r *storedRound) { n += len(c.listConcerned(r)) })
+		return n, failed
+	})
+	waiting, unread := isWaiting()
+	if err == nil && (waiting || concerned > 0) {
+		err = c.takeTurn(ctx, newTurnMemory())
+		if waiting, unread = isWaiting(); waiting && err == nil {
+			err = errors.New("last month is not cleared")
+		}
+	}
+	return errors.Join(err, unread, c.RaiseAlarms(ctx))
+}
+
+// findPhase reports whether the clearing of a month has begun, and whether its deadline is near.
+func findPhase(month date.Date, now time.Time) (bool, bool) {
+	return !now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn)),
+		!now.Before(findDeadline(month).Add(-lastTurn))
+}
+
 // Run keeps up with the peers, clears in this region's turn and raises alarms whenever this node leads, until ctx ends.
 func (c *Clearer) Run(ctx context.Context) error {
 	return leader.Run(ctx, c.Log, func(ctx context.Context) error {
@@ -54,7 +88,7 @@ func (c *Clearer) Run(ctx context.Context) error {
 		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
 			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
 		}
-		memory := &turnMemory{compared: map[federation.Region]string{}, leftOut: map[federation.Region]time.Time{}}
+		memory := newTurnMemory()
 		for ctx.Err() == nil {
 			// Regions that got in each other's way do not come again at the same moment.
 			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
@@ -107,8 +141,7 @@ func findTurn(rank int) time.Duration {
 // because a pair that has left the directory can only be cleared by a common peer.
 func (c *Clearer) takeTurn(ctx context.Context, memory *turnMemory) error {
 	month, now := c.FindLastMonth(), c.Now().Add(-findTurn(c.findRank()))
-	begun := !now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn))
-	urgent := !now.Before(findDeadline(month).Add(-lastTurn))
+	begun, urgent := findPhase(month, now)
 	var waiting []ledger.ClearingLine
 	var err error
 	if begun {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -121,8 +122,12 @@ func (r *Reconciler) countOverdue(ctx context.Context, gauge *prometheus.GaugeVe
 	for peer, n := range counts {
 		gauge.WithLabelValues(r.NamePeer(peer)).Set(float64(n))
 	}
+	r.raiseDisputes(ctx, days)
+}
+
+func (r *Reconciler) raiseDisputes(ctx context.Context, days []ledger.PairDay) {
 	for _, d := range days {
-		if d.Differences > 0 && r.Ledger.InForce().Format >= ledger.FormatAlarms {
+		if d.Differences > 0 && r.IsOverdue(&d) && r.Ledger.InForce().Format >= ledger.FormatAlarms {
 			r.raiseDispute(ctx, &d)
 		}
 	}
@@ -172,7 +177,27 @@ func (r *Reconciler) planClosings(large *semaphore.Weighted) []*closing {
 	return plan
 }
 
+// CloseDays makes one attempt to close the past days, as Run does periodically.
+func (r *Reconciler) CloseDays(ctx context.Context) error {
+	var all error
+	for _, c := range r.planClosings(semaphore.NewWeighted(largeMax)) {
+		if err := c.closeDays(ctx); err != nil {
+			all = errors.Join(all, fmt.Errorf("close the days with %s: %w", r.NamePeer(c.peer), err))
+		}
+	}
+	days, err := r.listOpenDays(date.Of(r.Now()))
+	r.raiseDisputes(ctx, days)
+	return errors.Join(all, err)
+}
+
 func (c *closing) run(ctx context.Context) {
+	if err := c.closeDays(ctx); err != nil && ctx.Err() == nil {
+		c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
+			slog.String("peer", c.NamePeer(c.peer)), slog.String("error", err.Error()))
+	}
+}
+
+func (c *closing) closeDays(ctx context.Context) error {
 	var unlisted error
 	if c.epoch != 0 {
 		unlisted = c.fetchDays(ctx, c.epoch) // if the peer refuses, the days that this region knows are still compared
@@ -184,10 +209,7 @@ func (c *closing) run(ctx context.Context) {
 		}
 		err = c.closeDue(ctx, day)
 	}
-	if err = cmp.Or(err, unlisted); err != nil && ctx.Err() == nil {
-		c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
-			slog.String("peer", c.NamePeer(c.peer)), slog.String("error", err.Error()))
-	}
+	return cmp.Or(err, unlisted)
 }
 
 // listDue lists the days to close, the newest first. With an older peer or a core system, these are all days from the
