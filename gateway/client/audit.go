@@ -78,6 +78,8 @@ type AuditHold struct {
 	Code        string `json:"code,omitempty"` // why it was declined
 	// Unattributed marks a hold that a recovery has rebuilt without its payer's account.
 	Unattributed bool `json:"unattributed,omitempty"`
+	// CarriedOver is the part that was drawn from top-ups of earlier years. It does not count in the quota of Year.
+	CarriedOver int64 `json:"carried_over,omitempty"`
 
 	Checked   bool      `json:"checked"`             // its limits were checked: it counts from CheckedAt
 	CheckedAt time.Time `json:"checked_at,omitzero"` // stamp of that entry

@@ -207,11 +207,13 @@ func limitEvents(holds []*client.AuditHold) []limitEvent {
 // checkAccountLimits checks I-7 for the limits of an account: annual quota, visit limit and retained floor, at every
 // moment.
 func (b *regionBooks) checkAccountLimits(a *account) {
-	years, visits := map[int]int64{}, map[string]int64{}
+	years, visits, used := map[int]int64{}, map[string]int64{}, map[string]int64{}
 	for _, e := range limitEvents(a.holds) {
 		h := e.hold
 		visit := h.VisitRegion + " " + h.VisitID
-		years[h.Year] += e.gain
+		ofYear := max(0, h.Amount-h.CarriedOver) // a hold uses this year's money first
+		years[h.Year] += min(used[h.ID]+e.gain, ofYear) - min(used[h.ID], ofYear)
+		used[h.ID] += e.gain
 		visits[visit] += e.gain
 		if !e.begin || b.isCheckLost(h) {
 			continue

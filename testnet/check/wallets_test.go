@@ -113,3 +113,14 @@ func TestWalletMoneyIsAccountedFor(t *testing.T) {
 		})
 	}
 }
+
+// TestEarlierTopUpsUseNoQuota (R-29, I-7) spends 150.00 with a quota of 120.00.
+func TestEarlierTopUpsUseNoQuota(t *testing.T) {
+	for carried, ok := range map[int64]bool{3000: true, 2999: false} {
+		p := goodParts()
+		p.account.YearOpening, p.open.CarriedOver = 20000, carried
+		if r, err := check.Once(t.Context(), p.federation(t)); err != nil || r.OK() != ok {
+			t.Errorf("%d fen from last year: %+v, %v", carried, r, err)
+		}
+	}
+}

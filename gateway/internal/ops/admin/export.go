@@ -232,6 +232,7 @@ func (a *StateExport) writeHolds(v ledger.View) error {
 			LimitedBy: string(h.LimitedBy), Code: string(h.Code), Checked: h.Checked, CheckedAt: h.CheckedAt,
 			PlacedAt: h.Placed, EndedAt: h.Ended, DecideBy: h.DecideBy,
 			Refunded: h.Refunded.Fen(), Refunding: h.Refunding.Fen(), Unattributed: h.Account == "" && h.Amount > 0,
+			CarriedOver: sumCarriedOver(h),
 		}
 		if h.State == hold.Captured {
 			if line.Returns, failed = returnsOf(v, h.ID); failed != nil {
@@ -250,6 +251,16 @@ func (a *StateExport) writeHolds(v ledger.View) error {
 		return a.writeLine(client.AuditLine{Hold: &line})
 	})
 	return cmp.Or(failed, err)
+}
+
+func sumCarriedOver(h *ledger.HoldRecord) int64 {
+	var sum int64
+	for _, p := range h.QuotaYears {
+		if p.Year != h.Year {
+			sum += p.Amount.Fen()
+		}
+	}
+	return sum
 }
 
 func returnsOf(v ledger.View, holdID string) ([]client.AuditReturn, error) {
